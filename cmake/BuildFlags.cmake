@@ -13,6 +13,9 @@ target_compile_options(nokv_build_flags INTERFACE
 target_compile_options(nokv_build_flags INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 # A project that contains this one may set it for everything; our sources use the short macros.
 target_compile_options(nokv_build_flags INTERFACE -UNOKV_NO_SHORT_MACROS)
+# Otherwise GCC inlines no global function of position-independent code, because a shared library
+# could replace it.
+target_compile_options(nokv_build_flags INTERFACE -fno-semantic-interposition)
 # CRC32C and the bit counts want SSE4.2 and POPCNT, which every x86-64 machine since 2009 has.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   target_compile_options(nokv_build_flags INTERFACE -msse4.2 -mpopcnt)
