@@ -42,7 +42,7 @@ struct Stats {
   std::vector<uint64_t> level_tables;  // Number of tables in each level, over all column families.
   std::vector<uint64_t> level_bytes;
   uint64_t segments = 0;
-  uint64_t segment_bytes = 0;
+  uint64_t segment_bytes = 0;     // Size of the files that have these segments' values.
   uint64_t value_bytes_live = 0;  // Values in segments and value files that tables refer to.
   uint64_t value_bytes_dead = 0;
   uint64_t unflushed_log_bytes = 0;

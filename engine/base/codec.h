@@ -4,8 +4,10 @@
 // Thread-safety: pure functions; a Decoder belongs to one thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -51,6 +53,16 @@ inline void PutVarint(std::string& out, uint64_t value) {
 inline void PutLengthPrefixed(std::string& out, std::string_view bytes) {
   PutVarint(out, bytes.size());
   out.append(bytes);
+}
+
+// Appends all pieces. For short ones this is faster than one append() for each.
+inline void AppendPieces(std::string& out, std::initializer_list<std::string_view> pieces) {
+  const size_t old_size = out.size();
+  size_t size = old_size;
+  for (const std::string_view piece : pieces) size += piece.size();
+  out.resize(size);
+  char* to = out.data() + old_size;
+  for (const std::string_view piece : pieces) to = std::copy(piece.begin(), piece.end(), to);
 }
 
 // Reads a varint from [from, end). Returns null if it is incomplete, or has more than ten bytes or

@@ -1,6 +1,7 @@
 #include "engine/base/crc32c.h"
 
 #include "engine/base/codec.h"
+#include "engine/base/prefetch.h"
 
 #include <array>
 
@@ -36,7 +37,6 @@ constexpr size_t kLane = 256;
 // The processor's own prefetching stops at the end of each page. For large inputs that are in no
 // cache, prefetching this far ahead about doubles the speed.
 constexpr size_t kPrefetchedAhead = 3 << 10;
-constexpr size_t kCacheLine = 64;
 
 using ShiftTable = std::array<std::array<uint32_t, 256>, 4>;
 
@@ -73,11 +73,7 @@ const ShiftTable& TwoLaneShift() {
 uint32_t ExtendHardware(uint32_t crc, const char* p, size_t size) {
   uint64_t state = crc;
   while (size >= 3 * kLane) {
-    if (size >= kPrefetchedAhead + 3 * kLane) {
-      for (size_t i = 0; i < 3 * kLane; i += kCacheLine) {
-        __builtin_prefetch(p + kPrefetchedAhead + i);
-      }
-    }
+    if (size >= kPrefetchedAhead + 3 * kLane) PrefetchBytes(p + kPrefetchedAhead, 3 * kLane);
     uint64_t a = state;
     uint64_t b = 0;
     uint64_t c = 0;
@@ -93,7 +89,9 @@ uint32_t ExtendHardware(uint32_t crc, const char* p, size_t size) {
   }
   for (; size >= 8; p += 8, size -= 8) state = _mm_crc32_u64(state, LoadFixed<uint64_t>(p));
   auto tail = static_cast<uint32_t>(state);
-  for (; size > 0; ++p, --size) tail = _mm_crc32_u8(tail, static_cast<unsigned char>(*p));
+  if ((size & 4) != 0) tail = _mm_crc32_u32(tail, LoadFixed<uint32_t>(p));
+  if ((size & 2) != 0) tail = _mm_crc32_u16(tail, LoadFixed<uint16_t>(p + (size & 4)));
+  if ((size & 1) != 0) tail = _mm_crc32_u8(tail, LoadFixed<uint8_t>(p + size - 1));
   return tail;
 }
 
@@ -114,6 +112,22 @@ uint32_t ExtendCrc32c(uint32_t crc, std::string_view bytes) {
   return ~ExtendHardware(~crc, bytes.data(), bytes.size());
 #else
   return ExtendCrc32cPortable(crc, bytes);
+#endif
+}
+
+uint32_t ExtendCrc32cWith32(uint32_t crc, uint32_t number) {
+#if defined(__SSE4_2__)
+  return ~_mm_crc32_u32(~crc, number);
+#else
+  return ExtendCrc32cPortable(crc, {reinterpret_cast<const char*>(&number), sizeof(number)});
+#endif
+}
+
+uint32_t ExtendCrc32cWith64(uint32_t crc, uint64_t number) {
+#if defined(__SSE4_2__)
+  return ~static_cast<uint32_t>(_mm_crc32_u64(~crc, number));
+#else
+  return ExtendCrc32cPortable(crc, {reinterpret_cast<const char*>(&number), sizeof(number)});
 #endif
 }
 

@@ -17,4 +17,9 @@ inline uint32_t Crc32c(std::string_view bytes) { return ExtendCrc32c(0, bytes); 
 // and as the reference in tests.
 uint32_t ExtendCrc32cPortable(uint32_t crc, std::string_view bytes);
 
+// The same as ExtendCrc32c() for the bytes of a number, in little-endian order. Faster than storing
+// the number first.
+uint32_t ExtendCrc32cWith32(uint32_t crc, uint32_t number);
+uint32_t ExtendCrc32cWith64(uint32_t crc, uint64_t number);
+
 }  // namespace nokv

@@ -55,6 +55,11 @@ TEST_CASE("a checksum can be extended piece by piece", "[base][crc32c]") {
   }
 }
 
+TEST_CASE("the checksum of a number is that of its bytes", "[base][crc32c]") {
+  REQUIRE(ExtendCrc32cWith32(7, 0x64636261) == ExtendCrc32cPortable(7, "abcd"));
+  REQUIRE(ExtendCrc32cWith64(7, 0x6867666564636261) == ExtendCrc32cPortable(7, "abcdefgh"));
+}
+
 TEST_CASE("any flipped bit changes the checksum", "[base][crc32c]") {
   std::string bytes(1000, 'x');
   const uint32_t before = Crc32c(bytes);

@@ -46,6 +46,9 @@ class JobHost {
   // Queues a background step that removes the files made obsolete by installed edits.
   virtual void PurgeSoon() = 0;
 
+  // Enlarges the point table if it is crowded.
+  virtual void MakeRoomForPoints() = 0;
+
   // True while the database is being closed: jobs then stop with a Cancelled error.
   virtual bool IsClosing() const = 0;
 

@@ -41,6 +41,9 @@ void BackgroundWork::Schedule(const Wanted& wanted) {
   if (wanted.flush) is_flush_blocked_.store(false);
   if (wanted.compaction) ++compactions_.made;
   if (wanted.collection) ++collections_.made;
+  if (wanted.points && !is_closing_ && !std::exchange(are_points_submitted_, true)) {
+    Submit(Priority::kHigh, &BackgroundWork::StepPoints);
+  }
   ScheduleLocked();
 }
 
@@ -170,7 +173,7 @@ void BackgroundWork::StepCompaction() {
   MutexLock lock(mutex_);
   merge_.reset();
   if (done.ok() && !*done) merge_ = compaction_->output();
-  is_sorting_.store(done.ok() && !*done && compaction_->is_sorting(), std::memory_order_relaxed);
+  sorting_pace_.NoteStep(done.ok() && !*done && compaction_->is_sorting());
   compactions_.Answer(made, done);
   Continue(compaction_, done, Priority::kLow, &BackgroundWork::StepCompaction);
 }
@@ -193,6 +196,13 @@ void BackgroundWork::StepSpare() {
   // If the disk has filled up since this step was queued, free the space of the spare segment.
   if (context_.space.is_full()) context_.log.DropSpare();
   MutexLock lock(mutex_);
+  FinishStep();
+}
+
+void BackgroundWork::StepPoints() {
+  context_.host.MakeRoomForPoints();
+  MutexLock lock(mutex_);
+  are_points_submitted_ = false;
   FinishStep();
 }
 

@@ -16,6 +16,7 @@
 #include "engine/db/compaction_task.h"
 #include "engine/db/failures.h"
 #include "engine/db/flush_task.h"
+#include "engine/db/sorting_pace.h"
 #include "engine/lsm/placement.h"
 
 #include <atomic>
@@ -33,6 +34,7 @@ class BackgroundWork {
     bool flush = false;  // Needed only to retry after a failure.
     bool compaction = false;
     bool collection = false;
+    bool points = false;  // The point table needs more room.
   };
 
   // The arguments must outlive the object. No job begins before the first call of Schedule().
@@ -50,8 +52,7 @@ class BackgroundWork {
   // True after a flush has failed, until Schedule() requests a retry.
   bool is_flush_blocked() const { return is_flush_blocked_.load(); }
 
-  // Whether a compaction in the background puts values into key order.
-  bool is_sorting() const { return is_sorting_.load(std::memory_order_relaxed); }
+  SortingPace& sorting_pace() { return sorting_pace_; }
 
   // --- Jobs on the caller's thread. Between Pause() and Resume(), no compactions or collections
   // run in the background. The caller may run them with the functions below, one at a time.
@@ -118,6 +119,7 @@ class BackgroundWork {
   void StepCollection();
   void StepSpare();
   void StepPurge();
+  void StepPoints();
 
   const JobContext context_;
   const Failures& failures_;
@@ -127,10 +129,11 @@ class BackgroundWork {
   CondVar changed_;                            // Signalled after each step.
   int steps_ ABSL_GUARDED_BY(mutex_) = 0;      // Submitted steps that have not finished.
   std::atomic<bool> is_flush_blocked_{false};  // Changes under the lock.
-  std::atomic<bool> is_sorting_{false};
+  SortingPace sorting_pace_{context_.clock};
   Requests compactions_ ABSL_GUARDED_BY(mutex_);
   Requests collections_ ABSL_GUARDED_BY(mutex_);
   bool is_purge_submitted_ ABSL_GUARDED_BY(mutex_) = false;
+  bool are_points_submitted_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_closing_ ABSL_GUARDED_BY(mutex_) = false;
   int pauses_ ABSL_GUARDED_BY(mutex_) = 0;
 

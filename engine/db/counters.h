@@ -38,6 +38,12 @@ class Counters {
     shard.values[static_cast<size_t>(counter)].fetch_add(amount, std::memory_order_relaxed);
   }
 
+  // Faster, for a counter that only one thread at a time changes, and only with this function.
+  void AddAlone(Counter counter, uint64_t amount) {
+    std::atomic<uint64_t>& value = shards_[ThreadShard()].values[static_cast<size_t>(counter)];
+    value.store(value.load(std::memory_order_relaxed) + amount, std::memory_order_relaxed);
+  }
+
   uint64_t Sum(Counter counter) const {
     uint64_t sum = 0;
     for (const Shard& shard : shards_) {

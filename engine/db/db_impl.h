@@ -221,6 +221,9 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
 
   // --- write_path.cc
   log::RecordDraft MakeDraft(const Change& change, bool in_batch) const;
+  // Prefetches the hash slots that a write of a key will change. They arrive while the checksum is
+  // computed, and not under the lock.
+  void PrefetchIndexes(uint16_t family, uint64_t key_hash) const;
 
   // --- read_path.cc
   log::ReadChecks value_checks() const {
@@ -259,9 +262,11 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // mapped into memory.
   void RememberPoint(const ReadState& state, const PointTable::Wanted& wanted,
                      const FoundVersion& version, const FoundValue& found);
-  PointTable::Wanted PointOf(uint16_t family, std::string_view key, Sequence bound) const;
+  PointTable::Wanted PointOf(uint16_t family, std::string_view key, uint64_t key_hash,
+                             Sequence bound) const;
   // Replaces the point table by an empty one, whose size fits the number of keys.
   void RenewPoints();
+  void MakeRoomForPoints() override;
   // Makes room for more keys.
   void EnlargePoints() ABSL_EXCLUSIVE_LOCKS_REQUIRED(install_mutex_);
   // Makes the point table refer to the new places of these values.

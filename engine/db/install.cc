@@ -2,7 +2,6 @@
 // the manifest, and then visible to readers.
 #include "engine/base/injected_fault.h"
 #include "engine/db/db_impl.h"
-#include "engine/db/give_way.h"
 #include "engine/db/groups_impl.h"
 
 #include <set>
@@ -39,9 +38,10 @@ void DBImpl::OnScatteredReads(const lsm::Version& version, uint16_t family, std:
     background_->Schedule({.compaction = true});
   }
   // Only one thread of a store serves its groups, so it goes on.
-  if (background_->is_sorting() && !has_groups_ &&
+  if (background_->sorting_pace().is_sorting() && !has_groups_ &&
       lsm::WaitsForSorting(*tables, key, options_.sorted_after_scans)) {
-    GiveWay(clock_);
+    static constinit thread_local SortingPace::Scanner scanner;
+    background_->sorting_pace().GiveWay(scanner);
   }
 }
 

@@ -1,5 +1,7 @@
 #include "engine/db/lookup_prefetch.h"
 
+#include "engine/base/prefetch.h"
+
 #include <algorithm>
 #include <array>
 
@@ -25,14 +27,15 @@ size_t PrefetchInMemtables(const MemtableSet& memtables, uint16_t family, Sequen
     if (version == nullptr) {
       wanted[left++] = key;
     } else if (lookups[key.number].wants_value || version->has_expiry) {
-      memtables.Prefetch(*version);
+      const char* const record = memtables.Locate(*version);
+      if (record != nullptr) PrefetchBytes(record, version->record_bytes);
     }
   }
   return left;
 }
 
 void PrefetchInTables(const lsm::Family& family, Sequence bound, std::span<const Wanted> wanted,
-                      std::span<BottomPlace> places) {
+                      std::span<LookupHint> hints) {
   for (const lsm::TableRef& file : family.levels[0]) {
     for (const Wanted& key : wanted) file->table->PrefetchFilter(key.hash);
   }
@@ -40,11 +43,11 @@ void PrefetchInTables(const lsm::Family& family, Sequence bound, std::span<const
   for (const Wanted& key : wanted) {
     const size_t index = lsm::FirstTableFor(bottom, key.key);
     if (index == bottom.size() || bottom[index]->summary.smallest_key > key.key) continue;
-    places[key.number].file = bottom[index].get();
+    hints[key.number].bottom.file = bottom[index].get();
     bottom[index]->table->PrefetchFilter(key.hash);
   }
   for (const Wanted& key : wanted) {
-    BottomPlace& place = places[key.number];
+    BottomPlace& place = hints[key.number].bottom;
     if (place.file == nullptr) continue;
     const auto block = place.file->table->FindCachedBlock(key.key, key.hash, bound);
     if (!block) {
@@ -54,7 +57,7 @@ void PrefetchInTables(const lsm::Family& family, Sequence bound, std::span<const
     }
   }
   for (const Wanted& key : wanted) {
-    const BottomPlace& place = places[key.number];
+    const BottomPlace& place = hints[key.number].bottom;
     if (place.block != nullptr) place.block->PrefetchEntries(key.key, bound);
   }
 }
@@ -62,12 +65,12 @@ void PrefetchInTables(const lsm::Family& family, Sequence bound, std::span<const
 }  // namespace
 
 void PrefetchLookups(const PointTable& points, const ReadState& state, uint16_t family,
-                     Sequence bound, std::span<const Lookup> lookups,
-                     std::span<BottomPlace> places) {
+                     Sequence bound, std::span<const Lookup> lookups, std::span<LookupHint> hints) {
   std::array<Wanted, kLookupsTogether> keys;
   for (size_t i = 0; i < lookups.size(); ++i) {
     const uint64_t hash = table::Table::HashKey(lookups[i].key);
     points.Prefetch(PointTable::HashOf(hash, family));
+    hints[i].key_hash = hash;
     keys[i] = {.number = i, .key = lookups[i].key, .hash = hash};
   }
   const auto others =
@@ -79,7 +82,7 @@ void PrefetchLookups(const PointTable& points, const ReadState& state, uint16_t 
     wanted = wanted.first(PrefetchInMemtables(*memtables, family, bound, lookups, wanted));
   }
   const lsm::Family* const tables = state.version().family(family);
-  if (tables != nullptr && !wanted.empty()) PrefetchInTables(*tables, bound, wanted, places);
+  if (tables != nullptr && !wanted.empty()) PrefetchInTables(*tables, bound, wanted, hints);
 }
 
 }  // namespace nokv

@@ -24,9 +24,14 @@ struct BottomPlace {
   const table::Block* block = nullptr;   // Null: the table doesn't have the key.
 };
 
-// Takes at most kLookupsTogether lookups. `places` has one element for each of them.
+// The results of the prefetch that a lookup can use again.
+struct LookupHint {
+  uint64_t key_hash = 0;
+  BottomPlace bottom;
+};
+
+// Takes at most kLookupsTogether lookups. `hints` has one element for each of them.
 void PrefetchLookups(const PointTable& points, const ReadState& state, uint16_t family,
-                     Sequence bound, std::span<const Lookup> lookups,
-                     std::span<BottomPlace> places);
+                     Sequence bound, std::span<const Lookup> lookups, std::span<LookupHint> hints);
 
 }  // namespace nokv

@@ -15,6 +15,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 namespace nokv {
@@ -28,6 +29,7 @@ class PointFiles {
   struct File {
     uint32_t segment = 0;
     std::shared_ptr<const log::ValueLogReader> reader;
+    std::string_view mapped = reader->mapped();
   };
 
   ~PointFiles() {

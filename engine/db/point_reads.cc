@@ -8,10 +8,11 @@
 
 namespace nokv {
 
-PointTable::Wanted DBImpl::PointOf(uint16_t family, std::string_view key, Sequence bound) const {
+PointTable::Wanted DBImpl::PointOf(uint16_t family, std::string_view key, uint64_t key_hash,
+                                   Sequence bound) const {
   return {.key = key,
           .family = family,
-          .hash = PointTable::HashOf(table::Table::HashKey(key), family),
+          .hash = PointTable::HashOf(key_hash, family),
           .bound = bound,
           .verify = options_.verify_reads};
 }
@@ -19,19 +20,24 @@ PointTable::Wanted DBImpl::PointOf(uint16_t family, std::string_view key, Sequen
 // Doesn't use the point table in these cases:
 // - `state` is no longer the current one. It may lack a memtable in which a range with the key is
 //   deleted.
-// - Values may have to be read from the disk. Now and then, a normal read checks whether this is so
-//   (read_ahead.h).
+// - Values come from the disk (read_ahead.h).
 // - Options::paranoid_reads is set, or the thread's MemoryReads object forbids reads from the log.
 bool DBImpl::FindPoint(const ReadState& state, const PointTable::Wanted& wanted,
                        FoundValue* found) {
-  if (&state != state_.read_state() || options_.paranoid_reads || read_ahead_.IsDue() ||
+  if (&state != state_.read_state() || options_.paranoid_reads || read_ahead_.is_active() ||
       !MemoryReads::AllowsLogValue()) {
     return false;
   }
-  log::Record record;
-  if (!points_->Find(state, wanted, &record)) return false;
+  PointTable::Place place;
+  if (!points_->Find(state, wanted, &place)) return false;
   // If the value has moved meanwhile, `state` doesn't keep the new file open.
   if (&state != state_.read_state()) return false;
+  if (read_ahead_.TakeQuestion() && place.StartRead()) {
+    read_ahead_.Note(/*was_on_disk=*/true);
+    return false;
+  }
+  log::Record record;
+  if (!place.Read(wanted, &record)) return false;
   read_ahead_.Count(record.length);
   counters_.Add(Counter::kPointReads);
   if (record.expiry_ms != 0 && record.expiry_ms <= clock_.WallMillis()) return true;
@@ -58,7 +64,8 @@ void DBImpl::RememberPoint(const ReadState& state, const PointTable::Wanted& wan
   if (!buffer_.mutex().TryLock()) return;
   if (&state == state_.read_state()) {
     points_->Remember(wanted.hash, wanted.bound,
-                      {.segment = segment, .reader = space->second.reader}, offset);
+                      {.segment = segment, .reader = space->second.reader}, offset,
+                      version.entry.handle.record_bytes);
   }
   buffer_.mutex().Unlock();
 }
@@ -73,9 +80,16 @@ void DBImpl::RenewPoints() {
   PointTable::Retire(std::move(buckets));
 }
 
+void DBImpl::MakeRoomForPoints() {
+  MutexLock install(install_mutex_);
+  if (!points_->wants_room()) return;
+  EnlargePoints();
+  ChargeMemory();
+}
+
 // Writers continue meanwhile. Installs don't, so all copied positions stay valid.
 void DBImpl::EnlargePoints() {
-  const uint64_t keys = std::max(4 * state_.version()->entries(), 2 * points_->CountPositions());
+  const uint64_t keys = 4 * std::max(state_.version()->entries(), points_->CountPositions());
   PointTable::BucketsPtr buckets = points_->NewBuckets(keys);
   if (buckets == nullptr) return;
   {

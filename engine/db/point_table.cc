@@ -3,11 +3,12 @@
 #include "engine/base/check.h"
 #include "engine/base/epoch.h"
 #include "engine/base/injected_fault.h"
+#include "engine/base/prefetch.h"
+#include "engine/base/zeroed_memory.h"
 #include "engine/log/value_file.h"
 
 #include <algorithm>
 #include <bit>
-#include <cstdlib>
 #include <utility>
 
 namespace nokv {
@@ -16,20 +17,30 @@ namespace {
 constexpr size_t kSlotsPerBucket = 7;
 constexpr size_t kBucketsMin = 16;
 constexpr size_t kFirstBuckets = 16'384;  // 1 MiB, for 50,000 keys.
-constexpr size_t kGrowthMax = 1'024;      // From the first buckets to the last.
+constexpr size_t kGrowthMax = 256;        // From the first buckets to the last.
 constexpr size_t kBucketsPerPart = 128;
 
-// The bits of a slot: part of the key's hash | number of the file | offset / 8 | 1 if the record's
-// checksum was checked. An empty slot is 0. No record is at offset 0, so a used slot is never 0.
-constexpr int kOffsetBits = 28;
-constexpr int kNumberShift = 1 + kOffsetBits;
+// The bits of a slot: part of the key's hash | number of the file | offset / 8 | size | 1 if the
+// record's checksum was checked. An empty slot is 0. No record is at offset 0, so a used slot is
+// never 0.
+//
+// The size is rounded up, and only tells how much to prefetch. Without it, a read would wait for
+// the record's header, and then once more for its value.
+constexpr int kSizeShift = 1;
+constexpr int kSizeBits = 4;
+constexpr int kOffsetShift = kSizeShift + kSizeBits;
+constexpr int kOffsetBits = 27;
+constexpr int kNumberShift = kOffsetShift + kOffsetBits;
 constexpr int kTagShift = kNumberShift + PointFiles::kNumberBits;
 constexpr uint64_t kTagMask = ~uint64_t{0} << kTagShift;
 constexpr uint64_t kChecked = 1;
 constexpr uint64_t kOffsetEnd = uint64_t{8} << kOffsetBits;
+constexpr uint32_t kSizeStepBytes = kPrefetchBytesMax >> kSizeBits;
 
-constexpr uint64_t SlotFor(uint64_t hash, uint32_t number, uint64_t offset) {
-  return (hash & kTagMask) | uint64_t{number} << kNumberShift | offset / 8 << 1;
+constexpr uint64_t SlotFor(uint64_t hash, uint32_t number, uint64_t offset, uint32_t record_bytes) {
+  const uint64_t size = (std::min<uint64_t>(record_bytes, kPrefetchBytesMax) - 1) / kSizeStepBytes;
+  return (hash & kTagMask) | uint64_t{number} << kNumberShift | offset / 8 << kOffsetShift |
+         size << kSizeShift;
 }
 
 constexpr uint32_t NumberIn(uint64_t slot) {
@@ -37,7 +48,11 @@ constexpr uint32_t NumberIn(uint64_t slot) {
 }
 
 constexpr uint64_t OffsetIn(uint64_t slot) {
-  return (slot >> 1) % (uint64_t{1} << kOffsetBits) * 8;
+  return (slot >> kOffsetShift) % (uint64_t{1} << kOffsetBits) * 8;
+}
+
+constexpr uint32_t BytesIn(uint64_t slot) {
+  return static_cast<uint32_t>((slot >> kSizeShift) % (1 << kSizeBits) + 1) * kSizeStepBytes;
 }
 
 }  // namespace
@@ -52,16 +67,12 @@ class PointTable::Buckets {
 
   static_assert(sizeof(Bucket) == 64 && std::atomic<uint64_t>::is_always_lock_free);
 
-  // `memory` comes from calloc() and is one bucket larger than necessary, for the alignment.
-  Buckets(void* memory, size_t count, size_t count_min, size_t count_max)
+  Buckets(std::unique_ptr<ZeroedMemory> memory, size_t count, size_t count_min, size_t count_max)
       : can_grow(count < count_max),
         low_bits_(std::countr_zero(count_min)),
-        memory_(memory),
-        first_(reinterpret_cast<Bucket*>((reinterpret_cast<uintptr_t>(memory) + sizeof(Bucket)) /
-                                         sizeof(Bucket) * sizeof(Bucket))),
+        memory_(std::move(memory)),
+        first_(static_cast<Bucket*>(memory_->data())),
         mask_(count - 1) {}
-
-  ~Buckets() { std::free(memory_); }
 
   Buckets(const Buckets&) = delete;
   Buckets& operator=(const Buckets&) = delete;
@@ -91,7 +102,7 @@ class PointTable::Buckets {
   uint64_t HighBits(uint64_t hash) const { return hash >> kTagShift << low_bits_; }
 
   const int low_bits_;
-  void* const memory_;
+  const std::unique_ptr<ZeroedMemory> memory_;
   Bucket* const first_;
   const size_t mask_;
 
@@ -147,9 +158,9 @@ PointTable::BucketsPtr PointTable::NewBuckets(uint64_t keys) const {
   if (buckets_max_ < kBucketsMin) return nullptr;
   const size_t first = std::min(buckets_max_, std::max(kFirstBuckets, buckets_max_ / kGrowthMax));
   const size_t count = std::clamp(std::bit_ceil(2 * keys / kSlotsPerBucket), first, buckets_max_);
-  // calloc() returns zeroed pages, which take memory only once they are used.
-  void* const memory = std::calloc(count + 1, sizeof(Buckets::Bucket));
-  return BucketsPtr(memory == nullptr ? nullptr : new Buckets(memory, count, first, buckets_max_));
+  std::unique_ptr<ZeroedMemory> memory = ZeroedMemory::Allocate(count * sizeof(Buckets::Bucket));
+  if (memory == nullptr) return nullptr;
+  return BucketsPtr(new Buckets(std::move(memory), count, first, buckets_max_));
 }
 
 PointTable::BucketsPtr PointTable::Enlarge(BucketsPtr buckets, Sequence visible) {
@@ -234,7 +245,8 @@ void PointTable::Store(Buckets& buckets, uint64_t hash, uint64_t fresh) {
     }
   }
   if (slot == nullptr) {
-    slot = &bucket.slots[fresh / 2 % kSlotsPerBucket];  // The bucket is full: overwrite any slot.
+    // The bucket is full: overwrite any slot.
+    slot = &bucket.slots[(fresh >> kOffsetShift) % kSlotsPerBucket];
   } else {
     buckets.used += (fresh != 0 ? 1 : 0) - (content != 0 ? 1 : 0);
   }
@@ -242,7 +254,7 @@ void PointTable::Store(Buckets& buckets, uint64_t hash, uint64_t fresh) {
   if (buckets.is_crowded()) wants_room_.store(true, std::memory_order_relaxed);
 }
 
-void PointTable::NoteWrite(uint64_t hash, Sequence sequence, bool has_value) {
+void PointTable::NoteWrite(uint64_t hash, Sequence sequence, uint32_t record_bytes) {
   Buckets* const buckets = buckets_.load(std::memory_order_relaxed);
   if (buckets == nullptr) return;
   if (Injected(Fault::kPointKeptAfterWrite)) return;
@@ -251,18 +263,19 @@ void PointTable::NoteWrite(uint64_t hash, Sequence sequence, bool has_value) {
   // sequence.
   bucket.newest.store(sequence, std::memory_order_relaxed);
   const uint64_t offset = log::OffsetOf(sequence);
-  const bool has_place = has_value && active_file_ != PointFiles::kNone && offset < kOffsetEnd;
-  Store(*buckets, hash, has_place ? SlotFor(hash, active_file_, offset) : 0);
+  const bool has_place =
+      record_bytes > 0 && active_file_ != PointFiles::kNone && offset < kOffsetEnd;
+  Store(*buckets, hash, has_place ? SlotFor(hash, active_file_, offset, record_bytes) : 0);
 }
 
 void PointTable::Remember(uint64_t hash, Sequence bound, const PointFiles::File& file,
-                          uint64_t offset) {
+                          uint64_t offset, uint32_t record_bytes) {
   Buckets* const buckets = buckets_.load(std::memory_order_relaxed);
   if (buckets == nullptr || bound < buckets->begin || offset >= kOffsetEnd) return;
   if (buckets->Of(hash).newest.load(std::memory_order_relaxed) > bound) return;
   const uint32_t number = files_.NumberOf(file);
   if (number == PointFiles::kNone) return;
-  Store(*buckets, hash, SlotFor(hash, number, offset) | kChecked);
+  Store(*buckets, hash, SlotFor(hash, number, offset, record_bytes) | kChecked);
 }
 
 void PointTable::MoveValue(const PointFiles::Move& files, uint64_t hash, uint64_t from,
@@ -273,41 +286,53 @@ void PointTable::MoveValue(const PointFiles::Move& files, uint64_t hash, uint64_
   std::atomic<uint64_t>* const slot = FindSlot(buckets->Of(hash), hash, &content);
   // The key may have a newer value, in another place.
   if (slot == nullptr || NumberIn(content) != files.from || OffsetIn(content) != from) return;
-  slot->store(SlotFor(hash, files.to, to) | kChecked, std::memory_order_release);
+  slot->store(SlotFor(hash, files.to, to, BytesIn(content)) | kChecked, std::memory_order_release);
 }
 
-bool PointTable::Find(const ReadState& state, const Wanted& wanted, log::Record* record) const {
+bool PointTable::Find(const ReadState& state, const Wanted& wanted, Place* place) const {
   const Buckets* const buckets = buckets_.load(std::memory_order_acquire);
   if (buckets == nullptr || wanted.bound < buckets->begin) return false;
   Buckets::Bucket& bucket = buckets->Of(wanted.hash);
-  uint64_t content = 0;
-  std::atomic<uint64_t>* const slot = FindSlot(bucket, wanted.hash, &content);
+  place->slot_ = FindSlot(bucket, wanted.hash, &place->content_);
   // Load the sequence after the slot. If the slot was written after the reader's bound, the
   // sequence shows it.
-  if (slot == nullptr || bucket.newest.load(std::memory_order_relaxed) > wanted.bound) return false;
-  const PointFiles::File* const file = files_.Get(NumberIn(content));
-  if (file == nullptr || !IsUsed(state.version(), *file)) return false;
-  const std::string_view bytes = file->reader->mapped();
-  const uint64_t offset = OffsetIn(content);
-  if (offset >= bytes.size()) return false;
-  const bool is_whole = wanted.verify && (content & kChecked) == 0
-                            ? log::DecodeRecord(bytes.substr(offset),
-                                                log::MakePosition(file->segment, offset), record)
-                            : log::PeekRecordIn(bytes.substr(offset), record);
-  if (!is_whole || record->kind != log::RecordKind::kSet ||
-      record->column_family != wanted.family || record->key != wanted.key ||
-      IsInDeletedRange(state, wanted)) {
+  if (place->slot_ == nullptr || bucket.newest.load(std::memory_order_relaxed) > wanted.bound) {
     return false;
   }
-  if (wanted.verify && (content & kChecked) == 0) {
-    slot->compare_exchange_strong(content, content | kChecked, std::memory_order_relaxed);
+  place->file_ = files_.Get(NumberIn(place->content_));
+  if (place->file_ == nullptr) return false;
+  const std::string_view mapped = place->file_->mapped;
+  const uint64_t offset = OffsetIn(place->content_);
+  if (offset >= mapped.size()) return false;
+  place->bytes_ = mapped.substr(offset);
+  PrefetchBytes(place->bytes_.data(),
+                std::min<size_t>(BytesIn(place->content_), place->bytes_.size()));
+  return IsUsed(state.version(), *place->file_) && !IsInDeletedRange(state, wanted);
+}
+
+bool PointTable::Place::StartRead() const {
+  return file_->reader->StartReadAt(OffsetIn(content_), BytesIn(content_));
+}
+
+bool PointTable::Place::Read(const Wanted& wanted, log::Record* record) {
+  const bool needs_check = wanted.verify && (content_ & kChecked) == 0;
+  const bool is_whole =
+      needs_check
+          ? log::DecodeRecord(bytes_, log::MakePosition(file_->segment, OffsetIn(content_)), record)
+          : log::PeekRecordIn(bytes_, record);
+  if (!is_whole || record->kind != log::RecordKind::kSet ||
+      record->column_family != wanted.family || record->key != wanted.key) {
+    return false;
+  }
+  if (needs_check) {
+    slot_->compare_exchange_strong(content_, content_ | kChecked, std::memory_order_relaxed);
   }
   return true;
 }
 
 void PointTable::Prefetch(uint64_t hash) const {
   const Buckets* const buckets = buckets_.load(std::memory_order_acquire);
-  if (buckets != nullptr) __builtin_prefetch(&buckets->Of(hash));
+  if (buckets != nullptr) PrefetchLine(&buckets->Of(hash));
 }
 
 bool PointTable::PrefetchRecord(uint64_t hash) const {
@@ -316,11 +341,10 @@ bool PointTable::PrefetchRecord(uint64_t hash) const {
   if (buckets == nullptr || FindSlot(buckets->Of(hash), hash, &content) == nullptr) return false;
   const PointFiles::File* const file = files_.Get(NumberIn(content));
   if (file == nullptr) return false;
-  const std::string_view bytes = file->reader->mapped();
   const uint64_t offset = OffsetIn(content);
-  if (offset >= bytes.size()) return false;
-  constexpr size_t kFirstBytes = 1024;  // The record's length is in these bytes.
-  log::PrefetchBytes(bytes.data() + offset, std::min(kFirstBytes, bytes.size() - offset));
+  if (offset >= file->mapped.size()) return false;
+  const std::string_view record = file->mapped.substr(offset, BytesIn(content));
+  PrefetchPages(record.data(), record.size());
   return true;
 }
 

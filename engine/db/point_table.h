@@ -95,13 +95,14 @@ class PointTable {
   // Call when records are appended to a new segment.
   void SetActive(const std::shared_ptr<const log::Segment>& segment);
 
-  // Call when a record for a key was appended at `sequence`, before it becomes visible. If
-  // `has_value` is false, the key is removed from the table.
-  void NoteWrite(uint64_t hash, Sequence sequence, bool has_value);
+  // Call when a record for a key was appended at `sequence`, before it becomes visible.
+  // `record_bytes` is 0 if the record has no value. Then the key is removed from the table.
+  void NoteWrite(uint64_t hash, Sequence sequence, uint32_t record_bytes);
 
   // Adds the position of a value that a reader with this bound has found and checked. The reader's
   // state must still be the current one.
-  void Remember(uint64_t hash, Sequence bound, const PointFiles::File& file, uint64_t offset);
+  void Remember(uint64_t hash, Sequence bound, const PointFiles::File& file, uint64_t offset,
+                uint32_t record_bytes);
 
   // Call MoveFile() when the values of a segment have moved from the file of `old` to this one. It
   // needs no lock. Then call MoveValue() for each value, unless Move::to is kNone. Replace() must
@@ -122,10 +123,28 @@ class PointTable {
     bool verify = true;  // Check the record's checksum when it is first read.
   };
 
+  // Where the newest record of a key is, unless it belongs to another key with a similar hash.
+  class Place {
+   public:
+    // If the record is not in memory, starts to read it from the disk and returns true.
+    bool StartRead() const;
+
+    // Returns false if the record is damaged or belongs to another key.
+    bool Read(const Wanted& wanted, log::Record* record);
+
+   private:
+    friend class PointTable;
+
+    const PointFiles::File* file_ = nullptr;
+    std::string_view bytes_;  // From the record to the end of the mapping.
+    std::atomic<uint64_t>* slot_ = nullptr;
+    uint64_t content_ = 0;  // Of the slot.
+  };
+
   // Returns false if the table doesn't have the key, or must not be used with this state and bound.
   // After true, check that `state` is still the current one: otherwise the record may be in a file
   // that `state` doesn't keep open.
-  bool Find(const ReadState& state, const Wanted& wanted, log::Record* record) const;
+  bool Find(const ReadState& state, const Wanted& wanted, Place* place) const;
 
   // These functions load memory that Find() will need into the CPU cache. Call Prefetch() first:
   // PrefetchRecord() needs what it loads. PrefetchRecord() returns false if the table doesn't have

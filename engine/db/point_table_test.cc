@@ -48,8 +48,7 @@ void CheckRound(DB& db, int round, const ReadOptions& options = {}) {
   Check(db, options, [round](int i) { return std::optional(Value(i, round)); });
 }
 
-// Reads through the point table by one Check(), at least. A few reads don't use it, to find out
-// whether values are in memory.
+// Reads through the point table by one Check(), at least.
 constexpr uint64_t kReadsMin = kKeys;
 
 uint64_t PointReads(DB& db) { return db.GetStats().point_reads; }
@@ -124,7 +123,9 @@ TEST_CASE("places of values that have changed or moved lead to no old value", "[
     for (int i = 0; i < kKeys; i += 2) REQUIRE_OK(db.Del(Key(i)));
     REQUIRE_OK(db.CompactRange(kDefaultColumnFamily, "", ""));
     const uint64_t before = PointReads(db);
+    const uint64_t log_bytes = db.GetStats().segment_bytes;
     REQUIRE(*db.RunValueLogGC(0.1) > 0);
+    REQUIRE(db.GetStats().segment_bytes < log_bytes * 3 / 4);  // The old files no longer count.
     Check(db, {}, odd);
     // Two reads of each value. Without a known place, only the second would count.
     REQUIRE(PointReads(db) >= before + kReadsMin * 3 / 4);
@@ -169,6 +170,28 @@ TEST_CASE("places stay known when the table is enlarged", "[points]") {
   REQUIRE(PointReads(db) >= before + kReads * 9 / 10);
 }
 
+TEST_CASE("a crowded table grows before the next flush, and all reads use it", "[points]") {
+  GroupBench bench;
+  bench.options.groups = false;
+  bench.options.memory_bytes = 512 << 20;
+  bench.options.segment_bytes_max = 64 << 20;
+  bench.options.log_distance_bytes_max = 1 << 30;
+  bench.Open();
+  DB& db = *bench.db;
+  constexpr int kManyKeys = 160'000;  // The first table has 114,688 slots.
+  const std::string value(100, 'v');
+  for (int i = 0; i < kManyKeys; ++i) {
+    REQUIRE_OK(db.Set(fmt::format("{}", i), value));
+    if (i % 1000 == 0) bench.executor.RunUntilIdle();
+  }
+  REQUIRE(db.GetStats().flushes == 0);
+  std::vector<std::string> keys;
+  for (int i = 0; i < kManyKeys; i += 16) keys.push_back(fmt::format("{}", i));
+  const uint64_t before = PointReads(db);
+  REQUIRE_OK(db.MultiGet({}, std::vector<std::string_view>(keys.begin(), keys.end())).status());
+  REQUIRE(PointReads(db) - before >= keys.size() * 97 / 100);
+}
+
 TEST_CASE("an expired value is not found, although its place is known", "[points]") {
   GroupBench bench;
   bench.options.groups = false;
@@ -202,7 +225,7 @@ TEST_CASE("numbers of files are used again only when no place refers to them", "
 
     bool StartRead(uint32_t, uint32_t, uint32_t) const override { return false; }
 
-    const char* Prefetch(uint32_t, uint32_t) const override { return nullptr; }
+    bool StartReadAt(uint64_t, uint32_t) const override { return false; }
 
     void PrefetchPlace(uint32_t) const override {}
 

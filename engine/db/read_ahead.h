@@ -21,31 +21,21 @@ class ReadAhead {
   // True if values were recently read from disk.
   bool is_active() const { return left_.load(std::memory_order_relaxed) > 0; }
 
-  // True if the reader should ask about the next value.
-  bool IsDue() const { return is_active() || pages_ >= kPagesPerQuestion; }
-
-  // Like IsDue(), but false while values come from the disk. A reader that needs no value should
-  // then ask about one that it has found, because readers don't use the point table until one has
-  // asked.
-  bool IsAnswerMissing() const { return !is_active() && pages_ >= kPagesPerQuestion; }
-
-  // Call this if there is nothing to ask about, because the value is in a table. Otherwise readers
-  // of such values would never use the point table again.
-  void SkipQuestion() const {
-    if (IsAnswerMissing()) pages_ = 0;
+  // True if the reader should ask about the next value. Then the count of pages restarts.
+  bool TakeQuestion() const {
+    if (!is_active() && pages_ < kPagesPerQuestion) return false;
+    pages_ = 0;
+    return true;
   }
 
   // Call for each value that is read without asking. Counts pages, because a large value causes
   // more page faults, so that asking costs relatively less.
   void Count(size_t bytes) const { pages_ += 1 + bytes / kPageBytes; }
 
-  // Like IsDue(), for a value of `bytes`. Also counts the value, or restarts the count if it
-  // returns true.
+  // Counts a value of `bytes`, and calls TakeQuestion().
   bool ShouldAsk(size_t bytes) const {
     Count(bytes);
-    if (!IsDue()) return false;
-    pages_ = 0;
-    return true;
+    return TakeQuestion();
   }
 
   // Like ShouldAsk(), for a reader that needs only this value. Such a reader gains nothing from an
@@ -82,7 +72,7 @@ class ReadAhead {
   static constexpr uint32_t kValuesPerSample = 2;
   static constexpr uint32_t kValuesAfterMiss = 128;
 
-  // Number of pages that this thread has read since ShouldAsk() last returned true, in all
+  // Number of pages that this thread has read since TakeQuestion() last returned true, in all
   // databases together. Each value counts as at least one page.
   inline static constinit thread_local size_t pages_ = 0;
 

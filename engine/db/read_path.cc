@@ -153,7 +153,7 @@ bool FoundVersion::StartRead() const {
 
 void DBImpl::StartRead(const FoundVersion& version, bool is_only_one) {
   const uint64_t bytes = version.stored_bytes();
-  if (bytes == 0) return read_ahead_.SkipQuestion();
+  if (bytes == 0) return;
   // Parts of long records are read from the mapping, one page fault after the other.
   const bool is_mapped = version.version != nullptr
                              ? version.version->is_part
@@ -168,11 +168,11 @@ void DBImpl::StartRead(const FoundVersion& version, bool is_only_one) {
 
 absl::Status DBImpl::Find(const ReadState& state, uint16_t family, std::string_view key,
                           Sequence bound, std::string* scratch, FoundValue* found) {
-  const PointTable::Wanted point = PointOf(family, key, bound);
+  const PointTable::Wanted point = PointOf(family, key, table::Table::HashKey(key), bound);
   if (FindPoint(state, point, found)) return absl::OkStatus();
   FoundVersion version;
   RETURN_IF_ERROR(FindVersion(state, family, key, bound, &version));
-  if (found->wants_value || read_ahead_.IsAnswerMissing()) StartRead(version, /*is_only_one=*/true);
+  if (found->wants_value) StartRead(version, /*is_only_one=*/true);
   RETURN_IF_ERROR(ReadVersion(version, scratch, found));
   RememberPoint(state, point, version, *found);
   return absl::OkStatus();
@@ -278,30 +278,29 @@ absl::StatusOr<size_t> DBImpl::LookUpSome(const CurrentState::Reading& reading, 
 
   const auto [state, bound] = reading;
   lookups = lookups.first(std::min(kLookupsTogether, lookups.size()));
-  std::array<BottomPlace, kLookupsTogether> places{};
-  PrefetchLookups(*points_, *state, family, bound, lookups, places);
+  std::array<LookupHint, kLookupsTogether> hints;
+  PrefetchLookups(*points_, *state, family, bound, lookups, hints);
   std::vector<Other> others;
   size_t count = 0;
   for (uint64_t bytes = 0; count < lookups.size() && bytes < kBytesTogether; ++count) {
     Lookup& lookup = lookups[count];
     hot_keys_.NoteRead(family, lookup.key);
-    const PointTable::Wanted point = PointOf(family, lookup.key, bound);
+    const PointTable::Wanted point = PointOf(family, lookup.key, hints[count].key_hash, bound);
     FoundValue found;
     if (FindPoint(*state, point, &found)) {
       SetResult(found, &lookup);
       continue;
     }
+    if (others.empty()) others.reserve(lookups.size() - count);
     FoundVersion& version = others.emplace_back(Other{&lookup, point, {}}).version;
-    RETURN_IF_ERROR(FindVersion(*state, family, lookup.key, bound, &version, places[count]));
+    RETURN_IF_ERROR(FindVersion(*state, family, lookup.key, bound, &version, hints[count].bottom));
     if (!lookup.wants_value) continue;
     if (version.reader != nullptr) version.reader->PrefetchPlace(version.entry.handle.ordinal);
     bytes += version.stored_bytes();
   }
   // Start all reads before waiting for the first.
   for (const Other& other : others) {
-    if (other.lookup->wants_value || read_ahead_.IsAnswerMissing()) {
-      StartRead(other.version, others.size() == 1);
-    }
+    if (other.lookup->wants_value) StartRead(other.version, others.size() == 1);
   }
   for (const Other& other : others) {
     std::string& copy = copies->front();

@@ -123,8 +123,9 @@ class MemtableSet {
   // Returns the handle by which tables refer to the record that `reference` points to.
   absl::StatusOr<table::ValueHandle> FindReferred(const log::PartReference& reference) const;
 
-  void Prefetch(const lsm::MemVersion& version) const {
-    SegmentOfVersion(version)->PrefetchAt(log::OffsetOf(version.sequence), version.record_bytes);
+  // The address of the version's record. Null if the log is not mapped.
+  const char* Locate(const lsm::MemVersion& version) const {
+    return SegmentOfVersion(version)->LocateAt(log::OffsetOf(version.sequence));
   }
 
   // If the value is not in memory, starts to read it from disk and returns true.

@@ -17,6 +17,10 @@ void AddTables(const lsm::Version& version, Stats* stats) {
       }
     }
   }
+  for (const auto& [number, space] : version.segments()) {
+    if (space.value_file == 0) stats->segment_bytes += space.size_bytes;
+  }
+  for (const auto& [number, file] : version.value_files()) stats->segment_bytes += file.size_bytes;
   stats->value_bytes_live = version.live_value_bytes();
   const uint64_t on_disk = version.segment_bytes();
   stats->value_bytes_dead =
@@ -60,9 +64,9 @@ Stats DBImpl::GetStats() {
   AddTables(*state_.version(), &stats);
   for (const SegmentInfo& segment : ListSegments()) {
     ++stats.segments;
-    stats.segment_bytes += segment.size_bytes;
     if (!segment.flushed) stats.unflushed_log_bytes += segment.size_bytes;
   }
+  stats.segment_bytes += stats.unflushed_log_bytes;
   if (const auto names = files_.List(options_.directory); names.ok()) {
     for (const std::string& name : *names) {
       const auto size = files_.FileSize(vfs::JoinPath(options_.directory, name));

@@ -1,6 +1,7 @@
 #include "engine/db/user_iterator.h"
 
 #include "engine/base/memory_reads.h"
+#include "engine/base/prefetch.h"
 #include "engine/db/stored_value.h"
 
 #include <algorithm>
@@ -42,7 +43,7 @@ void UserIterator::AddSources(const ReadState& state, uint16_t family) {
     }
     if (number > 0 && !level.empty()) {
       sources_.push_back(
-          {lsm::NewTableSource(lsm::NewLevelIterator(level, true), bound_), nullptr});
+          {lsm::NewTableSource(lsm::NewBorrowingLevelIterator(level), bound_), nullptr});
     }
   }
 }
@@ -179,7 +180,7 @@ UserIterator::Source* UserIterator::PickSource(Direction direction) {
 void UserIterator::MovePast(const Row& row, Source* picked, Direction direction) {
   const auto move = [&](Source* source) {
     if (direction == Direction::kForward) {
-      source->iterator->NextAfter(row.key);
+      source->iterator->NextAfter(row.key.view());
     } else {
       source->iterator->Prev();
     }
@@ -198,7 +199,7 @@ bool UserIterator::PrepareRowTowards() {
       break;
     }
     Row& row = RowAt(count_);
-    row.key.assign(picked->iterator->key());
+    row.key.Assign(picked->iterator->key());
     const bool is_visible = MakeRow(*picked, &row);
     MovePast(row, picked, direction);
     if (!is_visible) continue;
@@ -249,7 +250,7 @@ bool UserIterator::MakeRow(const Source& source, Row* row) {
   row->memtables = nullptr;
   row->version = nullptr;
   row->reader = nullptr;
-  row->record = nullptr;
+  row->record = {};
   row->loaded = Loaded::kNothing;
   return source.memtables != nullptr ? MakeMemRow(source, row) : MakeTableRow(source, row);
 }
@@ -259,6 +260,7 @@ bool UserIterator::MakeMemRow(const Source& source, Row* row) {
   if (version.is_delete) return false;
   row->memtables = source.memtables;
   row->version = &version;
+  row->is_part = version.is_part;
   if (!version.has_expiry) return true;
   const absl::Status loaded = LoadValue(row);
   if (!loaded.ok()) {
@@ -305,25 +307,28 @@ void UserIterator::Prefetch(Row& row) {
     if (was_on_disk) return;
   }
   if (row.reader != nullptr) {
-    row.record = row.reader->Prefetch(row.handle.ordinal, row.handle.record_bytes);
+    row.record = row.reader->Locate(row.handle.ordinal, row.handle.record_bytes);
   } else {
-    row.memtables->Prefetch(*row.version);
+    // This process has written or checked the records of memtables.
+    row.record = {.bytes = row.memtables->Locate(*row.version), .is_checked = true};
   }
+  if (row.record.bytes != nullptr) PrefetchBytes(row.record.bytes, row.record_bytes());
 }
 
 bool UserIterator::StartRead(const Row& row) {
   if (row.reader == nullptr) return row.memtables->StartRead(*row.version);
-  return reads_.Start(*row.reader, {row.key, row.is_part, row.handle, row.part});
+  return reads_.Start(*row.reader, {row.key.view(), row.is_part, row.handle, row.part});
 }
 
 bool UserIterator::PeekValue(Row* row) {
-  const bool may_peek = row->record != nullptr && !context_.checks.again && !row->is_part &&
+  const bool may_peek = row->record.bytes != nullptr && row->record.is_checked &&
+                        !context_.checks.again && !row->is_part &&
                         !context_.read_ahead->is_active() && MemoryReads::AllowsLogValue();
   if (!may_peek ||
-      !log::PeekPlainValue(row->record, row->handle.record_bytes, row->key, &row->value)) {
+      !log::PeekPlainValue(row->record.bytes, row->record_bytes(), row->key.view(), &row->value)) {
     return false;
   }
-  NotePlace(*row);
+  if (row->reader != nullptr) NotePlace(*row);
   row->loaded = Loaded::kAll;
   return true;
 }
@@ -333,7 +338,7 @@ absl::Status UserIterator::LoadValue(Row* row) {
   log::ReadChecks checks = context_.checks;
   checks.copy = context_.read_ahead->is_active();
   if (row->reader != nullptr) {
-    const StoredValue stored{row->key, row->is_part, row->handle, row->part};
+    const StoredValue stored{row->key.view(), row->is_part, row->handle, row->part};
     ASSIGN_OR_RETURN(row->value, ReadStored(*row->reader, stored, checks, &row->bytes));
     NotePlace(*row);
   } else {
@@ -355,7 +360,8 @@ void UserIterator::NotePlace(const Row& row) {
   scattered_reads_ += context_.read_ahead->is_active() ? kScatteredReadsOnDisk : 1;
   if (scattered_reads_ < kScatteredReadsPerNote) return;
   const uint32_t reads = std::exchange(scattered_reads_, 0);
-  state_->owner().OnScatteredReads(state_->version(), options_.column_family.id, row.key, reads);
+  state_->owner().OnScatteredReads(state_->version(), options_.column_family.id, row.key.view(),
+                                   reads);
 }
 
 absl::Status UserIterator::LoadHead(Row* row) {

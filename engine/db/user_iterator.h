@@ -9,6 +9,7 @@
 #pragma once
 
 #include "engine/base/clock.h"
+#include "engine/base/key_buffer.h"
 #include "engine/db/ordered_reads.h"
 #include "engine/db/read_ahead.h"
 #include "engine/db/read_state.h"
@@ -46,7 +47,7 @@ class UserIterator final : public Iterator {
   void Next() override;
   void Prev() override;
 
-  std::string_view key() const override { return rows_[first_].key; }
+  std::string_view key() const override { return rows_[first_].key.view(); }
 
   std::string_view value() override;
   std::string_view value_head() override;
@@ -71,14 +72,14 @@ class UserIterator final : public Iterator {
 
   // One visible row. Its value is read when the user asks for it, unless it came with the key.
   struct Row {
-    std::string key;
+    KeyBuffer key;
     uint64_t expiry_ms = 0;
     const MemtableSet* memtables = nullptr;  // Where `version` is from, or null.
     const lsm::MemVersion* version = nullptr;
     const log::ValueLogReader* reader = nullptr;
     table::ValueHandle handle;
-    const char* record = nullptr;  // From ValueLogReader::Prefetch().
-    ValuePart part;                // Where the value is in that record, if is_part.
+    log::MappedRecord record;  // Set by Prefetch().
+    ValuePart part;            // Where the value is in that record, if is_part.
     bool is_part = false;
     std::string bytes;       // Holds an inline value, one read by pread, or a head.
     std::string_view value;  // The part that is loaded.
@@ -89,6 +90,10 @@ class UserIterator final : public Iterator {
       if (loaded == Loaded::kAll) return value.size();
       if (version != nullptr) return version->record_bytes;
       return is_part ? part.size : handle.record_bytes;
+    }
+
+    uint32_t record_bytes() const {
+      return version != nullptr ? version->record_bytes : handle.record_bytes;
     }
   };
 

@@ -1,5 +1,6 @@
 #include "engine/db/value_sorter.h"
 
+#include "engine/base/prefetch.h"
 #include "engine/db/stored_value.h"
 #include "engine/log/part.h"
 
@@ -54,7 +55,8 @@ void ValueSorter::StartReadsAfter(std::string_view key) {
   if (bytes == 0) return;
   const log::ValueLogReader& reader = *readers_.at(segment);
   if (!read_ahead_.is_active()) {
-    reader.Prefetch(ordinal, bytes);
+    const log::MappedRecord record = reader.Locate(ordinal, bytes);
+    if (record.bytes != nullptr) PrefetchBytes(record.bytes, bytes);
   } else if (bytes <= log::kWholeBytesMax) {
     // With little memory, the value may have been read and dropped again. Waiting for one such
     // value after another would take so long that more of them are dropped.

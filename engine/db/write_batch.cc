@@ -16,19 +16,30 @@ constexpr uint8_t kHasTTL = 0x40;
 void WriteBatch::Add(const Change& change) {
   const bool has_part = change.part.index != 0;
   const bool has_ttl = change.ttl != absl::InfiniteDuration();
-  bytes_.push_back(static_cast<char>(static_cast<uint8_t>(change.kind) | (has_part ? kHasPart : 0) |
-                                     (has_ttl ? kHasTTL : 0)));
+  char head[1 + 7 * kVarintMaxBytes + sizeof(change.part.head_bytes)];
+  char* to = head;
+  *to++ = static_cast<char>(static_cast<uint8_t>(change.kind) | (has_part ? kHasPart : 0) |
+                            (has_ttl ? kHasTTL : 0));
   if (has_part) {
-    PutVarint(bytes_, change.part.group);
-    PutVarint(bytes_, change.part.index);
-    PutVarint(bytes_, change.part.offset);
-    PutFixed(bytes_, change.part.head_bytes);
+    to = EncodeVarint(to, change.part.group);
+    to = EncodeVarint(to, change.part.index);
+    to = EncodeVarint(to, change.part.offset);
+    StoreFixed(to, change.part.head_bytes);
+    to += sizeof(change.part.head_bytes);
   }
-  if (has_ttl) PutFixed(bytes_, absl::ToInt64Milliseconds(change.ttl));
-  PutVarint(bytes_, change.column_family.id);
-  PutVarint(bytes_, change.expiry_ms);
-  PutLengthPrefixed(bytes_, change.key);
-  PutLengthPrefixed(bytes_, change.value);
+  if (has_ttl) {
+    StoreFixed(to, absl::ToInt64Milliseconds(change.ttl));
+    to += sizeof(int64_t);
+  }
+  to = EncodeVarint(to, change.column_family.id);
+  to = EncodeVarint(to, change.expiry_ms);
+  to = EncodeVarint(to, change.key.size());
+  char value_size[kVarintMaxBytes];
+  const char* const value_size_end = EncodeVarint(value_size, change.value.size());
+  AppendPieces(bytes_, {{head, static_cast<size_t>(to - head)},
+                        change.key,
+                        {value_size, static_cast<size_t>(value_size_end - value_size)}});
+  bytes_.append(change.value);
   ++count_;
 }
 

@@ -161,7 +161,9 @@ absl::Status WriteBuffer::StartSegment(uint64_t room_bytes) {
   context_.points.SetActive(log_->active());
   active_->add_log_bytes(sealed_bytes);
   context_.state.UpdateThrottle();
-  background_->Schedule();  // The next spare segment can be prepared.
+  // The next spare segment can be prepared. A crowded point table would lose keys until the next
+  // flush.
+  background_->Schedule({.points = context_.points.wants_room()});
   // Don't leave the sync to the flush, which would wait for many segments at once.
   log_->SyncTo(log::MakePosition(log_->active()->number(), 0), [this](const absl::Status& synced) {
     if (!synced.ok()) context_.failures.NoteFatal(synced);
@@ -199,7 +201,7 @@ absl::Status WriteBuffer::Append(log::RecordDraft& draft, std::string_view key,
   const absl::Status status = log_->Append(draft, key, value);
   // After a failure the log may end with an incomplete record, so nothing may be appended.
   if (!status.ok()) context_.failures.NoteFatal(status);
-  context_.counters.Add(Counter::kLogBytes, draft.aligned_bytes());
+  context_.counters.AddAlone(Counter::kLogBytes, draft.aligned_bytes());
   return status;
 }
 
@@ -227,7 +229,7 @@ void WriteBuffer::Index(const log::RecordDraft& draft, std::string_view key, std
   version.has_expiry = (draft.flags() & log::kHasExpiry) != 0;
   active_->Add(memtable, key, hash, version);
   context_.points.NoteWrite(PointTable::HashOf(hash, draft.column_family()), sequence,
-                            draft.kind() == log::RecordKind::kSet);
+                            draft.kind() == log::RecordKind::kSet ? draft.length() : 0);
 }
 
 // --- Bulk loads.

@@ -122,6 +122,13 @@ log::RecordDraft DBImpl::MakeDraft(const Change& change, bool in_batch) const {
                            .value = change.value});
 }
 
+void DBImpl::PrefetchIndexes(uint16_t family, uint64_t key_hash) const {
+  const EpochGuard guard;
+  points_->Prefetch(PointTable::HashOf(key_hash, family));
+  const lsm::MemTable* const memtable = state_.read_state()->memtable_sets().front()->table(family);
+  if (memtable != nullptr) memtable->PrefetchSlot(key_hash);
+}
+
 absl::Status DBImpl::Apply(const Change& change, const WriteOptions& options) {
   const bool has_ttl = change.ttl != absl::InfiniteDuration();
   if (!options.marks.empty() || change.part.index != 0 || has_ttl) {
@@ -133,8 +140,9 @@ absl::Status DBImpl::Apply(const Change& change, const WriteOptions& options) {
   const uint64_t bytes = change.key.size() + change.value.size();
   const bool only_deletes = change.kind != ChangeKind::kSet;
   RETURN_IF_ERROR(Admit(bytes, only_deletes, options));
-  log::RecordDraft draft = MakeDraft(change, false);
   const uint64_t hash = table::Table::HashKey(change.key);
+  PrefetchIndexes(change.column_family.id, hash);
+  log::RecordDraft draft = MakeDraft(change, false);
   log::Position end = 0;
   {
     MutexLock lock(buffer_.mutex());

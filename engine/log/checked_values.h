@@ -13,11 +13,20 @@ namespace nokv::log {
 
 class CheckedValues {
  public:
+  // Reads the bits without a cache miss for the object. Valid as long as the object.
+  struct View {
+    const std::atomic<uint64_t>* words = nullptr;
+
+    bool Contains(uint32_t ordinal) const {
+      return (words[ordinal / 64].load(std::memory_order_relaxed) & BitOf(ordinal)) != 0;
+    }
+  };
+
   explicit CheckedValues(size_t ordinals) : words_((ordinals + 63) / 64) {}
 
-  bool Contains(uint32_t ordinal) const {
-    return (words_[ordinal / 64].load(std::memory_order_relaxed) & BitOf(ordinal)) != 0;
-  }
+  View view() const { return {words_.data()}; }
+
+  bool Contains(uint32_t ordinal) const { return view().Contains(ordinal); }
 
   void Add(uint32_t ordinal) {
     words_[ordinal / 64].fetch_or(BitOf(ordinal), std::memory_order_relaxed);

@@ -14,11 +14,8 @@ constexpr size_t kFlagsAt = 19;
 constexpr size_t kKeySizeAt = 20;
 
 uint32_t FinishCrc(uint32_t body_crc, uint32_t length, Position durable, Position position) {
-  char tail[20];
-  StoreFixed(tail, length);
-  StoreFixed(tail + 4, durable);
-  StoreFixed(tail + 12, position);
-  return ExtendCrc32c(body_crc, {tail, sizeof(tail)});
+  const uint32_t crc = ExtendCrc32cWith32(body_crc, length);
+  return ExtendCrc32cWith64(ExtendCrc32cWith64(crc, durable), position);
 }
 
 // Parses the fields and sets the views. Returns false if the sizes contradict each other.
@@ -78,15 +75,17 @@ RecordDraft::RecordDraft(const Fields& fields)
   header_bytes_ = kRecordHeaderBytes + (has_expiry ? 8 : 0);
   length_ = static_cast<uint32_t>(header_bytes_ + fields.key.size() + fields.value.size());
   StoreFixed(header_ + kLengthAt, length_);
-  StoreFixed(header_ + kFamilyAt, fields.column_family);
-  header_[kKindAt] = static_cast<char>(fields.kind);
-  header_[kFlagsAt] = static_cast<char>(fields.flags);
-  StoreFixed(header_ + kKeySizeAt, fields.kind == RecordKind::kBatch
-                                       ? fields.count
-                                       : static_cast<uint32_t>(fields.key.size()));
-  if (has_expiry) StoreFixed(header_ + kRecordHeaderBytes, fields.expiry_ms);
-
-  uint32_t crc = Crc32c({header_ + kBodyAt, header_bytes_ - kBodyAt});
+  const uint64_t key_size = fields.kind == RecordKind::kBatch ? fields.count : fields.key.size();
+  const uint64_t body = uint64_t{fields.column_family} << 8 * (kFamilyAt - kBodyAt) |
+                        uint64_t{static_cast<uint8_t>(fields.kind)} << 8 * (kKindAt - kBodyAt) |
+                        uint64_t{fields.flags} << 8 * (kFlagsAt - kBodyAt) |
+                        key_size << 8 * (kKeySizeAt - kBodyAt);
+  StoreFixed(header_ + kBodyAt, body);
+  uint32_t crc = ExtendCrc32cWith64(0, body);
+  if (has_expiry) {
+    StoreFixed(header_ + kRecordHeaderBytes, fields.expiry_ms);
+    crc = ExtendCrc32cWith64(crc, fields.expiry_ms);
+  }
   crc = ExtendCrc32c(crc, fields.key);
   body_crc_ = ExtendCrc32c(crc, fields.value);
 }

@@ -2,6 +2,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/injected_fault.h"
+#include "engine/base/prefetch.h"
 
 #include <algorithm>
 #include <utility>
@@ -101,6 +102,10 @@ absl::Status Segment::Append(const RecordDraft& draft, std::string_view key,
   const std::string_view pieces[] = {draft.header(), key, value};
   RETURN_IF_ERROR(file_->Write(size_, pieces));
   size_ += draft.aligned_bytes();
+  // Later appends would wait for this memory, under the write lock.
+  if (data_ != nullptr && size_ + 2 * kPrefetchBytesMax <= capacity_) {
+    PrefetchBytes(data_ + size_ + kPrefetchBytesMax, draft.aligned_bytes());
+  }
   return absl::OkStatus();
 }
 
@@ -149,10 +154,15 @@ absl::Status Segment::WriteFooter(Position durable) {
   RETURN_IF_ERROR(file_->Write(size_, std::span(&piece, 1)));
   size_ += kTrailerBytes;
   sealed_ordinals_ = static_cast<uint32_t>(ordinals_.size());
-  checked_ = std::make_unique<CheckedValues>(sealed_ordinals_);
-  loaded_data_.store(ordinals_.data(), std::memory_order_release);
+  PublishOffsets(ordinals_.data());
   sealed_.store(true, std::memory_order_release);
   return absl::OkStatus();
+}
+
+void Segment::PublishOffsets(const uint32_t* offsets) const {
+  checked_ = std::make_unique<CheckedValues>(sealed_ordinals_);
+  PublishPlaces(sealed_ordinals_, {mapped().substr(0, size_), offsets, checked_->view()});
+  loaded_data_.store(offsets, std::memory_order_release);
 }
 
 absl::Status Segment::FinishSeal() {
@@ -172,6 +182,7 @@ absl::Status Segment::Sync() {
 void Segment::ForgetSeal(std::vector<uint32_t> ordinals) {
   ordinals_ = std::move(ordinals);
   sealed_ordinals_ = 0;
+  PublishPlaces(0, {});
   loaded_data_.store(nullptr, std::memory_order_release);
   sealed_.store(false, std::memory_order_release);
 }
@@ -230,8 +241,7 @@ absl::StatusOr<std::span<const uint32_t>> Segment::Ordinals() const {
         CheckRecord(bytes, MakePosition(number(), footer_offset_), name_, footer_offset_, &footer));
     loaded_.resize(sealed_ordinals_);
     std::memcpy(loaded_.data(), footer.value.data(), footer.value.size());
-    checked_ = std::make_unique<CheckedValues>(sealed_ordinals_);
-    loaded_data_.store(loaded_.data(), std::memory_order_release);
+    PublishOffsets(loaded_.data());
   }
   return std::span<const uint32_t>(loaded_data_.load(std::memory_order_relaxed), sealed_ordinals_);
 }
@@ -285,16 +295,7 @@ bool Segment::StartRead(uint32_t ordinal, uint32_t begin, uint32_t size) const {
 
 void Segment::PrefetchPlace(uint32_t ordinal) const {
   const uint32_t* const offsets = sealed_offsets();
-  if (offsets != nullptr && ordinal < sealed_ordinals_) __builtin_prefetch(offsets + ordinal);
-}
-
-const char* Segment::Prefetch(uint32_t ordinal, uint32_t record_bytes) const {
-  const uint32_t* const offsets = sealed_offsets();
-  if (data_ == nullptr || offsets == nullptr || ordinal >= sealed_ordinals_) return nullptr;
-  const uint64_t offset = offsets[ordinal];
-  if (offset + record_bytes > size_) return nullptr;
-  PrefetchBytes(data_ + offset, record_bytes);
-  return checked_->Contains(ordinal) ? data_ + offset : nullptr;
+  if (offsets != nullptr && ordinal < sealed_ordinals_) PrefetchLine(offsets + ordinal);
 }
 
 absl::StatusOr<Record> Segment::ReadAt(uint32_t offset, uint32_t record_bytes, std::string* scratch,

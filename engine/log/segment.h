@@ -103,6 +103,8 @@ class Segment final : public ValueLogReader {
 
   absl::Status Sync();
 
+  void StartSync() { file_->StartSync(); }
+
   // Makes this an unsealed segment again. `ordinals` are the offsets of its values. Recovery needs
   // this if the footer reached the disk, but some records before it did not.
   void ForgetSeal(std::vector<uint32_t> ordinals);
@@ -119,7 +121,6 @@ class Segment final : public ValueLogReader {
                                            Position* position, std::string* scratch) const override;
   uint64_t OffsetOf(uint32_t ordinal) const override;
   bool StartRead(uint32_t ordinal, uint32_t begin, uint32_t size) const override;
-  const char* Prefetch(uint32_t ordinal, uint32_t record_bytes) const override;
 
   void PrefetchPlace(uint32_t ordinal) const override;
 
@@ -139,11 +140,14 @@ class Segment final : public ValueLogReader {
   absl::StatusOr<Record> ReadCheckedAt(uint32_t offset, uint32_t record_bytes,
                                        std::string* scratch) const;
 
-  void PrefetchAt(uint32_t offset, uint32_t record_bytes) const {
-    if (data_ != nullptr) PrefetchBytes(data_ + offset, record_bytes);
+  // The address of the record at `offset`. Null if the file is not mapped.
+  const char* LocateAt(uint32_t offset) const {
+    return data_ == nullptr ? nullptr : data_ + offset;
   }
 
-  bool StartReadAt(uint64_t offset, uint32_t size) const { return file_->StartRead(offset, size); }
+  bool StartReadAt(uint64_t offset, uint32_t size) const override {
+    return file_->StartRead(offset, size);
+  }
 
   // Asks the system to read the whole file. Call this before reading all records.
   void ReadAhead() const { file_->ReadAhead(); }
@@ -198,6 +202,9 @@ class Segment final : public ValueLogReader {
   // Offsets of the values, by ordinal. Null until the segment is sealed. If it was already sealed
   // when it was opened, null until the footer has been read.
   const uint32_t* sealed_offsets() const { return loaded_data_.load(std::memory_order_acquire); }
+
+  // Lets readers use `offsets`, which has sealed_ordinals_ elements.
+  void PublishOffsets(const uint32_t* offsets) const;
 
   // Reads the trailer. Returns false if the file doesn't end with a valid one.
   absl::StatusOr<bool> FindSeal();

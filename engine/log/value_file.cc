@@ -2,6 +2,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/injected_fault.h"
+#include "engine/base/prefetch.h"
 #include "engine/log/checked_values.h"
 
 #include <algorithm>
@@ -210,8 +211,10 @@ struct ValueFile::State {
 
 class ValueFile::SegmentReader final : public ValueLogReader {
  public:
-  SegmentReader(const State& state, const SectionView& section)
-      : state_(state), section_(section) {}
+  SegmentReader(std::shared_ptr<const ValueFile> file, const SectionView& section)
+      : file_(std::move(file)), state_(*file_->state_), section_(section) {
+    PublishPlaces(section.ordinals, {mapped(), section.offsets, section.checked->view()});
+  }
 
   absl::StatusOr<Record> ReadValue(uint32_t ordinal, uint32_t record_bytes, ReadChecks checks,
                                    std::string* scratch) const override {
@@ -244,21 +247,17 @@ class ValueFile::SegmentReader final : public ValueLogReader {
     return offset != 0 && state_.file->StartRead(uint64_t{offset} + begin, size);
   }
 
+  bool StartReadAt(uint64_t offset, uint32_t size) const override {
+    return state_.file->StartRead(offset, size);
+  }
+
   void PrefetchPlace(uint32_t ordinal) const override {
     if (ordinal >= section_.ordinals) return;
     if (section_.offsets != nullptr) {
-      __builtin_prefetch(section_.offsets + ordinal);
+      PrefetchLine(section_.offsets + ordinal);
     } else {
-      __builtin_prefetch(section_.words + size_t{ordinal / 64} * kWordBytes);
+      PrefetchLine(section_.words + size_t{ordinal / 64} * kWordBytes);
     }
-  }
-
-  const char* Prefetch(uint32_t ordinal, uint32_t record_bytes) const override {
-    const char* const data = state_.file->data();
-    const uint64_t offset = section_.FindOffset(ordinal);
-    if (data == nullptr || offset == 0 || offset + record_bytes > state_.size_bytes) return nullptr;
-    PrefetchBytes(data + offset, record_bytes);
-    return section_.checked->Contains(ordinal) ? data + offset : nullptr;
   }
 
   std::string_view mapped() const override {
@@ -282,6 +281,7 @@ class ValueFile::SegmentReader final : public ValueLogReader {
                          section_.segment);
   }
 
+  const std::shared_ptr<const ValueFile> file_;
   const State& state_;
   const SectionView section_;
 };
@@ -338,14 +338,7 @@ std::shared_ptr<const ValueLogReader> ValueFile::ReaderOf(
       std::lower_bound(sections.begin(), sections.end(), segment,
                        [](const SectionView& s, uint32_t number) { return s.segment < number; });
   if (found == sections.end() || found->segment != segment) return nullptr;
-
-  struct Holder {
-    std::shared_ptr<const ValueFile> file;
-    SegmentReader reader;
-  };
-
-  auto holder = std::make_shared<Holder>(Holder{file, SegmentReader(*file->state_, *found)});
-  return {holder, &holder->reader};
+  return std::make_shared<SegmentReader>(file, *found);
 }
 
 std::vector<uint32_t> ValueFile::Segments() const {

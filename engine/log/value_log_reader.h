@@ -6,9 +6,11 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "engine/log/checked_values.h"
 #include "engine/log/record.h"
 #include "engine/vfs/file_system.h"
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -26,6 +28,11 @@ inline absl::StatusOr<std::string_view> ReadBytes(const vfs::SegmentFile& file, 
                                                   size_t size, bool copy, std::string* scratch) {
   return copy ? file.ReadCopy(offset, size, scratch) : file.Read(offset, size, scratch);
 }
+
+struct MappedRecord {
+  const char* bytes = nullptr;  // Null if the record is not mapped.
+  bool is_checked = false;      // An earlier read has checked it, so PeekPlainValue() can use it.
+};
 
 class ValueLogReader {
  public:
@@ -50,11 +57,21 @@ class ValueLogReader {
   // from disk and returns true. See vfs::SegmentFile::StartRead().
   virtual bool StartRead(uint32_t ordinal, uint32_t begin, uint32_t size) const = 0;
 
-  // Starts loading the record into the CPU cache. Returns its address if it is mapped and an
-  // earlier read has checked it, otherwise null. PeekPlainValue() can use the record there.
-  virtual const char* Prefetch(uint32_t ordinal, uint32_t record_bytes) const = 0;
+  // The same for bytes at an offset of the file.
+  virtual bool StartReadAt(uint64_t offset, uint32_t size) const = 0;
 
-  // Starts loading the index entry that Prefetch() needs to find the value. This is only a hint.
+  // Finds the record in the mapping, without touching it. Not virtual, because scans call it for
+  // each row, and consecutive rows are in different kinds of files.
+  MappedRecord Locate(uint32_t ordinal, uint32_t record_bytes) const {
+    if (ordinal >= ordinals_.load(std::memory_order_acquire)) return {};
+    const uint64_t offset =
+        places_.offsets != nullptr ? places_.offsets[ordinal] : OffsetOf(ordinal);
+    if (offset == 0 || offset + record_bytes > places_.mapped.size()) return {};
+    return {.bytes = places_.mapped.data() + offset,
+            .is_checked = places_.checked.Contains(ordinal)};
+  }
+
+  // Starts loading the index entry that Locate() needs to find the value. This is only a hint.
   virtual void PrefetchPlace(uint32_t ordinal) const = 0;
 
   // The mapping of the whole file. Empty if the file is not mapped.
@@ -64,15 +81,25 @@ class ValueLogReader {
 
   // The version of the file's format.
   virtual uint32_t format_version() const = 0;
-};
 
-// Prefetches the cache lines of [from, from + size), but at most 2 KiB. After that, the processor
-// detects the pattern and fetches the rest itself.
-inline void PrefetchBytes(const char* from, size_t size) {
-  constexpr size_t kLine = 64;
-  constexpr size_t kBytesMax = 32 * kLine;
-  const char* const end = from + (size < kBytesMax ? size : kBytesMax);
-  for (const char* p = from; p < end; p += kLine) __builtin_prefetch(p);
-}
+ protected:
+  struct Places {
+    std::string_view mapped;            // The records. Empty if the file is not mapped.
+    const uint32_t* offsets = nullptr;  // By ordinal, 0 for a missing value. Null: use OffsetOf().
+    CheckedValues::View checked;
+  };
+
+  // Lets Locate() find the values with lower ordinals than `ordinals`. Once there are readers, call
+  // this at most once.
+  void PublishPlaces(uint32_t ordinals, const Places& places) const {
+    places_ = places;
+    ordinals_.store(ordinals, std::memory_order_release);
+  }
+
+ private:
+  // Mutable, because a segment loads its places when it is first read.
+  mutable std::atomic<uint32_t> ordinals_{0};
+  mutable Places places_;
+};
 
 }  // namespace nokv::log

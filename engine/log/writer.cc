@@ -93,6 +93,10 @@ absl::Status Writer::SyncNames() {
 }
 
 absl::Status Writer::SyncSegments(const std::vector<std::shared_ptr<Segment>>& segments) {
+  if (segments.size() > 1) {
+    // Let the disk write all of them at once. Otherwise it would be idle between two syncs.
+    for (const std::shared_ptr<Segment>& segment : segments) segment->StartSync();
+  }
   for (const std::shared_ptr<Segment>& segment : segments) {
     if (segment->sealed()) {
       RETURN_IF_ERROR(segment->FinishSeal());

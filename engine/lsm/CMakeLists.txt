@@ -1,8 +1,8 @@
 # The log-structured merge tree: memtables, versions, the manifest, and what flush and compaction do.
 nokv_library(lsm
-  SOURCES compaction_job.cc compaction_picker.cc key_tree.cc internal_iterator.cc level_iterator.cc
-    manifest.cc memtable.cc memtable_source.cc placement.cc range_tombstones.cc version.cc
-    value_order.cc version_edit.cc version_filter.cc
+  SOURCES compaction_job.cc compaction_picker.cc internal_iterator.cc key_order.cc key_tree.cc
+    level_iterator.cc manifest.cc memtable.cc memtable_source.cc placement.cc range_tombstones.cc
+    value_order.cc version.cc version_edit.cc version_filter.cc
   DEPS nokv::base nokv::vfs nokv::log nokv::table)
 
 nokv_test(lsm_test

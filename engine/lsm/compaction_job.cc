@@ -37,16 +37,16 @@ absl::Status TableOutputs::Open() {
 }
 
 bool TableOutputs::EndsBefore(std::string_view key) const {
-  return builder_ != nullptr && key != last_key_ &&
+  return builder_ != nullptr &&
          (builder_->size_bytes() >= options_.table_bytes_target ||
-          builder_->value_bytes() >= options_.value_bytes_target);
+          builder_->value_bytes() >= options_.value_bytes_target) &&
+         key != builder_->last_key();
 }
 
 absl::Status TableOutputs::Add(const table::Entry& entry) {
   if (EndsBefore(entry.key)) RETURN_IF_ERROR(Cut(entry.key));
   if (builder_ == nullptr) RETURN_IF_ERROR(Open());
   builder_->Add(entry);
-  last_key_.assign(entry.key);
   return absl::OkStatus();
 }
 

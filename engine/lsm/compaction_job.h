@@ -73,7 +73,6 @@ class TableOutputs {
   size_t next_tombstone_ = 0;
   std::unique_ptr<vfs::WritableFile> file_;
   std::unique_ptr<table::TableBuilder> builder_;
-  std::string last_key_;
   uint64_t open_number_ = 0;
   std::vector<NewTable> tables_;
 };

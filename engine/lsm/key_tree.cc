@@ -1,6 +1,7 @@
 #include "engine/lsm/key_tree.h"
 
 #include "engine/base/check.h"
+#include "engine/base/prefetch.h"
 
 #include <algorithm>
 #include <array>
@@ -34,8 +35,8 @@ uint32_t CommonPrefix(std::string_view a, std::string_view b) {
 
 // Loads two cache lines, which hold a node with a key of up to 80 bytes.
 void Prefetch(const MemNode* node) {
-  __builtin_prefetch(node);
-  __builtin_prefetch(reinterpret_cast<const char*>(node) + 64);
+  PrefetchLine(node);
+  PrefetchLine(reinterpret_cast<const char*>(node) + 64);
 }
 
 }  // namespace
@@ -109,6 +110,9 @@ struct KeyTree::Inner : Page {
     return rank == 0 ? first_child : children[seen.slot(rank - 1)];
   }
 
+  // A search needs most cache lines of a child, one after the other, so it prefetches all.
+  size_t child_bytes() const { return level == 1 ? sizeof(Leaf) : sizeof(Inner); }
+
   // Call this after loading a child that was chosen by `seen`. To split a child, the writer first
   // publishes an order with the right half, then replaces the child by its left half. So a reader
   // that loaded only the left half finds a changed order here.
@@ -148,6 +152,7 @@ const KeyTree::Leaf* KeyTree::FindLeaf(std::string_view key) const {
     const Order order = inner.Load();
     const Page* const child =
         inner.Child(order, inner.Rank(order, key, true)).load(std::memory_order_acquire);
+    PrefetchBytes(child, inner.child_bytes());
     if (inner.StillHas(order)) page = child;
   }
   return static_cast<const Leaf*>(page);
@@ -175,12 +180,43 @@ void KeyTree::Insert(MemNode* node) {
   leaf->Publish(rank);
 }
 
+void KeyTree::InsertAll(std::span<MemNode* const> nodes) {
+  constexpr size_t kTogether = 16;
+  std::array<Page*, kTogether> pages;
+  while (!nodes.empty()) {
+    const std::span<MemNode* const> group = nodes.first(std::min(nodes.size(), kTogether));
+    nodes = nodes.subspan(group.size());
+    pages.fill(root_.load(std::memory_order_relaxed));
+    for (uint32_t level = pages[0]->level; level > 0; --level) {
+      for (size_t i = 0; i < group.size(); ++i) {
+        auto& inner = *static_cast<Inner*>(pages[i]);
+        const Order order = inner.Load();
+        const uint32_t rank = inner.Rank(order, group[i]->key(), true);
+        pages[i] = inner.Child(order, rank).load(std::memory_order_relaxed);
+        PrefetchBytes(pages[i], inner.child_bytes());
+      }
+    }
+    for (size_t i = 0; i < group.size(); ++i) {
+      // Only full leaves are replaced. So one with room is still in the tree, for the same range.
+      const Order order = pages[i]->Load();
+      if (order.count() == kSlots) {
+        Insert(group[i]);
+        continue;
+      }
+      const uint32_t rank = pages[i]->Rank(order, group[i]->key(), false);
+      pages[i]->Fill(group[i]);
+      pages[i]->Publish(rank);
+    }
+  }
+}
+
 void KeyTree::ReplaceFullLeaf(Leaf* leaf, uint32_t rank, MemNode* node, const Fences& fences,
                               const Step* way) {
   const Order order = leaf->Load();
   std::array<MemNode*, kSlots + 1> nodes;
   for (uint32_t i = 0; i < kSlots; ++i) nodes[i < rank ? i : i + 1] = leaf->keys[order.slot(i)];
   nodes[rank] = node;
+  for (const MemNode* const moved : nodes) Prefetch(moved);  // The new pages need their keys.
   // If keys are inserted in ascending order, the left page keeps all old keys, so it stays full.
   const bool is_ascending = rank == kSlots && order.slot(kSlots - 1) == kSlots - 1;
   const uint32_t left_size = is_ascending ? kSlots : kHalf;
@@ -256,7 +292,7 @@ void KeyTree::Cursor::EnterAtFirst(const Leaf* leaf) {
     return;
   }
   for (uint32_t rank = 1; rank < order_.count(); ++rank) Prefetch(leaf->keys[order_.slot(rank)]);
-  __builtin_prefetch(leaf->next.load(std::memory_order_relaxed));
+  PrefetchLine(leaf->next.load(std::memory_order_relaxed));
   Stand(0);
 }
 

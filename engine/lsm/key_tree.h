@@ -15,7 +15,7 @@
 // 3. So a reader that holds a page, replaced or not, finds through it and its links every key that
 //    was in the tree when the reader started. It may or may not see keys added later.
 //
-// Thread-safety: one writer, and any number of cursors at the same time.
+// Thread-safety: one writer at a time, and any number of cursors at the same time.
 #pragma once
 
 #include "engine/lsm/arena.h"
@@ -23,6 +23,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <span>
 #include <string_view>
 
 namespace nokv::lsm {
@@ -41,6 +42,9 @@ class KeyTree {
 
   // The tree must not contain the key of `node` yet.
   void Insert(MemNode* node);
+
+  // Inserts several nodes. This is faster, because their searches wait for memory at the same time.
+  void InsertAll(std::span<MemNode* const> nodes);
 
   // The slots of a page in key order, and their number, in one word.
   class Order {

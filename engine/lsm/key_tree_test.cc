@@ -1,6 +1,7 @@
 #include "engine/lsm/key_tree.h"
 
 #include "engine/base/random.h"
+#include "engine/lsm/key_order.h"
 
 #include <catch2/catch.hpp>
 #include <fmt/format.h>
@@ -64,11 +65,15 @@ TEST_CASE("a key tree holds its keys in order, whatever they look like", "[key_t
   Arena arena;
   KeyTree tree(&arena);
   std::set<std::string> model;
+  const bool is_together = GENERATE(false, true);
+  std::vector<MemNode*> nodes;
   for (uint64_t i = 0; i < keys; ++i) {
     const std::string key = shape(i);
     REQUIRE(model.insert(key).second);
-    tree.Insert(NewNode(&arena, key, i));
+    nodes.push_back(NewNode(&arena, key, i));
+    if (!is_together) tree.Insert(nodes.back());
   }
+  if (is_together) tree.InsertAll(nodes);
 
   KeyTree::Cursor cursor(tree);
   cursor.SeekToFirst();
@@ -95,6 +100,38 @@ TEST_CASE("a key tree holds its keys in order, whatever they look like", "[key_t
     const auto after = model.upper_bound(target);
     RequireAt(cursor, model, after == model.begin() ? model.end() : std::prev(after));
   }
+}
+
+TEST_CASE("new cursors find the keys that still wait for the tree, beside the writer",
+          "[key_tree]") {
+  constexpr Sequence kKeys = 30'000;
+  const Shape& shape = Shapes()[GENERATE(0, 2)];
+  Arena arena;
+  KeyOrder order;
+  std::atomic<Sequence> published{0};
+  std::atomic<int> failures{0};
+  const auto find_newest = [&] {
+    const Sequence there = published.load(std::memory_order_acquire);
+    if (there == 0) return;
+    const std::string newest = shape(there - 1);
+    KeyTree::Cursor cursor = order.NewCursor();
+    cursor.Seek(newest);
+    if (!cursor.Valid() || cursor.node().key() != newest) failures.fetch_add(1);
+  };
+  std::thread reader([&] {
+    while (published.load() < kKeys) find_newest();
+  });
+  for (Sequence i = 0; i < kKeys; ++i) {
+    order.Add(NewNode(&arena, shape(i), i));
+    published.store(i + 1, std::memory_order_release);
+    if (i % 997 == 0) find_newest();
+  }
+  reader.join();
+  REQUIRE(failures == 0);
+  Sequence found = 0;
+  KeyTree::Cursor cursor = order.NewCursor();
+  for (cursor.SeekToFirst(); cursor.Valid(); cursor.Next()) ++found;
+  REQUIRE(found == kKeys);
 }
 
 TEST_CASE("an empty key tree has no places", "[key_tree]") {

@@ -9,7 +9,9 @@ namespace {
 class LevelIterator final : public table::TableIterator {
  public:
   LevelIterator(TableList tables, bool fill_cache)
-      : tables_(std::move(tables)), fill_cache_(fill_cache) {}
+      : owned_(std::move(tables)), tables_(owned_), fill_cache_(fill_cache) {}
+
+  explicit LevelIterator(const TableList* tables) : tables_(*tables), fill_cache_(true) {}
 
   void SeekToFirst() override {
     Open(0);
@@ -80,7 +82,8 @@ class LevelIterator final : public table::TableIterator {
   // StandAt() keeps a pointer: a table iterator's entry stays at one address while it is valid.
   void Note() { StandAt(current_ != nullptr && current_->Valid() ? &current_->entry() : nullptr); }
 
-  const TableList tables_;
+  const TableList owned_;  // Empty if the caller keeps the tables open.
+  const TableList& tables_;
   const bool fill_cache_;
   size_t index_ = 0;
   std::unique_ptr<table::TableIterator> current_;
@@ -96,6 +99,10 @@ bool IsAfter(const table::TableIterator* a, const table::TableIterator* b) {
 
 std::unique_ptr<table::TableIterator> NewLevelIterator(TableList tables, bool fill_cache) {
   return std::make_unique<LevelIterator>(std::move(tables), fill_cache);
+}
+
+std::unique_ptr<table::TableIterator> NewBorrowingLevelIterator(const TableList& tables) {
+  return std::make_unique<LevelIterator>(&tables);
 }
 
 MergingIterator::MergingIterator(std::vector<std::unique_ptr<table::TableIterator>> sources)
@@ -115,14 +122,18 @@ void MergingIterator::Rebuild() {
 }
 
 void MergingIterator::Next() {
-  // Take the iterator out of the heap before it moves, because the move changes its order.
-  std::pop_heap(heap_.begin(), heap_.end(), IsAfter);
-  table::TableIterator* const first = heap_.back();
-  heap_.pop_back();
-  first->Next();
-  if (!first->Valid()) return;
-  heap_.push_back(first);
-  std::push_heap(heap_.begin(), heap_.end(), IsAfter);
+  heap_.front()->Next();
+  if (!heap_.front()->Valid()) {
+    heap_.front() = heap_.back();
+    heap_.pop_back();
+  }
+  // Only the first iterator is out of order. It mostly stays first, because one source has most of
+  // the versions.
+  for (size_t at = 0, child = 1; child < heap_.size(); at = child, child = 2 * at + 1) {
+    if (child + 1 < heap_.size() && IsAfter(heap_[child], heap_[child + 1])) ++child;
+    if (!IsAfter(heap_[at], heap_[child])) return;
+    std::swap(heap_[at], heap_[child]);
+  }
 }
 
 absl::Status MergingIterator::status() const {

@@ -15,6 +15,10 @@ namespace nokv::lsm {
 // not overlap.
 std::unique_ptr<table::TableIterator> NewLevelIterator(TableList tables, bool fill_cache);
 
+// The same for a short scan, which fills the cache. `tables` must outlive the iterator: a copy of a
+// long list would take longer than the scan.
+std::unique_ptr<table::TableIterator> NewBorrowingLevelIterator(const TableList& tables);
+
 // Iterates over all versions of all `sources` in the order of CompareVersions. Forward only.
 class MergingIterator {
  public:

@@ -1,6 +1,7 @@
 #include "engine/lsm/memtable.h"
 
 #include "engine/base/check.h"
+#include "engine/base/prefetch.h"
 #include "engine/table/table.h"
 
 #include <cstring>
@@ -29,7 +30,7 @@ struct MemTable::HashTable {
   std::vector<std::atomic<uint64_t>> slots;
 };
 
-MemTable::MemTable(size_t keys_expected) : tree_(&arena_), hash_(nullptr) {
+MemTable::MemTable(size_t keys_expected) : hash_(nullptr) {
   size_t slots = 64;
   while (slots < 2 * keys_expected) slots *= 2;
   hash_tables_.push_back(std::make_unique<HashTable>(slots));
@@ -98,10 +99,8 @@ void MemTable::Add(std::string_view key, uint64_t hash, const MemVersion& versio
   }
 
   MemNode* const node = NewNode(key, version);
-  tree_.Insert(node);
-  const size_t keys = keys_.load(std::memory_order_relaxed) + 1;
-  keys_.store(keys, std::memory_order_relaxed);
-  if (2 * keys > hash_.load(std::memory_order_relaxed)->mask) GrowHash();
+  order_.Add(node);
+  if (2 * keys() > hash_.load(std::memory_order_relaxed)->mask) GrowHash();
   InsertIntoHash(node, hash);
 }
 
@@ -124,7 +123,7 @@ void MemTable::AddRangeTombstone(const table::RangeTombstone& tombstone) {
 
 void MemTable::PrefetchSlot(uint64_t hash) const {
   const HashTable& table = *hash_.load(std::memory_order_acquire);
-  __builtin_prefetch(&table.slots[hash & table.mask]);
+  PrefetchLine(&table.slots[hash & table.mask]);
 }
 
 void MemTable::PrefetchNode(uint64_t hash) const {
@@ -134,10 +133,10 @@ void MemTable::PrefetchNode(uint64_t hash) const {
     if (slot == 0) return;
     if (((slot ^ hash) & HashTable::kTagMask) != 0) continue;
     const MemNode* const node = HashTable::NodeOf(slot);
-    __builtin_prefetch(node);
+    PrefetchLine(node);
     // The key. It often ends in another cache line.
-    __builtin_prefetch(node + 1);
-    __builtin_prefetch(reinterpret_cast<const char*>(node + 1) + kKeyBytesAhead);
+    PrefetchLine(node + 1);
+    PrefetchLine(reinterpret_cast<const char*>(node + 1) + kKeyBytesAhead);
     return;
   }
 }

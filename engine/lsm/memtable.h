@@ -11,7 +11,7 @@
 
 #include "engine/log/record.h"
 #include "engine/lsm/arena.h"
-#include "engine/lsm/key_tree.h"
+#include "engine/lsm/key_order.h"
 #include "engine/lsm/mem_node.h"
 #include "engine/lsm/range_tombstones.h"
 
@@ -57,17 +57,17 @@ class MemTable {
 
   bool empty() const { return keys() == 0 && range_tombstones() == nullptr; }
 
-  size_t keys() const { return keys_.load(std::memory_order_relaxed); }
+  size_t keys() const { return order_.keys(); }
 
   size_t used_bytes() const {
-    return arena_.used_bytes() + table_bytes_.load(std::memory_order_relaxed);
+    return arena_.used_bytes() + order_.used_bytes() + table_bytes_.load(std::memory_order_relaxed);
   }
 
   // At most `count` keys, chosen by hash. The writer may run at the same time.
   std::vector<std::string_view> SampleKeys(size_t count) const;
 
-  // The writer may run at the same time.
-  KeyTree::Cursor NewCursor() const { return KeyTree::Cursor(tree_); }
+  // Finds at least the keys that were added before the call. The writer may run at the same time.
+  KeyTree::Cursor NewCursor() const { return order_.NewCursor(); }
 
  private:
   struct HashTable;
@@ -78,8 +78,7 @@ class MemTable {
   void GrowHash();
 
   Arena arena_;
-  KeyTree tree_;
-  std::atomic<size_t> keys_{0};
+  mutable KeyOrder order_;
 
   std::atomic<HashTable*> hash_;
   std::vector<std::unique_ptr<HashTable>> hash_tables_;  // Replaced tables are kept for readers.

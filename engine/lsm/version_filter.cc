@@ -15,10 +15,10 @@ size_t VersionFilter::StripeOf(Sequence sequence) const {
 
 bool VersionFilter::Keep(table::Entry& entry) {
   const size_t stripe = StripeOf(entry.sequence);
-  const bool is_same_key = has_key_ && entry.key == key_;
+  const bool is_same_key = has_key_ && entry.key == key_.view();
   const bool is_shadowed = is_same_key && newer_stripe_ == stripe;
   if (!is_same_key) {
-    key_.assign(entry.key);
+    key_.Assign(entry.key);
     has_key_ = true;
   }
   newer_stripe_ = stripe;

@@ -8,12 +8,13 @@
 // Thread-safety: none.
 #pragma once
 
+#include "engine/base/key_buffer.h"
 #include "engine/lsm/range_tombstones.h"
 #include "engine/table/entry.h"
 
 #include <cstdint>
 #include <functional>
-#include <string>
+#include <string_view>
 #include <vector>
 
 namespace nokv::lsm {
@@ -50,7 +51,7 @@ class VersionFilter {
   }
 
   const VersionFilterOptions options_;
-  std::string key_;
+  KeyBuffer key_;
   bool has_key_ = false;
   size_t newer_stripe_ = 0;  // The previous version's stripe, if it has the same key.
 };

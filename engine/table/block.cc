@@ -2,6 +2,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/codec.h"
+#include "engine/base/prefetch.h"
 #include "engine/table/entry_codec.h"
 
 #include <algorithm>
@@ -186,9 +187,7 @@ void Block::PrefetchEntries(std::string_view key, Sequence bound) const {
   MarkUsed();
   const char* const at = bytes_ + offsets_[RestartAmongHeads(key, bound)];
   const size_t left = static_cast<size_t>(bytes_ + entries_bytes_ - at);
-  for (size_t i = 0; i < std::min(left, kLines * kLineBytes); i += kLineBytes) {
-    __builtin_prefetch(at + i);
-  }
+  PrefetchBytes(at, std::min(left, kLines * kCacheLineBytes));
 }
 
 // Skips the check of the common prefix in RestartFor(), which costs a cache miss. A key without

@@ -12,6 +12,7 @@
 // Thread-safety: safe; the content never changes.
 #pragma once
 
+#include "engine/base/prefetch.h"
 #include "engine/table/entry.h"
 
 #include <atomic>
@@ -67,8 +68,8 @@ class Block {
   // Load into the CPU cache what Find() will read: first the object with the heads, then the
   // entries. The second function also marks the block as used.
   void Prefetch() const {
-    __builtin_prefetch(this);
-    __builtin_prefetch(reinterpret_cast<const char*>(this) + kLineBytes);
+    PrefetchLine(this);
+    PrefetchLine(reinterpret_cast<const char*>(this) + kCacheLineBytes);
   }
 
   void PrefetchEntries(std::string_view key, Sequence bound) const;
@@ -109,8 +110,6 @@ class Block {
 
  private:
   friend class BlockCache;
-
-  static constexpr size_t kLineBytes = 64;
 
   Block() = default;
   ~Block() = default;

@@ -5,9 +5,15 @@
 #include "engine/table/entry_codec.h"
 #include "engine/table/table_format.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace nokv::table {
+namespace {
+
+constexpr size_t kReservedBytesMax = 64 << 10;
+
+}  // namespace
 
 bool BlockBuilder::AtRestart() const {
   return content_.empty() || since_restart_ == kRestartInterval;
@@ -36,7 +42,9 @@ std::string BlockBuilder::Finish() {
   PutFixed<uint32_t>(content_, static_cast<uint32_t>(restarts_.size()));
   restarts_.clear();
   since_restart_ = 0;
-  return std::exchange(content_, {});
+  std::string content = std::exchange(content_, {});
+  content_.reserve(std::min(content.capacity(), kReservedBytesMax));  // The next one is similar.
+  return content;
 }
 
 }  // namespace nokv::table

@@ -20,12 +20,11 @@ void BlockCursor::ReadFrom(uint32_t offset) {
   const char* const end = entries.data() + entries.size();
   EntryHead head;
   const char* const suffix = DecodeEntryHead(entries.data() + offset, end, &head);
-  key_.resize(head.shared);
-  key_.append(suffix, head.unshared);
+  key_.ReplaceAfter(head.shared, {suffix, head.unshared});
   const char* const body = suffix + head.unshared;
   DecodeEntryBody({body, head.body_bytes}, &entry_);
   entry_.sequence |= sequence_;  // One of them is 0.
-  entry_.key = key_;
+  entry_.key = key_.view();
   offset_ = offset;
   next_offset_ = static_cast<uint32_t>(body + head.body_bytes - entries.data());
 }
@@ -39,7 +38,7 @@ void BlockCursor::SeekToLast() {
 
 void BlockCursor::Seek(std::string_view key, Sequence sequence) {
   const Block::Place place = block_->Seek(key, sequence);
-  key_.assign(key.substr(0, place.shared));  // The prefix shared with the key before the entry.
+  key_.Assign(key.substr(0, place.shared));  // The prefix shared with the key before the entry.
   ReadFrom(place.offset);
 }
 

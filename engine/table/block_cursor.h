@@ -3,10 +3,10 @@
 // Thread-safety: none.
 #pragma once
 
+#include "engine/base/key_buffer.h"
 #include "engine/table/block.h"
 #include "engine/table/entry.h"
 
-#include <string>
 #include <string_view>
 
 namespace nokv::table {
@@ -42,7 +42,7 @@ class BlockCursor {
   bool valid_ = false;
   uint32_t offset_ = 0;       // Offset of the current entry.
   uint32_t next_offset_ = 0;  // Offset of the entry after it.
-  std::string key_;           // The current entry's whole key: blocks hold only suffixes.
+  KeyBuffer key_;             // The current entry's whole key: blocks hold only suffixes.
   Entry entry_;
 };
 

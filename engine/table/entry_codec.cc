@@ -91,12 +91,11 @@ void EncodeEntry(const Entry& entry, size_t shared, std::string& out) {
   const std::string_view suffix = entry.key.substr(shared);
   NOKV_CHECK(entry.key.size() <= UINT32_MAX && body.size() + value.size() <= UINT32_MAX);
 
-  PutVarint(out, shared);
-  PutVarint(out, suffix.size());
-  PutVarint(out, body.size() + value.size());
-  out.append(suffix);
-  out.append(body);
-  out.append(value);
+  char head[3 * kVarintMaxBytes];
+  char* head_end = EncodeVarint(head, shared);
+  head_end = EncodeVarint(head_end, suffix.size());
+  head_end = EncodeVarint(head_end, body.size() + value.size());
+  AppendPieces(out, {{head, static_cast<size_t>(head_end - head)}, suffix, body, value});
 }
 
 const char* DecodeLongEntryHead(const char* from, const char* end, EntryHead* head) {

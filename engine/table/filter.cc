@@ -1,6 +1,7 @@
 #include "engine/table/filter.h"
 
 #include "engine/base/codec.h"
+#include "engine/base/prefetch.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -77,7 +78,7 @@ std::optional<Filter> Filter::Decode(std::string_view content) {
 }
 
 void Filter::Prefetch(uint64_t hash) const {
-  if (probes_ > 0) __builtin_prefetch(&lines_[LineOf(hash, lines_.size())]);
+  if (probes_ > 0) PrefetchLine(&lines_[LineOf(hash, lines_.size())]);
 }
 
 bool Filter::MayContain(uint64_t hash) const {

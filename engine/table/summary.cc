@@ -25,8 +25,15 @@ void Widen(std::string_view smallest, std::string_view largest, Sequence sequenc
 
 void AddToSummary(const Entry& entry, TableSummary* summary) {
   // Entries come in order, before the range tombstones, so the largest key is the last one.
-  if (summary->entries > 0 && entry.key == summary->largest_key) ++summary->superseded;
-  Widen(entry.key, entry.key, entry.sequence, summary);
+  CountInSummary(entry, summary->entries > 0 && entry.key == summary->largest_key, summary);
+  summary->largest_key.assign(entry.key);
+}
+
+void CountInSummary(const Entry& entry, bool is_superseded, TableSummary* summary) {
+  if (IsEmpty(*summary)) Widen(entry.key, entry.key, entry.sequence, summary);
+  summary->sequence_min = std::min(summary->sequence_min, entry.sequence);
+  summary->sequence_max = std::max(summary->sequence_max, entry.sequence);
+  if (is_superseded) ++summary->superseded;
   ++summary->entries;
   if (entry.kind == EntryKind::kDelete) ++summary->tombstones;
   if (entry.expiry_ms == 0) return;

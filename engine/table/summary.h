@@ -18,6 +18,10 @@ namespace nokv::table {
 void AddToSummary(const Entry& entry, TableSummary* summary);
 void AddToSummary(const RangeTombstone& tombstone, TableSummary* summary);
 
+// Like AddToSummary(), but faster: the caller tells whether the last entry had the same key, and
+// sets `largest_key` after the last entry.
+void CountInSummary(const Entry& entry, bool is_superseded, TableSummary* summary);
+
 // The encoding has neither size_bytes, which is the file's size, nor segments, which are in the
 // table's directory.
 std::string EncodeSummary(const TableSummary& summary);

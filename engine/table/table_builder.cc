@@ -2,6 +2,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/injected_fault.h"
+#include "engine/base/key_buffer.h"
 #include "engine/table/block_builder.h"
 #include "engine/table/block_compression.h"
 #include "engine/table/entry_codec.h"
@@ -58,7 +59,7 @@ struct TableBuilder::State {
   bool has_parts = false;
   bool has_compressed = false;
 
-  std::string last_key;  // Used if summary.entries > 0.
+  KeyBuffer last_key;  // Used if summary.entries > 0.
   Sequence last_sequence = 0;
 };
 
@@ -98,28 +99,32 @@ uint64_t TableBuilder::size_bytes() const {
 
 uint64_t TableBuilder::value_bytes() const { return state_->liveness.record_bytes(); }
 
+std::string_view TableBuilder::last_key() const { return state_->last_key.view(); }
+
 void TableBuilder::State::Add(const Entry& entry) {
   NOKV_CHECK(!finished);
   const bool first = summary.entries == 0;
-  const size_t shared = CommonPrefix(last_key, entry.key);
-  const bool same_key = !first && shared == entry.key.size() && shared == last_key.size();
-  NOKV_CHECK(first || CompareVersions(last_key, last_sequence, entry.key, entry.sequence) < 0);
+  const std::string_view last = last_key.view();
+  const size_t shared = CommonPrefix(last, entry.key);
+  const bool same_key = !first && shared == entry.key.size() && shared == last.size();
+  // The first byte after the shared ones decides the order.
+  NOKV_CHECK(first || CompareVersions(last.substr(shared, 1), last_sequence,
+                                      entry.key.substr(shared, 1), entry.sequence) < 0);
   NOKV_CHECK(options.has_sequences || entry.sequence == 0);
 
   if (!block.empty() && block.SizeWith(entry, shared) > options.block_bytes_target) {
     if (same_key) {
-      EndBlock(last_key, last_sequence);
+      EndBlock(last, last_sequence);
     } else {
-      EndBlock(ShortestSeparator(last_key, entry.key, shared), 0);
+      EndBlock(ShortestSeparator(last, entry.key, shared), 0);
     }
   }
   block.Add(entry, shared);
   if (!same_key) hashes.push_back(HashKey(entry.key));
   if (entry.has_handle()) liveness.Add(entry.handle);
   has_parts |= entry.kind == EntryKind::kPart;
-  AddToSummary(entry, &summary);
-  last_key.resize(shared);
-  last_key.append(entry.key.substr(shared));
+  CountInSummary(entry, same_key, &summary);
+  last_key.ReplaceAfter(shared, entry.key.substr(shared));
   last_sequence = entry.sequence;
 }
 
@@ -137,7 +142,8 @@ void TableBuilder::State::EndBlock(std::string_view separator, Sequence sequence
 
 // Writes the sections after the data, in the order of the footer.
 Footer TableBuilder::State::WriteSections() {
-  if (!block.empty()) EndBlock(last_key, 0);
+  if (!block.empty()) EndBlock(last_key.view(), 0);
+  summary.largest_key = last_key.view();
   Footer footer;
   footer.version = FormatVersion();
   footer.data = {.offset = 0, .size_bytes = size_bytes};

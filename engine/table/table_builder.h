@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace nokv::table {
@@ -69,6 +70,9 @@ class TableBuilder {
   bool empty() const;            // Nothing was added yet.
   uint64_t size_bytes() const;   // Written or buffered so far.
   uint64_t value_bytes() const;  // Record bytes of the handles added so far.
+
+  // The key of the last entry. Valid until the next Add().
+  std::string_view last_key() const;
 
  private:
   struct State;

@@ -126,6 +126,8 @@ class FaultSegmentFile final : public SegmentFile {
 
   absl::Status MappingStatus() const override { return base_->MappingStatus(); }
 
+  void StartSync() override { base_->StartSync(); }
+
   void FinishWriting() override { base_->FinishWriting(); }
 
   absl::Status Truncate(uint64_t size) override {

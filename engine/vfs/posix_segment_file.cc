@@ -65,6 +65,10 @@ class PosixSegmentFile final : public SegmentFile {
     return status;
   }
 
+  void StartSync() override {
+    if (file_.get() >= 0) ::sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
+  }
+
   void Prepare(uint64_t offset, uint64_t size) override {
     if (mapping_ == nullptr || read_only_) return;
     const uint64_t end = size_bytes_.load(std::memory_order_relaxed);

@@ -1,0 +1,65 @@
+// Lets threads that scan give way to the one that puts the scanned values into key order.
+//
+// If many scans keep the processors busy, the sorting thread gets one share among theirs, and its
+// steps end late. Then all scans pause until the step has ended. A yield would not do: the
+// scheduler would mostly choose another scan.
+//
+// No scan pauses while the steps end in time, or while only one thread scans. After a pause, a
+// thread makes none for as long again. So pauses take at most half of its time.
+//
+// Thread-safety: safe.
+#pragma once
+
+#include "engine/base/clock.h"
+
+#include <absl/time/time.h>
+
+#include <atomic>
+#include <cstdint>
+
+namespace nokv {
+
+class SortingPace {
+ public:
+  static constexpr uint64_t kStepNanos = 3'000'000;  // With a free processor, a step takes less.
+  static constexpr uint64_t kPauseNanosMax = 4'000'000;
+
+  // The state of one thread that scans.
+  struct Scanner {
+    uint64_t counted_step = 0;      // The step for which `scanners_` includes this thread.
+    uint64_t next_pause_nanos = 0;  // No pause begins before this time.
+  };
+
+  explicit SortingPace(Clock& clock) : clock_(clock) {}
+
+  // Call after each step of a compaction. `sorts_on`: its next step sorts values.
+  void NoteStep(bool sorts_on) {
+    scanners_.store(0);
+    due_nanos_.store(sorts_on ? clock_.MonotonicNanos() + kStepNanos : 0);
+  }
+
+  bool is_sorting() const { return due_nanos_.load() != 0; }
+
+  // Call now and then during a scan of values that wait to be sorted.
+  void GiveWay(Scanner& scanner) {
+    constexpr uint64_t kSleepNanos = 500'000;
+    const uint64_t due = due_nanos_.load();
+    if (due == 0) return;
+    if (scanner.counted_step != due) scanners_.fetch_add(1);
+    scanner.counted_step = due;
+    const uint64_t now = clock_.MonotonicNanos();
+    if (scanners_.load() < 2 || now < due || now < scanner.next_pause_nanos) return;
+    uint64_t slept = 0;
+    for (; slept < kPauseNanosMax && due_nanos_.load() == due; slept += kSleepNanos) {
+      clock_.SleepFor(absl::Nanoseconds(kSleepNanos));
+    }
+    scanner.next_pause_nanos = now + 2 * slept;
+  }
+
+ private:
+  Clock& clock_;
+  std::atomic<uint64_t> due_nanos_{0};  // When the running step should end. 0 if there is none.
+  std::atomic<uint32_t> scanners_{0};   // Threads that have scanned during this step.
+};
+
+}  // namespace nokv
