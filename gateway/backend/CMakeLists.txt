@@ -7,7 +7,7 @@ nokv_library(gateway_keys
 
 nokv_test(gateway_keys_test
   SOURCES collection_caches_test.cc key_encoding_test.cc key_index_test.cc key_page_test.cc
-    object_encoding_test.cc
+    object_encoding_test.cc record_changes_test.cc
   DEPS nokv::gateway_keys)
 
 if(TARGET nokv::engine)

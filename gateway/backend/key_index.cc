@@ -7,44 +7,55 @@
 namespace nokv::backend {
 namespace {
 
-constexpr size_t kSlotsMin = 256;
+constexpr size_t kSlotsMin = 32;
 constexpr size_t kSlotsKeptMax = 32 << 10;
 
 }  // namespace
 
-KeyIndex::KeyIndex() : slots_(kSlotsMin) {}
-
 void KeyIndex::Clear() {
-  size_ = 0;
+  keys_.clear();
   ++batch_;
   if (batch_ != 0 && slots_.size() <= kSlotsKeptMax) return;
-  slots_ = std::vector<Slot>(kSlotsMin);
+  slots_ = std::vector<Slot>();
+  keys_.shrink_to_fit();
   batch_ = 1;
 }
 
+uint32_t KeyIndex::HashOf(std::string_view key) const {
+  return static_cast<uint32_t>(
+      XXH3_64bits_withSeed(key.data(), key.size(), reinterpret_cast<uintptr_t>(this)));
+}
+
+std::optional<uint32_t> KeyIndex::Find(std::string_view key) const {
+  if (keys_.empty()) return std::nullopt;
+  const Slot& slot = slots_[SlotOfKey(key, HashOf(key))];
+  return slot.batch == batch_ ? std::optional(slot.number) : std::nullopt;
+}
+
 uint32_t KeyIndex::NumberOf(std::string_view key) {
-  const uint64_t hash =
-      XXH3_64bits_withSeed(key.data(), key.size(), reinterpret_cast<uintptr_t>(this));
-  Slot& slot = SlotOfKey(key, hash);
+  if (slots_.empty()) slots_.resize(kSlotsMin);
+  const uint32_t hash = HashOf(key);
+  Slot& slot = slots_[SlotOfKey(key, hash)];
   if (slot.batch == batch_) return slot.number;
-  slot = {.batch = batch_, .number = size_++, .hash = hash, .key = key};
-  const uint32_t number = slot.number;
-  if (2 * size_t{size_} > slots_.size()) Grow();
+  const uint32_t number = size();
+  slot = {.batch = batch_, .number = number, .hash = hash};
+  keys_.push_back(key);
+  if (2 * keys_.size() > slots_.size()) Grow();
   return number;
 }
 
-KeyIndex::Slot& KeyIndex::SlotOfKey(std::string_view key, uint64_t hash) {
+size_t KeyIndex::SlotOfKey(std::string_view key, uint32_t hash) const {
   const size_t mask = slots_.size() - 1;
   for (size_t i = hash & mask;; i = (i + 1) & mask) {
-    Slot& slot = slots_[i];
-    if (slot.batch != batch_ || (slot.hash == hash && slot.key == key)) return slot;
+    const Slot& slot = slots_[i];
+    if (slot.batch != batch_ || (slot.hash == hash && keys_[slot.number] == key)) return i;
   }
 }
 
 void KeyIndex::Grow() {
   const std::vector<Slot> old = std::exchange(slots_, std::vector<Slot>(2 * slots_.size()));
   for (const Slot& slot : old) {
-    if (slot.batch == batch_) SlotOfKey(slot.key, slot.hash) = slot;
+    if (slot.batch == batch_) slots_[SlotOfKey(keys_[slot.number], slot.hash)] = slot;
   }
 }
 

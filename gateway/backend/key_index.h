@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -16,7 +17,7 @@ namespace nokv::backend {
 
 class KeyIndex {
  public:
-  KeyIndex();
+  KeyIndex() = default;
 
   KeyIndex(const KeyIndex&) = delete;
   KeyIndex& operator=(const KeyIndex&) = delete;
@@ -27,24 +28,27 @@ class KeyIndex {
   // until Clear().
   uint32_t NumberOf(std::string_view key);
 
-  uint32_t size() const { return size_; }
+  // Returns nullopt if `key` has no number.
+  std::optional<uint32_t> Find(std::string_view key) const;
+
+  uint32_t size() const { return static_cast<uint32_t>(keys_.size()); }
 
  private:
   struct Slot {
     // Number of the batch that last used this slot.
     uint32_t batch = 0;
     uint32_t number = 0;
-    uint64_t hash = 0;
-    std::string_view key;
+    uint32_t hash = 0;
   };
 
-  // Returns the slot of `key`, or the free slot where it belongs.
-  Slot& SlotOfKey(std::string_view key, uint64_t hash);
+  uint32_t HashOf(std::string_view key) const;
+  // Returns the index of the slot of `key`, or of the free slot where it belongs.
+  size_t SlotOfKey(std::string_view key, uint32_t hash) const;
   void Grow();
 
-  std::vector<Slot> slots_;
+  std::vector<Slot> slots_;             // Empty until a key is added.
+  std::vector<std::string_view> keys_;  // By number. Not in the slots, so that these stay small.
   uint32_t batch_ = 1;
-  uint32_t size_ = 0;
 };
 
 }  // namespace nokv::backend

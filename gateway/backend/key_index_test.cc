@@ -10,10 +10,13 @@ namespace {
 
 TEST_CASE("keys are numbered in the order in which they were first named", "[key_index]") {
   KeyIndex index;
+  REQUIRE(index.Find("a") == std::nullopt);
   REQUIRE(index.NumberOf("a") == 0);
   REQUIRE(index.NumberOf("b") == 1);
   REQUIRE(index.NumberOf("") == 2);
   REQUIRE(index.NumberOf("a") == 0);
+  REQUIRE(index.Find("b") == 1U);
+  REQUIRE(index.Find("c") == std::nullopt);
   REQUIRE(index.size() == 3);
 }
 

@@ -4,9 +4,12 @@
 
 #include <cstring>
 #include <iterator>
+#include <optional>
 
 namespace nokv::backend {
 namespace {
+
+constexpr size_t kItemsKeptMax = 16 << 10;
 
 // Iterates over the changes within the bounds, in the order of the range.
 class ChangesInOrder {
@@ -49,6 +52,13 @@ Next NextOf(const StoredRecords& stored, const ChangesInOrder& changed, bool is_
 
 }  // namespace
 
+void RecordChanges::Clear() {
+  index_.Clear();
+  items_.clear();
+  if (items_.capacity() > kItemsKeptMax) items_.shrink_to_fit();
+  sorted_.clear();
+}
+
 void RecordChanges::Set(Arena& arena, const Collection& collection, std::string_view key,
                         const Change& change) {
   const size_t size = kRecordPrefixBytes + key.size();
@@ -56,18 +66,23 @@ void RecordChanges::Set(Arena& arena, const Collection& collection, std::string_
   EncodeRecordPrefix(collection, space);
   if (!key.empty()) std::memcpy(space + kRecordPrefixBytes, key.data(), key.size());
   const std::string_view encoded(space, size);
-  const auto place = changes_.lower_bound(encoded);
-  if (place != changes_.end() && place->first == encoded) {
-    place->second = change;
-  } else {
-    changes_.emplace_hint(place, arena.Take(size), change);
+  const uint32_t number = index_.NumberOf(encoded);
+  if (number == items_.size()) {
+    items_.emplace_back(arena.Take(size), change);
+    return;
   }
+  items_[number].second = change;
+  if (number < sorted_.size()) sorted_.find(encoded)->second = change;
 }
 
 const RecordChanges::Change* RecordChanges::Find(std::string_view encoded) const {
-  if (changes_.empty()) return nullptr;
-  const auto found = changes_.find(encoded);
-  return found == changes_.end() ? nullptr : &found->second;
+  const std::optional<uint32_t> number = index_.Find(encoded);
+  return number ? &items_[*number].second : nullptr;
+}
+
+const RecordChanges::Map& RecordChanges::sorted() const {
+  for (const Item& item : all().subspan(sorted_.size())) sorted_.insert(item);
+  return sorted_;
 }
 
 EncodedRange::EncodedRange(const RecordRange& range)
@@ -78,7 +93,7 @@ EncodedRange::EncodedRange(const RecordRange& range)
 bool VisitRange(const RecordRange& range, const EncodedRange& bounds, const RecordChanges& changes,
                 StoredRecords& stored, absl::FunctionRef<bool(const Record&)> visit) {
   if (bounds.start >= bounds.end) return true;
-  ChangesInOrder changed(changes.all(), bounds, range.is_reverse);
+  ChangesInOrder changed(changes.sorted(), bounds, range.is_reverse);
   size_t left = range.records_max;
   size_t bytes = 0;
   while (left > 0 && (stored.Valid() || changed.Valid())) {
@@ -103,8 +118,8 @@ bool VisitRange(const RecordRange& range, const EncodedRange& bounds, const Reco
 
 size_t CountChanges(const RecordChanges& changes, const EncodedRange& bounds) {
   if (changes.all().empty() || bounds.start >= bounds.end) return 0;
-  return static_cast<size_t>(std::distance(changes.all().lower_bound(bounds.start),
-                                           changes.all().lower_bound(bounds.end)));
+  return static_cast<size_t>(std::distance(changes.sorted().lower_bound(bounds.start),
+                                           changes.sorted().lower_bound(bounds.end)));
 }
 
 }  // namespace nokv::backend

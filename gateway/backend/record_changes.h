@@ -1,17 +1,24 @@
 // Keeps a batch's changes to the records of collections, and merges them with the stored records.
 //
+// The changes are found by a hash table. They are sorted only when a range is visited, because most
+// commands on hashes, sets and lists never do that.
+//
 // Thread-safety: none.
 #pragma once
 
 #include "gateway/backend/arena.h"
 #include "gateway/backend/collection.h"
+#include "gateway/backend/key_index.h"
 
 #include <absl/container/btree_map.h>
 #include <absl/functional/function_ref.h>
 
 #include <cstddef>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace nokv::backend {
 
@@ -22,21 +29,28 @@ class RecordChanges {
     bool is_present = true;  // False: the record is removed.
   };
 
-  // By encoded key (key_encoding.h).
+  // The keys are encoded (key_encoding.h).
+  using Item = std::pair<std::string_view, Change>;
   using Map = absl::btree_map<std::string_view, Change>;
 
-  void Clear() { changes_.clear(); }
+  void Clear();
 
   // Copies the key to `arena`. The arena and the value must stay valid until Clear().
   void Set(Arena& arena, const Collection& collection, std::string_view key, const Change& change);
 
-  // Returns null if the record was not changed.
+  // Returns null if the record was not changed. Valid until the next Set().
   const Change* Find(std::string_view encoded) const;
 
-  const Map& all() const { return changes_; }
+  // The last change of each record, in no particular order.
+  std::span<const Item> all() const { return items_; }
+
+  // The same in the order of the keys. Valid until the next Set().
+  const Map& sorted() const;
 
  private:
-  Map changes_;
+  KeyIndex index_;
+  std::vector<Item> items_;  // By their numbers in index_.
+  mutable Map sorted_;       // Has the first sorted_.size() items.
 };
 
 // The bounds of a range as encoded keys.

@@ -145,7 +145,7 @@ std::vector<Mutation> CommandKeyspace::RecordMutations() const {
                          .value = key});
   }
   if (owned.empty()) return mutations;
-  for (const auto& [key, change] : record_changes_.all()) {
+  for (const auto& [key, change] : record_changes_.sorted()) {
     if (!owned.contains(backend::CollectionOf(key))) continue;
     mutations.push_back({.kind = change.is_present ? Mutation::Kind::kPut : Mutation::Kind::kDelete,
                          .key = std::string(key),

@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <charconv>
 #include <cmath>
+#include <cstdint>
 #include <cstdlib>
 
 namespace nokv::command {
@@ -32,7 +33,18 @@ std::optional<Float> Parse(std::string_view text, Float (*parse)(const char*, ch
 
 std::optional<long double> ParseFloat(std::string_view text) { return Parse(text, std::strtold); }
 
-std::optional<double> ParseDouble(std::string_view text) { return Parse(text, std::strtod); }
+std::optional<double> ParseDouble(std::string_view text) {
+  // Most scores are whole numbers, such as times, for which strtod() is slow. A double represents
+  // all numbers of up to 15 digits exactly.
+  constexpr size_t kExactDigitsMax = 15;
+  const char* const end = text.data() + text.size();
+  uint64_t whole = 0;
+  if (!text.empty() && text.size() <= kExactDigitsMax &&
+      std::from_chars(text.data(), end, whole).ptr == end) {
+    return static_cast<double>(whole);
+  }
+  return Parse(text, std::strtod);
+}
 
 std::string FloatToText(long double value) {
   constexpr int kDecimals = 17;

@@ -5,6 +5,7 @@
 #include "gateway/command/arguments.h"
 #include "gateway/command/floats.h"
 #include "gateway/command/objects.h"
+#include "gateway/types/members.h"
 
 #include <absl/container/flat_hash_map.h>
 
@@ -13,6 +14,7 @@
 namespace nokv::command {
 namespace {
 
+using types::PerMember;
 using types::ScoreChange;
 using types::SortedSet;
 
@@ -80,21 +82,23 @@ struct AddResult {
   int64_t updated = 0;
   // The new score of the last member; empty if the options refused it.
   std::optional<double> score = {};
-  std::vector<ScoreChange> changes = {};
+  PerMember<ScoreChange> changes = {};
 };
 
 // Applies the pairs of scores and members in order. A member can be in several pairs.
 AddResult ComputeChanges(const AddOptions& options, std::span<const std::string_view> members,
-                         const std::vector<double>& operands,
+                         std::span<const double> operands,
                          const std::vector<std::optional<double>>& stored) {
   AddResult result;
   absl::flat_hash_map<std::string_view, size_t> places;
   for (size_t i = 0; i < members.size(); ++i) {
-    const auto [place, is_new] = places.try_emplace(members[i], result.changes.size());
-    if (is_new) {
+    const size_t place = members.size() == 1
+                             ? 0
+                             : places.try_emplace(members[i], result.changes.size()).first->second;
+    if (place == result.changes.size()) {
       result.changes.push_back({.member = members[i], .before = stored[i], .after = stored[i]});
     }
-    std::optional<double>& current = result.changes[place->second].after;
+    std::optional<double>& current = result.changes[place].after;
     result.score = NewScore(options, current, operands[i]);
     if (!result.score) continue;
     if (!current) ++result.added;
@@ -115,8 +119,8 @@ absl::StatusOr<std::optional<SortedSet>> FindSortedSet(Call& call, std::string_v
 absl::Status ZAdd(Call& call) {
   const std::optional<AddOptions> options = ReadAddOptions(call);
   if (!options) return absl::OkStatus();
-  std::vector<double> operands;
-  std::vector<std::string_view> members;
+  PerMember<double> operands;
+  PerMember<std::string_view> members;
   for (size_t i = options->first_pair; i < call.arguments.size(); i += 2) {
     const std::optional<double> operand = ParseDouble(call.arguments[i]);
     if (!operand) {

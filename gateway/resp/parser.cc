@@ -14,6 +14,15 @@ constexpr int64_t kUnauthenticatedArgumentsMax = 10;
 constexpr int64_t kUnauthenticatedArgumentBytesMax = 16 << 10;
 constexpr size_t kSlicesKeptMax = 1024;
 
+// Most lines have two to four bytes. A call of memchr() would take longer than looking at them.
+size_t FindLineEnd(std::string_view input, size_t from) {
+  constexpr size_t kShortBytes = 5;
+  for (const size_t end = std::min(from + kShortBytes, input.size()); from < end; ++from) {
+    if (input[from] == '\r') return from;
+  }
+  return input.find('\r', from);
+}
+
 }  // namespace
 
 Progress Parser::Parse(std::span<char> input, const Limits& limits,
@@ -90,7 +99,7 @@ Progress Parser::ParseArgument(std::string_view input, const Limits& limits) {
 
 Progress Parser::TakeLine(std::string_view input, size_t line_bytes_max, std::string_view too_long,
                           std::string_view* line) {
-  const size_t end = input.find('\r', std::max(scanned_, position_));
+  const size_t end = FindLineEnd(input, std::max(scanned_, position_));
   if (end == std::string_view::npos || end + 2 > input.size()) {
     scanned_ = std::min(end, input.size());
     if (input.size() - position_ > line_bytes_max) return Fail(too_long);

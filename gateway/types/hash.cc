@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
-#include <vector>
 
 namespace nokv::types {
 namespace {
@@ -67,7 +66,7 @@ absl::Status Hash::Read(std::span<FieldRead> fields) const {
   size_t bytes = 0;
   for (const FieldRead& field : fields) bytes += field.name.size();
   MemberKeys keys(fields.size(), bytes);
-  std::vector<RecordRead> reads;
+  PerMember<RecordRead> reads;
   reads.reserve(fields.size());
   for (const FieldRead& field : fields) {
     reads.push_back({.collection = object_.collection,
@@ -136,11 +135,11 @@ absl::StatusOr<uint64_t> Hash::SetPacked(std::span<const std::string_view> words
 }
 
 absl::StatusOr<uint64_t> Hash::SetRecords(std::span<const std::string_view> words) {
-  std::vector<std::string_view> names;
+  PerMember<std::string_view> names;
   names.reserve(words.size() / 2);
   for (size_t i = 0; i + 1 < words.size(); i += 2) names.push_back(words[i]);
   MemberKeys keys(names.size(), TotalBytes(names));
-  ASSIGN_OR_RETURN(const std::vector<RecordRead> reads,
+  ASSIGN_OR_RETURN(const PerMember<RecordRead> reads,
                    LookUpMembers(keyspace_, object_.collection, names, &keys));
   for (size_t i = 0; i < reads.size(); ++i) {
     keyspace_.PutRecord(object_.collection, reads[i].key, words[2 * i + 1]);
@@ -177,7 +176,7 @@ absl::StatusOr<uint64_t> Hash::RemovePacked(std::span<const std::string_view> na
 
 absl::StatusOr<uint64_t> Hash::RemoveRecords(std::span<const std::string_view> names) {
   MemberKeys keys(names.size(), TotalBytes(names));
-  ASSIGN_OR_RETURN(const std::vector<RecordRead> reads,
+  ASSIGN_OR_RETURN(const PerMember<RecordRead> reads,
                    LookUpMembers(keyspace_, object_.collection, names, &keys));
   for (const RecordRead& read : reads) {
     if (read.is_found) keyspace_.RemoveRecord(object_.collection, read.key);

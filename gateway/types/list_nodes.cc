@@ -62,14 +62,13 @@ bool LoadNodes(std::string_view bytes, ListNodes* nodes) {
   while (decoder.remaining() > 0) {
     uint8_t kind = 0;
     uint64_t id = 0;
-    ListNode node;
+    ListNode& node = nodes->emplace_back();  // Copying a node that was just written would be slow.
     const bool is_valid = decoder.Fixed(&kind) && decoder.Varint(&id) &&
                           decoder.Varint(&node.size) && decoder.Varint(&node.skipped);
     if (!is_valid || node.size == 0) return false;
     node.level = kind / 2;
     node.is_alone = kind % 2 != 0;
     node.id = DecodeSigned(id);
-    nodes->push_back(node);
   }
   return true;
 }
@@ -125,7 +124,7 @@ void ClipNodes(uint64_t first, uint64_t end, ListNodes* nodes, ListNodes* remove
       if (removed != nullptr) removed->push_back(node);
       return true;
     }
-    if (node.level == 0) {
+    if (node.level == 0 && (node_start < first || start > end)) {
       const uint64_t cut = first > node_start ? first - node_start : 0;
       node.size = std::min(start, end) - node_start - cut;
       node.skipped += cut;

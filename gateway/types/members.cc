@@ -97,11 +97,11 @@ bool MemberFits(std::string_view member) {
 }
 
 std::string_view MemberKeys::Add(std::string_view member) {
-  const size_t start = bytes_.size();
-  NOKV_CHECK(start + kMemberPrefixBytes + member.size() <= bytes_.capacity());
-  bytes_.resize(start + kMemberPrefixBytes + member.size());
-  backend::EncodeMemberKey(member, bytes_.data() + start);
-  return std::string_view(bytes_).substr(start);
+  char* const key = bytes_.data() + used_bytes_;
+  used_bytes_ += kMemberPrefixBytes + member.size();
+  NOKV_CHECK(used_bytes_ <= bytes_.size());
+  backend::EncodeMemberKey(member, key);
+  return {key, kMemberPrefixBytes + member.size()};
 }
 
 size_t TotalBytes(std::span<const std::string_view> texts) {
@@ -110,11 +110,11 @@ size_t TotalBytes(std::span<const std::string_view> texts) {
   return bytes;
 }
 
-absl::StatusOr<std::vector<RecordRead>> LookUpMembers(Keyspace& keyspace,
-                                                      const Collection& collection,
-                                                      std::span<const std::string_view> members,
-                                                      MemberKeys* keys) {
-  std::vector<RecordRead> reads;
+absl::StatusOr<PerMember<RecordRead>> LookUpMembers(Keyspace& keyspace,
+                                                    const Collection& collection,
+                                                    std::span<const std::string_view> members,
+                                                    MemberKeys* keys) {
+  PerMember<RecordRead> reads;
   reads.reserve(members.size());
   for (const std::string_view member : members) {
     reads.push_back({.collection = collection, .key = keys->Add(member), .wants_value = false});
@@ -123,7 +123,7 @@ absl::StatusOr<std::vector<RecordRead>> LookUpMembers(Keyspace& keyspace,
   return reads;
 }
 
-uint64_t CountMembers(const std::vector<RecordRead>& reads, bool is_found) {
+uint64_t CountMembers(std::span<const RecordRead> reads, bool is_found) {
   if (reads.size() == 1) return reads[0].is_found == is_found ? 1 : 0;
   absl::flat_hash_set<std::string_view> counted;
   for (const RecordRead& read : reads) {

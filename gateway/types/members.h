@@ -13,6 +13,9 @@
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/keyspace.h"
 
+#include <absl/container/fixed_array.h>
+#include <absl/container/inlined_vector.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -31,13 +34,17 @@ size_t MemberBytesMax();
 // Returns false if the member is too long to be stored. Members of up to 65,000 bytes fit.
 bool MemberFits(std::string_view member);
 
-// Builds the record keys of several members in one allocation.
+// A list with one item for each member that a command names. Most commands name one or a few, and
+// these need no allocation.
+template <typename Item>
+using PerMember = absl::InlinedVector<Item, 4>;
+
+// Builds the record keys of several members, with at most one allocation.
 class MemberKeys {
  public:
   // `members_bytes` must be at least the total size of the members.
-  MemberKeys(size_t members, size_t members_bytes) {
-    bytes_.reserve(members * kMemberPrefixBytes + members_bytes);
-  }
+  MemberKeys(size_t members, size_t members_bytes)
+      : bytes_(members * kMemberPrefixBytes + members_bytes) {}
 
   MemberKeys(const MemberKeys&) = delete;
   MemberKeys& operator=(const MemberKeys&) = delete;
@@ -46,7 +53,8 @@ class MemberKeys {
   std::string_view Add(std::string_view member);
 
  private:
-  std::string bytes_;
+  absl::FixedArray<char> bytes_;
+  size_t used_bytes_ = 0;
 };
 
 inline std::string_view MemberOf(std::string_view record_key) {
@@ -57,12 +65,12 @@ size_t TotalBytes(std::span<const std::string_view> texts);
 
 // Looks up which of the members exist. The result has one item for each member, in order. It refers
 // to `keys`, which must have room for them.
-absl::StatusOr<std::vector<backend::RecordRead>> LookUpMembers(
+absl::StatusOr<PerMember<backend::RecordRead>> LookUpMembers(
     backend::Keyspace& keyspace, const backend::Collection& collection,
     std::span<const std::string_view> members, MemberKeys* keys);
 
 // Counts the different members that exist, or those that don't exist if `is_found` is false.
-uint64_t CountMembers(const std::vector<backend::RecordRead>& reads, bool is_found);
+uint64_t CountMembers(std::span<const backend::RecordRead> reads, bool is_found);
 
 // Commands that need many elements at once keep them in memory, up to this limit. CheckKeptBytes()
 // returns ResourceExhausted above it.

@@ -6,6 +6,7 @@
 
 #include "gateway/backend/keyspace.h"
 #include "gateway/types/rank_index.h"
+#include "gateway/types/rank_index_keys.h"
 #include "gateway/types/rank_level.h"
 
 #include <algorithm>
@@ -39,7 +40,11 @@ class RankCache final : public backend::CollectionCache {
   // Returns the changes in the order of their keys, and forgets them. An element that was added and
   // removed again is not among them.
   std::vector<RankIndex::Change> TakeChanges() {
-    std::sort(changes_.begin(), changes_.end());
+    std::sort(changes_.begin(), changes_.end(), [](const auto& a, const auto& b) {
+      const uint64_t score_a = ScoreIn(a.first);  // Mostly decides, faster than the whole key.
+      const uint64_t score_b = ScoreIn(b.first);
+      return score_a != score_b ? score_a < score_b : a.first < b.first;
+    });
     std::vector<RankIndex::Change> taken;
     for (size_t i = 0; i < changes_.size();) {
       const std::string_view key = changes_[i].first;

@@ -71,9 +71,9 @@ uint64_t RankIndex::BoundariesOn(unsigned level) const {
   return shape_.size >> (kFanOutBits * level);
 }
 
-bool RankIndex::IsBoundary(std::string_view member, unsigned level) const {
+unsigned RankIndex::TopLevelOf(std::string_view member) const {
   const uint64_t hash = XXH3_64bits_withSeed(member.data(), member.size(), shape_.seed);
-  return static_cast<unsigned>(std::countr_zero(hash)) >= kFanOutBits * level;
+  return static_cast<unsigned>(std::countr_zero(hash)) / kFanOutBits;
 }
 
 RankCache* RankIndex::cache() const {
@@ -83,15 +83,22 @@ RankCache* RankIndex::cache() const {
   return static_cast<RankCache*>(place->get());
 }
 
-// Returns the complete level from the cache, or null if it is not there. Reads the level into the
-// cache when all searches so far have cost about as much as that.
-absl::StatusOr<RankLevel*> RankIndex::Remember(unsigned number, size_t searches) const {
+// Returns the complete level from the cache, or null if it is not there.
+RankLevel* RankIndex::Remembered(unsigned number) const {
   RankCache* const cache = this->cache();
   if (cache == nullptr) return nullptr;
   RankCache::Level& level = cache->level(number);
   if (level.segments.bytes() > 2 * kRememberedBytesMax) level = {.is_too_large = true};
-  if (level.is_too_large) return nullptr;
-  if (level.segments.is_complete()) return &level.segments;
+  return level.segments.is_complete() ? &level.segments : nullptr;
+}
+
+// Like Remembered(), but reads the level into the cache when all searches so far have cost about as
+// much as that.
+absl::StatusOr<RankLevel*> RankIndex::Remember(unsigned number, size_t searches) const {
+  if (RankLevel* const known = Remembered(number); known != nullptr) return known;
+  RankCache* const cache = this->cache();
+  if (cache == nullptr || cache->level(number).is_too_large) return nullptr;
+  RankCache::Level& level = cache->level(number);
   level.searches += searches;
   if (BoundariesOn(number) / kRecordsPerSearch > level.searches) return nullptr;
   RETURN_IF_ERROR(ReadLevel(number, kRememberedBytesMax, &level.segments));

@@ -22,6 +22,8 @@
 
 #include "gateway/backend/keyspace.h"
 
+#include <absl/container/inlined_vector.h>
+
 #include <compare>
 #include <cstdint>
 #include <span>
@@ -76,7 +78,7 @@ class RankIndex {
     // The scores of the first element and of the first boundary on each level, or UINT64_MAX if
     // there is none. Searches begin at this score: before it there may be many removed records,
     // which the engine must skip one by one until a compaction drops them.
-    std::vector<uint64_t> lowest = {UINT64_MAX};
+    absl::InlinedVector<uint64_t, kLevelsMax + 1> lowest = {UINT64_MAX};
 
     unsigned levels() const { return static_cast<unsigned>(lowest.size()) - 1; }
   };
@@ -110,15 +112,25 @@ class RankIndex {
   friend class RankCache;
 
   uint64_t BoundariesOn(unsigned level) const;
-  bool IsBoundary(std::string_view member, unsigned level) const;
+  // The highest level on which the member is a boundary, even if the index has fewer. 0 if none.
+  unsigned TopLevelOf(std::string_view member) const;
+
+  bool IsBoundary(std::string_view member, unsigned level) const {
+    return TopLevelOf(member) >= level;
+  }
+
   RankCache* cache() const;
+  RankLevel* Remembered(unsigned level) const;
   absl::StatusOr<RankLevel*> Remember(unsigned level, size_t searches) const;
   absl::Status ReadLevel(unsigned level, size_t bytes_max, RankLevel* read) const;
   absl::StatusOr<RankLevels> FindSegments(std::span<const std::string> keys) const;
+  absl::StatusOr<RankLevels> FindChangedSegments(std::span<const Change> changes) const;
   absl::StatusOr<std::vector<uint64_t>> Sum(std::span<const backend::RecordRange> ranges) const;
   absl::Status Settle() const;
   absl::Status UpdateCounts(std::span<const Change> changes);
   absl::Status UpdateLimits(std::span<const Change> changes);
+  absl::StatusOr<std::vector<std::string>> FindNextBoundaries(std::span<const std::string> keys,
+                                                              const RankLevel& segments) const;
   absl::Status Split(std::vector<std::string> added, RankLevel* segments);
   absl::StatusOr<std::string> Find(unsigned level, std::string_view from, uint64_t* rank) const;
   void PutCount(std::string_view key, uint64_t elements);

@@ -5,6 +5,7 @@
 #include "gateway/types/rank_level.h"
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <functional>
 #include <optional>
@@ -26,8 +27,9 @@ constexpr size_t kUncountedMax = 16'384;
 
 absl::Status RankIndex::Apply(std::span<const Change> changes) {
   RankCache* const cache = shape_.levels() > 0 ? this->cache() : nullptr;
+  KeyBuffer buffer;
   for (const auto& [element, is_added] : changes) {
-    const std::string key = KeyOn(0, NumberOfScore(element.score), element.member);
+    const std::string_view key = SetKeyOn(0, NumberOfScore(element.score), element.member, &buffer);
     if (is_added) {
       keyspace_.PutRecord(collection_, key, {});
     } else {
@@ -50,7 +52,15 @@ absl::Status RankIndex::Settle() const {
   return RankIndex(keyspace_, collection_, shape_).UpdateCounts(cache->TakeChanges());
 }
 
-absl::Status RankIndex::UpdateCounts(std::span<const Change> changes) {
+// Finds the segments whose counts the changes affect.
+absl::StatusOr<RankLevels> RankIndex::FindChangedSegments(std::span<const Change> changes) const {
+  RankLevels levels;
+  unsigned known = 0;
+  for (; known < shape_.levels(); ++known) {
+    levels.known[known + 1] = Remembered(known + 1);
+    if (levels.known[known + 1] == nullptr) break;
+  }
+  if (known == shape_.levels()) return levels;
   std::vector<std::string> ends;
   for (const auto& [element, is_added] : changes) {
     for (unsigned level = 1; level <= shape_.levels(); ++level) {
@@ -60,18 +70,22 @@ absl::Status RankIndex::UpdateCounts(std::span<const Change> changes) {
       if (!is_added && IsBoundary(element.member, level)) ends.push_back(std::move(key));
     }
   }
-  ASSIGN_OR_RETURN(RankLevels levels, FindSegments(ends));
+  return FindSegments(ends);
+}
 
+absl::Status RankIndex::UpdateCounts(std::span<const Change> changes) {
+  ASSIGN_OR_RETURN(RankLevels levels, FindChangedSegments(changes));
   std::vector<std::vector<std::string>> added(shape_.levels() + 1);
   std::vector<std::string> removed;
+  KeyBuffer buffer;
   for (const auto& [element, is_added] : changes) {
+    const uint64_t score = NumberOfScore(element.score);
+    const unsigned top_level = TopLevelOf(element.member);
     for (unsigned level = 1; level <= shape_.levels(); ++level) {
-      std::string key = KeyOn(level, NumberOfScore(element.score), element.member);
+      const std::string_view key = SetKeyOn(level, score, element.member, &buffer);
       uint64_t& elements = levels[level].CountAt(key);
       is_added ? ++elements : --elements;
-      if (IsBoundary(element.member, level)) {
-        (is_added ? added[level] : removed).push_back(std::move(key));
-      }
+      if (level <= top_level) (is_added ? added[level] : removed).emplace_back(key);
     }
   }
   // Remove the last boundary first, because the boundary before it may be removed too.
@@ -93,7 +107,7 @@ absl::Status RankIndex::UpdateCounts(std::span<const Change> changes) {
 }
 
 absl::Status RankIndex::UpdateLimits(std::span<const Change> changes) {
-  std::vector<bool> is_lost(shape_.levels() + 1);
+  std::array<bool, kLevelsMax + 1> is_lost{};
   bool is_highest_lost = false;
   for (const bool wants_added : {true, false}) {
     for (const auto& [element, is_added] : changes) {
@@ -101,8 +115,8 @@ absl::Status RankIndex::UpdateLimits(std::span<const Change> changes) {
       const uint64_t score = NumberOfScore(element.score);
       if (is_added) shape_.highest = std::max(shape_.highest, score);
       if (!is_added && score == shape_.highest) is_highest_lost = true;
-      for (unsigned level = 0; level <= shape_.levels(); ++level) {
-        if (level > 0 && !IsBoundary(element.member, level)) break;
+      const unsigned top_level = std::min(TopLevelOf(element.member), shape_.levels());
+      for (unsigned level = 0; level <= top_level; ++level) {
         uint64_t& lowest = shape_.lowest[level];
         if (is_added) lowest = std::min(lowest, score);
         if (!is_added && score == lowest) is_lost[level] = true;
@@ -111,9 +125,10 @@ absl::Status RankIndex::UpdateLimits(std::span<const Change> changes) {
   }
   // If an element or a boundary with the lowest or highest score was removed, search for the new
   // limit. Boundaries are stored together with the counts.
-  if (std::find(is_lost.begin() + 1, is_lost.end(), true) != is_lost.end()) {
-    RETURN_IF_ERROR(Settle());
-  }
+  const bool is_boundary_lost =
+      std::find(is_lost.begin() + 1, is_lost.end(), true) != is_lost.end();
+  if (!is_boundary_lost && !is_lost[0] && !is_highest_lost) return absl::OkStatus();
+  if (is_boundary_lost) RETURN_IF_ERROR(Settle());
   std::deque<std::string> keys;
   std::vector<RecordRange> ranges;
   std::vector<uint64_t*> limits;
@@ -135,11 +150,36 @@ absl::Status RankIndex::UpdateLimits(std::span<const Change> changes) {
     ranges.back().is_reverse = true;
     shape_.highest = 0;
   }
-  if (ranges.empty()) return absl::OkStatus();
   return keyspace_.VisitRecords(ranges, [&](size_t range, const Record& record) {
     *limits[range] = ScoreIn(record.key);
     return true;
   });
+}
+
+// Returns the first boundary after each of the keys, which are on the level of `segments`. Returns
+// the end of the level where there is none.
+absl::StatusOr<std::vector<std::string>> RankIndex::FindNextBoundaries(
+    std::span<const std::string> keys, const RankLevel& segments) const {
+  const std::string level_end = LevelKey(LevelOf(keys[0]) + 1);
+  std::vector<std::string> next(keys.size(), level_end);
+  if (segments.is_complete()) {
+    for (size_t i = 0; i < keys.size(); ++i)
+      next[i] = segments.FirstAfter(keys[i]).value_or(level_end);
+    return next;
+  }
+  std::vector<RecordRange> ranges;
+  for (const std::string& key : keys) {
+    ranges.push_back({.collection = collection_,
+                      .start = key,
+                      .end = level_end,
+                      .records_max = 1,
+                      .wants_values = false});
+  }
+  RETURN_IF_ERROR(keyspace_.VisitRecords(ranges, [&](size_t range, const Record& record) {
+    next[range] = record.key;
+    return true;
+  }));
+  return next;
 }
 
 // Begins new segments at the added boundaries, and subtracts their elements from the old ones.
@@ -147,29 +187,16 @@ absl::Status RankIndex::Split(std::vector<std::string> added, RankLevel* segment
   std::sort(added.begin(), added.end());
   const unsigned level = LevelOf(added[0]);
   const std::string level_end = LevelKey(level + 1);
-  std::vector<RecordRange> ranges;
-  for (const std::string& key : added) {
-    ranges.push_back({.collection = collection_,
-                      .start = key,
-                      .end = level_end,
-                      .records_max = 1,
-                      .wants_values = false});
-  }
   // A new segment ends at the next boundary, which is an old one or another new one.
-  std::vector<std::string> ends(added.begin() + 1, added.end());
-  ends.push_back(level_end);
-  const auto take = [&](size_t range, const Record& record) {
-    if (record.key < ends[range]) ends[range] = record.key;
-    return true;
-  };
-  RETURN_IF_ERROR(keyspace_.VisitRecords(ranges, take));
+  ASSIGN_OR_RETURN(std::vector<std::string> ends, FindNextBoundaries(added, *segments));
+  for (size_t i = 0; i + 1 < added.size(); ++i) ends[i] = std::min(ends[i], added[i + 1]);
 
   std::vector<std::string> starts;
   for (size_t i = 0; i < added.size(); ++i) {
     starts.push_back(MoveTo(level - 1, added[i]));
     ends[i] = ends[i] == level_end ? LevelKey(level) : MoveTo(level - 1, ends[i]);
   }
-  ranges.clear();
+  std::vector<RecordRange> ranges;
   for (size_t i = 0; i < added.size(); ++i) {
     ranges.push_back(
         {.collection = collection_, .start = starts[i], .end = ends[i], .wants_values = level > 1});

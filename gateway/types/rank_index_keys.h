@@ -4,6 +4,7 @@
 #pragma once
 
 #include "engine/base/codec.h"
+#include "engine/base/key_buffer.h"
 #include "gateway/backend/big_endian.h"
 #include "gateway/backend/collection.h"
 #include "gateway/types/members.h"
@@ -25,6 +26,16 @@ inline std::string KeyOn(unsigned level, uint64_t score, std::string_view member
   backend::PutBigEndian(key.data() + 1, score, sizeof(score));
   key.append(member);
   return key;
+}
+
+// Like KeyOn(), but uses the memory of `key` again. The result is valid until `key` changes.
+inline std::string_view SetKeyOn(unsigned level, uint64_t score, std::string_view member,
+                                 KeyBuffer* key) {
+  char prefix[kMemberPrefixBytes] = {static_cast<char>('0' + level)};
+  backend::PutBigEndian(prefix + 1, score, sizeof(score));
+  key->Assign({prefix, sizeof(prefix)});
+  key->ReplaceAfter(sizeof(prefix), member);
+  return key->view();
 }
 
 // Returns the key of the same boundary on another level.

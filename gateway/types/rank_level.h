@@ -38,7 +38,8 @@ class RankLevel {
 
   // Returns the count of the segment that contains the key, so that the caller can change it.
   uint64_t& CountAt(std::string_view key) {
-    const auto segment = std::prev(segments_.upper_bound(key));
+    const auto segment = SegmentAt(key);
+    recent_ = segment;
     Count& count = segment->second;
     if (!std::exchange(count.is_changed, true)) changed_.push_back(segment);
     return count.current;
@@ -51,6 +52,7 @@ class RankLevel {
     const uint64_t elements = found->second.current;
     if (found->second.is_changed) std::erase(changed_, found);
     bytes_ -= found->first.size() + kSegmentBytes;
+    recent_.reset();
     segments_.erase(found);
     return elements;
   }
@@ -69,6 +71,13 @@ class RankLevel {
   // Returns the last boundary before the key.
   std::string_view LastBefore(std::string_view key) const {
     return std::prev(segments_.lower_bound(key))->first;
+  }
+
+  // Returns the first boundary after the key. The level must be complete.
+  std::optional<std::string_view> FirstAfter(std::string_view key) const {
+    const auto next = segments_.upper_bound(key);
+    if (next == segments_.end()) return std::nullopt;
+    return next->first;
   }
 
   // Returns the number of elements from one boundary to another. The level must be complete.
@@ -102,7 +111,21 @@ class RankLevel {
 
   using Segments = std::map<std::string, Count, std::less<>>;
 
+  // The changes of a batch come in the order of their keys. So the segment is often the last one
+  // that was used, or follows it soon.
+  Segments::iterator SegmentAt(std::string_view key) {
+    constexpr int kStepsMax = 6;
+    if (recent_ && (*recent_)->first <= key) {
+      auto next = std::next(*recent_);
+      for (int step = 0; step < kStepsMax; ++step, ++next) {
+        if (next == segments_.end() || key < next->first) return std::prev(next);
+      }
+    }
+    return std::prev(segments_.upper_bound(key));
+  }
+
   Segments segments_;  // By the keys of their boundaries.
+  std::optional<Segments::iterator> recent_;
   std::vector<Segments::iterator> changed_;
   size_t bytes_ = 0;
   bool is_complete_ = false;

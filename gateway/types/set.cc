@@ -52,7 +52,7 @@ absl::StatusOr<std::vector<bool>> Set::Contains(std::span<const std::string_view
     return found;
   }
   MemberKeys keys(names.size(), TotalBytes(names));
-  ASSIGN_OR_RETURN(const std::vector<RecordRead> reads,
+  ASSIGN_OR_RETURN(const PerMember<RecordRead> reads,
                    LookUpMembers(keyspace_, object_.collection, names, &keys));
   for (const RecordRead& read : reads) found.push_back(read.is_found);
   return found;
@@ -119,7 +119,7 @@ absl::StatusOr<uint64_t> Set::AddPacked(std::span<const std::string_view> member
 
 absl::StatusOr<uint64_t> Set::AddRecords(std::span<const std::string_view> members) {
   MemberKeys keys(members.size(), TotalBytes(members));
-  ASSIGN_OR_RETURN(const std::vector<RecordRead> reads,
+  ASSIGN_OR_RETURN(const PerMember<RecordRead> reads,
                    LookUpMembers(keyspace_, object_.collection, members, &keys));
   for (const RecordRead& read : reads) {
     if (!read.is_found) keyspace_.PutRecord(object_.collection, read.key, {});
@@ -156,7 +156,7 @@ absl::StatusOr<uint64_t> Set::RemovePacked(std::span<const std::string_view> mem
 
 absl::StatusOr<uint64_t> Set::RemoveRecords(std::span<const std::string_view> members) {
   MemberKeys keys(members.size(), TotalBytes(members));
-  ASSIGN_OR_RETURN(const std::vector<RecordRead> reads,
+  ASSIGN_OR_RETURN(const PerMember<RecordRead> reads,
                    LookUpMembers(keyspace_, object_.collection, members, &keys));
   for (const RecordRead& read : reads) {
     if (read.is_found) keyspace_.RemoveRecord(object_.collection, read.key);

@@ -121,7 +121,7 @@ absl::StatusOr<std::vector<std::optional<double>>> SortedSet::Scores(
     return scores;
   }
   MemberKeys keys(members.size(), TotalBytes(members));
-  std::vector<RecordRead> reads;
+  PerMember<RecordRead> reads;
   reads.reserve(members.size());
   for (const std::string_view member : members) {
     reads.push_back({.collection = object_.collection, .key = keys.Add(member)});
@@ -345,7 +345,7 @@ absl::Status SortedSet::ChangeRecords(std::span<const ScoreChange> changes) {
                                   changes.size(), kCopiedBytesMax);
   }
   MemberKeys keys(changes.size(), names_bytes);
-  std::vector<RankIndex::Change> order;
+  PerMember<RankIndex::Change> order;
   order.reserve(changes.size());
   for (const ScoreChange& change : changes) {
     if (change.before == change.after) continue;
@@ -425,14 +425,19 @@ absl::Status SortedSet::Store(std::string payload) {
 }
 
 absl::Status SortedSet::StoreHeader() {
-  std::string header;
-  PutFixed(header, flags_);
-  PutFixed(header, shape_.size);
-  PutFixed(header, shape_.seed);
-  PutFixed(header, shape_.highest);
-  PutFixed(header, static_cast<uint8_t>(shape_.levels()));
-  for (const uint64_t lowest : shape_.lowest) PutFixed(header, lowest);
-  return Store(std::move(header));
+  std::array<char, 2 + (4 + RankIndex::kLevelsMax) * sizeof(uint64_t)> header;
+  size_t size = 0;
+  const auto put = [&](auto number) {
+    StoreFixed(header.data() + size, number);
+    size += sizeof(number);
+  };
+  put(flags_);
+  put(shape_.size);
+  put(shape_.seed);
+  put(shape_.highest);
+  put(static_cast<uint8_t>(shape_.levels()));
+  for (const uint64_t lowest : shape_.lowest) put(lowest);
+  return Store(std::string(header.data(), size));
 }
 
 }  // namespace nokv::types
