@@ -8,6 +8,7 @@
 #include <leveldb/db.h>
 #include <leveldb/filter_policy.h>
 
+#include <algorithm>
 #include <memory>
 
 namespace nokv::bench {
@@ -66,7 +67,8 @@ class LevelEngine final : public Engine {
     engine->filter_.reset(leveldb::NewBloomFilterPolicy(10));
     leveldb::Options level;
     level.create_if_missing = true;
-    level.write_buffer_size = 64 << 20;
+    // Smaller with little memory, so that both buffers fit into --memory-limit.
+    level.write_buffer_size = std::min<uint64_t>(64 << 20, options.memory_bytes / 4);
     level.max_file_size = 64 << 20;
     level.max_open_files = 4000;
     level.compression = leveldb::kNoCompression;
