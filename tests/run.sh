@@ -25,8 +25,8 @@ asan, tsan, tidy-changed and release.
                  after 3 minutes, and prints how many files are left for the next run. Findings are printed,
                  but do not make the run fail
   long           a hundred kills, long simulations, long load (not part of a plain run)
-  upgrade        a running cluster goes from the programs of an older commit to these (not part of a
-                 plain run; needs the history of the repository)
+  upgrade        an embedded database and a running cluster go from the programs of an older commit to
+                 these (not part of a plain run; needs the history of the repository)
   package        the Debian packages, and the library built alone, on a new Debian 12 in a chroot (needs root)
   fresh-machine  the README's commands on a new Debian 12 in a chroot (needs root)
   docker         the compose file: built, up, killed, up again; SKIPPED where there is no Docker

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Upgrades a running cluster from the programs of an older commit to those in a folder.
+# Upgrades an embedded database and a running cluster from the programs of an older commit to those in a folder.
 set -euo pipefail
 
-usage="usage: tests/upgrade.sh FOLDER_OF_NEW_PROGRAMS [unittest arguments]"
+usage="usage: tests/upgrade.sh FOLDER_OF_NEW_PROGRAMS [unittest arguments for the cluster's test]"
 old_commit=a86d210  # The first whose clusters can be upgraded.
 
 (($# > 0)) || { echo "$usage" >&2; exit 2; }
@@ -28,4 +28,5 @@ echo "==> the programs of $old_commit"
   tail -n 40 "$old/build.log"
   exit 1
 }
+python3 tests/integration/engine_upgrade_test.py "$programs" "$old/build/cluster/bin"
 python3 tests/integration/cluster_upgrade_test.py "$programs" "$old/build/cluster/bin" "$@"

@@ -270,6 +270,28 @@ void Run::DoGet(const Op& op) {
   if (trial_->ok() && (*has_expiry != *found || (*found && expiry_ms != expected->expiry_ms))) {
     trial_->Fail(fmt::format("GetExpiry({}) gives {} {}", Quote(key), *has_expiry, expiry_ms));
   }
+  const auto returned = trial_->db().Get(key, options);
+  trial_->Expect(returned.status(), "Get() without an output parameter");
+  if (trial_->ok() && *returned != (*found ? std::optional(value) : std::nullopt)) {
+    trial_->Fail(fmt::format("the two forms of Get({}) differ", Quote(key)));
+  }
+  if (held == nullptr) CheckEstimates(family, key, *found);
+}
+
+// Call this after two reads of the key: counts are halved now and then.
+void Run::CheckEstimates(ColumnFamilyHandle family, const std::string& key, bool exists) {
+  const std::vector<HotKey> hot_keys = trial_->db().HotKeys();
+  const bool is_hot = std::any_of(hot_keys.begin(), hot_keys.end(), [&](const HotKey& hot) {
+    return hot.column_family == family.id && hot.key == key && hot.reads > 0;
+  });
+  if (is_hot != (options_.hot_key_interval == 1)) {
+    trial_->Fail(fmt::format("HotKeys() {} {}", is_hot ? "has" : "lacks", Quote(key)));
+  }
+  const auto size = trial_->db().ApproximateSize(family, key, key + '\0');
+  trial_->Expect(size.status(), "ApproximateSize()");
+  if (trial_->ok() && exists && *size == 0) {
+    trial_->Fail(fmt::format("ApproximateSize() is 0 for {}, which exists", Quote(key)));
+  }
 }
 
 void Run::DoMultiGet(const Op& op) {

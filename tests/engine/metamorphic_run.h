@@ -49,6 +49,7 @@ class Run {
   void DoTransaction(const Op& op);
   void DoMerge(const Op& op);
   void DoGet(const Op& op);
+  void CheckEstimates(ColumnFamilyHandle family, const std::string& key, bool exists);
   void DoMultiGet(const Op& op);
   void DoPin(const Op& op);
   void DoWalk(const Op& op, bool with_peer);
