@@ -13,8 +13,13 @@ namespace {
 // Merge when there is a deletion for every 50 entries of the bottom level.
 constexpr double kDeletionShareMaxForSpace = 0.02;
 
-// Copying a value takes longer than merging its entry.
-constexpr size_t kValuesPerStep = 1024;
+// Copying a value takes longer than merging its entry. SortingPace expects steps of this size.
+size_t ValuesPerStep(const lsm::TableFile& table) {
+  constexpr uint64_t kValuesMax = 1024;
+  constexpr uint64_t kBytesMax = 1 << 20;
+  const uint64_t values = kBytesMax * table.summary.entries / (table.value_bytes() + 1);
+  return std::clamp<uint64_t>(values, 1, kValuesMax);
+}
 
 std::vector<std::unique_ptr<table::TableIterator>> InputsOf(const lsm::Compaction& compaction) {
   std::vector<std::unique_ptr<table::TableIterator>> inputs;
@@ -120,8 +125,9 @@ absl::StatusOr<bool> CompactionTask::BeginPicked(std::optional<lsm::Compaction> 
 
 absl::StatusOr<bool> CompactionTask::StepJob() {
   if (context_.host.IsClosing()) return absl::CancelledError("closing");
-  ASSIGN_OR_RETURN(const bool finished,
-                   job_->Step(sorter_ == nullptr ? kEntriesPerStep : kValuesPerStep));
+  const size_t entries =
+      sorter_ == nullptr ? kEntriesPerStep : ValuesPerStep(*compaction_.inputs.front());
+  ASSIGN_OR_RETURN(const bool finished, job_->Step(entries));
   if (finished && sorter_ != nullptr) RETURN_IF_ERROR(sorter_->files().Finish());
   return finished;
 }

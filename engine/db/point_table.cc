@@ -24,8 +24,8 @@ constexpr size_t kBucketsPerPart = 128;
 // record's checksum was checked. An empty slot is 0. No record is at offset 0, so a used slot is
 // never 0.
 //
-// The size is rounded up, and only tells how much to prefetch. Without it, a read would wait for
-// the record's header, and then once more for its value.
+// The size is rounded up, and at most kPrefetchBytesMax. It tells how much to prefetch. Without it,
+// a read would wait for the record's header, and then once more for its value.
 constexpr int kSizeShift = 1;
 constexpr int kSizeBits = 4;
 constexpr int kOffsetShift = kSizeShift + kSizeBits;
@@ -311,7 +311,11 @@ bool PointTable::Find(const ReadState& state, const Wanted& wanted, Place* place
 }
 
 bool PointTable::Place::StartRead() const {
-  return file_->reader->StartReadAt(OffsetIn(content_), BytesIn(content_));
+  const uint64_t offset = OffsetIn(content_);
+  if (file_->reader->StartReadAt(offset, BytesIn(content_))) return true;
+  // The record may be longer than the slot can tell. Its header is in memory.
+  return BytesIn(content_) == kPrefetchBytesMax && bytes_.size() >= log::kRecordHeaderBytes &&
+         file_->reader->StartReadAt(offset, log::RecordLength(bytes_));
 }
 
 bool PointTable::Place::Read(const Wanted& wanted, log::Record* record) {

@@ -48,7 +48,7 @@ void CheckRound(DB& db, int round, const ReadOptions& options = {}) {
   Check(db, options, [round](int i) { return std::optional(Value(i, round)); });
 }
 
-// Reads through the point table by one Check(), at least.
+// One Check() makes at least this many reads through the point table.
 constexpr uint64_t kReadsMin = kKeys;
 
 uint64_t PointReads(DB& db) { return db.GetStats().point_reads; }

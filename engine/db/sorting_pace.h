@@ -21,8 +21,10 @@ namespace nokv {
 
 class SortingPace {
  public:
-  static constexpr uint64_t kStepNanos = 3'000'000;  // With a free processor, a step takes less.
-  static constexpr uint64_t kPauseNanosMax = 4'000'000;
+  // A step moves about 1 MiB. It takes longer than this only if it waits for a processor or for the
+  // disk, and scans compete for both.
+  static constexpr uint64_t kStepNanos = 3'000'000;
+  static constexpr uint64_t kPauseNanosMax = 4'000'000;  // No further sleep begins after this time.
 
   // The state of one thread that scans.
   struct Scanner {
@@ -49,11 +51,12 @@ class SortingPace {
     scanner.counted_step = due;
     const uint64_t now = clock_.MonotonicNanos();
     if (scanners_.load() < 2 || now < due || now < scanner.next_pause_nanos) return;
-    uint64_t slept = 0;
-    for (; slept < kPauseNanosMax && due_nanos_.load() == due; slept += kSleepNanos) {
+    uint64_t end = now;  // A sleep takes longer than asked for if the processors are busy.
+    while (end - now < kPauseNanosMax && due_nanos_.load() == due) {
       clock_.SleepFor(absl::Nanoseconds(kSleepNanos));
+      end = clock_.MonotonicNanos();
     }
-    scanner.next_pause_nanos = now + 2 * slept;
+    scanner.next_pause_nanos = end + (end - now);
   }
 
  private:

@@ -59,6 +59,8 @@ TEST_CASE("a step of sorting that never ends takes at most half of a scan's time
   Bench bench;
   bench.pace.NoteStep(true);
   bench.pace.GiveWay(bench.second);
+  const uint64_t late_nanos = GENERATE(0, 1'500'000);  // The delay of each wake-up.
+  bench.while_asleep = [&] { bench.now_nanos += late_nanos; };
   uint64_t paused = 0;
   while (bench.now_nanos < 1'000'000'000) {
     bench.now_nanos += 25'000;

@@ -105,6 +105,7 @@ absl::Status DBImpl::WaitForBackgroundWork() {
   RETURN_IF_ERROR(CheckNotForked());
   if (background_ == nullptr) return absl::OkStatus();
   background_->WaitUntilIdle();
+  log_->WaitForSyncs();  // Those of complete segments are background work too.
   if (failures_.has_fatal()) return failures_.fatal();
   live_files_->Purge(log_.get(), space_.SpareBytes());
   return absl::OkStatus();

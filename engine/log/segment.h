@@ -103,7 +103,11 @@ class Segment final : public ValueLogReader {
 
   absl::Status Sync();
 
-  void StartSync() { file_->StartSync(); }
+  // A hint that FinishSeal() will follow. Leaves out the prepared pages after the footer, which it
+  // will truncate.
+  void StartSync() {
+    if (sealed()) file_->StartSync(size_);
+  }
 
   // Makes this an unsealed segment again. `ordinals` are the offsets of its values. Recovery needs
   // this if the footer reached the disk, but some records before it did not.

@@ -30,7 +30,7 @@ class Arena {
   size_t used_bytes() const { return used_.load(std::memory_order_relaxed); }
 
  private:
-  static constexpr size_t kFirstChunkBytes = 4 << 10;
+  static constexpr size_t kFirstChunkBytes = 2 << 10;
   static constexpr size_t kChunkBytesMax = 1 << 20;
 
   char* AllocateSlow(size_t size) {

@@ -1,8 +1,30 @@
 #include "engine/lsm/key_order.h"
 
+#include "engine/base/fork.h"
+
 #include <span>
 
 namespace nokv::lsm {
+
+// A forked child may read the tree. So no thread may be changing it during a fork, and the locks
+// must be among those that fork() waits for. These are never destroyed, so all trees share a few.
+Mutex& KeyOrder::NextMutex() {
+  struct Mutexes {
+    struct alignas(64) Alone {
+      Mutex mutex;
+    };
+
+    Mutexes() {
+      for (Alone& alone : all) KeepFreeInChildren(alone.mutex);
+    }
+
+    std::array<Alone, 16> all;
+    std::atomic<size_t> next{0};
+  };
+
+  static Mutexes* const mutexes = new Mutexes;
+  return mutexes->all[mutexes->next.fetch_add(1) % mutexes->all.size()].mutex;
+}
 
 void KeyOrder::Add(MemNode* node) {
   const size_t number = added_.load(std::memory_order_relaxed);

@@ -33,6 +33,7 @@ class KeyOrder {
  private:
   static constexpr size_t kWaitingMax = 64;
 
+  static Mutex& NextMutex();
   void InsertWaiting();
 
   // A ring buffer: key number n is at n % kWaitingMax while inserted_ <= n < added_.
@@ -40,7 +41,7 @@ class KeyOrder {
   std::atomic<size_t> added_{0};
   std::atomic<size_t> inserted_{0};  // Changes under the lock.
 
-  Mutex mutex_;  // For changes of arena_ and tree_.
+  Mutex& mutex_ = NextMutex();  // For changes of arena_ and tree_.
   Arena arena_;
   KeyTree tree_{&arena_};
 };

@@ -110,7 +110,7 @@ struct KeyTree::Inner : Page {
     return rank == 0 ? first_child : children[seen.slot(rank - 1)];
   }
 
-  // A search needs most cache lines of a child, one after the other, so it prefetches all.
+  // Searches prefetch a child as a whole, because they need most of its lines one after the other.
   size_t child_bytes() const { return level == 1 ? sizeof(Leaf) : sizeof(Inner); }
 
   // Call this after loading a child that was chosen by `seen`. To split a child, the writer first

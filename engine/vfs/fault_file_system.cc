@@ -126,7 +126,7 @@ class FaultSegmentFile final : public SegmentFile {
 
   absl::Status MappingStatus() const override { return base_->MappingStatus(); }
 
-  void StartSync() override { base_->StartSync(); }
+  void StartSync(uint64_t size) override { base_->StartSync(size); }
 
   void FinishWriting() override { base_->FinishWriting(); }
 

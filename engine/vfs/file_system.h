@@ -65,9 +65,9 @@ class SegmentFile {
   // Read() at the same time.
   virtual absl::Status Sync() = 0;
 
-  // A hint: starts to write the changed pages to the disk, so that a later Sync() takes less time.
-  // Makes nothing durable. That Sync() reports the errors.
-  virtual void StartSync() {}
+  // A hint: starts to write the first `size` bytes to the disk, so that a later Sync() takes less
+  // time. Makes nothing durable. That Sync() reports the errors.
+  virtual void StartSync(uint64_t /*size*/) {}
 
   // A hint that [offset, offset + size) will be written soon. Loads its pages into memory.
   virtual void Prepare(uint64_t offset, uint64_t size) = 0;

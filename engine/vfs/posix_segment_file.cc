@@ -65,8 +65,9 @@ class PosixSegmentFile final : public SegmentFile {
     return status;
   }
 
-  void StartSync() override {
-    if (file_.get() >= 0) ::sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
+  void StartSync(uint64_t size) override {
+    if (file_.get() < 0) return;
+    ::sync_file_range(file_.get(), 0, static_cast<off_t>(size), SYNC_FILE_RANGE_WRITE);
   }
 
   void Prepare(uint64_t offset, uint64_t size) override {

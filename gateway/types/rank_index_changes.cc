@@ -163,8 +163,9 @@ absl::StatusOr<std::vector<std::string>> RankIndex::FindNextBoundaries(
   const std::string level_end = LevelKey(LevelOf(keys[0]) + 1);
   std::vector<std::string> next(keys.size(), level_end);
   if (segments.is_complete()) {
-    for (size_t i = 0; i < keys.size(); ++i)
+    for (size_t i = 0; i < keys.size(); ++i) {
       next[i] = segments.FirstAfter(keys[i]).value_or(level_end);
+    }
     return next;
   }
   std::vector<RecordRange> ranges;

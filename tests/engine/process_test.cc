@@ -5,10 +5,12 @@
 #include "tests/support/require_ok.h"
 
 #include <algorithm>
+#include <atomic>
 #include <filesystem>
 #include <string>
 #include <sys/resource.h>
 #include <sys/wait.h>
+#include <thread>
 #include <unistd.h>
 #include <vector>
 
@@ -109,6 +111,30 @@ TEST_CASE("a forked child can neither change nor close its parent's database", "
   REQUIRE_FALSE((*db->Get("child")).has_value());
   REQUIRE((*db->Get("loaded1")).has_value());
   REQUIRE((*db->Get("loaded2")).has_value());
+}
+
+TEST_CASE("a forked child can scan although a thread of its parent was writing", "[process]") {
+  const vfs::ScratchDirectory scratch;
+  const std::unique_ptr<DB> db = OpenOrDie({.directory = scratch.Path("db")});
+  REQUIRE_OK(db->Set("first", "value"));
+  std::atomic<bool> stops = false;
+  std::thread writer([&] {
+    // Few enough keys for one memtable, so that the child needs no table.
+    for (uint64_t i = 0; i < 100'000 && !stops; ++i) {
+      db->Set(std::to_string(i * 0x9e3779b97f4a7c15), "value").IgnoreError();
+    }
+  });
+  int code = 0;
+  for (int i = 0; i < 30 && code == 0; ++i) {
+    code = RunForked([&] {
+      const std::unique_ptr<Iterator> rows = db->NewIterator();
+      rows->Seek("first");
+      return rows->Valid() && rows->value() == "value" ? 0 : 1;
+    });
+  }
+  stops = true;
+  writer.join();
+  REQUIRE(code == 0);
 }
 
 TEST_CASE("a forked child may open a database of its own", "[process]") {
