@@ -311,11 +311,12 @@ bool PointTable::Find(const ReadState& state, const Wanted& wanted, Place* place
 }
 
 bool PointTable::Place::StartRead() const {
-  const uint64_t offset = OffsetIn(content_);
-  if (file_->reader->StartReadAt(offset, BytesIn(content_))) return true;
-  // The record may be longer than the slot can tell. Its header is in memory.
-  return BytesIn(content_) == kPrefetchBytesMax && bytes_.size() >= log::kRecordHeaderBytes &&
-         file_->reader->StartReadAt(offset, log::RecordLength(bytes_));
+  uint32_t size = BytesIn(content_);
+  // The record may be longer than the slot can tell. Its header costs at most one page fault.
+  if (size == kPrefetchBytesMax && bytes_.size() >= log::kRecordHeaderBytes) {
+    size = log::RecordLength(bytes_);
+  }
+  return file_->reader->StartReadAt(OffsetIn(content_), size);
 }
 
 bool PointTable::Place::Read(const Wanted& wanted, log::Record* record) {
