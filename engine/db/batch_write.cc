@@ -20,6 +20,11 @@ namespace nokv {
 // A change that is about to be written to the log. A batch may have millions of them, so this
 // struct doesn't repeat what `draft` stores.
 struct BatchMember {
+  // Builds the draft in its place, because a copy would have to wait for the stores to it.
+  template <typename MakeDraft>
+  BatchMember(const MakeDraft& make_draft, std::string_view its_key, std::string_view its_value)
+      : draft(make_draft()), key(its_key), value(its_value), hash(table::Table::HashKey(key)) {}
+
   log::RecordDraft draft;
   std::string_view key;
   std::string_view value;  // Empty if the record holds a reference.
@@ -84,24 +89,30 @@ absl::Status DBImpl::PlanBatch(const WriteBatch& batch, const WriteOptions& opti
     RETURN_IF_ERROR(CheckChange(change));
     planned->only_deletes &= change.kind != ChangeKind::kSet;
     planned->user_bytes += change.key.size() + change.value.size();
-    std::optional<FoundPart> found;
     if (with_parts && MayBePart(change)) {
-      ASSIGN_OR_RETURN(found, groups_->FindPart(change.part, change.value));
+      ASSIGN_OR_RETURN(std::optional<FoundPart> found,
+                       groups_->FindPart(change.part, change.value));
+      if (found.has_value()) {
+        planned->members.emplace_back(
+            [&] { return MakePartDraft(change, found->reference, planned->in_batch); }, change.key,
+            std::string_view());
+        planned->parts.push_back(*std::move(found));
+        return absl::OkStatus();
+      }
     }
-    planned->members.push_back(
-        {.draft = found.has_value() ? MakePartDraft(change, found->reference, planned->in_batch)
-                                    : MakeDraft(change, planned->in_batch),
-         .key = change.key,
-         .value = found.has_value() ? std::string_view() : change.value,
-         .hash = table::Table::HashKey(change.key)});
-    planned->record_bytes += planned->members.back().draft.aligned_bytes();
-    if (found.has_value()) planned->parts.push_back(*std::move(found));
+    planned->members.emplace_back([&] { return MakeDraft(change, planned->in_batch); }, change.key,
+                                  change.value);
     return absl::OkStatus();
   };
   absl::Status added;
-  batch.ForEach([&](Change change) {
-    if (added.ok()) added = ResolveTTL(&change);
-    if (added.ok()) added = add(change);
+  const auto add_with_ttl = [&](Change change) -> absl::Status {
+    RETURN_IF_ERROR(ResolveTTL(&change));
+    return add(change);
+  };
+  batch.ForEach([&](const Change& change) {
+    if (!added.ok()) return;
+    added = change.ttl == absl::InfiniteDuration() ? add(change) : add_with_ttl(change);
+    if (added.ok()) planned->record_bytes += planned->members.back().draft.aligned_bytes();
   });
   RETURN_IF_ERROR(added);
   ASSIGN_OR_RETURN(planned->marks, groups_->DraftMarks(options.marks, planned->in_batch));

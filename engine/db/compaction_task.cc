@@ -13,6 +13,18 @@ namespace {
 // Merge when there is a deletion for every 50 entries of the bottom level.
 constexpr double kDeletionShareMaxForSpace = 0.02;
 
+// Returns how many entries may be above the bottom level, for each entry in it, if all replace old
+// ones. Values in tables need no garbage collection, so merges may use that part of the space, and
+// what a small database may exceed its target by.
+double UpperShareMax(const JobContext& context, const lsm::Version& version) {
+  const SpaceBudget& budget = context.space.budget();
+  if (context.host.WantsSpace() || context.has_groups) return budget.upper_share_max;
+  const auto tables = static_cast<double>(version.table_bytes());
+  const double all = tables + static_cast<double>(version.live_value_bytes()) + 1;
+  const double overshoot = static_cast<double>(context.options.segment_bytes_max) / all;
+  return budget.upper_share_max + tables / all * (budget.dead_share_known + overshoot);
+}
+
 // Copying a value takes longer than merging its entry. SortingPace expects steps of this size.
 size_t ValuesPerStep(const lsm::TableFile& table) {
   constexpr uint64_t kValuesMax = 1024;
@@ -55,8 +67,8 @@ lsm::PickerOptions CompactionTask::PickerOptionsFor(const CurrentState::Tables& 
   // If few new entries replace old ones, early merges free little space. Under a store they free
   // even less, because every entry is a new version.
   const double replaced_share_min = context_.has_groups ? 0.1 : 0.4;
-  picker.upper_share_max =
-      context_.space.budget().upper_share_max / std::max(replaced_share_min, tables.replaced_share);
+  picker.upper_share_max = UpperShareMax(context_, *tables.version) /
+                           std::max(replaced_share_min, tables.replaced_share);
   if (context_.host.WantsSpace()) picker.deletion_share_max = kDeletionShareMaxForSpace;
   picker.snapshots = tables.snapshots;
   picker.now_ms = context_.clock.WallMillis();

@@ -1,6 +1,7 @@
 #include "engine/db/flush_task.h"
 
 #include "engine/base/injected_fault.h"
+#include "engine/base/prefetch.h"
 #include "engine/db/failures.h"
 #include "engine/lsm/memtable_source.h"
 
@@ -59,6 +60,13 @@ void FlushTask::StartFamily(uint16_t family) {
       },
       [&memtables = *memtables_](const log::PartReference& reference) {
         return memtables.FindReferred(reference);
+      },
+      [&memtables = *memtables_](const lsm::MemVersion& entry) {
+        const char* const record = memtables.Locate(entry);
+        const bool is_small =
+            entry.ordinal == lsm::kNoOrdinal;  // Otherwise only its header is read.
+        if (record != nullptr)
+          PrefetchBytes(record, is_small ? entry.record_bytes : kCacheLineBytes);
       }));
   lsm::OutputOptions output = OutputFor(context_, family, 0);
   output.table_bytes_target = UINT64_MAX;  // Level 0 is limited by its number of tables.

@@ -113,18 +113,33 @@ class PointTable::Buckets {
 
 namespace {
 
+// Returns a bit for each slot of the bucket for which `matches` is true. Which slot that is can't
+// be predicted, so this has no branches.
+template <typename Matches>
+uint32_t SlotsWhere(const PointTable::Buckets::Bucket& bucket, const Matches& matches) {
+  uint32_t bits = 0;
+#pragma GCC unroll 7
+  for (size_t i = kSlotsPerBucket; i > 0; --i) {
+    bits +=
+        bits + static_cast<uint32_t>(matches(bucket.slots[i - 1].load(std::memory_order_relaxed)));
+  }
+  return bits;
+}
+
 // Returns the slot for the key with this hash, or null. Sets `*content` to what the slot contains.
 std::atomic<uint64_t>* FindSlot(PointTable::Buckets::Bucket& bucket, uint64_t hash,
                                 uint64_t* content) {
-  std::atomic<uint64_t>* found = nullptr;
-  for (std::atomic<uint64_t>& slot : bucket.slots) {
-    const uint64_t value = slot.load(std::memory_order_acquire);
-    if (value != 0 && ((value ^ hash) & kTagMask) == 0) {
-      found = &slot;
-      *content = value;
-    }
-  }
-  return found;
+  // A used slot has more than its tag.
+  const auto is_wanted = [tag = hash & kTagMask](uint64_t slot) {
+    return slot - tag - 1 < ~kTagMask;
+  };
+  const uint32_t found = SlotsWhere(bucket, is_wanted);
+  if (found == 0) return nullptr;
+  std::atomic<uint64_t>& slot = bucket.slots[std::countr_zero(found)];
+  const uint64_t value = slot.load(std::memory_order_acquire);
+  if (!is_wanted(value)) return nullptr;  // The writer has changed it meanwhile.
+  *content = value;
+  return &slot;
 }
 
 bool IsUsed(const lsm::Version& version, const PointFiles::File& file) {
@@ -240,9 +255,8 @@ void PointTable::Store(Buckets& buckets, uint64_t hash, uint64_t fresh) {
   std::atomic<uint64_t>* slot = FindSlot(bucket, hash, &content);
   if (slot == nullptr) {
     if (fresh == 0) return;
-    for (std::atomic<uint64_t>& other : bucket.slots) {
-      if (other.load(std::memory_order_relaxed) == 0) slot = &other;
-    }
+    const uint32_t empty = SlotsWhere(bucket, [](uint64_t other) { return other == 0; });
+    if (empty != 0) slot = &bucket.slots[std::countr_zero(empty)];
   }
   if (slot == nullptr) {
     // The bucket is full: overwrite any slot.

@@ -3,6 +3,8 @@
 #include "engine/base/check.h"
 #include "engine/base/codec.h"
 
+#include <algorithm>
+
 namespace nokv {
 
 namespace {
@@ -16,8 +18,13 @@ constexpr uint8_t kHasTTL = 0x40;
 void WriteBatch::Add(const Change& change) {
   const bool has_part = change.part.index != 0;
   const bool has_ttl = change.ttl != absl::InfiniteDuration();
-  char head[1 + 7 * kVarintMaxBytes + sizeof(change.part.head_bytes)];
-  char* to = head;
+  // The value is appended separately if it is long, because resize() fills the room with zeros.
+  constexpr size_t kShortValueBytesMax = 64;
+  const bool is_short = change.value.size() <= kShortValueBytesMax;
+  const size_t old_size = bytes_.size();
+  bytes_.resize(old_size + 1 + 8 * kVarintMaxBytes + sizeof(change.part.head_bytes) +
+                change.key.size() + (is_short ? change.value.size() : 0));
+  char* to = bytes_.data() + old_size;
   *to++ = static_cast<char>(static_cast<uint8_t>(change.kind) | (has_part ? kHasPart : 0) |
                             (has_ttl ? kHasTTL : 0));
   if (has_part) {
@@ -34,12 +41,11 @@ void WriteBatch::Add(const Change& change) {
   to = EncodeVarint(to, change.column_family.id);
   to = EncodeVarint(to, change.expiry_ms);
   to = EncodeVarint(to, change.key.size());
-  char value_size[kVarintMaxBytes];
-  const char* const value_size_end = EncodeVarint(value_size, change.value.size());
-  AppendPieces(bytes_, {{head, static_cast<size_t>(to - head)},
-                        change.key,
-                        {value_size, static_cast<size_t>(value_size_end - value_size)}});
-  bytes_.append(change.value);
+  to = std::copy(change.key.begin(), change.key.end(), to);
+  to = EncodeVarint(to, change.value.size());
+  if (is_short) to = std::copy(change.value.begin(), change.value.end(), to);
+  bytes_.resize(static_cast<size_t>(to - bytes_.data()));
+  if (!is_short) bytes_.append(change.value);
   ++count_;
 }
 
@@ -49,25 +55,33 @@ void WriteBatch::Clear() {
 }
 
 Change WriteBatch::TakeFirst(std::string_view& rest) {
-  Change change{};
   const auto kind = static_cast<uint8_t>(rest.front());
-  change.kind = static_cast<ChangeKind>(kind & ~(kHasPart | kHasTTL));
   Decoder in(rest.substr(1));
+  EntryPart part;
   if ((kind & kHasPart) != 0) {
-    NOKV_CHECK(in.Varint(&change.part.group) && in.Varint(&change.part.index) &&
-               in.Varint32(&change.part.offset) && in.Fixed(&change.part.head_bytes));
+    NOKV_CHECK(in.Varint(&part.group) && in.Varint(&part.index) && in.Varint32(&part.offset) &&
+               in.Fixed(&part.head_bytes));
   }
+  absl::Duration ttl = absl::InfiniteDuration();
   if ((kind & kHasTTL) != 0) {
     int64_t ttl_ms = 0;
     NOKV_CHECK(in.Fixed(&ttl_ms));
-    change.ttl = absl::Milliseconds(ttl_ms);
+    ttl = absl::Milliseconds(ttl_ms);
   }
   uint32_t family = 0;
-  NOKV_CHECK(in.Varint32(&family) && in.Varint(&change.expiry_ms) &&
-             in.LengthPrefixed(&change.key) && in.LengthPrefixed(&change.value));
-  change.column_family.id = static_cast<uint16_t>(family);
+  uint64_t expiry_ms = 0;
+  std::string_view key;
+  std::string_view value;
+  NOKV_CHECK(in.Varint32(&family) && in.Varint(&expiry_ms) && in.LengthPrefixed(&key) &&
+             in.LengthPrefixed(&value));
   rest.remove_prefix(rest.size() - in.remaining());
-  return change;
+  return {.kind = static_cast<ChangeKind>(kind & ~(kHasPart | kHasTTL)),
+          .column_family = {static_cast<uint16_t>(family)},
+          .expiry_ms = expiry_ms,
+          .key = key,
+          .value = value,
+          .part = part,
+          .ttl = ttl};
 }
 
 }  // namespace nokv

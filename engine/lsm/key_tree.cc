@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstring>
 #include <new>
 
@@ -45,21 +46,44 @@ struct KeyTree::Page {
   std::atomic<uint64_t> order{0};
   uint32_t level = 0;  // 0: a leaf.
   uint32_t prefix_size = 0;
-  std::array<uint64_t, kSlots> heads;
+  // Null if all keys in the range of the page have the prefix. Otherwise a key that has it.
+  const MemNode* prefix_owner = nullptr;
+  // Atomic, because searches also load those that the writer is filling.
+  std::array<std::atomic<uint64_t>, kSlots> heads;
   std::array<MemNode*, kSlots> keys;
 
   Order Load() const { return Order(order.load(std::memory_order_acquire)); }
 
+  // A higher key never has a lower head.
+  uint64_t HeadFor(std::string_view key) const {
+    if (prefix_owner != nullptr) {
+      const int relation =
+          key.substr(0, prefix_size).compare(prefix_owner->key().substr(0, prefix_size));
+      if (relation != 0) return relation < 0 ? 0 : UINT64_MAX;
+    }
+    return HeadOf(key, prefix_size);
+  }
+
+  // Looks at all slots, because the end of a loop over the filled ones would be mispredicted.
+  uint32_t CountHeadsBelow(Order seen, uint64_t head) const {
+    uint32_t bits = 0;
+#pragma GCC unroll 15
+    for (uint32_t slot = kSlots; slot > 0; --slot) {
+      bits += bits + static_cast<uint32_t>(heads[slot - 1].load(std::memory_order_relaxed) < head);
+    }
+    return static_cast<uint32_t>(std::popcount(bits & ((1u << seen.count()) - 1)));
+  }
+
+  bool HasHeadAt(Order seen, uint32_t rank, uint64_t head) const {
+    return rank < seen.count() && heads[seen.slot(rank)].load(std::memory_order_relaxed) == head;
+  }
+
   // The number of keys below `target`, or at or below it if `or_equal`.
   uint32_t Rank(Order seen, std::string_view target, bool or_equal) const {
-    const uint64_t head = HeadOf(target, prefix_size);
-    uint32_t below = 0;
-    uint32_t same = 0;
-    for (uint32_t slot = 0; slot < seen.count(); ++slot) {
-      below += static_cast<uint32_t>(heads[slot] < head);
-      same += static_cast<uint32_t>(heads[slot] == head);
-    }
-    uint32_t end = below + same;
+    const uint64_t head = HeadFor(target);
+    uint32_t below = CountHeadsBelow(seen, head);
+    if (!HasHeadAt(seen, below, head)) return below;
+    uint32_t end = head == UINT64_MAX ? seen.count() : CountHeadsBelow(seen, head + 1);
     while (below < end) {
       const uint32_t middle = (below + end) / 2;
       const int relation = keys[seen.slot(middle)]->key().compare(target);
@@ -72,10 +96,23 @@ struct KeyTree::Page {
     return below;
   }
 
+  // Prefetches the keys that the insertion of `key` into this leaf will read.
+  void PrefetchKeysFor(std::string_view key) const {
+    const Order seen = Load();
+    if (seen.count() == kSlots) {
+      for (const MemNode* const moved : keys) Prefetch(moved);
+      return;
+    }
+    const uint64_t head = HeadFor(key);
+    for (uint32_t rank = CountHeadsBelow(seen, head); HasHeadAt(seen, rank, head); ++rank) {
+      Prefetch(keys[seen.slot(rank)]);
+    }
+  }
+
   // Fills the next slot. Readers see it only after Publish().
   uint32_t Fill(MemNode* key) {
     const uint32_t slot = Order(order.load(std::memory_order_relaxed)).count();
-    heads[slot] = HeadOf(key->key(), prefix_size);
+    heads[slot].store(HeadFor(key->key()), std::memory_order_relaxed);
     keys[slot] = key;
     return slot;
   }
@@ -133,15 +170,18 @@ KeyTree::Order KeyTree::Order::WithNextSlotAt(uint32_t rank) const {
   return Order(((before | added | behind) << 4) | (count() + 1));
 }
 
-KeyTree::KeyTree(Arena* arena) : arena_(arena), root_(NewPage<Leaf>(0, {})) {}
+KeyTree::KeyTree(Arena* arena) : arena_(arena), root_(NewPage<Leaf>(0, {}, {})) {}
 
 template <typename PageType>
-PageType* KeyTree::NewPage(uint32_t level, const Fences& fences) {
+PageType* KeyTree::NewPage(uint32_t level, const Fences& fences, const Fences& nearby) {
   auto* const page = new (arena_->Allocate(sizeof(PageType))) PageType;
   page->level = level;
-  if (fences.low != nullptr && fences.high != nullptr) {
-    page->prefix_size = CommonPrefix(fences.low->key(), fences.high->key());
-  }
+  const MemNode* const low = fences.low != nullptr ? fences.low : nearby.low;
+  const MemNode* const high = fences.high != nullptr ? fences.high : nearby.high;
+  if (low == nullptr || high == nullptr) return page;
+  page->prefix_size = CommonPrefix(low->key(), high->key());
+  const bool is_open = fences.low == nullptr || fences.high == nullptr;
+  if (is_open && page->prefix_size > 0) page->prefix_owner = low;
   return page;
 }
 
@@ -196,6 +236,7 @@ void KeyTree::InsertAll(std::span<MemNode* const> nodes) {
         PrefetchBytes(pages[i], inner.child_bytes());
       }
     }
+    for (size_t i = 0; i < group.size(); ++i) pages[i]->PrefetchKeysFor(group[i]->key());
     for (size_t i = 0; i < group.size(); ++i) {
       // Only full leaves are replaced. So one with room is still in the tree, for the same range.
       const Order order = pages[i]->Load();
@@ -216,12 +257,12 @@ void KeyTree::ReplaceFullLeaf(Leaf* leaf, uint32_t rank, MemNode* node, const Fe
   std::array<MemNode*, kSlots + 1> nodes;
   for (uint32_t i = 0; i < kSlots; ++i) nodes[i < rank ? i : i + 1] = leaf->keys[order.slot(i)];
   nodes[rank] = node;
-  for (const MemNode* const moved : nodes) Prefetch(moved);  // The new pages need their keys.
   // If keys are inserted in ascending order, the left page keeps all old keys, so it stays full.
   const bool is_ascending = rank == kSlots && order.slot(kSlots - 1) == kSlots - 1;
   const uint32_t left_size = is_ascending ? kSlots : kHalf;
-  auto* const left = NewPage<Leaf>(0, {fences.low, nodes[left_size]});
-  auto* const right = NewPage<Leaf>(0, {nodes[left_size], fences.high});
+  const Fences nearby{nodes.front(), nodes.back()};
+  auto* const left = NewPage<Leaf>(0, {fences.low, nodes[left_size]}, nearby);
+  auto* const right = NewPage<Leaf>(0, {nodes[left_size], fences.high}, nearby);
   for (uint32_t i = 0; i < left_size; ++i) left->Append(nodes[i]);
   for (uint32_t i = left_size; i < nodes.size(); ++i) right->Append(nodes[i]);
   Leaf* const prev = leaf->prev.load(std::memory_order_relaxed);
@@ -240,7 +281,10 @@ void KeyTree::Replace(const Step* way, uint32_t level, Page* left, MemNode* sepa
   NOKV_CHECK(level < kLevelsMax);
   const Step& step = way[level];
   if (step.page == nullptr) {
-    auto* const root = NewPage<Inner>(level, {});
+    const Order right_order = right->Load();
+    auto* const root = NewPage<Inner>(
+        level, {},
+        {left->keys[left->Load().slot(0)], right->keys[right_order.slot(right_order.count() - 1)]});
     root->first_child.store(left, std::memory_order_relaxed);
     root->Insert(0, separator, right);
     root_.store(root, std::memory_order_release);
@@ -267,8 +311,9 @@ void KeyTree::Replace(const Step* way, uint32_t level, Page* left, MemNode* sepa
   keys[step.rank] = separator;
   children[step.rank] = left;
   children[step.rank + 1] = right;
-  auto* const lower = NewPage<Inner>(level, {step.fences.low, keys[kHalf]});
-  auto* const upper = NewPage<Inner>(level, {keys[kHalf], step.fences.high});
+  const Fences nearby{keys.front(), keys.back()};
+  auto* const lower = NewPage<Inner>(level, {step.fences.low, keys[kHalf]}, nearby);
+  auto* const upper = NewPage<Inner>(level, {keys[kHalf], step.fences.high}, nearby);
   lower->first_child.store(children[0], std::memory_order_relaxed);
   upper->first_child.store(children[kHalf + 1], std::memory_order_relaxed);
   for (uint32_t i = 0; i < kHalf; ++i) lower->Insert(i, keys[i], children[i + 1]);

@@ -6,7 +6,8 @@
 // replaced by two new pages, and stays unchanged for readers that still use it.
 //
 // All keys of a page share a prefix. A slot holds the 8 bytes of its key after that prefix, so a
-// search reads a key itself only where these bytes are equal.
+// search reads a key itself only where these bytes are equal. A page at the edge of the tree takes
+// the prefix of the keys that it has at first. Other keys get the lowest or the highest bytes.
 //
 // Invariants
 // 1. A page or a slot is complete before the one atomic write (release) that publishes it.
@@ -120,8 +121,9 @@ class KeyTree {
   // Replaces the child that `way` took at `level` by `left` and `right`.
   void Replace(const Step* way, uint32_t level, Page* left, MemNode* separator, Page* right);
 
+  // Where a fence is missing, the key of `nearby` helps to choose the prefix.
   template <typename PageType>
-  PageType* NewPage(uint32_t level, const Fences& fences);
+  PageType* NewPage(uint32_t level, const Fences& fences, const Fences& nearby);
 
   Arena* const arena_;
   std::atomic<Page*> root_;

@@ -47,6 +47,12 @@ const std::vector<Shape>& Shapes() {
         return std::string(number % 5, '\xff') + fmt::format("{:x}", number) +
                std::string(number % 7, '\0');
       },
+      // Later keys lack the prefix that the pages at both edges have chosen.
+      [](uint64_t i) {
+        const uint64_t step = i / 400;
+        const uint64_t group = i % 2 == 0 ? 50 + step : 50 - step;
+        return fmt::format("group {:02} of keys/{:x}", group, i * 0x9e3779b1);
+      },
   };
   return shapes;
 }
@@ -58,7 +64,7 @@ void RequireAt(const KeyTree::Cursor& cursor, const std::set<std::string>& model
 }
 
 TEST_CASE("a key tree holds its keys in order, whatever they look like", "[key_tree]") {
-  const size_t shape_number = GENERATE(0, 1, 2, 3, 4, 5);
+  const size_t shape_number = GENERATE(0, 1, 2, 3, 4, 5, 6);
   const uint64_t keys = GENERATE(1, 15, 16, 17, 128, 3000);
   INFO("shape " << shape_number << ", " << keys << " keys");
   const Shape& shape = Shapes()[shape_number];

@@ -2,10 +2,12 @@
 
 #include "engine/base/check.h"
 #include "engine/base/prefetch.h"
+#include "engine/base/zeroed_memory.h"
 #include "engine/table/table.h"
 
 #include <cstring>
 #include <new>
+#include <span>
 
 namespace nokv::lsm {
 namespace {
@@ -16,7 +18,14 @@ constexpr size_t kKeyBytesAhead = 40;  // Most keys are not much longer.
 
 // Linear probing; a slot holds 16 bits of the hash above the 48 bits of a pointer.
 struct MemTable::HashTable {
-  explicit HashTable(size_t slot_count) : mask(slot_count - 1), slots(slot_count) {}
+  using Slot = std::atomic<uint64_t>;
+
+  explicit HashTable(size_t slot_count) : mask(slot_count - 1) {
+    constexpr size_t kHugeSlotsMin = 256 << 10;  // They fill a huge page.
+    if (slot_count >= kHugeSlotsMin) huge = ZeroedMemory::Allocate(slot_count * sizeof(Slot));
+    if (huge == nullptr) small = std::vector<Slot>(slot_count);
+    slots = {huge == nullptr ? small.data() : static_cast<Slot*>(huge->data()), slot_count};
+  }
 
   static uint64_t Pack(const MemNode* node, uint64_t hash) {
     return (hash & kTagMask) | reinterpret_cast<uint64_t>(node);
@@ -27,7 +36,9 @@ struct MemTable::HashTable {
   static constexpr uint64_t kTagMask = 0xffffull << 48;
 
   const size_t mask;
-  std::vector<std::atomic<uint64_t>> slots;
+  std::span<Slot> slots;  // In one of the following.
+  std::unique_ptr<ZeroedMemory> huge;
+  std::vector<Slot> small;
 };
 
 MemTable::MemTable(size_t keys_expected) : hash_(nullptr) {

@@ -1,8 +1,10 @@
 #include "engine/lsm/memtable_source.h"
 
 #include "engine/base/check.h"
+#include "engine/base/prefetch.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 
@@ -12,21 +14,24 @@ namespace {
 class MemTableSource final : public table::TableIterator {
  public:
   MemTableSource(const MemTable& memtable, std::vector<Sequence> snapshots, RecordReader reader,
-                 PartFinder find_part)
+                 PartFinder find_part, RecordPrefetcher prefetch)
       : cursor_(memtable.NewCursor()),
         snapshots_(std::move(snapshots)),
         reader_(std::move(reader)),
-        find_part_(std::move(find_part)) {}
+        find_part_(std::move(find_part)),
+        prefetch_(std::move(prefetch)) {}
 
   void SeekToFirst() override {
     cursor_.SeekToFirst();
+    taken_ = entered_ = 0;
+    while (taken_ < kKeysAhead - 1 && cursor_.Valid()) TakeKey();
     EnterKey();
   }
 
   void Next() override {
     const Sequence newer = version_->sequence;
     // Don't visit old versions that nobody needs: each of them costs a cache miss.
-    const bool is_only_one = snapshots_.empty() && !cursor_.node().has_ordinals;
+    const bool is_only_one = snapshots_.empty() && !node_->has_ordinals;
     do {
       version_ = is_only_one ? nullptr : version_->older;
     } while (version_ != nullptr && version_->ordinal == kNoOrdinal && IsShadowed(newer));
@@ -34,7 +39,6 @@ class MemTableSource final : public table::TableIterator {
       Load();
       return;
     }
-    cursor_.Next();
     EnterKey();
   }
 
@@ -47,13 +51,32 @@ class MemTableSource final : public table::TableIterator {
   void Prev() override { NOKV_CHECK(false); }
 
  private:
+  // Nodes, versions and records are in the order of the writes, so each is a cache miss. They are
+  // prefetched one after the other, while earlier keys are flushed.
+  static constexpr size_t kKeysAhead = 32;
+
+  const MemNode& NodeAt(size_t number) const { return *ahead_[number % kKeysAhead]; }
+
+  const MemVersion& NewestAt(size_t number) const {
+    return *NodeAt(number).newest.load(std::memory_order_acquire);
+  }
+
+  void TakeKey() {
+    ahead_[taken_++ % kKeysAhead] = &cursor_.node();
+    cursor_.Next();
+  }
+
   void EnterKey() {
-    version_ = cursor_.Valid() ? cursor_.node().newest.load(std::memory_order_acquire) : nullptr;
-    if (version_ != nullptr) {
-      Load();
-    } else {
-      StandAt(nullptr);
+    if (cursor_.Valid()) TakeKey();
+    if (entered_ == taken_) return StandAt(nullptr);
+    if (entered_ + kKeysAhead / 2 < taken_) PrefetchLine(&NewestAt(entered_ + kKeysAhead / 2));
+    if (entered_ + kKeysAhead / 4 < taken_ && prefetch_ != nullptr) {
+      const MemVersion& soon = NewestAt(entered_ + kKeysAhead / 4);
+      if (!soon.is_delete && (soon.ordinal == kNoOrdinal || soon.has_expiry)) prefetch_(soon);
     }
+    node_ = &NodeAt(entered_);
+    version_ = &NewestAt(entered_++);
+    Load();
   }
 
   // Whether every snapshot that sees version_ also sees the version with the sequence `newer`.
@@ -64,7 +87,7 @@ class MemTableSource final : public table::TableIterator {
 
   void Load() {
     entry_ = {};
-    entry_.key = cursor_.node().key();
+    entry_.key = node_->key();
     entry_.sequence = version_->sequence;
     StandAt(&entry_);
     if (version_->is_delete) return;
@@ -106,6 +129,12 @@ class MemTableSource final : public table::TableIterator {
   const std::vector<Sequence> snapshots_;
   const RecordReader reader_;
   const PartFinder find_part_;
+  const RecordPrefetcher prefetch_;
+  // A ring buffer with the nodes from number entered_ to taken_, where `cursor_` is.
+  std::array<const MemNode*, kKeysAhead> ahead_{};
+  size_t entered_ = 0;
+  size_t taken_ = 0;
+  const MemNode* node_ = nullptr;
   const MemVersion* version_ = nullptr;
   table::Entry entry_;
   std::string scratch_;
@@ -116,9 +145,10 @@ class MemTableSource final : public table::TableIterator {
 
 std::unique_ptr<table::TableIterator> NewMemTableSource(const MemTable& memtable,
                                                         std::vector<Sequence> snapshots,
-                                                        RecordReader reader, PartFinder find_part) {
+                                                        RecordReader reader, PartFinder find_part,
+                                                        RecordPrefetcher prefetch) {
   return std::make_unique<MemTableSource>(memtable, std::move(snapshots), std::move(reader),
-                                          std::move(find_part));
+                                          std::move(find_part), std::move(prefetch));
 }
 
 }  // namespace nokv::lsm

@@ -28,11 +28,15 @@ using RecordReader =
 using PartFinder =
     std::function<absl::StatusOr<table::ValueHandle>(const log::PartReference& reference)>;
 
+// Prefetches the record of `version`, which will be read soon.
+using RecordPrefetcher = std::function<void(const MemVersion& version)>;
+
 // The iterator only moves forward, from SeekToFirst(). `memtable` must take no more writes and must
 // outlive the iterator. `snapshots` must be ascending and the same as for VersionFilter.
 std::unique_ptr<table::TableIterator> NewMemTableSource(const MemTable& memtable,
                                                         std::vector<Sequence> snapshots,
                                                         RecordReader reader,
-                                                        PartFinder find_part = nullptr);
+                                                        PartFinder find_part = nullptr,
+                                                        RecordPrefetcher prefetch = nullptr);
 
 }  // namespace nokv::lsm

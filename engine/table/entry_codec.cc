@@ -85,17 +85,21 @@ bool DecodeOnlyHandle(const char* from, const char* end, Sequence sequence, Valu
 void EncodeEntry(const Entry& entry, size_t shared, std::string& out) {
   NOKV_CHECK(entry.kind <= EntryKind::kPart);
   char front[1 + 8 + 6 * kVarintMaxBytes + 4];
-  const std::string_view body(front, static_cast<size_t>(EncodeBodyFront(entry, front) - front));
+  const auto front_bytes = static_cast<size_t>(EncodeBodyFront(entry, front) - front);
   const bool has_bytes = entry.kind == EntryKind::kInline || entry.kind == EntryKind::kPart;
   const std::string_view value = has_bytes ? entry.value : "";
   const std::string_view suffix = entry.key.substr(shared);
-  NOKV_CHECK(entry.key.size() <= UINT32_MAX && body.size() + value.size() <= UINT32_MAX);
+  NOKV_CHECK(entry.key.size() <= UINT32_MAX && front_bytes + value.size() <= UINT32_MAX);
 
-  char head[3 * kVarintMaxBytes];
-  char* head_end = EncodeVarint(head, shared);
-  head_end = EncodeVarint(head_end, suffix.size());
-  head_end = EncodeVarint(head_end, body.size() + value.size());
-  AppendPieces(out, {{head, static_cast<size_t>(head_end - head)}, suffix, body, value});
+  const size_t old_size = out.size();
+  out.resize(old_size + 3 * kVarintMaxBytes + suffix.size() + sizeof(front) + value.size());
+  char* to = EncodeVarint(out.data() + old_size, shared);
+  to = EncodeVarint(to, suffix.size());
+  to = EncodeVarint(to, front_bytes + value.size());
+  to = std::copy(suffix.begin(), suffix.end(), to);
+  to = EncodeBodyFront(entry, to);  // Faster than a copy, which would wait for the stores.
+  to = std::copy(value.begin(), value.end(), to);
+  out.resize(static_cast<size_t>(to - out.data()));
 }
 
 const char* DecodeLongEntryHead(const char* from, const char* end, EntryHead* head) {

@@ -81,7 +81,7 @@ inline size_t LowerBound(const uint64_t* heads, size_t count, uint64_t head) {
   const uint64_t* base = heads;
   while (count > 1) {
     const size_t half = count / 2;
-    base += base[half - 1] < head ? half : 0;
+    base += half * static_cast<size_t>(base[half - 1] < head);  // GCC makes a branch of `?:`.
     count -= half;
   }
   return static_cast<size_t>(base - heads) + (count == 1 && *base < head ? 1 : 0);
