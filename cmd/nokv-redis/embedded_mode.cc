@@ -11,11 +11,17 @@ namespace {
 // Don't use a shorter time, because each check counts the files of the database.
 constexpr absl::Duration kLookPeriod = absl::Seconds(5);
 
+// The part of --memory that caches small rows. The engine gets the rest.
+uint64_t RowCacheBytes(const Settings& settings) {
+  constexpr uint64_t kMemoryBytesMin = 1 << 20;
+  return settings.memory_bytes < kMemoryBytesMin ? 0 : settings.memory_bytes / 8;
+}
+
 Options EngineOptions(const Settings& settings) {
   Options options;
   options.directory = settings.workdir;
   options.durability = settings.durability;
-  options.memory_bytes = settings.memory_bytes;
+  options.memory_bytes = settings.memory_bytes - RowCacheBytes(settings);
   return options;
 }
 
@@ -85,7 +91,7 @@ absl::Status ServeEmbedded(const Settings& settings) {
         report.bytes_cut, report.records_cut, report.cut_position);
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<backend::EmbeddedBackend> backend,
-                   backend::EmbeddedBackend::Create(*db, SystemClock()));
+                   backend::EmbeddedBackend::Create(*db, SystemClock(), RowCacheBytes(settings)));
   Watch watch([&db](const auto&) { return ProblemsOf(*db); }, kLookPeriod);
   Service service{.backend = *backend,
                   .db = db.get(),

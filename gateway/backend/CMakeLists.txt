@@ -4,6 +4,8 @@ nokv_library(gateway_keys
     object_encoding.cc record_changes.cc
   DEPS nokv::base absl::btree absl::flat_hash_map absl::function_ref
   PRIVATE_DEPS PkgConfig::XXHASH)
+# For short keys, a call into the shared library takes longer than the hash.
+target_compile_definitions(nokv_gateway_keys PRIVATE XXH_INLINE_ALL)
 
 nokv_test(gateway_keys_test
   SOURCES collection_caches_test.cc key_encoding_test.cc key_index_test.cc key_page_test.cc
@@ -13,9 +15,12 @@ nokv_test(gateway_keys_test
 if(TARGET nokv::engine)
   nokv_library(gateway_backend
     SOURCES dropped_collections.cc embedded.cc key_stamps.cc pending_changes.cc pending_records.cc
-    DEPS nokv::engine nokv::gateway_keys)
+      row_cache.cc
+    DEPS nokv::engine nokv::gateway_keys
+    PRIVATE_DEPS PkgConfig::XXHASH)
+  target_compile_definitions(nokv_gateway_backend PRIVATE XXH_INLINE_ALL)
 
   nokv_test(gateway_backend_test
-    SOURCES collection_test.cc embedded_test.cc keyspace_test.cc
+    SOURCES collection_test.cc embedded_test.cc keyspace_test.cc row_cache_test.cc
     DEPS nokv::gateway_backend nokv::vfs)
 endif()

@@ -21,8 +21,9 @@ constexpr size_t kDroppedRecordsWhenIdle = 10'000;
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<EmbeddedBackend>> EmbeddedBackend::Create(DB& db, Clock& clock) {
-  std::unique_ptr<EmbeddedBackend> backend(new EmbeddedBackend(db, clock));
+absl::StatusOr<std::unique_ptr<EmbeddedBackend>> EmbeddedBackend::Create(DB& db, Clock& clock,
+                                                                         uint64_t cache_bytes) {
+  std::unique_ptr<EmbeddedBackend> backend(new EmbeddedBackend(db, clock, cache_bytes));
   RETURN_IF_ERROR(backend->Load());
   return backend;
 }
@@ -164,11 +165,11 @@ absl::Status EmbeddedBackend::WriteChanges() {
   changes_.Build(&batch_);
   if (batch_.empty()) return absl::OkStatus();
   const WriteOptions options{.durability = durability_};
-  absl::Status status = db_.Write(batch_, options);
+  absl::Status status = rows_.Write(batch_, options);
   if (!absl::IsResourceExhausted(status) || !changes_.only_removes()) return status;
   // A full disk accepts deletions, but not the new counts.
   changes_.Build(&batch_, BatchKind::kOnlyDeletes);
-  return db_.Write(batch_, options);
+  return rows_.Write(batch_, options);
 }
 
 // Removes records of dropped collections, more than the commands create. Otherwise they would pile

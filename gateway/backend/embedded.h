@@ -13,6 +13,7 @@
 #include "gateway/backend/backend.h"
 #include "gateway/backend/dropped_collections.h"
 #include "gateway/backend/pending_changes.h"
+#include "gateway/backend/row_cache.h"
 
 #include <array>
 #include <atomic>
@@ -24,8 +25,9 @@ namespace nokv::backend {
 class EmbeddedBackend final : public Backend {
  public:
   // `db` and `clock` must outlive the backend. Returns Unimplemented if a newer version wrote the
-  // keyspace, DataLoss if the keyspace is damaged.
-  static absl::StatusOr<std::unique_ptr<EmbeddedBackend>> Create(DB& db, Clock& clock);
+  // keyspace, DataLoss if the keyspace is damaged. `cache_bytes` is the memory for a RowCache.
+  static absl::StatusOr<std::unique_ptr<EmbeddedBackend>> Create(DB& db, Clock& clock,
+                                                                 uint64_t cache_bytes = 0);
 
   void Execute(CommandBatch& commands, std::function<void()> done) override;
 
@@ -37,7 +39,8 @@ class EmbeddedBackend final : public Backend {
   uint64_t expired_keys() const override { return expired_keys_.load(std::memory_order_relaxed); }
 
  private:
-  EmbeddedBackend(DB& db, Clock& clock) : db_(db), clock_(clock), changes_(db), dropped_(db) {}
+  EmbeddedBackend(DB& db, Clock& clock, uint64_t cache_bytes)
+      : db_(db), clock_(clock), rows_(db, cache_bytes), changes_(db, rows_), dropped_(db) {}
 
   absl::Status Load();
   absl::Status LoadFormat();
@@ -58,6 +61,7 @@ class EmbeddedBackend final : public Backend {
   DB& db_;
   Clock& clock_;
   Durability durability_ = Durability::kProcess;
+  RowCache rows_;
   PendingChanges changes_;
   CommandBatch* running_ = nullptr;  // The batch that Execute() runs.
   std::vector<KeyUse> uses_;
@@ -71,8 +75,8 @@ class EmbeddedBackend final : public Backend {
   // Pauses expiry after a failure, which would otherwise fail every batch.
   uint64_t no_expiry_before_nanos_ = 0;
 
-  DroppedCollections dropped_;
-  size_t changed_records_ = 0;            // Records that the last batch changed.
+  DroppedCollections dropped_;  // Bypasses `rows_`: the records that it removes are never read.
+  size_t changed_records_ = 0;  // Records that the last batch changed.
   uint64_t no_removal_before_nanos_ = 0;  // Pauses removals from dropped_ after a failure.
 
   struct SharedCounts {

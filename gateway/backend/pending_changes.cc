@@ -27,7 +27,7 @@ void PendingChanges::Begin(uint64_t now_ms, const AllCounts& counts, const AllCo
   if (entries_.size() > kEntriesKeptMax) {
     entries_.clear();
     lookups_ = {};
-    numbers_ = {};
+    used_ = {};
     first_members_ = {};
   }
   if (scratch_.capacity() > kScratchBytesKept) {
@@ -36,7 +36,7 @@ void PendingChanges::Begin(uint64_t now_ms, const AllCounts& counts, const AllCo
   }
   uses_ = {};
   first_members_.clear();
-  pinned_.clear();
+  rows_.Begin(now_ms);
   caches_.Begin();
   records_.Begin();
   arena_.Clear();
@@ -55,21 +55,26 @@ void PendingChanges::Begin(uint64_t now_ms, const AllCounts& counts, const AllCo
 absl::Status PendingChanges::Fetch(std::span<const KeyUse> uses) {
   const uint32_t first = index_.size();
   lookups_.clear();
-  numbers_.clear();
+  used_.clear();
   expected_ = 0;
-  for (const KeyUse& use : uses) {
-    const uint32_t known = index_.size();
-    const std::string_view encoded = Encode(use.database, use.key);
-    const uint32_t number = Enter(use.database, encoded);
-    numbers_.push_back(number);
-    if (number == known) {
-      lookups_.push_back({.key = encoded, .wants_value = use.wants_value});
-    } else if (number >= first) {
-      lookups_[number - first].wants_value |= use.wants_value;
+  uint32_t number = 0;
+  for (size_t i = 0; i < uses.size(); ++i) {
+    const KeyUse& use = uses[i];
+    // The commands of a pipeline often use one key.
+    if (i == 0 || use.key != uses[i - 1].key || use.database != uses[i - 1].database) {
+      const std::string_view encoded = Encode(use.database, use.key);
+      number = Enter(use.database, encoded);
+      if (number == first + lookups_.size()) {
+        Lookup& lookup = lookups_.emplace_back();
+        lookup.key = encoded;
+        lookup.wants_value = false;
+      }
     }
+    if (number >= first) lookups_[number - first].wants_value |= use.wants_value;
+    used_.push_back(&entries_[number]);
   }
   uses_ = uses;
-  RETURN_IF_ERROR(Read(lookups_));
+  RETURN_IF_ERROR(rows_.Read(lookups_));
   for (size_t i = 0; i < lookups_.size(); ++i) {
     RETURN_IF_ERROR(TakeAnswer(lookups_[i], &entries_[first + i]));
   }
@@ -81,7 +86,7 @@ absl::Status PendingChanges::FetchMembers() {
   for (size_t i = 0; i < uses_.size(); ++i) {
     first_members_.push_back(records_.expected());
     const NamedMembers& members = uses_[i].members;
-    const Object& object = entries_[numbers_[i]].object;
+    const Object& object = used_[i]->object;
     if (members.words.empty() || !object.collection) continue;
     // Only scores are short. A command may also be for another type, and will then fail.
     const bool wants_values = members.wants_scores && object.type == ObjectType::kSortedSet;
@@ -248,8 +253,11 @@ uint32_t PendingChanges::Enter(int database, std::string_view encoded) {
   const uint32_t known = index_.size();
   const uint32_t number = index_.NumberOf(encoded);
   if (number != known) return number;
-  if (number == entries_.size()) entries_.emplace_back();
-  entries_[number] = {.key = encoded, .database = database};
+  if (number == entries_.size()) entries_.emplace_back(encoded, database);
+  // Assigning a temporary entry would take three times as long.
+  Entry* const entry = &entries_[number];
+  std::destroy_at(entry);
+  std::construct_at(entry, encoded, database);
   return number;
 }
 
@@ -261,7 +269,7 @@ PendingChanges::Entry* PendingChanges::FindExpected(int database, std::string_vi
     if (use.key.data() != key.data() || use.key.size() != key.size()) continue;
     if (use.database != database || key.empty()) continue;
     expected_ = i;
-    return &entries_[numbers_[i]];
+    return used_[i];
   }
   return nullptr;
 }
@@ -278,14 +286,9 @@ absl::StatusOr<PendingChanges::Entry*> PendingChanges::LoadEncoded(int database,
   Entry& entry = entries_[number];
   if (number != known || is_cleared_[static_cast<size_t>(database)]) return &entry;
   Lookup lookup{.key = encoded};
-  RETURN_IF_ERROR(Read({&lookup, 1}));
+  RETURN_IF_ERROR(rows_.Read({&lookup, 1}));
   RETURN_IF_ERROR(TakeAnswer(lookup, &entry));
   return &entry;
-}
-
-absl::Status PendingChanges::Read(std::span<Lookup> lookups) {
-  if (lookups.empty()) return absl::OkStatus();
-  return db_.MultiGet(ReadOptions{}, lookups, &pinned_.emplace_back());
 }
 
 absl::Status PendingChanges::TakeAnswer(const Lookup& lookup, Entry* entry) {
@@ -307,7 +310,7 @@ absl::Status PendingChanges::TakeAnswer(const Lookup& lookup, Entry* entry) {
 
 absl::Status PendingChanges::Complete(Entry* entry) {
   Lookup lookup{.key = entry->key};
-  RETURN_IF_ERROR(Read({&lookup, 1}));
+  RETURN_IF_ERROR(rows_.Read({&lookup, 1}));
   return TakeAnswer(lookup, entry);
 }
 

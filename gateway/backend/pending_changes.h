@@ -27,6 +27,7 @@
 #include "gateway/backend/key_stamps.h"
 #include "gateway/backend/keyspace.h"
 #include "gateway/backend/pending_records.h"
+#include "gateway/backend/row_cache.h"
 
 #include <array>
 #include <cstdint>
@@ -46,7 +47,8 @@ enum class BatchKind : uint8_t { kNormal, kOnlyDeletes };
 
 class PendingChanges final : public Keyspace {
  public:
-  explicit PendingChanges(DB& db) : db_(db), records_(db, arena_) {}
+  // Write the built batches through `rows`.
+  PendingChanges(DB& db, RowCache& rows) : db_(db), rows_(rows), records_(db, rows, arena_) {}
 
   // Sets the ID of the next new collection (format_record.h).
   void set_next_collection(uint64_t id) { next_collection_ = id; }
@@ -157,6 +159,8 @@ class PendingChanges final : public Keyspace {
 
  private:
   struct Entry {
+    Entry(std::string_view encoded, int of_database) : key(encoded), database(of_database) {}
+
     std::string_view key;  // Encoded; in the arena.
     int database = 0;
 
@@ -180,7 +184,6 @@ class PendingChanges final : public Keyspace {
   // Returns the number of the key's entry. A new entry gets the old index_.size() as its number.
   uint32_t Enter(int database, std::string_view encoded);
   absl::Status FetchMembers();
-  absl::Status Read(std::span<Lookup> lookups);
   absl::Status TakeAnswer(const Lookup& lookup, Entry* entry);
   absl::Status Complete(Entry* entry);
   void SetObject(Entry& entry, const Object& object);
@@ -200,6 +203,7 @@ class PendingChanges final : public Keyspace {
   KeyCounts& CountsOf(int database) { return counts_[static_cast<size_t>(database)]; }
 
   DB& db_;
+  RowCache& rows_;  // Holds the payloads of objects that were not changed.
   uint64_t now_ms_ = 0;
   Arena arena_;
   KeyIndex index_;
@@ -207,11 +211,10 @@ class PendingChanges final : public Keyspace {
   std::deque<Entry> entries_;
   std::vector<Lookup> lookups_;
   std::span<const KeyUse> uses_;
-  std::vector<uint32_t> numbers_;  // For each key in uses_: the index of its entry in entries_.
+  std::vector<Entry*> used_;  // The entry of each key in uses_.
   size_t expected_ = 0;
   // For each key in uses_: the number of its first expected record. Empty if there are none.
   std::vector<size_t> first_members_;
-  std::vector<PinnedValues> pinned_;  // Hold the payloads of objects that were not changed.
   std::array<bool, kAllDatabases> is_cleared_{};
   std::vector<std::string> orphans_;  // Expiry records whose object is gone.
   bool notes_expired_ = false;        // Not reset by Begin().

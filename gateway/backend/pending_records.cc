@@ -47,7 +47,6 @@ class EngineRecords final : public StoredRecords {
 void PendingRecords::Begin() {
   changes_.Clear();
   iterator_.reset();
-  pinned_.clear();
   fetched_.clear();
   if (fetched_.capacity() > kFetchedKeptMax) fetched_.shrink_to_fit();
   next_fetched_ = command_fetched_ = 0;
@@ -61,13 +60,14 @@ void PendingRecords::Expect(const Collection& collection, std::string_view membe
   char* const space = arena_.Reserve(size);
   EncodeRecordPrefix(collection, space);
   EncodeMemberKey(member, space + kRecordPrefixBytes);
-  fetched_.push_back({.key = arena_.Take(size), .wants_value = wants_value});
+  Lookup& lookup = fetched_.emplace_back();
+  lookup.key = arena_.Take(size);
+  lookup.wants_value = wants_value;
 }
 
 absl::Status PendingRecords::Fetch() {
   if (fetched_.size() == 1) fetched_.clear();  // One record takes no longer when it is needed.
-  if (fetched_.empty()) return absl::OkStatus();
-  return db_.MultiGet(ReadOptions{}, fetched_, &pinned_.emplace_back());
+  return rows_.Read(fetched_);
 }
 
 const Lookup* PendingRecords::FindFetched(std::string_view encoded, bool wants_value) {
@@ -115,7 +115,7 @@ absl::Status PendingRecords::Read(std::span<RecordRead> reads) {
     waiting_.push_back(&read);
   }
   if (lookups_.empty()) return absl::OkStatus();
-  RETURN_IF_ERROR(db_.MultiGet(ReadOptions{}, lookups_, &pinned_.emplace_back()));
+  RETURN_IF_ERROR(rows_.Read(lookups_));
   for (size_t i = 0; i < lookups_.size(); ++i) {
     waiting_[i]->is_found = lookups_[i].is_found;
     waiting_[i]->value = lookups_[i].value;
@@ -134,10 +134,12 @@ Iterator& PendingRecords::iterator() {
 }
 
 absl::Status PendingRecords::Visit(std::span<const RecordRange> ranges, RecordVisitor visit) {
+  if (ranges.empty()) return absl::OkStatus();
+  const std::vector<EncodedRange> bounds(ranges.begin(), ranges.end());
+  const RecordChanges::Map& changed = changes_.Within(bounds);
   for (size_t i = 0; i < ranges.size(); ++i) {
-    const EncodedRange bounds(ranges[i]);
-    EngineRecords stored(iterator(), bounds, ranges[i].is_reverse);
-    const bool goes_on = VisitRange(ranges[i], bounds, changes_, stored,
+    EngineRecords stored(iterator(), bounds[i], ranges[i].is_reverse);
+    const bool goes_on = VisitRange(ranges[i], bounds[i], changed, stored,
                                     [&](const Record& record) { return visit(i, record); });
     RETURN_IF_ERROR(iterator_->status());
     if (!goes_on) break;

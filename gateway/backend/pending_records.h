@@ -8,6 +8,7 @@
 #include "gateway/backend/arena.h"
 #include "gateway/backend/collection.h"
 #include "gateway/backend/record_changes.h"
+#include "gateway/backend/row_cache.h"
 
 #include <absl/container/flat_hash_set.h>
 
@@ -24,7 +25,7 @@ using CollectionSet = absl::flat_hash_set<Collection>;
 class PendingRecords {
  public:
   // `arena` must keep its bytes until Begin().
-  PendingRecords(DB& db, Arena& arena) : db_(db), arena_(arena) {}
+  PendingRecords(DB& db, RowCache& rows, Arena& arena) : db_(db), rows_(rows), arena_(arena) {}
 
   // Drops all changes and starts again from the engine's state.
   void Begin();
@@ -66,15 +67,15 @@ class PendingRecords {
   Iterator& iterator();
 
   DB& db_;
+  RowCache& rows_;
   Arena& arena_;
   RecordChanges changes_;
   std::unique_ptr<Iterator> iterator_;
   std::vector<Lookup> lookups_;       // For Read().
   std::vector<RecordRead*> waiting_;  // For Read(): the requests that lookups_ answers.
-  std::vector<PinnedValues> pinned_;
-  std::vector<Lookup> fetched_;  // The expected records.
-  size_t command_fetched_ = 0;   // From Await().
-  size_t next_fetched_ = 0;      // The index of the one that will probably be needed next.
+  std::vector<Lookup> fetched_;       // The expected records.
+  size_t command_fetched_ = 0;        // From Await().
+  size_t next_fetched_ = 0;           // The index of the one that will probably be needed next.
   Lookup last_;  // The last record that was read. A busy list reads the same one many times.
 };
 

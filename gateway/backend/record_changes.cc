@@ -1,6 +1,7 @@
 #include "gateway/backend/record_changes.h"
 
 #include "gateway/backend/key_encoding.h"
+#include "gateway/backend/range_filter.h"
 
 #include <cstring>
 #include <iterator>
@@ -10,6 +11,10 @@ namespace nokv::backend {
 namespace {
 
 constexpr size_t kItemsKeptMax = 16 << 10;
+
+// Within() sorts all changes if there are fewer than this, or after so many passes over them.
+constexpr size_t kUnsortedMin = 16;
+constexpr size_t kPassesMax = 3;
 
 // Iterates over the changes within the bounds, in the order of the range.
 class ChangesInOrder {
@@ -57,6 +62,8 @@ void RecordChanges::Clear() {
   items_.clear();
   if (items_.capacity() > kItemsKeptMax) items_.shrink_to_fit();
   sorted_.clear();
+  within_.clear();
+  passes_ = 0;
 }
 
 void RecordChanges::Set(Arena& arena, const Collection& collection, std::string_view key,
@@ -85,15 +92,32 @@ const RecordChanges::Map& RecordChanges::sorted() const {
   return sorted_;
 }
 
+// A batch of a sorted set changes thousands of records, and then visits a few short ranges. Sorting
+// a change takes ten times as long as checking it against the ranges.
+const RecordChanges::Map& RecordChanges::Within(std::span<const EncodedRange> ranges) const {
+  const size_t unsorted = items_.size() - sorted_.size();
+  if (ranges.empty() || unsorted < kUnsortedMin || !sorted_.empty() || passes_ == kPassesMax) {
+    return sorted();
+  }
+  ++passes_;
+  const RangeFilter filter(ranges);
+  within_.clear();
+  for (const Item& item : items_) {
+    if (filter.MayContain(item.first)) within_.insert(item);
+  }
+  return within_;
+}
+
 EncodedRange::EncodedRange(const RecordRange& range)
     : start(RecordKey(range.collection, range.start)),
       end(range.end.empty() ? RecordsEnd(range.collection)
                             : RecordKey(range.collection, range.end)) {}
 
-bool VisitRange(const RecordRange& range, const EncodedRange& bounds, const RecordChanges& changes,
-                StoredRecords& stored, absl::FunctionRef<bool(const Record&)> visit) {
+bool VisitRange(const RecordRange& range, const EncodedRange& bounds,
+                const RecordChanges::Map& changes, StoredRecords& stored,
+                absl::FunctionRef<bool(const Record&)> visit) {
   if (bounds.start >= bounds.end) return true;
-  ChangesInOrder changed(changes.sorted(), bounds, range.is_reverse);
+  ChangesInOrder changed(changes, bounds, range.is_reverse);
   size_t left = range.records_max;
   size_t bytes = 0;
   while (left > 0 && (stored.Valid() || changed.Valid())) {

@@ -22,6 +22,14 @@
 
 namespace nokv::backend {
 
+// The bounds of a range as encoded keys.
+struct EncodedRange {
+  explicit EncodedRange(const RecordRange& range);
+
+  std::string start;
+  std::string end;
+};
+
 class RecordChanges {
  public:
   struct Change {
@@ -47,18 +55,16 @@ class RecordChanges {
   // The same in the order of the keys. Valid until the next Set().
   const Map& sorted() const;
 
+  // As sorted(), but it may leave out changes that are in none of the ranges. Valid until the next
+  // Set() or Within().
+  const Map& Within(std::span<const EncodedRange> ranges) const;
+
  private:
   KeyIndex index_;
-  std::vector<Item> items_;  // By their numbers in index_.
-  mutable Map sorted_;       // Has the first sorted_.size() items.
-};
-
-// The bounds of a range as encoded keys.
-struct EncodedRange {
-  explicit EncodedRange(const RecordRange& range);
-
-  std::string start;
-  std::string end;
+  std::vector<Item> items_;    // By their numbers in index_.
+  mutable Map sorted_;         // Has the first sorted_.size() items.
+  mutable Map within_;         // The last result of Within().
+  mutable size_t passes_ = 0;  // How often Within() has looked at all items.
 };
 
 // Iterates over the stored records of a range, in the order of the range.
@@ -75,8 +81,9 @@ class StoredRecords {
 
 // Visits the records of the range: the stored ones, with the batch's changes applied. Returns false
 // if the visitor ended the visit.
-bool VisitRange(const RecordRange& range, const EncodedRange& bounds, const RecordChanges& changes,
-                StoredRecords& stored, absl::FunctionRef<bool(const Record&)> visit);
+bool VisitRange(const RecordRange& range, const EncodedRange& bounds,
+                const RecordChanges::Map& changes, StoredRecords& stored,
+                absl::FunctionRef<bool(const Record&)> visit);
 
 // Counts the changes within the bounds.
 size_t CountChanges(const RecordChanges& changes, const EncodedRange& bounds);

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace nokv::backend {
 namespace {
@@ -39,6 +40,42 @@ TEST_CASE("the sorted changes include those that came after the last sorting", "
       model.clear();
     }
   }
+}
+
+TEST_CASE("the changes within ranges are complete, whatever the bounds are", "[record_changes]") {
+  Random random(9);
+  const auto random_key = [&](const std::string& prefix) {
+    std::string key = prefix;
+    for (uint64_t size = random.Uniform(12); size > 0; --size)
+      key += "\x00\x01\xff"[random.Uniform(3)];
+    return key;
+  };
+  size_t left_out = 0;
+  for (int round = 0; round < 300; ++round) {
+    const std::string prefix(random.Uniform(10), 'p');
+    const auto random_collection = [&] { return Collection{.id = random.OneIn(20) ? 8u : 7u}; };
+    Arena arena;
+    RecordChanges changes;
+    for (int i = 0; i < 100; ++i) changes.Set(arena, random_collection(), random_key(prefix), {});
+    std::vector<EncodedRange> ranges;
+    for (uint64_t count = 1 + random.Uniform(6); count > 0; --count) {
+      const std::string start = random_key(prefix);
+      const std::string end = random.OneIn(2) ? random_key(start) : random_key(prefix);
+      ranges.emplace_back(
+          RecordRange{.collection = random_collection(), .start = start, .end = end});
+    }
+
+    const RecordChanges::Map& within = changes.Within(ranges);
+
+    for (const RecordChanges::Item& item : changes.all()) {
+      const bool is_inside = std::any_of(ranges.begin(), ranges.end(), [&](const auto& range) {
+        return range.start <= item.first && item.first < range.end;
+      });
+      if (is_inside) REQUIRE(within.contains(item.first));
+    }
+    left_out += changes.all().size() - within.size();
+  }
+  CHECK(left_out > 1000);
 }
 
 }  // namespace

@@ -82,7 +82,7 @@ class Fixture {
     auto opened = DB::Open(options);
     REQUIRE(opened.ok());
     db = *std::move(opened);
-    auto created = EmbeddedBackend::Create(*db, clock);
+    auto created = EmbeddedBackend::Create(*db, clock, /*cache_bytes=*/64 << 10);
     REQUIRE(created.ok());
     backend = *std::move(created);
   }

@@ -112,7 +112,7 @@ absl::Status CommandKeyspace::VisitRecords(std::span<const RecordRange> ranges,
   for (size_t i = 0; i < ranges.size(); ++i) {
     ScannedRecords stored(found[i].second);
     const bool goes_on =
-        backend::VisitRange(ranges[i], found[i].first, record_changes_, stored,
+        backend::VisitRange(ranges[i], found[i].first, record_changes_.sorted(), stored,
                             [&](const Record& record) { return visit(i, record); });
     if (!goes_on) break;
   }

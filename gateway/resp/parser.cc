@@ -23,6 +23,37 @@ size_t FindLineEnd(std::string_view input, size_t from) {
   return input.find('\r', from);
 }
 
+// Reads a line such as "$12" with one to four digits, and moves `at` behind it. Returns -1 for any
+// other bytes.
+int64_t TakeShortLength(char type, const char*& at, const char* end) {
+  constexpr ptrdiff_t kDigitsMax = 4;
+  if (end - at < 4 || *at != type) return -1;
+  const char* const first = at + 1;
+  const char* const last = first + std::min(kDigitsMax, end - 2 - first);
+  int64_t length = 0;
+  for (at = first; at < last && *at >= '0' && *at <= '9'; ++at) length = 10 * length + (*at - '0');
+  if (at == first || *at != '\r' || (*first == '0' && at > first + 1)) return -1;
+  at += 2;
+  return length;
+}
+
+// A shortcut for the usual command: complete, valid, and without long arguments. Returns its size.
+// For any other input it returns 0, and may have appended some arguments.
+size_t ParseUsual(std::string_view input, const Limits& limits,
+                  std::vector<std::string_view>* arguments) {
+  const char* at = input.data();
+  const char* const end = at + input.size();
+  int64_t count = TakeShortLength('*', at, end);
+  if (count < 0 || count > limits.arguments_max || !limits.is_authenticated) return 0;
+  for (; count > 0; --count) {
+    const int64_t size = TakeShortLength('$', at, end);
+    if (size < 0 || size > limits.argument_bytes_max || end - at < size + 2) return 0;
+    arguments->emplace_back(at, static_cast<size_t>(size));
+    at += size + 2;
+  }
+  return static_cast<size_t>(at - input.data());
+}
+
 }  // namespace
 
 Progress Parser::Parse(std::span<char> input, const Limits& limits,
@@ -35,6 +66,9 @@ Progress Parser::Parse(std::span<char> input, const Limits& limits,
 Progress Parser::ParseArray(std::string_view input, const Limits& limits,
                             std::vector<std::string_view>* arguments) {
   if (arguments_left_ < 0) {
+    const size_t before = arguments->size();
+    if (const size_t size = ParseUsual(input, limits, arguments); size > 0) return Finish(size);
+    arguments->resize(before);
     if (const Progress progress = ParseCount(input, limits); progress != Progress::kCommand) {
       return progress;
     }

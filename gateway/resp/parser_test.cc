@@ -170,6 +170,9 @@ TEST_CASE("random streams give the same result however they are cut", "[resp]") 
         case 2:
           stream.push_back(static_cast<char>(random.Uniform(256)));
           break;
+        case 3:
+          stream += random.OneIn(2) ? "*1\r\n$0" : "*0";  // More digits may follow.
+          break;
         default:
           stream.push_back(kAlphabet[random.Uniform(kAlphabet.size())]);
       }

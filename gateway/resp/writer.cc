@@ -58,6 +58,7 @@ void Writer::Error(std::string_view message) {
 }
 
 void Writer::Integer(int64_t value) {
+  if (value >= 0) return Head(':', static_cast<uint64_t>(value));
   char buffer[kNumberBytesMax];
   out_->push_back(':');
   out_->append(Digits(value, buffer));

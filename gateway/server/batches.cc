@@ -197,6 +197,14 @@ void Server::FinishBatch(OpenBatch& batch) {
   Begin(std::move(poll));
 }
 
+bool Server::UsesSender(const OpenBatch& batch, uint64_t now_nanos,
+                        const Connection& connection) const {
+  const size_t clients = batch.clients.size();
+  if (sender_ == nullptr || batch.commands.size() < kPipelinedCommands * clients) return false;
+  return !connection.shares_processor ||
+         now_nanos - batch.started_nanos > options_.local_sender_nanos_min * clients;
+}
+
 void Server::Settle(const OpenBatch& batch, uint64_t now_nanos, uint64_t id,
                     Connection& connection) {
   connection.is_in_batch = false;
@@ -204,8 +212,7 @@ void Server::Settle(const OpenBatch& batch, uint64_t now_nanos, uint64_t id,
   if (connection.session().is_follower && !connection.is_follower) AddFollower(id, connection);
   if (connection.session().is_asleep && connection.has_peer_closed()) connection.Break("");
   NoteFailure(batch, now_nanos, connection);
-  const bool is_pipelined = batch.commands.size() >= kPipelinedCommands * batch.clients.size();
-  if (is_pipelined && sender_ != nullptr) {
+  if (UsesSender(batch, now_nanos, connection)) {
     connection.FlushWith(*sender_);
   } else {
     connection.Flush();

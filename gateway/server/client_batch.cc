@@ -51,10 +51,11 @@ void AppendKeys(const command::Command& command, int database,
   const size_t first_use = keys->size();
   for (size_t i = places.first; i < places.end; i += places.step) {
     if (!backend::KeyFits(arguments[i])) continue;
-    keys->push_back({.database = database,
-                     .key = arguments[i],
-                     .wants_value = !overwrites,
-                     .is_blind = overwrites && (command.flags & command::kDenyOom) != 0});
+    backend::KeyUse& use = keys->emplace_back();
+    use.database = database;
+    use.key = arguments[i];
+    use.wants_value = !overwrites;
+    use.is_blind = overwrites && (command.flags & command::kDenyOom) != 0;
   }
   if (keys->size() > first_use) (*keys)[first_use].members = command::MembersIn(command, arguments);
 }
@@ -78,10 +79,12 @@ bool TakesReply(command::Session& session) {
 }  // namespace
 
 void ClientBatch::Add(command::Session& session, size_t first, size_t count) {
-  entries_.push_back({.session = &session,
-                      .first_word = first,
-                      .words = count,
-                      .named = command::FindCommand(words_[first])});
+  // A pipeline often repeats one command.
+  const bool is_same = !entries_.empty() && entries_.back().words > 0 &&
+                       words_[entries_.back().first_word] == words_[first];
+  const command::Command* const named =
+      is_same ? entries_.back().named : command::FindCommand(words_[first]);
+  entries_.emplace_back(session, first, count, named);
 }
 
 void ClientBatch::ReturnPostponed() {
@@ -269,8 +272,9 @@ absl::Status ClientBatch::RunFirst(Entry& entry, backend::Keyspace& keyspace) {
   entry.is_authenticated = session.is_authenticated;
   entry.is_in_block = session.block != nullptr;
   entry.random = host_.random.Next();
-  entry.is_tracked = host_.tracking.RemembersReadsOf(session.id) ||
-                     (host_.backend.may_overlap() && host_.tracking.IsBroadcast(session.id));
+  entry.is_tracked = host_.tracking.is_on() &&
+                     (host_.tracking.RemembersReadsOf(session.id) ||
+                      (host_.backend.may_overlap() && host_.tracking.IsBroadcast(session.id)));
   entry.was_woken = std::exchange(session.was_woken, false);
   has_waits_ |= entry.was_woken;
   entry.reply_offset = session.output.size();
@@ -373,7 +377,7 @@ void ClientBatch::NoteFirstRun(Entry& entry) {
 void ClientBatch::AddPoll(std::vector<command::WaitedKey> keys) {
   polled_ = std::move(keys);
   found_.clear();
-  entries_.push_back({.session = &poll_session_, .first_word = 0, .words = 0, .named = nullptr});
+  entries_.emplace_back(poll_session_, 0, 0, nullptr);
 }
 
 absl::Status ClientBatch::Poll(backend::Keyspace& keyspace) {

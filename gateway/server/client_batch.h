@@ -103,6 +103,10 @@ class ClientBatch final : public backend::CommandBatch {
 
  private:
   struct Entry {
+    // With a constructor, the compiler doesn't fill the whole struct with zeros first.
+    Entry(command::Session& client, size_t first, size_t count, const command::Command* found)
+        : session(&client), first_word(first), words(count), named(found) {}
+
     command::Session* session;
     size_t first_word;
     size_t words;
@@ -121,9 +125,9 @@ class ClientBatch final : public backend::CommandBatch {
     bool is_tracked = false;
     std::shared_ptr<command::Block> executed = {};                // The block that EXEC runs.
     std::vector<std::shared_ptr<backend::KeyStamp>> stamps = {};  // Taken by WATCH.
-    std::optional<command::KeyWait> wait = {};  // The client must wait instead of getting a reply.
-    bool was_woken = false;                     // The client has waited before this run.
-    bool held_back = false;                     // Later commands were postponed because of a wait.
+    std::optional<command::KeyWait> wait;  // The client must wait instead of getting a reply.
+    bool was_woken = false;                // The client has waited before this run.
+    bool held_back = false;                // Later commands were postponed because of a wait.
     uint64_t elements_left = 1;
     uint64_t run = 0;  // The number of the latest run (outbox.h).
     const command::Command* command = nullptr;

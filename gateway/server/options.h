@@ -30,6 +30,11 @@ struct ServerOptions {
   // is reached wait for a later batch.
   size_t batch_reply_bytes_max = 64 << 20;
 
+  // On two processors, the thread that sends replies takes turns with the clients on this machine.
+  // It is used for them only if a client's commands take longer than this: about three times as
+  // long as a send().
+  uint64_t local_sender_nanos_min = 16'000;
+
   // While a client has more unread replies than this, its commands wait in its query buffer.
   size_t output_pause_bytes = 1 << 20;
 

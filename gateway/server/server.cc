@@ -69,7 +69,7 @@ Server::~Server() {
 absl::Status Server::Open(const HostAndPort& address) {
   ASSIGN_OR_RETURN(listener_, Listen(address));
   host_.port = port();
-  if (std::thread::hardware_concurrency() > 1) sender_ = std::make_unique<ReplySender>();
+  if (processors_ > 1) sender_ = std::make_unique<ReplySender>();
   spare_descriptor_ = open("/dev/null", O_RDONLY | O_CLOEXEC);
   poller_ = epoll_create1(EPOLL_CLOEXEC);
   if (poller_ < 0) return ErrnoStatus(errno, "cannot create", "an epoll instance");
@@ -266,6 +266,8 @@ bool Server::Admit(int descriptor) {
   session.id = id;
   session.peer_address = AddressOf(descriptor, End::kPeer);
   session.local_address = AddressOf(descriptor, End::kLocal);
+  const absl::StatusOr<HostAndPort> peer = ParseAddress(session.peer_address);
+  connection->shares_processor = processors_ == 2 && peer.ok() && IsLoopback(*peer);
   session.connected_ms = session.active_ms = host_.now_ms();
   session.is_authenticated = host_.password.empty();
   host_.sessions[id] = &session;

@@ -100,6 +100,8 @@ class Server {
   void ReleaseHeldClients();
   void FeedMonitors(const OpenBatch& batch);
   void DropKilledClients();
+  // Whether the sender, and not the event loop, sends the client's replies of this batch.
+  bool UsesSender(const OpenBatch& batch, uint64_t now_nanos, const Connection& connection) const;
   void Settle(const OpenBatch& batch, uint64_t now_nanos, uint64_t id, Connection& connection);
   void NoteFailure(const OpenBatch& batch, uint64_t now_nanos, Connection& connection);
   void CountHeldBytes(Connection& connection);
@@ -143,6 +145,7 @@ class Server {
   backend::Backend& backend_;
   const Log log_;
 
+  const unsigned processors_ = std::thread::hardware_concurrency();
   std::unique_ptr<ReplySender> sender_;  // Null if there is only one processor.
   int listener_ = -1;
   int poller_ = -1;

@@ -144,7 +144,8 @@ inline const std::string kPeerToken(40, 't');  // All servers belong to one clus
 
 class Fixture {
  public:
-  explicit Fixture(const ServerOptions& options = {}, std::string_view password = "") {
+  explicit Fixture(ServerOptions options = {}, std::string_view password = "") {
+    options.local_sender_nanos_min = 0;  // Pipelines use the sender, however fast the machine is.
     host.password = password;
     host.peer_token = kPeerToken;
     backend.overlaps = GENERATE(false, true);

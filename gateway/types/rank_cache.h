@@ -32,7 +32,7 @@ class RankCache final : public backend::CollectionCache {
   // Notes a change of the element with this key on level 0, which must stay valid until the batch
   // ends.
   void NoteChange(std::string_view key, bool is_added) {
-    changes_.push_back({key, is_added ? 1 : -1});
+    changes_.push_back({.score = ScoreIn(key), .key = key, .added = is_added ? 1 : -1});
   }
 
   size_t changes() const { return changes_.size(); }
@@ -40,19 +40,24 @@ class RankCache final : public backend::CollectionCache {
   // Returns the changes in the order of their keys, and forgets them. An element that was added and
   // removed again is not among them.
   std::vector<RankIndex::Change> TakeChanges() {
-    std::sort(changes_.begin(), changes_.end(), [](const auto& a, const auto& b) {
-      const uint64_t score_a = ScoreIn(a.first);  // Mostly decides, faster than the whole key.
-      const uint64_t score_b = ScoreIn(b.first);
-      return score_a != score_b ? score_a < score_b : a.first < b.first;
+    std::sort(changes_.begin(), changes_.end(), [](const Noted& a, const Noted& b) {
+      return a.score != b.score ? a.score < b.score : a.key < b.key;
     });
     std::vector<RankIndex::Change> taken;
-    for (size_t i = 0; i < changes_.size();) {
-      const std::string_view key = changes_[i].first;
-      int sum = 0;
-      for (; i < changes_.size() && changes_[i].first == key; ++i) sum += changes_[i].second;
-      if (sum != 0) taken.push_back({.element = RankIndex::ElementOf(key), .is_added = sum > 0});
+    taken.reserve(changes_.size());
+    for (auto next = changes_.begin(); next != changes_.end();) {
+      const Noted& first = *next++;
+      int sum = first.added;
+      while (next != changes_.end() && next->score == first.score && next->key == first.key) {
+        sum += next++->added;
+      }
+      if (sum == 0) continue;
+      RankIndex::Change& change = taken.emplace_back();
+      change.element.member = MemberOf(first.key);
+      change.element.score = ScoreOfNumber(first.score);
+      change.is_added = sum > 0;
     }
-    changes_ = {};
+    changes_ = std::vector<Noted>();
     return taken;
   }
 
@@ -74,8 +79,14 @@ class RankCache final : public backend::CollectionCache {
   }
 
  private:
+  struct Noted {
+    uint64_t score;  // Mostly decides the order, faster than the key.
+    std::string_view key;
+    int added;  // 1 or -1.
+  };
+
   std::array<Level, RankIndex::kLevelsMax + 1> levels_;
-  std::vector<std::pair<std::string_view, int>> changes_;
+  std::vector<Noted> changes_;
   backend::Collection collection_;
   RankIndex::Shape shape_;
 };

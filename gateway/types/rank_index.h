@@ -131,7 +131,7 @@ class RankIndex {
   absl::Status UpdateLimits(std::span<const Change> changes);
   absl::StatusOr<std::vector<std::string>> FindNextBoundaries(std::span<const std::string> keys,
                                                               const RankLevel& segments) const;
-  absl::Status Split(std::vector<std::string> added, RankLevel* segments);
+  absl::Status Split(std::vector<std::string> added, RankLevels* levels);
   absl::StatusOr<std::string> Find(unsigned level, std::string_view from, uint64_t* rank) const;
   void PutCount(std::string_view key, uint64_t elements);
 

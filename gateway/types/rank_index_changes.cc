@@ -77,15 +77,13 @@ absl::Status RankIndex::UpdateCounts(std::span<const Change> changes) {
   ASSIGN_OR_RETURN(RankLevels levels, FindChangedSegments(changes));
   std::vector<std::vector<std::string>> added(shape_.levels() + 1);
   std::vector<std::string> removed;
-  KeyBuffer buffer;
   for (const auto& [element, is_added] : changes) {
     const uint64_t score = NumberOfScore(element.score);
     const unsigned top_level = TopLevelOf(element.member);
     for (unsigned level = 1; level <= shape_.levels(); ++level) {
-      const std::string_view key = SetKeyOn(level, score, element.member, &buffer);
-      uint64_t& elements = levels[level].CountAt(key);
-      is_added ? ++elements : --elements;
-      if (level <= top_level) (is_added ? added[level] : removed).emplace_back(key);
+      levels[level].CountAt(score, element.member) += is_added ? 1 : UINT64_MAX;
+      if (level > top_level) continue;
+      (is_added ? added[level] : removed).push_back(KeyOn(level, score, element.member));
     }
   }
   // Remove the last boundary first, because the boundary before it may be removed too.
@@ -99,7 +97,7 @@ absl::Status RankIndex::UpdateCounts(std::span<const Change> changes) {
   }
   // Begin with the lowest level, because the counts of each level are sums of the level below.
   for (unsigned level = 1; level <= shape_.levels(); ++level) {
-    if (!added[level].empty()) RETURN_IF_ERROR(Split(std::move(added[level]), &levels[level]));
+    if (!added[level].empty()) RETURN_IF_ERROR(Split(std::move(added[level]), &levels));
     levels[level].StoreChanges(
         [this](std::string_view key, uint64_t elements) { PutCount(key, elements); });
   }
@@ -184,9 +182,10 @@ absl::StatusOr<std::vector<std::string>> RankIndex::FindNextBoundaries(
 }
 
 // Begins new segments at the added boundaries, and subtracts their elements from the old ones.
-absl::Status RankIndex::Split(std::vector<std::string> added, RankLevel* segments) {
+absl::Status RankIndex::Split(std::vector<std::string> added, RankLevels* levels) {
   std::sort(added.begin(), added.end());
   const unsigned level = LevelOf(added[0]);
+  RankLevel* const segments = &(*levels)[level];
   const std::string level_end = LevelKey(level + 1);
   // A new segment ends at the next boundary, which is an old one or another new one.
   ASSIGN_OR_RETURN(std::vector<std::string> ends, FindNextBoundaries(added, *segments));
@@ -197,12 +196,20 @@ absl::Status RankIndex::Split(std::vector<std::string> added, RankLevel* segment
     starts.push_back(MoveTo(level - 1, added[i]));
     ends[i] = ends[i] == level_end ? LevelKey(level) : MoveTo(level - 1, ends[i]);
   }
+  const RankLevel& below = (*levels)[level - 1];
+  std::vector<uint64_t> sizes;
   std::vector<RecordRange> ranges;
   for (size_t i = 0; i < added.size(); ++i) {
+    if (below.is_complete()) {
+      sizes.push_back(below.CountBetween(starts[i], ends[i]));
+      continue;
+    }
     ranges.push_back(
         {.collection = collection_, .start = starts[i], .end = ends[i], .wants_values = level > 1});
   }
-  ASSIGN_OR_RETURN(const std::vector<uint64_t> sizes, Sum(ranges));
+  if (!ranges.empty()) {
+    ASSIGN_OR_RETURN(sizes, Sum(ranges));
+  }
   for (size_t i = 0; i < added.size(); ++i) segments->CountAt(added[i]) -= sizes[i];
   for (size_t i = 0; i < added.size(); ++i) {
     PutCount(added[i], sizes[i]);

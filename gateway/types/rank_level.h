@@ -1,132 +1,101 @@
 // The segments of one level of a RankIndex (rank_index.h): all of them, or those that a command
 // needs.
 //
+// The segments are in an array, in the order of their boundaries. Searches are far more frequent
+// than new boundaries, and mostly need only the scores in this array.
+//
 // Thread-safety: none.
 #pragma once
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <iterator>
-#include <map>
+#include <list>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 namespace nokv::types {
 
+// All keys are those of records on this level.
 class RankLevel {
  public:
+  RankLevel() = default;
+  RankLevel(RankLevel&&) = default;
+  RankLevel& operator=(RankLevel&&) = default;
+
   bool is_complete() const { return is_complete_; }
 
   void set_complete() { is_complete_ = true; }
 
-  bool empty() const { return segments_.empty(); }
+  bool empty() const { return order_.empty(); }
 
   // The size in memory.
   size_t bytes() const { return bytes_; }
 
-  // Adds a segment as it is stored.
-  void Add(std::string boundary, uint64_t elements) {
-    const size_t bytes = boundary.size() + kSegmentBytes;
-    const Count count{.current = elements, .stored = elements};
-    if (segments_.try_emplace(std::move(boundary), count).second) bytes_ += bytes;
-  }
+  // Adds a segment as it is stored, unless the level has it already.
+  void Add(std::string boundary, uint64_t elements);
 
-  // Returns the count of the segment that contains the key, so that the caller can change it.
-  uint64_t& CountAt(std::string_view key) {
-    const auto segment = SegmentAt(key);
-    recent_ = segment;
-    Count& count = segment->second;
-    if (!std::exchange(count.is_changed, true)) changed_.push_back(segment);
-    return count.current;
-  }
+  // Returns the count of the segment that contains the element, so that the caller can change it.
+  // `score` is from NumberOfScore(). This is fastest for elements in ascending order.
+  uint64_t& CountAt(uint64_t score, std::string_view member);
+  uint64_t& CountAt(std::string_view key);
 
   // Returns the count of the removed segment, or nullopt if there is none with this boundary.
-  std::optional<uint64_t> Remove(std::string_view boundary) {
-    const auto found = segments_.find(boundary);
-    if (found == segments_.end()) return std::nullopt;
-    const uint64_t elements = found->second.current;
-    if (found->second.is_changed) std::erase(changed_, found);
-    bytes_ -= found->first.size() + kSegmentBytes;
-    recent_.reset();
-    segments_.erase(found);
-    return elements;
-  }
+  std::optional<uint64_t> Remove(std::string_view boundary);
 
   // Calls `store` with the boundary and the new count of each segment whose count has changed.
   template <typename Store>
   void StoreChanges(const Store& store) {
-    for (const auto& segment : std::exchange(changed_, {})) {
-      Count& count = segment->second;
-      if (count.current != count.stored) store(segment->first, count.current);
-      count.stored = count.current;
-      count.is_changed = false;
+    for (Segment* const segment : changed_) {
+      if (segment->current != segment->stored) store(segment->boundary, segment->current);
+      segment->stored = segment->current;
+      segment->is_changed = false;
     }
+    changed_.clear();
   }
 
   // Returns the last boundary before the key.
-  std::string_view LastBefore(std::string_view key) const {
-    return std::prev(segments_.lower_bound(key))->first;
-  }
+  std::string_view LastBefore(std::string_view key) const;
 
   // Returns the first boundary after the key. The level must be complete.
-  std::optional<std::string_view> FirstAfter(std::string_view key) const {
-    const auto next = segments_.upper_bound(key);
-    if (next == segments_.end()) return std::nullopt;
-    return next->first;
-  }
+  std::optional<std::string_view> FirstAfter(std::string_view key) const;
 
   // Returns the number of elements from one boundary to another. The level must be complete.
-  uint64_t CountBetween(std::string_view start, std::string_view end) const {
-    uint64_t elements = 0;
-    for (auto i = segments_.lower_bound(start); i != segments_.end() && i->first < end; ++i) {
-      elements += i->second.current;
-    }
-    return elements;
-  }
+  uint64_t CountBetween(std::string_view start, std::string_view end) const;
 
   // Finds the segment whose elements include the one with this rank, counted from the boundary
   // `start`. Subtracts the elements before the segment from `rank`. Returns nullopt if there are
   // too few elements. The level must be complete.
-  std::optional<std::string_view> Find(std::string_view start, uint64_t* rank) const {
-    for (auto i = segments_.lower_bound(start); i != segments_.end(); ++i) {
-      if (*rank < i->second.current) return i->first;
-      *rank -= i->second.current;
-    }
-    return std::nullopt;
-  }
+  std::optional<std::string_view> Find(std::string_view start, uint64_t* rank) const;
 
  private:
-  struct Count {
+  struct Segment {
     uint64_t current = 0;
     uint64_t stored = 0;
     bool is_changed = false;  // The segment is in `changed_`.
+    std::string boundary;
+  };
+
+  struct Item {
+    uint64_t score;  // Of the boundary. 0 for the first segment, which has none.
+    std::list<Segment>::iterator segment;
   };
 
   static constexpr size_t kSegmentBytes = 112;  // Without the characters of the boundary.
 
-  using Segments = std::map<std::string, Count, std::less<>>;
+  // Returns the number of boundaries before the key.
+  size_t CountBefore(std::string_view key) const;
 
-  // The changes of a batch come in the order of their keys. So the segment is often the last one
-  // that was used, or follows it soon.
-  Segments::iterator SegmentAt(std::string_view key) {
-    constexpr int kStepsMax = 6;
-    if (recent_ && (*recent_)->first <= key) {
-      auto next = std::next(*recent_);
-      for (int step = 0; step < kStepsMax; ++step, ++next) {
-        if (next == segments_.end() || key < next->first) return std::prev(next);
-      }
-    }
-    return std::prev(segments_.upper_bound(key));
+  bool HasAt(size_t index, std::string_view boundary) const {
+    return index < order_.size() && order_[index].segment->boundary == boundary;
   }
 
-  Segments segments_;  // By the keys of their boundaries.
-  std::optional<Segments::iterator> recent_;
-  std::vector<Segments::iterator> changed_;
+  std::list<Segment> segments_;  // In no particular order.
+  std::vector<Item> order_;
+  size_t recent_ = 0;  // The index that CountAt() has found last. Only a hint.
+  std::vector<Segment*> changed_;
   size_t bytes_ = 0;
   bool is_complete_ = false;
 };

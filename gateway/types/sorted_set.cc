@@ -437,7 +437,9 @@ absl::Status SortedSet::StoreHeader() {
   put(shape_.highest);
   put(static_cast<uint8_t>(shape_.levels()));
   for (const uint64_t lowest : shape_.lowest) put(lowest);
-  return Store(std::string(header.data(), size));
+  object_.payload = keyspace_.Keep({header.data(), size});
+  object_.owner.reset();
+  return keyspace_.Put(database_, key_, object_);
 }
 
 }  // namespace nokv::types
