@@ -66,6 +66,7 @@ nokv_test(concurrency_test SOURCES concurrency_test.cc ${scratch}
   DEPS nokv::engine_trials nokv::db LABELS unit)
 
 nokv_test(c_api_test SOURCES c_api_test.cc ${scratch} DEPS nokv_c nokv::vfs)
+nokv_test(c_model_test SOURCES c_model_test.cc ${scratch} DEPS nokv_c nokv::vfs LABELS crash)
 
 nokv_test(process_test SOURCES process_test.cc ${scratch} DEPS nokv::db LABELS unit)
 
