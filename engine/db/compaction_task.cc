@@ -13,9 +13,9 @@ namespace {
 // Merge when there is a deletion for every 50 entries of the bottom level.
 constexpr double kDeletionShareMaxForSpace = 0.02;
 
-// Returns how many entries may be above the bottom level, for each entry in it, if all replace old
-// ones. Values in tables need no garbage collection, so merges may use that part of the space, and
-// what a small database may exceed its target by.
+// Returns how many entries may be above the bottom level for each entry in it, if all replace old
+// ones. Data that consists of tables needs no garbage collection, so it gets the share of dead
+// values too. It also gets the size of one segment, which matters in a small database.
 double UpperShareMax(const JobContext& context, const lsm::Version& version) {
   const SpaceBudget& budget = context.space.budget();
   if (context.host.WantsSpace() || context.has_groups) return budget.upper_share_max;

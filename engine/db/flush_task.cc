@@ -65,8 +65,8 @@ void FlushTask::StartFamily(uint16_t family) {
         const char* const record = memtables.Locate(entry);
         const bool is_small =
             entry.ordinal == lsm::kNoOrdinal;  // Otherwise only its header is read.
-        if (record != nullptr)
-          PrefetchBytes(record, is_small ? entry.record_bytes : kCacheLineBytes);
+        if (record == nullptr) return;
+        PrefetchBytes(record, is_small ? entry.record_bytes : kCacheLineBytes);
       }));
   lsm::OutputOptions output = OutputFor(context_, family, 0);
   output.table_bytes_target = UINT64_MAX;  // Level 0 is limited by its number of tables.

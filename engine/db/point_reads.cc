@@ -70,9 +70,9 @@ void DBImpl::RememberPoint(const ReadState& state, const PointTable::Wanted& wan
   buffer_.mutex().Unlock();
 }
 
-// The new table is empty, with room for four times the present number of keys.
+// The new table is empty, with room for twice the present number of keys.
 void DBImpl::RenewPoints() {
-  PointTable::BucketsPtr buckets = points_->NewBuckets(4 * state_.version()->entries());
+  PointTable::BucketsPtr buckets = points_->NewBuckets(2 * state_.version()->entries());
   {
     MutexLock lock(buffer_.mutex());
     buckets = points_->Replace(std::move(buckets), state_.visible());
@@ -89,7 +89,7 @@ void DBImpl::MakeRoomForPoints() {
 
 // Writers continue meanwhile. Installs don't, so all copied positions stay valid.
 void DBImpl::EnlargePoints() {
-  const uint64_t keys = 4 * std::max(state_.version()->entries(), points_->CountPositions());
+  const uint64_t keys = 2 * std::max(state_.version()->entries(), points_->CountPositions());
   PointTable::BucketsPtr buckets = points_->NewBuckets(keys);
   if (buckets == nullptr) return;
   {

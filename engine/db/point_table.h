@@ -15,6 +15,7 @@
 #include "engine/table/entry.h"
 
 #include <atomic>
+#include <bit>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -30,8 +31,9 @@ class PointTable {
     return key_hash + family * 0x9e3779b97f4a7c15;
   }
 
-  // The memory for the point table of a database with this memory budget.
-  static uint64_t BytesFor(uint64_t memory_bytes) { return memory_bytes / 8; }
+  // The memory for the point table of a database with this memory budget. The table takes a power
+  // of two. So it has the same size if a program keeps an eighth of a round budget for itself.
+  static uint64_t BytesFor(uint64_t memory_bytes) { return std::bit_floor(memory_bytes / 7); }
 
   // The memory of a table. It is replaced as a whole, to empty the table or to enlarge it.
   class Buckets;

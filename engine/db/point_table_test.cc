@@ -227,8 +227,6 @@ TEST_CASE("numbers of files are used again only when no place refers to them", "
 
     bool StartReadAt(uint64_t, uint32_t) const override { return false; }
 
-    void PrefetchPlace(uint32_t) const override {}
-
     std::string_view mapped() const override { return {}; }
 
     const std::string& file_name() const override { return name; }

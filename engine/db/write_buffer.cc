@@ -101,12 +101,26 @@ absl::Status WriteBuffer::HeldError() const {
                           context_.options.directory, absl::ToInt64Milliseconds(kLoadDelay));
 }
 
+// Without a spare, the pages of the next segment would be loaded under the lock. At level 2 the
+// spare is also written to the disk, which takes too long to wait for.
+bool WriteBuffer::WaitsForSpare(const Room& room) const {
+  if (room.bytes > context_.space.NextSegmentBytes() / 2) return false;  // It may not fit anyway.
+  return context_.options.durability != Durability::kPower && !context_.space.is_full() &&
+         !context_.failures.has_fatal() && log_->is_spare_late();
+}
+
 absl::Status WriteBuffer::MakeRoom(const Room& room, bool never_wait) {
   // IsFull() goes through the memtables of all column families, so call it only once if possible.
   bool is_full = IsFull();
   if (never_wait) {
     if (are_rows_held_.load()) return HeldError();
     if (is_full) RETURN_IF_ERROR(CheckNotFarBehind());
+  }
+  if (!never_wait && !log_->active()->HasRoom(room.bytes, room.members) && WaitsForSpare(room)) {
+    mutex_.Unlock();
+    log_->AwaitSpare(context_.space.NextSegmentBytes());
+    mutex_.Lock();
+    is_full = IsFull();
   }
   while (!never_wait && MustWait(is_full)) {
     // Release the lock while this write waits. Writes with never_wait need it, and also background

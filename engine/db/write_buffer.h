@@ -66,10 +66,10 @@ class WriteBuffer {
 
   // --- Making room.
 
-  // Ensures that the log and the memtables have room. Waits while all memtable sets are full or
-  // rows are held. With `never_wait`, full memtables grow instead, and Unavailable is returned if
-  // they are too large or rows are held. May release the lock while it waits, so check other state
-  // only afterwards.
+  // Ensures that the log and the memtables have room. Waits while all memtable sets are full, rows
+  // are held, or the next segment is being prepared. With `never_wait`, full memtables grow
+  // instead, and Unavailable is returned if they are too large or rows are held. May release the
+  // lock while it waits, so check other state only afterwards.
   absl::Status MakeRoom(const Room& room, bool never_wait) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // Like MakeRoom(), but never waits. If no new memtables can be started, the full ones grow.
@@ -149,6 +149,9 @@ class WriteBuffer {
   bool MayFlush() const;
   // True if new memtables may be started when the active ones are full.
   bool MayRotate() const;
+
+  // True if a write that needs a new segment should wait for the spare one.
+  bool WaitsForSpare(const Room& room) const;
 
   // True if a write has to wait. `is_full` tells whether the active memtables are full.
   bool MustWait(bool is_full) const { return are_rows_held_.load() || (is_full && !MayRotate()); }

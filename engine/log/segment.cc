@@ -1,6 +1,7 @@
 #include "engine/log/segment.h"
 
 #include "engine/base/check.h"
+#include "engine/base/codec.h"
 #include "engine/base/injected_fault.h"
 #include "engine/base/prefetch.h"
 
@@ -93,7 +94,7 @@ absl::Status Segment::Append(const RecordDraft& draft, std::string_view key,
                              std::string_view value) {
   if (is_holding_ && draft.aligned_bytes() <= kHeldRecordBytesMax) {
     const size_t begin = held_.size();
-    held_.append(draft.header()).append(key).append(value);
+    AppendPieces(held_, {draft.header(), key, value});
     held_.resize(begin + draft.aligned_bytes());
     size_ += draft.aligned_bytes();
     return held_.size() < kHeldBytesMax ? absl::OkStatus() : WriteGathered();
@@ -291,11 +292,6 @@ bool Segment::StartRead(uint32_t ordinal, uint32_t begin, uint32_t size) const {
   const absl::StatusOr<uint32_t> offset = OffsetOfOrdinal(ordinal);
   // If there was an error, the read that follows returns it.
   return offset.ok() && StartReadAt(uint64_t{*offset} + begin, size);
-}
-
-void Segment::PrefetchPlace(uint32_t ordinal) const {
-  const uint32_t* const offsets = sealed_offsets();
-  if (offsets != nullptr && ordinal < sealed_ordinals_) PrefetchLine(offsets + ordinal);
 }
 
 absl::StatusOr<Record> Segment::ReadAt(uint32_t offset, uint32_t record_bytes, std::string* scratch,

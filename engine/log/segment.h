@@ -126,8 +126,6 @@ class Segment final : public ValueLogReader {
   uint64_t OffsetOf(uint32_t ordinal) const override;
   bool StartRead(uint32_t ordinal, uint32_t begin, uint32_t size) const override;
 
-  void PrefetchPlace(uint32_t ordinal) const override;
-
   std::string_view mapped() const override {
     return data_ == nullptr ? std::string_view() : std::string_view(data_, capacity_);
   }

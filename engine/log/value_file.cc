@@ -2,7 +2,6 @@
 
 #include "engine/base/check.h"
 #include "engine/base/injected_fault.h"
-#include "engine/base/prefetch.h"
 #include "engine/log/checked_values.h"
 
 #include <algorithm>
@@ -213,7 +212,9 @@ class ValueFile::SegmentReader final : public ValueLogReader {
  public:
   SegmentReader(std::shared_ptr<const ValueFile> file, const SectionView& section)
       : file_(std::move(file)), state_(*file_->state_), section_(section) {
-    PublishPlaces(section.ordinals, {mapped(), section.offsets, section.checked->view()});
+    static_assert(kWordBytes == Places::kWordBytes);
+    PublishPlaces(section.ordinals,
+                  {mapped(), section.offsets, section.checked->view(), section.words});
   }
 
   absl::StatusOr<Record> ReadValue(uint32_t ordinal, uint32_t record_bytes, ReadChecks checks,
@@ -249,15 +250,6 @@ class ValueFile::SegmentReader final : public ValueLogReader {
 
   bool StartReadAt(uint64_t offset, uint32_t size) const override {
     return state_.file->StartRead(offset, size);
-  }
-
-  void PrefetchPlace(uint32_t ordinal) const override {
-    if (ordinal >= section_.ordinals) return;
-    if (section_.offsets != nullptr) {
-      PrefetchLine(section_.offsets + ordinal);
-    } else {
-      PrefetchLine(section_.words + size_t{ordinal / 64} * kWordBytes);
-    }
   }
 
   std::string_view mapped() const override {

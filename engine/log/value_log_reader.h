@@ -5,6 +5,7 @@
 // Thread-safety: safe.
 #pragma once
 
+#include "engine/base/prefetch.h"
 #include "engine/base/status.h"
 #include "engine/log/checked_values.h"
 #include "engine/log/record.h"
@@ -72,7 +73,12 @@ class ValueLogReader {
   }
 
   // Starts loading the index entry that Locate() needs to find the value. This is only a hint.
-  virtual void PrefetchPlace(uint32_t ordinal) const = 0;
+  void PrefetchPlace(uint32_t ordinal) const {
+    if (ordinal >= ordinals_.load(std::memory_order_acquire)) return;
+    const auto* const entries = reinterpret_cast<const char*>(places_.offsets);
+    PrefetchLine(entries != nullptr ? entries + ordinal * sizeof(uint32_t)
+                                    : places_.words + size_t{ordinal / 64} * Places::kWordBytes);
+  }
 
   // The mapping of the whole file. Empty if the file is not mapped.
   virtual std::string_view mapped() const = 0;
@@ -84,9 +90,13 @@ class ValueLogReader {
 
  protected:
   struct Places {
+    static constexpr size_t kWordBytes = 16;
+
     std::string_view mapped;            // The records. Empty if the file is not mapped.
     const uint32_t* offsets = nullptr;  // By ordinal, 0 for a missing value. Null: use OffsetOf().
     CheckedValues::View checked;
+    // Without `offsets`: the index that OffsetOf() reads first, with one word for 64 ordinals.
+    const char* words = nullptr;
   };
 
   // Lets Locate() find the values with lower ordinals than `ordinals`. Once there are readers, call

@@ -233,27 +233,50 @@ void Writer::WaitForSyncs() {
 
 bool Writer::WantsSpare() {
   MutexLock lock(spare_mutex_);
-  if (is_preparing_ || spare_.file != nullptr) return false;
-  is_preparing_ = true;
+  if (preparation_ != Preparation::kNone || spare_.file != nullptr) return false;
+  preparation_ = Preparation::kWanted;
   return true;
 }
 
-void Writer::PrepareSpare(uint64_t capacity_bytes) {
-  std::string path;
-  {
-    MutexLock lock(spare_mutex_);
-    path = vfs::JoinPath(options_.directory, fmt::format("{:06}.spare", ++spares_made_));
-  }
-  absl::StatusOr<std::unique_ptr<vfs::SegmentFile>> file =
-      options_.files->CreateSegment(path, FileOptions(capacity_bytes));
-  if (file.ok()) {
-    (*file)->Prepare(0, capacity_bytes);
+bool Writer::is_spare_late() {
+  MutexLock lock(spare_mutex_);
+  return preparation_ != Preparation::kNone;
+}
+
+std::optional<std::string> Writer::BeginSpare() {
+  MutexLock lock(spare_mutex_);
+  if (preparation_ != Preparation::kWanted) return std::nullopt;
+  preparation_ = Preparation::kRunning;
+  return vfs::JoinPath(options_.directory, fmt::format("{:06}.spare", ++spares_made_));
+}
+
+// Loads the pages of `file` and makes it the spare. Null if there is none.
+void Writer::EndSpare(std::unique_ptr<vfs::SegmentFile> file, const std::string& path) {
+  if (file != nullptr) {
+    file->Prepare(0, file->capacity_bytes());
     // Ignore an error: if this sync fails, the next sync of the segment fails too.
-    if (IsSyncedAhead()) (*file)->Sync().IgnoreError();
+    if (IsSyncedAhead()) file->Sync().IgnoreError();
   }
   MutexLock lock(spare_mutex_);
-  is_preparing_ = false;
-  if (file.ok()) spare_ = {*std::move(file), path};
+  preparation_ = Preparation::kNone;
+  if (file != nullptr) spare_ = {std::move(file), path};
+  spare_done_.SignalAll();
+}
+
+void Writer::PrepareSpare(uint64_t capacity_bytes) {
+  const std::optional<std::string> path = BeginSpare();
+  if (!path.has_value()) return;
+  auto created = options_.files->CreateSegment(*path, FileOptions(capacity_bytes));
+  EndSpare(created.ok() ? *std::move(created) : nullptr, *path);
+}
+
+void Writer::AwaitSpare(uint64_t capacity_bytes) {
+  PrepareSpare(capacity_bytes);
+  MutexLock lock(spare_mutex_);
+  const uint64_t number = spares_made_;
+  while (preparation_ == Preparation::kRunning && spares_made_ == number) {
+    spare_done_.Wait(spare_mutex_);
+  }
 }
 
 absl::Status Writer::RecycleOrRemove(uint32_t number, uint64_t capacity_bytes) {
@@ -261,27 +284,21 @@ absl::Status Writer::RecycleOrRemove(uint32_t number, uint64_t capacity_bytes) {
   // Don't reuse a file that was made for a huge value, because it would stay huge.
   const absl::StatusOr<uint64_t> size = options_.files->FileSize(old_path);
   const bool is_usual = size.ok() && *size <= 2 * capacity_bytes;
-  if (!is_usual || !WantsSpare()) return options_.files->Remove(old_path);
-  std::string path;
-  {
-    MutexLock lock(spare_mutex_);
-    path = vfs::JoinPath(options_.directory, fmt::format("{:06}.spare", ++spares_made_));
-  }
-  absl::Status status = options_.files->Rename(old_path, path);
+  // A spare that was wanted before is taken over, too.
+  if (is_usual) WantsSpare();
+  const std::optional<std::string> path = is_usual ? BeginSpare() : std::nullopt;
+  if (!path.has_value()) return options_.files->Remove(old_path);
+  absl::Status status = options_.files->Rename(old_path, *path);
   std::unique_ptr<vfs::SegmentFile> file;
   if (status.ok()) {
-    auto opened = options_.files->OpenSegment(path, FileOptions(capacity_bytes));
+    auto opened = options_.files->OpenSegment(*path, FileOptions(capacity_bytes));
     if (opened.ok()) {
       file = *std::move(opened);
-      file->Prepare(0, capacity_bytes);
-      if (IsSyncedAhead()) file->Sync().IgnoreError();
     } else {
-      status = options_.files->Remove(path);
+      status = options_.files->Remove(*path);
     }
   }
-  MutexLock lock(spare_mutex_);
-  is_preparing_ = false;
-  if (file != nullptr) spare_ = {std::move(file), path};
+  EndSpare(std::move(file), *path);
   return status;
 }
 

@@ -21,6 +21,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -97,8 +98,16 @@ class Writer {
   bool WantsSpare();
 
   // Creates a spare segment file of `capacity_bytes` and loads its pages into memory. Ignores
-  // errors such as a full disk, because the next Roll() will return them.
+  // errors such as a full disk, because the next Roll() will return them. Does nothing if
+  // AwaitSpare() has taken over.
   void PrepareSpare(uint64_t capacity_bytes);
+
+  // True from WantsSpare() until the spare is prepared, or that has failed.
+  bool is_spare_late();
+
+  // Waits while another thread prepares the spare. If none has begun yet, prepares it on this
+  // thread. So it never waits for the executor.
+  void AwaitSpare(uint64_t capacity_bytes);
 
   // Turns an unused segment file into the next spare. If there is a spare already or the file is
   // too large, removes the file. `number` is the file's old number. The file must have no other
@@ -124,6 +133,12 @@ class Writer {
     std::unique_ptr<vfs::SegmentFile> file;
     std::string path;
   };
+
+  enum class Preparation { kNone, kWanted, kRunning };
+
+  // If a spare is wanted and no thread prepares it, the caller must. Returns its path then.
+  std::optional<std::string> BeginSpare();
+  void EndSpare(std::unique_ptr<vfs::SegmentFile> file, const std::string& path);
 
   bool IsSyncedAhead() const { return options_.pages == vfs::SegmentPages::kWritten; }
 
@@ -176,7 +191,8 @@ class Writer {
 
   Mutex spare_mutex_;
   Spare spare_ ABSL_GUARDED_BY(spare_mutex_);
-  bool is_preparing_ ABSL_GUARDED_BY(spare_mutex_) = false;
+  CondVar spare_done_;
+  Preparation preparation_ ABSL_GUARDED_BY(spare_mutex_) = Preparation::kNone;
   uint64_t spares_made_ ABSL_GUARDED_BY(spare_mutex_) = 0;
 };
 

@@ -302,6 +302,62 @@ TEST_CASE("one spare is prepared, used by the next roll, and wanted again", "[lo
   REQUIRE(log.writer->WantsSpare());
 }
 
+TEST_CASE("a writer that needs the spare prepares it, if the executor hasn't begun",
+          "[log][writer]") {
+  TestLog log;
+  log.Start();
+  REQUIRE(log.writer->WantsSpare());
+  REQUIRE(log.writer->is_spare_late());
+
+  log.writer->AwaitSpare(8192);
+
+  REQUIRE_FALSE(log.writer->is_spare_late());
+  log.writer->PrepareSpare(4096);  // The executor's step has nothing left to do.
+  REQUIRE(Value(log.files.List(kTestDirectory)).size() == 2);
+  log.Roll(4096);
+  REQUIRE(log.writer->active()->capacity_bytes() == 8192);
+}
+
+TEST_CASE("a writer waits for the thread that prepares the spare", "[log][writer]") {
+  FaultyLog log;
+  log.StartFaulty();
+  std::atomic<bool> has_begun{false};
+  std::atomic<bool> is_awaited{false};
+  log.faulty.SetHook([&](const vfs::Operation& operation) {
+    if (operation.kind != vfs::OperationKind::kAllocate) return vfs::FaultAction::Pass();
+    has_begun.store(true);
+    while (!is_awaited.load()) std::this_thread::yield();
+    for (int i = 0; i < 10'000; ++i) std::this_thread::yield();  // Lets the writer fall asleep.
+    return vfs::FaultAction::Pass();
+  });
+  REQUIRE(log.writer->WantsSpare());
+  std::thread executor([&] { log.writer->PrepareSpare(8192); });
+  while (!has_begun.load()) std::this_thread::yield();
+
+  is_awaited.store(true);
+  log.writer->AwaitSpare(4096);
+
+  CHECK_FALSE(log.writer->is_spare_late());
+  executor.join();
+  log.Roll(4096);
+  CHECK(log.writer->active()->capacity_bytes() == 8192);
+}
+
+TEST_CASE("a freed segment takes the place of a spare that is only wanted", "[log][writer]") {
+  TestLog log;
+  log.Start(1, 8192);
+  log.Roll(8192);
+  log.Sync();
+  REQUIRE(log.writer->WantsSpare());
+
+  REQUIRE_OK(log.writer->RecycleOrRemove(1, 8192));
+  log.writer->PrepareSpare(4096);
+
+  log.Roll(4096);
+  CHECK(log.writer->active()->capacity_bytes() == 8192);
+  CHECK(Value(log.files.List(kTestDirectory)).size() == 2);
+}
+
 TEST_CASE("a spare that is too small stays, and one that is in the way goes", "[log][writer]") {
   TestLog log;
   log.Start();

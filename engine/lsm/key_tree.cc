@@ -96,10 +96,19 @@ struct KeyTree::Page {
     return below;
   }
 
+  // True if the halves of this full leaf can keep its prefix and heads, because a longer prefix
+  // would gain at most two bytes. Then a split reads none of its keys.
+  bool HasGoodPrefix() const {
+    const Order seen = Load();
+    const uint64_t first = heads[seen.slot(0)].load(std::memory_order_relaxed);
+    const uint64_t last = heads[seen.slot(kSlots - 1)].load(std::memory_order_relaxed);
+    return prefix_owner == nullptr && std::countl_zero(first ^ last) < 24;
+  }
+
   // Prefetches the keys that the insertion of `key` into this leaf will read.
   void PrefetchKeysFor(std::string_view key) const {
     const Order seen = Load();
-    if (seen.count() == kSlots) {
+    if (seen.count() == kSlots && !HasGoodPrefix()) {
       for (const MemNode* const moved : keys) Prefetch(moved);
       return;
     }
@@ -110,12 +119,14 @@ struct KeyTree::Page {
   }
 
   // Fills the next slot. Readers see it only after Publish().
-  uint32_t Fill(MemNode* key) {
+  uint32_t Fill(MemNode* key, uint64_t head) {
     const uint32_t slot = Order(order.load(std::memory_order_relaxed)).count();
-    heads[slot].store(HeadFor(key->key()), std::memory_order_relaxed);
+    heads[slot].store(head, std::memory_order_relaxed);
     keys[slot] = key;
     return slot;
   }
+
+  uint32_t Fill(MemNode* key) { return Fill(key, HeadFor(key->key())); }
 
   void Publish(uint32_t rank) {
     const Order old(order.load(std::memory_order_relaxed));
@@ -128,10 +139,7 @@ struct KeyTree::Leaf : Page {
   std::atomic<Leaf*> next{nullptr};
   std::atomic<Leaf*> prev{nullptr};
 
-  void Append(MemNode* node) {
-    const uint32_t rank = Fill(node);
-    Publish(rank);
-  }
+  void Append(MemNode* node, uint64_t head) { Publish(Fill(node, head)); }
 };
 
 // The child after a separator holds the keys that are not below the separator.
@@ -260,11 +268,23 @@ void KeyTree::ReplaceFullLeaf(Leaf* leaf, uint32_t rank, MemNode* node, const Fe
   // If keys are inserted in ascending order, the left page keeps all old keys, so it stays full.
   const bool is_ascending = rank == kSlots && order.slot(kSlots - 1) == kSlots - 1;
   const uint32_t left_size = is_ascending ? kSlots : kHalf;
-  const Fences nearby{nodes.front(), nodes.back()};
-  auto* const left = NewPage<Leaf>(0, {fences.low, nodes[left_size]}, nearby);
-  auto* const right = NewPage<Leaf>(0, {nodes[left_size], fences.high}, nearby);
-  for (uint32_t i = 0; i < left_size; ++i) left->Append(nodes[i]);
-  for (uint32_t i = left_size; i < nodes.size(); ++i) right->Append(nodes[i]);
+  const bool keeps_prefix = leaf->HasGoodPrefix();
+  const auto new_leaf = [&](const Fences& own) {
+    if (!keeps_prefix) return NewPage<Leaf>(0, own, {nodes.front(), nodes.back()});
+    auto* const page = NewPage<Leaf>(0, {}, {});
+    page->prefix_size = leaf->prefix_size;
+    return page;
+  };
+  Leaf* const left = new_leaf({fences.low, nodes[left_size]});
+  Leaf* const right = new_leaf({nodes[left_size], fences.high});
+  for (uint32_t i = 0; i < nodes.size(); ++i) {
+    Leaf* const half = i < left_size ? left : right;
+    const bool is_known = keeps_prefix && i != rank;
+    half->Append(nodes[i], is_known ? leaf->heads[order.slot(i < rank ? i : i - 1)].load(
+                                          std::memory_order_relaxed)
+                                    : half->HeadFor(nodes[i]->key()));
+  }
+
   Leaf* const prev = leaf->prev.load(std::memory_order_relaxed);
   Leaf* const next = leaf->next.load(std::memory_order_relaxed);
   left->prev.store(prev, std::memory_order_relaxed);

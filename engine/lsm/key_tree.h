@@ -7,7 +7,7 @@
 //
 // All keys of a page share a prefix. A slot holds the 8 bytes of its key after that prefix, so a
 // search reads a key itself only where these bytes are equal. A page at the edge of the tree takes
-// the prefix of the keys that it has at first. Other keys get the lowest or the highest bytes.
+// the prefix of the keys that it has at first. For keys without it, the slot has 0 or UINT64_MAX.
 //
 // Invariants
 // 1. A page or a slot is complete before the one atomic write (release) that publishes it.
