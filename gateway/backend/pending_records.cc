@@ -1,5 +1,6 @@
 #include "gateway/backend/pending_records.h"
 
+#include "engine/base/prefetch.h"
 #include "gateway/backend/key_encoding.h"
 
 #include <algorithm>
@@ -80,6 +81,8 @@ const Lookup* PendingRecords::FindFetched(std::string_view encoded, bool wants_v
       const Lookup& lookup = fetched_[i];
       if (lookup.key != encoded || (wants_value && !lookup.wants_value)) continue;
       next_fetched_ = i + 1;
+      // Thousands of others may have been fetched since the next ones.
+      if (i + kWindow < fetched_.size()) PrefetchLine(fetched_[i + kWindow].value.data());
       return &lookup;
     }
   }
@@ -148,21 +151,16 @@ absl::Status PendingRecords::Visit(std::span<const RecordRange> ranges, RecordVi
 }
 
 void PendingRecords::Build(const CollectionSet& collections, WriteBatch* batch) const {
-  Collection current;
+  const char* prefix = nullptr;  // Of the last key. It names the collection.
   bool is_wanted = false;
-  for (const auto& [key, change] : changes_.all()) {
-    const Collection collection = CollectionOf(key);
-    if (collection != current) {
-      current = collection;
-      is_wanted = collections.contains(collection);
+  changes_.ForEach([&](const RecordChanges::Item& item) {
+    const auto& [key, change] = item;
+    if (prefix == nullptr || std::memcmp(prefix, key.data(), kRecordPrefixBytes) != 0) {
+      prefix = key.data();
+      is_wanted = collections.contains(CollectionOf(key));
     }
-    if (!is_wanted) continue;
-    if (change.is_present) {
-      batch->Set(key, change.value);
-    } else {
-      batch->Delete(key);
-    }
-  }
+    if (is_wanted) change.is_present ? batch->Set(key, change.value) : batch->Delete(key);
+  });
 }
 
 }  // namespace nokv::backend

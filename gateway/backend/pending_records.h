@@ -53,7 +53,7 @@ class PendingRecords {
     changes_.Set(arena_, collection, key, change);
   }
 
-  size_t changes() const { return changes_.all().size(); }
+  size_t changes() const { return changes_.size(); }
 
   // Adds the changes of records in these collections to the batch.
   void Build(const CollectionSet& collections, WriteBatch* batch) const;

@@ -11,6 +11,7 @@ namespace nokv::backend {
 namespace {
 
 constexpr size_t kItemsKeptMax = 16 << 10;
+constexpr size_t kLooseMax = 8 << 10;  // They may all be for the same record.
 
 // Within() sorts all changes if there are fewer than this, or after so many passes over them.
 constexpr size_t kUnsortedMin = 16;
@@ -61,6 +62,8 @@ void RecordChanges::Clear() {
   index_.Clear();
   items_.clear();
   if (items_.capacity() > kItemsKeptMax) items_.shrink_to_fit();
+  loose_.clear();
+  may_be_loose_ = true;
   sorted_.clear();
   within_.clear();
   passes_ = 0;
@@ -73,38 +76,57 @@ void RecordChanges::Set(Arena& arena, const Collection& collection, std::string_
   EncodeRecordPrefix(collection, space);
   if (!key.empty()) std::memcpy(space + kRecordPrefixBytes, key.data(), key.size());
   const std::string_view encoded(space, size);
+  if (loose_.size() == kLooseMax) IndexLoose();
+  if (may_be_loose_ && !is_searched_[key.empty() ? 0 : static_cast<uint8_t>(key[0])]) {
+    loose_.emplace_back(arena.Take(size), change);
+  } else if (Index(encoded, change)) {
+    arena.Take(size);
+  }
+}
+
+bool RecordChanges::Index(std::string_view encoded, const Change& change) const {
   const uint32_t number = index_.NumberOf(encoded);
   if (number == items_.size()) {
-    items_.emplace_back(arena.Take(size), change);
-    return;
+    items_.emplace_back(encoded, change);
+    return true;
   }
   items_[number].second = change;
   if (number < sorted_.size()) sorted_.find(encoded)->second = change;
+  return false;
+}
+
+void RecordChanges::IndexLoose() const {
+  for (const auto& [encoded, change] : loose_) Index(encoded, change);
+  loose_.clear();
+  may_be_loose_ = false;
 }
 
 const RecordChanges::Change* RecordChanges::Find(std::string_view encoded) const {
+  const bool has_kind = encoded.size() > kRecordPrefixBytes;
+  const uint8_t kind = has_kind ? static_cast<uint8_t>(encoded[kRecordPrefixBytes]) : 0;
+  if (!std::exchange(is_searched_[kind], true)) IndexLoose();
   const std::optional<uint32_t> number = index_.Find(encoded);
   return number ? &items_[*number].second : nullptr;
 }
 
 const RecordChanges::Map& RecordChanges::sorted() const {
-  for (const Item& item : all().subspan(sorted_.size())) sorted_.insert(item);
+  IndexLoose();
+  for (const Item& item : std::span(items_).subspan(sorted_.size())) sorted_.insert(item);
   return sorted_;
 }
 
 // A batch of a sorted set changes thousands of records, and then visits a few short ranges. Sorting
 // a change takes ten times as long as checking it against the ranges.
 const RecordChanges::Map& RecordChanges::Within(std::span<const EncodedRange> ranges) const {
-  const size_t unsorted = items_.size() - sorted_.size();
-  if (ranges.empty() || unsorted < kUnsortedMin || !sorted_.empty() || passes_ == kPassesMax) {
+  if (ranges.empty() || size() < kUnsortedMin || !sorted_.empty() || passes_ == kPassesMax) {
     return sorted();
   }
   ++passes_;
   const RangeFilter filter(ranges);
   within_.clear();
-  for (const Item& item : items_) {
-    if (filter.MayContain(item.first)) within_.insert(item);
-  }
+  ForEach([&](const Item& item) {
+    if (filter.MayContain(item.first)) within_.insert_or_assign(item.first, item.second);
+  });
   return within_;
 }
 
@@ -141,7 +163,7 @@ bool VisitRange(const RecordRange& range, const EncodedRange& bounds,
 }
 
 size_t CountChanges(const RecordChanges& changes, const EncodedRange& bounds) {
-  if (changes.all().empty() || bounds.start >= bounds.end) return 0;
+  if (changes.size() == 0 || bounds.start >= bounds.end) return 0;
   return static_cast<size_t>(std::distance(changes.sorted().lower_bound(bounds.start),
                                            changes.sorted().lower_bound(bounds.end)));
 }

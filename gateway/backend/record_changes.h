@@ -1,7 +1,9 @@
 // Keeps a batch's changes to the records of collections, and merges them with the stored records.
 //
 // The changes are found by a hash table. They are sorted only when a range is visited, because most
-// commands on hashes, sets and lists never do that.
+// commands on hashes, sets and lists never do that. Some kinds of records are never read by their
+// keys, such as the order of a sorted set. Their changes stay *loose*, outside of the hash table,
+// for as long as possible.
 //
 // Thread-safety: none.
 #pragma once
@@ -13,6 +15,7 @@
 #include <absl/container/btree_map.h>
 #include <absl/functional/function_ref.h>
 
+#include <array>
 #include <cstddef>
 #include <span>
 #include <string>
@@ -49,10 +52,17 @@ class RecordChanges {
   // Returns null if the record was not changed. Valid until the next Set().
   const Change* Find(std::string_view encoded) const;
 
-  // The last change of each record, in no particular order.
-  std::span<const Item> all() const { return items_; }
+  // Calls `visit` with each Item. If a record has several, the last one counts.
+  template <typename Visit>
+  void ForEach(const Visit& visit) const {
+    for (const Item& item : items_) visit(item);
+    for (const Item& item : loose_) visit(item);
+  }
 
-  // The same in the order of the keys. Valid until the next Set().
+  // The number of these items.
+  size_t size() const { return items_.size() + loose_.size(); }
+
+  // The last change of each record, in the order of the keys. Valid until the next Set().
   const Map& sorted() const;
 
   // As sorted(), but it may leave out changes that are in none of the ranges. Valid until the next
@@ -60,11 +70,20 @@ class RecordChanges {
   const Map& Within(std::span<const EncodedRange> ranges) const;
 
  private:
-  KeyIndex index_;
-  std::vector<Item> items_;    // By their numbers in index_.
-  mutable Map sorted_;         // Has the first sorted_.size() items.
-  mutable Map within_;         // The last result of Within().
-  mutable size_t passes_ = 0;  // How often Within() has looked at all items.
+  // Returns true if the key is new. Then its bytes must stay valid.
+  bool Index(std::string_view encoded, const Change& change) const;
+  // Indexes the loose changes, and all further ones until Clear().
+  void IndexLoose() const;
+
+  // Readers arrange the changes as they need them, so these are mutable.
+  mutable KeyIndex index_;
+  mutable std::vector<Item> items_;  // By their numbers in index_.
+  mutable std::vector<Item> loose_;  // In the order of the calls.
+  mutable bool may_be_loose_ = true;
+  mutable std::array<bool, 256> is_searched_{};  // By kind, the first byte of a record's own key.
+  mutable Map sorted_;                           // Has the first sorted_.size() items.
+  mutable Map within_;                           // The last result of Within().
+  mutable size_t passes_ = 0;                    // How often Within() has looked at all items.
 };
 
 // Iterates over the stored records of a range, in the order of the range.

@@ -27,7 +27,7 @@ TEST_CASE("the sorted changes include those that came after the last sorting", "
     if (before != nullptr) REQUIRE(before->value == model[encoded]);
     model[encoded] = std::to_string(step);
     changes.Set(arena, collection, key, {.value = arena.Copy(model[encoded])});
-    REQUIRE(changes.all().size() == model.size());
+    REQUIRE(changes.size() == model.size());
     if (random.OneIn(20)) {
       const auto is_same = [](const auto& expected, const auto& found) {
         return expected.first == found.first && expected.second == found.second.value;
@@ -40,6 +40,30 @@ TEST_CASE("the sorted changes include those that came after the last sorting", "
       model.clear();
     }
   }
+}
+
+TEST_CASE("the last change of a record counts, also if nobody has looked it up",
+          "[record_changes]") {
+  const Collection collection{.id = 7};
+  const int rounds = GENERATE(20, 10'000);
+  Arena arena;
+  RecordChanges changes;
+  for (int i = 0; i < rounds; ++i) changes.Set(arena, collection, "key", {.value = "old"});
+  changes.Set(arena, collection, "key", {.value = "new"});
+  const std::string encoded = RecordKey(collection, "key");
+  CHECK(changes.size() < 9000);
+
+  std::string_view last;
+  SECTION("in turn") {
+    changes.ForEach([&](const RecordChanges::Item& item) { last = item.second.value; });
+  }
+  SECTION("by its key") { last = changes.Find(encoded)->value; }
+  SECTION("sorted") { last = changes.sorted().at(encoded).value; }
+  SECTION("in a range") {
+    const EncodedRange all({.collection = collection});
+    last = changes.Within({&all, 1}).at(encoded).value;
+  }
+  CHECK(last == "new");
 }
 
 TEST_CASE("the changes within ranges are complete, whatever the bounds are", "[record_changes]") {
@@ -67,13 +91,13 @@ TEST_CASE("the changes within ranges are complete, whatever the bounds are", "[r
 
     const RecordChanges::Map& within = changes.Within(ranges);
 
-    for (const RecordChanges::Item& item : changes.all()) {
+    changes.ForEach([&](const RecordChanges::Item& item) {
       const bool is_inside = std::any_of(ranges.begin(), ranges.end(), [&](const auto& range) {
         return range.start <= item.first && item.first < range.end;
       });
       if (is_inside) REQUIRE(within.contains(item.first));
-    }
-    left_out += changes.all().size() - within.size();
+      if (!within.contains(item.first)) ++left_out;
+    });
   }
   CHECK(left_out > 1000);
 }

@@ -121,7 +121,7 @@ uint64_t* RowCache::FindSlot(uint64_t hash) const {
   }
   if (bits == 0) return nullptr;
   uint64_t* const found = &bucket.slots[static_cast<size_t>(std::countr_zero(bits))];
-  PrefetchPages(&RowAt(*found), kCacheLineBytes + kUnitBytes);
+  PrefetchBytes(&RowAt(*found), kCacheLineBytes + kUnitBytes);
   return found;
 }
 
@@ -138,7 +138,7 @@ absl::Status RowCache::Read(std::span<Lookup> lookups) {
 
 void RowCache::ReadSome(std::span<Lookup> lookups) {
   std::array<uint64_t, kTogether> hashes;
-  std::array<const uint64_t*, kTogether> slots;
+  std::array<uint64_t*, kTogether> slots;
   for (size_t i = 0; i < lookups.size(); ++i) {
     hashes[i] = HashOf(lookups[i].key);
     PrefetchLine(&BucketOf(hashes[i]));
@@ -146,10 +146,14 @@ void RowCache::ReadSome(std::span<Lookup> lookups) {
   for (size_t i = 0; i < lookups.size(); ++i) slots[i] = FindSlot(hashes[i]);
   for (size_t i = 0; i < lookups.size(); ++i) {
     Lookup& lookup = lookups[i];
-    Row* const row = slots[i] == nullptr ? nullptr : &RowAt(*slots[i]);
-    // The engine decides whether a row has expired.
-    if (row == nullptr || row->key() != lookup.key || (lookup.wants_value && !row->has_value) ||
-        (row->expiry_ms != 0 && row->expiry_ms <= now_ms_)) {
+    // The engine decides whether a row has expired. It may drop the row for good, so the row must
+    // not come back if the clock is set back.
+    Row* row = slots[i] == nullptr || *slots[i] == 0 ? nullptr : &RowAt(*slots[i]);
+    if (row != nullptr && row->expiry_ms != 0 && row->expiry_ms <= now_ms_) {
+      *slots[i] = 0;
+      row = nullptr;
+    }
+    if (row == nullptr || row->key() != lookup.key || (lookup.wants_value && !row->has_value)) {
       missing_.push_back(lookup);
       waiting_.push_back(&lookup);
       continue;

@@ -122,6 +122,22 @@ TEST_CASE("the row cache stays right after many rounds through its ring", "[row_
   CHECK(fixture.db->GetStats().reads < 310'000);  // The second read of a key finds it.
 }
 
+TEST_CASE("an expired row doesn't come back if the clock is set back", "[row_cache]") {
+  Fixture fixture;
+  RowCache cache(*fixture.db, 64 << 10);
+  const uint64_t before_ms = fixture.now();
+  REQUIRE(fixture.db->SetWithTTL("key", "value", absl::Seconds(1)).ok());
+  Lookup lookup{.key = "key"};
+  ReadOne(fixture, cache, &lookup);
+  fixture.clock.Advance(absl::Seconds(2));
+  ReadOne(fixture, cache, &lookup);
+
+  cache.Begin(before_ms);
+  REQUIRE(cache.Read({&lookup, 1}).ok());
+
+  CHECK_FALSE(lookup.is_found);
+}
+
 TEST_CASE("the row cache agrees with the engine after a failed sync", "[row_cache]") {
   Fixture fixture;
   RowCache cache(*fixture.db, 64 << 10);

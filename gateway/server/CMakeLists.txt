@@ -1,7 +1,7 @@
 # The event loop: reads commands from sockets and passes them to the backend in batches.
 nokv_library(gateway_server
-    SOURCES batch_report.cc batches.cc client_batch.cc connection.cc delivery.cc followers.cc
-    invalidations.cc peer_links.cc reply_sender.cc server.cc socket.cc transfers.cc
+  SOURCES batch_report.cc batch_waits.cc batches.cc client_batch.cc connection.cc delivery.cc
+    followers.cc invalidations.cc peer_links.cc reply_sender.cc server.cc socket.cc transfers.cc
   DEPS nokv::gateway_command nokv::resp nokv::base)
 
 nokv_test(gateway_server_test

@@ -143,6 +143,11 @@ class ClientBatch final : public backend::CommandBatch {
     resp::Protocol protocol = resp::Protocol::kResp2;
   };
 
+  static bool IsExec(const command::Command* command);
+
+  // Returns the database that is selected after a command of a MULTI block.
+  static int DatabaseAfter(const command::QueuedCommand& queued, int database);
+
   // True for the entry of AddPoll().
   bool IsPoll(const Entry& entry) const { return entry.session == &poll_session_; }
 

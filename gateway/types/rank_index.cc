@@ -22,6 +22,9 @@ using backend::RecordRange;
 
 constexpr unsigned kFanOutBits = 5;
 
+// Above this many boundaries on the highest level, another level is added.
+constexpr uint64_t kTopBoundaries = 128;
+
 // Looking up one record takes as long as visiting this many.
 constexpr size_t kRecordsPerSearch = 16;
 constexpr size_t kWantedMin = 4;
@@ -69,6 +72,11 @@ Scored RankIndex::ElementOf(std::string_view record_key) {
 // Returns how many boundaries a level has on average.
 uint64_t RankIndex::BoundariesOn(unsigned level) const {
   return shape_.size >> (kFanOutBits * level);
+}
+
+bool RankIndex::NeedsLevel(const Shape& shape) {
+  return shape.levels() < kLevelsMax &&
+         shape.size >> (kFanOutBits * shape.levels()) > kTopBoundaries;
 }
 
 unsigned RankIndex::TopLevelOf(std::string_view member) const {

@@ -100,6 +100,7 @@ class RankIndex {
 
   // Adds levels until there are enough for the number of elements.
   absl::Status Grow();
+  static bool NeedsLevel(const Shape& shape);
   absl::Status AddLevel();
 
   // Returns how many elements are before each of the places.

@@ -17,11 +17,15 @@ namespace {
 using backend::Record;
 using backend::RecordRange;
 
-// Above this many boundaries on the highest level, another level is added.
-constexpr uint64_t kTopBoundaries = 128;
-
 // More changes than this are counted before the batch ends.
 constexpr size_t kUncountedMax = 16'384;
+
+// Guesses by their scores whether fewer elements are before `key` than after it, between the
+// boundaries `start` and `end`. False at the ends of a level.
+bool IsNearerToStart(std::string_view start, std::string_view key, std::string_view end) {
+  if (start.size() < kMemberPrefixBytes || end.size() < kMemberPrefixBytes) return false;
+  return ScoreIn(key) - ScoreIn(start) < ScoreIn(end) - ScoreIn(key);
+}
 
 }  // namespace
 
@@ -185,17 +189,26 @@ absl::StatusOr<std::vector<std::string>> RankIndex::FindNextBoundaries(
 absl::Status RankIndex::Split(std::vector<std::string> added, RankLevels* levels) {
   std::sort(added.begin(), added.end());
   const unsigned level = LevelOf(added[0]);
-  RankLevel* const segments = &(*levels)[level];
+  RankLevel& segments = (*levels)[level];
   const std::string level_end = LevelKey(level + 1);
   // A new segment ends at the next boundary, which is an old one or another new one.
-  ASSIGN_OR_RETURN(std::vector<std::string> ends, FindNextBoundaries(added, *segments));
-  for (size_t i = 0; i + 1 < added.size(); ++i) ends[i] = std::min(ends[i], added[i + 1]);
-
+  ASSIGN_OR_RETURN(std::vector<std::string> ends, FindNextBoundaries(added, segments));
   std::vector<std::string> starts;
+  std::vector<bool> counts_rest(added.size());  // Of the old segment, instead of the new one.
   for (size_t i = 0; i < added.size(); ++i) {
-    starts.push_back(MoveTo(level - 1, added[i]));
+    std::string_view start = added[i];
+    if (i + 1 < added.size() && added[i + 1] < ends[i]) {
+      ends[i] = added[i + 1];
+    } else if (segments.is_complete() &&
+               IsNearerToStart(segments.LastBefore(start), start, ends[i])) {
+      counts_rest[i] = true;
+      ends[i] = added[i];
+      start = segments.LastBefore(start);
+    }
+    starts.push_back(MoveTo(level - 1, start));
     ends[i] = ends[i] == level_end ? LevelKey(level) : MoveTo(level - 1, ends[i]);
   }
+
   const RankLevel& below = (*levels)[level - 1];
   std::vector<uint64_t> sizes;
   std::vector<RecordRange> ranges;
@@ -210,10 +223,13 @@ absl::Status RankIndex::Split(std::vector<std::string> added, RankLevels* levels
   if (!ranges.empty()) {
     ASSIGN_OR_RETURN(sizes, Sum(ranges));
   }
-  for (size_t i = 0; i < added.size(); ++i) segments->CountAt(added[i]) -= sizes[i];
+  for (size_t i = 0; i < added.size(); ++i) {
+    if (counts_rest[i]) sizes[i] = segments.CountAt(added[i]) - sizes[i];
+  }
+  for (size_t i = 0; i < added.size(); ++i) segments.CountAt(added[i]) -= sizes[i];
   for (size_t i = 0; i < added.size(); ++i) {
     PutCount(added[i], sizes[i]);
-    segments->Add(std::move(added[i]), sizes[i]);
+    segments.Add(std::move(added[i]), sizes[i]);
   }
   return absl::OkStatus();
 }
@@ -225,9 +241,7 @@ void RankIndex::PutCount(std::string_view key, uint64_t elements) {
 }
 
 absl::Status RankIndex::Grow() {
-  while (shape_.levels() < kLevelsMax && BoundariesOn(shape_.levels()) > kTopBoundaries) {
-    RETURN_IF_ERROR(AddLevel());
-  }
+  while (NeedsLevel(shape_)) RETURN_IF_ERROR(AddLevel());
   return absl::OkStatus();
 }
 

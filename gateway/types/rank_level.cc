@@ -49,10 +49,16 @@ uint64_t& RankLevel::CountAt(uint64_t score, std::string_view member) {
     end = static_cast<size_t>(std::partition_point(order_.begin(), order_.end(), begins_by) -
                               order_.begin());
   }
+  // The next elements are probably in the next segments.
+  for (size_t i = std::max(limit, end); i < std::min(end - 1 + kStepsMax, order_.size()); ++i) {
+    PrefetchLine(&*order_[i].segment);
+  }
   recent_ = end - 1;
-  if (recent_ + kStepsMax < order_.size()) PrefetchLine(&*order_[recent_ + kStepsMax].segment);
   Segment& segment = *order_[recent_].segment;
-  if (!std::exchange(segment.is_changed, true)) changed_.push_back(&segment);
+  if (!std::exchange(segment.is_changed, true)) {
+    changed_.push_back(&segment);
+    PrefetchLine(segment.boundary.data());  // For StoreChanges().
+  }
   return segment.current;
 }
 

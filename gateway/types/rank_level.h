@@ -2,7 +2,8 @@
 // needs.
 //
 // The segments are in an array, in the order of their boundaries. Searches are far more frequent
-// than new boundaries, and mostly need only the scores in this array.
+// than new boundaries, and mostly need only the scores in this array. Adding or removing a boundary
+// moves the rest of the array: up to 1 MiB for a level that stays in memory.
 //
 // Thread-safety: none.
 #pragma once

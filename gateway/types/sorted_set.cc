@@ -303,9 +303,11 @@ absl::Status SortedSet::Change(std::span<const ScoreChange> changes) {
   } else {
     RETURN_IF_ERROR(ChangeRecords(changes));
   }
-  RankIndex index = this->index();
-  RETURN_IF_ERROR(index.Grow());
-  shape_ = index.shape();
+  if (RankIndex::NeedsLevel(shape_)) {
+    RankIndex index = this->index();
+    RETURN_IF_ERROR(index.Grow());
+    shape_ = index.shape();
+  }
   return StoreHeader();
 }
 
