@@ -8,7 +8,7 @@
 #include <catch2/catch.hpp>
 
 #include <csignal>
-#include <cstdio>
+#include <cstring>
 #include <iterator>
 #include <map>
 #include <string>
@@ -23,11 +23,12 @@ using Rows = std::map<std::string, std::string>;
 
 constexpr int64_t kDayMs = 86'400'000;
 
+int complaints = -1;  // In the child process: a pipe to the test.
+
 // Only for the child process, where the assertions of the test can't be used.
 void Expect(bool is_true, const char* what) {
   if (is_true) return;
-  std::fprintf(stderr, "wrong: %s\n", what);
-  ::_exit(1);
+  ::_exit(::write(complaints, what, std::strlen(what)) < 0 ? 2 : 1);
 }
 
 void ExpectOk(char* error) { Expect(error == nullptr, error); }
@@ -200,11 +201,20 @@ TEST_CASE("C programs see what a map would hold, also after they were killed", "
   Rows rows;
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
+    int ends[2];
+    REQUIRE(::pipe(ends) == 0);
+    complaints = ends[1];
     const pid_t child = ::fork();
     REQUIRE(child >= 0);
     if (child == 0) RunAndDie(scratch.Path("db"), seed, rows);
+    ::close(ends[1]);
+    char wrong[512] = {};
+    const ssize_t wrong_bytes = ::read(ends[0], wrong, sizeof(wrong) - 1);
+    ::close(ends[0]);
     int status = 0;
     REQUIRE(::waitpid(child, &status, 0) == child);
+    INFO("wrong: " << wrong);
+    REQUIRE(wrong_bytes == 0);
     REQUIRE((WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL));
     Round(seed, rows, nullptr).Run();
   }
