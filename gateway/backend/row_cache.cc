@@ -136,14 +136,18 @@ absl::Status RowCache::Read(std::span<Lookup> lookups) {
   return missing_.empty() ? absl::OkStatus() : ReadMissing();
 }
 
-void RowCache::ReadSome(std::span<Lookup> lookups) {
-  std::array<uint64_t, kTogether> hashes;
-  std::array<uint64_t*, kTogether> slots;
-  for (size_t i = 0; i < lookups.size(); ++i) {
-    hashes[i] = HashOf(lookups[i].key);
-    PrefetchLine(&BucketOf(hashes[i]));
+RowCache::Slots RowCache::FindSlots(std::span<const Lookup> keys) const {
+  Slots found;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    found.hashes[i] = HashOf(keys[i].key);
+    PrefetchLine(&BucketOf(found.hashes[i]));
   }
-  for (size_t i = 0; i < lookups.size(); ++i) slots[i] = FindSlot(hashes[i]);
+  for (size_t i = 0; i < keys.size(); ++i) found.slots[i] = FindSlot(found.hashes[i]);
+  return found;
+}
+
+void RowCache::ReadSome(std::span<Lookup> lookups) {
+  const auto [hashes, slots] = FindSlots(lookups);
   for (size_t i = 0; i < lookups.size(); ++i) {
     Lookup& lookup = lookups[i];
     // The engine decides whether a row has expired. It may drop the row for good, so the row must
@@ -223,13 +227,7 @@ absl::Status RowCache::Write(const WriteBatch& batch, const WriteOptions& option
 
 // Changes the rows that the cache has. It doesn't add others, because most are never read by key.
 void RowCache::Update(std::span<const Lookup> changes) {
-  std::array<uint64_t, kTogether> hashes;
-  std::array<uint64_t*, kTogether> slots;
-  for (size_t i = 0; i < changes.size(); ++i) {
-    hashes[i] = HashOf(changes[i].key);
-    PrefetchLine(&BucketOf(hashes[i]));
-  }
-  for (size_t i = 0; i < changes.size(); ++i) slots[i] = FindSlot(hashes[i]);
+  const auto [hashes, slots] = FindSlots(changes);
   for (size_t i = 0; i < changes.size(); ++i) {
     // An earlier change may have emptied the slot, or given it to another key.
     uint64_t* const slot = slots[i] == nullptr ? nullptr : FindSlot(hashes[i]);

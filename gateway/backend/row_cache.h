@@ -54,11 +54,18 @@ class RowCache {
 
   struct Row;
 
+  struct Slots {
+    std::array<uint64_t, kTogether> hashes;
+    std::array<uint64_t*, kTogether> slots;
+  };
+
   Bucket& BucketOf(uint64_t hash) const { return buckets_[hash & bucket_mask_]; }
 
   Row& RowAt(uint64_t slot) const;
   // Returns the slot that probably belongs to the key with this hash, or null. Prefetches its row.
   uint64_t* FindSlot(uint64_t hash) const;
+  // The same for up to kTogether keys, whose cache misses overlap.
+  Slots FindSlots(std::span<const Lookup> keys) const;
   void ReadSome(std::span<Lookup> lookups);
   absl::Status ReadMissing();
   void Append(uint64_t hash, const Lookup& row);
