@@ -72,7 +72,7 @@ struct Options {
 
   Durability durability = Durability::kProcess;
 
-  // Memory budget. Memtables get a quarter, the index of value positions at most an eighth, and
+  // Memory budget. Memtables get a quarter, the index of value positions at most a seventh, and
   // the cache of table blocks the rest. The mapped log is not counted, because its pages belong to
   // the page cache.
   uint64_t memory_bytes = 512ull << 20;
