@@ -92,7 +92,7 @@ def main() -> None:
             for name, arguments, stores in TESTS:
                 count = keys if stores else READS
                 output = subprocess.run(["redis-benchmark", *OPTIONS, "-r", str(keys), "-n", str(count), *arguments],
-                                        check=True, capture_output=True, text=True).stdout
+                                        check=True, stdout=subprocess.PIPE, text=True).stdout
                 row = list(csv.DictReader(io.StringIO(output)))[-1]
                 print(f"{name:<15} {float(row['rps']):>9.0f} {row['p50_latency_ms']:>8} {row['p99_latency_ms']:>8}",
                       flush=True)

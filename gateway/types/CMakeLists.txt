@@ -10,7 +10,7 @@ target_compile_definitions(nokv_gateway_types PRIVATE XXH_INLINE_ALL)
 
 if(TARGET nokv::engine)
   nokv_test(gateway_types_test
-    SOURCES geo_test.cc hash_test.cc hyperloglog_test.cc list_test.cc packed_test.cc
-      rank_index_test.cc set_test.cc sorted_set_test.cc stream_test.cc
+    SOURCES geo_test.cc hash_test.cc hyperloglog_test.cc list_nodes_test.cc list_test.cc
+      packed_test.cc rank_index_test.cc set_test.cc sorted_set_test.cc stream_test.cc
     DEPS nokv::gateway_types nokv::gateway_backend nokv::gateway_server nokv::vfs)
 endif()

@@ -13,6 +13,12 @@ namespace {
 constexpr char kLeafSpace = 'e';
 constexpr char kPageSpace = 'n';
 constexpr uint64_t kHighestBit = uint64_t{1} << 63;
+constexpr uint8_t kLevelMax = 127;  // More doesn't fit into `kind`.
+
+// No record has room for more elements. Earlier versions let the tree of a long list become a
+// chain, and stored a page of level 128 with the kind of a leaf. Such a node is recognized by its
+// size.
+constexpr uint64_t kLeafElementsMax = 8192;
 
 // Zigzag encoding: numbers near 0 become short varints, also negative ones.
 uint64_t EncodeSigned(int64_t value) {
@@ -24,9 +30,39 @@ int64_t DecodeSigned(uint64_t code) { return static_cast<int64_t>(code >> 1 ^ (0
 ListNode MakePage(std::span<const ListNode> nodes, PutPage put_page) {
   uint8_t level = 0;
   for (const ListNode& node : nodes) level = std::max(level, node.level);
-  return {.level = static_cast<uint8_t>(level + 1),
+  return {.level = std::min<uint8_t>(level + 1, kLevelMax),
           .id = put_page(nodes),
           .size = CountElements(nodes)};
+}
+
+// Replaces the long runs in the middle of `nodes` by pages. In a run all nodes have the same level,
+// if all levels up to `mixed_level` count as one.
+void FoldRuns(size_t nodes_max, uint8_t mixed_level, PutPage put_page, ListNodes* nodes) {
+  const size_t ends = nodes_max / 8;
+  const size_t run_min = nodes_max / 4;
+  const size_t page_max = nodes_max / 2;
+  const std::span<const ListNode> all(*nodes);
+  const auto level_at = [&](size_t i) { return std::max(all[i].level, mixed_level); };
+  const size_t middle_end = all.size() - ends;
+  ListNodes folded(all.begin(), all.begin() + static_cast<ptrdiff_t>(ends));
+  for (size_t i = ends; i < middle_end;) {
+    size_t run_end = i + 1;
+    while (run_end < middle_end && level_at(run_end) == level_at(i)) ++run_end;
+    const size_t count = run_end - i;
+    const size_t pages = count < run_min ? 0 : (count + page_max - 1) / page_max;
+    for (size_t k = 0; k < pages; ++k) {
+      const size_t from = count * k / pages;
+      const size_t to = count * (k + 1) / pages;
+      folded.push_back(MakePage(all.subspan(i + from, to - from), put_page));
+    }
+    if (pages == 0) {
+      for (; i < run_end; ++i) folded.push_back(all[i]);
+    }
+    i = run_end;
+  }
+  const auto tail = all.subspan(middle_end);
+  folded.insert(folded.end(), tail.begin(), tail.end());
+  *nodes = std::move(folded);
 }
 
 }  // namespace
@@ -66,7 +102,7 @@ bool LoadNodes(std::string_view bytes, ListNodes* nodes) {
     const bool is_valid = decoder.Fixed(&kind) && decoder.Varint(&id) &&
                           decoder.Varint(&node.size) && decoder.Varint(&node.skipped);
     if (!is_valid || node.size == 0) return false;
-    node.level = kind / 2;
+    node.level = kind == 0 && node.size > kLeafElementsMax ? kLevelMax : kind / 2;
     node.is_alone = kind % 2 != 0;
     node.id = DecodeSigned(id);
   }
@@ -103,11 +139,14 @@ absl::Status OpenPages(backend::Keyspace& keyspace, const backend::Collection& c
                     nodes->begin() + static_cast<ptrdiff_t>(pages[i]));
       copied = pages[i] + 1;
       const size_t before = result.size();
+      // A page is newer than the pages in it. So a damaged tree can't have a cycle.
+      const auto is_below = [&](const ListNode& node) {
+        return node.level == 0 || node.id < page.id;
+      };
       const bool is_valid =
           LoadNodes(reads[i].value, &result) &&
           CountElements(std::span(result).subspan(before)) == page.size &&
-          std::all_of(result.begin() + static_cast<ptrdiff_t>(before), result.end(),
-                      [&](const ListNode& node) { return node.level < page.level; });
+          std::all_of(result.begin() + static_cast<ptrdiff_t>(before), result.end(), is_below);
       if (!is_valid) return DataLossError("page {} of a list is damaged", page.id);
       if (opened != nullptr) opened->push_back(page);
     }
@@ -138,38 +177,14 @@ void ClipNodes(uint64_t first, uint64_t end, ListNodes* nodes, ListNodes* remove
   nodes->erase(kept, nodes->end());
 }
 
-// Replaces runs of nodes in the middle by pages. A page has nodes of one level, so that the tree
-// stays flat. Levels are mixed only if every run is too short for a page.
+// The tree stays flat if a page has nodes of one level. If no such run is long enough, the lowest
+// levels are mixed. Mixing all of them would put the highest page one level deeper each time.
 void FoldNodes(size_t nodes_max, PutPage put_page, ListNodes* nodes) {
-  const size_t ends = nodes_max / 8;
-  const size_t run_min = nodes_max / 4;
-  const size_t page_max = nodes_max / 2;
-  bool mixes_levels = false;
+  uint8_t mixed_level = 0;
   while (nodes->size() > nodes_max) {
-    const std::span<const ListNode> all(*nodes);
-    const size_t middle_end = all.size() - ends;
-    ListNodes folded(all.begin(), all.begin() + static_cast<ptrdiff_t>(ends));
-    for (size_t i = ends; i < middle_end;) {
-      size_t run_end = i + 1;
-      while (run_end < middle_end && (mixes_levels || all[run_end].level == all[i].level)) {
-        ++run_end;
-      }
-      const size_t count = run_end - i;
-      const size_t pages = count < run_min ? 0 : (count + page_max - 1) / page_max;
-      for (size_t k = 0; k < pages; ++k) {
-        const size_t from = count * k / pages;
-        const size_t to = count * (k + 1) / pages;
-        folded.push_back(MakePage(all.subspan(i + from, to - from), put_page));
-      }
-      if (pages == 0) {
-        for (; i < run_end; ++i) folded.push_back(all[i]);
-      }
-      i = run_end;
-    }
-    const auto tail = all.subspan(middle_end);
-    folded.insert(folded.end(), tail.begin(), tail.end());
-    mixes_levels = folded.size() == all.size();
-    *nodes = std::move(folded);
+    const size_t before = nodes->size();
+    FoldRuns(nodes_max, mixed_level, put_page, nodes);
+    mixed_level = nodes->size() == before ? mixed_level + 1 : 0;
   }
 }
 
