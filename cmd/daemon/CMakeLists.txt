@@ -3,8 +3,8 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(CPP_HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
 
 nokv_library(daemon
-  SOURCES admin_server.cc flags.cc http.cc http_connections.cc logging.cc memory_limit.cc
-    metrics.cc problems.cc process_setup.cc signals.cc suggestion.cc
+  SOURCES admin_server.cc allocator.cc flags.cc http.cc http_connections.cc logging.cc
+    memory_limit.cc metrics.cc problems.cc process_setup.cc signals.cc suggestion.cc
   DEPS nokv::base CLI11::CLI11 prometheus-cpp::core
   PRIVATE_DEPS absl::strings absl::time spdlog::spdlog)
 target_compile_definitions(nokv_daemon PRIVATE NOKV_VERSION="${PROJECT_VERSION}")
@@ -14,3 +14,7 @@ nokv_test(daemon_test
   DEPS nokv::daemon PkgConfig::CPP_HTTPLIB)
 nokv_test(process_setup_test SOURCES process_setup_test.cc DEPS nokv::daemon)  # Forks: no threads.
 nokv_test(suggestion_test SOURCES suggestion_test.cc DEPS nokv::daemon)
+if(NOT NOKV_SANITIZE)  # Sanitizers have their own allocator.
+  pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
+  nokv_test(allocator_test SOURCES allocator_test.cc DEPS nokv::daemon PkgConfig::JEMALLOC)
+endif()

@@ -1,5 +1,7 @@
 #include "cmd/daemon/process_setup.h"
 
+#include "cmd/daemon/allocator.h"
+#include "cmd/daemon/memory_limit.h"
 #include "cmd/daemon/signals.h"
 
 #include <csignal>
@@ -45,6 +47,7 @@ void SetUpProgram() {
 }
 
 void SetUpDaemon() {
+  FitAllocatorTo(MemoryLimitBytes());
   SetUpProgram();
   DropUnwritableOutput();
   std::signal(SIGHUP, SIG_IGN);

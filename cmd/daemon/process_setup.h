@@ -20,6 +20,7 @@ void SetUpProgram();
 // - Ignores SIGHUP (the terminal was closed) and SIGPIPE (a client has disconnected).
 // - Until SetUpSignals() is called, SIGTERM and SIGINT end the process at once. This also works for
 //   process 1 of a container.
+// - Fits the allocator to the memory limit (allocator.h).
 void SetUpDaemon();
 
 }  // namespace nokv::daemon

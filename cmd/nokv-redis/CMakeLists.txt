@@ -4,7 +4,7 @@ if(NOT TARGET nokv::engine)
 endif()
 
 nokv_binary(nokv-redis
-  SOURCES allocator.cc descriptors.cc embedded_mode.cc flags.cc main.cc metrics.cc process_figures.cc
+  SOURCES descriptors.cc embedded_mode.cc flags.cc main.cc metrics.cc process_figures.cc
     serve_clients.cc variables.cc watch.cc
   DEPS nokv::config nokv::engine nokv::directory_owner nokv::gateway_backend nokv::gateway_server
     nokv::daemon
@@ -23,7 +23,6 @@ if(NOT NOKV_SANITIZE)
   find_package(PkgConfig REQUIRED)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   target_link_libraries(nokv-redis PRIVATE PkgConfig::JEMALLOC)
-  target_compile_definitions(nokv-redis PRIVATE NOKV_JEMALLOC)
 endif()
 if(NOKV_INSTALL)
   install(TARGETS nokv-redis)

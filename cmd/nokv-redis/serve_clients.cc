@@ -1,8 +1,8 @@
 // The part of serving that is the same for both modes: sockets, metrics and signals.
 #include "cmd/daemon/admin_server.h"
+#include "cmd/daemon/allocator.h"
 #include "cmd/daemon/metrics.h"
 #include "cmd/daemon/signals.h"
-#include "cmd/nokv-redis/allocator.h"
 #include "cmd/nokv-redis/modes.h"
 #include "cmd/nokv-redis/process_figures.h"
 #include "gateway/server/server.h"
@@ -23,8 +23,8 @@ void DescribeTo(command::Host& host, const Settings& settings, const Service& se
   host.sync_writes = service.sync_writes;
   host.run_id = NewRunId();
   host.figures = ReadProcessFigures;
-  host.purge_memory = PurgeMemory;
-  host.allocator_report = AllocatorReport;
+  host.purge_memory = daemon::PurgeMemory;
+  host.allocator_report = daemon::AllocatorReport;
   host.log = [](const std::string& line) { spdlog::info("{}", line); };
   host.settings["appendfsync"] = service.durability == "L2" ? "always" : "everysec";
   host.settings["bind"] = settings.address.host;

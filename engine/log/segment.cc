@@ -132,7 +132,9 @@ void Segment::PrepareAhead() {
 }
 
 absl::Status Segment::WriteFooter(Position durable) {
-  held_ = std::string();  // Frees memory: a sealed segment may stay open for long.
+  // Free memory: a sealed segment may stay open for long.
+  held_ = std::string();
+  ordinals_.shrink_to_fit();
   const std::string_view offsets(reinterpret_cast<const char*>(ordinals_.data()),
                                  4 * ordinals_.size());
   RecordDraft draft({.kind = RecordKind::kFooter,
