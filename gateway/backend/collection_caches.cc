@@ -41,6 +41,11 @@ std::unique_ptr<CollectionCache>* CollectionCaches::Of(const Collection& collect
   return &entry.cache;
 }
 
+bool CollectionCaches::IsUsed(const Collection& collection) const {
+  const auto found = entries_.find(collection);
+  return found != entries_.end() && found->second.is_used;
+}
+
 absl::Status CollectionCaches::Finish(Keyspace& keyspace) {
   absl::Status status;
   for (const Collection& collection : used_) {

@@ -23,6 +23,9 @@ class CollectionCaches {
   // See Keyspace::CacheOf().
   std::unique_ptr<CollectionCache>* Of(const Collection& collection);
 
+  // Returns true if this batch has called Of() for the collection.
+  bool IsUsed(const Collection& collection) const;
+
   // Stores the collected changes of all collections, or of one.
   absl::Status Finish(Keyspace& keyspace);
   absl::Status Finish(Keyspace& keyspace, const Collection& collection);

@@ -214,7 +214,7 @@ TEST_CASE("the first large collection raises the format", "[backend]") {
   fixture.Run({Put(0, "k", "v")});
   CHECK(format() == "\x01");
   fixture.Run({PutLarge(0, "a", 1), PutLarge(0, "b", 1)});
-  CHECK(format() == std::string("\x02\x03\0\0\0\0\0\0\0", 9));
+  CHECK(format() == std::string("\x03\x03\0\0\0\0\0\0\0", 9));
   fixture.Reopen();
   fixture.Run({PutLarge(0, "c", 5)});
   CHECK(RecordsAt(fixture, "a") == 1);

@@ -33,7 +33,7 @@ absl::Status EmbeddedBackend::LoadFormat() {
   ASSIGN_OR_RETURN(const bool has_format, db_.Get(ReadOptions{}, FormatKey(), &record));
   if (!has_format) return db_.Set(FormatKey(), EncodeFormat(1));
   ASSIGN_OR_RETURN(const uint64_t next_collection, DecodeFormat(record));
-  changes_.set_next_collection(next_collection);
+  changes_.set_format(next_collection, /*is_old=*/record != EncodeFormat(next_collection));
   if (next_collection > 1) dropped_.ExpectNotes();
   return absl::OkStatus();
 }
@@ -132,9 +132,15 @@ void EmbeddedBackend::RunOneByOne(CommandBatch& commands) {
 }
 
 absl::Status EmbeddedBackend::Commit() {
-  if (changes_.has_changes()) RETURN_IF_ERROR(WriteChanges());
+  if (!changes_.has_changes() && changes_.changed_records() == 0) {
+    changes_.NoteWritten();
+    return absl::OkStatus();
+  }
+  // Reads change records only to save work later (keyspace.h), so they don't fail with the write.
+  if (const absl::Status written = WriteChanges(); !written.ok()) {
+    return changes_.has_changes() ? written : absl::OkStatus();
+  }
   changes_.NoteWritten();
-  if (!changes_.has_changes()) return absl::OkStatus();
   if (!changes_.expired().empty()) ReportExpired();
   dropped_.Add(changes_.dropped());
   changed_records_ = changes_.changed_records();

@@ -345,7 +345,7 @@ TEST_CASE("the count agrees with the data after any history", "[backend]") {
 
 TEST_CASE("a keyspace of a newer format is refused", "[backend]") {
   Fixture fixture;
-  REQUIRE(fixture.db->Set(FormatKey(), "\x03").ok());
+  REQUIRE(fixture.db->Set(FormatKey(), "\x04").ok());
   CHECK(absl::IsUnimplemented(EmbeddedBackend::Create(*fixture.db, fixture.clock).status()));
 }
 

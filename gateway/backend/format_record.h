@@ -2,9 +2,11 @@
 //
 //   version 1: 01
 //   version 2: 02 next_collection:u64, little-endian
+//   version 3: 03 next_collection:u64
 //
-// Version 2 allows large collections (collection.h). The version changes when the first large
-// collection is stored, so that older programs refuse the database instead of losing records.
+// Version 2 allows large collections (collection.h), and version 3 also journals of sorted sets
+// (gateway/types/rank_journal.h). The version becomes 3 with the first write that uses a large
+// collection, so that older programs refuse the database instead of misreading it.
 // `next_collection` is the ID that the next new collection will get.
 //
 // Thread-safety: pure functions.

@@ -122,10 +122,11 @@ TEST_CASE("records follow the objects of their slot", "[keys]") {
 
 TEST_CASE("the format is refused if it is newer or damaged", "[keys]") {
   CHECK(EncodeFormat(1) == "\x01");
-  CHECK(EncodeFormat(7) == std::string("\x02\x07\0\0\0\0\0\0\0", 9));
+  CHECK(EncodeFormat(7) == std::string("\x03\x07\0\0\0\0\0\0\0", 9));
+  CHECK(DecodeFormat(std::string("\x02\x07\0\0\0\0\0\0\0", 9)).value() == 7);
   CHECK(DecodeFormat(EncodeFormat(1)).value() == 1);
   CHECK(DecodeFormat(EncodeFormat(7)).value() == 7);
-  CHECK(absl::IsUnimplemented(DecodeFormat("\x03").status()));
+  CHECK(absl::IsUnimplemented(DecodeFormat("\x04").status()));
   for (const std::string_view record : {"", "\x02", "\x01x"}) {
     CHECK(absl::IsDataLoss(DecodeFormat(record).status()));
   }

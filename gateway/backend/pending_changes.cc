@@ -40,7 +40,7 @@ void PendingChanges::Begin(uint64_t now_ms, const AllCounts& counts, const AllCo
   caches_.Begin();
   records_.Begin();
   arena_.Clear();
-  has_collections_ = has_new_collections_ = false;
+  has_collections_ = has_new_collections_ = stores_format_ = false;
   dropped_.clear();
   is_cleared_.fill(false);
   orphans_.clear();
@@ -219,6 +219,7 @@ absl::StatusOr<KeyStamp> PendingChanges::Stamp(int database, std::string_view ke
 
 void PendingChanges::NoteWritten() {
   caches_.NoteWritten();
+  if (stores_format_) is_format_old_ = false;
   if (stamps_.empty()) return;
   for (size_t i = 0; i < index_.size(); ++i) {
     if (entries_[i].stamp != 0) stamps_.Set(entries_[i].key, entries_[i].stamp);
@@ -390,7 +391,8 @@ void PendingChanges::AddCollections(WriteBatch* batch, BatchKind kind) {
   CollectionSet owned;
   for (size_t i = 0; i < index_.size(); ++i) {
     const Entry& entry = entries_[i];
-    if (entry.is_changed && entry.object.collection) owned.insert(entry.object.collection);
+    const Collection& collection = entry.object.collection;
+    if (collection && (entry.is_changed || caches_.IsUsed(collection))) owned.insert(collection);
   }
   dropped_.clear();
   for (size_t i = 0; i < index_.size(); ++i) {
@@ -404,7 +406,8 @@ void PendingChanges::AddCollections(WriteBatch* batch, BatchKind kind) {
     }
   }
   records_.Build(owned, batch);
-  if (has_new_collections_) batch->Set(FormatKey(), EncodeFormat(next_collection_));
+  stores_format_ = has_new_collections_ || (is_format_old_ && kind == BatchKind::kNormal);
+  if (stores_format_) batch->Set(FormatKey(), EncodeFormat(next_collection_));
 }
 
 void PendingChanges::AddEntry(const Entry& entry, WriteBatch* batch) {

@@ -50,8 +50,12 @@ class PendingChanges final : public Keyspace {
   // Write the built batches through `rows`.
   PendingChanges(DB& db, RowCache& rows) : db_(db), rows_(rows), records_(db, rows, arena_) {}
 
-  // Sets the ID of the next new collection (format_record.h).
-  void set_next_collection(uint64_t id) { next_collection_ = id; }
+  // Sets the ID of the next new collection (format_record.h). An old record of the format is
+  // replaced by the first write that uses a collection.
+  void set_format(uint64_t next_collection, bool is_old) {
+    next_collection_ = next_collection;
+    is_format_old_ = is_old;
+  }
 
   // Drops all changes and starts again from the engine's state. `counts` are the current counts.
   // `stored` are the counts in the engine, with zeros for a database without a record.
@@ -124,7 +128,7 @@ class PendingChanges final : public Keyspace {
   // The encoded keys of objects that were removed since Begin() because they had expired.
   const std::vector<std::string>& expired() const { return expired_; }
 
-  // True if there is something to write.
+  // True if there is something that must be written.
   bool has_changes() const { return has_changes_; }
 
   // True if the changes only remove keys.
@@ -229,6 +233,8 @@ class PendingChanges final : public Keyspace {
   CollectionCaches caches_;
   bool has_collections_ = false;  // An object in entries_ owns a collection, or did.
   bool has_new_collections_ = false;
+  bool stores_format_ = false;  // In the built batch.
+  bool is_format_old_ = false;  // Not reset by Begin().
   std::vector<Collection> dropped_;
   uint64_t next_collection_ = 1;  // Not reset by Begin(), because no ID is used twice.
   KeyStamps stamps_;              // Not reset by Begin().

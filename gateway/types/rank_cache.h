@@ -1,21 +1,17 @@
-// The cache of a RankIndex. It keeps the levels that are searched often. It also collects the
-// changes of the running batch, until the counts of the segments are updated.
+// The cache of a RankIndex. It keeps the levels that are searched often, and the changes that are
+// not counted yet. When a batch ends, it decides whether they are counted or stay in the journal.
 //
 // Thread-safety: as Keyspace.
 #pragma once
 
 #include "gateway/backend/keyspace.h"
 #include "gateway/types/rank_index.h"
-#include "gateway/types/rank_index_keys.h"
+#include "gateway/types/rank_journal.h"
 #include "gateway/types/rank_level.h"
 
-#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <string_view>
-#include <utility>
-#include <vector>
 
 namespace nokv::types {
 
@@ -29,37 +25,10 @@ class RankCache final : public backend::CollectionCache {
 
   Level& level(unsigned number) { return levels_[number]; }
 
-  // Notes a change of the element with this key on level 0, which must stay valid until the batch
-  // ends.
-  void NoteChange(std::string_view key, bool is_added) {
-    changes_.push_back({.score = ScoreIn(key), .key = key, .added = is_added ? 1 : -1});
-  }
+  RankJournal& journal() { return journal_; }
 
-  size_t changes() const { return changes_.size(); }
-
-  // Returns the changes in the order of their keys, and forgets them. An element that was added and
-  // removed again is not among them.
-  std::vector<RankIndex::Change> TakeChanges() {
-    std::sort(changes_.begin(), changes_.end(), [](const Noted& a, const Noted& b) {
-      return a.score != b.score ? a.score < b.score : a.key < b.key;
-    });
-    std::vector<RankIndex::Change> taken;
-    taken.reserve(changes_.size());
-    for (auto next = changes_.begin(); next != changes_.end();) {
-      const Noted& first = *next++;
-      int sum = first.added;
-      while (next != changes_.end() && next->score == first.score && next->key == first.key) {
-        sum += next++->added;
-      }
-      if (sum == 0) continue;
-      RankIndex::Change& change = taken.emplace_back();
-      change.element.member = MemberOf(first.key);
-      change.element.score = ScoreOfNumber(first.score);
-      change.is_added = sum > 0;
-    }
-    changes_ = std::vector<Noted>();
-    return taken;
-  }
+  // Call this when a command needs the counts.
+  void NoteSearch() { batches_without_search_ = 0; }
 
   // Call this after each change of the index. Finish() needs the latest shape.
   void set_index(const backend::Collection& collection, const RankIndex::Shape& shape) {
@@ -68,25 +37,40 @@ class RankCache final : public backend::CollectionCache {
   }
 
   absl::Status Finish(backend::Keyspace& keyspace) override {
-    if (changes_.empty()) return absl::OkStatus();
-    return RankIndex(keyspace, collection_, shape_).Settle();
+    if (journal_.is_stored()) return absl::OkStatus();
+    ++batches_without_search_;
+    if (!MayCountLater(keyspace)) return RankIndex(keyspace, collection_, shape_).Settle();
+    journal_.Store(keyspace, collection_);
+    return absl::OkStatus();
   }
 
   size_t bytes() const override {
-    size_t bytes = sizeof(*this);
+    size_t bytes = sizeof(*this) + journal_.bytes();
     for (const Level& level : levels_) bytes += level.segments.bytes();
     return bytes;
   }
 
+  // True in an embedded database. On a cluster a cache lasts only for one transaction, so each
+  // would have to read the journal.
+  static bool HasJournals(const backend::Keyspace& keyspace) {
+    return keyspace.changes_max() == SIZE_MAX;
+  }
+
  private:
-  struct Noted {
-    uint64_t score;  // Mostly decides the order, faster than the key.
-    std::string_view key;
-    int added;  // 1 or -1.
-  };
+  // A journal gains nothing if counts are needed often. And counting a long one would be slow if
+  // each segment had to be searched in the engine.
+  bool MayCountLater(const backend::Keyspace& keyspace) const {
+    constexpr uint64_t kBatchesMin = 16;
+    if (!HasJournals(keyspace) || batches_without_search_ < kBatchesMin) return false;
+    for (unsigned level = 1; level <= shape_.levels(); ++level) {
+      if (!levels_[level].segments.is_complete()) return false;
+    }
+    return !journal_.IsFull(shape_.size);
+  }
 
   std::array<Level, RankIndex::kLevelsMax + 1> levels_;
-  std::vector<Noted> changes_;
+  RankJournal journal_;
+  uint64_t batches_without_search_ = 0;  // Only those that have changed the set.
   backend::Collection collection_;
   RankIndex::Shape shape_;
 };

@@ -84,11 +84,31 @@ unsigned RankIndex::TopLevelOf(std::string_view member) const {
   return static_cast<unsigned>(std::countr_zero(hash)) / kFanOutBits;
 }
 
-RankCache* RankIndex::cache() const {
+// Creates the cache if it is missing. Returns null if the index needs none, or can't have one.
+absl::StatusOr<RankCache*> RankIndex::OpenCache() const {
+  if (shape_.levels() == 0) return nullptr;
   std::unique_ptr<backend::CollectionCache>* const place = keyspace_.CacheOf(collection_);
   if (place == nullptr) return nullptr;
-  if (*place == nullptr) *place = std::make_unique<RankCache>();
+  if (*place == nullptr) {
+    auto cache = std::make_unique<RankCache>();
+    if (RankCache::HasJournals(keyspace_)) {
+      RETURN_IF_ERROR(cache->journal().Load(keyspace_, collection_));
+    }
+    *place = std::move(cache);
+  }
   return static_cast<RankCache*>(place->get());
+}
+
+// Returns what OpenCache() has returned.
+RankCache* RankIndex::cache() const {
+  std::unique_ptr<backend::CollectionCache>* const place = keyspace_.CacheOf(collection_);
+  return place == nullptr ? nullptr : static_cast<RankCache*>(place->get());
+}
+
+absl::Status RankIndex::SettleForSearch() const {
+  ASSIGN_OR_RETURN(RankCache* const cache, OpenCache());
+  if (cache != nullptr) cache->NoteSearch();
+  return Settle();
 }
 
 // Returns the complete level from the cache, or null if it is not there.
@@ -196,7 +216,7 @@ absl::StatusOr<std::vector<uint64_t>> RankIndex::Sum(std::span<const RecordRange
 }
 
 absl::StatusOr<std::vector<uint64_t>> RankIndex::CountBefore(std::span<const Place> places) const {
-  RETURN_IF_ERROR(Settle());
+  RETURN_IF_ERROR(SettleForSearch());
   std::vector<std::string> ends;
   for (const Place& place : places) {
     for (unsigned level = shape_.levels(); level > 0; --level) {
@@ -245,7 +265,7 @@ absl::StatusOr<std::vector<uint64_t>> RankIndex::CountBefore(std::span<const Pla
 }
 
 absl::StatusOr<Place> RankIndex::At(uint64_t rank) const {
-  RETURN_IF_ERROR(Settle());
+  RETURN_IF_ERROR(SettleForSearch());
   std::string key = LevelKey(shape_.levels());
   for (unsigned level = shape_.levels() + 1; level-- > 0;) {
     ASSIGN_OR_RETURN(key, Find(level, key, &rank));

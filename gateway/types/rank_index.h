@@ -11,8 +11,8 @@
 // elements.
 //
 // If the keyspace has caches, the index keeps the levels in memory that are searched often. It
-// updates the counts once for all commands of a batch, or earlier if a command needs a count
-// (rank_cache.h).
+// updates the counts once for all commands of one or more batches, or earlier if a command needs a
+// count (rank_cache.h, rank_journal.h).
 //
 // Levels are added while the set grows. Each set has its own seed for the hash. Otherwise clients
 // could choose members that are all boundaries, or none.
@@ -120,6 +120,7 @@ class RankIndex {
     return TopLevelOf(member) >= level;
   }
 
+  absl::StatusOr<RankCache*> OpenCache() const;
   RankCache* cache() const;
   RankLevel* Remembered(unsigned level) const;
   absl::StatusOr<RankLevel*> Remember(unsigned level, size_t searches) const;
@@ -128,6 +129,7 @@ class RankIndex {
   absl::StatusOr<RankLevels> FindChangedSegments(std::span<const Change> changes) const;
   absl::StatusOr<std::vector<uint64_t>> Sum(std::span<const backend::RecordRange> ranges) const;
   absl::Status Settle() const;
+  absl::Status SettleForSearch() const;
   absl::Status UpdateCounts(std::span<const Change> changes);
   absl::Status UpdateLimits(std::span<const Change> changes);
   absl::StatusOr<std::vector<std::string>> FindNextBoundaries(std::span<const std::string> keys,

@@ -30,19 +30,20 @@ bool IsNearerToStart(std::string_view start, std::string_view key, std::string_v
 }  // namespace
 
 absl::Status RankIndex::Apply(std::span<const Change> changes) {
-  RankCache* const cache = shape_.levels() > 0 ? this->cache() : nullptr;
+  ASSIGN_OR_RETURN(RankCache* const cache, OpenCache());
   KeyBuffer buffer;
   for (const auto& [element, is_added] : changes) {
-    const std::string_view key = SetKeyOn(0, NumberOfScore(element.score), element.member, &buffer);
+    const uint64_t score = NumberOfScore(element.score);
+    const std::string_view key = SetKeyOn(0, score, element.member, &buffer);
     if (is_added) {
       keyspace_.PutRecord(collection_, key, {});
     } else {
       keyspace_.RemoveRecord(collection_, key);
     }
-    if (cache != nullptr) cache->NoteChange(keyspace_.Keep(key), is_added);
+    if (cache != nullptr) cache->journal().Add(score, element.member, is_added);
   }
   if (cache == nullptr && shape_.levels() > 0) RETURN_IF_ERROR(UpdateCounts(changes));
-  if (cache != nullptr && cache->changes() > kUncountedMax) RETURN_IF_ERROR(Settle());
+  if (cache != nullptr && cache->journal().changes() > kUncountedMax) RETURN_IF_ERROR(Settle());
   RETURN_IF_ERROR(UpdateLimits(changes));
   if (cache != nullptr) cache->set_index(collection_, shape_);
   return absl::OkStatus();
@@ -50,10 +51,10 @@ absl::Status RankIndex::Apply(std::span<const Change> changes) {
 
 // Brings the counts up to date.
 absl::Status RankIndex::Settle() const {
-  if (shape_.levels() == 0) return absl::OkStatus();
-  RankCache* const cache = this->cache();
-  if (cache == nullptr || cache->changes() == 0) return absl::OkStatus();
-  return RankIndex(keyspace_, collection_, shape_).UpdateCounts(cache->TakeChanges());
+  ASSIGN_OR_RETURN(RankCache* const cache, OpenCache());
+  if (cache == nullptr || cache->journal().changes() == 0) return absl::OkStatus();
+  return RankIndex(keyspace_, collection_, shape_)
+      .UpdateCounts(cache->journal().Take(keyspace_, collection_));
 }
 
 // Finds the segments whose counts the changes affect.

@@ -5,6 +5,9 @@
 #include "gateway/types/test_random_sorted_set.h"
 #include "gateway/types/test_rank_index.h"
 
+#include <map>
+#include <set>
+
 namespace nokv::types::sorted_set_test {
 namespace {
 
@@ -65,6 +68,118 @@ TEST_CASE("ranks stay right if another command of the batch fails", "[types]") {
     CHECK(server.TakeReplies(2).starts_with("-") == (round % 3 == 2));
   }
   CheckAllCounts(ReadStored(server));
+}
+
+// A sorted set that is changed in many batches without a question for a rank.
+struct BusySet {
+  explicit BusySet(uint64_t seed) : random(seed) {
+    while (scores.size() < 5000) Change(1000);
+  }
+
+  void Change(uint64_t commands) {
+    for (uint64_t i = 0; i < commands; ++i) {
+      const std::string member = std::to_string(random.Uniform(8000));
+      if (const auto old = scores.extract(member)) order.erase({old.mapped(), member});
+      if (random.OneIn(5)) {
+        server.Add(1, {"ZREM", "z", member});
+        continue;
+      }
+      scores[member] = random.Uniform(3000);
+      order.emplace(scores[member], member);
+      server.Add(1, {"ZADD", "z", std::to_string(scores[member]), member});
+    }
+    server.Run();
+    REQUIRE(server.TakeReplies(1).find('-') == std::string::npos);
+  }
+
+  void PopFirst() {
+    server({"ZPOPMIN", "z"});
+    scores.erase(order.extract(order.begin()).value().second);
+  }
+
+  bool HasJournal() {
+    const StoredRecords records = ReadStored(server);
+    return std::any_of(records.begin(), records.end(), [](const auto& record) {
+      return record.first[backend::kRecordPrefixBytes] == 'j';
+    });
+  }
+
+  void BeginJournal() {
+    for (int i = 0; i < 25; ++i) Change(3);
+    while (!HasJournal()) Change(3);
+  }
+
+  void CheckRanks(const std::string& key = "z") {
+    for (int i = 0; i < 5; ++i) {
+      const uint64_t rank = random.Uniform(order.size());
+      const std::string& member = std::next(order.begin(), static_cast<ptrdiff_t>(rank))->second;
+      const std::string text = std::to_string(rank);
+      REQUIRE(server({"ZRANK", key, member}) == ":" + text + "\r\n");
+      REQUIRE(server({"ZRANGE", key, text, text}).ends_with("\n" + member + "\r\n"));
+    }
+  }
+
+  Random random;
+  server::EmbeddedServer server;
+  std::map<std::string, uint64_t> scores;
+  std::set<std::pair<uint64_t, std::string>> order;
+};
+
+TEST_CASE("a busy sorted set has right ranks, whenever its changes are counted", "[types]") {
+  const uint64_t seed = GENERATE(1, 2);
+  CAPTURE(seed);
+  BusySet set(seed);
+  int journals = 0;
+  for (int round = 0; round < 20; ++round) {
+    CAPTURE(round);
+    const uint64_t commands_max = set.random.OneIn(2) ? 2 : 30;
+    for (uint64_t batches = set.random.Uniform(400); batches > 0; --batches) {
+      set.Change(1 + set.random.Uniform(commands_max));
+      if (set.random.OneIn(10)) set.PopFirst();
+      if (set.random.OneIn(200)) set.server.Reopen();
+    }
+    if (set.HasJournal()) ++journals;
+    if (set.random.OneIn(2)) set.server.Reopen();
+    set.CheckRanks();
+    REQUIRE_FALSE(set.HasJournal());
+    REQUIRE(CheckAllCounts(ReadStored(set.server)) == 2);
+  }
+  CHECK(journals >= 10);
+}
+
+TEST_CASE("the journal of a sorted set", "[types]") {
+  BusySet set(1);
+  set.BeginJournal();
+  backend::Fixture& storage = set.server.storage;
+  SECTION("is copied and renamed with the set") {
+    set.server.Add(1, {"ZADD", "z", "-1", "first"});
+    set.server.Add(1, {"COPY", "z", "copy"});
+    set.order.emplace(0, "");
+    REQUIRE(set.server({"RENAME", "z", "other"}) == ":1\r\n:1\r\n+OK\r\n");
+    set.CheckRanks("copy");
+    set.CheckRanks("other");
+    CHECK_FALSE(set.HasJournal());
+  }
+  SECTION("is counted for readers, even if the disk is full") {
+    storage.FillDisk();
+    set.CheckRanks();
+    CHECK(set.HasJournal());
+    storage.memory.SetCapacityBytes(UINT64_MAX / 2);
+    set.server.Reopen();
+    set.CheckRanks();
+    CHECK_FALSE(set.HasJournal());
+  }
+  SECTION("raises the version of an older database") {
+    set.CheckRanks();
+    std::string format;
+    REQUIRE(storage.db->Get(ReadOptions{}, backend::FormatKey(), &format).value());
+    REQUIRE(storage.db->Set(backend::FormatKey(), '\x02' + format.substr(1)).ok());
+    set.server.Reopen();
+    set.BeginJournal();
+    REQUIRE(storage.db->Get(ReadOptions{}, backend::FormatKey(), &format).value());
+    CHECK(format[0] == '\x03');
+  }
+  CHECK(CheckAllCounts(ReadStored(set.server)) == (set.HasJournal() ? 0 : 2));
 }
 
 }  // namespace

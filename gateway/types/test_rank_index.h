@@ -55,12 +55,14 @@ inline int CheckCounts(const StoredRecords& records, std::string_view prefix) {
   return levels;
 }
 
-// Checks all sorted sets in the records. Returns the highest number of levels.
+// Checks all sorted sets in the records that have no journal. Returns the highest number of levels.
 inline int CheckAllCounts(const StoredRecords& records) {
   int levels = 0;
   for (auto i = records.begin(); i != records.end();) {
     const std::string prefix = i->first.substr(0, backend::kRecordPrefixBytes);
-    levels = std::max(levels, CheckCounts(records, prefix));
+    if (RecordsOn('j', records, prefix).empty()) {
+      levels = std::max(levels, CheckCounts(records, prefix));
+    }
     i = records.lower_bound(prefix + '\xff');
   }
   return levels;

@@ -1,0 +1,105 @@
+#include "gateway/types/rank_journal.h"
+
+#include "engine/base/codec.h"
+#include "gateway/backend/big_endian.h"
+
+#include <algorithm>
+
+namespace nokv::types {
+namespace {
+
+// These limit the work of the command that counts the changes to a few milliseconds.
+constexpr size_t kJournalBytesMax = 256 << 10;
+constexpr size_t kJournalRecordsMax = 2048;
+
+constexpr uint64_t kElementsPerChangeMin = 4;  // So a journal is much smaller than its set.
+
+struct JournalEntry {
+  uint64_t score = 0;
+  std::string_view member;
+  int added = 0;  // 1 or -1.
+};
+
+std::string JournalKey(size_t number) {
+  std::string key(3, 'j');
+  backend::PutBigEndian(key.data() + 1, number, 2);
+  return key;
+}
+
+bool DecodeEntry(Decoder& decoder, JournalEntry* entry) {
+  uint64_t kind = 0;
+  const bool is_valid = decoder.Varint(&kind) && decoder.Fixed(&entry->score) &&
+                        decoder.Bytes(kind / 2, &entry->member);
+  entry->added = kind % 2 != 0 ? 1 : -1;
+  return is_valid;
+}
+
+}  // namespace
+
+absl::Status RankJournal::Load(backend::Keyspace& keyspace, const backend::Collection& collection) {
+  for (; records_ < kJournalRecordsMax; ++records_) {
+    const std::string key = JournalKey(records_);
+    backend::RecordRead read{.collection = collection, .key = key};
+    RETURN_IF_ERROR(keyspace.ReadRecords({&read, 1}));
+    if (!read.is_found) break;
+    JournalEntry entry;
+    for (Decoder decoder(read.value); decoder.remaining() > 0; ++changes_) {
+      if (!DecodeEntry(decoder, &entry)) {
+        return DataLossError("record {} of the journal of a sorted set is damaged", records_);
+      }
+    }
+    encoded_.append(read.value);
+  }
+  stored_bytes_ = encoded_.size();
+  return absl::OkStatus();
+}
+
+void RankJournal::Add(uint64_t score, std::string_view member, bool is_added) {
+  char head[kVarintMaxBytes + sizeof(score)];
+  char* const end = EncodeVarint(head, 2 * member.size() + (is_added ? 1 : 0));
+  StoreFixed(end, score);
+  encoded_.append(head, static_cast<size_t>(end - head) + sizeof(score)).append(member);
+  ++changes_;
+}
+
+bool RankJournal::IsFull(uint64_t elements) const {
+  return encoded_.size() > kJournalBytesMax || records_ == kJournalRecordsMax ||
+         changes_ > elements / kElementsPerChangeMin;
+}
+
+void RankJournal::Store(backend::Keyspace& keyspace, const backend::Collection& collection) {
+  keyspace.PutRecord(collection, JournalKey(records_++),
+                     keyspace.Keep(std::string_view(encoded_).substr(stored_bytes_)));
+  stored_bytes_ = encoded_.size();
+}
+
+std::vector<RankIndex::Change> RankJournal::Take(backend::Keyspace& keyspace,
+                                                 const backend::Collection& collection) {
+  std::vector<JournalEntry> entries(changes_);
+  Decoder decoder(keyspace.Keep(encoded_));
+  for (JournalEntry& entry : entries) DecodeEntry(decoder, &entry);
+  for (size_t i = 0; i < records_; ++i) keyspace.RemoveRecord(collection, JournalKey(i));
+  std::string().swap(encoded_);  // Frees the memory.
+  changes_ = stored_bytes_ = records_ = 0;
+
+  std::sort(entries.begin(), entries.end(), [](const JournalEntry& a, const JournalEntry& b) {
+    return a.score != b.score ? a.score < b.score : a.member < b.member;
+  });
+  std::vector<RankIndex::Change> taken;
+  taken.reserve(entries.size());
+  for (auto next = entries.begin(); next != entries.end();) {
+    const JournalEntry& first = *next++;
+    int sum = first.added;
+    while (next != entries.end() && next->score == first.score && next->member == first.member) {
+      sum += next++->added;
+    }
+    if (sum == 0) continue;
+    RankIndex::Change& change = taken.emplace_back();
+    change.element.member = first.member;
+    change.element.score = ScoreOfNumber(first.score);
+    change.is_added = sum > 0;
+  }
+  return taken;
+}
+
+}  // namespace nokv::types
