@@ -97,6 +97,11 @@ absl::Status Stream::StoreQuietly() {
 
 // Encodes the header. Before that, removes some of the records that the stream no longer needs.
 absl::StatusOr<std::string> Stream::MakeHeader() {
+  // Keys have 32 bits for these numbers, and a range ends at the next number.
+  if (state_.next_number > UINT32_MAX) {
+    return InvalidArgumentError("this stream has had {} groups and consumers, and can't have more",
+                                UINT32_MAX - 1);
+  }
   if (HasLeftovers(state_)) RETURN_IF_ERROR(RemoveSomeLeftovers());
   const bool has_leftovers = HasLeftovers(state_);
   constexpr size_t kNumbersMax = 32;

@@ -1,4 +1,6 @@
 // Streams over the real engine.
+#include "gateway/types/stream.h"
+
 #include "gateway/server/test_embedded.h"
 #include "gateway/types/test_over_engine.h"
 #include "gateway/types/test_random_long_stream.h"
@@ -29,6 +31,22 @@ TEST_CASE("most of a long stream can be removed at once", "[types]") {
         "*1\r\n*2\r\n$7\r\n24501-0\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n");
   CHECK(server({"XACK", "s", "g", "1", "2", "3"}) == ":2\r\n");
   CHECK(server({"XTRIM", "s", "MAXLEN", "~", "100"}) == ":400\r\n");
+}
+
+TEST_CASE("a stream refuses more groups and consumers than it has numbers for", "[types]") {
+  server::EmbeddedServer server;
+  server({"XGROUP", "CREATE", "s", "g", "0", "MKSTREAM"});
+  const auto use_numbers = [](backend::Keyspace& keyspace) -> absl::Status {
+    ASSIGN_OR_RETURN(const backend::Object* const object, keyspace.Find(0, "s"));
+    ASSIGN_OR_RETURN(Stream stream, Stream::Open(keyspace, 0, "s", object));
+    stream.mutable_state().next_number = UINT32_MAX - 1;
+    return stream.Store();
+  };
+  REQUIRE(server.storage.Run({use_numbers})[0].ok());
+  CHECK(server({"XGROUP", "CREATECONSUMER", "s", "g", "last"}) == ":1\r\n");
+  CHECK(server({"XGROUP", "CREATECONSUMER", "s", "g", "more"}).starts_with("-ERR"));
+  CHECK(server({"XGROUP", "CREATE", "s", "more", "0"}).starts_with("-ERR"));
+  CHECK(server({"XADD", "s", "1", "f", "v"}) == "$3\r\n1-0\r\n");
 }
 
 // Adds the entries first-0 to last-0.
