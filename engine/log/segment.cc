@@ -133,7 +133,7 @@ void Segment::PrepareAhead() {
 
 absl::Status Segment::WriteFooter(Position durable) {
   // Free memory: a sealed segment may stay open for long.
-  held_ = std::string();
+  std::string().swap(held_);
   ordinals_.shrink_to_fit();
   const std::string_view offsets(reinterpret_cast<const char*>(ordinals_.data()),
                                  4 * ordinals_.size());

@@ -69,7 +69,7 @@ bool Index::Load(std::string_view content, Section data) {
     offsets_.push_back(offsets_.back() + content_bytes + kBlockTrailerBytes);
   }
   if (!decoder.done() || offsets_.back() != data.end()) return false;
-  if (!any_sequence) sequences_ = {};
+  if (!any_sequence) sequences_ = std::vector<Sequence>();
   SplitSeparators(separators);
   return true;
 }

@@ -155,7 +155,7 @@ std::vector<Subscriptions::Name> Subscriptions::OwnNames() const {
 
 void Subscriptions::set_notes_changes(bool notes_changes) {
   notes_changes_ = notes_changes;
-  if (!notes_changes) changes_ = {};
+  if (!notes_changes) changes_ = std::vector<Name>();
 }
 
 // `change` may be a negative number.

@@ -110,7 +110,7 @@ void ClientBatch::Clear() {
   has_large_values_ = has_waits_ = false;
   ended_nanos_ = 0;
   monitor_bytes_ = slow_commands_ = first_slow_ = 0;
-  if (words_.capacity() > kWordsKept) words_ = {};
+  if (words_.capacity() > kWordsKept) words_ = decltype(words_)();
   words_.clear();
   entries_.clear();
 }
