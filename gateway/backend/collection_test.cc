@@ -208,6 +208,32 @@ TEST_CASE("records are no keys", "[backend]") {
   CHECK(fixture.StoredObjects(0) == 0);
 }
 
+TEST_CASE("a header that stays the same is not written again", "[backend]") {
+  Fixture fixture;
+  const auto put = [](std::string_view header, uint64_t expiry_ms) {
+    return [=](Keyspace& keyspace) -> absl::Status {
+      ASSIGN_OR_RETURN(const Object* const old, keyspace.Find(0, "k"));
+      Object object{.type = ObjectType::kHash, .expiry_ms = expiry_ms, .payload = header};
+      object.collection = old != nullptr ? old->collection : *keyspace.NewCollection(0, "k");
+      keyspace.PutRecord(object.collection, "record", "value");
+      return keyspace.Put(0, "k", object);
+    };
+  };
+  const auto count_writes = [&](std::vector<Body> bodies) {
+    const uint64_t before = fixture.db->GetStats().writes;
+    fixture.Run(std::move(bodies));
+    return fixture.db->GetStats().writes - before;
+  };
+  fixture.Run({put("first", 0)});
+  CHECK(count_writes({put("first", 0)}) == 1);
+  CHECK(count_writes({put("second", 0)}) == 2);
+  fixture.Run({put("second", fixture.now() + 1000)});
+  fixture.Reopen();
+  CHECK(fixture.Get(0, "k") == "second");
+  fixture.clock.Advance(absl::Seconds(2));
+  CHECK_FALSE(fixture.Get(0, "k"));
+}
+
 TEST_CASE("the first large collection raises the format", "[backend]") {
   Fixture fixture;
   const auto format = [&] { return fixture.db->Get(FormatKey()).value().value(); };

@@ -5,7 +5,7 @@
 //   version 3: 03 next_collection:u64
 //
 // Version 2 allows large collections (collection.h), and version 3 also journals of sorted sets
-// (gateway/types/rank_journal.h). The version becomes 3 with the first write that uses a large
+// (gateway/types/rank_journal.h). The version becomes 3 with the first change of a large
 // collection, so that older programs refuse the database instead of misreading it.
 // `next_collection` is the ID that the next new collection will get.
 //

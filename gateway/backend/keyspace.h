@@ -173,7 +173,7 @@ class Keyspace {
   //
   // Each collection belongs to one object. When the object is removed, or replaced by one without
   // this collection, the records are removed too. An object can move to another key, but two
-  // Objects can't share a collection. Changes of records take effect only if the same command also
+  // objects can't share a collection. Changes of records take effect only if the same command also
   // calls Put() or PutQuietly() for the object, even if its payload stays the same. So transactions
   // see each change as a change of the key. There is one exception: an embedded database also tries
   // to store the records of a collection whose cache was used. So a command that only reads can

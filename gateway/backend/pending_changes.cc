@@ -26,9 +26,9 @@ void PendingChanges::Begin(uint64_t now_ms, const AllCounts& counts, const AllCo
   index_.Clear();
   if (entries_.size() > kEntriesKeptMax) {
     entries_.clear();
-    lookups_ = {};
-    used_ = {};
-    first_members_ = {};
+    lookups_ = std::vector<Lookup>();
+    used_ = std::vector<Entry*>();
+    first_members_ = std::vector<size_t>();
   }
   if (scratch_.capacity() > kScratchBytesKept) {
     scratch_.clear();
@@ -40,7 +40,7 @@ void PendingChanges::Begin(uint64_t now_ms, const AllCounts& counts, const AllCo
   caches_.Begin();
   records_.Begin();
   arena_.Clear();
-  has_collections_ = has_new_collections_ = stores_format_ = false;
+  has_collections_ = has_new_collections_ = stores_format_ = omits_records_ = false;
   dropped_.clear();
   is_cleared_.fill(false);
   orphans_.clear();
@@ -218,7 +218,7 @@ absl::StatusOr<KeyStamp> PendingChanges::Stamp(int database, std::string_view ke
 }
 
 void PendingChanges::NoteWritten() {
-  caches_.NoteWritten();
+  if (!omits_records_) caches_.NoteWritten();
   if (stores_format_) is_format_old_ = false;
   if (stamps_.empty()) return;
   for (size_t i = 0; i < index_.size(); ++i) {
@@ -299,7 +299,10 @@ absl::Status PendingChanges::TakeAnswer(const Lookup& lookup, Entry* entry) {
   if (lookup.wants_value) {
     RETURN_IF_ERROR(DecodeObject(lookup.value, &entry->object));
     entry->stored_collection = entry->object.collection;
-    if (entry->stored_collection) has_collections_ = true;
+    if (entry->stored_collection) {
+      has_collections_ = true;
+      entry->stored_header = lookup.value;
+    }
   } else {
     entry->object.expiry_ms = ObjectExpiryOf(lookup.expiry_ms);
   }
@@ -339,6 +342,7 @@ void PendingChanges::ClearDatabase(int database) {
     entry.is_stored = entry.is_present = entry.is_changed = false;
     entry.stored_expiry_ms = 0;
     entry.stored_collection = {};
+    entry.stored_header = {};
     entry.object = {};
   }
   is_cleared_[static_cast<size_t>(database)] = true;
@@ -358,6 +362,7 @@ bool PendingChanges::only_removes() const {
 
 void PendingChanges::Build(WriteBatch* batch, BatchKind kind) {
   batch->Clear();
+  omits_records_ = kind == BatchKind::kOnlyDeletes && records_.changes() > 0;
   for (int i = 0; i < kDatabases; ++i) {
     const bool has_stored_keys = counts_before_[static_cast<size_t>(i)].keys > 0;
     if (!is_cleared_[static_cast<size_t>(i)] || !has_stored_keys) continue;
@@ -392,7 +397,10 @@ void PendingChanges::AddCollections(WriteBatch* batch, BatchKind kind) {
   for (size_t i = 0; i < index_.size(); ++i) {
     const Entry& entry = entries_[i];
     const Collection& collection = entry.object.collection;
-    if (collection && (entry.is_changed || caches_.IsUsed(collection))) owned.insert(collection);
+    if (!collection) continue;
+    if (entry.is_changed || (kind == BatchKind::kNormal && caches_.IsUsed(collection))) {
+      owned.insert(collection);
+    }
   }
   dropped_.clear();
   for (size_t i = 0; i < index_.size(); ++i) {
@@ -406,7 +414,8 @@ void PendingChanges::AddCollections(WriteBatch* batch, BatchKind kind) {
     }
   }
   records_.Build(owned, batch);
-  stores_format_ = has_new_collections_ || (is_format_old_ && kind == BatchKind::kNormal);
+  const bool changes_records = kind == BatchKind::kNormal && records_.changes() > 0;
+  stores_format_ = has_new_collections_ || (is_format_old_ && changes_records);
   if (stores_format_) batch->Set(FormatKey(), EncodeFormat(next_collection_));
 }
 
@@ -414,7 +423,9 @@ void PendingChanges::AddEntry(const Entry& entry, WriteBatch* batch) {
   const uint64_t expiry_ms = entry.is_present ? entry.object.expiry_ms : 0;
   if (entry.is_present) {
     EncodeObject(entry.object, &scratch_);
-    batch->SetWithExpiry(entry.key, scratch_, EngineExpiryOf(entry.object));
+    // Most changes of elements leave the header of their collection as it is.
+    const bool is_same = scratch_ == entry.stored_header && expiry_ms == entry.stored_expiry_ms;
+    if (!is_same) batch->SetWithExpiry(entry.key, scratch_, EngineExpiryOf(entry.object));
   } else if (entry.is_stored) {
     batch->Delete(entry.key);
   }

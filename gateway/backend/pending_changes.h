@@ -51,7 +51,7 @@ class PendingChanges final : public Keyspace {
   PendingChanges(DB& db, RowCache& rows) : db_(db), rows_(rows), records_(db, rows, arena_) {}
 
   // Sets the ID of the next new collection (format_record.h). An old record of the format is
-  // replaced by the first write that uses a collection.
+  // replaced by the first write that changes records.
   void set_format(uint64_t next_collection, bool is_old) {
     next_collection_ = next_collection;
     is_format_old_ = is_old;
@@ -172,6 +172,7 @@ class PendingChanges final : public Keyspace {
     bool is_stored = false;
     uint64_t stored_expiry_ms = 0;
     Collection stored_collection = {};
+    std::string_view stored_header;  // The encoded object, if it has a collection.
 
     // Current state. An expired object is still present: it counts until it is removed.
     bool is_present = false;
@@ -234,6 +235,7 @@ class PendingChanges final : public Keyspace {
   bool has_collections_ = false;  // An object in entries_ owns a collection, or did.
   bool has_new_collections_ = false;
   bool stores_format_ = false;  // In the built batch.
+  bool omits_records_ = false;  // The built batch does, so the caches are ahead of the engine.
   bool is_format_old_ = false;  // Not reset by Begin().
   std::vector<Collection> dropped_;
   uint64_t next_collection_ = 1;  // Not reset by Begin(), because no ID is used twice.

@@ -37,7 +37,7 @@ class RankCache final : public backend::CollectionCache {
   }
 
   absl::Status Finish(backend::Keyspace& keyspace) override {
-    if (journal_.is_stored()) return absl::OkStatus();
+    if (journal_.new_changes() == 0) return absl::OkStatus();
     ++batches_without_search_;
     if (!MayCountLater(keyspace)) return RankIndex(keyspace, collection_, shape_).Settle();
     journal_.Store(keyspace, collection_);
@@ -57,11 +57,16 @@ class RankCache final : public backend::CollectionCache {
   }
 
  private:
-  // A journal gains nothing if counts are needed often. And counting a long one would be slow if
-  // each segment had to be searched in the engine.
+  // A journal gains nothing if counts are needed often, or if batches are small: then the server
+  // has time to spare, and one long pause would cost more than many short ones. And counting a long
+  // journal would be slow if each segment had to be searched in the engine.
   bool MayCountLater(const backend::Keyspace& keyspace) const {
     constexpr uint64_t kBatchesMin = 16;
-    if (!HasJournals(keyspace) || batches_without_search_ < kBatchesMin) return false;
+    constexpr size_t kChangesMin = 64;
+    if (!HasJournals(keyspace) || batches_without_search_ < kBatchesMin ||
+        journal_.new_changes() < kChangesMin) {
+      return false;
+    }
     for (unsigned level = 1; level <= shape_.levels(); ++level) {
       if (!levels_[level].segments.is_complete()) return false;
     }

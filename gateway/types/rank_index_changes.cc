@@ -17,7 +17,7 @@ namespace {
 using backend::Record;
 using backend::RecordRange;
 
-// More changes than this are counted before the batch ends.
+// More changes than this are counted at once, without waiting for the end of the batch.
 constexpr size_t kUncountedMax = 16'384;
 
 // Guesses by their scores whether fewer elements are before `key` than after it, between the

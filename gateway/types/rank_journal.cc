@@ -10,7 +10,7 @@ namespace {
 
 // These limit the work of the command that counts the changes to a few milliseconds.
 constexpr size_t kJournalBytesMax = 256 << 10;
-constexpr size_t kJournalRecordsMax = 2048;
+constexpr size_t kJournalRecordsMax = 32;
 
 constexpr uint64_t kElementsPerChangeMin = 4;  // So a journal is much smaller than its set.
 
@@ -50,6 +50,7 @@ absl::Status RankJournal::Load(backend::Keyspace& keyspace, const backend::Colle
     }
     encoded_.append(read.value);
   }
+  stored_changes_ = changes_;
   stored_bytes_ = encoded_.size();
   return absl::OkStatus();
 }
@@ -70,6 +71,7 @@ bool RankJournal::IsFull(uint64_t elements) const {
 void RankJournal::Store(backend::Keyspace& keyspace, const backend::Collection& collection) {
   keyspace.PutRecord(collection, JournalKey(records_++),
                      keyspace.Keep(std::string_view(encoded_).substr(stored_bytes_)));
+  stored_changes_ = changes_;
   stored_bytes_ = encoded_.size();
 }
 
@@ -80,7 +82,7 @@ std::vector<RankIndex::Change> RankJournal::Take(backend::Keyspace& keyspace,
   for (JournalEntry& entry : entries) DecodeEntry(decoder, &entry);
   for (size_t i = 0; i < records_; ++i) keyspace.RemoveRecord(collection, JournalKey(i));
   std::string().swap(encoded_);  // Frees the memory.
-  changes_ = stored_bytes_ = records_ = 0;
+  changes_ = stored_changes_ = stored_bytes_ = records_ = 0;
 
   std::sort(entries.begin(), entries.end(), [](const JournalEntry& a, const JournalEntry& b) {
     return a.score != b.score ? a.score < b.score : a.member < b.member;

@@ -1,6 +1,6 @@
 // The changes of a sorted set that the counts of its RankIndex (rank_index.h) don't include yet.
 //
-// Usually the counts are updated when the batch ends. But in a busy set that would be half of all
+// Usually the counts are updated when the batch ends. But in a busy set that is a quarter of all
 // records that are written. So an embedded database may store the changes themselves, in one record
 // for each batch, and count those of many batches together:
 //
@@ -31,7 +31,8 @@ class RankJournal {
 
   size_t changes() const { return changes_; }
 
-  bool is_stored() const { return stored_bytes_ == encoded_.size(); }
+  // The number of changes that are not stored.
+  size_t new_changes() const { return changes_ - stored_changes_; }
 
   // Returns true if the journal is too long to be stored, for a set with so many elements.
   bool IsFull(uint64_t elements) const;
@@ -50,6 +51,7 @@ class RankJournal {
  private:
   std::string encoded_;
   size_t changes_ = 0;
+  size_t stored_changes_ = 0;
   size_t stored_bytes_ = 0;  // Of `encoded_`.
   size_t records_ = 0;
 };

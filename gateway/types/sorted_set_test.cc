@@ -93,7 +93,8 @@ struct BusySet {
   }
 
   void PopFirst() {
-    server({"ZPOPMIN", "z"});
+    REQUIRE(server({"ZPOPMIN", "z"}).find("\n" + order.begin()->second + "\r\n$") !=
+            std::string::npos);
     scores.erase(order.extract(order.begin()).value().second);
   }
 
@@ -105,8 +106,8 @@ struct BusySet {
   }
 
   void BeginJournal() {
-    for (int i = 0; i < 25; ++i) Change(3);
-    while (!HasJournal()) Change(3);
+    for (int i = 0; i < 25; ++i) Change(60);
+    while (!HasJournal()) Change(60);
   }
 
   void CheckRanks(const std::string& key = "z") {
@@ -132,9 +133,8 @@ TEST_CASE("a busy sorted set has right ranks, whenever its changes are counted",
   int journals = 0;
   for (int round = 0; round < 20; ++round) {
     CAPTURE(round);
-    const uint64_t commands_max = set.random.OneIn(2) ? 2 : 30;
-    for (uint64_t batches = set.random.Uniform(400); batches > 0; --batches) {
-      set.Change(1 + set.random.Uniform(commands_max));
+    for (uint64_t batches = 20 + set.random.Uniform(60); batches > 0; --batches) {
+      set.Change(set.random.OneIn(20) ? 1 : 50 + set.random.Uniform(50));
       if (set.random.OneIn(10)) set.PopFirst();
       if (set.random.OneIn(200)) set.server.Reopen();
     }
@@ -152,16 +152,21 @@ TEST_CASE("the journal of a sorted set", "[types]") {
   set.BeginJournal();
   backend::Fixture& storage = set.server.storage;
   SECTION("is copied and renamed with the set") {
-    set.server.Add(1, {"ZADD", "z", "-1", "first"});
-    set.server.Add(1, {"COPY", "z", "copy"});
-    set.order.emplace(0, "");
-    REQUIRE(set.server({"RENAME", "z", "other"}) == ":1\r\n:1\r\n+OK\r\n");
+    REQUIRE(set.server({"COPY", "z", "copy"}) == ":1\r\n");
+    REQUIRE(set.server({"RENAME", "z", "other"}) == "+OK\r\n");
     set.CheckRanks("copy");
     set.CheckRanks("other");
     CHECK_FALSE(set.HasJournal());
   }
   SECTION("is counted for readers, even if the disk is full") {
     storage.FillDisk();
+    set.CheckRanks();
+    set.server.Add(1, {"MULTI"});
+    set.server.Add(1, {"DEL", "filler0"});
+    set.server.Add(1, {"ZRANK", "z", set.order.rbegin()->second});
+    set.server.Add(1, {"EXEC"});
+    set.server.Run();
+    CHECK(set.server.TakeReplies(1).ends_with(fmt::format(":1\r\n:{}\r\n", set.order.size() - 1)));
     set.CheckRanks();
     CHECK(set.HasJournal());
     storage.memory.SetCapacityBytes(UINT64_MAX / 2);
