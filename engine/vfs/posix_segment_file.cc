@@ -32,6 +32,7 @@ class PosixSegmentFile final : public SegmentFile {
         read_only_(options.read_only),
         mapping_(std::move(mapping)),
         writes_to_mapping_(mapping_ != nullptr && options.pages != SegmentPages::kClean),
+        is_written_ahead_(options.pages == SegmentPages::kWritten),
         size_bytes_(size) {
     if (read_only_) FinishWriting();
   }
@@ -73,6 +74,7 @@ class PosixSegmentFile final : public SegmentFile {
   void Prepare(uint64_t offset, uint64_t size) override {
     if (mapping_ == nullptr || read_only_) return;
     const uint64_t end = size_bytes_.load(std::memory_order_relaxed);
+    if (is_written_ahead_ && offset == 0 && size >= end) return WriteAhead(end);
     if (offset < end) mapping_->Populate(offset, std::min(size, end - offset));
   }
 
@@ -148,6 +150,19 @@ class PosixSegmentFile final : public SegmentFile {
   }
 
  private:
+  // Writes the pages to the disk in short pieces. If one sync wrote them all, the syncs of the
+  // active segment would wait for milliseconds behind it.
+  void WriteAhead(uint64_t size) {
+    constexpr uint64_t kPieceBytes = 256 << 10;
+    for (uint64_t offset = 0; offset < size; offset += kPieceBytes) {
+      mapping_->Populate(offset, kPieceBytes);
+      const int result = ::sync_file_range(file_.get(), static_cast<off_t>(offset), kPieceBytes,
+                                           SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
+      // The kernel won't report this error to the next sync.
+      if (result != 0 && (errno == EIO || errno == ENOSPC)) sync_failed_.store(true);
+    }
+  }
+
   // Returns the present path of the file, which may have been renamed since it was opened.
   std::string CurrentPath() const {
     char path[PATH_MAX];
@@ -174,6 +189,7 @@ class PosixSegmentFile final : public SegmentFile {
   std::atomic<const ReopeningFile*> copy_from_{nullptr};  // Points to `reopening_`, for readers.
   // If false, writes use pwritev. The mapping shows these bytes too.
   const bool writes_to_mapping_;
+  const bool is_written_ahead_;
   std::atomic<uint64_t> size_bytes_;  // Size of the file, at most capacity_bytes_.
   std::atomic<bool> sync_failed_{false};
 };
