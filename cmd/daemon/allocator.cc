@@ -12,13 +12,13 @@
 namespace nokv::daemon {
 
 void FitAllocatorTo(uint64_t memory_limit_bytes) {
-  constexpr uint64_t kAmpleBytes = uint64_t{1} << 30;
+  constexpr uint64_t kAmpleBytes = 512 << 20;
   if (mallctl == nullptr || memory_limit_bytes >= kAmpleBytes) return;
-  ssize_t delay_ms = 0;
-  // The first name is for the arenas of later threads, the second for that of this thread.
-  for (const char* const name : {"arenas.dirty_decay_ms", "arena.0.dirty_decay_ms"}) {
+  const auto set_delay = [](const char* name, ssize_t delay_ms) {
     mallctl(name, nullptr, nullptr, &delay_ms, sizeof(delay_ms));
-  }
+  };
+  set_delay("arenas.dirty_decay_ms", 0);  // For the arenas of later threads.
+  set_delay("arena.0.dirty_decay_ms", 100);
 }
 
 void PurgeMemory() {
