@@ -47,8 +47,8 @@ void SetUpProgram() {
 }
 
 void SetUpDaemon() {
-  FitAllocatorTo(MemoryLimitBytes());
   SetUpProgram();
+  FitAllocatorTo(MemoryLimitBytes());
   DropUnwritableOutput();
   std::signal(SIGHUP, SIG_IGN);
   std::signal(SIGPIPE, SIG_IGN);

@@ -32,7 +32,7 @@ enum class ListEnd : uint8_t { kFront, kBack };
 // bytes.
 struct ListLimits {
   size_t packed_bytes_max = kPackedBytesMax;  // The payload of a small list.
-  size_t record_bytes_max = 2048;  // Elements of at least half this size get a record of their own.
+  size_t record_bytes_max = 2048;  // At most this. Elements of half the size get their own record.
   size_t nodes_max = 128;          // The most nodes in the header; at least 8.
 };
 

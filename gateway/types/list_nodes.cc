@@ -18,7 +18,7 @@ constexpr uint8_t kLevelMax = 127;  // More doesn't fit into `kind`.
 // No record has room for more elements. Earlier versions let the tree of a long list become a
 // chain, and stored a page of level 128 with the kind of a leaf. Such a node is recognized by its
 // size.
-constexpr uint64_t kLeafElementsMax = 8192;
+constexpr uint64_t kLeafElementsMax = 2048;
 
 // Zigzag encoding: numbers near 0 become short varints, also negative ones.
 uint64_t EncodeSigned(int64_t value) {
