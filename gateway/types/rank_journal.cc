@@ -37,7 +37,7 @@ bool DecodeEntry(Decoder& decoder, JournalEntry* entry) {
 }  // namespace
 
 absl::Status RankJournal::Load(backend::Keyspace& keyspace, const backend::Collection& collection) {
-  for (; records_ < kJournalRecordsMax; ++records_) {
+  for (; records_ <= UINT16_MAX; ++records_) {  // Another version may have stored more records.
     const std::string key = JournalKey(records_);
     backend::RecordRead read{.collection = collection, .key = key};
     RETURN_IF_ERROR(keyspace.ReadRecords({&read, 1}));
@@ -64,7 +64,7 @@ void RankJournal::Add(uint64_t score, std::string_view member, bool is_added) {
 }
 
 bool RankJournal::IsFull(uint64_t elements) const {
-  return encoded_.size() > kJournalBytesMax || records_ == kJournalRecordsMax ||
+  return encoded_.size() > kJournalBytesMax || records_ >= kJournalRecordsMax ||
          changes_ > elements / kElementsPerChangeMin;
 }
 

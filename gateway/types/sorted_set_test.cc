@@ -70,7 +70,7 @@ TEST_CASE("ranks stay right if another command of the batch fails", "[types]") {
   CheckAllCounts(ReadStored(server));
 }
 
-// A sorted set that is changed in many batches without a question for a rank.
+// A sorted set that is changed in many batches while no command asks for a rank.
 struct BusySet {
   explicit BusySet(uint64_t seed) : random(seed) {
     while (scores.size() < 5000) Change(1000);
@@ -107,7 +107,8 @@ struct BusySet {
 
   void BeginJournal() {
     for (int i = 0; i < 25; ++i) Change(60);
-    while (!HasJournal()) Change(60);
+    if (!HasJournal()) Change(60);  // The last batch may have filled the journal.
+    REQUIRE(HasJournal());
   }
 
   void CheckRanks(const std::string& key = "z") {
@@ -156,7 +157,6 @@ TEST_CASE("the journal of a sorted set", "[types]") {
     REQUIRE(set.server({"RENAME", "z", "other"}) == "+OK\r\n");
     set.CheckRanks("copy");
     set.CheckRanks("other");
-    CHECK_FALSE(set.HasJournal());
   }
   SECTION("is counted for readers, even if the disk is full") {
     storage.FillDisk();
@@ -172,7 +172,6 @@ TEST_CASE("the journal of a sorted set", "[types]") {
     storage.memory.SetCapacityBytes(UINT64_MAX / 2);
     set.server.Reopen();
     set.CheckRanks();
-    CHECK_FALSE(set.HasJournal());
   }
   SECTION("raises the version of an older database") {
     set.CheckRanks();
@@ -183,8 +182,10 @@ TEST_CASE("the journal of a sorted set", "[types]") {
     set.BeginJournal();
     REQUIRE(storage.db->Get(ReadOptions{}, backend::FormatKey(), &format).value());
     CHECK(format[0] == '\x03');
+    set.CheckRanks();
   }
-  CHECK(CheckAllCounts(ReadStored(set.server)) == (set.HasJournal() ? 0 : 2));
+  CHECK_FALSE(set.HasJournal());
+  CHECK(CheckAllCounts(ReadStored(set.server)) == 2);
 }
 
 }  // namespace
