@@ -1,7 +1,8 @@
 # How the types of Redis values are stored: small ones in one piece, large ones in records.
 nokv_library(gateway_types
   SOURCES geo.cc hash.cc hyperloglog.cc list.cc list_changes.cc list_nodes.cc members.cc packed.cc
-    payload.cc rank_index.cc rank_index_changes.cc rank_journal.cc rank_level.cc record_map.cc set.cc
+    payload.cc rank_cache.cc rank_index.cc rank_index_changes.cc rank_journal.cc rank_level.cc
+    record_map.cc set.cc
     sorted_set.cc stream.cc stream_group.cc stream_leftovers.cc stream_nodes.cc stream_removal.cc
   DEPS nokv::gateway_keys nokv::resp absl::btree absl::fixed_array absl::flat_hash_set
     absl::inlined_vector

@@ -1,5 +1,12 @@
-// The cache of a RankIndex. It keeps the levels that are searched often, and the changes that are
-// not counted yet. When a batch ends, it decides whether they are counted or stay in the journal.
+// The cache of a RankIndex. It keeps the levels that are searched often, and the changes that the
+// stored counts don't include. When a batch ends, it stores either the counts or these changes.
+//
+// A change passes three steps: it is added to the journal, then counted in the levels, and then the
+// counts are stored and the journal is cleared. If all levels are in memory, each step may wait, so
+// that it serves many changes.
+//
+// Invariant: counts are unstored only while all levels are in memory. So no search reads outdated
+// records.
 //
 // Thread-safety: as Keyspace.
 #pragma once
@@ -17,18 +24,20 @@ namespace nokv::types {
 
 class RankCache final : public backend::CollectionCache {
  public:
+  // A larger level is not read into the cache. One that grows to twice this size is dropped.
+  static constexpr size_t kLevelBytesMax = 4 << 20;
+
   struct Level {
     RankLevel segments = {};  // Complete or empty.
     uint64_t searches = 0;    // So far. After enough of them, the complete level is read.
     bool is_too_large = false;
+
+    bool has_outgrown() const { return segments.bytes() > 2 * kLevelBytesMax; }
   };
 
   Level& level(unsigned number) { return levels_[number]; }
 
   RankJournal& journal() { return journal_; }
-
-  // Call this when a command needs the counts.
-  void NoteSearch() { batches_without_search_ = 0; }
 
   // Call this after each change of the index. Finish() needs the latest shape.
   void set_index(const backend::Collection& collection, const RankIndex::Shape& shape) {
@@ -36,19 +45,12 @@ class RankCache final : public backend::CollectionCache {
     shape_ = shape;
   }
 
-  absl::Status Finish(backend::Keyspace& keyspace) override {
-    if (journal_.new_changes() == 0) return absl::OkStatus();
-    ++batches_without_search_;
-    if (!MayCountLater(keyspace)) return RankIndex(keyspace, collection_, shape_).Settle();
-    journal_.Store(keyspace, collection_);
-    return absl::OkStatus();
-  }
+  absl::Status Finish(backend::Keyspace& keyspace) override;
 
-  size_t bytes() const override {
-    size_t bytes = sizeof(*this) + journal_.bytes();
-    for (const Level& level : levels_) bytes += level.segments.bytes();
-    return bytes;
-  }
+  size_t bytes() const override;
+
+  // True if the counts of an index with this shape may stay unstored.
+  bool MayKeepCounts(const backend::Keyspace& keyspace, const RankIndex::Shape& shape) const;
 
   // True in an embedded database. On a cluster a cache lasts only for one transaction, so each
   // would have to read the journal.
@@ -57,25 +59,8 @@ class RankCache final : public backend::CollectionCache {
   }
 
  private:
-  // A journal gains nothing if counts are needed often, or if batches are small: then the server
-  // has time to spare, and one long pause would cost more than many short ones. And counting a long
-  // journal would be slow if each segment had to be searched in the engine.
-  bool MayCountLater(const backend::Keyspace& keyspace) const {
-    constexpr uint64_t kBatchesMin = 16;
-    constexpr size_t kChangesMin = 64;
-    if (!HasJournals(keyspace) || batches_without_search_ < kBatchesMin ||
-        journal_.new_changes() < kChangesMin) {
-      return false;
-    }
-    for (unsigned level = 1; level <= shape_.levels(); ++level) {
-      if (!levels_[level].segments.is_complete()) return false;
-    }
-    return !journal_.IsFull(shape_.size);
-  }
-
   std::array<Level, RankIndex::kLevelsMax + 1> levels_;
   RankJournal journal_;
-  uint64_t batches_without_search_ = 0;  // Only those that have changed the set.
   backend::Collection collection_;
   RankIndex::Shape shape_;
 };

@@ -29,9 +29,6 @@ constexpr uint64_t kTopBoundaries = 128;
 constexpr size_t kRecordsPerSearch = 16;
 constexpr size_t kWantedMin = 4;
 
-// Larger levels don't stay in memory.
-constexpr size_t kRememberedBytesMax = 4 << 20;
-
 // A command reads no more of a level at once. If the level is larger, it searches single segments.
 constexpr size_t kReadBytesMax = 16 << 20;
 
@@ -105,18 +102,12 @@ RankCache* RankIndex::cache() const {
   return place == nullptr ? nullptr : static_cast<RankCache*>(place->get());
 }
 
-absl::Status RankIndex::SettleForSearch() const {
-  ASSIGN_OR_RETURN(RankCache* const cache, OpenCache());
-  if (cache != nullptr) cache->NoteSearch();
-  return Settle();
-}
-
 // Returns the complete level from the cache, or null if it is not there.
 RankLevel* RankIndex::Remembered(unsigned number) const {
   RankCache* const cache = this->cache();
   if (cache == nullptr) return nullptr;
   RankCache::Level& level = cache->level(number);
-  if (level.segments.bytes() > 2 * kRememberedBytesMax) level = {.is_too_large = true};
+  if (level.has_outgrown()) level = {.is_too_large = true};
   return level.segments.is_complete() ? &level.segments : nullptr;
 }
 
@@ -129,7 +120,7 @@ absl::StatusOr<RankLevel*> RankIndex::Remember(unsigned number, size_t searches)
   RankCache::Level& level = cache->level(number);
   level.searches += searches;
   if (BoundariesOn(number) / kRecordsPerSearch > level.searches) return nullptr;
-  RETURN_IF_ERROR(ReadLevel(number, kRememberedBytesMax, &level.segments));
+  RETURN_IF_ERROR(ReadLevel(number, RankCache::kLevelBytesMax, &level.segments));
   if (level.segments.is_complete()) return &level.segments;
   level = {.is_too_large = true};
   return nullptr;
@@ -216,7 +207,7 @@ absl::StatusOr<std::vector<uint64_t>> RankIndex::Sum(std::span<const RecordRange
 }
 
 absl::StatusOr<std::vector<uint64_t>> RankIndex::CountBefore(std::span<const Place> places) const {
-  RETURN_IF_ERROR(SettleForSearch());
+  RETURN_IF_ERROR(Count());
   std::vector<std::string> ends;
   for (const Place& place : places) {
     for (unsigned level = shape_.levels(); level > 0; --level) {
@@ -265,7 +256,7 @@ absl::StatusOr<std::vector<uint64_t>> RankIndex::CountBefore(std::span<const Pla
 }
 
 absl::StatusOr<Place> RankIndex::At(uint64_t rank) const {
-  RETURN_IF_ERROR(SettleForSearch());
+  RETURN_IF_ERROR(Count());
   std::string key = LevelKey(shape_.levels());
   for (unsigned level = shape_.levels() + 1; level-- > 0;) {
     ASSIGN_OR_RETURN(key, Find(level, key, &rank));

@@ -12,7 +12,7 @@
 //
 // If the keyspace has caches, the index keeps the levels in memory that are searched often. It
 // updates the counts once for all commands of one or more batches, or earlier if a command needs a
-// count (rank_cache.h, rank_journal.h).
+// count, and may store them much later (rank_cache.h, rank_journal.h).
 //
 // Levels are added while the set grows. Each set has its own seed for the hash. Otherwise clients
 // could choose members that are all boundaries, or none.
@@ -128,15 +128,18 @@ class RankIndex {
   absl::StatusOr<RankLevels> FindSegments(std::span<const std::string> keys) const;
   absl::StatusOr<RankLevels> FindChangedSegments(std::span<const Change> changes) const;
   absl::StatusOr<std::vector<uint64_t>> Sum(std::span<const backend::RecordRange> ranges) const;
+  absl::Status Count() const;
   absl::Status Settle() const;
-  absl::Status SettleForSearch() const;
-  absl::Status UpdateCounts(std::span<const Change> changes);
+  void StoreCounts(RankCache& cache) const;
+  absl::Status UpdateCounts(std::span<const Change> changes, bool stores) const;
   absl::Status UpdateLimits(std::span<const Change> changes);
   absl::StatusOr<std::vector<std::string>> FindNextBoundaries(std::span<const std::string> keys,
                                                               const RankLevel& segments) const;
-  absl::Status Split(std::vector<std::string> added, RankLevels* levels);
+  absl::Status Split(std::vector<std::string> added, RankLevels* levels) const;
   absl::StatusOr<std::string> Find(unsigned level, std::string_view from, uint64_t* rank) const;
-  void PutCount(std::string_view key, uint64_t elements);
+  void StoreRemovals(RankLevel& level) const;
+  void StoreChanges(RankLevel& level) const;
+  void PutCount(std::string_view key, uint64_t elements) const;
 
   backend::Keyspace& keyspace_;
   const backend::Collection collection_;

@@ -42,19 +42,41 @@ absl::Status RankIndex::Apply(std::span<const Change> changes) {
     }
     if (cache != nullptr) cache->journal().Add(score, element.member, is_added);
   }
-  if (cache == nullptr && shape_.levels() > 0) RETURN_IF_ERROR(UpdateCounts(changes));
-  if (cache != nullptr && cache->journal().changes() > kUncountedMax) RETURN_IF_ERROR(Settle());
+  if (cache == nullptr && shape_.levels() > 0) {
+    RETURN_IF_ERROR(UpdateCounts(changes, /*stores=*/true));
+  }
+  if (cache != nullptr && cache->journal().uncounted() > kUncountedMax) RETURN_IF_ERROR(Settle());
   RETURN_IF_ERROR(UpdateLimits(changes));
   if (cache != nullptr) cache->set_index(collection_, shape_);
   return absl::OkStatus();
 }
 
-// Brings the counts up to date.
+// Brings the counts up to date for a search: in memory, or else in the records.
+absl::Status RankIndex::Count() const {
+  ASSIGN_OR_RETURN(RankCache* const cache, OpenCache());
+  if (cache == nullptr || cache->journal().uncounted() == 0) return absl::OkStatus();
+  if (!cache->MayKeepCounts(keyspace_, shape_)) return Settle();
+  RETURN_IF_ERROR(UpdateCounts(cache->journal().TakeUncounted(), /*stores=*/false));
+  if (!cache->MayKeepCounts(keyspace_, shape_)) StoreCounts(*cache);
+  return absl::OkStatus();
+}
+
+// Brings the records of the counts up to date.
 absl::Status RankIndex::Settle() const {
   ASSIGN_OR_RETURN(RankCache* const cache, OpenCache());
-  if (cache == nullptr || cache->journal().changes() == 0) return absl::OkStatus();
-  return RankIndex(keyspace_, collection_, shape_)
-      .UpdateCounts(cache->journal().Take(keyspace_, collection_));
+  if (cache == nullptr || cache->journal().empty()) return absl::OkStatus();
+  RETURN_IF_ERROR(UpdateCounts(cache->journal().TakeUncounted(), /*stores=*/true));
+  cache->journal().Clear(keyspace_, collection_);
+  return absl::OkStatus();
+}
+
+// Stores the counts that the cache has kept. They must include the whole journal.
+void RankIndex::StoreCounts(RankCache& cache) const {
+  for (unsigned level = 1; level <= shape_.levels(); ++level) {
+    StoreRemovals(cache.level(level).segments);
+    StoreChanges(cache.level(level).segments);
+  }
+  cache.journal().Clear(keyspace_, collection_);
 }
 
 // Finds the segments whose counts the changes affect.
@@ -78,7 +100,9 @@ absl::StatusOr<RankLevels> RankIndex::FindChangedSegments(std::span<const Change
   return FindSegments(ends);
 }
 
-absl::Status RankIndex::UpdateCounts(std::span<const Change> changes) {
+// If `stores` is true, this also stores the counts that earlier calls have kept. If it is false,
+// all levels must be in memory.
+absl::Status RankIndex::UpdateCounts(std::span<const Change> changes, bool stores) const {
   ASSIGN_OR_RETURN(RankLevels levels, FindChangedSegments(changes));
   std::vector<std::vector<std::string>> added(shape_.levels() + 1);
   std::vector<std::string> removed;
@@ -98,13 +122,12 @@ absl::Status RankIndex::UpdateCounts(std::span<const Change> changes) {
     const std::optional<uint64_t> elements = level.Remove(key);
     if (!elements) return DataLossError("a sorted set has no record for a boundary");
     level.CountAt(key) += *elements;
-    keyspace_.RemoveRecord(collection_, key);
   }
   // Begin with the lowest level, because the counts of each level are sums of the level below.
   for (unsigned level = 1; level <= shape_.levels(); ++level) {
+    if (stores) StoreRemovals(levels[level]);
     if (!added[level].empty()) RETURN_IF_ERROR(Split(std::move(added[level]), &levels));
-    levels[level].StoreChanges(
-        [this](std::string_view key, uint64_t elements) { PutCount(key, elements); });
+    if (stores) StoreChanges(levels[level]);
   }
   return absl::OkStatus();
 }
@@ -187,7 +210,7 @@ absl::StatusOr<std::vector<std::string>> RankIndex::FindNextBoundaries(
 }
 
 // Begins new segments at the added boundaries, and subtracts their elements from the old ones.
-absl::Status RankIndex::Split(std::vector<std::string> added, RankLevels* levels) {
+absl::Status RankIndex::Split(std::vector<std::string> added, RankLevels* levels) const {
   std::sort(added.begin(), added.end());
   const unsigned level = LevelOf(added[0]);
   RankLevel& segments = (*levels)[level];
@@ -228,14 +251,19 @@ absl::Status RankIndex::Split(std::vector<std::string> added, RankLevels* levels
     if (counts_rest[i]) sizes[i] = segments.CountAt(added[i]) - sizes[i];
   }
   for (size_t i = 0; i < added.size(); ++i) segments.CountAt(added[i]) -= sizes[i];
-  for (size_t i = 0; i < added.size(); ++i) {
-    PutCount(added[i], sizes[i]);
-    segments.Add(std::move(added[i]), sizes[i]);
-  }
+  for (size_t i = 0; i < added.size(); ++i) segments.AddNew(std::move(added[i]), sizes[i]);
   return absl::OkStatus();
 }
 
-void RankIndex::PutCount(std::string_view key, uint64_t elements) {
+void RankIndex::StoreRemovals(RankLevel& level) const {
+  level.StoreRemovals([this](std::string_view key) { keyspace_.RemoveRecord(collection_, key); });
+}
+
+void RankIndex::StoreChanges(RankLevel& level) const {
+  level.StoreChanges([this](std::string_view key, uint64_t elements) { PutCount(key, elements); });
+}
+
+void RankIndex::PutCount(std::string_view key, uint64_t elements) const {
   char bytes[sizeof(elements)];
   StoreFixed(bytes, elements);
   keyspace_.PutRecord(collection_, key, keyspace_.Keep({bytes, sizeof(bytes)}));

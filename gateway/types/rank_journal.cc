@@ -8,9 +8,9 @@
 namespace nokv::types {
 namespace {
 
-// These limit the work of the command that counts the changes to a few milliseconds.
-constexpr size_t kJournalBytesMax = 256 << 10;
-constexpr size_t kJournalRecordsMax = 32;
+// These limit the work of the command that loads a journal to some milliseconds.
+constexpr size_t kJournalBytesMax = 512 << 10;
+constexpr size_t kJournalRecordsMax = 512;
 
 constexpr uint64_t kElementsPerChangeMin = 4;  // So a journal is much smaller than its set.
 
@@ -43,15 +43,16 @@ absl::Status RankJournal::Load(backend::Keyspace& keyspace, const backend::Colle
     RETURN_IF_ERROR(keyspace.ReadRecords({&read, 1}));
     if (!read.is_found) break;
     JournalEntry entry;
-    for (Decoder decoder(read.value); decoder.remaining() > 0; ++changes_) {
+    for (Decoder decoder(read.value); decoder.remaining() > 0; ++all_.changes) {
       if (!DecodeEntry(decoder, &entry)) {
         return DataLossError("record {} of the journal of a sorted set is damaged", records_);
       }
     }
     encoded_.append(read.value);
   }
-  stored_changes_ = changes_;
-  stored_bytes_ = encoded_.size();
+  all_.bytes = encoded_.size();
+  stored_ = all_;
+  was_loaded_ = has_records();
   return absl::OkStatus();
 }
 
@@ -60,29 +61,33 @@ void RankJournal::Add(uint64_t score, std::string_view member, bool is_added) {
   char* const end = EncodeVarint(head, 2 * member.size() + (is_added ? 1 : 0));
   StoreFixed(end, score);
   encoded_.append(head, static_cast<size_t>(end - head) + sizeof(score)).append(member);
-  ++changes_;
+  all_ = {.changes = all_.changes + 1, .bytes = encoded_.size()};
 }
 
 bool RankJournal::IsFull(uint64_t elements) const {
   return encoded_.size() > kJournalBytesMax || records_ >= kJournalRecordsMax ||
-         changes_ > elements / kElementsPerChangeMin;
+         all_.changes > elements / kElementsPerChangeMin;
 }
 
 void RankJournal::Store(backend::Keyspace& keyspace, const backend::Collection& collection) {
   keyspace.PutRecord(collection, JournalKey(records_++),
-                     keyspace.Keep(std::string_view(encoded_).substr(stored_bytes_)));
-  stored_changes_ = changes_;
-  stored_bytes_ = encoded_.size();
+                     keyspace.Keep(std::string_view(encoded_).substr(stored_.bytes)));
+  stored_ = all_;
 }
 
-std::vector<RankIndex::Change> RankJournal::Take(backend::Keyspace& keyspace,
-                                                 const backend::Collection& collection) {
-  std::vector<JournalEntry> entries(changes_);
-  Decoder decoder(keyspace.Keep(encoded_));
-  for (JournalEntry& entry : entries) DecodeEntry(decoder, &entry);
+void RankJournal::Clear(backend::Keyspace& keyspace, const backend::Collection& collection) {
   for (size_t i = 0; i < records_; ++i) keyspace.RemoveRecord(collection, JournalKey(i));
   std::string().swap(encoded_);  // Frees the memory.
-  changes_ = stored_changes_ = stored_bytes_ = records_ = 0;
+  all_ = stored_ = counted_ = {};
+  records_ = 0;
+  was_loaded_ = false;
+}
+
+std::vector<RankIndex::Change> RankJournal::TakeUncounted() {
+  std::vector<JournalEntry> entries(uncounted());
+  Decoder decoder(std::string_view(encoded_).substr(counted_.bytes));
+  for (JournalEntry& entry : entries) DecodeEntry(decoder, &entry);
+  counted_ = all_;
 
   std::sort(entries.begin(), entries.end(), [](const JournalEntry& a, const JournalEntry& b) {
     return a.score != b.score ? a.score < b.score : a.member < b.member;

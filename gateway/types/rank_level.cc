@@ -26,13 +26,26 @@ size_t RankLevel::CountBefore(std::string_view key) const {
 }
 
 void RankLevel::Add(std::string boundary, uint64_t elements) {
+  Insert(std::move(boundary), elements);
+}
+
+void RankLevel::AddNew(std::string boundary, uint64_t elements) {
+  Segment* const segment = Insert(std::move(boundary), elements);
+  if (segment == nullptr) return;
+  segment->stored = kNotStored;
+  segment->is_changed = true;
+  changed_.push_back(segment);
+}
+
+RankLevel::Segment* RankLevel::Insert(std::string boundary, uint64_t elements) {
   const bool is_last = empty() || order_.back().segment->boundary < boundary;
   const size_t index = is_last ? order_.size() : CountBefore(boundary);
-  if (HasAt(index, boundary)) return;
+  if (HasAt(index, boundary)) return nullptr;
   bytes_ += boundary.size() + kSegmentBytes;
   const uint64_t score = ScoreOrZero(boundary);
   segments_.push_front({.current = elements, .stored = elements, .boundary = std::move(boundary)});
   order_.insert(order_.begin() + static_cast<ptrdiff_t>(index), {score, segments_.begin()});
+  return &segments_.front();
 }
 
 uint64_t& RankLevel::CountAt(uint64_t score, std::string_view member) {
@@ -70,7 +83,11 @@ std::optional<uint64_t> RankLevel::Remove(std::string_view boundary) {
   const auto segment = order_[index].segment;
   const uint64_t elements = segment->current;
   if (segment->is_changed) std::erase(changed_, &*segment);
-  bytes_ -= segment->boundary.size() + kSegmentBytes;
+  if (segment->stored == kNotStored) {
+    bytes_ -= segment->boundary.size() + kSegmentBytes;
+  } else {
+    removed_.push_back(std::move(segment->boundary));
+  }
   order_.erase(order_.begin() + static_cast<ptrdiff_t>(index));
   segments_.erase(segment);
   return elements;

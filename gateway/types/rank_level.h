@@ -38,6 +38,9 @@ class RankLevel {
   // Adds a segment as it is stored, unless the level has it already.
   void Add(std::string boundary, uint64_t elements);
 
+  // Adds a segment that is not stored yet.
+  void AddNew(std::string boundary, uint64_t elements);
+
   // Returns the count of the segment that contains the element, so that the caller can change it.
   // `score` is from NumberOfScore(). This is fastest for elements in ascending order.
   uint64_t& CountAt(uint64_t score, std::string_view member);
@@ -46,7 +49,21 @@ class RankLevel {
   // Returns the count of the removed segment, or nullopt if there is none with this boundary.
   std::optional<uint64_t> Remove(std::string_view boundary);
 
-  // Calls `store` with the boundary and the new count of each segment whose count has changed.
+  // The number of records that the next two functions would change, at most.
+  size_t unstored() const { return removed_.size() + changed_.size(); }
+
+  // Calls `remove` with each stored boundary that was removed. Call this before StoreChanges(),
+  // because the boundary may have been added again.
+  template <typename Remove>
+  void StoreRemovals(const Remove& remove) {
+    for (const std::string& boundary : removed_) {
+      remove(boundary);
+      bytes_ -= boundary.size() + kSegmentBytes;
+    }
+    removed_.clear();
+  }
+
+  // Calls `store` with the boundary and the count of each segment that is new or has changed.
   template <typename Store>
   void StoreChanges(const Store& store) {
     for (Segment* const segment : changed_) {
@@ -74,7 +91,7 @@ class RankLevel {
  private:
   struct Segment {
     uint64_t current = 0;
-    uint64_t stored = 0;
+    uint64_t stored = 0;      // kNotStored if the segment has no record.
     bool is_changed = false;  // The segment is in `changed_`.
     std::string boundary;
   };
@@ -85,6 +102,11 @@ class RankLevel {
   };
 
   static constexpr size_t kSegmentBytes = 112;  // Without the characters of the boundary.
+
+  static constexpr uint64_t kNotStored = UINT64_MAX;
+
+  // Returns null if the level has the boundary already.
+  Segment* Insert(std::string boundary, uint64_t elements);
 
   // Returns the number of boundaries before the key.
   size_t CountBefore(std::string_view key) const;
@@ -97,6 +119,7 @@ class RankLevel {
   std::vector<Item> order_;
   size_t recent_ = 0;  // The index that CountAt() has found last. Only a hint.
   std::vector<Segment*> changed_;
+  std::vector<std::string> removed_;  // Boundaries that still have records.
   size_t bytes_ = 0;
   bool is_complete_ = false;
 };

@@ -70,7 +70,7 @@ TEST_CASE("ranks stay right if another command of the batch fails", "[types]") {
   CheckAllCounts(ReadStored(server));
 }
 
-// A sorted set that is changed in many batches while no command asks for a rank.
+// A sorted set that is changed in many batches.
 struct BusySet {
   explicit BusySet(uint64_t seed) : random(seed) {
     while (scores.size() < 5000) Change(1000);
@@ -111,6 +111,12 @@ struct BusySet {
     REQUIRE(HasJournal());
   }
 
+  // A journal that is read from its records ends with the first search.
+  void CheckRanksAfterRestart(const std::string& key = "z") {
+    server.Reopen();
+    CheckRanks(key);
+  }
+
   void CheckRanks(const std::string& key = "z") {
     for (int i = 0; i < 5; ++i) {
       const uint64_t rank = random.Uniform(order.size());
@@ -137,11 +143,12 @@ TEST_CASE("a busy sorted set has right ranks, whenever its changes are counted",
     for (uint64_t batches = 20 + set.random.Uniform(60); batches > 0; --batches) {
       set.Change(set.random.OneIn(20) ? 1 : 50 + set.random.Uniform(50));
       if (set.random.OneIn(10)) set.PopFirst();
+      if (set.random.OneIn(10)) set.CheckRanks();
       if (set.random.OneIn(200)) set.server.Reopen();
     }
     if (set.HasJournal()) ++journals;
-    if (set.random.OneIn(2)) set.server.Reopen();
     set.CheckRanks();
+    set.CheckRanksAfterRestart();
     REQUIRE_FALSE(set.HasJournal());
     REQUIRE(CheckAllCounts(ReadStored(set.server)) == 2);
   }
@@ -157,8 +164,27 @@ TEST_CASE("the journal of a sorted set", "[types]") {
     REQUIRE(set.server({"RENAME", "z", "other"}) == "+OK\r\n");
     set.CheckRanks("copy");
     set.CheckRanks("other");
+    set.CheckRanksAfterRestart("other");
+  }
+  SECTION("goes on while ranks are read") {
+    set.CheckRanks();
+    CHECK(set.HasJournal());
+    set.CheckRanksAfterRestart();
+  }
+  SECTION("may have a boundary that is removed and added again, with searches in between") {
+    for (const auto& [member, score] : set.scores) {
+      set.server.Add(1, {"ZREM", "z", member});
+      set.server.Add(1, {"ZRANK", "z", set.order.rbegin()->second});
+      set.server.Add(1, {"ZADD", "z", std::to_string(score), member});
+      if (set.random.OneIn(10)) set.server.Run();
+    }
+    set.server.Run();
+    set.server.TakeReplies(1);
+    set.CheckRanks();
+    set.CheckRanksAfterRestart();
   }
   SECTION("is counted for readers, even if the disk is full") {
+    if (GENERATE(false, true)) set.server.Reopen();
     storage.FillDisk();
     set.CheckRanks();
     set.server.Add(1, {"MULTI"});
@@ -170,11 +196,10 @@ TEST_CASE("the journal of a sorted set", "[types]") {
     set.CheckRanks();
     CHECK(set.HasJournal());
     storage.memory.SetCapacityBytes(UINT64_MAX / 2);
-    set.server.Reopen();
-    set.CheckRanks();
+    set.CheckRanksAfterRestart();
   }
   SECTION("raises the version of an older database") {
-    set.CheckRanks();
+    set.CheckRanksAfterRestart();
     std::string format;
     REQUIRE(storage.db->Get(ReadOptions{}, backend::FormatKey(), &format).value());
     REQUIRE(storage.db->Set(backend::FormatKey(), '\x02' + format.substr(1)).ok());
@@ -182,7 +207,7 @@ TEST_CASE("the journal of a sorted set", "[types]") {
     set.BeginJournal();
     REQUIRE(storage.db->Get(ReadOptions{}, backend::FormatKey(), &format).value());
     CHECK(format[0] == '\x03');
-    set.CheckRanks();
+    set.CheckRanksAfterRestart();
   }
   CHECK_FALSE(set.HasJournal());
   CHECK(CheckAllCounts(ReadStored(set.server)) == 2);
