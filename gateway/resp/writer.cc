@@ -66,9 +66,23 @@ void Writer::Integer(int64_t value) {
 }
 
 void Writer::Bulk(std::string_view bytes) {
-  Head('$', bytes.size());
-  out_->append(bytes);
-  out_->append("\r\n");
+  constexpr size_t kShortBytesMax = 99;
+  if (bytes.size() > kShortBytesMax) {
+    Head('$', bytes.size());
+    out_->append(bytes);
+    out_->append("\r\n");
+    return;
+  }
+  // For a short string, each append takes longer than copying it once more.
+  char buffer[kShortBytesMax + sizeof("$99\r\n\r\n")];
+  char* end = buffer;
+  *end++ = '$';
+  if (bytes.size() >= 10) *end++ = static_cast<char>('0' + bytes.size() / 10);
+  *end++ = static_cast<char>('0' + bytes.size() % 10);
+  end = std::copy_n("\r\n", 2, end);
+  end = std::copy(bytes.begin(), bytes.end(), end);
+  end = std::copy_n("\r\n", 2, end);
+  out_->append(buffer, static_cast<size_t>(end - buffer));
 }
 
 void Writer::BulkInteger(int64_t value) {

@@ -32,6 +32,13 @@ TEST_CASE("replies that are the same in both protocols", "[resp]") {
   Check([](Writer& w) { w.Array(2); }, "*2\r\n", "*2\r\n");
 }
 
+TEST_CASE("strings of all short lengths", "[resp]") {
+  for (std::string text; text.size() <= 101; text += 'x') {
+    const std::string reply = '$' + std::to_string(text.size()) + "\r\n" + text + "\r\n";
+    Check([&](Writer& w) { w.Bulk(text); }, reply, reply);
+  }
+}
+
 TEST_CASE("replies that have a type of their own in RESP3", "[resp]") {
   Check([](Writer& w) { w.Null(); }, "$-1\r\n", "_\r\n");
   Check([](Writer& w) { w.NullArray(); }, "*-1\r\n", "_\r\n");

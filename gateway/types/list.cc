@@ -69,7 +69,8 @@ bool LoadLeaf(const ListNode& leaf, std::string_view record, Strings* elements) 
   const Packed packed(record);
   std::optional<PackedEntry> entry = packed.At(packed.PositionOf(leaf.skipped));
   for (; entry && elements->size() < leaf.size; entry = packed.After(*entry)) {
-    elements->push_back(entry->text);
+    // Copying the whole view would wait for the two stores that have just made it.
+    elements->emplace_back(entry->text.data(), entry->text.size());
   }
   return elements->size() == leaf.size;
 }
