@@ -53,6 +53,7 @@ class Client {
         stream_(streams.threads[number]),
         interval_nanos_(streams.interval_nanos),
         start_delay_nanos_(interval_nanos_ * number / streams.threads.size()),
+        ticks_max_(streams.nanos_max == 0 ? UINT64_MAX : TicksIn(streams.nanos_max)),
         keys_together_(streams.keys_together),
         value_size_(value_size),
         keeps_data_(engine.keeps_data()),
@@ -69,6 +70,7 @@ class Client {
       const uint64_t late_nanos = interval_nanos_ > 0 ? WaitUntil(due_nanos) : 0;
       due_nanos += interval_nanos_;
       const uint64_t before = Ticks(from_counter);
+      if (before - start_ticks_ > ticks_max_) break;
       absl::Status status = Execute(operation);
       latency_ticks_.Add(Ticks(from_counter) - before + TicksIn(late_nanos));
       if (!status.ok()) {
@@ -89,6 +91,12 @@ class Client {
 
   const absl::Status& error() const { return error_; }
 
+  void AddLeftInserts(std::vector<Operation>* inserts) const {
+    for (const Operation& operation : std::span(stream_).subspan(latency_ticks_.count())) {
+      if (operation.kind == OperationKind::kInsert) inserts->push_back(operation);
+    }
+  }
+
  private:
   // Reads keys_together_ keys in each call. The latency of a key is that of its call.
   void ReadTogether(bool from_counter) {
@@ -97,6 +105,7 @@ class Client {
       const auto batch = rest.first(std::min(keys_together_, rest.size()));
       rest = rest.subspan(batch.size());
       const uint64_t before = Ticks(from_counter);
+      if (before - start_ticks_ > ticks_max_) break;
       error_ = ReadMany(batch);
       const uint64_t ticks = Ticks(from_counter) - before;
       for (size_t i = 0; i < batch.size(); ++i) latency_ticks_.Add(ticks);
@@ -194,6 +203,7 @@ class Client {
   const std::vector<Operation>& stream_;
   const uint64_t interval_nanos_;
   const uint64_t start_delay_nanos_;  // So that the threads take turns.
+  const uint64_t ticks_max_;
   const size_t keys_together_;
   const uint32_t value_size_;
   const bool keeps_data_;
@@ -235,6 +245,7 @@ ClientsResult RunClients(Engine& engine, const Streams& streams, uint32_t value_
     end = std::max(end, client->end_ticks());
     result.latency_ticks.Merge(client->latency_ticks());
     result.user_bytes_written += client->user_bytes_written();
+    client->AddLeftInserts(&result.left_inserts);
     if (client->error().ok()) continue;
     if (++result.errors == 1) result.first_error = client->error();
   }

@@ -15,6 +15,7 @@
 #include "benchmark/ycsb/operations.h"
 
 #include <cstdint>
+#include <vector>
 
 namespace nokv::bench {
 
@@ -23,6 +24,8 @@ struct ClientsResult {
   uint64_t operations = 0;
   uint64_t user_bytes_written = 0;  // Size of the written keys and values.
   Histogram latency_ticks;
+  // Inserts that were left out because of Streams::nanos_max. Later workloads need their records.
+  std::vector<Operation> left_inserts;
   uint64_t errors = 0;
   absl::Status first_error;
 };

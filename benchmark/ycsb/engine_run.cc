@@ -10,6 +10,16 @@
 namespace nokv::bench {
 namespace {
 
+constexpr uint64_t kTimePerWarmup = 4;  // With --seconds, a warm-up ends after this part of them.
+
+// Returns the first error of the clients. If they had none, inserts the records that they had no
+// time for.
+absl::Status Complete(Engine& engine, const ClientsResult& result, const Settings& settings) {
+  if (!result.first_error.ok() || result.left_inserts.empty()) return result.first_error;
+  const Streams inserts{.threads = {result.left_inserts}};
+  return RunClients(engine, inserts, settings.value_size, settings.seed).first_error;
+}
+
 absl::StatusOr<Measurement> MeasureStreams(Engine& engine, const Streams& streams,
                                            const Settings& settings, const std::string& workload,
                                            absl::Status* client_error) {
@@ -59,7 +69,7 @@ absl::StatusOr<Measurement> MeasureStreams(Engine& engine, const Streams& stream
   measurement.records = streams.records_after;
   measurement.value_size = settings.value_size;
   measurement.others_processors = std::max(others_seconds, 0.0) / elapsed_seconds;
-  *client_error = result.first_error;
+  *client_error = Complete(engine, result, settings);
   return measurement;
 }
 
@@ -91,6 +101,7 @@ absl::Status RunEngine(const Settings& settings, const RunListener& listener) {
                                               : settings.operations;
     const uint64_t warmup_operations =
         is_load || is_paced ? 0 : std::min(settings.warmup, operations);
+    const uint64_t nanos_max = is_load ? 0 : settings.seconds * 1'000'000'000;
     StreamOptions options = {.workload = workload,
                              .distribution = settings.distribution,
                              .records = records,
@@ -98,14 +109,16 @@ absl::Status RunEngine(const Settings& settings, const RunListener& listener) {
                              .threads = settings.threads,
                              .seed = ++seed};
     if (warmup_operations > 0) {
-      const Streams warmup = MakeStreams(options);
+      Streams warmup = MakeStreams(options);
+      warmup.nanos_max = nanos_max / kTimePerWarmup;
       const ClientsResult result = RunClients(*engine, warmup, settings.value_size, seed);
-      RETURN_IF_ERROR(result.first_error);
+      RETURN_IF_ERROR(Complete(*engine, result, settings));
       options.records = warmup.records_after;
     }
     options.operations = operations;
     options.seed = ++seed;
     Streams streams = MakeStreams(options);
+    streams.nanos_max = nanos_max;
     if (is_paced) {
       streams.interval_nanos = uint64_t{1'000'000'000} * settings.threads / settings.update_rate;
     }

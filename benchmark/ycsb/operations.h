@@ -68,6 +68,7 @@ struct Streams {
   // Time from one operation of a thread to its next one. 0: as soon as possible.
   uint64_t interval_nanos = 0;
   size_t keys_together = 1;  // As in the workload.
+  uint64_t nanos_max = 0;    // No operation begins later than this after the first. 0: no limit.
 };
 
 Streams MakeStreams(const StreamOptions& options);

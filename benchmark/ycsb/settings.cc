@@ -65,6 +65,10 @@ void AddWorkOptions(CLI::App& app, Settings& settings, Words& words) {
   app.add_option("--warmup", settings.warmup, "Operations before each workload, not measured")
       ->check(CLI::Range(uint64_t{0}, uint64_t{1'000'000'000}))
       ->capture_default_str();
+  app.add_option("--seconds", settings.seconds,
+                 "End each workload except the load after this time, and its warm-up after a\n"
+                 "quarter of it, even if operations are left")
+      ->check(CLI::Range(uint64_t{1}, uint64_t{1'000'000}));
   app.add_option("--value-size", settings.value_size, "Bytes of a value; k and m may follow")
       ->transform(CLI::AsSizeValue(/*kb_is_1000=*/false))
       ->check(CLI::Range(8, 64 << 20))

@@ -36,6 +36,7 @@ struct Settings {
   uint64_t updates = 0;      // Number of operations of workload U.
   uint64_t update_rate = 0;  // Updates a second in workload U. 0 for as many as possible.
   uint64_t warmup = 100'000;
+  uint64_t seconds = 0;  // The longest time of a workload other than the load. 0 for no limit.
   uint32_t value_size = 1000;
   int runs = 3;
   uint64_t memory_bytes = 512ull << 20;

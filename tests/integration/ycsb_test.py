@@ -56,6 +56,13 @@ class CommandLine(unittest.TestCase):
                             (["--records", "0"], "--records"), (["--durability", "L3"], "L3")]:
             self.assertIn(word, self.ycsb(*QUICK, *flags, code=USAGE).stderr)
 
+    def test_a_workload_that_runs_out_of_time_leaves_no_record_missing(self):
+        # Without the limit, U would take a day. E is cut too, and C reads all that E inserts.
+        self.ycsb("--engines", "nokv", "--workloads", "U,E,C", "--records", "100", "--runs", "1",
+                  "--update-rate", "10", "--updates", "1000000", "--scans", "1000000",
+                  "--operations", "10000", "--warmup", "0", "--value-size", "8", "--threads", "1",
+                  "--seconds", "1", "--dir", self.data)
+
     def test_an_empty_name_is_refused_and_nothing_is_run(self):
         for flag in ["--dir", "--json"]:
             result = self.ycsb(*QUICK, flag, "", code=USAGE)
