@@ -25,6 +25,7 @@ run_packages=(
   liblua5.1-0-dev
   libspdlog-dev
   libssl-dev
+  liburing-dev
   mold
   nlohmann-json3-dev
   prometheus-cpp-dev
@@ -57,7 +58,6 @@ test_packages=(
   libleveldb-dev
   liblmdb-dev
   librocksdb-dev
-  liburing-dev
   mypy
   nftables
   procps

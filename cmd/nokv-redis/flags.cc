@@ -29,6 +29,7 @@ struct Words {
   std::string log_level = "info";
   size_t clients_max = 10'000;
   bool is_insecure = false;
+  bool avoids_io_uring = false;
 
   // Flags for a cluster.
   std::string config;
@@ -77,6 +78,8 @@ void Describe(CLI::App& app, Words& words) {
   app.add_option("--requirepass", words.password, "Password that clients must send with AUTH")
       ->type_name("TEXT")
       ->envname("NOKV_REQUIREPASS");
+  app.add_flag("--no-io-uring", words.avoids_io_uring,
+               "Use one system call for each read and write of a socket");
   app.add_option("--maxclients", words.clients_max, "Largest number of clients at the same time")
       ->type_name("N")
       ->check(CLI::Range(1, 1'000'000));
@@ -139,13 +142,14 @@ absl::StatusOr<std::optional<ClusterSettings>> ClusterOf(const CLI::App& app, co
 }
 
 absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
-  Settings settings{.cluster = std::nullopt,
-                    .workdir = words.workdir,
-                    .address = {},
-                    .metrics_address = std::nullopt,
-                    .password = words.password,
-                    .server = {.clients_max = words.clients_max},
-                    .log_level = words.log_level};
+  Settings settings{
+      .cluster = std::nullopt,
+      .workdir = words.workdir,
+      .address = {},
+      .metrics_address = std::nullopt,
+      .password = words.password,
+      .server = {.clients_max = words.clients_max, .uses_io_uring = !words.avoids_io_uring},
+      .log_level = words.log_level};
   if (words.workdir.empty()) {
     return InvalidArgumentError("--workdir is empty: add the directory of the database");
   }

@@ -16,6 +16,9 @@ constexpr size_t kPolledKeysMax = 20'000;
 // thread sends the replies. With fewer, it would only take processor time from the clients.
 constexpr size_t kPipelinedCommands = 4;
 
+// A client that shares the sender's processor needs that itself to read longer replies.
+constexpr size_t kLocalSenderBytesMax = 4 << 10;
+
 }  // namespace
 
 bool Server::MayStartBatch() const {
@@ -60,7 +63,11 @@ void Server::StartBatches() {
     ready_.assign(waiting.begin() + static_cast<ptrdiff_t>(woken), waiting.end());
     waiting.resize(woken);
   }
-  for (const uint64_t id : waiting) {
+  for (size_t i = 0; i < waiting.size(); ++i) {
+    if (i % SharedCalls::kConnectionsMax == 0 && !IsFull(*batch)) {
+      ReceiveTogether(std::span(waiting).subspan(i));
+    }
+    const uint64_t id = waiting[i];
     const auto found = connections_.find(id);
     if (found == connections_.end()) continue;
     Connection& connection = *found->second;
@@ -87,6 +94,17 @@ bool Server::IsFull(const OpenBatch& batch) const {
   return batch.commands.size() >= options_.batch_commands_max ||
          std::max(batch.bytes, arena_.size_bytes()) >= options_.batch_bytes_max ||
          open_bytes_ >= options_.open_bytes_max;
+}
+
+// Reads the input of the first clients.
+void Server::ReceiveTogether(std::span<const uint64_t> clients) {
+  if (!shared_calls_->is_available()) return;
+  together_.clear();
+  for (const uint64_t id : clients.first(std::min(clients.size(), SharedCalls::kConnectionsMax))) {
+    const auto found = connections_.find(id);
+    if (found != connections_.end()) together_.push_back(found->second.get());
+  }
+  shared_calls_->Receive(together_);
 }
 
 // Adds the client's commands to the batch.
@@ -175,7 +193,8 @@ void Server::FinishBatch(OpenBatch& batch) {
     }
   }
   TellFollowers();
-  for (const uint64_t id : batch.clients) Settle(batch, now_nanos, id, *connections_.at(id));
+  SendReplies(batch, now_nanos);
+  for (const uint64_t id : batch.clients) Settle(now_nanos, id, *connections_.at(id));
   for (const uint64_t id : batch.clients) {
     if (const std::optional<uint64_t> delayed = handovers_.End(id)) EndDelay(*delayed);
   }
@@ -201,22 +220,31 @@ bool Server::UsesSender(const OpenBatch& batch, uint64_t now_nanos,
                         const Connection& connection) const {
   const size_t clients = batch.clients.size();
   if (sender_ == nullptr || batch.commands.size() < kPipelinedCommands * clients) return false;
-  return !connection.shares_processor ||
+  if (!connection.shares_processor) return true;
+  return connection.unsent_bytes() <= kLocalSenderBytesMax &&
          now_nanos - batch.started_nanos > options_.local_sender_nanos_min * clients;
 }
 
-void Server::Settle(const OpenBatch& batch, uint64_t now_nanos, uint64_t id,
-                    Connection& connection) {
-  connection.is_in_batch = false;
-  connection.EndBatch();
-  if (connection.session().is_follower && !connection.is_follower) AddFollower(id, connection);
-  if (connection.session().is_asleep && connection.has_peer_closed()) connection.Break("");
-  NoteFailure(batch, now_nanos, connection);
-  if (UsesSender(batch, now_nanos, connection)) {
-    connection.FlushWith(*sender_);
-  } else {
-    connection.Flush();
+void Server::SendReplies(const OpenBatch& batch, uint64_t now_nanos) {
+  together_.clear();
+  for (const uint64_t id : batch.clients) {
+    Connection& connection = *connections_.at(id);
+    connection.EndBatch();
+    if (connection.session().is_follower && !connection.is_follower) AddFollower(id, connection);
+    if (connection.session().is_asleep && connection.has_peer_closed()) connection.Break("");
+    NoteFailure(batch, now_nanos, connection);
+    if (UsesSender(batch, now_nanos, connection)) {
+      connection.FlushWith(*sender_);
+    } else {
+      together_.push_back(&connection);
+    }
   }
+  shared_calls_->Send(together_);
+  for (Connection* const connection : together_) connection->Flush();
+}
+
+void Server::Settle(uint64_t now_nanos, uint64_t id, Connection& connection) {
+  connection.is_in_batch = false;
   CountHeldBytes(connection);
   if (connection.is_done()) return Drop(id, connection);
   // Commands that were received with those of this batch begin to wait now.

@@ -21,6 +21,10 @@ constexpr size_t kOutputBytesKept = 64 << 10;
 // memory is kept for the next replies.
 constexpr size_t kSenderBytesMax = 16 << 10;
 
+constexpr size_t kSharedSendBytesMax = 1 << 30;  // io_uring has 32 bits for a length.
+
+ssize_t ResultOf(ssize_t count) { return count < 0 ? -errno : count; }
+
 }  // namespace
 
 Connection::Connection(int file_descriptor, const ServerOptions& options,
@@ -81,26 +85,45 @@ void Connection::ReadIntoOwnBuffer() {
 
 size_t Connection::ReadInto(char* room, size_t size) {
   size = std::min(size, options_.read_bytes_per_batch);
-  while (true) {
-    const ssize_t count = recv(file_descriptor_, room, size, 0);
-    if (count > 0) {
-      const auto received = static_cast<size_t>(count);
-      statistics_.reads.Add();
-      statistics_.bytes_received.Add(received);
-      // A short read means that the socket is empty. But after a hang-up event, read until recv()
-      // returns 0, because epoll doesn't report the end of the stream again.
-      if (received < size && !peer_may_have_closed_) may_read_ = false;
-      return received;
-    }
-    if (count < 0 && errno == EINTR) continue;
-    may_read_ = false;
-    if (count == 0) {
-      peer_closed_ = true;
-    } else if (errno != EAGAIN && errno != EWOULDBLOCK) {
-      Break("");  // Reset by the client: not worth a line in the log.
-    }
-    return 0;
+  ssize_t result = -EINTR;
+  while (result == -EINTR) result = ResultOf(recv(file_descriptor_, room, size, 0));
+  NoteReceived(result, size);
+  return result > 0 ? static_cast<size_t>(result) : 0;
+}
+
+void Connection::NoteReceived(ssize_t result, size_t room_bytes) {
+  if (result > 0) {
+    const auto received = static_cast<size_t>(result);
+    statistics_.reads.Add();
+    statistics_.bytes_received.Add(received);
+    // A short read means that the socket is empty. But after a hang-up event, read until recv()
+    // returns 0, because epoll doesn't report the end of the stream again.
+    if (received < room_bytes && !peer_may_have_closed_) may_read_ = false;
+    return;
   }
+  if (result == -EINTR) return;
+  may_read_ = false;
+  if (result == 0) {
+    peer_closed_ = true;
+  } else if (result != -EAGAIN) {
+    Break("");  // Reset by the client: not worth a line in the log.
+  }
+}
+
+std::optional<SocketCall> Connection::PlanReceive(std::span<char> room) const {
+  const bool is_simple = end_ == 0 && !peer_may_have_closed_ && !is_finished() &&
+                         room.size() <= options_.read_bytes_per_batch;
+  if (!is_simple || !may_receive()) return std::nullopt;
+  return SocketCall{.file_descriptor = file_descriptor_, .bytes = room};
+}
+
+void Connection::FinishReceive(const SocketCall& call) {
+  NoteReceived(call.result, call.bytes.size());
+  if (call.result <= 0) return;
+  buffer_.assign(call.bytes.begin(), call.bytes.begin() + call.result);
+  end_ = buffer_.size();
+  // If the socket has more, the batch reads that too.
+  has_unparsed_commands_ = !may_read_;
 }
 
 void Connection::TakeFromArena(std::vector<std::string_view>& words) {
@@ -201,24 +224,33 @@ void Connection::TakeUnsent() {
   reply_.bytes.clear();
 }
 
+std::optional<SocketCall> Connection::PlanSend() {
+  if (has_sender_ || !may_write_ || unsent_bytes() == 0) return std::nullopt;
+  const size_t size = std::min(unsent_bytes(), kSharedSendBytesMax);
+  return SocketCall{.file_descriptor = file_descriptor_,
+                    .bytes = {session_.output.data() + sent_, size}};
+}
+
+void Connection::NoteSent(ssize_t result) {
+  if (result >= 0) {
+    const auto sent = static_cast<size_t>(result);
+    sent_ += sent;
+    statistics_.writes.Add();
+    const size_t known = std::min(counted_, sent);
+    counted_ -= known;
+    statistics_.bytes_sent.Add(sent - known);
+  } else if (result != -EINTR) {
+    may_write_ = false;
+    if (result != -EAGAIN) Break("");
+  }
+}
+
 void Connection::Flush() {
   TakeUnsent();
   std::string& output = session_.output;
   while (may_write_ && sent_ < output.size()) {
-    const ssize_t count =
-        send(file_descriptor_, output.data() + sent_, output.size() - sent_, MSG_NOSIGNAL);
-    if (count >= 0) {
-      sent_ += static_cast<size_t>(count);
-      statistics_.writes.Add();
-      const size_t known = std::min(counted_, static_cast<size_t>(count));
-      counted_ -= known;
-      statistics_.bytes_sent.Add(static_cast<uint64_t>(count) - known);
-    } else if (errno == EAGAIN || errno == EWOULDBLOCK) {
-      may_write_ = false;
-    } else if (errno != EINTR) {
-      Break("");
-      return;
-    }
+    NoteSent(ResultOf(
+        send(file_descriptor_, output.data() + sent_, output.size() - sent_, MSG_NOSIGNAL)));
   }
   if (sent_ == output.size()) {
     output.clear();

@@ -22,8 +22,11 @@
 #include "gateway/resp/parser.h"
 #include "gateway/server/options.h"
 #include "gateway/server/reply_sender.h"
+#include "gateway/server/socket_calls.h"
 
 #include <cstdint>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -71,6 +74,14 @@ class Connection {
 
   // As Flush(), but lets the sender do it if there is not much output.
   void FlushWith(ReplySender& sender);
+
+  // For SharedCalls. A plan is the call that ReadCommands() or Flush() would make first, if the
+  // case is a simple one. The connection must not be used between a plan and its result.
+  std::optional<SocketCall> PlanReceive(std::span<char> room) const;
+  void FinishReceive(const SocketCall& call);
+  std::optional<SocketCall> PlanSend();
+
+  void FinishSend(const SocketCall& call) { NoteSent(call.result); }
 
   // True if there is input to read, or if there is input to parse and the client reads its replies.
   // A client that waits for a key, or for the end of CLIENT PAUSE, takes no part in batches.
@@ -128,6 +139,9 @@ class Connection {
 
   // Reads at most `size` bytes into `room`. Returns the number of bytes read.
   size_t ReadInto(char* room, size_t size);
+  // These take the number of bytes, or the negative error number.
+  void NoteReceived(ssize_t result, size_t room_bytes);
+  void NoteSent(ssize_t result);
   // Waits for the sender, and takes back the output that the socket has not accepted.
   void TakeUnsent();
   void TakeInput(backend::Arena& arena);

@@ -35,6 +35,9 @@ struct ServerOptions {
   // long as a send().
   uint64_t local_sender_nanos_min = 16'000;
 
+  // Whether the sockets of a batch share system calls, if the kernel allows that.
+  bool uses_io_uring = true;
+
   // While a client has more unread replies than this, its commands wait in its query buffer.
   size_t output_pause_bytes = 1 << 20;
 

@@ -27,6 +27,7 @@
 #include "gateway/server/options.h"
 #include "gateway/server/peer_links.h"
 #include "gateway/server/recent_changes.h"
+#include "gateway/server/shared_calls.h"
 #include "gateway/server/socket.h"
 #include "gateway/server/transfers.h"
 
@@ -37,6 +38,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -90,6 +92,7 @@ class Server {
   std::unique_ptr<OpenBatch> NewBatch(uint64_t now_nanos);
   void StartBatches();
   bool IsFull(const OpenBatch& batch) const;
+  void ReceiveTogether(std::span<const uint64_t> clients);
   void Collect(uint64_t id, Connection& connection, OpenBatch& batch);
   void Begin(std::unique_ptr<OpenBatch> batch);
   void ReadWaitedKeys(uint64_t now_nanos);
@@ -102,7 +105,8 @@ class Server {
   void DropKilledClients();
   // Whether the sender, and not the event loop, sends the client's replies of this batch.
   bool UsesSender(const OpenBatch& batch, uint64_t now_nanos, const Connection& connection) const;
-  void Settle(const OpenBatch& batch, uint64_t now_nanos, uint64_t id, Connection& connection);
+  void SendReplies(const OpenBatch& batch, uint64_t now_nanos);
+  void Settle(uint64_t now_nanos, uint64_t id, Connection& connection);
   void NoteFailure(const OpenBatch& batch, uint64_t now_nanos, Connection& connection);
   void CountHeldBytes(Connection& connection);
   void LimitHeldBytes();
@@ -146,7 +150,9 @@ class Server {
   const Log log_;
 
   const unsigned processors_ = std::thread::hardware_concurrency();
-  std::unique_ptr<ReplySender> sender_;  // Null if there is only one processor.
+  std::unique_ptr<ReplySender> sender_;      // Null if there is only one processor.
+  std::optional<SharedCalls> shared_calls_;  // Made by Run(), for its thread.
+  std::vector<Connection*> together_;  // For shared_calls_; a member, so that its memory is reused.
   int listener_ = -1;
   int poller_ = -1;
   int waker_ = -1;

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <arpa/inet.h>
 #include <atomic>
+#include <cerrno>
 #include <memory>
 #include <netinet/in.h>
 #include <string>
@@ -109,6 +110,7 @@ class Peer {
   void Send(std::string_view bytes) {
     while (!bytes.empty()) {
       const ssize_t count = send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+      if (count < 0 && errno == EINTR) continue;
       if (count <= 0) return;
       bytes.remove_prefix(static_cast<size_t>(count));
     }
@@ -122,6 +124,7 @@ class Peer {
     size_t received = 0;
     while (received < size) {
       const ssize_t count = recv(socket_, bytes.data() + received, size - received, 0);
+      if (count < 0 && errno == EINTR) continue;
       if (count <= 0) break;
       received += static_cast<size_t>(count);
     }

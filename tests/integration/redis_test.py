@@ -466,7 +466,7 @@ class Process(Case):
         result = self.run_briefly("--help")
         self.assertEqual(result.returncode, 0)
         for flag in ("--workdir", "--addr", "--durability", "--requirepass", "--metrics-addr",
-                     "--memory", "--maxclients", "--insecure", "--log-level"):
+                     "--memory", "--maxclients", "--insecure", "--no-io-uring", "--log-level"):
             self.assertIn(flag, result.stdout)
 
     def test_metrics(self):
