@@ -19,7 +19,7 @@ absl::Status RankCache::Finish(backend::Keyspace& keyspace) {
   const RankIndex index(keyspace, collection_, shape_);
   const bool is_busy = journal_.has_records() || journal_.unstored() >= kFirstChangesMin;
   if (!is_busy || !MayKeepCounts(keyspace, shape_)) return index.Settle();
-  if (journal_.uncounted() >= kCountedTogether) RETURN_IF_ERROR(index.Count());
+  if (journal_.uncounted() >= kCountedTogether) RETURN_IF_ERROR(index.CountJournal());
   if (journal_.unstored() > 0) journal_.Store(keyspace, collection_);
   return absl::OkStatus();
 }

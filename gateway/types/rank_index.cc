@@ -207,7 +207,7 @@ absl::StatusOr<std::vector<uint64_t>> RankIndex::Sum(std::span<const RecordRange
 }
 
 absl::StatusOr<std::vector<uint64_t>> RankIndex::CountBefore(std::span<const Place> places) const {
-  RETURN_IF_ERROR(Count());
+  RETURN_IF_ERROR(CountJournal());
   std::vector<std::string> ends;
   for (const Place& place : places) {
     for (unsigned level = shape_.levels(); level > 0; --level) {
@@ -256,7 +256,7 @@ absl::StatusOr<std::vector<uint64_t>> RankIndex::CountBefore(std::span<const Pla
 }
 
 absl::StatusOr<Place> RankIndex::At(uint64_t rank) const {
-  RETURN_IF_ERROR(Count());
+  RETURN_IF_ERROR(CountJournal());
   std::string key = LevelKey(shape_.levels());
   for (unsigned level = shape_.levels() + 1; level-- > 0;) {
     ASSIGN_OR_RETURN(key, Find(level, key, &rank));

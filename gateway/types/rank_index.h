@@ -112,6 +112,8 @@ class RankIndex {
  private:
   friend class RankCache;
 
+  enum class Counts { kStore, kKeep };
+
   uint64_t BoundariesOn(unsigned level) const;
   // The highest level on which the member is a boundary, even if the index has fewer. 0 if none.
   unsigned TopLevelOf(std::string_view member) const;
@@ -128,10 +130,10 @@ class RankIndex {
   absl::StatusOr<RankLevels> FindSegments(std::span<const std::string> keys) const;
   absl::StatusOr<RankLevels> FindChangedSegments(std::span<const Change> changes) const;
   absl::StatusOr<std::vector<uint64_t>> Sum(std::span<const backend::RecordRange> ranges) const;
-  absl::Status Count() const;
+  absl::Status CountJournal() const;
   absl::Status Settle() const;
   void StoreCounts(RankCache& cache) const;
-  absl::Status UpdateCounts(std::span<const Change> changes, bool stores) const;
+  absl::Status UpdateCounts(std::span<const Change> changes, Counts counts) const;
   absl::Status UpdateLimits(std::span<const Change> changes);
   absl::StatusOr<std::vector<std::string>> FindNextBoundaries(std::span<const std::string> keys,
                                                               const RankLevel& segments) const;

@@ -43,7 +43,7 @@ absl::Status RankIndex::Apply(std::span<const Change> changes) {
     if (cache != nullptr) cache->journal().Add(score, element.member, is_added);
   }
   if (cache == nullptr && shape_.levels() > 0) {
-    RETURN_IF_ERROR(UpdateCounts(changes, /*stores=*/true));
+    RETURN_IF_ERROR(UpdateCounts(changes, Counts::kStore));
   }
   if (cache != nullptr && cache->journal().uncounted() > kUncountedMax) RETURN_IF_ERROR(Settle());
   RETURN_IF_ERROR(UpdateLimits(changes));
@@ -52,11 +52,11 @@ absl::Status RankIndex::Apply(std::span<const Change> changes) {
 }
 
 // Brings the counts up to date for a search: in memory, or else in the records.
-absl::Status RankIndex::Count() const {
+absl::Status RankIndex::CountJournal() const {
   ASSIGN_OR_RETURN(RankCache* const cache, OpenCache());
   if (cache == nullptr || cache->journal().uncounted() == 0) return absl::OkStatus();
   if (!cache->MayKeepCounts(keyspace_, shape_)) return Settle();
-  RETURN_IF_ERROR(UpdateCounts(cache->journal().TakeUncounted(), /*stores=*/false));
+  RETURN_IF_ERROR(UpdateCounts(cache->journal().TakeUncounted(), Counts::kKeep));
   if (!cache->MayKeepCounts(keyspace_, shape_)) StoreCounts(*cache);
   return absl::OkStatus();
 }
@@ -65,7 +65,7 @@ absl::Status RankIndex::Count() const {
 absl::Status RankIndex::Settle() const {
   ASSIGN_OR_RETURN(RankCache* const cache, OpenCache());
   if (cache == nullptr || cache->journal().empty()) return absl::OkStatus();
-  RETURN_IF_ERROR(UpdateCounts(cache->journal().TakeUncounted(), /*stores=*/true));
+  RETURN_IF_ERROR(UpdateCounts(cache->journal().TakeUncounted(), Counts::kStore));
   cache->journal().Clear(keyspace_, collection_);
   return absl::OkStatus();
 }
@@ -100,9 +100,8 @@ absl::StatusOr<RankLevels> RankIndex::FindChangedSegments(std::span<const Change
   return FindSegments(ends);
 }
 
-// If `stores` is true, this also stores the counts that earlier calls have kept. If it is false,
-// all levels must be in memory.
-absl::Status RankIndex::UpdateCounts(std::span<const Change> changes, bool stores) const {
+// kStore also stores the counts that earlier calls have kept. kKeep needs all levels in memory.
+absl::Status RankIndex::UpdateCounts(std::span<const Change> changes, Counts counts) const {
   ASSIGN_OR_RETURN(RankLevels levels, FindChangedSegments(changes));
   std::vector<std::vector<std::string>> added(shape_.levels() + 1);
   std::vector<std::string> removed;
@@ -125,9 +124,9 @@ absl::Status RankIndex::UpdateCounts(std::span<const Change> changes, bool store
   }
   // Begin with the lowest level, because the counts of each level are sums of the level below.
   for (unsigned level = 1; level <= shape_.levels(); ++level) {
-    if (stores) StoreRemovals(levels[level]);
+    if (counts == Counts::kStore) StoreRemovals(levels[level]);
     if (!added[level].empty()) RETURN_IF_ERROR(Split(std::move(added[level]), &levels));
-    if (stores) StoreChanges(levels[level]);
+    if (counts == Counts::kStore) StoreChanges(levels[level]);
   }
   return absl::OkStatus();
 }

@@ -12,6 +12,8 @@ namespace {
 constexpr size_t kJournalBytesMax = 512 << 10;
 constexpr size_t kJournalRecordsMax = 512;
 
+constexpr size_t kKeptCapacityMax = 64 << 10;
+
 constexpr uint64_t kElementsPerChangeMin = 4;  // So a journal is much smaller than its set.
 
 struct JournalEntry {
@@ -60,19 +62,22 @@ void RankJournal::Add(uint64_t score, std::string_view member, bool is_added) {
   char head[kVarintMaxBytes + sizeof(score)];
   char* const end = EncodeVarint(head, 2 * member.size() + (is_added ? 1 : 0));
   StoreFixed(end, score);
-  encoded_.append(head, static_cast<size_t>(end - head) + sizeof(score)).append(member);
-  all_ = {.changes = all_.changes + 1, .bytes = encoded_.size()};
+  const size_t head_bytes = static_cast<size_t>(end - head) + sizeof(score);
+  encoded_.append(head, head_bytes).append(member);
+  ++all_.changes;
+  all_.bytes += head_bytes + member.size();
 }
 
 bool RankJournal::IsFull(uint64_t elements) const {
-  return encoded_.size() > kJournalBytesMax || records_ >= kJournalRecordsMax ||
+  return all_.bytes > kJournalBytesMax || records_ >= kJournalRecordsMax ||
          all_.changes > elements / kElementsPerChangeMin;
 }
 
 void RankJournal::Store(backend::Keyspace& keyspace, const backend::Collection& collection) {
-  keyspace.PutRecord(collection, JournalKey(records_++),
-                     keyspace.Keep(std::string_view(encoded_).substr(stored_.bytes)));
+  keyspace.PutRecord(collection, JournalKey(records_++), keyspace.Keep(After(stored_)));
   stored_ = all_;
+  encoded_.erase(0, encoded_.size() - After(counted_).size());
+  if (encoded_.capacity() > kKeptCapacityMax) encoded_.shrink_to_fit();
 }
 
 void RankJournal::Clear(backend::Keyspace& keyspace, const backend::Collection& collection) {
@@ -85,7 +90,7 @@ void RankJournal::Clear(backend::Keyspace& keyspace, const backend::Collection& 
 
 std::vector<RankIndex::Change> RankJournal::TakeUncounted() {
   std::vector<JournalEntry> entries(uncounted());
-  Decoder decoder(std::string_view(encoded_).substr(counted_.bytes));
+  Decoder decoder(After(counted_));
   for (JournalEntry& entry : entries) DecodeEntry(decoder, &entry);
   counted_ = all_;
 

@@ -59,13 +59,18 @@ class RankJournal {
   size_t bytes() const { return encoded_.capacity(); }
 
  private:
-  // A beginning of `encoded_`.
+  // The first changes of the journal, and their encoded size.
   struct Part {
     size_t changes = 0;
     size_t bytes = 0;
   };
 
-  std::string encoded_;
+  // Returns the changes after `part`.
+  std::string_view After(const Part& part) const {
+    return std::string_view(encoded_).substr(encoded_.size() - (all_.bytes - part.bytes));
+  }
+
+  std::string encoded_;  // The last changes: at least those that are not stored or not counted.
   Part all_;
   Part stored_;
   Part counted_;

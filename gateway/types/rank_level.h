@@ -49,7 +49,7 @@ class RankLevel {
   // Returns the count of the removed segment, or nullopt if there is none with this boundary.
   std::optional<uint64_t> Remove(std::string_view boundary);
 
-  // The number of records that the next two functions would change, at most.
+  // The number of records that StoreRemovals() and StoreChanges() would change, at most.
   size_t unstored() const { return removed_.size() + changed_.size(); }
 
   // Calls `remove` with each stored boundary that was removed. Call this before StoreChanges(),
