@@ -324,7 +324,7 @@ void Server::FeedMonitors(const OpenBatch& batch) {
       connection.Break(fmt::format("it reads the output of MONITOR too slowly: more than {} bytes",
                                    command::kMonitorBytesMax));
     }
-    if (connection.is_in_batch) continue;  // Settle() sends the lines.
+    if (connection.is_in_batch) continue;  // SendReplies() sends the lines.
     connection.Flush();
     CountHeldBytes(connection);
     if (connection.is_done()) Drop(id, connection);

@@ -94,6 +94,7 @@ size_t Connection::ReadInto(char* room, size_t size) {
 void Connection::NoteReceived(ssize_t result, size_t room_bytes) {
   if (result > 0) {
     const auto received = static_cast<size_t>(result);
+    last_received_bytes_ = received;
     statistics_.reads.Add();
     statistics_.bytes_received.Add(received);
     // A short read means that the socket is empty. But after a hang-up event, read until recv()
@@ -112,7 +113,8 @@ void Connection::NoteReceived(ssize_t result, size_t room_bytes) {
 
 std::optional<SocketCall> Connection::PlanReceive(std::span<char> room) const {
   const bool is_simple = end_ == 0 && !peer_may_have_closed_ && !is_finished() &&
-                         room.size() <= options_.read_bytes_per_batch;
+                         room.size() <= options_.read_bytes_per_batch &&
+                         last_received_bytes_ < room.size();
   if (!is_simple || !may_receive()) return std::nullopt;
   return SocketCall{.file_descriptor = file_descriptor_, .bytes = room};
 }

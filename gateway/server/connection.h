@@ -4,7 +4,8 @@
 // copied to the connection's own buffer, so an idle connection holds no memory for input. A large
 // unfinished command keeps growing in that buffer and is parsed there, so each byte is copied a
 // bounded number of times however the network splits the stream. If batches may overlap,
-// TakeFromArena() copies all input.
+// TakeFromArena() copies all input. Short input that SharedCalls has read is in the own buffer,
+// too.
 //
 // Many clients send a whole pipeline before they read the first reply. So the server keeps reading
 // from a client that doesn't read its replies. The client's commands wait in its buffer until it
@@ -164,7 +165,8 @@ class Connection {
   size_t end_ = 0;
   std::span<char> input_;
   bool input_is_own_ = false;
-  size_t parsed_ = 0;  // Bytes of input_ that are already parsed.
+  size_t parsed_ = 0;               // Bytes of input_ that are already parsed.
+  size_t last_received_bytes_ = 0;  // The next input is probably as long.
 
   size_t sent_ = 0;          // Bytes of session_.output that are sent.
   size_t counted_ = 0;       // Unsent bytes that the statistics already have.

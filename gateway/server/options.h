@@ -31,8 +31,8 @@ struct ServerOptions {
   size_t batch_reply_bytes_max = 64 << 20;
 
   // On two processors, the thread that sends replies takes turns with the clients on this machine.
-  // It is used for them only if a client's commands take longer than this: about three times as
-  // long as a send().
+  // It is used for them only if the replies are short, and a client's commands take longer than
+  // this: about three times as long as a send().
   uint64_t local_sender_nanos_min = 16'000;
 
   // Whether the sockets of a batch share system calls, if the kernel allows that.

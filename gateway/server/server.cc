@@ -105,7 +105,7 @@ void Server::Wake() {
 
 absl::Status Server::Run() {
   loop_thread_ = std::this_thread::get_id();
-  shared_calls_.emplace(options_.uses_io_uring);
+  shared_calls_.emplace(options_);
   while (!is_stopping_.load()) {
     RETURN_IF_ERROR(Poll(PollTimeoutMs()));
     FinishBatches();

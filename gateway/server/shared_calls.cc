@@ -4,8 +4,8 @@
 
 namespace nokv::server {
 
-SharedCalls::SharedCalls(bool is_wanted)
-    : socket_calls_(is_wanted ? SocketCalls::Create() : nullptr),
+SharedCalls::SharedCalls(const ServerOptions& options)
+    : socket_calls_(options.uses_io_uring ? SocketCalls::Create() : nullptr),
       rooms_(is_available() ? kConnectionsMax * kRoomBytes : 0) {}
 
 void SharedCalls::Receive(std::span<Connection* const> connections) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "gateway/server/connection.h"
+#include "gateway/server/options.h"
 #include "gateway/server/socket_calls.h"
 
 #include <cstddef>
@@ -20,10 +21,10 @@ class SharedCalls {
  public:
   static constexpr size_t kConnectionsMax = SocketCalls::kCallsMax;
 
-  explicit SharedCalls(bool is_wanted);
+  explicit SharedCalls(const ServerOptions& options);
 
   // False if each connection makes its own calls.
-  bool is_available() const { return socket_calls_ != nullptr; }
+  bool is_available() const { return socket_calls_ != nullptr && socket_calls_->is_usable(); }
 
   // Call this before Connection::ReadCommands(). Reads from up to kConnectionsMax connections.
   void Receive(std::span<Connection* const> connections);

@@ -57,7 +57,8 @@ struct Pair {
 };
 
 struct Pairs {
-  explicit Pairs(size_t count) : calls(GENERATE(true, false)) {
+  explicit Pairs(size_t count) : options{.uses_io_uring = GENERATE(true, false)}, calls(options) {
+    if (options.uses_io_uring && !calls.is_available()) WARN("this system forbids io_uring");
     for (size_t i = 0; i < count; ++i) {
       connections.push_back(all.emplace_back(options, host.statistics).connection.get());
     }

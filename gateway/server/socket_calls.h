@@ -6,9 +6,10 @@
 // No call waits, and none is in progress when a function returns. So callers may close a socket or
 // free a buffer at any time, as after an ordinary call.
 //
-// Thread-safety: none. Some time after an object is destroyed, the kernel interrupts the threads
-// that have made or used it once, as with a signal. So a call that waits with a timeout may return
-// EINTR.
+// After an object is destroyed, the kernel interrupts each thread that has made or used it, as with
+// a signal. So a later call that waits with a timeout may return EINTR.
+//
+// Thread-safety: none.
 #pragma once
 
 #include <cerrno>
@@ -40,6 +41,9 @@ class SocketCalls {
 
   SocketCalls(const SocketCalls&) = delete;
   SocketCalls& operator=(const SocketCalls&) = delete;
+
+  // False after the kernel has refused a whole request.
+  bool is_usable() const { return ring_ != nullptr; }
 
   // Each of these makes up to kCallsMax calls. A call that is not made keeps its result. That
   // happens if the kernel refuses the whole request, and then also to all later ones.
