@@ -53,6 +53,7 @@ class Client {
         stream_(streams.threads[number]),
         interval_nanos_(streams.interval_nanos),
         start_delay_nanos_(interval_nanos_ * number / streams.threads.size()),
+        nanos_max_(streams.nanos_max == 0 ? UINT64_MAX : streams.nanos_max),
         ticks_max_(streams.nanos_max == 0 ? UINT64_MAX : TicksIn(streams.nanos_max)),
         keys_together_(streams.keys_together),
         value_size_(value_size),
@@ -65,8 +66,10 @@ class Client {
     const bool from_counter = MachineTickRate().from_counter;
     start_ticks_ = Ticks(from_counter);
     if (keys_together_ > 1) return ReadTogether(from_counter);
-    uint64_t due_nanos = MonotonicNanos() + start_delay_nanos_;
+    const uint64_t start_nanos = MonotonicNanos();
+    uint64_t due_nanos = start_nanos + start_delay_nanos_;
     for (const Operation& operation : stream_) {
+      if (due_nanos - start_nanos > nanos_max_) break;
       const uint64_t late_nanos = interval_nanos_ > 0 ? WaitUntil(due_nanos) : 0;
       due_nanos += interval_nanos_;
       const uint64_t before = Ticks(from_counter);
@@ -91,9 +94,15 @@ class Client {
 
   const absl::Status& error() const { return error_; }
 
-  void AddLeftInserts(std::vector<Operation>* inserts) const {
-    for (const Operation& operation : std::span(stream_).subspan(latency_ticks_.count())) {
-      if (operation.kind == OperationKind::kInsert) inserts->push_back(operation);
+  // Raises `inserted_end`, and adds all inserts that were left out to `gaps`.
+  void NoteInserts(ClientsResult* result) const {
+    for (size_t i = 0; i < stream_.size(); ++i) {
+      if (stream_[i].kind != OperationKind::kInsert) continue;
+      if (i < latency_ticks_.count()) {
+        result->inserted_end = std::max(result->inserted_end, uint64_t{stream_[i].record} + 1);
+      } else {
+        result->gaps.push_back(stream_[i]);
+      }
     }
   }
 
@@ -203,6 +212,7 @@ class Client {
   const std::vector<Operation>& stream_;
   const uint64_t interval_nanos_;
   const uint64_t start_delay_nanos_;  // So that the threads take turns.
+  const uint64_t nanos_max_;
   const uint64_t ticks_max_;
   const size_t keys_together_;
   const uint32_t value_size_;
@@ -245,10 +255,12 @@ ClientsResult RunClients(Engine& engine, const Streams& streams, uint32_t value_
     end = std::max(end, client->end_ticks());
     result.latency_ticks.Merge(client->latency_ticks());
     result.user_bytes_written += client->user_bytes_written();
-    client->AddLeftInserts(&result.left_inserts);
+    client->NoteInserts(&result);
     if (client->error().ok()) continue;
     if (++result.errors == 1) result.first_error = client->error();
   }
+  std::erase_if(result.gaps,
+                [&](const Operation& gap) { return gap.record >= result.inserted_end; });
   result.seconds = static_cast<double>(end - start) * nanos_per_tick * 1e-9;
   result.operations = result.latency_ticks.count();
   return result;

@@ -24,8 +24,9 @@ struct ClientsResult {
   uint64_t operations = 0;
   uint64_t user_bytes_written = 0;  // Size of the written keys and values.
   Histogram latency_ticks;
-  // Inserts that were left out because of Streams::nanos_max. Later workloads need their records.
-  std::vector<Operation> left_inserts;
+  uint64_t inserted_end = 0;  // Above the highest inserted record. 0 if there is none.
+  // Inserts below that which were left out because of Streams::nanos_max.
+  std::vector<Operation> gaps;
   uint64_t errors = 0;
   absl::Status first_error;
 };

@@ -10,13 +10,15 @@
 namespace nokv::bench {
 namespace {
 
-constexpr uint64_t kTimePerWarmup = 4;  // With --seconds, a warm-up ends after this part of them.
-
-// Returns the first error of the clients. If they had none, inserts the records that they had no
-// time for.
-absl::Status Complete(Engine& engine, const ClientsResult& result, const Settings& settings) {
-  if (!result.first_error.ok() || result.left_inserts.empty()) return result.first_error;
-  const Streams inserts{.threads = {result.left_inserts}};
+// If the time ran out, some threads have inserted more than others. Later workloads need records
+// without gaps in their numbers. Returns the first error, also that of the clients.
+absl::Status FillGaps(Engine& engine, const ClientsResult& result, const Settings& settings) {
+  if (!result.first_error.ok() || result.gaps.empty()) return result.first_error;
+  Streams inserts;
+  inserts.threads.resize(settings.threads);
+  for (size_t i = 0; i < result.gaps.size(); ++i) {
+    inserts.threads[i % settings.threads].push_back(result.gaps[i]);
+  }
   return RunClients(engine, inserts, settings.value_size, settings.seed).first_error;
 }
 
@@ -66,10 +68,11 @@ absl::StatusOr<Measurement> MeasureStreams(Engine& engine, const Streams& stream
   ASSIGN_OR_RETURN(measurement.space_bytes, AllocatedBytes(directory));
   measurement.peak_rss_bytes = PeakResidentBytes();
   measurement.errors = result.errors;
-  measurement.records = streams.records_after;
+  measurement.operations = result.operations;
+  measurement.records = std::max(streams.records_before, result.inserted_end);
   measurement.value_size = settings.value_size;
   measurement.others_processors = std::max(others_seconds, 0.0) / elapsed_seconds;
-  *client_error = Complete(engine, result, settings);
+  *client_error = FillGaps(engine, result, settings);
   return measurement;
 }
 
@@ -110,10 +113,10 @@ absl::Status RunEngine(const Settings& settings, const RunListener& listener) {
                              .seed = ++seed};
     if (warmup_operations > 0) {
       Streams warmup = MakeStreams(options);
-      warmup.nanos_max = nanos_max / kTimePerWarmup;
+      warmup.nanos_max = nanos_max / 4;
       const ClientsResult result = RunClients(*engine, warmup, settings.value_size, seed);
-      RETURN_IF_ERROR(Complete(*engine, result, settings));
-      options.records = warmup.records_after;
+      RETURN_IF_ERROR(FillGaps(*engine, result, settings));
+      options.records = std::max(options.records, result.inserted_end);
     }
     options.operations = operations;
     options.seed = ++seed;
@@ -127,7 +130,7 @@ absl::Status RunEngine(const Settings& settings, const RunListener& listener) {
                      MeasureStreams(*engine, streams, settings, name, &client_error));
     listener.measured(measurement);
     RETURN_IF_ERROR(client_error);
-    records = streams.records_after;
+    records = measurement.records;
   }
   return absl::OkStatus();
 }

@@ -44,6 +44,9 @@ class Benchmark {
     fmt::print("{} records of {} B, {} operations, {} threads, durability {}, memory {} MiB\n",
                settings_.records, settings_.value_size, settings_.operations, settings_.threads,
                NameOf(settings_.durability), settings_.memory_bytes >> 20);
+    if (settings_.seconds != 0) {
+      fmt::print("at most {} s for each workload after the load\n", settings_.seconds);
+    }
     if (memory_limit_ != nullptr) {
       fmt::print("at most {} MiB for a process and its page cache\n",
                  settings_.memory_limit_bytes >> 20);

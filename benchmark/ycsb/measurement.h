@@ -14,6 +14,7 @@ struct Measurement {
   int run = 0;
   uint32_t threads = 0;
   std::string durability;
+  uint64_t operations = 0;  // Fewer than were asked for, if the time ran out.
   double ops_per_s = 0;
   double p50_us = 0;
   double p95_us = 0;

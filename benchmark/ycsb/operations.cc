@@ -139,6 +139,7 @@ Streams MakeStreams(const StreamOptions& options) {
     FormatKey(record, operation.key_bytes);
     streams.threads[thread].push_back(operation);
   }
+  streams.records_before = options.records;
   streams.records_after = next_record;
   return streams;
 }

@@ -126,6 +126,7 @@ nlohmann::ordered_json ToJson(const Measurement& m) {
           {"space_bytes", m.space_bytes},
           {"peak_rss_bytes", m.peak_rss_bytes},
           {"errors", m.errors},
+          {"operations", m.operations},
           {"records", m.records},
           {"value_size", m.value_size}};
 }
@@ -149,6 +150,7 @@ Measurement MeasurementFromJson(const nlohmann::json& json) {
   m.space_bytes = json.at("space_bytes").get<uint64_t>();
   m.peak_rss_bytes = json.at("peak_rss_bytes").get<uint64_t>();
   m.errors = json.at("errors").get<uint64_t>();
+  m.operations = json.at("operations").get<uint64_t>();
   m.records = json.at("records").get<uint64_t>();
   m.value_size = json.at("value_size").get<uint32_t>();
   return m;

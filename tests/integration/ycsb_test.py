@@ -58,10 +58,15 @@ class CommandLine(unittest.TestCase):
 
     def test_a_workload_that_runs_out_of_time_leaves_no_record_missing(self):
         # Without the limit, U would take a day. E is cut too, and C reads all that E inserts.
+        file = os.path.join(self.root, "cut.json")
         self.ycsb("--engines", "nokv", "--workloads", "U,E,C", "--records", "100", "--runs", "1",
-                  "--update-rate", "10", "--updates", "1000000", "--scans", "1000000",
-                  "--operations", "10000", "--warmup", "0", "--value-size", "8", "--threads", "1",
-                  "--seconds", "1", "--dir", self.data)
+                  "--update-rate", "10", "--updates", "1000000", "--scans", "2000000",
+                  "--operations", "100000", "--warmup", "0", "--value-size", "8", "--threads", "4",
+                  "--seconds", "1", "--dir", self.data, "--json", file)
+        with open(file, encoding="utf-8") as results:
+            _, updates, scans, reads = json.load(results)
+        self.assertLessEqual(updates["operations"], 11)
+        self.assertEqual(reads["records"], scans["records"])
 
     def test_an_empty_name_is_refused_and_nothing_is_run(self):
         for flag in ["--dir", "--json"]:
