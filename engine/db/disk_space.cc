@@ -10,6 +10,7 @@ namespace nokv {
 namespace {
 
 constexpr uint64_t kSegmentBytesMin = 64 << 10;
+constexpr uint64_t kSegmentsAimedAt = 1024;
 constexpr uint64_t kLogDistanceMin = 32 << 20;
 
 }  // namespace
@@ -22,12 +23,17 @@ DiskSpace::DiskSpace(const Options& options, vfs::FileSystem& files, Clock& cloc
       reserve_path_(vfs::JoinPath(options.directory, kReserveFileName)) {}
 
 // Segments have 1/64 of the size of the data, so that the active and the spare segment use a small
-// part of the disk.
+// part of the disk. Their pages are dirty before they are used. With little memory, the system
+// would write these pages to the disk in vain. So segments have at most an eighth of the memory
+// budget, unless there would be too many of them.
 uint64_t DiskSpace::NextSegmentBytes() const {
   const uint64_t max = options_.segment_bytes_max;
   const uint64_t min = std::max(kSegmentBytesMin, max / 16);
   if (is_full()) return std::min<uint64_t>(min, 1 << 20);
-  return std::clamp(std::bit_floor(live_bytes_.load() / 64 + 1), min, max);
+  const uint64_t live = live_bytes_.load();
+  const uint64_t by_memory =
+      options_.groups ? max : std::max(options_.memory_bytes / 8, live / kSegmentsAimedAt);
+  return std::clamp(std::bit_floor(std::min(live / 64 + 1, by_memory)), min, max);
 }
 
 uint64_t DiskSpace::LogDistanceMax() const {

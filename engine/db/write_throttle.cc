@@ -46,7 +46,7 @@ void WriteThrottle::Update(const lsm::Version& version,
       .immutable_memtables = memtable_sets.empty() ? 0 : memtable_sets.size() - 1,
       .immutable_memtables_max = 4,
       .level0_tables = Level0Tables(version),
-      .level0_tables_slow = 12,
+      .level0_tables_slow = 20,
       // Count the active segment and the spare with their full size.
       .disk_bytes = version.segment_bytes() + values.unflushed_bytes + tables +
                     2 * space_.NextSegmentBytes() + options_.reserve_bytes,
