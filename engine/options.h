@@ -72,9 +72,9 @@ struct Options {
 
   Durability durability = Durability::kProcess;
 
-  // Memory budget. Memtables get a quarter, the index of value positions at most a seventh, and
-  // the cache of table blocks the rest. The mapped log is not counted, because its pages belong to
-  // the page cache.
+  // Memory budget. Memtables get a quarter, the index of value positions a seventh (with many large
+  // values up to half), and the cache of table blocks the rest. The mapped log is not counted,
+  // because its pages belong to the page cache.
   uint64_t memory_bytes = 512ull << 20;
 
   // Lets several databases share memory: see engine/shared_memory.h.

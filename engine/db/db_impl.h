@@ -245,6 +245,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // Asks the system to read the value from disk if `read_ahead_` says so. The read that follows
   // then waits less. `is_only_one`: the caller needs no other values.
   void StartRead(const FoundVersion& version, bool is_only_one);
+  void StartRead(const PointTable::Place& place, bool is_only_one);
   // Looks up the first few keys together. Returns how many, at least one.
   absl::StatusOr<size_t> LookUpSome(const CurrentState::Reading& reading, uint16_t family,
                                     std::span<Lookup> lookups,
@@ -255,15 +256,24 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // The state and bound for reading several keys. `snapshot` may be null.
   CurrentState::Reading ReadingOf(const Snapshot* snapshot) const;
 
-  // Looks up a key in the point table. Returns true if the key is there, even if it has expired.
-  // `found` is as for Find().
+  // Looks up a key in the point table, unless values come from the disk. Returns true if the key is
+  // there, even if it has expired. `found` is as for Find().
   bool FindPoint(const ReadState& state, const PointTable::Wanted& wanted, FoundValue* found);
-  // Adds a key to the point table. Does nothing unless its value was found through a table and is
-  // mapped into memory.
+  // The two halves of FindPoint().
+  bool FindPlace(const ReadState& state, const PointTable::Wanted& wanted,
+                 PointTable::Place* place) const;
+  bool ReadPlace(const PointTable::Wanted& wanted, PointTable::Place& place, FoundValue* found);
+  // Like FindPlace(), but only while values come from the disk. Copy the record before it is read.
+  bool FindPlaceOnDisk(const ReadState& state, const PointTable::Wanted& wanted,
+                       PointTable::Place* place) const;
+  // Adds a key to the point table. Does nothing unless its value was found through a table and its
+  // file is mapped into memory.
   void RememberPoint(const ReadState& state, const PointTable::Wanted& wanted,
                      const FoundVersion& version, const FoundValue& found);
   PointTable::Wanted PointOf(uint16_t family, std::string_view key, uint64_t key_hash,
                              Sequence bound) const;
+  // Adapts the limit of the point table to the data. Returns false if the table is far larger.
+  bool LimitPoints(const lsm::Version& version);
   // Replaces the point table by an empty one, whose size fits the number of keys.
   void RenewPoints();
   void MakeRoomForPoints() override;
@@ -321,8 +331,8 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // Call after a change of groups that may make segments unnecessary.
   void WakeCollection();
 
-  // Counts the memtables and the point table against the shared memory budget, so that the shared
-  // block cache shrinks accordingly.
+  // Makes the block cache shrink by the memory that others take from it: the point table beyond its
+  // usual size, or with shared memory all of it and the memtables.
   void ChargeMemory();
 
   // --- upkeep.cc, checkpoint.cc

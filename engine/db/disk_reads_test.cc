@@ -9,7 +9,9 @@
 #include <catch2/catch.hpp>
 
 #include <algorithm>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,9 +23,9 @@ constexpr size_t kValueBytes = 9'000;  // Each value has a page of its own, so i
 
 std::string Key(int i) { return fmt::format("key{:06}", i); }
 
-std::string Value(int i) {
+std::string Value(int i, size_t bytes = kValueBytes) {
   std::string value = fmt::format("value {} ", i);
-  value.resize(kValueBytes, 'v');
+  value.resize(bytes, 'v');
   return value;
 }
 
@@ -57,7 +59,101 @@ struct ColdBench {
   }
 };
 
+// A database with so many values that their table entries exceed the block cache, and their places
+// a seventh of the memory budget.
+struct CrowdedBench {
+  static constexpr int kManyKeys = 30'000;
+  static constexpr uint64_t kMemoryBytes = 1 << 20;
+
+  static std::string LongKey(int i) { return fmt::format("{:06}{:040}", i * 7919 % kManyKeys, i); }
+
+  static std::string ValueOf(int i) { return Value(i, 300 + static_cast<size_t>(i) % 200); }
+
+  CrowdedBench() {
+    Open();
+    for (int i = 0; i < kManyKeys; ++i) {
+      REQUIRE_OK(db->Set(LongKey(i), ValueOf(i)));
+      if (i % 100 == 0) executor.RunUntilIdle();
+    }
+    REQUIRE_OK(db->Flush());
+    executor.RunUntilIdle();
+  }
+
+  void Open() {
+    db.reset();
+    Options options;
+    options.directory = "/db";
+    options.memory_bytes = kMemoryBytes;
+    options.segment_bytes_max = 1 << 20;
+    options.reserve_bytes = 0;
+    options.environment = {&disk, &clock, &executor};
+    auto opened = DB::Open(options);
+    REQUIRE_OK(opened.status());
+    db = *std::move(opened);
+  }
+
+  // Empties the page cache, and lets the database notice that.
+  void MakeCold() {
+    disk.DropPageCache();
+    for (int i = 0; i < 400; ++i) REQUIRE_OK(db->Get(LongKey(70 * i + 1)).status());
+    disk.DropPageCache();
+  }
+
+  // Reads 1,000 keys in calls of `together`. Returns how many were found through the point table.
+  uint64_t ReadSome(size_t together, const std::function<std::optional<std::string>(int)>& value) {
+    MakeCold();
+    const uint64_t before = db->GetStats().point_reads;
+    for (int i = 0; i < kManyKeys;) {
+      const int first = i;
+      std::vector<std::string> keys;
+      for (; keys.size() < together; i += 30) keys.push_back(LongKey(i));
+      if (together == 1) {
+        REQUIRE(*db->Get(keys[0]) == value(first));
+        continue;
+      }
+      const auto found = db->MultiGet({}, std::vector<std::string_view>(keys.begin(), keys.end()));
+      REQUIRE_OK(found.status());
+      for (size_t k = 0; k < together; ++k) {
+        REQUIRE((*found)[k] == value(first + 30 * static_cast<int>(k)));
+      }
+    }
+    REQUIRE(disk.disk_reads().faults < 50);  // After a restart, the footers of segments are read.
+    return db->GetStats().point_reads - before;
+  }
+
+  vfs::MemFileSystem disk;
+  ManualClock clock;
+  ManualExecutor executor;
+  std::unique_ptr<DB> db;
+};
+
 }  // namespace
+
+TEST_CASE("values on the disk are read without their table blocks", "[read][disk]") {
+  CrowdedBench bench;
+  const size_t together = GENERATE(1, 10);
+  const auto first_value = [](int i) { return std::optional(CrowdedBench::ValueOf(i)); };
+  REQUIRE(bench.ReadSome(together, first_value) >= 900);
+  SECTION("after a restart, from the second read on") {
+    bench.Open();
+    REQUIRE(bench.ReadSome(together, first_value) < 100);
+    REQUIRE(bench.ReadSome(together, first_value) >= 900);
+  }
+  SECTION("never with an older value") {
+    const auto later_value = [](int i) -> std::optional<std::string> {
+      if (i % 90 == 0) return std::nullopt;
+      return Value(-i, i % 90 == 30 ? 400 : 3000);  // A slot can't tell the larger size.
+    };
+    for (int i = 0; i < CrowdedBench::kManyKeys; i += 30) {
+      const std::string key = CrowdedBench::LongKey(i);
+      REQUIRE_OK(later_value(i) ? bench.db->Set(key, *later_value(i)) : bench.db->Delete(key));
+    }
+    REQUIRE(bench.ReadSome(together, later_value) >= 300);
+    REQUIRE_OK(bench.db->Flush());
+    bench.executor.RunUntilIdle();
+    REQUIRE(bench.ReadSome(together, later_value) >= 300);
+  }
+}
 
 TEST_CASE("a scan starts to read the next values before it needs them", "[read][disk]") {
   ColdBench bench(GENERATE(true, false));

@@ -89,8 +89,11 @@ absl::Status DBImpl::InstallEdit(const lsm::VersionEdit& edit, const MemtableSet
   const bool is_load = load != 0 && !Injected(Fault::kPointsKeptAfterLoad);
   if (is_load) StopPoints();
   load == 0 ? state_.Install(after, flushed) : state_.InstallLoad(after, load);
+  const bool do_points_fit = LimitPoints(*after);
   // A new column family may get the number of a dropped one.
-  if (is_load || !edit.dropped_families.empty() || points_->wants_numbers()) RenewPoints();
+  if (is_load || !edit.dropped_families.empty() || points_->wants_numbers() || !do_points_fit) {
+    RenewPoints();
+  }
   if (points_->wants_room()) EnlargePoints();
   MovePoints(*before, *after, moved);
   points_->ForgetUnused(*after);

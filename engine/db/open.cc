@@ -10,6 +10,7 @@
 #include "engine/db/environment.h"
 #include "engine/db/groups_impl.h"
 #include "engine/db/new_database.h"
+#include "engine/db/point_budget.h"
 #include "engine/db/recovery.h"
 
 #include <utility>
@@ -62,7 +63,7 @@ DBImpl::DBImpl(const Options& options)
       throttle_(options_, space_),
       state_(*this, throttle_),
       failures_(options_.directory, state_),
-      points_(std::make_unique<PointTable>(PointTable::BytesFor(options.memory_bytes))),
+      points_(std::make_unique<PointTable>(UsualPointBytes(options.memory_bytes))),
       buffer_({.options = options_,
                .clock = clock_,
                .executor = executor_,
@@ -103,7 +104,9 @@ void DBImpl::TakeOver(RecoveredState& recovered) {
   database_id_ = recovered.database_id;
   has_groups_ = recovered.has_groups;
   state_.Start(recovered.version, recovered.memtable_sets, recovered.last_sequence);
+  LimitPoints(*recovered.version);
   RenewPoints();
+  ChargeMemory();
 }
 
 absl::Status DBImpl::StartWriting(RecoveredState recovered, RecoveryReport* report) {

@@ -2,6 +2,7 @@
 // enlarge it, or change its positions.
 #include "engine/base/memory_reads.h"
 #include "engine/db/db_impl.h"
+#include "engine/db/point_budget.h"
 
 #include <algorithm>
 #include <utility>
@@ -20,22 +21,18 @@ PointTable::Wanted DBImpl::PointOf(uint16_t family, std::string_view key, uint64
 // Doesn't use the point table in these cases:
 // - `state` is no longer the current one. It may lack a memtable in which a range with the key is
 //   deleted.
-// - Values come from the disk (read_ahead.h).
 // - Options::paranoid_reads is set, or the thread's MemoryReads object forbids reads from the log.
-bool DBImpl::FindPoint(const ReadState& state, const PointTable::Wanted& wanted,
-                       FoundValue* found) {
-  if (&state != state_.read_state() || options_.paranoid_reads || read_ahead_.is_active() ||
-      !MemoryReads::AllowsLogValue()) {
+bool DBImpl::FindPlace(const ReadState& state, const PointTable::Wanted& wanted,
+                       PointTable::Place* place) const {
+  if (&state != state_.read_state() || options_.paranoid_reads || !MemoryReads::AllowsLogValue()) {
     return false;
   }
-  PointTable::Place place;
-  if (!points_->Find(state, wanted, &place)) return false;
   // If the value has moved meanwhile, `state` doesn't keep the new file open.
-  if (&state != state_.read_state()) return false;
-  if (read_ahead_.TakeQuestion() && place.StartRead()) {
-    read_ahead_.Note(/*was_on_disk=*/true);
-    return false;
-  }
+  return points_->Find(state, wanted, place) && &state == state_.read_state();
+}
+
+bool DBImpl::ReadPlace(const PointTable::Wanted& wanted, PointTable::Place& place,
+                       FoundValue* found) {
   log::Record record;
   if (!place.Read(wanted, &record)) return false;
   read_ahead_.Count(record.length);
@@ -47,27 +44,51 @@ bool DBImpl::FindPoint(const ReadState& state, const PointTable::Wanted& wanted,
   return true;
 }
 
+bool DBImpl::FindPoint(const ReadState& state, const PointTable::Wanted& wanted,
+                       FoundValue* found) {
+  PointTable::Place place;
+  if (read_ahead_.is_active() || !FindPlace(state, wanted, &place)) return false;
+  if (read_ahead_.TakeQuestion() && place.StartRead()) {
+    read_ahead_.Note(/*was_on_disk=*/true);
+    return false;
+  }
+  return ReadPlace(wanted, place, found);
+}
+
+// A record of unknown size would need two reads. Such records are large, so the tables have few
+// entries, which are mostly in memory.
+bool DBImpl::FindPlaceOnDisk(const ReadState& state, const PointTable::Wanted& wanted,
+                             PointTable::Place* place) const {
+  return read_ahead_.is_active() && FindPlace(state, wanted, place) && place->has_size();
+}
+
 // Only tries to get the lock and never waits for it. If the lock is taken, the next read of the key
 // tries again.
 void DBImpl::RememberPoint(const ReadState& state, const PointTable::Wanted& wanted,
                            const FoundVersion& version, const FoundValue& found) {
   if (version.reader == nullptr || version.entry.kind != table::EntryKind::kHandle) return;
-  const std::string_view mapped = version.reader->mapped();
-  const char* const value = found.value.data();
-  if (value < mapped.data() || value >= mapped.data() + mapped.size()) return;  // Copied, or empty.
-  if (ForkCount() != forks_) return;  // Another thread may have held a lock during the fork.
-  const uint32_t segment = version.entry.handle.segment;
-  const auto space = state.version().segments().find(segment);
+  if (found.value.empty() || version.reader->mapped().empty()) return;  // Not read, or not mapped.
+  const auto [segment, ordinal, record_bytes] = version.entry.handle;
   const uint64_t header_bytes = log::kRecordHeaderBytes + (found.expiry_ms != 0 ? 8 : 0);
-  const uint64_t offset =
-      static_cast<uint64_t>(value - mapped.data()) - wanted.key.size() - header_bytes;
+  if (header_bytes + wanted.key.size() + found.value.size() != record_bytes) return;  // Compressed.
+  if (ForkCount() != forks_) return;  // Another thread may have held a lock during the fork.
+  const auto space = state.version().segments().find(segment);
+  const uint64_t offset = version.reader->OffsetOf(ordinal);
   if (!buffer_.mutex().TryLock()) return;
   if (&state == state_.read_state()) {
     points_->Remember(wanted.hash, wanted.bound,
-                      {.segment = segment, .reader = space->second.reader}, offset,
-                      version.entry.handle.record_bytes);
+                      {.segment = segment, .reader = space->second.reader}, offset, record_bytes);
   }
   buffer_.mutex().Unlock();
+}
+
+// Values of groups have no places. With shared memory, the cache doesn't belong to this database.
+bool DBImpl::LimitPoints(const lsm::Version& version) {
+  if (has_groups_ || options_.shared_memory != nullptr) return true;
+  PointDemand demand{.table_entries = version.entries()};
+  for (const auto& [number, space] : version.segments()) demand.large_values += space.live_values;
+  points_->SetBytesMax(PointBytesFor(options_.memory_bytes, demand));
+  return points_->size_bytes() <= PointBytesTolerated(options_.memory_bytes, demand);
 }
 
 // The new table is empty, with room for twice the present number of keys.

@@ -17,7 +17,7 @@ namespace {
 constexpr size_t kSlotsPerBucket = 7;
 constexpr size_t kBucketsMin = 16;
 constexpr size_t kFirstBuckets = 16'384;  // 1 MiB, for 50,000 keys.
-constexpr size_t kGrowthMax = 256;        // From the first buckets to the last.
+constexpr size_t kGrowthMax = 64;         // From the first buckets to the first limit.
 constexpr size_t kBucketsPerPart = 128;
 
 // The bits of a slot: part of the key's hash | number of the file | offset / 8 | size | 1 if the
@@ -67,9 +67,8 @@ class PointTable::Buckets {
 
   static_assert(sizeof(Bucket) == 64 && std::atomic<uint64_t>::is_always_lock_free);
 
-  Buckets(std::unique_ptr<ZeroedMemory> memory, size_t count, size_t count_min, size_t count_max)
-      : can_grow(count < count_max),
-        low_bits_(std::countr_zero(count_min)),
+  Buckets(std::unique_ptr<ZeroedMemory> memory, size_t count, size_t count_min)
+      : low_bits_(std::countr_zero(count_min)),
         memory_(std::move(memory)),
         first_(static_cast<Bucket*>(memory_->data())),
         mask_(count - 1) {}
@@ -90,10 +89,9 @@ class PointTable::Buckets {
   // Returns what is known of the hash of the key in a slot of bucket `i`: enough for Of().
   uint64_t HashAt(size_t i, uint64_t content) const { return (content & kTagMask) | LowBits(i); }
 
-  // With two slots for each key, few buckets are full. True if the table has fewer and may grow.
-  bool is_crowded() const { return can_grow && 2 * used > count() * kSlotsPerBucket; }
+  // With two slots for each key, few buckets are full. True if the table has fewer.
+  bool is_crowded() const { return 2 * used > count() * kSlotsPerBucket; }
 
-  const bool can_grow;
   Sequence begin = 0;  // Readers with a lower bound must not use the table.
 
  private:
@@ -112,6 +110,10 @@ class PointTable::Buckets {
 };
 
 namespace {
+
+size_t BucketsIn(uint64_t bytes) {
+  return std::bit_floor(bytes / sizeof(PointTable::Buckets::Bucket));
+}
 
 // Returns a bit for each slot of the bucket for which `matches` is true. Which slot that is can't
 // be predicted, so this has no branches.
@@ -165,17 +167,24 @@ bool IsInDeletedRange(const ReadState& state, const PointTable::Wanted& wanted) 
 void PointTable::DeleteBuckets::operator()(Buckets* buckets) const { delete buckets; }
 
 PointTable::PointTable(uint64_t bytes_max)
-    : buckets_max_(std::bit_floor(bytes_max / sizeof(Buckets::Bucket))) {}
+    : buckets_max_(BucketsIn(bytes_max)),
+      first_buckets_(std::min(BucketsIn(bytes_max),
+                              std::max(kFirstBuckets, BucketsIn(bytes_max) / kGrowthMax))) {}
 
 PointTable::~PointTable() { Clear(); }
 
+void PointTable::SetBytesMax(uint64_t bytes_max) {
+  NOKV_CHECK(BucketsIn(bytes_max) >= first_buckets_);
+  buckets_max_.store(BucketsIn(bytes_max), std::memory_order_relaxed);
+}
+
 PointTable::BucketsPtr PointTable::NewBuckets(uint64_t keys) const {
-  if (buckets_max_ < kBucketsMin) return nullptr;
-  const size_t first = std::min(buckets_max_, std::max(kFirstBuckets, buckets_max_ / kGrowthMax));
-  const size_t count = std::clamp(std::bit_ceil(2 * keys / kSlotsPerBucket), first, buckets_max_);
+  if (first_buckets_ < kBucketsMin) return nullptr;
+  const size_t count = std::clamp(std::bit_ceil(2 * keys / kSlotsPerBucket), first_buckets_,
+                                  buckets_max_.load(std::memory_order_relaxed));
   std::unique_ptr<ZeroedMemory> memory = ZeroedMemory::Allocate(count * sizeof(Buckets::Bucket));
   if (memory == nullptr) return nullptr;
-  return BucketsPtr(new Buckets(std::move(memory), count, first, buckets_max_));
+  return BucketsPtr(new Buckets(std::move(memory), count, first_buckets_));
 }
 
 PointTable::BucketsPtr PointTable::Enlarge(BucketsPtr buckets, Sequence visible) {
@@ -265,7 +274,9 @@ void PointTable::Store(Buckets& buckets, uint64_t hash, uint64_t fresh) {
     buckets.used += (fresh != 0 ? 1 : 0) - (content != 0 ? 1 : 0);
   }
   slot->store(fresh, std::memory_order_release);
-  if (buckets.is_crowded()) wants_room_.store(true, std::memory_order_relaxed);
+  if (buckets.is_crowded() && buckets.count() < buckets_max_.load(std::memory_order_relaxed)) {
+    wants_room_.store(true, std::memory_order_relaxed);
+  }
 }
 
 void PointTable::NoteWrite(uint64_t hash, Sequence sequence, uint32_t record_bytes) {
@@ -324,13 +335,24 @@ bool PointTable::Find(const ReadState& state, const Wanted& wanted, Place* place
   return IsUsed(state.version(), *place->file_) && !IsInDeletedRange(state, wanted);
 }
 
+bool PointTable::Place::has_size() const { return BytesIn(content_) < kPrefetchBytesMax; }
+
+uint32_t PointTable::Place::size_bytes() const {
+  return static_cast<uint32_t>(std::min<size_t>(BytesIn(content_), bytes_.size()));
+}
+
 bool PointTable::Place::StartRead() const {
-  uint32_t size = BytesIn(content_);
-  // The record may be longer than the slot can tell. Its header costs at most one page fault.
-  if (size == kPrefetchBytesMax && bytes_.size() >= log::kRecordHeaderBytes) {
-    size = log::RecordLength(bytes_);
-  }
-  return file_->reader->StartReadAt(OffsetIn(content_), size);
+  // The header costs at most one page fault.
+  const bool needs_header = !has_size() && bytes_.size() >= log::kRecordHeaderBytes;
+  return file_->reader->StartReadAt(OffsetIn(content_),
+                                    needs_header ? log::RecordLength(bytes_) : size_bytes());
+}
+
+bool PointTable::Place::Copy(std::string* scratch) {
+  const absl::StatusOr<std::string_view> copy =
+      file_->reader->CopyAt(OffsetIn(content_), size_bytes(), scratch);
+  if (copy.ok()) bytes_ = *copy;
+  return copy.ok();
 }
 
 bool PointTable::Place::Read(const Wanted& wanted, log::Record* record) {

@@ -15,10 +15,10 @@
 #include "engine/table/entry.h"
 
 #include <atomic>
-#include <bit>
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -31,10 +31,6 @@ class PointTable {
     return key_hash + family * 0x9e3779b97f4a7c15;
   }
 
-  // The memory for the point table of a database with this memory budget. The table takes a power
-  // of two. So it has the same size if a program keeps an eighth of a round budget for itself.
-  static uint64_t BytesFor(uint64_t memory_bytes) { return std::bit_floor(memory_bytes / 7); }
-
   // The memory of a table. It is replaced as a whole, to empty the table or to enlarge it.
   class Buckets;
 
@@ -44,7 +40,7 @@ class PointTable {
 
   using BucketsPtr = std::unique_ptr<Buckets, DeleteBuckets>;
 
-  // Uses at most `bytes_max` of memory.
+  // Uses at most `bytes_max` of memory, until SetBytesMax().
   explicit PointTable(uint64_t bytes_max);
 
   ~PointTable();
@@ -53,6 +49,9 @@ class PointTable {
   PointTable& operator=(const PointTable&) = delete;
 
   // --- Replacing the buckets. Pass the old ones to Retire(), without holding the lock.
+
+  // Sets the limit for later buckets: from one to four times the first limit. Needs no lock.
+  void SetBytesMax(uint64_t bytes_max);
 
   // Creates empty buckets for about this many keys. Returns null if there is no memory for them.
   BucketsPtr NewBuckets(uint64_t keys) const;
@@ -131,6 +130,16 @@ class PointTable {
     // If the record is not in memory, starts to read it from the disk and returns true.
     bool StartRead() const;
 
+    // False if the record may be longer than the slot can tell.
+    bool has_size() const;
+
+    // The size of the record, rounded up.
+    uint32_t size_bytes() const;
+
+    // Makes Read() use a copy in `scratch` instead of the mapping. Needs has_size(). Returns false
+    // if the file can't be read.
+    bool Copy(std::string* scratch);
+
     // Returns false if the record is damaged or belongs to another key.
     bool Read(const Wanted& wanted, log::Record* record);
 
@@ -165,7 +174,8 @@ class PointTable {
  private:
   void Store(Buckets& buckets, uint64_t hash, uint64_t fresh);
 
-  const size_t buckets_max_;  // A power of two, or 0.
+  std::atomic<size_t> buckets_max_;  // A power of two, or 0.
+  const size_t first_buckets_;
   std::atomic<Buckets*> buckets_{nullptr};
   std::atomic<bool> wants_room_{false};
   std::atomic<bool> wants_numbers_{false};

@@ -2,6 +2,7 @@
 #include "engine/db/point_table.h"
 
 #include "engine/bulk_load.h"
+#include "engine/db/point_budget.h"
 #include "engine/db/test_groups.h"
 
 #include <map>
@@ -192,6 +193,39 @@ TEST_CASE("a crowded table grows before the next flush, and all reads use it", "
   REQUIRE(PointReads(db) - before >= keys.size() * 97 / 100);
 }
 
+TEST_CASE("the table takes memory from the block cache only for large values", "[points]") {
+  constexpr uint64_t kMiB = 1 << 20;
+  const auto mib_for = [](uint64_t large_values, uint64_t entries) {
+    return PointBytesFor(64 * kMiB, {large_values, entries}) / kMiB;
+  };
+  CHECK(mib_for(0, 0) == 8);
+  CHECK(mib_for(1000, 2'500'000) == 8);
+  CHECK(mib_for(1'000'000, 1'000'000) == 16);
+  CHECK(mib_for(2'500'000, 2'500'000) == 32);
+  CHECK(mib_for(10'000'000, 10'000'000) == 16);  // The filters need the memory.
+  CHECK(mib_for(100'000'000, 100'000'000) == 8);
+  CHECK(PointBytesTolerated(64 * kMiB, {500'000, 500'000}) == 32 * kMiB);
+}
+
+TEST_CASE("the block cache gets its memory back when the large values are gone", "[points]") {
+  GroupBench bench;
+  bench.options.groups = false;
+  bench.options.background_work = true;
+  bench.Open();
+  DB& db = *bench.db;
+  for (int i = 0; i < 20'000; ++i) {
+    REQUIRE_OK(db.Set(Key(i), Value(i, 1)));
+    if (i % 100 == 0) bench.executor.RunUntilIdle();
+  }
+  REQUIRE_OK(db.Flush());
+  const uint64_t memory_bytes = bench.options.memory_bytes;
+  REQUIRE(db.GetStats().block_cache_bytes >= memory_bytes / 2 - UsualPointBytes(memory_bytes));
+  REQUIRE_OK(db.DeleteRange("a", "z"));
+  REQUIRE_OK(db.Flush());
+  bench.executor.RunUntilIdle();
+  REQUIRE(db.GetStats().block_cache_bytes < memory_bytes / 16);
+}
+
 TEST_CASE("an expired value is not found, although its place is known", "[points]") {
   GroupBench bench;
   bench.options.groups = false;
@@ -226,6 +260,10 @@ TEST_CASE("numbers of files are used again only when no place refers to them", "
     bool StartRead(uint32_t, uint32_t, uint32_t) const override { return false; }
 
     bool StartReadAt(uint64_t, uint32_t) const override { return false; }
+
+    absl::StatusOr<std::string_view> CopyAt(uint64_t, uint32_t, std::string*) const override {
+      return std::string_view();
+    }
 
     std::string_view mapped() const override { return {}; }
 

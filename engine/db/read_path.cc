@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <forward_list>
+#include <optional>
 #include <utility>
 
 namespace nokv {
@@ -166,10 +167,23 @@ void DBImpl::StartRead(const FoundVersion& version, bool is_only_one) {
   }
 }
 
+void DBImpl::StartRead(const PointTable::Place& place, bool is_only_one) {
+  if (!is_only_one) {
+    read_ahead_.Note(place.StartRead());
+  } else if (read_ahead_.ShouldAskAboutOne(place.size_bytes())) {
+    read_ahead_.NoteSample(place.StartRead());
+  }
+}
+
 absl::Status DBImpl::Find(const ReadState& state, uint16_t family, std::string_view key,
                           Sequence bound, std::string* scratch, FoundValue* found) {
   const PointTable::Wanted point = PointOf(family, key, table::Table::HashKey(key), bound);
   if (FindPoint(state, point, found)) return absl::OkStatus();
+  // Without the value, a table block is enough, and it is more likely to be in memory.
+  if (PointTable::Place place; found->wants_value && FindPlaceOnDisk(state, point, &place)) {
+    StartRead(place, /*is_only_one=*/true);
+    if (place.Copy(scratch) && ReadPlace(point, place, found)) return absl::OkStatus();
+  }
   FoundVersion version;
   RETURN_IF_ERROR(FindVersion(state, family, key, bound, &version));
   if (found->wants_value) StartRead(version, /*is_only_one=*/true);
@@ -269,11 +283,12 @@ absl::StatusOr<std::vector<std::optional<std::string>>> DBImpl::MultiGet(
 absl::StatusOr<size_t> DBImpl::LookUpSome(const CurrentState::Reading& reading, uint16_t family,
                                           std::span<Lookup> lookups,
                                           std::forward_list<std::string>* copies) {
-  // A key that was not found in the point table.
+  // A key whose value was not found at once. It has a place on the disk, or else a version.
   struct Other {
     Lookup* lookup;
     PointTable::Wanted point;
-    FoundVersion version;
+    FoundVersion version = {};
+    std::optional<PointTable::Place> place = {};
   };
 
   const auto [state, bound] = reading;
@@ -292,7 +307,12 @@ absl::StatusOr<size_t> DBImpl::LookUpSome(const CurrentState::Reading& reading, 
       continue;
     }
     if (others.empty()) others.reserve(lookups.size() - count);
-    FoundVersion& version = others.emplace_back(Other{&lookup, point, {}}).version;
+    Other& other = others.emplace_back(Other{&lookup, point});
+    if (PointTable::Place place; lookup.wants_value && FindPlaceOnDisk(*state, point, &place)) {
+      other.place = place;
+      continue;
+    }
+    FoundVersion& version = other.version;
     RETURN_IF_ERROR(FindVersion(*state, family, lookup.key, bound, &version, hints[count].bottom));
     if (!lookup.wants_value) continue;
     if (version.reader != nullptr) version.reader->PrefetchPlace(version.entry.handle.ordinal);
@@ -300,20 +320,27 @@ absl::StatusOr<size_t> DBImpl::LookUpSome(const CurrentState::Reading& reading, 
   }
   // Start all reads before waiting for the first.
   for (const Other& other : others) {
-    if (other.lookup->wants_value) StartRead(other.version, others.size() == 1);
+    if (other.place) {
+      StartRead(*other.place, others.size() == 1);
+    } else if (other.lookup->wants_value) {
+      StartRead(other.version, others.size() == 1);
+    }
   }
-  for (const Other& other : others) {
+  for (auto& [lookup, point, version, place] : others) {
     std::string& copy = copies->front();
     FoundValue found;
-    found.wants_value = other.lookup->wants_value;
-    RETURN_IF_ERROR(ReadVersion(other.version, &copy, &found));
-    RememberPoint(*state, other.point, other.version, found);
+    found.wants_value = lookup->wants_value;
+    if (!place || !place->Copy(&copy) || !ReadPlace(point, *place, &found)) {
+      if (place) RETURN_IF_ERROR(FindVersion(*state, family, point.key, bound, &version));
+      RETURN_IF_ERROR(ReadVersion(version, &copy, &found));
+      RememberPoint(*state, point, version, found);
+    }
     if (found.in_block) {
       copy.assign(found.value);
       found.value = copy;
     }
     if (!copy.empty()) copies->emplace_front();
-    SetResult(found, other.lookup);
+    SetResult(found, lookup);
   }
   return count;
 }

@@ -4,7 +4,7 @@
 #include "engine/db/file_names.h"
 #include "engine/db/groups_impl.h"
 #include "engine/db/new_database.h"
-#include "engine/db/point_table.h"
+#include "engine/db/point_budget.h"
 #include "engine/db/shared_memory.h"
 #include "engine/lsm/manifest.h"
 #include "engine/table/table.h"
@@ -103,8 +103,8 @@ absl::Status Recovery::LoadManifest() {
   state_.database_id = version->database_id();
   state_.has_groups = options_.groups || contents.identity.version > lsm::kManifestWithoutGroups;
   groups_.LoadMarks(version->marks());
-  const uint64_t cache_bytes = options_.memory_bytes - options_.memory_bytes / 4 -
-                               PointTable::BytesFor(options_.memory_bytes);
+  const uint64_t cache_bytes =
+      options_.memory_bytes - options_.memory_bytes / 4 - UsualPointBytes(options_.memory_bytes);
   state_.live_files = std::make_unique<LiveFiles>(
       LiveFilesOptions{.files = &files_,
                        .directory = options_.directory,

@@ -1,6 +1,9 @@
 #include "engine/db/shared_memory.h"
 
 #include "engine/db/db_impl.h"
+#include "engine/db/point_budget.h"
+
+#include <algorithm>
 
 namespace nokv {
 
@@ -15,8 +18,11 @@ std::shared_ptr<table::BlockCache> CacheFor(const std::shared_ptr<SharedMemory>&
 }
 
 void DBImpl::ChargeMemory() {
-  if (options_.shared_memory == nullptr) return;
-  const uint64_t bytes = state_.memtable_bytes().memory + points_->size_bytes();
+  const uint64_t points = points_->size_bytes();
+  const uint64_t bytes = options_.shared_memory != nullptr
+                             ? state_.memtable_bytes().memory + points
+                             : points - std::min(points, UsualPointBytes(options_.memory_bytes));
+  if (bytes == charged_bytes_.load()) return;
   const uint64_t before = charged_bytes_.exchange(bytes);
   live_files_->cache().Charge(static_cast<int64_t>(bytes) - static_cast<int64_t>(before));
 }

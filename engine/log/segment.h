@@ -151,6 +151,11 @@ class Segment final : public ValueLogReader {
     return file_->StartRead(offset, size);
   }
 
+  absl::StatusOr<std::string_view> CopyAt(uint64_t offset, uint32_t size,
+                                          std::string* scratch) const override {
+    return file_->ReadCopy(offset, size, scratch);
+  }
+
   // Asks the system to read the whole file. Call this before reading all records.
   void ReadAhead() const { file_->ReadAhead(); }
 

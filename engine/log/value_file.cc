@@ -252,6 +252,11 @@ class ValueFile::SegmentReader final : public ValueLogReader {
     return state_.file->StartRead(offset, size);
   }
 
+  absl::StatusOr<std::string_view> CopyAt(uint64_t offset, uint32_t size,
+                                          std::string* scratch) const override {
+    return state_.file->ReadCopy(offset, size, scratch);
+  }
+
   std::string_view mapped() const override {
     const char* const data = state_.file->data();
     return data == nullptr ? std::string_view() : std::string_view(data, state_.size_bytes);

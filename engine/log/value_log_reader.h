@@ -61,6 +61,10 @@ class ValueLogReader {
   // The same for bytes at an offset of the file.
   virtual bool StartReadAt(uint64_t offset, uint32_t size) const = 0;
 
+  // Reads bytes at an offset of the file with vfs::SegmentFile::ReadCopy(), without checking them.
+  virtual absl::StatusOr<std::string_view> CopyAt(uint64_t offset, uint32_t size,
+                                                  std::string* scratch) const = 0;
+
   // Finds the record in the mapping, without touching it. Not virtual, because scans call it for
   // each row, and consecutive rows are in different kinds of files.
   MappedRecord Locate(uint32_t ordinal, uint32_t record_bytes) const {
