@@ -38,6 +38,7 @@ std::string Run::Go() {
   size_t index = 0;
   for (const Op& op : script_.ops) {
     if (!trial_->ok()) break;
+    if (script_.seed % 3 == 0) trial_->disk().DropPageCache();  // Reads then take other paths.
     Do(op);
     CheckPins();
     ++index;
