@@ -140,7 +140,6 @@ Streams MakeStreams(const StreamOptions& options) {
     streams.threads[thread].push_back(operation);
   }
   streams.records_before = options.records;
-  streams.records_after = next_record;
   return streams;
 }
 

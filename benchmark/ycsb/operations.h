@@ -65,7 +65,6 @@ struct StreamOptions {
 struct Streams {
   std::vector<std::vector<Operation>> threads;
   uint64_t records_before = 0;
-  uint64_t records_after = 0;  // Number of records after all operations.
   // Time from one operation of a thread to its next one. 0: as soon as possible.
   uint64_t interval_nanos = 0;
   size_t keys_together = 1;  // As in the workload.

@@ -59,7 +59,6 @@ TEST_CASE("the load inserts each record once", "[bench]") {
   }
   CHECK(records.size() == 100'000);
   CHECK(*records.rbegin() == 99'999);
-  CHECK(streams.records_after == 100'000);
 }
 
 TEST_CASE("a thread never reads a record that it cannot be sure of", "[bench]") {
