@@ -25,7 +25,7 @@ DiskSpace::DiskSpace(const Options& options, vfs::FileSystem& files, Clock& cloc
 // Segments have 1/64 of the size of the data, so that the active and the spare segment use a small
 // part of the disk. Their pages are dirty before they are used. With little memory, the system
 // would write these pages to the disk in vain. So segments have at most an eighth of the memory
-// budget, unless there would be too many of them.
+// budget, unless they would be very small or very many.
 uint64_t DiskSpace::NextSegmentBytes() const {
   const uint64_t max = options_.segment_bytes_max;
   const uint64_t min = std::max(kSegmentBytesMin, max / 16);

@@ -38,7 +38,7 @@ inline uint64_t PointBytesFor(uint64_t memory_bytes, const PointDemand& demand) 
 // numbers change with merges.
 inline uint64_t PointBytesTolerated(uint64_t memory_bytes, const PointDemand& demand) {
   return PointBytesFor(memory_bytes, {.large_values = 4 * demand.large_values,
-                                      .table_entries = demand.table_entries / 2});
+                                      .table_entries = demand.table_entries / 8 * 7});
 }
 
 }  // namespace nokv

@@ -56,10 +56,14 @@ bool DBImpl::FindPoint(const ReadState& state, const PointTable::Wanted& wanted,
 }
 
 // A record of unknown size would need two reads. Such records are large, so the tables have few
-// entries, which are mostly in memory.
+// entries, which are mostly in memory. A small value is in its table too, and the block may be
+// cached.
 bool DBImpl::FindPlaceOnDisk(const ReadState& state, const PointTable::Wanted& wanted,
                              PointTable::Place* place) const {
-  return read_ahead_.is_active() && FindPlace(state, wanted, place) && place->has_size();
+  if (!read_ahead_.is_active() || !FindPlace(state, wanted, place)) return false;
+  const uint64_t large_bytes_min =
+      log::kRecordHeaderBytes + wanted.key.size() + options_.value_threshold_bytes;
+  return place->has_size() && place->size_bytes() >= large_bytes_min;
 }
 
 // Only tries to get the lock and never waits for it. If the lock is taken, the next read of the key
@@ -82,9 +86,12 @@ void DBImpl::RememberPoint(const ReadState& state, const PointTable::Wanted& wan
   buffer_.mutex().Unlock();
 }
 
-// Values of groups have no places. With shared memory, the cache doesn't belong to this database.
+// The limit stays as usual if many values have no places, if reads don't use them, or if the cache
+// doesn't belong to this database.
 bool DBImpl::LimitPoints(const lsm::Version& version) {
-  if (has_groups_ || options_.shared_memory != nullptr) return true;
+  const bool uses_places = !has_groups_ && options_.prefer_mapping && !options_.paranoid_reads &&
+                           options_.compression == Compression::kNone;
+  if (!uses_places || options_.shared_memory != nullptr) return true;
   PointDemand demand{.table_entries = version.entries()};
   for (const auto& [number, space] : version.segments()) demand.large_values += space.live_values;
   points_->SetBytesMax(PointBytesFor(options_.memory_bytes, demand));
@@ -105,7 +112,6 @@ void DBImpl::MakeRoomForPoints() {
   MutexLock install(install_mutex_);
   if (!points_->wants_room()) return;
   EnlargePoints();
-  ChargeMemory();
 }
 
 // Writers continue meanwhile. Installs don't, so all copied positions stay valid.
@@ -117,6 +123,7 @@ void DBImpl::EnlargePoints() {
     MutexLock lock(buffer_.mutex());
     buckets = points_->Enlarge(std::move(buckets), state_.visible());
   }
+  ChargeMemory();  // Before the new buckets take memory.
   if (buckets == nullptr) return;
   // ReadPart() takes longer than Copy(), so writers get the lock in between.
   std::vector<PointTable::Position> positions;

@@ -147,7 +147,7 @@ class PointTable {
     friend class PointTable;
 
     const PointFiles::File* file_ = nullptr;
-    std::string_view bytes_;  // From the record to the end of the mapping.
+    std::string_view bytes_;  // From the record to the end of the mapping, or of the copy.
     std::atomic<uint64_t>* slot_ = nullptr;
     uint64_t content_ = 0;  // Of the slot.
   };

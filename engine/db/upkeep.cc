@@ -57,6 +57,7 @@ void DBImpl::StartUpkeep() {
 void DBImpl::FlushIfQuiet() {
   if (!options_.background_work || !CheckWritable().ok()) return;
   ChargeMemory();
+  if (points_->wants_room()) background_->Schedule({.points = true});  // Reads have filled it.
   OnStateReleased();  // Removes obsolete files that were still in use at the last purge.
   const bool is_quiet = buffer_.FlushIfQuiet();
   if (is_quiet_.exchange(is_quiet) || !is_quiet) return;

@@ -133,6 +133,8 @@ class MemSegmentFile final : public SegmentFile {
     }
     std::string unused;
     ASSIGN_OR_RETURN(const std::string_view bytes, Read(offset, size, &unused));
+    MutexLock lock(
+        handle_.disk().mutex);  // The last bytes may belong to a record that is being written.
     scratch->assign(bytes);
     return std::string_view(*scratch);
   }
