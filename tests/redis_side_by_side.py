@@ -22,7 +22,7 @@ import time
 
 import redis
 
-ROUNDS = 5
+ROUNDS = 9
 REQUESTS = {1: 100_000, 16: 400_000}  # By pipelining depth.
 CLIENTS = 50
 SHORT = ["set", "get", "incr", "mset"]

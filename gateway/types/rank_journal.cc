@@ -8,13 +8,13 @@
 namespace nokv::types {
 namespace {
 
-// These limit the work of the command that loads a journal to some milliseconds.
-constexpr size_t kJournalBytesMax = 512 << 10;
-constexpr size_t kJournalRecordsMax = 512;
+// These limit the work of the command that loads a journal to about 20 ms.
+constexpr size_t kJournalBytesMax = 1 << 20;
+constexpr size_t kJournalRecordsMax = 2048;
 
 constexpr size_t kKeptCapacityMax = 64 << 10;
 
-constexpr uint64_t kElementsPerChangeMin = 4;  // So a journal is much smaller than its set.
+constexpr uint64_t kElementsPerChangeMin = 3;  // So a journal is much smaller than its set.
 
 struct JournalEntry {
   uint64_t score = 0;
