@@ -7,7 +7,7 @@ namespace {
 constexpr size_t kFirstChangesMin = 8;
 
 // Counting changes together needs fewer cache misses. Many more would keep clients waiting.
-constexpr size_t kCountedTogether = 512;
+constexpr size_t kCountedTogether = 256;
 
 // Limits the work of the batch that stores the counts to a few milliseconds.
 constexpr size_t kUnstoredCountsMax = 8192;
