@@ -85,8 +85,12 @@ void MemTable::GrowHash() {
   const HashTable& old = *hash_.load(std::memory_order_relaxed);
   auto grown = std::make_unique<HashTable>(2 * (old.mask + 1));
   // A slot keeps only the top 16 bits of a hash, so hash the keys again.
-  for (const std::atomic<uint64_t>& slot : old.slots) {
-    const uint64_t packed = slot.load(std::memory_order_relaxed);
+  for (size_t from = 0; from <= old.mask; ++from) {
+    constexpr size_t kSlotsAhead = 32;  // Writers wait meanwhile, mostly for the keys.
+    const uint64_t later =
+        old.slots[(from + kSlotsAhead) & old.mask].load(std::memory_order_relaxed);
+    if (later != 0) PrefetchBytes(HashTable::NodeOf(later), 2 * kCacheLineBytes);
+    const uint64_t packed = old.slots[from].load(std::memory_order_relaxed);
     if (packed == 0) continue;
     const uint64_t hash = table::Table::HashKey(HashTable::NodeOf(packed)->key());
     size_t i = hash & grown->mask;
