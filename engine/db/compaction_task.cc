@@ -70,6 +70,8 @@ lsm::PickerOptions CompactionTask::PickerOptionsFor(const CurrentState::Tables& 
   picker.upper_share_max = UpperShareMax(context_, *tables.version) /
                            std::max(replaced_share_min, tables.replaced_share);
   if (context_.host.WantsSpace()) picker.deletion_share_max = kDeletionShareMaxForSpace;
+  // Each read of a store is a scan, which searches all tables of level 0.
+  picker.saves_merges = !context_.host.WantsSpace() && !context_.has_groups;
   picker.snapshots = tables.snapshots;
   picker.now_ms = context_.clock.WallMillis();
   // Sorting leaves dead values behind. If there are too many, garbage collection goes first.

@@ -228,7 +228,9 @@ std::optional<Compaction> PickCompaction(const Version& version, const PickerOpt
         std::max(static_cast<double>(upper) / bottom / upper_share_max,
                  static_cast<double>(deletions) / bottom / options.deletion_share_max);
     if (range_tombstones > 0) upper_score = std::max(upper_score, 1.5);
-    double level0_score = static_cast<double>(level0.size()) / options.level0_tables_max;
+    const bool may_wait = options.saves_merges && BytesOf(level0) < BytesOf(family.levels[base]);
+    const uint32_t level0_tables_max = options.level0_tables_max * (may_wait ? 2 : 1);
+    double level0_score = static_cast<double>(level0.size()) / level0_tables_max;
     if (level0_score >= 1.0) level0_score += 1e-6;
     if (!level0.empty()) level0_score = std::max(level0_score, upper_score);
     if (level0_score > best_score) {

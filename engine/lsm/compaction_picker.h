@@ -36,6 +36,8 @@ namespace nokv::lsm {
 struct PickerOptions {
   uint64_t level_base_bytes = 64 << 20;
   uint32_t level0_tables_max = 4;
+  // Allows twice as many while level 0 is smaller than the level that it is merged into.
+  bool saves_merges = false;
   double upper_share_max = 0.15;    // Entries above the bottom level per entry in it.
   double deletion_share_max = 1e9;  // Deletions above the bottom level per entry in it.
   std::vector<Sequence> snapshots;  // Ascending.

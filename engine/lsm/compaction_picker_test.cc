@@ -59,6 +59,21 @@ TEST_CASE("an empty version, and a bottom level alone, need nothing", "[picker]"
   REQUIRE_FALSE(PickCompaction(tables.Fold(), Small()).has_value());
 }
 
+TEST_CASE("a small level 0 may wait for twice as many tables", "[picker]") {
+  const uint64_t entries = GENERATE(100, 30'000);
+  Tables tables;
+  tables.Add(kBottomLevel, "a", "c", 100'000);
+  PickerOptions options = Small();
+  options.level_base_bytes = 1 << 30;
+  options.upper_share_max = 100;
+  options.saves_merges = true;
+  int count = 0;
+  for (; !PickCompaction(tables.Fold(), options).has_value(); ++count) {
+    tables.Add(0, "b", "c", entries);
+  }
+  REQUIRE(count == (entries == 100 ? 8 : 4));
+}
+
 TEST_CASE("level 0 is merged when it has enough tables", "[picker]") {
   Tables tables;
   tables.Add(kBottomLevel, "a", "c", 100'000);
