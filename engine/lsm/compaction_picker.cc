@@ -138,6 +138,15 @@ std::optional<uint32_t> FullestLevel(const Family& family, uint32_t base, double
   return fullest;
 }
 
+// Above 1 if level 0 has enough tables for a merge into `base`.
+double Level0Score(const Family& family, uint32_t base, const PickerOptions& options) {
+  const TableList& level0 = family.levels[0];
+  const bool may_wait = options.saves_merges && BytesOf(level0) < BytesOf(family.levels[base]);
+  const uint32_t tables_max = options.level0_tables_max * (may_wait ? 2 : 1);
+  const double score = static_cast<double>(level0.size()) / tables_max;
+  return score >= 1.0 ? score + 1e-6 : score;
+}
+
 Compaction MakeSort(uint16_t id, const TableRef& table, const PickerOptions& options) {
   Compaction compaction = MakeRewrite(id, table);
   compaction.sorted_bytes = options.sorted_bytes_max;
@@ -228,10 +237,7 @@ std::optional<Compaction> PickCompaction(const Version& version, const PickerOpt
         std::max(static_cast<double>(upper) / bottom / upper_share_max,
                  static_cast<double>(deletions) / bottom / options.deletion_share_max);
     if (range_tombstones > 0) upper_score = std::max(upper_score, 1.5);
-    const bool may_wait = options.saves_merges && BytesOf(level0) < BytesOf(family.levels[base]);
-    const uint32_t level0_tables_max = options.level0_tables_max * (may_wait ? 2 : 1);
-    double level0_score = static_cast<double>(level0.size()) / level0_tables_max;
-    if (level0_score >= 1.0) level0_score += 1e-6;
+    double level0_score = Level0Score(family, base, options);
     if (!level0.empty()) level0_score = std::max(level0_score, upper_score);
     if (level0_score > best_score) {
       best_score = level0_score;
