@@ -8,7 +8,7 @@
 namespace nokv::types {
 namespace {
 
-// These limit the work of the command that loads a journal to about 20 ms.
+// These limit the work of the command that loads a journal.
 constexpr size_t kJournalBytesMax = 1 << 20;
 constexpr size_t kJournalRecordsMax = 2048;
 
