@@ -8,9 +8,18 @@ stands for tests of all types of values.
 The gateway must answer on PORT. A redis-server with an append-only file, synced every second, is
 started on REDIS_PORT in a folder of its own and ended again: like the gateway at its default level,
 it promises that an acknowledged write survives the process, and not that it survives a power cut.
-Rounds alternate between the two. The table has medians, with the lowest and highest ratio.
+
+The speed of a shared machine changes within seconds. So a round runs one command on both servers,
+one right after the other, and they take turns to go first. The table has medians of the rounds: the
+rates, and their ratio with its lowest and highest value.
+
+A run begins when both servers are idle, so that neither works during the other's turn. Work that a
+server puts off until then does not lower its rate. It does count in the last two columns: the
+processor time of the server's process for each command, in microseconds. The stores of a cluster
+are not included.
 """
 
+import collections
 import csv
 import io
 import os
@@ -22,11 +31,18 @@ import time
 
 import redis
 
-ROUNDS = 9
-REQUESTS = {1: 100_000, 16: 400_000}  # By pipelining depth.
+ROUNDS = 11
 CLIENTS = 50
+REQUESTS_MAX = {1: 100_000, 16: 400_000}  # Of one run, by pipelining depth.
+RUN_SECONDS = 1.5  # A slow server, such as a cluster, gets only the requests for about this time.
+IDLE_SECONDS = 0.05  # A server is idle if it needs less than a tenth of a processor for this time.
 SHORT = ["set", "get", "incr", "mset"]
 ALL = [*SHORT, "lpush", "rpop", "sadd", "hset", "zadd", "lrange_100", "xadd"]
+# The commands that `redis-benchmark -t` doesn't have, or runs only together with another one.
+COMMANDS = {"lrange_100": ["LRANGE", "mylist", "0", "99"],
+            "xadd": ["XADD", "mystream", "*", "field", "__rand_int__"]}
+
+Run = collections.namedtuple("Run", "rate processor_us")
 
 
 def check_client(port):
@@ -49,22 +65,49 @@ def check_client(port):
     print("python3-redis: set, get, pipeline, mget, expiry, delete: as expected")
 
 
-def run_benchmark(port, depth, *what):
-    """Requests per second by test."""
-    command = ["redis-benchmark", "-p", str(port), "-P", str(depth), "-n", str(REQUESTS[depth]),
-               "-c", str(CLIENTS), "-r", "100000", "--csv", *what]
-    output = subprocess.run(command, check=True, capture_output=True, text=True).stdout
-    return {row["test"]: float(row["rps"]) for row in csv.DictReader(io.StringIO(output))}
+class Server:
+    """One of the two servers."""
 
+    def __init__(self, port):
+        self.port = port
+        self.client = redis.Redis(port=port)
 
-def benchmark(port, depth, tests):
-    known = [test for test in tests if test != "xadd"]
-    figures = run_benchmark(port, depth, "-t", ",".join(known)) if known else {}
-    if "xadd" in tests:
-        added = run_benchmark(port, depth, "XADD", "mystream", "*", "field", "__rand_int__")
-        figures["XADD"] = next(iter(added.values()))
-    # This is only the preparation for LRANGE.
-    return {test: rate for test, rate in figures.items() if "needed to" not in test}
+    def benchmark(self, test, depth, requests):
+        """Requests per second."""
+        command = ["redis-benchmark", "-p", str(self.port), "-P", str(depth), "-n", str(requests),
+                   "-c", str(CLIENTS), "-r", "100000", "--csv", *COMMANDS.get(test, ["-t", test])]
+        output = subprocess.run(command, check=True, capture_output=True, text=True).stdout
+        return float(next(csv.DictReader(io.StringIO(output)))["rps"])
+
+    def processor_seconds(self):
+        """Redis rewrites its append-only file in a child, whose time is known when it has ended."""
+        while self.client.info("persistence").get("aof_rewrite_in_progress"):
+            time.sleep(IDLE_SECONDS)
+        used = self.client.info("cpu")
+        return sum(used[f"used_cpu_{name}"] for name in ("sys", "user", "sys_children", "user_children"))
+
+    def wait_until_idle(self):
+        """Returns the processor time so far. Stops waiting for a server that other clients keep busy."""
+        used = self.processor_seconds()
+        for _ in range(200):
+            time.sleep(IDLE_SECONDS)
+            before, used = used, self.processor_seconds()
+            if used - before < IDLE_SECONDS / 10:
+                break
+        return used
+
+    def run(self, test, depth, requests):
+        elements = {"rpop": requests, "lrange_100": 100}.get(test, 0)
+        if (missing := elements - self.client.llen("mylist")) > 0:
+            self.benchmark("lpush", 16, missing)
+        before = self.wait_until_idle()
+        rate = self.benchmark(test, depth, requests)
+        return Run(rate, (self.wait_until_idle() - before) / requests * 1e6)
+
+    def warm_up(self, test, depth):
+        """Returns the number of requests for a run."""
+        rate = self.run(test, depth, REQUESTS_MAX[depth] // 20).rate
+        return min(REQUESTS_MAX[depth], max(int(rate * RUN_SECONDS), 4 * CLIENTS * depth))
 
 
 def start_redis(port, folder):
@@ -83,19 +126,27 @@ def start_redis(port, folder):
     sys.exit("redis-server does not answer")
 
 
-def compare(port, redis_port, tests):
+def measure(servers, test, depth):
+    """The runs of each server."""
+    requests = {server: server.warm_up(test, depth) for server in servers}
+    runs = {server: [] for server in servers}
+    for number in range(ROUNDS):
+        for server in servers if number % 2 else reversed(servers):
+            runs[server].append(server.run(test, depth, requests[server]))
+    return runs.values()
+
+
+def compare(servers, tests):
     print(f"redis-benchmark -c {CLIENTS} -r 100000 on {os.cpu_count()} cores, median of {ROUNDS}")
-    print(f"{'test':<20} {'-P':>3} {'nokv/s':>10} {'redis/s':>10} {'ratio':>6}")
-    for depth in REQUESTS:
-        rounds = []
-        for _ in range(ROUNDS):
-            theirs = benchmark(redis_port, depth, tests)
-            rounds.append((benchmark(port, depth, tests), theirs))
-        for test in rounds[0][0]:
-            our, their = (statistics.median(figures[i][test] for figures in rounds) for i in (0, 1))
-            ratios = [ours[test] / theirs[test] for ours, theirs in rounds]
-            print(f"{test:<20} {depth:>3} {our:>10.0f} {their:>10.0f} {our / their:>6.2f} "
-                  f"({min(ratios):.2f}..{max(ratios):.2f})")
+    print(f"{'test':<11} {'-P':>3} {'nokv/s':>9} {'redis/s':>9} {'ratio':>6} {'':<12} {'nokv us':>8} {'redis us':>8}")
+    for depth in REQUESTS_MAX:
+        for test in tests:
+            runs = measure(servers, test, depth)
+            our, their = (Run(*map(statistics.median, zip(*own))) for own in runs)
+            ratios = [ours.rate / theirs.rate for ours, theirs in zip(*runs)]
+            print(f"{test.upper():<11} {depth:>3} {our.rate:>9.0f} {their.rate:>9.0f} "
+                  f"{statistics.median(ratios):>6.2f} ({min(ratios):.2f}..{max(ratios):.2f}) "
+                  f"{our.processor_us:>8.1f} {their.processor_us:>8.1f}", flush=True)
 
 
 def main():
@@ -109,7 +160,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         server = start_redis(redis_port, folder)
         try:
-            compare(port, redis_port, ALL if "all" in tests else tests)
+            compare([Server(port), Server(redis_port)], ALL if "all" in tests else tests)
         finally:
             server.terminate()
             server.wait()
