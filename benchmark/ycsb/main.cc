@@ -116,8 +116,9 @@ class Benchmark {
     if (settings_.memory_limit_bytes == 0) return true;
     absl::StatusOr<std::unique_ptr<MemoryLimit>> limit =
         MemoryLimit::Create(settings_.memory_limit_bytes);
-    if (limit.ok()) memory_limit_ = *std::move(limit);
-    return Succeeded(limit.status());
+    if (!Succeeded(limit.status())) return false;
+    memory_limit_ = *std::move(limit);
+    return true;
   }
 
   // Checks that the results can be written. Called before the measurement, so that no results are
