@@ -7,6 +7,7 @@
 #include "proto/kv.pb.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace nokv::client {
@@ -43,6 +44,22 @@ void Client::Commit(CommitRequest request, Done<CommitOutcome> done) {
   const uint64_t hash = check.ok() ? HashOf(request.mutations) : 0;
   gate_->EnterFromUser(
       [&] { StartCommit(*core_, check, std::move(request), hash, std::move(done)); });
+}
+
+std::vector<std::string> Client::KeysInFailingRegions(const CommitRequest& request) {
+  std::vector<std::string> keys;
+  std::set<uint64_t> regions;
+  gate_->EnterFromUser([&] {
+    std::optional<Target> target;
+    for (const Mutation& mutation : request.mutations) {
+      if (target && Contains(*target->region, mutation.key)) continue;
+      target = core_->cache.Find(mutation.key);
+      const bool is_new = regions.insert(target ? target->region->id() : 0).second;
+      if (is_new && target && target->is_failing) keys.push_back(mutation.key);
+    }
+  });
+  if (regions.size() < 2) keys.clear();
+  return keys;
 }
 
 void Client::GetStatus(StatusRequest request, Done<TransactionStatus> done) {

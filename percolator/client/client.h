@@ -232,6 +232,11 @@ class Client {
   // except Unknown means that this call has written nothing, and won't.
   void Commit(CommitRequest request, Done<CommitOutcome> done);
 
+  // If the keys of `request` lie in several regions, returns one key of each region that may have
+  // no leader, because its last command has failed. A commit would keep the keys of the other
+  // regions locked while it waits for these. Sends no request.
+  std::vector<std::string> KeysInFailingRegions(const CommitRequest& request);
+
   // Asks whether a transaction has committed, and ends it if its locks have expired.
   void GetStatus(StatusRequest request, Done<TransactionStatus> done);
 

@@ -66,6 +66,10 @@ struct CommitRequest {
 
   uint64_t turn_owner = 0;  // The commit ends this owner's turns. 0: none.
   absl::Duration timeout = absl::Seconds(10);
+
+  // Set this only if no other call commits the same transaction, in any process. If the time is up
+  // before all keys are locked, the client then removes the locks instead of letting them expire.
+  bool is_only_call = false;
 };
 
 // An insert failed because its key has a value. Nothing was written.

@@ -114,6 +114,7 @@ void CommitCall::Build(size_t begin, size_t end, kv::v1::Command* command) {
   request.set_turn_owner(request_.turn_owner);
   const bool is_whole = begin == 0 && end == request_.mutations.size();
   is_one_phase_ = is_whole && !has_own_locks_ && !checks_reads();
+  has_tried_one_phase_ |= is_one_phase_;
   request.set_is_one_phase(is_one_phase_);
   sent_after_ = core_.timestamps.latest();
 }
@@ -199,8 +200,10 @@ void CommitCall::Refuse(Part& part, const absl::StatusOr<CommitOutcome>& why) {
 void CommitCall::Fail(const Part& part, const absl::Status& status) {
   const bool is_open = part.has_open_attempt();  // Only a one-phase attempt can be open.
   if (absl::IsUnavailable(status) || absl::IsUnknown(status)) {
-    // Leave the locks until they expire. The caller may have repeated the same commit in another
-    // process, and removing the locks could end that commit.
+    // Usually the locks stay until they expire. The caller may have repeated the same commit in
+    // another process, and removing the locks could end that commit. If there is no such call, the
+    // transaction can't commit any more, even without a rollback record.
+    if (request_.is_only_call && !has_tried_one_phase_) final_ = mvcc::Timestamp();
     return Tell(is_open ? absl::UnknownError(status.message()) : status);
   }
   is_commit_open_ |= is_open;

@@ -88,6 +88,7 @@ class CommitCall final : public PartedCall {
 
   Phase phase_ = Phase::kPrewriting;
   bool is_one_phase_ = false;  // Whether the last prewrite sent was one-phase.
+  bool has_tried_one_phase_ = false;
   // The latest timestamp from PD when the last prewrite was sent.
   mvcc::Timestamp sent_after_ = {};
   bool has_own_locks_ = false;  // The transaction has locks, so it commits in two phases.

@@ -125,6 +125,7 @@ class Chaos {
            .value = is_delete ? std::string() : fmt::format("{}", attempts_.size())});
     }
     request.is_serializable = random_.OneIn(3);
+    request.is_only_call = random_.OneIn(3);
     request.read_keys.push_back(keys_[random_.Uniform(keys_.size())]);
     attempts_.push_back(std::move(attempt));
     // Gets the timestamp directly from the world, without a call to PD.
@@ -136,7 +137,8 @@ class Chaos {
   void Repeat() {
     if (attempts_.empty()) return;
     const size_t latest = std::min<size_t>(attempts_.size(), 10);
-    Commit(attempts_.size() - 1 - random_.Uniform(latest));
+    const size_t index = attempts_.size() - 1 - random_.Uniform(latest);
+    if (!attempts_[index].request.is_only_call) Commit(index);
   }
 
   void Commit(size_t index) {
@@ -151,6 +153,8 @@ class Chaos {
       if (!outcome.ok()) {
         INFO(outcome.status());
         REQUIRE((IsUndetermined(outcome.status()) || absl::IsUnavailable(outcome.status())));
+        attempts_[index].has_failed |=
+            attempts_[index].request.is_only_call && !IsUndetermined(outcome.status());
         return;
       }
       const auto* done = std::get_if<Committed>(&*outcome);

@@ -110,7 +110,8 @@ std::optional<Target> RegionCache::TargetOf(ByStart::iterator found) {
                     .peer = peer,
                     .address = address->second,
                     .is_guess = !entry.is_leader_known || entry.strikes > 0,
-                    .is_doubtful = entry.is_doubtful};
+                    .is_doubtful = entry.is_doubtful,
+                    .is_failing = entry.is_failing};
     }
     Turn(entry);
   }
@@ -129,6 +130,7 @@ void RegionCache::TurnFromSilence(Entry& entry) const {
 void RegionCache::Turn(Entry& entry) {
   entry.target = VoterFrom(*entry.region, entry.target + 1);
   entry.is_leader_known = false;
+  entry.is_failing = true;
   entry.is_hinted = false;
 }
 
@@ -204,6 +206,7 @@ void RegionCache::Confirm(uint64_t region_id) {
   entry.strikes = 0;
   entry.is_leader_known = true;
   entry.is_doubtful = false;
+  entry.is_failing = false;
 }
 
 bool RegionCache::SetLeader(uint64_t region_id, uint64_t peer_id) {

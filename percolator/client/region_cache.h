@@ -30,6 +30,8 @@ struct Target {
   std::string address;
   bool is_guess = false;     // Not known to lead. If the peer answers as leader, call Confirm().
   bool is_doubtful = false;  // Ask PD for the route first. Use this one only if PD does not answer.
+  // A peer has failed, and no leader has answered since then. If this one does, call Confirm().
+  bool is_failing = false;
 };
 
 bool Contains(const meta::v1::Region& region, std::string_view key);
@@ -93,6 +95,7 @@ class RegionCache {
     int strikes = 0;  // Peers tried and hints followed since a leader answered.
     bool is_leader_known = false;
     bool is_doubtful = false;
+    bool is_failing = false;  // A route from PD doesn't end this: PD may not know of the failure.
     // Another peer reported the target as leader. So use the target even if its store was silent.
     bool is_hinted = false;
     bool is_used = false;  // Used since `hand_` last visited this entry.

@@ -110,7 +110,7 @@ void RegionCall::TakeReply(const Target& target, absl::StatusOr<CommandResult> r
     FollowBusy(*error, target);
     return Pause(reaction.wait, reaction.wait_min);
   }
-  if (target.is_guess) core_.cache.Confirm(target.region->id());
+  if (target.is_guess || target.is_failing) core_.cache.Confirm(target.region->id());
   const std::optional<Wait> wait = Accept({.result = *reply, .region = *target.region});
   if (wait) TryAgain(*wait);
 }
