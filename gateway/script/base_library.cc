@@ -18,7 +18,10 @@ int CollectGarbage(lua_State* lua) {
   enum : int { kCollect, kCount, kStep };
 
   const int option = luaL_checkoption(lua, 1, "collect", options);
-  if (option == kCollect || option == kStep) lua_gc(lua, LUA_GCCOLLECT, 0);
+  if (option == kCollect || option == kStep) {
+    CheckTime(lua);
+    lua_gc(lua, LUA_GCCOLLECT, 0);
+  }
   if (option == kStep) {
     lua_pushboolean(lua, 1);  // The collection is complete.
   } else {
@@ -177,6 +180,15 @@ int TableInsert(lua_State* lua) {
   return 0;
 }
 
+// Lua's own table.sort(), which is the upvalue, checks the time only in comparisons that are
+// written in Lua. This one does so in the others too.
+int TableSort(lua_State* lua) {
+  luaL_checktype(lua, 1, LUA_TTABLE);
+  lua_settop(lua, 2);
+  if (lua_isnil(lua, 2) || lua_iscfunction(lua, 2) != 0) lua_pushcclosure(lua, CompareInTime, 1);
+  return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+}
+
 constexpr luaL_Reg kBaseFunctions[] = {{"collectgarbage", CollectGarbage},
                                        {"load", LoadFunction},
                                        {"loadstring", LoadString},
@@ -193,6 +205,18 @@ constexpr luaL_Reg kTableFunctions[] = {{"insert", TableInsert}, {nullptr, nullp
 
 }  // namespace
 
+int CompareInTime(lua_State* lua) {
+  CheckTime(lua);
+  if (lua_isnil(lua, lua_upvalueindex(1))) {
+    lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
+    return 1;
+  }
+  lua_pushvalue(lua, lua_upvalueindex(1));
+  lua_insert(lua, 1);
+  lua_call(lua, 2, 1);
+  return 1;
+}
+
 void AddBaseFunctions(lua_State* lua) {
   lua_pushvalue(lua, LUA_GLOBALSINDEX);
   luaL_register(lua, nullptr, kBaseFunctions);
@@ -201,6 +225,9 @@ void AddBaseFunctions(lua_State* lua) {
   lua_setfield(lua, -2, "pairs");
   lua_pop(lua, 1);
   luaL_register(lua, LUA_TABLIBNAME, kTableFunctions);
+  lua_getfield(lua, -1, "sort");
+  lua_pushcclosure(lua, TableSort, 1);
+  lua_setfield(lua, -2, "sort");
   lua_pop(lua, 1);
 }
 

@@ -40,6 +40,18 @@ void CheckTime(lua_State* lua) {
   Stop(lua, absl::DeadlineExceededError("the script took too long and was stopped"));
 }
 
-void CheckScript(lua_State* lua, lua_Debug*) { CheckTime(lua); }
+void CheckScript(lua_State* lua, lua_Debug*) {
+  CheckTime(lua);
+  // Each coroutine has a counter of its own.
+  const int instructions = InstructionsPerCheck(ContextOf(lua));
+  if (lua_gethookcount(lua) > instructions) {
+    lua_sethook(lua, CheckScript, LUA_MASKCOUNT, instructions);
+  }
+}
+
+void AddLargeValue(Context& context) {
+  if (++context.large_values > 1 || context.lua == nullptr || !context.stop.ok()) return;
+  lua_sethook(context.lua, CheckScript, LUA_MASKCOUNT, InstructionsPerCheck(context));
+}
 
 }  // namespace nokv::script

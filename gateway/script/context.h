@@ -49,9 +49,11 @@ struct Context {
   const size_t script_bytes_max;  // Memory limit of a script: see Interpreter.
   size_t memory_bytes = 0;        // All memory of the interpreter.
   size_t memory_bytes_max = SIZE_MAX;
+  size_t large_values = 0;  // Blocks of that memory with at least kLargeValueBytes.
   size_t output_bytes = 0;  // Size of the texts that library functions are writing (output.h).
 
   // The running script.
+  lua_State* lua = nullptr;
   CommandRunner* commands = nullptr;
   uint64_t end_nanos = UINT64_MAX;                   // Monotonic time at which the script ends.
   resp::Protocol protocol = resp::Protocol::kResp2;  // Of the replies that the script gets.
@@ -94,10 +96,19 @@ template <typename... Args>
 // Stops the script if its time is over.
 void CheckTime(lua_State* lua);
 
-// Lua calls this after each kInstructionsPerCheck instructions of a script.
+// Lua calls this after each InstructionsPerCheck() instructions of a script.
 void CheckScript(lua_State* lua, lua_Debug* where);
 
-inline constexpr int kInstructionsPerCheck = 1000;
+// One instruction can compare or copy a whole string or table. So the time is checked more often
+// while there are large ones.
+inline int InstructionsPerCheck(const Context& context) {
+  return context.large_values > 0 ? 20 : 1000;
+}
+
+inline constexpr size_t kLargeValueBytes = 1 << 20;
+
+// May be called at any point of a script, also by Lua's allocator.
+void AddLargeValue(Context& context);
 
 // Checks the time in a loop of a library function, where Lua can't.
 class LoopGuard {

@@ -3,10 +3,12 @@
 #include "engine/base/check.h"
 #include "gateway/script/chunk.h"
 #include "gateway/script/context.h"
+#include "gateway/script/libraries.h"
 #include "gateway/script/reply.h"
 #include "gateway/script/sandbox.h"
 
 #include <cstdlib>
+#include <utility>
 
 namespace nokv::script {
 namespace {
@@ -28,6 +30,8 @@ void* Allocate(void* data, void* block, size_t old_size, size_t new_size) {
     if (moved == nullptr) return nullptr;
   }
   context.memory_bytes = bytes;
+  if (new_size >= kLargeValueBytes) AddLargeValue(context);
+  if (old_size >= kLargeValueBytes) --context.large_values;
   return moved;
 }
 
@@ -55,14 +59,17 @@ void SetGlobalArray(lua_State* lua, const char* name, std::span<const std::strin
 // Lua calls this where an error begins that the script doesn't catch. Notes the line, which may be
 // that of the caller if a library function has raised the error.
 int NoteError(lua_State* lua) {
-  for (int level = 1; level <= 2; ++level) {
+  bool is_innermost = true;
+  for (int level = 1;; ++level) {
     lua_Debug where{};
-    if (lua_getstack(lua, level, &where) == 0 || lua_getinfo(lua, "Sl", &where) == 0) return 1;
-    if (*where.what == 'C' && level == 1) continue;
+    if (lua_getstack(lua, level, &where) == 0 || lua_getinfo(lua, "Slf", &where) == 0) return 1;
+    const lua_CFunction function = lua_tocfunction(lua, -1);
+    lua_pop(lua, 1);
+    if (function == CompareInTime) continue;  // Redis has no such call.
+    if (std::exchange(is_innermost, false) && function != nullptr) continue;
     ContextOf(lua).error_position = fmt::format("{}:{}", where.source, where.currentline);
     return 1;
   }
-  return 1;
 }
 
 // The text of the error at the top of the stack, as Redis sends it.
@@ -172,7 +179,8 @@ void Interpreter::Begin(const Invocation& invocation) {
   context.json = {};
   context.stop = absl::OkStatus();
   context.error_position.clear();
-  lua_sethook(lua_, CheckScript, LUA_MASKCOUNT, kInstructionsPerCheck);
+  context.lua = lua_;
+  lua_sethook(lua_, CheckScript, LUA_MASKCOUNT, InstructionsPerCheck(context));
 }
 
 absl::Status Interpreter::Run(const Invocation& invocation, resp::Writer& reply) {
@@ -184,7 +192,7 @@ absl::Status Interpreter::Run(const Invocation& invocation, resp::Writer& reply)
   CollectGarbage();
   const absl::Status& stop = context_->stop;
   if (failure != 0 || !stop.ok()) reply.Undo(reply_start);
-  if (absl::IsDeadlineExceeded(stop)) {
+  if (absl::IsDeadlineExceeded(stop) && !invocation.fails_when_late) {
     reply.Error(fmt::format("ERR NoKV: {}{}", StdView(stop.message()),
                             OriginOf(*context_, invocation.name)));
     return absl::OkStatus();

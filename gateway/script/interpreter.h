@@ -41,6 +41,8 @@ struct Invocation {
   std::span<const std::string_view> arguments = {};
   uint64_t seed = 0;                // For math.random().
   uint64_t end_nanos = UINT64_MAX;  // Monotonic time at which the script is stopped.
+  // If true, Run() returns DeadlineExceeded for a script that is stopped, and writes no reply.
+  bool fails_when_late = false;
   CommandRunner& commands;
 };
 

@@ -129,12 +129,27 @@ TEST_CASE("an endless script is stopped, whatever it does", "[script]") {
         "string.find(('a'):rep(200), ('a-'):rep(100) .. 'b')",
         "return ('a'):rep(100):gsub(('a*'):rep(50) .. 'b', '')", "table.insert({}, -2147483648, 1)",
         "table.sort({3, 2, 1, 5, 4}, function() while true do end end)",
+        "local t = {} for i = 1, 1000 do t[i] = -i end table.sort(t)",
+        "local t = {} for i = 1, 1000 do t[i] = -i end table.sort(t, rawequal)",
+        "for i = 1, 200 do collectgarbage() end",
+        "local a, b = ('x'):rep(2e6), 'y' for i = 1, 2000 do local is_less = a < b end",
+        "coroutine.wrap(function() local a = ('x'):rep(2e6) for i = 1, 9000 do end end)()",
         "local t = {} for i = 1, 60 do t = {t, t} end return cjson.encode(t)"}) {
     CAPTURE(std::string(source));
     const std::string reply = run(source);
     CHECK_THAT(reply, Catch::StartsWith("-ERR NoKV: the script took too long and was stopped"));
   }
   CHECK(run("return 1") == ":1\r\n");
+}
+
+TEST_CASE("table.sort has the results and errors of Lua", "[script]") {
+  ScriptRunner run;
+  CHECK(run("local t = {3, 1, 2} table.sort(t) return table.concat(t)") == Bulk("123"));
+  CHECK(run("local t = {3, 1, 2} table.sort(t, function(a, b) return a > b end) "
+            "return table.concat(t)") == Bulk("321"));
+  CHECK(run("table.sort({{}, {}})") == Failed("ERR attempt to compare two table values"));
+  CHECK_THAT(run("table.sort({}, 1)"), Catch::Contains("bad argument #2 to 'sort' (function exp"));
+  CHECK_THAT(run("table.sort()"), Catch::Contains("#1 to 'sort' (table expected, got no value)"));
 }
 
 TEST_CASE("a script that needs too much memory fails, and the memory is free again", "[script]") {

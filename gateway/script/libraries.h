@@ -20,6 +20,10 @@ void AddStruct(lua_State* lua);           // struct_library.cc
 // Pushes the library `redis` for code that registers functions.
 void PushLoadingRedis(lua_State* lua);  // redis_library.cc
 
+// Compares two values for table.sort(), and checks the time. It uses the function in its upvalue,
+// or `<` if that is nil.
+int CompareInTime(lua_State* lua);  // base_library.cc
+
 // redis.register_function().
 int RegisterFunction(lua_State* lua);  // function_registry.cc
 

@@ -113,8 +113,9 @@ TEST_CASE("the names and descriptions of functions have a limit", "[script]") {
   CHECK_THAT(f.Load("redis.register_function{function_name = 'f', callback = function() end, "
                     "description = ('x'):rep(2^20)}"),
              Catch::Contains("ERR NoKV: the names and descriptions"));
-  CHECK_THAT(f.Load("local n = 'f' for i = 1, 1e5 do n = n .. 'f' "
-                    "redis.register_function(n, function() end) end"),
+  Loader other;
+  CHECK_THAT(other.Load("local n = 'f' for i = 1, 1e5 do n = n .. 'f' "
+                        "redis.register_function(n, function() end) end"),
              Catch::Contains("ERR NoKV: the names and descriptions"));
 }
 
