@@ -212,6 +212,14 @@ class Keyspace {
   // Removes every key of one database, or of all databases of the clients.
   virtual absl::Status Clear(std::optional<int> database) = 0;
 
+  // Like Clear(), but may remove only a part of the keys, beginning at the place `from`. Returns
+  // the place at which the next part begins. The empty place is both the beginning and the end.
+  virtual absl::StatusOr<std::string> ClearPart(std::optional<int> database,
+                                                std::string_view /*from*/) {
+    RETURN_IF_ERROR(Clear(database));
+    return std::string();
+  }
+
   virtual absl::StatusOr<KeyCounts> Count(int database) = 0;
 
   virtual absl::StatusOr<KeyPage> List(const ListRequest& request) = 0;

@@ -1,8 +1,8 @@
 # The Redis keyspace over the transactions of a cluster.
 nokv_library(gateway_cluster
-  SOURCES cluster_backend.cc cluster_requests.cc collection_sweep.cc command_keyspace.cc
-    command_records.cc expired_keys.cc gateway_list.cc key_turns.cc range_scan.cc region_watch.cc
-    stored_object.cc
+  SOURCES cluster_backend.cc cluster_requests.cc cluster_turns.cc collection_sweep.cc
+    command_keyspace.cc command_records.cc expired_keys.cc gateway_list.cc key_turns.cc
+    range_scan.cc region_watch.cc stored_object.cc
   DEPS nokv::client nokv::gateway_keys)
 
 nokv_test(gateway_cluster_test

@@ -7,18 +7,15 @@
 namespace nokv::cluster {
 namespace {
 
-// The most commands that share a transaction.
-constexpr size_t kSharedMax = 256;
-
 // After so many conflicts, commands of one client no longer share a transaction.
 constexpr int kSharedConflictsMax = 3;
 
 // After so many waits for data, commands no longer share a transaction.
 constexpr int kSharedWaitsMax = 8;
 
-// A command may end this much after its deadline, because it shares a transaction or waits for a
-// turn.
-constexpr uint64_t kLateNanosMax = 200'000'000;
+// Other clients wait while a script runs. So it gets only this part of the timeout, and they keep
+// most of theirs.
+constexpr int kScriptsPerTimeout = 4;
 
 // Returns true if the cluster has refused a change, which is neither a timeout nor an unknown
 // outcome. If several commands made the change together, some of them may succeed alone.
@@ -225,6 +222,10 @@ bool ClusterBackend::RunOnce(Pipeline& pipeline, Command& command) {
   const bool has_change = command.keyspace.write() || command.keyspace.commit();
   const bool is_asking = is_waiting || (status.ok() && has_change);
   if (is_asking) status = MayAsk(pipeline, command);
+  // A script that got less than its time may succeed later.
+  if (absl::IsDeadlineExceeded(status) && TimeLeft(pipeline) == absl::ZeroDuration()) {
+    status = MayAsk(pipeline, command);
+  }
   if (!status.ok()) {
     command.failure = status;
     backend::CommandBatch& batch = pipeline.batch->commands;
@@ -262,7 +263,9 @@ absl::Status ClusterBackend::RunHandlers(const Pipeline& pipeline, Command& comm
 absl::Status ClusterBackend::RunWithFollowers(const Pipeline& pipeline, const Command& command,
                                               CommandKeyspace& keyspace) {
   backend::CommandBatch& batch = pipeline.batch->commands;
-  batch.EndBy(pipeline.batch->deadline_nanos);
+  const auto script_nanos = static_cast<uint64_t>(
+      absl::ToInt64Nanoseconds(options_.command_timeout / kScriptsPerTimeout));
+  batch.EndBy(std::min(pipeline.batch->deadline_nanos, clock_.MonotonicNanos() + script_nanos));
   absl::Status status = batch.Run(command.index, keyspace);
   for (const size_t index : FollowersOf(pipeline, command)) {
     if (!status.ok() && !absl::IsCancelled(status)) break;
@@ -314,89 +317,20 @@ absl::Status ClusterBackend::MayAsk(const Pipeline& pipeline, const Command& com
     return UnavailableError("not executed: an earlier command was not finished in time");
   }
   if (TimeLeft(pipeline) == absl::ZeroDuration()) {
-    return UnavailableError("not executed: earlier commands used up the time");
+    return UnavailableError("not executed: this command or earlier ones used up the time");
   }
   return absl::OkStatus();
 }
 
-bool ClusterBackend::TakeTurn(Pipeline& pipeline, Command& command) {
-  if (command.has_turn) return true;
-  std::vector<std::string> keys;
-  if (command.keyspace.write()) {
-    keys.push_back(command.keyspace.write()->key);
-  } else {
-    for (const client::Mutation& mutation : command.keyspace.commit()->mutations) {
-      keys.push_back(mutation.key);
-    }
-  }
-  if (command.keyspace.has_additions() && !turns_.AreFree(keys)) {
-    Separate(pipeline, command);
-    return false;
-  }
-  command.has_turn = turns_.Take(command.id, std::move(keys));
-  if (command.has_turn) return true;
-  command.is_fetching = true;
-  waiting_[command.id] = {&pipeline, &command};
-  return false;
-}
-
-// Ends the command's turn. The commands whose turns begin now must run again, because this command
-// may have changed their keys. Other commands that wait for these keys join them, so pushes to a
-// busy list need few transactions.
-void ClusterBackend::EndTurn(Command& command) {
-  for (const uint64_t id : turns_.End(command.id)) {
-    const auto [pipeline, next] = waiting_.extract(id).mapped();
-    next->has_turn = true;
-    next->is_fetching = false;
-    size_t shared = 1 + next->followers;
-    const uint64_t deadline_nanos = pipeline->batch->deadline_nanos;
-    const auto may_join = [&](uint64_t other) {
-      const Command& waiting = *waiting_.at(other).second;
-      if (waiting.runs_alone || shared + 1 + waiting.followers > kSharedMax) return false;
-      if (deadline_nanos > waiting_.at(other).first->batch->deadline_nanos + kLateNanosMax) {
-        return false;
-      }
-      shared += 1 + waiting.followers;
-      return true;
-    };
-    if (!next->runs_alone) {
-      for (const uint64_t other : turns_.Join(id, kSharedMax, may_join)) {
-        next->joined.push_back(waiting_.extract(other).mapped());
-      }
-    }
-    next->keyspace.WantSnapshot();
-    Fulfil(*pipeline, *next);
-  }
-}
-
-// Fails the commands whose time is up before their turns have begun.
-void ClusterBackend::EndLateWaits() {
-  const uint64_t now_nanos = clock_.MonotonicNanos();
-  if (now_nanos < late_waits_ended_nanos_ + kLateNanosMax / 4) return;
-  late_waits_ended_nanos_ = now_nanos;
-  std::vector<uint64_t> late;
-  for (const auto& [id, place] : waiting_) {
-    if (TimeLeft(*place.first) == absl::ZeroDuration()) late.push_back(id);
-  }
-  std::sort(late.begin(), late.end());
-  for (const uint64_t id : late) {
-    const auto place = waiting_.extract(id);
-    if (place.empty()) continue;
-    const auto [pipeline, command] = place.mapped();
-    turns_.Withdraw(id);
-    command->is_fetching = false;
-    command->failure = UnavailableError("not executed: other commands use its keys for too long");
-    pipeline->has_failed = true;
-    Advance(*pipeline);
-  }
-}
-
 // Takes the outcome of a write. After a conflict nothing was written. The command runs again at a
 // new snapshot, unless it has had too many conflicts.
-void ClusterBackend::TakeWritten(Pipeline& pipeline, Command& command, bool is_written) {
-  if (is_written) {
+void ClusterBackend::TakeWritten(Pipeline& pipeline, Command& command, const Written& written) {
+  if (written.is_committed) {
     command.is_written = true;
     return;
+  }
+  if (!written.conflict_key.empty()) {
+    busy_keys_.NoteConflict(written.conflict_key, clock_.MonotonicNanos());
   }
   ++command.conflicts;
   const bool is_patient =

@@ -16,6 +16,7 @@
 #include "engine/base/mutex.h"
 #include "gateway/backend/arena.h"
 #include "gateway/backend/backend.h"
+#include "gateway/cluster/busy_keys.h"
 #include "gateway/cluster/command_keyspace.h"
 #include "gateway/cluster/key_turns.h"
 #include "percolator/client/client.h"
@@ -30,6 +31,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -86,6 +88,19 @@ class ClusterBackend final : public backend::Backend {
   struct Batch;
   using PlacedCommand = std::pair<Pipeline*, Command*>;
 
+  static constexpr size_t kSharedMax = 256;  // The most commands that share a transaction.
+
+  // A turn at the store of a busy key. It orders the transactions of all gateways.
+  struct StoreTurn {
+    std::string key;
+    uint64_t owner = 0;
+  };
+
+  struct Written {
+    bool is_committed = false;
+    std::string conflict_key = {};  // Empty if it is not known.
+  };
+
   // A command that has begun.
   struct Command {
     Command(uint64_t command_id, size_t command_index, bool command_may_write,
@@ -99,12 +114,14 @@ class ClusterBackend final : public backend::Backend {
     const size_t index;  // The command's index in its batch.
     const bool may_write;
     uint64_t begun_nanos = 0;
-    bool is_fetching = false;                // Waits for replies from the cluster, or for its turn.
-    int requests = 0;                        // Sent, but not answered yet.
-    int shared_waits = 0;                    // How often a shared run had to wait for data.
-    size_t read_bytes = 0;                   // Size of the values that it has read.
-    bool is_written = false;                 // Its change is committed.
-    bool has_turn = false;                   // It may use its keys (KeyTurns).
+    bool is_fetching = false;  // Waits for replies from the cluster, or for its turn.
+    int requests = 0;          // Sent, but not answered yet.
+    int shared_waits = 0;      // How often a shared run had to wait for data.
+    size_t read_bytes = 0;     // Size of the values that it has read.
+    bool is_written = false;   // Its change is committed.
+    bool has_turn = false;     // It may use its keys (KeyTurns).
+    std::optional<StoreTurn> store_turn = {};
+    bool has_awaited_regions = false;
     std::vector<PlacedCommand> joined = {};  // Run after this one, in its transaction.
     size_t followers = 0;                    // The client's next commands in its transaction.
     bool runs_alone = false;                 // Neither joins nor is joined.
@@ -158,7 +175,11 @@ class ClusterBackend final : public backend::Backend {
   void Add(Pipeline& pipeline, Command& command);
   void Write(Pipeline& pipeline, Command& command);
   void Commit(Pipeline& pipeline, Command& command);
+  bool AwaitRegions(Pipeline& pipeline, Command& command);
   bool TakeTurn(Pipeline& pipeline, Command& command);
+  const std::string* BusyKeyOf(const Command& command);
+  void TakeStoreTurn(Pipeline& pipeline, Command& command, const std::string& key);
+  void LetOthersJoin(const Pipeline& pipeline, Command& command);
   void EndTurn(Command& command);
   void EndLateWaits();
   absl::Status RunHandlers(const Pipeline& pipeline, Command& command);
@@ -166,7 +187,7 @@ class ClusterBackend final : public backend::Backend {
                                 CommandKeyspace& keyspace);
   void Separate(Pipeline& pipeline, Command& command);
   void FinishJoined(const std::vector<PlacedCommand>& joined, const absl::Status& status);
-  void TakeWritten(Pipeline& pipeline, Command& command, bool is_written);
+  void TakeWritten(Pipeline& pipeline, Command& command, const Written& written);
   absl::Status MayAsk(const Pipeline& pipeline, const Command& command) const;
   uint64_t DeadlineOf(const backend::CommandBatch& commands) const;
   absl::Duration TimeLeft(const Pipeline& pipeline) const;
@@ -191,7 +212,8 @@ class ClusterBackend final : public backend::Backend {
   std::list<Batch> batches_;
   std::vector<Batch*> finished_;  // Batches that are done. EndBatches() removes them.
   uint64_t next_command_ = 1;
-  KeyTurns turns_;                                       // The owners are IDs of commands.
+  KeyTurns turns_;  // The owners are IDs of commands.
+  BusyKeys busy_keys_;
   std::unordered_map<uint64_t, PlacedCommand> waiting_;  // Commands that wait for a turn, by ID.
   uint64_t late_waits_ended_nanos_ = 0;                  // When EndLateWaits() last ran.
   size_t read_bytes_ = 0;              // Size of the values that running commands have read.

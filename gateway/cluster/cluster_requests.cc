@@ -8,6 +8,12 @@
 namespace nokv::cluster {
 namespace {
 
+// A gateway that dies during its turn delays the others for this time.
+constexpr absl::Duration kStoreTurnLife = absl::Milliseconds(250);
+
+// After this time, a command goes on without its turn at the store.
+constexpr absl::Duration kStoreTurnPatience = absl::Milliseconds(600);
+
 backend::AddOutcome ToOutcome(const client::AddOutcome& outcome) {
   if (const auto* sum = std::get_if<client::Sum>(&outcome)) return sum->value;
   switch (std::get<client::CannotAdd>(outcome)) {
@@ -28,7 +34,11 @@ void ClusterBackend::Fulfil(Pipeline& pipeline, Command& command) {
   const bool reads_one_key = !keyspace.wants_scans() && keyspace.keys() <= 1 && !command.may_write;
   const bool reads = keyspace.wants_reads() || keyspace.wants_scans();
   const bool needs_snapshot = reads && !keyspace.snapshot() && !reads_one_key;
-  if (keyspace.wants_snapshot() || needs_snapshot) return GetSnapshot(pipeline, command);
+  if (keyspace.wants_snapshot() || needs_snapshot) {
+    const std::string* const busy = BusyKeyOf(command);
+    return busy == nullptr ? GetSnapshot(pipeline, command)
+                           : TakeStoreTurn(pipeline, command, *busy);
+  }
   if (!reads) return Add(pipeline, command);
   if (keyspace.wants_reads()) Read(pipeline, command);
   if (keyspace.wants_scans()) Scan(pipeline, command);
@@ -65,6 +75,21 @@ void ClusterBackend::Post(Answer answer) {
   if (answers_.size() > 1) return;  // The thread of Execute() has been woken.
   has_answers_.SignalOne();
   if (wake_) wake_();
+}
+
+// Waits until the transactions of other gateways that came earlier have changed the key. The turn
+// only avoids conflicts, so the command goes on after a failure too.
+void ClusterBackend::TakeStoreTurn(Pipeline& pipeline, Command& command, const std::string& key) {
+  command.store_turn = {.key = key, .owner = client_.RandomNumber() | 1};
+  auto done = Then<client::Turn>(pipeline, command, [this, &pipeline, &command](client::Turn) {
+    LetOthersJoin(pipeline, command);
+    command.keyspace.WantSnapshot();
+  });
+  client_.TakeTurn({.key = key,
+                    .owner = command.store_turn->owner,
+                    .life = kStoreTurnLife,
+                    .timeout = std::min(TimeLeft(pipeline), kStoreTurnPatience)},
+                   [done](const absl::StatusOr<client::Turn>&) { done(client::Turn{}); });
 }
 
 void ClusterBackend::GetSnapshot(Pipeline& pipeline, Command& command) {
@@ -164,17 +189,39 @@ void ClusterBackend::Write(Pipeline& pipeline, Command& command) {
   client::WriteRequest request = *command.keyspace.write();
   request.timeout = TimeLeft(pipeline);
   auto take = [this, &pipeline, &command](const client::WriteOutcome& outcome) {
-    TakeWritten(pipeline, command, std::holds_alternative<client::Committed>(outcome));
+    TakeWritten(pipeline, command,
+                std::holds_alternative<client::Committed>(outcome)
+                    ? Written{.is_committed = true}
+                    : Written{.conflict_key = command.keyspace.write()->key});
   };
   client_.Write(std::move(request), Then<client::WriteOutcome>(pipeline, command, take));
 }
 
+// A transaction that waits for a region without a leader must not hold keys of other regions, or
+// their clients would wait too. So it first reads from regions that have failed, without a turn and
+// without locks. Returns true if it waits for that.
+bool ClusterBackend::AwaitRegions(Pipeline& pipeline, Command& command) {
+  using Values = std::vector<std::optional<client::Value>>;
+  if (command.has_awaited_regions) return false;
+  std::vector<std::string> keys = client_.KeysInFailingRegions(*command.keyspace.commit());
+  if (keys.empty()) return false;
+  command.has_awaited_regions = true;
+  client_.BatchGet(
+      {.keys = std::move(keys), .at = *command.keyspace.snapshot(), .timeout = TimeLeft(pipeline)},
+      Then<Values>(pipeline, command, [](const Values&) {}));
+  return true;
+}
+
 void ClusterBackend::Commit(Pipeline& pipeline, Command& command) {
-  if (!TakeTurn(pipeline, command)) return;
+  if (AwaitRegions(pipeline, command) || !TakeTurn(pipeline, command)) return;
   client::CommitRequest request = *command.keyspace.commit();
   request.timeout = TimeLeft(pipeline);
+  request.is_only_call = true;
   auto take = [this, &pipeline, &command](const client::CommitOutcome& outcome) {
-    TakeWritten(pipeline, command, std::holds_alternative<client::Committed>(outcome));
+    const auto* const conflict = std::get_if<client::Conflict>(&outcome);
+    TakeWritten(pipeline, command,
+                {.is_committed = std::holds_alternative<client::Committed>(outcome),
+                 .conflict_key = conflict == nullptr ? "" : conflict->key});
   };
   client_.Commit(std::move(request), Then<client::CommitOutcome>(pipeline, command, take));
 }

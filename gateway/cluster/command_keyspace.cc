@@ -17,6 +17,11 @@ using client::WriteRequest;
 
 namespace {
 
+// ClearPart() ends its scan after so many keys or pages, so that a part takes much less than the
+// timeout of a command.
+constexpr size_t kPartKeys = 5000;
+constexpr size_t kPartPages = 32;
+
 // Returns true if a transaction locks the key when it has only read it.
 bool IsLocked(const std::string& encoded) {
   return backend::DatabaseOf(encoded) != backend::kSystemDatabase;
@@ -234,21 +239,50 @@ absl::StatusOr<const KeyScan*> CommandKeyspace::Scan(KeyScan::Request request) {
   return Suspended();
 }
 
-absl::Status CommandKeyspace::Clear(std::optional<int> database) {
+KeyScan::Request CommandKeyspace::ScanOfAll(std::optional<int> database) {
+  return {
+      .start = backend::SpaceStart(backend::kObjectSpace, database.value_or(0)),
+      .end = backend::SpaceEnd(backend::kObjectSpace, database.value_or(backend::kDatabases - 1))};
+}
+
+// `scan` has found all stored keys.
+void CommandKeyspace::RemoveAll(std::optional<int> database, const KeyScan& scan) {
   const int first = database.value_or(0);
   const int last = database.value_or(backend::kDatabases - 1);
-  // A commit with more keys than this is refused, so more rows are not needed.
-  ASSIGN_OR_RETURN(const KeyScan* scan,
-                   Scan({.start = backend::SpaceStart(backend::kObjectSpace, first),
-                         .end = backend::SpaceEnd(backend::kObjectSpace, last),
-                         .rows_max = client::kTransactionKeysMax}));
-  for (const backend::KeyRow& row : scan->rows()) entries_[row.encoded].is_changed = true;
+  for (const backend::KeyRow& row : scan.rows()) entries_[row.encoded].is_changed = true;
   for (auto& [key, entry] : entries_) {
     const int key_database = backend::DatabaseOf(key);
     if (key_database >= first && key_database <= last) entry.object.reset();
   }
   for (int i = first; i <= last; ++i) is_cleared_[static_cast<size_t>(i)] = true;
+}
+
+absl::Status CommandKeyspace::Clear(std::optional<int> database) {
+  KeyScan::Request request = ScanOfAll(database);
+  // A commit with more keys than this is refused, so more rows are not needed.
+  request.rows_max = client::kTransactionKeysMax;
+  ASSIGN_OR_RETURN(const KeyScan* scan, Scan(std::move(request)));
+  RemoveAll(database, *scan);
   return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> CommandKeyspace::ClearPart(std::optional<int> database,
+                                                       std::string_view from) {
+  KeyScan::Request request = ScanOfAll(database);
+  if (!from.empty()) request.start = from;
+  request.rows_max = kPartKeys;
+  request.pages_max = kPartPages;
+  ASSIGN_OR_RETURN(const KeyScan* scan, Scan(std::move(request)));
+  if (from.empty() && !scan->has_more()) {
+    RemoveAll(database, *scan);
+    return std::string();
+  }
+  for (const backend::KeyRow& row : scan->rows()) {
+    Entry& entry = entries_[row.encoded];
+    entry.is_changed = true;
+    entry.object.reset();
+  }
+  return scan->has_more() ? scan->next() : std::string();
 }
 
 // Counts the keys by reading all of them: regions have no counters yet.

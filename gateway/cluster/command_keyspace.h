@@ -131,6 +131,8 @@ class CommandKeyspace final : public backend::Keyspace {
   absl::StatusOr<std::optional<backend::AddOutcome>> Add(int database, std::string_view key,
                                                          int64_t delta) override;
   absl::Status Clear(std::optional<int> database) override;
+  absl::StatusOr<std::string> ClearPart(std::optional<int> database,
+                                        std::string_view from) override;
   absl::StatusOr<backend::KeyCounts> Count(int database) override;
   absl::StatusOr<backend::KeyPage> List(const backend::ListRequest& request) override;
   absl::StatusOr<backend::KeyStamp> Stamp(int database, std::string_view key) override;
@@ -195,6 +197,9 @@ class CommandKeyspace final : public backend::Keyspace {
   void WantValue(Entries::value_type& item);
   absl::Status Read(Entries::value_type& item);
   absl::StatusOr<const KeyScan*> Scan(KeyScan::Request request);
+  // The scan of all keys of the database, or of all databases.
+  static KeyScan::Request ScanOfAll(std::optional<int> database);
+  void RemoveAll(std::optional<int> database, const KeyScan& scan);
   // Returns null if the scan is not done.
   const RecordScan* FindRecords(const backend::RecordRange& range,
                                 const backend::EncodedRange& bounds);

@@ -35,6 +35,9 @@ class KeyTurns {
   std::vector<uint64_t> Join(uint64_t owner, size_t owners_max,
                              absl::FunctionRef<bool(uint64_t owner)> may_join);
 
+  // The keys of a turn that has begun.
+  const std::vector<std::string>& KeysOf(uint64_t owner) const { return keys_of_.at(owner); }
+
   // Withdraws the request of an owner whose turn has not begun.
   void Withdraw(uint64_t owner);
 

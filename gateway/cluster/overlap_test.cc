@@ -55,6 +55,80 @@ TEST_CASE("a region without a leader delays only the clients that use it", "[clu
   CHECK_THAT(waits.session.output, Catch::StartsWith("-TRYAGAIN"));
 }
 
+TEST_CASE("writes to a lost region don't hold keys of other regions", "[cluster]") {
+  Fixture f({}, {"\xff", backend::PlaceStart(0, backend::kPlaces / 2), "\xffs"});
+  const auto region_of = [&](const std::string& key) -> TestWorld::Region& {
+    return f.world.RegionOf(StoredKey(0, key));
+  };
+  std::string lost = "a";
+  std::string other = "b";
+  while (&region_of(other) == &region_of(lost)) other += "b";
+  if (GENERATE(true, false)) std::swap(lost, other);  // Either can be the primary key.
+  f({"MSET", lost, "1", other, "1"});
+  region_of(lost).leader_store = 0;
+  const auto expect_quick_write = [&] {
+    OwnBatch batch(f, 1);
+    batch.Add({"APPEND", other, "x"});
+    batch.Start();
+    const uint64_t before = f.world.time.MonotonicNanos();
+    while (!batch.is_done) {
+      REQUIRE(f.world.time.HelpOnce());
+      f.backend.Continue();
+    }
+    CHECK_THAT(batch.session.output, Catch::StartsWith(":"));
+    CHECK(f.world.time.MonotonicNanos() - before < 100'000'000);
+  };
+
+  // This finds out that the region is lost. Its locks end with it.
+  CHECK_THAT(f({"MSET", lost, "2", other, "2"}), Catch::StartsWith("-TRYAGAIN"));
+  expect_quick_write();
+
+  std::deque<OwnBatch> waiting;
+  for (uint64_t id = 10; id < 20; ++id) {
+    OwnBatch& batch = waiting.emplace_back(f, id);
+    batch.Add(id % 2 == 0 ? Words{"APPEND", other, "y"} : Words{"MSET", lost, "3", other, "3"});
+    batch.Add({"SET", lost, "3"});
+    batch.Start();
+    expect_quick_write();
+  }
+  f.backend.Finish();
+  for (const OwnBatch& batch : waiting) {
+    CHECK_THAT(batch.session.output, Catch::StartsWith("-TRYAGAIN"));
+  }
+  region_of(lost).leader_store = 1;
+  CHECK(f({"MGET", lost, other}) == "*2\r\n" + Bulk("1") + Bulk("1" + std::string(11, 'x')));
+  CHECK(f({"MSET", lost, "4", other, "4"}) == kOk);
+}
+
+TEST_CASE("after a conflict, writes of the key take turns at its store for a while", "[cluster]") {
+  Fixture f;
+  f({"RPUSH", "l", "v"});
+  const bool is_answered = GENERATE(true, false);
+  bool has_interfered = false;
+  int taken = 0;
+  int ended = 0;
+  f.world.fate = [&](const std::string&, const kv::v1::Command& command) {
+    taken += command.has_take_turn() ? 1 : 0;
+    ended += command.has_end_turns() ? 1 : 0;
+    if (command.has_take_turn()) return is_answered ? Fate::kArrives : Fate::kLost;
+    if (command.has_get() || command.has_end_turns()) return Fate::kArrives;
+    if (std::exchange(has_interfered, true)) return Fate::kArrives;
+    const std::string key = StoredKey(0, "l");  // Another gateway writes it.
+    client::TestData::Version version = f.world.data.Versions(key).back();
+    version.start = ++f.world.last_timestamp;
+    version.commit = ++f.world.last_timestamp;
+    f.world.data.Add(key, version);
+    return Fate::kArrives;
+  };
+  CHECK(f({"RPUSH", "l", "v"}) == ":2\r\n");
+  CHECK(f({"RPUSH", "l", "v"}) == ":3\r\n");
+  CHECK(f({"RPUSH", "other", "v"}) == ":1\r\n");
+  f.world.time.RunFor(absl::Nanoseconds(BusyKeys::kBusyNanos));
+  CHECK(f({"RPUSH", "l", "v"}) == ":4\r\n");
+  CHECK(taken == 2);
+  CHECK(ended == 2);
+}
+
 TEST_CASE("overlapping batches that use the same keys lose nothing", "[cluster]") {
   Fixture f;
   std::deque<OwnBatch> batches;

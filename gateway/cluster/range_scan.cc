@@ -18,6 +18,7 @@ constexpr size_t kPageBytesMax = 1 << 20;
 void KeyScan::Restart() {
   next_ = request_.start;
   page_rows_max_ = kPageRowsMax;
+  pages_ = 0;
   rows_.clear();
   has_more_ = is_done_ = false;
 }
@@ -43,8 +44,9 @@ void KeyScan::Take(client::ScanPage page) {
   }
   page_rows_max_ = skip_to.empty() ? std::min(4 * page_rows_max_, kPageRowsMax) : kPageRowsMin;
   has_more_ = page.resume.has_value() && std::max(*page.resume, skip_to) < request_.end;
-  is_done_ = !has_more_ || backend::HasEnough(rows_, request_.rows_max);
-  if (!is_done_) next_ = std::max(*std::move(page.resume), skip_to);
+  is_done_ =
+      !has_more_ || backend::HasEnough(rows_, request_.rows_max) || ++pages_ >= request_.pages_max;
+  if (has_more_) next_ = std::max(*std::move(page.resume), skip_to);
 }
 
 void RecordScan::Restart() {

@@ -46,6 +46,7 @@ class KeyScan final : public RangeScan {
     size_t rows_max = SIZE_MAX;      // See backend::HasEnough().
     backend::KeyFilter filter = {};  // Rows that don't match are dropped.
     bool wants_types = false;
+    size_t pages_max = SIZE_MAX;  // Pages may be empty, for example if keys were deleted.
 
     friend bool operator==(const Request&, const Request&) = default;
   };
@@ -58,6 +59,9 @@ class KeyScan final : public RangeScan {
 
   bool has_more() const { return has_more_; }
 
+  // If has_more(): where the rows after rows() begin.
+  const std::string& next() const { return next_; }
+
   client::ScanRequest NextRequest() const override;
   void Take(client::ScanPage page) override;
   void Restart() override;
@@ -66,6 +70,7 @@ class KeyScan final : public RangeScan {
   const Request request_;
   std::string next_;          // Where the scan continues.
   size_t page_rows_max_ = 0;  // Small after a page with records, because more may follow.
+  size_t pages_ = 0;
   std::vector<backend::KeyRow> rows_;
   bool has_more_ = false;
 };

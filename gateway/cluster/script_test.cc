@@ -84,12 +84,12 @@ TEST_CASE("a script in a MULTI block is part of its transaction", "[cluster]") {
   CHECK(f({"EXEC"}) == "*2\r\n:2\r\n:3\r\n");
 }
 
-TEST_CASE("a script must end before the timeout of its command", "[cluster]") {
+TEST_CASE("a script gets a quarter of the timeout of its command", "[cluster]") {
   ScriptFixture f;
   const uint64_t now_nanos = f.world.time.MonotonicNanos();
   f.Eval("return 1");
   CHECK(f.host.scripts_end_nanos > now_nanos);
-  CHECK(f.host.scripts_end_nanos <= now_nanos + 2'400'000'000);
+  CHECK(f.host.scripts_end_nanos <= now_nanos + 600'000'000);
 }
 
 TEST_CASE("a script that comes too late is refused like any other command", "[cluster]") {

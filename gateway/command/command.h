@@ -37,6 +37,9 @@ struct KeyWait {
   // ascending order.
   std::vector<std::pair<size_t, std::string>> new_words = {};
   std::shared_ptr<Transfer> transfer = {};  // Of MIGRATE (transfer.h).
+  // If set, the command has done a part of its work. It runs again as soon as that is written, and
+  // finds this place in Session::next_part.
+  std::string next_part = {};
 };
 
 // A change by a stream command for which Redis sends a keyspace event (key_events.h).

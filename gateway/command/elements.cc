@@ -147,6 +147,7 @@ absl::Status AnswerRandom(Call& call, const ElementSource& elements, const Rando
                           absl::FunctionRef<void(std::string_view value)> answer_value) {
   const bool has_pairs = request.wants_values && call.reply.protocol() == resp::Protocol::kResp3;
   const bool is_flat = request.wants_values && !has_pairs;
+  RETURN_IF_ERROR(ReplyLimit::CheckCount(CountChosen(elements, request)));
   const ReplyLimit limit(call);
   call.reply.Array(CountChosen(elements, request) * (is_flat ? 2 : 1));
   const auto answer = [&](std::string_view name, std::string_view value) {

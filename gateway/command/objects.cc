@@ -31,8 +31,14 @@ bool CheckMemberFits(Call& call, std::string_view member) {
   return false;
 }
 
-absl::Status ReplyLimit::status() const {
-  if (!is_exceeded()) return absl::OkStatus();
+absl::Status ReplyLimit::status() const { return is_exceeded() ? Refusal() : absl::OkStatus(); }
+
+absl::Status ReplyLimit::CheckCount(uint64_t strings) {
+  constexpr std::string_view kEmpty = "$0\r\n\r\n";
+  return strings > kReplyBytesMax / kEmpty.size() ? Refusal() : absl::OkStatus();
+}
+
+absl::Status ReplyLimit::Refusal() {
   return ResourceExhaustedError("the reply has more than {} bytes; read the elements in parts",
                                 kReplyBytesMax);
 }

@@ -38,7 +38,12 @@ class ReplyLimit {
   // Returns ResourceExhausted if the limit is exceeded.
   absl::Status status() const;
 
+  // Returns ResourceExhausted if so many strings exceed the limit, even if they are empty.
+  static absl::Status CheckCount(uint64_t strings);
+
  private:
+  static absl::Status Refusal();
+
   static constexpr size_t kReplyBytesMax = 512 << 20;
 
   const Call& call_;

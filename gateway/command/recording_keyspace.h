@@ -132,6 +132,12 @@ class RecordingKeyspace final : public backend::Keyspace {
     return keyspace_.Clear(database);
   }
 
+  absl::StatusOr<std::string> ClearPart(std::optional<int> database,
+                                        std::string_view from) override {
+    has_cleared_ = true;
+    return keyspace_.ClearPart(database, from);
+  }
+
   absl::StatusOr<backend::KeyCounts> Count(int database) override {
     return keyspace_.Count(database);
   }

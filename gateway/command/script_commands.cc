@@ -68,14 +68,16 @@ absl::Status RunScript(Call& call, const EvalKind& kind) {
   ASSIGN_OR_RETURN(const bool may_run, MayRunScript(call));
   if (!may_run) return absl::OkStatus();
   ScriptCalls calls(call, kind.is_read_only || script->is_read_only);
-  return ScriptsOf(call.host).interpreter().Run({.function = script->function,
-                                                 .name = script->sha,
-                                                 .keys = call.arguments.subspan(3, *keys),
-                                                 .arguments = call.arguments.subspan(3 + *keys),
-                                                 .seed = call.random,
-                                                 .end_nanos = call.host.scripts_end_nanos,
-                                                 .commands = calls},
-                                                call.reply);
+  return ScriptsOf(call.host).interpreter().Run(
+      {.function = script->function,
+       .name = script->sha,
+       .keys = call.arguments.subspan(3, *keys),
+       .arguments = call.arguments.subspan(3 + *keys),
+       .seed = call.random,
+       .end_nanos = call.host.scripts_end_nanos,
+       .fails_when_late = call.host.backend.has_other_writers(),
+       .commands = calls},
+      call.reply);
 }
 
 absl::Status CallFunction(Call& call, const EvalKind& kind) {
@@ -101,6 +103,7 @@ absl::Status CallFunction(Call& call, const EvalKind& kind) {
                                      .arguments = call.arguments.subspan(3 + *keys),
                                      .seed = call.random,
                                      .end_nanos = call.host.scripts_end_nanos,
+                                     .fails_when_late = call.host.backend.has_other_writers(),
                                      .commands = calls},
                                     call.reply);
 }

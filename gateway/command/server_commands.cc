@@ -131,8 +131,18 @@ bool ReadFlushMode(Call& call) {
 
 absl::Status Flush(Call& call, std::optional<int> database) {
   if (!ReadFlushMode(call)) return absl::OkStatus();
-  RETURN_IF_ERROR(call.keyspace.Clear(database));
-  call.reply.Ok();
+  std::string rest;
+  if (call.is_executed) {
+    RETURN_IF_ERROR(call.keyspace.Clear(database));
+  } else {
+    const std::string_view from = call.has_waited ? call.session.next_part : std::string_view();
+    ASSIGN_OR_RETURN(rest, call.keyspace.ClearPart(database, from));
+  }
+  if (rest.empty()) {
+    call.reply.Ok();
+  } else {
+    call.wait.emplace().next_part = std::move(rest);
+  }
   return absl::OkStatus();
 }
 

@@ -84,6 +84,7 @@ struct Session {
   bool was_woken = false;              // The client's next command is the one that has waited.
   size_t waiting_bytes = 0;            // The memory for the keys or the transfer that it waits for.
   std::shared_ptr<Transfer> transfer;  // The values that its MIGRATE sends, or null.
+  std::string next_part;  // Where its FLUSHALL or FLUSHDB goes on. Empty if none is half done.
 
   bool is_subscriber = false;     // The client has subscriptions (subscriptions.h).
   size_t subscription_bytes = 0;  // The memory for its subscriptions.

@@ -46,6 +46,7 @@ std::vector<command::WaitedKey> ClientBatch::SettleWaits(uint64_t began_ms) {
     if (entry.was_woken && !entry.wait) {
       waiters.Remove(session.id, entry.elements_left > 0);
       session.waiting_bytes = 0;
+      session.next_part.clear();
       EndTransfer(session);
     }
     if (!entry.wait) continue;
@@ -61,6 +62,8 @@ std::vector<command::WaitedKey> ClientBatch::SettleWaits(uint64_t began_ms) {
     const uint64_t timeout_ms = entry.wait->timeout_ms;
     waiters.Sleep(session.id, timeout_ms == 0 ? 0 : host_.now_ms() + timeout_ms, std::move(keys));
     session.is_asleep = true;
+    session.next_part = entry.wait->next_part;
+    if (!session.next_part.empty()) waiters.Interrupt(session.id, command::WaitEnd::kNone);
     if (entry.wait->transfer != nullptr) {
       for (const auto& value : entry.wait->transfer->values) {
         session.waiting_bytes += value.key.size() + value.dump.size();

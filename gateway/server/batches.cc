@@ -23,7 +23,7 @@ constexpr size_t kLocalSenderBytesMax = 4 << 10;
 
 bool Server::MayStartBatch() const {
   if (open_.empty()) return true;
-  return backend_.may_overlap() && open_bytes_ < options_.open_bytes_max &&
+  return backend_.may_overlap() && open_bytes_ < 2 * options_.open_bytes_max &&
          host_.reply_bytes <= options_.batch_reply_bytes_max &&
          backend_.held_bytes() < options_.read_bytes_max;
 }
@@ -71,6 +71,10 @@ void Server::StartBatches() {
     const auto found = connections_.find(id);
     if (found == connections_.end()) continue;
     Connection& connection = *found->second;
+    if (open_bytes_ >= options_.open_bytes_max && connection.has_large_input()) {
+      large_.push_back(id);
+      continue;
+    }
     connection.is_queued = false;
     if (IsFull(*batch)) {
       Queue(id, connection, connection.waiting_since_nanos);
@@ -93,7 +97,7 @@ void Server::StartBatches() {
 bool Server::IsFull(const OpenBatch& batch) const {
   return batch.commands.size() >= options_.batch_commands_max ||
          std::max(batch.bytes, arena_.size_bytes()) >= options_.batch_bytes_max ||
-         open_bytes_ >= options_.open_bytes_max;
+         open_bytes_ >= 2 * options_.open_bytes_max;
 }
 
 // Reads the input of the first clients.
@@ -205,6 +209,10 @@ void Server::FinishBatch(OpenBatch& batch) {
   commands.Clear();
   batch.clients.clear();
   open_bytes_ -= std::exchange(batch.bytes, 0);
+  if (open_bytes_ < options_.open_bytes_max) {
+    ready_.insert(ready_.end(), large_.begin(), large_.end());
+    large_.clear();
+  }
   if (batch.poll_group) is_group_open_[*std::exchange(batch.poll_group, std::nullopt)] = false;
   if (!backend_.may_overlap()) arena_.Clear();
   std::unique_ptr<OpenBatch> ended = std::move(*batch.place);
@@ -245,6 +253,7 @@ void Server::SendReplies(const OpenBatch& batch, uint64_t now_nanos) {
 
 void Server::Settle(uint64_t now_nanos, uint64_t id, Connection& connection) {
   connection.is_in_batch = false;
+  if (connection.session().is_asleep) ReadWhileAsleep(id, connection);
   CountHeldBytes(connection);
   if (connection.is_done()) return Drop(id, connection);
   // Commands that were received with those of this batch begin to wait now.

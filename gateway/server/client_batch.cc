@@ -346,7 +346,11 @@ void ClientBatch::Fail(size_t index, const absl::Status& cause) {
   if (absl::IsUnknown(cause) && host_.notes_changes()) command::NoteUnknownChange(host_);
   if (entry.executed != nullptr) command::UndoSubscriptions(host_, session, *entry.executed);
   std::string reply;
-  resp::Writer(&reply, entry.protocol).Error(DescribeFailure(cause));
+  const bool is_half_done = !session.next_part.empty() && (entry.was_woken || session.was_woken);
+  resp::Writer(&reply, entry.protocol)
+      .Error(is_half_done ? fmt::format("UNKNOWN NoKV: only some keys were deleted: {}",
+                                        StdView(cause.message()))
+                          : DescribeFailure(cause));
   if (!entry.has_run) {
     NoteFirstRun(entry);
   } else if (IsExec(entry.command)) {

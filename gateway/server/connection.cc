@@ -12,8 +12,7 @@
 namespace nokv::server {
 namespace {
 
-constexpr size_t kReadBytes = 32 << 10;        // Minimum space for one read.
-constexpr size_t kLargeInputBytes = 16 << 10;  // Unparsed input of this size stays in buffer_.
+constexpr size_t kReadBytes = 32 << 10;  // Minimum space for one read.
 constexpr size_t kBufferBytesKept = 64 << 10;
 constexpr size_t kOutputBytesKept = 64 << 10;
 
@@ -48,16 +47,30 @@ void Connection::TakeInput(backend::Arena& arena) {
   if (!may_receive() || has_enough) {
     input_ = {buffer_.data() + begin_, end_ - begin_};
     input_is_own_ = true;
-  } else if (end_ - begin_ >= kLargeInputBytes) {
+  } else if (has_large_input()) {
     ReadIntoOwnBuffer();
   } else {
     ReadIntoArena(arena);
   }
-  if (input_.size() <= options_.query_bytes_max) return;
-  Break(fmt::format("{} larger than the limit of the query buffer, {} bytes",
-                    is_paused() ? "it reads no replies, and its waiting commands are"
-                                : "its unfinished command is",
+  LimitInput(input_.size());
+}
+
+void Connection::LimitInput(size_t bytes) {
+  if (bytes <= options_.query_bytes_max) return;
+  std::string_view what = "its unfinished command is";
+  if (is_paused()) what = "it reads no replies, and its waiting commands are";
+  if (session_.is_asleep) what = "it is blocked, and its waiting commands are";
+  Break(fmt::format("{} larger than the limit of the query buffer, {} bytes", what,
                     options_.query_bytes_max));
+}
+
+bool Connection::ReadAhead() {
+  if (is_finished() || !may_receive()) return false;
+  ReadIntoOwnBuffer();
+  input_ = {};
+  has_unparsed_commands_ |= end_ > begin_;
+  LimitInput(end_ - begin_);
+  return may_read_ && !is_broken_;
 }
 
 void Connection::ReadIntoArena(backend::Arena& arena) {

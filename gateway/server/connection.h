@@ -70,6 +70,13 @@ class Connection {
   // so that the arena may be cleared. Replies with the error if the client broke the protocol.
   void EndBatch();
 
+  // Reads a limited number of bytes into the own buffer, outside of a batch. Returns true if the
+  // socket may have more.
+  bool ReadAhead();
+
+  // True if much input is read that has not run.
+  bool has_large_input() const { return end_ - begin_ >= kLargeInputBytes; }
+
   // Sends as much output as the socket takes.
   void Flush();
 
@@ -106,11 +113,11 @@ class Connection {
 
   size_t unsent_bytes() const { return session_.output.size() - sent_; }
 
-  // Bytes of commands that have not run, of unsent replies, of keys that the client watches or
+  // Bytes of commands that have not run, of replies in memory, of keys that the client watches or
   // waits for, and of its subscriptions.
   size_t held_bytes() const {
     const size_t queued = session_.block == nullptr ? 0 : session_.block->bytes;
-    return buffer_.size() + unsent_bytes() + queued + session_.watched_bytes +
+    return buffer_.size() + session_.output.size() + queued + session_.watched_bytes +
            session_.waiting_bytes + session_.subscription_bytes + session_.prefix_bytes;
   }
 
@@ -125,6 +132,8 @@ class Connection {
   size_t counted_bytes = 0;          // This connection's share of Server::held_bytes_.
 
  private:
+  static constexpr size_t kLargeInputBytes = 16 << 10;  // Input of this size stays in buffer_.
+
   bool is_finished() const {
     return is_broken_ || is_refused_ || session_.closes_after_reply ||
            (peer_closed_ && !has_unparsed_commands_);
@@ -148,6 +157,7 @@ class Connection {
   void TakeInput(backend::Arena& arena);
   void ReadIntoArena(backend::Arena& arena);
   void ReadIntoOwnBuffer();
+  void LimitInput(size_t bytes);
   void KeepInput();
   void KeepInputBehind(const std::string& postponed);
   resp::Limits limits() const;

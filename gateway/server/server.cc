@@ -189,9 +189,23 @@ void Server::HandleEvent(uint64_t id, uint32_t events) {
     return;
   }
   connection.Flush();
+  if (connection.session().is_asleep) ReadWhileAsleep(id, connection);
   CountHeldBytes(connection);
   if (connection.is_done()) return Drop(id, connection);
   Queue(id, connection, polled_before_nanos_);
+}
+
+// The end of a connection arrives behind its input. If that were not read, a client that has gone
+// would go on waiting, and an element would be lost with it.
+void Server::ReadWhileAsleep(uint64_t id, Connection& connection) {
+  if (!connection.ReadAhead()) return;
+  // This makes the next poll report the socket again.
+  epoll_event event{};
+  event.events = kClientEvents;
+  event.data.u64 = id;
+  if (epoll_ctl(poller_, EPOLL_CTL_MOD, connection.session().file_descriptor, &event) != 0) {
+    connection.Break("its socket can't be polled");
+  }
 }
 
 void Server::Queue(uint64_t id, Connection& connection, uint64_t waiting_since_nanos) {

@@ -83,6 +83,7 @@ class Server {
   absl::Status Register(int descriptor, uint64_t id, uint32_t events);
   absl::Status Poll(int timeout_ms);
   void HandleEvent(uint64_t id, uint32_t events);
+  void ReadWhileAsleep(uint64_t id, Connection& connection);
   void Accept();
   void RefuseWithSpareDescriptor();
   void PollListenerAgain();
@@ -168,6 +169,7 @@ class Server {
   // Clients with input to read or to parse, each at most once.
   std::vector<uint64_t> ready_;
   size_t woken_ = 0;               // How many of them, at the beginning, have waited for a key.
+  std::vector<uint64_t> large_;    // Clients with large input that wait for fewer `open_bytes_`.
   Handovers handovers_;            // Used only if batches may overlap.
   std::vector<uint64_t> reached_;  // Subscribers with messages that are not sent.
   std::unordered_map<uint64_t, uint64_t> slow_subscribers_;  // Slow since (Host::now_ms()).

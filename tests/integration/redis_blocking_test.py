@@ -166,6 +166,16 @@ class Waiting:
         self.other.ask("RPUSH", "k", "x")
         self.assertEqual(clients[1].reply(), pair("k", "x"))
 
+    def test_a_client_that_has_gone_is_noticed_behind_much_input(self):
+        large = encode("SET", "large", "x" * 3_000_000)
+        gone, staying = self.blocked("BLPOP", "k", 0), self.blocked("BLPOP", "k", 0)
+        gone.send(large)
+        staying.send(large + encode("STRLEN", "large"))
+        gone.close()
+        self.wait_until_blocked(1)
+        self.other.ask("RPUSH", "k", "x")
+        self.assertEqual([staying.reply() for _ in range(3)], [pair("k", "x"), b"+OK\r\n", b":3000000\r\n"])
+
     def test_nothing_waits_in_a_block(self):
         self.other.ask("MULTI")
         for words in (["BLPOP", "k", 0], ["BLMOVE", "k", "l", "LEFT", "LEFT", 0],
