@@ -5,6 +5,18 @@
 #include <utility>
 
 namespace nokv::script {
+namespace {
+
+// Setting the hook restarts its counter. So it is set only to lower the count. Otherwise a script
+// could put off the check for ever.
+void CheckOftenEnough(lua_State* lua) {
+  const int instructions = InstructionsPerCheck(ContextOf(lua));
+  if (lua_gethookcount(lua) > instructions) {
+    lua_sethook(lua, CheckScript, LUA_MASKCOUNT, instructions);
+  }
+}
+
+}  // namespace
 
 // The interpreter passes its context to Lua's allocator.
 Context& ContextOf(lua_State* lua) {
@@ -42,16 +54,12 @@ void CheckTime(lua_State* lua) {
 
 void CheckScript(lua_State* lua, lua_Debug*) {
   CheckTime(lua);
-  // Each coroutine has a counter of its own.
-  const int instructions = InstructionsPerCheck(ContextOf(lua));
-  if (lua_gethookcount(lua) > instructions) {
-    lua_sethook(lua, CheckScript, LUA_MASKCOUNT, instructions);
-  }
+  CheckOftenEnough(lua);  // Each coroutine has a counter of its own.
 }
 
 void AddLargeValue(Context& context) {
-  if (++context.large_values > 1 || context.lua == nullptr || !context.stop.ok()) return;
-  lua_sethook(context.lua, CheckScript, LUA_MASKCOUNT, InstructionsPerCheck(context));
+  ++context.large_values;
+  if (context.lua != nullptr) CheckOftenEnough(context.lua);
 }
 
 }  // namespace nokv::script

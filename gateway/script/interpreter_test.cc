@@ -131,7 +131,7 @@ TEST_CASE("an endless script is stopped, whatever it does", "[script]") {
         "table.sort({3, 2, 1, 5, 4}, function() while true do end end)",
         "local t = {} for i = 1, 1000 do t[i] = -i end table.sort(t)",
         "local t = {} for i = 1, 1000 do t[i] = -i end table.sort(t, rawequal)",
-        "for i = 1, 200 do collectgarbage() end",
+        "for i = 1, 200 do collectgarbage() end", "while true do string.rep('x', 1.1e6) end",
         "local a, b = ('x'):rep(2e6), 'y' for i = 1, 2000 do local is_less = a < b end",
         "coroutine.wrap(function() local a = ('x'):rep(2e6) for i = 1, 9000 do end end)()",
         "local t = {} for i = 1, 60 do t = {t, t} end return cjson.encode(t)"}) {
