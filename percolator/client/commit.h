@@ -67,8 +67,8 @@ struct CommitRequest {
   uint64_t turn_owner = 0;  // The commit ends this owner's turns. 0: none.
   absl::Duration timeout = absl::Seconds(10);
 
-  // Set this only if no other call commits the same transaction, in any process. If the time is up
-  // before all keys are locked, the client then removes the locks instead of letting them expire.
+  // Set this only if no other call commits the same transaction, in any process. If the commit
+  // fails with Unavailable, the client then removes its locks instead of letting them expire.
   bool is_only_call = false;
 };
 

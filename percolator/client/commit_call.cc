@@ -200,10 +200,8 @@ void CommitCall::Refuse(Part& part, const absl::StatusOr<CommitOutcome>& why) {
 void CommitCall::Fail(const Part& part, const absl::Status& status) {
   const bool is_open = part.has_open_attempt();  // Only a one-phase attempt can be open.
   if (absl::IsUnavailable(status) || absl::IsUnknown(status)) {
-    // Usually the locks stay until they expire. The caller may have repeated the same commit in
-    // another process, and removing the locks could end that commit. If there is no such call, the
-    // transaction can't commit any more, even without a rollback record.
-    if (request_.is_only_call && !has_tried_one_phase_) final_ = mvcc::Timestamp();
+    // Don't roll back. The caller may have repeated the same commit in another process, and a
+    // rollback could end that commit.
     return Tell(is_open ? absl::UnknownError(status.message()) : status);
   }
   is_commit_open_ |= is_open;

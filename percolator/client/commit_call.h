@@ -99,6 +99,8 @@ class CommitCall final : public PartedCall {
   bool has_met_older_ = false;
   bool is_commit_open_ = false;  // A commit of the primary, in one phase or two, got no reply.
 
+  bool is_abandoned_ = false;  // The time was up, and `is_only_call` lets the locks be removed.
+
   // All prewrites have ended, so no new lock can appear and cleaning can begin.
   bool has_ended_ = false;
   // The commit timestamp; 0: the transaction was rolled back. Unset while the outcome is not known.

@@ -149,6 +149,10 @@ void CommitCall::Tell(absl::StatusOr<CommitOutcome> outcome) {
   if (phase_ == Phase::kOver) return;
   phase_ = Phase::kOver;
   Stop();
+  // If no other call can commit the transaction, it has ended, even without a rollback record.
+  is_abandoned_ =
+      request_.is_only_call && !has_tried_one_phase_ && absl::IsUnavailable(outcome.status());
+  if (is_abandoned_) final_ = mvcc::Timestamp();
   End<CommitOutcome>(core_, std::move(done_), std::move(outcome));
   Clean();
 }
@@ -159,6 +163,11 @@ void CommitCall::Clean() {
   Cleaning cleaning{
       .transaction = transaction_, .commit = *final_, .turn_owner = request_.turn_owner};
   for (size_t i = clean_keys_; i < request_.mutations.size(); ++i) {
+    if (is_abandoned_) {
+      // Keys of a region without a leader would hold up the cleaning of all others.
+      const std::optional<Target> target = core_.cache.Find(KeyAt(i));
+      if (target && target->is_failing) continue;
+    }
     cleaning.keys.push_back(std::move(request_.mutations[i].key));
   }
   clean_keys_ = request_.mutations.size();
