@@ -13,10 +13,6 @@ constexpr int kSharedConflictsMax = 3;
 // After so many waits for data, commands no longer share a transaction.
 constexpr int kSharedWaitsMax = 8;
 
-// Other clients wait while a script runs. So it gets only this part of the timeout, and they keep
-// most of theirs.
-constexpr int kScriptsPerTimeout = 4;
-
 // Returns true if the cluster has refused a change, which is neither a timeout nor an unknown
 // outcome. If several commands made the change together, some of them may succeed alone.
 bool IsRefusal(const absl::Status& status) {
@@ -222,10 +218,6 @@ bool ClusterBackend::RunOnce(Pipeline& pipeline, Command& command) {
   const bool has_change = command.keyspace.write() || command.keyspace.commit();
   const bool is_asking = is_waiting || (status.ok() && has_change);
   if (is_asking) status = MayAsk(pipeline, command);
-  // A script that got less than its time may succeed later.
-  if (absl::IsDeadlineExceeded(status) && TimeLeft(pipeline) == absl::ZeroDuration()) {
-    status = MayAsk(pipeline, command);
-  }
   if (!status.ok()) {
     command.failure = status;
     backend::CommandBatch& batch = pipeline.batch->commands;
@@ -263,10 +255,18 @@ absl::Status ClusterBackend::RunHandlers(const Pipeline& pipeline, Command& comm
 absl::Status ClusterBackend::RunWithFollowers(const Pipeline& pipeline, const Command& command,
                                               CommandKeyspace& keyspace) {
   backend::CommandBatch& batch = pipeline.batch->commands;
-  const auto script_nanos = static_cast<uint64_t>(
-      absl::ToInt64Nanoseconds(options_.command_timeout / kScriptsPerTimeout));
-  batch.EndBy(std::min(pipeline.batch->deadline_nanos, clock_.MonotonicNanos() + script_nanos));
+  const uint64_t now_nanos = clock_.MonotonicNanos();
+  const uint64_t end_nanos =
+      std::min(pipeline.batch->deadline_nanos, now_nanos + script_time_.NanosAt(now_nanos));
+  batch.EndBy(end_nanos);
   absl::Status status = batch.Run(command.index, keyspace);
+  if (absl::IsDeadlineExceeded(status)) {
+    script_time_.NoteStopped(clock_.MonotonicNanos());
+    // A script that got less than the full time may succeed later.
+    if (end_nanos < now_nanos + script_time_.full_nanos()) {
+      return UnavailableError("not executed: other commands left too little time for the script");
+    }
+  }
   for (const size_t index : FollowersOf(pipeline, command)) {
     if (!status.ok() && !absl::IsCancelled(status)) break;
     // A read that has run can't be postponed any more, even if the replies before it are large.

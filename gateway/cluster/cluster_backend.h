@@ -19,6 +19,7 @@
 #include "gateway/cluster/busy_keys.h"
 #include "gateway/cluster/command_keyspace.h"
 #include "gateway/cluster/key_turns.h"
+#include "gateway/cluster/script_time.h"
 #include "percolator/client/client.h"
 
 #include <absl/time/time.h>
@@ -207,6 +208,7 @@ class ClusterBackend final : public backend::Backend {
   Executor& executor_;
   Clock& clock_;
   const ClusterOptions options_;
+  ScriptTime script_time_{options_.command_timeout};
   uint64_t snapshots_from_nanos_ = 0;  // No group of reads requests a timestamp before this time.
 
   std::list<Batch> batches_;

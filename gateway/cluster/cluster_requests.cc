@@ -198,8 +198,8 @@ void ClusterBackend::Write(Pipeline& pipeline, Command& command) {
 }
 
 // A transaction that waits for a region without a leader must not hold keys of other regions, or
-// their clients would wait too. So it first reads from regions that have failed, without a turn and
-// without locks. Returns true if it waits for that.
+// their clients would wait too. So it reads from regions that have failed before it asks for a turn
+// or locks anything. Returns true if it waits for that.
 bool ClusterBackend::AwaitRegions(Pipeline& pipeline, Command& command) {
   using Values = std::vector<std::optional<client::Value>>;
   if (command.has_awaited_regions) return false;

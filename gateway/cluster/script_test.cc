@@ -92,6 +92,19 @@ TEST_CASE("a script gets a quarter of the timeout of its command", "[cluster]") 
   CHECK(f.host.scripts_end_nanos <= now_nanos + 600'000'000);
 }
 
+TEST_CASE("many endless scripts together get less than half of a timeout", "[cluster]") {
+  constexpr uint64_t kTimeoutNanos = 2'400'000'000;
+  ScriptTime time(absl::Nanoseconds(kTimeoutNanos));
+  uint64_t now_nanos = 0;
+  for (int i = 0; i < 100; ++i) {
+    REQUIRE(time.NanosAt(now_nanos) > 1'000'000);
+    now_nanos += time.NanosAt(now_nanos);
+    time.NoteStopped(now_nanos);
+  }
+  CHECK(now_nanos < kTimeoutNanos / 2);
+  CHECK(time.NanosAt(time.full_nanos() + kTimeoutNanos) == time.full_nanos());
+}
+
 TEST_CASE("a script that comes too late is refused like any other command", "[cluster]") {
   ScriptFixture f;
   f({"SET", "a", "1"});

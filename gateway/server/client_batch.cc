@@ -335,8 +335,9 @@ void ClientBatch::Fail(size_t index, const absl::Status& cause) {
   Entry& entry = entries_[index];
   if (IsPoll(entry)) return found_.clear();
   if (Postpones(entry)) return;
-  entry.wait.reset();
   command::Session& session = *entry.session;
+  if (entry.wait) entry.is_muted = !TakesReply(session);
+  entry.wait.reset();
   // A refusal because of an earlier failure doesn't count as a new failure. Otherwise a client that
   // never pauses would be refused for ever.
   if ((absl::IsUnavailable(cause) || absl::IsUnknown(cause)) && !session.follows_failure) {

@@ -42,9 +42,9 @@ class Embedded(Case):
         return server
 
     @staticmethod
-    def resident_mib(server):
+    def memory_mib(server, field):
         with open(f"/proc/{server.process.pid}/status", encoding="ascii") as status:
-            return next(int(line.split()[1]) for line in status if line.startswith("RssAnon")) / 1024
+            return next(int(line.split()[1]) for line in status if line.startswith(field)) / 1024
 
     def test_ten_thousand_idle_connections_need_little_memory(self):
         limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -52,18 +52,20 @@ class Embedded(Case):
             self.skipTest(f"a process may open only {limit} files")
         resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
         server = self.start()
-        before = self.resident_mib(server)
+        before = self.memory_mib(server, "RssAnon")
         for _ in range(10_000):
             client = self.connect(server.port)
             self.assertEqual(client.ask("PING"), b"+PONG\r\n")
-        self.assertLess(self.resident_mib(server) - before, 64)
+        self.assertLess(self.memory_mib(server, "RssAnon") - before, 64)
         self.assertEqual(self.connect(server.port).reply(), b"-ERR max number of clients reached\r\n")
         self.assertEqual(client.ask("SET", "k", "v"), OK)
 
     def test_a_reply_with_too_many_elements_is_refused(self):
-        client = self.connect(self.start().port)
+        server = self.start()
+        client = self.connect(server.port)
         client.ask("SADD", "s", "a", "b")
         self.assertRegex(client.ask("SRANDMEMBER", "s", -2**62), b"^-OOM ")
+        self.assertLess(self.memory_mib(server, "VmHWM"), 256)
         self.assertEqual(client.ask("SRANDMEMBER", "s", 2**62).count(b"$1"), 2)
 
 
@@ -76,25 +78,28 @@ class LostRegion(Case):
             region["peers"] = [peer for peer in region["peers"] if peer["store_id"] == store]
             region["leader_store_id"] = store
         self.cluster.write_config()
-        self.cluster.gateway.command += ["--timeout", "60s"]
+        metrics = redis_server.free_port()
+        self.cluster.gateway.command += ["--timeout", "60s", "--metrics-addr", f"127.0.0.1:{metrics}"]
         self.cluster.start()
         self.healthy, self.lost = (f"{{{key}}}" for key in self.cluster.keys)
+        self.wait_for("the gateway is ready", lambda: processes.page(metrics, "/readyz")[0] == 200)
         self.cluster.stores[2].kill()
+        self.wait_for("the gateway misses the region", lambda: processes.page(metrics, "/readyz")[0] != 200)
 
     def test_others_are_served_while_writes_wait_for_it(self):
         port, jobs = self.cluster.port, self.healthy + "jobs"
         other = self.connect(port)
         waiting = [self.connect(port) for _ in range(84)]
         waiting[0].send(encode("SET", self.lost, 1))
-        time.sleep(0.5)  # The gateway finds out that the store is down.
         for client in waiting[1:4]:
             client.send(encode("RPUSH", jobs, "late") + encode("SET", self.lost + "small", 1))
         large = encode("SET", self.lost + "large", "x" * 1_000_000)
         threads = self.threads(len(waiting))
         sent = [threads.submit(client.send, large) for client in waiting[4:]]
+        self.wait_for("the gateway has read the limit of open commands", lambda: int(
+            other.ask("INFO", "stats").split(b"total_net_input_bytes:")[1].split()[0]) >= 68_000_000)
         for number in range(1, 101):
             self.assertEqual(other.ask("RPUSH", jobs, "early"), b":%d\r\n" % number)
-            time.sleep(0.01)
         self.cluster.stores[2].start()
         concurrent.futures.wait(sent)
         self.assertEqual(sorted(client.reply() for client in waiting[1:4]), [b":101\r\n", b":102\r\n", b":103\r\n"])
@@ -120,13 +125,14 @@ class OnCluster(Case):
     def elements(self, key):
         return self.client.ask("LRANGE", key, 0, -1).decode().split()[2::2]
 
-    def test_an_endless_script_has_no_effect_and_makes_nobody_fail(self):
-        pushers = [self.connect(self.cluster.port) for _ in range(10)]
-        for number, pusher in enumerate(pushers):
-            pusher.send(encode("RPUSH", f"list{number}", "v"))
-        reply = self.client.ask("EVAL", "redis.call('set', 'k', 1) while true do end", 0)
-        self.assertRegex(reply, b"^-ERR NoKV: the script took too long")
-        self.assertEqual({pusher.reply() for pusher in pushers}, {b":1\r\n"})
+    def test_endless_scripts_have_no_effect_and_make_nobody_fail(self):
+        scripts = [self.connect(self.cluster.port) for _ in range(8)]
+        for client in scripts:
+            client.send(encode("EVAL", "redis.call('set', 'k', 1) while true do end", 0))
+        self.assertEqual(self.client.ask("RPUSH", "list", "v"), b":1\r\n")
+        replies = sorted(client.reply() for client in scripts)
+        self.assertRegex(replies[0], b"^-ERR NoKV: the script took too long")
+        self.assertRegex(replies[-1], b"^-TRYAGAIN ")
         self.assertEqual(self.client.ask("EXISTS", "k"), b":0\r\n")
 
     def test_more_keys_than_a_transaction_takes_are_flushed(self):
