@@ -106,6 +106,8 @@ class Server:
 
     def warm_up(self, test, depth):
         """Returns the number of requests for a run."""
+        if test == "get":
+            self.benchmark("mset", 16, 30_000)  # Then 95 % of the keys exist.
         rate = self.run(test, depth, REQUESTS_MAX[depth] // 20).rate
         return min(REQUESTS_MAX[depth], max(int(rate * RUN_SECONDS), 4 * CLIENTS * depth))
 
