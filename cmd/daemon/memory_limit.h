@@ -1,22 +1,14 @@
-// The amount of memory that this process may use: that of the machine, or less in a container.
+// The flag --memory, within the memory limit of the process.
 //
-// Thread-safety: safe. Reads system files.
+// Thread-safety: pure functions.
 #pragma once
 
 #include "engine/base/status.h"
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 namespace nokv::daemon {
-
-// Returns `machine_bytes`, or less if control groups (version 1 or 2) limit this process. `groups`
-// is the text of /proc/self/cgroup. `root` is the directory where the control groups are mounted.
-uint64_t MemoryWithinGroups(std::string_view groups, const std::string& root,
-                            uint64_t machine_bytes);
-
-uint64_t MemoryLimitBytes();
 
 // The flag --memory. The default is `default_bytes`, or half of the memory limit if that is less,
 // but at least `min_bytes`. MemoryOf() returns InvalidArgument for a value below `min_bytes` or

@@ -1,8 +1,8 @@
 #include "cmd/daemon/process_setup.h"
 
 #include "cmd/daemon/allocator.h"
-#include "cmd/daemon/memory_limit.h"
 #include "cmd/daemon/signals.h"
+#include "engine/base/machine_memory.h"
 
 #include <csignal>
 #include <fcntl.h>

@@ -4,6 +4,7 @@
 #include "cmd/daemon/flags.h"
 #include "cmd/daemon/memory_limit.h"
 #include "cmd/nokv-redis/modes.h"
+#include "engine/base/machine_memory.h"
 
 #include <CLI/CLI.hpp>
 
@@ -155,7 +156,7 @@ absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
   }
   ASSIGN_OR_RETURN(settings.cluster, ClusterOf(app, words));
   ASSIGN_OR_RETURN(settings.address, AddressOf("--addr", words.address));
-  const uint64_t memory_limit = daemon::MemoryLimitBytes();
+  const uint64_t memory_limit = MemoryLimitBytes();
   ASSIGN_OR_RETURN(settings.memory_bytes, daemon::MemoryOf({.text = words.memory,
                                                             .default_bytes = kMemoryBytes,
                                                             .min_bytes = kMemoryBytesMin},

@@ -2,6 +2,7 @@
 
 #include "cmd/daemon/flags.h"
 #include "cmd/daemon/memory_limit.h"
+#include "engine/base/machine_memory.h"
 
 #include <algorithm>
 #include <charconv>
@@ -128,9 +129,9 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   ASSIGN_OR_RETURN(settings.listen_address, CheckAddress("--addr", words.addr));
   ASSIGN_OR_RETURN(settings.pd_address, CheckAddress("--pd-addr", words.pd_addr));
   ASSIGN_OR_RETURN(settings.pd_timeout, DurationOf("--pd-timeout", words.pd_timeout));
-  ASSIGN_OR_RETURN(settings.memory_bytes,
-                   daemon::MemoryOf({.text = words.memory, .default_bytes = 512 << 20},
-                                    daemon::MemoryLimitBytes()));
+  ASSIGN_OR_RETURN(
+      settings.memory_bytes,
+      daemon::MemoryOf({.text = words.memory, .default_bytes = 512 << 20}, MemoryLimitBytes()));
   if (!words.raft_log_bytes_max.empty()) {
     const absl::StatusOr<uint64_t> bytes = daemon::ParseBytes(words.raft_log_bytes_max);
     if (!bytes.ok()) {
