@@ -5,6 +5,7 @@
 #pragma once
 
 #include "engine/base/clock.h"
+#include "engine/db/cache_bypass.h"
 #include "engine/db/counters.h"
 #include "engine/db/current_state.h"
 #include "engine/db/disk_space.h"
@@ -24,11 +25,14 @@
 
 namespace nokv {
 
-// Values of a segment that garbage collection copies to another file.
+// Values of a segment that a job copies to another file. Garbage collection keeps their segment and
+// their ordinals, and sorting gives them new ones.
 struct MovedValues {
   uint32_t segment = 0;
-  std::vector<uint32_t> ordinals = {};  // Ascending.
-  std::vector<uint64_t> hashes = {};    // For each value: PointTable::HashOf() its key.
+  uint32_t new_segment = segment;
+  std::vector<uint32_t> ordinals = {};      // Ascending, unless they are sorted.
+  std::vector<uint32_t> new_ordinals = {};  // Empty, unless they are sorted.
+  std::vector<uint64_t> hashes = {};        // For each value: PointTable::HashOf() its key.
 };
 
 // Implemented by DBImpl. Callers must not hold a lock.
@@ -39,7 +43,7 @@ class JobHost {
   // shortage (IsShortage()), but may be there after any other error.
   virtual absl::Status Install(const lsm::VersionEdit& edit, const MemtableSet* flushed) = 0;
 
-  // As Install(). After the edit, the new file contains the values in `moved`.
+  // As Install(). After the edit, new files contain the values in `moved`.
   virtual absl::Status InstallMoved(const lsm::VersionEdit& edit,
                                     std::span<const MovedValues> moved) = 0;
 
@@ -79,6 +83,7 @@ struct JobContext {
   vfs::FileSystem& files;
   Clock& clock;
   Counters& counters;
+  const CacheBypass& bypass;
   CurrentState& state;
   DiskSpace& space;
   LiveFiles& live_files;

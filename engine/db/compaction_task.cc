@@ -242,11 +242,13 @@ absl::Status CompactionTask::Install() {
   if (job_ != nullptr) {
     context_.counters.Add(Counter::kTableBytes, job_->outputs().bytes_written());
   }
+  std::vector<MovedValues> moved;
   if (sorter_ != nullptr) {
+    moved = sorter_->TakeMoved();
     context_.counters.Add(Counter::kSortedBytes, sorter_->files().size_bytes());
     context_.space.NoteSorted(sorter_->files().size_bytes());
   }
-  if (absl::Status status = context_.host.Install(MakeEdit(), nullptr); !status.ok()) {
+  if (absl::Status status = context_.host.InstallMoved(MakeEdit(), moved); !status.ok()) {
     if (IsShortage(status)) Discard();
     return status;
   }

@@ -250,6 +250,9 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   absl::StatusOr<size_t> LookUpSome(const CurrentState::Reading& reading, uint16_t family,
                                     std::span<Lookup> lookups,
                                     std::forward_list<std::string>* copies);
+  struct SlowLookup;
+  absl::Status ReadTogether(const CurrentState::Reading& reading, std::span<SlowLookup> others,
+                            std::forward_list<std::string>* copies);
   absl::Status CheckKey(std::string_view key) const;
   void ReleaseSnapshot(Sequence sequence);
   Sequence BoundOf(const Snapshot* snapshot) const;
@@ -266,6 +269,8 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // Like FindPlace(), but only while values come from the disk. Copy the record before it is read.
   bool FindPlaceOnDisk(const ReadState& state, const PointTable::Wanted& wanted,
                        PointTable::Place* place) const;
+  // True if the record at `place` is on the disk and should not come into the page cache.
+  bool WantsDirectRead(const PointTable::Wanted& wanted, const PointTable::Place& place);
   // Adds a key to the point table. Does nothing unless its value was found through a table and its
   // file is mapped into memory.
   void RememberPoint(const ReadState& state, const PointTable::Wanted& wanted,
@@ -391,6 +396,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   std::atomic<bool> is_quiet_{false};  // Few writes: background work frees more space.
   Counters counters_;
   ReadAhead read_ahead_;
+  CacheBypass bypass_{files_.MemoryBytes()};
   HotKeyCounts hot_keys_;
   std::atomic<uint64_t> charged_bytes_{0};  // Memory counted by ChargeMemory().
   DiskSpace space_;

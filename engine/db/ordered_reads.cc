@@ -12,29 +12,46 @@ constexpr uint64_t kRequestBytesMax = 128 << 10;
 
 }  // namespace
 
+std::optional<uint32_t> OrderedReads::BytesInOrder(const log::ValueLogReader& reader,
+                                                   const table::ValueHandle& handle) {
+  const uint64_t begin = reader.OffsetOf(handle.ordinal);
+  const Record record{.reader = &reader, .begin = begin, .end = begin + handle.record_bytes};
+  if (!ordered_.IsFollowedBy(record)) {
+    if (!single_.IsFollowedBy(record)) {
+      single_ = record;
+      return std::nullopt;
+    }
+    ordered_bytes_ = requested_end_ = 0;
+  }
+  ordered_ = record;
+  ++followers_;
+  if (record.end <= requested_end_) return 0;
+  const auto bytes = static_cast<uint32_t>(std::max<uint64_t>(
+      std::clamp(ordered_bytes_ / 2, kRequestBytesMin, kRequestBytesMax), handle.record_bytes));
+  ordered_bytes_ += bytes;
+  requested_end_ = begin + bytes;
+  return bytes;
+}
+
 bool OrderedReads::Start(const log::ValueLogReader& reader, const StoredValue& stored) {
   const table::ValueHandle& handle = stored.handle;
   // Only parts of such a record are read.
   if (stored.is_part && handle.record_bytes > log::kWholeBytesMax) {
     return StartReadStored(reader, stored);
   }
-  const uint64_t begin = reader.OffsetOf(handle.ordinal);
-  const Record record{.reader = &reader, .begin = begin, .end = begin + handle.record_bytes};
-  if (!ordered_.IsFollowedBy(record)) {
-    if (!single_.IsFollowedBy(record)) {
-      single_ = record;
-      return StartReadStored(reader, stored);
-    }
-    ordered_bytes_ = requested_end_ = 0;
-  }
-  ordered_ = record;
-  if (record.end <= requested_end_) return was_on_disk_;
-  const auto bytes = static_cast<uint32_t>(std::max<uint64_t>(
-      std::clamp(ordered_bytes_ / 2, kRequestBytesMin, kRequestBytesMax), handle.record_bytes));
-  ordered_bytes_ += bytes;
-  requested_end_ = begin + bytes;
-  was_on_disk_ = reader.StartRead(handle.ordinal, 0, bytes);
+  const std::optional<uint32_t> bytes = BytesInOrder(reader, handle);
+  if (!bytes) return StartReadStored(reader, stored);
+  if (*bytes > 0) was_on_disk_ = reader.StartRead(handle.ordinal, 0, *bytes);
   return was_on_disk_;
+}
+
+bool OrderedReads::IsOnDisk(const log::ValueLogReader& reader, const table::ValueHandle& handle) {
+  const std::optional<uint32_t> bytes = BytesInOrder(reader, handle);
+  if (bytes == 0) return was_on_disk_;
+  const bool is_on_disk = !reader.file().IsInMemory(reader.OffsetOf(handle.ordinal),
+                                                    bytes.value_or(handle.record_bytes));
+  if (bytes) was_on_disk_ = is_on_disk;
+  return is_on_disk;
 }
 
 }  // namespace nokv

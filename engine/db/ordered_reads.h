@@ -10,7 +10,9 @@
 #include "engine/db/stored_value.h"
 #include "engine/log/value_log_reader.h"
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 
 namespace nokv {
 
@@ -18,6 +20,12 @@ class OrderedReads {
  public:
   // Works like StartReadStored(), for the next value of the scan.
   bool Start(const log::ValueLogReader& reader, const StoredValue& stored);
+
+  // Answers like Start(), but starts no read.
+  bool IsOnDisk(const log::ValueLogReader& reader, const table::ValueHandle& handle);
+
+  // How many of the values so far follow another one in their file.
+  size_t followers() const { return followers_; }
 
  private:
   struct Record {
@@ -33,6 +41,12 @@ class OrderedReads {
     }
   };
 
+  // Notes the next value. Returns how many bytes from its start the system must be asked about: 0
+  // if `was_on_disk_` is the answer, and none if the value is not in order.
+  std::optional<uint32_t> BytesInOrder(const log::ValueLogReader& reader,
+                                       const table::ValueHandle& handle);
+
+  size_t followers_ = 0;
   Record single_;               // The last value with a request of its own.
   Record ordered_;              // The last value in the order of its file.
   uint64_t ordered_bytes_ = 0;  // Requested so far for values in this order.

@@ -66,6 +66,14 @@ bool DBImpl::FindPlaceOnDisk(const ReadState& state, const PointTable::Wanted& w
   return place->has_size() && place->size_bytes() >= large_bytes_min;
 }
 
+bool DBImpl::WantsDirectRead(const PointTable::Wanted& wanted, const PointTable::Place& place) {
+  if (!bypass_.NotePointRead(wanted.hash)) return false;
+  const vfs::DirectRead read = place.DirectReadTo(nullptr);
+  if (read.file->IsInMemory(read.offset, read.size)) return false;
+  read_ahead_.Note(/*was_on_disk=*/true);
+  return true;
+}
+
 // Only tries to get the lock and never waits for it. If the lock is taken, the next read of the key
 // tries again.
 void DBImpl::RememberPoint(const ReadState& state, const PointTable::Wanted& wanted,
@@ -138,20 +146,23 @@ void DBImpl::MovePoints(const lsm::Version& before, const lsm::Version& after,
                         std::span<const MovedValues> moved) {
   constexpr size_t kValuesTogether = 64;
   for (const MovedValues& values : moved) {
-    const auto space = after.segments().find(values.segment);
-    const log::ValueLogReader* const old = before.reader(values.segment);
-    if (space == after.segments().end() || old == nullptr) continue;
+    const auto old_space = before.segments().find(values.segment);
+    const auto new_space = after.segments().find(values.new_segment);
+    if (old_space == before.segments().end() || new_space == after.segments().end()) continue;
+    const PointFiles::File from{.segment = values.segment, .reader = old_space->second.reader};
+    const PointFiles::File to{.segment = values.new_segment, .reader = new_space->second.reader};
+    const bool is_sorted = values.new_segment != values.segment;
     const PointFiles::Move files =
-        points_->MoveFile(old, {.segment = values.segment, .reader = space->second.reader});
-    if (files.to == PointFiles::kNone) continue;
+        is_sorted ? points_->MoveBetween(from, to) : points_->MoveFile(from.reader.get(), to);
+    if (files.from == PointFiles::kNone || files.to == PointFiles::kNone) continue;
+    const std::vector<uint32_t>& new_ordinals = is_sorted ? values.new_ordinals : values.ordinals;
     for (size_t i = 0; i < values.hashes.size(); i += kValuesTogether) {
       const size_t end = std::min(i + kValuesTogether, values.hashes.size());
       for (size_t next = i; next < end; ++next) points_->Prefetch(values.hashes[next]);
       MutexLock lock(buffer_.mutex());
       for (size_t next = i; next < end; ++next) {
-        const uint32_t ordinal = values.ordinals[next];
-        points_->MoveValue(files, values.hashes[next], old->OffsetOf(ordinal),
-                           space->second.reader->OffsetOf(ordinal));
+        points_->MoveValue(files, values.hashes[next], from.reader->OffsetOf(values.ordinals[next]),
+                           to.reader->OffsetOf(new_ordinals[next]));
       }
     }
   }

@@ -355,6 +355,10 @@ bool PointTable::Place::Copy(std::string* scratch) {
   return copy.ok();
 }
 
+vfs::DirectRead PointTable::Place::DirectReadTo(std::string* copy) const {
+  return {&file_->reader->file(), OffsetIn(content_), size_bytes(), copy};
+}
+
 bool PointTable::Place::Read(const Wanted& wanted, log::Record* record) {
   const bool needs_check = wanted.verify && (content_ & kChecked) == 0;
   const bool is_whole =

@@ -13,6 +13,7 @@
 #include "engine/db/read_state.h"
 #include "engine/log/record.h"
 #include "engine/table/entry.h"
+#include "engine/vfs/direct_reads.h"
 
 #include <atomic>
 #include <cstdint>
@@ -112,6 +113,11 @@ class PointTable {
     return files_.MoveTo(old, file);
   }
 
+  // Like MoveFile(), if only some values have moved, and now belong to another segment.
+  PointFiles::Move MoveBetween(const PointFiles::File& from, const PointFiles::File& to) {
+    return {.from = files_.NumberOf(from), .to = files_.NumberOf(to)};
+  }
+
   void MoveValue(const PointFiles::Move& files, uint64_t hash, uint64_t from, uint64_t to);
 
   // --- Readers.
@@ -139,6 +145,12 @@ class PointTable {
     // Makes Read() use a copy in `scratch` instead of the mapping. Needs has_size(). Returns false
     // if the file can't be read.
     bool Copy(std::string* scratch);
+
+    // A read of the record into `copy`. Needs has_size().
+    vfs::DirectRead DirectReadTo(std::string* copy) const;
+
+    // Makes Read() use the result of that read.
+    void UseCopy(std::string_view copy) { bytes_ = copy; }
 
     // Returns false if the record is damaged or belongs to another key.
     bool Read(const Wanted& wanted, log::Record* record);

@@ -267,6 +267,8 @@ TEST_CASE("numbers of files are used again only when no place refers to them", "
 
     std::string_view mapped() const override { return {}; }
 
+    const vfs::SegmentFile& file() const override { std::abort(); }
+
     const std::string& file_name() const override { return name; }
 
     uint32_t format_version() const override { return log::kFormatVersion; }

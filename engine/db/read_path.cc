@@ -280,22 +280,23 @@ absl::StatusOr<std::vector<std::optional<std::string>>> DBImpl::MultiGet(
   return values;
 }
 
+// A key whose value was not found at once. It has a place on the disk, or else a version.
+struct DBImpl::SlowLookup {
+  Lookup* lookup;
+  PointTable::Wanted point;
+  FoundVersion version = {};
+  std::optional<PointTable::Place> place = {};
+  std::string* direct = nullptr;  // Gets the record at `place`, if that is read directly.
+};
+
 absl::StatusOr<size_t> DBImpl::LookUpSome(const CurrentState::Reading& reading, uint16_t family,
                                           std::span<Lookup> lookups,
                                           std::forward_list<std::string>* copies) {
-  // A key whose value was not found at once. It has a place on the disk, or else a version.
-  struct Other {
-    Lookup* lookup;
-    PointTable::Wanted point;
-    FoundVersion version = {};
-    std::optional<PointTable::Place> place = {};
-  };
-
   const auto [state, bound] = reading;
   lookups = lookups.first(std::min(kLookupsTogether, lookups.size()));
   std::array<LookupHint, kLookupsTogether> hints;
   PrefetchLookups(*points_, *state, family, bound, lookups, hints);
-  std::vector<Other> others;
+  std::vector<SlowLookup> others;
   size_t count = 0;
   for (uint64_t bytes = 0; count < lookups.size() && bytes < kBytesTogether; ++count) {
     Lookup& lookup = lookups[count];
@@ -307,7 +308,7 @@ absl::StatusOr<size_t> DBImpl::LookUpSome(const CurrentState::Reading& reading, 
       continue;
     }
     if (others.empty()) others.reserve(lookups.size() - count);
-    Other& other = others.emplace_back(Other{&lookup, point});
+    SlowLookup& other = others.emplace_back(SlowLookup{&lookup, point});
     if (PointTable::Place place; lookup.wants_value && FindPlaceOnDisk(*state, point, &place)) {
       other.place = place;
       continue;
@@ -318,20 +319,35 @@ absl::StatusOr<size_t> DBImpl::LookUpSome(const CurrentState::Reading& reading, 
     if (version.reader != nullptr) version.reader->PrefetchPlace(version.entry.handle.ordinal);
     bytes += version.stored_bytes();
   }
+  if (!others.empty()) RETURN_IF_ERROR(ReadTogether(reading, others, copies));
+  return count;
+}
+
+absl::Status DBImpl::ReadTogether(const CurrentState::Reading& reading,
+                                  std::span<SlowLookup> others,
+                                  std::forward_list<std::string>* copies) {
+  const auto [state, bound] = reading;
   // Start all reads before waiting for the first.
-  for (const Other& other : others) {
-    if (other.place) {
+  std::vector<vfs::DirectRead> direct_reads;
+  for (SlowLookup& other : others) {
+    // A single direct read takes as long as one through the page cache.
+    if (other.place && others.size() > 1 && WantsDirectRead(other.point, *other.place)) {
+      other.direct = &*copies->emplace_after(copies->begin());
+      direct_reads.push_back(other.place->DirectReadTo(other.direct));
+    } else if (other.place) {
       StartRead(*other.place, others.size() == 1);
     } else if (other.lookup->wants_value) {
       StartRead(other.version, others.size() == 1);
     }
   }
-  for (auto& [lookup, point, version, place] : others) {
+  if (!direct_reads.empty()) vfs::DirectReads(std::move(direct_reads)).Finish();
+  for (auto& [lookup, point, version, place, direct] : others) {
     std::string& copy = copies->front();
     FoundValue found;
     found.wants_value = lookup->wants_value;
-    if (!place || !place->Copy(&copy) || !ReadPlace(point, *place, &found)) {
-      if (place) RETURN_IF_ERROR(FindVersion(*state, family, point.key, bound, &version));
+    if (direct != nullptr) place->UseCopy(*direct);
+    if (!place || (direct == nullptr && !place->Copy(&copy)) || !ReadPlace(point, *place, &found)) {
+      if (place) RETURN_IF_ERROR(FindVersion(*state, point.family, point.key, bound, &version));
       RETURN_IF_ERROR(ReadVersion(version, &copy, &found));
       RememberPoint(*state, point, version, found);
     }
@@ -342,7 +358,7 @@ absl::StatusOr<size_t> DBImpl::LookUpSome(const CurrentState::Reading& reading, 
     if (!copy.empty()) copies->emplace_front();
     SetResult(found, lookup);
   }
-  return count;
+  return absl::OkStatus();
 }
 
 absl::Status DBImpl::MultiGet(const ReadOptions& options, std::span<Lookup> lookups,
@@ -379,7 +395,8 @@ std::unique_ptr<Iterator> DBImpl::NewIterator(const IteratorOptions& options) {
   const EpochGuard guard;
   const auto [state, bound] = ReadingOf(options.snapshot);
   return std::make_unique<UserIterator>(
-      *state, UserIterator::Context{&clock_, value_checks(), &read_ahead_}, options, bound);
+      *state, UserIterator::Context{&clock_, value_checks(), &read_ahead_, &bypass_}, options,
+      bound);
 }
 
 std::unique_ptr<Snapshot> DBImpl::NewSnapshot() {

@@ -1,11 +1,11 @@
 // Lets threads that scan give way to the one that puts the scanned values into key order.
 //
-// If many scans keep the processors busy, the sorting thread gets one share among theirs, and its
-// steps end late. Then all scans pause until the step has ended. A yield would not do: the
-// scheduler would mostly choose another scan.
+// If many scans keep the processors or the disk busy, the sorting thread gets one share among
+// theirs, and its steps end late. Then all scans pause until the step has ended. A yield would not
+// do: the scheduler would mostly choose another scan.
 //
-// No scan pauses while the steps end in time, or while only one thread scans. After a pause, a
-// thread makes none for as long again. So pauses take at most half of its time.
+// No scan pauses while the steps end in time, or while only one thread scans. If a step is very
+// late, it probably waits for something else, and the scans go on.
 //
 // Thread-safety: safe.
 #pragma once
@@ -24,12 +24,11 @@ class SortingPace {
   // A step moves about 1 MiB. It takes longer than this only if it waits for a processor or for the
   // disk, and scans compete for both.
   static constexpr uint64_t kStepNanos = 3'000'000;
-  static constexpr uint64_t kPauseNanosMax = 4'000'000;  // No further sleep begins after this time.
+  static constexpr uint64_t kPauseNanosMax = 30'000'000;  // From the time when the step was due.
 
   // The state of one thread that scans.
   struct Scanner {
-    uint64_t counted_step = 0;      // The step for which `scanners_` includes this thread.
-    uint64_t next_pause_nanos = 0;  // No pause begins before this time.
+    uint64_t counted_step = 0;  // The step for which `scanners_` includes this thread.
   };
 
   explicit SortingPace(Clock& clock) : clock_(clock) {}
@@ -44,19 +43,17 @@ class SortingPace {
 
   // Call now and then during a scan of values that wait to be sorted.
   void GiveWay(Scanner& scanner) {
-    constexpr uint64_t kSleepNanos = 500'000;
+    constexpr uint64_t kSleepNanos = 1'000'000;
     const uint64_t due = due_nanos_.load();
     if (due == 0) return;
     if (scanner.counted_step != due) scanners_.fetch_add(1);
     scanner.counted_step = due;
-    const uint64_t now = clock_.MonotonicNanos();
-    if (scanners_.load() < 2 || now < due || now < scanner.next_pause_nanos) return;
-    uint64_t end = now;  // A sleep takes longer than asked for if the processors are busy.
-    while (end - now < kPauseNanosMax && due_nanos_.load() == due) {
+    if (scanners_.load() < 2) return;
+    for (uint64_t now = clock_.MonotonicNanos();
+         now >= due && now < due + kPauseNanosMax && due_nanos_.load() == due;
+         now = clock_.MonotonicNanos()) {
       clock_.SleepFor(absl::Nanoseconds(kSleepNanos));
-      end = clock_.MonotonicNanos();
     }
-    scanner.next_pause_nanos = end + (end - now);
   }
 
  private:

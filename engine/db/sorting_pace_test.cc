@@ -55,7 +55,7 @@ TEST_CASE("scans pause only while a step of sorting is late and several threads 
   }
 }
 
-TEST_CASE("a step of sorting that never ends takes at most half of a scan's time", "[order]") {
+TEST_CASE("a step of sorting that never ends delays a scan only once", "[order]") {
   Bench bench;
   bench.pace.NoteStep(true);
   bench.pace.GiveWay(bench.second);
@@ -64,12 +64,9 @@ TEST_CASE("a step of sorting that never ends takes at most half of a scan's time
   uint64_t paused = 0;
   while (bench.now_nanos < 1'000'000'000) {
     bench.now_nanos += 25'000;
-    const uint64_t pause = bench.PauseOf(bench.first);
-    REQUIRE(pause <= SortingPace::kPauseNanosMax);
-    paused += pause;
+    paused += bench.PauseOf(bench.first);
   }
-  REQUIRE(paused > bench.now_nanos / 3);
-  REQUIRE(paused <= bench.now_nanos / 2 + SortingPace::kPauseNanosMax);
+  REQUIRE(paused == SortingPace::kPauseNanosMax);
 }
 
 }  // namespace nokv::sorting_pace_test

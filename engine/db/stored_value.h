@@ -8,6 +8,7 @@
 #include "engine/log/value_log_reader.h"
 #include "engine/table/block_compression.h"
 #include "engine/table/entry.h"
+#include "engine/vfs/direct_reads.h"
 
 #include <optional>
 #include <string>
@@ -37,6 +38,18 @@ inline bool StartReadStored(const log::ValueLogReader& reader, const StoredValue
   });
 }
 
+// Whether the record can be read with vfs::DirectReads. Of a larger one, a reader may need only
+// a part.
+inline bool FitsDirectRead(const table::ValueHandle& handle) {
+  static_assert(vfs::kDirectReadBytesMax <= log::kWholeBytesMax);
+  return handle.record_bytes > 0 && handle.record_bytes <= vfs::kDirectReadBytesMax;
+}
+
+inline vfs::DirectRead DirectReadOf(const log::ValueLogReader& reader,
+                                    const table::ValueHandle& handle, std::string* bytes) {
+  return {&reader.file(), reader.OffsetOf(handle.ordinal), handle.record_bytes, bytes};
+}
+
 // Returns the value, either in place or in `scratch`. `reader` must be the reader for the segment
 // of the handle. DataLoss if the record doesn't contain the value of this key. Unavailable if
 // MemoryReads forbids the read.
@@ -48,7 +61,8 @@ inline absl::StatusOr<std::string_view> ReadStored(const log::ValueLogReader& re
   // A part has its own checksum, so the rest of a large entry isn't read.
   const log::ReadChecks record_checks =
       stored.is_part ? log::ReadChecks{.verify = false,
-                                       .copy = checks.copy && record_bytes <= log::kWholeBytesMax}
+                                       .copy = checks.copy && record_bytes <= log::kWholeBytesMax,
+                                       .is_in_scratch = checks.is_in_scratch}
                      : checks;
   ASSIGN_OR_RETURN(const log::Record record,
                    reader.ReadValue(ordinal, record_bytes, record_checks, scratch));

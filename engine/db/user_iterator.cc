@@ -57,6 +57,7 @@ void UserIterator::Reset(Direction direction) {
   fetched_ = 0;
   ahead_ = direction == Direction::kForward ? kRowsFirst : 1;
   has_advanced_ = false;
+  is_direct_ = false;
   at_end_ = false;
   leader_ = nullptr;
   reads_ = {};
@@ -209,6 +210,9 @@ bool UserIterator::PrepareRowTowards() {
   return false;
 }
 
+template bool UserIterator::PrepareRowTowards<UserIterator::Direction::kForward>();
+template bool UserIterator::PrepareRowTowards<UserIterator::Direction::kBackward>();
+
 void UserIterator::Fill() {
   if (!options_.keys_only && context_.read_ahead->is_active()) return FillFromDisk();
   ahead_ = std::min(ahead_, kRowsMax);
@@ -218,27 +222,6 @@ void UserIterator::Fill() {
   // Prefetch only a few values, because a processor handles few cache misses at a time. Do it after
   // preparing the rows: the place of each value is itself being prefetched since then.
   for (; fetched_ < std::min(count_, kPrefetchRows); ++fetched_) Prefetch(RowAt(fetched_));
-}
-
-void UserIterator::FillFromDisk() {
-  if (many_rows_ == nullptr && count_ == 0) {
-    many_rows_ = std::make_unique<Row[]>(kDiskRowsMax);
-    rows_ = many_rows_.get();
-    row_slots_ = kDiskRowsMax;
-    first_ = 0;
-  }
-  // Many readers use only one row after a seek, so start a single read for it.
-  if (has_advanced_) ahead_ = std::max(ahead_, kRowsMax);
-  // Prepare several rows at once, so that their values are read from the disk together. Otherwise
-  // each step would wait for the disk. `many_rows_` replaces `few_rows_` once that is empty.
-  if (many_rows_ != nullptr && count_ <= ahead_ / 2) {
-    uint64_t bytes = 0;
-    while (count_ < ahead_ && bytes < kDiskBytesMax && PrepareRow()) {
-      bytes += RowAt(count_ - 1).stored_bytes();
-    }
-  }
-  const size_t wanted = has_advanced_ ? count_ : std::min<size_t>(count_, 1);
-  for (; fetched_ < wanted; ++fetched_) Prefetch(RowAt(fetched_));
 }
 
 bool UserIterator::MakeRow(const Source& source, Row* row) {
@@ -252,6 +235,7 @@ bool UserIterator::MakeRow(const Source& source, Row* row) {
   row->reader = nullptr;
   row->record = {};
   row->loaded = Loaded::kNothing;
+  row->direct = Direct::kNo;
   return source.memtables != nullptr ? MakeMemRow(source, row) : MakeTableRow(source, row);
 }
 
@@ -315,11 +299,6 @@ void UserIterator::Prefetch(Row& row) {
   if (row.record.bytes != nullptr) PrefetchBytes(row.record.bytes, row.record_bytes());
 }
 
-bool UserIterator::StartRead(const Row& row) {
-  if (row.reader == nullptr) return row.memtables->StartRead(*row.version);
-  return reads_.Start(*row.reader, {row.key.view(), row.is_part, row.handle, row.part});
-}
-
 bool UserIterator::PeekValue(Row* row) {
   const bool may_peek = row->record.bytes != nullptr && row->record.is_checked &&
                         !context_.checks.again && !row->is_part &&
@@ -338,6 +317,8 @@ absl::Status UserIterator::LoadValue(Row* row) {
   log::ReadChecks checks = context_.checks;
   checks.copy = context_.read_ahead->is_active();
   if (row->reader != nullptr) {
+    if (row->direct == Direct::kWanted && MemoryReads::AllowsLogValue()) ReadWantedRows();
+    checks.is_in_scratch = std::exchange(row->direct, Direct::kNo) == Direct::kDone;
     const StoredValue stored{row->key.view(), row->is_part, row->handle, row->part};
     ASSIGN_OR_RETURN(row->value, ReadStored(*row->reader, stored, checks, &row->bytes));
     NotePlace(*row);

@@ -10,6 +10,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/key_buffer.h"
+#include "engine/db/cache_bypass.h"
 #include "engine/db/ordered_reads.h"
 #include "engine/db/read_ahead.h"
 #include "engine/db/read_state.h"
@@ -32,6 +33,7 @@ class UserIterator final : public Iterator {
     Clock* clock;
     log::ReadChecks checks;
     ReadAhead* read_ahead;
+    CacheBypass* bypass;
   };
 
   // Call inside the EpochGuard under which `state` was loaded.
@@ -58,7 +60,9 @@ class UserIterator final : public Iterator {
 
  private:
   static constexpr size_t kRowsMax = 4;
-  static constexpr size_t kDiskRowsMax = 16;  // While values come from the disk.
+  static constexpr size_t kDiskRowsMax = 16;    // While values come from the disk.
+  static constexpr size_t kDirectRowsMax = 64;  // The same for rows that share their requests.
+  static constexpr size_t kDirectRowsFirst = 32;
   static constexpr uint64_t kDiskBytesMax = 1 << 20;
   static constexpr size_t kRowsFirst = 2;
   static constexpr size_t kPrefetchRows = 2;
@@ -69,6 +73,7 @@ class UserIterator final : public Iterator {
 
   enum class Direction { kForward, kBackward };
   enum class Loaded : uint8_t { kNothing, kHead, kAll };
+  enum class Direct : uint8_t { kNo, kWanted, kDone };  // A read of the record past the page cache.
 
   // One visible row. Its value is read when the user asks for it, unless it came with the key.
   struct Row {
@@ -84,6 +89,7 @@ class UserIterator final : public Iterator {
     std::string bytes;       // Holds an inline value, one read by pread, or a head.
     std::string_view value;  // The part that is loaded.
     Loaded loaded = Loaded::kNothing;
+    Direct direct = Direct::kNo;  // If kDone, `bytes` has the record.
 
     // Size of the bytes that a read of the value needs.
     uint64_t stored_bytes() const {
@@ -111,9 +117,22 @@ class UserIterator final : public Iterator {
   // Prepares rows until there are ahead_ of them or the range ends. Then prefetches the values of
   // the next few.
   void Fill();
+
+  // --- user_iterator_disk.cc
+
   // Like Fill(), for values that come from the disk: prepares rows in batches, and starts to
   // read all of their values.
   void FillFromDisk();
+  void BeginFromDisk();  // After a seek.
+  // The same for a scan that bypasses the page cache. The reads wait for ReadWantedRows().
+  void FillDirectly();
+  // Moves the rows to `many_rows_`. None may be prepared.
+  void UseManyRows();
+  // If the value is not in memory, plans or starts its read and returns true.
+  bool StartRead(Row& row);
+  void ReadWantedRows();
+
+  // ---
 
   // Prepares one more row. False at the end of the range and after a failure.
   bool PrepareRow() {
@@ -134,7 +153,6 @@ class UserIterator final : public Iterator {
   bool MakeMemRow(const Source& source, Row* row);
   bool MakeTableRow(const Source& source, Row* row);
   void Prefetch(Row& row);
-  bool StartRead(const Row& row);
   absl::Status LoadValue(Row* row);
   // Like LoadValue(), for most values in memory. False if LoadValue() must be called.
   bool PeekValue(Row* row);
@@ -183,12 +201,13 @@ class UserIterator final : public Iterator {
   Row* rows_ = few_rows_.data();
   size_t row_slots_ = kRowsMax;  // A power of two.
   std::array<Row, kRowsMax> few_rows_;
-  std::unique_ptr<Row[]> many_rows_;  // Replaces few_rows_ once values come from the disk.
+  std::vector<Row> many_rows_;  // Replaces few_rows_ once values come from the disk.
   size_t first_ = 0;
   size_t count_ = 0;
   size_t fetched_ = 0;
   size_t ahead_ = 1;           // How many rows to keep prepared.
   bool has_advanced_ = false;  // Since the last seek.
+  bool is_direct_ = false;     // This scan bypasses the page cache.
   bool at_end_ = false;        // The sources have no more rows in this direction.
   // Whether value() was called after the last value_head(). If not, rows with a head need no
   // prefetch.
@@ -197,6 +216,8 @@ class UserIterator final : public Iterator {
 
   OrderedReads reads_;
   table::ValueHandle last_read_;  // The last value from the log since the last seek.
+  // Whether the last scan of this thread, in any database, has read several rows from the disk.
+  inline static constinit thread_local bool has_read_many_ = false;
   // Reads of this thread, in any database, that are not reported yet.
   inline static constinit thread_local uint32_t scattered_reads_ = 0;
 };

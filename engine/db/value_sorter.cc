@@ -1,6 +1,7 @@
 #include "engine/db/value_sorter.h"
 
 #include "engine/base/prefetch.h"
+#include "engine/db/point_table.h"
 #include "engine/db/stored_value.h"
 #include "engine/log/part.h"
 
@@ -26,6 +27,7 @@ ValueSorter::ValueSorter(const JobContext& context, uint16_t column_family,
   for (const table::SegmentReference& reference : table.summary.segments) {
     readers_[reference.segment] = version.segments().at(reference.segment).reader;
   }
+  if (context.bypass.is_on()) direct_.emplace(*table_, readers_);
 }
 
 void ValueSorter::StartReadsAfter(std::string_view key) {
@@ -65,12 +67,14 @@ void ValueSorter::StartReadsAfter(std::string_view key) {
 }
 
 absl::Status ValueSorter::Move(table::Entry& entry) {
-  StartReadsAfter(entry.key);
+  if (!direct_) StartReadsAfter(entry.key);
   const log::ValueLogReader& reader = *readers_.at(entry.handle.segment);
   // This checks the record or the part, so that damage isn't copied.
+  const log::ReadChecks checks{.verify = true,
+                               .copy = read_ahead_.is_active(),
+                               .is_in_scratch = direct_ && direct_->Take(entry, &scratch_)};
   ASSIGN_OR_RETURN(const std::string_view bytes,
-                   ReadStored(reader, StoredValue::Of(entry),
-                              {.verify = true, .copy = read_ahead_.is_active()}, &scratch_));
+                   ReadStored(reader, StoredValue::Of(entry), checks, &scratch_));
   OwnValueFiles::Value value{.column_family = column_family_, .bytes = bytes};
   if (entry.kind == table::EntryKind::kPart) {
     // Readers look for parts in records of groups, and don't look at the record's key.
@@ -80,8 +84,29 @@ absl::Status ValueSorter::Move(table::Entry& entry) {
     value.expiry_ms = entry.expiry_ms;
     value.key = entry.key;
   }
-  ASSIGN_OR_RETURN(entry.handle, files_.Add(value));
+  ASSIGN_OR_RETURN(const table::ValueHandle copy, files_.Add(value));
+  NoteMove(entry, copy);
+  entry.handle = copy;
   return absl::OkStatus();
+}
+
+void ValueSorter::NoteMove(const table::Entry& entry, const table::ValueHandle& to) {
+  const table::ValueHandle& from = entry.handle;
+  // Parts have no places. Neither have compressed values, which are shorter than before.
+  if (entry.kind == table::EntryKind::kPart || to.record_bytes != from.record_bytes) return;
+  MovedValues& moved = moved_[{from.segment, to.segment}];
+  moved.segment = from.segment;
+  moved.new_segment = to.segment;
+  moved.ordinals.push_back(from.ordinal);
+  moved.new_ordinals.push_back(to.ordinal);
+  moved.hashes.push_back(PointTable::HashOf(table::Table::HashKey(entry.key), column_family_));
+}
+
+std::vector<MovedValues> ValueSorter::TakeMoved() {
+  std::vector<MovedValues> all;
+  all.reserve(moved_.size());
+  for (auto& [segments, moved] : moved_) all.push_back(std::move(moved));
+  return all;
 }
 
 }  // namespace nokv

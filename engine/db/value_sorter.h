@@ -9,7 +9,7 @@
 
 #include "engine/db/own_value_files.h"
 #include "engine/db/read_ahead.h"
-#include "engine/log/value_log_reader.h"
+#include "engine/db/records_ahead.h"
 #include "engine/lsm/version.h"
 
 #include <array>
@@ -17,8 +17,11 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace nokv {
 
@@ -30,6 +33,9 @@ class ValueSorter {
 
   // Copies the value of `entry`, and makes the entry refer to the copy. Call it in key order.
   absl::Status Move(table::Entry& entry);
+
+  // The values that may have a place in the point table. Call it once, after the last Move().
+  std::vector<MovedValues> TakeMoved();
 
   OwnValueFiles& files() { return files_; }
 
@@ -43,6 +49,8 @@ class ValueSorter {
   // before the first is needed: from the disk, or from memory to the processor's cache.
   void StartReadsAfter(std::string_view key);
 
+  void NoteMove(const table::Entry& entry, const table::ValueHandle& to);
+
   const uint16_t column_family_;
   const std::shared_ptr<const table::Table> table_;
   const std::unique_ptr<table::TableIterator> ahead_;  // At the next value whose read is started.
@@ -51,8 +59,10 @@ class ValueSorter {
   std::array<table::ValueHandle, kReadsAhead> next_handles_;
   size_t seen_ = 0;
   ReadAhead read_ahead_;
-  std::map<uint32_t, std::shared_ptr<const log::ValueLogReader>> readers_;  // By segment.
+  ReadersBySegment readers_;
+  std::optional<RecordsAhead> direct_;  // Replaces StartReadsAfter() if the page cache is bypassed.
   OwnValueFiles files_;
+  std::map<std::pair<uint32_t, uint32_t>, MovedValues> moved_;  // By old and new segment.
   std::string scratch_;
 };
 

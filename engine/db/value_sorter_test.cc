@@ -83,6 +83,20 @@ constexpr uint64_t kValueBytes = 300;
 
 }  // namespace
 
+TEST_CASE("the point table follows values into key order", "[order][points]") {
+  Rows rows;
+  rows.Open();
+  rows.Write(0, kKeys, 1);
+  rows.Merge();
+  for (int i = 0; i < 12; ++i) rows.Scan(0, kKeys);
+  rows.Write(0, 100, 2);  // The sorter still finds the old values of these keys in the tables.
+  rows.executor.RunUntilIdle();
+  REQUIRE(rows.LiveInOrder() > (kKeys - 400) * kValueBytes);
+  const uint64_t before = rows.db->GetStats().point_reads;
+  for (const auto& [key, value] : rows.rows) REQUIRE(*rows.db->Get(key) == value);
+  REQUIRE(rows.db->GetStats().point_reads - before > kKeys * 9 / 10);
+}
+
 TEST_CASE("values are put into key order where they are scanned, and once", "[order]") {
   Rows rows;
   rows.options.prefer_mapping = GENERATE(true, false);

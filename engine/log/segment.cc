@@ -278,7 +278,7 @@ absl::StatusOr<Record> Segment::ReadValue(uint32_t ordinal, uint32_t record_byte
                                           ReadChecks checks, std::string* scratch) const {
   ASSIGN_OR_RETURN(const uint32_t offset, OffsetOfOrdinal(ordinal));
   ASSIGN_OR_RETURN(const std::string_view bytes,
-                   ReadBytes(*file_, offset, record_bytes, checks.copy, scratch));
+                   ReadBytes(*file_, offset, record_bytes, checks, scratch));
   if (!checks.verify || (!checks.again && checked_->Contains(ordinal))) {
     return PeekRecord(bytes, name_, offset);
   }
@@ -299,7 +299,7 @@ bool Segment::StartRead(uint32_t ordinal, uint32_t begin, uint32_t size) const {
 absl::StatusOr<Record> Segment::ReadAt(uint32_t offset, uint32_t record_bytes, std::string* scratch,
                                        bool copy) const {
   ASSIGN_OR_RETURN(const std::string_view bytes,
-                   ReadBytes(*file_, offset, record_bytes, copy, scratch));
+                   ReadBytes(*file_, offset, record_bytes, {.copy = copy}, scratch));
   return PeekRecord(bytes, name_, offset);
 }
 

@@ -130,6 +130,8 @@ class Segment final : public ValueLogReader {
     return data_ == nullptr ? std::string_view() : std::string_view(data_, capacity_);
   }
 
+  const vfs::SegmentFile& file() const override { return *file_; }
+
   const std::string& file_name() const override { return name_; }
 
   uint32_t format_version() const override { return identity_.version; }

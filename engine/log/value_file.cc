@@ -222,7 +222,7 @@ class ValueFile::SegmentReader final : public ValueLogReader {
     const uint32_t offset = section_.FindOffset(ordinal);
     if (offset == 0) return MissingError(ordinal);
     ASSIGN_OR_RETURN(const std::string_view bytes,
-                     ReadBytes(*state_.file, offset, record_bytes, checks.copy, scratch));
+                     ReadBytes(*state_.file, offset, record_bytes, checks, scratch));
     if (!checks.verify || (!checks.again && section_.checked->Contains(ordinal))) {
       return PeekRecord(bytes, state_.name, offset);
     }
@@ -261,6 +261,8 @@ class ValueFile::SegmentReader final : public ValueLogReader {
     const char* const data = state_.file->data();
     return data == nullptr ? std::string_view() : std::string_view(data, state_.size_bytes);
   }
+
+  const vfs::SegmentFile& file() const override { return *state_.file; }
 
   const std::string& file_name() const override { return state_.name; }
 

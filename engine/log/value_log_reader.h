@@ -20,14 +20,17 @@
 namespace nokv::log {
 
 struct ReadChecks {
-  bool verify = true;  // Check the record's checksum.
-  bool again = true;   // Verify it even if an earlier read has already done so.
-  bool copy = false;   // Read with SegmentFile::ReadCopy(), better for values on disk.
+  bool verify = true;          // Check the record's checksum.
+  bool again = true;           // Verify it even if an earlier read has already done so.
+  bool copy = false;           // Read with SegmentFile::ReadCopy(), better for values on disk.
+  bool is_in_scratch = false;  // The caller has already read the record into `scratch`.
 };
 
 inline absl::StatusOr<std::string_view> ReadBytes(const vfs::SegmentFile& file, uint64_t offset,
-                                                  size_t size, bool copy, std::string* scratch) {
-  return copy ? file.ReadCopy(offset, size, scratch) : file.Read(offset, size, scratch);
+                                                  size_t size, ReadChecks checks,
+                                                  std::string* scratch) {
+  if (checks.is_in_scratch) return std::string_view(*scratch);
+  return checks.copy ? file.ReadCopy(offset, size, scratch) : file.Read(offset, size, scratch);
 }
 
 struct MappedRecord {
@@ -86,6 +89,8 @@ class ValueLogReader {
 
   // The mapping of the whole file. Empty if the file is not mapped.
   virtual std::string_view mapped() const = 0;
+
+  virtual const vfs::SegmentFile& file() const = 0;
 
   virtual const std::string& file_name() const = 0;
 

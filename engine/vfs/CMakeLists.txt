@@ -2,10 +2,10 @@
 nokv_library(vfs
   SOURCES descriptor_reserve.cc fault_file_system.cc mem_disk.cc mem_file_system.cc mem_image.cc mem_tree.cc path.cc
     posix_file_system.cc posix_io.cc posix_lock.cc posix_mapping.cc posix_segment_file.cc
-    reopening_file.cc whole_file.cc directories.cc
+    posix_read_queue.cc reopening_file.cc whole_file.cc directories.cc direct_reads.cc
   DEPS nokv::base)
 
 nokv_test(vfs_test
-  SOURCES fault_file_system_test.cc file_system_test.cc mem_file_system_test.cc
-    posix_file_system_test.cc scratch_directory.cc
+  SOURCES direct_reads_test.cc fault_file_system_test.cc file_system_test.cc
+    mem_file_system_test.cc posix_file_system_test.cc scratch_directory.cc
   DEPS nokv::vfs)

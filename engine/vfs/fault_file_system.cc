@@ -120,6 +120,10 @@ class FaultSegmentFile final : public SegmentFile {
     return base_->StartRead(offset, size);
   }
 
+  bool IsInMemory(uint64_t offset, uint64_t size) const override {
+    return base_->IsInMemory(offset, size);
+  }
+
   void ReadAhead() const override { base_->ReadAhead(); }
 
   const char* data() const override { return base_->data(); }

@@ -168,6 +168,8 @@ class FaultFileSystem final : public FileSystem {
 
   absl::StatusOr<uint64_t> FreeBytes(const std::string& path) const override;
 
+  uint64_t MemoryBytes() const override { return base_.MemoryBytes(); }
+
   uint64_t BootId() const override { return base_.BootId(); }
 
  private:

@@ -24,6 +24,8 @@
 
 namespace nokv::vfs {
 
+class ReopeningFile;
+
 // A file to which bytes are only appended: tables, manifests, CURRENT. Thread-safety: none.
 class WritableFile {
  public:
@@ -91,6 +93,12 @@ class SegmentFile {
   // system call, which costs as much as reading several small records from memory. Thread-safety:
   // safe.
   virtual bool StartRead(uint64_t offset, uint64_t size) const = 0;
+
+  // False if StartRead() would start a read. Costs as much, but starts none.
+  virtual bool IsInMemory(uint64_t /*offset*/, uint64_t /*size*/) const { return true; }
+
+  // The file as direct_reads.h needs it. Null if it can't be read in that way, or not yet.
+  virtual const ReopeningFile* direct_file() const { return nullptr; }
 
   // A hint that the whole file will be read now. Without it, a mapping is read from disk one page
   // at a time, because most reads need only one record.
@@ -204,6 +212,9 @@ class FileSystem {
 
   // Free space for an unprivileged writer on the file system of `path`.
   virtual absl::StatusOr<uint64_t> FreeBytes(const std::string& path) const = 0;
+
+  // The memory of the machine, or of the container. The page cache can't have more.
+  virtual uint64_t MemoryBytes() const { return UINT64_MAX; }
 
   // An ID that changes with each boot of the machine. If it has changed since some bytes were
   // written, those that were only in the page cache may be lost.

@@ -150,6 +150,13 @@ class MemSegmentFile final : public SegmentFile {
     return true;
   }
 
+  bool IsInMemory(uint64_t offset, uint64_t size) const override {
+    MutexLock lock(handle_.disk().mutex);
+    const uint64_t end = handle_.file().image.size();
+    ++handle_.disk().reads.looks;
+    return offset >= end || handle_.file().page_cache.Has(offset, std::min(size, end - offset));
+  }
+
   void ReadAhead() const override {}
 
   const char* data() const override { return mapping_ == nullptr ? nullptr : mapping_->bytes(); }

@@ -22,6 +22,7 @@ struct MemDisk {
   MemTree tree ABSL_GUARDED_BY(mutex);
   uint64_t capacity_bytes ABSL_GUARDED_BY(mutex) = uint64_t{1} << 50;
   uint64_t used_bytes ABSL_GUARDED_BY(mutex) = 0;
+  uint64_t memory_bytes ABSL_GUARDED_BY(mutex) = UINT64_MAX;
   uint64_t boot_id ABSL_GUARDED_BY(mutex) = 1;
   MemDiskReads reads ABSL_GUARDED_BY(mutex);
 

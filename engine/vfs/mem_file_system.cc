@@ -98,6 +98,16 @@ MemDiskReads MemFileSystem::disk_reads() const {
   return disk_->reads;
 }
 
+void MemFileSystem::SetMemoryBytes(uint64_t memory_bytes) {
+  MutexLock lock(disk_->mutex);
+  disk_->memory_bytes = memory_bytes;
+}
+
+uint64_t MemFileSystem::MemoryBytes() const {
+  MutexLock lock(disk_->mutex);
+  return disk_->memory_bytes;
+}
+
 std::string MemFileSystem::Dump() const {
   MutexLock lock(disk_->mutex);
   std::string text =

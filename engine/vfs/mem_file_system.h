@@ -65,6 +65,9 @@ class MemFileSystem final : public FileSystem {
   void DropPageCache();
   MemDiskReads disk_reads() const;
 
+  // Changes only what MemoryBytes() returns.
+  void SetMemoryBytes(uint64_t memory_bytes);
+
   // Returns a line about the disk and one for each file name, for the message of a failed test.
   std::string Dump() const;
 
@@ -86,6 +89,7 @@ class MemFileSystem final : public FileSystem {
   bool Exists(const std::string& path) const override;
   absl::StatusOr<std::unique_ptr<DirectoryLock>> Lock(const std::string& path) override;
   absl::StatusOr<uint64_t> FreeBytes(const std::string& path) const override;
+  uint64_t MemoryBytes() const override;
   uint64_t BootId() const override;
 
  private:

@@ -13,6 +13,7 @@ namespace nokv::vfs {
 struct MemDiskReads {
   uint64_t questions = 0;  // Number of calls of StartRead().
   uint64_t started = 0;    // Calls of StartRead() that started a read. No reader waited for it.
+  uint64_t looks = 0;      // Number of calls of IsInMemory().
   uint64_t faults = 0;     // Pages for which a reader had to wait, one after the other.
   uint64_t copies = 0;     // Number of calls of ReadCopy().
   uint64_t waits = 0;      // Calls of ReadCopy() that read from disk, all pages together.
@@ -37,6 +38,14 @@ class MemPageCache {
       missing += pages_.insert(page).second ? 1 : 0;
     }
     return missing;
+  }
+
+  bool Has(uint64_t offset, uint64_t size) const {
+    if (has_all_ || size == 0) return true;
+    for (uint64_t page = offset / kPageBytes; page * kPageBytes < offset + size; ++page) {
+      if (!pages_.contains(page)) return false;
+    }
+    return true;
   }
 
  private:

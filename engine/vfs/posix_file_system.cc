@@ -1,3 +1,4 @@
+#include "engine/base/machine_memory.h"
 #include "engine/base/random.h"
 #include "engine/vfs/file_system.h"
 #include "engine/vfs/posix_io.h"
@@ -198,6 +199,8 @@ class MachineFileSystem final : public FileSystem {
     if (::statvfs(path.c_str(), &info) != 0) return ErrnoStatus(errno, "free space of", path);
     return static_cast<uint64_t>(info.f_bavail) * info.f_frsize;
   }
+
+  uint64_t MemoryBytes() const override { return MemoryLimitBytes(); }
 
   uint64_t BootId() const override {
     static const uint64_t boot_id = ReadBootId();

@@ -54,6 +54,9 @@ class Mapping {
   // are of one record. `file` is the mapped file.
   void ReadSmallPages(const FileDescriptor& file) const;
 
+  // [begin, end) must be inside of the mapping.
+  bool IsInMemory(uint64_t begin, uint64_t end) const;
+
   // If some of the bytes are not in memory, starts to read them from disk and returns true. The
   // bytes must be inside of the mapping.
   bool StartRead(uint64_t offset, uint64_t size) const;
@@ -64,7 +67,6 @@ class Mapping {
  private:
   Mapping(char* data, size_t size, SegmentPages pages);
 
-  bool IsInMemory(uint64_t begin, uint64_t end) const;
   void ReadAhead(uint64_t begin, uint64_t end) const;
 
   char* const data_;

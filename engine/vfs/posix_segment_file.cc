@@ -113,6 +113,18 @@ class PosixSegmentFile final : public SegmentFile {
     return true;
   }
 
+  // Without a mapping, the question would start the read.
+  bool IsInMemory(uint64_t offset, uint64_t size) const override {
+    const uint64_t end = size_bytes_.load(std::memory_order_acquire);
+    if (offset >= end) return true;
+    if (mapping_ == nullptr) return !StartRead(offset, size);
+    return mapping_->IsInMemory(offset, offset + std::min(size, end - offset));
+  }
+
+  const ReopeningFile* direct_file() const override {
+    return copy_from_.load(std::memory_order_acquire) == nullptr ? nullptr : direct_.get();
+  }
+
   void ReadAhead() const override {
     if (mapping_ != nullptr) return mapping_->ReadAhead();
     for (uint64_t offset = 0; offset < size_bytes_.load(); offset += kReadAheadBytes) {
@@ -126,7 +138,9 @@ class PosixSegmentFile final : public SegmentFile {
   void FinishWriting() override {
     if (mapping_ == nullptr || file_.get() < 0) return;  // Not mapped, or closed already.
     mapping_->ReadSmallPages(file_);
-    reopening_ = ReopeningFile::Closed(CurrentPath(), file_);
+    const std::string path = CurrentPath();
+    reopening_ = ReopeningFile::Closed(path, file_, O_RDONLY);
+    direct_ = ReopeningFile::Closed(path, file_, O_RDONLY | O_DIRECT);
     copy_from_.store(reopening_.get(), std::memory_order_release);
     file_ = FileDescriptor();
   }
@@ -186,6 +200,7 @@ class PosixSegmentFile final : public SegmentFile {
   const bool read_only_;
   const std::unique_ptr<Mapping> mapping_;  // Null if the file is not mapped.
   std::unique_ptr<ReopeningFile> reopening_;
+  std::unique_ptr<ReopeningFile> direct_;                 // Set before `copy_from_`.
   std::atomic<const ReopeningFile*> copy_from_{nullptr};  // Points to `reopening_`, for readers.
   // If false, writes use pwritev. The mapping shows these bytes too.
   const bool writes_to_mapping_;

@@ -47,12 +47,14 @@ ReopeningFile::Identity ReopeningFile::IdentityOf(const FileDescriptor& file) {
 }
 
 ReopeningFile::ReopeningFile(std::string path, FileDescriptor file)
-    : ReopeningFile(std::move(path), IdentityOf(file)) {
+    : ReopeningFile(std::move(path), IdentityOf(file), O_RDONLY) {
   Install(std::move(file));
 }
 
-std::unique_ptr<ReopeningFile> ReopeningFile::Closed(std::string path, const FileDescriptor& file) {
-  return std::unique_ptr<ReopeningFile>(new ReopeningFile(std::move(path), IdentityOf(file)));
+std::unique_ptr<ReopeningFile> ReopeningFile::Closed(std::string path, const FileDescriptor& file,
+                                                     int flags) {
+  return std::unique_ptr<ReopeningFile>(
+      new ReopeningFile(std::move(path), IdentityOf(file), flags));
 }
 
 ReopeningFile::~ReopeningFile() {
@@ -62,21 +64,30 @@ ReopeningFile::~ReopeningFile() {
   TakeIfIdle(pool, &own);
 }
 
-absl::Status ReopeningFile::Read(uint64_t offset, size_t size, char* buffer) const {
-  absl::Status status;
-  if ((state_.fetch_add(1, std::memory_order_acquire) & kIsOpen) == 0) {
-    absl::StatusOr<FileDescriptor> file = OpenDescriptor(path_, O_RDONLY);
-    status = file.status();
-    // The file existed when this object was created, so its absence is damage.
-    if (absl::IsNotFound(status) || (file.ok() && IdentityOf(*file) != identity_)) {
-      status = DataLossError("{}: was removed or replaced while the database is open", path_);
-    }
-    if (status.ok()) Install(*std::move(file));
+absl::StatusOr<ReopeningFile::Use> ReopeningFile::Open() const {
+  const bool is_open = (state_.fetch_add(1, std::memory_order_acquire) & kIsOpen) != 0;
+  Use use(this);
+  if (is_open) return use;
+  absl::StatusOr<FileDescriptor> file = OpenDescriptor(path_, flags_);
+  // The file existed when this object was created, so its absence is damage.
+  if (absl::IsNotFound(file.status()) || (file.ok() && IdentityOf(*file) != identity_)) {
+    return DataLossError("{}: was removed or replaced while the database is open", path_);
   }
-  if (status.ok()) status = ReadAllAt(file_, offset, size, buffer, path_);
-  if (!was_used_.load(std::memory_order_relaxed)) was_used_.store(true, std::memory_order_relaxed);
-  state_.fetch_sub(1, std::memory_order_release);
-  return status;
+  RETURN_IF_ERROR(file.status());
+  Install(*std::move(file));
+  return use;
+}
+
+void ReopeningFile::Use::End::operator()(const ReopeningFile* file) const {
+  if (!file->was_used_.load(std::memory_order_relaxed)) {
+    file->was_used_.store(true, std::memory_order_relaxed);
+  }
+  file->state_.fetch_sub(1, std::memory_order_release);
+}
+
+absl::Status ReopeningFile::Read(uint64_t offset, size_t size, char* buffer) const {
+  ASSIGN_OR_RETURN(const Use use, Open());
+  return ReadAllAt(use.descriptor(), offset, size, buffer, path_);
 }
 
 void ReopeningFile::Install(FileDescriptor file) const {

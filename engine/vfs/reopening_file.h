@@ -22,16 +22,36 @@ namespace nokv::vfs {
 
 class ReopeningFile {
  public:
+  // Keeps the descriptor open while it exists.
+  class Use {
+   public:
+    const FileDescriptor& descriptor() const { return file_->file_; }
+
+   private:
+    friend class ReopeningFile;
+
+    struct End {
+      void operator()(const ReopeningFile* file) const;
+    };
+
+    explicit Use(const ReopeningFile* file) : file_(file) {}
+
+    std::unique_ptr<const ReopeningFile, End> file_;
+  };
+
   // `file` is the open file. Read() returns DataLoss if `path` no longer refers to it.
   ReopeningFile(std::string path, FileDescriptor file);
   ~ReopeningFile();
 
   // Creates an object that has no descriptor until the first read. `file` is an open descriptor of
-  // the file. It is only used to recognize the file later.
-  static std::unique_ptr<ReopeningFile> Closed(std::string path, const FileDescriptor& file);
+  // the file. It is only used to recognize the file later. `flags` are those for open(2).
+  static std::unique_ptr<ReopeningFile> Closed(std::string path, const FileDescriptor& file,
+                                               int flags);
 
   ReopeningFile(const ReopeningFile&) = delete;
   ReopeningFile& operator=(const ReopeningFile&) = delete;
+
+  absl::StatusOr<Use> Open() const;
 
   // Reads exactly `size` bytes. Returns DataLoss if the file ends earlier.
   absl::Status Read(uint64_t offset, size_t size, char* buffer) const;
@@ -47,8 +67,8 @@ class ReopeningFile {
     friend bool operator==(const Identity&, const Identity&) = default;
   };
 
-  ReopeningFile(std::string path, const Identity& identity)
-      : path_(std::move(path)), identity_(identity) {}
+  ReopeningFile(std::string path, const Identity& identity, int flags)
+      : path_(std::move(path)), flags_(flags), identity_(identity) {}
 
   static Identity IdentityOf(const FileDescriptor& file);
 
@@ -65,6 +85,7 @@ class ReopeningFile {
   bool TakeIfIdle(Pool& pool, std::vector<FileDescriptor>* idle) const;
 
   const std::string path_;
+  const int flags_;
   const Identity identity_;                    // To detect that `path_` refers to another file.
   mutable std::atomic<uint32_t> state_{0};     // kIsOpen, and the number of readers.
   mutable std::atomic<bool> was_used_{false};  // Read since the pool last checked it.

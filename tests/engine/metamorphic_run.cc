@@ -29,6 +29,7 @@ Run::Run(const Script& script)
       peer_(script.has_expiry ? nullptr : NewPeer()) {
   Remains fresh;
   fresh.disk = std::make_shared<vfs::MemFileSystem>();
+  if (script.seed % 6 == 0) fresh.disk->SetMemoryBytes(0);  // Reads bypass the page cache.
   fresh.now_ms = 1'700'000'000'000;
   trial_ = std::make_unique<Trial>(std::move(fresh), options_, script.seed);
 }

@@ -1,0 +1,171 @@
+// Databases with much more data than memory, whose readers bypass the page cache.
+#include "engine/db/cache_bypass.h"
+
+#include "engine/base/random.h"
+#include "engine/db/test_database.h"
+#include "tests/support/require_ok.h"
+
+#include <map>
+#include <vector>
+
+namespace nokv::cache_bypass_test {
+namespace {
+
+constexpr int kKeys = 3000;
+
+std::string Key(int i) { return fmt::format("key{:05}", i); }
+
+struct LargeDatabase : TestDatabase {
+  std::map<std::string, std::string> rows;
+
+  LargeDatabase() {
+    files.SetMemoryBytes(256 << 10);
+    options.background_work = true;
+    options.sorted_after_scans = UINT32_MAX;
+  }
+
+  // Mostly values that fit a slot of the point table; some small ones, and some too large for a
+  // direct read.
+  void Write(int i, int round) {
+    std::string& value = rows[Key(i)] = fmt::format("value {} of round {} ", i, round);
+    value.resize(i % 97 == 0 ? 40'000 : i % 13 == 0 ? 30 : 1000, static_cast<char>('a' + i % 26));
+    REQUIRE_OK(db->Set(Key(i), value));
+  }
+
+  void Load() {
+    Open();
+    for (int i = 0; i < kKeys; ++i) Write(i * 1237 % kKeys, 1);
+    REQUIRE_OK(db->CompactRange(kDefaultColumnFamily, "", ""));
+    executor.RunUntilIdle();
+    MakeCold();
+  }
+
+  // Empties the page cache, and lets the database notice that.
+  void MakeCold() {
+    files.DropPageCache();
+    for (int i = 0; i < kKeys; i += 7) REQUIRE_OK(db->Get(Key(i)).status());
+    files.DropPageCache();
+  }
+
+  // Moves back and forth at random, reads some of the values, and compares them with `rows`.
+  void Wander(uint64_t seed) {
+    Random random(seed);
+    const std::unique_ptr<Iterator> it = db->NewIterator();
+    for (int scan = 0; scan < 60; ++scan) {
+      if (random.Uniform(3) == 0) files.DropPageCache();
+      const std::string first = Key(static_cast<int>(random.Uniform(kKeys)));
+      it->Seek(first);
+      auto expected = rows.lower_bound(first);
+      bool is_forward = true;
+      for (uint64_t left = random.Uniform(200); left > 0 && expected != rows.end(); --left) {
+        REQUIRE(it->Valid());
+        REQUIRE(it->key() == expected->first);
+        if (random.Uniform(4) != 0) REQUIRE(it->value() == expected->second);
+        if (random.Uniform(50) == 0) is_forward = !is_forward;
+        if (expected == rows.begin()) is_forward = true;
+        is_forward ? it->Next() : it->Prev();
+        std::advance(expected, is_forward ? 1 : -1);
+      }
+      REQUIRE_OK(it->status());
+    }
+  }
+
+  void ScanFrom(int first, int count) {
+    const std::unique_ptr<Iterator> it = db->NewIterator();
+    for (it->Seek(Key(first)); it->Valid() && count-- > 0; it->Next()) {
+      REQUIRE(it->value() == rows.at(std::string(it->key())));
+    }
+    REQUIRE_OK(it->status());
+  }
+};
+
+}  // namespace
+
+TEST_CASE("only the first read in a while bypasses the cache of a large database", "[disk]") {
+  constexpr uint64_t kMemory = 64 << 20;
+  CacheBypass bypass(kMemory);
+  bypass.SetLiveValueBytes(2 * kMemory);
+  REQUIRE_FALSE(bypass.NotePointRead(1));
+  REQUIRE_FALSE(bypass.NoteScanFrom({7, 64, 1000}));
+  bypass.SetLiveValueBytes(3 * kMemory);
+  REQUIRE(bypass.NotePointRead(1));
+  REQUIRE_FALSE(bypass.NotePointRead(1));
+  REQUIRE(bypass.NoteScanFrom({7, 64, 1000}));
+  REQUIRE_FALSE(bypass.NoteScanFrom({7, 70, 1000}));
+  int bypassed = 0;
+  for (uint64_t hash = 2; hash < 100'002; ++hash) bypassed += bypass.NotePointRead(hash) ? 1 : 0;
+  REQUIRE(bypassed > 99'000);
+  REQUIRE(bypass.NotePointRead(1));
+}
+
+TEST_CASE("a scan uses the page cache when it is repeated", "[read][disk]") {
+  LargeDatabase bench;
+  bench.Load();
+  bench.ScanFrom(500, 100);
+  REQUIRE(bench.files.disk_reads().looks >= 80);
+  REQUIRE(bench.files.disk_reads().waits == 0);
+  bench.files.DropPageCache();
+  bench.ScanFrom(500, 100);
+  REQUIRE(bench.files.disk_reads().looks == 0);
+  REQUIRE(bench.files.disk_reads().started >= 80);
+}
+
+TEST_CASE("MultiGet uses the page cache when it is repeated", "[read][disk]") {
+  LargeDatabase bench;
+  bench.Load();
+  std::vector<std::string> keys;
+  for (int i = 90; i < 110; ++i) keys.push_back(Key(i));
+  const auto looks_of_read = [&] {
+    bench.files.DropPageCache();
+    const auto values =
+        bench.db->MultiGet({}, std::vector<std::string_view>(keys.begin(), keys.end()));
+    REQUIRE_OK(values.status());
+    for (size_t i = 0; i < keys.size(); ++i) REQUIRE((*values)[i] == bench.rows.at(keys[i]));
+    return bench.files.disk_reads().looks;
+  };
+  REQUIRE(looks_of_read() >= 15);
+  REQUIRE(looks_of_read() <= 4);
+}
+
+TEST_CASE("scans past the page cache return the right rows, sorted or not", "[read][disk]") {
+  LargeDatabase bench;
+  bench.options.sorted_after_scans = 4;
+  bench.options.compression = GENERATE(Compression::kNone, Compression::kLz4);
+  bench.Load();
+  bench.Wander(1);
+  // The sorter drops these entries, whose values it has begun to read.
+  REQUIRE_OK(bench.db->DeleteRange(Key(1000), Key(1700)));
+  bench.rows.erase(bench.rows.find(Key(1000)), bench.rows.find(Key(1700)));
+  bench.files.DropPageCache();
+  bench.executor.RunUntilIdle();
+  REQUIRE(bench.db->GetStats().sorted_bytes_written > 0);
+  REQUIRE(bench.files.disk_reads().looks > 500);
+  for (int i = 0; i < kKeys; i += 11) bench.Write(i, 2);
+  bench.MakeCold();
+  bench.Wander(2);
+  REQUIRE_OK(bench.db->Flush());
+  bench.Wander(3);
+  REQUIRE_OK(bench.db->Verify());
+}
+
+TEST_CASE("a damaged value is found when it is read past the page cache", "[read][disk]") {
+  LargeDatabase bench;
+  bench.Load();
+  bench.Open();  // Forgets which values were checked.
+  REQUIRE_OK(bench.files.FlipBit("/db/000005.log", 500, 1));
+  const std::unique_ptr<Iterator> it = bench.db->NewIterator();
+  for (int i = 0; i < kKeys && it->status().ok(); i += 100) {
+    bench.files.DropPageCache();
+    int left = 100;
+    for (it->Seek(Key(i)); it->Valid() && left-- > 0; it->Next()) {
+      const std::string key(it->key());
+      const std::string_view value = it->value();
+      if (!it->Valid()) break;
+      REQUIRE(value == bench.rows.at(key));
+    }
+  }
+  REQUIRE(bench.files.disk_reads().looks > 0);
+  REQUIRE(absl::IsDataLoss(it->status()));
+}
+
+}  // namespace nokv::cache_bypass_test

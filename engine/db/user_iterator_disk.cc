@@ -1,0 +1,94 @@
+// The part of UserIterator that reads values from the disk, many at a time.
+#include "engine/db/stored_value.h"
+#include "engine/db/user_iterator.h"
+#include "engine/vfs/direct_reads.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace nokv {
+
+void UserIterator::UseManyRows() {
+  row_slots_ = context_.bypass->is_on() ? kDirectRowsMax : kDiskRowsMax;
+  if (many_rows_.size() < row_slots_) many_rows_ = std::vector<Row>(row_slots_);
+  rows_ = many_rows_.data();
+  first_ = 0;
+}
+
+void UserIterator::FillFromDisk() {
+  if (ahead_ > kRowsMax) has_read_many_ = true;
+  const bool is_empty = count_ == 0;
+  if (is_empty) UseManyRows();
+  if (!has_advanced_) return BeginFromDisk();
+  ahead_ = std::max(ahead_, kRowsMax);
+  if (is_direct_) {
+    if (is_empty) FillDirectly();
+    return;
+  }
+  ahead_ = std::min(ahead_, kDiskRowsMax);
+  // Prepare several rows at once, so that their values are read from the disk together. Otherwise
+  // each step would wait for the disk. `many_rows_` replaces `few_rows_` once that is empty.
+  if (!many_rows_.empty() && count_ <= ahead_ / 2) {
+    uint64_t bytes = 0;
+    while (count_ < ahead_ && bytes < kDiskBytesMax && PrepareRow()) {
+      bytes += RowAt(count_ - 1).stored_bytes();
+    }
+  }
+  for (; fetched_ < count_; ++fetched_) Prefetch(RowAt(fetched_));
+}
+
+// Many readers use only one row after a seek, so a single read starts for it. But a direct read of
+// its neighbours costs little more, if the thread's last scan suggests that they are needed.
+void UserIterator::BeginFromDisk() {
+  const bool wants_many = std::exchange(has_read_many_, false);
+  if (!PrepareRow()) return;
+  Row& row = RowAt(fetched_++);
+  is_direct_ = row.reader != nullptr && context_.bypass->NoteScanFrom(row.handle);
+  Prefetch(row);
+  if (is_direct_ && wants_many) FillDirectly();
+}
+
+// A batch has as many requests as another scan has rows. Values in the order of their file share a
+// request, so the batch may have more rows.
+void UserIterator::FillDirectly() {
+  const size_t requests_max = std::clamp(ahead_, kRowsMax, kDiskRowsMax);
+  const size_t rows_max = std::min(std::max(ahead_, kDirectRowsFirst), row_slots_);
+  const size_t followers_before = reads_.followers();
+  const auto requests = [&] { return count_ - (reads_.followers() - followers_before); };
+  uint64_t bytes = 0;
+  while (count_ < rows_max && requests() < requests_max && bytes < kDiskBytesMax && PrepareRow()) {
+    Row& row = RowAt(fetched_++);
+    bytes += row.stored_bytes();
+    Prefetch(row);
+  }
+}
+
+bool UserIterator::StartRead(Row& row) {
+  if (row.reader == nullptr) return row.memtables->StartRead(*row.version);
+  if (!is_direct_ || !FitsDirectRead(row.handle)) {
+    return reads_.Start(*row.reader, {row.key.view(), row.is_part, row.handle, row.part});
+  }
+  if (!reads_.IsOnDisk(*row.reader, row.handle)) return false;
+  row.direct = Direct::kWanted;
+  return true;
+}
+
+void UserIterator::ReadWantedRows() {
+  std::vector<vfs::DirectRead> reads;
+  reads.reserve(count_);
+  for (size_t i = 0; i < count_; ++i) {
+    Row& row = RowAt(i);
+    if (row.direct != Direct::kWanted) continue;
+    row.loaded = Loaded::kNothing;  // The record replaces its head.
+    reads.push_back(DirectReadOf(*row.reader, row.handle, &row.bytes));
+  }
+  vfs::DirectReads(std::move(reads)).Finish();
+  for (size_t i = 0; i < count_; ++i) {
+    Row& row = RowAt(i);
+    if (row.direct != Direct::kWanted) continue;
+    row.direct = row.bytes.empty() ? Direct::kNo : Direct::kDone;
+  }
+}
+
+}  // namespace nokv

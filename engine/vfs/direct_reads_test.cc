@@ -1,0 +1,156 @@
+#include "engine/vfs/direct_reads.h"
+
+#include "engine/base/random.h"
+#include "engine/vfs/mem_file_system.h"
+#include "engine/vfs/posix_io.h"
+#include "engine/vfs/posix_read_queue.h"
+#include "engine/vfs/scratch_directory.h"
+#include "tests/support/require_ok.h"
+
+#include <catch2/catch.hpp>
+
+#include <atomic>
+#include <fcntl.h>
+#include <sys/wait.h>
+#include <thread>
+#include <unistd.h>
+
+namespace nokv::vfs::direct_reads_test {
+namespace {
+
+// A finished file of random bytes, whose size is no multiple of a block.
+struct File {
+  File(FileSystem& files, std::string name, uint64_t seed, bool map = true)
+      : path(std::move(name)) {
+    Random random(seed);
+    bytes.resize((3 << 20) + 1001);
+    for (char& byte : bytes) byte = static_cast<char>(random.Uniform(256));
+    REQUIRE_OK(ReplaceFile(files, path, bytes));
+    auto opened = files.OpenSegment(path, {.read_only = true, .map = map});
+    REQUIRE_OK(opened.status());
+    segment = *std::move(opened);
+  }
+
+  std::string path;
+  std::string bytes;
+  std::unique_ptr<SegmentFile> segment;
+};
+
+// Reads random pieces, which may overlap, and the last bytes. Returns whether all were right.
+bool ReadsRight(const File& first, const File& second, size_t count, uint64_t seed) {
+  Random random(seed);
+  std::vector<std::string> results(count, "left over");
+  std::vector<std::string> expected;
+  std::vector<DirectRead> reads;
+  for (std::string& result : results) {
+    const File& file = random.Uniform(2) == 0 ? first : second;
+    const auto size = static_cast<uint32_t>(
+        1 + random.Uniform(random.Uniform(8) == 0 ? kDirectReadBytesMax : 1500));
+    const uint64_t last = file.bytes.size() - size;
+    const uint64_t offset = reads.empty() ? last : random.Uniform(last + 1);
+    reads.push_back({file.segment.get(), offset, size, &result});
+    expected.push_back(file.bytes.substr(offset, size));
+  }
+  DirectReads(std::move(reads)).Finish();
+  return results == expected;
+}
+
+struct MachineFiles {
+  ScratchDirectory directory;
+  File first{PosixFileSystem(), directory.Path("first"), 1};
+  File second{PosixFileSystem(), directory.Path("second"), 2};
+};
+
+}  // namespace
+
+TEST_CASE("direct reads return the bytes of the files", "[vfs][direct]") {
+  const MachineFiles files;
+  const size_t count = GENERATE(0, 1, 7, 150, 3000);
+  for (uint64_t seed = 0; seed < 5; ++seed)
+    REQUIRE(ReadsRight(files.first, files.second, count, seed));
+}
+
+TEST_CASE("direct reads leave the page cache as it is", "[vfs][direct]") {
+  const MachineFiles files;
+  const SegmentFile& segment = *files.first.segment;
+  const absl::StatusOr<FileDescriptor> descriptor =
+      OpenDescriptor(files.first.path, O_RDONLY | O_DIRECT);
+  if (descriptor.ok()) ::posix_fadvise(descriptor->get(), 0, 0, POSIX_FADV_DONTNEED);
+  if (segment.IsInMemory(5000, 1000) || ReadQueue::Take() == nullptr) {
+    WARN("this system has no direct reads, or keeps its files in memory");
+    return;
+  }
+  std::string bytes;
+  DirectReads({{&segment, 5000, 1000, &bytes}}).Finish();
+  REQUIRE(bytes == files.first.bytes.substr(5000, 1000));
+  REQUIRE_FALSE(segment.IsInMemory(5000, 1000));
+  REQUIRE_OK(segment.ReadCopy(5000, 1000, &bytes).status());
+  REQUIRE(segment.IsInMemory(5000, 1000));
+}
+
+TEST_CASE("reads that can't be direct go through the page cache", "[vfs][direct]") {
+  MachineFiles files;
+  std::vector<ReadQueue::Lease> taken;
+  SECTION("the file was removed") { REQUIRE_OK(PosixFileSystem().Remove(files.first.path)); }
+  SECTION("the file is not mapped") {
+    files.first = File(PosixFileSystem(), files.directory.Path("third"), 3, /*map=*/false);
+  }
+  SECTION("all queues are in use") {
+    while (ReadQueue::Lease queue = ReadQueue::Take()) taken.push_back(std::move(queue));
+    REQUIRE(taken.size() <= ReadQueue::kQueuesMax);
+  }
+  REQUIRE(ReadsRight(files.first, files.second, 300, 1));
+}
+
+TEST_CASE("a failed read has no bytes, and the others have theirs", "[vfs][direct]") {
+  const MachineFiles machine;
+  MemFileSystem memory;
+  const File simulated(memory, "/file", 1);
+  const File& file = GENERATE(true, false) ? machine.first : simulated;
+  const uint64_t end = file.bytes.size();
+  std::string inside;
+  std::string across = "left over";
+  std::string beyond = "left over";
+  DirectReads({{file.segment.get(), end - 200, 100, &inside},
+               {file.segment.get(), end - 50, 100, &across},
+               {file.segment.get(), 2 * end, 100, &beyond}})
+      .Finish();
+  REQUIRE(inside == file.bytes.substr(end - 200, 100));
+  REQUIRE(across.empty());
+  REQUIRE(beyond.empty());
+}
+
+TEST_CASE("reads that are given up don't disturb later ones", "[vfs][direct]") {
+  const MachineFiles files;
+  for (uint64_t seed = 0; seed < 2 * ReadQueue::kQueuesMax; ++seed) {
+    std::string unused;
+    { const DirectReads reads({{files.first.segment.get(), 1000 * seed, 1000, &unused}}); }
+    REQUIRE(ReadsRight(files.first, files.second, 3, seed));
+  }
+}
+
+TEST_CASE("more threads than queues read at the same time", "[vfs][direct]") {
+  const MachineFiles files;
+  std::atomic<int> wrong{0};
+  std::vector<std::thread> threads;
+  for (uint64_t seed = 0; seed < ReadQueue::kQueuesMax + 8; ++seed) {
+    threads.emplace_back(
+        [&, seed] { wrong += ReadsRight(files.first, files.second, 50, seed) ? 0 : 1; });
+  }
+  for (std::thread& thread : threads) thread.join();
+  REQUIRE(wrong == 0);
+}
+
+TEST_CASE("a forked child makes direct reads too", "[vfs][direct]") {
+  const MachineFiles files;
+  REQUIRE(ReadsRight(files.first, files.second, 50, 1));
+  const pid_t child = ::fork();
+  REQUIRE(child >= 0);
+  if (child == 0) ::_exit(ReadsRight(files.first, files.second, 50, 2) ? 0 : 1);
+  int status = -1;
+  REQUIRE(::waitpid(child, &status, 0) == child);
+  REQUIRE(status == 0);
+  REQUIRE(ReadsRight(files.first, files.second, 50, 3));
+}
+
+}  // namespace nokv::vfs::direct_reads_test

@@ -1,0 +1,138 @@
+#include "engine/vfs/posix_read_queue.h"
+
+#include "engine/base/check.h"
+#include "engine/base/fork.h"
+#include "engine/base/mutex.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <sys/syscall.h>
+#include <unistd.h>
+#include <utility>
+
+namespace nokv::vfs {
+namespace {
+
+// Offsets, sizes and addresses must be multiples of the disk's block size, which is at most this.
+constexpr uint64_t kBlockBytes = 4096;
+
+// Each request of a call needs an open descriptor until the call returns.
+constexpr size_t kRequestsPerCall = 16;
+
+struct Pool {
+  Pool() {
+    CountForks();
+    KeepFreeInChildren(mutex);
+  }
+
+  Mutex mutex;
+  std::vector<std::unique_ptr<ReadQueue>> idle ABSL_GUARDED_BY(mutex);
+  size_t made ABSL_GUARDED_BY(mutex) = 0;  // Includes the queues that the system has refused.
+  uint32_t forks ABSL_GUARDED_BY(mutex) = 0;
+};
+
+Pool& ThePool() {
+  // Never destroyed, because threads may still run after main() returns.
+  static Pool* const pool = new Pool;
+  return *pool;
+}
+
+}  // namespace
+
+std::unique_ptr<ReadQueue> ReadQueue::Create() {
+  std::unique_ptr<ZeroedMemory> buffer = ZeroedMemory::Allocate(kBufferBytes);
+  aio_context_t context = 0;
+  if (buffer == nullptr || ::syscall(SYS_io_setup, kRequestsMax, &context) != 0) return nullptr;
+  return std::unique_ptr<ReadQueue>(new ReadQueue(context, std::move(buffer)));
+}
+
+ReadQueue::Lease ReadQueue::Take() {
+  Pool& pool = ThePool();
+  {
+    MutexLock lock(pool.mutex);
+    if (std::exchange(pool.forks, ForkCount()) != ForkCount()) {  // They belong to the parent.
+      pool.idle.clear();
+      pool.made = 0;
+    }
+    if (!pool.idle.empty()) {
+      Lease queue(pool.idle.back().release());
+      pool.idle.pop_back();
+      return queue;
+    }
+    if (pool.made == kQueuesMax) return nullptr;
+    ++pool.made;
+  }
+  return Lease(Create().release());
+}
+
+void ReadQueue::GiveBack::operator()(ReadQueue* queue) const {
+  queue->Finish();
+  Pool& pool = ThePool();
+  MutexLock lock(pool.mutex);
+  pool.idle.emplace_back(queue);
+}
+
+bool ReadQueue::Add(const ReopeningFile& file, uint64_t begin, uint64_t end) {
+  const uint64_t offset = begin / kBlockBytes * kBlockBytes;
+  const uint64_t size = (end - offset + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
+  NOKV_CHECK(size <= kBufferBytes);
+  if (requests_.size() == kRequestsMax || used_bytes_ + size > kBufferBytes) return false;
+  iocb control{};
+  control.aio_data = requests_.size();
+  control.aio_lio_opcode = IOCB_CMD_PREAD;
+  control.aio_buf = reinterpret_cast<uintptr_t>(buffer_->data()) + used_bytes_;
+  control.aio_nbytes = size;
+  control.aio_offset = static_cast<int64_t>(offset);
+  requests_.push_back({&file, begin - offset, control});
+  used_bytes_ += size;
+  return true;
+}
+
+void ReadQueue::Start() {
+  for (size_t i = 0; i < requests_.size(); i += kRequestsPerCall) {
+    const size_t count = std::min(kRequestsPerCall, requests_.size() - i);
+    running_ += Submit(std::span(requests_).subspan(i, count));
+  }
+}
+
+size_t ReadQueue::Submit(std::span<Request> requests) const {
+  std::vector<ReopeningFile::Use> uses;
+  uses.reserve(requests.size());
+  std::array<iocb*, kRequestsPerCall> controls;
+  for (Request& request : requests) {
+    absl::StatusOr<ReopeningFile::Use> use = request.file->Open();
+    if (!use.ok()) continue;
+    request.control.aio_fildes = static_cast<uint32_t>(use->descriptor().get());
+    controls[uses.size()] = &request.control;
+    uses.push_back(*std::move(use));
+  }
+  const auto accepted = ::syscall(SYS_io_submit, context_, uses.size(), controls.data());
+  return accepted < 0 ? 0 : static_cast<size_t>(accepted);
+}
+
+std::span<const std::string_view> ReadQueue::Finish() {
+  results_.assign(requests_.size(), {});
+  std::array<io_event, kRequestsMax> events;
+  while (running_ > 0) {
+    const auto ended =
+        ::syscall(SYS_io_getevents, context_, running_, running_, events.data(), nullptr);
+    if (ended < 0) {
+      NOKV_CHECK(errno == EINTR);  // All other errors are those of wrong arguments.
+      continue;
+    }
+    for (const io_event& event : std::span(events).first(static_cast<size_t>(ended))) {
+      const Request& request = requests_[event.data];
+      if (std::cmp_less_equal(event.res, request.skipped_bytes)) continue;
+      const std::string_view blocks(reinterpret_cast<const char*>(request.control.aio_buf),
+                                    static_cast<size_t>(event.res));
+      results_[event.data] = blocks.substr(request.skipped_bytes);
+    }
+    running_ -= static_cast<size_t>(ended);
+  }
+  requests_.clear();
+  used_bytes_ = 0;
+  return results_;
+}
+
+}  // namespace nokv::vfs
