@@ -94,7 +94,7 @@ struct Options {
 
   // Once scans have read the values of a range this often, on average, from scattered places, the
   // database copies these values into key order. A read from disk counts 12 times. Later scans are
-  // up to three times as fast. Meanwhile, the old copies can take as much disk space as the
+  // up to four times as fast. Meanwhile, the old copies can take as much disk space as the
   // values. Ranges with values of more than 8 KiB on average are never copied. 0: copy all others
   // without waiting for scans, and without more disk space than usual. UINT32_MAX: copy none.
   uint32_t sorted_after_scans = 12;

@@ -3,6 +3,8 @@
 
 #include "engine/base/random.h"
 #include "engine/db/test_database.h"
+#include "engine/vfs/fault_file_system.h"
+#include "engine/vfs/scratch_directory.h"
 #include "tests/support/require_ok.h"
 
 #include <map>
@@ -145,6 +147,38 @@ TEST_CASE("scans past the page cache return the right rows, sorted or not", "[re
   bench.Wander(2);
   REQUIRE_OK(bench.db->Flush());
   bench.Wander(3);
+  REQUIRE_OK(bench.db->Verify());
+}
+
+TEST_CASE("a short scan of sorted values reads few of them", "[read][disk]") {
+  LargeDatabase bench;
+  bench.options.sorted_after_scans = 0;
+  bench.Load();
+  bench.ScanFrom(2000, 2);
+  bench.files.DropPageCache();
+  bench.ScanFrom(500, 3);
+  REQUIRE(bench.files.disk_reads().looks > 0);
+  REQUIRE(bench.files.disk_reads().copies <= 5);
+}
+
+TEST_CASE("files of the machine are scanned and sorted with direct reads", "[read][disk]") {
+  const vfs::ScratchDirectory directory;
+  vfs::FaultFileSystem files(vfs::PosixFileSystem());
+  files.SetMemoryBytes(256 << 10);
+  LargeDatabase bench;
+  bench.options.directory = directory.Path("db");
+  bench.options.environment.files = &files;
+  bench.options.segment_bytes_max = 4 << 20;
+  bench.options.sorted_after_scans = 4;
+  bench.Load();
+  for (uint64_t round = 0; round < 2; ++round) {
+    bench.Open();  // Mapped pages would stay in the cache.
+    directory.DropPageCache();
+    bench.Wander(round);
+    for (int i = 0; i < 5; ++i) bench.ScanFrom(100 * i, kKeys);
+    bench.executor.RunUntilIdle();
+    if (round == 0) REQUIRE(bench.db->GetStats().sorted_bytes_written > 0);
+  }
   REQUIRE_OK(bench.db->Verify());
 }
 

@@ -19,8 +19,8 @@ void RecordsAhead::StartBatches() {
       const StoredValue stored = StoredValue::Of(entry);
       const log::ValueLogReader& reader = *readers_.at(stored.handle.segment);
       Value& value = batch.values.emplace_back(Value{stored.handle, {}});
-      bytes += stored.is_part ? stored.part.size : stored.handle.record_bytes;
-      if (!FitsDirectRead(stored.handle)) {
+      bytes += stored.handle.record_bytes;
+      if (!FitsDirectRead(stored)) {
         StartReadStored(reader, stored);
         continue;
       }

@@ -5,7 +5,8 @@
 // do: the scheduler would mostly choose another scan.
 //
 // No scan pauses while the steps end in time, or while only one thread scans. If a step is very
-// late, it probably waits for something else, and the scans go on.
+// late, it probably waits for something else, and the scans go on. After a pause, a thread
+// makes none for a quarter as long. So it keeps at least a fifth of its time.
 //
 // Thread-safety: safe.
 #pragma once
@@ -28,7 +29,8 @@ class SortingPace {
 
   // The state of one thread that scans.
   struct Scanner {
-    uint64_t counted_step = 0;  // The step for which `scanners_` includes this thread.
+    uint64_t counted_step = 0;      // The step for which `scanners_` includes this thread.
+    uint64_t next_pause_nanos = 0;  // No pause begins before this time.
   };
 
   explicit SortingPace(Clock& clock) : clock_(clock) {}
@@ -48,12 +50,14 @@ class SortingPace {
     if (due == 0) return;
     if (scanner.counted_step != due) scanners_.fetch_add(1);
     scanner.counted_step = due;
-    if (scanners_.load() < 2) return;
-    for (uint64_t now = clock_.MonotonicNanos();
-         now >= due && now < due + kPauseNanosMax && due_nanos_.load() == due;
-         now = clock_.MonotonicNanos()) {
+    const uint64_t now = clock_.MonotonicNanos();
+    if (scanners_.load() < 2 || now < due || now < scanner.next_pause_nanos) return;
+    uint64_t end = now;  // A sleep takes longer than asked for if the processors are busy.
+    while (end < due + kPauseNanosMax && due_nanos_.load() == due) {
       clock_.SleepFor(absl::Nanoseconds(kSleepNanos));
+      end = clock_.MonotonicNanos();
     }
+    scanner.next_pause_nanos = end + (end - now) / 4;
   }
 
  private:

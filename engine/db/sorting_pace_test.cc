@@ -69,4 +69,22 @@ TEST_CASE("a step of sorting that never ends delays a scan only once", "[order]"
   REQUIRE(paused == SortingPace::kPauseNanosMax);
 }
 
+TEST_CASE("a series of slow steps leaves a scan a fifth of its time", "[order]") {
+  Bench bench;
+  uint64_t next_step_nanos = 0;
+  bench.while_asleep = [&] {
+    if (bench.now_nanos < next_step_nanos) return;
+    next_step_nanos = bench.now_nanos + SortingPace::kPauseNanosMax;
+    bench.pace.NoteStep(true);
+    bench.pace.GiveWay(bench.second);
+  };
+  uint64_t paused = 0;
+  while (bench.now_nanos < 10'000'000'000) {
+    bench.SleepFor(absl::Microseconds(25));
+    paused += bench.PauseOf(bench.first);
+  }
+  REQUIRE(paused > bench.now_nanos / 2);
+  REQUIRE(paused <= bench.now_nanos / 5 * 4 + SortingPace::kPauseNanosMax);
+}
+
 }  // namespace nokv::sorting_pace_test

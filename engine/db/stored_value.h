@@ -38,11 +38,11 @@ inline bool StartReadStored(const log::ValueLogReader& reader, const StoredValue
   });
 }
 
-// Whether the record can be read with vfs::DirectReads. Of a larger one, a reader may need only
-// a part.
-inline bool FitsDirectRead(const table::ValueHandle& handle) {
-  static_assert(vfs::kDirectReadBytesMax <= log::kWholeBytesMax);
-  return handle.record_bytes > 0 && handle.record_bytes <= vfs::kDirectReadBytesMax;
+// Whether the value can be read with vfs::DirectReads. A part shares its record with other values,
+// and stores count on the page cache to keep it.
+inline bool FitsDirectRead(const StoredValue& stored) {
+  const uint32_t bytes = stored.handle.record_bytes;
+  return !stored.is_part && bytes > 0 && bytes <= vfs::kDirectReadBytesMax;
 }
 
 inline vfs::DirectRead DirectReadOf(const log::ValueLogReader& reader,
@@ -61,8 +61,7 @@ inline absl::StatusOr<std::string_view> ReadStored(const log::ValueLogReader& re
   // A part has its own checksum, so the rest of a large entry isn't read.
   const log::ReadChecks record_checks =
       stored.is_part ? log::ReadChecks{.verify = false,
-                                       .copy = checks.copy && record_bytes <= log::kWholeBytesMax,
-                                       .is_in_scratch = checks.is_in_scratch}
+                                       .copy = checks.copy && record_bytes <= log::kWholeBytesMax}
                      : checks;
   ASSIGN_OR_RETURN(const log::Record record,
                    reader.ReadValue(ordinal, record_bytes, record_checks, scratch));

@@ -57,6 +57,7 @@ void UserIterator::Reset(Direction direction) {
   fetched_ = 0;
   ahead_ = direction == Direction::kForward ? kRowsFirst : 1;
   has_advanced_ = false;
+  loaded_values_ = 0;
   is_direct_ = false;
   at_end_ = false;
   leader_ = nullptr;
@@ -314,6 +315,7 @@ bool UserIterator::PeekValue(Row* row) {
 
 absl::Status UserIterator::LoadValue(Row* row) {
   row->loaded = Loaded::kNothing;  // A head may be in the memory that is read into.
+  ++loaded_values_;
   log::ReadChecks checks = context_.checks;
   checks.copy = context_.read_ahead->is_active();
   if (row->reader != nullptr) {

@@ -63,6 +63,7 @@ class UserIterator final : public Iterator {
   static constexpr size_t kDiskRowsMax = 16;    // While values come from the disk.
   static constexpr size_t kDirectRowsMax = 64;  // The same for rows that share their requests.
   static constexpr size_t kDirectRowsFirst = 32;
+  static constexpr size_t kManyValues = 8;
   static constexpr uint64_t kDiskBytesMax = 1 << 20;
   static constexpr size_t kRowsFirst = 2;
   static constexpr size_t kPrefetchRows = 2;
@@ -206,8 +207,10 @@ class UserIterator final : public Iterator {
   size_t count_ = 0;
   size_t fetched_ = 0;
   size_t ahead_ = 1;           // How many rows to keep prepared.
+  size_t loaded_values_ = 0;   // By LoadValue(), since the last seek.
   bool has_advanced_ = false;  // Since the last seek.
   bool is_direct_ = false;     // This scan bypasses the page cache.
+  bool wants_many_ = false;    // The scan of this thread before this one has read many values.
   bool at_end_ = false;        // The sources have no more rows in this direction.
   // Whether value() was called after the last value_head(). If not, rows with a head need no
   // prefetch.
@@ -216,7 +219,7 @@ class UserIterator final : public Iterator {
 
   OrderedReads reads_;
   table::ValueHandle last_read_;  // The last value from the log since the last seek.
-  // Whether the last scan of this thread, in any database, has read several rows from the disk.
+  // Whether the last scan of this thread, in any database, has read many values from the disk.
   inline static constinit thread_local bool has_read_many_ = false;
   // Reads of this thread, in any database, that are not reported yet.
   inline static constinit thread_local uint32_t scattered_reads_ = 0;

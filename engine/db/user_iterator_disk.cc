@@ -17,7 +17,7 @@ void UserIterator::UseManyRows() {
 }
 
 void UserIterator::FillFromDisk() {
-  if (ahead_ > kRowsMax) has_read_many_ = true;
+  if (loaded_values_ >= kManyValues) has_read_many_ = true;
   const bool is_empty = count_ == 0;
   if (is_empty) UseManyRows();
   if (!has_advanced_) return BeginFromDisk();
@@ -41,19 +41,20 @@ void UserIterator::FillFromDisk() {
 // Many readers use only one row after a seek, so a single read starts for it. But a direct read of
 // its neighbours costs little more, if the thread's last scan suggests that they are needed.
 void UserIterator::BeginFromDisk() {
-  const bool wants_many = std::exchange(has_read_many_, false);
+  wants_many_ = std::exchange(has_read_many_, false);
   if (!PrepareRow()) return;
   Row& row = RowAt(fetched_++);
-  is_direct_ = row.reader != nullptr && context_.bypass->NoteScanFrom(row.handle);
+  is_direct_ = row.reader != nullptr && !row.is_part && context_.bypass->NoteScanFrom(row.handle);
   Prefetch(row);
-  if (is_direct_ && wants_many) FillDirectly();
+  if (is_direct_ && wants_many_) FillDirectly();
 }
 
 // A batch has as many requests as another scan has rows. Values in the order of their file share a
-// request, so the batch may have more rows.
+// request, so the batch may have more rows if the scan is expected to be long.
 void UserIterator::FillDirectly() {
   const size_t requests_max = std::clamp(ahead_, kRowsMax, kDiskRowsMax);
-  const size_t rows_max = std::min(std::max(ahead_, kDirectRowsFirst), row_slots_);
+  const size_t rows_max =
+      std::min(std::max(ahead_, wants_many_ ? kDirectRowsFirst : 0), row_slots_);
   const size_t followers_before = reads_.followers();
   const auto requests = [&] { return count_ - (reads_.followers() - followers_before); };
   uint64_t bytes = 0;
@@ -66,9 +67,8 @@ void UserIterator::FillDirectly() {
 
 bool UserIterator::StartRead(Row& row) {
   if (row.reader == nullptr) return row.memtables->StartRead(*row.version);
-  if (!is_direct_ || !FitsDirectRead(row.handle)) {
-    return reads_.Start(*row.reader, {row.key.view(), row.is_part, row.handle, row.part});
-  }
+  const StoredValue stored{row.key.view(), row.is_part, row.handle, row.part};
+  if (!is_direct_ || !FitsDirectRead(stored)) return reads_.Start(*row.reader, stored);
   if (!reads_.IsOnDisk(*row.reader, row.handle)) return false;
   row.direct = Direct::kWanted;
   return true;
@@ -80,7 +80,6 @@ void UserIterator::ReadWantedRows() {
   for (size_t i = 0; i < count_; ++i) {
     Row& row = RowAt(i);
     if (row.direct != Direct::kWanted) continue;
-    row.loaded = Loaded::kNothing;  // The record replaces its head.
     reads.push_back(DirectReadOf(*row.reader, row.handle, &row.bytes));
   }
   vfs::DirectReads(std::move(reads)).Finish();

@@ -27,7 +27,7 @@ ValueSorter::ValueSorter(const JobContext& context, uint16_t column_family,
   for (const table::SegmentReference& reference : table.summary.segments) {
     readers_[reference.segment] = version.segments().at(reference.segment).reader;
   }
-  if (context.bypass.is_on()) direct_.emplace(*table_, readers_);
+  if (context.bypass.is_on() && !context.has_groups) direct_.emplace(*table_, readers_);
 }
 
 void ValueSorter::StartReadsAfter(std::string_view key) {

@@ -59,6 +59,24 @@ struct MachineFiles {
   ScratchDirectory directory;
   File first{PosixFileSystem(), directory.Path("first"), 1};
   File second{PosixFileSystem(), directory.Path("second"), 2};
+
+  // Takes the files out of the page cache. False if this system has no direct reads, or keeps
+  // its files in memory.
+  bool DropCache() const {
+    directory.DropPageCache();
+    return OpenDescriptor(first.path, O_RDONLY | O_DIRECT).ok() && !IsCached() &&
+           ReadQueue::Take() != nullptr;
+  }
+
+  // ReadsRight() always reads the end of a file.
+  bool IsCached() const { return first.segment->IsInMemory(first.bytes.size() - 1, 1); }
+
+  // Whether reads are right, and leave the cache as it is if they can.
+  bool ReadsDirectly(size_t count, uint64_t seed) const {
+    return ReadsRight(first, first, count, seed) && !(can_be_direct && IsCached());
+  }
+
+  const bool can_be_direct = DropCache();
 };
 
 }  // namespace
@@ -72,20 +90,11 @@ TEST_CASE("direct reads return the bytes of the files", "[vfs][direct]") {
 
 TEST_CASE("direct reads leave the page cache as it is", "[vfs][direct]") {
   const MachineFiles files;
-  const SegmentFile& segment = *files.first.segment;
-  const absl::StatusOr<FileDescriptor> descriptor =
-      OpenDescriptor(files.first.path, O_RDONLY | O_DIRECT);
-  if (descriptor.ok()) ::posix_fadvise(descriptor->get(), 0, 0, POSIX_FADV_DONTNEED);
-  if (segment.IsInMemory(5000, 1000) || ReadQueue::Take() == nullptr) {
-    WARN("this system has no direct reads, or keeps its files in memory");
-    return;
-  }
+  if (!files.can_be_direct) WARN("this system has no direct reads, or keeps its files in memory");
+  REQUIRE(files.ReadsDirectly(3000, 1));
   std::string bytes;
-  DirectReads({{&segment, 5000, 1000, &bytes}}).Finish();
-  REQUIRE(bytes == files.first.bytes.substr(5000, 1000));
-  REQUIRE_FALSE(segment.IsInMemory(5000, 1000));
-  REQUIRE_OK(segment.ReadCopy(5000, 1000, &bytes).status());
-  REQUIRE(segment.IsInMemory(5000, 1000));
+  REQUIRE_OK(files.first.segment->ReadCopy(files.first.bytes.size() - 1, 1, &bytes).status());
+  REQUIRE(files.IsCached());
 }
 
 TEST_CASE("reads that can't be direct go through the page cache", "[vfs][direct]") {
@@ -125,7 +134,7 @@ TEST_CASE("reads that are given up don't disturb later ones", "[vfs][direct]") {
   for (uint64_t seed = 0; seed < 2 * ReadQueue::kQueuesMax; ++seed) {
     std::string unused;
     { const DirectReads reads({{files.first.segment.get(), 1000 * seed, 1000, &unused}}); }
-    REQUIRE(ReadsRight(files.first, files.second, 3, seed));
+    REQUIRE(files.ReadsDirectly(3, seed));
   }
 }
 
@@ -143,14 +152,14 @@ TEST_CASE("more threads than queues read at the same time", "[vfs][direct]") {
 
 TEST_CASE("a forked child makes direct reads too", "[vfs][direct]") {
   const MachineFiles files;
-  REQUIRE(ReadsRight(files.first, files.second, 50, 1));
+  REQUIRE(files.ReadsDirectly(50, 1));
   const pid_t child = ::fork();
   REQUIRE(child >= 0);
-  if (child == 0) ::_exit(ReadsRight(files.first, files.second, 50, 2) ? 0 : 1);
+  if (child == 0) ::_exit(files.ReadsDirectly(50, 2) ? 0 : 1);
   int status = -1;
   REQUIRE(::waitpid(child, &status, 0) == child);
   REQUIRE(status == 0);
-  REQUIRE(ReadsRight(files.first, files.second, 50, 3));
+  REQUIRE(files.ReadsDirectly(50, 3));
 }
 
 }  // namespace nokv::vfs::direct_reads_test

@@ -124,6 +124,9 @@ class FaultSegmentFile final : public SegmentFile {
     return base_->IsInMemory(offset, size);
   }
 
+  // Direct reads are no operations.
+  const ReopeningFile* direct_file() const override { return base_->direct_file(); }
+
   void ReadAhead() const override { base_->ReadAhead(); }
 
   const char* data() const override { return base_->data(); }

@@ -168,7 +168,10 @@ class FaultFileSystem final : public FileSystem {
 
   absl::StatusOr<uint64_t> FreeBytes(const std::string& path) const override;
 
-  uint64_t MemoryBytes() const override { return base_.MemoryBytes(); }
+  // Call this before the files are used.
+  void SetMemoryBytes(uint64_t bytes) { memory_bytes_ = bytes; }
+
+  uint64_t MemoryBytes() const override { return memory_bytes_.value_or(base_.MemoryBytes()); }
 
   uint64_t BootId() const override { return base_.BootId(); }
 
@@ -182,6 +185,7 @@ class FaultFileSystem final : public FileSystem {
   std::optional<FaultAction> AskRules(const Operation& operation) const;
 
   FileSystem& base_;
+  std::optional<uint64_t> memory_bytes_;
 
   // Mutable, because const operations are counted too and can also fail.
   mutable std::atomic<bool> dead_{false};

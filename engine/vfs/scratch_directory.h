@@ -20,6 +20,9 @@ class ScratchDirectory {
 
   std::string Path(std::string_view name) const;
 
+  // Takes the files below it out of the page cache, except for pages that are dirty or mapped.
+  void DropPageCache() const;
+
  private:
   std::string path_;
 };
