@@ -42,7 +42,8 @@ void DBImpl::OnScatteredReads(const lsm::Version& version, uint16_t family, std:
   if (background_->sorting_pace().is_sorting() && !has_groups_ &&
       lsm::WaitsForSorting(*tables, key, options_.sorted_after_scans)) {
     static constinit thread_local SortingPace::Scanner scanner;
-    background_->sorting_pace().GiveWay(scanner);
+    background_->sorting_pace().GiveWay(
+        scanner, read_ahead_.is_active() ? SortingPace::kOnDisk : SortingPace::kInMemory);
   }
 }
 

@@ -4,9 +4,8 @@
 // theirs, and its steps end late. Then all scans pause until the step has ended. A yield would not
 // do: the scheduler would mostly choose another scan.
 //
-// No scan pauses while the steps end in time, or while only one thread scans. If a step is very
-// late, it probably waits for something else, and the scans go on. After a pause, a thread
-// makes none for a quarter as long. So it keeps at least a fifth of its time.
+// No scan pauses while the steps end in time, or while only one thread scans. Each pause has a
+// limit, and so has their share of a thread's time.
 //
 // Thread-safety: safe.
 #pragma once
@@ -25,7 +24,16 @@ class SortingPace {
   // A step moves about 1 MiB. It takes longer than this only if it waits for a processor or for the
   // disk, and scans compete for both.
   static constexpr uint64_t kStepNanos = 3'000'000;
-  static constexpr uint64_t kPauseNanosMax = 30'000'000;  // From the time when the step was due.
+
+  struct Pauses {
+    uint64_t nanos_max;  // No further sleep begins after this time.
+    uint64_t sleep_nanos;
+    uint64_t per_run;  // A pause is at most so many times as long as the time until the next one.
+  };
+
+  // The sorter can use only one processor, but the whole disk.
+  static constexpr Pauses kInMemory{.nanos_max = 4'000'000, .sleep_nanos = 500'000, .per_run = 1};
+  static constexpr Pauses kOnDisk{.nanos_max = 30'000'000, .sleep_nanos = 1'000'000, .per_run = 4};
 
   // The state of one thread that scans.
   struct Scanner {
@@ -44,8 +52,7 @@ class SortingPace {
   bool is_sorting() const { return due_nanos_.load() != 0; }
 
   // Call now and then during a scan of values that wait to be sorted.
-  void GiveWay(Scanner& scanner) {
-    constexpr uint64_t kSleepNanos = 1'000'000;
+  void GiveWay(Scanner& scanner, const Pauses& pauses) {
     const uint64_t due = due_nanos_.load();
     if (due == 0) return;
     if (scanner.counted_step != due) scanners_.fetch_add(1);
@@ -53,11 +60,11 @@ class SortingPace {
     const uint64_t now = clock_.MonotonicNanos();
     if (scanners_.load() < 2 || now < due || now < scanner.next_pause_nanos) return;
     uint64_t end = now;  // A sleep takes longer than asked for if the processors are busy.
-    while (end < due + kPauseNanosMax && due_nanos_.load() == due) {
-      clock_.SleepFor(absl::Nanoseconds(kSleepNanos));
+    while (end - now < pauses.nanos_max && due_nanos_.load() == due) {
+      clock_.SleepFor(absl::Nanoseconds(pauses.sleep_nanos));
       end = clock_.MonotonicNanos();
     }
-    scanner.next_pause_nanos = end + (end - now) / 4;
+    scanner.next_pause_nanos = end + (end - now) / pauses.per_run;
   }
 
  private:

@@ -20,12 +20,13 @@ struct Bench final : Clock {
 
   uint64_t PauseOf(SortingPace::Scanner& scanner) {
     const uint64_t before = now_nanos;
-    pace.GiveWay(scanner);
+    pace.GiveWay(scanner, pauses);
     return now_nanos - before;
   }
 
   uint64_t now_nanos = 0;
   std::function<void()> while_asleep = [] {};
+  SortingPace::Pauses pauses = SortingPace::kInMemory;
   SortingPace pace{*this};
   SortingPace::Scanner first;
   SortingPace::Scanner second;
@@ -51,40 +52,27 @@ TEST_CASE("scans pause only while a step of sorting is late and several threads 
     bench.while_asleep = [&] { bench.pace.NoteStep(true); };
     const uint64_t pause = bench.PauseOf(bench.second);
     REQUIRE(pause > 0);
-    REQUIRE(pause < SortingPace::kPauseNanosMax);  // It ended with the step.
+    REQUIRE(pause < bench.pauses.nanos_max);  // It ended with the step.
   }
 }
 
-TEST_CASE("a step of sorting that never ends delays a scan only once", "[order]") {
+TEST_CASE("a step of sorting that never ends leaves a scan its share of the time", "[order]") {
   Bench bench;
   bench.pace.NoteStep(true);
-  bench.pace.GiveWay(bench.second);
+  bench.pauses = GENERATE(SortingPace::kInMemory, SortingPace::kOnDisk);
+  bench.pace.GiveWay(bench.second, bench.pauses);
   const uint64_t late_nanos = GENERATE(0, 1'500'000);  // The delay of each wake-up.
   bench.while_asleep = [&] { bench.now_nanos += late_nanos; };
   uint64_t paused = 0;
   while (bench.now_nanos < 1'000'000'000) {
     bench.now_nanos += 25'000;
-    paused += bench.PauseOf(bench.first);
+    const uint64_t pause = bench.PauseOf(bench.first);
+    REQUIRE(pause <= bench.pauses.nanos_max);
+    paused += pause;
   }
-  REQUIRE(paused == SortingPace::kPauseNanosMax);
-}
-
-TEST_CASE("a series of slow steps leaves a scan a fifth of its time", "[order]") {
-  Bench bench;
-  uint64_t next_step_nanos = 0;
-  bench.while_asleep = [&] {
-    if (bench.now_nanos < next_step_nanos) return;
-    next_step_nanos = bench.now_nanos + SortingPace::kPauseNanosMax;
-    bench.pace.NoteStep(true);
-    bench.pace.GiveWay(bench.second);
-  };
-  uint64_t paused = 0;
-  while (bench.now_nanos < 10'000'000'000) {
-    bench.SleepFor(absl::Microseconds(25));
-    paused += bench.PauseOf(bench.first);
-  }
-  REQUIRE(paused > bench.now_nanos / 2);
-  REQUIRE(paused <= bench.now_nanos / 5 * 4 + SortingPace::kPauseNanosMax);
+  REQUIRE(paused > bench.now_nanos / 3);
+  REQUIRE(paused <= bench.now_nanos / (bench.pauses.per_run + 1) * bench.pauses.per_run +
+                        bench.pauses.nanos_max);
 }
 
 }  // namespace nokv::sorting_pace_test

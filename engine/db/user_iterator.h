@@ -199,9 +199,9 @@ class UserIterator final : public Iterator {
 
   // A ring buffer. rows_[first_] is the current row, count_ rows from there on are prepared, and
   // the values of the first fetched_ of them were prefetched.
-  Row* rows_ = few_rows_.data();
   size_t row_slots_ = kRowsMax;  // A power of two.
   std::array<Row, kRowsMax> few_rows_;
+  Row* rows_ = few_rows_.data();
   std::vector<Row> many_rows_;  // Replaces few_rows_ once values come from the disk.
   size_t first_ = 0;
   size_t count_ = 0;
