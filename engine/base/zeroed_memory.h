@@ -1,6 +1,9 @@
 // A large block of zeroed memory, for a table that is used at random places. It has huge pages if
-// the system grants them, so that a lookup seldom waits for the translation of its address. Pages
-// take memory only once they are used.
+// the system grants them, so that a lookup seldom waits for the translation of its address. New
+// pages take memory only once they are used.
+//
+// The process keeps up to eight freed blocks of 2 MiB for reuse. The system takes them back when it
+// needs memory.
 //
 // Thread-safety: none.
 #pragma once
