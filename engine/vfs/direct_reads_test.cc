@@ -11,6 +11,7 @@
 
 #include <atomic>
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <thread>
 #include <unistd.h>
@@ -161,5 +162,37 @@ TEST_CASE("a forked child makes direct reads too", "[vfs][direct]") {
   REQUIRE(status == 0);
   REQUIRE(files.ReadsDirectly(50, 3));
 }
+
+#ifndef __SANITIZE_THREAD__  // This sanitizer ends the process if it can't map memory.
+TEST_CASE("queues that were refused for a while can be made later", "[vfs][direct]") {
+  if (ReadQueue::Take() == nullptr) return;  // This system has no queues.
+  // A child begins without queues, and its limits don't disturb other tests.
+  const auto recovers = [] {
+    std::vector<ReadQueue::Lease> queues;
+    queues.reserve(ReadQueue::kQueuesMax);
+    queues.push_back(ReadQueue::Take());
+    rlimit usual{};
+    ::getrlimit(RLIMIT_AS, &usual);
+    const rlimit none{0, usual.rlim_max};
+    ::setrlimit(RLIMIT_AS, &none);
+    bool are_refused = true;
+    for (size_t i = 0; i < 2 * ReadQueue::kQueuesMax * ReadQueue::kCallsBeforeRetry; ++i) {
+      are_refused &= ReadQueue::Take() == nullptr;
+    }
+    ::setrlimit(RLIMIT_AS, &usual);
+    are_refused &= ReadQueue::Take() == nullptr;  // The system is not asked again at once.
+    for (size_t i = 0; i < ReadQueue::kCallsBeforeRetry + ReadQueue::kQueuesMax; ++i) {
+      if (ReadQueue::Lease queue = ReadQueue::Take()) queues.push_back(std::move(queue));
+    }
+    return are_refused && queues.size() == ReadQueue::kQueuesMax;
+  };
+  const pid_t child = ::fork();
+  REQUIRE(child >= 0);
+  if (child == 0) ::_exit(recovers() ? 0 : 1);
+  int status = -1;
+  REQUIRE(::waitpid(child, &status, 0) == child);
+  REQUIRE(status == 0);
+}
+#endif
 
 }  // namespace nokv::vfs::direct_reads_test

@@ -28,7 +28,8 @@ struct Pool {
 
   Mutex mutex;
   std::vector<std::unique_ptr<ReadQueue>> idle ABSL_GUARDED_BY(mutex);
-  size_t made ABSL_GUARDED_BY(mutex) = 0;  // Includes the queues that the system has refused.
+  size_t made ABSL_GUARDED_BY(mutex) = 0;  // Includes the queues that are being created.
+  size_t calls_before_retry ABSL_GUARDED_BY(mutex) = 0;
   uint32_t forks ABSL_GUARDED_BY(mutex) = 0;
 };
 
@@ -54,6 +55,7 @@ ReadQueue::Lease ReadQueue::Take() {
     if (std::exchange(pool.forks, ForkCount()) != ForkCount()) {  // They belong to the parent.
       pool.idle.clear();
       pool.made = 0;
+      pool.calls_before_retry = 0;
     }
     if (!pool.idle.empty()) {
       Lease queue(pool.idle.back().release());
@@ -61,9 +63,19 @@ ReadQueue::Lease ReadQueue::Take() {
       return queue;
     }
     if (pool.made == kQueuesMax) return nullptr;
+    if (pool.calls_before_retry > 0) {
+      --pool.calls_before_retry;
+      return nullptr;
+    }
     ++pool.made;
   }
-  return Lease(Create().release());
+  Lease queue(Create().release());
+  if (queue == nullptr) {
+    MutexLock lock(pool.mutex);
+    --pool.made;
+    pool.calls_before_retry = kCallsBeforeRetry;
+  }
+  return queue;
 }
 
 void ReadQueue::GiveBack::operator()(ReadQueue* queue) const {

@@ -22,6 +22,7 @@ namespace nokv::vfs {
 class ReadQueue {
  public:
   static constexpr size_t kQueuesMax = 32;
+  static constexpr size_t kCallsBeforeRetry = 1000;
   static constexpr size_t kRequestsMax = 128;
   static constexpr size_t kBufferBytes = 1 << 20;
 
@@ -32,7 +33,8 @@ class ReadQueue {
 
   using Lease = std::unique_ptr<ReadQueue, GiveBack>;
 
-  // Returns null if all queues are in use, or if the system refuses another one.
+  // Returns null if all queues are in use, or if the system refuses another one. After a
+  // refusal, kCallsBeforeRetry calls that find no idle queue don't ask the system.
   static Lease Take();
 
   // Adds a request for [begin, end) of `file`. Returns false if the queue has no room for it.
