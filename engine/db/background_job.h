@@ -59,6 +59,9 @@ class JobHost {
   // True if the disk is full or there are few writes. Jobs then do more to free disk space.
   virtual bool WantsSpace() const = 0;
 
+  // True if the disk is full, if writers are delayed, or if they soon will be for lack of space.
+  virtual bool IsUrgent() const = 0;
+
   // Call this for an edit that moves the log boundary from `first` to `boundary`. Adds to `edit`
   // the log segments that must be kept because they contain records of groups. Then syncs the log,
   // so that a power cut can't undo the records on which this choice is based.

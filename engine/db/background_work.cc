@@ -1,10 +1,23 @@
 #include "engine/db/background_work.h"
 
+#include "engine/base/fork.h"
 #include "engine/db/wait.h"
 
 #include <utility>
 
 namespace nokv {
+namespace {
+
+CollectionPace::Totals TotalsOf(const JobContext& context) {
+  const Counters& counters = context.counters;
+  return {.nanos = context.clock.MonotonicNanos(),
+          .operations = counters.Sum(Counter::kWrites) + counters.Sum(Counter::kReads) +
+                        counters.Sum(Counter::kIterators),
+          .written_bytes = counters.Sum(Counter::kLogBytes),
+          .collected_bytes = counters.Sum(Counter::kCollectedBytes)};
+}
+
+}  // namespace
 
 void BackgroundWork::Submit(Priority priority, Step step) {
   ++steps_;
@@ -109,8 +122,10 @@ absl::StatusOr<bool> BackgroundWork::CollectNow(double dead_ratio_min) {
 void BackgroundWork::WaitUntilIdle() {
   MutexLock lock(mutex_);
   ScheduleLocked();
+  ++idle_waiters_;
   WaitUntil(executor_, mutex_, changed_,
             [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return steps_ == 0; });
+  --idle_waiters_;
 }
 
 void BackgroundWork::Close() {
@@ -184,11 +199,30 @@ void BackgroundWork::StepCollection() {
     MutexLock lock(mutex_);
     made = collections_.made;
   }
+  const uint64_t begin_nanos = context_.clock.MonotonicNanos();
   const absl::StatusOr<bool> done = collection_->Step();
   if (!done.ok()) context_.host.NoteJobFailure(done.status());
+  const absl::Duration rest = collection_pace_.RestAfter(begin_nanos, TotalsOf(context_));
+  if (done.ok() && !*done && rest > absl::ZeroDuration()) Rest(rest);
   MutexLock lock(mutex_);
   collections_.Answer(made, done);
   Continue(collection_, done, Priority::kLow, &BackgroundWork::StepCollection);
+}
+
+void BackgroundWork::Rest(absl::Duration duration) {
+  // The program's own executor may have no thread to spare.
+  if (context_.options.environment.executor != nullptr || context_.host.IsUrgent()) return;
+  {
+    MutexLock lock(mutex_);
+    if (is_closing_ || pauses_ > 0 || idle_waiters_ > 0) return;
+  }
+  // All databases share the threads of the default executor, so only one thread may sleep. The mark
+  // names the process, because a forked child has none of its parent's threads.
+  static constinit std::atomic<uint32_t> resting{0};
+  const uint32_t mark = ForkCount() + 1;
+  if (resting.exchange(mark) == mark) return;
+  context_.clock.SleepFor(duration);
+  resting.store(0);
 }
 
 void BackgroundWork::StepSpare() {

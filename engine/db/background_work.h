@@ -12,6 +12,7 @@
 #include "engine/base/executor.h"
 #include "engine/base/mutex.h"
 #include "engine/db/background_job.h"
+#include "engine/db/collection_pace.h"
 #include "engine/db/collection_task.h"
 #include "engine/db/compaction_task.h"
 #include "engine/db/failures.h"
@@ -117,6 +118,8 @@ class BackgroundWork {
   void StepFlush();
   void StepCompaction();
   void StepCollection();
+  // Sleeps between two steps, unless there is a hurry.
+  void Rest(absl::Duration duration);
   void StepSpare();
   void StepPurge();
   void StepPoints();
@@ -136,12 +139,16 @@ class BackgroundWork {
   bool are_points_submitted_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_closing_ ABSL_GUARDED_BY(mutex_) = false;
   int pauses_ ABSL_GUARDED_BY(mutex_) = 0;
+  int idle_waiters_ ABSL_GUARDED_BY(mutex_) = 0;  // Threads in WaitUntilIdle().
 
   // Used only by the running step of the job. Null if no such job runs (checked under mutex_).
   std::unique_ptr<FlushTask> flush_;
   std::unique_ptr<CompactionTask> compaction_;
   std::unique_ptr<CollectionTask> collection_;
-  CollectedFiles collected_;  // Used only by the running collection.
+
+  // Used only by the running collection.
+  CollectedFiles collected_;
+  CollectionPace collection_pace_;
 
   // Where compaction_ writes its tables. Set after its first step.
   std::optional<lsm::MergeOutput> merge_ ABSL_GUARDED_BY(mutex_);

@@ -319,6 +319,8 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
 
   bool WantsSpace() const override { return is_quiet_.load() || space_.is_full(); }
 
+  bool IsUrgent() const override { return space_.is_full() || throttle_.is_urgent(); }
+
   // The first segment that is still needed by groups or by references in memtables. At most
   // `boundary`.
   uint32_t HeldBegin(uint32_t boundary);

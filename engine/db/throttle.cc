@@ -36,6 +36,12 @@ absl::Duration ThrottleDelay(const Debts& debts, uint64_t bytes) {
   return kDelayMaxPerKiB * (pressure * pressure * kib);
 }
 
+bool IsUrgent(const Debts& debts) {
+  const uint64_t target = debts.disk_bytes_target;
+  return ThrottleDelay(debts, 1024) > absl::ZeroDuration() ||
+         (target > 0 && debts.disk_bytes > target - target / 20);
+}
+
 uint64_t LikelyLiveBytes(const ValueSpace& space) {
   const double likely = static_cast<double>(space.live_bytes) -
                         static_cast<double>(space.replaced_bytes) +

@@ -41,6 +41,9 @@ uint64_t DiskTarget(double space_target, uint64_t live_bytes, uint64_t overshoot
 // How long a write of `bytes` should wait.
 absl::Duration ThrottleDelay(const Debts& debts, uint64_t bytes);
 
+// Whether writers are delayed, or the disk space is close to the point where they will be.
+bool IsUrgent(const Debts& debts);
+
 // Limits for the kinds of garbage. They divide the overhead that the space target allows.
 struct SpaceBudget {
   double dead_share_known;  // Known dead values that are not collected yet, per live byte.

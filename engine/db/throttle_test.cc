@@ -19,6 +19,18 @@ TEST_CASE("without debts nobody waits", "[throttle]") {
   REQUIRE(ThrottleDelay(kNoDebts, 1 << 20) == absl::ZeroDuration());
 }
 
+TEST_CASE("work is urgent before writers wait for space, and while they wait", "[throttle]") {
+  Debts debts = kNoDebts;
+  debts.disk_bytes = 950;
+  CHECK_FALSE(IsUrgent(debts));
+  debts.disk_bytes = 951;
+  CHECK(IsUrgent(debts));
+  debts.disk_bytes_target = 0;
+  CHECK_FALSE(IsUrgent(debts));
+  debts.level0_tables = 9;
+  CHECK(IsUrgent(debts));
+}
+
 TEST_CASE("each debt alone makes writers wait, from its bound on and never less for more",
           "[throttle]") {
   const auto rises = [](auto set, uint64_t free_up_to, uint64_t full) {

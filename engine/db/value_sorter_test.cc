@@ -294,7 +294,7 @@ TEST_CASE("values that are parts of entries are sorted too, and keep their heads
   for (int i = 0; i < kRows; ++i) {
     const int key = i * 37 % kRows;
     const std::string payload = "before " + ValueOf(key, 1) + " behind";
-    const auto index = static_cast<uint64_t>(i + 1);
+    const auto index = static_cast<uint64_t>(i) + 1;
     REQUIRE_OK(store.AppendTo(1, index, 1, {payload}));
     WriteBatch batch;
     batch.SetFromEntry(Key(key), ValueOf(key, 1), {1, index, 7, 13});

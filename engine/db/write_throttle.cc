@@ -55,6 +55,7 @@ void WriteThrottle::Update(const lsm::Version& version,
                            space_.SortingBytes()};
   const absl::Duration delay = ThrottleDelay(debts, 1024 - 256);
   nanos_per_kib_.store(static_cast<uint64_t>(absl::ToInt64Nanoseconds(delay)));
+  is_urgent_.store(IsUrgent(debts));
 }
 
 }  // namespace nokv

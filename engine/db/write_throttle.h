@@ -39,6 +39,9 @@ class WriteThrottle {
     return absl::Nanoseconds(nanos_per_kib * (bytes + 256) / 1024);
   }
 
+  // True if writers are delayed, or soon will be for lack of space.
+  bool is_urgent() const { return is_urgent_.load(); }
+
   // Adds the delay of one write. Returns the nanoseconds that the caller must sleep now, including
   // the delays of earlier writes, or 0 if the sum is still too short for a sleep.
   uint64_t TakeOwedNanos(uint64_t delay_nanos) {
@@ -55,6 +58,7 @@ class WriteThrottle {
   const DiskSpace& space_;
   std::atomic<uint64_t> nanos_per_kib_{0};
   std::atomic<uint64_t> owed_nanos_{0};
+  std::atomic<bool> is_urgent_{false};
 };
 
 }  // namespace nokv
