@@ -135,12 +135,13 @@ class Client {
     return absl::OkStatus();
   }
 
-  // Returns how much too late it is because earlier operations took too long.
+  // Returns how much too late it is: earlier operations took too long, or the thread woke up late.
   static uint64_t WaitUntil(uint64_t nanos) {
-    const uint64_t now = MonotonicNanos();
-    if (now >= nanos) return now - nanos;
-    SystemClock().SleepFor(absl::Nanoseconds(nanos - now));
-    return 0;
+    uint64_t now = MonotonicNanos();
+    for (; now < nanos; now = MonotonicNanos()) {
+      SystemClock().SleepFor(absl::Nanoseconds(nanos - now));
+    }
+    return now - nanos;
   }
 
   static uint64_t TicksIn(uint64_t nanos) {
