@@ -1,7 +1,7 @@
 # What every module may use: status, checks, codecs, clock, randomness, executor, epochs.
 nokv_library(base
   SOURCES check.cc clock.cc crc32c.cc epoch.cc executor.cc fork.cc machine_memory.cc periodic_call.cc
-    random.cc status.cc zeroed_memory.cc
+    processors.cc random.cc status.cc zeroed_memory.cc
   DEPS absl::status absl::statusor absl::time absl::core_headers fmt::fmt Threads::Threads)
 
 

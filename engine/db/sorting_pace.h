@@ -14,6 +14,7 @@
 
 #include <absl/time/time.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 
@@ -41,11 +42,24 @@ class SortingPace {
     uint64_t next_pause_nanos = 0;  // No pause begins before this time.
   };
 
-  explicit SortingPace(Clock& clock) : clock_(clock) {}
+  SortingPace(Clock& clock, uint32_t processors)
+      : clock_(clock), processors_for_scans_(std::max(processors, 2u) - 1) {}
+
+  // Pauses in memory that leave one processor to the sorter, and the others to the scans. They are
+  // longer than kInMemory only if there are many more scans than processors.
+  Pauses FreeingOneProcessor() const {
+    constexpr uint64_t kPerRunMax = 16;
+    const uint64_t per_processor = scanners_most_.load() / processors_for_scans_;
+    if (per_processor <= 2) return kInMemory;
+    return {.nanos_max = kOnDisk.nanos_max,
+            .sleep_nanos = kOnDisk.sleep_nanos,
+            .per_run = std::min(per_processor - 1, kPerRunMax)};
+  }
 
   // Call after each step of a compaction. `sorts_on`: its next step sorts values.
   void NoteStep(bool sorts_on) {
-    scanners_.store(0);
+    const uint32_t scanners = scanners_.exchange(0);
+    scanners_most_.store(sorts_on ? std::max(scanners_most_.load(), scanners) : 0);
     due_nanos_.store(sorts_on ? clock_.MonotonicNanos() + kStepNanos : 0);
   }
 
@@ -69,8 +83,10 @@ class SortingPace {
 
  private:
   Clock& clock_;
-  std::atomic<uint64_t> due_nanos_{0};  // When the running step should end. 0 if there is none.
-  std::atomic<uint32_t> scanners_{0};   // Threads that have scanned during this step.
+  const uint32_t processors_for_scans_;
+  std::atomic<uint64_t> due_nanos_{0};      // When the running step should end. 0 if there is none.
+  std::atomic<uint32_t> scanners_{0};       // Threads that have scanned during this step.
+  std::atomic<uint32_t> scanners_most_{0};  // The most in any earlier step of this compaction.
 };
 
 }  // namespace nokv

@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include <functional>
+#include <vector>
 
 namespace nokv::sorting_pace_test {
 namespace {
@@ -27,12 +28,30 @@ struct Bench final : Clock {
   uint64_t now_nanos = 0;
   std::function<void()> while_asleep = [] {};
   SortingPace::Pauses pauses = SortingPace::kInMemory;
-  SortingPace pace{*this};
+  SortingPace pace{*this, 2};
   SortingPace::Scanner first;
   SortingPace::Scanner second;
 };
 
 }  // namespace
+
+TEST_CASE("long pauses leave all but one processor to the scans", "[sorting_pace]") {
+  const auto [processors, scans, per_run] =
+      GENERATE(Catch::Generators::table<uint32_t, size_t, uint64_t>(
+          {{0, 8, 7}, {1, 2, 1}, {2, 16, 15}, {2, 100, 16}, {5, 16, 3}, {16, 16, 1}, {64, 16, 1}}));
+  ManualClock clock;
+  SortingPace pace(clock, processors);
+  pace.NoteStep(true);
+  std::vector<SortingPace::Scanner> scanners(scans);
+  for (SortingPace::Scanner& scanner : scanners) pace.GiveWay(scanner, SortingPace::kInMemory);
+  pace.NoteStep(true);
+  pace.NoteStep(true);  // A step during which no scan got a processor.
+  const SortingPace::Pauses pauses = pace.FreeingOneProcessor();
+  CHECK(pauses.per_run == per_run);
+  CHECK((pauses.nanos_max == SortingPace::kInMemory.nanos_max) == (per_run == 1));
+  pace.NoteStep(false);
+  CHECK(pace.FreeingOneProcessor().per_run == 1);
+}
 
 TEST_CASE("scans pause only while a step of sorting is late and several threads scan", "[order]") {
   Bench bench;

@@ -1,0 +1,17 @@
+#include "engine/base/processors.h"
+
+#include <algorithm>
+#include <sched.h>
+#include <unistd.h>
+
+namespace nokv {
+
+uint32_t ProcessorCount() {
+  cpu_set_t allowed;
+  if (::sched_getaffinity(0, sizeof(allowed), &allowed) == 0) {
+    return static_cast<uint32_t>(CPU_COUNT(&allowed));
+  }
+  return static_cast<uint32_t>(std::max(::sysconf(_SC_NPROCESSORS_ONLN), 1L));
+}
+
+}  // namespace nokv

@@ -1,0 +1,14 @@
+// The number of processors that this process may use.
+//
+// Thread-safety: safe.
+#pragma once
+
+#include <cstdint>
+
+namespace nokv {
+
+// Returns the number of processors on which the calling thread may run, or of the machine if the
+// system doesn't tell. A limit on processor time, as containers have, is not considered.
+uint32_t ProcessorCount();
+
+}  // namespace nokv
