@@ -43,7 +43,7 @@ TEST_CASE("collection rests three quarters of its time beside slow clients", "[c
   Bench bench;
   bench.written_per_micro = GENERATE(0, 1, 10);
   for (int i = 0; i < 10; ++i) CHECK(bench.Step(2 * kMilli) == 6 * kMilli);
-  // What was written while there was nothing to collect doesn't cause a hurry.
+  // After a minute with writes but without collection, it still rests.
   bench.Pass(60'000 * kMilli);
   CHECK(bench.Step(2 * kMilli) == 6 * kMilli);
 }
