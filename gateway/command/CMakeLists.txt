@@ -19,7 +19,8 @@ nokv_library(gateway_command
     sorted_set_range_commands.cc statistics.cc stream_claim_commands.cc stream_dump.cc
     stream_entry_commands.cc stream_family.cc stream_group_commands.cc stream_info_commands.cc
     stream_read_commands.cc stream_words.cc string_commands.cc strings.cc subscriptions.cc
-    swapdb_command.cc table.cc trace.cc tracking.cc tracking_commands.cc waiters.cc write_check.cc
+    swapdb_command.cc table.cc trace.cc tracking.cc tracking_commands.cc turns.cc waiters.cc
+    write_check.cc
   DEPS nokv::base nokv::gateway_keys nokv::gateway_types nokv::resp nokv::script
     absl::btree absl::flat_hash_map absl::flat_hash_set)
 

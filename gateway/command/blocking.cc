@@ -79,8 +79,7 @@ absl::Status PopOrWait(Call& call, const KeysToPop& wanted, PopKey pop) {
     // Clients that came earlier wait for this key, so its elements are for them.
     const bool is_behind =
         may_wait && !has_waited &&
-        waiters.HasSleepers(
-            {.database = call.database, .key = std::string(key), .type = wanted.type});
+        waiters.HasQueue({.database = call.database, .key = std::string(key), .type = wanted.type});
     if (is_behind) continue;
     ASSIGN_OR_RETURN(call.elements_left, pop(key));
     return absl::OkStatus();

@@ -15,7 +15,8 @@
 // Thread-safety: none; the event loop's thread owns it.
 #pragma once
 
-#include "gateway/backend/keyspace.h"
+#include "gateway/command/turns.h"
+#include "gateway/command/waited_key.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -24,29 +25,11 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <tuple>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
 namespace nokv::command {
-
-// The key and the type for which a client waits. A list at the key doesn't wake a client that waits
-// for a sorted set.
-struct WaitedKey {
-  int database = 0;
-  std::string key;
-  backend::ObjectType type = backend::ObjectType::kList;
-  std::optional<std::string> group = {};  // The consumer group, in XREADGROUP.
-
-  // True for XREAD, which leaves the entries for other clients.
-  bool is_shared() const { return type == backend::ObjectType::kStream && !group; }
-
-  friend bool operator<(const WaitedKey& a, const WaitedKey& b) {
-    return std::tie(a.database, a.key, a.type, a.group) <
-           std::tie(b.database, b.key, b.type, b.group);
-  }
-};
 
 // Why a wait ended without an element.
 enum class WaitEnd : uint8_t { kNone, kTimeout, kError };
@@ -88,13 +71,17 @@ class Waiters {
   // Ends the client's wait. Returns false if it doesn't sleep.
   bool Interrupt(uint64_t client, WaitEnd end);
 
-  // Ends the waits whose deadlines have passed.
+  // Ends the waits and holds whose deadlines have passed.
   void Expire(uint64_t now_ms);
 
   std::optional<uint64_t> next_deadline_ms() const;
 
   // Returns the clients that were woken since the last call, in the order of their arrival.
   std::vector<uint64_t> TakeWoken();
+
+  // If batches overlap, call this with the result of TakeWoken(). Returns the clients that may run
+  // now. The others are held (turns.h), and TakeWoken() returns them again later.
+  std::vector<uint64_t> BeginTurns(std::vector<uint64_t> woken, uint64_t now_ms);
 
   bool has_woken() const { return !woken_.empty(); }
 
@@ -117,7 +104,14 @@ class Waiters {
   // Returns true if HasChanged() has found a change of the stream at this time or later.
   bool WasChangedSince(const WaitedKey& key, uint64_t since_ms) const;
 
-  bool HasSleepers(const WaitedKey& key) const { return sleepers_.contains(key); }
+  // True if woken clients run for this key. Then a change that may be their own should wake nobody:
+  // the more clients run in vain, the sooner one of them takes an element out of turn.
+  bool IsBusy(const WaitedKey& key, uint64_t now_ms) const { return turns_.IsBusy(key, now_ms); }
+
+  // True if clients wait for this key, and their commands don't run now.
+  bool HasQueue(const WaitedKey& key) const {
+    return sleepers_.contains(key) || turns_.HasHeld(key);
+  }
 
   // Returns up to `keys_max` keys with sleeping clients. The next call continues after them.
   std::vector<WaitedKey> NextKeys(size_t keys_max);
@@ -128,6 +122,7 @@ class Waiters {
     uint64_t deadline_ms = 0;
     std::vector<WaitedKey> keys = {};
     bool is_asleep = false;
+    bool was_held = false;  // Since it last slept.
     WaitEnd end = WaitEnd::kNone;
   };
 
@@ -148,6 +143,7 @@ class Waiters {
   std::vector<WaitedKey> StreamWaits(int database, std::string_view key) const;
   void WakeFirst(const WaitedKey& key, size_t count);
   void WakeClient(uint64_t client, Waiter& waiter);
+  void EndTurn(uint64_t client);
 
   std::unordered_map<uint64_t, Waiter> waiters_;                // By client.
   std::map<WaitedKey, std::map<uint64_t, uint64_t>> sleepers_;  // Clients by ticket.
@@ -155,6 +151,7 @@ class Waiters {
   std::map<uint64_t, uint64_t> woken_;                          // Clients by ticket.
   std::map<std::pair<int, std::string>, Change> changes_;       // By database and key.
   std::map<WaitedKey, StreamState> states_;                     // For HasChanged().
+  Turns turns_;
   bool is_added_anywhere_ = false;
   uint64_t next_ticket_ = 1;
   WaitedKey last_returned_;  // Returned last by NextKeys().

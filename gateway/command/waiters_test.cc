@@ -101,6 +101,68 @@ TEST_CASE("the end of a stream wakes all clients that wait for it", "[command]")
   CHECK(waiters.HasChanged(stream, 0));
 }
 
+// Client 1 runs for the key `k`, and an element has woken client 2. Client 3 sleeps.
+struct OneHeld : Waiters {
+  explicit OneHeld(uint64_t deadline_ms = 0) {
+    for (const uint64_t client : {1, 2, 3}) Sleep(client, deadline_ms, {{.key = "k"}});
+    Wake(0, "k", 1);
+    REQUIRE(Run(0) == Clients{1});
+    Wake(0, "k", 1);
+    REQUIRE(Run(0).empty());
+  }
+
+  Clients Run(uint64_t now_ms) {
+    Expire(now_ms);
+    return BeginTurns(TakeWoken(), now_ms);
+  }
+};
+
+TEST_CASE("a client that was woken in vain keeps its turn if batches overlap", "[command]") {
+  OneHeld waiters;
+  SECTION("it found nothing") {
+    waiters.Sleep(1, 0, {{.key = "k"}});
+    CHECK(waiters.Run(0) == Clients{1, 2});
+  }
+  SECTION("it took an element") {
+    waiters.Remove(1, false);
+    CHECK(waiters.Run(0) == Clients{2});
+  }
+  SECTION("the held client has gone") {
+    waiters.Remove(2);
+    CHECK(waiters.Run(0).empty());
+    waiters.Sleep(1, 0, {{.key = "k"}});
+    CHECK(waiters.Run(0) == Clients{1, 3});
+  }
+  SECTION("clients of other keys don't wait") {
+    waiters.Sleep(4, 0, {{.key = "other"}});
+    waiters.Wake(0, "other", 1);
+    CHECK(waiters.Run(0) == Clients{4});
+    return;
+  }
+  CHECK(waiters.next_deadline_ms() == std::nullopt);
+}
+
+TEST_CASE("new clients stay behind a held one", "[command]") {
+  OneHeld waiters;
+  waiters.Remove(3);
+  CHECK(waiters.HasQueue({.key = "k"}));
+  waiters.Remove(1, false);
+  CHECK(waiters.Run(0) == Clients{2});
+  CHECK_FALSE(waiters.HasQueue({.key = "k"}));
+}
+
+TEST_CASE("a client is held for a second at most, and not beyond its timeout", "[command]") {
+  const uint64_t deadline_ms = GENERATE(300, 5000);
+  const uint64_t until_ms = std::min(deadline_ms, Turns::kMsMax);
+  OneHeld waiters(deadline_ms);
+  waiters.Remove(3);
+  CHECK(waiters.next_deadline_ms() == until_ms);
+  CHECK(waiters.Run(until_ms - 1).empty());
+  CHECK(waiters.Run(until_ms) == Clients{2});
+  CHECK(waiters.IsBusy({.key = "k"}, Turns::kMsMax - 1));
+  CHECK_FALSE(waiters.IsBusy({.key = "k"}, Turns::kMsMax));
+}
+
 TEST_CASE("a wait ends at its deadline", "[command]") {
   Waiters waiters;
   waiters.Sleep(1, 300, {{.key = "k"}});

@@ -41,6 +41,8 @@ std::vector<command::WaitedKey> ClientBatch::SettleWaits(uint64_t began_ms) {
     waiters.WakeNoted();  // Only clears the notes.
     return slept;
   }
+  const uint64_t now_ms = host_.now_ms();
+  std::vector<command::WaitedKey> changed;  // While the commands ran, perhaps after their reads.
   for (const Entry& entry : entries_) {
     command::Session& session = *entry.session;
     if (entry.was_woken && !entry.wait) {
@@ -57,10 +59,14 @@ std::vector<command::WaitedKey> ClientBatch::SettleWaits(uint64_t began_ms) {
       waited = {.database = entry.database, .key = std::string(key), .type = entry.wait->type};
       if (entry.wait->group) waited.group = std::string(*entry.wait->group);
       session.waiting_bytes += key.size() + entry.wait->group.value_or("").size() + kWaitBytes;
+      if (!host_.backend.may_overlap()) continue;
+      slept.push_back(waited);
+      if (waiters.WasChangedSince(waited, began_ms) && !waiters.IsBusy(waited, now_ms)) {
+        changed.push_back(waited);
+      }
     }
-    if (host_.backend.may_overlap()) slept.insert(slept.end(), keys.begin(), keys.end());
     const uint64_t timeout_ms = entry.wait->timeout_ms;
-    waiters.Sleep(session.id, timeout_ms == 0 ? 0 : host_.now_ms() + timeout_ms, std::move(keys));
+    waiters.Sleep(session.id, timeout_ms == 0 ? 0 : now_ms + timeout_ms, std::move(keys));
     session.is_asleep = true;
     session.next_part = entry.wait->next_part;
     if (!session.next_part.empty()) waiters.Interrupt(session.id, command::WaitEnd::kNone);
@@ -74,17 +80,21 @@ std::vector<command::WaitedKey> ClientBatch::SettleWaits(uint64_t began_ms) {
   }
   for (const Entry& entry : entries_) NoteAdditions(entry);
   waiters.WakeNoted();
-  for (const command::WaitedKey& key : slept) {
-    if (waiters.WasChangedSince(key, began_ms)) waiters.Wake(key);
-  }
+  for (const command::WaitedKey& key : changed) waiters.Wake(key);
+  WakeForPolled(now_ms);
+  return slept;
+}
+
+void ClientBatch::WakeForPolled(uint64_t now_ms) {
+  command::Waiters& waiters = host_.waiters;
   for (const auto& [i, state] : found_) {
     const command::WaitedKey& key = polled_[i];
+    if (waiters.IsBusy(key, now_ms)) continue;  // A later poll finds the change again.
     // Reading a stream doesn't remove its entries. So wake its clients only if it has changed.
     const bool is_stream = key.type == backend::ObjectType::kStream;
-    if (!is_stream || waiters.HasChanged(key, state, host_.now_ms())) waiters.Wake(key);
+    if (!is_stream || waiters.HasChanged(key, state, now_ms)) waiters.Wake(key);
   }
   found_.clear();
-  return slept;
 }
 
 // Notes which keys the command may have added elements to. Scripts have already done this for the

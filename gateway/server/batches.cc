@@ -189,15 +189,16 @@ void Server::FinishBatch(OpenBatch& batch) {
   }
   commands.ReturnPostponed();
   std::vector<command::WaitedKey> slept = commands.SettleWaits(batch.started_nanos / 1'000'000);
-  if (!host_.waiters.empty()) {
-    std::vector<uint64_t> woken = WakeClients();
-    if (backend_.may_overlap() && !batch.clients.empty()) {
-      std::erase_if(woken, [this](uint64_t id) { return !host_.waiters.MayTake(id); });
-      handovers_.Begin(batch.clients[0], woken, now_nanos);
-    }
+  Woken woken = WakeClients();
+  if (backend_.may_overlap() && !batch.clients.empty()) {
+    std::erase_if(woken.all, [this](uint64_t id) { return !host_.waiters.MayTake(id); });
+    handovers_.Begin(batch.clients[0], woken.all, now_nanos);
   }
   TellFollowers();
   SendReplies(batch, now_nanos);
+  // A client of this batch may be among the woken ones, and must keep its place.
+  for (const uint64_t id : batch.clients) connections_.at(id)->is_in_batch = false;
+  QueueFirst(woken.running);
   for (const uint64_t id : batch.clients) Settle(now_nanos, id, *connections_.at(id));
   for (const uint64_t id : batch.clients) {
     if (const std::optional<uint64_t> delayed = handovers_.End(id)) EndDelay(*delayed);
@@ -252,7 +253,6 @@ void Server::SendReplies(const OpenBatch& batch, uint64_t now_nanos) {
 }
 
 void Server::Settle(uint64_t now_nanos, uint64_t id, Connection& connection) {
-  connection.is_in_batch = false;
   if (connection.session().is_asleep) ReadWhileAsleep(id, connection);
   CountHeldBytes(connection);
   if (connection.is_done()) return Drop(id, connection);
@@ -281,24 +281,33 @@ void Server::FinishTransfers() {
   }
 }
 
-// Queues the clients whose wait for a key has ended, before those that have sent something
-// meanwhile. Returns them.
-std::vector<uint64_t> Server::WakeClients() {
-  host_.waiters.Expire(host_.now_ms());
-  std::vector<uint64_t> woken = host_.waiters.TakeWoken();
-  if (woken.empty()) return woken;
-  const std::vector<uint64_t> others = std::exchange(ready_, {});
-  for (const uint64_t id : woken) {
+// Returns the clients whose wait for a key has ended.
+Server::Woken Server::WakeClients() {
+  if (host_.waiters.empty()) return {};
+  const uint64_t now_ms = host_.now_ms();
+  host_.waiters.Expire(now_ms);
+  Woken woken{.all = host_.waiters.TakeWoken()};
+  woken.running = backend_.may_overlap() ? host_.waiters.BeginTurns(woken.all, now_ms) : woken.all;
+  for (const uint64_t id : woken.running) {
     const auto found = connections_.find(id);
     if (found == connections_.end()) continue;
     command::Session& session = found->second->session();
     session.is_asleep = false;
     session.was_woken = true;
-    Queue(id, *found->second, host_.clock.MonotonicNanos());
+  }
+  return woken;
+}
+
+// Queues woken clients before those that have sent something meanwhile.
+void Server::QueueFirst(std::span<const uint64_t> clients) {
+  if (clients.empty()) return;
+  const std::vector<uint64_t> others = std::exchange(ready_, {});
+  for (const uint64_t id : clients) {
+    const auto found = connections_.find(id);
+    if (found != connections_.end()) Queue(id, *found->second, host_.clock.MonotonicNanos());
   }
   woken_ += ready_.size();
   ready_.insert(ready_.end(), others.begin(), others.end());
-  return woken;
 }
 
 // Queues a client whose next command has waited for the clients that it has woken.

@@ -155,6 +155,7 @@ class ClientBatch final : public backend::CommandBatch {
   absl::Status Poll(backend::Keyspace& keyspace);
   absl::Status WaitAgain(size_t index);
   void NoteAdditions(const Entry& entry);
+  void WakeForPolled(uint64_t now_ms);
   bool Postpones(Entry& entry);
   bool IsHeld(const Entry& entry) const;
   void StartTrace(Entry& entry);

@@ -112,7 +112,7 @@ absl::Status Server::Run() {
     if (!open_.empty() && !backend_.may_overlap()) continue;
     if (has_peer_events_) HandlePeers();
     if (!transfers_.empty()) FinishTransfers();
-    if (!host_.waiters.empty()) WakeClients();
+    QueueFirst(WakeClients().running);
     if (host_.pause.held() > 0) ReleaseHeldClients();
     if (MayStartBatch() && (!ready_.empty() || IsUpkeepDue())) StartBatches();
   }

@@ -77,6 +77,11 @@ class Server {
   ExpiredInbox& expired_keys() { return expired_keys_; }
 
  private:
+  struct Woken {
+    std::vector<uint64_t> all = {};
+    std::vector<uint64_t> running = {};  // Without those that are held for their turn.
+  };
+
   Server(const ServerOptions& options, command::Host& host, backend::Backend& backend, Log log);
 
   absl::Status Open(const HostAndPort& address);
@@ -99,7 +104,8 @@ class Server {
   void ReadWaitedKeys(uint64_t now_nanos);
   void FinishBatches();
   void FinishBatch(OpenBatch& batch);
-  std::vector<uint64_t> WakeClients();
+  Woken WakeClients();
+  void QueueFirst(std::span<const uint64_t> clients);
   void EndDelay(uint64_t client);
   void ReleaseHeldClients();
   void FeedMonitors(const OpenBatch& batch);

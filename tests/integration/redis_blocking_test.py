@@ -97,6 +97,17 @@ class Waiting:
             self.other.ask(*command)
             self.assertEqual(consumer.reply(), b"-UNBLOCKED the stream key no longer exists\r\n")
 
+    def test_clients_keep_their_turns_in_a_busy_queue(self):
+        """On a cluster, the gateway also wakes clients in vain when it reads the keys that they wait for."""
+        self.other.ask("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
+        for wait, add in ((["XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", "s", ">"], ["XADD", "s", "*", "f"]),
+                          (["BLPOP", "l", 0], ["RPUSH", "l"])):
+            for _ in range(3):
+                for i, client in enumerate([self.blocked(*wait) for _ in range(100)]):
+                    self.other.ask(*add, "element %d" % i)
+                    self.assertIn(b"element %d\r\n" % i, client.reply())
+                    client.close()
+
     def test_a_consumer_leaves_entries_for_the_next_one(self):
         for i in (1, 2):
             self.other.ask("XADD", "s", "%d-1" % i, "f", "v")
