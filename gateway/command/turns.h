@@ -24,20 +24,19 @@ namespace nokv::command {
 
 class Turns {
  public:
-  // After this time, others no longer wait for a client that runs. It may read its replies slowly,
-  // or wait for a region without a leader.
+  // No turn and no hold lasts longer. A client that runs may read its replies slowly, or wait for a
+  // region without a leader.
   static constexpr uint64_t kMsMax = 1000;
 
-  // The clients that were held for a key, for which no client runs any more.
-  struct Released {
+  // A key for which no client runs any more.
+  struct Ended {
     WaitedKey key;
-    std::vector<uint64_t> clients;
+    std::vector<uint64_t> released;  // The clients that were held for it.
+    bool was_changed;                // See NoteChange().
   };
 
-  // True if clients run for this key, and others should wait for them.
-  bool IsBusy(const WaitedKey& key, uint64_t now_ms) const;
-
-  // Holds the client if one of the keys is busy, but not beyond `deadline_ms` unless that is 0.
+  // Holds the client if others run for one of its keys, but not beyond `deadline_ms`, unless that
+  // is 0.
   bool Hold(uint64_t client, std::span<const WaitedKey> keys, uint64_t now_ms,
             uint64_t deadline_ms);
 
@@ -45,35 +44,47 @@ class Turns {
   void Begin(uint64_t client, std::span<const WaitedKey> keys, uint64_t now_ms);
 
   // Forgets the client, whether it runs or is held.
-  std::vector<Released> End(uint64_t client);
+  std::vector<Ended> End(uint64_t client);
 
-  // Ends the holds whose time has passed, and returns their clients.
-  std::vector<uint64_t> TakeLate(uint64_t now_ms);
+  // Notes a change that the running clients may have missed. Returns false if none runs for `key`.
+  bool NoteChange(const WaitedKey& key);
+
+  void ForgetChange(const WaitedKey& key);
+
+  // Returns a client whose turn or hold has lasted too long. Call End() for it.
+  std::optional<uint64_t> Late(uint64_t now_ms) const;
 
   std::optional<uint64_t> next_deadline_ms() const;
 
-  bool HasHeld(const WaitedKey& key) const;
+  bool IsRunning(const WaitedKey& key) const { return turns_.contains(key); }
+
+  bool IsHeld(uint64_t client) const;
+
+  // True if a held client waits for this key, among others.
+  bool HasHeld(const WaitedKey& key) const { return held_keys_.contains(key); }
 
  private:
   struct Turn {
     size_t running = 0;
-    uint64_t busy_until_ms = 0;
+    bool was_changed = false;
     std::set<uint64_t> held = {};
   };
 
   using ByKey = std::map<WaitedKey, Turn>;
 
-  struct Held {
-    ByKey::iterator turn;
-    uint64_t until_ms;
+  struct Client {
+    uint64_t until_ms = 0;
+    std::vector<ByKey::iterator> running_for = {};
+    std::optional<ByKey::iterator> held_by = {};
+    std::vector<std::multiset<WaitedKey>::iterator> held_keys = {};
   };
 
-  void EndHold(uint64_t client);
+  Client& Add(uint64_t client, uint64_t until_ms);
 
-  ByKey turns_;  // Only keys for which clients run.
-  std::unordered_map<uint64_t, std::vector<ByKey::iterator>> running_;  // By client.
-  std::unordered_map<uint64_t, Held> held_;                             // By client.
-  std::set<std::pair<uint64_t, uint64_t>> deadlines_;                   // Of held clients.
+  ByKey turns_;                         // The keys for which clients run.
+  std::multiset<WaitedKey> held_keys_;  // All keys of the held clients.
+  std::unordered_map<uint64_t, Client> clients_;
+  std::set<std::pair<uint64_t, uint64_t>> deadlines_;  // With their clients.
 };
 
 }  // namespace nokv::command

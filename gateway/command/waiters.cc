@@ -13,7 +13,7 @@ void Waiters::Sleep(uint64_t client, uint64_t deadline_ms, std::vector<WaitedKey
   }
   waiter.keys = std::move(keys);
   waiter.is_asleep = true;
-  waiter.was_held = false;
+  waiter.may_be_held = true;
   for (const WaitedKey& key : waiter.keys) sleepers_[key][waiter.ticket] = client;
   if (waiter.deadline_ms != 0) deadlines_.insert({waiter.deadline_ms, client});
   EndTurn(client);
@@ -28,26 +28,29 @@ void Waiters::Remove(uint64_t client, bool may_leave_elements) {
   woken_.erase(waiter.ticket);
   const std::vector<WaitedKey> keys = std::move(waiter.keys);
   waiters_.erase(found);
-  EndTurn(client);
   // A woken client took elements from one key, but other keys that it waited for may have some too.
-  if (!was_woken || (!may_leave_elements && keys.size() == 1)) return;
-  for (const WaitedKey& key : keys) {
-    if (!key.is_shared()) WakeFirst(key, 1);
+  if (was_woken && (may_leave_elements || keys.size() > 1)) {
+    for (const WaitedKey& key : keys) {
+      if (!key.is_shared()) WakeFirst(key, 1);
+    }
   }
+  EndTurn(client);
 }
 
 // The elements that woke the held clients are first for sleepers that came before them.
 void Waiters::EndTurn(uint64_t client) {
-  for (const auto& [key, held] : turns_.End(client)) {
+  for (const auto& [key, released, was_changed] : turns_.End(client)) {
+    if (was_changed && released.empty()) WakeFirst(key, 1);
     uint64_t last_ticket = 0;
-    for (const uint64_t other : held) {
+    for (const uint64_t other : released) {
       const uint64_t ticket = waiters_.at(other).ticket;
       woken_[ticket] = other;
       last_ticket = std::max(last_ticket, ticket);
     }
-    for (size_t i = 0; i < held.size(); ++i) {
+    for (size_t i = 0; i < released.size(); ++i) {
       const auto found = sleepers_.find(key);
       if (found == sleepers_.end() || found->second.begin()->first > last_ticket) break;
+      waiters_.at(found->second.begin()->second).may_be_held = false;
       WakeFirst(key, 1);
     }
   }
@@ -56,15 +59,17 @@ void Waiters::EndTurn(uint64_t client) {
 std::vector<uint64_t> Waiters::BeginTurns(std::vector<uint64_t> woken, uint64_t now_ms) {
   std::erase_if(woken, [&](uint64_t client) {
     Waiter& waiter = waiters_.at(client);
-    // Only once, because others may always run for one of several keys.
-    if (waiter.was_held || !MayTake(client)) return false;
-    waiter.was_held = turns_.Hold(client, waiter.keys, now_ms, waiter.deadline_ms);
-    return waiter.was_held;
+    return std::exchange(waiter.may_be_held, false) && MayTake(client) &&
+           turns_.Hold(client, waiter.keys, now_ms, waiter.deadline_ms);
   });
   for (const uint64_t client : woken) {
     if (MayTake(client)) turns_.Begin(client, waiters_.at(client).keys, now_ms);
   }
   return woken;
+}
+
+void Waiters::WakeAfterTurn(const WaitedKey& key) {
+  if (!turns_.NoteChange(key)) WakeFirst(key, 1);
 }
 
 void Waiters::WakeFirst(const WaitedKey& key, size_t count) {
@@ -74,6 +79,7 @@ void Waiters::WakeFirst(const WaitedKey& key, size_t count) {
     if (found == sleepers_.end()) return;
     const uint64_t client = found->second.begin()->second;
     WakeClient(client, waiters_.at(client));
+    turns_.ForgetChange(key);  // This client will see it.
   }
 }
 
@@ -165,9 +171,13 @@ void Waiters::WakeNoted() {
 
 bool Waiters::Interrupt(uint64_t client, WaitEnd end) {
   const auto found = waiters_.find(client);
-  if (found == waiters_.end() || !found->second.is_asleep) return false;
-  found->second.end = end;
-  WakeClient(client, found->second);
+  if (found == waiters_.end()) return false;
+  Waiter& waiter = found->second;
+  if (!waiter.is_asleep && !turns_.IsHeld(client)) return false;
+  waiter.end = end;
+  WakeClient(client, waiter);
+  woken_[waiter.ticket] = client;
+  EndTurn(client);
   return true;
 }
 
@@ -175,13 +185,16 @@ void Waiters::Expire(uint64_t now_ms) {
   while (!deadlines_.empty() && deadlines_.begin()->first <= now_ms) {
     Interrupt(deadlines_.begin()->second, WaitEnd::kTimeout);
   }
-  for (const uint64_t client : turns_.TakeLate(now_ms)) woken_[waiters_.at(client).ticket] = client;
+  while (const std::optional<uint64_t> client = turns_.Late(now_ms)) {
+    if (turns_.IsHeld(*client)) woken_[waiters_.at(*client).ticket] = *client;
+    EndTurn(*client);
+  }
 }
 
 std::optional<uint64_t> Waiters::next_deadline_ms() const {
-  const std::optional<uint64_t> of_holds = turns_.next_deadline_ms();
-  if (deadlines_.empty()) return of_holds;
-  return std::min(deadlines_.begin()->first, of_holds.value_or(UINT64_MAX));
+  const std::optional<uint64_t> of_turns = turns_.next_deadline_ms();
+  if (deadlines_.empty()) return of_turns;
+  return std::min(deadlines_.begin()->first, of_turns.value_or(UINT64_MAX));
 }
 
 std::vector<uint64_t> Waiters::TakeWoken() {

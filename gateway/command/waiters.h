@@ -50,6 +50,10 @@ class Waiters {
   // Wakes the clients for one new element of this key and type, and in this group.
   void Wake(const WaitedKey& key) { WakeFirst(key, 1); }
 
+  // The same, but if clients run for the key, only when they are done. The element may be theirs,
+  // and the more clients run in vain, the sooner one of them takes an element out of turn.
+  void WakeAfterTurn(const WaitedKey& key);
+
   // Wakes all clients that wait for a stream at this key.
   void WakeForStreamEnd(int database, std::string_view key);
 
@@ -68,10 +72,10 @@ class Waiters {
 
   void WakeNoted();
 
-  // Ends the client's wait. Returns false if it doesn't sleep.
+  // Ends the client's wait. Returns false if it neither sleeps nor is held.
   bool Interrupt(uint64_t client, WaitEnd end);
 
-  // Ends the waits and holds whose deadlines have passed.
+  // Ends the waits, turns and holds whose deadlines have passed.
   void Expire(uint64_t now_ms);
 
   std::optional<uint64_t> next_deadline_ms() const;
@@ -104,14 +108,14 @@ class Waiters {
   // Returns true if HasChanged() has found a change of the stream at this time or later.
   bool WasChangedSince(const WaitedKey& key, uint64_t since_ms) const;
 
-  // True if woken clients run for this key. Then a change that may be their own should wake nobody:
-  // the more clients run in vain, the sooner one of them takes an element out of turn.
-  bool IsBusy(const WaitedKey& key, uint64_t now_ms) const { return turns_.IsBusy(key, now_ms); }
+  // True if woken clients run for this key.
+  bool IsRunning(const WaitedKey& key) const { return turns_.IsRunning(key); }
+
+  // True if a held client waits for this key. It will read the key soon.
+  bool HasHeld(const WaitedKey& key) const { return turns_.HasHeld(key); }
 
   // True if clients wait for this key, and their commands don't run now.
-  bool HasQueue(const WaitedKey& key) const {
-    return sleepers_.contains(key) || turns_.HasHeld(key);
-  }
+  bool HasQueue(const WaitedKey& key) const { return sleepers_.contains(key) || HasHeld(key); }
 
   // Returns up to `keys_max` keys with sleeping clients. The next call continues after them.
   std::vector<WaitedKey> NextKeys(size_t keys_max);
@@ -122,7 +126,8 @@ class Waiters {
     uint64_t deadline_ms = 0;
     std::vector<WaitedKey> keys = {};
     bool is_asleep = false;
-    bool was_held = false;  // Since it last slept.
+    bool may_be_held =
+        true;  // Only once after a sleep, because one of its keys may always be busy.
     WaitEnd end = WaitEnd::kNone;
   };
 

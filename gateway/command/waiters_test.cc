@@ -137,9 +137,10 @@ TEST_CASE("a client that was woken in vain keeps its turn if batches overlap", "
     waiters.Sleep(4, 0, {{.key = "other"}});
     waiters.Wake(0, "other", 1);
     CHECK(waiters.Run(0) == Clients{4});
-    return;
   }
+  for (const uint64_t client : {1, 2, 3, 4}) waiters.Remove(client);
   CHECK(waiters.next_deadline_ms() == std::nullopt);
+  CHECK_FALSE(waiters.IsRunning({.key = "k"}));
 }
 
 TEST_CASE("new clients stay behind a held one", "[command]") {
@@ -159,8 +160,50 @@ TEST_CASE("a client is held for a second at most, and not beyond its timeout", "
   CHECK(waiters.next_deadline_ms() == until_ms);
   CHECK(waiters.Run(until_ms - 1).empty());
   CHECK(waiters.Run(until_ms) == Clients{2});
-  CHECK(waiters.IsBusy({.key = "k"}, Turns::kMsMax - 1));
-  CHECK_FALSE(waiters.IsBusy({.key = "k"}, Turns::kMsMax));
+}
+
+TEST_CASE("the others keep their order while a woken client is stuck", "[command]") {
+  OneHeld waiters;
+  CHECK(waiters.Run(Turns::kMsMax) == Clients{2});
+  waiters.Wake(0, "k", 1);
+  CHECK(waiters.Run(Turns::kMsMax).empty());
+  waiters.Remove(2, false);
+  CHECK(waiters.Run(Turns::kMsMax) == Clients{3});
+}
+
+TEST_CASE("a held client can be interrupted", "[command]") {
+  OneHeld waiters;
+  CHECK_FALSE(waiters.Interrupt(1, WaitEnd::kError));
+  CHECK(waiters.Interrupt(2, WaitEnd::kError));
+  CHECK(waiters.Run(0) == Clients{2});
+  CHECK(waiters.EndOf(2) == WaitEnd::kError);
+}
+
+TEST_CASE("clients with several keys keep their turns", "[command]") {
+  OneHeld waiters;
+  waiters.Sleep(4, 0, {{.key = "k"}, {.key = "other"}});
+  waiters.Wake(0, "other", 1);
+  CHECK(waiters.Run(0).empty());
+  CHECK(waiters.HasQueue({.key = "other"}));
+  waiters.Remove(4);
+
+  waiters.Sleep(5, 0, {{.key = "other"}});
+  waiters.Wake(0, "other", 1);
+  CHECK(waiters.Run(0) == Clients{5});
+  waiters.Remove(3);
+  waiters.Sleep(1, 0, {{.key = "k"}, {.key = "other"}});
+  CHECK(waiters.Run(0) == Clients{1, 2});
+}
+
+TEST_CASE("a change that a poll finds during a turn wakes one client after it", "[command]") {
+  OneHeld waiters;
+  waiters.Remove(1, false);
+  CHECK(waiters.Run(0) == Clients{2});
+  waiters.Sleep(4, 0, {{.key = "k"}});
+  waiters.WakeAfterTurn({.key = "k"});
+  CHECK_FALSE(waiters.has_woken());
+  waiters.Remove(2, GENERATE(false, true));
+  CHECK(waiters.Run(0) == Clients{3});
 }
 
 TEST_CASE("a wait ends at its deadline", "[command]") {

@@ -61,7 +61,8 @@ std::vector<command::WaitedKey> ClientBatch::SettleWaits(uint64_t began_ms) {
       session.waiting_bytes += key.size() + entry.wait->group.value_or("").size() + kWaitBytes;
       if (!host_.backend.may_overlap()) continue;
       slept.push_back(waited);
-      if (waiters.WasChangedSince(waited, began_ms) && !waiters.IsBusy(waited, now_ms)) {
+      // A change during a turn wakes a client at the end of the turn.
+      if (waiters.WasChangedSince(waited, began_ms) && !waiters.IsRunning(waited)) {
         changed.push_back(waited);
       }
     }
@@ -89,10 +90,10 @@ void ClientBatch::WakeForPolled(uint64_t now_ms) {
   command::Waiters& waiters = host_.waiters;
   for (const auto& [i, state] : found_) {
     const command::WaitedKey& key = polled_[i];
-    if (waiters.IsBusy(key, now_ms)) continue;  // A later poll finds the change again.
+    if (waiters.HasHeld(key)) continue;  // A later poll finds the change again.
     // Reading a stream doesn't remove its entries. So wake its clients only if it has changed.
     const bool is_stream = key.type == backend::ObjectType::kStream;
-    if (!is_stream || waiters.HasChanged(key, state, now_ms)) waiters.Wake(key);
+    if (!is_stream || waiters.HasChanged(key, state, now_ms)) waiters.WakeAfterTurn(key);
   }
   found_.clear();
 }

@@ -338,6 +338,7 @@ void ClientBatch::Fail(size_t index, const absl::Status& cause) {
   command::Session& session = *entry.session;
   if (entry.wait) entry.is_muted = !TakesReply(session);
   entry.wait.reset();
+  entry.elements_left = 1;  // Those that it has taken may still be there.
   // A refusal because of an earlier failure doesn't count as a new failure. Otherwise a client that
   // never pauses would be refused for ever.
   if ((absl::IsUnavailable(cause) || absl::IsUnknown(cause)) && !session.follows_failure) {
