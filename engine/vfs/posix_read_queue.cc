@@ -14,8 +14,7 @@
 namespace nokv::vfs {
 namespace {
 
-// Offsets, sizes and addresses must be multiples of the disk's block size, which is at most this.
-constexpr uint64_t kBlockBytes = 4096;
+uint64_t RoundUp(uint64_t bytes, uint64_t unit) { return (bytes + unit - 1) / unit * unit; }
 
 // Each request of a call needs an open descriptor until the call returns.
 constexpr size_t kRequestsPerCall = 16;
@@ -86,8 +85,8 @@ void ReadQueue::GiveBack::operator()(ReadQueue* queue) const {
 }
 
 bool ReadQueue::Add(const ReopeningFile& file, uint64_t begin, uint64_t end) {
-  const uint64_t offset = begin / kBlockBytes * kBlockBytes;
-  const uint64_t size = (end - offset + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
+  const uint64_t offset = begin / file.block_bytes() * file.block_bytes();
+  const uint64_t size = RoundUp(end - offset, file.block_bytes());
   NOKV_CHECK(size <= kBufferBytes);
   if (requests_.size() == kRequestsMax || used_bytes_ + size > kBufferBytes) return false;
   iocb control{};
@@ -97,7 +96,7 @@ bool ReadQueue::Add(const ReopeningFile& file, uint64_t begin, uint64_t end) {
   control.aio_nbytes = size;
   control.aio_offset = static_cast<int64_t>(offset);
   requests_.push_back({&file, begin - offset, control});
-  used_bytes_ += size;
+  used_bytes_ += RoundUp(size, ReopeningFile::kBlockBytesMax);
   return true;
 }
 

@@ -22,6 +22,20 @@ size_t OpenMax() {
   return std::max<size_t>(kOpenMin, limit.rlim_cur / 2);
 }
 
+// Linux tells this from version 6.1 on.
+uint32_t BlockBytesOf([[maybe_unused]] const FileDescriptor& file) {
+#ifdef STATX_DIOALIGN
+  struct statx info {};
+
+  if (::statx(file.get(), "", AT_EMPTY_PATH, STATX_DIOALIGN, &info) == 0 &&
+      (info.stx_mask & STATX_DIOALIGN) != 0 && info.stx_dio_offset_align != 0) {
+    return std::min(std::max(info.stx_dio_offset_align, info.stx_dio_mem_align),
+                    ReopeningFile::kBlockBytesMax);
+  }
+#endif
+  return ReopeningFile::kBlockBytesMax;
+}
+
 }  // namespace
 
 struct ReopeningFile::Pool {
@@ -47,14 +61,15 @@ ReopeningFile::Identity ReopeningFile::IdentityOf(const FileDescriptor& file) {
 }
 
 ReopeningFile::ReopeningFile(std::string path, FileDescriptor file)
-    : ReopeningFile(std::move(path), IdentityOf(file), O_RDONLY) {
+    : ReopeningFile(std::move(path), IdentityOf(file), O_RDONLY, kBlockBytesMax) {
   Install(std::move(file));
 }
 
 std::unique_ptr<ReopeningFile> ReopeningFile::Closed(std::string path, const FileDescriptor& file,
                                                      int flags) {
+  const uint32_t block_bytes = (flags & O_DIRECT) != 0 ? BlockBytesOf(file) : kBlockBytesMax;
   return std::unique_ptr<ReopeningFile>(
-      new ReopeningFile(std::move(path), IdentityOf(file), flags));
+      new ReopeningFile(std::move(path), IdentityOf(file), flags, block_bytes));
 }
 
 ReopeningFile::~ReopeningFile() {

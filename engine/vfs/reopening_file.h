@@ -22,6 +22,8 @@ namespace nokv::vfs {
 
 class ReopeningFile {
  public:
+  static constexpr uint32_t kBlockBytesMax = 4096;
+
   // Keeps the descriptor open while it exists.
   class Use {
    public:
@@ -53,6 +55,9 @@ class ReopeningFile {
 
   absl::StatusOr<Use> Open() const;
 
+  // With O_DIRECT, offsets and sizes must be multiples of this, and so must addresses.
+  uint32_t block_bytes() const { return block_bytes_; }
+
   // Reads exactly `size` bytes. Returns DataLoss if the file ends earlier.
   absl::Status Read(uint64_t offset, size_t size, char* buffer) const;
 
@@ -67,8 +72,8 @@ class ReopeningFile {
     friend bool operator==(const Identity&, const Identity&) = default;
   };
 
-  ReopeningFile(std::string path, const Identity& identity, int flags)
-      : path_(std::move(path)), flags_(flags), identity_(identity) {}
+  ReopeningFile(std::string path, const Identity& identity, int flags, uint32_t block_bytes)
+      : path_(std::move(path)), flags_(flags), block_bytes_(block_bytes), identity_(identity) {}
 
   static Identity IdentityOf(const FileDescriptor& file);
 
@@ -86,6 +91,7 @@ class ReopeningFile {
 
   const std::string path_;
   const int flags_;
+  const uint32_t block_bytes_;
   const Identity identity_;                    // To detect that `path_` refers to another file.
   mutable std::atomic<uint32_t> state_{0};     // kIsOpen, and the number of readers.
   mutable std::atomic<bool> was_used_{false};  // Read since the pool last checked it.
