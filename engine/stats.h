@@ -21,6 +21,7 @@ struct Stats {
   uint64_t table_bytes_written = 0;      // Written by flushes and compactions.
   uint64_t collected_bytes_written = 0;  // Values moved by garbage collection.
   uint64_t sorted_bytes_written = 0;     // Values moved into key order, because they are scanned.
+  uint64_t staged_bytes_written = 0;     // Temporary copies of these values, to read fewer pieces.
   uint64_t flushes = 0;
   uint64_t compactions = 0;
   uint64_t collections = 0;         // Runs of garbage collection that moved values.

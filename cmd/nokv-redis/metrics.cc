@@ -139,6 +139,9 @@ void AddEngineCounters(const Stats& stats, Families& out) {
   out.push_back(
       Counter({"nokv_engine_sorted_written_bytes_total", "Bytes of values copied into key order"},
               Number(stats.sorted_bytes_written)));
+  out.push_back(Counter({"nokv_engine_staged_written_bytes_total",
+                         "Bytes of temporary copies of values that wait to be sorted"},
+                        Number(stats.staged_bytes_written)));
   out.push_back(Counter({"nokv_engine_flushes_total", "Memtables flushed"}, Number(stats.flushes)));
   out.push_back(
       Counter({"nokv_engine_compactions_total", "Compactions done"}, Number(stats.compactions)));

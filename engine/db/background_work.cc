@@ -40,7 +40,7 @@ void BackgroundWork::ScheduleLocked() {
   }
   if (!context_.options.background_work || pauses_ > 0) return;
   if (compaction_ == nullptr && compactions_.is_open()) {
-    compaction_ = std::make_unique<CompactionTask>(context_);
+    compaction_ = std::make_unique<CompactionTask>(context_, &staging_);
     Submit(Priority::kLow, &BackgroundWork::StepCompaction);
   }
   if (collection_ == nullptr && collections_.is_open()) {
@@ -101,6 +101,7 @@ void BackgroundWork::Resume() {
 
 absl::StatusOr<bool> BackgroundWork::CompactNow(uint16_t column_family, std::string_view start,
                                                 std::string_view end) {
+  staging_.End();  // Its files would take space besides the sorted values.
   CompactionTask compaction(context_);
   ASSIGN_OR_RETURN(const bool has_begun, compaction.BeginInRange(column_family, start, end));
   for (bool done = !has_begun; !done;) {
@@ -184,12 +185,15 @@ void BackgroundWork::StepCompaction() {
     made = compactions_.made;
   }
   const absl::StatusOr<bool> done = RunCompaction();
-  if (!done.ok()) context_.host.NoteJobFailure(done.status());
+  if (!done.ok()) {
+    staging_.End();
+    context_.host.NoteJobFailure(done.status());
+  }
   MutexLock lock(mutex_);
   merge_.reset();
   if (done.ok() && !*done) merge_ = compaction_->output();
   sorting_pace_.NoteStep(done.ok() && !*done && compaction_->is_sorting());
-  compactions_.Answer(made, done);
+  if (!done.ok() || !compaction_->is_staging()) compactions_.Answer(made, done);
   Continue(compaction_, done, Priority::kLow, &BackgroundWork::StepCompaction);
 }
 

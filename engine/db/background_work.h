@@ -147,6 +147,8 @@ class BackgroundWork {
   std::unique_ptr<CompactionTask> compaction_;
   std::unique_ptr<CollectionTask> collection_;
 
+  ValueStaging staging_{context_};  // Used only by the running compaction.
+
   // Used only by the running collection.
   CollectedFiles collected_;
   CollectionPace collection_pace_;

@@ -133,6 +133,7 @@ TEST_CASE("scans past the page cache return the right rows, sorted or not", "[re
   LargeDatabase bench;
   bench.options.sorted_after_scans = 4;
   bench.options.compression = GENERATE(Compression::kNone, Compression::kLz4);
+  bench.files.SetCapacityBytes(10 << 20);  // Too little for staging, so the sorter reads the log.
   bench.Load();
   bench.Wander(1);
   // The sorter drops these entries, whose values it has begun to read.

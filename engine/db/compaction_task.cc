@@ -26,11 +26,11 @@ double UpperShareMax(const JobContext& context, const lsm::Version& version) {
 }
 
 // Copying a value takes longer than merging its entry. SortingPace expects steps of this size.
-size_t ValuesPerStep(const lsm::TableFile& table) {
-  constexpr uint64_t kValuesMax = 1024;
-  constexpr uint64_t kBytesMax = 1 << 20;
-  const uint64_t values = kBytesMax * table.summary.entries / (table.value_bytes() + 1);
-  return std::clamp<uint64_t>(values, 1, kValuesMax);
+size_t ValuesPerStep(const lsm::TableFile& table, const ValueStaging* staging) {
+  const bool is_staged = staging != nullptr && staging->is_ready();
+  const uint64_t bytes_max = is_staged ? ValueStaging::kBytesPerStep : 1 << 20;
+  const uint64_t values = bytes_max * table.summary.entries / (table.value_bytes() + 1);
+  return std::clamp<uint64_t>(values, 1, bytes_max >> 10);
 }
 
 std::vector<std::unique_ptr<table::TableIterator>> InputsOf(const lsm::Compaction& compaction) {
@@ -85,6 +85,11 @@ lsm::PickerOptions CompactionTask::PickerOptionsFor(const CurrentState::Tables& 
 absl::StatusOr<bool> CompactionTask::Begin() {
   CurrentState::Tables tables = context_.state.tables();
   auto picked = lsm::PickCompaction(*tables.version, PickerOptionsFor(tables));
+  if (staging_ != nullptr && staging_->ComesBefore(picked, *tables.version)) {
+    compaction_ = *std::move(picked);
+    has_begun_ = is_staging_ = true;
+    return true;
+  }
   return BeginPicked(std::move(picked), std::move(tables));
 }
 
@@ -120,7 +125,7 @@ absl::StatusOr<bool> CompactionTask::BeginPicked(std::optional<lsm::Compaction> 
     outputs.value_bytes_target = compaction_.sorted_bytes;
     outputs.table_bytes_target += outputs.table_bytes_target / 4;  // The new handles are longer.
     sorter_ = std::make_unique<ValueSorter>(context_, compaction_.column_family, *tables.version,
-                                            *compaction_.inputs.front());
+                                            *compaction_.inputs.front(), staging_);
     if (Injected(Fault::kSortForgetsSnapshots)) tables.snapshots.clear();
   }
   job_ = std::make_unique<lsm::CompactionJob>(
@@ -140,13 +145,21 @@ absl::StatusOr<bool> CompactionTask::BeginPicked(std::optional<lsm::Compaction> 
 absl::StatusOr<bool> CompactionTask::StepJob() {
   if (context_.host.IsClosing()) return absl::CancelledError("closing");
   const size_t entries =
-      sorter_ == nullptr ? kEntriesPerStep : ValuesPerStep(*compaction_.inputs.front());
+      sorter_ == nullptr ? kEntriesPerStep : ValuesPerStep(*compaction_.inputs.front(), staging_);
   ASSIGN_OR_RETURN(const bool finished, job_->Step(entries));
   if (finished && sorter_ != nullptr) RETURN_IF_ERROR(sorter_->files().Finish());
   return finished;
 }
 
+// Ends after a few steps, so that more urgent compactions don't wait long.
+absl::StatusOr<bool> CompactionTask::StepStaging() {
+  constexpr size_t kStepsMax = 16;
+  if (context_.host.IsClosing()) return absl::CancelledError("closing");
+  return !staging_->Step() || ++staging_steps_ == kStepsMax;
+}
+
 absl::StatusOr<bool> CompactionTask::Step() {
+  if (is_staging_) return StepStaging();
   if (job_ != nullptr) {
     absl::StatusOr<bool> finished = StepJob();
     if (!finished.ok()) {

@@ -19,12 +19,17 @@ namespace nokv {
 
 class CompactionTask {
  public:
-  explicit CompactionTask(const JobContext& context) : context_(context) {}
+  // `staging` may be null. With it, the task may stage some values instead of sorting them.
+  explicit CompactionTask(const JobContext& context, ValueStaging* staging = nullptr)
+      : context_(context), staging_(staging) {}
 
   bool has_begun() const { return has_begun_; }
 
-  // Whether the running compaction puts values into key order.
-  bool is_sorting() const { return sorter_ != nullptr; }
+  // Whether the running compaction puts values into key order, or prepares that.
+  bool is_sorting() const { return sorter_ != nullptr || is_staging_; }
+
+  // If true, the task installs no edit, and the next task must follow.
+  bool is_staging() const { return is_staging_; }
 
   // Begins the next compaction. False if none is due.
   absl::StatusOr<bool> Begin();
@@ -47,6 +52,7 @@ class CompactionTask {
   absl::StatusOr<bool> BeginPicked(std::optional<lsm::Compaction> picked,
                                    CurrentState::Tables tables);
   absl::StatusOr<bool> StepJob();
+  absl::StatusOr<bool> StepStaging();
   absl::Status Install();
   lsm::VersionEdit MakeEdit() const;
   // Removes the new files.
@@ -55,7 +61,10 @@ class CompactionTask {
   uint64_t ScatteredReads(const table::TableSummary& summary) const;
 
   const JobContext context_;
+  ValueStaging* const staging_;
   bool has_begun_ = false;
+  bool is_staging_ = false;
+  size_t staging_steps_ = 0;
   lsm::Compaction compaction_;
   std::unique_ptr<lsm::CompactionJob> job_;  // Null for a move or a drop.
   std::unique_ptr<ValueSorter> sorter_;      // Null if all values stay where they are.

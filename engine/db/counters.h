@@ -21,6 +21,7 @@ enum class Counter : size_t {
   kTableBytes,
   kCollectedBytes,
   kSortedBytes,
+  kStagedBytes,
   kFlushes,
   kCompactions,
   kCollections,

@@ -57,6 +57,9 @@ class DiskSpace {
   // Call this before the edit with values that were copied into key order.
   void NoteSorted(uint64_t bytes) { sorting_.NoteSorted(bytes); }
 
+  // Call this when the files of staged values grow or shrink.
+  void NoteStaged(int64_t bytes) { staged_bytes_ += bytes; }
+
   // How many dead bytes sorting may leave on disk for a while. Writers aren't delayed because of
   // them.
   uint64_t SortingBytes() const { return sorting_.allowed_bytes(); }
@@ -88,6 +91,7 @@ class DiskSpace {
 
   std::atomic<uint64_t> live_bytes_{0};
   SortingSpace sorting_;
+  std::atomic<int64_t> staged_bytes_{0};
   Mutex mutex_;  // Held to enter or leave the full state.
   std::atomic<bool> is_full_{false};
   RetryPause retry_;

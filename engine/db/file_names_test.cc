@@ -30,6 +30,7 @@ TEST_CASE("the names that the engine gives are known to it", "[files]") {
   RequireIs("000003.spare", FileKind::kSpare, 3);
   RequireIs(lsm::kCurrentFileName, FileKind::kCurrent, 0);
   RequireIs("CURRENT.tmp", FileKind::kTemporary, 0);
+  RequireIs(TemporaryFileName(9), FileKind::kTemporary, 9);
   RequireIs(kLockFileName, FileKind::kLock, 0);
   RequireIs(kReserveFileName, FileKind::kReserve, 0);
   REQUIRE(log::SegmentFileName(12) == "000012.log");

@@ -19,6 +19,7 @@ void RecordsAhead::StartBatches() {
       const StoredValue stored = StoredValue::Of(entry);
       const log::ValueLogReader& reader = *readers_.at(stored.handle.segment);
       Value& value = batch.values.emplace_back(Value{stored.handle, {}});
+      if (staging_ != nullptr && staging_->Has(stored.handle)) continue;
       bytes += stored.handle.record_bytes;
       if (!FitsDirectRead(stored)) {
         StartReadStored(reader, stored);

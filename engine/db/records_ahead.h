@@ -4,6 +4,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include "engine/db/value_staging.h"
 #include "engine/log/value_log_reader.h"
 #include "engine/table/table.h"
 #include "engine/vfs/direct_reads.h"
@@ -22,13 +23,15 @@ using ReadersBySegment = std::map<uint32_t, std::shared_ptr<const log::ValueLogR
 
 class RecordsAhead {
  public:
-  // Both must outlive this object. `readers` must have all segments that `table` refers to.
-  RecordsAhead(const table::Table& table, const ReadersBySegment& readers)
-      : readers_(readers), ahead_(table.NewIterator(/*fill_cache=*/false)) {}
+  // All must outlive this object. `readers` must have all segments that `table` refers to.
+  // `staging` may be null.
+  RecordsAhead(const table::Table& table, const ReadersBySegment& readers,
+               const ValueStaging* staging)
+      : readers_(readers), staging_(staging), ahead_(table.NewIterator(/*fill_cache=*/false)) {}
 
   // Sets `record` to the unchecked record of `entry`. Returns false if the caller must read it: it
-  // is in memory or large, or the read has failed. Call it in the order of the table. Entries may
-  // be left out.
+  // is in memory, staged or large, or the read has failed. Call it in the order of the table.
+  // Entries may be left out.
   bool Take(const table::Entry& entry, std::string* record);
 
  private:
@@ -51,6 +54,7 @@ class RecordsAhead {
   void StartBatches();
 
   const ReadersBySegment& readers_;
+  const ValueStaging* const staging_;
   const std::unique_ptr<table::TableIterator> ahead_;  // At the first entry after the batches.
   std::deque<Batch> batches_;
 };

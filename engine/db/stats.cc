@@ -41,6 +41,7 @@ Stats DBImpl::GetStats() {
   stats.table_bytes_written = counters_.Sum(Counter::kTableBytes);
   stats.collected_bytes_written = counters_.Sum(Counter::kCollectedBytes);
   stats.sorted_bytes_written = counters_.Sum(Counter::kSortedBytes);
+  stats.staged_bytes_written = counters_.Sum(Counter::kStagedBytes);
   stats.flushes = counters_.Sum(Counter::kFlushes);
   stats.compactions = counters_.Sum(Counter::kCompactions);
   stats.collections = counters_.Sum(Counter::kCollections);

@@ -17,8 +17,10 @@ constexpr uint32_t kReadAheadBytesMax = 64 << 10;
 }  // namespace
 
 ValueSorter::ValueSorter(const JobContext& context, uint16_t column_family,
-                         const lsm::Version& version, const lsm::TableFile& table)
+                         const lsm::Version& version, const lsm::TableFile& table,
+                         ValueStaging* staging)
     : column_family_(column_family),
+      staging_(staging),
       table_(table.table),
       ahead_(table_->NewIterator(/*fill_cache=*/false)),
       files_(context) {
@@ -27,7 +29,7 @@ ValueSorter::ValueSorter(const JobContext& context, uint16_t column_family,
   for (const table::SegmentReference& reference : table.summary.segments) {
     readers_[reference.segment] = version.segments().at(reference.segment).reader;
   }
-  if (context.bypass.is_on() && !context.has_groups) direct_.emplace(*table_, readers_);
+  if (context.bypass.is_on() && !context.has_groups) direct_.emplace(*table_, readers_, staging);
 }
 
 void ValueSorter::StartReadsAfter(std::string_view key) {
@@ -66,15 +68,27 @@ void ValueSorter::StartReadsAfter(std::string_view key) {
   }
 }
 
-absl::Status ValueSorter::Move(table::Entry& entry) {
+absl::StatusOr<std::string_view> ValueSorter::Read(const table::Entry& entry) {
   if (!direct_) StartReadsAfter(entry.key);
   const log::ValueLogReader& reader = *readers_.at(entry.handle.segment);
+  const StoredValue stored = StoredValue::Of(entry);
   // This checks the record or the part, so that damage isn't copied.
   const log::ReadChecks checks{.verify = true,
                                .copy = read_ahead_.is_active(),
                                .is_in_scratch = direct_ && direct_->Take(entry, &scratch_)};
-  ASSIGN_OR_RETURN(const std::string_view bytes,
-                   ReadStored(reader, StoredValue::Of(entry), checks, &scratch_));
+  if (!checks.is_in_scratch && staging_ != nullptr) {
+    scratch_ = staging_->Take(entry.handle);
+    if (!scratch_.empty()) {
+      auto staged = ReadStored(reader, stored, {.verify = true, .is_in_scratch = true}, &scratch_);
+      if (staged.ok()) return staged;
+    }
+  }
+  return ReadStored(reader, stored, checks, &scratch_);
+}
+
+absl::Status ValueSorter::Move(table::Entry& entry) {
+  ASSIGN_OR_RETURN(const std::string_view bytes, Read(entry));
+  if (staging_ != nullptr) staging_->NoteSorted(entry.handle);
   OwnValueFiles::Value value{.column_family = column_family_, .bytes = bytes};
   if (entry.kind == table::EntryKind::kPart) {
     // Readers look for parts in records of groups, and don't look at the record's key.

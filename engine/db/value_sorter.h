@@ -28,8 +28,9 @@ namespace nokv {
 class ValueSorter {
  public:
   // `table` belongs to `column_family` of `version`. Keeps the files open that have its values.
+  // `staging` may be null.
   ValueSorter(const JobContext& context, uint16_t column_family, const lsm::Version& version,
-              const lsm::TableFile& table);
+              const lsm::TableFile& table, ValueStaging* staging);
 
   // Copies the value of `entry`, and makes the entry refer to the copy. Call it in key order.
   absl::Status Move(table::Entry& entry);
@@ -49,9 +50,13 @@ class ValueSorter {
   // before the first is needed: from the disk, or from memory to the processor's cache.
   void StartReadsAfter(std::string_view key);
 
+  // Returns the checked value, in place or in `scratch_`.
+  absl::StatusOr<std::string_view> Read(const table::Entry& entry);
+
   void NoteMove(const table::Entry& entry, const table::ValueHandle& to);
 
   const uint16_t column_family_;
+  ValueStaging* const staging_;
   const std::shared_ptr<const table::Table> table_;
   const std::unique_ptr<table::TableIterator> ahead_;  // At the next value whose read is started.
   size_t started_ = 0;                                 // Reads started for values after this one.

@@ -34,6 +34,16 @@ bool IsWorthSorting(const TableFile& table, uint32_t scans) {
          HasUnsortedValues(table.summary);
 }
 
+bool IsNearlyWorthSorting(const TableFile& table, uint32_t scans) {
+  const uint64_t reads = table.scattered_reads.load(std::memory_order_relaxed);
+  return scans != kNeverSorted && reads >= scans * table.summary.entries / 4 * 3 &&
+         HasUnsortedValues(table.summary);
+}
+
+void MakeWorthSorting(const TableFile& table, uint32_t scans) {
+  table.scattered_reads.fetch_add(scans * table.summary.entries / 2, std::memory_order_relaxed);
+}
+
 bool HasTableToSort(const Family& family, uint32_t scans) {
   const TableList& bottom = family.levels[kBottomLevel];
   return std::any_of(bottom.begin(), bottom.end(),

@@ -24,6 +24,12 @@ inline constexpr uint32_t kNeverSorted = UINT32_MAX;
 // scattered place, on average. 0: sort without scans. kNeverSorted: don't sort.
 bool IsWorthSorting(const TableFile& table, uint32_t scans);
 
+// Whether `table` has three quarters of the scans that IsWorthSorting() needs.
+bool IsNearlyWorthSorting(const TableFile& table, uint32_t scans);
+
+// Raises the count of the table's scans, so that it stays worth sorting if some entries are added.
+void MakeWorthSorting(const TableFile& table, uint32_t scans);
+
 // Whether the bottom level of the family, or of any family, has a table that is worth sorting.
 bool HasTableToSort(const Family& family, uint32_t scans);
 bool HasTableToSort(const Version& version, uint32_t scans);
