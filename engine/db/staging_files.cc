@@ -13,8 +13,8 @@ namespace {
 // While values are sorted, an eighth of them exists three times. More files need more descriptors.
 constexpr size_t kFilesMax = 8;
 
-constexpr size_t kBytesPerWrite = 1 << 20;
-constexpr size_t kBytesReadTogether = 2 << 20;
+constexpr size_t kBytesPerWrite = 512 << 10;
+constexpr size_t kBytesReadTogether = 1 << 20;
 
 // Each record follows its handle. Only this process reads the files, so they have no format.
 constexpr size_t kHandleBytes = sizeof(table::ValueHandle);
@@ -60,6 +60,7 @@ absl::Status StagingFiles::Add(uint32_t bucket, const table::ValueHandle& handle
 absl::Status StagingFiles::WriteRun() {
   std::ranges::stable_sort(run_, {}, &Buffered::bucket);
   std::string bytes;
+  bytes.reserve(kBytesPerWrite + kHandleBytes + vfs::kDirectReadBytesMax);
   for (size_t i = 0; i < run_.size(); ++i) {
     const auto [bucket, offset, size] = run_[i];
     File& file = files_[FileOf(bucket)];

@@ -83,13 +83,12 @@ bool StagingPlan::Add(const table::ValueHandle& handle) {
     ++bucket_;
     bytes_in_bucket_ = 0;
   }
-  std::vector<Place>& places = places_[handle.segment];
+  Places& places = places_[handle.segment];
   if (handle.ordinal >= places.size()) {
-    const size_t size = size_t{handle.ordinal} + 1 + handle.ordinal / 16;
+    const size_t size = size_t{handle.ordinal} + 1;
     const uint64_t more_bytes = (size - places.size()) * sizeof(Place);
     if (memory_bytes_ + more_bytes > limits_.plan_bytes_max) return true;
     memory_bytes_ += more_bytes;
-    places.reserve(size);  // Without it, resize() may take twice as much.
     places.resize(size);
   }
   places[handle.ordinal] = {.bucket = static_cast<uint16_t>(bucket_),

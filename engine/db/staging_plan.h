@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <unordered_map>
 #include <vector>
@@ -34,6 +35,9 @@ class StagingPlan {
     uint16_t record_bytes = 0;  // 0 if the value is not staged.
   };
 
+  // By ordinal. A growing vector would leave its old copies to the allocator, which keeps them.
+  using Places = std::deque<Place>;
+
   StagingPlan(const lsm::TableList& tables, const StagingLimits& limits);
 
   // Reads some entries of the tables. Returns true when the plan is complete.
@@ -44,8 +48,7 @@ class StagingPlan {
   // Of the complete plan, ascending.
   const std::vector<uint32_t>& segments() const { return segments_; }
 
-  // By ordinal.
-  const std::vector<Place>& PlacesOf(uint32_t segment) const { return places_.at(segment); }
+  const Places& PlacesOf(uint32_t segment) const { return places_.at(segment); }
 
   uint64_t memory_bytes() const { return memory_bytes_; }
 
@@ -58,7 +61,7 @@ class StagingPlan {
 
   const StagingLimits limits_;
   std::unique_ptr<table::TableIterator> entries_;
-  std::unordered_map<uint32_t, std::vector<Place>> places_;  // By segment.
+  std::unordered_map<uint32_t, Places> places_;  // By segment.
   std::vector<uint32_t> segments_;
   uint64_t memory_bytes_ = 0;
   uint32_t bucket_ = 0;

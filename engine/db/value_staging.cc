@@ -9,6 +9,11 @@
 #include <vector>
 
 namespace nokv {
+namespace {
+
+constexpr uint64_t kBytesCopiedTogether = 960 << 10;  // They fit into one queue of direct reads.
+
+}  // namespace
 
 bool ValueStaging::ComesBefore(const std::optional<lsm::Compaction>& due,
                                const lsm::Version& version) {
@@ -51,35 +56,43 @@ void ValueStaging::Begin(uint16_t column_family, const lsm::Version& version) {
 }
 
 bool ValueStaging::Step() {
-  if (!(files_ ? StepCopies() : StepPlan()).ok()) End();
+  if (!MayGoOn(*context_.state.version()) || !(files_ ? StepCopies() : StepPlan()).ok()) End();
   return plan_ && !is_ready_;
 }
 
 absl::Status ValueStaging::StepPlan() {
   ASSIGN_OR_RETURN(const bool is_complete, plan_->Step());
-  Charge(plan_->memory_bytes() + kBytesPerStep +
+  Charge(plan_->memory_bytes() + 2 * kBytesCopiedTogether +
          StagingFiles::MemoryBytesFor(plan_->buckets(), limits_.bucket_bytes));
   if (is_complete) files_.emplace(context_, plan_->buckets(), limits_.bucket_bytes);
   return absl::OkStatus();
 }
 
+absl::Status ValueStaging::StepCopies() {
+  for (uint64_t bytes = 0; bytes + kBytesCopiedTogether <= kBytesPerStep;
+       bytes += kBytesCopiedTogether) {
+    if (done_segments_ == plan_->segments().size()) {
+      RETURN_IF_ERROR(files_->FinishWriting());
+      is_ready_ = true;
+      break;
+    }
+    RETURN_IF_ERROR(CopyNext());
+  }
+  return absl::OkStatus();
+}
+
 // Copies the next records of one segment. Garbage collection may have moved them since the last
 // step, or freed those that have died.
-absl::Status ValueStaging::StepCopies() {
-  if (done_segments_ == plan_->segments().size()) {
-    RETURN_IF_ERROR(files_->FinishWriting());
-    is_ready_ = true;
-    return absl::OkStatus();
-  }
+absl::Status ValueStaging::CopyNext() {
   const uint32_t segment = plan_->segments()[done_segments_];
-  const std::vector<StagingPlan::Place>& places = plan_->PlacesOf(segment);
+  const StagingPlan::Places& places = plan_->PlacesOf(segment);
   const auto version = context_.state.version();
   const auto space = version->segments().find(segment);
   const bool is_live = space != version->segments().end() && space->second.reader != nullptr;
   std::deque<std::pair<table::ValueHandle, std::string>> records;
   std::vector<vfs::DirectRead> reads;
   uint32_t ordinal = next_ordinal_;
-  for (uint64_t bytes = 0; ordinal < places.size() && bytes < kBytesPerStep; ++ordinal) {
+  for (uint64_t bytes = 0; ordinal < places.size() && bytes < kBytesCopiedTogether; ++ordinal) {
     const table::ValueHandle handle{segment, ordinal, places[ordinal].record_bytes};
     if (!is_live || handle.record_bytes == 0) continue;
     if (space->second.reader->OffsetOf(ordinal) == 0) continue;

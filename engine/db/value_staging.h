@@ -62,6 +62,7 @@ class ValueStaging {
   void Begin(uint16_t column_family, const lsm::Version& version);
   absl::Status StepPlan();
   absl::Status StepCopies();
+  absl::Status CopyNext();
   // Takes this much of the memory budget from the block cache.
   void Charge(uint64_t bytes);
 

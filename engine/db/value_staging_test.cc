@@ -155,10 +155,10 @@ TEST_CASE("staging ends early if its space is needed", "[order][disk]") {
   SECTION("by CompactRange") { REQUIRE_OK(bench.db->CompactRange(kDefaultColumnFamily, "", "")); }
   SECTION("by others") {
     bench.files.SetCapacityBytes(bench.files.UsedBytes() + kDataBytes * 2 / 5);
+    REQUIRE(bench.executor.RunOne());
   }
-  const Stats stats = bench.SortAndCheck();
-  REQUIRE(stats.staged_bytes_written < kDataBytes * 3 / 4);
-  REQUIRE_FALSE(stats.disk_full);
+  REQUIRE(bench.StagedFiles().empty());
+  REQUIRE_FALSE(bench.SortAndCheck().disk_full);
 }
 
 TEST_CASE("rows may change and move while they are staged", "[order][disk]") {
