@@ -137,6 +137,9 @@ class Pairs {
     const bool is_near = client % 2 == 0;
     const std::string keys[] = {fmt::format("a pair {}", client),
                                 fmt::format("{} pair {}", is_near ? 'b' : 'z', client)};
+    Transaction reset = connection_.Begin();  // An earlier run may have used the keys.
+    for (const std::string& key : keys) wrong_ += !reset.Put(key, "0").ok();
+    if (const auto commit = reset.Commit(); !commit.ok()) Stop("reset", commit.status());
     uint64_t done = 0;
     while (!is_over_.load()) {
       Transaction transaction = connection_.Begin();

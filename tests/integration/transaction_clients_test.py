@@ -56,6 +56,11 @@ class TransactionClients(unittest.TestCase):
         self.assertEqual(counted["keys"], keys)
 
     def test_lost_replies_of_killed_leaders_are_found_out_and_nothing_is_applied_twice(self):
+        # A reply is lost only if a leader dies at the right moment.
+        self.assertTrue(any(self.count_lost_replies() > 0 for _ in range(3)))
+
+    def count_lost_replies(self):
+        """Kills leaders under load, and checks that the clients learn every outcome."""
         kills = 3
         with subprocess.Popen([CLIENTS, self.cluster.topology["pd"]["addr"], "pairs", "64",
                                str(5 * kills)], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -72,7 +77,7 @@ class TransactionClients(unittest.TestCase):
         print(f"{kills} leaders killed under load: {told}", end="")
         result = json.loads(told)
         self.assertEqual((result["wrong"], result["unknown"]), (0, 0))
-        self.assertGreater(result["lost_replies"], 0)
+        return result["lost_replies"]
 
 
 if __name__ == "__main__":
