@@ -17,7 +17,7 @@ std::optional<uint64_t> ParseNumber(std::string_view digits) {
 
 }  // namespace
 
-std::string TemporaryFileName(uint64_t number) { return fmt::format("{:06}.tmp", number); }
+std::string StagedFileName(uint64_t number) { return fmt::format("{:06}.staged", number); }
 
 std::optional<FileName> ParseFileName(std::string_view name) {
   if (name == "CURRENT") return FileName{FileKind::kCurrent};
@@ -40,7 +40,7 @@ std::optional<FileName> ParseFileName(std::string_view name) {
   if (extension == ".sst") return FileName{FileKind::kTable, *number};
   if (extension == ".val") return FileName{FileKind::kValueFile, *number};
   if (extension == ".spare") return FileName{FileKind::kSpare, *number};
-  if (extension == ".tmp") return FileName{FileKind::kTemporary, *number};
+  if (extension == ".staged") return FileName{FileKind::kTemporary, *number};
   return std::nullopt;
 }
 

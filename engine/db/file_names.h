@@ -19,7 +19,7 @@ enum class FileKind {
   kValueFile,  // 000007.val
   kSpare,      // 000003.spare: a prepared segment
   kReserve,    // RESERVE: disk space set aside
-  kTemporary,  // CURRENT.tmp: the next CURRENT; 000009.tmp: staged values
+  kTemporary,  // CURRENT.tmp: the next CURRENT; 000009.staged: values to sort
 };
 
 struct FileName {
@@ -30,7 +30,7 @@ struct FileName {
 inline constexpr char kLockFileName[] = "LOCK";
 inline constexpr char kReserveFileName[] = "RESERVE";
 
-std::string TemporaryFileName(uint64_t number);
+std::string StagedFileName(uint64_t number);
 
 // Returns nullopt if the name is not that of a database file.
 std::optional<FileName> ParseFileName(std::string_view name);

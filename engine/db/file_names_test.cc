@@ -30,7 +30,7 @@ TEST_CASE("the names that the engine gives are known to it", "[files]") {
   RequireIs("000003.spare", FileKind::kSpare, 3);
   RequireIs(lsm::kCurrentFileName, FileKind::kCurrent, 0);
   RequireIs("CURRENT.tmp", FileKind::kTemporary, 0);
-  RequireIs(TemporaryFileName(9), FileKind::kTemporary, 9);
+  RequireIs(StagedFileName(9), FileKind::kTemporary, 9);
   RequireIs(kLockFileName, FileKind::kLock, 0);
   RequireIs(kReserveFileName, FileKind::kReserve, 0);
   REQUIRE(log::SegmentFileName(12) == "000012.log");
@@ -64,6 +64,7 @@ TEST_CASE("other names are nobody's", "[files]") {
                            "current",
                            "CURRENT.bak",
                            "LOCK.tmp",
+                           "1700000000.tmp",
                            "lost+found",
                            "README.md"}) {
     INFO('"' << name << '"');

@@ -28,7 +28,7 @@ uint64_t IdOf(const table::ValueHandle& handle) {
 StagingFiles::StagingFiles(const JobContext& context, uint32_t buckets, uint64_t run_bytes)
     : context_(context), run_bytes_(run_bytes), pieces_(buckets) {
   while (files_.size() < std::min<size_t>(buckets, kFilesMax)) {
-    const std::string name = TemporaryFileName(context.live_files.NextNumber());
+    const std::string name = StagedFileName(context.live_files.NextNumber());
     files_.push_back({.path = vfs::JoinPath(context.options.directory, name)});
   }
   buffer_.reserve(run_bytes + run_bytes / 16);  // A bucket also has the handles.

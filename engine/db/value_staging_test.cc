@@ -18,9 +18,7 @@ constexpr uint64_t kDataBytes = kKeys * kValueBytes;
 
 std::string Key(int i) { return fmt::format("key{:05}", i); }
 
-bool IsStaged(std::string_view path) {
-  return path.ends_with(".tmp") && !path.ends_with("CURRENT.tmp");
-}
+bool IsStaged(std::string_view path) { return path.ends_with(".staged"); }
 
 struct Bench : TestDatabase {
   vfs::FaultFileSystem faults;
