@@ -193,6 +193,7 @@ void BackgroundWork::StepCompaction() {
   merge_.reset();
   if (done.ok() && !*done) merge_ = compaction_->output();
   sorting_pace_.NoteStep(done.ok() && !*done && compaction_->is_sorting());
+  // After staging, the request stays open: the sorting is still to be done.
   if (!done.ok() || !compaction_->is_staging()) compactions_.Answer(made, done);
   Continue(compaction_, done, Priority::kLow, &BackgroundWork::StepCompaction);
 }

@@ -61,7 +61,7 @@ void DiskSpace::UpdateSorting(const lsm::Version& version) {
         static_cast<uint64_t>(budget_.dead_share_sorting * static_cast<double>(live));
     const absl::StatusOr<uint64_t> free = files_.FreeBytes(options_.directory);
     // The dead bytes are old copies, or will be free before these need the space.
-    // Staged values give way to the sorted ones.
+    // Staged files count as free space, because they are removed while the sorted files grow.
     const uint64_t staged = static_cast<uint64_t>(staged_bytes_.load());
     const bool has_room = free.ok() && *free + sizes.dead_bytes + staged >= 2 * live;
     if (has_room) sizes.waiting_bytes = lsm::BytesToSort(version, ScansBeforeSorting(version));

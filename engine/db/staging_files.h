@@ -31,7 +31,7 @@ class StagingFiles {
   StagingFiles(const StagingFiles&) = delete;
   StagingFiles& operator=(const StagingFiles&) = delete;
 
-  // An estimate, if a bucket is as large as a run.
+  // Estimates the memory of an object whose buckets are as large as its runs.
   static uint64_t MemoryBytesFor(uint32_t buckets, uint64_t run_bytes);
 
   absl::Status Add(uint32_t bucket, const table::ValueHandle& handle, std::string_view record);
@@ -76,7 +76,7 @@ class StagingFiles {
   const JobContext& context_;
   const uint64_t run_bytes_;
   std::vector<File> files_;
-  size_t removed_ = 0;                      // So many of the first files are gone.
+  size_t removed_ = 0;                      // The number of files that were removed.
   std::vector<std::vector<Piece>> pieces_;  // By bucket.
   std::string buffer_;                      // The next run, and later the loaded bucket.
   std::vector<Buffered> run_;

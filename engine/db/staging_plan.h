@@ -23,7 +23,7 @@ struct StagingLimits {
   static StagingLimits For(uint64_t memory_bytes);
 };
 
-// Returns the bottom tables that are worth sorting or nearly so, as far as the buckets last.
+// Returns the bottom tables that are worth sorting or nearly so, until they fill all buckets.
 // Returns none if reading each of their values by itself costs less than staging them.
 lsm::TableList TablesToStage(const lsm::Version& version, const lsm::Family& family, uint32_t scans,
                              const StagingLimits& limits);
@@ -35,7 +35,7 @@ class StagingPlan {
     uint16_t record_bytes = 0;  // 0 if the value is not staged.
   };
 
-  // By ordinal. A growing vector would leave its old copies to the allocator, which keeps them.
+  // Indexed by ordinal. Not a vector: the allocator would keep its old buffers for seconds.
   using Places = std::deque<Place>;
 
   StagingPlan(const lsm::TableList& tables, const StagingLimits& limits);
@@ -45,7 +45,7 @@ class StagingPlan {
 
   uint32_t buckets() const { return bucket_ + 1; }
 
-  // Of the complete plan, ascending.
+  // The segments that have values to stage, in ascending order. Empty until the plan is complete.
   const std::vector<uint32_t>& segments() const { return segments_; }
 
   const Places& PlacesOf(uint32_t segment) const { return places_.at(segment); }

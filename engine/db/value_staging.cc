@@ -105,9 +105,9 @@ absl::Status ValueStaging::CopyNext() {
   next_ordinal_ = is_done ? 0 : ordinal;
   vfs::DirectReads(std::move(reads)).Finish();
   for (const auto& [handle, record] : records) {
+    if (record.empty()) continue;  // The sorter reads it again, and reports the error.
     owed_bytes_ += record.size() / 2;
-    if (!record.empty())
-      RETURN_IF_ERROR(files_->Add(places[handle.ordinal].bucket, handle, record));
+    RETURN_IF_ERROR(files_->Add(places[handle.ordinal].bucket, handle, record));
   }
   return absl::OkStatus();
 }

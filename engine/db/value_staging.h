@@ -25,7 +25,7 @@ namespace nokv {
 
 class ValueStaging {
  public:
-  // For staging, and for sorting staged values. Scans that give way get their turn after each step.
+  // One step stages this many bytes, or sorts this many staged bytes.
   static constexpr uint64_t kBytesPerStep = 4 << 20;
 
   explicit ValueStaging(const JobContext& context)
@@ -77,7 +77,7 @@ class ValueStaging {
   uint32_t next_ordinal_ = 0;  // In the next segment.
   uint64_t charged_bytes_ = 0;
   // Staging may end before its copies are used. To limit the bytes that are written in vain, it
-  // begins again only after so many more were sorted.
+  // begins again only after this many more bytes were sorted.
   uint64_t owed_bytes_ = 0;
 };
 

@@ -37,7 +37,7 @@ void Waiters::Remove(uint64_t client, bool may_leave_elements) {
   EndTurn(client);
 }
 
-// The elements that woke the held clients are first for sleepers that came before them.
+// Releases the held clients. Sleepers that arrived before them are woken too, and run first.
 void Waiters::EndTurn(uint64_t client) {
   for (const auto& [key, released, was_changed] : turns_.End(client)) {
     if (was_changed && released.empty()) WakeFirst(key, 1);

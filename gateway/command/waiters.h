@@ -126,8 +126,8 @@ class Waiters {
     uint64_t deadline_ms = 0;
     std::vector<WaitedKey> keys = {};
     bool is_asleep = false;
-    bool may_be_held =
-        true;  // Only once after a sleep, because one of its keys may always be busy.
+    // A client is held only once after each sleep, because one of its keys may always be busy.
+    bool may_be_held = true;
     WaitEnd end = WaitEnd::kNone;
   };
 
