@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstring>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -29,13 +30,23 @@ class KeyBuffer {
   void ReplaceAfter(size_t kept, std::string_view rest) {
     size_ = kept + rest.size();
     if (size_ > capacity_) Grow(kept);
-    std::copy(rest.begin(), rest.end(), data_ + kept);
+    char* const to = data_ + kept;
+    if (rest.size() >= 16 && rest.size() <= 32) return CopyEnds<16>(rest, to);
+    if (rest.size() >= 8 && rest.size() < 16) return CopyEnds<8>(rest, to);
+    std::copy(rest.begin(), rest.end(), to);
   }
 
  private:
   static constexpr size_t kInlineBytes = 64;
 
-  void Grow(size_t kept) {
+  // Copies without a call. The size of `from` must be between `bytes` and `2 * bytes`.
+  template <size_t bytes>
+  static void CopyEnds(std::string_view from, char* to) {
+    std::memcpy(to, from.data(), bytes);
+    std::memcpy(to + from.size() - bytes, from.data() + from.size() - bytes, bytes);
+  }
+
+  [[gnu::noinline]] void Grow(size_t kept) {
     capacity_ = std::max(size_, 2 * capacity_);
     auto grown = std::make_unique_for_overwrite<char[]>(capacity_);
     std::copy_n(data_, kept, grown.get());

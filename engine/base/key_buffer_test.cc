@@ -15,7 +15,8 @@ TEST_CASE("a key buffer keeps the start of its key, also while it grows", "[base
   std::string model;
   for (size_t step = 0; step < 2000; ++step) {
     const size_t kept = random.Uniform(model.size() + 1);
-    const std::string rest(random.Uniform(step + 1), static_cast<char>(step));
+    std::string rest(random.Uniform(step % 2 == 0 ? step + 1 : 40), '\0');
+    for (char& byte : rest) byte = static_cast<char>(random.Next());
     buffer.ReplaceAfter(kept, rest);
     model = model.substr(0, kept) + rest;
     REQUIRE(buffer.view() == model);

@@ -1,71 +1,25 @@
 #include "engine/base/machine_memory.h"
 
+#include "engine/base/control_groups.h"
+
 #include <algorithm>
-#include <charconv>
-#include <cstdio>
-#include <sstream>
 #include <unistd.h>
 
 namespace nokv {
-namespace {
-
-// Reads a file in /proc or /sys. Returns an empty string if it doesn't exist.
-std::string TextOf(const std::string& path) {
-  constexpr size_t kBytesMax = 64 << 10;
-  std::FILE* const file = std::fopen(path.c_str(), "re");
-  if (file == nullptr) return {};
-  std::string text(kBytesMax, '\0');
-  text.resize(std::fread(text.data(), 1, text.size(), file));
-  std::fclose(file);
-  return text;
-}
-
-// Returns the limit in a file. If the file contains "max" or doesn't exist, there is no limit, and
-// the result is UINT64_MAX.
-uint64_t LimitIn(const std::string& path) {
-  const std::string text = TextOf(path);
-  uint64_t bytes = UINT64_MAX;
-  std::from_chars(text.data(), text.data() + text.size(), bytes);
-  return bytes;
-}
-
-// Returns the smallest limit of a control group and its parents, because all of them apply. In a
-// container, `path` may be a path of the host that doesn't exist here. Then only the limit in
-// `mount` applies, because it is that of the container's own group.
-uint64_t LimitOfPath(const std::string& mount, std::string path, const std::string& name) {
-  uint64_t limit = LimitIn(mount + "/" + name);
-  while (path.size() > 1) {
-    limit = std::min(limit, LimitIn(mount + path + "/" + name));
-    path.resize(path.rfind('/'));
-  }
-  return limit;
-}
-
-}  // namespace
 
 uint64_t MemoryWithinGroups(std::string_view groups, const std::string& root,
                             uint64_t machine_bytes) {
-  uint64_t limit = machine_bytes;
-  std::istringstream lines{std::string(groups)};
-  for (std::string line; std::getline(lines, line);) {  // Format of a line: NUMBER:CONTROLLERS:PATH
-    const size_t first = line.find(':');
-    const size_t second = line.find(':', first + 1);
-    if (first == std::string::npos || second == std::string::npos) continue;
-    const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
-    const std::string path = line.substr(second + 1);
-    if (controllers == ",,") {
-      limit = std::min(limit, LimitOfPath(root, path, "memory.max"));
-    } else if (controllers.find(",memory,") != std::string::npos) {
-      limit = std::min(limit, LimitOfPath(root + "/memory", path, "memory.limit_in_bytes"));
-    }
-  }
-  return limit;
+  const ControlGroups limits{.memberships = std::string(groups), .root = root};
+  return std::min(machine_bytes, limits.Limit({.version1_controller = "memory",
+                                               .version1_name = "memory.limit_in_bytes",
+                                               .version2_name = "memory.max"}));
 }
 
 uint64_t MemoryLimitBytes() {
   const uint64_t machine_bytes =
       static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-  return MemoryWithinGroups(TextOf("/proc/self/cgroup"), "/sys/fs/cgroup", machine_bytes);
+  const ControlGroups groups = ControlGroups::OfThisProcess();
+  return MemoryWithinGroups(groups.memberships, groups.root, machine_bytes);
 }
 
 }  // namespace nokv

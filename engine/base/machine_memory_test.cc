@@ -1,5 +1,7 @@
 #include "engine/base/machine_memory.h"
 
+#include "engine/base/processors.h"
+
 #include <catch2/catch.hpp>
 
 #include <filesystem>
@@ -29,6 +31,8 @@ class Groups {
 
   uint64_t Limit(std::string_view groups) { return MemoryWithinGroups(groups, root_, kMachine); }
 
+  bool HasQuota(const std::string& groups) { return HasProcessorQuota({groups, root_}); }
+
  private:
   std::string root_;
 };
@@ -56,6 +60,17 @@ TEST_CASE("a container's limit of memory counts, however it is told", "[memory]"
     CHECK(groups.Limit("4:memory:/\n") == kMachine);
   }
   CHECK(MemoryLimitBytes() > 0);
+}
+
+TEST_CASE("a container's limit of processor time is noticed", "[processors]") {
+  Groups groups;
+  groups.Write("free/cpu.max", "max 100000");
+  groups.Write("limited/cpu.max", "50000 100000");
+  groups.Write("cpu/free/cpu.cfs_quota_us", "-1");
+  groups.Write("cpu/limited/cpu.cfs_quota_us", "50000");
+  CHECK_FALSE(groups.HasQuota("3:cpuset:/limited\n2:cpu,cpuacct:/free\n0::/free\n"));
+  CHECK(groups.HasQuota("0::/limited/service\n"));
+  CHECK(groups.HasQuota("2:cpu,cpuacct:/limited\n"));
 }
 
 }  // namespace

@@ -29,6 +29,16 @@ inline void PrefetchBytes(const void* from, size_t size) {
   if (size > 0) PrefetchLine(bytes + size - 1);  // `from` may be in the middle of a line.
 }
 
+// Like PrefetchBytes(), but only into the second-level cache, which can wait for about three times
+// as many lines. Use it for a series of values, a few values before their use.
+inline void PrefetchBytesForLater(const void* from, size_t size) {
+  const auto* const bytes = static_cast<const char*>(from);
+  size = std::min(size, kPrefetchBytesMax);
+  for (size_t at = 0; at < size; at += kCacheLineBytes) __builtin_prefetch(bytes + at, 0, 2);
+  if (size > 0) __builtin_prefetch(bytes + size - 1, 0, 2);
+  asm volatile("");
+}
+
 // Prefetches only the first and the last of these lines. In a large mapping, most of the time of a
 // cache miss goes into translating the address. A processor can wait for about 20 lines at a time,
 // so PrefetchBytes() would let one such translation hold up all other misses. Call this first, and

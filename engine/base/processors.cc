@@ -14,4 +14,10 @@ uint32_t ProcessorCount() {
   return static_cast<uint32_t>(std::max(::sysconf(_SC_NPROCESSORS_ONLN), 1L));
 }
 
+bool HasProcessorQuota(const ControlGroups& groups) {
+  return groups.Limit({.version1_controller = "cpu",
+                       .version1_name = "cpu.cfs_quota_us",
+                       .version2_name = "cpu.max"}) != UINT64_MAX;
+}
+
 }  // namespace nokv
