@@ -117,7 +117,8 @@ absl::Status Writer::SyncSegments(const std::vector<std::shared_ptr<Segment>>& s
 // about 100 us. Without this wait, the writers would split into two groups whose syncs alternate.
 //
 // If the processors are busy, a yield takes a whole time slice instead of a microsecond. Waiting
-// then costs more than it saves, so the next kSyncsWithoutGathering syncs don't wait.
+// then costs more than it saves. If that happens often, the next kSyncsWithoutGathering syncs don't
+// wait.
 void Writer::Gather() {
   if (waiting_ >= expected_) return;
   if (syncs_without_gathering_ > 0) {
@@ -132,12 +133,53 @@ void Writer::Gather() {
     const uint64_t waited = options_.clock->MonotonicNanos() - start;
     sync_mutex_.Lock();
     if (waited > last_sync_nanos_) {
-      syncs_without_gathering_ = kSyncsWithoutGathering;
+      gather_debt_ = std::min(gather_debt_ + kSlowGatherDebt, kGatherDebtMax);
+      if (gather_debt_ == kGatherDebtMax) syncs_without_gathering_ = kSyncsWithoutGathering;
       return;
     }
     if (waiting_ > waiting) idle = 0;
     waiting = waiting_;
   }
+  gather_debt_ = std::max(gather_debt_ - 1, 0);
+}
+
+void Writer::SyncForAll() {
+  is_syncing_ = true;
+  // Background work only needs complete segments. Then the active one is not synced: the kernel
+  // would write its prepared pages, and the next records would make them dirty again.
+  if (OffsetOf(wanted_) > 0) Gather();
+  const bool needs_active = OffsetOf(wanted_) > 0;
+  // Read the position before the list. Then `unsynced_` contains every segment up to this
+  // position.
+  const Position covered = covered_ = needs_active ? appended() : wanted_;
+  wanted_ = 0;
+  covered_waiters_ = std::exchange(waiting_, 0);
+  std::vector<std::shared_ptr<Segment>> segments;
+  for (const std::shared_ptr<Segment>& segment : unsynced_) {
+    if (MakePosition(segment->number(), 0) < covered) segments.push_back(segment);
+  }
+  sync_mutex_.Unlock();
+
+  const uint64_t start = options_.clock->MonotonicNanos();
+  const absl::Status status = SyncSegments(segments);
+  const uint64_t end = options_.clock->MonotonicNanos();
+
+  sync_mutex_.Lock();
+  is_syncing_ = false;
+  if (needs_active) {
+    last_sync_nanos_ = end - start;
+    expected_ = waiting_ + covered_waiters_;
+  }
+  if (status.ok()) {
+    durable_.store(covered, std::memory_order_release);
+    std::erase_if(unsynced_, [&](const std::shared_ptr<Segment>& segment) {
+      return segment->number() < SegmentOf(covered);
+    });
+  } else {
+    sync_failure_ = vfs::SyncFailure("the log", status);
+  }
+  syncs_.fetch_add(1, std::memory_order_release);
+  sync_done_.SignalAll();
 }
 
 absl::Status Writer::SyncTo(Position position) {
@@ -151,46 +193,17 @@ absl::Status Writer::SyncTo(Position position) {
     }
   }
   while (durable() < position && sync_failure_.ok()) {
-    if (is_syncing_) {
-      sync_done_.Wait(sync_mutex_);
+    if (!is_syncing_) {
+      SyncForAll();
       continue;
     }
-    is_syncing_ = true;
-    // Background work only needs complete segments. Then the active one is not synced: the kernel
-    // would write its prepared pages, and the next records would make them dirty again.
-    if (OffsetOf(wanted_) > 0) Gather();
-    const bool needs_active = OffsetOf(wanted_) > 0;
-    // Read the position before the list. Then `unsynced_` contains every segment up to this
-    // position.
-    const Position covered = covered_ = needs_active ? appended() : wanted_;
-    wanted_ = 0;
-    covered_waiters_ = std::exchange(waiting_, 0);
-    std::vector<std::shared_ptr<Segment>> segments;
-    for (const std::shared_ptr<Segment>& segment : unsynced_) {
-      if (MakePosition(segment->number(), 0) < covered) segments.push_back(segment);
-    }
+    const uint64_t ended = syncs();
+    const auto writers = static_cast<uint32_t>(expected_);
     sync_mutex_.Unlock();
-
-    const uint64_t start = options_.clock->MonotonicNanos();
-    const absl::Status status = SyncSegments(segments);
-    const uint64_t end = options_.clock->MonotonicNanos();
-    syncs_.fetch_add(1, std::memory_order_relaxed);
-
+    poller_.Await(writers, [&] { return syncs() != ended; });
+    if (durable() >= position) return absl::OkStatus();
     sync_mutex_.Lock();
-    is_syncing_ = false;
-    if (needs_active) {
-      last_sync_nanos_ = end - start;
-      expected_ = waiting_ + covered_waiters_;
-    }
-    if (status.ok()) {
-      durable_.store(covered, std::memory_order_release);
-      std::erase_if(unsynced_, [&](const std::shared_ptr<Segment>& segment) {
-        return segment->number() < SegmentOf(covered);
-      });
-    } else {
-      sync_failure_ = vfs::SyncFailure("the log", status);
-    }
-    sync_done_.SignalAll();
+    while (syncs() == ended) sync_done_.Wait(sync_mutex_);
   }
   const absl::Status failure = sync_failure_;
   sync_mutex_.Unlock();

@@ -13,6 +13,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "engine/base/mutex.h"
+#include "engine/base/poller.h"
 #include "engine/base/status.h"
 #include "engine/log/segment.h"
 #include "engine/vfs/file_system.h"
@@ -53,11 +54,11 @@ class Writer {
   // room for it. After a failure nothing more may be appended.
   absl::Status Append(RecordDraft& draft, std::string_view key, std::string_view value);
 
-  // Call Hold() before the records of a batch, and WriteHeld() after them. With
-  // SegmentPages::kClean, small records are then written together, by few system calls. After a
+  // Call Hold() before the records of a batch, and WriteHeld() after them. Except with
+  // SegmentPages::kLarge, small records are then written together, by few system calls. After a
   // failure nothing more may be appended.
   void Hold() {
-    if (options_.pages == vfs::SegmentPages::kClean) active_->Hold();
+    if (options_.pages != vfs::SegmentPages::kLarge) active_->Hold();
   }
 
   absl::Status WriteHeld() { return active_->WriteHeld(); }
@@ -121,7 +122,10 @@ class Writer {
   // Gather() stops waiting after this many yields without a new writer.
   static constexpr int kGatherYields = 32;
   static constexpr int kTriesWithoutDescriptors = 1000;  // Ten seconds.
-  // After a Gather() that took longer than a sync, this many syncs don't wait.
+  // A Gather() that takes longer than a sync loses about as much as kSlowGatherDebt others gain.
+  // When the debt is at its maximum, the next kSyncsWithoutGathering syncs don't wait.
+  static constexpr int kSlowGatherDebt = 8;
+  static constexpr int kGatherDebtMax = 32;
   static constexpr int kSyncsWithoutGathering = 64;
 
   struct SyncRequest {
@@ -159,6 +163,8 @@ class Writer {
   // so that this sync covers them too. Stops if no more of them come, or after the duration of the
   // last sync.
   void Gather() ABSL_EXCLUSIVE_LOCKS_REQUIRED(sync_mutex_);
+  // Makes one sync for all waiting threads. Releases the lock meanwhile.
+  void SyncForAll() ABSL_EXCLUSIVE_LOCKS_REQUIRED(sync_mutex_);
   absl::Status SyncNames();
   absl::Status SyncSegments(const std::vector<std::shared_ptr<Segment>>& segments);
   // Makes one sync for all waiting requests.
@@ -170,9 +176,10 @@ class Writer {
   std::atomic<Position> appended_{0};
 
   std::atomic<Position> durable_{0};
-  std::atomic<uint64_t> syncs_{0};
+  std::atomic<uint64_t> syncs_{0};  // Those that have ended. Changes under `sync_mutex_`.
   Mutex sync_mutex_;
   CondVar sync_done_;
+  Poller poller_{*options_.clock, ProcessorsForPolling()};
   Position covered_ ABSL_GUARDED_BY(sync_mutex_) = 0;  // Covered by the running or last sync.
   int covered_waiters_ ABSL_GUARDED_BY(sync_mutex_) = 0;
   int waiting_ ABSL_GUARDED_BY(sync_mutex_) = 0;      // Writers that wait for the next sync.
@@ -181,6 +188,7 @@ class Writer {
   // were waiting when it ended.
   int expected_ ABSL_GUARDED_BY(sync_mutex_) = 0;
   uint64_t last_sync_nanos_ ABSL_GUARDED_BY(sync_mutex_) = 0;
+  int gather_debt_ ABSL_GUARDED_BY(sync_mutex_) = 0;
   int syncs_without_gathering_ ABSL_GUARDED_BY(sync_mutex_) = 0;
   bool is_syncing_ ABSL_GUARDED_BY(sync_mutex_) = false;
   std::vector<SyncRequest> requests_ ABSL_GUARDED_BY(sync_mutex_);

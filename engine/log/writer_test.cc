@@ -1,7 +1,9 @@
 #include "engine/log/writer.h"
 
+#include "engine/base/processors.h"
 #include "engine/log/test_log.h"
 #include "engine/vfs/fault_file_system.h"
+#include "engine/vfs/scratch_directory.h"
 
 #include <atomic>
 #include <thread>
@@ -285,6 +287,47 @@ TEST_CASE("syncs run beside appends and rolls", "[log][writer]") {
     REQUIRE(Value(Segment::Open(log.files, kTestDirectory, number, {.database_id = kTestDatabase}))
                 ->sealed());
   }
+}
+
+TEST_CASE("writers that poll return when their records are durable, or the sync has failed",
+          "[log][writer]") {
+  const vfs::ScratchDirectory scratch;
+  vfs::FaultFileSystem files(vfs::PosixFileSystem());
+  REQUIRE_OK(files.CreateDirectory(scratch.Path("log")));
+  Writer writer({.files = &files,
+                 .clock = &SystemClock(),
+                 .directory = scratch.Path("log"),
+                 .pages = vfs::SegmentPages::kWritten});
+  REQUIRE_OK(writer.OpenFirst(1, 16 << 20, {}));
+  files.FailNth(vfs::OperationKind::kSync, 100, Eio());
+  Mutex mutex;
+  std::atomic<int> wrong{0};
+  const auto append = [&] {
+    RecordDraft draft({.kind = RecordKind::kSet,
+                       .flags = 0,
+                       .column_family = 0,
+                       .expiry_ms = 0,
+                       .count = 0,
+                       .key = "key",
+                       .value = "value"});
+    MutexLock lock(mutex);
+    if (!writer.Append(draft, "key", "value").ok()) ++wrong;
+    writer.PublishAppended();
+    return writer.appended();
+  };
+  std::vector<std::jthread> threads;
+  for (uint32_t i = 0; i < 2 * Poller::kWaitersPerProcessorMin * ProcessorCount(); ++i) {
+    threads.emplace_back([&] {
+      for (absl::Status status; status.ok();) {
+        const Position end = append();
+        status = writer.SyncTo(end);
+        if (status.ok() ? writer.durable() < end : status != Eio()) ++wrong;
+      }
+    });
+  }
+  threads.clear();
+  REQUIRE(wrong == 0);
+  REQUIRE(writer.syncs() == 100);
 }
 
 TEST_CASE("one spare is prepared, used by the next roll, and wanted again", "[log][writer]") {

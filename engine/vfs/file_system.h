@@ -124,7 +124,7 @@ class SegmentFile {
 // pages.
 enum class SegmentPages : uint8_t {
   // Small pages. Prepare() writes to them, and the segment is synced once before it is used. Later
-  // syncs then need no journal commit, but the whole segment is written to the disk twice.
+  // syncs then need no journal commit, but everything is written twice. Records go by pwritev.
   kWritten,
   // Small pages. Prepare() only reads them, so nothing is written to the disk early. Records are
   // written with pwritev, because after each sync a write to the mapping would cause a page fault.

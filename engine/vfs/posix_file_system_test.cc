@@ -34,8 +34,10 @@ bool Mentions(const absl::Status& status, std::string_view text) {
   return StdView(status.message()).find(text) != std::string_view::npos;
 }
 
-std::unique_ptr<SegmentFile> CreateSegmentOrDie(const std::string& path) {
-  auto segment = PosixFileSystem().CreateSegment(path, {.capacity_bytes = kCapacity});
+std::unique_ptr<SegmentFile> CreateSegmentOrDie(const std::string& path,
+                                                SegmentPages pages = SegmentPages::kWritten) {
+  auto segment =
+      PosixFileSystem().CreateSegment(path, {.capacity_bytes = kCapacity, .pages = pages});
   INFO(segment.status().ToString());
   REQUIRE(segment.ok());
   REQUIRE((*segment)->data() != nullptr);
@@ -152,7 +154,7 @@ TEST_CASE("an I/O error behind a mapping is an error of that file alone", "[vfs]
 
 TEST_CASE("a store that meets an I/O error is reported by the write", "[vfs][posix]") {
   ScratchDirectory directory;
-  const auto segment = CreateSegmentOrDie(directory.Path("s"));
+  const auto segment = CreateSegmentOrDie(directory.Path("s"), SegmentPages::kLarge);
   std::filesystem::resize_file(directory.Path("s"), 4096);
   REQUIRE(WriteAt(*segment, 0, "fine").ok());
   REQUIRE(absl::IsDataLoss(WriteAt(*segment, 10'000, "lost")));

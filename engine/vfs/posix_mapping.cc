@@ -234,6 +234,9 @@ void Mapping::Populate(uint64_t offset, uint64_t size) const {
   // Reading first allocates large pages, which are then cheap to make writable.
   if (pages_ != SegmentPages::kWritten) ::madvise(data_ + begin, end - begin, MADV_POPULATE_READ);
   if (pages_ != SegmentPages::kClean) ::madvise(data_ + begin, end - begin, MADV_POPULATE_WRITE);
+  // The pages stay dirty in the page cache. If they stayed mapped, their write-back would interrupt
+  // all processors for each page, to make it read-only.
+  if (pages_ == SegmentPages::kWritten) ::madvise(data_ + begin, end - begin, MADV_DONTNEED);
 }
 
 }  // namespace nokv::vfs

@@ -46,7 +46,7 @@ class Mapping {
   // written to it after its last write-back are lost.
   bool damaged() const;
 
-  // Loads the pages of [offset, offset + size) into memory, and makes them writable unless they are
+  // Loads the pages of [offset, offset + size) into memory, and makes them dirty unless they are
   // SegmentPages::kClean. Only a hint.
   void Populate(uint64_t offset, uint64_t size) const;
 

@@ -31,7 +31,7 @@ class PosixSegmentFile final : public SegmentFile {
         capacity_bytes_(size),
         read_only_(options.read_only),
         mapping_(std::move(mapping)),
-        writes_to_mapping_(mapping_ != nullptr && options.pages != SegmentPages::kClean),
+        writes_to_mapping_(mapping_ != nullptr && options.pages == SegmentPages::kLarge),
         is_written_ahead_(options.pages == SegmentPages::kWritten),
         size_bytes_(size) {
     if (read_only_) FinishWriting();

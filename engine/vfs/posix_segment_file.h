@@ -2,7 +2,7 @@
 //
 // The disk blocks of a mapped segment are allocated first, so a write to the mapping can't fail
 // because the disk is full. Such a write is a memcpy. It survives the death of the process, because
-// the page belongs to the page cache. Segments with SegmentPages::kClean, and all segments on
+// the page belongs to the page cache. Segments with small pages, and all segments on
 // copy-on-write file systems, are written with pwritev instead.
 //
 // Thread-safety: see SegmentFile.

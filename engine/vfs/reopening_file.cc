@@ -2,6 +2,7 @@
 
 #include "engine/base/fork.h"
 #include "engine/base/mutex.h"
+#include "engine/vfs/polled_read.h"
 
 #include <algorithm>
 #include <fcntl.h>
@@ -102,7 +103,7 @@ void ReopeningFile::Use::End::operator()(const ReopeningFile* file) const {
 
 absl::Status ReopeningFile::Read(uint64_t offset, size_t size, char* buffer) const {
   ASSIGN_OR_RETURN(const Use use, Open());
-  return ReadAllAt(use.descriptor(), offset, size, buffer, path_);
+  return PolledRead(use.descriptor(), offset, {buffer, size}, path_);
 }
 
 void ReopeningFile::Install(FileDescriptor file) const {
