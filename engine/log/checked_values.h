@@ -4,6 +4,8 @@
 // Thread-safety: safe.
 #pragma once
 
+#include "engine/base/prefetch.h"
+
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -16,6 +18,8 @@ class CheckedValues {
   // Reads the bits without a cache miss for the object. Valid as long as the object.
   struct View {
     const std::atomic<uint64_t>* words = nullptr;
+
+    void Prefetch(uint32_t ordinal) const { PrefetchLine(words + ordinal / 64); }
 
     bool Contains(uint32_t ordinal) const {
       return (words[ordinal / 64].load(std::memory_order_relaxed) & BitOf(ordinal)) != 0;

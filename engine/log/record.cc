@@ -1,5 +1,7 @@
 #include "engine/log/record.h"
 
+#include "engine/base/key_compare.h"
+
 namespace nokv::log {
 namespace {
 
@@ -148,7 +150,7 @@ bool PeekPlainValue(const char* record, uint32_t record_bytes, std::string_view 
       static_cast<RecordKind>(record[kKindAt]) != RecordKind::kSet ||
       (record[kFlagsAt] & kHasExpiry) != 0 ||
       LoadFixed<uint32_t>(record + kKeySizeAt) != key.size() ||
-      std::memcmp(record + kRecordHeaderBytes, key.data(), key.size()) != 0) {
+      !AreEqualKeys({record + kRecordHeaderBytes, key.size()}, key)) {
     return false;
   }
   *value = {record + key_end, record_bytes - key_end};

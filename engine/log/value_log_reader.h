@@ -85,6 +85,7 @@ class ValueLogReader {
     const auto* const entries = reinterpret_cast<const char*>(places_.offsets);
     PrefetchLine(entries != nullptr ? entries + ordinal * sizeof(uint32_t)
                                     : places_.words + size_t{ordinal / 64} * Places::kWordBytes);
+    places_.checked.Prefetch(ordinal);
   }
 
   // The mapping of the whole file. Empty if the file is not mapped.

@@ -1,5 +1,7 @@
 #include "engine/lsm/internal_iterator.h"
 
+#include "engine/base/key_compare.h"
+
 #include <string>
 #include <utility>
 
@@ -106,7 +108,7 @@ class TableSource final : public InternalIterator {
   void NextAfter(std::string_view key) override {
     do {
       iterator_->Next();
-    } while (iterator_->Valid() && iterator_->entry().key == key);
+    } while (iterator_->Valid() && AreEqualKeys(iterator_->entry().key, key));
     SettleForward();
   }
 

@@ -201,7 +201,10 @@ bool Block::Find(std::string_view key, Sequence bound, Entry* entry) const {
 
 Block::Place Block::Seek(std::string_view key, Sequence sequence) const {
   Entry entry;
-  return Walk(RestartFor(key, sequence), key, sequence, &entry);
+  const uint32_t restart = RestartFor(key, sequence);
+  // A scan goes on from here.
+  PrefetchBytesForLater(bytes_ + offsets_[restart], entries_bytes_ - offsets_[restart]);
+  return Walk(restart, key, sequence, &entry);
 }
 
 }  // namespace nokv::table

@@ -29,7 +29,10 @@ void BlockCursor::ReadFrom(uint32_t offset) {
   next_offset_ = static_cast<uint32_t>(body + head.body_bytes - entries.data());
 }
 
-void BlockCursor::SeekToFirst() { ReadFrom(0); }
+void BlockCursor::SeekToFirst() {
+  PrefetchBytesForLater(block_->entries().data(), block_->entries().size() / 4);
+  ReadFrom(0);
+}
 
 void BlockCursor::SeekToLast() {
   ReadFrom(block_->restart_offset(block_->restarts() - 1));

@@ -63,17 +63,28 @@ bool DecodeHandle(Decoder& decoder, Sequence sequence, ValueHandle* handle) {
          decoder.Varint32(&handle->record_bytes) && SetSegment(delta, sequence, handle);
 }
 
-// The same for a handle in [from, end) with nothing after it, which is what scans mostly meet.
-// False if that isn't certain. Eight bytes after the end must be readable.
+// Like DecodeShortVarint(), and faster for one or two bytes. The same field mostly has the same
+// length in all entries, so the processor predicts where the next field begins.
+inline const char* DecodeSmallVarint(const char* from, uint64_t* value) {
+  const uint64_t first = static_cast<uint8_t>(from[0]);
+  *value = first;
+  if (first < 0x80) return from + 1;
+  const uint64_t second = static_cast<uint8_t>(from[1]);
+  *value = (first & 0x7f) | second << 7;
+  return second < 0x80 ? from + 2 : DecodeShortVarint(from, value);
+}
+
+// DecodeHandle() for a handle in [from, end) with nothing after it, which is what scans mostly
+// meet. False if that isn't certain. Eight bytes after the end must be readable.
 bool DecodeOnlyHandle(const char* from, const char* end, Sequence sequence, ValueHandle* handle) {
   uint64_t delta = 0;
   uint64_t ordinal = 0;
   uint64_t record_bytes = 0;
-  from = DecodeShortVarint(from, &delta);
+  from = DecodeSmallVarint(from, &delta);
   if (from == nullptr || from >= end) return false;
-  from = DecodeShortVarint(from, &ordinal);
+  from = DecodeSmallVarint(from, &ordinal);
   if (from == nullptr || from >= end) return false;
-  from = DecodeShortVarint(from, &record_bytes);
+  from = DecodeSmallVarint(from, &record_bytes);
   if (from != end || (ordinal | record_bytes) > UINT32_MAX) return false;
   handle->ordinal = static_cast<uint32_t>(ordinal);
   handle->record_bytes = static_cast<uint32_t>(record_bytes);

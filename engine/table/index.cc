@@ -1,6 +1,7 @@
 #include "engine/table/index.h"
 
 #include "engine/base/codec.h"
+#include "engine/base/prefetch.h"
 #include "engine/table/entry_codec.h"
 
 #include <algorithm>
@@ -93,7 +94,15 @@ size_t Index::Find(std::string_view key, Sequence sequence) const {
   if (order != 0) return order < 0 ? 0 : blocks();
   const std::string_view rest = key.substr(common_.size());
   const uint64_t head = KeyHead(rest);
-  size_t at = LowerBound(heads_.data(), heads_.size(), head);
+  // Few of the heads are in the CPU cache. So load all that the last steps may need at once.
+  constexpr size_t kHeadsTogether = 64;
+  size_t at = 0;
+  size_t left = heads_.size();
+  for (; left > kHeadsTogether; left -= left / 2) {
+    at += left / 2 * static_cast<size_t>(heads_[at + left / 2 - 1] < head);
+  }
+  PrefetchBytes(heads_.data() + at, left * sizeof(head));
+  at += LowerBound(heads_.data() + at, left, head);
   if (at == heads_.size() || heads_[at] != head) return at;
 
   // Find the first separator with an equal head that is not before the version.

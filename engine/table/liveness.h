@@ -71,7 +71,7 @@ class LivenessBuilder {
 
   std::vector<Segment> segments_;         // In the order of their first values.
   std::map<uint32_t, uint32_t> indexes_;  // Index in segments_, by the segment's number.
-  std::array<uint32_t, 256> recent_{};
+  std::array<uint32_t, 2048> recent_{};
   std::vector<Value> values_;
   uint64_t record_bytes_ = 0;
 };

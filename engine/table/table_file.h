@@ -62,6 +62,13 @@ class TableFile {
     return block;
   }
 
+  // Loads the beginning of a cached block into the CPU cache. Needs no guard, because the block is
+  // not accessed.
+  void Prefetch(size_t number) const {
+    const Block* const block = slots_[number].load(std::memory_order_relaxed);
+    if (block != nullptr) PrefetchBytesForLater(block, 4 * kCacheLineBytes);
+  }
+
   // Returns the block if it is in the cache, otherwise none. Doesn't mark the block as used.
   BlockRef Peek(size_t number) const;
 

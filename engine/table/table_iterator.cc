@@ -160,6 +160,7 @@ void Iterator::Enter(size_t number) {
 
 absl::StatusOr<BlockRef> Iterator::Fetch(size_t number) {
   if (!fill_cache_) return sequential_.Read(number);
+  file_.Prefetch(number);
   const EpochGuard guard;
   ASSIGN_OR_RETURN(Block* const block, file_.Load(number));
   return BlockRef(block);
