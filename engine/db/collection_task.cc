@@ -1,6 +1,7 @@
 #include "engine/db/collection_task.h"
 
 #include "engine/base/injected_fault.h"
+#include "engine/base/prefetch.h"
 #include "engine/db/failures.h"
 #include "engine/db/own_value_files.h"
 #include "engine/db/point_table.h"
@@ -16,6 +17,8 @@ constexpr uint64_t kBytesPerStep = 1 << 20;
 
 // The values of a file are copied in its order, so large pieces are read from disk at once.
 constexpr uint32_t kBytesReadAhead = 512 << 10;
+// The processor doesn't prefetch across the gaps of dead values.
+constexpr size_t kValuesAhead = 4;
 constexpr double kDeadRatioMin = 0.10;  // Rewriting fuller files costs more than it frees.
 
 // A file that holds values: a segment of the log, or a value file with several segments in it.
@@ -158,6 +161,7 @@ absl::Status CollectionTask::CreateFile() {
 absl::Status CollectionTask::CopyLiveValues() {
   uint64_t copied = 0;
   uint64_t next_read = 0;  // When `copied` has reached this, the next part of the file is needed.
+  uint32_t length = 0;     // Of the last record.
   std::string scratch;
   while (next_victim_ < victims_.size() && copied < kBytesPerStep) {
     MovedValues& victim = victims_[next_victim_];
@@ -173,10 +177,16 @@ absl::Status CollectionTask::CopyLiveValues() {
         reader->StartRead(ordinal, 0, kBytesReadAhead);
         next_read = copied + kBytesReadAhead / 4;  // Much of the file may be dead.
       }
+      if (next_ordinal_ + kValuesAhead < victim.ordinals.size()) {
+        // Its length is not known yet, but neighbours are mostly alike.
+        const char* const next =
+            reader->Locate(victim.ordinals[next_ordinal_ + kValuesAhead], length).bytes;
+        if (next != nullptr) PrefetchBytesForLater(next, length);
+      }
       log::Position position = 0;
       ASSIGN_OR_RETURN(std::string_view bytes,
                        reader->ReadRaw(ordinal, log::kRecordHeaderBytes, &position, &scratch));
-      const uint32_t length = log::RecordLength(bytes);
+      length = log::RecordLength(bytes);
       if (length > kBytesReadAhead) reader->StartRead(ordinal, 0, length);
       ASSIGN_OR_RETURN(bytes, reader->ReadRaw(ordinal, length, &position, &scratch));
       // Check each record, so that damage isn't copied. Its checksum covers its original position.

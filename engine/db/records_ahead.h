@@ -4,6 +4,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include "engine/db/stored_value.h"
 #include "engine/db/value_staging.h"
 #include "engine/log/value_log_reader.h"
 #include "engine/table/table.h"
@@ -44,6 +45,12 @@ class RecordsAhead {
     std::string record;
   };
 
+  struct Planned {
+    StoredValue stored;  // Without its key.
+    const log::ValueLogReader* reader;
+    bool is_staged = false;
+  };
+
   struct Batch {
     std::deque<Value> values;
     std::optional<vfs::DirectReads> reads;
@@ -52,11 +59,14 @@ class RecordsAhead {
   // Drops the values before `handle`. Returns false if none is left.
   bool SkipTo(const table::ValueHandle& handle);
   void StartBatches();
+  // Fills `planned_` with enough values for a batch.
+  void PlanBatch();
 
   const ReadersBySegment& readers_;
   const ValueStaging* const staging_;
-  const std::unique_ptr<table::TableIterator> ahead_;  // At the first entry after the batches.
+  const std::unique_ptr<table::TableIterator> ahead_;  // At the first entry after `planned_`.
   std::deque<Batch> batches_;
+  std::deque<Planned> planned_;  // The values after the batches.
 };
 
 }  // namespace nokv

@@ -104,6 +104,10 @@ absl::Status StagingFiles::FinishWriting() {
 std::string_view StagingFiles::Find(uint32_t bucket, const table::ValueHandle& handle) {
   if (!Has(bucket)) return {};
   if (loaded_ != bucket) Load(bucket);
+  return FindLoaded(handle);
+}
+
+std::string_view StagingFiles::FindLoaded(const table::ValueHandle& handle) const {
   const auto found = records_.find(IdOf(handle));
   if (found == records_.end() || found->second.size() != handle.record_bytes) return {};
   return found->second;

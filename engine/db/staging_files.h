@@ -46,6 +46,9 @@ class StagingFiles {
   // read. Each change of the bucket reads the whole bucket.
   std::string_view Find(uint32_t bucket, const table::ValueHandle& handle);
 
+  // Like Find(), in the bucket that was read last.
+  std::string_view FindLoaded(const table::ValueHandle& handle) const;
+
  private:
   struct File {
     std::string path;

@@ -60,7 +60,7 @@ void ValueSorter::StartReadsAfter(std::string_view key) {
   const log::ValueLogReader& reader = *readers_.at(segment);
   if (!read_ahead_.is_active()) {
     const log::MappedRecord record = reader.Locate(ordinal, bytes);
-    if (record.bytes != nullptr) PrefetchBytes(record.bytes, bytes);
+    if (record.bytes != nullptr) PrefetchBytesForLater(record.bytes, bytes);
   } else if (bytes <= log::kWholeBytesMax) {
     // With little memory, the value may have been read and dropped again. Waiting for one such
     // value after another would take so long that more of them are dropped.

@@ -131,7 +131,10 @@ bool ValueStaging::Has(const table::ValueHandle& handle) const {
 }
 
 std::string_view ValueStaging::Take(const table::ValueHandle& handle) {
-  const StagingPlan::Place* const place = is_ready_ ? plan_->Find(handle) : nullptr;
+  if (!is_ready_) return {};
+  // Most values are in the bucket of the one before. Asking the plan would miss the CPU cache.
+  if (const std::string_view record = files_->FindLoaded(handle); !record.empty()) return record;
+  const StagingPlan::Place* const place = plan_->Find(handle);
   return place == nullptr ? std::string_view() : files_->Find(place->bucket, handle);
 }
 
