@@ -93,11 +93,11 @@ struct Options {
   Compression compression = Compression::kNone;
 
   // Once scans have read the values of a range this often, on average, from scattered places, the
-  // database copies these values into key order. A read from disk counts 12 times. Later scans are
-  // up to four times as fast. Meanwhile, the old copies can take as much disk space as the
+  // database copies these values into key order. A read from disk counts 12 times or more. Later
+  // scans are up to four times as fast. Meanwhile, the old copies can take as much space as the
   // values. Ranges with values of more than 8 KiB on average are never copied. 0: copy all others
   // without waiting for scans, and without more disk space than usual. UINT32_MAX: copy none.
-  uint32_t sorted_after_scans = 12;
+  uint32_t sorted_after_scans = 24;
 
   // Size of a log segment in a large database. Small databases use smaller ones, down to 1/16 of
   // it. A write that needs more gets a larger segment. Power of two, 64 KiB to 1 GiB.
@@ -174,6 +174,10 @@ struct IteratorOptions {
   std::string upper_bound = {};  // Keys at or above this one are not returned; empty: no bound.
   bool keys_only = false;        // value() is empty and values are not read.
   std::string prefix = {};       // Returns only keys that begin with it, within the bounds.
+
+  // How many rows the program will probably read after each seek; 0: unknown. The iterator then
+  // loads their values together, and no further ones. Only a hint: more rows can still be read.
+  uint32_t expected_rows = 0;
 };
 
 }  // namespace nokv

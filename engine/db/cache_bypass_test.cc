@@ -19,6 +19,7 @@ std::string Key(int i) { return fmt::format("key{:05}", i); }
 
 struct LargeDatabase : TestDatabase {
   std::map<std::string, std::string> rows;
+  uint32_t expected_rows = 0;  // For Wander().
 
   LargeDatabase() {
     files.SetMemoryBytes(256 << 10);
@@ -52,7 +53,7 @@ struct LargeDatabase : TestDatabase {
   // Moves back and forth at random, reads some of the values, and compares them with `rows`.
   void Wander(uint64_t seed) {
     Random random(seed);
-    const std::unique_ptr<Iterator> it = db->NewIterator();
+    const std::unique_ptr<Iterator> it = db->NewIterator({.expected_rows = expected_rows});
     for (int scan = 0; scan < 60; ++scan) {
       if (random.Uniform(3) == 0) files.DropPageCache();
       const std::string first = Key(static_cast<int>(random.Uniform(kKeys)));
@@ -132,6 +133,7 @@ TEST_CASE("MultiGet uses the page cache when it is repeated", "[read][disk]") {
 TEST_CASE("scans past the page cache return the right rows, sorted or not", "[read][disk]") {
   LargeDatabase bench;
   bench.options.sorted_after_scans = 4;
+  bench.expected_rows = GENERATE(0u, 1u, 70u, UINT32_MAX);
   bench.options.compression = GENERATE(Compression::kNone, Compression::kLz4);
   bench.files.SetCapacityBytes(10 << 20);  // Too little for staging, so the sorter reads the log.
   bench.Load();
@@ -160,6 +162,20 @@ TEST_CASE("a short scan of sorted values reads few of them", "[read][disk]") {
   bench.ScanFrom(500, 3);
   REQUIRE(bench.files.disk_reads().looks > 0);
   REQUIRE(bench.files.disk_reads().copies <= 5);
+}
+
+TEST_CASE("values on the disk are sorted for repeated scans, but not for one pass",
+          "[order][disk]") {
+  LargeDatabase bench;
+  bench.options.sorted_after_scans = Options().sorted_after_scans;
+  bench.Load();
+  const bool is_repeated = GENERATE(false, true);
+  for (int first = 0; first < kKeys; first += 100) {
+    bench.files.DropPageCache();
+    bench.ScanFrom(is_repeated ? first % 500 : first, 100);
+  }
+  bench.executor.RunUntilIdle();
+  REQUIRE((bench.db->GetStats().sorted_bytes_written > 0) == is_repeated);
 }
 
 TEST_CASE("files of the machine are scanned and sorted with direct reads", "[read][disk]") {

@@ -24,6 +24,7 @@
 #include "engine/db/point_table.h"
 #include "engine/db/read_ahead.h"
 #include "engine/db/read_state.h"
+#include "engine/db/repeated_scans.h"
 #include "engine/db/write_buffer.h"
 #include "engine/db/write_throttle.h"
 #include "engine/log/replay.h"
@@ -246,6 +247,12 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // then waits less. `is_only_one`: the caller needs no other values.
   void StartRead(const FoundVersion& version, bool is_only_one);
   void StartRead(const PointTable::Place& place, bool is_only_one);
+
+  // --- multi_get.cc
+
+  // Searches the point table for all keys, and prefetches what their lookups will read.
+  void PrepareLookups(const CurrentState::Reading& reading, uint16_t family,
+                      std::span<const Lookup> lookups, std::span<LookupHint> hints) const;
   // Looks up the first few keys together. Returns how many, at least one.
   absl::StatusOr<size_t> LookUpSome(const CurrentState::Reading& reading, uint16_t family,
                                     std::span<Lookup> lookups,
@@ -259,16 +266,17 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // The state and bound for reading several keys. `snapshot` may be null.
   CurrentState::Reading ReadingOf(const Snapshot* snapshot) const;
 
-  // Looks up a key in the point table, unless values come from the disk. Returns true if the key is
-  // there, even if it has expired. `found` is as for Find().
-  bool FindPoint(const ReadState& state, const PointTable::Wanted& wanted, FoundValue* found);
-  // The two halves of FindPoint().
+  // Looks up a key in the point table.
   bool FindPlace(const ReadState& state, const PointTable::Wanted& wanted,
                  PointTable::Place* place) const;
+  // Returns true if the record is that of the key, even if it has expired. `found` is as for
+  // Find().
   bool ReadPlace(const PointTable::Wanted& wanted, PointTable::Place& place, FoundValue* found);
-  // Like FindPlace(), but only while values come from the disk. Copy the record before it is read.
-  bool FindPlaceOnDisk(const ReadState& state, const PointTable::Wanted& wanted,
-                       PointTable::Place* place) const;
+  // The same, but returns false while values come from the disk.
+  bool ReadPlaceInMemory(const PointTable::Wanted& wanted, PointTable::Place& place,
+                         FoundValue* found);
+  // True if values come from the disk, and a copy of this record is the cheapest way to its value.
+  bool WantsCopy(const PointTable::Wanted& wanted, const PointTable::Place& place) const;
   // True if the record at `place` is on the disk and should not come into the page cache.
   bool WantsDirectRead(const PointTable::Wanted& wanted, const PointTable::Place& place);
   // Adds a key to the point table. Does nothing unless its value was found through a table and its
@@ -399,6 +407,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   Counters counters_;
   ReadAhead read_ahead_;
   CacheBypass bypass_{files_.MemoryBytes()};
+  RepeatedScans repeated_scans_;
   HotKeyCounts hot_keys_;
   std::atomic<uint64_t> charged_bytes_{0};  // Memory counted by ChargeMemory().
   DiskSpace space_;

@@ -2,6 +2,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "engine/db.h"
+#include "engine/db/read_ahead.h"
 #include "engine/vfs/fault_file_system.h"
 #include "engine/vfs/mem_file_system.h"
 #include "tests/support/require_ok.h"
@@ -184,6 +185,21 @@ TEST_CASE("a scan starts to read the next values before it needs them", "[read][
   REQUIRE(most_ahead <= 16);
 }
 
+TEST_CASE("a scan reads the expected rows together, and no others", "[read][disk]") {
+  ColdBench bench(GENERATE(true, false));
+  const uint32_t expected = GENERATE(2u, 15u, 50u);
+  const std::unique_ptr<Iterator> rows = bench.db->NewIterator({.expected_rows = expected});
+  rows->SeekToFirst();
+  for (int i = 1; i < static_cast<int>(expected); ++i) {
+    rows->Next();
+    REQUIRE(bench.disk.disk_reads().started >= std::min(expected, 16u));
+    REQUIRE(rows->value() == Value(i));
+  }
+  REQUIRE(bench.disk.disk_reads().started == expected);
+  rows->Next();
+  REQUIRE(rows->value() == Value(static_cast<int>(expected)));
+}
+
 TEST_CASE("a scan in the order of the file reads many values with one request", "[read][disk]") {
   ColdBench bench(/*is_flushed=*/true, Order::kOfKeys);
   const std::unique_ptr<Iterator> rows = bench.db->NewIterator();
@@ -224,6 +240,25 @@ TEST_CASE("values in memory cause few questions to the system", "[read][disk]") 
   read_all();
   REQUIRE(bench.disk.disk_reads().questions - before.questions < 2 * kKeys / 32);
   REQUIRE(bench.disk.disk_reads().copies == before.copies);
+}
+
+TEST_CASE("questions are rare after a long time in memory, until a value is on the disk",
+          "[read][disk]") {
+  ReadAhead read_ahead;
+  const auto questions_for = [&](int values) {
+    int questions = 0;
+    for (int i = 0; i < values; ++i) {
+      if (!read_ahead.ShouldAsk(1000)) continue;
+      read_ahead.Note(/*was_on_disk=*/false);
+      ++questions;
+    }
+    return questions;
+  };
+  questions_for(200'000);
+  REQUIRE(questions_for(10'240) == 10);
+  read_ahead.Note(/*was_on_disk=*/true);
+  REQUIRE(questions_for(128) == 128);
+  REQUIRE(questions_for(10'240) == 80);
 }
 
 TEST_CASE("MultiGet starts to read its values together", "[read][disk]") {

@@ -91,6 +91,7 @@ absl::Status DBImpl::InstallEdit(const lsm::VersionEdit& edit, const MemtableSet
   space_.SetLiveBytes(after->live_value_bytes() + after->table_bytes());
   space_.UpdateSorting(*after);
   bypass_.SetLiveValueBytes(after->live_value_bytes());
+  repeated_scans_.SetLiveValueBytes(after->live_value_bytes());
   // Readers of the point table only look for deleted ranges in memtables.
   const bool flushes_ranges = flushed != nullptr && flushed->range_tombstones() > 0;
   if (flushes_ranges && !Injected(Fault::kPointsKeptAfterFlush)) RenewPoints();

@@ -2,7 +2,6 @@
 
 #include "engine/base/prefetch.h"
 
-#include <algorithm>
 #include <array>
 
 namespace nokv {
@@ -64,20 +63,19 @@ void PrefetchInTables(const lsm::Family& family, Sequence bound, std::span<const
 
 }  // namespace
 
-void PrefetchLookups(const PointTable& points, const ReadState& state, uint16_t family,
-                     Sequence bound, std::span<const Lookup> lookups, std::span<LookupHint> hints) {
+void PrefetchLookups(const ReadState& state, uint16_t family, Sequence bound,
+                     std::span<const Lookup> lookups, std::span<LookupHint> hints) {
   std::array<Wanted, kLookupsTogether> keys;
+  size_t count = 0;
   for (size_t i = 0; i < lookups.size(); ++i) {
-    const uint64_t hash = table::Table::HashKey(lookups[i].key);
-    points.Prefetch(PointTable::HashOf(hash, family));
-    hints[i].key_hash = hash;
-    keys[i] = {.number = i, .key = lookups[i].key, .hash = hash};
+    if (const auto& place = hints[i].place) {
+      PrefetchPages(place->bytes().data(), place->bytes().size());
+    } else {
+      keys[count++] = {.number = i, .key = lookups[i].key, .hash = hints[i].key_hash};
+    }
   }
-  const auto others =
-      std::remove_if(keys.begin(), keys.begin() + lookups.size(), [&](const Wanted& key) {
-        return points.PrefetchRecord(PointTable::HashOf(key.hash, family));
-      });
-  std::span<Wanted> wanted(keys.begin(), others);
+  if (count == 0) return;
+  std::span<Wanted> wanted(keys.data(), count);
   for (const std::shared_ptr<MemtableSet>& memtables : state.memtable_sets()) {
     wanted = wanted.first(PrefetchInMemtables(*memtables, family, bound, lookups, wanted));
   }

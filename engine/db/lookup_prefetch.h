@@ -10,6 +10,7 @@
 #include "engine/lsm/version.h"
 
 #include <cstddef>
+#include <optional>
 #include <span>
 
 namespace nokv {
@@ -28,10 +29,12 @@ struct BottomPlace {
 struct LookupHint {
   uint64_t key_hash = 0;
   BottomPlace bottom;
+  std::optional<PointTable::Place> place;  // If the point table has the key.
 };
 
-// Takes at most kLookupsTogether lookups. `hints` has one element for each of them.
-void PrefetchLookups(const PointTable& points, const ReadState& state, uint16_t family,
-                     Sequence bound, std::span<const Lookup> lookups, std::span<LookupHint> hints);
+// Takes at most kLookupsTogether lookups. `hints` has one element for each of them, with its hash
+// and place set.
+void PrefetchLookups(const ReadState& state, uint16_t family, Sequence bound,
+                     std::span<const Lookup> lookups, std::span<LookupHint> hints);
 
 }  // namespace nokv

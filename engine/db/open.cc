@@ -105,6 +105,7 @@ void DBImpl::TakeOver(RecoveredState& recovered) {
   has_groups_ = recovered.has_groups;
   state_.Start(recovered.version, recovered.memtable_sets, recovered.last_sequence);
   bypass_.SetLiveValueBytes(recovered.version->live_value_bytes());
+  repeated_scans_.SetLiveValueBytes(recovered.version->live_value_bytes());
   LimitPoints(*recovered.version);
   RenewPoints();
   ChargeMemory();

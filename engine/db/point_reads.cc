@@ -36,7 +36,6 @@ bool DBImpl::ReadPlace(const PointTable::Wanted& wanted, PointTable::Place& plac
   log::Record record;
   if (!place.Read(wanted, &record)) return false;
   read_ahead_.Count(record.length);
-  counters_.Add(Counter::kPointReads);
   if (record.expiry_ms != 0 && record.expiry_ms <= clock_.WallMillis()) return true;
   found->exists = true;
   found->expiry_ms = record.expiry_ms;
@@ -44,13 +43,13 @@ bool DBImpl::ReadPlace(const PointTable::Wanted& wanted, PointTable::Place& plac
   return true;
 }
 
-bool DBImpl::FindPoint(const ReadState& state, const PointTable::Wanted& wanted,
-                       FoundValue* found) {
-  PointTable::Place place;
-  if (read_ahead_.is_active() || !FindPlace(state, wanted, &place)) return false;
-  if (read_ahead_.TakeQuestion() && place.StartRead()) {
-    read_ahead_.Note(/*was_on_disk=*/true);
-    return false;
+bool DBImpl::ReadPlaceInMemory(const PointTable::Wanted& wanted, PointTable::Place& place,
+                               FoundValue* found) {
+  if (read_ahead_.is_active()) return false;
+  if (read_ahead_.TakeQuestion()) {
+    const bool was_on_disk = place.StartRead();
+    read_ahead_.Note(was_on_disk);
+    if (was_on_disk) return false;
   }
   return ReadPlace(wanted, place, found);
 }
@@ -58,12 +57,10 @@ bool DBImpl::FindPoint(const ReadState& state, const PointTable::Wanted& wanted,
 // A record of unknown size would need two reads. Such records are large, so the tables have few
 // entries, which are mostly in memory. A small value is in its table too, and the block may be
 // cached.
-bool DBImpl::FindPlaceOnDisk(const ReadState& state, const PointTable::Wanted& wanted,
-                             PointTable::Place* place) const {
-  if (!read_ahead_.is_active() || !FindPlace(state, wanted, place)) return false;
+bool DBImpl::WantsCopy(const PointTable::Wanted& wanted, const PointTable::Place& place) const {
   const uint64_t large_bytes_min =
       log::kRecordHeaderBytes + wanted.key.size() + options_.value_threshold_bytes;
-  return place->has_size() && place->size_bytes() >= large_bytes_min;
+  return read_ahead_.is_active() && place.has_size() && place.size_bytes() >= large_bytes_min;
 }
 
 bool DBImpl::WantsDirectRead(const PointTable::Wanted& wanted, const PointTable::Place& place) {

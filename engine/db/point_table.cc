@@ -3,6 +3,7 @@
 #include "engine/base/check.h"
 #include "engine/base/epoch.h"
 #include "engine/base/injected_fault.h"
+#include "engine/base/key_compare.h"
 #include "engine/base/prefetch.h"
 #include "engine/base/zeroed_memory.h"
 #include "engine/log/value_file.h"
@@ -314,7 +315,8 @@ void PointTable::MoveValue(const PointFiles::Move& files, uint64_t hash, uint64_
   slot->store(SlotFor(hash, files.to, to, BytesIn(content)) | kChecked, std::memory_order_release);
 }
 
-bool PointTable::Find(const ReadState& state, const Wanted& wanted, Place* place) const {
+[[gnu::flatten]] bool PointTable::Find(const ReadState& state, const Wanted& wanted,
+                                       Place* place) const {
   const Buckets* const buckets = buckets_.load(std::memory_order_acquire);
   if (buckets == nullptr || wanted.bound < buckets->begin) return false;
   Buckets::Bucket& bucket = buckets->Of(wanted.hash);
@@ -330,16 +332,12 @@ bool PointTable::Find(const ReadState& state, const Wanted& wanted, Place* place
   const uint64_t offset = OffsetIn(place->content_);
   if (offset >= mapped.size()) return false;
   place->bytes_ = mapped.substr(offset);
-  PrefetchBytes(place->bytes_.data(),
-                std::min<size_t>(BytesIn(place->content_), place->bytes_.size()));
+  place->size_bytes_ =
+      static_cast<uint32_t>(std::min<size_t>(BytesIn(place->content_), place->bytes_.size()));
   return IsUsed(state.version(), *place->file_) && !IsInDeletedRange(state, wanted);
 }
 
 bool PointTable::Place::has_size() const { return BytesIn(content_) < kPrefetchBytesMax; }
-
-uint32_t PointTable::Place::size_bytes() const {
-  return static_cast<uint32_t>(std::min<size_t>(BytesIn(content_), bytes_.size()));
-}
 
 bool PointTable::Place::StartRead() const {
   // The header costs at most one page fault.
@@ -366,7 +364,7 @@ bool PointTable::Place::Read(const Wanted& wanted, log::Record* record) {
           ? log::DecodeRecord(bytes_, log::MakePosition(file_->segment, OffsetIn(content_)), record)
           : log::PeekRecordIn(bytes_, record);
   if (!is_whole || record->kind != log::RecordKind::kSet ||
-      record->column_family != wanted.family || record->key != wanted.key) {
+      record->column_family != wanted.family || !AreEqualKeys(record->key, wanted.key)) {
     return false;
   }
   if (needs_check) {
@@ -378,19 +376,6 @@ bool PointTable::Place::Read(const Wanted& wanted, log::Record* record) {
 void PointTable::Prefetch(uint64_t hash) const {
   const Buckets* const buckets = buckets_.load(std::memory_order_acquire);
   if (buckets != nullptr) PrefetchLine(&buckets->Of(hash));
-}
-
-bool PointTable::PrefetchRecord(uint64_t hash) const {
-  const Buckets* const buckets = buckets_.load(std::memory_order_acquire);
-  uint64_t content = 0;
-  if (buckets == nullptr || FindSlot(buckets->Of(hash), hash, &content) == nullptr) return false;
-  const PointFiles::File* const file = files_.Get(NumberIn(content));
-  if (file == nullptr) return false;
-  const uint64_t offset = OffsetIn(content);
-  if (offset >= file->mapped.size()) return false;
-  const std::string_view record = file->mapped.substr(offset, BytesIn(content));
-  PrefetchPages(record.data(), record.size());
-  return true;
 }
 
 void PointTable::ForgetUnused(const lsm::Version& version) {

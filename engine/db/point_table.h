@@ -140,7 +140,7 @@ class PointTable {
     bool has_size() const;
 
     // The size of the record, rounded up.
-    uint32_t size_bytes() const;
+    uint32_t size_bytes() const { return size_bytes_; }
 
     // Makes Read() use a copy in `scratch` instead of the mapping. Needs has_size(). Returns false
     // if the file can't be read.
@@ -152,6 +152,9 @@ class PointTable {
     // Makes Read() use the result of that read.
     void UseCopy(std::string_view copy) { bytes_ = copy; }
 
+    // The bytes to prefetch before Read().
+    std::string_view bytes() const { return {bytes_.data(), size_bytes()}; }
+
     // Returns false if the record is damaged or belongs to another key.
     bool Read(const Wanted& wanted, log::Record* record);
 
@@ -162,6 +165,7 @@ class PointTable {
     std::string_view bytes_;  // From the record to the end of the mapping, or of the copy.
     std::atomic<uint64_t>* slot_ = nullptr;
     uint64_t content_ = 0;  // Of the slot.
+    uint32_t size_bytes_ = 0;
   };
 
   // Returns false if the table doesn't have the key, or must not be used with this state and bound.
@@ -169,11 +173,8 @@ class PointTable {
   // that `state` doesn't keep open.
   bool Find(const ReadState& state, const Wanted& wanted, Place* place) const;
 
-  // These functions load memory that Find() will need into the CPU cache. Call Prefetch() first:
-  // PrefetchRecord() needs what it loads. PrefetchRecord() returns false if the table doesn't have
-  // the key.
+  // Loads the bucket that Find() will need into the CPU cache.
   void Prefetch(uint64_t hash) const;
-  bool PrefetchRecord(uint64_t hash) const;
 
   // --- Files.
 

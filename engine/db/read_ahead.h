@@ -23,7 +23,7 @@ class ReadAhead {
 
   // True if the reader should ask about the next value. Then the count of pages restarts.
   bool TakeQuestion() const {
-    if (!is_active() && pages_ < kPagesPerQuestion) return false;
+    if (!is_active() && pages_ < PagesPerQuestion()) return false;
     pages_ = 0;
     return true;
   }
@@ -55,6 +55,12 @@ class ReadAhead {
   void NoteSample(bool was_on_disk) { NoteAnswer(was_on_disk, kValuesPerSample); }
 
  private:
+  // Even one question for 128 pages slows scans down by 4 %.
+  size_t PagesPerQuestion() const {
+    const bool is_calm = calm_answers_.load(std::memory_order_relaxed) == kCalmAnswers;
+    return is_calm ? kPagesPerCalmQuestion : kPagesPerQuestion;
+  }
+
   // `values` is how many values the answer stands for.
   void NoteAnswer(bool was_on_disk, uint32_t values) {
     const uint32_t left = left_.load(std::memory_order_relaxed);
@@ -62,10 +68,15 @@ class ReadAhead {
     // Threads may overwrite each other's changes. Then readers only stop asking a little earlier or
     // later.
     if (now != left) left_.store(now, std::memory_order_relaxed);
+    const uint32_t calm = calm_answers_.load(std::memory_order_relaxed);
+    const uint32_t calm_now = was_on_disk ? 0 : std::min(calm + 1, kCalmAnswers);
+    if (calm_now != calm) calm_answers_.store(calm_now, std::memory_order_relaxed);
   }
 
   static constexpr size_t kPageBytes = 4096;
   static constexpr size_t kPagesPerQuestion = 128;
+  static constexpr size_t kPagesPerCalmQuestion = 1024;
+  static constexpr uint32_t kCalmAnswers = 1024;
   static constexpr size_t kPagesPerSample = 16;
   // So many values of `left_` end with each sample in memory. With more, a few cached values in a
   // row would be taken for a database in memory.
@@ -79,6 +90,9 @@ class ReadAhead {
   // Readers ask about this many more values, unless another one is not in memory. Every read loads
   // this counter, so it has a cache line of its own.
   alignas(64) std::atomic<uint32_t> left_{0};
+
+  // How many values in a row were in memory, up to kCalmAnswers.
+  std::atomic<uint32_t> calm_answers_{0};
 
   // Number of pages since the last sample, in all threads.
   mutable std::atomic<size_t> unasked_{0};

@@ -8,9 +8,6 @@
 #include "engine/db/user_iterator.h"
 
 #include <algorithm>
-#include <array>
-#include <forward_list>
-#include <optional>
 #include <utility>
 
 namespace nokv {
@@ -67,15 +64,6 @@ absl::StatusOr<bool> SearchTables(const lsm::Family& family, Search& search, tab
     if (over) return found;
   }
   return found;
-}
-
-// Values of up to this total size are read from disk at the same time.
-constexpr uint64_t kBytesTogether = 1 << 20;
-
-void SetResult(const FoundValue& found, Lookup* lookup) {
-  lookup->is_found = found.exists;
-  lookup->expiry_ms = found.expiry_ms;
-  lookup->value = found.value;
 }
 
 }  // namespace
@@ -178,11 +166,18 @@ void DBImpl::StartRead(const PointTable::Place& place, bool is_only_one) {
 absl::Status DBImpl::Find(const ReadState& state, uint16_t family, std::string_view key,
                           Sequence bound, std::string* scratch, FoundValue* found) {
   const PointTable::Wanted point = PointOf(family, key, table::Table::HashKey(key), bound);
-  if (FindPoint(state, point, found)) return absl::OkStatus();
-  // Without the value, a table block is enough, and it is more likely to be in memory.
-  if (PointTable::Place place; found->wants_value && FindPlaceOnDisk(state, point, &place)) {
-    StartRead(place, /*is_only_one=*/true);
-    if (place.Copy(scratch) && ReadPlace(point, place, found)) return absl::OkStatus();
+  if (PointTable::Place place; FindPlace(state, point, &place)) {
+    if (!read_ahead_.is_active()) PrefetchBytes(place.bytes().data(), place.bytes().size());
+    bool is_read = ReadPlaceInMemory(point, place, found);
+    // Without the value, a table block is enough, and it is more likely to be in memory.
+    if (!is_read && found->wants_value && WantsCopy(point, place)) {
+      StartRead(place, /*is_only_one=*/true);
+      is_read = place.Copy(scratch) && ReadPlace(point, place, found);
+    }
+    if (is_read) {
+      counters_.Add(Counter::kPointReads);
+      return absl::OkStatus();
+    }
   }
   FoundVersion version;
   RETURN_IF_ERROR(FindVersion(state, family, key, bound, &version));
@@ -267,136 +262,14 @@ absl::StatusOr<bool> DBImpl::GetExpiry(const ReadOptions& options, std::string_v
   return found.exists;
 }
 
-absl::StatusOr<std::vector<std::optional<std::string>>> DBImpl::MultiGet(
-    const ReadOptions& options, std::span<const std::string_view> keys) {
-  std::vector<Lookup> lookups(keys.size());
-  for (size_t i = 0; i < keys.size(); ++i) lookups[i].key = keys[i];
-  PinnedValues pinned;
-  RETURN_IF_ERROR(MultiGet(options, lookups, &pinned));
-  std::vector<std::optional<std::string>> values(keys.size());
-  for (size_t i = 0; i < keys.size(); ++i) {
-    if (lookups[i].is_found) values[i] = std::string(lookups[i].value);
-  }
-  return values;
-}
-
-// A key whose value was not found at once. It has a place on the disk, or else a version.
-struct DBImpl::SlowLookup {
-  Lookup* lookup;
-  PointTable::Wanted point;
-  FoundVersion version = {};
-  std::optional<PointTable::Place> place = {};
-  std::string* direct = nullptr;  // Gets the record at `place`, if that is read directly.
-};
-
-absl::StatusOr<size_t> DBImpl::LookUpSome(const CurrentState::Reading& reading, uint16_t family,
-                                          std::span<Lookup> lookups,
-                                          std::forward_list<std::string>* copies) {
-  const auto [state, bound] = reading;
-  lookups = lookups.first(std::min(kLookupsTogether, lookups.size()));
-  std::array<LookupHint, kLookupsTogether> hints;
-  PrefetchLookups(*points_, *state, family, bound, lookups, hints);
-  std::vector<SlowLookup> others;
-  size_t count = 0;
-  for (uint64_t bytes = 0; count < lookups.size() && bytes < kBytesTogether; ++count) {
-    Lookup& lookup = lookups[count];
-    hot_keys_.NoteRead(family, lookup.key);
-    const PointTable::Wanted point = PointOf(family, lookup.key, hints[count].key_hash, bound);
-    FoundValue found;
-    if (FindPoint(*state, point, &found)) {
-      SetResult(found, &lookup);
-      continue;
-    }
-    if (others.empty()) others.reserve(lookups.size() - count);
-    SlowLookup& other = others.emplace_back(SlowLookup{&lookup, point});
-    if (PointTable::Place place; lookup.wants_value && FindPlaceOnDisk(*state, point, &place)) {
-      other.place = place;
-      continue;
-    }
-    FoundVersion& version = other.version;
-    RETURN_IF_ERROR(FindVersion(*state, family, lookup.key, bound, &version, hints[count].bottom));
-    if (!lookup.wants_value) continue;
-    if (version.reader != nullptr) version.reader->PrefetchPlace(version.entry.handle.ordinal);
-    bytes += version.stored_bytes();
-  }
-  if (!others.empty()) RETURN_IF_ERROR(ReadTogether(reading, others, copies));
-  return count;
-}
-
-absl::Status DBImpl::ReadTogether(const CurrentState::Reading& reading,
-                                  std::span<SlowLookup> others,
-                                  std::forward_list<std::string>* copies) {
-  const auto [state, bound] = reading;
-  // Start all reads before waiting for the first.
-  std::vector<vfs::DirectRead> direct_reads;
-  for (SlowLookup& other : others) {
-    // A single direct read takes as long as one through the page cache.
-    if (other.place && others.size() > 1 && WantsDirectRead(other.point, *other.place)) {
-      other.direct = &*copies->emplace_after(copies->begin());
-      direct_reads.push_back(other.place->DirectReadTo(other.direct));
-    } else if (other.place) {
-      StartRead(*other.place, others.size() == 1);
-    } else if (other.lookup->wants_value) {
-      StartRead(other.version, others.size() == 1);
-    }
-  }
-  if (!direct_reads.empty()) vfs::DirectReads(std::move(direct_reads)).Finish();
-  for (auto& [lookup, point, version, place, direct] : others) {
-    std::string& copy = copies->front();
-    FoundValue found;
-    found.wants_value = lookup->wants_value;
-    if (direct != nullptr) place->UseCopy(*direct);
-    if (!place || (direct == nullptr && !place->Copy(&copy)) || !ReadPlace(point, *place, &found)) {
-      if (place) RETURN_IF_ERROR(FindVersion(*state, point.family, point.key, bound, &version));
-      RETURN_IF_ERROR(ReadVersion(version, &copy, &found));
-      RememberPoint(*state, point, version, found);
-    }
-    if (found.in_block) {
-      copy.assign(found.value);
-      found.value = copy;
-    }
-    if (!copy.empty()) copies->emplace_front();
-    SetResult(found, lookup);
-  }
-  return absl::OkStatus();
-}
-
-absl::Status DBImpl::MultiGet(const ReadOptions& options, std::span<Lookup> lookups,
-                              PinnedValues* values) {
-  struct Pin {
-    explicit Pin(const ReadState* state) : reference(state) {}
-
-    ReadStateRef reference;
-    // Copies of values that `reference` doesn't keep in memory. The first element is unused.
-    std::forward_list<std::string> copies;
-  };
-
-  for (const Lookup& lookup : lookups) RETURN_IF_ERROR(CheckKey(lookup.key));
-  const EpochGuard guard;
-  const CurrentState::Reading reading = ReadingOf(options.snapshot);
-  auto pin = std::make_shared<Pin>(reading.state);
-  pin->copies.emplace_front();
-  for (size_t done = 0; done < lookups.size();) {
-    ASSIGN_OR_RETURN(const size_t count, LookUpSome(reading, options.column_family.id,
-                                                    lookups.subspan(done), &pin->copies));
-    done += count;
-  }
-  const auto found_count = std::count_if(lookups.begin(), lookups.end(),
-                                         [](const Lookup& lookup) { return lookup.is_found; });
-  counters_.Add(Counter::kReads, lookups.size());
-  counters_.Add(Counter::kReadsFound, static_cast<uint64_t>(found_count));
-  values->pin_ = std::move(pin);
-  return absl::OkStatus();
-}
-
 std::unique_ptr<Iterator> DBImpl::NewIterator(const IteratorOptions& options) {
   if (!options.prefix.empty()) return NewIterator(WithPrefixAsBounds(options));
   counters_.Add(Counter::kIterators);
   const EpochGuard guard;
   const auto [state, bound] = ReadingOf(options.snapshot);
-  return std::make_unique<UserIterator>(
-      *state, UserIterator::Context{&clock_, value_checks(), &read_ahead_, &bypass_}, options,
-      bound);
+  const UserIterator::Context context{&clock_, value_checks(), &read_ahead_, &bypass_,
+                                      &repeated_scans_};
+  return std::make_unique<UserIterator>(*state, context, options, bound);
 }
 
 std::unique_ptr<Snapshot> DBImpl::NewSnapshot() {

@@ -248,7 +248,8 @@ class ReadState {
   const std::shared_ptr<const lsm::Version> version_;
   const Sequence newest_load_;
   Owner& owner_;
-  mutable std::atomic<uint64_t> references_{1};
+  // On a cache line of its own: each iterator changes it, and each read loads the other fields.
+  alignas(64) mutable std::atomic<uint64_t> references_{1};
 };
 
 // Holds a reference to a state.

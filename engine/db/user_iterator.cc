@@ -1,10 +1,12 @@
 #include "engine/db/user_iterator.h"
 
+#include "engine/base/key_compare.h"
 #include "engine/base/memory_reads.h"
 #include "engine/base/prefetch.h"
 #include "engine/db/stored_value.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace nokv {
@@ -16,6 +18,7 @@ UserIterator::UserIterator(const ReadState& state, const Context& context,
 }
 
 void UserIterator::AddSources(const ReadState& state, uint16_t family) {
+  sources_.reserve(8);
   for (const std::shared_ptr<MemtableSet>& memtables : state.memtable_sets()) {
     const lsm::MemTable* memtable = memtables->table(family);
     if (memtable == nullptr) continue;
@@ -56,7 +59,7 @@ void UserIterator::Reset(Direction direction) {
   count_ = 0;
   fetched_ = 0;
   ahead_ = direction == Direction::kForward ? kRowsFirst : 1;
-  has_advanced_ = false;
+  passed_ = 0;
   loaded_values_ = 0;
   is_direct_ = false;
   at_end_ = false;
@@ -118,16 +121,18 @@ void UserIterator::Prev() {
   if (CheckAll()) Fill();
 }
 
-void UserIterator::Advance() {
-  has_advanced_ = true;
+[[gnu::always_inline]] inline void UserIterator::Advance() {
+  // Otherwise each slot of the ring would keep the memory of its largest value.
+  if (rows_[first_].bytes.capacity() > kBatchBytesMax) std::string().swap(rows_[first_].bytes);
+  ++passed_;
   first_ = (first_ + 1) & (row_slots_ - 1);
   --count_;
   if (fetched_ > 0) --fetched_;
-  ahead_ = std::min(ahead_ + 1, row_slots_);
+  ++ahead_;
   Fill();
 }
 
-bool UserIterator::Check(const Source& source) {
+[[gnu::always_inline]] inline bool UserIterator::Check(const Source& source) {
   if (source.iterator->Valid()) return true;
   // Keep an earlier failure: without it, the failed source would look like one without more keys.
   if (absl::Status status = source.iterator->status(); !status.ok()) status_ = std::move(status);
@@ -141,10 +146,10 @@ bool UserIterator::CheckAll() {
   return true;
 }
 
-UserIterator::Source* UserIterator::PickSource(Direction direction) {
+[[gnu::always_inline]] inline UserIterator::Source* UserIterator::PickSource(Direction direction) {
   const bool is_forward = direction == Direction::kForward;
   const auto precedes = [&](const Source& a, const Source& b) {
-    const int order = a.iterator->key().compare(b.iterator->key());
+    const int order = CompareKeys(a.iterator->key(), b.iterator->key());
     return is_forward ? order < 0 : order > 0;
   };
   // Consecutive keys are mostly in the same source, so check first whether it still comes first.
@@ -161,7 +166,7 @@ UserIterator::Source* UserIterator::PickSource(Direction direction) {
       picked = &source;
       continue;
     }
-    const int order = source.iterator->key().compare(picked->iterator->key());
+    const int order = CompareKeys(source.iterator->key(), picked->iterator->key());
     if (order == 0) {
       const bool is_newer = source.iterator->sequence() > picked->iterator->sequence();
       tied_.push_back(is_newer ? picked : &source);
@@ -179,7 +184,8 @@ UserIterator::Source* UserIterator::PickSource(Direction direction) {
   return picked;
 }
 
-void UserIterator::MovePast(const Row& row, Source* picked, Direction direction) {
+[[gnu::always_inline]] inline void UserIterator::MovePast(const Row& row, Source* picked,
+                                                          Direction direction) {
   const auto move = [&](Source* source) {
     if (direction == Direction::kForward) {
       source->iterator->NextAfter(row.key.view());
@@ -214,18 +220,50 @@ bool UserIterator::PrepareRowTowards() {
 template bool UserIterator::PrepareRowTowards<UserIterator::Direction::kForward>();
 template bool UserIterator::PrepareRowTowards<UserIterator::Direction::kBackward>();
 
-void UserIterator::Fill() {
+[[gnu::always_inline]] inline void UserIterator::Fill() {
   if (!options_.keys_only && context_.read_ahead->is_active()) return FillFromDisk();
-  ahead_ = std::min(ahead_, kRowsMax);
-  while (count_ < ahead_ && PrepareRow()) {
-  }
+  if (count_ == 0) PrepareBatch();
   if (options_.keys_only) return;
-  // Prefetch only a few values, because a processor handles few cache misses at a time. Do it after
-  // preparing the rows: the place of each value is itself being prefetched since then.
+  // Prefetch only a few values, because a processor handles few cache misses at a time.
   for (; fetched_ < std::min(count_, kPrefetchRows); ++fetched_) Prefetch(RowAt(fetched_));
 }
 
-bool UserIterator::MakeRow(const Source& source, Row* row) {
+void UserIterator::ReserveRows(size_t rows) {
+  first_ = 0;
+  if (rows <= row_slots_) return;
+  row_slots_ = std::bit_ceil(std::max(rows, kMemoryRowsMax));
+  many_rows_ = std::make_unique_for_overwrite<Row[]>(row_slots_);
+  rows_ = many_rows_.get();
+}
+
+void UserIterator::PrepareBatch() {
+  // Only large values gain enough from a large batch to risk rows that nobody reads.
+  const bool reads_large_values = last_read_.record_bytes > 0;
+  ahead_ = std::min(ahead_, reads_large_values ? kGuessedRowsMax : kFewRows);
+  const size_t rows = ExpectedRows() > 0 ? std::min(ExpectedRows(), kMemoryRowsMax) : ahead_;
+  ReserveRows(rows);
+  for (uint64_t bytes = 0; count_ < rows && bytes < kBatchBytesMax && PrepareRow();) {
+    bytes += rows_[count_ - 1].stored_bytes();
+  }
+  if (!options_.keys_only) LocateValues();
+}
+
+// Each loop misses the cache once or twice for each row. The loops are short and separate, so that
+// the processor works on many rows at a time.
+void UserIterator::LocateValues() {
+  const std::span<Row> rows(rows_, count_);
+  for (const Row& row : rows) {
+    if (row.reader != nullptr && NeedsRecord(row)) row.reader->PrefetchPlace(row.handle.ordinal);
+  }
+  for (Row& row : rows) {
+    if (NeedsRecord(row)) row.Locate();
+  }
+  for (const Row& row : rows) {
+    if (row.record.bytes != nullptr) PrefetchPages(row.record.bytes, row.record_bytes());
+  }
+}
+
+[[gnu::always_inline]] inline bool UserIterator::MakeRow(const Source& source, Row* row) {
   const lsm::InternalIterator& iterator = *source.iterator;
   for (const lsm::RangeTombstones* tombstones : range_tombstones_) {
     if (tombstones->NewestCovering(iterator.key(), bound_) > iterator.sequence()) return false;
@@ -255,7 +293,7 @@ bool UserIterator::MakeMemRow(const Source& source, Row* row) {
   return row->expiry_ms > context_.clock->WallMillis();
 }
 
-bool UserIterator::MakeTableRow(const Source& source, Row* row) {
+[[gnu::always_inline]] inline bool UserIterator::MakeTableRow(const Source& source, Row* row) {
   const table::Entry& entry = *source.iterator->table_entry();
   if (entry.kind == table::EntryKind::kDelete) return false;
   if (entry.expiry_ms != 0 && entry.expiry_ms <= context_.clock->WallMillis()) return false;
@@ -279,28 +317,21 @@ bool UserIterator::MakeTableRow(const Source& source, Row* row) {
     status_ = DataLossError("a key refers to segment {}, which is missing", entry.handle.segment);
     return false;
   }
-  if (!options_.keys_only) row->reader->PrefetchPlace(entry.handle.ordinal);
   return true;
 }
 
 void UserIterator::Prefetch(Row& row) {
-  if (row.loaded == Loaded::kAll) return;
-  if (row.loaded == Loaded::kHead && !wants_values_) return;
+  if (!NeedsRecord(row)) return;
   if (context_.read_ahead->ShouldAsk(row.stored_bytes())) {
     const bool was_on_disk = StartRead(row);
     context_.read_ahead->Note(was_on_disk);
     if (was_on_disk) return;
   }
-  if (row.reader != nullptr) {
-    row.record = row.reader->Locate(row.handle.ordinal, row.handle.record_bytes);
-  } else {
-    // This process has written or checked the records of memtables.
-    row.record = {.bytes = row.memtables->Locate(*row.version), .is_checked = true};
-  }
-  if (row.record.bytes != nullptr) PrefetchBytes(row.record.bytes, row.record_bytes());
+  if (row.record.bytes == nullptr) row.Locate();
+  if (row.record.bytes != nullptr) PrefetchBytesForLater(row.record.bytes, row.record_bytes());
 }
 
-bool UserIterator::PeekValue(Row* row) {
+[[gnu::always_inline]] inline bool UserIterator::PeekValue(Row* row) {
   const bool may_peek = row->record.bytes != nullptr && row->record.is_checked &&
                         !context_.checks.again && !row->is_part &&
                         !context_.read_ahead->is_active() && MemoryReads::AllowsLogValue();
@@ -334,13 +365,19 @@ absl::Status UserIterator::LoadValue(Row* row) {
   return absl::OkStatus();
 }
 
-void UserIterator::NotePlace(const Row& row) {
+[[gnu::always_inline]] inline void UserIterator::NotePlace(const Row& row) {
   const table::ValueHandle last = std::exchange(last_read_, row.handle);
   const uint32_t ahead = row.handle.ordinal - last.ordinal;  // Wraps if it is behind.
   const bool is_near =
       last.segment == row.handle.segment && ahead + kNearOrdinals <= 2 * kNearOrdinals;
   if (is_near || last.record_bytes == 0) return;
-  scattered_reads_ += context_.read_ahead->is_active() ? kScatteredReadsOnDisk : 1;
+  if (!context_.read_ahead->is_active()) {
+    ++scattered_reads_;
+  } else {
+    const bool is_repeated =
+        passed_ < kExportRows && context_.repeated_scans->Note(row.key.view(), row.stored_bytes());
+    scattered_reads_ += is_repeated ? kRepeatedReadsOnDisk : kScatteredReadsOnDisk;
+  }
   if (scattered_reads_ < kScatteredReadsPerNote) return;
   const uint32_t reads = std::exchange(scattered_reads_, 0);
   state_->owner().OnScatteredReads(state_->version(), options_.column_family.id, row.key.view(),

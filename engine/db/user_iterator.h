@@ -1,9 +1,8 @@
 // The iterator that users get. Merges the internal iterators of one state, hides deletions and
 // expired values, and loads values ahead of the reader.
 //
-// It prepares a few rows ahead of the current one and prefetches their values. So the cache misses
-// on values overlap with the search for the next keys. While values come from the disk, it prepares
-// more rows, and starts to read their values together.
+// It prepares rows in batches, so that the cache misses or disk reads for their values overlap. A
+// batch grows with the length of the scan, unless the user has told how many rows to expect.
 //
 // Thread-safety: none.
 #pragma once
@@ -14,12 +13,14 @@
 #include "engine/db/ordered_reads.h"
 #include "engine/db/read_ahead.h"
 #include "engine/db/read_state.h"
+#include "engine/db/repeated_scans.h"
 #include "engine/iterator.h"
 #include "engine/log/value_log_reader.h"
 #include "engine/lsm/internal_iterator.h"
 #include "engine/lsm/level_iterator.h"
 #include "engine/options.h"
 
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <string>
@@ -34,6 +35,7 @@ class UserIterator final : public Iterator {
     log::ReadChecks checks;
     ReadAhead* read_ahead;
     CacheBypass* bypass;
+    RepeatedScans* repeated_scans;
   };
 
   // Call inside the EpochGuard under which `state` was loaded.
@@ -59,18 +61,24 @@ class UserIterator final : public Iterator {
   absl::Status status() const override { return Valid() ? absl::OkStatus() : status_; }
 
  private:
-  static constexpr size_t kRowsMax = 4;
-  static constexpr size_t kDiskRowsMax = 16;    // While values come from the disk.
-  static constexpr size_t kDirectRowsMax = 64;  // The same for rows that share their requests.
+  static constexpr size_t kFewRows = 4;
+  static constexpr size_t kMemoryRowsMax = 32;   // In a batch of expected rows, in memory.
+  static constexpr size_t kGuessedRowsMax = 16;  // The same if no more rows are expected.
+  static constexpr size_t kDiskFewRows = 16;     // While values come from the disk.
+  static constexpr size_t kDirectRowsMax = 64;   // The same for rows that share their requests.
   static constexpr size_t kDirectRowsFirst = 32;
   static constexpr size_t kManyValues = 8;
-  static constexpr uint64_t kDiskBytesMax = 1 << 20;
+  static constexpr uint64_t kBatchBytesMax = 1 << 20;
   static constexpr size_t kRowsFirst = 2;
-  static constexpr size_t kPrefetchRows = 2;
+  static constexpr size_t kPrefetchRows = 6;
   static constexpr uint32_t kNearOrdinals = 16;
   static constexpr uint32_t kScatteredReadsPerNote = 64;
   // A read from disk counts as this many reads from memory, because it takes much longer.
   static constexpr uint32_t kScatteredReadsOnDisk = 12;
+  // The same while scans come back to the same rows. Such scans will probably go on.
+  static constexpr uint32_t kRepeatedReadsOnDisk = 96;
+  // A longer scan is probably an export, even if other scans are repeated.
+  static constexpr size_t kExportRows = 4096;
 
   enum class Direction { kForward, kBackward };
   enum class Loaded : uint8_t { kNothing, kHead, kAll };
@@ -84,13 +92,22 @@ class UserIterator final : public Iterator {
     const lsm::MemVersion* version = nullptr;
     const log::ValueLogReader* reader = nullptr;
     table::ValueHandle handle;
-    log::MappedRecord record;  // Set by Prefetch().
+    log::MappedRecord record;  // Set by Locate().
     ValuePart part;            // Where the value is in that record, if is_part.
     bool is_part = false;
     std::string bytes;       // Holds an inline value, one read by pread, or a head.
     std::string_view value;  // The part that is loaded.
     Loaded loaded = Loaded::kNothing;
     Direct direct = Direct::kNo;  // If kDone, `bytes` has the record.
+
+    void Locate() {
+      if (reader != nullptr) {
+        record = reader->Locate(handle.ordinal, handle.record_bytes);
+      } else {
+        // This process has written or checked the records of memtables.
+        record = {.bytes = memtables->Locate(*version), .is_checked = true};
+      }
+    }
 
     // Size of the bytes that a read of the value needs.
     uint64_t stored_bytes() const {
@@ -115,9 +132,22 @@ class UserIterator final : public Iterator {
   bool CheckAll();
   // Goes to the next row in the same direction.
   void Advance();
-  // Prepares rows until there are ahead_ of them or the range ends. Then prefetches the values of
-  // the next few.
+  // Prepares a batch of rows if none is left. Then prefetches the values of the next few.
   void Fill();
+  void PrepareBatch();
+  // Finds the records of a new batch in memory.
+  void LocateValues();
+  // Makes room for so many rows. Requires `count_ == 0`.
+  void ReserveRows(size_t rows);
+
+  // How many rows the user expects from the current one on. 0 if that is not known.
+  size_t ExpectedRows() const {
+    return options_.expected_rows - std::min<size_t>(options_.expected_rows, passed_);
+  }
+
+  bool NeedsRecord(const Row& row) const {
+    return row.loaded == Loaded::kNothing || (row.loaded == Loaded::kHead && wants_values_);
+  }
 
   // --- user_iterator_disk.cc
 
@@ -127,8 +157,6 @@ class UserIterator final : public Iterator {
   void BeginFromDisk();  // After a seek.
   // The same for a scan that bypasses the page cache. The reads wait for ReadWantedRows().
   void FillDirectly();
-  // Moves the rows to `many_rows_`. None may be prepared.
-  void UseManyRows();
   // If the value is not in memory, plans or starts its read and returns true.
   bool StartRead(Row& row);
   void ReadWantedRows();
@@ -199,19 +227,19 @@ class UserIterator final : public Iterator {
 
   // A ring buffer. rows_[first_] is the current row, count_ rows from there on are prepared, and
   // the values of the first fetched_ of them were prefetched.
-  size_t row_slots_ = kRowsMax;  // A power of two.
-  std::array<Row, kRowsMax> few_rows_;
+  size_t row_slots_ = kFewRows;  // A power of two.
+  std::array<Row, kFewRows> few_rows_;
   Row* rows_ = few_rows_.data();
-  std::vector<Row> many_rows_;  // Replaces few_rows_ once values come from the disk.
+  std::unique_ptr<Row[]> many_rows_;  // Replaces few_rows_ for larger batches.
   size_t first_ = 0;
   size_t count_ = 0;
   size_t fetched_ = 0;
-  size_t ahead_ = 1;           // How many rows to keep prepared.
-  size_t loaded_values_ = 0;   // By LoadValue(), since the last seek.
-  bool has_advanced_ = false;  // Since the last seek.
-  bool is_direct_ = false;     // This scan bypasses the page cache.
-  bool wants_many_ = false;    // The scan of this thread before this one has read many values.
-  bool at_end_ = false;        // The sources have no more rows in this direction.
+  size_t ahead_ = 1;          // The size of the next batch, before its limits.
+  size_t loaded_values_ = 0;  // By LoadValue(), since the last seek.
+  size_t passed_ = 0;         // Rows since the last seek.
+  bool is_direct_ = false;    // This scan bypasses the page cache.
+  bool wants_many_ = false;   // The scan of this thread before this one has read many values.
+  bool at_end_ = false;       // The sources have no more rows in this direction.
   // Whether value() was called after the last value_head(). If not, rows with a head need no
   // prefetch.
   bool wants_values_ = false;

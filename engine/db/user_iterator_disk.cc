@@ -9,29 +9,23 @@
 
 namespace nokv {
 
-void UserIterator::UseManyRows() {
-  row_slots_ = context_.bypass->is_on() ? kDirectRowsMax : kDiskRowsMax;
-  if (many_rows_.size() < row_slots_) many_rows_ = std::vector<Row>(row_slots_);
-  rows_ = many_rows_.data();
-  first_ = 0;
-}
-
 void UserIterator::FillFromDisk() {
   if (loaded_values_ >= kManyValues) has_read_many_ = true;
   const bool is_empty = count_ == 0;
-  if (is_empty) UseManyRows();
-  if (!has_advanced_) return BeginFromDisk();
-  ahead_ = std::max(ahead_, kRowsMax);
+  if (is_empty) ReserveRows(context_.bypass->is_on() ? kDirectRowsMax : kDiskFewRows);
+  if (passed_ == 0) return BeginFromDisk();
+  ahead_ = std::max(ahead_, kFewRows);
   if (is_direct_) {
     if (is_empty) FillDirectly();
     return;
   }
-  ahead_ = std::min(ahead_, kDiskRowsMax);
+  ahead_ = std::min(ahead_, kDiskFewRows);
   // Prepare several rows at once, so that their values are read from the disk together. Otherwise
   // each step would wait for the disk. `many_rows_` replaces `few_rows_` once that is empty.
-  if (!many_rows_.empty() && count_ <= ahead_ / 2) {
+  if (many_rows_ != nullptr && count_ <= ahead_ / 2) {
+    const size_t rows = ExpectedRows() > 0 ? std::min(ExpectedRows(), kDiskFewRows) : ahead_;
     uint64_t bytes = 0;
-    while (count_ < ahead_ && bytes < kDiskBytesMax && PrepareRow()) {
+    while (count_ < rows && bytes < kBatchBytesMax && PrepareRow()) {
       bytes += RowAt(count_ - 1).stored_bytes();
     }
   }
@@ -46,19 +40,19 @@ void UserIterator::BeginFromDisk() {
   Row& row = RowAt(fetched_++);
   is_direct_ = row.reader != nullptr && !row.is_part && context_.bypass->NoteScanFrom(row.handle);
   Prefetch(row);
-  if (is_direct_ && wants_many_) FillDirectly();
+  if (is_direct_ && (wants_many_ || ExpectedRows() > 0)) FillDirectly();
 }
 
 // A batch has as many requests as another scan has rows. Values in the order of their file share a
 // request, so the batch may have more rows if the scan is expected to be long.
 void UserIterator::FillDirectly() {
-  const size_t requests_max = std::clamp(ahead_, kRowsMax, kDiskRowsMax);
-  const size_t rows_max =
-      std::min(std::max(ahead_, wants_many_ ? kDirectRowsFirst : 0), row_slots_);
+  size_t requests_max = std::clamp(ahead_, kFewRows, kDiskFewRows);
+  size_t rows_max = std::min(std::max(ahead_, wants_many_ ? kDirectRowsFirst : 0), row_slots_);
+  if (ExpectedRows() > 0) requests_max = rows_max = std::min(ExpectedRows(), row_slots_);
   const size_t followers_before = reads_.followers();
   const auto requests = [&] { return count_ - (reads_.followers() - followers_before); };
   uint64_t bytes = 0;
-  while (count_ < rows_max && requests() < requests_max && bytes < kDiskBytesMax && PrepareRow()) {
+  while (count_ < rows_max && requests() < requests_max && bytes < kBatchBytesMax && PrepareRow()) {
     Row& row = RowAt(fetched_++);
     bytes += row.stored_bytes();
     Prefetch(row);

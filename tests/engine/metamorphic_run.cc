@@ -350,6 +350,7 @@ void Run::DoWalk(const Op& op, bool with_peer) {
   options.lower_bound = Bound(op.c);
   options.upper_bound = Bound(op.d);
   options.keys_only = op.a / 2 % 5 == 0;
+  options.expected_rows = op.c % 2 == 0 ? 0 : static_cast<uint32_t>(op.d % 80);
   if (!options.upper_bound.empty() && options.upper_bound < options.lower_bound) {
     std::swap(options.lower_bound, options.upper_bound);
   }

@@ -38,7 +38,7 @@ class NokvSession final : public Session {
   absl::StatusOr<uint32_t> Scan(std::string_view first, uint32_t rows,
                                 std::string* values) override {
     values->clear();
-    const std::unique_ptr<Iterator> iterator = db_.NewIterator(scan_);
+    const std::unique_ptr<Iterator> iterator = db_.NewIterator({.expected_rows = rows});
     uint32_t found = 0;
     for (iterator->Seek(first); found < rows && iterator->Valid(); ++found) {
       values->append(iterator->value());
@@ -52,7 +52,6 @@ class NokvSession final : public Session {
   DB& db_;
   const WriteOptions write_;
   const ReadOptions read_;
-  const IteratorOptions scan_;
   PinnedValues pinned_;
 };
 
