@@ -334,7 +334,7 @@ TEST_CASE("a read is started once, only for bytes that are not in memory", "[vfs
     return;
   }
   const bool map = GENERATE(true, false);
-  const auto segment = OpenColdSegment(directory.Path("s"), kSize, map);
+  auto segment = OpenColdSegment(directory.Path("s"), kSize, map);
   REQUIRE_FALSE(segment->StartRead(kSize, 1));
   REQUIRE_FALSE(segment->StartRead(kSize + 1, 1));
   REQUIRE_FALSE(segment->StartRead(5'000, 0));
@@ -346,7 +346,12 @@ TEST_CASE("a read is started once, only for bytes that are not in memory", "[vfs
     REQUIRE(DiskReadsOfThread() - before <= 1);
     REQUIRE_FALSE(segment->StartRead(offset, 9'000));
   };
-  REQUIRE(segment->StartRead(500'000, 9'000));
+  // Without a mapping, the question itself starts the read. A fast disk sometimes ends it before
+  // the answer, which is then "in memory".
+  for (int tries = 1; !segment->StartRead(500'000, 9'000); ++tries) {
+    REQUIRE(tries < (map ? 1 : 50));
+    segment = OpenColdSegment(directory.Path(fmt::format("s{}", tries)), kSize, map);
+  }
   read(500'000);
   if (!map) return;  // Without a mapping, the system may have read more than that.
   REQUIRE(segment->StartRead(508'000, 9'000));  // Only the first page is in memory.
