@@ -194,13 +194,17 @@ bool IsBusy(World& world) {
   return response.region_error().has_server_is_busy();
 }
 
+TEST_CASE("answers that clients take never use up the budget", "[rpc][sockets]") {
+  World world({.all_answer_bytes_max = 8 << 20});
+  for (int i = 0; i < 20; ++i) CHECK_FALSE(IsBusy(world));
+}
+
 TEST_CASE("answers that clients do not take are bounded for all of them together",
           "[rpc][sockets]") {
   HandClock clock;
   World world({.all_answer_bytes_max = 8 << 20}, clock);
-  // Each result is read at once, so the budget never runs out.
-  for (int i = 0; i < 20; ++i) CHECK_FALSE(IsBusy(world));
-
+  // No call may come before the stream: its answer still counts for a moment after it has arrived,
+  // and would leave a gap in the budget.
   const auto stub = kv::v1::Kv::NewStub(NarrowChannel(world));
   grpc::ClientContext context;
   const auto stream = stub->KvBatch(&context);
