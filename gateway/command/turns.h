@@ -3,7 +3,7 @@
 // A woken client may read its key just before an element is added, and find nothing. That element
 // wakes the next client, which would take it out of turn. So a woken client is *held* while clients
 // that were woken earlier still run for one of its keys. When those are done, the ones that found
-// nothing run again before it (waiters.h).
+// nothing run again in its place (waiters.h).
 //
 // Thread-safety: none.
 #pragma once

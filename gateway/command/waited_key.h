@@ -22,6 +22,8 @@ struct WaitedKey {
   // True for XREAD, which leaves the entries for other clients.
   bool is_shared() const { return type == backend::ObjectType::kStream && !group; }
 
+  friend bool operator==(const WaitedKey&, const WaitedKey&) = default;
+
   friend bool operator<(const WaitedKey& a, const WaitedKey& b) {
     return std::tie(a.database, a.key, a.type, a.group) <
            std::tie(b.database, b.key, b.type, b.group);

@@ -1,6 +1,7 @@
 #include "gateway/command/waiters.h"
 
 #include <algorithm>
+#include <functional>
 
 namespace nokv::command {
 
@@ -12,11 +13,15 @@ void Waiters::Sleep(uint64_t client, uint64_t deadline_ms, std::vector<WaitedKey
     waiter.deadline_ms = deadline_ms;
   }
   waiter.keys = std::move(keys);
+  PutToSleep(client, waiter);
+  EndTurn(client);
+}
+
+void Waiters::PutToSleep(uint64_t client, Waiter& waiter) {
   waiter.is_asleep = true;
   waiter.may_be_held = true;
   for (const WaitedKey& key : waiter.keys) sleepers_[key][waiter.ticket] = client;
   if (waiter.deadline_ms != 0) deadlines_.insert({waiter.deadline_ms, client});
-  EndTurn(client);
 }
 
 void Waiters::Remove(uint64_t client, bool may_leave_elements) {
@@ -37,23 +42,33 @@ void Waiters::Remove(uint64_t client, bool may_leave_elements) {
   EndTurn(client);
 }
 
-// Releases the held clients. Sleepers that arrived before them are woken too, and run first.
 void Waiters::EndTurn(uint64_t client) {
-  for (const auto& [key, released, was_changed] : turns_.End(client)) {
+  for (auto& [key, released, was_changed] : turns_.End(client)) {
     if (was_changed && released.empty()) WakeFirst(key, 1);
-    uint64_t last_ticket = 0;
-    for (const uint64_t other : released) {
-      const uint64_t ticket = waiters_.at(other).ticket;
-      woken_[ticket] = other;
-      last_ticket = std::max(last_ticket, ticket);
-    }
-    for (size_t i = 0; i < released.size(); ++i) {
-      const auto found = sleepers_.find(key);
-      if (found == sleepers_.end() || found->second.begin()->first > last_ticket) break;
-      waiters_.at(found->second.begin()->second).may_be_held = false;
-      WakeFirst(key, 1);
+    // The last ones to arrive are the first to give way.
+    std::ranges::sort(released, std::greater(),
+                      [this](uint64_t other) { return waiters_.at(other).ticket; });
+    for (const uint64_t other : released) Release(other, key);
+  }
+}
+
+// Lets a client run that was held for `key`, or an earlier sleeper in its place. If both ran for
+// one element, the one whose read is answered first would get it.
+void Waiters::Release(uint64_t client, const WaitedKey& key) {
+  Waiter& held = waiters_.at(client);
+  const auto found = sleepers_.find(key);
+  if (found != sleepers_.end() && found->second.begin()->first < held.ticket) {
+    const uint64_t first = found->second.begin()->second;
+    Waiter& earlier = waiters_.at(first);
+    earlier.may_be_held = false;
+    WakeFirst(key, 1);
+    // Otherwise the held client may have been woken for a key that the earlier one doesn't read.
+    if (held.keys.size() == 1 || held.keys == earlier.keys) {
+      replacements_.push_back({.held = client, .earlier = first});
+      return PutToSleep(client, held);
     }
   }
+  woken_[held.ticket] = client;
 }
 
 std::vector<uint64_t> Waiters::BeginTurns(std::vector<uint64_t> woken, uint64_t now_ms) {

@@ -87,6 +87,15 @@ class Waiters {
   // now. The others are held (turns.h), and TakeWoken() returns them again later.
   std::vector<uint64_t> BeginTurns(std::vector<uint64_t> woken, uint64_t now_ms);
 
+  // A held client that sleeps again, and the earlier one that was woken in its place.
+  struct Replacement {
+    uint64_t held;
+    uint64_t earlier;
+  };
+
+  // Returns the replacements since the last call.
+  std::vector<Replacement> TakeReplacements() { return std::exchange(replacements_, {}); }
+
   bool has_woken() const { return !woken_.empty(); }
 
   bool empty() const { return waiters_.empty(); }
@@ -148,7 +157,9 @@ class Waiters {
   std::vector<WaitedKey> StreamWaits(int database, std::string_view key) const;
   void WakeFirst(const WaitedKey& key, size_t count);
   void WakeClient(uint64_t client, Waiter& waiter);
+  void PutToSleep(uint64_t client, Waiter& waiter);
   void EndTurn(uint64_t client);
+  void Release(uint64_t client, const WaitedKey& key);
 
   std::unordered_map<uint64_t, Waiter> waiters_;                // By client.
   std::map<WaitedKey, std::map<uint64_t, uint64_t>> sleepers_;  // Clients by ticket.
@@ -157,6 +168,7 @@ class Waiters {
   std::map<std::pair<int, std::string>, Change> changes_;       // By database and key.
   std::map<WaitedKey, StreamState> states_;                     // For HasChanged().
   Turns turns_;
+  std::vector<Replacement> replacements_;
   bool is_added_anywhere_ = false;
   uint64_t next_ticket_ = 1;
   WaitedKey last_returned_;  // Returned last by NextKeys().

@@ -121,6 +121,17 @@ TEST_CASE("a client that was woken in vain keeps its turn if batches overlap", "
   OneHeld waiters;
   SECTION("it found nothing") {
     waiters.Sleep(1, 0, {{.key = "k"}});
+    CHECK(waiters.Run(0) == Clients{1});
+    const std::vector<Waiters::Replacement> replacements = waiters.TakeReplacements();
+    REQUIRE(replacements.size() == 1);
+    CHECK(Clients{replacements[0].held, replacements[0].earlier} == Clients{2, 1});
+    waiters.Remove(1, true);
+    CHECK(waiters.Run(0) == Clients{2});
+  }
+  SECTION("it found nothing, and two elements have come") {
+    waiters.Wake(0, "k", 1);
+    CHECK(waiters.Run(0).empty());
+    waiters.Sleep(1, 0, {{.key = "k"}});
     CHECK(waiters.Run(0) == Clients{1, 2});
   }
   SECTION("it took an element") {
@@ -131,7 +142,7 @@ TEST_CASE("a client that was woken in vain keeps its turn if batches overlap", "
     waiters.Remove(2);
     CHECK(waiters.Run(0).empty());
     waiters.Sleep(1, 0, {{.key = "k"}});
-    CHECK(waiters.Run(0) == Clients{1, 3});
+    CHECK(waiters.Run(0) == Clients{1});
   }
   SECTION("clients of other keys don't wait") {
     waiters.Sleep(4, 0, {{.key = "other"}});
@@ -192,7 +203,22 @@ TEST_CASE("clients with several keys keep their turns", "[command]") {
   CHECK(waiters.Run(0) == Clients{5});
   waiters.Remove(3);
   waiters.Sleep(1, 0, {{.key = "k"}, {.key = "other"}});
-  CHECK(waiters.Run(0) == Clients{1, 2});
+  CHECK(waiters.Run(0) == Clients{1});
+}
+
+TEST_CASE("a held client gives way only to one that reads its keys", "[command]") {
+  const std::vector<WaitedKey> both = {{.key = "k"}, {.key = "other"}};
+  const bool has_both = GENERATE(false, true);
+  const std::vector<WaitedKey> first(both.begin(), both.begin() + (has_both ? 2 : 1));
+  Waiters waiters;
+  waiters.Sleep(1, 0, first);
+  waiters.Sleep(2, 0, both);
+  waiters.Wake(0, "k", 1);
+  REQUIRE(waiters.BeginTurns(waiters.TakeWoken(), 0) == Clients{1});
+  waiters.Wake(0, "other", 1);
+  REQUIRE(waiters.BeginTurns(waiters.TakeWoken(), 0).empty());
+  waiters.Sleep(1, 0, first);
+  CHECK(waiters.TakeWoken() == (has_both ? Clients{1} : Clients{1, 2}));
 }
 
 TEST_CASE("a change that a poll finds during a turn wakes one client after it", "[command]") {

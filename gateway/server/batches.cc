@@ -203,6 +203,7 @@ void Server::FinishBatch(OpenBatch& batch) {
   for (const uint64_t id : batch.clients) {
     if (const std::optional<uint64_t> delayed = handovers_.End(id)) EndDelay(*delayed);
   }
+  PassHandovers();
   if (!host_.killed.empty()) DropKilledClients();
   if (!read_expiries_.empty()) EndExpiredReads();
   DeliverMessages(commands.id(), batch.started_nanos);
@@ -296,6 +297,14 @@ Server::Woken Server::WakeClients() {
     session.was_woken = true;
   }
   return woken;
+}
+
+// Lets clients that were delayed for a held client wait for the one that runs in its place.
+void Server::PassHandovers() {
+  for (const auto& [held, earlier] : host_.waiters.TakeReplacements()) {
+    const auto delayed = handovers_.Pass(held, earlier, host_.clock.MonotonicNanos());
+    if (delayed) EndDelay(*delayed);
+  }
 }
 
 // Queues woken clients before those that have sent something meanwhile.

@@ -45,6 +45,12 @@ class Handovers {
     return ended.mapped();
   }
 
+  // Call this when `successor` runs in the place of a woken client. Returns the same as End().
+  std::optional<uint64_t> Pass(uint64_t client, uint64_t successor, uint64_t now_nanos) {
+    if (delayed_by_.contains(client)) Begin(client, {successor}, now_nanos);
+    return End(client);
+  }
+
   // Ends the delays that have lasted too long, and returns their clients.
   std::vector<uint64_t> TakeLate(uint64_t now_nanos) {
     std::vector<uint64_t> late;

@@ -34,5 +34,15 @@ TEST_CASE("a delay has a limit", "[server]") {
   CHECK(handovers.End(2) == std::nullopt);
 }
 
+TEST_CASE("a delay passes to the client that runs in the place of a woken one", "[server]") {
+  Handovers handovers;
+  handovers.Begin(9, {2}, 0);
+  CHECK(handovers.Pass(2, 1, 0) == std::nullopt);
+  CHECK(handovers.IsDelayed(9));
+  CHECK(handovers.End(1) == 9);
+  CHECK(handovers.Pass(2, 1, 0) == std::nullopt);
+  CHECK_FALSE(handovers.IsDelayed(2));
+}
+
 }  // namespace
 }  // namespace nokv::server

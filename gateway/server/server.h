@@ -106,6 +106,7 @@ class Server {
   void FinishBatch(OpenBatch& batch);
   Woken WakeClients();
   void QueueFirst(std::span<const uint64_t> clients);
+  void PassHandovers();
   void EndDelay(uint64_t client);
   void ReleaseHeldClients();
   void FeedMonitors(const OpenBatch& batch);
