@@ -23,7 +23,7 @@ function(nokv_library name)
   nokv_build_on_demand(nokv_${name})
 endfunction()
 
-# nokv_test(NAME SOURCES a_test.cc ... DEPS targets ... [LABELS unit] [ON_DEMAND] [THREADS]): one Catch2
+# nokv_test(NAME SOURCES a_test.cc ... DEPS targets ... [LABELS unit] [ON_DEMAND] [SLOW] [THREADS]): one Catch2
 # program and one ctest entry.
 #
 # Sanitized builds leave out the tests with ON_DEMAND, to save time. The thread sanitizer finds nothing in
@@ -31,7 +31,7 @@ endfunction()
 # only those with THREADS. What a build leaves out has the label on-demand there, and the target
 # on_demand_tests builds it.
 function(nokv_test name)
-  cmake_parse_arguments(arg "ON_DEMAND;THREADS" "TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
+  cmake_parse_arguments(arg "ON_DEMAND;SLOW;THREADS" "TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
   if(NOT NOKV_TESTS)
     return()
   endif()
@@ -54,6 +54,11 @@ function(nokv_test name)
   endif()
   add_test(NAME ${name} COMMAND ${name} --use-colour no)
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT})
+  # SLOW tests take minutes under sanitizers. They start first, or they would run alone in the end.
+  # Without sanitizers, the tests of real clusters must start first.
+  if(arg_SLOW AND NOKV_SANITIZE)
+    set_tests_properties(${name} PROPERTIES COST 100)
+  endif()
   if("integration" IN_LIST arg_LABELS)
     nokv_build_on_demand(${name})
   endif()

@@ -20,4 +20,4 @@ nokv_test(db_test
     shared_memory_test.cc sorting_pace_test.cc sorting_space_test.cc throttle_test.cc transaction_test.cc
     value_sorter_test.cc value_staging_test.cc write_batch_test.cc
     ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
-  DEPS nokv::db)
+  DEPS nokv::db SLOW TIMEOUT 900)

@@ -12,8 +12,7 @@ nokv_library(engine_trials
 
 nokv_test(history_test SOURCES history_test.cc DEPS nokv::engine_trials nokv::db)
 nokv_test(crash_test SOURCES crash_test.cc
-  DEPS nokv::engine_trials nokv::db LABELS crash TIMEOUT 900)
-set_tests_properties(crash_test PROPERTIES COST 100)  # It takes longest, so it starts first.
+  DEPS nokv::engine_trials nokv::db LABELS crash SLOW TIMEOUT 900)
 
 nokv_test(group_crash_test SOURCES group_crash_test.cc
   DEPS nokv::engine_trials nokv::db LABELS crash TIMEOUT 900)

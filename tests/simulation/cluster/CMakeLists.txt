@@ -19,7 +19,7 @@ nokv_library(cluster_simulation
 
 nokv_test(cluster_simulation_test
   SOURCES cluster_simulation_test.cc cold_scan_test.cc damaged_replica_test.cc
-  DEPS nokv::cluster_simulation LABELS sim TIMEOUT 900)
+  DEPS nokv::cluster_simulation LABELS sim SLOW TIMEOUT 1500)
 nokv_test(cluster_turnover_test
   SOURCES cluster_turnover_test.cc
   DEPS nokv::cluster_simulation LABELS sim TIMEOUT 900)
