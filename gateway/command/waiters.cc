@@ -33,6 +33,10 @@ void Waiters::Remove(uint64_t client, bool may_leave_elements) {
   woken_.erase(waiter.ticket);
   const std::vector<WaitedKey> keys = std::move(waiter.keys);
   waiters_.erase(found);
+  // A held client takes what is left. If one more were woken, the two would race for it.
+  if (keys.size() == 1 && !turns_.IsHeld(client) && turns_.HasHeld(keys[0])) {
+    may_leave_elements = false;
+  }
   // A woken client took elements from one key, but other keys that it waited for may have some too.
   if (was_woken && (may_leave_elements || keys.size() > 1)) {
     for (const WaitedKey& key : keys) {

@@ -135,8 +135,10 @@ TEST_CASE("a client that was woken in vain keeps its turn if batches overlap", "
     CHECK(waiters.Run(0) == Clients{1, 2});
   }
   SECTION("it took an element") {
-    waiters.Remove(1, false);
+    waiters.Remove(1, GENERATE(false, true));
     CHECK(waiters.Run(0) == Clients{2});
+    waiters.Remove(2, true);
+    CHECK(waiters.Run(0) == Clients{3});
   }
   SECTION("the held client has gone") {
     waiters.Remove(2);

@@ -190,8 +190,11 @@ void Server::FinishBatch(OpenBatch& batch) {
   commands.ReturnPostponed();
   std::vector<command::WaitedKey> slept = commands.SettleWaits(batch.started_nanos / 1'000'000);
   Woken woken = WakeClients();
+  const std::vector<command::Waiters::Replacement> replacements = host_.waiters.TakeReplacements();
   if (backend_.may_overlap() && !batch.clients.empty()) {
     std::erase_if(woken.all, [this](uint64_t id) { return !host_.waiters.MayTake(id); });
+    // These run for the elements of other batches.
+    for (const auto& replacement : replacements) std::erase(woken.all, replacement.earlier);
     handovers_.Begin(batch.clients[0], woken.all, now_nanos);
   }
   TellFollowers();
@@ -203,7 +206,7 @@ void Server::FinishBatch(OpenBatch& batch) {
   for (const uint64_t id : batch.clients) {
     if (const std::optional<uint64_t> delayed = handovers_.End(id)) EndDelay(*delayed);
   }
-  PassHandovers();
+  PassHandovers(replacements);
   if (!host_.killed.empty()) DropKilledClients();
   if (!read_expiries_.empty()) EndExpiredReads();
   DeliverMessages(commands.id(), batch.started_nanos);
@@ -300,8 +303,8 @@ Server::Woken Server::WakeClients() {
 }
 
 // Lets clients that were delayed for a held client wait for the one that runs in its place.
-void Server::PassHandovers() {
-  for (const auto& [held, earlier] : host_.waiters.TakeReplacements()) {
+void Server::PassHandovers(std::span<const command::Waiters::Replacement> replacements) {
+  for (const auto& [held, earlier] : replacements) {
     const auto delayed = handovers_.Pass(held, earlier, host_.clock.MonotonicNanos());
     if (delayed) EndDelay(*delayed);
   }

@@ -113,7 +113,7 @@ absl::Status Server::Run() {
     if (has_peer_events_) HandlePeers();
     if (!transfers_.empty()) FinishTransfers();
     QueueFirst(WakeClients().running);
-    PassHandovers();
+    PassHandovers(host_.waiters.TakeReplacements());
     if (host_.pause.held() > 0) ReleaseHeldClients();
     if (MayStartBatch() && (!ready_.empty() || IsUpkeepDue())) StartBatches();
   }

@@ -106,7 +106,7 @@ class Server {
   void FinishBatch(OpenBatch& batch);
   Woken WakeClients();
   void QueueFirst(std::span<const uint64_t> clients);
-  void PassHandovers();
+  void PassHandovers(std::span<const command::Waiters::Replacement> replacements);
   void EndDelay(uint64_t client);
   void ReleaseHeldClients();
   void FeedMonitors(const OpenBatch& batch);
