@@ -334,7 +334,10 @@ TEST_CASE("a read is started once, only for bytes that are not in memory", "[vfs
     return;
   }
   const bool map = GENERATE(true, false);
-  auto segment = OpenColdSegment(directory.Path("s"), kSize, map);
+  const auto segment = OpenColdSegment(directory.Path("s"), kSize, map);
+  // A mapping can tell what is in memory without starting a read.
+  const auto view =
+      PosixFileSystem().OpenSegment(directory.Path("s"), {.read_only = true, .map = true}).value();
   REQUIRE_FALSE(segment->StartRead(kSize, 1));
   REQUIRE_FALSE(segment->StartRead(kSize + 1, 1));
   REQUIRE_FALSE(segment->StartRead(5'000, 0));
@@ -346,11 +349,13 @@ TEST_CASE("a read is started once, only for bytes that are not in memory", "[vfs
     REQUIRE(DiskReadsOfThread() - before <= 1);
     REQUIRE_FALSE(segment->StartRead(offset, 9'000));
   };
-  // Without a mapping, the question itself starts the read. A fast disk sometimes ends it before
-  // the answer, which is then "in memory".
-  for (int tries = 1; !segment->StartRead(500'000, 9'000); ++tries) {
-    REQUIRE(tries < (map ? 1 : 50));
-    segment = OpenColdSegment(directory.Path(fmt::format("s{}", tries)), kSize, map);
+  REQUIRE_FALSE(view->IsInMemory(500'000, 1));
+  if (!segment->StartRead(500'000, 9'000)) {
+    // Without a mapping, the question itself starts the read. A virtual disk may end it before the
+    // answer, even every time.
+    REQUIRE_FALSE(map);
+    REQUIRE(view->IsInMemory(500'000, 1));
+    REQUIRE(view->IsInMemory(508'999, 1));
   }
   read(500'000);
   if (!map) return;  // Without a mapping, the system may have read more than that.
