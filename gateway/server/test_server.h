@@ -102,7 +102,13 @@ class Peer {
     address.sin_family = AF_INET;
     address.sin_port = htons(port);
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    REQUIRE(connect(socket_, reinterpret_cast<sockaddr*>(&address), sizeof(address)) == 0);
+    // A call with a timeout isn't restarted, and the end of an earlier io_uring can interrupt it.
+    int error = EINTR;
+    while (error == EINTR) {
+      const int result = connect(socket_, reinterpret_cast<sockaddr*>(&address), sizeof(address));
+      error = result == 0 || errno == EISCONN ? 0 : errno;
+    }
+    REQUIRE(error == 0);
   }
 
   ~Peer() { close(socket_); }
