@@ -66,7 +66,7 @@ void Waiters::Release(uint64_t client, const WaitedKey& key) {
     Waiter& earlier = waiters_.at(first);
     earlier.may_be_held = false;
     WakeFirst(key, 1);
-    // Otherwise the held client may have been woken for a key that the earlier one doesn't read.
+    // The held client may sleep again only if the earlier one reads all of its keys.
     if (held.keys.size() == 1 || held.keys == earlier.keys) {
       replacements_.push_back({.held = client, .earlier = first});
       return PutToSleep(client, held);

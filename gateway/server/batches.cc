@@ -193,7 +193,7 @@ void Server::FinishBatch(OpenBatch& batch) {
   const std::vector<command::Waiters::Replacement> replacements = host_.waiters.TakeReplacements();
   if (backend_.may_overlap() && !batch.clients.empty()) {
     std::erase_if(woken.all, [this](uint64_t id) { return !host_.waiters.MayTake(id); });
-    // These run for the elements of other batches.
+    // A client that replaces a held one delays that one's writer: see PassHandovers().
     for (const auto& replacement : replacements) std::erase(woken.all, replacement.earlier);
     handovers_.Begin(batch.clients[0], woken.all, now_nanos);
   }

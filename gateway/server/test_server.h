@@ -102,7 +102,7 @@ class Peer {
     address.sin_family = AF_INET;
     address.sin_port = htons(port);
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    // A call with a timeout isn't restarted, and the end of an earlier io_uring can interrupt it.
+    // The kernel doesn't restart an interrupted call if the socket has a timeout.
     int error = EINTR;
     while (error == EINTR) {
       const int result = connect(socket_, reinterpret_cast<sockaddr*>(&address), sizeof(address));
