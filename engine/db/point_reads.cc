@@ -124,11 +124,13 @@ void DBImpl::EnlargePoints() {
   const uint64_t keys = 2 * std::max(state_.version()->entries(), points_->CountPositions());
   PointTable::BucketsPtr buckets = points_->NewBuckets(keys);
   if (buckets == nullptr) return;
+  points_->Announce(*buckets);
+  ChargeMemory();
+  PointTable::LoadPages(*buckets);
   {
     MutexLock lock(buffer_.mutex());
     buckets = points_->Enlarge(std::move(buckets), state_.visible());
   }
-  ChargeMemory();  // Before the new buckets take memory.
   if (buckets == nullptr) return;
   // ReadPart() takes longer than Copy(), so writers get the lock in between.
   std::vector<PointTable::Position> positions;

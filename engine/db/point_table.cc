@@ -85,7 +85,7 @@ class PointTable::Buckets {
 
   uint64_t size_bytes() const { return count() * sizeof(Bucket); }
 
-  const Bucket& at(size_t i) const { return first_[i]; }
+  Bucket& at(size_t i) const { return first_[i]; }
 
   // Returns what is known of the hash of the key in a slot of bucket `i`: enough for Of().
   uint64_t HashAt(size_t i, uint64_t content) const { return (content & kTagMask) | LowBits(i); }
@@ -186,6 +186,17 @@ PointTable::BucketsPtr PointTable::NewBuckets(uint64_t keys) const {
   std::unique_ptr<ZeroedMemory> memory = ZeroedMemory::Allocate(count * sizeof(Buckets::Bucket));
   if (memory == nullptr) return nullptr;
   return BucketsPtr(new Buckets(std::move(memory), count, first_buckets_));
+}
+
+void PointTable::Announce(const Buckets& buckets) {
+  size_bytes_.store(buckets.size_bytes(), std::memory_order_relaxed);
+}
+
+void PointTable::LoadPages(Buckets& buckets) {
+  constexpr size_t kBucketsPerPage = 4096 / sizeof(Buckets::Bucket);
+  for (size_t i = 0; i < buckets.count(); i += kBucketsPerPage) {
+    buckets.at(i).newest.store(0, std::memory_order_relaxed);
+  }
 }
 
 PointTable::BucketsPtr PointTable::Enlarge(BucketsPtr buckets, Sequence visible) {

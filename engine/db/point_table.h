@@ -61,6 +61,11 @@ class PointTable {
   // stays empty.
   BucketsPtr Replace(BucketsPtr buckets, Sequence visible);
 
+  // Call these before Enlarge(), without the write lock. The first lets size_bytes() count the new
+  // buckets. The second gives them their memory, so that no writer waits for it under the lock.
+  void Announce(const Buckets& buckets);
+  static void LoadPages(Buckets& buckets);
+
   // As Replace(), but the positions may be copied from the old buckets afterwards, a part at a
   // time.
   BucketsPtr Enlarge(BucketsPtr buckets, Sequence visible);
