@@ -29,14 +29,19 @@ inline void PrefetchBytes(const void* from, size_t size) {
   if (size > 0) PrefetchLine(bytes + size - 1);  // `from` may be in the middle of a line.
 }
 
-// Like PrefetchBytes(), but only into the second-level cache, which can wait for about three times
-// as many lines. Use it for a series of values, a few values before their use.
+// Like PrefetchLine(), but only into the second-level cache, which can wait for about three times
+// as many lines.
+inline void PrefetchLineForLater(const void* address) {
+  __builtin_prefetch(address, 0, 2);
+  asm volatile("");
+}
+
+// The same for PrefetchBytes(). Use it for a series of values, a few values before their use.
 inline void PrefetchBytesForLater(const void* from, size_t size) {
   const auto* const bytes = static_cast<const char*>(from);
   size = std::min(size, kPrefetchBytesMax);
-  for (size_t at = 0; at < size; at += kCacheLineBytes) __builtin_prefetch(bytes + at, 0, 2);
-  if (size > 0) __builtin_prefetch(bytes + size - 1, 0, 2);
-  asm volatile("");
+  for (size_t at = 0; at < size; at += kCacheLineBytes) PrefetchLineForLater(bytes + at);
+  if (size > 0) PrefetchLineForLater(bytes + size - 1);
 }
 
 // Prefetches only the first and the last of these lines. In a large mapping, most of the time of a
@@ -45,8 +50,8 @@ inline void PrefetchBytesForLater(const void* from, size_t size) {
 // PrefetchBytes() a little later.
 inline void PrefetchPages(const void* from, size_t size) {
   const auto* const bytes = static_cast<const char*>(from);
-  PrefetchLine(bytes);
-  if (size > 0) PrefetchLine(bytes + std::min(size, kPrefetchBytesMax) - 1);
+  PrefetchLineForLater(bytes);
+  if (size > 0) PrefetchLineForLater(bytes + std::min(size, kPrefetchBytesMax) - 1);
 }
 
 }  // namespace nokv

@@ -35,7 +35,7 @@ void BackgroundWork::ScheduleLocked() {
     flush_ = std::make_unique<FlushTask>(context_);
     Submit(Priority::kHigh, &BackgroundWork::StepFlush);
   }
-  if (!context_.space.is_full() && context_.log.WantsSpare()) {
+  if (!context_.space.is_full() && context_.log.spares().Want()) {
     Submit(Priority::kHigh, &BackgroundWork::StepSpare);
   }
   if (!context_.options.background_work || pauses_ > 0) return;
@@ -231,9 +231,9 @@ void BackgroundWork::Rest(absl::Duration duration) {
 }
 
 void BackgroundWork::StepSpare() {
-  context_.log.PrepareSpare(context_.space.NextSegmentBytes());
+  context_.log.spares().Prepare(context_.space.NextSegmentBytes());
   // If the disk has filled up since this step was queued, free the space of the spare segment.
-  if (context_.space.is_full()) context_.log.DropSpare();
+  if (context_.space.is_full()) context_.log.spares().Drop();
   MutexLock lock(mutex_);
   FinishStep();
 }

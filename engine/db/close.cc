@@ -24,7 +24,7 @@ DBImpl::~DBImpl() {
   if (background_ != nullptr) background_->Close();
   if (log_ != nullptr) {
     log_->WaitForSyncs();
-    log_->DropSpare();
+    log_->spares().Drop();
     if (background_ != nullptr) CloseLog().IgnoreError();
   }
   buffer_.Clear();

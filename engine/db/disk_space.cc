@@ -79,7 +79,7 @@ void DiskSpace::NoteFull(log::Writer& log) {
   // Every delete that fails on a full disk calls this function again. Only the first call starts
   // the pause, so that repeated calls don't postpone the next retry.
   if (!is_full_.exchange(true)) retry_.Restart(clock_.MonotonicNanos());
-  log.DropSpare();
+  log.spares().Drop();
   if (files_.Exists(reserve_path_)) files_.Remove(reserve_path_).IgnoreError();
 }
 

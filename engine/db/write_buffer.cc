@@ -13,6 +13,7 @@ constexpr size_t kUnflushedSetsMax = 3;
 // sets. That is one more than the number of sets that may exist.
 constexpr uint64_t kFarBehind = kUnflushedSetsMax + 2;
 constexpr uint64_t kRangeTombstonesMax = 128;
+constexpr int kSpareWaitsMax = 8;  // Then a write starts a segment that is not prepared.
 // While other sets wait for a flush, the active one may have at least as much log as this many
 // segments of the largest size. Fewer, larger flushes take less time, so they catch up.
 constexpr uint64_t kSegmentsBehind = 4;
@@ -61,11 +62,17 @@ uint64_t WriteBuffer::SetLogBytesMax(size_t unflushed_sets) const {
       usual, std::min(kSegmentsBehind * options.segment_bytes_max, options.log_distance_bytes_max));
 }
 
-bool WriteBuffer::IsFull() const {
-  return active_->used_bytes() >= SetBytesMax() ||
-         active_->log_bytes() + log_->active()->size_bytes() >=
-             SetLogBytesMax(context_.state.unflushed_sets()) ||
-         active_->range_tombstones() >= kRangeTombstonesMax;
+bool WriteBuffer::IsFull(const Room& room) const {
+  if (active_->used_bytes() >= SetBytesMax()) return true;
+  if (active_->range_tombstones() >= kRangeTombstonesMax) return true;
+  const uint64_t log_bytes = active_->log_bytes() + log_->active()->size_bytes();
+  if (log_bytes >= context_.options.log_distance_bytes_max) return true;
+  const size_t unflushed_sets = context_.state.unflushed_sets();
+  if (unflushed_sets > 0) return log_bytes >= SetLogBytesMax(unflushed_sets);
+  // New memtables start a new segment, and the prepared pages of the old one would be wasted. So
+  // the limit is rounded to the end of a segment.
+  return !log_->active()->HasRoom(room.bytes, room.members) &&
+         log_bytes + context_.space.NextSegmentBytes() / 2 >= SetLogBytesMax(0);
 }
 
 bool WriteBuffer::MayFlush() const {
@@ -103,24 +110,26 @@ absl::Status WriteBuffer::HeldError() const {
 
 // Without a spare, the pages of the next segment would be loaded under the lock. At level 2 the
 // spare is also written to the disk, which takes too long to wait for.
-bool WriteBuffer::WaitsForSpare(const Room& room) const {
+bool WriteBuffer::WaitsForSpare(const Room& room, bool is_full) const {
+  if (!is_full && log_->active()->HasRoom(room.bytes, room.members)) return false;
   if (room.bytes > context_.space.NextSegmentBytes() / 2) return false;  // It may not fit anyway.
   return context_.options.durability != Durability::kPower && !context_.space.is_full() &&
-         !context_.failures.has_fatal() && log_->is_spare_late();
+         !context_.failures.has_fatal() && log_->spares().is_late();
 }
 
 absl::Status WriteBuffer::MakeRoom(const Room& room, bool never_wait) {
   // IsFull() goes through the memtables of all column families, so call it only once if possible.
-  bool is_full = IsFull();
+  bool is_full = IsFull(room);
   if (never_wait) {
     if (are_rows_held_.load()) return HeldError();
     if (is_full) RETURN_IF_ERROR(CheckNotFarBehind());
   }
-  if (!never_wait && !log_->active()->HasRoom(room.bytes, room.members) && WaitsForSpare(room)) {
+  // Others may fill the next segment before this thread runs again.
+  for (int i = 0; !never_wait && i < kSpareWaitsMax && WaitsForSpare(room, is_full); ++i) {
     mutex_.Unlock();
-    log_->AwaitSpare(context_.space.NextSegmentBytes());
+    log_->spares().Await(context_.space.NextSegmentBytes());
     mutex_.Lock();
-    is_full = IsFull();
+    is_full = IsFull(room);
   }
   while (!never_wait && MustWait(is_full)) {
     // Release the lock while this write waits. Writes with never_wait need it, and also background
@@ -128,14 +137,14 @@ absl::Status WriteBuffer::MakeRoom(const Room& room, bool never_wait) {
     mutex_.Unlock();
     context_.state.WaitForFlush(context_.executor, [this, is_full] { return !MustWait(is_full); });
     mutex_.Lock();
-    is_full = IsFull();
+    is_full = IsFull(room);
   }
   if (is_full) RETURN_IF_ERROR(RotateIfAllowed());
   return RollUntilRoom(room);
 }
 
 absl::Status WriteBuffer::MakeRoomNow(const Room& room) {
-  if (IsFull()) RETURN_IF_ERROR(RotateIfAllowed());
+  if (IsFull(room)) RETURN_IF_ERROR(RotateIfAllowed());
   return RollUntilRoom(room);
 }
 

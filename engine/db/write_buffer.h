@@ -150,8 +150,8 @@ class WriteBuffer {
   // True if new memtables may be started when the active ones are full.
   bool MayRotate() const;
 
-  // True if a write that needs a new segment should wait for the spare one.
-  bool WaitsForSpare(const Room& room) const;
+  // True if a write needs a new segment, and should wait for a spare one.
+  bool WaitsForSpare(const Room& room, bool is_full) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // True if a write has to wait. `is_full` tells whether the active memtables are full.
   bool MustWait(bool is_full) const { return are_rows_held_.load() || (is_full && !MayRotate()); }
@@ -160,8 +160,8 @@ class WriteBuffer {
   absl::Status RollUntilRoom(const Room& room) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   uint64_t SetBytesMax() const;
   uint64_t SetLogBytesMax(size_t unflushed_sets) const;
-  // True if the active memtables have reached a size limit.
-  bool IsFull() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // True if the active memtables have reached a size limit, for a write that needs `room`.
+  bool IsFull(const Room& room) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // True if flushing the deletions in the active memtables would free enough space.
   bool FreesEnough() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status StartSegment(uint64_t room_bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

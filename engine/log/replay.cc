@@ -12,6 +12,11 @@ namespace {
 using Beginner = std::function<void(const std::shared_ptr<Segment>&)>;
 using Visitor = std::function<absl::Status(const ReplayedRecord&, const std::shared_ptr<Segment>&)>;
 
+// See Segment::Pad(). Reports don't count such records, because no user wrote them.
+bool IsPadding(const Record& record) {
+  return record.kind == RecordKind::kFiller && !record.key.empty();
+}
+
 // Reads the records of one segment from its start.
 class SegmentReplay {
  public:
@@ -55,7 +60,7 @@ class SegmentReplay {
         continue;
       }
       if (record.in_batch() && members_left_ == 0) return absl::OkStatus();
-      RETURN_IF_ERROR(Visit(record));
+      if (!IsPadding(record)) RETURN_IF_ERROR(Visit(record));
       Advance(record);
     }
   }
@@ -157,7 +162,7 @@ absl::Status FindRecordsFrom(const Segment& segment, uint64_t offset, Behind* be
       offset += kRecordAlignment;
       continue;
     }
-    if (record.kind != RecordKind::kFooter) {
+    if (record.kind != RecordKind::kFooter && !IsPadding(record)) {
       if (behind->records++ == 0) behind->first = MakePosition(segment.number(), at);
     }
     behind->durable_max = std::max(behind->durable_max, record.durable);

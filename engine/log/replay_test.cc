@@ -298,4 +298,34 @@ TEST_CASE("one damaged byte anywhere never shows a wrong record", "[log][replay]
   }
 }
 
+TEST_CASE("a nearly full segment keeps its size, and reports don't count its padding",
+          "[log][replay]") {
+  constexpr uint64_t kCapacity = 16 << 10;
+  const auto room = GENERATE(range<uint64_t>(0, 160, kRecordAlignment));
+  CAPTURE(room);
+  TestLog log;
+  log.Start(1, kCapacity);
+  log.Set("a");
+  const uint64_t used = log.writer->active()->size_bytes() + Segment::FooterBytes(1);
+  const std::string value(kCapacity - used - room - kRecordHeaderBytes - 1, 'v');
+  const Position last = log.Set("b", value, kHasOrdinal);
+  log.Roll();
+  log.Sync();
+  log.Kill();
+
+  const bool is_padded = room > kRecordHeaderBytes && room <= kCapacity / 128;
+  CHECK(Value(log.files.FileSize(log.PathOf(1))) == kCapacity - (is_padded ? 0 : room));
+  const Answer answer = Replay(log);
+  RequireNoRecordCut(answer);
+  CHECK(answer.keys == Keys{"a", "b"});
+  CHECK(answer.result.records == 2);
+  CHECK(answer.result.last_note.empty());
+  CHECK(answer.result.segments[0].segment->OffsetOf(0) == OffsetOf(last));
+
+  log.FlipBit(last);
+  const Answer torn = Replay(log, {.other_boot = true});
+  RequireCutAt(torn, last);
+  CHECK(torn.result.records_cut == 0);
+}
+
 }  // namespace nokv::log::replay_test

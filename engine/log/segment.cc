@@ -14,6 +14,8 @@ namespace {
 constexpr uint64_t kPrepareStepBytes = 512 << 10;
 constexpr size_t kHeldRecordBytesMax = 64 << 10;
 constexpr size_t kHeldBytesMax = 1 << 20;
+constexpr uint64_t kPaddingBytesMax = 32 << 10;
+constexpr uint64_t kBytesPerPaddingByteMin = 128;
 
 // The checksum includes the position, like that of a record. So the old trailer of a recycled file
 // is invalid.
@@ -131,10 +133,27 @@ void Segment::PrepareAhead() {
   prepared_ += step;
 }
 
+absl::Status Segment::Pad(Position durable) {
+  const uint64_t room = capacity_ - std::min(capacity_, size_ + FooterBytes(ordinals_.size()));
+  const uint64_t room_max = std::min(kPaddingBytesMax, capacity_ / kBytesPerPaddingByteMin);
+  if (room <= kRecordHeaderBytes || room > room_max || room != AlignRecord(room)) {
+    return absl::OkStatus();
+  }
+  const std::string zeros(room - kRecordHeaderBytes, '\0');
+  RecordDraft draft({.kind = RecordKind::kFiller,
+                     .flags = 0,
+                     .column_family = 0,
+                     .expiry_ms = 0,
+                     .count = 0,
+                     .key = zeros,
+                     .value = {}});
+  draft.Finish(NextPosition(), durable);
+  return Append(draft, zeros, {});
+}
+
 absl::Status Segment::WriteFooter(Position durable) {
   // Free memory: a sealed segment may stay open for long.
   std::string().swap(held_);
-  ordinals_.shrink_to_fit();
   const std::string_view offsets(reinterpret_cast<const char*>(ordinals_.data()),
                                  4 * ordinals_.size());
   RecordDraft draft({.kind = RecordKind::kFooter,
@@ -157,15 +176,19 @@ absl::Status Segment::WriteFooter(Position durable) {
   RETURN_IF_ERROR(file_->Write(size_, std::span(&piece, 1)));
   size_ += kTrailerBytes;
   sealed_ordinals_ = static_cast<uint32_t>(ordinals_.size());
-  PublishOffsets(ordinals_.data());
+  PublishOffsets(offsets);
   sealed_.store(true, std::memory_order_release);
+  ordinals_ = std::vector<uint32_t>();
   return absl::OkStatus();
 }
 
-void Segment::PublishOffsets(const uint32_t* offsets) const {
-  checked_ = std::make_unique<CheckedValues>(sealed_ordinals_);
-  PublishPlaces(sealed_ordinals_, {mapped().substr(0, size_), offsets, checked_->view()});
-  loaded_data_.store(offsets, std::memory_order_release);
+void Segment::PublishOffsets(std::string_view footer) const {
+  loaded_ = ValueOffsets(sealed_ordinals_);
+  for (size_t i = 0; i < footer.size() / 4; ++i) {
+    loaded_[i].Set(LoadFixed<uint32_t>(footer.data() + 4 * i));
+  }
+  PublishPlaces(sealed_ordinals_, {mapped().substr(0, size_), loaded_.data()});
+  loaded_data_.store(loaded_.data(), std::memory_order_release);
 }
 
 absl::Status Segment::FinishSeal() {
@@ -229,11 +252,11 @@ absl::StatusOr<bool> Segment::FindSeal() {
   return true;
 }
 
-absl::StatusOr<std::span<const uint32_t>> Segment::Ordinals() const {
-  if (const uint32_t* offsets = sealed_offsets(); offsets != nullptr) {
-    return std::span<const uint32_t>(offsets, sealed_ordinals_);
+absl::StatusOr<std::span<const ValueOffset>> Segment::Ordinals() const {
+  if (const ValueOffset* offsets = sealed_offsets(); offsets != nullptr) {
+    return std::span<const ValueOffset>(offsets, sealed_ordinals_);
   }
-  if (sealed_ordinals_ == 0) return std::span<const uint32_t>();
+  if (sealed_ordinals_ == 0) return std::span<const ValueOffset>();
   MutexLock lock(load_mutex_);
   if (loaded_data_.load(std::memory_order_relaxed) == nullptr) {
     const auto length = static_cast<uint32_t>(kRecordHeaderBytes + 4ull * sealed_ordinals_);
@@ -242,26 +265,27 @@ absl::StatusOr<std::span<const uint32_t>> Segment::Ordinals() const {
     Record footer;
     RETURN_IF_ERROR(
         CheckRecord(bytes, MakePosition(number(), footer_offset_), name_, footer_offset_, &footer));
-    loaded_.resize(sealed_ordinals_);
-    std::memcpy(loaded_.data(), footer.value.data(), footer.value.size());
-    PublishOffsets(loaded_.data());
+    PublishOffsets(footer.value);
   }
-  return std::span<const uint32_t>(loaded_data_.load(std::memory_order_relaxed), sealed_ordinals_);
+  return std::span<const ValueOffset>(loaded_data_.load(std::memory_order_relaxed),
+                                      sealed_ordinals_);
 }
 
 absl::StatusOr<uint32_t> Segment::OffsetOfOrdinal(uint32_t ordinal) const {
-  ASSIGN_OR_RETURN(const std::span<const uint32_t> offsets, Ordinals());
+  ASSIGN_OR_RETURN(const std::span<const ValueOffset> offsets, Ordinals());
   if (ordinal >= offsets.size()) {
     return DataLossError("{}: has no value {}; the segment has {} values", name_, ordinal,
                          offsets.size());
   }
-  return offsets[ordinal];
+  return offsets[ordinal].offset();
 }
 
 absl::StatusOr<uint32_t> Segment::FindOrdinal(uint32_t offset) const {
-  ASSIGN_OR_RETURN(const std::span<const uint32_t> offsets, Ordinals());
-  const auto found = std::lower_bound(offsets.begin(), offsets.end(), offset);
-  if (found == offsets.end() || *found != offset) {
+  ASSIGN_OR_RETURN(const std::span<const ValueOffset> offsets, Ordinals());
+  const auto found =
+      std::partition_point(offsets.begin(), offsets.end(),
+                           [offset](const ValueOffset& place) { return place.offset() < offset; });
+  if (found == offsets.end() || found->offset() != offset) {
     return DataLossError("{} at {}: no value starts here", name_, offset);
   }
   return static_cast<uint32_t>(found - offsets.begin());
@@ -279,12 +303,12 @@ absl::StatusOr<Record> Segment::ReadValue(uint32_t ordinal, uint32_t record_byte
   ASSIGN_OR_RETURN(const uint32_t offset, OffsetOfOrdinal(ordinal));
   ASSIGN_OR_RETURN(const std::string_view bytes,
                    ReadBytes(*file_, offset, record_bytes, checks, scratch));
-  if (!checks.verify || (!checks.again && checked_->Contains(ordinal))) {
+  if (!checks.verify || (!checks.again && sealed_offsets()[ordinal].is_checked())) {
     return PeekRecord(bytes, name_, offset);
   }
   Record record;
   RETURN_IF_ERROR(CheckRecord(bytes, MakePosition(number(), offset), name_, offset, &record));
-  if (!checks.again) checked_->Add(ordinal);
+  if (!checks.again) sealed_offsets()[ordinal].MarkChecked();
   return record;
 }
 

@@ -11,9 +11,9 @@
 
 #include "engine/base/mutex.h"
 #include "engine/base/status.h"
-#include "engine/log/checked_values.h"
 #include "engine/log/record.h"
 #include "engine/log/value_log_reader.h"
+#include "engine/log/value_offsets.h"
 #include "engine/vfs/file_system.h"
 
 #include <atomic>
@@ -93,6 +93,10 @@ class Segment final : public ValueLogReader {
 
   // Loads the next pages into memory, so that appends cause no page faults. Each call loads a few.
   void PrepareAhead();
+
+  // If little room is left, fills it, so that FinishSeal() has nothing to truncate. A truncation
+  // would split the last huge page into small ones. Call this right before WriteFooter().
+  absl::Status Pad(Position durable);
 
   // Appends the footer and the trailer, without a sync. Nothing may be appended afterwards.
   absl::Status WriteFooter(Position durable);
@@ -210,14 +214,14 @@ class Segment final : public ValueLogReader {
 
   // Offsets of the values, by ordinal. Null until the segment is sealed. If it was already sealed
   // when it was opened, null until the footer has been read.
-  const uint32_t* sealed_offsets() const { return loaded_data_.load(std::memory_order_acquire); }
+  const ValueOffset* sealed_offsets() const { return loaded_data_.load(std::memory_order_acquire); }
 
-  // Lets readers use `offsets`, which has sealed_ordinals_ elements.
-  void PublishOffsets(const uint32_t* offsets) const;
+  // Lets readers use the offsets in `footer`, the value of the footer record.
+  void PublishOffsets(std::string_view footer) const;
 
   // Reads the trailer. Returns false if the file doesn't end with a valid one.
   absl::StatusOr<bool> FindSeal();
-  absl::StatusOr<std::span<const uint32_t>> Ordinals() const;
+  absl::StatusOr<std::span<const ValueOffset>> Ordinals() const;
   absl::StatusOr<uint32_t> OffsetOfOrdinal(uint32_t ordinal) const;
 
   std::unique_ptr<vfs::SegmentFile> file_;  // Replaced only by EndAt(), before anyone reads.
@@ -230,16 +234,15 @@ class Segment final : public ValueLogReader {
   bool is_holding_ = false;
   std::string held_;  // The last records before size_, which are not yet in the file.
   uint32_t footer_offset_ = 0;
-  std::vector<uint32_t> ordinals_;  // Offsets of values that this process wrote or replayed.
+  std::vector<uint32_t> ordinals_;  // Offsets of the values, until the segment is sealed.
   std::atomic<bool> sealed_{false};
   std::atomic<bool> name_durable_{false};
   bool header_found_ = true;
 
-  // For a segment that was already sealed when it was opened: loaded on first use, then constant.
+  // A segment that was already sealed when it was opened loads its offsets on first use.
   mutable Mutex load_mutex_;
-  mutable std::vector<uint32_t> loaded_ ABSL_GUARDED_BY(load_mutex_);
-  mutable std::atomic<const uint32_t*> loaded_data_{nullptr};
-  mutable std::unique_ptr<CheckedValues> checked_;  // Set before loaded_data_.
+  mutable ValueOffsets loaded_;  // Set before `loaded_data_`.
+  mutable std::atomic<const ValueOffset*> loaded_data_{nullptr};
   uint32_t sealed_ordinals_ = 0;
 };
 

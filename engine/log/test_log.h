@@ -8,6 +8,7 @@
 #include "engine/log/record.h"
 #include "engine/log/segment.h"
 #include "engine/log/writer.h"
+#include "engine/vfs/fault_file_system.h"
 #include "engine/vfs/mem_file_system.h"
 #include "tests/support/require_ok.h"
 
@@ -151,6 +152,16 @@ struct TestLog {
 
   void FlipBit(Position position, int bit = 0) {
     REQUIRE_OK(files.FlipBit(PathOf(SegmentOf(position)), OffsetOf(position), bit));
+  }
+};
+
+// A log over files that can fail.
+struct FaultyLog : TestLog {
+  vfs::FaultFileSystem faulty{files};
+
+  void StartFaulty(uint64_t capacity_bytes = 16 << 10) {
+    writer = std::make_unique<Writer>(Options(faulty));
+    REQUIRE_OK(writer->OpenFirst(1, capacity_bytes, {}));
   }
 };
 

@@ -2,7 +2,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/injected_fault.h"
-#include "engine/log/checked_values.h"
+#include "engine/log/value_offsets.h"
 
 #include <algorithm>
 #include <deque>
@@ -16,8 +16,8 @@ constexpr size_t kBufferBytes = 2 << 20;
 constexpr uint32_t kWordBytes = 16;
 constexpr uint32_t kPlaceBytes = 8;
 
-// If a section has more ordinals than this per value, it gets no `offsets` array, because most
-// elements would be 0.
+// If a section has more ordinals than this per value, it is sparse: most elements of an array by
+// ordinal would be 0.
 constexpr uint32_t kOffsetsPerValueMax = 4;
 
 }  // namespace
@@ -29,39 +29,45 @@ struct SectionView {
   uint32_t live = 0;
   const char* words = nullptr;
   const char* places = nullptr;
-  // The offset of each ordinal's value, or 0 if the value isn't in this file. Null if most would be
-  // 0.
-  const uint32_t* offsets = nullptr;
-  CheckedValues* checked = nullptr;
+  const ValueOffset* offsets = nullptr;  // By ordinal, or by rank if the section is sparse.
 
-  // Returns the index entry of a value, or null if the value isn't in this file.
-  const char* FindPlace(uint32_t ordinal) const {
-    if (ordinal >= ordinals) return nullptr;
+  bool is_sparse() const { return ordinals / kOffsetsPerValueMax > live; }
+
+  // The number of values in the section before this one. `live` if the value isn't in this file.
+  uint32_t RankOf(uint32_t ordinal) const {
+    if (ordinal >= ordinals) return live;
     const char* word = words + size_t{ordinal / 64} * kWordBytes;
     const auto bits = LoadFixed<uint64_t>(word);
     const uint64_t bit = uint64_t{1} << (ordinal % 64);
-    if ((bits & bit) == 0) return nullptr;
-    const uint32_t rank = LoadFixed<uint32_t>(word + 8) +
-                          static_cast<uint32_t>(__builtin_popcountll(bits & (bit - 1)));
-    return rank < live ? places + size_t{rank} * kPlaceBytes : nullptr;
+    if ((bits & bit) == 0) return live;
+    return std::min(live, LoadFixed<uint32_t>(word + 8) +
+                              static_cast<uint32_t>(__builtin_popcountll(bits & (bit - 1))));
   }
 
-  // Returns the offset of a value, or 0 if it isn't in this file. Takes one cache miss with
-  // `offsets`, otherwise two.
-  uint32_t FindOffset(uint32_t ordinal) const {
-    if (offsets != nullptr) return ordinal < ordinals ? offsets[ordinal] : 0;
-    const char* const place = FindPlace(ordinal);
-    return place == nullptr ? 0 : LoadFixed<uint32_t>(place);
+  const char* PlaceAt(uint32_t rank) const { return places + size_t{rank} * kPlaceBytes; }
+
+  // Null if the value isn't in this file. Takes one cache miss, or two in a sparse section.
+  const ValueOffset* Find(uint32_t ordinal) const {
+    const uint32_t at = is_sparse() ? RankOf(ordinal) : ordinal;
+    return at < offset_count() && offsets[at].offset() != 0 ? offsets + at : nullptr;
   }
+
+  // 0 if the value isn't in this file.
+  uint32_t FindOffset(uint32_t ordinal) const {
+    const ValueOffset* const found = Find(ordinal);
+    return found == nullptr ? 0 : found->offset();
+  }
+
+  uint32_t offset_count() const { return is_sparse() ? live : ordinals; }
 };
 
 namespace {
 
-std::vector<uint32_t> ExpandOffsets(const SectionView& section) {
-  std::vector<uint32_t> offsets(section.ordinals);
-  for (uint32_t ordinal = 0; ordinal < section.ordinals; ++ordinal) {
-    const char* const place = section.FindPlace(ordinal);
-    if (place != nullptr) offsets[ordinal] = LoadFixed<uint32_t>(place);
+ValueOffsets ExpandOffsets(const SectionView& section) {
+  ValueOffsets offsets(section.offset_count());
+  for (uint32_t at = 0; at < offsets.size(); ++at) {
+    const uint32_t rank = section.is_sparse() ? at : section.RankOf(at);
+    if (rank < section.live) offsets[at].Set(LoadFixed<uint32_t>(section.PlaceAt(rank)));
   }
   return offsets;
 }
@@ -176,8 +182,7 @@ struct ValueFile::State {
   uint64_t size_bytes = 0;
   std::string index;  // A copy of the file's index: 10 to 25 bytes per value.
   std::vector<SectionView> sections;
-  std::deque<CheckedValues> checked;  // One per section.
-  std::deque<std::vector<uint32_t>> offsets;
+  std::deque<ValueOffsets> offsets;  // One per section.
 
   absl::Status ParseIndex(uint64_t index_offset, uint32_t section_count) {
     Decoder decoder(index);
@@ -194,10 +199,7 @@ struct ValueFile::State {
       }
       view.words = words.data();
       view.places = places.data();
-      if (view.ordinals / kOffsetsPerValueMax <= view.live) {
-        view.offsets = offsets.emplace_back(ExpandOffsets(view)).data();
-      }
-      view.checked = &checked.emplace_back(view.ordinals);
+      view.offsets = offsets.emplace_back(ExpandOffsets(view)).data();
       sections.push_back(view);
     }
     if (!decoder.done()) {
@@ -214,21 +216,22 @@ class ValueFile::SegmentReader final : public ValueLogReader {
       : file_(std::move(file)), state_(*file_->state_), section_(section) {
     static_assert(kWordBytes == Places::kWordBytes);
     PublishPlaces(section.ordinals,
-                  {mapped(), section.offsets, section.checked->view(), section.words});
+                  {mapped(), section.is_sparse() ? nullptr : section.offsets, section.words});
   }
 
   absl::StatusOr<Record> ReadValue(uint32_t ordinal, uint32_t record_bytes, ReadChecks checks,
                                    std::string* scratch) const override {
-    const uint32_t offset = section_.FindOffset(ordinal);
-    if (offset == 0) return MissingError(ordinal);
+    const ValueOffset* const place = section_.Find(ordinal);
+    if (place == nullptr) return MissingError(ordinal);
+    const uint32_t offset = place->offset();
     ASSIGN_OR_RETURN(const std::string_view bytes,
                      ReadBytes(*state_.file, offset, record_bytes, checks, scratch));
-    if (!checks.verify || (!checks.again && section_.checked->Contains(ordinal))) {
+    if (!checks.verify || (!checks.again && place->is_checked())) {
       return PeekRecord(bytes, state_.name, offset);
     }
     Record record;
     RETURN_IF_ERROR(CheckRecord(bytes, OriginalPosition(ordinal), state_.name, offset, &record));
-    if (!checks.again) section_.checked->Add(ordinal);
+    if (!checks.again) place->MarkChecked();
     return record;
   }
 
@@ -269,9 +272,11 @@ class ValueFile::SegmentReader final : public ValueLogReader {
   uint32_t format_version() const override { return state_.version; }
 
  private:
+  const ValueOffset* FindSparse(uint32_t ordinal) const override { return section_.Find(ordinal); }
+
   // The position for which the record was written. The value must be in this file.
   Position OriginalPosition(uint32_t ordinal) const {
-    const char* const place = section_.FindPlace(ordinal);
+    const char* const place = section_.PlaceAt(section_.RankOf(ordinal));
     return MakePosition(section_.segment, LoadFixed<uint32_t>(place + 4));
   }
 

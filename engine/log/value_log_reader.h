@@ -7,8 +7,8 @@
 
 #include "engine/base/prefetch.h"
 #include "engine/base/status.h"
-#include "engine/log/checked_values.h"
 #include "engine/log/record.h"
+#include "engine/log/value_offsets.h"
 #include "engine/vfs/file_system.h"
 
 #include <atomic>
@@ -72,20 +72,18 @@ class ValueLogReader {
   // each row, and consecutive rows are in different kinds of files.
   MappedRecord Locate(uint32_t ordinal, uint32_t record_bytes) const {
     if (ordinal >= ordinals_.load(std::memory_order_acquire)) return {};
-    const uint64_t offset =
-        places_.offsets != nullptr ? places_.offsets[ordinal] : OffsetOf(ordinal);
+    const ValueOffset* const place =
+        places_.offsets != nullptr ? places_.offsets + ordinal : FindSparse(ordinal);
+    const uint64_t offset = place == nullptr ? 0 : place->offset();
     if (offset == 0 || offset + record_bytes > places_.mapped.size()) return {};
-    return {.bytes = places_.mapped.data() + offset,
-            .is_checked = places_.checked.Contains(ordinal)};
+    return {.bytes = places_.mapped.data() + offset, .is_checked = place->is_checked()};
   }
 
   // Starts loading the index entry that Locate() needs to find the value. This is only a hint.
   void PrefetchPlace(uint32_t ordinal) const {
     if (ordinal >= ordinals_.load(std::memory_order_acquire)) return;
-    const auto* const entries = reinterpret_cast<const char*>(places_.offsets);
-    PrefetchLine(entries != nullptr ? entries + ordinal * sizeof(uint32_t)
-                                    : places_.words + size_t{ordinal / 64} * Places::kWordBytes);
-    places_.checked.Prefetch(ordinal);
+    if (places_.offsets != nullptr) return PrefetchLineForLater(places_.offsets + ordinal);
+    PrefetchLineForLater(places_.words + size_t{ordinal / 64} * Places::kWordBytes);
   }
 
   // The mapping of the whole file. Empty if the file is not mapped.
@@ -102,12 +100,14 @@ class ValueLogReader {
   struct Places {
     static constexpr size_t kWordBytes = 16;
 
-    std::string_view mapped;            // The records. Empty if the file is not mapped.
-    const uint32_t* offsets = nullptr;  // By ordinal, 0 for a missing value. Null: use OffsetOf().
-    CheckedValues::View checked;
-    // Without `offsets`: the index that OffsetOf() reads first, with one word for 64 ordinals.
+    std::string_view mapped;               // The records. Empty if the file is not mapped.
+    const ValueOffset* offsets = nullptr;  // By ordinal. Null: use FindSparse().
+    // Without `offsets`: the index that FindSparse() reads first, with one word for 64 ordinals.
     const char* words = nullptr;
   };
+
+  // For readers without Places::offsets. Null if the value is missing.
+  virtual const ValueOffset* FindSparse(uint32_t /*ordinal*/) const { return nullptr; }
 
   // Lets Locate() find the values with lower ordinals than `ordinals`. Once there are readers, call
   // this at most once.

@@ -23,14 +23,7 @@ absl::Status Writer::OpenFirst(uint32_t number, uint64_t capacity_bytes,
 absl::StatusOr<std::shared_ptr<Segment>> Writer::StartSegment(uint32_t number,
                                                               uint64_t capacity_bytes,
                                                               uint64_t room_bytes) {
-  Spare spare;
-  {
-    MutexLock lock(spare_mutex_);
-    if (spare_.file != nullptr && spare_.file->capacity_bytes() >= room_bytes) {
-      spare = std::move(spare_);
-      spare_ = {};
-    }
-  }
+  Spares::Spare spare = spares_.Take(room_bytes);
   const std::string path = PathOf(number);
   const bool was_prepared = spare.file != nullptr;
   if (was_prepared) {
@@ -52,7 +45,9 @@ absl::Status Writer::Append(RecordDraft& draft, std::string_view key, std::strin
 absl::Status Writer::Roll(uint64_t capacity_bytes, uint64_t room_bytes) {
   ASSIGN_OR_RETURN(std::shared_ptr<Segment> next,
                    StartSegment(active_->number() + 1, capacity_bytes, room_bytes));
-  if (absl::Status sealed = active_->WriteFooter(durable()); !sealed.ok()) {
+  absl::Status sealed = active_->Pad(durable());
+  if (sealed.ok()) sealed = active_->WriteFooter(durable());
+  if (!sealed.ok()) {
     // Return an error that ends all writes: recovery stops at an incomplete footer, so nothing may
     // be appended after it.
     return InternalError("sealing {}: {}", active_->file_name(), StdView(sealed.message()));
@@ -242,89 +237,6 @@ void Writer::WaitForSyncs() {
     sync_mutex_.Lock();
     if (!helped && is_serving_) sync_done_.Wait(sync_mutex_);
   }
-}
-
-bool Writer::WantsSpare() {
-  MutexLock lock(spare_mutex_);
-  if (preparation_ != Preparation::kNone || spare_.file != nullptr) return false;
-  preparation_ = Preparation::kWanted;
-  return true;
-}
-
-bool Writer::is_spare_late() {
-  MutexLock lock(spare_mutex_);
-  return preparation_ != Preparation::kNone;
-}
-
-std::optional<std::string> Writer::BeginSpare() {
-  MutexLock lock(spare_mutex_);
-  if (preparation_ != Preparation::kWanted) return std::nullopt;
-  preparation_ = Preparation::kRunning;
-  return vfs::JoinPath(options_.directory, fmt::format("{:06}.spare", ++spares_made_));
-}
-
-// Loads the pages of `file` and makes it the spare. Null if there is none.
-void Writer::EndSpare(std::unique_ptr<vfs::SegmentFile> file, const std::string& path) {
-  if (file != nullptr) {
-    file->Prepare(0, file->capacity_bytes());
-    // Ignore an error: if this sync fails, the next sync of the segment fails too.
-    if (IsSyncedAhead()) file->Sync().IgnoreError();
-  }
-  MutexLock lock(spare_mutex_);
-  preparation_ = Preparation::kNone;
-  if (file != nullptr) spare_ = {std::move(file), path};
-  spare_done_.SignalAll();
-}
-
-void Writer::PrepareSpare(uint64_t capacity_bytes) {
-  const std::optional<std::string> path = BeginSpare();
-  if (!path.has_value()) return;
-  auto created = options_.files->CreateSegment(*path, FileOptions(capacity_bytes));
-  EndSpare(created.ok() ? *std::move(created) : nullptr, *path);
-}
-
-void Writer::AwaitSpare(uint64_t capacity_bytes) {
-  PrepareSpare(capacity_bytes);
-  MutexLock lock(spare_mutex_);
-  const uint64_t number = spares_made_;
-  while (preparation_ == Preparation::kRunning && spares_made_ == number) {
-    spare_done_.Wait(spare_mutex_);
-  }
-}
-
-absl::Status Writer::RecycleOrRemove(uint32_t number, uint64_t capacity_bytes) {
-  const std::string old_path = PathOf(number);
-  // Don't reuse a file that was made for a huge value, because it would stay huge.
-  const absl::StatusOr<uint64_t> size = options_.files->FileSize(old_path);
-  const bool is_usual = size.ok() && *size <= 2 * capacity_bytes;
-  // A spare that was wanted before is taken over, too.
-  if (is_usual) WantsSpare();
-  const std::optional<std::string> path = is_usual ? BeginSpare() : std::nullopt;
-  if (!path.has_value()) return options_.files->Remove(old_path);
-  absl::Status status = options_.files->Rename(old_path, *path);
-  std::unique_ptr<vfs::SegmentFile> file;
-  if (status.ok()) {
-    auto opened = options_.files->OpenSegment(*path, FileOptions(capacity_bytes));
-    if (opened.ok()) {
-      file = *std::move(opened);
-    } else {
-      status = options_.files->Remove(*path);
-    }
-  }
-  EndSpare(std::move(file), *path);
-  return status;
-}
-
-void Writer::DropSpare() {
-  Spare spare;
-  {
-    MutexLock lock(spare_mutex_);
-    spare = std::move(spare_);
-    spare_ = {};
-  }
-  if (spare.file == nullptr) return;
-  spare.file.reset();
-  options_.files->Remove(spare.path).IgnoreError();
 }
 
 }  // namespace nokv::log

@@ -1,5 +1,5 @@
-// Appends records to the log. Owns the active segment and a prepared spare segment that will follow
-// it. Lets several writers share one sync.
+// Appends records to the log. Owns the active segment and the spare segments that will follow it.
+// Lets several writers share one sync.
 //
 // Appends and changes of the active segment happen under the write path's lock. Syncs run at the
 // same time. A thread that needs a sync while none is running makes one for all waiting threads
@@ -16,13 +16,13 @@
 #include "engine/base/poller.h"
 #include "engine/base/status.h"
 #include "engine/log/segment.h"
+#include "engine/log/spares.h"
 #include "engine/vfs/file_system.h"
 
 #include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -94,29 +94,12 @@ class Writer {
 
   uint64_t syncs() const { return syncs_.load(std::memory_order_relaxed); }
 
-  // Returns true if a spare segment is needed. The caller must then run PrepareSpare() on an
-  // executor thread. Until that ends, further calls return false.
-  bool WantsSpare();
+  Spares& spares() { return spares_; }
 
-  // Creates a spare segment file of `capacity_bytes` and loads its pages into memory. Ignores
-  // errors such as a full disk, because the next Roll() will return them. Does nothing if
-  // AwaitSpare() has taken over.
-  void PrepareSpare(uint64_t capacity_bytes);
-
-  // True from WantsSpare() until the spare is prepared, or that has failed.
-  bool is_spare_late();
-
-  // Waits while another thread prepares the spare. If none has begun yet, prepares it on this
-  // thread. So it never waits for the executor.
-  void AwaitSpare(uint64_t capacity_bytes);
-
-  // Turns an unused segment file into the next spare. If there is a spare already or the file is
-  // too large, removes the file. `number` is the file's old number. The file must have no other
-  // hard link.
-  absl::Status RecycleOrRemove(uint32_t number, uint64_t capacity_bytes);
-
-  // Removes the spare, to free disk space.
-  void DropSpare();
+  // Calls Spares::RecycleOrRemove() for the file of the segment `number`.
+  absl::Status RecycleOrRemove(uint32_t number, uint64_t capacity_bytes) {
+    return spares_.RecycleOrRemove(PathOf(number), capacity_bytes);
+  }
 
  private:
   // Gather() stops waiting after this many yields without a new writer.
@@ -132,19 +115,6 @@ class Writer {
     Position position = 0;
     std::function<void(absl::Status)> done;
   };
-
-  struct Spare {
-    std::unique_ptr<vfs::SegmentFile> file;
-    std::string path;
-  };
-
-  enum class Preparation { kNone, kWanted, kRunning };
-
-  // If a spare is wanted and no thread prepares it, the caller must. Returns its path then.
-  std::optional<std::string> BeginSpare();
-  void EndSpare(std::unique_ptr<vfs::SegmentFile> file, const std::string& path);
-
-  bool IsSyncedAhead() const { return options_.pages == vfs::SegmentPages::kWritten; }
 
   vfs::SegmentOptions FileOptions(uint64_t capacity_bytes) const {
     return {.capacity_bytes = capacity_bytes,
@@ -197,11 +167,7 @@ class Writer {
   // In log order; the active segment is the last.
   std::vector<std::shared_ptr<Segment>> unsynced_ ABSL_GUARDED_BY(sync_mutex_);
 
-  Mutex spare_mutex_;
-  Spare spare_ ABSL_GUARDED_BY(spare_mutex_);
-  CondVar spare_done_;
-  Preparation preparation_ ABSL_GUARDED_BY(spare_mutex_) = Preparation::kNone;
-  uint64_t spares_made_ ABSL_GUARDED_BY(spare_mutex_) = 0;
+  Spares spares_{*options_.files, options_.directory, FileOptions(0)};
 };
 
 }  // namespace nokv::log

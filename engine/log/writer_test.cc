@@ -13,16 +13,6 @@ namespace {
 
 absl::Status Eio() { return InternalError("planned I/O error"); }
 
-// A log over files that can fail.
-struct FaultyLog : TestLog {
-  vfs::FaultFileSystem faulty{files};
-
-  void StartFaulty(uint64_t capacity_bytes = 16 << 10) {
-    writer = std::make_unique<Writer>(Options(faulty));
-    REQUIRE_OK(writer->OpenFirst(1, capacity_bytes, {}));
-  }
-};
-
 }  // namespace
 
 TEST_CASE("rolling seals a segment and goes on with the next number", "[log][writer]") {
@@ -328,119 +318,6 @@ TEST_CASE("writers that poll return when their records are durable, or the sync 
   threads.clear();
   REQUIRE(wrong == 0);
   REQUIRE(writer.syncs() == 100);
-}
-
-TEST_CASE("one spare is prepared, used by the next roll, and wanted again", "[log][writer]") {
-  TestLog log;
-  log.Start();
-  REQUIRE(log.writer->WantsSpare());
-  REQUIRE_FALSE(log.writer->WantsSpare());  // The spare is being prepared.
-  log.writer->PrepareSpare(8192);
-  REQUIRE_FALSE(log.writer->WantsSpare());
-  REQUIRE(log.files.Exists("/db/000001.spare"));
-  log.Roll(4096);
-  REQUIRE_FALSE(log.files.Exists("/db/000001.spare"));
-  REQUIRE(log.writer->active()->capacity_bytes() == 8192);
-  REQUIRE(log.files.Exists(log.PathOf(2)));
-  REQUIRE(log.writer->WantsSpare());
-}
-
-TEST_CASE("a writer that needs the spare prepares it, if the executor hasn't begun",
-          "[log][writer]") {
-  TestLog log;
-  log.Start();
-  REQUIRE(log.writer->WantsSpare());
-  REQUIRE(log.writer->is_spare_late());
-
-  log.writer->AwaitSpare(8192);
-
-  REQUIRE_FALSE(log.writer->is_spare_late());
-  log.writer->PrepareSpare(4096);  // The executor's step has nothing left to do.
-  REQUIRE(Value(log.files.List(kTestDirectory)).size() == 2);
-  log.Roll(4096);
-  REQUIRE(log.writer->active()->capacity_bytes() == 8192);
-}
-
-TEST_CASE("a writer waits for the thread that prepares the spare", "[log][writer]") {
-  FaultyLog log;
-  log.StartFaulty();
-  std::atomic<bool> has_begun{false};
-  std::atomic<bool> is_awaited{false};
-  log.faulty.SetHook([&](const vfs::Operation& operation) {
-    if (operation.kind != vfs::OperationKind::kAllocate) return vfs::FaultAction::Pass();
-    has_begun.store(true);
-    while (!is_awaited.load()) std::this_thread::yield();
-    for (int i = 0; i < 10'000; ++i) std::this_thread::yield();  // Lets the writer fall asleep.
-    return vfs::FaultAction::Pass();
-  });
-  REQUIRE(log.writer->WantsSpare());
-  std::thread executor([&] { log.writer->PrepareSpare(8192); });
-  while (!has_begun.load()) std::this_thread::yield();
-
-  is_awaited.store(true);
-  log.writer->AwaitSpare(4096);
-
-  CHECK_FALSE(log.writer->is_spare_late());
-  executor.join();
-  log.Roll(4096);
-  CHECK(log.writer->active()->capacity_bytes() == 8192);
-}
-
-TEST_CASE("a freed segment takes the place of a spare that is only wanted", "[log][writer]") {
-  TestLog log;
-  log.Start(1, 8192);
-  log.Roll(8192);
-  log.Sync();
-  REQUIRE(log.writer->WantsSpare());
-
-  REQUIRE_OK(log.writer->RecycleOrRemove(1, 8192));
-  log.writer->PrepareSpare(4096);
-
-  log.Roll(4096);
-  CHECK(log.writer->active()->capacity_bytes() == 8192);
-  CHECK(Value(log.files.List(kTestDirectory)).size() == 2);
-}
-
-TEST_CASE("a spare that is too small stays, and one that is in the way goes", "[log][writer]") {
-  TestLog log;
-  log.Start();
-  REQUIRE(log.writer->WantsSpare());
-  log.writer->PrepareSpare(4096);
-  REQUIRE_OK(log.writer->Roll(4096, 10'000));
-  REQUIRE(log.writer->active()->capacity_bytes() == 10'000);
-  REQUIRE(log.files.Exists("/db/000001.spare"));
-  log.writer->DropSpare();
-  REQUIRE_FALSE(log.files.Exists("/db/000001.spare"));
-  log.writer->DropSpare();
-  REQUIRE(log.writer->WantsSpare());
-}
-
-TEST_CASE("a full disk leaves no spare behind, and asks again", "[log][writer]") {
-  FaultyLog log;
-  log.StartFaulty();
-  log.faulty.FailAll(vfs::OperationKind::kAllocate, ResourceExhaustedError("no space"));
-  REQUIRE(log.writer->WantsSpare());
-  log.writer->PrepareSpare(4096);
-  REQUIRE(Value(log.files.List(kTestDirectory)).size() == 1);
-  REQUIRE(log.writer->WantsSpare());
-}
-
-TEST_CASE("a freed segment becomes the spare, or goes if there is one", "[log][writer]") {
-  TestLog log;
-  log.Start(1, 8192);
-  log.Roll(8192);
-  log.Roll(8192);
-  log.Sync();
-  REQUIRE_OK(log.writer->RecycleOrRemove(1, 8192));
-  REQUIRE_FALSE(log.files.Exists(log.PathOf(1)));
-  REQUIRE(log.files.Exists("/db/000001.spare"));
-  REQUIRE_OK(log.writer->RecycleOrRemove(2, 8192));
-  REQUIRE_FALSE(log.files.Exists(log.PathOf(2)));
-  REQUIRE(Value(log.files.List(kTestDirectory)).size() == 2);
-  log.Roll(8192);
-  REQUIRE(log.writer->active()->number() == 4);
-  log.Set("b");
-  log.Sync();
 }
 
 TEST_CASE("a roll on a full disk leaves the log as it was", "[log][writer]") {

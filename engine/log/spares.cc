@@ -1,0 +1,121 @@
+#include "engine/log/spares.h"
+
+#include <algorithm>
+
+namespace nokv::log {
+
+bool Spares::Want() {
+  MutexLock lock(mutex_);
+  const size_t needed = burst_segments_ > 0 ? kSparesMax : 1;
+  if (is_wanted_ || preparing_ + ready_.size() >= needed) return false;
+  is_wanted_ = true;
+  return true;
+}
+
+bool Spares::is_late() {
+  MutexLock lock(mutex_);
+  return IsLate();
+}
+
+std::string Spares::Begin() {
+  is_wanted_ = false;
+  ++preparing_;
+  return vfs::JoinPath(directory_, fmt::format("{:06}.spare", ended_ + preparing_));
+}
+
+std::optional<std::string> Spares::BeginIfWanted() {
+  MutexLock lock(mutex_);
+  if (!is_wanted_) return std::nullopt;
+  return Begin();
+}
+
+vfs::SegmentOptions Spares::FileOptions(uint64_t capacity_bytes) const {
+  vfs::SegmentOptions options = options_;
+  options.capacity_bytes = capacity_bytes;
+  return options;
+}
+
+void Spares::Create(const std::string& path, uint64_t capacity_bytes) {
+  auto created = files_.CreateSegment(path, FileOptions(capacity_bytes));
+  End(created.ok() ? *std::move(created) : nullptr, path);
+}
+
+void Spares::End(std::unique_ptr<vfs::SegmentFile> file, const std::string& path) {
+  if (file != nullptr) {
+    file->Prepare(0, file->capacity_bytes());
+    // Ignore an error: if this sync fails, the next sync of the segment fails too.
+    if (options_.pages == vfs::SegmentPages::kWritten) file->Sync().IgnoreError();
+  }
+  MutexLock lock(mutex_);
+  --preparing_;
+  ++ended_;
+  if (file != nullptr) ready_.push_back({std::move(file), path});
+  has_ended_.SignalAll();
+}
+
+void Spares::Prepare(uint64_t capacity_bytes) {
+  if (const std::optional<std::string> path = BeginIfWanted()) Create(*path, capacity_bytes);
+}
+
+void Spares::Await(uint64_t capacity_bytes) {
+  std::string path;
+  {
+    MutexLock lock(mutex_);
+    if (!IsLate()) return;
+    if (preparing_ > 0) burst_segments_ = kBurstSegments;
+    if (preparing_ == kSparesMax) {
+      for (const uint64_t before = ended_; ended_ == before;) has_ended_.Wait(mutex_);
+      return;
+    }
+    path = Begin();
+  }
+  Create(path, capacity_bytes);
+}
+
+Spares::Spare Spares::Take(uint64_t room_bytes) {
+  MutexLock lock(mutex_);
+  if (burst_segments_ > 0) --burst_segments_;
+  const auto found = std::find_if(ready_.begin(), ready_.end(), [&](const Spare& spare) {
+    return spare.file->capacity_bytes() >= room_bytes;
+  });
+  if (found == ready_.end()) return {};
+  Spare spare = std::move(*found);
+  ready_.erase(found);
+  return spare;
+}
+
+absl::Status Spares::RecycleOrRemove(const std::string& old_path, uint64_t capacity_bytes) {
+  // Don't reuse a file that was made for a huge value, because it would stay huge.
+  const absl::StatusOr<uint64_t> size = files_.FileSize(old_path);
+  const bool is_usual = size.ok() && *size <= 2 * capacity_bytes;
+  // A spare that was wanted before is taken over, too.
+  if (is_usual) Want();
+  const std::optional<std::string> path = is_usual ? BeginIfWanted() : std::nullopt;
+  if (!path.has_value()) return files_.Remove(old_path);
+  absl::Status status = files_.Rename(old_path, *path);
+  std::unique_ptr<vfs::SegmentFile> file;
+  if (status.ok()) {
+    auto opened = files_.OpenSegment(*path, FileOptions(capacity_bytes));
+    if (opened.ok()) {
+      file = *std::move(opened);
+    } else {
+      status = files_.Remove(*path);
+    }
+  }
+  End(std::move(file), *path);
+  return status;
+}
+
+void Spares::Drop() {
+  std::vector<Spare> spares;
+  {
+    MutexLock lock(mutex_);
+    spares.swap(ready_);
+  }
+  for (Spare& spare : spares) {
+    spare.file.reset();
+    files_.Remove(spare.path).IgnoreError();
+  }
+}
+
+}  // namespace nokv::log
