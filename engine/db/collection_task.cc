@@ -114,6 +114,11 @@ bool CollectionTask::HasTooMuchDead(const lsm::Version& version) const {
     allowed = context_.space.DeadShareWhileSorting(version);
   } else if (context_.host.WantsSpace()) {
     allowed = std::min(allowed, kDeadRatioMin);
+  } else if (!context_.host.IsUrgent() && context_.options.environment.executor == nullptr) {
+    // Otherwise a small database would copy most of its values after each flush. With the
+    // program's own executor, nothing may notice later that the database is quiet.
+    const uint64_t bytes_max = version.live_value_bytes() + context_.options.segment_bytes_max / 2;
+    if (version.segment_bytes() <= bytes_max) return false;
   }
   return version.dead_value_share() > allowed;
 }

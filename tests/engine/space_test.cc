@@ -161,6 +161,49 @@ TEST_CASE("a range delete of everything gives the disk back", "[engine][space]")
   CHECK(DirectoryBytes(files, world.directory) <= 2 * (1 << 20) + (64 << 10));
 }
 
+TEST_CASE("flushes don't end segments early", "[engine][space]") {
+  vfs::MemFileSystem files;
+  ManualExecutor executor;
+  ManualClock clock;
+  auto db = DB::Open(ScaledOptions({&files, &executor, &executor, &clock, "/db", 0}));
+  REQUIRE(db.status().ToString() == "OK");
+
+  for (uint64_t i = 0; i < 2000; ++i) {
+    REQUIRE((*db)->Set(Key(i), std::string(4 * kValueBytes, 'v')).ok());
+    while (executor.RunOne()) continue;
+  }
+
+  REQUIRE((*db)->GetStats().flushes >= 3);
+  for (const SegmentInfo& segment : (*db)->ListSegments()) {
+    if (segment.sealed) CHECK(segment.size_bytes > 60'000);  // The smallest have room for 64 KiB.
+  }
+}
+
+TEST_CASE("a small, busy database collects dead values once they fill half of a segment",
+          "[engine][space]") {
+  vfs::MemFileSystem files;
+  Options options = ScaledOptions({&files, nullptr, nullptr, &SystemClock(), "/db", 0});
+  options.segment_bytes_max = 1 << 20;
+  options.reserve_bytes = 0;
+  const uint64_t first_upkeep = SystemClock().MonotonicNanos() + 2'000'000'000;
+  auto db = DB::Open(options);
+  REQUIRE(db.status().ToString() == "OK");
+  const auto collections_after_writes = [&](uint64_t first, uint64_t step) {
+    for (uint64_t i = first; i < 1200; i += step) {
+      REQUIRE((*db)->Set(Key(i), std::string(kValueBytes, 'v')).ok());
+    }
+    REQUIRE((*db)->Flush().ToString() == "OK");
+    REQUIRE((*db)->WaitForBackgroundWork().ToString() == "OK");
+    return (*db)->GetStats().collections;
+  };
+
+  collections_after_writes(0, 1);
+  const uint64_t early = collections_after_writes(0, 3);
+  // On a slow machine, the database may count as quiet by now.
+  if (SystemClock().MonotonicNanos() < first_upkeep) CHECK(early == 0);
+  CHECK(collections_after_writes(1, 3) > 0);
+}
+
 }  // namespace
 
 TEST_CASE("space comes back after deletes although nobody writes or asks for it",
