@@ -24,11 +24,14 @@ class SegmentReplay {
       : segment_(std::move(segment)), visit_(visit), result_(result) {}
 
   // Reads up to the footer, which sets ended(), or up to the first offset without a valid record.
-  absl::Status Run() {
+  absl::Status Run(bool is_log_closed) {
     segment_->ReadAhead();
     RETURN_IF_ERROR(Walk());
-    // A power cut may have kept the footer and lost records before it.
-    if (!ended_ && segment_->sealed()) segment_->ForgetSeal(std::move(ordinals_));
+    if (!segment_->sealed()) return absl::OkStatus();
+    // A power cut may have kept the trailer and lost records before it. Recovery may then have
+    // written an earlier footer, and crashed before it truncated the file.
+    const bool is_stale = !is_log_closed && offset_ != segment_->footer_offset();
+    if (!ended_ || is_stale) segment_->ForgetSeal(std::move(ordinals_));
     return absl::OkStatus();
   }
 
@@ -243,7 +246,7 @@ class Replay {
       }
       begin_(segment);
       SegmentReplay replay(segment, visit_, result_);
-      RETURN_IF_ERROR(replay.Run());
+      RETURN_IF_ERROR(replay.Run(is_closed));
       if (is_closed) RETURN_IF_ERROR(CheckClosed(*segment, replay, *options_.closed_end));
       result_.segments.push_back({segment, replay.offset()});
       end_.position = MakePosition(expected + 1, 0);

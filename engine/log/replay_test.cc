@@ -328,4 +328,29 @@ TEST_CASE("a nearly full segment keeps its size, and reports don't count its pad
   CHECK(torn.result.records_cut == 0);
 }
 
+TEST_CASE("an old trailer doesn't count after a crash in recovery", "[log][replay]") {
+  TestLog log;
+  log.Start();
+  const Position first = log.Set("a", "value", kHasOrdinal);
+  log.Sync();
+  Position last = 0;
+  while (log.writer->active()->HasRoom(96, 1)) last = log.Set("b", "value", kHasOrdinal);
+  log.Roll();
+  log.Kill();
+  log.FlipBit(last);
+
+  // The new footer overwrites the old one. The process dies before it truncates the file.
+  for (int recovery = 0; recovery < 2; ++recovery) {
+    const Answer answer = Replay(log, {.other_boot = true});
+    REQUIRE_OK(answer.status);
+    const auto& [segment, end_offset] = answer.result.segments.at(0);
+    if (!segment->sealed()) {
+      REQUIRE_OK(segment->EndAt(end_offset, log.files, /*map=*/true));
+      REQUIRE_OK(segment->WriteFooter(0));
+    }
+    CHECK(segment->OffsetOf(0) == OffsetOf(first));
+    CHECK(segment->ordinal_count() == answer.keys.size());
+  }
+}
+
 }  // namespace nokv::log::replay_test

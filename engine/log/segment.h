@@ -195,6 +195,8 @@ class Segment final : public ValueLogReader {
 
   uint64_t capacity_bytes() const { return capacity_; }
 
+  uint32_t footer_offset() const { return footer_offset_; }  // Requires sealed().
+
   bool header_found() const { return header_found_; }
 
   // True if the file's name survives a power cut. Set after a sync of the directory.
