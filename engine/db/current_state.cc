@@ -116,9 +116,11 @@ void CurrentState::SetReplacedShare(double share) {
   replaced_share_ = share;
 }
 
-void CurrentState::UpdateThrottle() {
+bool CurrentState::UpdateThrottle() {
   MutexLock lock(mutex_);
+  const bool was_urgent = throttle_.is_urgent();
   throttle_.Update(*version_, memtable_sets_, replaced_share_);
+  return !was_urgent && throttle_.is_urgent();
 }
 
 std::vector<Sequence> CurrentState::SnapshotsLocked() const {

@@ -118,7 +118,8 @@ class CurrentState {
   void SetReplacedShare(double share);
 
   // Call when the log has grown, to update the delay of writers.
-  void UpdateThrottle();
+  // Returns true if background work has just become urgent.
+  bool UpdateThrottle();
 
   // --- Snapshots.
 

@@ -128,6 +128,7 @@ absl::Status WriteBuffer::MakeRoom(const Room& room, bool never_wait) {
   for (int i = 0; !never_wait && i < kSpareWaitsMax && WaitsForSpare(room, is_full); ++i) {
     mutex_.Unlock();
     log_->spares().Await(context_.space.NextSegmentBytes());
+    if (context_.space.is_full()) log_->spares().Drop();  // The disk has filled up meanwhile.
     mutex_.Lock();
     is_full = IsFull(room);
   }
@@ -183,10 +184,10 @@ absl::Status WriteBuffer::StartSegment(uint64_t room_bytes) {
   live_files_->AddSegment(log_->active());
   context_.points.SetActive(log_->active());
   active_->add_log_bytes(sealed_bytes);
-  context_.state.UpdateThrottle();
+  const bool has_become_urgent = context_.state.UpdateThrottle();
   // The next spare segment can be prepared. A crowded point table would lose keys until the next
-  // flush.
-  background_->Schedule({.points = context_.points.wants_room()});
+  // flush. Urgent garbage collection tolerates fewer dead values.
+  background_->Schedule({.collection = has_become_urgent, .points = context_.points.wants_room()});
   // Don't leave the sync to the flush, which would wait for many segments at once.
   log_->SyncTo(log::MakePosition(log_->active()->number(), 0), [this](const absl::Status& synced) {
     if (!synced.ok()) context_.failures.NoteFatal(synced);
