@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
 #include <sys/resource.h>
 #include <thread>
 
@@ -14,7 +15,8 @@ TEST_CASE("a thread lowers only its own priority", "[serve]") {
     LowerPriorityOfThread();
     lowered = ::getpriority(PRIO_PROCESS, 0);
   }).join();
-  REQUIRE(lowered > before);
+  constexpr int kLowest = 19;  // The test may already run with this priority.
+  REQUIRE(lowered >= std::min(before + 1, kLowest));
   REQUIRE(::getpriority(PRIO_PROCESS, 0) == before);
 }
 

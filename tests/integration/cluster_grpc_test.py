@@ -293,7 +293,7 @@ class Faults(Case):
         while True:
             history = self.history(name)
             if history["lock"] or history["versions"]:
-                return self.cluster.stores[1].process.send_signal(signal.SIGSTOP)
+                return processes.pause(self.cluster.stores[1].process)
 
     def is_half_done(self, names):
         """Whether some keys are locked and others are not, and none is committed."""

@@ -23,6 +23,13 @@ def free_ports(count):
     return [redis_server.free_port() for _ in range(count)]
 
 
+def pause(process):
+    """Returns when all threads have stopped. On a busy machine, some run for a while after SIGSTOP."""
+    process.send_signal(signal.SIGSTOP)
+    if process.returncode is None:
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 def missing(programs):
     """Why these programs can't serve a cluster, or None if they can."""
     for command, flag in [(["nokv", "pd"], "--workdir"), (["nokv", "serve"], "--store-id"),

@@ -94,7 +94,7 @@ class Messages(cluster_case.Case):
         subscriber = self.subscribe(self.other_port, "c")
         sender = self.connect()
         self.wait_for("they are connected", lambda: sender.ask("PUBLISH", "c", "x") == b":1\r\n")
-        self.other.process.send_signal(processes.signal.SIGSTOP)
+        processes.pause(self.other.process)
         try:
             for _ in range(100):
                 begin = time.monotonic()

@@ -43,7 +43,7 @@ class ClusterAway(cluster_case.Case):
         stores = [store.process for store in self.cluster.stores.values()]
         try:
             for store in stores:
-                store.send_signal(signal.SIGSTOP)
+                processes.pause(store)
             answer = client.ask("INCR", "count")
         finally:
             for store in stores:
@@ -63,7 +63,7 @@ class ClusterAway(cluster_case.Case):
         stores = [store.process for store in self.cluster.stores.values()]
         try:
             for store in stores:
-                store.send_signal(signal.SIGSTOP)
+                processes.pause(store)
             client.send(redis_server.encode("INCR", "first"))
             time.sleep(0.05)
             client.send(3 * redis_server.encode("INCR", "second"))
