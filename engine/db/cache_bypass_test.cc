@@ -19,7 +19,7 @@ std::string Key(int i) { return fmt::format("key{:05}", i); }
 
 struct LargeDatabase : TestDatabase {
   std::map<std::string, std::string> rows;
-  uint32_t expected_rows = 0;  // For Wander().
+  uint32_t expected_rows = 0;  // For Wander() and ScanFrom().
 
   LargeDatabase() {
     files.SetMemoryBytes(256 << 10);
@@ -74,9 +74,10 @@ struct LargeDatabase : TestDatabase {
   }
 
   void ScanFrom(int first, int count) {
-    const std::unique_ptr<Iterator> it = db->NewIterator();
-    for (it->Seek(Key(first)); it->Valid() && count-- > 0; it->Next()) {
+    const std::unique_ptr<Iterator> it = db->NewIterator({.expected_rows = expected_rows});
+    for (it->Seek(Key(first)); it->Valid(); it->Next()) {
       REQUIRE(it->value() == rows.at(std::string(it->key())));
+      if (--count == 0) break;
     }
     REQUIRE_OK(it->status());
   }
@@ -162,6 +163,35 @@ TEST_CASE("a short scan of sorted values reads few of them", "[read][disk]") {
   bench.ScanFrom(500, 3);
   REQUIRE(bench.files.disk_reads().looks > 0);
   REQUIRE(bench.files.disk_reads().copies <= 5);
+}
+
+TEST_CASE("expected rows in key order share their requests and copies", "[read][disk]") {
+  LargeDatabase bench;
+  bench.files.SetMemoryBytes(1 << 30);  // All scans use the page cache.
+  bench.options.sorted_after_scans = 0;
+  bench.options.segment_bytes_max = 4 << 20;
+  bench.expected_rows = 80;
+  bench.Load();
+
+  bench.ScanFrom(1, 80);
+
+  CHECK(bench.files.disk_reads().started == 1);
+  CHECK(bench.files.disk_reads().waits == 0);
+  CHECK(bench.files.disk_reads().copies <= 20);
+}
+
+TEST_CASE("a few scans of cached rows don't make the next scan wait for page faults",
+          "[read][disk]") {
+  LargeDatabase bench;
+  bench.options.sorted_after_scans = 0;
+  bench.options.segment_bytes_max = 4 << 20;
+  bench.expected_rows = GENERATE(0u, 80u);
+  bench.Load();
+
+  for (int i = 0; i < 6; ++i) bench.ScanFrom(1, 80);
+  bench.ScanFrom(2000, 80);
+
+  CHECK(bench.files.disk_reads().faults == 0);
 }
 
 TEST_CASE("values on the disk are sorted for repeated scans, but not for one pass",

@@ -1,6 +1,7 @@
 #include "engine/db/ordered_reads.h"
 
 #include "engine/log/part.h"
+#include "engine/log/value_file.h"
 
 #include <algorithm>
 
@@ -16,8 +17,11 @@ std::optional<uint32_t> OrderedReads::BytesInOrder(const log::ValueLogReader& re
                                                    const table::ValueHandle& handle) {
   const uint64_t begin = reader.OffsetOf(handle.ordinal);
   const Record record{.reader = &reader, .begin = begin, .end = begin + handle.record_bytes};
+  const bool is_predictable = expected_rows_ > 0 && handle.segment >= log::kFirstOwnSegment;
   if (!ordered_.IsFollowedBy(record)) {
-    if (!single_.IsFollowedBy(record)) {
+    // Only the first such file is trusted at once: a scan may alternate between several.
+    const bool is_trusted = is_predictable && ordered_.reader == nullptr;
+    if (!is_trusted && !single_.IsFollowedBy(record)) {
       single_ = record;
       return std::nullopt;
     }
@@ -25,9 +29,14 @@ std::optional<uint32_t> OrderedReads::BytesInOrder(const log::ValueLogReader& re
   }
   ordered_ = record;
   ++followers_;
-  if (record.end <= requested_end_) return 0;
-  const auto bytes = static_cast<uint32_t>(std::max<uint64_t>(
-      std::clamp(ordered_bytes_ / 2, kRequestBytesMin, kRequestBytesMax), handle.record_bytes));
+  if (record.end <= requested_end_) {
+    ++included_;
+    return 0;
+  }
+  const uint64_t wanted = is_predictable ? expected_rows_ * log::AlignRecord(handle.record_bytes)
+                                         : std::max(ordered_bytes_ / 2, kRequestBytesMin);
+  const uint32_t bytes =
+      std::max(static_cast<uint32_t>(std::min(wanted, kRequestBytesMax)), handle.record_bytes);
   ordered_bytes_ += bytes;
   requested_end_ = begin + bytes;
   return bytes;

@@ -2,7 +2,8 @@
 //
 // Usually each value needs a request of its own. But if the scan uses values in the order in which
 // a file has them, one large request does the work of many small ones. It has half the size of what
-// was already read in this order, but 16 to 128 KiB. So a short scan reads little in vain.
+// was already read in this order, but 16 to 128 KiB. So a short scan reads little in vain. If the
+// scan's length is known and the file is in key order, a request covers the rest of the scan.
 //
 // Thread-safety: none.
 #pragma once
@@ -18,6 +19,9 @@ namespace nokv {
 
 class OrderedReads {
  public:
+  // Tells how many rows the scan needs from the next value on. 0 if that is not known.
+  void Expect(size_t rows) { expected_rows_ = rows; }
+
   // Works like StartReadStored(), for the next value of the scan.
   bool Start(const log::ValueLogReader& reader, const StoredValue& stored);
 
@@ -26,6 +30,9 @@ class OrderedReads {
 
   // How many of the values so far follow another one in their file.
   size_t followers() const { return followers_; }
+
+  // How many of them were part of the request for an earlier value.
+  size_t included() const { return included_; }
 
  private:
   struct Record {
@@ -46,7 +53,9 @@ class OrderedReads {
   std::optional<uint32_t> BytesInOrder(const log::ValueLogReader& reader,
                                        const table::ValueHandle& handle);
 
+  size_t expected_rows_ = 0;
   size_t followers_ = 0;
+  size_t included_ = 0;
   Record single_;               // The last value with a request of its own.
   Record ordered_;              // The last value in the order of its file.
   uint64_t ordered_bytes_ = 0;  // Requested so far for values in this order.

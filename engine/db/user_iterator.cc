@@ -322,11 +322,7 @@ bool UserIterator::MakeMemRow(const Source& source, Row* row) {
 
 void UserIterator::Prefetch(Row& row) {
   if (!NeedsRecord(row)) return;
-  if (context_.read_ahead->ShouldAsk(row.stored_bytes())) {
-    const bool was_on_disk = StartRead(row);
-    context_.read_ahead->Note(was_on_disk);
-    if (was_on_disk) return;
-  }
+  if (context_.read_ahead->ShouldAsk(row.stored_bytes()) && AskAbout(row)) return;
   if (row.record.bytes == nullptr) row.Locate();
   if (row.record.bytes != nullptr) PrefetchBytesForLater(row.record.bytes, row.record_bytes());
 }
@@ -351,6 +347,7 @@ absl::Status UserIterator::LoadValue(Row* row) {
   checks.copy = context_.read_ahead->is_active();
   if (row->reader != nullptr) {
     if (row->direct == Direct::kWanted && MemoryReads::AllowsLogValue()) ReadWantedRows();
+    if (checks.copy && row->direct == Direct::kNo) CopyNeighbours();
     checks.is_in_scratch = std::exchange(row->direct, Direct::kNo) == Direct::kDone;
     const StoredValue stored{row->key.view(), row->is_part, row->handle, row->part};
     ASSIGN_OR_RETURN(row->value, ReadStored(*row->reader, stored, checks, &row->bytes));

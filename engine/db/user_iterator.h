@@ -66,6 +66,7 @@ class UserIterator final : public Iterator {
   static constexpr size_t kGuessedRowsMax = 16;  // The same if no more rows are expected.
   static constexpr size_t kDiskFewRows = 16;     // While values come from the disk.
   static constexpr size_t kDirectRowsMax = 64;   // The same for rows that share their requests.
+  static constexpr size_t kDirectExpectedRowsMax = 128;
   static constexpr size_t kDirectRowsFirst = 32;
   static constexpr size_t kManyValues = 8;
   static constexpr uint64_t kBatchBytesMax = 1 << 20;
@@ -82,7 +83,8 @@ class UserIterator final : public Iterator {
 
   enum class Direction { kForward, kBackward };
   enum class Loaded : uint8_t { kNothing, kHead, kAll };
-  enum class Direct : uint8_t { kNo, kWanted, kDone };  // A read of the record past the page cache.
+  // A read of the record together with others. If kWanted, it will bypass the page cache.
+  enum class Direct : uint8_t { kNo, kWanted, kDone };
 
   // One visible row. Its value is read when the user asks for it, unless it came with the key.
   struct Row {
@@ -159,7 +161,11 @@ class UserIterator final : public Iterator {
   void FillDirectly();
   // If the value is not in memory, plans or starts its read and returns true.
   bool StartRead(Row& row);
+  // Calls StartRead(), and passes the answer on to the database's ReadAhead.
+  bool AskAbout(Row& row);
   void ReadWantedRows();
+  // If the records of the next rows directly follow the current one, copies all with one call.
+  void CopyNeighbours();
 
   // ---
 

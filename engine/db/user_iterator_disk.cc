@@ -1,4 +1,5 @@
 // The part of UserIterator that reads values from the disk, many at a time.
+#include "engine/base/memory_reads.h"
 #include "engine/db/stored_value.h"
 #include "engine/db/user_iterator.h"
 #include "engine/vfs/direct_reads.h"
@@ -12,7 +13,10 @@ namespace nokv {
 void UserIterator::FillFromDisk() {
   if (loaded_values_ >= kManyValues) has_read_many_ = true;
   const bool is_empty = count_ == 0;
-  if (is_empty) ReserveRows(context_.bypass->is_on() ? kDirectRowsMax : kDiskFewRows);
+  if (is_empty) {
+    const size_t direct_rows = std::clamp(ExpectedRows(), kDirectRowsMax, kDirectExpectedRowsMax);
+    ReserveRows(context_.bypass->is_on() ? direct_rows : kDiskFewRows);
+  }
   if (passed_ == 0) return BeginFromDisk();
   ahead_ = std::max(ahead_, kFewRows);
   if (is_direct_) {
@@ -66,6 +70,44 @@ bool UserIterator::StartRead(Row& row) {
   if (!reads_.IsOnDisk(*row.reader, row.handle)) return false;
   row.direct = Direct::kWanted;
   return true;
+}
+
+bool UserIterator::AskAbout(Row& row) {
+  const size_t rows_before = (static_cast<size_t>(&row - rows_) - first_) & (row_slots_ - 1);
+  const size_t rows = direction_ == Direction::kForward ? ExpectedRows() : 0;
+  reads_.Expect(rows - std::min(rows, rows_before));
+  const size_t included = reads_.included();
+  const bool is_on_disk = StartRead(row);
+  // A request counts once. Otherwise two scans of cached rows would look like a database in memory,
+  // and the next scans of all threads would wait for one page fault after another.
+  if (is_on_disk || reads_.included() == included) context_.read_ahead->Note(is_on_disk);
+  return is_on_disk;
+}
+
+void UserIterator::CopyNeighbours() {
+  if (!MemoryReads::AllowsLogValue()) return;
+  const log::ValueLogReader& reader = *RowAt(0).reader;
+  const uint64_t begin = reader.OffsetOf(RowAt(0).handle.ordinal);
+  uint64_t size = 0;
+  size_t rows = 0;
+  for (; rows < fetched_; ++rows) {
+    const Row& row = RowAt(rows);
+    if (row.reader != &reader || row.is_part || row.direct != Direct::kNo) break;
+    const uint64_t at = log::AlignRecord(size);
+    if (reader.OffsetOf(row.handle.ordinal) != begin + at) break;
+    if (at + row.handle.record_bytes > vfs::kDirectReadBytesMax) break;
+    size = at + row.handle.record_bytes;
+  }
+  if (rows < 2) return;
+  std::string scratch;
+  const auto bytes = reader.CopyAt(begin, static_cast<uint32_t>(size), &scratch);
+  if (!bytes.ok()) return;  // Each row is then read alone, and reports its own error.
+  for (size_t i = 0, at = 0; i < rows; ++i) {
+    Row& row = RowAt(i);
+    row.bytes.assign(bytes->substr(at, row.handle.record_bytes));
+    row.direct = Direct::kDone;
+    at += log::AlignRecord(row.handle.record_bytes);
+  }
 }
 
 void UserIterator::ReadWantedRows() {
