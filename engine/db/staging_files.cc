@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <deque>
 #include <utility>
 
 namespace nokv {
@@ -14,7 +15,33 @@ namespace {
 constexpr size_t kFilesMax = 8;
 
 constexpr size_t kBytesPerWrite = 512 << 10;
-constexpr size_t kBytesReadTogether = 1 << 20;
+
+// The reads of a batch fit into one queue, even if each is extended to whole blocks.
+constexpr size_t kReadsPerBatch = 28;
+constexpr size_t kBatchesMax = 4;
+
+// Reads that are in progress together.
+class ReadBatch {
+ public:
+  explicit ReadBatch(std::span<vfs::DirectRead> reads) : results_(reads.size()) {
+    for (size_t i = 0; i < reads.size(); ++i) reads[i].bytes = &results_[i];
+    reads_.emplace(std::vector(reads.begin(), reads.end()));
+  }
+
+  // Waits for the reads. Stops at the first one that has failed, and then returns false.
+  bool AppendTo(std::string& buffer) {
+    reads_->Finish();
+    for (const std::string& bytes : results_) {
+      if (bytes.empty()) return false;
+      buffer += bytes;
+    }
+    return true;
+  }
+
+ private:
+  std::vector<std::string> results_;
+  std::optional<vfs::DirectReads> reads_;
+};
 
 // Each record follows its handle. Only this process reads the files, so they have no format.
 constexpr size_t kHandleBytes = sizeof(table::ValueHandle);
@@ -138,16 +165,14 @@ void StagingFiles::LoadPieces(const File& file, std::span<const Piece> pieces) {
                        std::min(piece.size - done, vfs::kDirectReadBytesMax)});
     }
   }
-  std::vector<std::string> results(kBytesReadTogether / vfs::kDirectReadBytesMax);
-  for (std::span<vfs::DirectRead> rest = reads; !rest.empty();) {
-    const std::span<vfs::DirectRead> some = rest.first(std::min(rest.size(), results.size()));
-    for (size_t i = 0; i < some.size(); ++i) some[i].bytes = &results[i];
-    vfs::DirectReads({some.begin(), some.end()}).Finish();
-    for (const vfs::DirectRead& read : some) {
-      if (read.bytes->empty()) return;
-      buffer_ += *read.bytes;
+  std::span<vfs::DirectRead> rest = reads;
+  for (std::deque<ReadBatch> batches;; batches.pop_front()) {
+    while (!rest.empty() && batches.size() < kBatchesMax) {
+      const size_t count = std::min(rest.size(), kReadsPerBatch);
+      batches.emplace_back(rest.first(count));
+      rest = rest.subspan(count);
     }
-    rest = rest.subspan(some.size());
+    if (batches.empty() || !batches.front().AppendTo(buffer_)) return;
   }
 }
 

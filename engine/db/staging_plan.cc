@@ -24,17 +24,9 @@ constexpr size_t kEntriesPlannedPerStep = 16 << 10;
 
 bool IsInLog(uint32_t segment) { return segment < log::kFirstOwnSegment; }
 
-}  // namespace
-
-StagingLimits StagingLimits::For(uint64_t memory_bytes) {
-  const uint64_t bucket_bytes = std::clamp<uint64_t>(memory_bytes / 8, 64 << 10, 32 << 20);
-  return {.bucket_bytes = bucket_bytes,
-          .buckets_max = static_cast<uint32_t>(bucket_bytes / kPieceBytesMin),
-          .plan_bytes_max = memory_bytes / 4};
-}
-
-lsm::TableList TablesToStage(const lsm::Version& version, const lsm::Family& family, uint32_t scans,
-                             const StagingLimits& limits) {
+// Like TablesToStage(), for the tables with so many quarters of the scans.
+lsm::TableList TablesThatGain(const lsm::Version& version, const lsm::Family& family,
+                              uint32_t scans, uint32_t quarters, const StagingLimits& limits) {
   const uint64_t bytes_max = limits.bucket_bytes * limits.buckets_max;
   lsm::TableList tables;
   std::set<uint32_t> segments;
@@ -42,7 +34,7 @@ lsm::TableList TablesToStage(const lsm::Version& version, const lsm::Family& fam
   uint64_t bytes = 0;
   for (const lsm::TableRef& table : family.levels[lsm::kBottomLevel]) {
     if (bytes >= bytes_max) break;
-    if (!lsm::IsNearlyWorthSorting(*table, scans)) continue;
+    if (!lsm::IsNearlyWorthSorting(*table, scans, quarters)) continue;
     tables.push_back(table);
     for (const table::SegmentReference& reference : table->summary.segments) {
       if (!IsInLog(reference.segment)) continue;
@@ -55,6 +47,26 @@ lsm::TableList TablesToStage(const lsm::Version& version, const lsm::Family& fam
   for (const uint32_t segment : segments) cost += version.segments().at(segment).live_bytes;
   if (cost >= values * kBytesPerRandomRead) tables.clear();
   return tables;
+}
+
+}  // namespace
+
+StagingLimits StagingLimits::For(uint64_t memory_bytes) {
+  const uint64_t bucket_bytes = std::clamp<uint64_t>(memory_bytes / 8, 64 << 10, 32 << 20);
+  return {.bucket_bytes = bucket_bytes,
+          .buckets_max = static_cast<uint32_t>(bucket_bytes / kPieceBytesMin),
+          .plan_bytes_max = memory_bytes / 4};
+}
+
+lsm::TableList TablesToStage(const lsm::Version& version, const lsm::Family& family, uint32_t scans,
+                             const StagingLimits& limits) {
+  // A single export gives each table two quarters, and must not start staging.
+  lsm::TableList tables = TablesThatGain(version, family, scans, /*quarters=*/3, limits);
+  if (tables.empty()) return tables;
+  // The log is read anyway. Tables that are left out now would soon need a read for each value.
+  lsm::TableList more = TablesThatGain(version, family, scans, /*quarters=*/1, limits);
+  if (std::ranges::find(more, tables.back()) == more.end()) return tables;  // They don't all fit.
+  return more;
 }
 
 StagingPlan::StagingPlan(const lsm::TableList& tables, const StagingLimits& limits)

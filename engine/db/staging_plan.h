@@ -24,7 +24,8 @@ struct StagingLimits {
 };
 
 // Returns the bottom tables that are worth sorting or nearly so, until they fill all buckets.
-// Returns none if reading each of their values by itself costs less than staging them.
+// Returns none if reading each of their values by itself costs less than staging them. Otherwise
+// adds the tables with a quarter of the scans, as long as they displace none of the others.
 lsm::TableList TablesToStage(const lsm::Version& version, const lsm::Family& family, uint32_t scans,
                              const StagingLimits& limits);
 

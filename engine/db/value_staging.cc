@@ -68,46 +68,50 @@ absl::Status ValueStaging::StepPlan() {
   return absl::OkStatus();
 }
 
+// All reads of the step start together, so it waits only once behind those of the scans.
 absl::Status ValueStaging::StepCopies() {
-  for (uint64_t bytes = 0; bytes + kBytesCopiedTogether <= kBytesPerStep;
-       bytes += kBytesCopiedTogether) {
-    if (done_segments_ == plan_->segments().size()) {
-      RETURN_IF_ERROR(files_->FinishWriting());
-      is_ready_ = true;
-      break;
-    }
-    RETURN_IF_ERROR(CopyNext());
+  const auto version = context_.state.version();  // Keeps the files open.
+  const auto has_more = [this] { return done_segments_ < plan_->segments().size(); };
+  std::deque<Batch> batches;
+  while (has_more() && batches.size() < kBytesPerStep / kBytesCopiedTogether) {
+    StartNext(*version, batches.emplace_back());
   }
+  for (; !batches.empty(); batches.pop_front()) RETURN_IF_ERROR(Copy(batches.front()));
+  if (has_more()) return absl::OkStatus();
+  RETURN_IF_ERROR(files_->FinishWriting());
+  is_ready_ = true;
   return absl::OkStatus();
 }
 
-// Copies the next records of one segment. Garbage collection may have moved them since the last
-// step, or freed those that have died.
-absl::Status ValueStaging::CopyNext() {
+// Starts to read the next records of one segment. Garbage collection may have moved them since the
+// last step, or freed those that have died.
+void ValueStaging::StartNext(const lsm::Version& version, Batch& batch) {
   const uint32_t segment = plan_->segments()[done_segments_];
   const StagingPlan::Places& places = plan_->PlacesOf(segment);
-  const auto version = context_.state.version();
-  const auto space = version->segments().find(segment);
-  const bool is_live = space != version->segments().end() && space->second.reader != nullptr;
-  std::deque<std::pair<table::ValueHandle, std::string>> records;
+  const auto space = version.segments().find(segment);
+  const bool is_live = space != version.segments().end() && space->second.reader != nullptr;
   std::vector<vfs::DirectRead> reads;
   uint32_t ordinal = next_ordinal_;
   for (uint64_t bytes = 0; ordinal < places.size() && bytes < kBytesCopiedTogether; ++ordinal) {
     const table::ValueHandle handle{segment, ordinal, places[ordinal].record_bytes};
     if (!is_live || handle.record_bytes == 0) continue;
     if (space->second.reader->OffsetOf(ordinal) == 0) continue;
-    std::string& record = records.emplace_back(handle, std::string()).second;
+    std::string& record = batch.records.emplace_back(handle, std::string()).second;
     reads.push_back(DirectReadOf(*space->second.reader, handle, &record));
     bytes += handle.record_bytes;
   }
   const bool is_done = ordinal == places.size();
   if (is_done) ++done_segments_;
   next_ordinal_ = is_done ? 0 : ordinal;
-  vfs::DirectReads(std::move(reads)).Finish();
-  for (const auto& [handle, record] : records) {
+  batch.reads.emplace(std::move(reads));
+}
+
+absl::Status ValueStaging::Copy(Batch& batch) {
+  batch.reads->Finish();
+  for (const auto& [handle, record] : batch.records) {
     if (record.empty()) continue;  // The sorter reads it again, and reports the error.
     owed_bytes_ += record.size() / 2;
-    RETURN_IF_ERROR(files_->Add(places[handle.ordinal].bucket, handle, record));
+    RETURN_IF_ERROR(files_->Add(plan_->Find(handle)->bucket, handle, record));
   }
   return absl::OkStatus();
 }

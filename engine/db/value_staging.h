@@ -14,12 +14,15 @@
 #include "engine/db/staging_files.h"
 #include "engine/db/staging_plan.h"
 #include "engine/lsm/compaction_picker.h"
+#include "engine/vfs/direct_reads.h"
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace nokv {
 
@@ -56,13 +59,20 @@ class ValueStaging {
   }
 
  private:
+  // Records of one segment that are being read.
+  struct Batch {
+    std::deque<std::pair<table::ValueHandle, std::string>> records;
+    std::optional<vfs::DirectReads> reads;
+  };
+
   bool HasFreeBytes(uint64_t bytes) const;
   bool MayBegin(const lsm::Version& version) const;
   bool MayGoOn(const lsm::Version& version) const;
   void Begin(uint16_t column_family, const lsm::Version& version);
   absl::Status StepPlan();
   absl::Status StepCopies();
-  absl::Status CopyNext();
+  void StartNext(const lsm::Version& version, Batch& batch);
+  absl::Status Copy(Batch& batch);
   // Takes this much of the memory budget from the block cache.
   void Charge(uint64_t bytes);
 

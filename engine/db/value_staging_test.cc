@@ -56,6 +56,14 @@ struct Bench : TestDatabase {
     REQUIRE((found == rows));
   }
 
+  void Scan(int begin, int end, uint32_t times) const {
+    const std::unique_ptr<Iterator> it = db->NewIterator();
+    for (uint32_t i = 0; i < times; ++i) {
+      for (it->Seek(Key(begin)); it->Valid() && it->key() < Key(end); it->Next()) it->value();
+      REQUIRE_OK(it->status());
+    }
+  }
+
   // The work is left to the executor.
   void MakeSortingDue() {
     for (uint32_t i = 0; i <= options.sorted_after_scans + 1; ++i) CheckRows();
@@ -115,6 +123,29 @@ TEST_CASE("values are staged only if that saves time and there is space", "[orde
   const Stats stats = bench.SortAndCheck();
   REQUIRE(stats.sorted_bytes_written > 0);
   REQUIRE(stats.staged_bytes_written == 0);
+}
+
+TEST_CASE("tables with few scans join the staging of others, but don't start it", "[order][disk]") {
+  Bench bench;
+  bench.options.table_bytes_target = 4 << 10;
+  bench.Load();
+  const uint32_t scans = bench.options.sorted_after_scans;
+  bench.Scan(0, kKeys * 7 / 10, scans / 2);
+
+  SECTION("a large range is scanned often") {
+    bench.Scan(0, kKeys * 4 / 10, scans);
+    const Stats stats = bench.SortAndCheck();
+    CHECK(stats.staged_bytes_written > kDataBytes * 6 / 10);
+    CHECK(stats.sorted_bytes_written > kDataBytes * 6 / 10);
+    CHECK(stats.sorted_bytes_written < kDataBytes * 85 / 100);  // Nobody has scanned the rest.
+  }
+  SECTION("a small range is scanned often") {
+    bench.Scan(0, kKeys / 10, scans);
+    const Stats stats = bench.SortAndCheck();
+    CHECK(stats.staged_bytes_written == 0);
+    CHECK(stats.sorted_bytes_written > 0);
+    CHECK(stats.sorted_bytes_written < kDataBytes / 4);
+  }
 }
 
 TEST_CASE("more values than the buckets take are staged in rounds", "[order][disk]") {

@@ -34,14 +34,16 @@ bool IsWorthSorting(const TableFile& table, uint32_t scans) {
          HasUnsortedValues(table.summary);
 }
 
-bool IsNearlyWorthSorting(const TableFile& table, uint32_t scans) {
+bool IsNearlyWorthSorting(const TableFile& table, uint32_t scans, uint32_t quarters) {
   const uint64_t reads = table.scattered_reads.load(std::memory_order_relaxed);
-  return scans != kNeverSorted && reads >= scans * table.summary.entries / 4 * 3 &&
+  return scans != kNeverSorted && reads >= scans * table.summary.entries / 4 * quarters &&
          HasUnsortedValues(table.summary);
 }
 
 void MakeWorthSorting(const TableFile& table, uint32_t scans) {
-  table.scattered_reads.fetch_add(scans * table.summary.entries / 2, std::memory_order_relaxed);
+  const uint64_t wanted = scans * table.summary.entries * 3 / 2;
+  const uint64_t reads = table.scattered_reads.load(std::memory_order_relaxed);
+  if (reads < wanted) table.scattered_reads.fetch_add(wanted - reads, std::memory_order_relaxed);
 }
 
 bool HasTableToSort(const Family& family, uint32_t scans) {

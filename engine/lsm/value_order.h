@@ -24,8 +24,8 @@ inline constexpr uint32_t kNeverSorted = UINT32_MAX;
 // scattered place, on average. 0: sort without scans. kNeverSorted: don't sort.
 bool IsWorthSorting(const TableFile& table, uint32_t scans);
 
-// Whether `table` has three quarters of the scans that IsWorthSorting() needs.
-bool IsNearlyWorthSorting(const TableFile& table, uint32_t scans);
+// Whether `table` has this many quarters of the scans that IsWorthSorting() needs.
+bool IsNearlyWorthSorting(const TableFile& table, uint32_t scans, uint32_t quarters);
 
 // Raises the count of the table's scans, so that it stays worth sorting if some entries are added.
 void MakeWorthSorting(const TableFile& table, uint32_t scans);
