@@ -176,7 +176,7 @@ struct IteratorOptions {
   std::string prefix = {};       // Returns only keys that begin with it, within the bounds.
 
   // How many rows the program will probably read after each seek; 0: unknown. The iterator then
-  // loads their values together, and no further ones. Only a hint: more rows can still be read.
+  // loads their values together, and few further ones. Only a hint: more rows can still be read.
   uint32_t expected_rows = 0;
 };
 

@@ -180,6 +180,21 @@ TEST_CASE("expected rows in key order share their requests and copies", "[read][
   CHECK(bench.files.disk_reads().copies <= 20);
 }
 
+TEST_CASE("expected rows beyond a prefix are not read", "[read][disk]") {
+  LargeDatabase bench;
+  bench.files.SetMemoryBytes(1 << 30);
+  bench.options.sorted_after_scans = 0;
+  bench.options.segment_bytes_max = 4 << 20;
+  bench.Load();
+
+  const auto it = bench.db->NewIterator({.prefix = Key(1), .expected_rows = 1000});
+  it->SeekToFirst();
+  REQUIRE(it->value() == bench.rows.at(Key(1)));
+  bench.ScanFrom(20, 1);
+
+  CHECK(bench.files.disk_reads().started == 2);
+}
+
 TEST_CASE("a few scans of cached rows don't make the next scan wait for page faults",
           "[read][disk]") {
   LargeDatabase bench;

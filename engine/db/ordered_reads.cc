@@ -33,8 +33,10 @@ std::optional<uint32_t> OrderedReads::BytesInOrder(const log::ValueLogReader& re
     ++included_;
     return 0;
   }
-  const uint64_t wanted = is_predictable ? expected_rows_ * log::AlignRecord(handle.record_bytes)
-                                         : std::max(ordered_bytes_ / 2, kRequestBytesMin);
+  uint64_t wanted = is_predictable ? expected_rows_ * log::AlignRecord(handle.record_bytes) : 0;
+  // If the first estimate was too small, the file probably has gaps.
+  if (wanted == 0 || ordered_bytes_ > 0)
+    wanted = std::max({wanted, ordered_bytes_ / 2, kRequestBytesMin});
   const uint32_t bytes =
       std::max(static_cast<uint32_t>(std::min(wanted, kRequestBytesMax)), handle.record_bytes);
   ordered_bytes_ += bytes;

@@ -3,7 +3,8 @@
 // Usually each value needs a request of its own. But if the scan uses values in the order in which
 // a file has them, one large request does the work of many small ones. It has half the size of what
 // was already read in this order, but 16 to 128 KiB. So a short scan reads little in vain. If the
-// scan's length is known and the file is in key order, a request covers the rest of the scan.
+// scan's length is known and the file is in key order, a request has the estimated size of the
+// rest.
 //
 // Thread-safety: none.
 #pragma once

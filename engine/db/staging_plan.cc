@@ -49,6 +49,21 @@ lsm::TableList TablesThatGain(const lsm::Version& version, const lsm::Family& fa
   return tables;
 }
 
+// Whether `more` fits into one round, and has at most three times the bytes of `tables`.
+bool MayReplace(const lsm::TableList& more, const lsm::TableList& tables,
+                const StagingLimits& limits) {
+  uint64_t bytes_max = 0;
+  for (const lsm::TableRef& table : tables) bytes_max += 3 * table->value_bytes();
+  uint64_t bytes = 0;
+  uint64_t entries = 0;
+  for (const lsm::TableRef& table : more) {
+    bytes += table->value_bytes();
+    entries += table->summary.entries;
+  }
+  return !more.empty() && bytes < std::min(bytes_max, limits.bucket_bytes * limits.buckets_max) &&
+         entries * sizeof(StagingPlan::Place) <= limits.plan_bytes_max;
+}
+
 }  // namespace
 
 StagingLimits StagingLimits::For(uint64_t memory_bytes) {
@@ -63,10 +78,9 @@ lsm::TableList TablesToStage(const lsm::Version& version, const lsm::Family& fam
   // A single export gives each table two quarters, and must not start staging.
   lsm::TableList tables = TablesThatGain(version, family, scans, /*quarters=*/3, limits);
   if (tables.empty()) return tables;
-  // The log is read anyway. Tables that are left out now would soon need a read for each value.
+  // Tables that are left out now would soon need another pass, or a read for each value.
   lsm::TableList more = TablesThatGain(version, family, scans, /*quarters=*/1, limits);
-  if (std::ranges::find(more, tables.back()) == more.end()) return tables;  // They don't all fit.
-  return more;
+  return MayReplace(more, tables, limits) ? more : tables;
 }
 
 StagingPlan::StagingPlan(const lsm::TableList& tables, const StagingLimits& limits)

@@ -25,7 +25,7 @@ struct StagingLimits {
 
 // Returns the bottom tables that are worth sorting or nearly so, until they fill all buckets.
 // Returns none if reading each of their values by itself costs less than staging them. Otherwise
-// adds the tables with a quarter of the scans, as long as they displace none of the others.
+// adds the tables with a quarter of the scans, unless they are too many.
 lsm::TableList TablesToStage(const lsm::Version& version, const lsm::Family& family, uint32_t scans,
                              const StagingLimits& limits);
 

@@ -123,7 +123,7 @@ void UserIterator::Prev() {
 
 [[gnu::always_inline]] inline void UserIterator::Advance() {
   // Otherwise each slot of the ring would keep the memory of its largest value.
-  if (rows_[first_].bytes.capacity() > kBatchBytesMax) std::string().swap(rows_[first_].bytes);
+  if (rows_[first_].bytes.capacity() > kKeptBytesMax) std::string().swap(rows_[first_].bytes);
   ++passed_;
   first_ = (first_ + 1) & (row_slots_ - 1);
   --count_;

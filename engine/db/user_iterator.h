@@ -70,6 +70,7 @@ class UserIterator final : public Iterator {
   static constexpr size_t kDirectRowsFirst = 32;
   static constexpr size_t kManyValues = 8;
   static constexpr uint64_t kBatchBytesMax = 1 << 20;
+  static constexpr size_t kKeptBytesMax = 512 << 10;  // In a slot whose row was passed.
   static constexpr size_t kRowsFirst = 2;
   static constexpr size_t kPrefetchRows = 6;
   static constexpr uint32_t kNearOrdinals = 16;

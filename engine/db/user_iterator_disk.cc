@@ -74,13 +74,16 @@ bool UserIterator::StartRead(Row& row) {
 
 bool UserIterator::AskAbout(Row& row) {
   const size_t rows_before = (static_cast<size_t>(&row - rows_) - first_) & (row_slots_ - 1);
-  const size_t rows = direction_ == Direction::kForward ? ExpectedRows() : 0;
+  // A scan with an upper bound may have far fewer rows than its user would take.
+  const bool is_open = direction_ == Direction::kForward && options_.upper_bound.empty();
+  const size_t rows = is_open ? ExpectedRows() : 0;
   reads_.Expect(rows - std::min(rows, rows_before));
   const size_t included = reads_.included();
   const bool is_on_disk = StartRead(row);
-  // A request counts once. Otherwise two scans of cached rows would look like a database in memory,
-  // and the next scans of all threads would wait for one page fault after another.
-  if (is_on_disk || reads_.included() == included) context_.read_ahead->Note(is_on_disk);
+  // With much more data than memory, a request counts once. Otherwise two scans of cached rows
+  // would look like a database in memory, and the next scans would wait for page faults.
+  const bool is_counted = reads_.included() > included && context_.bypass->is_on();
+  if (is_on_disk || !is_counted) context_.read_ahead->Note(is_on_disk);
   return is_on_disk;
 }
 

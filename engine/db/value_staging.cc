@@ -68,7 +68,7 @@ absl::Status ValueStaging::StepPlan() {
   return absl::OkStatus();
 }
 
-// All reads of the step start together, so it waits only once behind those of the scans.
+// The batches of a step start together, so that they don't each wait behind the reads of scans.
 absl::Status ValueStaging::StepCopies() {
   const auto version = context_.state.version();  // Keeps the files open.
   const auto has_more = [this] { return done_segments_ < plan_->segments().size(); };
