@@ -148,10 +148,15 @@ bool RepairPlanner::IsLost(const Peer& learner) const {
 // True if the copy to this learner takes too long, or if the learner's store has a full disk. Then
 // another store should get a copy, too. The late copy continues, because it may still be completed:
 // PD doesn't know its progress.
+//
+// A region with too few voters doesn't wait for a silent store either. It may have only one
+// replica, and PD may have chosen the store just after it failed.
 bool RepairPlanner::IsLate(const KnownRegion& known, const Peer& learner) const {
   if (IsCaughtUp(known, learner.id)) return false;
   const Store* const store = cluster_.FindStore(learner.store);
   if (store != nullptr && store->stats.is_disk_full) return true;
+  const bool is_silent = store != nullptr && IsSilent(*store, cluster_.liveness(), now_ms_);
+  if (is_silent && CountVoters(known.region) < known.replicas_wanted) return true;
   const std::map<PeerId, uint64_t>& copying_since_ms = decision_.last_examined.copying_since_ms;
   const auto since = copying_since_ms.find(learner.id);
   const auto load = copy_loads_.find(learner.store);
@@ -192,12 +197,13 @@ std::optional<RepairAction> RepairPlanner::Judge(const KnownRegion& known) {
 
 // Decides about the learners of a region that has enough voters and no voter to replace.
 RepairAction RepairPlanner::JudgeLearners(const KnownRegion& known) {
-  const auto is_silent = [this](const Peer& peer) {
+  const auto is_silent_voter = [this](const Peer& peer) {
+    if (peer.role == PeerRole::kLearner) return false;
     const Store* const store = cluster_.FindStore(peer.store);
     return store == nullptr || !IsAlive(*store, cluster_.liveness(), now_ms_);
   };
   const std::vector<Peer>& peers = known.region.peers;
-  const bool is_complete = std::none_of(peers.begin(), peers.end(), is_silent);
+  const bool is_complete = std::none_of(peers.begin(), peers.end(), is_silent_voter);
   RepairAction waits = RepairAction::kIsCopying;
   for (const Peer& peer : peers) {
     if (peer.role != PeerRole::kLearner) continue;

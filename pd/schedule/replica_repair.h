@@ -57,7 +57,7 @@ enum class RepairAction : uint8_t {
   kHasOperator,
   kIsChanging,  // The region has a joint configuration, which its leader will leave.
   kIsCopying,
-  kAwaitsStore,  // Waits until the learner's silent store reports again or counts as down.
+  kAwaitsStore,  // Waits until a voter's silent store reports again or counts as down.
   kNoStore,      // No store can get the replica.
   kAwaitsTurn,   // The stores already have enough copies or operators.
   kIsHeld,       // An administrator has removed a replica a short time ago.

@@ -238,6 +238,21 @@ TEST_CASE("a region that has lost its other replicas gets new ones", "[pd][sched
   REQUIRE(world.decision.Explain() == "no region needs a repair");
 }
 
+TEST_CASE("a region with too few replicas doesn't wait for a store that has just failed",
+          "[pd][schedule]") {
+  RepairWorld world = MakeWorld();
+  const Region& region = world.reports[0].region;
+  LoseOthers(world.reports[0]);
+  world.Step(2);
+  REQUIRE(LearnerOf(region) != nullptr);
+  const StoreId failed = LearnerOf(region)->store;
+  world.hosts[failed].is_alive = false;
+  world.Step(25);  // The store doesn't count as down yet.
+  REQUIRE(world.IsWell(region));
+  REQUIRE(region.peers.size() == 3);
+  REQUIRE(region.PeerOn(failed) == nullptr);
+}
+
 TEST_CASE("a replica that an administrator removes is replaced later", "[pd][schedule]") {
   RepairWorld world = MakeWorld();
   RegionReport& report = world.reports[0];
