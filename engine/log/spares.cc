@@ -1,6 +1,7 @@
 #include "engine/log/spares.h"
 
 #include <algorithm>
+#include <thread>
 
 namespace nokv::log {
 
@@ -29,24 +30,35 @@ std::optional<std::string> Spares::BeginIfWanted() {
   return Begin();
 }
 
-vfs::SegmentOptions Spares::FileOptions(uint64_t capacity_bytes) const {
+vfs::SegmentOptions Spares::NextFileOptions(uint64_t capacity_bytes) {
   vfs::SegmentOptions options = options_;
   options.capacity_bytes = capacity_bytes;
+  MutexLock lock(mutex_);
+  if (options.pages == vfs::SegmentPages::kLarge) options.pages = page_choice_.Next();
   return options;
 }
 
 void Spares::Create(const std::string& path, uint64_t capacity_bytes) {
-  auto created = files_.CreateSegment(path, FileOptions(capacity_bytes));
-  End(created.ok() ? *std::move(created) : nullptr, path);
+  const vfs::SegmentOptions options = NextFileOptions(capacity_bytes);
+  // This thread may have displaced the writer that woke it, which still has the write lock.
+  if (options.pages == vfs::SegmentPages::kSmall) std::this_thread::yield();
+  auto created = files_.CreateSegment(path, options);
+  End(created.ok() ? *std::move(created) : nullptr, path, options.pages);
 }
 
-void Spares::End(std::unique_ptr<vfs::SegmentFile> file, const std::string& path) {
+void Spares::End(std::unique_ptr<vfs::SegmentFile> file, const std::string& path,
+                 vfs::SegmentPages pages) {
+  const uint64_t start_nanos = clock_.MonotonicNanos();
   if (file != nullptr) {
     file->Prepare(0, file->capacity_bytes());
     // Ignore an error: if this sync fails, the next sync of the segment fails too.
-    if (options_.pages == vfs::SegmentPages::kWritten) file->Sync().IgnoreError();
+    if (pages == vfs::SegmentPages::kWritten) file->Sync().IgnoreError();
   }
+  const uint64_t nanos = clock_.MonotonicNanos() - start_nanos;
   MutexLock lock(mutex_);
+  if (file != nullptr && pages == vfs::SegmentPages::kLarge) {
+    page_choice_.NoteLargePages(file->capacity_bytes(), nanos);
+  }
   --preparing_;
   ++ended_;
   if (file != nullptr) ready_.push_back({std::move(file), path});
@@ -73,6 +85,7 @@ void Spares::Await(uint64_t capacity_bytes) {
 }
 
 Spares::Spare Spares::Take(uint64_t room_bytes) {
+  const uint64_t now_nanos = clock_.MonotonicNanos();
   MutexLock lock(mutex_);
   if (burst_segments_ > 0) --burst_segments_;
   const auto found = std::find_if(ready_.begin(), ready_.end(), [&](const Spare& spare) {
@@ -81,6 +94,7 @@ Spares::Spare Spares::Take(uint64_t room_bytes) {
   if (found == ready_.end()) return {};
   Spare spare = std::move(*found);
   ready_.erase(found);
+  page_choice_.NoteUse(spare.file->capacity_bytes(), now_nanos);
   return spare;
 }
 
@@ -93,16 +107,17 @@ absl::Status Spares::RecycleOrRemove(const std::string& old_path, uint64_t capac
   const std::optional<std::string> path = is_usual ? BeginIfWanted() : std::nullopt;
   if (!path.has_value()) return files_.Remove(old_path);
   absl::Status status = files_.Rename(old_path, *path);
+  const vfs::SegmentOptions options = NextFileOptions(capacity_bytes);
   std::unique_ptr<vfs::SegmentFile> file;
   if (status.ok()) {
-    auto opened = files_.OpenSegment(*path, FileOptions(capacity_bytes));
+    auto opened = files_.OpenSegment(*path, options);
     if (opened.ok()) {
       file = *std::move(opened);
     } else {
       status = files_.Remove(*path);
     }
   }
-  End(std::move(file), *path);
+  End(std::move(file), *path, options.pages);
   return status;
 }
 

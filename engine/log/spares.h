@@ -7,8 +7,10 @@
 // Thread-safety: safe.
 #pragma once
 
+#include "engine/base/clock.h"
 #include "engine/base/mutex.h"
 #include "engine/base/status.h"
+#include "engine/log/page_choice.h"
 #include "engine/vfs/file_system.h"
 
 #include <cstddef>
@@ -28,9 +30,10 @@ class Spares {
     std::string path;
   };
 
-  // `files` must outlive the object. The capacity in `options` is not used.
-  Spares(vfs::FileSystem& files, std::string directory, const vfs::SegmentOptions& options)
-      : files_(files), directory_(std::move(directory)), options_(options) {}
+  // `files` and `clock` must outlive the object. The capacity in `options` is not used.
+  Spares(vfs::FileSystem& files, Clock& clock, std::string directory,
+         const vfs::SegmentOptions& options)
+      : files_(files), clock_(clock), directory_(std::move(directory)), options_(options) {}
 
   // Returns true if a spare is needed. The caller must then run Prepare() on an executor thread.
   bool Want();
@@ -69,16 +72,19 @@ class Spares {
   std::optional<std::string> BeginIfWanted();
   void Create(const std::string& path, uint64_t capacity_bytes);
   // Loads the pages of `file` and makes it a spare. Null after a failure.
-  void End(std::unique_ptr<vfs::SegmentFile> file, const std::string& path);
-  vfs::SegmentOptions FileOptions(uint64_t capacity_bytes) const;
+  void End(std::unique_ptr<vfs::SegmentFile> file, const std::string& path,
+           vfs::SegmentPages pages);
+  vfs::SegmentOptions NextFileOptions(uint64_t capacity_bytes);
 
   vfs::FileSystem& files_;
+  Clock& clock_;
   const std::string directory_;
   const vfs::SegmentOptions options_;
 
   Mutex mutex_;
   CondVar has_ended_;
   std::vector<Spare> ready_ ABSL_GUARDED_BY(mutex_);
+  PageChoice page_choice_ ABSL_GUARDED_BY(mutex_);  // Only used if `options_` ask for large pages.
   bool is_wanted_ ABSL_GUARDED_BY(mutex_) = false;  // No thread has begun with it yet.
   size_t preparing_ ABSL_GUARDED_BY(mutex_) = 0;
   int burst_segments_ ABSL_GUARDED_BY(mutex_) = 0;  // Two spares are kept for so many segments.

@@ -167,7 +167,7 @@ class Writer {
   // In log order; the active segment is the last.
   std::vector<std::shared_ptr<Segment>> unsynced_ ABSL_GUARDED_BY(sync_mutex_);
 
-  Spares spares_{*options_.files, options_.directory, FileOptions(0)};
+  Spares spares_{*options_.files, *options_.clock, options_.directory, FileOptions(0)};
 };
 
 }  // namespace nokv::log

@@ -160,6 +160,30 @@ TEST_CASE("a store that meets an I/O error is reported by the write", "[vfs][pos
   REQUIRE(absl::IsDataLoss(WriteAt(*segment, 10'000, "lost")));
 }
 
+TEST_CASE("a sealed segment has all its bytes with each kind of pages", "[vfs][posix]") {
+  const SegmentPages pages = GENERATE(SegmentPages::kWritten, SegmentPages::kClean,
+                                      SegmentPages::kLarge, SegmentPages::kSmall);
+  const ScratchDirectory directory;
+  const std::string path = directory.Path("s");
+  const auto created =
+      PosixFileSystem().CreateSegment(path, {.capacity_bytes = 700'000, .pages = pages});
+  REQUIRE(created.ok());
+  SegmentFile& segment = **created;
+  const std::string bytes(600'001, 'x');
+
+  segment.Prepare(0, segment.capacity_bytes());
+  REQUIRE(WriteAt(segment, 0, bytes).ok());
+  segment.StartSync(bytes.size());
+  REQUIRE(segment.Truncate(bytes.size()).ok());
+  REQUIRE(segment.Sync().ok());
+  segment.FinishWriting();
+
+  CHECK((std::string_view(segment.data(), bytes.size()) == bytes));
+  const auto opened = PosixFileSystem().OpenSegment(path, {.read_only = true});
+  REQUIRE(opened.ok());
+  CHECK((std::string_view((*opened)->data(), (*opened)->capacity_bytes()) == bytes));
+}
+
 TEST_CASE("the damaged mapping is found among many that come and go", "[vfs][posix]") {
   ScratchDirectory directory;
   std::vector<std::unique_ptr<SegmentFile>> segments;

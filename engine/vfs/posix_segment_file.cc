@@ -31,8 +31,9 @@ class PosixSegmentFile final : public SegmentFile {
         capacity_bytes_(size),
         read_only_(options.read_only),
         mapping_(std::move(mapping)),
-        writes_to_mapping_(mapping_ != nullptr && options.pages == SegmentPages::kLarge),
-        is_written_ahead_(options.pages == SegmentPages::kWritten),
+        writes_to_mapping_(mapping_ != nullptr && (options.pages == SegmentPages::kLarge ||
+                                                   options.pages == SegmentPages::kSmall)),
+        pages_(options.pages),
         size_bytes_(size) {
     if (read_only_) FinishWriting();
   }
@@ -68,14 +69,18 @@ class PosixSegmentFile final : public SegmentFile {
 
   void StartSync(uint64_t size) override {
     if (file_.get() < 0) return;
+    PrepareLastSync();
     ::sync_file_range(file_.get(), 0, static_cast<off_t>(size), SYNC_FILE_RANGE_WRITE);
   }
 
   void Prepare(uint64_t offset, uint64_t size) override {
     if (mapping_ == nullptr || read_only_) return;
     const uint64_t end = size_bytes_.load(std::memory_order_relaxed);
-    if (is_written_ahead_ && offset == 0 && size >= end) return WriteAhead(end);
-    if (offset < end) mapping_->Populate(offset, std::min(size, end - offset));
+    if (pages_ == SegmentPages::kWritten && offset == 0 && size >= end) return WriteAhead(end);
+    if (offset >= end) return;
+    size = std::min(size, end - offset);
+    if (pages_ == SegmentPages::kSmall) return PopulateInPieces(offset, offset + size);
+    mapping_->Populate(offset, size);
   }
 
   absl::StatusOr<std::string_view> Read(uint64_t offset, size_t size,
@@ -154,6 +159,7 @@ class PosixSegmentFile final : public SegmentFile {
 
   absl::Status Truncate(uint64_t size) override {
     NOKV_CHECK(!read_only_);
+    PrepareLastSync();
     if (size >= size_bytes_.load()) return absl::OkStatus();
     // Reduce the size first: Read() must refuse offsets from `size` on before their bytes are gone.
     size_bytes_.store(size, std::memory_order_release);
@@ -164,10 +170,25 @@ class PosixSegmentFile final : public SegmentFile {
   }
 
  private:
+  static constexpr uint64_t kPieceBytes = 256 << 10;
+
+  // During a piece, no other thread of the process can map or unmap memory.
+  void PopulateInPieces(uint64_t begin, uint64_t end) {
+    for (; begin < end; begin += kPieceBytes) {
+      const uint64_t size = std::min(kPieceBytes, end - begin);
+      mapping_->StartRead(begin, size);  // An old file would be read page by page.
+      mapping_->Populate(begin, size);
+    }
+  }
+
+  void PrepareLastSync() {
+    if (mapping_ == nullptr || pages_ != SegmentPages::kSmall) return;
+    mapping_->Depopulate(0, capacity_bytes_);
+  }
+
   // Writes the pages to the disk in short pieces. If one sync wrote them all, the syncs of the
   // active segment would wait for milliseconds behind it.
   void WriteAhead(uint64_t size) {
-    constexpr uint64_t kPieceBytes = 256 << 10;
     for (uint64_t offset = 0; offset < size; offset += kPieceBytes) {
       mapping_->Populate(offset, kPieceBytes);
       const int result = ::sync_file_range(file_.get(), static_cast<off_t>(offset), kPieceBytes,
@@ -204,7 +225,7 @@ class PosixSegmentFile final : public SegmentFile {
   std::atomic<const ReopeningFile*> copy_from_{nullptr};  // Points to `reopening_`, for readers.
   // If false, writes use pwritev. The mapping shows these bytes too.
   const bool writes_to_mapping_;
-  const bool is_written_ahead_;
+  const SegmentPages pages_;
   std::atomic<uint64_t> size_bytes_;  // Size of the file, at most capacity_bytes_.
   std::atomic<bool> sync_failed_{false};
 };
