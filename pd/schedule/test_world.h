@@ -103,7 +103,7 @@ class RepairWorld {
         next_id += next_id % 2;
         std::get<ChangePeers>(op.step).add.front().id = PeerId{next_id++};
       }
-      REQUIRE(pd->book.Add(std::move(op), now_ms).ok());
+      REQUIRE(pd->book.Add(op, now_ms).ok());
     }
     for (const auto& [id, host] : hosts) {
       if (!host.is_alive) continue;
