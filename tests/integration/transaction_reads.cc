@@ -27,15 +27,16 @@ std::shared_ptr<grpc::Channel> Channel(const std::string& address) {
   return grpc::CreateChannel(address, grpc::InsecureChannelCredentials());
 }
 
-// Locks `key` for ten seconds, like a client that dies before it commits.
-void LockForLong(const std::string& pd_address, const std::string& key, uint64_t start_ts) {
+// Locks `key` for ten seconds, like a client that dies before it commits. Returns
+// Unavailable if PD doesn't know the current leader.
+absl::Status LockForLong(const std::string& pd_address, const std::string& key, uint64_t start_ts) {
   grpc::ClientContext ask;
   pd::v1::GetRegionByKeyRequest where;
   pd::v1::GetRegionByKeyResponse found;
   where.set_key(key);
   const auto pd = pd::v1::Pd::NewStub(Channel(pd_address));
   if (!pd->GetRegionByKey(&ask, where, &found).ok() || found.route().leader_peer_id() == 0) {
-    Stop("route", absl::UnavailableError("PD names no leader"));
+    return absl::UnavailableError("PD names no leader");
   }
   const pd::v1::Route& route = found.route();
   kv::v1::PrewriteRequest request;
@@ -58,17 +59,23 @@ void LockForLong(const std::string& pd_address, const std::string& key, uint64_t
   grpc::ClientContext lock;
   const grpc::Status status = kv::v1::Kv::NewStub(Channel(route.stores(leader).address()))
                                   ->KvPrewrite(&lock, request, &response);
-  if (!status.ok() || !response.has_done()) {
-    Stop("lock", absl::InternalError(status.error_message() + response.ShortDebugString()));
-  }
+  if (response.has_region_error()) return absl::UnavailableError(response.ShortDebugString());
+  if (status.ok() && response.has_done()) return absl::OkStatus();
+  return absl::InternalError(status.error_message() + response.ShortDebugString());
 }
 
 void ReadLocked(Connection& connection, const std::string& pd_address, const std::string& key) {
   if (!connection.Run({}, [&](Transaction& t) { return t.Put(key, "old"); }).ok()) std::exit(1);
   Transaction drawn = connection.Begin();
   if (!drawn.Get(key).ok()) std::exit(1);
-  LockForLong(pd_address, key, drawn.start().bits());
   Clock& clock = connection.client().clock();
+  // A region serves requests before its leader has reported to PD.
+  for (int tries = 1;; ++tries) {
+    const absl::Status locked = LockForLong(pd_address, key, drawn.start().bits());
+    if (locked.ok()) break;
+    if (!absl::IsUnavailable(locked) || tries == 300) Stop("lock", locked);
+    clock.SleepFor(absl::Milliseconds(100));
+  }
   std::vector<uint64_t> micros;
   for (int i = 0; i < 50; ++i) {
     const uint64_t begin_nanos = clock.MonotonicNanos();
