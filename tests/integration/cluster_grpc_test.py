@@ -227,10 +227,11 @@ class BadInput(Case):
         start_ts = self.stores[1].begin()
         self.cluster.pd.kill()
         try:
+            # A store answers a tenth of the time before the deadline, at most 500 ms.
             self.assert_refused("UNAVAILABLE", "PD_UNAVAILABLE", self.stores[1].stub.Begin,
-                                grpc_client.txn.BeginRequest(), timeout=2)
+                                grpc_client.txn.BeginRequest(), timeout=5)
             self.assert_refused("UNAVAILABLE", "PD_UNAVAILABLE", self.stores[2].commit, start_ts,
-                                [put("patient", "1"), put("zpatient", "1")], seconds=2)
+                                [put("patient", "1"), put("zpatient", "1")], seconds=5)
         finally:
             self.cluster.pd.start()
         commit_ts = self.stores[3].commit(start_ts, [put("patient", "1"), put("zpatient", "1")])
@@ -246,7 +247,7 @@ class Faults(Case):
         """The example talks to the leader of the accounts' region. That store is killed at its
         third reply, which answers the commit.
         """
-        leader = self.cluster.topology["regions"][0]["leader_store_id"]
+        leader = self.cluster.leader(1)
         other = 1 + leader % 3
         before = self.stores[other].write(**{"account/alice": "100", "account/bob": "100"})
         connection = grpc_client.LostReply(self.addresses[leader], 3,

@@ -7,6 +7,7 @@ usage: cluster_kv_test.py FOLDER_OF_PROGRAMS [unittest arguments]
 import os
 import subprocess
 import sys
+import time
 import unittest
 
 import cluster_processes as processes
@@ -48,6 +49,7 @@ class Kv(unittest.TestCase):
 
     def test_a_key_with_a_time_to_live_is_gone_after_it(self):
         self.run_kv("put", "--ttl", "1ms", "short", "v")
+        time.sleep(0.5)  # The leader's estimate of PD's time may be 50 ms late.
         self.assertIn("does not exist", self.run_kv("get", "short", code=FAILURE))
         self.run_kv("put", "--ttl", "1h", "long", "v")
         self.assertEqual(self.run_kv("get", "long"), "v\n")

@@ -221,9 +221,9 @@ class Monitoring(unittest.TestCase):
         resize("400m")
         self.wait_for("status tells", lambda: "store 1 has a full disk"
                       in self.status("--config", self.cluster.config).stdout)
-        code, text = page(self.cluster.metrics_of_store[1], "/readyz")
-        self.assertEqual(code, 503)
-        self.assertIn("the disk is full", text)
+        self.wait_for("the store tells", lambda: "the disk is full"
+                      in page(self.cluster.metrics_of_store[1], "/readyz")[1])
+        self.assertEqual(page(self.cluster.metrics_of_store[1], "/readyz")[0], 503)
         metrics = page(self.cluster.metrics_of_store[1], "/metrics")[1]
         self.assertIn("nokv_store_disk_full 1", metrics)
         self.wait_for("PD's metrics tell", lambda: 'nokv_pd_store_disk_full{store="1"} 1'

@@ -39,10 +39,7 @@ class OperatorCase(unittest.TestCase):
             store.command += store_flags
             if memory is not None:
                 store.command = memory[number].limited(store.command)
-        self.cluster.start()
-        self.wait_for("cluster version 3", lambda: all(
-            self.metric(store, "cluster_version") == 3 for store in self.cluster.stores))
-        return self.cluster
+        return self.cluster.start()
 
     def wait_for(self, what, holds):
         """Waits until `holds` returns true. Returns how many seconds it took."""

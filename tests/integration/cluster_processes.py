@@ -17,6 +17,7 @@ import redis_server
 # For recovery and elections, which take moments. A test that waits this long has failed.
 PATIENCE_SECONDS = 90
 STOP_SECONDS = 30
+CLUSTER_VERSION = 3
 
 
 def free_ports(count):
@@ -193,10 +194,11 @@ class Cluster:
     def daemons(self):
         return [self.pd, *self.stores.values(), self.gateway]
 
-    def start(self):
+    def start(self, version=CLUSTER_VERSION):
         for daemon in self.daemons():
             daemon.start()
         self.wait_until_it_serves()
+        self.wait_for_version(version)
         return self
 
     def __enter__(self):
@@ -228,6 +230,16 @@ class Cluster:
                 raise RuntimeError(f"no write to {waiting[0]}, the last answer {answer!r}; ended by "
                                    f"themselves: {failed}\n{self.ends_of_logs()}")
             time.sleep(0.02)
+
+    def wait_for_version(self, version):
+        """A new cluster serves single keys as soon as two stores run. Transactions need a higher
+        cluster version, which comes after the last store has reported to PD."""
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        for store in self.stores:
+            while metric(self.metrics_of_store[store], "nokv_store_cluster_version") < version:
+                if time.monotonic() > deadline:
+                    raise RuntimeError(f"store {store} lacks version {version}\n{self.ends_of_logs()}")
+                time.sleep(0.05)
 
     def wait_until_stores_are_ready(self):
         """Then any one of them may be killed."""

@@ -209,7 +209,7 @@ class Repair(cluster_operator.OperatorCase):
         """Two of three stores are lost for good. The third goes on, and PD adds two new replicas."""
         cluster = self.start(stores=5)
         values = self.write("values", DATA_BYTES)
-        self.wait_for("store 3 has everything", lambda: self.metric(3, "lag_max_entries") == 0)
+        self.wait_for("store 3 has everything", lambda: self.nokv("region", "compare").returncode == 0)
         for store in (1, 2):
             cluster.stores[store].kill()
         self.assertEqual(cluster.stores[3].stop(), 0)
@@ -245,6 +245,9 @@ class Repair(cluster_operator.OperatorCase):
     def test_replicas_are_changed_by_hand(self):
         cluster = self.start(stores=4)
         values = self.write("values", DATA_BYTES)
+        # PD keeps a leader that was chosen by hand. It might otherwise move this one to store 4.
+        self.wait_for("a leader is chosen", lambda: any(
+            self.nokv("region", "transfer", 2, store).returncode == 0 for store in (2, 3)))
         self.assertIn("region 2 has a replica on store 4",
                       self.succeeds("region", "add-peer", 2, 4).stdout)
         self.assertEqual(self.replicas(2), dict.fromkeys((1, 2, 3, 4), "voter"))

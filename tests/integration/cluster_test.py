@@ -107,6 +107,7 @@ class Ends(Case):
 class Regions(Case):
     def test_the_directory_of_a_stopped_store_shows_its_regions(self):
         cluster = self.start()
+        cluster.wait_until_stores_are_ready()  # Then each region has had an election.
         for daemon in reversed(cluster.daemons()):
             self.assertEqual(daemon.stop(), 0, daemon.end_of_log())
         for store in cluster.stores:

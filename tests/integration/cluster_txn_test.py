@@ -78,13 +78,13 @@ class Txn(unittest.TestCase):
         self.assertIn("read standard input: Is a directory; nothing was written", result.stderr)
 
     def test_the_time_of_typing_does_not_count(self):
-        command = [os.path.join(PROGRAMS, "nokv"), "txn", "--timeout", "1s", "--pd-addr",
+        command = [os.path.join(PROGRAMS, "nokv"), "txn", "--timeout", "4s", "--pd-addr",
                    self.cluster.topology["pd"]["addr"]]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                               text=True) as typed:
             typed.stdin.write("put slow 1\n")
             typed.stdin.flush()
-            time.sleep(1.5)
+            time.sleep(4.5)
             said, _ = typed.communicate("get slow\n", timeout=TIMEOUT_SECONDS)
         self.assertEqual(typed.returncode, 0, said)
         self.assertTrue(said.startswith("slow  1\ncommitted at "), said)

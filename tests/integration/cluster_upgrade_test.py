@@ -85,7 +85,8 @@ class TxnClient(CommandLine):
 class Case(cluster_operator.OperatorCase):
     def setUp(self):
         self.scratch = self.enter(redis_server.scratch())
-        self.cluster = self.enter(processes.Cluster(OLD, self.scratch, borders=("m",))).start()
+        self.cluster = self.enter(processes.Cluster(OLD, self.scratch, borders=("m",)))
+        self.cluster.start(version=0)
 
     def restart(self, daemon, programs):
         """Stops the daemon with SIGTERM, and starts it from other programs."""

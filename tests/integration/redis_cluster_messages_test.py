@@ -16,6 +16,7 @@ from redis_server import encode
 
 STEPS = [redis_pubsub_test.BASICS, redis_pubsub_test.SHARD_CHANNELS, redis_pubsub_test.RESTRICTED,
          redis_pubsub_test.BLOCKS_AND_SCRIPTS, redis_events_test.BLOCKS_AND_SCRIPTS]
+TTL_MS = 3000  # Outlasts the next command, also on a busy machine.
 
 
 class Messages(cluster_case.Case):
@@ -124,10 +125,10 @@ class Messages(cluster_case.Case):
 
         self.wait_for("both gateways send events", reaches_all)
         count = 50
+        self.assertEqual(writer.ask("SET", "deleted", "v", "PX", TTL_MS), b"+OK\r\n")
+        self.assertEqual(writer.ask("DEL", "deleted"), b":1\r\n")
         for i in range(count):
-            self.assertEqual(writer.ask("SET", f"k{i}", "v", "PX", 300 + i), b"+OK\r\n")
-        self.assertEqual(writer.ask("SET", "deleted", "v", "PX", 300), b"+OK\r\n")
-        writer.ask("DEL", "deleted")
+            self.assertEqual(writer.ask("SET", f"k{i}", "v", "PX", TTL_MS + i), b"+OK\r\n")
         for client in (here, there):
             expired = []
             while len(expired) < count:
@@ -164,7 +165,7 @@ class Messages(cluster_case.Case):
         reader.ask("GET", "k")
         writer.ask("FLUSHALL")
         self.assertTrue(reader.reply().endswith(b"invalidate\r\n_\r\n"))
-        writer.ask("SET", "e", "v", "PX", 500)
+        writer.ask("SET", "e", "v", "PX", TTL_MS)
         self.assertEqual(reader.ask("GET", "e"), b"$1\r\nv\r\n")
         self.assertIn(b"$1\r\ne\r\n", reader.reply())
         self.assertEqual(reader.ask("GET", "e"), b"_\r\n")
@@ -174,17 +175,14 @@ class Messages(cluster_case.Case):
     def test_a_cached_value_is_never_old_for_long(self):
         reader = self.track(self.cluster.port)
         writer = self.connect(self.other_port)
-        end = time.monotonic() + 3
-        reads = 0
-        while time.monotonic() < end:
+        for count in range(1, 100):
             writer.send(encode("INCR", "n"))  # At the same time as the read.
             cached = reader.ask("GET", "n")
-            reads += 1
-            writer.reply()
-            time.sleep(0.02)
-            if messages_until_pong(reader) == []:
-                self.assertEqual(cached, self.connect(self.other_port).ask("GET", "n"))
-        self.assertGreater(reads, 10)
+            while cached.startswith(b">"):  # These invalidate what was read before.
+                cached = reader.reply()
+            self.assertEqual(writer.reply(), b":%d\r\n" % count)
+            if not cached.endswith(b"\r\n%d\r\n" % count):
+                self.assertIn(b"invalidate", reader.reply())
 
 
 def messages_until_pong(client):

@@ -171,7 +171,8 @@ class ClusterAway(cluster_case.Case):
         self.assertRegex(page(port, "/readyz"), r"^region \d can't be reached, since \d{4}-\d\d")
         self.assertIn('nokv_gateway_problem_seconds{problem="%s"} ' % lost[0],
                       page(port, "/metrics"))
-        self.wait_for("the log names them", lambda: counts()[:len(lost)] != before[:len(lost)])
+        self.wait_for("the log names them",
+                      lambda: all(now > old for now, old in zip(counts()[:len(lost)], before)))
         for store in (1, 2):
             self.cluster.stores[store].start()
         self.wait_for("all is well again", lambda: page(port, "/readyz") == "ok\n")

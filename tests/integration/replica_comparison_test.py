@@ -118,6 +118,7 @@ class ReplicaComparison(cluster_case.Case):
         self.check_healed(3, self.compare(FAILURE, self.region["id"])[self.region["id"]])
 
     def test_a_leader_that_differs_is_replaced(self):
+        self.compare(OK, self.region["id"])  # Then store 2 has applied the value.
         self.damage(2)
 
         def is_wrong():
