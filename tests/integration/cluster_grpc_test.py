@@ -227,7 +227,7 @@ class BadInput(Case):
         start_ts = self.stores[1].begin()
         self.cluster.pd.kill()
         try:
-            # A store answers a tenth of the time before the deadline, at most 500 ms.
+            # With a deadline of 5 s, the store answers 500 ms early. Shorter ones leave less margin.
             self.assert_refused("UNAVAILABLE", "PD_UNAVAILABLE", self.stores[1].stub.Begin,
                                 grpc_client.txn.BeginRequest(), timeout=5)
             self.assert_refused("UNAVAILABLE", "PD_UNAVAILABLE", self.stores[2].commit, start_ts,
