@@ -3,7 +3,6 @@
 #include "engine/base/check.h"
 #include "engine/base/codec.h"
 #include "engine/base/injected_fault.h"
-#include "engine/base/prefetch.h"
 
 #include <algorithm>
 #include <utility>
@@ -105,10 +104,6 @@ absl::Status Segment::Append(const RecordDraft& draft, std::string_view key,
   const std::string_view pieces[] = {draft.header(), key, value};
   RETURN_IF_ERROR(file_->Write(size_, pieces));
   size_ += draft.aligned_bytes();
-  // Later appends would wait for this memory, under the write lock.
-  if (data_ != nullptr && size_ + 2 * kPrefetchBytesMax <= capacity_) {
-    PrefetchBytes(data_ + size_ + kPrefetchBytesMax, draft.aligned_bytes());
-  }
   return absl::OkStatus();
 }
 

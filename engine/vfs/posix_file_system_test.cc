@@ -184,6 +184,27 @@ TEST_CASE("a sealed segment has all its bytes with each kind of pages", "[vfs][p
   CHECK((std::string_view((*opened)->data(), (*opened)->capacity_bytes()) == bytes));
 }
 
+TEST_CASE("preparing a segment changes neither its bytes nor its size", "[vfs][posix]") {
+  const ScratchDirectory directory;
+  const std::string path = directory.Path("s");
+  const SegmentOptions options{.capacity_bytes = 4'200'001, .pages = SegmentPages::kWritten};
+  std::string expected(options.capacity_bytes, '\0');
+  const auto prepare = [&](SegmentFile& segment) {
+    segment.Prepare(0, options.capacity_bytes);
+    REQUIRE(segment.Sync().ok());
+    CHECK((ReadFile(PosixFileSystem(), path, 2 * expected.size()).value() == expected));
+  };
+
+  const auto created = PosixFileSystem().CreateSegment(path, options).value();
+  prepare(*created);
+
+  REQUIRE(WriteAt(*created, 20'000, "kept").ok());
+  expected.replace(20'000, 4, "kept");
+  prepare(*created);
+
+  prepare(*PosixFileSystem().OpenSegment(path, options).value());
+}
+
 TEST_CASE("the damaged mapping is found among many that come and go", "[vfs][posix]") {
   ScratchDirectory directory;
   std::vector<std::unique_ptr<SegmentFile>> segments;

@@ -1,6 +1,7 @@
 #include "engine/vfs/posix_segment_file.h"
 
 #include "engine/base/check.h"
+#include "engine/base/prefetch.h"
 #include "engine/vfs/posix_io.h"
 #include "engine/vfs/posix_mapping.h"
 #include "engine/vfs/reopening_file.h"
@@ -22,10 +23,12 @@
 namespace nokv::vfs {
 namespace {
 
+enum class Origin { kCreated, kOpened };
+
 class PosixSegmentFile final : public SegmentFile {
  public:
   PosixSegmentFile(std::string path, FileDescriptor file, uint64_t size,
-                   const SegmentOptions& options, std::unique_ptr<Mapping> mapping)
+                   const SegmentOptions& options, std::unique_ptr<Mapping> mapping, Origin origin)
       : path_(std::move(path)),
         file_(std::move(file)),
         capacity_bytes_(size),
@@ -34,6 +37,7 @@ class PosixSegmentFile final : public SegmentFile {
         writes_to_mapping_(mapping_ != nullptr && (options.pages == SegmentPages::kLarge ||
                                                    options.pages == SegmentPages::kSmall)),
         pages_(options.pages),
+        is_blank_(origin == Origin::kCreated),
         size_bytes_(size) {
     if (read_only_) FinishWriting();
   }
@@ -46,6 +50,7 @@ class PosixSegmentFile final : public SegmentFile {
     for (const std::string_view piece : pieces) total += piece.size();
     const uint64_t size = size_bytes_.load(std::memory_order_relaxed);
     NOKV_CHECK(offset <= size && total <= size - offset);
+    is_blank_ = false;
     if (!writes_to_mapping_) return WriteAllAt(file_, offset, pieces, path_);
 
     char* to = mapping_->data() + offset;
@@ -53,6 +58,10 @@ class PosixSegmentFile final : public SegmentFile {
       if (piece.empty()) continue;  // Its address may be null.
       std::memcpy(to, piece.data(), piece.size());
       to += piece.size();
+    }
+    // Later appends would wait for this memory, under the write lock.
+    if (offset + total + 2 * kPrefetchBytesMax <= size) {
+      PrefetchBytes(to + kPrefetchBytesMax, total);
     }
     return MappingStatus();
   }
@@ -171,6 +180,7 @@ class PosixSegmentFile final : public SegmentFile {
 
  private:
   static constexpr uint64_t kPieceBytes = 256 << 10;
+  static constexpr uint64_t kWriteAheadBytes = 4 << 20;
 
   // During a piece, no other thread of the process can map or unmap memory.
   void PopulateInPieces(uint64_t begin, uint64_t end) {
@@ -186,16 +196,28 @@ class PosixSegmentFile final : public SegmentFile {
     mapping_->Depopulate(0, capacity_bytes_);
   }
 
-  // Writes the pages to the disk in short pieces. If one sync wrote them all, the syncs of the
-  // active segment would wait for milliseconds behind it.
+  // Writes the pages to the disk. Each piece delays one sync of the active segment, so small pieces
+  // would delay many syncs, and a whole segment would delay one for long.
   void WriteAhead(uint64_t size) {
-    for (uint64_t offset = 0; offset < size; offset += kPieceBytes) {
-      mapping_->Populate(offset, kPieceBytes);
-      const int result = ::sync_file_range(file_.get(), static_cast<off_t>(offset), kPieceBytes,
-                                           SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
+    for (uint64_t offset = 0; offset < size; offset += kWriteAheadBytes) {
+      MakeDirty(offset, std::min(offset + kWriteAheadBytes, size));
+      const int result =
+          ::sync_file_range(file_.get(), static_cast<off_t>(offset), kWriteAheadBytes,
+                            SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
       // The kernel won't report this error to the next sync.
       if (result != 0 && (errno == EIO || errno == ENOSPC)) sync_failed_.store(true);
     }
+  }
+
+  // Leaves the contents as they are. A write needs no page faults, and on newer kernels it gets
+  // contiguous pages, which the disk writes faster.
+  void MakeDirty(uint64_t begin, uint64_t end) {
+    static constexpr char kZeros[16 << 10] = {};
+    for (; is_blank_ && begin < end; begin += sizeof(kZeros)) {
+      const std::string_view zeros(kZeros, std::min<uint64_t>(sizeof(kZeros), end - begin));
+      if (!WriteAllAt(file_, begin, std::span(&zeros, 1), path_).ok()) break;
+    }
+    PopulateInPieces(begin, end);
   }
 
   // Returns the present path of the file, which may have been renamed since it was opened.
@@ -226,6 +248,7 @@ class PosixSegmentFile final : public SegmentFile {
   // If false, writes use pwritev. The mapping shows these bytes too.
   const bool writes_to_mapping_;
   const SegmentPages pages_;
+  bool is_blank_;                     // The file is new, and nothing was written to it.
   std::atomic<uint64_t> size_bytes_;  // Size of the file, at most capacity_bytes_.
   std::atomic<bool> sync_failed_{false};
 };
@@ -285,7 +308,8 @@ void WriteInPlace(const FileDescriptor& file) {
 }
 
 absl::StatusOr<std::unique_ptr<SegmentFile>> Finish(const std::string& path, FileDescriptor file,
-                                                    uint64_t size, SegmentOptions options) {
+                                                    uint64_t size, SegmentOptions options,
+                                                    Origin origin) {
   std::unique_ptr<Mapping> mapping;
   if (options.map && size > 0) {
     ASSIGN_OR_RETURN(
@@ -293,7 +317,7 @@ absl::StatusOr<std::unique_ptr<SegmentFile>> Finish(const std::string& path, Fil
         Mapping::Map(file, size, {.writable = !options.read_only, .pages = options.pages}, path));
   }
   return std::make_unique<PosixSegmentFile>(path, std::move(file), size, options,
-                                            std::move(mapping));
+                                            std::move(mapping), origin);
 }
 
 }  // namespace
@@ -308,7 +332,7 @@ absl::StatusOr<std::unique_ptr<SegmentFile>> CreatePosixSegment(const std::strin
   absl::Status status = space.status();
   if (status.ok()) {
     Adapt(*space, &chosen);
-    auto segment = Finish(path, std::move(file), options.capacity_bytes, chosen);
+    auto segment = Finish(path, std::move(file), options.capacity_bytes, chosen, Origin::kCreated);
     if (segment.ok()) return segment;
     status = segment.status();
   }
@@ -335,7 +359,7 @@ absl::StatusOr<std::unique_ptr<SegmentFile>> OpenPosixSegment(const std::string&
     }
     Adapt(*space, &chosen);
   }
-  return Finish(path, std::move(file), size, chosen);
+  return Finish(path, std::move(file), size, chosen, Origin::kOpened);
 }
 
 }  // namespace nokv::vfs
