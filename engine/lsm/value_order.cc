@@ -26,18 +26,26 @@ bool HasUnsortedValues(const table::TableSummary& summary) {
          static_cast<double>(unsorted) >= kUnsortedShareMin * static_cast<double>(all);
 }
 
+// Scans ask all the time while a table waits to be sorted, and it may have thousands of segments.
+bool HasUnsortedValues(const TableFile& table) {
+  if (table.is_known_unsorted.load(std::memory_order_relaxed)) return true;
+  if (!HasUnsortedValues(table.summary)) return false;
+  table.is_known_unsorted.store(true, std::memory_order_relaxed);
+  return true;
+}
+
 }  // namespace
 
 bool IsWorthSorting(const TableFile& table, uint32_t scans) {
   return scans != kNeverSorted &&
          table.scattered_reads.load(std::memory_order_relaxed) >= scans * table.summary.entries &&
-         HasUnsortedValues(table.summary);
+         HasUnsortedValues(table);
 }
 
 bool IsNearlyWorthSorting(const TableFile& table, uint32_t scans, uint32_t quarters) {
   const uint64_t reads = table.scattered_reads.load(std::memory_order_relaxed);
   return scans != kNeverSorted && reads >= scans * table.summary.entries / 4 * quarters &&
-         HasUnsortedValues(table.summary);
+         HasUnsortedValues(table);
 }
 
 void MakeWorthSorting(const TableFile& table, uint32_t scans) {

@@ -3,8 +3,9 @@
 #include "engine/base/codec.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
-#include <tuple>
+#include <numeric>
 
 namespace nokv::table {
 
@@ -46,10 +47,20 @@ void LivenessBuilder::SortDense() {
   }
 }
 
+// After many updates, a table has a few values in each of many segments. A radix sort takes linear
+// time there too. The segments may stay mixed, because each has its own list.
 void LivenessBuilder::SortSparse() {
-  std::sort(values_.begin(), values_.end(), [](const Value& a, const Value& b) {
-    return std::tie(a.segment, a.ordinal) < std::tie(b.segment, b.ordinal);
-  });
+  uint64_t highest = 0;
+  for (const Segment& segment : segments_) highest = std::max(highest, segment.ordinals_end - 1);
+  std::vector<Value> sorted(values_.size());
+  for (int shift = 0; highest >> shift != 0; shift += 8) {
+    const auto digit = [shift](const Value& value) { return (value.ordinal >> shift) & 0xff; };
+    std::array<size_t, 257> begins{};
+    for (const Value& value : values_) ++begins[digit(value) + 1];
+    std::partial_sum(begins.begin(), begins.end(), begins.begin());
+    for (const Value& value : values_) sorted[begins[digit(value)]++] = value;
+    values_.swap(sorted);
+  }
   for (const Value& value : values_) {
     auto& [reference, end, ordinals] = segments_[value.segment];
     if (!ordinals.empty() && ordinals.back() == value.ordinal) continue;

@@ -13,13 +13,15 @@ TEST_CASE("liveness lists have each value once, in order", "[table]") {
   Random random(7);
   for (int run = 0; run < 200; ++run) {
     const uint32_t segments = 1 + static_cast<uint32_t>(random.Uniform(5));
-    const uint32_t ordinals = random.OneIn(2) ? 2000 : 1'000'000;  // Dense or sparse.
+    const uint64_t ordinals = uint64_t{1} << (run % 33);  // From dense to sparse.
     std::map<uint32_t, std::set<uint32_t>> values;
     LivenessBuilder builder;
     for (uint64_t i = random.Uniform(400); i > 0; --i) {
       const uint32_t segment = 10 + 7 * static_cast<uint32_t>(random.Uniform(segments));
       const auto ordinal = static_cast<uint32_t>(random.Uniform(ordinals));
       values[segment].insert(ordinal);
+      builder.Add({.segment = segment, .ordinal = ordinal, .record_bytes = 100 + ordinal % 10});
+      if (!random.OneIn(10)) continue;
       builder.Add({.segment = segment, .ordinal = ordinal, .record_bytes = 100 + ordinal % 10});
     }
 
