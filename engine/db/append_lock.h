@@ -31,7 +31,7 @@ class ABSL_SCOPED_LOCKABLE AppendLock {
   AppendLock& operator=(const AppendLock&) = delete;
 
  private:
-  static constexpr int kSpins = 500;  // The time of a few appends.
+  static constexpr int kSpins = 500;  // On x86, the time of a few appends.
 
   Mutex& mutex_;
 };

@@ -11,7 +11,7 @@ namespace nokv::table::liveness_test {
 
 TEST_CASE("liveness lists have each value once, in order", "[table]") {
   Random random(7);
-  for (int run = 0; run < 200; ++run) {
+  for (int run = 0; run < 500; ++run) {
     const uint32_t segments = 1 + static_cast<uint32_t>(random.Uniform(5));
     const uint64_t ordinals = uint64_t{1} << (run % 33);  // From dense to sparse.
     std::map<uint32_t, std::set<uint32_t>> values;

@@ -71,7 +71,7 @@ class SegmentFile {
   // time. Makes nothing durable. That Sync() reports the errors.
   virtual void StartSync(uint64_t /*size*/) {}
 
-  // A hint that [offset, offset + size) will be written soon. Loads its pages into memory.
+  // A hint to load these pages, which will be written soon. Nobody may write the file meanwhile.
   virtual void Prepare(uint64_t offset, uint64_t size) = 0;
 
   // Returns `size` bytes at `offset`. The result points into the mapping or into `scratch`. Returns

@@ -181,6 +181,8 @@ class PosixSegmentFile final : public SegmentFile {
  private:
   static constexpr uint64_t kPieceBytes = 256 << 10;
   static constexpr uint64_t kWriteAheadBytes = 4 << 20;
+  // The kernel may keep each write in one large page. Appends to larger ones are slower.
+  static constexpr size_t kZerosBytes = 16 << 10;
 
   // During a piece, no other thread of the process can map or unmap memory.
   void PopulateInPieces(uint64_t begin, uint64_t end) {
@@ -212,12 +214,12 @@ class PosixSegmentFile final : public SegmentFile {
   // Leaves the contents as they are. A write needs no page faults, and on newer kernels it gets
   // contiguous pages, which the disk writes faster.
   void MakeDirty(uint64_t begin, uint64_t end) {
-    static constexpr char kZeros[16 << 10] = {};
+    static constexpr char kZeros[kZerosBytes] = {};
     for (; is_blank_ && begin < end; begin += sizeof(kZeros)) {
       const std::string_view zeros(kZeros, std::min<uint64_t>(sizeof(kZeros), end - begin));
       if (!WriteAllAt(file_, begin, std::span(&zeros, 1), path_).ok()) break;
     }
-    PopulateInPieces(begin, end);
+    PopulateInPieces(begin, end);  // All of an old file, or the rest after a failed write.
   }
 
   // Returns the present path of the file, which may have been renamed since it was opened.
