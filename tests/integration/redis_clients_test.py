@@ -213,7 +213,12 @@ class Conversations(unittest.TestCase):
                         return client.ask(*line.split())
                     self.compare(talk)
 
+    def settle_tracking(self):
+        """Waits until the gateway invalidates only keys that have changed. A single database always does."""
+
     def test_tracking(self):
+        self.settle_tracking()
+
         def talk(connect):
             reader, writer = connect(), connect()
             reader.ask("HELLO", "3")
@@ -230,6 +235,8 @@ class Conversations(unittest.TestCase):
         self.compare(talk)
 
     def test_a_block_can_turn_tracking_on(self):
+        self.settle_tracking()
+
         def talk(connect):
             reader, writer = connect(), connect()
             reader.ask("HELLO", "3")
@@ -238,7 +245,7 @@ class Conversations(unittest.TestCase):
                 reader.ask("CLIENT", "TRACKING", *before.split())
                 for words in (["MULTI"], inside.split(), ["GET", "block"], ["EXEC"]):
                     seen.append(reader.ask(*words))
-                seen += [writer.ask("SET", "block", "new"), reader.ask("PING")]
+                seen += [reader.ask("PING"), writer.ask("SET", "block", "new"), reader.reply(), reader.ask("PING")]
             return seen
 
         self.compare(talk)

@@ -4,6 +4,8 @@
 Usage: redis_cluster_clients_test.py PROGRAMS
 """
 
+import time
+
 import cluster_case
 import cluster_processes
 import redis_clients_test
@@ -18,6 +20,20 @@ class ClusterConversations(redis_clients_test.Conversations):
         cluster = cluster_processes.Cluster(cluster_case.PROGRAMS, scratch.name)
         cls.addClassCleanup(cluster.__exit__, None, None, None)
         return cluster.start()
+
+    def settle_tracking(self):
+        """A gateway may invalidate all keys when it has started, and when its first client begins to track."""
+        first = self.servers[0].connect()
+        self.addCleanup(first.close)
+        first.ask("HELLO", "3")
+        first.ask("CLIENT", "TRACKING", "ON")
+        for _ in range(100):
+            first.send(redis_server.encode("GET", "probe"))
+            time.sleep(0.3)
+            first.send(redis_server.encode("PING"))
+            if list(iter(first.reply, b"+PONG\r\n")) == [b"_\r\n"]:
+                return
+        self.fail("the gateway still invalidates keys that have not changed")
 
 
 if __name__ == "__main__":
