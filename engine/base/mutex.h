@@ -15,12 +15,14 @@ namespace nokv {
 
 class ABSL_LOCKABLE Mutex {
  public:
+  static constexpr int kSpins = 40;
+
   Mutex() = default;
   Mutex(const Mutex&) = delete;
   Mutex& operator=(const Mutex&) = delete;
 
-  void Lock() ABSL_EXCLUSIVE_LOCK_FUNCTION() {
-    for (int spin = 0; spin < kSpins; ++spin) {
+  void Lock(int spins = kSpins) ABSL_EXCLUSIVE_LOCK_FUNCTION() {
+    for (int spin = 0; spin < spins; ++spin) {
       if (mutex_.try_lock()) return;
       Pause();
     }
@@ -33,7 +35,6 @@ class ABSL_LOCKABLE Mutex {
 
  private:
   friend class CondVar;
-  static constexpr int kSpins = 40;
 
   static void Pause() {
 #if defined(__x86_64__)
@@ -46,8 +47,9 @@ class ABSL_LOCKABLE Mutex {
 
 class ABSL_SCOPED_LOCKABLE MutexLock {
  public:
-  explicit MutexLock(Mutex& mutex) ABSL_EXCLUSIVE_LOCK_FUNCTION(mutex) : mutex_(mutex) {
-    mutex_.Lock();
+  explicit MutexLock(Mutex& mutex, int spins = Mutex::kSpins) ABSL_EXCLUSIVE_LOCK_FUNCTION(mutex)
+      : mutex_(mutex) {
+    mutex_.Lock(spins);
   }
 
   ~MutexLock() ABSL_UNLOCK_FUNCTION() { mutex_.Unlock(); }

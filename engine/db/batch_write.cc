@@ -7,7 +7,6 @@
 // out.
 #include "engine/base/epoch.h"
 #include "engine/base/injected_fault.h"
-#include "engine/db/append_lock.h"
 #include "engine/db/db_impl.h"
 #include "engine/db/groups_impl.h"
 #include "engine/db/write_condition.h"
@@ -157,7 +156,7 @@ absl::StatusOr<std::optional<log::Position>> DBImpl::AppendBatch(PlannedBatch& p
   log::RecordDraft header = log::BatchDraft(members.size() + planned.marks.size(), total_view);
   const uint64_t header_bytes = planned.in_batch ? header.aligned_bytes() : 0;
 
-  const AppendLock lock(buffer_.mutex(), options_.durability);
+  MutexLock lock(buffer_.mutex(), buffer_.spins());
   RETURN_IF_ERROR(buffer_.MakeRoom({.bytes = planned.record_bytes + header_bytes,
                                     .members = members.size(),
                                     .only_deletes = planned.only_deletes},

@@ -62,6 +62,13 @@ class WriteBuffer {
   // The lock that orders all appends to the log.
   Mutex& mutex() ABSL_LOCK_RETURNED(mutex_) { return mutex_; }
 
+  // How long a writer spins for mutex(). At level 2 an append is a system call. The writers that a
+  // sync has released all append at once, and the next sync waits for the last of them. So they
+  // spin for the time of a few appends, instead of sleeping and waking each other.
+  int spins() const {
+    return context_.options.durability == Durability::kPower ? 500 : Mutex::kSpins;
+  }
+
   MemtableSet& memtables() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return *active_; }
 
   // --- Making room.

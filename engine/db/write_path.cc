@@ -1,7 +1,6 @@
 // Writes: admission, append, publication, and waiting for durability. See batch_write.cc for
 // batches, and write_buffer.h for the memtables and the log.
 #include "engine/base/injected_fault.h"
-#include "engine/db/append_lock.h"
 #include "engine/db/db_impl.h"
 #include "engine/table/table.h"
 
@@ -146,7 +145,7 @@ absl::Status DBImpl::Apply(const Change& change, const WriteOptions& options) {
   log::RecordDraft draft = MakeDraft(change, false);
   log::Position end = 0;
   {
-    const AppendLock lock(buffer_.mutex(), options_.durability);
+    MutexLock lock(buffer_.mutex(), buffer_.spins());
     RETURN_IF_ERROR(buffer_.MakeRoom(
         {.bytes = draft.aligned_bytes(), .members = 1, .only_deletes = only_deletes},
         options.never_wait));
