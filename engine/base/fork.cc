@@ -17,6 +17,8 @@ Kept& TheKept() {
   return *kept;
 }
 
+constinit std::atomic<uint32_t> children_mark{0};
+
 void LockAll() ABSL_NO_THREAD_SAFETY_ANALYSIS {
   Kept& kept = TheKept();
   kept.mutex.Lock();
@@ -29,19 +31,31 @@ void UnlockAll() ABSL_NO_THREAD_SAFETY_ANALYSIS {
   kept.mutex.Unlock();
 }
 
+void BeforeFork() {
+  LockAll();
+  children_mark.fetch_add(1);
+}
+
+void AfterForkInParent() {
+  children_mark.fetch_add(1);
+  UnlockAll();
+}
+
+void AfterForkInChild() {
+  internal::fork_count.fetch_add(1);
+  UnlockAll();
+}
+
 }  // namespace
 
 constinit std::atomic<uint32_t> internal::fork_count{0};
 
 void CountForks() {
   static std::once_flag once;
-  std::call_once(once, [] {
-    ::pthread_atfork(LockAll, UnlockAll, [] {
-      internal::fork_count.fetch_add(1);
-      UnlockAll();
-    });
-  });
+  std::call_once(once, [] { ::pthread_atfork(BeforeFork, AfterForkInParent, AfterForkInChild); });
 }
+
+uint32_t ChildrenMark() { return children_mark.load(); }
 
 void KeepFreeInChildren(Mutex& mutex) {
   CountForks();

@@ -21,6 +21,9 @@ void CountForks();
 // Returns a number that differs between a child and its parent. Cheap enough for every write.
 inline uint32_t ForkCount() { return internal::fork_count.load(std::memory_order_relaxed); }
 
+// Returns a number that changes in the parent with each fork. It is odd during a fork.
+uint32_t ChildrenMark();
+
 // Locks `mutex` during every fork, so that it is free in the child. Only for process-wide mutexes
 // that are never destroyed. No thread may hold two such mutexes at once.
 void KeepFreeInChildren(Mutex& mutex);

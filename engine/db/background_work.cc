@@ -251,6 +251,12 @@ void BackgroundWork::StepPurge() {
     is_purge_submitted_ = false;
   }
   context_.live_files.Purge(&context_.log, context_.space.SpareBytes());
+  // Without periodic calls of FlushIfQuiet(), nothing would remove waiting files later.
+  const Options& options = context_.options;
+  const bool may_wait = options.background_work && !context_.space.is_full() &&
+                        (context_.has_groups || options.environment.executor == nullptr);
+  log::Spares& spares = context_.log.spares();
+  if (!may_wait || spares.has_stale_files()) spares.RemoveDeadFiles();
   MutexLock lock(mutex_);
   FinishStep();
 }

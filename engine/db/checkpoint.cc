@@ -42,6 +42,7 @@ absl::Status DBImpl::Checkpoint(const std::string& directory) {
   // Files must stay in place while they are linked.
   live_files_->HoldRemovals();
   const absl::Status status = LinkState(directory);
+  live_files_->MarkSegmentsShared();
   live_files_->ReleaseRemovals();
   PurgeSoon();  // Removes files that became obsolete meanwhile.
   return status;

@@ -11,6 +11,7 @@ namespace {
 
 constexpr uint64_t kSegmentBytesMin = 64 << 10;
 constexpr uint64_t kSegmentsAimedAt = 1024;
+constexpr uint64_t kFreeSegmentsMin = 16;  // With less free space, no file is recycled.
 constexpr uint64_t kLogDistanceMin = 32 << 20;
 
 }  // namespace
@@ -34,6 +35,14 @@ uint64_t DiskSpace::NextSegmentBytes() const {
   const uint64_t by_memory =
       options_.groups ? max : std::max(options_.memory_bytes / 8, live / kSegmentsAimedAt);
   return std::clamp(std::bit_floor(std::min(live / 64 + 1, by_memory)), min, max);
+}
+
+uint64_t DiskSpace::SpareBytes() const {
+  if (is_full() || live_bytes_.load() > memory_bytes_ / 2) return 0;
+  const uint64_t bytes = NextSegmentBytes();
+  const bool has_room =
+      files_.FreeBytes(options_.directory).value_or(0) >= kFreeSegmentsMin * bytes;
+  return has_room ? bytes : 0;
 }
 
 uint64_t DiskSpace::LogDistanceMax() const {

@@ -36,8 +36,9 @@ class DiskSpace {
 
   uint64_t NextSegmentBytes() const;
 
-  // The size of a spare segment. 0 on a full disk, because its space is needed elsewhere.
-  uint64_t SpareBytes() const { return is_full() ? 0 : NextSegmentBytes(); }
+  // The size of a spare that is made from a dead segment. 0 if dead segments must be removed,
+  // because their disk space or their memory is needed elsewhere.
+  uint64_t SpareBytes() const;
 
   // A memtable set is flushed when it covers this many bytes of log, or more while others wait.
   uint64_t LogDistanceMax() const;
@@ -86,6 +87,7 @@ class DiskSpace {
   const Options& options_;
   vfs::FileSystem& files_;
   Clock& clock_;
+  const uint64_t memory_bytes_ = files_.MemoryBytes();
   const SpaceBudget budget_;
   const std::string reserve_path_;
 

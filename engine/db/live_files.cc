@@ -1,10 +1,12 @@
 #include "engine/db/live_files.h"
 
 #include "engine/base/epoch.h"
+#include "engine/base/fork.h"
 #include "engine/base/injected_fault.h"
 #include "engine/lsm/compaction_job.h"
 #include "engine/lsm/manifest.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace nokv {
@@ -30,7 +32,8 @@ auto TakeUnused(ShelfType& shelf) {
 
 }  // namespace
 
-LiveFiles::LiveFiles(const LiveFilesOptions& options) : options_(options) {}
+LiveFiles::LiveFiles(const LiveFilesOptions& options)
+    : options_(options), children_mark_(ChildrenMark()) {}
 
 absl::StatusOr<std::shared_ptr<const table::Table>> LiveFiles::OpenTable(uint64_t number,
                                                                          Sequence sequence) {
@@ -71,13 +74,17 @@ absl::StatusOr<std::shared_ptr<const log::Segment>> LiveFiles::OpenLogSegment(ui
   if (!segment->sealed()) {
     return DataLossError("{}: has no footer, but tables or groups use it", segment->file_name());
   }
-  AddSegment(segment);
+  // Another thread may have opened it meanwhile. Purge() must know every user of the file.
+  MutexLock lock(mutex_);
+  if (auto other = segments_.open[number].lock(); other != nullptr) return other;
+  segments_.open[number] = segment;
   return std::shared_ptr<const log::Segment>(std::move(segment));
 }
 
 void LiveFiles::AddSegment(const std::shared_ptr<const log::Segment>& segment) {
   MutexLock lock(mutex_);
   segments_.open[segment->number()] = segment;
+  last_segment_ = std::max(last_segment_, segment->number());
 }
 
 absl::StatusOr<std::shared_ptr<const log::ValueLogReader>> LiveFiles::OpenInValueFile(
@@ -131,6 +138,18 @@ bool LiveFiles::HasRetired() {
   return !tables_.retired.empty() || !segments_.retired.empty() || !value_files_.retired.empty();
 }
 
+void LiveFiles::MarkSegmentsShared() {
+  if (Injected(Fault::kCheckpointSharesRecycledSegment)) return;
+  MutexLock lock(mutex_);
+  last_shared_ = last_segment_;
+}
+
+uint32_t LiveFiles::LastSharedSegment() {
+  const uint32_t mark = ChildrenMark();
+  if (std::exchange(children_mark_, mark) != mark || mark % 2 != 0) last_shared_ = last_segment_;
+  return last_shared_;
+}
+
 bool LiveFiles::IsShared(const std::string& path) const {
   if (Injected(Fault::kCheckpointSharesRecycledSegment)) return false;
   const absl::StatusOr<uint64_t> links = options_.files->LinkCount(path);
@@ -159,6 +178,7 @@ size_t LiveFiles::Purge(log::Writer* writer, uint64_t spare_bytes) {
   std::vector<uint32_t> value_files;
   std::vector<uint64_t> manifests;
   size_t waiting = 0;
+  uint32_t last_shared = 0;
   {
     MutexLock lock(mutex_);
     if (holds_ > 0) {
@@ -166,6 +186,7 @@ size_t LiveFiles::Purge(log::Writer* writer, uint64_t spare_bytes) {
     }
     tables = TakeUnused(tables_);
     segments = TakeUnused(segments_);
+    last_shared = LastSharedSegment();  // Later forks inherit none of these.
     value_files = TakeUnused(value_files_);
     manifests = std::move(manifests_);
     manifests_.clear();
@@ -176,7 +197,7 @@ size_t LiveFiles::Purge(log::Writer* writer, uint64_t spare_bytes) {
   for (const uint64_t number : manifests) Remove(lsm::ManifestFileName(number));
   for (const uint32_t number : segments) {
     const std::string name = log::SegmentFileName(number);
-    if (writer != nullptr && spare_bytes > 0 && !IsShared(PathOf(name))) {
+    if (writer != nullptr && spare_bytes > 0 && number > last_shared && !IsShared(PathOf(name))) {
       writer->RecycleOrRemove(number, spare_bytes).IgnoreError();
     } else {
       Remove(name);

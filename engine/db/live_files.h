@@ -62,8 +62,12 @@ class LiveFiles final : public lsm::FileOpener {
 
   bool HasRetired();
 
-  // Removes the retired files that no reader has open. If `writer` has no spare segment, a retired
-  // segment becomes its spare, with the size `spare_bytes`, unless the file has other hard links.
+  // Call if others may read the segments that exist now. They may still do so after they have
+  // removed their hard links. A fork has the same effect.
+  void MarkSegmentsShared();
+
+  // Removes the retired files that no reader has open. Offers retired segments to `writer` as
+  // spares of the size `spare_bytes`, unless they are marked as shared or have other hard links.
   // Returns how many retired files are still in use.
   size_t Purge(log::Writer* writer, uint64_t spare_bytes);
 
@@ -89,6 +93,7 @@ class LiveFiles final : public lsm::FileOpener {
     return vfs::JoinPath(options_.directory, name);
   }
 
+  uint32_t LastSharedSegment() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool IsShared(const std::string& path) const;
   void Remove(const std::string& name);
 
@@ -101,6 +106,9 @@ class LiveFiles final : public lsm::FileOpener {
   Shelf<log::ValueFile, uint32_t> value_files_ ABSL_GUARDED_BY(mutex_);
   std::vector<uint64_t> manifests_ ABSL_GUARDED_BY(mutex_);
   int holds_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint32_t last_segment_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint32_t last_shared_ ABSL_GUARDED_BY(mutex_) = 0;  // No segment up to this one is recycled.
+  uint32_t children_mark_ ABSL_GUARDED_BY(mutex_);    // At the last purge.
 };
 
 }  // namespace nokv

@@ -119,6 +119,7 @@ absl::Status DBImpl::StartWriting(RecoveredState recovered, RecoveryReport* repo
   MutexLock install(install_mutex_);
   manifest_ = std::move(recovered.manifest);
   background_ = std::make_unique<BackgroundWork>(MakeJobContext(), failures_, executor_);
+  live_files_->MarkSegmentsShared();  // Forks and checkpoints before this open are not known.
   buffer_.Start(newest, *log_, *live_files_, *background_);
   RETURN_IF_ERROR(StartManifest(*recovered.version));
   background_->Schedule();

@@ -59,6 +59,7 @@ void DBImpl::FlushIfQuiet() {
   ChargeMemory();
   if (points_->wants_room()) background_->Schedule({.points = true});  // Reads have filled it.
   OnStateReleased();  // Removes obsolete files that were still in use at the last purge.
+  if (log_->spares().has_stale_files()) background_->PurgeSoon();
   const bool is_quiet = buffer_.FlushIfQuiet();
   if (is_quiet_.exchange(is_quiet) || !is_quiet) return;
   background_->Schedule({.compaction = true, .collection = true});
@@ -99,6 +100,7 @@ absl::StatusOr<uint64_t> DBImpl::RunValueLogGC(double dead_ratio) {
     return has_moved.status();
   }
   live_files_->Purge(log_.get(), space_.SpareBytes());
+  log_->spares().RemoveDeadFiles();
   return before > after ? before - after : 0;
 }
 
@@ -109,6 +111,7 @@ absl::Status DBImpl::WaitForBackgroundWork() {
   log_->WaitForSyncs();  // Those of complete segments are background work too.
   if (failures_.has_fatal()) return failures_.fatal();
   live_files_->Purge(log_.get(), space_.SpareBytes());
+  log_->spares().RemoveDeadFiles();
   return absl::OkStatus();
 }
 

@@ -26,6 +26,19 @@ TEST_CASE("a recycled file's old records are never seen", "[log][replay]") {
   REQUIRE(answer.records[0].position == last);
 }
 
+TEST_CASE("a recycled file keeps no old bytes between its records", "[log][replay]") {
+  TestLog log;
+  log.Start(1, 4096);
+  log.Set("old", std::string(3000, 'o'));
+  log.Roll(4096);
+  log.Sync();
+  REQUIRE_OK(log.writer->RecycleOrRemove(1, 4096));
+  log.Roll(4096);
+  for (size_t size = 0; size < 8; ++size) log.Set("new", std::string(size, 'n'));
+
+  CHECK(log.writer->active()->mapped().find("ooo") == log.writer->active()->size_bytes());
+}
+
 TEST_CASE("a recycled file that ends with its old trailer is not taken for sealed",
           "[log][replay]") {
   TestLog log;

@@ -101,7 +101,10 @@ absl::Status Segment::Append(const RecordDraft& draft, std::string_view key,
     return held_.size() < kHeldBytesMax ? absl::OkStatus() : WriteGathered();
   }
   RETURN_IF_ERROR(WriteGathered());
-  const std::string_view pieces[] = {draft.header(), key, value};
+  // Write the padding too, or a recycled file would keep bytes of deleted values there.
+  static constexpr char kZeros[kRecordAlignment] = {};
+  const std::string_view padding(kZeros, draft.aligned_bytes() - draft.length());
+  const std::string_view pieces[] = {draft.header(), key, value, padding};
   RETURN_IF_ERROR(file_->Write(size_, pieces));
   size_ += draft.aligned_bytes();
   return absl::OkStatus();

@@ -38,25 +38,49 @@ vfs::SegmentOptions Spares::NextFileOptions(uint64_t capacity_bytes) {
   return options;
 }
 
-void Spares::Create(const std::string& path, uint64_t capacity_bytes) {
+std::unique_ptr<vfs::SegmentFile> Spares::Reuse(const std::string& old_path,
+                                                const std::string& path,
+                                                const vfs::SegmentOptions& options) {
+  const absl::StatusOr<uint64_t> size = files_.FileSize(old_path);
+  const bool is_renamed = size.ok() && files_.Rename(old_path, path).ok();
+  if (is_renamed) {
+    auto opened = files_.OpenSegment(path, options);
+    // Old pages would have to be read from the disk, and new ones don't.
+    if (opened.ok() && (*opened)->IsInMemory(0, *size)) return *std::move(opened);
+  }
+  // If this fails, the next open removes the file.
+  files_.Remove(is_renamed ? path : old_path).IgnoreError();
+  return nullptr;
+}
+
+uint64_t Spares::Load(vfs::SegmentFile& file, vfs::SegmentPages pages) {
+  const uint64_t start_nanos = clock_.MonotonicNanos();
+  file.Prepare(0, file.capacity_bytes());
+  // Ignore an error: if this sync fails, the next sync of the segment fails too.
+  if (pages == vfs::SegmentPages::kWritten) file.Sync().IgnoreError();
+  return clock_.MonotonicNanos() - start_nanos;
+}
+
+void Spares::Make(const std::string& path, uint64_t capacity_bytes) {
+  std::optional<std::string> old_path;
+  {
+    MutexLock lock(mutex_);
+    old_path = dead_.TakeForSpare();
+  }
+  MakeFrom(old_path, path, capacity_bytes);
+}
+
+void Spares::MakeFrom(const std::optional<std::string>& old_path, const std::string& path,
+                      uint64_t capacity_bytes) {
   const vfs::SegmentOptions options = NextFileOptions(capacity_bytes);
   // This thread may have displaced the writer that woke it, which still has the write lock.
   if (options.pages == vfs::SegmentPages::kSmall) std::this_thread::yield();
-  auto created = files_.CreateSegment(path, options);
-  End(created.ok() ? *std::move(created) : nullptr, path, options.pages);
-}
-
-void Spares::End(std::unique_ptr<vfs::SegmentFile> file, const std::string& path,
-                 vfs::SegmentPages pages) {
-  const uint64_t start_nanos = clock_.MonotonicNanos();
-  if (file != nullptr) {
-    file->Prepare(0, file->capacity_bytes());
-    // Ignore an error: if this sync fails, the next sync of the segment fails too.
-    if (pages == vfs::SegmentPages::kWritten) file->Sync().IgnoreError();
-  }
-  const uint64_t nanos = clock_.MonotonicNanos() - start_nanos;
+  std::unique_ptr<vfs::SegmentFile> file = old_path ? Reuse(*old_path, path, options) : nullptr;
+  const bool is_new = file == nullptr;
+  if (is_new) file = files_.CreateSegment(path, options).value_or(nullptr);
+  const uint64_t nanos = file == nullptr ? 0 : Load(*file, options.pages);
   MutexLock lock(mutex_);
-  if (file != nullptr && pages == vfs::SegmentPages::kLarge) {
+  if (file != nullptr && is_new && options.pages == vfs::SegmentPages::kLarge) {
     page_choice_.NoteLargePages(file->capacity_bytes(), nanos);
   }
   --preparing_;
@@ -66,7 +90,7 @@ void Spares::End(std::unique_ptr<vfs::SegmentFile> file, const std::string& path
 }
 
 void Spares::Prepare(uint64_t capacity_bytes) {
-  if (const std::optional<std::string> path = BeginIfWanted()) Create(*path, capacity_bytes);
+  if (const std::optional<std::string> path = BeginIfWanted()) Make(*path, capacity_bytes);
 }
 
 void Spares::Await(uint64_t capacity_bytes) {
@@ -81,12 +105,13 @@ void Spares::Await(uint64_t capacity_bytes) {
     }
     path = Begin();
   }
-  Create(path, capacity_bytes);
+  Make(path, capacity_bytes);
 }
 
 Spares::Spare Spares::Take(uint64_t room_bytes) {
   const uint64_t now_nanos = clock_.MonotonicNanos();
   MutexLock lock(mutex_);
+  dead_.NoteSegment(now_nanos);
   if (burst_segments_ > 0) --burst_segments_;
   const auto found = std::find_if(ready_.begin(), ready_.end(), [&](const Spare& spare) {
     return spare.file->capacity_bytes() >= room_bytes;
@@ -101,27 +126,35 @@ Spares::Spare Spares::Take(uint64_t room_bytes) {
 absl::Status Spares::RecycleOrRemove(const std::string& old_path, uint64_t capacity_bytes) {
   // Don't reuse a file that was made for a huge value, because it would stay huge.
   const absl::StatusOr<uint64_t> size = files_.FileSize(old_path);
-  const bool is_usual = size.ok() && *size <= 2 * capacity_bytes;
-  // A spare that was wanted before is taken over, too.
-  if (is_usual) Want();
-  const std::optional<std::string> path = is_usual ? BeginIfWanted() : std::nullopt;
-  if (!path.has_value()) return files_.Remove(old_path);
-  absl::Status status = files_.Rename(old_path, *path);
-  const vfs::SegmentOptions options = NextFileOptions(capacity_bytes);
-  std::unique_ptr<vfs::SegmentFile> file;
-  if (status.ok()) {
-    auto opened = files_.OpenSegment(*path, options);
-    if (opened.ok()) {
-      file = *std::move(opened);
-    } else {
-      status = files_.Remove(*path);
-    }
+  if (!size.ok() || *size > 2 * capacity_bytes) return files_.Remove(old_path);
+  Want();  // A spare that was wanted before is taken over, too.
+  if (const std::optional<std::string> path = BeginIfWanted()) {
+    MakeFrom(old_path, *path, capacity_bytes);
+    return absl::OkStatus();
   }
-  End(std::move(file), *path, options.pages);
-  return status;
+  if (*size >= capacity_bytes / 2) {  // A smaller file would save little.
+    MutexLock lock(mutex_);
+    if (dead_.Add(old_path, clock_.MonotonicNanos())) return absl::OkStatus();
+  }
+  return files_.Remove(old_path);
+}
+
+bool Spares::has_stale_files() {
+  MutexLock lock(mutex_);
+  return dead_.are_stale(clock_.MonotonicNanos());
+}
+
+void Spares::RemoveDeadFiles() {
+  std::vector<std::string> paths;
+  {
+    MutexLock lock(mutex_);
+    paths = dead_.TakeAll();
+  }
+  for (const std::string& path : paths) files_.Remove(path).IgnoreError();
 }
 
 void Spares::Drop() {
+  RemoveDeadFiles();
   std::vector<Spare> spares;
   {
     MutexLock lock(mutex_);

@@ -10,6 +10,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
 #include "engine/base/status.h"
+#include "engine/log/dead_files.h"
 #include "engine/log/page_choice.h"
 #include "engine/vfs/file_system.h"
 
@@ -38,8 +39,8 @@ class Spares {
   // Returns true if a spare is needed. The caller must then run Prepare() on an executor thread.
   bool Want();
 
-  // Creates a file of `capacity_bytes` and loads its pages. Ignores errors such as a full disk,
-  // because the next segment will meet them too. Does nothing if Await() has taken over.
+  // Creates or reuses a file of `capacity_bytes` and loads its pages. Ignores errors such as a full
+  // disk, because the next segment will meet them too. Does nothing if Await() has taken over.
   void Prepare(uint64_t capacity_bytes);
 
   // True if no spare is ready, but one is wanted or being prepared.
@@ -52,11 +53,17 @@ class Spares {
   // Takes a spare of at least `room_bytes`. Its file is null if there is none.
   Spare Take(uint64_t room_bytes);
 
-  // Turns an unused segment file into a spare. If no spare is needed or the file is too
-  // large, removes the file. It must have no other hard link.
+  // Turns an unused segment file into a spare, now or soon. If the log won't need it soon, or the
+  // file is too large, removes it. It must have no other hard link.
   absl::Status RecycleOrRemove(const std::string& old_path, uint64_t capacity_bytes);
 
-  // Removes the spares that are ready, to free disk space.
+  // True if files wait to become spares, but the log has become slow.
+  bool has_stale_files();
+
+  // Removes the files that wait to become spares.
+  void RemoveDeadFiles();
+
+  // Removes these files and the spares that are ready, to free disk space.
   void Drop();
 
  private:
@@ -67,13 +74,18 @@ class Spares {
     return ready_.empty() && (is_wanted_ || preparing_ > 0);
   }
 
-  // Returns the path of a new spare, for which the caller must call End().
+  // Returns the path of a new spare, for which the caller must call Make() or MakeFrom().
   std::string Begin() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   std::optional<std::string> BeginIfWanted();
-  void Create(const std::string& path, uint64_t capacity_bytes);
-  // Loads the pages of `file` and makes it a spare. Null after a failure.
-  void End(std::unique_ptr<vfs::SegmentFile> file, const std::string& path,
-           vfs::SegmentPages pages);
+  // Prepares the spare at `path`, from a dead file if one waits.
+  void Make(const std::string& path, uint64_t capacity_bytes);
+  void MakeFrom(const std::optional<std::string>& old_path, const std::string& path,
+                uint64_t capacity_bytes);
+  // Renames and opens the file. If that fails or gains nothing, removes it and returns null.
+  std::unique_ptr<vfs::SegmentFile> Reuse(const std::string& old_path, const std::string& path,
+                                          const vfs::SegmentOptions& options);
+  // Loads the pages of `file`, and returns how many nanoseconds that took.
+  uint64_t Load(vfs::SegmentFile& file, vfs::SegmentPages pages);
   vfs::SegmentOptions NextFileOptions(uint64_t capacity_bytes);
 
   vfs::FileSystem& files_;
@@ -84,6 +96,7 @@ class Spares {
   Mutex mutex_;
   CondVar has_ended_;
   std::vector<Spare> ready_ ABSL_GUARDED_BY(mutex_);
+  DeadFiles dead_ ABSL_GUARDED_BY(mutex_);
   PageChoice page_choice_ ABSL_GUARDED_BY(mutex_);  // Only used if `options_` ask for large pages.
   bool is_wanted_ ABSL_GUARDED_BY(mutex_) = false;  // No thread has begun with it yet.
   size_t preparing_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -116,12 +116,14 @@ TEST_CASE("a full disk leaves no spare behind, and asks again", "[log][spares]")
   REQUIRE(log.writer->spares().Want());
 }
 
-TEST_CASE("a freed segment becomes the spare, or goes if there is one", "[log][spares]") {
+TEST_CASE("in a slow log, a freed segment becomes the spare, or goes if there is one",
+          "[log][spares]") {
   TestLog log;
   log.Start(1, 8192);
   log.Roll(8192);
   log.Roll(8192);
   log.Sync();
+  log.clock.Advance(absl::Seconds(2));
   REQUIRE_OK(log.writer->RecycleOrRemove(1, 8192));
   REQUIRE_FALSE(log.files.Exists(log.PathOf(1)));
   REQUIRE(log.files.Exists("/db/000001.spare"));
@@ -132,6 +134,95 @@ TEST_CASE("a freed segment becomes the spare, or goes if there is one", "[log][s
   REQUIRE(log.writer->active()->number() == 4);
   log.Set("b");
   log.Sync();
+}
+
+namespace {
+
+// A log with a spare, which has filled segments at the given pace and then freed six of them.
+struct FreedLog : FaultyLog {
+  explicit FreedLog(absl::Duration per_segment) {
+    StartFaulty(8192);
+    for (int i = 0; i < 6; ++i) {
+      Set("old key", std::string(6000, 'o'));
+      clock.Advance(per_segment);
+      Roll(8192);
+    }
+    Sync();
+    REQUIRE(writer->spares().Want());
+    writer->spares().Prepare(8192);
+    for (uint32_t number = 1; number <= 6; ++number)
+      REQUIRE_OK(writer->RecycleOrRemove(number, 8192));
+  }
+
+  // Files besides the spare and the segments from the seventh on.
+  size_t Waiting() {
+    return Value(files.List(kTestDirectory)).size() + 5 - writer->active()->number();
+  }
+
+  // Uses the spare and prepares another. Returns whether the used one was an old file.
+  bool RollsToOldFile() {
+    Roll(4096);
+    REQUIRE(writer->active()->capacity_bytes() == 8192);
+    REQUIRE(writer->spares().Want());
+    writer->spares().Prepare(8192);
+    return writer->active()->mapped().find("old key") != std::string_view::npos;
+  }
+};
+
+}  // namespace
+
+TEST_CASE("as many freed segments wait as the log fills in a second, up to four", "[log][spares]") {
+  CHECK(FreedLog(absl::Milliseconds(1100)).Waiting() == 0);
+  CHECK(FreedLog(absl::Milliseconds(400)).Waiting() == 2);
+  CHECK(FreedLog(absl::ZeroDuration()).Waiting() == 4);
+}
+
+TEST_CASE("waiting files become the next spares", "[log][spares]") {
+  FreedLog log(absl::Milliseconds(400));
+  CHECK_FALSE(log.RollsToOldFile());
+  CHECK(log.RollsToOldFile());
+  CHECK(log.RollsToOldFile());
+  CHECK_FALSE(log.RollsToOldFile());
+  CHECK(log.Waiting() == 0);
+}
+
+TEST_CASE("a new file replaces a waiting one that is of no use", "[log][spares]") {
+  FreedLog log(absl::Milliseconds(600));
+  REQUIRE(log.Waiting() == 1);
+  SECTION("it has left the memory") { log.files.DropPageCache(); }
+  SECTION("it is gone") { REQUIRE_OK(log.files.Remove(log.PathOf(1))); }
+  SECTION("it can't be renamed") {
+    log.faulty.SetHook([&](const vfs::Operation& operation) {
+      const bool fails =
+          operation.kind == vfs::OperationKind::kRename && operation.from == log.PathOf(1);
+      return fails ? vfs::FaultAction::Fail(InternalError("refused")) : vfs::FaultAction::Pass();
+    });
+  }
+  CHECK_FALSE(log.RollsToOldFile());
+  CHECK_FALSE(log.RollsToOldFile());
+  CHECK(log.Waiting() == 0);
+}
+
+TEST_CASE("waiting files are stale when the log stops, and go with the spares", "[log][spares]") {
+  FreedLog log(absl::Milliseconds(10));
+  CHECK_FALSE(log.writer->spares().has_stale_files());
+  log.clock.Advance(absl::Seconds(2));
+  CHECK(log.writer->spares().has_stale_files());
+  log.writer->spares().Drop();
+  CHECK_FALSE(log.writer->spares().has_stale_files());
+  CHECK(Value(log.files.List(kTestDirectory)).size() == 1);
+}
+
+TEST_CASE("some spares are new although files always wait", "[log][spares]") {
+  DeadFiles dead;
+  dead.NoteSegment(0);
+  dead.NoteSegment(1);
+  int new_files = 0;
+  for (int i = 0; i < 80; ++i) {
+    dead.Add("file", 1);
+    if (!dead.TakeForSpare().has_value()) ++new_files;
+  }
+  CHECK(new_files == 10);
 }
 
 }  // namespace nokv::log::spares_test

@@ -35,6 +35,23 @@ int CountKeys(DB& db, int keys) {
   return count;
 }
 
+void WriteFirstValues(DB& db) { Fill(db, 0, 200, 1000); }
+
+bool HasFirstValues(DB& db) {
+  for (int i = 0; i < 200; ++i) {
+    if (db.Get(std::to_string(i)).value_or(std::nullopt) != std::string(1000, 'v')) return false;
+  }
+  return true;
+}
+
+// Frees the segments of the first values, and fills many more.
+void Overwrite(DB& db) {
+  for (int round = 0; round < 10; ++round) {
+    Fill(db, 0, 200, 900);
+    REQUIRE_OK(db.CompactRange({}, "", ""));
+  }
+}
+
 // Runs `body` in a forked child, and returns the child's exit code.
 template <typename Body>
 int RunForked(Body body) {
@@ -137,6 +154,38 @@ TEST_CASE("a forked child can scan although a thread of its parent was writing",
   REQUIRE(code == 0);
 }
 
+TEST_CASE("a forked child reads its values although the parent has freed their segments",
+          "[process]") {
+  const vfs::ScratchDirectory scratch;
+  Options options{.directory = scratch.Path("db")};
+  options.segment_bytes_max = 64 << 10;
+  const bool reopens = GENERATE(false, true);
+  std::unique_ptr<DB> db = OpenOrDie(options);
+  WriteFirstValues(*db);
+  REQUIRE_OK(db->WaitForBackgroundWork());
+  int ends[2];
+  REQUIRE(::pipe(ends) == 0);
+  const pid_t child = ::fork();
+  if (child == 0) {
+    ::alarm(300);
+    char byte = 0;
+    ::_exit(::read(ends[0], &byte, 1) == 1 && HasFirstValues(*db) ? 0 : 1);
+  }
+
+  if (reopens) {
+    db = nullptr;
+    db = OpenOrDie(options);
+  }
+  Overwrite(*db);
+
+  REQUIRE(::write(ends[1], "x", 1) == 1);
+  int status = 0;
+  REQUIRE(::waitpid(child, &status, 0) == child);
+  CHECK(status == 0);
+  ::close(ends[0]);
+  ::close(ends[1]);
+}
+
 TEST_CASE("a forked child may open a database of its own", "[process]") {
   const vfs::ScratchDirectory scratch;
   Fill(*OpenOrDie({.directory = scratch.Path("parent")}), 0, 10);
@@ -170,6 +219,21 @@ TEST_CASE("a child that lives longer than its parent does not keep the database 
   ::close(ends[1]);
 }
 #endif
+
+TEST_CASE("an open checkpoint keeps its values after its directory was removed", "[process]") {
+  const vfs::ScratchDirectory scratch;
+  const std::unique_ptr<DB> db =
+      OpenOrDie({.directory = scratch.Path("db"), .segment_bytes_max = 64 << 10});
+  WriteFirstValues(*db);
+  REQUIRE_OK(db->Checkpoint(scratch.Path("copy")));
+  const std::unique_ptr<DB> copy =
+      OpenOrDie({.directory = scratch.Path("copy"), .read_only = true});
+  std::filesystem::remove_all(scratch.Path("copy"));
+
+  Overwrite(*db);
+
+  CHECK(HasFirstValues(*copy));
+}
 
 TEST_CASE("a database goes on when its program changes the working directory", "[process]") {
   const vfs::ScratchDirectory scratch;
