@@ -143,8 +143,8 @@ class DB {
 
   // --- Write delays and durability.
 
-  // How long the throttle would delay a write of `bytes` now, because flushes, compactions or
-  // garbage collection are behind. Usually zero. Takes no lock.
+  // The time that a write of `bytes` should take at least, because flushes, compactions or garbage
+  // collection are behind. Zero while they keep up. Takes no lock.
   virtual absl::Duration WriteDelay(uint64_t bytes) const = 0;
 
   // Calls `done` once every write acknowledged before this call survives a power cut, or with the

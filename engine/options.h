@@ -80,7 +80,7 @@ struct Options {
   // Lets several databases share memory: see engine/shared_memory.h.
   std::shared_ptr<SharedMemory> shared_memory = {};
 
-  // Target of garbage collection: bytes on disk per live byte of user data. Must be 1.3 to 4.
+  // Bytes on disk per live byte of user data, 1.3 to 4. Near it, fast writers are slowed down.
   double space_target = 1.5;
 
   // Values of at least this many bytes stay in the log until garbage collection or sorting

@@ -59,7 +59,7 @@ class JobHost {
   // True if the disk is full or there are few writes. Jobs then do more to free disk space.
   virtual bool WantsSpace() const = 0;
 
-  // True if the disk is full, if writers are delayed, or if they soon will be for lack of space.
+  // True if the disk is full, or if IsUrgent() of throttle.h is true.
   virtual bool IsUrgent() const = 0;
 
   // Call this for an edit that moves the log boundary from `first` to `boundary`. Adds to `edit`

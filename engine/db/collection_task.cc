@@ -128,7 +128,8 @@ void CollectionTask::PickVictims() {
   const bool is_forced = dead_ratio_min_.has_value();
   if (!is_forced && !HasTooMuchDead(*version_)) return;
 
-  const uint64_t output_max = MovedBytesMax(version_->live_value_bytes());
+  // Collection runs when space is short, so its jobs are smaller than those of sorting.
+  const uint64_t output_max = MovedBytesMax(version_->live_value_bytes() / 2);
   uint64_t live_taken = 0;
   std::erase_if(collected_,
                 [&](const auto& file) { return !version_->value_files().contains(file.first); });

@@ -4,6 +4,7 @@
 #include "engine/db/current_state.h"
 #include "engine/db/failures.h"
 #include "engine/db/file_names.h"
+#include "engine/db/test_database.h"
 #include "engine/db/write_throttle.h"
 #include "engine/log/test_log.h"
 #include "engine/vfs/fault_file_system.h"
@@ -123,6 +124,28 @@ TEST_CASE("a flush that failed in a shortage is tried again when the shortage en
   REQUIRE_OK((*db)->CreateColumnFamily("second").status());
   executor.RunUntilIdle();
   REQUIRE((*db)->GetStats().immutable_memtables == 0);
+}
+
+TEST_CASE("garbage delays writers before the space target, but the reserve doesn't",
+          "[disk_space][throttle]") {
+  constexpr int kRows = 10'000;
+  TestDatabase test;
+  test.options.groups = GENERATE(false, true);
+  test.options.reserve_bytes = GENERATE(0u, 4'000'000u);
+  test.Open();
+  const auto is_delayed_after = [&](int rows) {
+    for (int i = 0; i < rows; ++i) {
+      REQUIRE_OK(test.db->Set(std::to_string(i), std::string(1000, 'v')));
+    }
+    REQUIRE_OK(test.db->CompactRange({}, "", ""));
+    return test.db->WriteDelay(1000) > absl::ZeroDuration();
+  };
+
+  CHECK_FALSE(is_delayed_after(kRows));
+  if (test.options.reserve_bytes > 0) return;
+  CHECK(is_delayed_after(kRows * 4 / 10) == !test.options.groups);
+  REQUIRE_OK(test.db->RunValueLogGC().status());
+  CHECK_FALSE(is_delayed_after(0));
 }
 
 }  // namespace nokv::disk_space_test

@@ -13,9 +13,8 @@ double Slope(double value, double slow, double full) {
 
 constexpr absl::Duration kDelayMaxPerKiB = absl::Microseconds(200);
 
-}  // namespace
-
-absl::Duration ThrottleDelay(const Debts& debts, uint64_t bytes) {
+// How far flushes and compactions are behind, from 0 to 1.
+double TablePressure(const Debts& debts) {
   double pressure = 0;
   if (debts.immutable_memtables_max > 1) {
     const auto full = static_cast<double>(debts.immutable_memtables_max);
@@ -25,11 +24,23 @@ absl::Duration ThrottleDelay(const Debts& debts, uint64_t bytes) {
     const auto slow = static_cast<double>(debts.level0_tables_slow);
     pressure = std::max(pressure, Slope(static_cast<double>(debts.level0_tables), slow, 3 * slow));
   }
-  if (debts.disk_bytes_target > 0) {
-    const auto target = static_cast<double>(debts.disk_bytes_target);
-    pressure =
-        std::max(pressure, Slope(static_cast<double>(debts.disk_bytes), target, 1.1 * target));
-  }
+  return pressure;
+}
+
+double SpacePressure(const Debts& debts) {
+  if (debts.disk_bytes_target == 0) return 0;
+  const auto slow = static_cast<double>(debts.disk_bytes_slow);
+  const auto target = static_cast<double>(debts.disk_bytes_target);
+  const auto bytes = static_cast<double>(debts.disk_bytes);
+  // The early delays hold back one fast writer. Longer ones would slow down bursts of many.
+  const double early = slow < target ? 0.3 * Slope(bytes, slow, slow + 0.6 * (target - slow)) : 0;
+  return std::max(early, Slope(bytes, target, 1.1 * target));
+}
+
+}  // namespace
+
+absl::Duration ThrottleDelay(const Debts& debts, uint64_t bytes) {
+  const double pressure = std::max(TablePressure(debts), SpacePressure(debts));
   if (pressure <= 0) return absl::ZeroDuration();
   // The delay grows with the square of the pressure, so the first delays are short.
   const double kib = static_cast<double>(bytes + 256) / 1024.0;
@@ -38,7 +49,7 @@ absl::Duration ThrottleDelay(const Debts& debts, uint64_t bytes) {
 
 bool IsUrgent(const Debts& debts) {
   const uint64_t target = debts.disk_bytes_target;
-  return ThrottleDelay(debts, 1024) > absl::ZeroDuration() ||
+  return TablePressure(debts) > 0 || SpacePressure(debts) > 0.2 ||
          (target > 0 && debts.disk_bytes > target - target / 20);
 }
 
@@ -53,6 +64,12 @@ uint64_t DiskTarget(double space_target, uint64_t live_bytes, uint64_t overshoot
   const auto live = static_cast<double>(live_bytes);
   const auto share = static_cast<uint64_t>(live * space_target);
   return std::max(share, live_bytes + overshoot_bytes);
+}
+
+uint64_t DiskBytesSlow(double space_target, uint64_t live_bytes, uint64_t overshoot_bytes) {
+  const SpaceBudget budget = DivideSpace(space_target);
+  const double garbage = budget.dead_share_known + budget.upper_share_max + budget.log_share;
+  return DiskTarget(1 + garbage, live_bytes, overshoot_bytes);
 }
 
 SpaceBudget DivideSpace(double space_target) {

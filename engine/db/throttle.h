@@ -18,7 +18,8 @@ struct Debts {
   uint64_t level0_tables = 0;
   uint64_t level0_tables_slow = 0;  // Writers are delayed above this number.
   uint64_t disk_bytes = 0;          // Log, values and tables.
-  uint64_t disk_bytes_target = 0;   // Writers are delayed above this size. 0: no limit.
+  uint64_t disk_bytes_slow = 0;     // Writers are delayed above this size. At most the target.
+  uint64_t disk_bytes_target = 0;   // 0: no limit.
 };
 
 // Sizes of the values on disk. Some are estimates.
@@ -33,15 +34,18 @@ struct ValueSpace {
 // merges it with the newer one. Each flush estimates the number of such entries.
 uint64_t LikelyLiveBytes(const ValueSpace& space);
 
-// Writers are delayed when a database with `live_bytes` of data uses more disk space than this:
-// `space_target` times `live_bytes`, but always `overshoot_bytes` more than the data, which matters
-// for small databases.
+// The disk space for a database with `live_bytes` of data: `space_target` times `live_bytes`, but
+// always `overshoot_bytes` more than the data, which matters for small databases.
 uint64_t DiskTarget(double space_target, uint64_t live_bytes, uint64_t overshoot_bytes);
+
+// Where delays may begin: when all limits of DivideSpace() are reached. The first delays are too
+// short to stop the growth, so DiskTarget() would be too late.
+uint64_t DiskBytesSlow(double space_target, uint64_t live_bytes, uint64_t overshoot_bytes);
 
 // How long a write of `bytes` should wait.
 absl::Duration ThrottleDelay(const Debts& debts, uint64_t bytes);
 
-// Whether writers are delayed, or the disk space is close to the point where they will be.
+// Whether flushes or compactions delay writers, or the disk space is close to its target.
 bool IsUrgent(const Debts& debts);
 
 // Limits for the kinds of garbage. They divide the overhead that the space target allows.

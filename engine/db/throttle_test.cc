@@ -10,6 +10,7 @@ constexpr Debts kNoDebts{.immutable_memtables = 0,
                          .level0_tables = 0,
                          .level0_tables_slow = 8,
                          .disk_bytes = 0,
+                         .disk_bytes_slow = 1000,
                          .disk_bytes_target = 1000};
 
 }  // namespace
@@ -19,11 +20,15 @@ TEST_CASE("without debts nobody waits", "[throttle]") {
   REQUIRE(ThrottleDelay(kNoDebts, 1 << 20) == absl::ZeroDuration());
 }
 
-TEST_CASE("work is urgent before writers wait for space, and while they wait", "[throttle]") {
+TEST_CASE("work is urgent near the space target, and while tables delay writers", "[throttle]") {
   Debts debts = kNoDebts;
+  debts.disk_bytes_slow = 940;
   debts.disk_bytes = 950;
   CHECK_FALSE(IsUrgent(debts));
   debts.disk_bytes = 951;
+  CHECK(IsUrgent(debts));
+  debts.disk_bytes_slow = 700;
+  debts.disk_bytes = 850;
   CHECK(IsUrgent(debts));
   debts.disk_bytes_target = 0;
   CHECK_FALSE(IsUrgent(debts));
@@ -51,6 +56,11 @@ TEST_CASE("each debt alone makes writers wait, from its bound on and never less 
   rises([](Debts& debts, uint64_t debt) { debts.immutable_memtables = debt; }, 2, 4);
   rises([](Debts& debts, uint64_t debt) { debts.level0_tables = debt; }, 8, 24);
   rises([](Debts& debts, uint64_t debt) { debts.disk_bytes = debt; }, 1000, 1100);
+  const auto with_early_delays = [](Debts& debts, uint64_t debt) {
+    debts.disk_bytes_slow = 900;
+    debts.disk_bytes = debt;
+  };
+  rises(with_early_delays, 900, 1100);
 }
 
 TEST_CASE("the first waits are much shorter than the last", "[throttle]") {
@@ -71,10 +81,12 @@ TEST_CASE("the worst debt decides, and larger writes wait longer", "[throttle]")
   REQUIRE(ThrottleDelay(disk, 0) > absl::ZeroDuration());
 }
 
-TEST_CASE("writers wait once the space target is reached, and in small databases later",
+TEST_CASE("writers wait before the space target is reached, but not in small databases",
           "[throttle]") {
   REQUIRE(DiskTarget(1.5, 1'000'000, 1000) == 1'500'000);
   REQUIRE(DiskTarget(1.6, 1000, 50'000) == 51'000);
+  REQUIRE(DiskBytesSlow(1.5, 1'000'000, 1000) == 1'325'000);
+  REQUIRE(DiskBytesSlow(1.6, 1000, 50'000) == 51'000);
 }
 
 TEST_CASE("bytes that newer ones replace are not taken for live", "[throttle]") {

@@ -99,7 +99,7 @@ absl::Status DBImpl::Admit(uint64_t bytes, bool only_deletes, const WriteOptions
   }
   const auto delay = static_cast<uint64_t>(absl::ToInt64Nanoseconds(throttle_.DelayOf(bytes)));
   if (delay == 0) return absl::OkStatus();
-  const uint64_t owed = throttle_.TakeOwedNanos(delay);
+  const uint64_t owed = throttle_.owed().Add(delay, clock_);
   if (owed == 0) return absl::OkStatus();
   counters_.Add(Counter::kThrottledWrites);
   counters_.Add(Counter::kThrottleNanos, owed);

@@ -1,6 +1,7 @@
 #include "engine/db/write_throttle.h"
 
 #include "engine/db/throttle.h"
+#include "engine/lsm/value_order.h"
 
 #include <algorithm>
 
@@ -42,17 +43,25 @@ void WriteThrottle::Update(const lsm::Version& version,
     values.unflushed_bytes += memtables->log_bytes();
   }
   const uint64_t tables = version.table_bytes();
-  const Debts debts{
-      .immutable_memtables = memtable_sets.empty() ? 0 : memtable_sets.size() - 1,
-      .immutable_memtables_max = 4,
-      .level0_tables = Level0Tables(version),
-      .level0_tables_slow = 20,
-      // Count the active segment and the spare with their full size.
-      .disk_bytes = version.segment_bytes() + values.unflushed_bytes + tables +
-                    2 * space_.NextSegmentBytes() + options_.reserve_bytes,
-      .disk_bytes_target = DiskTarget(options_.space_target, LikelyLiveBytes(values) + tables,
-                                      2 * options_.segment_bytes_max) +
-                           space_.SortingBytes()};
+  const uint64_t live = LikelyLiveBytes(values) + tables;
+  const uint64_t overshoot = 2 * options_.segment_bytes_max;
+  const uint64_t target = DiskTarget(options_.space_target, live, overshoot);
+  // Groups and sorting leave garbage that is not collected yet, so they need all of the space.
+  const bool keeps_garbage = options_.groups || !version.held_segments().empty() ||
+                             lsm::HasTableToSort(version, options_.sorted_after_scans);
+  const uint64_t early =
+      DiskBytesSlow(options_.space_target, live, overshoot) + options_.reserve_bytes;
+  const uint64_t slow = keeps_garbage ? target : std::min(early, target);
+  const uint64_t sorting = space_.SortingBytes();
+  const Debts debts{.immutable_memtables = memtable_sets.empty() ? 0 : memtable_sets.size() - 1,
+                    .immutable_memtables_max = 4,
+                    .level0_tables = Level0Tables(version),
+                    .level0_tables_slow = 20,
+                    // Count the active segment and the spare with their full size.
+                    .disk_bytes = version.segment_bytes() + values.unflushed_bytes + tables +
+                                  2 * space_.NextSegmentBytes() + options_.reserve_bytes,
+                    .disk_bytes_slow = slow + sorting,
+                    .disk_bytes_target = target + sorting};
   const absl::Duration delay = ThrottleDelay(debts, 1024 - 256);
   nanos_per_kib_.store(static_cast<uint64_t>(absl::ToInt64Nanoseconds(delay)));
   is_urgent_.store(IsUrgent(debts));
