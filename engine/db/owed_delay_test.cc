@@ -33,7 +33,8 @@ TEST_CASE("few sleeps slow a fast writer down to one write per delay", "[throttl
 
 TEST_CASE("a writer that is slow enough never sleeps", "[throttle]") {
   ManualClock clock;
-  CHECK(Sleeps(GENERATE(kDelayNanos, 100 * kDelayNanos), clock) == 0);
+  const uint64_t factor = GENERATE(1u, 100u);
+  CHECK(Sleeps(factor * kDelayNanos, clock) == 0);
 }
 
 TEST_CASE("a long pause saves only one sleep", "[throttle]") {
