@@ -3,6 +3,7 @@
 Usage: celery_jobs.py add|work
 """
 
+import gc
 import os
 import sys
 
@@ -20,6 +21,9 @@ def run(number):
 
 
 def add():
+    # After a lost connection, redis-py 4.3 deadlocks if the garbage collector frees the old PubSub
+    # object while the pool makes a new connection: both take the pool's lock.
+    gc.disable()
     jobs.add_all(lambda number, delay_seconds: run.apply_async([number], countdown=delay_seconds),
                  kombu.exceptions.OperationalError)
 
