@@ -119,6 +119,7 @@ void CurrentState::SetReplacedShare(double share) {
 bool CurrentState::UpdateThrottle() {
   MutexLock lock(mutex_);
   const bool was_urgent = throttle_.is_urgent();
+  throttle_.SampleActiveSet(*version_, memtable_sets_, replaced_share_);
   throttle_.Update(*version_, memtable_sets_, replaced_share_);
   return !was_urgent && throttle_.is_urgent();
 }

@@ -148,4 +148,30 @@ TEST_CASE("garbage delays writers before the space target, but the reserve doesn
   CHECK_FALSE(is_delayed_after(0));
 }
 
+TEST_CASE("overwrites after a load delay writers while no flush runs, but new keys don't",
+          "[disk_space][throttle]") {
+  constexpr int kRows = 200;
+  const bool overwrites = GENERATE(false, true);
+  const bool is_load_flushed = GENERATE(false, true);
+  TestDatabase test;
+  test.options.background_work = true;  // It waits in the executor.
+  test.options.segment_bytes_max = 1 << 20;
+  test.Open();
+  const auto write = [&](int first, int count) {
+    for (int i = 0; i < count; ++i) {
+      REQUIRE_OK(test.db->Set(std::to_string(first + i), std::string(20'000, 'v')));
+    }
+  };
+  write(0, kRows);
+  if (is_load_flushed) REQUIRE_OK(test.db->Flush());
+  const uint64_t flushes = test.db->GetStats().flushes;
+
+  write(overwrites ? 0 : kRows, kRows);
+  write(overwrites ? 0 : 2 * kRows, kRows / 2);
+
+  REQUIRE(test.db->GetStats().flushes == flushes);
+  REQUIRE(test.db->GetStats().immutable_memtables <= 2);  // More would delay writers anyway.
+  CHECK((test.db->WriteDelay(1000) > absl::ZeroDuration()) == overwrites);
+}
+
 }  // namespace nokv::disk_space_test

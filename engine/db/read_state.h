@@ -142,6 +142,12 @@ class MemtableSet {
 
   void add_log_bytes(uint64_t bytes) { log_bytes_.fetch_add(bytes, std::memory_order_relaxed); }
 
+  // Estimated share of its keys that replace older entries, or 0 if there is no estimate. Only
+  // under the lock of CurrentState.
+  double replaced_share() const { return replaced_share_; }
+
+  void set_replaced_share(double share) { replaced_share_ = share; }
+
   // Sets the applied index of a group: this set and all older ones contain the group's data up to
   // and including `index`. 0 if the group was removed.
   void SetMark(uint64_t group, uint64_t index) { marks_[group] = index; }
@@ -191,6 +197,7 @@ class MemtableSet {
   std::vector<std::shared_ptr<const log::Segment>> owners_;
   uint64_t deletions_ = 0;  // Far from `segments_`, which readers load often.
   uint64_t range_tombstones_ = 0;
+  double replaced_share_ = 0;
   std::deque<Referred> referred_;
   std::atomic<const Referred*> last_referred_{nullptr};  // First of a list for readers.
   std::atomic<uint32_t> oldest_referred_{UINT32_MAX};

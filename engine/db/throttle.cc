@@ -54,10 +54,8 @@ bool IsUrgent(const Debts& debts) {
 }
 
 uint64_t LikelyLiveBytes(const ValueSpace& space) {
-  const double likely = static_cast<double>(space.live_bytes) -
-                        static_cast<double>(space.replaced_bytes) +
-                        (1 - space.unflushed_share) * static_cast<double>(space.unflushed_bytes);
-  return static_cast<uint64_t>(std::max(likely, 0.0));
+  const uint64_t all = space.live_bytes + space.unflushed_bytes;
+  return all - std::min(all, space.replaced_bytes);
 }
 
 uint64_t DiskTarget(double space_target, uint64_t live_bytes, uint64_t overshoot_bytes) {

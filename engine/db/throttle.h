@@ -25,9 +25,8 @@ struct Debts {
 // Sizes of the values on disk. Some are estimates.
 struct ValueSpace {
   uint64_t live_bytes = 0;       // Referred to by tables.
-  uint64_t replaced_bytes = 0;   // Estimated part of live_bytes that newer entries replace.
+  uint64_t replaced_bytes = 0;   // Estimated part of the other two that newer entries replace.
   uint64_t unflushed_bytes = 0;  // In the log, but not yet in tables.
-  double unflushed_share = 0;    // Estimated share of unflushed_bytes that replaces older values.
 };
 
 // Estimates how many bytes are really live. A replaced entry counts as live until a compaction

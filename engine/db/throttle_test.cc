@@ -93,8 +93,6 @@ TEST_CASE("bytes that newer ones replace are not taken for live", "[throttle]") 
   const ValueSpace space{.live_bytes = 1000, .replaced_bytes = 300, .unflushed_bytes = 200};
   REQUIRE(LikelyLiveBytes(space) == 900);
   ValueSpace overwriting = space;
-  overwriting.unflushed_share = 1;
-  REQUIRE(LikelyLiveBytes(overwriting) == 700);
   overwriting.replaced_bytes = 2000;  // Estimates may contradict each other.
   REQUIRE(LikelyLiveBytes(overwriting) == 0);
 }

@@ -36,11 +36,13 @@ void WriteThrottle::Update(const lsm::Version& version,
                            const std::vector<std::shared_ptr<MemtableSet>>& memtable_sets,
                            double replaced_share) {
   ValueSpace values{.live_bytes = version.live_value_bytes(),
-                    .replaced_bytes = ReplacedBytes(version),
-                    .unflushed_share = replaced_share};
+                    .replaced_bytes = ReplacedBytes(version)};
   // log_bytes() doesn't include the active segment, which is counted below.
   for (const std::shared_ptr<MemtableSet>& memtables : memtable_sets) {
     values.unflushed_bytes += memtables->log_bytes();
+    const double share = std::max(replaced_share, memtables->replaced_share());
+    values.replaced_bytes +=
+        static_cast<uint64_t>(share * static_cast<double>(memtables->log_bytes()));
   }
   const uint64_t tables = version.table_bytes();
   const uint64_t live = LikelyLiveBytes(values) + tables;
@@ -65,6 +67,30 @@ void WriteThrottle::Update(const lsm::Version& version,
   const absl::Duration delay = ThrottleDelay(debts, 1024 - 256);
   nanos_per_kib_.store(static_cast<uint64_t>(absl::ToInt64Nanoseconds(delay)));
   is_urgent_.store(IsUrgent(debts));
+}
+
+void WriteThrottle::SampleActiveSet(const lsm::Version& version,
+                                    const std::vector<std::shared_ptr<MemtableSet>>& memtable_sets,
+                                    double replaced_share) const {
+  // With groups, the keys don't tell what the log contains.
+  if (memtable_sets.size() < 2 || replaced_share > 0.9 || options_.groups) return;
+  constexpr size_t kSample = 64;  // Few, because writers wait meanwhile.
+  MemtableSet& active = *memtable_sets.front();
+  size_t keys = 0;
+  for (const auto& [id, memtable] : active.tables()) keys += memtable->keys();
+  double share = 0;
+  for (const auto& [id, memtable] : active.tables()) {
+    const lsm::Family* const family = version.family(id);
+    if (family == nullptr || memtable->keys() == 0) continue;
+    std::vector<const lsm::MemTable*> older;
+    for (size_t i = 1; i < memtable_sets.size(); ++i) {
+      if (const lsm::MemTable* const other = memtable_sets[i]->table(id)) older.push_back(other);
+    }
+    const double weight = static_cast<double>(memtable->keys()) / static_cast<double>(keys);
+    const size_t sample = 1 + kSample * memtable->keys() / keys;
+    share += weight * lsm::ReplacedShare(*memtable, *family, older, sample);
+  }
+  active.set_replaced_share(share);
 }
 
 }  // namespace nokv

@@ -26,11 +26,18 @@ class WriteThrottle {
   WriteThrottle(const Options& options, const DiskSpace& space)
       : options_(options), space_(space) {}
 
-  // Call after each change of the state. `replaced_share` is the estimated share of unflushed
-  // entries that replace older ones.
+  // Call after each change of the state. `replaced_share` is the estimated share of the keys of the
+  // last flush that replaced older entries.
   void Update(const lsm::Version& version,
               const std::vector<std::shared_ptr<MemtableSet>>& memtable_sets,
               double replaced_share);
+
+  // Call before Update() when the log has grown. While flushes are behind, the last one says little
+  // about current writes: overwrites may have followed a load. So the active set then gets a
+  // replaced_share() of its own.
+  void SampleActiveSet(const lsm::Version& version,
+                       const std::vector<std::shared_ptr<MemtableSet>>& memtable_sets,
+                       double replaced_share) const;
 
   // The current delay for a write of `bytes`.
   absl::Duration DelayOf(uint64_t bytes) const {

@@ -18,8 +18,7 @@ bool ByKey(const TableRef& a, const TableRef& b) {
   return a->summary.smallest_key < b->summary.smallest_key;
 }
 
-bool MayContain(const Family& family, std::string_view key) {
-  const uint64_t hash = table::Table::HashKey(key);
+bool MayContain(const Family& family, std::string_view key, uint64_t hash) {
   for (uint32_t number = 0; number < kLevels; ++number) {
     const TableList& level = family.levels[number];
     if (number == 0) {
@@ -358,11 +357,16 @@ size_t FirstTableFor(const TableList& level, std::string_view key) {
   return static_cast<size_t>(found - level.begin());
 }
 
-double ReplacedShare(const MemTable& memtable, const Family& family) {
-  constexpr size_t kSample = 1024;
-  const std::vector<std::string_view> keys = memtable.SampleKeys(kSample);
-  const auto found = std::count_if(keys.begin(), keys.end(),
-                                   [&](std::string_view key) { return MayContain(family, key); });
+double ReplacedShare(const MemTable& memtable, const Family& family,
+                     const std::vector<const MemTable*>& older, size_t sample) {
+  const std::vector<std::string_view> keys = memtable.SampleKeys(sample);
+  const auto found = std::count_if(keys.begin(), keys.end(), [&](std::string_view key) {
+    const uint64_t hash = table::Table::HashKey(key);
+    for (const MemTable* const other : older) {
+      if (other->Find(key, hash, kSequenceMax) != nullptr) return true;
+    }
+    return MayContain(family, key, hash);
+  });
   return keys.empty() ? 0 : static_cast<double>(found) / static_cast<double>(keys.size());
 }
 

@@ -202,8 +202,9 @@ std::pair<size_t, size_t> OverlappingRange(const TableList& level, std::string_v
 // The first table of a sorted level whose largest key is >= `key`.
 size_t FirstTableFor(const TableList& level, std::string_view key);
 
-// Estimated share of the keys of `memtable` that the tables already have. Looks up a sample of the
-// keys in the tables' filters.
-double ReplacedShare(const MemTable& memtable, const Family& family);
+// Estimated share of the keys of `memtable` that the tables or the `older` memtables already have.
+// Looks up `sample` keys. In tables it uses only the filters, so it reads nothing from disk.
+double ReplacedShare(const MemTable& memtable, const Family& family,
+                     const std::vector<const MemTable*>& older = {}, size_t sample = 1024);
 
 }  // namespace nokv::lsm
