@@ -66,44 +66,54 @@ absl::StatusOr<ExpiredPage> ExpiredKeys::Take() {
   }
   found.has_more = page.resume.has_value() || end_ms < now.millis();
   next_ = page.resume.value_or(DueStart(end_ms));
-  if (page.rows.empty()) return found;
-  const std::vector<bool> have_expired = HaveExpired(page.rows);
-  for (size_t i = 0; i < page.rows.size(); ++i) {
-    const std::string_view object_key = std::string_view(page.rows[i].key).substr(kPrefixBytes);
-    std::optional<backend::DecodedKey> key = backend::DecodeObjectKey(object_key);
-    if (key && have_expired[i]) found.keys.push_back(*std::move(key));
+  std::vector<std::string> due_keys = std::exchange(unread_, {});
+  for (const client::Row& row : page.rows) due_keys.push_back(row.key);
+  if (due_keys.empty()) return found;
+  const std::vector<KeyState> states = ReadStates(due_keys);
+  for (size_t i = 0; i < due_keys.size(); ++i) {
+    if (states[i] == KeyState::kExpired) {
+      auto key = backend::DecodeObjectKey(std::string_view(due_keys[i]).substr(kPrefixBytes));
+      if (key) found.keys.push_back(*std::move(key));
+    } else if (states[i] == KeyState::kUnread && unread_.size() < kKeysPerCall) {
+      unread_.push_back(std::move(due_keys[i]));
+    }
   }
   return found;
 }
 
 // Returns for each due record whether its key has expired at that time. Reads the key as it was in
 // the last millisecond before: it has expired if it still had this expiry.
-std::vector<bool> ExpiredKeys::HaveExpired(const std::vector<client::Row>& records) {
+std::vector<ExpiredKeys::KeyState> ExpiredKeys::ReadStates(
+    const std::vector<std::string>& due_keys) {
   struct Answers {
-    explicit Answers(size_t count) : have_expired(count), left(count) {}
+    explicit Answers(size_t count) : states(count), left(count) {}
 
-    std::vector<std::atomic<bool>> have_expired;
+    std::vector<std::atomic<KeyState>> states;
     std::atomic<size_t> left;
   };
 
-  const auto answers = std::make_shared<Answers>(records.size());
+  const auto answers = std::make_shared<Answers>(due_keys.size());
   const auto read_all = [&](const client::Done<bool>& done) {
-    for (size_t i = 0; i < records.size(); ++i) {
-      const uint64_t expiry_ms = ExpiryIn(records[i].key);
+    for (size_t i = 0; i < due_keys.size(); ++i) {
+      const uint64_t expiry_ms = ExpiryIn(due_keys[i]);
       auto take = [answers, i, expiry_ms,
                    done](const absl::StatusOr<std::optional<client::Value>>& value) {
-        // If the key can't be read, treat it as not expired.
-        answers->have_expired[i] = value.ok() && *value && (*value)->expiry_ms == expiry_ms;
+        // Other errors would only repeat, for example if the version is already collected.
+        if (absl::IsUnavailable(value.status()) || absl::IsResourceExhausted(value.status())) {
+          answers->states[i] = KeyState::kUnread;
+        } else if (value.ok() && *value && (*value)->expiry_ms == expiry_ms) {
+          answers->states[i] = KeyState::kExpired;
+        }
         if (--answers->left == 0) done(true);
       };
-      client_.Get({.key = records[i].key.substr(kPrefixBytes),
+      client_.Get({.key = due_keys[i].substr(kPrefixBytes),
                    .at = mvcc::Timestamp::FromParts(expiry_ms - 1, 0),
                    .timeout = kStepTimeout},
                   std::move(take));
     }
   };
   client::Await<bool>(executor_, read_all).IgnoreError();
-  return {answers->have_expired.begin(), answers->have_expired.end()};
+  return {answers->states.begin(), answers->states.end()};
 }
 
 }  // namespace nokv::cluster

@@ -62,16 +62,20 @@ class ExpiredKeys {
 
   // Returns keys that have expired. Each key is returned only once in the whole cluster. Handles up
   // to kKeysPerCall due records. A page can be empty although there are more keys, for example if
-  // all keys of its records have got a new expiry.
+  // all keys of its records have got a new expiry. Keys that can't be read now are tried again in
+  // the next call, at most kKeysPerCall of them.
   absl::StatusOr<ExpiredPage> Take();
 
  private:
-  std::vector<bool> HaveExpired(const std::vector<client::Row>& records);
+  enum class KeyState { kNotExpired, kExpired, kUnread };
+
+  std::vector<KeyState> ReadStates(const std::vector<std::string>& due_keys);
 
   client::Client& client_;
   Executor& executor_;
   client::BlockingClient waiting_client_;
-  std::string next_;  // Where the search continues.
+  std::string next_;                 // Where the search continues.
+  std::vector<std::string> unread_;  // Removed due records whose keys must be read again.
 };
 
 }  // namespace nokv::cluster

@@ -77,6 +77,26 @@ TEST_CASE("many keys with a new expiry don't hide an expired one", "[cluster]") 
   CHECK(w.Take() == Keys{"0 gone"});
 }
 
+TEST_CASE("expired keys that can't be read are reported later, up to a limit", "[cluster]") {
+  Watched w;
+  const uint32_t count = GENERATE(1u, ExpiredKeys::kKeysPerCall + 100);
+  CHECK(w.f({"SELECT", "3"}) == kOk);  // This database is in the third region.
+  for (uint32_t i = 0; i < count; ++i) {
+    REQUIRE(w.f({"SET", std::to_string(i), "v", "PX", "1000"}) == kOk);
+  }
+  CHECK(w.f({"SELECT", "0"}) == kOk);
+  CHECK(w.f({"SET", "reachable", "v", "PX", "2000"}) == kOk);
+  w.f.world.time.RunFor(absl::Seconds(3));
+  w.f.world.regions[2].leader_store = 0;
+  CHECK(w.Take() == Keys{"0 reachable"});
+  CHECK(w.Take() == Keys{});
+
+  w.f.world.regions[2].leader_store = 3;
+
+  CHECK(w.Take().size() == std::min(count, ExpiredKeys::kKeysPerCall));
+  CHECK(w.Take() == Keys{});
+}
+
 TEST_CASE("a search for expired keys begins where the last one ended", "[cluster]") {
   Watched w;
   std::string start;
