@@ -148,6 +148,25 @@ TEST_CASE("garbage delays writers before the space target, but the reserve doesn
   CHECK_FALSE(is_delayed_after(0));
 }
 
+TEST_CASE("below the space target, garbage delays no writer while values wait to be sorted",
+          "[disk_space][throttle]") {
+  TestDatabase test;
+  test.Open();
+  for (const int rows : {10'000, 4'000}) {
+    for (int i = 0; i < rows; ++i) {
+      REQUIRE_OK(test.db->Set(std::to_string(i * 7919 % 10'000), std::string(1000, 'v')));
+    }
+    REQUIRE_OK(test.db->CompactRange({}, "", ""));
+  }
+  test.Open();
+  REQUIRE(test.db->WriteDelay(1000) > absl::ZeroDuration());
+
+  test.options.sorted_after_scans = 0;
+  test.Open();
+
+  CHECK(test.db->WriteDelay(1000) == absl::ZeroDuration());
+}
+
 TEST_CASE("overwrites after a load delay writers while no flush runs, but new keys don't",
           "[disk_space][throttle]") {
   constexpr int kRows = 200;
