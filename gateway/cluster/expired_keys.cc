@@ -13,6 +13,7 @@ namespace nokv::cluster {
 namespace {
 
 constexpr absl::Duration kStepTimeout = absl::Seconds(2);  // Also limits how long a shutdown waits.
+constexpr uint64_t kRetryMs = 10'000;  // Each failed retry delays other keys by kStepTimeout.
 constexpr size_t kPrefixBytes = 2 + sizeof(uint64_t);
 
 uint64_t ExpiryIn(std::string_view due_key) {
@@ -66,7 +67,11 @@ absl::StatusOr<ExpiredPage> ExpiredKeys::Take() {
   }
   found.has_more = page.resume.has_value() || end_ms < now.millis();
   next_ = page.resume.value_or(DueStart(end_ms));
-  std::vector<std::string> due_keys = std::exchange(unread_, {});
+  std::vector<std::string> due_keys;
+  if (now.millis() >= retry_ms_) {
+    due_keys.swap(unread_);
+    retry_ms_ = now.millis() + kRetryMs;
+  }
   for (const client::Row& row : page.rows) due_keys.push_back(row.key);
   if (due_keys.empty()) return found;
   const std::vector<KeyState> states = ReadStates(due_keys);

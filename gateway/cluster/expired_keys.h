@@ -63,7 +63,7 @@ class ExpiredKeys {
   // Returns keys that have expired. Each key is returned only once in the whole cluster. Handles up
   // to kKeysPerCall due records. A page can be empty although there are more keys, for example if
   // all keys of its records have got a new expiry. Keys that can't be read now are tried again in
-  // the next call, at most kKeysPerCall of them.
+  // later calls, at most kKeysPerCall of them.
   absl::StatusOr<ExpiredPage> Take();
 
  private:
@@ -76,6 +76,7 @@ class ExpiredKeys {
   client::BlockingClient waiting_client_;
   std::string next_;                 // Where the search continues.
   std::vector<std::string> unread_;  // Removed due records whose keys must be read again.
+  uint64_t retry_ms_ = 0;            // Not before this time.
 };
 
 }  // namespace nokv::cluster

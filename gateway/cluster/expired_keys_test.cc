@@ -89,9 +89,14 @@ TEST_CASE("expired keys that can't be read are reported later, up to a limit", "
   w.f.world.time.RunFor(absl::Seconds(3));
   w.f.world.regions[2].leader_store = 0;
   CHECK(w.Take() == Keys{"0 reachable"});
+  w.f.world.time.RunFor(absl::Seconds(10));
   CHECK(w.Take() == Keys{});
+  const uint64_t retried_ms = w.f.world.time.WallMillis();
+  CHECK(w.Take() == Keys{});
+  CHECK(w.f.world.time.WallMillis() - retried_ms < 1000);  // It didn't wait for the region again.
 
   w.f.world.regions[2].leader_store = 3;
+  w.f.world.time.RunFor(absl::Seconds(10));
 
   CHECK(w.Take().size() == std::min(count, ExpiredKeys::kKeysPerCall));
   CHECK(w.Take() == Keys{});
