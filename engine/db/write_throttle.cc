@@ -72,10 +72,12 @@ void WriteThrottle::Update(const lsm::Version& version,
 void WriteThrottle::SampleActiveSet(const lsm::Version& version,
                                     const std::vector<std::shared_ptr<MemtableSet>>& memtable_sets,
                                     double replaced_share) const {
-  // With groups, the keys don't tell what the log contains.
-  if (memtable_sets.size() < 2 || replaced_share > 0.9 || options_.groups) return;
-  constexpr size_t kSample = 64;  // Few, because writers wait meanwhile.
+  if (options_.groups) return;       // The keys don't tell what the log contains.
+  if (replaced_share > 0.9) return;  // A sample could hardly raise it.
+  constexpr size_t kSample = 64;     // Few, because writers wait meanwhile.
   MemtableSet& active = *memtable_sets.front();
+  // An earlier sample must be renewed, because it counts for all log of the set.
+  if (memtable_sets.size() < 2 && active.replaced_share() == 0) return;
   size_t keys = 0;
   for (const auto& [id, memtable] : active.tables()) keys += memtable->keys();
   double share = 0;

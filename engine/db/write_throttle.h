@@ -2,7 +2,7 @@
 //
 // Stores the delay that throttle.h computes from the last published state.
 //
-// Thread-safety: safe, without locks.
+// Thread-safety: Update() and SampleActiveSet() need the lock of CurrentState. The rest is safe.
 #pragma once
 
 #include "engine/db/disk_space.h"
@@ -32,8 +32,8 @@ class WriteThrottle {
               const std::vector<std::shared_ptr<MemtableSet>>& memtable_sets,
               double replaced_share);
 
-  // Call before Update() when the log has grown. While flushes are behind, the last one says little
-  // about current writes: overwrites may have followed a load. So the active set then gets a
+  // Call before Update() when the log has grown. While sets wait for a flush, the last flush says
+  // little about current writes: overwrites may have followed a load. So the active set then gets a
   // replaced_share() of its own.
   void SampleActiveSet(const lsm::Version& version,
                        const std::vector<std::shared_ptr<MemtableSet>>& memtable_sets,
