@@ -9,7 +9,8 @@ nokv_library(bench_core
   DEPS nokv::base)
 
 nokv_library(bench_engines
-  SOURCES engine.cc engines/leveldb.cc engines/lmdb.cc engines/null.cc engines/rocksdb.cc
+  SOURCES engine.cc engines/array.cc engines/leveldb.cc engines/lmdb.cc engines/null.cc
+    engines/rocksdb.cc
   DEPS nokv::base
   PRIVATE_DEPS RocksDB::rocksdb-shared leveldb::leveldb PkgConfig::LMDB)
 if(TARGET nokv::engine)

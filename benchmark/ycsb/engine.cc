@@ -20,6 +20,8 @@ constexpr Entry kEngines[] = {
     {"rocksdb-blob", [](const EngineOptions& o) { return OpenRocksDB(o, RocksVariant::kBlob); }},
     {"leveldb", OpenLevelDB},
     {"lmdb", OpenLmdb},
+    {"array", [](const EngineOptions& o) { return OpenArray(o, ArrayOrder::kScattered); }},
+    {"array-sorted", [](const EngineOptions& o) { return OpenArray(o, ArrayOrder::kSorted); }},
     {"null", OpenNull},
 };
 

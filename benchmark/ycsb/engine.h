@@ -29,6 +29,8 @@ struct EngineOptions {
   uint64_t memory_bytes = 0;
   // Size of the keys and values of all records, including records that are inserted later.
   uint64_t data_bytes_max = 0;
+  uint64_t records = 0;  // After the load.
+  uint32_t value_bytes = 0;
   uint32_t threads = 1;
   uint32_t value_threshold_bytes = 0;  // Only for nokv. 0 for its default.
 };
@@ -66,7 +68,7 @@ class Engine {
   // The session must be destroyed before the engine.
   virtual std::unique_ptr<Session> NewSession() = 0;
 
-  // Returns false for the null engine. Its reads are not checked.
+  // Returns false for the null engine and the arrays. Their reads are not checked.
   virtual bool keeps_data() const { return true; }
 };
 

@@ -88,6 +88,8 @@ absl::Status RunEngine(const Settings& settings, const RunListener& listener) {
                                .durability = settings.durability,
                                .memory_bytes = settings.memory_bytes,
                                .data_bytes_max = records_max * (kKeyBytes + settings.value_size),
+                               .records = settings.records,
+                               .value_bytes = settings.value_size,
                                .threads = settings.threads,
                                .value_threshold_bytes = settings.value_threshold_bytes}));
   MachineTickRate();  // Calibrates the clock before the measurement begins.

@@ -113,6 +113,19 @@ class CommandLine(unittest.TestCase):
         self.assertIn("--memory-limit needs root", result.stderr)
         self.assertFalse(os.path.exists(self.data))
 
+    def test_arrays_run_the_workloads_that_read(self):
+        file = os.path.join(self.root, "arrays.json")
+        # Most scans are longer than the array.
+        self.ycsb("--engines", "array,array-sorted", "--workloads", "C,M,E", "--records", "10",
+                  "--operations", "500", "--scans", "500", "--runs", "1", "--json", file)
+        with open(file, encoding="utf-8") as written:
+            reads = [m["operations"] for m in json.load(written) if m["workload"] != "load"]
+        self.assertEqual(reads, [500] * 6)
+
+    def test_an_array_that_is_larger_than_the_memory_is_refused(self):
+        result = self.ycsb("--engines", "array", "--value-size", "16m", code=FAILURE)
+        self.assertIn("half of the memory", result.stderr)
+
     def test_measurements_replace_those_of_an_earlier_run(self):
         file = os.path.join(self.root, "l1.json")
         with open(file, "w", encoding="utf-8") as earlier:

@@ -12,6 +12,12 @@ using EngineOr = absl::StatusOr<std::unique_ptr<Engine>>;
 // An engine that stores nothing. It shows how much time the benchmark itself takes.
 EngineOr OpenNull(const EngineOptions& options);
 
+// Where the values of neighbouring keys are: anywhere, as in a log, or next to each other.
+enum class ArrayOrder { kScattered, kSorted };
+
+// An engine without an index and without writes. It shows how fast the machine can copy values.
+EngineOr OpenArray(const EngineOptions& options, ArrayOrder order);
+
 #ifdef NOKV_BENCH_ENGINE
 EngineOr OpenNokv(const EngineOptions& options);
 #endif
