@@ -94,7 +94,7 @@ Reaction ReactTo(const RegionError& error, const Target& target, RegionCache& ca
     case RegionError::kClusterVersionTooLow:
       return {.failure = FailedPreconditionError(
                   "store {} supports this request only from cluster version {} on, but the cluster "
-                  "has version {}: upgrade all stores",
+                  "has version {}: start all stores, and upgrade those with an older program",
                   target.peer.store_id(), error.cluster_version_too_low().needed_version(),
                   error.cluster_version_too_low().cluster_version())};
     case RegionError::REASON_NOT_SET:

@@ -219,8 +219,10 @@ void Loop::FindLeftBehind() {
       if (store != self) return text;
       text += ". Keep the other stores running until it is ready";
       if (shared_.cluster_version < kRegionCopiesVersion) {
-        text += fmt::format(". This begins at cluster version {}: upgrade all stores",
-                            kRegionCopiesVersion);
+        text += fmt::format(
+            ". This begins at cluster version {}: start all stores, and upgrade those with an "
+            "older program",
+            kRegionCopiesVersion);
       } else if (!copier_.failure().empty()) {
         text += fmt::format(". The last attempt failed: {}", copier_.failure());
       }
