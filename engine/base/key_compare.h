@@ -13,7 +13,7 @@
 namespace nokv {
 
 // The result has the sign of `a.compare(b)`.
-inline int CompareKeys(std::string_view a, std::string_view b) {
+[[gnu::always_inline]] inline int CompareKeys(std::string_view a, std::string_view b) {
   const size_t size = std::min(a.size(), b.size());
   if (size < 8 || size > 64) return a.compare(b);
   // The last word may overlap the one before it.
@@ -26,7 +26,7 @@ inline int CompareKeys(std::string_view a, std::string_view b) {
   return static_cast<int>(a.size() > b.size()) - static_cast<int>(a.size() < b.size());
 }
 
-inline bool AreEqualKeys(std::string_view a, std::string_view b) {
+[[gnu::always_inline]] inline bool AreEqualKeys(std::string_view a, std::string_view b) {
   return a.size() == b.size() && CompareKeys(a, b) == 0;
 }
 

@@ -1,7 +1,5 @@
 #include "engine/lsm/internal_iterator.h"
 
-#include "engine/base/key_compare.h"
-
 #include <string>
 #include <utility>
 
@@ -11,7 +9,7 @@ namespace {
 class MemtableSource final : public InternalIterator {
  public:
   MemtableSource(const MemTable& memtable, Sequence bound)
-      : cursor_(memtable.NewCursor()), bound_(bound) {}
+      : InternalIterator(bound), cursor_(memtable.NewCursor()) {}
 
   void SeekToFirst() override {
     cursor_.SeekToFirst();
@@ -34,11 +32,6 @@ class MemtableSource final : public InternalIterator {
     SettleBackward();
   }
 
-  void NextAfter(std::string_view) override {
-    cursor_.Next();
-    SettleForward();
-  }
-
   void Prev() override {
     cursor_.Prev();
     SettleBackward();
@@ -47,11 +40,16 @@ class MemtableSource final : public InternalIterator {
   absl::Status status() const override { return absl::OkStatus(); }
 
  private:
+  void MovePast(std::string_view) override {
+    cursor_.Next();
+    SettleForward();
+  }
+
   // If the cursor's key has a visible version, makes that the iterator's position.
   bool Settle() {
     const MemNode& node = cursor_.node();
     const MemVersion* const version =
-        MemVersion::AtOrBelow(node.newest.load(std::memory_order_acquire), bound_);
+        MemVersion::AtOrBelow(node.newest.load(std::memory_order_acquire), bound());
     if (version == nullptr) return false;
     StandAt(node.key(), *version);
     return true;
@@ -72,13 +70,12 @@ class MemtableSource final : public InternalIterator {
   }
 
   KeyTree::Cursor cursor_;
-  const Sequence bound_;
 };
 
 class TableSource final : public InternalIterator {
  public:
   TableSource(std::unique_ptr<table::TableIterator> iterator, Sequence bound)
-      : iterator_(std::move(iterator)), bound_(bound) {}
+      : InternalIterator(bound), iterator_(std::move(iterator)) {}
 
   void SeekToFirst() override {
     iterator_->SeekToFirst();
@@ -91,7 +88,7 @@ class TableSource final : public InternalIterator {
   }
 
   void Seek(std::string_view target) override {
-    iterator_->Seek(target, bound_);
+    iterator_->Seek(target, bound());
     SettleForward();
   }
 
@@ -105,13 +102,6 @@ class TableSource final : public InternalIterator {
     SettleBackward();
   }
 
-  void NextAfter(std::string_view key) override {
-    do {
-      iterator_->Next();
-    } while (iterator_->Valid() && AreEqualKeys(iterator_->entry().key, key));
-    SettleForward();
-  }
-
   void Prev() override {
     seen_.assign(iterator_->entry().key);
     do {
@@ -123,9 +113,16 @@ class TableSource final : public InternalIterator {
   absl::Status status() const override { return iterator_->status(); }
 
  private:
+  void MovePast(std::string_view key) override {
+    do {
+      iterator_->Next();
+    } while (iterator_->Valid() && AreEqualKeys(iterator_->entry().key, key));
+    SettleForward();
+  }
+
   // Moves forward to the first visible version, which may be the current one.
   void SettleForward() {
-    while (iterator_->Valid() && iterator_->entry().sequence > bound_) iterator_->Next();
+    while (iterator_->Valid() && iterator_->entry().sequence > bound()) iterator_->Next();
     Note();
   }
 
@@ -133,9 +130,9 @@ class TableSource final : public InternalIterator {
   // key has no visible version, moves to the nearest smaller key with a visible version.
   void SettleBackward() {
     while (iterator_->Valid()) {
-      if (iterator_->entry().sequence <= bound_) {
+      if (iterator_->entry().sequence <= bound()) {
         seen_.assign(iterator_->entry().key);
-        iterator_->Seek(seen_, bound_);
+        iterator_->Seek(seen_, bound());
         break;
       }
       seen_.assign(iterator_->entry().key);
@@ -148,14 +145,13 @@ class TableSource final : public InternalIterator {
 
   void Note() {
     if (iterator_->Valid()) {
-      StandAt(iterator_->entry());
+      StandAt(iterator_->entry(), iterator_->cursor());
     } else {
       StandNowhere();
     }
   }
 
   const std::unique_ptr<table::TableIterator> iterator_;
-  const Sequence bound_;
   std::string seen_;
 };
 

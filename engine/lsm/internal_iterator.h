@@ -5,7 +5,9 @@
 // Thread-safety: none.
 #pragma once
 
+#include "engine/base/key_compare.h"
 #include "engine/lsm/memtable.h"
+#include "engine/table/block_cursor.h"
 #include "engine/table/table.h"
 
 #include <memory>
@@ -23,9 +25,20 @@ class InternalIterator {
   virtual void SeekToLast() = 0;
   virtual void Seek(std::string_view target) = 0;        // First key >= target.
   virtual void SeekBefore(std::string_view target) = 0;  // Last key < target.
-  // Moves to the next key. `key` must equal key() and be in memory that this call doesn't change.
-  virtual void NextAfter(std::string_view key) = 0;
   virtual void Prev() = 0;
+
+  // Moves to the next key. `key` must equal key() and be in memory that this call doesn't change.
+  // Mostly that is the next entry of the same table block, which needs no call.
+  [[gnu::always_inline]] void NextAfter(std::string_view key) {
+    if (cursor_ != nullptr) {
+      const bool may_repeat = cursor_->MayRepeatKey();
+      const table::Entry& next = cursor_->entry();
+      const bool has_arrived = cursor_->TryNext() && next.sequence <= bound_ &&
+                               !(may_repeat && AreEqualKeys(next.key, key));
+      if (has_arrived) return StandAt(next, cursor_);
+    }
+    MovePast(key);
+  }
 
   std::string_view key() const { return key_; }
 
@@ -39,14 +52,25 @@ class InternalIterator {
   virtual absl::Status status() const = 0;
 
  protected:
+  explicit InternalIterator(Sequence bound) : bound_(bound) {}
+
+  Sequence bound() const { return bound_; }
+
+  // Moves to the first visible version of a key after `key`. The source is at a version of `key`,
+  // or at one that is not visible.
+  virtual void MovePast(std::string_view key) = 0;
+
   // Each move stores the new position here, so that reading it needs no virtual call. That pays
   // because a merge mostly compares positions.
   void StandNowhere() {
     entry_ = nullptr;
     version_ = nullptr;
+    cursor_ = nullptr;
   }
 
-  void StandAt(const table::Entry& entry) {
+  // `cursor` is that of table::TableIterator.
+  void StandAt(const table::Entry& entry, table::BlockCursor* cursor) {
+    cursor_ = cursor;
     entry_ = &entry;
     key_ = entry.key;
     sequence_ = entry.sequence;
@@ -59,6 +83,8 @@ class InternalIterator {
   }
 
  private:
+  const Sequence bound_;
+  table::BlockCursor* cursor_ = nullptr;
   const table::Entry* entry_ = nullptr;
   const MemVersion* version_ = nullptr;
   std::string_view key_;

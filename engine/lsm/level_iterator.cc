@@ -1,5 +1,8 @@
 #include "engine/lsm/level_iterator.h"
 
+#include "engine/base/key_compare.h"
+#include "engine/table/block_cursor.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -80,7 +83,10 @@ class LevelIterator final : public table::TableIterator {
   }
 
   // StandAt() keeps a pointer: a table iterator's entry stays at one address while it is valid.
-  void Note() { StandAt(current_ != nullptr && current_->Valid() ? &current_->entry() : nullptr); }
+  void Note() {
+    if (current_ == nullptr || !current_->Valid()) return StandAt(nullptr);
+    StandAt(&current_->entry(), current_->cursor());
+  }
 
   const TableList owned_;  // Empty if the caller keeps the tables open.
   const TableList& tables_;
@@ -92,7 +98,8 @@ class LevelIterator final : public table::TableIterator {
 bool IsAfter(const table::TableIterator* a, const table::TableIterator* b) {
   const table::Entry& x = a->entry();
   const table::Entry& y = b->entry();
-  return table::CompareVersions(x.key, x.sequence, y.key, y.sequence) > 0;
+  const int order = CompareKeys(x.key, y.key);
+  return order != 0 ? order > 0 : x.sequence < y.sequence;
 }
 
 }  // namespace
@@ -122,7 +129,8 @@ void MergingIterator::Rebuild() {
 }
 
 void MergingIterator::Next() {
-  heap_.front()->Next();
+  table::BlockCursor* const cursor = heap_.front()->cursor();
+  if (cursor == nullptr || !cursor->TryNext()) heap_.front()->Next();
   if (!heap_.front()->Valid()) {
     heap_.front() = heap_.back();
     heap_.pop_back();

@@ -1,6 +1,7 @@
 #include "engine/lsm/version_filter.h"
 
 #include "engine/base/injected_fault.h"
+#include "engine/base/key_compare.h"
 
 #include <algorithm>
 
@@ -15,7 +16,7 @@ size_t VersionFilter::StripeOf(Sequence sequence) const {
 
 bool VersionFilter::Keep(table::Entry& entry) {
   const size_t stripe = StripeOf(entry.sequence);
-  const bool is_same_key = has_key_ && entry.key == key_.view();
+  const bool is_same_key = has_key_ && AreEqualKeys(entry.key, key_.view());
   const bool is_shadowed = is_same_key && newer_stripe_ == stripe;
   if (!is_same_key) {
     key_.Assign(entry.key);

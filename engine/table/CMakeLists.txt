@@ -8,6 +8,6 @@ nokv_library(table
   PRIVATE_DEPS PkgConfig::LZ4 PkgConfig::XXHASH)
 
 nokv_test(table_test
-  SOURCES block_cache_test.cc corruption_test.cc filter_test.cc golden_test.cc liveness_test.cc
-    table_test.cc
+  SOURCES block_cache_test.cc block_cursor_test.cc corruption_test.cc filter_test.cc golden_test.cc
+    liveness_test.cc table_test.cc
   DEPS nokv::table)

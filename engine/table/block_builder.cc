@@ -12,21 +12,24 @@ namespace nokv::table {
 namespace {
 
 constexpr size_t kReservedBytesMax = 64 << 10;
+// A resize for each entry would take longer than its encoding.
+constexpr size_t kGrowthBytes = 1 << 10;
 
 }  // namespace
 
-bool BlockBuilder::AtRestart() const {
-  return content_.empty() || since_restart_ == kRestartInterval;
-}
+bool BlockBuilder::AtRestart() const { return empty() || since_restart_ == kRestartInterval; }
 
 void BlockBuilder::Add(const Entry& entry, size_t shared) {
   if (AtRestart()) {
-    NOKV_CHECK(content_.size() <= UINT32_MAX);
-    restarts_.push_back(static_cast<uint32_t>(content_.size()));
+    NOKV_CHECK(entries_bytes_ <= UINT32_MAX);
+    restarts_.push_back(static_cast<uint32_t>(entries_bytes_));
     since_restart_ = 0;
     shared = 0;
   }
-  EncodeEntry(entry, shared, content_);
+  const size_t needed = entries_bytes_ + EntryBytesMax(entry);
+  if (needed > content_.size()) content_.resize(needed + kGrowthBytes);
+  const char* const end = EncodeEntry(entry, shared, content_.data() + entries_bytes_);
+  entries_bytes_ = static_cast<size_t>(end - content_.data());
   ++since_restart_;
 }
 
@@ -38,6 +41,7 @@ size_t BlockBuilder::SizeWith(const Entry& entry, size_t shared) const {
 }
 
 std::string BlockBuilder::Finish() {
+  content_.resize(std::exchange(entries_bytes_, 0));
   for (const uint32_t restart : restarts_) PutFixed<uint32_t>(content_, restart);
   PutFixed<uint32_t>(content_, static_cast<uint32_t>(restarts_.size()));
   restarts_.clear();

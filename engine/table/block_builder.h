@@ -20,9 +20,9 @@ class BlockBuilder {
   // The content's size after adding `entry`, or a little more.
   size_t SizeWith(const Entry& entry, size_t shared) const;
 
-  size_t size_bytes() const { return content_.size() + (restarts_.size() + 1) * sizeof(uint32_t); }
+  size_t size_bytes() const { return entries_bytes_ + (restarts_.size() + 1) * sizeof(uint32_t); }
 
-  bool empty() const { return content_.empty(); }
+  bool empty() const { return entries_bytes_ == 0; }
 
   // Returns the content and leaves an empty builder.
   std::string Finish();
@@ -30,7 +30,8 @@ class BlockBuilder {
  private:
   bool AtRestart() const;
 
-  std::string content_;
+  std::string content_;  // The entries, then room for more.
+  size_t entries_bytes_ = 0;
   std::vector<uint32_t> restarts_;
   int since_restart_ = 0;
 };

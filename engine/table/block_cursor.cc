@@ -1,7 +1,6 @@
 #include "engine/table/block_cursor.h"
 
 #include "engine/base/check.h"
-#include "engine/table/entry_codec.h"
 
 #include <utility>
 
@@ -10,33 +9,22 @@ namespace nokv::table {
 void BlockCursor::Reset(BlockRef block) {
   valid_ = false;
   block_ = std::move(block);
+  entries_ = block_ ? block_->entries() : std::string_view();
 }
 
-// Reads the entry at `offset`, which must be a restart or follow the entry whose key is in key_.
 void BlockCursor::ReadFrom(uint32_t offset) {
-  const std::string_view entries = block_->entries();
-  valid_ = offset < entries.size();
-  if (!valid_) return;
-  const char* const end = entries.data() + entries.size();
-  EntryHead head;
-  const char* const suffix = DecodeEntryHead(entries.data() + offset, end, &head);
-  key_.ReplaceAfter(head.shared, {suffix, head.unshared});
-  const char* const body = suffix + head.unshared;
-  DecodeEntryBody({body, head.body_bytes}, &entry_);
-  entry_.sequence |= sequence_;  // One of them is 0.
-  entry_.key = key_.view();
-  offset_ = offset;
-  next_offset_ = static_cast<uint32_t>(body + head.body_bytes - entries.data());
+  valid_ = offset < entries_.size();
+  if (valid_) Decode(offset);
 }
 
 void BlockCursor::SeekToFirst() {
-  PrefetchBytesForLater(block_->entries().data(), block_->entries().size() / 4);
+  PrefetchBytesForLater(entries_.data(), entries_.size() / 4);
   ReadFrom(0);
 }
 
 void BlockCursor::SeekToLast() {
   ReadFrom(block_->restart_offset(block_->restarts() - 1));
-  while (next_offset_ < block_->entries().size()) ReadFrom(next_offset_);
+  while (next_offset_ < entries_.size()) ReadFrom(next_offset_);
 }
 
 void BlockCursor::Seek(std::string_view key, Sequence sequence) {

@@ -246,8 +246,8 @@ TEST_CASE("a head is not longer than its part, and not than 64 bytes", "[table][
     Version version = Part("k", At(2, 64), {.segment = 2, .ordinal = 1, .record_bytes = 900},
                            {.offset = 0, .size = part_bytes, .check = 7});
     version.value = std::string(head_bytes, 'h');
-    std::string bytes;
-    EncodeEntry(version.entry(), 0, bytes);
+    std::string bytes(EntryBytesMax(version.entry()), '\0');
+    bytes.resize(static_cast<size_t>(EncodeEntry(version.entry(), 0, bytes.data()) - bytes.data()));
     const std::string body = bytes.substr(3 + 1);
     Entry entry;
     return DecodeEntryBody(std::string_view(body + std::string(8, '\0')).substr(0, body.size()),

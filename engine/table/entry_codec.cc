@@ -7,18 +7,10 @@
 namespace nokv::table {
 namespace {
 
-constexpr uint8_t kKindMask = 0x03;
-constexpr uint8_t kExpiryBit = 0x04;
-constexpr int kSequenceShift = 3;
-constexpr uint8_t kSequenceMask = 0x07;
 constexpr uint8_t kUnusedBits = 0xc0;
 
 uint64_t ZigZag(int64_t value) {
   return (static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63);
-}
-
-int64_t UnZigZag(uint64_t value) {
-  return static_cast<int64_t>(value >> 1) ^ -static_cast<int64_t>(value & 1);
 }
 
 int64_t SegmentOf(Sequence sequence) { return static_cast<int64_t>(sequence >> 32); }
@@ -30,8 +22,9 @@ int SequenceBytes(Sequence sequence) {
 // Writes the body without the value or its head, and returns the end.
 char* EncodeBodyFront(const Entry& entry, char* to) {
   const int sequence_bytes = SequenceBytes(entry.sequence);
-  *to++ = static_cast<char>(static_cast<int>(entry.kind) | (entry.expiry_ms != 0 ? kExpiryBit : 0) |
-                            ((sequence_bytes - 1) << kSequenceShift));
+  *to++ = static_cast<char>(static_cast<int>(entry.kind) |
+                            (entry.expiry_ms != 0 ? kEntryExpiryBit : 0) |
+                            ((sequence_bytes - 1) << kEntrySequenceShift));
   StoreFixed(to, entry.sequence);
   to += sequence_bytes;
   if (entry.expiry_ms != 0) to = EncodeVarint(to, entry.expiry_ms);
@@ -50,8 +43,7 @@ char* EncodeBodyFront(const Entry& entry, char* to) {
 }
 
 bool SetSegment(uint64_t delta, Sequence sequence, ValueHandle* handle) {
-  // Unsigned arithmetic: a forged delta wraps instead of overflowing.
-  const uint64_t segment = (sequence >> 32) - static_cast<uint64_t>(UnZigZag(delta));
+  const uint64_t segment = HandleSegment(sequence, delta);
   if (segment > UINT32_MAX) return false;
   handle->segment = static_cast<uint32_t>(segment);
   return true;
@@ -63,19 +55,8 @@ bool DecodeHandle(Decoder& decoder, Sequence sequence, ValueHandle* handle) {
          decoder.Varint32(&handle->record_bytes) && SetSegment(delta, sequence, handle);
 }
 
-// Like DecodeShortVarint(), and faster for one or two bytes. The same field mostly has the same
-// length in all entries, so the processor predicts where the next field begins.
-inline const char* DecodeSmallVarint(const char* from, uint64_t* value) {
-  const uint64_t first = static_cast<uint8_t>(from[0]);
-  *value = first;
-  if (first < 0x80) return from + 1;
-  const uint64_t second = static_cast<uint8_t>(from[1]);
-  *value = (first & 0x7f) | second << 7;
-  return second < 0x80 ? from + 2 : DecodeShortVarint(from, value);
-}
-
-// DecodeHandle() for a handle in [from, end) with nothing after it, which is what scans mostly
-// meet. False if that isn't certain. Eight bytes after the end must be readable.
+// DecodeHandle() for a handle in [from, end) with nothing after it, which is the usual
+// case. False if that isn't certain. Eight bytes after the end must be readable.
 bool DecodeOnlyHandle(const char* from, const char* end, Sequence sequence, ValueHandle* handle) {
   uint64_t delta = 0;
   uint64_t ordinal = 0;
@@ -93,24 +74,26 @@ bool DecodeOnlyHandle(const char* from, const char* end, Sequence sequence, Valu
 
 }  // namespace
 
-void EncodeEntry(const Entry& entry, size_t shared, std::string& out) {
+char* EncodeEntry(const Entry& entry, size_t shared, char* to) {
   NOKV_CHECK(entry.kind <= EntryKind::kPart);
-  char front[1 + 8 + 6 * kVarintMaxBytes + 4];
-  const auto front_bytes = static_cast<size_t>(EncodeBodyFront(entry, front) - front);
   const bool has_bytes = entry.kind == EntryKind::kInline || entry.kind == EntryKind::kPart;
   const std::string_view value = has_bytes ? entry.value : "";
   const std::string_view suffix = entry.key.substr(shared);
-  NOKV_CHECK(entry.key.size() <= UINT32_MAX && front_bytes + value.size() <= UINT32_MAX);
+  to = EncodeVarint(EncodeVarint(to, shared), suffix.size());
 
-  const size_t old_size = out.size();
-  out.resize(old_size + 3 * kVarintMaxBytes + suffix.size() + sizeof(front) + value.size());
-  char* to = EncodeVarint(out.data() + old_size, shared);
-  to = EncodeVarint(to, suffix.size());
-  to = EncodeVarint(to, front_bytes + value.size());
-  to = std::copy(suffix.begin(), suffix.end(), to);
-  to = EncodeBodyFront(entry, to);  // Faster than a copy, which would wait for the stores.
-  to = std::copy(value.begin(), value.end(), to);
-  out.resize(static_cast<size_t>(to - out.data()));
+  // The size of the body comes before it, and mostly takes one byte. If not, the rest is moved.
+  char* const size_at = to;
+  char* const body = std::copy(suffix.begin(), suffix.end(), size_at + 1);
+  to = EncodeBodyFront(entry, body);
+  const size_t body_bytes = static_cast<size_t>(to - body) + value.size();
+  NOKV_CHECK(entry.key.size() <= UINT32_MAX && body_bytes <= UINT32_MAX);
+  if (body_bytes >= 0x80) {
+    const size_t more = (std::bit_width(body_bytes) - 1) / 7;
+    std::copy_backward(size_at + 1, to, to + more);
+    to += more;
+  }
+  EncodeVarint(size_at, body_bytes);
+  return std::copy(value.begin(), value.end(), to);
 }
 
 const char* DecodeLongEntryHead(const char* from, const char* end, EntryHead* head) {
@@ -126,8 +109,8 @@ const char* DecodeLongEntryHead(const char* from, const char* end, EntryHead* he
 bool DecodeEntryBody(std::string_view body, Entry* entry) {
   if (body.size() < 2) return false;
   const auto tag = static_cast<uint8_t>(body[0]);
-  const auto kind = static_cast<EntryKind>(tag & kKindMask);
-  const size_t sequence_bytes = ((tag >> kSequenceShift) & kSequenceMask) + 1u;
+  const auto kind = static_cast<EntryKind>(tag & kEntryKindMask);
+  const size_t sequence_bytes = ((tag >> kEntrySequenceShift) & kEntrySequenceMask) + 1u;
   if ((tag & kUnusedBits) != 0 || 1 + sequence_bytes > body.size()) return false;
   entry->kind = kind;
   entry->sequence =
@@ -138,13 +121,14 @@ bool DecodeEntryBody(std::string_view body, Entry* entry) {
   entry->handle = {};
   entry->part = {};
   const char* const rest = body.data() + 1 + sequence_bytes;
-  if (kind == EntryKind::kHandle && (tag & kExpiryBit) == 0 &&
+  if (kind == EntryKind::kHandle && (tag & kEntryExpiryBit) == 0 &&
       DecodeOnlyHandle(rest, body.data() + body.size(), entry->sequence, &entry->handle)) {
     return true;
   }
   entry->handle = {};
   Decoder decoder(body.substr(1 + sequence_bytes));
-  if ((tag & kExpiryBit) != 0 && (!decoder.Varint(&entry->expiry_ms) || entry->expiry_ms == 0)) {
+  if ((tag & kEntryExpiryBit) != 0 &&
+      (!decoder.Varint(&entry->expiry_ms) || entry->expiry_ms == 0)) {
     return false;
   }
   if (kind == EntryKind::kInline) return decoder.Bytes(decoder.remaining(), &entry->value);

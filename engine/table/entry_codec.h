@@ -10,7 +10,6 @@
 
 #include <bit>
 #include <cstdint>
-#include <string>
 #include <string_view>
 
 namespace nokv::table {
@@ -21,14 +20,19 @@ struct EntryHead {
   uint32_t body_bytes = 0;  // Length of the body, which follows the key.
 };
 
-// Appends `entry`, whose key shares its first `shared` bytes with the previous key.
-void EncodeEntry(const Entry& entry, size_t shared, std::string& out);
-
 // Maximum size of an entry without its unshared key bytes and its value or head. An entry of kind
 // kPart may take kPartOverheadMax more. These sizes decide where blocks end, so changing them
 // changes the files written.
 inline constexpr size_t kEntryOverheadMax = 3 * 5 + 1 + 8 + 10 + 3 * 5;
 inline constexpr size_t kPartOverheadMax = 2 * 5 + 4;
+
+// The room that EncodeEntry() needs.
+inline size_t EntryBytesMax(const Entry& entry) {
+  return kEntryOverheadMax + kPartOverheadMax + entry.key.size() + entry.value.size();
+}
+
+// Writes `entry`, whose key shares its first `shared` bytes with the previous key. Returns its end.
+char* EncodeEntry(const Entry& entry, size_t shared, char* to);
 
 // DecodeEntryHead() for heads that take more than three bytes.
 const char* DecodeLongEntryHead(const char* from, const char* end, EntryHead* head);
@@ -47,6 +51,62 @@ inline const char* DecodeEntryHead(const char* from, const char* end, EntryHead*
 // Sets all fields of `entry` except the key. False if the body breaks the grammar. Eight bytes
 // after the end of the body must be readable; their values don't matter.
 bool DecodeEntryBody(std::string_view body, Entry* entry);
+
+// The bits of the first byte of a body.
+inline constexpr uint8_t kEntryKindMask = 0x03;
+inline constexpr uint8_t kEntryExpiryBit = 0x04;
+inline constexpr int kEntrySequenceShift = 3;  // Of the size of the sequence, less one.
+inline constexpr uint8_t kEntrySequenceMask = 0x07;
+
+// The segment of a handle. An entry stores it relative to the segment of its sequence, as a zigzag
+// number. The arithmetic is unsigned, so that a forged `delta` wraps instead of overflowing.
+inline uint64_t HandleSegment(Sequence sequence, uint64_t delta) {
+  return (sequence >> 32) - ((delta >> 1) ^ (0 - (delta & 1)));
+}
+
+// Like DecodeShortVarint(), and faster for one or two bytes. The same field mostly has the same
+// length in all entries, so the processor predicts where the next field begins.
+inline const char* DecodeSmallVarint(const char* from, uint64_t* value) {
+  const uint64_t first = static_cast<uint8_t>(from[0]);
+  *value = first;
+  if (first < 0x80) return from + 1;
+  const uint64_t second = static_cast<uint8_t>(from[1]);
+  *value = (first & 0x7f) | second << 7;
+  return second < 0x80 ? from + 2 : DecodeShortVarint(from, value);
+}
+
+// Like DecodeEntryBody(), for a body that it has accepted before. Values and handles without an
+// expiry, which scans and merges mostly meet, need no checks and no call.
+[[gnu::always_inline]] inline void DecodeCheckedEntryBody(std::string_view body, Entry* entry) {
+  const auto tag = static_cast<uint8_t>(body[0]);
+  const auto kind = static_cast<EntryKind>(tag & (kEntryKindMask | kEntryExpiryBit));
+  const size_t sequence_bytes = ((tag >> kEntrySequenceShift) & kEntrySequenceMask) + 1u;
+  const Sequence sequence =
+      LoadFixed<uint64_t>(body.data() + 1) & (UINT64_MAX >> (64 - 8 * sequence_bytes));
+  const char* rest = body.data() + 1 + sequence_bytes;
+  entry->kind = kind;
+  entry->sequence = sequence;
+  entry->expiry_ms = 0;
+  entry->part = {};
+  if (kind == EntryKind::kInline) {
+    entry->value = {rest, body.size() - 1 - sequence_bytes};
+    entry->handle = {};
+    return;
+  }
+  uint64_t delta = 0;
+  uint64_t ordinal = 0;
+  uint64_t record_bytes = 0;
+  if (kind != EntryKind::kHandle || (rest = DecodeSmallVarint(rest, &delta)) == nullptr ||
+      (rest = DecodeSmallVarint(rest, &ordinal)) == nullptr ||
+      DecodeSmallVarint(rest, &record_bytes) == nullptr) {
+    DecodeEntryBody(body, entry);
+    return;
+  }
+  entry->value = {};
+  entry->handle = {.segment = static_cast<uint32_t>(HandleSegment(sequence, delta)),
+                   .ordinal = static_cast<uint32_t>(ordinal),
+                   .record_bytes = static_cast<uint32_t>(record_bytes)};
+}
 
 // The length of the prefix that `a` and `b` share.
 inline size_t CommonPrefix(std::string_view a, std::string_view b) {

@@ -85,11 +85,13 @@ bool Filter::MayContain(uint64_t hash) const {
   if (probes_ == 0) return true;
   const Line& line = lines_[LineOf(hash, lines_.size())];
   uint64_t bits_left = ProbesOf(hash);
+  // Each bit is set with a probability of one half, so an early return would be mispredicted.
+  uint64_t are_set = 1;
   for (uint32_t i = 0; i < probes_; ++i, bits_left <<= kProbeBits) {
     const uint32_t bit = TopBits(bits_left);
-    if ((line.words[bit / 64] >> (bit % 64) & 1) == 0) return false;
+    are_set &= line.words[bit / 64] >> (bit % 64);
   }
-  return true;
+  return are_set != 0;
 }
 
 }  // namespace nokv::table

@@ -21,6 +21,7 @@
 
 namespace nokv::table {
 
+class BlockCursor;
 class TableFile;
 
 // Iterates over the versions of a table in the order of CompareVersions. The iterator keeps its
@@ -47,13 +48,21 @@ class TableIterator {
 
   virtual absl::Status status() const = 0;
 
+  // The cursor that has entry(), or null. If its TryNext() succeeds, this iterator has moved as by
+  // Next(). This lets loops avoid the virtual call. Ask again after any other move.
+  BlockCursor* cursor() const { return cursor_; }
+
  protected:
   // Sets what Valid() and entry() use: null, or the iterator's only Entry object, whose address
   // never changes.
-  void StandAt(const Entry* entry) { here_ = entry; }
+  void StandAt(const Entry* entry, BlockCursor* cursor = nullptr) {
+    here_ = entry;
+    cursor_ = cursor;
+  }
 
  private:
   const Entry* here_ = nullptr;
+  BlockCursor* cursor_ = nullptr;
 };
 
 class Table {

@@ -108,8 +108,11 @@ void TableBuilder::State::Add(const Entry& entry) {
   const size_t shared = CommonPrefix(last, entry.key);
   const bool same_key = !first && shared == entry.key.size() && shared == last.size();
   // The first byte after the shared ones decides the order.
-  NOKV_CHECK(first || CompareVersions(last.substr(shared, 1), last_sequence,
-                                      entry.key.substr(shared, 1), entry.sequence) < 0);
+  const auto deciding = [shared](std::string_view key) {
+    return shared < key.size() ? int{static_cast<uint8_t>(key[shared])} : -1;
+  };
+  NOKV_CHECK(first ||
+             (same_key ? last_sequence > entry.sequence : deciding(last) < deciding(entry.key)));
   NOKV_CHECK(options.has_sequences || entry.sequence == 0);
 
   if (!block.empty() && block.SizeWith(entry, shared) > options.block_bytes_target) {

@@ -81,8 +81,7 @@ class Iterator final : public TableIterator {
 
   void Next() override {
     NOKV_DCHECK(Valid());
-    cursor_.Next();
-    if (cursor_.valid()) return;
+    if (cursor_.TryNext()) return;
     EnterFirst(number_ + 1);
     Note();
   }
@@ -104,7 +103,7 @@ class Iterator final : public TableIterator {
 
   // Call this when the cursor becomes valid or invalid. Other moves need no call, because the
   // cursor's entry is always the same object.
-  void Note() { StandAt(cursor_.valid() ? &cursor_.entry() : nullptr); }
+  void Note() { cursor_.valid() ? StandAt(&cursor_.entry(), &cursor_) : StandAt(nullptr); }
 
   absl::StatusOr<BlockRef> Fetch(size_t number);
 
