@@ -1,5 +1,8 @@
 // Counters for many threads, which add to separate shards, each on its own cache line.
 //
+// The first threads of the process each own a shard, so they need no locked instruction. Such an
+// instruction would wait until the thread has copied the value that it has just read or written.
+//
 // Thread-safety: safe; a sum may miss additions that run at the same time.
 #pragma once
 
@@ -35,14 +38,13 @@ enum class Counter : size_t {
 class Counters {
  public:
   void Add(Counter counter, uint64_t amount = 1) {
-    Shard& shard = shards_[ThreadShard()];
-    shard.values[static_cast<size_t>(counter)].fetch_add(amount, std::memory_order_relaxed);
-  }
-
-  // Faster, for a counter that only one thread at a time changes, and only with this function.
-  void AddAlone(Counter counter, uint64_t amount) {
-    std::atomic<uint64_t>& value = shards_[ThreadShard()].values[static_cast<size_t>(counter)];
-    value.store(value.load(std::memory_order_relaxed) + amount, std::memory_order_relaxed);
+    if (shard_ == kNoShard) ChooseShard();
+    std::atomic<uint64_t>& value = shards_[shard_].values[static_cast<size_t>(counter)];
+    if (shard_ < kOwnedShards) {
+      value.store(value.load(std::memory_order_relaxed) + amount, std::memory_order_relaxed);
+    } else {
+      value.fetch_add(amount, std::memory_order_relaxed);
+    }
   }
 
   uint64_t Sum(Counter counter) const {
@@ -54,17 +56,19 @@ class Counters {
   }
 
  private:
-  static constexpr size_t kShards = 32;
+  static constexpr uint32_t kOwnedShards = 32;  // Further threads share the other shards.
+  static constexpr uint32_t kShards = 64;
+  static constexpr uint32_t kNoShard = kShards;
 
   struct alignas(64) Shard {
     std::array<std::atomic<uint64_t>, static_cast<size_t>(Counter::kCount)> values{};
   };
 
-  static size_t ThreadShard() {
-    static std::atomic<size_t> next{0};
-    thread_local const size_t shard = next.fetch_add(1, std::memory_order_relaxed) % kShards;
-    return shard;
-  }
+  // Sets `shard_`. An owned shard becomes free when its thread ends.
+  static void ChooseShard();
+
+  // The thread uses this shard in every `Counters` object.
+  inline static constinit thread_local uint32_t shard_ = kNoShard;
 
   std::array<Shard, kShards> shards_;
 };

@@ -233,11 +233,22 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
             .copy = read_ahead_.is_active()};
   }
 
+  // Returns the hash of a key, and starts to load its bucket of the point table. Call it as early
+  // as possible: the rest of a read takes less time than this cache miss.
+  uint64_t HashAndPrefetch(uint16_t family, std::string_view key) const {
+    const uint64_t key_hash = table::Table::HashKey(key);
+    points_->Prefetch(PointTable::HashOf(key_hash, family));
+    return key_hash;
+  }
+
   // Looks in the point table first. If the key isn't there, calls FindVersion() and ReadVersion().
   // All three must be called inside an EpochGuard. Views in `found` are valid inside that guard, as
   // long as `scratch` doesn't change.
-  absl::Status Find(const ReadState& state, uint16_t family, std::string_view key, Sequence bound,
-                    std::string* scratch, FoundValue* found);
+  absl::Status Find(const ReadState& state, const PointTable::Wanted& point, std::string* scratch,
+                    FoundValue* found);
+  // Find() calls this if the key has no `place`, or if the value is not in memory there.
+  absl::Status FindSlowly(const ReadState& state, const PointTable::Wanted& point,
+                          PointTable::Place* place, std::string* scratch, FoundValue* found);
   // Finds the newest version of a key that is visible at `bound`. `version` must be empty.
   absl::Status FindVersion(const ReadState& state, uint16_t family, std::string_view key,
                            Sequence bound, FoundVersion* version,
@@ -260,15 +271,23 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   struct SlowLookup;
   absl::Status ReadTogether(const CurrentState::Reading& reading, std::span<SlowLookup> others,
                             std::forward_list<std::string>* copies);
-  absl::Status CheckKey(std::string_view key) const;
+
+  absl::Status CheckKey(std::string_view key) const {
+    const size_t bytes_max = has_groups_ ? kEncodedKeyBytesMax : kKeyBytesMax;
+    return !key.empty() && key.size() <= bytes_max ? absl::OkStatus()
+                                                   : KeySizeError(key.size(), bytes_max);
+  }
+
+  static absl::Status KeySizeError(size_t size_bytes, size_t bytes_max);
   void ReleaseSnapshot(Sequence sequence);
   Sequence BoundOf(const Snapshot* snapshot) const;
   // The state and bound for reading several keys. `snapshot` may be null.
   CurrentState::Reading ReadingOf(const Snapshot* snapshot) const;
 
-  // Looks up a key in the point table.
-  bool FindPlace(const ReadState& state, const PointTable::Wanted& wanted,
-                 PointTable::Place* place) const;
+  // --- point_reads.h, point_reads.cc
+
+  // The results of a search in the point table count only if this is true before and after it.
+  bool MayUsePlaces(const ReadState& state) const;
   // Returns true if the record is that of the key, even if it has expired. `found` is as for
   // Find().
   bool ReadPlace(const PointTable::Wanted& wanted, PointTable::Place& place, FoundValue* found);

@@ -68,11 +68,8 @@ void PrefetchLookups(const ReadState& state, uint16_t family, Sequence bound,
   std::array<Wanted, kLookupsTogether> keys;
   size_t count = 0;
   for (size_t i = 0; i < lookups.size(); ++i) {
-    if (const auto& place = hints[i].place) {
-      PrefetchPages(place->bytes().data(), place->bytes().size());
-    } else {
-      keys[count++] = {.number = i, .key = lookups[i].key, .hash = hints[i].key_hash};
-    }
+    if (hints[i].place) continue;
+    keys[count++] = {.number = i, .key = lookups[i].key, .hash = hints[i].key_hash};
   }
   if (count == 0) return;
   std::span<Wanted> wanted(keys.data(), count);

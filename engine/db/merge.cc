@@ -3,6 +3,7 @@
 #include "engine/base/epoch.h"
 #include "engine/db/conflict_check.h"
 #include "engine/db/db_impl.h"
+#include "engine/db/point_reads.h"
 
 #include <optional>
 #include <utility>
@@ -27,6 +28,7 @@ absl::StatusOr<std::string> DBImpl::Merge(std::string_view key, std::string_view
     return FailedPreconditionError("{}: opened without Options::merge", options_.directory);
   }
   RETURN_IF_ERROR(CheckKey(key));
+  const uint64_t hash = HashAndPrefetch(column_family.id, key);
   while (true) {
     std::string present;
     FoundValue found;
@@ -35,7 +37,7 @@ absl::StatusOr<std::string> DBImpl::Merge(std::string_view key, std::string_view
       std::string scratch;
       const EpochGuard guard;
       const auto [state, bound] = WholeReading();
-      RETURN_IF_ERROR(Find(*state, column_family.id, key, bound, &scratch, &found));
+      RETURN_IF_ERROR(Find(*state, PointOf(column_family.id, key, hash, bound), &scratch, &found));
       if (found.exists) present.assign(found.value);
       check.emplace(bound);
       check->SkipTables(*state);

@@ -3,6 +3,7 @@
 #include "engine/base/epoch.h"
 #include "engine/base/prefetch.h"
 #include "engine/db/db_impl.h"
+#include "engine/db/point_reads.h"
 
 #include <algorithm>
 #include <array>
@@ -51,13 +52,22 @@ struct DBImpl::SlowLookup {
 
 void DBImpl::PrepareLookups(const CurrentState::Reading& reading, uint16_t family,
                             std::span<const Lookup> lookups, std::span<LookupHint> hints) const {
-  for (size_t i = 0; i < lookups.size(); ++i)
-    hints[i].key_hash = table::Table::HashKey(lookups[i].key);
-  for (const LookupHint& hint : hints) points_->Prefetch(PointTable::HashOf(hint.key_hash, family));
   for (size_t i = 0; i < lookups.size(); ++i) {
-    const PointTable::Wanted point =
-        PointOf(family, lookups[i].key, hints[i].key_hash, reading.bound);
-    if (!FindPlace(*reading.state, point, &hints[i].place.emplace())) hints[i].place.reset();
+    hints[i].key_hash = HashAndPrefetch(family, lookups[i].key);
+  }
+  if (MayUsePlaces(*reading.state)) {
+    const PointTable::Search search(*points_, *reading.state, family, reading.bound);
+    for (size_t i = 0; i < lookups.size(); ++i) {
+      const uint64_t hash = PointTable::HashOf(hints[i].key_hash, family);
+      if (!search.Find(lookups[i].key, hash, &hints[i].place.emplace())) hints[i].place.reset();
+    }
+  }
+  if (!MayUsePlaces(*reading.state)) {
+    for (LookupHint& hint : hints) hint.place.reset();
+  }
+  // A loop of its own, so that the processor translates many addresses at a time.
+  for (const LookupHint& hint : hints) {
+    if (hint.place) PrefetchPages(hint.place->bytes().data(), hint.place->bytes().size());
   }
   PrefetchLookups(*reading.state, family, reading.bound, lookups, hints);
 }

@@ -7,7 +7,9 @@
 #pragma once
 
 #include "engine/base/mutex.h"
+#include "engine/log/value_file.h"
 #include "engine/log/value_log_reader.h"
+#include "engine/lsm/version.h"
 
 #include <array>
 #include <atomic>
@@ -30,6 +32,13 @@ class PointFiles {
     uint32_t segment = 0;
     std::shared_ptr<const log::ValueLogReader> reader;
     std::string_view mapped = reader->mapped();
+
+    // True if `version`, or one of its memtables, reads the segment's values from this file.
+    bool IsUsedBy(const lsm::Version& version) const {
+      if (version.reader(segment) == reader.get()) return true;
+      // The segments from the log boundary on belong to memtables.
+      return segment >= version.log_boundary() && segment < log::kFirstOwnSegment;
+    }
   };
 
   ~PointFiles() {

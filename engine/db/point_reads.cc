@@ -1,58 +1,13 @@
 // Connects the database with its point table: reads look there first. New versions may empty it,
 // enlarge it, or change its positions.
-#include "engine/base/memory_reads.h"
-#include "engine/db/db_impl.h"
+#include "engine/db/point_reads.h"
+
 #include "engine/db/point_budget.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace nokv {
-
-PointTable::Wanted DBImpl::PointOf(uint16_t family, std::string_view key, uint64_t key_hash,
-                                   Sequence bound) const {
-  return {.key = key,
-          .family = family,
-          .hash = PointTable::HashOf(key_hash, family),
-          .bound = bound,
-          .verify = options_.verify_reads};
-}
-
-// Doesn't use the point table in these cases:
-// - `state` is no longer the current one. It may lack a memtable in which a range with the key is
-//   deleted.
-// - Options::paranoid_reads is set, or the thread's MemoryReads object forbids reads from the log.
-bool DBImpl::FindPlace(const ReadState& state, const PointTable::Wanted& wanted,
-                       PointTable::Place* place) const {
-  if (&state != state_.read_state() || options_.paranoid_reads || !MemoryReads::AllowsLogValue()) {
-    return false;
-  }
-  // If the value has moved meanwhile, `state` doesn't keep the new file open.
-  return points_->Find(state, wanted, place) && &state == state_.read_state();
-}
-
-bool DBImpl::ReadPlace(const PointTable::Wanted& wanted, PointTable::Place& place,
-                       FoundValue* found) {
-  log::Record record;
-  if (!place.Read(wanted, &record)) return false;
-  read_ahead_.Count(record.length);
-  if (record.expiry_ms != 0 && record.expiry_ms <= clock_.WallMillis()) return true;
-  found->exists = true;
-  found->expiry_ms = record.expiry_ms;
-  found->value = record.value;
-  return true;
-}
-
-bool DBImpl::ReadPlaceInMemory(const PointTable::Wanted& wanted, PointTable::Place& place,
-                               FoundValue* found) {
-  if (read_ahead_.is_active()) return false;
-  if (read_ahead_.TakeQuestion()) {
-    const bool was_on_disk = place.StartRead();
-    read_ahead_.Note(was_on_disk);
-    if (was_on_disk) return false;
-  }
-  return ReadPlace(wanted, place, found);
-}
 
 // A record of unknown size would need two reads. Such records are large, so the tables have few
 // entries, which are mostly in memory. A small value is in its table too, and the block may be

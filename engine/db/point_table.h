@@ -2,16 +2,19 @@
 // value files. A read that finds its key here needs no other index. All other keys are searched in
 // memtables and tables.
 //
-// Invariant: Find() only returns the newest version of a key that is visible at the reader's bound.
-// README.md explains why.
+// Invariant: a search only returns the newest version of a key that is visible at the reader's
+// bound. README.md explains why.
 //
 // Thread-safety: changes need the lock of WriteBuffer. Readers take no lock. They load the state
-// first, then the bound, and call Find() and Prefetch() inside the same EpochGuard.
+// first, then the bound, and search inside the same EpochGuard.
 #pragma once
 
+#include "engine/base/key_compare.h"
+#include "engine/base/prefetch.h"
+#include "engine/db/point_buckets.h"
 #include "engine/db/point_files.h"
 #include "engine/db/read_state.h"
-#include "engine/log/record.h"
+#include "engine/log/record_view.h"
 #include "engine/table/entry.h"
 #include "engine/vfs/direct_reads.h"
 
@@ -33,13 +36,8 @@ class PointTable {
   }
 
   // The memory of a table. It is replaced as a whole, to empty the table or to enlarge it.
-  class Buckets;
-
-  struct DeleteBuckets {
-    void operator()(Buckets* buckets) const;
-  };
-
-  using BucketsPtr = std::unique_ptr<Buckets, DeleteBuckets>;
+  using Buckets = points::Buckets;
+  using BucketsPtr = std::unique_ptr<Buckets>;
 
   // Uses at most `bytes_max` of memory, until SetBytesMax().
   explicit PointTable(uint64_t bytes_max);
@@ -161,10 +159,17 @@ class PointTable {
     std::string_view bytes() const { return {bytes_.data(), size_bytes()}; }
 
     // Returns false if the record is damaged or belongs to another key.
-    bool Read(const Wanted& wanted, log::Record* record);
+    [[gnu::always_inline]] bool Read(const Wanted& wanted, log::Record* record) {
+      if (wanted.verify && (content_ & points::kChecked) == 0 && !Check()) return false;
+      return log::PeekRecordIn(bytes_, record) && record->kind == log::RecordKind::kSet &&
+             record->column_family == wanted.family && AreEqualKeys(record->key, wanted.key);
+    }
 
    private:
     friend class PointTable;
+
+    // Verifies the checksum of the record, and notes in its slot that it is right.
+    bool Check();
 
     const PointFiles::File* file_ = nullptr;
     std::string_view bytes_;  // From the record to the end of the mapping, or of the copy.
@@ -173,13 +178,36 @@ class PointTable {
     uint32_t size_bytes_ = 0;
   };
 
-  // Returns false if the table doesn't have the key, or must not be used with this state and bound.
-  // After true, check that `state` is still the current one: otherwise the record may be in a file
-  // that `state` doesn't keep open.
-  bool Find(const ReadState& state, const Wanted& wanted, Place* place) const;
+  // Searches for keys of one column family, with one state and bound. Create it after the bound was
+  // loaded.
+  class Search {
+   public:
+    Search(const PointTable& table, const ReadState& state, uint16_t family, Sequence bound);
 
-  // Loads the bucket that Find() will need into the CPU cache.
-  void Prefetch(uint64_t hash) const;
+    // `hash` is HashOf() the key. Returns false if the table doesn't have the key, or must not be
+    // used with this state and bound. After true, check that the state is still the current one:
+    // otherwise the record may be in a file that the state doesn't keep open.
+    bool Find(std::string_view key, uint64_t hash, Place* place) const;
+
+   private:
+    bool IsInDeletedRange(std::string_view key) const;
+
+    const PointFiles& files_;
+    const ReadState& state_;
+    const Buckets* buckets_;  // Null if they must not be used.
+    const uint16_t family_;
+    const Sequence bound_;
+    bool has_deleted_ranges_ = false;  // In the memtables of the family.
+  };
+
+  // Loads the bucket of a key into the CPU cache. Needs no EpochGuard, because it only computes an
+  // address. So a reader can call it before everything else.
+  void Prefetch(uint64_t hash) const {
+    const size_t number =
+        points::BucketNumber(hash, low_bits_, bucket_mask_.load(std::memory_order_relaxed));
+    const uintptr_t first = first_address_.load(std::memory_order_relaxed);
+    PrefetchLine(reinterpret_cast<const void*>(first + number * sizeof(points::Bucket)));
+  }
 
   // --- Files.
 
@@ -194,7 +222,11 @@ class PointTable {
 
   std::atomic<size_t> buckets_max_;  // A power of two, or 0.
   const size_t first_buckets_;
+  const int low_bits_;  // For points::BucketNumber().
   std::atomic<Buckets*> buckets_{nullptr};
+  // For Prefetch(). They may belong to buckets that no longer exist.
+  std::atomic<uintptr_t> first_address_{0};
+  std::atomic<size_t> bucket_mask_{0};
   std::atomic<bool> wants_room_{false};
   std::atomic<bool> wants_numbers_{false};
   std::atomic<uint64_t> size_bytes_{0};
@@ -202,5 +234,41 @@ class PointTable {
   // The number of the active segment's file. Changes under the lock.
   uint32_t active_file_ = PointFiles::kNone;
 };
+
+inline PointTable::Search::Search(const PointTable& table, const ReadState& state, uint16_t family,
+                                  Sequence bound)
+    : files_(table.files_),
+      state_(state),
+      buckets_(table.buckets_.load(std::memory_order_acquire)),
+      family_(family),
+      bound_(bound) {
+  if (buckets_ != nullptr && bound < buckets_->begin) buckets_ = nullptr;
+  for (const std::shared_ptr<MemtableSet>& memtables : state.memtable_sets()) {
+    const lsm::MemTable* const memtable = memtables->table(family);
+    has_deleted_ranges_ |= memtable != nullptr && memtable->range_tombstones() != nullptr;
+  }
+}
+
+[[gnu::always_inline]] inline bool PointTable::Search::Find(std::string_view key, uint64_t hash,
+                                                            Place* place) const {
+  if (buckets_ == nullptr) return false;
+  points::Bucket& bucket = buckets_->Of(hash);
+  uint64_t content = 0;
+  place->slot_ = bucket.Find(hash, &content);
+  // Load the sequence after the slot. If the slot was written after the reader's bound, the
+  // sequence shows it.
+  if (place->slot_ == nullptr || bucket.newest.load(std::memory_order_relaxed) > bound_) {
+    return false;
+  }
+  const PointFiles::File* const file = files_.Get(points::NumberIn(content));
+  const uint64_t offset = points::OffsetIn(content);
+  if (file == nullptr || offset >= file->mapped.size()) return false;
+  place->content_ = content;
+  place->file_ = file;
+  place->bytes_ = {file->mapped.data() + offset, file->mapped.size() - offset};
+  place->size_bytes_ =
+      static_cast<uint32_t>(std::min<size_t>(points::BytesIn(content), place->bytes_.size()));
+  return file->IsUsedBy(state_.version()) && !(has_deleted_ranges_ && IsInDeletedRange(key));
+}
 
 }  // namespace nokv

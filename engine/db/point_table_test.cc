@@ -4,6 +4,7 @@
 #include "engine/bulk_load.h"
 #include "engine/db/point_budget.h"
 #include "engine/db/test_groups.h"
+#include "engine/log/test_log.h"
 
 #include <map>
 
@@ -237,6 +238,35 @@ TEST_CASE("an expired value is not found, although its place is known", "[points
   bench.clock.Advance(absl::Seconds(11));
   REQUIRE(!*bench.db->Get({}, "key", &value));
   REQUIRE(PointReads(*bench.db) > 0);
+}
+
+TEST_CASE("a place stays at its record if a write changes the slot meanwhile", "[points]") {
+  struct Owner final : ReadState::Owner {
+    void OnStateReleased() override {}
+
+    void OnScatteredReads(const lsm::Version&, uint16_t, std::string_view, uint32_t) override {}
+  } owner;
+
+  const ReadStateRef state(new ReadState({}, std::make_shared<lsm::Version>(), 0, owner));
+  state->Unref();  // The reference of its creator.
+  log::TestLog log;
+  log.Start();
+  PointTable table(1 << 20);
+  table.Replace(table.NewBuckets(0), 0);
+  table.SetActive(log.writer->active());
+  constexpr uint64_t kHash = 0x1234'5678'9abc'def0;  // Of both keys.
+  const Sequence bound = log.Set("other");
+  table.NoteWrite(kHash, bound, 40);
+
+  PointTable::Place place;
+  REQUIRE(PointTable::Search(table, *state, 0, bound).Find("key", kHash, &place));
+  table.NoteWrite(kHash, log.Set("key", "too new"), 40);
+  const PointTable::Wanted wanted{.key = "key", .hash = kHash, .bound = bound};
+  log::Record record;
+  REQUIRE_FALSE(place.Read(wanted, &record));
+  std::string scratch;
+  REQUIRE(place.Copy(&scratch));
+  REQUIRE_FALSE(place.Read(wanted, &record));
 }
 
 TEST_CASE("numbers of files are used again only when no place refers to them", "[points]") {

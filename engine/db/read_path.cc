@@ -1,7 +1,9 @@
 // Point reads. A key is searched in the point table, then in the memtables, then in the tables from
 // the newest level down. Then its value is read.
 #include "engine/base/epoch.h"
+#include "engine/base/key_compare.h"
 #include "engine/db/db_impl.h"
+#include "engine/db/point_reads.h"
 #include "engine/db/prefix_bounds.h"
 #include "engine/db/snapshot_impl.h"
 #include "engine/db/stored_value.h"
@@ -42,10 +44,13 @@ absl::StatusOr<bool> SearchTable(const lsm::TableFile& file, Search& search, tab
 }
 
 bool MayHold(const lsm::TableFile& file, std::string_view key) {
-  return file.summary.smallest_key <= key && file.summary.largest_key >= key;
+  return CompareKeys(file.summary.smallest_key, key) <= 0 &&
+         CompareKeys(file.summary.largest_key, key) >= 0;
 }
 
 absl::StatusOr<bool> SearchTables(const lsm::Family& family, Search& search, table::Entry* entry) {
+  // Each filter is a cache miss, and level 0 has up to 60 tables while merges are behind.
+  for (const lsm::TableRef& file : family.levels[0]) file->table->PrefetchFilter(search.hash);
   bool found = false;
   for (const lsm::TableRef& file : family.levels[0]) {
     if (!MayHold(*file, search.key)) continue;
@@ -163,24 +168,36 @@ void DBImpl::StartRead(const PointTable::Place& place, bool is_only_one) {
   }
 }
 
-absl::Status DBImpl::Find(const ReadState& state, uint16_t family, std::string_view key,
-                          Sequence bound, std::string* scratch, FoundValue* found) {
-  const PointTable::Wanted point = PointOf(family, key, table::Table::HashKey(key), bound);
-  if (PointTable::Place place; FindPlace(state, point, &place)) {
-    if (!read_ahead_.is_active()) PrefetchBytes(place.bytes().data(), place.bytes().size());
-    bool is_read = ReadPlaceInMemory(point, place, found);
-    // Without the value, a table block is enough, and it is more likely to be in memory.
-    if (!is_read && found->wants_value && WantsCopy(point, place)) {
-      StartRead(place, /*is_only_one=*/true);
-      is_read = place.Copy(scratch) && ReadPlace(point, place, found);
-    }
-    if (is_read) {
+[[gnu::flatten]] absl::Status DBImpl::Find(const ReadState& state, const PointTable::Wanted& point,
+                                           std::string* scratch, FoundValue* found) {
+  PointTable::Place place;
+  const bool has_place = MayUsePlaces(state) &&
+                         PointTable::Search(*points_, state, point.family, point.bound)
+                             .Find(point.key, point.hash, &place) &&
+                         MayUsePlaces(state);
+  if (!has_place) return FindSlowly(state, point, nullptr, scratch, found);
+  if (!read_ahead_.is_active()) PrefetchBytes(place.bytes().data(), place.bytes().size());
+  if (!ReadPlaceInMemory(point, place, found)) {
+    return FindSlowly(state, point, &place, scratch, found);
+  }
+  counters_.Add(Counter::kPointReads);
+  return absl::OkStatus();
+}
+
+[[gnu::noinline]] absl::Status DBImpl::FindSlowly(const ReadState& state,
+                                                  const PointTable::Wanted& point,
+                                                  PointTable::Place* place, std::string* scratch,
+                                                  FoundValue* found) {
+  // Without the value, a table block is enough, and it is more likely to be in memory.
+  if (place != nullptr && found->wants_value && WantsCopy(point, *place)) {
+    StartRead(*place, /*is_only_one=*/true);
+    if (place->Copy(scratch) && ReadPlace(point, *place, found)) {
       counters_.Add(Counter::kPointReads);
       return absl::OkStatus();
     }
   }
   FoundVersion version;
-  RETURN_IF_ERROR(FindVersion(state, family, key, bound, &version));
+  RETURN_IF_ERROR(FindVersion(state, point.family, point.key, point.bound, &version));
   if (found->wants_value) StartRead(version, /*is_only_one=*/true);
   RETURN_IF_ERROR(ReadVersion(version, scratch, found));
   RememberPoint(state, point, version, *found);
@@ -200,6 +217,8 @@ CurrentState::Reading DBImpl::ReadingOf(const Snapshot* snapshot) const {
 absl::StatusOr<bool> DBImpl::Get(const ReadOptions& options, std::string_view key,
                                  std::string* value) {
   RETURN_IF_ERROR(CheckKey(key));
+  const uint16_t family = options.column_family.id;
+  const uint64_t hash = HashAndPrefetch(family, key);
   FoundValue found;
   std::string scratch;
   {
@@ -209,11 +228,11 @@ absl::StatusOr<bool> DBImpl::Get(const ReadOptions& options, std::string_view ke
     // writes.
     const ReadState& state = *state_.read_state();
     RETURN_IF_ERROR(
-        Find(state, options.column_family.id, key, BoundOf(options.snapshot), &scratch, &found));
+        Find(state, PointOf(family, key, hash, BoundOf(options.snapshot)), &scratch, &found));
     if (found.exists) value->assign(found.value);
   }
   counters_.Add(Counter::kReads);
-  hot_keys_.NoteRead(options.column_family.id, key);
+  hot_keys_.NoteRead(family, key);
   if (found.exists) counters_.Add(Counter::kReadsFound);
   return found.exists;
 }
@@ -221,6 +240,8 @@ absl::StatusOr<bool> DBImpl::Get(const ReadOptions& options, std::string_view ke
 absl::StatusOr<bool> DBImpl::Get(const ReadOptions& options, std::string_view key,
                                  PinnedValue* value) {
   RETURN_IF_ERROR(CheckKey(key));
+  const uint16_t family = options.column_family.id;
+  const uint64_t hash = HashAndPrefetch(family, key);
 
   struct Pin {
     explicit Pin(const ReadState* state) : reference(state) {}
@@ -234,9 +255,9 @@ absl::StatusOr<bool> DBImpl::Get(const ReadOptions& options, std::string_view ke
   const ReadState* const state = state_.read_state();
   auto pin = std::make_shared<Pin>(state);
   RETURN_IF_ERROR(
-      Find(*state, options.column_family.id, key, BoundOf(options.snapshot), &pin->bytes, &found));
+      Find(*state, PointOf(family, key, hash, BoundOf(options.snapshot)), &pin->bytes, &found));
   counters_.Add(Counter::kReads);
-  hot_keys_.NoteRead(options.column_family.id, key);
+  hot_keys_.NoteRead(family, key);
   if (!found.exists) return false;
   counters_.Add(Counter::kReadsFound);
   if (found.in_block) {
@@ -251,13 +272,15 @@ absl::StatusOr<bool> DBImpl::Get(const ReadOptions& options, std::string_view ke
 absl::StatusOr<bool> DBImpl::GetExpiry(const ReadOptions& options, std::string_view key,
                                        uint64_t* expiry_ms) {
   RETURN_IF_ERROR(CheckKey(key));
+  const uint16_t family = options.column_family.id;
+  const uint64_t hash = HashAndPrefetch(family, key);
   FoundValue found;
   found.wants_value = false;
   std::string scratch;
   const EpochGuard guard;
   const ReadState& state = *state_.read_state();  // Before the bound, as in Get().
   RETURN_IF_ERROR(
-      Find(state, options.column_family.id, key, BoundOf(options.snapshot), &scratch, &found));
+      Find(state, PointOf(family, key, hash, BoundOf(options.snapshot)), &scratch, &found));
   *expiry_ms = found.expiry_ms;
   return found.exists;
 }

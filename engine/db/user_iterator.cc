@@ -4,6 +4,7 @@
 #include "engine/base/memory_reads.h"
 #include "engine/base/prefetch.h"
 #include "engine/db/stored_value.h"
+#include "engine/log/record_view.h"
 
 #include <algorithm>
 #include <bit>
@@ -186,16 +187,16 @@ bool UserIterator::CheckAll() {
 
 [[gnu::always_inline]] inline void UserIterator::MovePast(const Row& row, Source* picked,
                                                           Direction direction) {
-  const auto move = [&](Source* source) {
+  Source* source = picked;
+  for (size_t tied = 0;; source = tied_[tied++]) {
     if (direction == Direction::kForward) {
       source->iterator->NextAfter(row.key.view());
     } else {
       source->iterator->Prev();
     }
     Check(*source);
-  };
-  move(picked);
-  for (Source* source : tied_) move(source);
+    if (tied == tied_.size()) return;
+  }
 }
 
 template <UserIterator::Direction direction>
@@ -255,8 +256,20 @@ void UserIterator::LocateValues() {
   for (const Row& row : rows) {
     if (row.reader != nullptr && NeedsRecord(row)) row.reader->PrefetchPlace(row.handle.ordinal);
   }
-  for (Row& row : rows) {
-    if (NeedsRecord(row)) row.Locate();
+  std::array<const log::ValueOffset*, kMemoryRowsMax> places;
+  for (size_t i = 0; i < rows.size(); ++i) {
+    if (rows[i].reader == nullptr || !NeedsRecord(rows[i])) continue;
+    places[i] = rows[i].reader->FindPlace(rows[i].handle.ordinal);
+    PrefetchLine(places[i]);
+  }
+  for (size_t i = 0; i < rows.size(); ++i) {
+    Row& row = rows[i];
+    if (!NeedsRecord(row)) continue;
+    if (row.reader == nullptr) {
+      row.Locate();
+    } else {
+      row.record = row.reader->RecordAt(places[i], row.handle.record_bytes);
+    }
   }
   for (const Row& row : rows) {
     if (row.record.bytes != nullptr) PrefetchPages(row.record.bytes, row.record_bytes());
@@ -317,6 +330,7 @@ bool UserIterator::MakeMemRow(const Source& source, Row* row) {
     status_ = DataLossError("a key refers to segment {}, which is missing", entry.handle.segment);
     return false;
   }
+  PrefetchLine(row->reader);
   return true;
 }
 

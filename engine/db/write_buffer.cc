@@ -225,7 +225,7 @@ absl::Status WriteBuffer::Append(log::RecordDraft& draft, std::string_view key,
   const absl::Status status = log_->Append(draft, key, value);
   // After a failure the log may end with an incomplete record, so nothing may be appended.
   if (!status.ok()) context_.failures.NoteFatal(status);
-  context_.counters.AddAlone(Counter::kLogBytes, draft.aligned_bytes());
+  context_.counters.Add(Counter::kLogBytes, draft.aligned_bytes());
   return status;
 }
 

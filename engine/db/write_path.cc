@@ -27,12 +27,8 @@ absl::Status DBImpl::ResolveTTL(Change* change) const {
   return absl::OkStatus();
 }
 
-absl::Status DBImpl::CheckKey(std::string_view key) const {
-  const size_t bytes_max = has_groups_ ? kEncodedKeyBytesMax : kKeyBytesMax;
-  if (key.empty() || key.size() > bytes_max) {
-    return InvalidArgumentError("a key of {} bytes; 1 to {} are allowed", key.size(), bytes_max);
-  }
-  return absl::OkStatus();
+absl::Status DBImpl::KeySizeError(size_t size_bytes, size_t bytes_max) {
+  return InvalidArgumentError("a key of {} bytes; 1 to {} are allowed", size_bytes, bytes_max);
 }
 
 absl::Status DBImpl::CheckChange(const Change& change) const {

@@ -1,48 +1,13 @@
 #include "engine/log/record.h"
 
-#include "engine/base/key_compare.h"
+#include "engine/log/record_view.h"
 
 namespace nokv::log {
 namespace {
 
-// Field offsets in the header.
-constexpr size_t kCrcAt = 0;
-constexpr size_t kLengthAt = 4;
-constexpr size_t kDurableAt = 8;
-constexpr size_t kBodyAt = 16;  // From here on, the checksum doesn't depend on the position.
-constexpr size_t kFamilyAt = 16;
-constexpr size_t kKindAt = 18;
-constexpr size_t kFlagsAt = 19;
-constexpr size_t kKeySizeAt = 20;
-
 uint32_t FinishCrc(uint32_t body_crc, uint32_t length, Position durable, Position position) {
   const uint32_t crc = ExtendCrc32cWith32(body_crc, length);
   return ExtendCrc32cWith64(ExtendCrc32cWith64(crc, durable), position);
-}
-
-// Parses the fields and sets the views. Returns false if the sizes contradict each other.
-bool ParseRecord(std::string_view bytes, Record* record) {
-  const char* p = bytes.data();
-  record->length = LoadFixed<uint32_t>(p + kLengthAt);
-  record->durable = LoadFixed<uint64_t>(p + kDurableAt);
-  record->column_family = LoadFixed<uint16_t>(p + kFamilyAt);
-  record->kind = static_cast<RecordKind>(p[kKindAt]);
-  record->flags = static_cast<uint8_t>(p[kFlagsAt]);
-  record->key_size = LoadFixed<uint32_t>(p + kKeySizeAt);
-
-  size_t offset = kRecordHeaderBytes;
-  record->expiry_ms = 0;
-  if ((record->flags & kHasExpiry) != 0) {
-    if (record->length < offset + 8) return false;
-    record->expiry_ms = LoadFixed<uint64_t>(p + offset);
-    offset += 8;
-  }
-  const size_t key_size = record->kind == RecordKind::kBatch ? 0 : record->key_size;
-  if (record->length < offset + key_size) return false;
-  record->key = {p + offset, key_size};
-  offset += key_size;
-  record->value = {p + offset, record->length - offset};
-  return true;
 }
 
 // Checks that the record has the length of `bytes`.
@@ -135,26 +100,6 @@ absl::StatusOr<Record> PeekRecord(std::string_view bytes, std::string_view file,
   Record record;
   if (!ParseRecord(bytes, &record)) return ContradictionError(file, offset);
   return record;
-}
-
-bool PeekRecordIn(std::string_view bytes, Record* record) {
-  if (bytes.size() < kRecordHeaderBytes) return false;
-  const auto length = LoadFixed<uint32_t>(bytes.data() + kLengthAt);
-  return length >= kRecordHeaderBytes && length <= bytes.size() && ParseRecord(bytes, record);
-}
-
-bool PeekPlainValue(const char* record, uint32_t record_bytes, std::string_view key,
-                    std::string_view* value) {
-  const size_t key_end = kRecordHeaderBytes + key.size();
-  if (record_bytes < key_end || LoadFixed<uint32_t>(record + kLengthAt) != record_bytes ||
-      static_cast<RecordKind>(record[kKindAt]) != RecordKind::kSet ||
-      (record[kFlagsAt] & kHasExpiry) != 0 ||
-      LoadFixed<uint32_t>(record + kKeySizeAt) != key.size() ||
-      !AreEqualKeys({record + kRecordHeaderBytes, key.size()}, key)) {
-    return false;
-  }
-  *value = {record + key_end, record_bytes - key_end};
-  return true;
 }
 
 bool IsPlausibleHeader(std::string_view header, Position position, Position durable_min,

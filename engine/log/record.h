@@ -148,16 +148,6 @@ bool DecodeRecord(std::string_view bytes, Position position, Record* record);
 absl::Status CheckRecord(std::string_view bytes, Position position, std::string_view file,
                          uint64_t offset, Record* record);
 
-// Parses the record at the start of `bytes`, without its checksum. False if its sizes contradict
-// each other or exceed `bytes`.
-bool PeekRecordIn(std::string_view bytes, Record* record);
-
-// Reads the value of a record that is mapped and was checked before, faster than PeekRecord().
-// False if it isn't a plain value of `key` without an expiry, or if its sizes contradict each
-// other.
-bool PeekPlainValue(const char* record, uint32_t record_bytes, std::string_view key,
-                    std::string_view* value);
-
 // Returns the length in a record's header, without checking it.
 inline uint32_t RecordLength(std::string_view header) {
   return LoadFixed<uint32_t>(header.data() + 4);

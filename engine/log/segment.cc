@@ -185,7 +185,7 @@ void Segment::PublishOffsets(std::string_view footer) const {
   for (size_t i = 0; i < footer.size() / 4; ++i) {
     loaded_[i].Set(LoadFixed<uint32_t>(footer.data() + 4 * i));
   }
-  PublishPlaces(sealed_ordinals_, {mapped().substr(0, size_), loaded_.data()});
+  PublishPlaces(sealed_ordinals_, OffsetIndex::Dense(loaded_), mapped().substr(0, size_));
   loaded_data_.store(loaded_.data(), std::memory_order_release);
 }
 
@@ -206,7 +206,7 @@ absl::Status Segment::Sync() {
 void Segment::ForgetSeal(std::vector<uint32_t> ordinals) {
   ordinals_ = std::move(ordinals);
   sealed_ordinals_ = 0;
-  PublishPlaces(0, {});
+  PublishPlaces(0, {}, {});
   loaded_data_.store(nullptr, std::memory_order_release);
   sealed_.store(false, std::memory_order_release);
 }

@@ -13,7 +13,7 @@ namespace {
 
 // The size of a huge page, so that the page cache can keep the file in huge pages.
 constexpr size_t kBufferBytes = 2 << 20;
-constexpr uint32_t kWordBytes = 16;
+constexpr uint32_t kWordBytes = OffsetIndex::kWordBytes;
 constexpr uint32_t kPlaceBytes = 8;
 
 // If a section has more ordinals than this per value, it is sparse: most elements of an array by
@@ -29,7 +29,7 @@ struct SectionView {
   uint32_t live = 0;
   const char* words = nullptr;
   const char* places = nullptr;
-  const ValueOffset* offsets = nullptr;  // By ordinal, or by rank if the section is sparse.
+  OffsetIndex offsets;
 
   bool is_sparse() const { return ordinals / kOffsetsPerValueMax > live; }
 
@@ -48,8 +48,8 @@ struct SectionView {
 
   // Null if the value isn't in this file. Takes one cache miss, or two in a sparse section.
   const ValueOffset* Find(uint32_t ordinal) const {
-    const uint32_t at = is_sparse() ? RankOf(ordinal) : ordinal;
-    return at < offset_count() && offsets[at].offset() != 0 ? offsets + at : nullptr;
+    const ValueOffset* const found = ordinal < ordinals ? offsets.Find(ordinal) : nullptr;
+    return found != nullptr && found->offset() != 0 ? found : nullptr;
   }
 
   // 0 if the value isn't in this file.
@@ -199,7 +199,9 @@ struct ValueFile::State {
       }
       view.words = words.data();
       view.places = places.data();
-      view.offsets = offsets.emplace_back(ExpandOffsets(view)).data();
+      const ValueOffsets& expanded = offsets.emplace_back(ExpandOffsets(view));
+      view.offsets = view.is_sparse() ? OffsetIndex::Sparse(expanded, view.words)
+                                      : OffsetIndex::Dense(expanded);
       sections.push_back(view);
     }
     if (!decoder.done()) {
@@ -214,9 +216,7 @@ class ValueFile::SegmentReader final : public ValueLogReader {
  public:
   SegmentReader(std::shared_ptr<const ValueFile> file, const SectionView& section)
       : file_(std::move(file)), state_(*file_->state_), section_(section) {
-    static_assert(kWordBytes == Places::kWordBytes);
-    PublishPlaces(section.ordinals,
-                  {mapped(), section.is_sparse() ? nullptr : section.offsets, section.words});
+    PublishPlaces(section.ordinals, section.offsets, mapped());
   }
 
   absl::StatusOr<Record> ReadValue(uint32_t ordinal, uint32_t record_bytes, ReadChecks checks,
@@ -272,8 +272,6 @@ class ValueFile::SegmentReader final : public ValueLogReader {
   uint32_t format_version() const override { return state_.version; }
 
  private:
-  const ValueOffset* FindSparse(uint32_t ordinal) const override { return section_.Find(ordinal); }
-
   // The position for which the record was written. The value must be in this file.
   Position OriginalPosition(uint32_t ordinal) const {
     const char* const place = section_.PlaceAt(section_.RankOf(ordinal));

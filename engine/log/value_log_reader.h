@@ -38,7 +38,7 @@ struct MappedRecord {
   bool is_checked = false;      // An earlier read has checked it, so PeekPlainValue() can use it.
 };
 
-class ValueLogReader {
+class alignas(kCacheLineBytes) ValueLogReader {
  public:
   virtual ~ValueLogReader() = default;
 
@@ -68,22 +68,28 @@ class ValueLogReader {
   virtual absl::StatusOr<std::string_view> CopyAt(uint64_t offset, uint32_t size,
                                                   std::string* scratch) const = 0;
 
-  // Finds the record in the mapping, without touching it. Not virtual, because scans call it for
-  // each row, and consecutive rows are in different kinds of files.
+  // Finds the record in the mapping, without touching it.
   MappedRecord Locate(uint32_t ordinal, uint32_t record_bytes) const {
-    if (ordinal >= ordinals_.load(std::memory_order_acquire)) return {};
-    const ValueOffset* const place =
-        places_.offsets != nullptr ? places_.offsets + ordinal : FindSparse(ordinal);
-    const uint64_t offset = place == nullptr ? 0 : place->offset();
-    if (offset == 0 || offset + record_bytes > places_.mapped.size()) return {};
-    return {.bytes = places_.mapped.data() + offset, .is_checked = place->is_checked()};
+    return RecordAt(FindPlace(ordinal), record_bytes);
   }
 
-  // Starts loading the index entry that Locate() needs to find the value. This is only a hint.
+  // The two halves of Locate(). Each may miss the cache, so a scan does the first for many rows,
+  // and then the second. They are not virtual, because consecutive rows are in different kinds of
+  // files. FindPlace() returns null if it doesn't know the value.
+  const ValueOffset* FindPlace(uint32_t ordinal) const {
+    if (ordinal >= ordinals_.load(std::memory_order_acquire)) return nullptr;
+    return index_.Find(ordinal);
+  }
+
+  MappedRecord RecordAt(const ValueOffset* place, uint32_t record_bytes) const {
+    const uint64_t offset = place == nullptr ? 0 : place->offset();
+    if (offset == 0 || offset + record_bytes > records_.size()) return {};
+    return {.bytes = records_.data() + offset, .is_checked = place->is_checked()};
+  }
+
+  // Starts loading the index entry that Locate() needs first. This is only a hint.
   void PrefetchPlace(uint32_t ordinal) const {
-    if (ordinal >= ordinals_.load(std::memory_order_acquire)) return;
-    if (places_.offsets != nullptr) return PrefetchLineForLater(places_.offsets + ordinal);
-    PrefetchLineForLater(places_.words + size_t{ordinal / 64} * Places::kWordBytes);
+    if (ordinal < ordinals_.load(std::memory_order_acquire)) index_.Prefetch(ordinal);
   }
 
   // The mapping of the whole file. Empty if the file is not mapped.
@@ -97,29 +103,20 @@ class ValueLogReader {
   virtual uint32_t format_version() const = 0;
 
  protected:
-  struct Places {
-    static constexpr size_t kWordBytes = 16;
-
-    std::string_view mapped;               // The records. Empty if the file is not mapped.
-    const ValueOffset* offsets = nullptr;  // By ordinal. Null: use FindSparse().
-    // Without `offsets`: the index that FindSparse() reads first, with one word for 64 ordinals.
-    const char* words = nullptr;
-  };
-
-  // For readers without Places::offsets. Null if the value is missing.
-  virtual const ValueOffset* FindSparse(uint32_t /*ordinal*/) const { return nullptr; }
-
-  // Lets Locate() find the values with lower ordinals than `ordinals`. Once there are readers, call
-  // this at most once.
-  void PublishPlaces(uint32_t ordinals, const Places& places) const {
-    places_ = places;
+  // Lets Locate() find the values with lower ordinals than `ordinals`. `records` is empty if the
+  // file is not mapped. Once there are readers, call this at most once.
+  void PublishPlaces(uint32_t ordinals, const OffsetIndex& index, std::string_view records) const {
+    index_ = index;
+    records_ = records;
     ordinals_.store(ordinals, std::memory_order_release);
   }
 
  private:
   // Mutable, because a segment loads its places when it is first read.
+  // These fields are in one cache line.
   mutable std::atomic<uint32_t> ordinals_{0};
-  mutable Places places_;
+  mutable OffsetIndex index_;
+  mutable std::string_view records_;
 };
 
 }  // namespace nokv::log
