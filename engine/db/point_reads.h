@@ -1,5 +1,5 @@
 // The steps of a read through the point table, if its value is in memory. They are inline, because
-// each of them is shorter than a call.
+// a read takes only a few hundred nanoseconds, and calls would add to that.
 //
 // Thread-safety: safe.
 #pragma once

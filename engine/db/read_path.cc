@@ -49,7 +49,7 @@ bool MayHold(const lsm::TableFile& file, std::string_view key) {
 }
 
 absl::StatusOr<bool> SearchTables(const lsm::Family& family, Search& search, table::Entry* entry) {
-  // Each filter is a cache miss, and level 0 has up to 60 tables while merges are behind.
+  // Each filter is a cache miss, and level 0 may have dozens of tables while merges are behind.
   for (const lsm::TableRef& file : family.levels[0]) file->table->PrefetchFilter(search.hash);
   bool found = false;
   for (const lsm::TableRef& file : family.levels[0]) {
