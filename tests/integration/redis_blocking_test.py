@@ -24,6 +24,12 @@ def pair(key, element):
 class Waiting:
     """The tests. Subclasses start a server. redis_cluster_test.py runs them on a cluster."""
 
+    late_rounds_max = 0  # How often waiting clients may be served after the next command.
+
+    def in_order(self, replies):
+        """Takes the replies of clients that were woken together. Returns them in the order of the elements."""
+        return replies
+
     def setUp(self):
         self.server = self.start()
         self.other = self.connect()
@@ -56,11 +62,13 @@ class Waiting:
     def test_an_element_is_taken_before_the_next_command(self):
         movers = [self.blocked("BLMOVE", source, target, "RIGHT", "LEFT", 0)
                   for source, target in (("a", "b"), ("b", "c"))]
-        for element in "xyz":
+        on_time = []
+        while on_time[-3:] != [True] * 3:
+            element = str(len(on_time))
             self.assertEqual(self.other.ask("RPUSH", "a", element), b":1\r\n")
-            self.assertEqual(self.other.ask("LRANGE", "a", 0, -1), b"*0\r\n")
-            self.assertEqual(self.other.ask("LRANGE", "b", 0, -1), b"*0\r\n")
-            self.assertIn(b"$1\r\n%s\r\n" % element.encode(), self.other.ask("LRANGE", "c", 0, -1))
+            lists = [self.other.ask("LRANGE", key, 0, 0) for key in "abc"]
+            on_time.append(lists == [encode(), encode(), encode(element)])
+            self.assertLessEqual(on_time.count(False), self.late_rounds_max, lists)
             for mover, (source, target) in zip(movers, (("a", "b"), ("b", "c"))):
                 self.assertEqual(mover.reply(), b"$1\r\n%s\r\n" % element.encode())
                 mover.send(encode("BLMOVE", source, target, "RIGHT", "LEFT", 0))
@@ -123,8 +131,7 @@ class Waiting:
     def test_clients_are_served_in_the_order_of_their_arrival(self):
         clients = [self.blocked("BLPOP", "none", "k", 0) for _ in range(5)]
         self.assertEqual(self.other.ask("RPUSH", "k", 0, 1, 2), b":3\r\n")
-        for i in range(3):
-            self.assertEqual(clients[i].reply(), pair("k", i))
+        self.assertEqual(self.in_order([client.reply() for client in clients[:3]]), [pair("k", i) for i in range(3)])
         self.assertEqual(self.other.ask("LPUSH", "none", 3), b":1\r\n")
         self.assertEqual(clients[3].reply(), pair("none", 3))
         self.assert_silent(clients[4])
@@ -241,7 +248,8 @@ class Waiting:
         popper = self.blocked("BLPOP", "k", 0)
         clients = [self.blocked("BZPOPMIN", "none", "k", 0) for _ in range(3)]
         self.other.ask("ZADD", "k", 1, "a", 2, "b")
-        self.assertEqual([client.reply() for client in clients[:2]], [encode("k", "a", 1), encode("k", "b", 2)])
+        self.assertEqual(self.in_order([client.reply() for client in clients[:2]]),
+                         [encode("k", "a", 1), encode("k", "b", 2)])
         self.assert_silent(clients[2])
         self.other.ask("RPUSH", "k", "x")
         self.assertEqual(popper.reply(), pair("k", "x"))

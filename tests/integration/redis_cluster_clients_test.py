@@ -4,7 +4,6 @@
 Usage: redis_cluster_clients_test.py PROGRAMS
 """
 
-import time
 
 import cluster_case
 import cluster_processes
@@ -28,10 +27,7 @@ class ClusterConversations(redis_clients_test.Conversations):
         first.ask("HELLO", "3")
         first.ask("CLIENT", "TRACKING", "ON")
         for _ in range(100):
-            first.send(redis_server.encode("GET", "probe"))
-            time.sleep(0.3)
-            first.send(redis_server.encode("PING"))
-            if list(iter(first.reply, b"+PONG\r\n")) == [b"_\r\n"]:
+            if redis_server.is_remembered(first):
                 return
         self.fail("the gateway still invalidates keys that have not changed")
 

@@ -97,10 +97,10 @@ class Messages(cluster_case.Case):
         self.wait_for("they are connected", lambda: sender.ask("PUBLISH", "c", "x") == b":1\r\n")
         processes.pause(self.other.process)
         try:
+            begin = time.monotonic()
             for _ in range(100):
-                begin = time.monotonic()
                 sender.ask("PUBLISH", "c", b"x" * 100_000)
-                self.assertLess(time.monotonic() - begin, 1)
+            self.assertLess(time.monotonic() - begin, 10)  # A silent gateway is dropped after 20 s.
         finally:
             self.other.process.send_signal(processes.signal.SIGCONT)
         for _ in range(101):
@@ -146,13 +146,7 @@ class Messages(cluster_case.Case):
         client = self.connect(port)
         client.ask("HELLO", "3")
         client.ask("CLIENT", "TRACKING", "ON")
-
-        def is_remembered():
-            client.send(encode("GET", "probe"))
-            time.sleep(0.1)
-            return messages_until_pong(client) == []
-
-        self.wait_for("the gateways tell each other which keys change", is_remembered)
+        self.wait_for("the gateways tell each other which keys change", lambda: redis_server.is_remembered(client))
         return client
 
     def test_clients_hear_of_keys_that_change_at_another_gateway(self):
@@ -167,8 +161,13 @@ class Messages(cluster_case.Case):
         self.assertTrue(reader.reply().endswith(b"invalidate\r\n_\r\n"))
         writer.ask("SET", "e", "v", "PX", TTL_MS)
         self.assertEqual(reader.ask("GET", "e"), b"$1\r\nv\r\n")
-        self.assertIn(b"$1\r\ne\r\n", reader.reply())
-        self.assertEqual(reader.ask("GET", "e"), b"_\r\n")
+        # The news of the SET may arrive after that read, and invalidate it before the key expires.
+        for _ in range(10):
+            self.assertIn(b"invalidate\r\n*1\r\n$1\r\ne\r\n", reader.reply())
+            value = reader.ask("GET", "e")
+            if value != b"$1\r\nv\r\n":
+                break
+        self.assertEqual(value, b"_\r\n")
         self.other.kill()
         self.assertTrue(reader.reply().endswith(b"invalidate\r\n_\r\n"))
 
@@ -183,16 +182,6 @@ class Messages(cluster_case.Case):
             self.assertEqual(writer.reply(), b":%d\r\n" % count)
             if not cached.endswith(b"\r\n%d\r\n" % count):
                 self.assertIn(b"invalidate", reader.reply())
-
-
-def messages_until_pong(client):
-    """Sends PING, and returns the messages that the client has got until its reply."""
-    client.send(encode("PING"))
-    found = []
-    while (reply := client.reply()) != b"+PONG\r\n":
-        if reply.startswith(b">"):
-            found.append(reply)
-    return found
 
 
 if __name__ == "__main__":

@@ -65,7 +65,7 @@ class ClusterAway(cluster_case.Case):
             for store in stores:
                 processes.pause(store)
             client.send(redis_server.encode("INCR", "first"))
-            time.sleep(0.05)
+            time.sleep(0.5)  # Until the gateway has begun it alone, also on a busy machine.
             client.send(3 * redis_server.encode("INCR", "second"))
             self.assertRegex(client.reply(), rb"^(-TRYAGAIN|-UNKNOWN) ")
         finally:
@@ -180,6 +180,11 @@ class ClusterAway(cluster_case.Case):
 
 
 class WaitingClients(redis_blocking_test.Waiting, cluster_case.Case):
+    late_rounds_max = 10  # The gateway waits at most 100 ms for them, and one slow sync takes longer.
+
+    def in_order(self, replies):
+        return sorted(replies)  # They run at the same time.
+
     def start(self):
         cluster_case.Case.setUp(self)
         return self.cluster.start()

@@ -106,14 +106,12 @@ class PubSub(unittest.TestCase):
         for client in (slow, quick):
             client.ask("SUBSCRIBE", "c")
         message = b"x" * (1 << 20)
-        slowest = 0
+        begin = time.monotonic()
         for i in range(60):
-            begin = time.monotonic()
             receivers = sender.ask("PUBLISH", "c", message)
             self.assertEqual(quick.reply(), encode("message", "c", message))
-            slowest = max(slowest, time.monotonic() - begin)
         self.assertEqual(receivers, b":1\r\n")
-        self.assertLess(slowest, 1)
+        self.assertLess(time.monotonic() - begin, 10)  # The slow one would hold it up for a minute.
         self.assertIn(b"pubsub 33554432 8388608 60", sender.ask("CONFIG", "GET", "client-output-buffer-limit"))
         self.assertLess(len(slow.rest()), 50 << 20)
 

@@ -164,6 +164,17 @@ class RealRedis:
         shutil.rmtree(self.directory, ignore_errors=True)
 
 
+def is_remembered(client):
+    """Whether a client that tracks keys can read an absent one without being told to drop it."""
+    replies = [client.ask("GET", "probe")]
+    while replies[-1].startswith(b">"):
+        replies.append(client.reply())
+    # Invalidations follow the replies to all commands that arrive together, so PING must come alone.
+    time.sleep(0.3)
+    client.send(encode("PING"))
+    return replies + list(iter(client.reply, b"+PONG\r\n")) == [b"_\r\n"]
+
+
 def skip(reason):
     print("skipped:", reason)
     sys.exit(77)

@@ -108,7 +108,7 @@ const addAll = redis.defineScript({
 });
 
 const parts = [valuesExpire, binaryValuesAndHashes, pipelines, transactions, scripts, messagesAndReconnection];
-// The keys of a cluster can't be tracked.
+// On a cluster, extra invalidations could lower the count of hits.
 if (urls[0] === urls[1]) parts.push(clientSideCaching);
 
 async function withProtocol(RESP) {
