@@ -90,7 +90,7 @@ class Gateways {
     return {};
   }
 
-  // Reports expired keys. After a failure, the records stay and are reported later.
+  // Reports expired keys. After a failure, a later call reports them.
   std::vector<daemon::Problem> ReportExpired(const std::function<bool()>& is_stopping) {
     server::ExpiredInbox& inbox = server_.expired_keys();
     bool has_more = true;

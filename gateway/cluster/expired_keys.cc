@@ -28,6 +28,11 @@ uint64_t EndOfPart(uint64_t from_ms, uint64_t now_ms) {
   return from_ms + std::max(kPartMs, (now_ms - from_ms) / 8);
 }
 
+// Other errors would only repeat, for example if the version is already collected.
+bool MayPass(const absl::Status& error) {
+  return absl::IsUnavailable(error) || absl::IsResourceExhausted(error) || absl::IsUnknown(error);
+}
+
 }  // namespace
 
 std::string DueStart(uint64_t expiry_ms) {
@@ -45,6 +50,7 @@ client::Mutation DueRecord(uint64_t expiry_ms, std::string_view object_key) {
 }
 
 absl::StatusOr<ExpiredPage> ExpiredKeys::Take() {
+  if (unknown_) return ResolveUnknown();
   ASSIGN_OR_RETURN(const mvcc::Timestamp now, waiting_client_.GetTimestamp(kStepTimeout));
   const uint64_t end_ms = EndOfPart(ExpiryIn(next_), now.millis());
   ASSIGN_OR_RETURN(const client::ScanPage page, waiting_client_.Scan({.start = next_,
@@ -53,37 +59,65 @@ absl::StatusOr<ExpiredPage> ExpiredKeys::Take() {
                                                                       .at = now,
                                                                       .rows_max = kKeysPerCall,
                                                                       .timeout = kStepTimeout}));
-  ExpiredPage found;
-  if (!page.rows.empty()) {
-    client::CommitRequest removal{.start = now, .timeout = kStepTimeout};
-    for (const client::Row& row : page.rows) {
-      removal.mutations.push_back({.kind = client::Mutation::Kind::kDelete, .key = row.key});
-    }
-    ASSIGN_OR_RETURN(const client::CommitOutcome outcome,
-                     waiting_client_.Commit(std::move(removal)));
+  Removal removal{.start = now, .due_keys = {}};
+  for (const client::Row& row : page.rows) removal.due_keys.push_back(row.key);
+  if (!removal.due_keys.empty()) {
+    ASSIGN_OR_RETURN(const bool is_removed, Remove(removal));
     // After a conflict, another gateway has removed some of the records, and reports their keys.
     // The next call finds the others.
-    if (!std::holds_alternative<client::Committed>(outcome)) return found;
+    if (!is_removed) return ExpiredPage{};
   }
-  found.has_more = page.resume.has_value() || end_ms < now.millis();
   next_ = page.resume.value_or(DueStart(end_ms));
   std::vector<std::string> due_keys;
   if (now.millis() >= retry_ms_) {
     due_keys.swap(unread_);
     retry_ms_ = now.millis() + kRetryMs;
   }
-  for (const client::Row& row : page.rows) due_keys.push_back(row.key);
-  if (due_keys.empty()) return found;
+  due_keys.insert(due_keys.end(), removal.due_keys.begin(), removal.due_keys.end());
+  return ExpiredPage{.keys = KeepExpired(std::move(due_keys)),
+                     .has_more = page.resume.has_value() || end_ms < now.millis()};
+}
+
+absl::StatusOr<bool> ExpiredKeys::Remove(const Removal& removal) {
+  client::CommitRequest request{.start = removal.start, .timeout = kStepTimeout};
+  for (const std::string& key : removal.due_keys) {
+    request.mutations.push_back({.kind = client::Mutation::Kind::kDelete, .key = key});
+  }
+  const absl::StatusOr<client::CommitOutcome> outcome = waiting_client_.Commit(std::move(request));
+  if (absl::IsUnknown(outcome.status())) unknown_ = removal;
+  if (!outcome.ok()) return outcome.status();
+  return std::holds_alternative<client::Committed>(*outcome);
+}
+
+absl::StatusOr<ExpiredPage> ExpiredKeys::ResolveUnknown() {
+  const absl::StatusOr<client::TransactionStatus> outcome =
+      waiting_client_.GetStatus({.primary = unknown_->due_keys.front(),
+                                 .start = unknown_->start,
+                                 .must_end = true,
+                                 .timeout = kStepTimeout});
+  if (MayPass(outcome.status())) return outcome.status();
+  Removal removal = *std::exchange(unknown_, std::nullopt);
+  // If it was rolled back, the next search finds the records again.
+  ExpiredPage found{.keys = {}, .has_more = true};
+  if (outcome.ok() && std::holds_alternative<client::Committed>(*outcome)) {
+    found.keys = KeepExpired(std::move(removal.due_keys));
+  }
+  return found;
+}
+
+std::vector<backend::DecodedKey> ExpiredKeys::KeepExpired(std::vector<std::string> due_keys) {
+  std::vector<backend::DecodedKey> keys;
+  if (due_keys.empty()) return keys;
   const std::vector<KeyState> states = ReadStates(due_keys);
   for (size_t i = 0; i < due_keys.size(); ++i) {
     if (states[i] == KeyState::kExpired) {
       auto key = backend::DecodeObjectKey(std::string_view(due_keys[i]).substr(kPrefixBytes));
-      if (key) found.keys.push_back(*std::move(key));
+      if (key) keys.push_back(*std::move(key));
     } else if (states[i] == KeyState::kUnread && unread_.size() < kKeysPerCall) {
       unread_.push_back(std::move(due_keys[i]));
     }
   }
-  return found;
+  return keys;
 }
 
 // Returns for each due record whether its key has expired at that time. Reads the key as it was in
@@ -103,8 +137,7 @@ std::vector<ExpiredKeys::KeyState> ExpiredKeys::ReadStates(
       const uint64_t expiry_ms = ExpiryIn(due_keys[i]);
       auto take = [answers, i, expiry_ms,
                    done](const absl::StatusOr<std::optional<client::Value>>& value) {
-        // Other errors would only repeat, for example if the version is already collected.
-        if (absl::IsUnavailable(value.status()) || absl::IsResourceExhausted(value.status())) {
+        if (MayPass(value.status())) {
           answers->states[i] = KeyState::kUnread;
         } else if (value.ok() && *value && (*value)->expiry_ms == expiry_ms) {
           answers->states[i] = KeyState::kExpired;

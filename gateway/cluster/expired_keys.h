@@ -29,6 +29,7 @@
 #include <absl/time/time.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -69,6 +70,18 @@ class ExpiredKeys {
  private:
   enum class KeyState { kNotExpired, kExpired, kUnread };
 
+  // A transaction that removes due records.
+  struct Removal {
+    mvcc::Timestamp start;
+    std::vector<std::string> due_keys;  // Ascending.
+  };
+
+  // True if the records were removed by this transaction.
+  absl::StatusOr<bool> Remove(const Removal& removal);
+  // Ends `unknown_`, and returns its expired keys if it has committed.
+  absl::StatusOr<ExpiredPage> ResolveUnknown();
+  // Returns the keys of these removed records that have expired.
+  std::vector<backend::DecodedKey> KeepExpired(std::vector<std::string> due_keys);
   std::vector<KeyState> ReadStates(const std::vector<std::string>& due_keys);
 
   client::Client& client_;
@@ -77,6 +90,7 @@ class ExpiredKeys {
   std::string next_;                 // Where the search continues.
   std::vector<std::string> unread_;  // Removed due records whose keys must be read again.
   uint64_t retry_ms_ = 0;            // Not before this time.
+  std::optional<Removal> unknown_;   // Its commit has timed out, and may have taken effect.
 };
 
 }  // namespace nokv::cluster

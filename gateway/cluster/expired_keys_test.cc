@@ -102,6 +102,25 @@ TEST_CASE("expired keys that can't be read are reported later, up to a limit", "
   CHECK(w.Take() == Keys{});
 }
 
+TEST_CASE("an expired key is reported once if the removal of its record times out", "[cluster]") {
+  Watched w;
+  const Fate fate = GENERATE(Fate::kReplyLost, Fate::kLost, Fate::kLate, Fate::kUnknown);
+  CHECK(w.f({"SET", "a", "v", "PX", "1000"}) == kOk);
+  CHECK(w.f({"SET", "b", "v", "PX", "1000"}) == kOk);
+  CHECK(w.Take() == Keys{});
+  w.f.world.time.RunFor(absl::Milliseconds(1'500));
+  w.f.world.fate = [&](const std::string&, const kv::v1::Command& command) {
+    return command.has_scan() ? Fate::kArrives : fate;
+  };
+  CHECK_FALSE(w.expired.Take().ok());
+  CHECK_FALSE(w.expired.Take().ok());
+
+  w.f.world.fate = [](const std::string&, const kv::v1::Command&) { return Fate::kArrives; };
+
+  CHECK(w.Take() == Keys{"0 a", "0 b"});
+  CHECK(w.Take() == Keys{});
+}
+
 TEST_CASE("a search for expired keys begins where the last one ended", "[cluster]") {
   Watched w;
   std::string start;
