@@ -60,6 +60,12 @@ uint32_t DiskSpace::ScansBeforeSorting(const lsm::Version& version) const {
   return free.ok() && *free >= wanted ? options_.sorted_after_scans : lsm::kNeverSorted;
 }
 
+uint64_t DiskSpace::OptionalMergeBytesMax() const {
+  if (is_full()) return 0;
+  const uint64_t free = files_.FreeBytes(options_.directory).value_or(0);
+  return (free - std::min(free, 2 * NextSegmentBytes())) / 4;
+}
+
 void DiskSpace::UpdateSorting(const lsm::Version& version) {
   const uint64_t live = version.live_value_bytes();
   SortingSpace::Sizes sizes{.live_bytes = live};

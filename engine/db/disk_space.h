@@ -48,6 +48,10 @@ class DiskSpace {
   // Options::sorted_after_scans, or lsm::kNeverSorted if the disk has no space for it.
   uint32_t ScansBeforeSorting(const lsm::Version& version) const;
 
+  // The size of the largest merge that may run only to make reads faster. It must not fill the
+  // disk.
+  uint64_t OptionalMergeBytesMax() const;
+
   // While values wait to be sorted, garbage collection begins when there are more dead bytes per
   // live byte than this, and sorting waits until there are fewer.
   double DeadShareWhileSorting(const lsm::Version& version) const;

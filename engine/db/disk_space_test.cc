@@ -31,6 +31,8 @@ struct Bench final : private ReadState::Owner {
   void OnStateReleased() override {}
 
   void OnScatteredReads(const lsm::Version&, uint16_t, std::string_view, uint32_t) override {}
+
+  void OnSeeks(const lsm::Version&, uint16_t, std::string_view, uint32_t) override {}
 };
 
 }  // namespace

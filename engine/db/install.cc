@@ -3,6 +3,7 @@
 #include "engine/base/injected_fault.h"
 #include "engine/db/db_impl.h"
 #include "engine/db/groups_impl.h"
+#include "engine/lsm/seek_cost.h"
 
 #include <algorithm>
 #include <set>
@@ -49,6 +50,15 @@ void DBImpl::OnScatteredReads(const lsm::Version& version, uint16_t family, std:
     const uint32_t twice = std::min(options_.sorted_after_scans, lsm::kNeverSorted / 2) * 2;
     const bool is_lasting = twice > 0 && lsm::WaitsForSorting(*tables, key, twice);
     pace.GiveWay(scanner, is_lasting ? pace.FreeingOneProcessor() : SortingPace::kInMemory);
+  }
+}
+
+void DBImpl::OnSeeks(const lsm::Version& version, uint16_t family, std::string_view key,
+                     uint32_t seeks) {
+  if (background_ == nullptr || !CheckNotForked().ok()) return;
+  const lsm::Family& tables = *version.family(family);
+  if (lsm::CountSeeks(tables, lsm::BaseLevel(tables, options_.level_base_bytes), key, seeks)) {
+    background_->Schedule({.compaction = true});
   }
 }
 

@@ -216,6 +216,10 @@ class ReadState {
     virtual void OnScatteredReads(const lsm::Version& version, uint16_t family,
                                   std::string_view key, uint32_t reads) = 0;
 
+    // Iterators have made about `seeks` seeks in `version`, the last of them to `key`.
+    virtual void OnSeeks(const lsm::Version& version, uint16_t family, std::string_view key,
+                         uint32_t seeks) = 0;
+
    protected:
     ~Owner() = default;
   };
@@ -248,6 +252,14 @@ class ReadState {
 
   Owner& owner() const { return owner_; }
 
+  // Call for each seek that searches tables above the bottom level. Tells the owner of a sample.
+  void NoteSeek(uint16_t family, std::string_view key) const {
+    // A prime, so that the sample is fair to readers that take turns between column families.
+    constexpr uint32_t kSeeksPerNote = 251;
+    if ((seeks_.fetch_add(1, std::memory_order_relaxed) + 1) % kSeeksPerNote != 0) return;
+    owner_.OnSeeks(*version_, family, key, kSeeksPerNote);
+  }
+
  private:
   ~ReadState() = default;
 
@@ -255,8 +267,9 @@ class ReadState {
   const std::shared_ptr<const lsm::Version> version_;
   const Sequence newest_load_;
   Owner& owner_;
-  // On a cache line of its own: each iterator changes it, and each read loads the other fields.
+  // On their own cache line: each iterator changes these, and each read loads the other fields.
   alignas(64) mutable std::atomic<uint64_t> references_{1};
+  mutable std::atomic<uint64_t> seeks_{0};
 };
 
 // Holds a reference to a state.

@@ -37,6 +37,7 @@ void UserIterator::AddSources(const ReadState& state, uint16_t family) {
   }
   for (uint32_t number = 0; number < lsm::kLevels; ++number) {
     const lsm::TableList& level = tables->levels[number];
+    has_upper_tables_ |= number < lsm::kBottomLevel && !level.empty();
     for (const lsm::TableRef& file : level) {
       if (file->range_tombstones != nullptr) {
         range_tombstones_.push_back(file->range_tombstones.get());
@@ -69,18 +70,23 @@ void UserIterator::Reset(Direction direction) {
   last_read_ = {};
 }
 
+void UserIterator::EndSeek(std::string_view key) {
+  if (has_upper_tables_) state_->NoteSeek(options_.column_family.id, key);
+  if (CheckAll()) Fill();
+}
+
 void UserIterator::SeekToFirst() {
   if (!options_.lower_bound.empty()) return Seek(options_.lower_bound);
   Reset(Direction::kForward);
   for (Source& source : sources_) source.iterator->SeekToFirst();
-  if (CheckAll()) Fill();
+  EndSeek({});
 }
 
 void UserIterator::Seek(std::string_view target) {
   here_.assign(IsBelowLower(target) ? std::string_view(options_.lower_bound) : target);
   Reset(Direction::kForward);
   for (Source& source : sources_) source.iterator->Seek(here_);
-  if (CheckAll()) Fill();
+  EndSeek(here_);
 }
 
 void UserIterator::SeekToLast() {
@@ -92,7 +98,7 @@ void UserIterator::SeekToLast() {
       source.iterator->SeekBefore(options_.upper_bound);
     }
   }
-  if (CheckAll()) Fill();
+  EndSeek(options_.upper_bound);
 }
 
 void UserIterator::SeekForPrev(std::string_view target) {
@@ -102,7 +108,7 @@ void UserIterator::SeekForPrev(std::string_view target) {
   here_.push_back('\0');
   Reset(Direction::kBackward);
   for (Source& source : sources_) source.iterator->SeekBefore(here_);
-  if (CheckAll()) Fill();
+  EndSeek(here_);
 }
 
 void UserIterator::Next() {
@@ -111,7 +117,7 @@ void UserIterator::Next() {
   here_.push_back('\0');
   Reset(Direction::kForward);
   for (Source& source : sources_) source.iterator->Seek(here_);
-  if (CheckAll()) Fill();
+  EndSeek(here_);
 }
 
 void UserIterator::Prev() {
@@ -119,7 +125,7 @@ void UserIterator::Prev() {
   here_.assign(key());
   Reset(Direction::kBackward);
   for (Source& source : sources_) source.iterator->SeekBefore(here_);
-  if (CheckAll()) Fill();
+  EndSeek(here_);
 }
 
 [[gnu::always_inline]] inline void UserIterator::Advance() {

@@ -133,6 +133,8 @@ class UserIterator final : public Iterator {
   // False, with status_ set, if the source failed.
   bool Check(const Source& source);
   bool CheckAll();
+  // Call when all sources were moved to the place of `key`.
+  void EndSeek(std::string_view key);
   // Goes to the next row in the same direction.
   void Advance();
   // Prepares a batch of rows if none is left. Then prefetches the values of the next few.
@@ -221,7 +223,8 @@ class UserIterator final : public Iterator {
   const IteratorOptions options_;
   const Sequence bound_;
   std::vector<Source> sources_;
-  std::vector<Source*> tied_;  // Sources with the picked key, besides the picked one.
+  bool has_upper_tables_ = false;  // Some sources are tables above the bottom level.
+  std::vector<Source*> tied_;      // Sources with the picked key, besides the picked one.
   // leader_: the source picked last, if no other source had its key and none has moved since.
   // second_: the source with the next key if leader_ is left out.
   Source* leader_ = nullptr;

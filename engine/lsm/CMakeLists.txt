@@ -2,7 +2,7 @@
 nokv_library(lsm
   SOURCES compaction_job.cc compaction_picker.cc internal_iterator.cc key_order.cc key_tree.cc
     level_iterator.cc manifest.cc memtable.cc memtable_source.cc placement.cc range_tombstones.cc
-    value_order.cc version.cc version_edit.cc version_filter.cc
+    seek_cost.cc value_order.cc version.cc version_edit.cc version_filter.cc
   DEPS nokv::base nokv::vfs nokv::log nokv::table)
 
 nokv_test(lsm_test

@@ -1,5 +1,7 @@
 #include "engine/lsm/compaction_picker.h"
 
+#include "engine/lsm/seek_cost.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -263,6 +265,13 @@ std::optional<Compaction> PickCompaction(const Version& version, const PickerOpt
   for (const auto& [id, family] : version.families()) {
     for (const TableRef& table : family.levels[kBottomLevel]) {
       if (IsWorthSorting(*table, options.sorted_after_scans)) return MakeSort(id, table, options);
+    }
+  }
+  for (const auto& [id, family] : version.families()) {
+    const uint32_t base = BaseLevel(family, options.level_base_bytes);
+    if (auto sought = FindSoughtTables(family, base, options.sought_bytes_max)) {
+      const uint32_t output_level = sought->level == 0 ? base : sought->level + 1;
+      return MakeCompaction(family, id, sought->level, std::move(sought->tables), output_level);
     }
   }
   return std::nullopt;

@@ -19,6 +19,8 @@
 // 6. The values of a bottom table are scanned, but are not in key order (value_order.h): the table
 //    is rewritten alone, with its values. Before that, most entries above it are merged into the
 //    bottom level, because only values in one table can be in order.
+// 7. Seeks have lost as much time in tables above the bottom level as their merge takes
+//    (seek_cost.h).
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -44,6 +46,7 @@ struct PickerOptions {
   uint64_t now_ms = 0;
   uint32_t sorted_after_scans = kNeverSorted;  // See IsWorthSorting().
   uint64_t sorted_bytes_max = UINT64_MAX;      // Bytes of values to sort in one compaction.
+  uint64_t sought_bytes_max = UINT64_MAX;      // Bytes to read in one merge because of seeks.
 };
 
 struct Compaction {

@@ -1,6 +1,7 @@
 // The versions are made from table summaries, so no file is opened.
 #include "engine/lsm/compaction_picker.h"
 
+#include "engine/lsm/seek_cost.h"
 #include "engine/table/test_table.h"
 
 namespace nokv::lsm::compaction_picker_test {
@@ -301,6 +302,50 @@ TEST_CASE("a level is the bottom for a range if nothing below holds it", "[picke
   REQUIRE_FALSE(IsBottomFor(family, 0, "c", "c"));
   REQUIRE(IsBottomFor(family, 0, "d", "d"));
   REQUIRE(IsBottomFor(family, 0, "h", "z"));
+}
+
+TEST_CASE("level 0 is merged once seeks have cost as much as the merge", "[picker]") {
+  Tables tables;
+  tables.Add(kBottomLevel, "a", "m", 25'600);
+  tables.Add(kBottomLevel, "n", "z", 25'600);
+  tables.Add(0, "b", "c", 256);
+  tables.Add(0, "c", "d", 256);
+  const Version version = tables.Fold();
+  const Family& family = *version.family(0);
+  constexpr uint32_t kSeeks = (2'560'000 + 2 * 25'600 + kMergeOverheadBytes) / kMergedBytesPerSeek;
+
+  REQUIRE_FALSE(CountSeeks(family, kBottomLevel, "x", kSeeks / 2 - 1));  // Each searches both.
+  REQUIRE_FALSE(PickCompaction(version, {}).has_value());
+  REQUIRE(CountSeeks(family, kBottomLevel, "x", 1));
+  REQUIRE_FALSE(CountSeeks(family, kBottomLevel, "x", 1));  // It is reported once.
+
+  const auto picked = PickCompaction(version, {});
+  REQUIRE(picked.has_value());
+  REQUIRE(Numbers(picked->inputs) == Picked{4, 3});
+  REQUIRE(Numbers(picked->overlapping) == Picked{1});
+  PickerOptions little_space;
+  little_space.sought_bytes_max = 2'000'000;
+  REQUIRE_FALSE(PickCompaction(version, little_space).has_value());
+}
+
+TEST_CASE("seeks merge only the table of a sorted level that they search", "[picker]") {
+  Tables tables;
+  tables.Add(kBottomLevel, "a", "m", 10'000);
+  tables.Add(kBottomLevel, "n", "z", 10'000);
+  tables.Add(kBottomLevel - 1, "b", "c");
+  tables.Add(kBottomLevel - 1, "o", "p");
+  const Version version = tables.Fold();
+  const Family& family = *version.family(0);
+
+  REQUIRE_FALSE(CountSeeks(family, kBottomLevel - 1, "q", 1'000'000));  // After the last table.
+  REQUIRE_FALSE(PickCompaction(version, {}).has_value());
+  REQUIRE(CountSeeks(family, kBottomLevel - 1, "o", 1'000'000));
+
+  const auto picked = PickCompaction(version, {});
+  REQUIRE(picked.has_value());
+  REQUIRE(picked->output_level == kBottomLevel);
+  REQUIRE(Numbers(picked->inputs) == Picked{4});
+  REQUIRE(Numbers(picked->overlapping) == Picked{2});
 }
 
 }  // namespace nokv::lsm::compaction_picker_test

@@ -44,6 +44,8 @@ struct TableFile {
   double replaced_share = 0;
   // Values that scans have read from scattered places, see value_order.h. Lost at a restart.
   mutable std::atomic<uint64_t> scattered_reads{0};
+  // Seeks in this table while it is above the bottom level, see seek_cost.h. Lost at a restart.
+  mutable std::atomic<uint64_t> seeks{0};
   // Set by value_order.cc once it has found that most values are not in key order.
   mutable std::atomic<bool> is_known_unsorted{false};
 
