@@ -28,9 +28,10 @@ uint64_t EndOfPart(uint64_t from_ms, uint64_t now_ms) {
   return from_ms + std::max(kPartMs, (now_ms - from_ms) / 8);
 }
 
-// Other errors would only repeat, for example if the version is already collected.
-bool MayPass(const absl::Status& error) {
-  return absl::IsUnavailable(error) || absl::IsResourceExhausted(error) || absl::IsUnknown(error);
+// Whether a retry may succeed. It can't if the version is already collected, for example.
+bool IsTemporary(const absl::Status& error) {
+  return absl::IsUnavailable(error) || absl::IsResourceExhausted(error) ||
+         client::IsUndetermined(error);
 }
 
 }  // namespace
@@ -84,7 +85,7 @@ absl::StatusOr<bool> ExpiredKeys::Remove(const Removal& removal) {
     request.mutations.push_back({.kind = client::Mutation::Kind::kDelete, .key = key});
   }
   const absl::StatusOr<client::CommitOutcome> outcome = waiting_client_.Commit(std::move(request));
-  if (absl::IsUnknown(outcome.status())) unknown_ = removal;
+  if (client::IsUndetermined(outcome.status())) unknown_ = removal;
   if (!outcome.ok()) return outcome.status();
   return std::holds_alternative<client::Committed>(*outcome);
 }
@@ -95,7 +96,7 @@ absl::StatusOr<ExpiredPage> ExpiredKeys::ResolveUnknown() {
                                  .start = unknown_->start,
                                  .must_end = true,
                                  .timeout = kStepTimeout});
-  if (MayPass(outcome.status())) return outcome.status();
+  if (IsTemporary(outcome.status())) return outcome.status();
   Removal removal = *std::exchange(unknown_, std::nullopt);
   // If it was rolled back, the next search finds the records again.
   ExpiredPage found{.keys = {}, .has_more = true};
@@ -137,7 +138,7 @@ std::vector<ExpiredKeys::KeyState> ExpiredKeys::ReadStates(
       const uint64_t expiry_ms = ExpiryIn(due_keys[i]);
       auto take = [answers, i, expiry_ms,
                    done](const absl::StatusOr<std::optional<client::Value>>& value) {
-        if (MayPass(value.status())) {
+        if (IsTemporary(value.status())) {
           answers->states[i] = KeyState::kUnread;
         } else if (value.ok() && *value && (*value)->expiry_ms == expiry_ms) {
           answers->states[i] = KeyState::kExpired;

@@ -9,10 +9,12 @@ struct Watched {
   Watched() { f.host.event_classes = command::kExpiredEvent | command::kKeyeventChannel; }
 
   // Returns the keys that have expired as "database key".
-  std::vector<std::string> Take() {
+  std::vector<std::string> Take() { return Take(expired); }
+
+  static std::vector<std::string> Take(ExpiredKeys& gateway) {
     std::vector<std::string> texts;
     for (bool has_more = true; has_more;) {
-      const absl::StatusOr<ExpiredPage> page = expired.Take();
+      const absl::StatusOr<ExpiredPage> page = gateway.Take();
       REQUIRE(page.ok());
       has_more = page->has_more;
       for (const backend::DecodedKey& key : page->keys) {
@@ -117,7 +119,13 @@ TEST_CASE("an expired key is reported once if the removal of its record times ou
 
   w.f.world.fate = [](const std::string&, const kv::v1::Command&) { return Fate::kArrives; };
 
-  CHECK(w.Take() == Keys{"0 a", "0 b"});
+  size_t reported = 0;
+  if (GENERATE(false, true)) {  // Another gateway searches first.
+    ExpiredKeys other{w.f.client, w.f.world.time};
+    reported = Watched::Take(other).size();
+    CHECK(reported != 1);
+  }
+  CHECK(w.Take() == (reported == 2 ? Keys{} : Keys{"0 a", "0 b"}));
   CHECK(w.Take() == Keys{});
 }
 

@@ -4,7 +4,6 @@
 Usage: redis_cluster_clients_test.py PROGRAMS
 """
 
-
 import cluster_case
 import cluster_processes
 import redis_clients_test

@@ -100,7 +100,7 @@ class Messages(cluster_case.Case):
             begin = time.monotonic()
             for _ in range(100):
                 sender.ask("PUBLISH", "c", b"x" * 100_000)
-            self.assertLess(time.monotonic() - begin, 10)  # A silent gateway is dropped after 20 s.
+            self.assertLess(time.monotonic() - begin, 5)  # A silent gateway is dropped after 20 s.
         finally:
             self.other.process.send_signal(processes.signal.SIGCONT)
         for _ in range(101):

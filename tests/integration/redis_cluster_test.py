@@ -180,7 +180,7 @@ class ClusterAway(cluster_case.Case):
 
 
 class WaitingClients(redis_blocking_test.Waiting, cluster_case.Case):
-    late_rounds_max = 10  # The gateway waits at most 100 ms for them, and one slow sync takes longer.
+    late_rounds_max = 5  # The gateway waits at most 100 ms for them, and one slow sync takes longer.
 
     def in_order(self, replies):
         return sorted(replies)  # They run at the same time.

@@ -111,7 +111,7 @@ class PubSub(unittest.TestCase):
             receivers = sender.ask("PUBLISH", "c", message)
             self.assertEqual(quick.reply(), encode("message", "c", message))
         self.assertEqual(receivers, b":1\r\n")
-        self.assertLess(time.monotonic() - begin, 10)  # The slow one would hold it up for a minute.
+        self.assertLess(time.monotonic() - begin, 5)  # The slow one would hold it up for a minute.
         self.assertIn(b"pubsub 33554432 8388608 60", sender.ask("CONFIG", "GET", "client-output-buffer-limit"))
         self.assertLess(len(slow.rest()), 50 << 20)
 
