@@ -74,7 +74,7 @@ lsm::PickerOptions CompactionTask::PickerOptionsFor(const CurrentState::Tables& 
   picker.saves_merges = !context_.host.WantsSpace() && !context_.has_groups;
   picker.snapshots = tables.snapshots;
   picker.now_ms = context_.clock.WallMillis();
-  picker.sought_bytes_max = context_.space.OptionalMergeBytesMax();
+  picker.seek_merge_bytes_max = context_.space.OptionalMergeBytesMax();
   // Sorting leaves dead values behind. If there are too many, garbage collection goes first.
   if (tables.version->dead_value_share() <= context_.space.DeadShareWhileSorting(*tables.version)) {
     picker.sorted_after_scans = context_.space.ScansBeforeSorting(*tables.version);

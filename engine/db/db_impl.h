@@ -338,8 +338,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   void OnStateReleased() override;
   void OnScatteredReads(const lsm::Version& version, uint16_t family, std::string_view key,
                         uint32_t reads) override;
-  void OnSeeks(const lsm::Version& version, uint16_t family, std::string_view key,
-               uint32_t seeks) override;
+  void OnSeeks(const lsm::Version& version, uint16_t family, const lsm::Seeks& seeks) override;
   void NoteJobFailure(const absl::Status& status) override;
 
   void PurgeSoon() override { background_->PurgeSoon(); }

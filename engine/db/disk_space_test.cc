@@ -32,10 +32,20 @@ struct Bench final : private ReadState::Owner {
 
   void OnScatteredReads(const lsm::Version&, uint16_t, std::string_view, uint32_t) override {}
 
-  void OnSeeks(const lsm::Version&, uint16_t, std::string_view, uint32_t) override {}
+  void OnSeeks(const lsm::Version&, uint16_t, const lsm::Seeks&) override {}
 };
 
 }  // namespace
+
+TEST_CASE("an optional merge may use a quarter of the space that the log leaves", "[space]") {
+  Bench bench;
+  bench.log.Start();
+  const uint64_t needed = bench.log.files.UsedBytes() + 2 * bench.space.NextSegmentBytes();
+  bench.log.files.SetCapacityBytes(needed + 4000);
+  REQUIRE(bench.space.OptionalMergeBytesMax() == 1000);
+  bench.log.files.SetCapacityBytes(needed - 1);
+  REQUIRE(bench.space.OptionalMergeBytesMax() == 0);
+}
 
 TEST_CASE("the disk counts as full until the reserve fits on it again", "[space]") {
   Bench bench;

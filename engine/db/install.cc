@@ -53,11 +53,10 @@ void DBImpl::OnScatteredReads(const lsm::Version& version, uint16_t family, std:
   }
 }
 
-void DBImpl::OnSeeks(const lsm::Version& version, uint16_t family, std::string_view key,
-                     uint32_t seeks) {
+void DBImpl::OnSeeks(const lsm::Version& version, uint16_t family, const lsm::Seeks& seeks) {
   if (background_ == nullptr || !CheckNotForked().ok()) return;
   const lsm::Family& tables = *version.family(family);
-  if (lsm::CountSeeks(tables, lsm::BaseLevel(tables, options_.level_base_bytes), key, seeks)) {
+  if (lsm::CountSeeks(tables, lsm::BaseLevel(tables, options_.level_base_bytes), seeks)) {
     background_->Schedule({.compaction = true});
   }
 }

@@ -246,7 +246,7 @@ TEST_CASE("a place stays at its record if a write changes the slot meanwhile", "
 
     void OnScatteredReads(const lsm::Version&, uint16_t, std::string_view, uint32_t) override {}
 
-    void OnSeeks(const lsm::Version&, uint16_t, std::string_view, uint32_t) override {}
+    void OnSeeks(const lsm::Version&, uint16_t, const lsm::Seeks&) override {}
   } owner;
 
   const ReadStateRef state(new ReadState({}, std::make_shared<lsm::Version>(), 0, owner));

@@ -9,6 +9,7 @@
 #include "engine/log/part.h"
 #include "engine/log/segment.h"
 #include "engine/lsm/memtable.h"
+#include "engine/lsm/seek_cost.h"
 #include "engine/lsm/version.h"
 
 #include <array>
@@ -216,9 +217,8 @@ class ReadState {
     virtual void OnScatteredReads(const lsm::Version& version, uint16_t family,
                                   std::string_view key, uint32_t reads) = 0;
 
-    // Iterators have made about `seeks` seeks in `version`, the last of them to `key`.
-    virtual void OnSeeks(const lsm::Version& version, uint16_t family, std::string_view key,
-                         uint32_t seeks) = 0;
+    // Iterators have searched tables of `version` that are above the bottom level.
+    virtual void OnSeeks(const lsm::Version& version, uint16_t family, const lsm::Seeks& seeks) = 0;
 
    protected:
     ~Owner() = default;
@@ -252,12 +252,14 @@ class ReadState {
 
   Owner& owner() const { return owner_; }
 
-  // Call for each seek that searches tables above the bottom level. Tells the owner of a sample.
-  void NoteSeek(uint16_t family, std::string_view key) const {
+  // Call for seeks that search tables above the bottom level. Tells the owner of a sample.
+  void NoteSeeks(uint16_t family, lsm::Seeks seeks) const {
     // A prime, so that the sample is fair to readers that take turns between column families.
     constexpr uint32_t kSeeksPerNote = 251;
-    if ((seeks_.fetch_add(1, std::memory_order_relaxed) + 1) % kSeeksPerNote != 0) return;
-    owner_.OnSeeks(*version_, family, key, kSeeksPerNote);
+    const uint64_t before = seeks_.fetch_add(seeks.count, std::memory_order_relaxed);
+    if (before % kSeeksPerNote + seeks.count < kSeeksPerNote) return;
+    seeks.count = kSeeksPerNote;
+    owner_.OnSeeks(*version_, family, seeks);
   }
 
  private:

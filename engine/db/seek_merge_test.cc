@@ -77,16 +77,17 @@ TEST_CASE("seeks merge nothing without background work, or in a read-only databa
   REQUIRE(d.Level0Tables() == tables);
 }
 
-TEST_CASE("seeks don't fill the disk", "[seeks]") {
+TEST_CASE("seeks merge nothing until the disk has space for it", "[seeks]") {
   Layered d;
-  d.files.SetCapacityBytes(UINT32_MAX);
-  const uint64_t used = UINT32_MAX - *d.files.FreeBytes("/db");
-  d.files.SetCapacityBytes(used + 1000);
+  d.files.SetCapacityBytes(d.files.UsedBytes() + 1000);
 
   d.Seek(*d.db->NewIterator({}), kManySeeks);
 
   REQUIRE(d.Level0Tables() == 2);
   REQUIRE_FALSE(d.db->GetStats().disk_full);
+  d.files.SetCapacityBytes(UINT32_MAX);
+  d.Seek(*d.db->NewIterator({}), kManySeeks);
+  REQUIRE(d.Level0Tables() == 0);
 }
 
 }  // namespace

@@ -71,7 +71,14 @@ void UserIterator::Reset(Direction direction) {
 }
 
 void UserIterator::EndSeek(std::string_view key) {
-  if (has_upper_tables_) state_->NoteSeek(options_.column_family.id, key);
+  // After the first one, seeks are noted in groups, because all threads share the counter.
+  constexpr uint32_t kGroup = 16;
+  if (has_upper_tables_ && seeks_++ % kGroup == 0) {
+    state_->NoteSeeks(options_.column_family.id,
+                      {.count = seeks_ == 1 ? 1 : kGroup,
+                       .key = key,
+                       .is_backward = direction_ == Direction::kBackward});
+  }
   if (CheckAll()) Fill();
 }
 

@@ -224,6 +224,7 @@ class UserIterator final : public Iterator {
   const Sequence bound_;
   std::vector<Source> sources_;
   bool has_upper_tables_ = false;  // Some sources are tables above the bottom level.
+  uint32_t seeks_ = 0;             // In these tables.
   std::vector<Source*> tied_;      // Sources with the picked key, besides the picked one.
   // leader_: the source picked last, if no other source had its key and none has moved since.
   // second_: the source with the next key if leader_ is left out.

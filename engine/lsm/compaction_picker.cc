@@ -161,6 +161,34 @@ constexpr double kUpperShareMaxToSort = 0.15;
 
 constexpr uint64_t kDroppableShare = 8;  // Rewrite a table if 1/8 of its entries can be dropped.
 
+// A compaction that writers don't depend on: reasons 5 to 7.
+std::optional<Compaction> PickOptional(const Version& version, const PickerOptions& options) {
+  for (const auto& [id, family] : version.families()) {
+    for (const TableRef& table : family.levels[kBottomLevel]) {
+      const uint64_t droppable = DroppableEntries(table->summary, options);
+      if (droppable > 0 && droppable * kDroppableShare >= table->summary.entries) {
+        return MakeRewrite(id, table);
+      }
+    }
+  }
+  for (const auto& [id, family] : version.families()) {
+    for (const TableRef& table : family.levels[kBottomLevel]) {
+      if (IsWorthSorting(*table, options.sorted_after_scans)) return MakeSort(id, table, options);
+    }
+  }
+  // Other merges wait meanwhile, so this one is no larger than a merge of level 0 can be.
+  const uint64_t bytes_max =
+      std::min(options.seek_merge_bytes_max / kFanOut, options.level_base_bytes) * kFanOut;
+  for (const auto& [id, family] : version.families()) {
+    const uint32_t base = BaseLevel(family, options.level_base_bytes);
+    if (std::optional<SeekMerge> merge = FindSeekMerge(family, base, bytes_max)) {
+      const uint32_t output_level = merge->level == 0 ? base : merge->level + 1;
+      return MakeCompaction(family, id, merge->level, std::move(merge->tables), output_level);
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 uint64_t DroppableEntries(const table::TableSummary& summary, const PickerOptions& options) {
@@ -253,28 +281,7 @@ std::optional<Compaction> PickCompaction(const Version& version, const PickerOpt
       }
     }
   }
-  if (best.has_value()) return best;
-  for (const auto& [id, family] : version.families()) {
-    for (const TableRef& table : family.levels[kBottomLevel]) {
-      const uint64_t droppable = DroppableEntries(table->summary, options);
-      if (droppable > 0 && droppable * kDroppableShare >= table->summary.entries) {
-        return MakeRewrite(id, table);
-      }
-    }
-  }
-  for (const auto& [id, family] : version.families()) {
-    for (const TableRef& table : family.levels[kBottomLevel]) {
-      if (IsWorthSorting(*table, options.sorted_after_scans)) return MakeSort(id, table, options);
-    }
-  }
-  for (const auto& [id, family] : version.families()) {
-    const uint32_t base = BaseLevel(family, options.level_base_bytes);
-    if (auto sought = FindSoughtTables(family, base, options.sought_bytes_max)) {
-      const uint32_t output_level = sought->level == 0 ? base : sought->level + 1;
-      return MakeCompaction(family, id, sought->level, std::move(sought->tables), output_level);
-    }
-  }
-  return std::nullopt;
+  return best.has_value() ? best : PickOptional(version, options);
 }
 
 std::optional<Compaction> PickManual(const Version& version, uint16_t column_family,

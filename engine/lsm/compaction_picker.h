@@ -46,7 +46,7 @@ struct PickerOptions {
   uint64_t now_ms = 0;
   uint32_t sorted_after_scans = kNeverSorted;  // See IsWorthSorting().
   uint64_t sorted_bytes_max = UINT64_MAX;      // Bytes of values to sort in one compaction.
-  uint64_t sought_bytes_max = UINT64_MAX;      // Bytes to read in one merge because of seeks.
+  uint64_t seek_merge_bytes_max = UINT64_MAX;  // Bytes to read in one merge because of seeks.
 };
 
 struct Compaction {

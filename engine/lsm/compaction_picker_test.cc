@@ -314,17 +314,18 @@ TEST_CASE("level 0 is merged once seeks have cost as much as the merge", "[picke
   const Family& family = *version.family(0);
   constexpr uint32_t kSeeks = (2'560'000 + 2 * 25'600 + kMergeOverheadBytes) / kMergedBytesPerSeek;
 
-  REQUIRE_FALSE(CountSeeks(family, kBottomLevel, "x", kSeeks / 2 - 1));  // Each searches both.
+  REQUIRE_FALSE(CountSeeks(family, kBottomLevel, {kSeeks / 2 - 1, "x"}));  // Each searches both.
   REQUIRE_FALSE(PickCompaction(version, {}).has_value());
-  REQUIRE(CountSeeks(family, kBottomLevel, "x", 1));
-  REQUIRE_FALSE(CountSeeks(family, kBottomLevel, "x", 1));  // It is reported once.
+  REQUIRE(CountSeeks(family, kBottomLevel, {1, "x"}));
+  REQUIRE_FALSE(CountSeeks(family, kBottomLevel, {1, "x"}));
 
+  REQUIRE(CountSeeks(family, kBottomLevel, {kSeeks / 2, "x"}));  // A reminder.
   const auto picked = PickCompaction(version, {});
   REQUIRE(picked.has_value());
   REQUIRE(Numbers(picked->inputs) == Picked{4, 3});
   REQUIRE(Numbers(picked->overlapping) == Picked{1});
   PickerOptions little_space;
-  little_space.sought_bytes_max = 2'000'000;
+  little_space.seek_merge_bytes_max = 2'000'000;
   REQUIRE_FALSE(PickCompaction(version, little_space).has_value());
 }
 
@@ -337,15 +338,42 @@ TEST_CASE("seeks merge only the table of a sorted level that they search", "[pic
   const Version version = tables.Fold();
   const Family& family = *version.family(0);
 
-  REQUIRE_FALSE(CountSeeks(family, kBottomLevel - 1, "q", 1'000'000));  // After the last table.
+  REQUIRE_FALSE(CountSeeks(family, kBottomLevel - 1, {1'000'000, "q"}));  // After the last table.
   REQUIRE_FALSE(PickCompaction(version, {}).has_value());
-  REQUIRE(CountSeeks(family, kBottomLevel - 1, "o", 1'000'000));
+  REQUIRE(CountSeeks(family, kBottomLevel - 1, {1'000'000, "o"}));
 
   const auto picked = PickCompaction(version, {});
   REQUIRE(picked.has_value());
   REQUIRE(picked->output_level == kBottomLevel);
   REQUIRE(Numbers(picked->inputs) == Picked{4});
   REQUIRE(Numbers(picked->overlapping) == Picked{2});
+}
+
+TEST_CASE("seeks from the end merge the last table of a sorted level", "[picker]") {
+  Tables tables;
+  tables.Add(kBottomLevel, "a", "z", 10'000);
+  tables.Add(kBottomLevel - 1, "b", "c");
+  tables.Add(kBottomLevel - 1, "o", "p");
+  const Version version = tables.Fold();
+  const Seeks seeks{.count = 1'000'000, .key = GENERATE("", "q"), .is_backward = true};
+
+  REQUIRE(CountSeeks(*version.family(0), kBottomLevel - 1, seeks));
+
+  REQUIRE(Numbers(PickCompaction(version, {}).value().inputs) == Picked{3});
+}
+
+TEST_CASE("seeks rarely rewrite much for a small table, and never more than a level", "[picker]") {
+  const uint64_t entries = GENERATE(as<uint64_t>(), 1'000'000, 10'000'000);  // 100 MB and 1 GB.
+  Tables tables;
+  tables.Add(kBottomLevel, "a", "z", entries);
+  tables.Add(kBottomLevel - 1, "b", "y", entries / 1000);
+  const Version version = tables.Fold();
+  const auto seeks = static_cast<uint32_t>(entries * 100 / kMergedBytesPerSeek);
+
+  CountSeeks(*version.family(0), kBottomLevel - 1, {19 * seeks, "c"});
+  REQUIRE_FALSE(PickCompaction(version, {}).has_value());
+  CountSeeks(*version.family(0), kBottomLevel - 1, {2 * seeks, "c"});
+  REQUIRE(PickCompaction(version, {}).has_value() == (entries == 1'000'000));
 }
 
 }  // namespace nokv::lsm::compaction_picker_test

@@ -14,64 +14,71 @@ uint64_t SeeksIn(Tables tables) {
   return seeks;
 }
 
-// The bytes that a merge of `tables` into the level `below` reads.
-uint64_t MergedBytes(Tables tables, const TableList& below) {
-  uint64_t bytes = 0;
+struct Cost {
+  uint64_t bytes;  // What the merge reads.
+  uint64_t seeks;  // How many seeks pay for that.
+};
+
+Cost CostOfMerge(Tables tables, const TableList& below) {
+  uint64_t moved = 0;
   std::string_view smallest = tables.front()->summary.smallest_key;
   std::string_view largest = tables.front()->summary.largest_key;
   for (const TableRef& table : tables) {
-    bytes += table->summary.size_bytes;
+    moved += table->summary.size_bytes;
     smallest = std::min<std::string_view>(smallest, table->summary.smallest_key);
     largest = std::max<std::string_view>(largest, table->summary.largest_key);
   }
+  uint64_t bytes = moved;
   const auto [first, last] = OverlappingRange(below, smallest, largest);
   for (size_t i = first; i < last; ++i) bytes += below[i]->summary.size_bytes;
-  return bytes;
+  const uint64_t wear = std::max<uint64_t>(bytes / (moved + 1) / kRewrittenPerMovedByte, 1);
+  return {.bytes = bytes,
+          .seeks = bytes / kMergedBytesPerSeek * wear + kMergeOverheadBytes / kMergedBytesPerSeek};
 }
 
-uint64_t SeeksToPayFor(uint64_t merged_bytes) {
-  return (merged_bytes + kMergeOverheadBytes) / kMergedBytesPerSeek;
-}
-
-// True if these seeks are the ones that make the merge pay.
+// A report can be missed or come in vain, for example while the disk is full. So it is repeated.
 bool Count(Tables tables, const TableList& below, uint32_t seeks) {
-  uint64_t before = 0;
-  for (const TableRef& table : tables) {
-    before += table->seeks.fetch_add(seeks, std::memory_order_relaxed);
-  }
-  const uint64_t needed = SeeksToPayFor(MergedBytes(tables, below));
-  return before < needed && SeeksIn(tables) >= needed;
+  const uint64_t before = SeeksIn(tables);
+  for (const TableRef& table : tables) table->seeks.fetch_add(seeks, std::memory_order_relaxed);
+  const uint64_t needed = CostOfMerge(tables, below).seeks;
+  return before / needed != SeeksIn(tables) / needed;
 }
 
 bool IsWorthMerging(Tables tables, const TableList& below, uint64_t bytes_max) {
   const uint64_t seeks = SeeksIn(tables);
   if (seeks == 0) return false;
-  const uint64_t bytes = MergedBytes(tables, below);
-  return bytes <= bytes_max && seeks >= SeeksToPayFor(bytes);
+  const Cost cost = CostOfMerge(tables, below);
+  return cost.bytes <= bytes_max && seeks >= cost.seeks;
+}
+
+// The table of a sorted level that the seeks search, or none.
+Tables SearchedIn(const TableList& level, const Seeks& seeks) {
+  if (level.empty()) return {};
+  const size_t index = FirstTableFor(level, seeks.key);
+  if (seeks.is_backward && (seeks.key.empty() || index == level.size())) return {&level.back(), 1};
+  return index == level.size() ? Tables() : Tables(&level[index], 1);
 }
 
 }  // namespace
 
-bool CountSeeks(const Family& family, uint32_t base, std::string_view key, uint32_t seeks) {
-  bool is_due = !family.levels[0].empty() && Count(family.levels[0], family.levels[base], seeks);
-  for (uint32_t level = 1; level < kBottomLevel; ++level) {
-    const TableList& tables = family.levels[level];
-    const size_t index = FirstTableFor(tables, key);
-    if (index == tables.size()) continue;
-    is_due |= Count({&tables[index], 1}, family.levels[level + 1], seeks);
+bool CountSeeks(const Family& family, uint32_t base, const Seeks& seeks) {
+  bool is_due = false;
+  for (uint32_t level = 0; level < kBottomLevel; ++level) {
+    const Tables tables = level == 0 ? family.levels[0] : SearchedIn(family.levels[level], seeks);
+    if (tables.empty()) continue;
+    is_due |= Count(tables, family.levels[level == 0 ? base : level + 1], seeks.count);
   }
   return is_due;
 }
 
-std::optional<SoughtTables> FindSoughtTables(const Family& family, uint32_t base,
-                                             uint64_t bytes_max) {
+std::optional<SeekMerge> FindSeekMerge(const Family& family, uint32_t base, uint64_t bytes_max) {
   if (IsWorthMerging(family.levels[0], family.levels[base], bytes_max)) {
-    return SoughtTables{.level = 0, .tables = family.levels[0]};
+    return SeekMerge{.level = 0, .tables = family.levels[0]};
   }
   for (uint32_t level = 1; level < kBottomLevel; ++level) {
     for (const TableRef& table : family.levels[level]) {
       if (IsWorthMerging({&table, 1}, family.levels[level + 1], bytes_max)) {
-        return SoughtTables{.level = level, .tables = {table}};
+        return SeekMerge{.level = level, .tables = {table}};
       }
     }
   }

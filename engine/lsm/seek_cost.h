@@ -2,8 +2,7 @@
 //
 // A point read skips most tables by their filters. A seek can't: it searches each table of level 0
 // and one of each other level. So these tables count their seeks. They are merged once the seeks
-// have taken about as long as the merge would. Then the total is at most twice what the best choice
-// would have cost, whether the scans go on or not (the ski-rental rule; Karlin et al. 1988).
+// have taken about as long as the merge would (the ski-rental rule; Karlin et al. 1988).
 //
 // Thread-safety: safe.
 #pragma once
@@ -22,18 +21,28 @@ inline constexpr uint64_t kMergedBytesPerSeek = 256;
 // The syncs of a merge take about as long as this many more bytes.
 inline constexpr uint64_t kMergeOverheadBytes = 1 << 20;
 
+// If a merge rewrites more than this many bytes for each byte that it moves down, it needs more
+// seeks in proportion. Otherwise a trickle of writes under many scans would wear out the disk.
+inline constexpr uint64_t kRewrittenPerMovedByte = 50;
+
+// Some seeks of iterators, and the place of one of them.
+struct Seeks {
+  uint32_t count = 0;
+  std::string_view key = {};
+  bool is_backward = false;  // If true, an empty key means the end.
+};
+
 // Tables of one level that should be merged into the next level in use.
-struct SoughtTables {
+struct SeekMerge {
   uint32_t level = 0;
   TableList tables;
 };
 
-// Notes `seeks` seeks around `key`. True if they make some tables worth merging. `base` is the
-// level that level 0 is merged into.
-bool CountSeeks(const Family& family, uint32_t base, std::string_view key, uint32_t seeks);
+// Adds `seeks` to the tables that they search. True if that makes some worth merging, and again
+// after each time as many seeks. `base` is the level that level 0 is merged into.
+bool CountSeeks(const Family& family, uint32_t base, const Seeks& seeks);
 
 // The highest tables that are worth merging, if their merge reads at most `bytes_max`.
-std::optional<SoughtTables> FindSoughtTables(const Family& family, uint32_t base,
-                                             uint64_t bytes_max);
+std::optional<SeekMerge> FindSeekMerge(const Family& family, uint32_t base, uint64_t bytes_max);
 
 }  // namespace nokv::lsm
