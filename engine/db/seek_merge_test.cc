@@ -56,7 +56,8 @@ TEST_CASE("many seeks merge level 0, and few don't", "[seeks]") {
 
 TEST_CASE("the seeks of many short iterators add up", "[seeks]") {
   Layered d;
-  for (int i = 0; i < kManySeeks; ++i) d.db->NewIterator({})->SeekForPrev(Key(i % kKeys));
+  const int seeks = GENERATE(1, 10);
+  for (int i = 0; i < kManySeeks / seeks; ++i) d.Seek(*d.db->NewIterator({}), seeks);
   REQUIRE(d.Level0Tables() == 0);
 }
 

@@ -71,11 +71,11 @@ void UserIterator::Reset(Direction direction) {
 }
 
 void UserIterator::EndSeek(std::string_view key) {
-  // After the first one, seeks are noted in groups, because all threads share the counter.
+  // Later seeks are noted in groups, because all threads share the counter.
   constexpr uint32_t kGroup = 16;
-  if (has_upper_tables_ && seeks_++ % kGroup == 0) {
+  if (has_upper_tables_ && (++seeks_ < kGroup || seeks_ % kGroup == 0)) {
     state_->NoteSeeks(options_.column_family.id,
-                      {.count = seeks_ == 1 ? 1 : kGroup,
+                      {.count = seeks_ <= kGroup ? 1 : kGroup,
                        .key = key,
                        .is_backward = direction_ == Direction::kBackward});
   }

@@ -161,7 +161,7 @@ constexpr double kUpperShareMaxToSort = 0.15;
 
 constexpr uint64_t kDroppableShare = 8;  // Rewrite a table if 1/8 of its entries can be dropped.
 
-// A compaction that writers don't depend on: reasons 5 to 7.
+// A compaction that writers don't depend on: reasons 5 to 7 of the header.
 std::optional<Compaction> PickOptional(const Version& version, const PickerOptions& options) {
   for (const auto& [id, family] : version.families()) {
     for (const TableRef& table : family.levels[kBottomLevel]) {

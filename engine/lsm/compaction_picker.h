@@ -19,8 +19,8 @@
 // 6. The values of a bottom table are scanned, but are not in key order (value_order.h): the table
 //    is rewritten alone, with its values. Before that, most entries above it are merged into the
 //    bottom level, because only values in one table can be in order.
-// 7. Seeks have lost as much time in tables above the bottom level as their merge takes
-//    (seek_cost.h).
+// 7. Seeks have lost as much time in tables above the bottom level as their merge takes, or more
+//    if it moves little down (seek_cost.h).
 //
 // Thread-safety: pure functions.
 #pragma once

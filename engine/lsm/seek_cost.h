@@ -38,8 +38,8 @@ struct SeekMerge {
   TableList tables;
 };
 
-// Adds `seeks` to the tables that they search. True if that makes some worth merging, and again
-// after each time as many seeks. `base` is the level that level 0 is merged into.
+// Adds `seeks` to the tables that they search. True if that makes some worth merging, and again at
+// each multiple of the seeks needed. `base` is the level that level 0 is merged into.
 bool CountSeeks(const Family& family, uint32_t base, const Seeks& seeks);
 
 // The highest tables that are worth merging, if their merge reads at most `bytes_max`.
