@@ -8,6 +8,7 @@
 // Thread-safety: safe. Threads may overwrite each other's slots, which only changes a decision.
 #pragma once
 
+#include "engine/log/record.h"
 #include "engine/table/entry.h"
 
 #include <atomic>
@@ -32,9 +33,23 @@ class CacheBypass {
   // These functions note a read. They return true if it should bypass the cache.
   bool NotePointRead(uint64_t key_hash) { return is_on() && NoteNew(key_hash, 1); }
 
+  // For a single record. It uses the cache if its page, or one next to it, was read lately.
+  bool NoteReadAt(log::Position position);
+
   bool NoteScanFrom(const table::ValueHandle& first);
 
  private:
+  struct Mark {
+    size_t first_slot;
+    uint8_t tag;
+  };
+
+  Mark MarkOf(uint64_t hash, size_t slots) const;
+
+  bool Has(const Mark& mark) const {
+    return slots_[mark.first_slot].load(std::memory_order_relaxed) == mark.tag;
+  }
+
   // Takes this many slots. Returns false if the first of them had the hash already.
   bool NoteNew(uint64_t hash, size_t slots);
 

@@ -102,6 +102,19 @@ TEST_CASE("only the first read in a while bypasses the cache of a large database
   REQUIRE(bypass.NotePointRead(1));
 }
 
+TEST_CASE("single reads use the cache near the pages that were read lately", "[disk]") {
+  CacheBypass bypass(64 << 20);
+  REQUIRE_FALSE(bypass.NoteReadAt(log::MakePosition(7, 0)));
+  bypass.SetLiveValueBytes(1 << 30);
+  REQUIRE(bypass.NoteReadAt(log::MakePosition(7, 0)));
+  for (uint32_t offset = 0; offset < 100'000; offset += 1000) {
+    REQUIRE_FALSE(bypass.NoteReadAt(log::MakePosition(7, offset)));
+  }
+  REQUIRE(bypass.NoteReadAt(log::MakePosition(7, 200'000)));
+  REQUIRE_FALSE(bypass.NoteReadAt(log::MakePosition(7, 196'000)));
+  REQUIRE(bypass.NoteReadAt(log::MakePosition(8, 0)));
+}
+
 TEST_CASE("a scan uses the page cache when it is repeated", "[read][disk]") {
   LargeDatabase bench;
   bench.Load();
@@ -112,6 +125,22 @@ TEST_CASE("a scan uses the page cache when it is repeated", "[read][disk]") {
   bench.ScanFrom(500, 100);
   REQUIRE(bench.files.disk_reads().looks == 0);
   REQUIRE(bench.files.disk_reads().started >= 80);
+}
+
+TEST_CASE("Get uses the page cache when it is repeated", "[read][disk]") {
+  LargeDatabase bench;
+  bench.Load();
+  // Only a read that may be direct looks at the cache without starting to fill it.
+  uint64_t looks = 0;
+  for (int i = 100; i < 200; ++i) {
+    bench.files.DropPageCache();
+    REQUIRE(bench.Get(Key(i)) == bench.rows.at(Key(i)));
+    const uint64_t first = bench.files.disk_reads().looks;
+    looks += first;
+    REQUIRE(bench.Get(Key(i)) == bench.rows.at(Key(i)));
+    REQUIRE(bench.files.disk_reads().looks == first);
+  }
+  REQUIRE(looks >= 20);
 }
 
 TEST_CASE("MultiGet uses the page cache when it is repeated", "[read][disk]") {
@@ -242,6 +271,28 @@ TEST_CASE("files of the machine are scanned and sorted with direct reads", "[rea
     if (round == 0) REQUIRE(bench.db->GetStats().sorted_bytes_written > 0);
   }
   REQUIRE_OK(bench.db->Verify());
+}
+
+TEST_CASE("single reads of a large database return the values of files of the machine",
+          "[read][disk]") {
+  const vfs::ScratchDirectory directory;
+  vfs::FaultFileSystem files(vfs::PosixFileSystem());
+  files.SetMemoryBytes(256 << 10);
+  LargeDatabase bench;
+  bench.options.directory = directory.Path("db");
+  bench.options.environment.files = &files;
+  bench.options.segment_bytes_max = 4 << 20;
+  bench.Load();
+  const bool is_multi_get = GENERATE(false, true);
+  bench.Open();
+  for (int round = 0; round < 3; ++round) {  // The first one fills the point table.
+    directory.DropPageCache();
+    for (const auto& [key, value] : bench.rows) {
+      const std::string_view keys[] = {key};
+      REQUIRE((is_multi_get ? bench.db->MultiGet({}, keys)->at(0) : bench.Get(key)) == value);
+    }
+  }
+  REQUIRE(bench.db->GetStats().point_reads > kKeys);
 }
 
 TEST_CASE("a damaged value is found when it is read past the page cache", "[read][disk]") {

@@ -257,7 +257,6 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // Asks the system to read the value from disk if `read_ahead_` says so. The read that follows
   // then waits less. `is_only_one`: the caller needs no other values.
   void StartRead(const FoundVersion& version, bool is_only_one);
-  void StartRead(const PointTable::Place& place, bool is_only_one);
 
   // --- multi_get.cc
 
@@ -298,6 +297,9 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   bool WantsCopy(const PointTable::Wanted& wanted, const PointTable::Place& place) const;
   // True if the record at `place` is on the disk and should not come into the page cache.
   bool WantsDirectRead(const PointTable::Wanted& wanted, const PointTable::Place& place);
+  // Like place.Copy(), which makes `place` refer to the copy. For a caller that needs no other
+  // record. May bypass the page cache.
+  bool CopyAlone(PointTable::Place& place, std::string* copy);
   // Adds a key to the point table. Does nothing unless its value was found through a table and its
   // file is mapped into memory.
   void RememberPoint(const ReadState& state, const PointTable::Wanted& wanted,

@@ -121,15 +121,15 @@ absl::Status DBImpl::ReadTogether(const CurrentState::Reading& reading,
   copies->emplace_front();  // The first element is always the next one to use.
   // Start all reads before waiting for the first.
   std::vector<vfs::DirectRead> direct_reads;
+  const bool is_alone = others.size() == 1;
   for (SlowLookup& other : others) {
-    // A single direct read takes as long as one through the page cache.
-    if (other.place && others.size() > 1 && WantsDirectRead(other.point, *other.place)) {
+    if (!other.place) {
+      if (other.lookup->wants_value) StartRead(other.version, is_alone);
+    } else if (!is_alone && WantsDirectRead(other.point, *other.place)) {
       other.direct = &*copies->emplace_after(copies->begin());
       direct_reads.push_back(other.place->DirectReadTo(other.direct));
-    } else if (other.place) {
-      StartRead(*other.place, others.size() == 1);
-    } else if (other.lookup->wants_value) {
-      StartRead(other.version, others.size() == 1);
+    } else if (!is_alone) {
+      read_ahead_.Note(other.place->StartRead());
     }
   }
   if (!direct_reads.empty()) vfs::DirectReads(std::move(direct_reads)).Finish();
@@ -138,7 +138,9 @@ absl::Status DBImpl::ReadTogether(const CurrentState::Reading& reading,
     FoundValue found;
     found.wants_value = lookup->wants_value;
     if (direct != nullptr) place->UseCopy(*direct);
-    if (place && (direct != nullptr || place->Copy(&copy)) && ReadPlace(point, *place, &found)) {
+    const bool has_copy =
+        place && (direct != nullptr || (is_alone ? CopyAlone(*place, &copy) : place->Copy(&copy)));
+    if (has_copy && ReadPlace(point, *place, &found)) {
       counters_.Add(Counter::kPointReads);
     } else {
       if (place) RETURN_IF_ERROR(FindVersion(*state, point.family, point.key, bound, &version));

@@ -26,6 +26,20 @@ bool DBImpl::WantsDirectRead(const PointTable::Wanted& wanted, const PointTable:
   return true;
 }
 
+bool DBImpl::CopyAlone(PointTable::Place& place, std::string* copy) {
+  // If every miss were noted, a few cold keys would keep all readers away from the mapping.
+  const bool is_sample = read_ahead_.ShouldAskAboutOne(place.size_bytes());
+  const vfs::DirectRead read = place.DirectReadTo(copy);
+  if (!bypass_.NoteReadAt(place.position()) || read.file->IsInMemory(read.offset, read.size)) {
+    if (is_sample) read_ahead_.NoteSample(place.StartRead());
+    return place.Copy(copy);
+  }
+  if (is_sample) read_ahead_.NoteSample(/*was_on_disk=*/true);
+  vfs::DirectReads({read}).Finish();
+  place.UseCopy(*copy);
+  return !copy->empty();
+}
+
 // Only tries to get the lock and never waits for it. If the lock is taken, the next read of the key
 // tries again.
 void DBImpl::RememberPoint(const ReadState& state, const PointTable::Wanted& wanted,

@@ -221,12 +221,13 @@ vfs::DirectRead PointTable::Place::DirectReadTo(std::string* copy) const {
   return {&file_->reader->file(), points::OffsetIn(content_), size_bytes(), copy};
 }
 
+log::Position PointTable::Place::position() const {
+  return log::MakePosition(file_->segment, points::OffsetIn(content_));
+}
+
 bool PointTable::Place::Check() {
   log::Record record;
-  if (!log::DecodeRecord(bytes_, log::MakePosition(file_->segment, points::OffsetIn(content_)),
-                         &record)) {
-    return false;
-  }
+  if (!log::DecodeRecord(bytes_, position(), &record)) return false;
   uint64_t expected = content_;  // A failed exchange must not move this place to a newer record.
   slot_->compare_exchange_strong(expected, content_ | points::kChecked, std::memory_order_relaxed);
   return true;

@@ -149,6 +149,9 @@ class PointTable {
     // if the file can't be read.
     bool Copy(std::string* scratch);
 
+    // The record's segment, and its offset in the file that has it now.
+    log::Position position() const;
+
     // A read of the record into `copy`. Needs has_size().
     vfs::DirectRead DirectReadTo(std::string* copy) const;
 

@@ -160,14 +160,6 @@ void DBImpl::StartRead(const FoundVersion& version, bool is_only_one) {
   }
 }
 
-void DBImpl::StartRead(const PointTable::Place& place, bool is_only_one) {
-  if (!is_only_one) {
-    read_ahead_.Note(place.StartRead());
-  } else if (read_ahead_.ShouldAskAboutOne(place.size_bytes())) {
-    read_ahead_.NoteSample(place.StartRead());
-  }
-}
-
 [[gnu::flatten]] absl::Status DBImpl::Find(const ReadState& state, const PointTable::Wanted& point,
                                            std::string* scratch, FoundValue* found) {
   PointTable::Place place;
@@ -189,12 +181,10 @@ void DBImpl::StartRead(const PointTable::Place& place, bool is_only_one) {
                                                   PointTable::Place* place, std::string* scratch,
                                                   FoundValue* found) {
   // Without the value, a table block is enough, and it is more likely to be in memory.
-  if (place != nullptr && found->wants_value && WantsCopy(point, *place)) {
-    StartRead(*place, /*is_only_one=*/true);
-    if (place->Copy(scratch) && ReadPlace(point, *place, found)) {
-      counters_.Add(Counter::kPointReads);
-      return absl::OkStatus();
-    }
+  if (place != nullptr && found->wants_value && WantsCopy(point, *place) &&
+      CopyAlone(*place, scratch) && ReadPlace(point, *place, found)) {
+    counters_.Add(Counter::kPointReads);
+    return absl::OkStatus();
   }
   FoundVersion version;
   RETURN_IF_ERROR(FindVersion(state, point.family, point.key, point.bound, &version));

@@ -139,6 +139,20 @@ TEST_CASE("reads that are given up don't disturb later ones", "[vfs][direct]") {
   }
 }
 
+TEST_CASE("many threads that read single pieces may poll for them", "[vfs][direct]") {
+  const MachineFiles files;
+  std::atomic<int> wrong{0};
+  std::vector<std::jthread> threads;
+  for (uint64_t seed = 0; seed < ReadQueue::kQueuesMax; ++seed) {
+    threads.emplace_back([&, seed] {
+      for (uint64_t i = 0; i < 100; ++i)
+        wrong += ReadsRight(files.first, files.second, 1, 100 * seed + i) ? 0 : 1;
+    });
+  }
+  threads.clear();
+  REQUIRE(wrong == 0);
+}
+
 TEST_CASE("more threads than queues read at the same time", "[vfs][direct]") {
   const MachineFiles files;
   std::atomic<int> wrong{0};

@@ -1,24 +1,28 @@
 #include "engine/vfs/polled_read.h"
 
-#include "engine/base/fork.h"
-#include "engine/base/poller.h"
-
-#include <atomic>
 #include <cerrno>
 #include <sys/uio.h>
 
 namespace nokv::vfs {
 
+std::atomic<uint32_t>& DiskWait::waiters() {
+  static constinit std::atomic<uint32_t> count{0};
+  return count;
+}
+
+Poller& DiskWait::poller() {
+  static Poller poller(SystemClock(), ProcessorsForPolling());
+  return poller;
+}
+
 absl::Status PolledRead(const FileDescriptor& file, uint64_t offset, std::span<char> buffer,
                         std::string_view path) {
   constexpr size_t kPolledBytesMax = 32 << 10;  // Longer reads mostly wait for the transfer.
-  // A forked child would count the readers of its parent.
-  if (buffer.size() > kPolledBytesMax || ForkCount() > 0) {
+  if (buffer.size() > kPolledBytesMax) {
     return ReadAllAt(file, offset, buffer.size(), buffer.data(), path);
   }
-  static Poller poller(SystemClock(), ProcessorsForPolling());
-  static constinit std::atomic<uint32_t> readers{0};
-  poller.Await(readers.fetch_add(1, std::memory_order_relaxed) + 1, [&] {
+  const DiskWait wait;
+  wait.Poll([&] {
     // From Linux 5.9 on, this starts to read missing pages. On older kernels the poller gives up.
     const iovec rest{buffer.data(), buffer.size()};
     const ssize_t bytes = ::preadv2(file.get(), &rest, 1, static_cast<off_t>(offset), RWF_NOWAIT);
@@ -28,9 +32,7 @@ absl::Status PolledRead(const FileDescriptor& file, uint64_t offset, std::span<c
     buffer = buffer.subspan(static_cast<size_t>(bytes));
     return buffer.empty();
   });
-  absl::Status status = ReadAllAt(file, offset, buffer.size(), buffer.data(), path);
-  readers.fetch_sub(1, std::memory_order_relaxed);
-  return status;
+  return ReadAllAt(file, offset, buffer.size(), buffer.data(), path);
 }
 
 }  // namespace nokv::vfs

@@ -3,10 +3,12 @@
 #include "engine/base/check.h"
 #include "engine/base/fork.h"
 #include "engine/base/mutex.h"
+#include "engine/vfs/polled_read.h"
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <optional>
 #include <sys/syscall.h>
 #include <unistd.h>
 #include <utility>
@@ -18,6 +20,9 @@ uint64_t RoundUp(uint64_t bytes, uint64_t unit) { return (bytes + unit - 1) / un
 
 // Each request of a call needs an open descriptor until the call returns.
 constexpr size_t kRequestsPerCall = 16;
+
+// Enough for the record of a point read.
+constexpr size_t kPolledBytesMax = 8 << 10;
 
 struct Pool {
   Pool() {
@@ -122,25 +127,35 @@ size_t ReadQueue::Submit(std::span<Request> requests) const {
   return accepted < 0 ? 0 : static_cast<size_t>(accepted);
 }
 
+void ReadQueue::TakeResults(size_t count_min) {
+  std::array<io_event, kRequestsMax> events;
+  timespec at_once{};
+  const auto ended = ::syscall(SYS_io_getevents, context_, count_min, running_, events.data(),
+                               count_min == 0 ? &at_once : nullptr);
+  if (ended < 0) {
+    NOKV_CHECK(errno == EINTR);  // All other errors are those of wrong arguments.
+    return;
+  }
+  for (const io_event& event : std::span(events).first(static_cast<size_t>(ended))) {
+    const Request& request = requests_[event.data];
+    if (std::cmp_less_equal(event.res, request.skipped_bytes)) continue;
+    const std::string_view blocks(reinterpret_cast<const char*>(request.control.aio_buf),
+                                  static_cast<size_t>(event.res));
+    results_[event.data] = blocks.substr(request.skipped_bytes);
+  }
+  running_ -= static_cast<size_t>(ended);
+}
+
 std::span<const std::string_view> ReadQueue::Finish() {
   results_.assign(requests_.size(), {});
-  std::array<io_event, kRequestsMax> events;
-  while (running_ > 0) {
-    const auto ended =
-        ::syscall(SYS_io_getevents, context_, running_, running_, events.data(), nullptr);
-    if (ended < 0) {
-      NOKV_CHECK(errno == EINTR);  // All other errors are those of wrong arguments.
-      continue;
-    }
-    for (const io_event& event : std::span(events).first(static_cast<size_t>(ended))) {
-      const Request& request = requests_[event.data];
-      if (std::cmp_less_equal(event.res, request.skipped_bytes)) continue;
-      const std::string_view blocks(reinterpret_cast<const char*>(request.control.aio_buf),
-                                    static_cast<size_t>(event.res));
-      results_[event.data] = blocks.substr(request.skipped_bytes);
-    }
-    running_ -= static_cast<size_t>(ended);
+  std::optional<DiskWait> wait;
+  if (running_ == 1 && used_bytes_ <= kPolledBytesMax) {
+    wait.emplace().Poll([this] {
+      TakeResults(0);
+      return running_ == 0;
+    });
   }
+  while (running_ > 0) TakeResults(running_);
   requests_.clear();
   used_bytes_ = 0;
   return results_;

@@ -62,6 +62,9 @@ class ReadQueue {
   // Returns how many of the requests the kernel has accepted.
   size_t Submit(std::span<Request> requests) const;
 
+  // Waits until so many requests have ended, and sets the results of all that have.
+  void TakeResults(size_t count_min);
+
   const aio_context_t context_;
   const std::unique_ptr<ZeroedMemory> buffer_;
   size_t used_bytes_ = 0;
