@@ -83,6 +83,21 @@ struct LargeDatabase : TestDatabase {
   }
 };
 
+// The same in files of the machine, where reads can really be direct.
+struct MachineDatabase : LargeDatabase {
+  const vfs::ScratchDirectory directory;
+  vfs::FaultFileSystem machine_files{vfs::PosixFileSystem()};
+
+  MachineDatabase() {
+    machine_files.SetMemoryBytes(256 << 10);
+    options.directory = directory.Path("db");
+    options.environment.files = &machine_files;
+    options.segment_bytes_max = 4 << 20;
+  }
+
+  ~MachineDatabase() { db.reset(); }  // Before its files.
+};
+
 }  // namespace
 
 TEST_CASE("only the first read in a while bypasses the cache of a large database", "[disk]") {
@@ -253,18 +268,12 @@ TEST_CASE("values on the disk are sorted for repeated scans, but not for one pas
 }
 
 TEST_CASE("files of the machine are scanned and sorted with direct reads", "[read][disk]") {
-  const vfs::ScratchDirectory directory;
-  vfs::FaultFileSystem files(vfs::PosixFileSystem());
-  files.SetMemoryBytes(256 << 10);
-  LargeDatabase bench;
-  bench.options.directory = directory.Path("db");
-  bench.options.environment.files = &files;
-  bench.options.segment_bytes_max = 4 << 20;
+  MachineDatabase bench;
   bench.options.sorted_after_scans = 4;
   bench.Load();
   for (uint64_t round = 0; round < 2; ++round) {
     bench.Open();  // Mapped pages would stay in the cache.
-    directory.DropPageCache();
+    bench.directory.DropPageCache();
     bench.Wander(round);
     for (int i = 0; i < 5; ++i) bench.ScanFrom(100 * i, kKeys);
     bench.executor.RunUntilIdle();
@@ -275,18 +284,12 @@ TEST_CASE("files of the machine are scanned and sorted with direct reads", "[rea
 
 TEST_CASE("single reads of a large database return the values of files of the machine",
           "[read][disk]") {
-  const vfs::ScratchDirectory directory;
-  vfs::FaultFileSystem files(vfs::PosixFileSystem());
-  files.SetMemoryBytes(256 << 10);
-  LargeDatabase bench;
-  bench.options.directory = directory.Path("db");
-  bench.options.environment.files = &files;
-  bench.options.segment_bytes_max = 4 << 20;
+  MachineDatabase bench;
   bench.Load();
   const bool is_multi_get = GENERATE(false, true);
   bench.Open();
   for (int round = 0; round < 3; ++round) {  // The first one fills the point table.
-    directory.DropPageCache();
+    bench.directory.DropPageCache();
     for (const auto& [key, value] : bench.rows) {
       const std::string_view keys[] = {key};
       REQUIRE((is_multi_get ? bench.db->MultiGet({}, keys)->at(0) : bench.Get(key)) == value);
