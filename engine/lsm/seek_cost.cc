@@ -36,7 +36,7 @@ Cost CostOfMerge(Tables tables, const TableList& below) {
           .seeks = bytes / kMergedBytesPerSeek * wear + kMergeOverheadBytes / kMergedBytesPerSeek};
 }
 
-// A report can be missed or come in vain, for example while the disk is full. So it is repeated.
+// True at each multiple of the seeks needed, because a full disk may prevent the merge at first.
 bool Count(Tables tables, const TableList& below, uint32_t seeks) {
   const uint64_t before = SeeksIn(tables);
   for (const TableRef& table : tables) table->seeks.fetch_add(seeks, std::memory_order_relaxed);

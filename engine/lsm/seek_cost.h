@@ -2,7 +2,7 @@
 //
 // A point read skips most tables by their filters. A seek can't: it searches each table of level 0
 // and one of each other level. So these tables count their seeks. They are merged once the seeks
-// have taken about as long as the merge would (the ski-rental rule; Karlin et al. 1988).
+// have taken about as long as the merge would.
 //
 // Thread-safety: safe.
 #pragma once
@@ -15,10 +15,10 @@
 
 namespace nokv::lsm {
 
-// A seek in one table takes about as long as a merge needs for this many bytes.
+// An estimate: a seek in one table takes as long as a merge needs for this many bytes.
 inline constexpr uint64_t kMergedBytesPerSeek = 256;
 
-// The syncs of a merge take about as long as this many more bytes.
+// An estimate: the syncs of a merge take as long as this many more bytes.
 inline constexpr uint64_t kMergeOverheadBytes = 1 << 20;
 
 // If a merge rewrites more than this many bytes for each byte that it moves down, it needs more
