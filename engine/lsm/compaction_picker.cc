@@ -10,46 +10,15 @@ namespace {
 
 constexpr uint64_t kFanOut = 10;
 
-uint64_t BytesOf(const TableList& level) {
-  uint64_t bytes = 0;
-  for (const TableRef& table : level) bytes += table->summary.size_bytes;
-  return bytes;
-}
-
 uint64_t EntriesOf(const TableList& level) {
   uint64_t entries = 0;
   for (const TableRef& table : level) entries += table->summary.entries;
   return entries;
 }
 
-struct KeyRange {
-  std::string_view smallest;
-  std::string_view largest;
-};
-
-KeyRange RangeOf(const TableList& tables) {
-  KeyRange range{tables.front()->summary.smallest_key, tables.front()->summary.largest_key};
-  for (const TableRef& table : tables) {
-    range.smallest = std::min<std::string_view>(range.smallest, table->summary.smallest_key);
-    range.largest = std::max<std::string_view>(range.largest, table->summary.largest_key);
-  }
-  return range;
-}
-
-// The chosen tables of a sorted level, and those that share a boundary key with them. A range
-// tombstone may end at the key where the next table begins, so these tables must move together.
-TableList WithNeighbours(const TableList& level, const TableList& chosen) {
-  const KeyRange range = RangeOf(chosen);
-  const auto [first, last] = OverlappingRange(level, range.smallest, range.largest);
-  return {level.begin() + static_cast<std::ptrdiff_t>(first),
-          level.begin() + static_cast<std::ptrdiff_t>(last)};
-}
-
 TableList OverlappingIn(const TableList& level, const TableList& inputs) {
-  const KeyRange range = RangeOf(inputs);
-  const auto [first, last] = OverlappingRange(level, range.smallest, range.largest);
-  return {level.begin() + static_cast<std::ptrdiff_t>(first),
-          level.begin() + static_cast<std::ptrdiff_t>(last)};
+  const std::span<const TableRef> tables = Overlapping(level, inputs);
+  return {tables.begin(), tables.end()};
 }
 
 Compaction MakeCompaction(const Family& family, uint16_t id, uint32_t level, TableList inputs,
@@ -58,7 +27,9 @@ Compaction MakeCompaction(const Family& family, uint16_t id, uint32_t level, Tab
   compaction.column_family = id;
   compaction.level = level;
   compaction.output_level = output_level;
-  compaction.inputs = level == 0 ? std::move(inputs) : WithNeighbours(family.levels[level], inputs);
+  // A range tombstone may end at the key where the next table of a sorted level begins. So tables
+  // that share a boundary key must move together.
+  compaction.inputs = level == 0 ? std::move(inputs) : OverlappingIn(family.levels[level], inputs);
   compaction.overlapping = OverlappingIn(family.levels[output_level], compaction.inputs);
   return compaction;
 }

@@ -20,17 +20,8 @@ struct Cost {
 };
 
 Cost CostOfMerge(Tables tables, const TableList& below) {
-  uint64_t moved = 0;
-  std::string_view smallest = tables.front()->summary.smallest_key;
-  std::string_view largest = tables.front()->summary.largest_key;
-  for (const TableRef& table : tables) {
-    moved += table->summary.size_bytes;
-    smallest = std::min<std::string_view>(smallest, table->summary.smallest_key);
-    largest = std::max<std::string_view>(largest, table->summary.largest_key);
-  }
-  uint64_t bytes = moved;
-  const auto [first, last] = OverlappingRange(below, smallest, largest);
-  for (size_t i = first; i < last; ++i) bytes += below[i]->summary.size_bytes;
+  const uint64_t moved = BytesOf(tables);
+  const uint64_t bytes = moved + BytesOf(Overlapping(below, tables));
   const uint64_t wear = std::max<uint64_t>(bytes / (moved + 1) / kRewrittenPerMovedByte, 1);
   return {.bytes = bytes,
           .seeks = bytes / kMergedBytesPerSeek * wear + kMergeOverheadBytes / kMergedBytesPerSeek};

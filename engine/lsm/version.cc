@@ -378,4 +378,21 @@ std::pair<size_t, size_t> OverlappingRange(const TableList& level, std::string_v
   return {first, last};
 }
 
+uint64_t BytesOf(std::span<const TableRef> tables) {
+  uint64_t bytes = 0;
+  for (const TableRef& table : tables) bytes += table->summary.size_bytes;
+  return bytes;
+}
+
+std::span<const TableRef> Overlapping(const TableList& level, std::span<const TableRef> tables) {
+  std::string_view smallest = tables.front()->summary.smallest_key;
+  std::string_view largest = tables.front()->summary.largest_key;
+  for (const TableRef& table : tables) {
+    smallest = std::min<std::string_view>(smallest, table->summary.smallest_key);
+    largest = std::max<std::string_view>(largest, table->summary.largest_key);
+  }
+  const auto [first, last] = OverlappingRange(level, smallest, largest);
+  return std::span(level).subspan(first, last - first);
+}
+
 }  // namespace nokv::lsm

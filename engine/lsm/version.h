@@ -26,6 +26,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -200,6 +201,13 @@ class Version {
 // The tables of a sorted level that may hold keys in [start, end], in order.
 std::pair<size_t, size_t> OverlappingRange(const TableList& level, std::string_view start,
                                            std::string_view end);
+
+// The size of the files of `tables`.
+uint64_t BytesOf(std::span<const TableRef> tables);
+
+// The tables of a sorted level that overlap the range from the smallest key of `tables` to their
+// largest. `tables` must not be empty.
+std::span<const TableRef> Overlapping(const TableList& level, std::span<const TableRef> tables);
 
 // The first table of a sorted level whose largest key is >= `key`.
 size_t FirstTableFor(const TableList& level, std::string_view key);
