@@ -1,6 +1,10 @@
 // Many seeks cause the tables above the bottom level to be merged.
+#include "engine/base/random.h"
 #include "engine/db/test_database.h"
+#include "engine/vfs/fault_file_system.h"
 #include "tests/support/require_ok.h"
+
+#include <absl/cleanup/cleanup.h>
 
 namespace nokv::seek_merge_test {
 namespace {
@@ -89,6 +93,36 @@ TEST_CASE("seeks merge nothing until the disk has space for it", "[seeks]") {
   d.files.SetCapacityBytes(UINT32_MAX);
   d.Seek(*d.db->NewIterator({}), kManySeeks);
   REQUIRE(d.Level0Tables() == 0);
+}
+
+TEST_CASE("a power cut at any step of a merge for seeks loses nothing", "[seeks]") {
+  Random random(1);
+  for (uint64_t step = 1;; ++step) {
+    CAPTURE(step);
+    Layered d;
+    vfs::FaultFileSystem faults(d.files);
+    const absl::Cleanup close = [&] { d.db.reset(); };  // Before its files.
+    d.options.environment.files = &faults;
+    d.Open();
+    REQUIRE(d.Level0Tables() >= 2);
+    d.Seek(*d.db->NewIterator({}), kManySeeks);
+    faults.CrashAt({.mutation = faults.mutation_count() + step});
+    d.executor.RunUntilIdle();
+    const bool has_crashed = faults.dead();
+    faults.Kill();
+    d.db.reset();
+    d.files.PowerCut(random, vfs::PowerCutMode::kRandom);
+
+    d.options.environment.files = &d.files;
+    d.Open();
+
+    if (!has_crashed) REQUIRE(d.Level0Tables() == 0);
+    d.Seek(*d.db->NewIterator({}), kKeys);
+    REQUIRE_OK(d.db->Verify());
+    if (has_crashed) continue;
+    REQUIRE(step > 5);
+    break;
+  }
 }
 
 }  // namespace
