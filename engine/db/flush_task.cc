@@ -62,7 +62,7 @@ void FlushTask::StartFamily(uint16_t family) {
         return memtables.FindReferred(reference);
       },
       [&memtables = *memtables_](const lsm::MemVersion& entry) {
-        const char* const record = memtables.Locate(entry);
+        const char* const record = memtables.Locate(entry).bytes;
         const bool is_small =
             entry.ordinal == lsm::kNoOrdinal;  // Otherwise only its header is read.
         if (record == nullptr) return;

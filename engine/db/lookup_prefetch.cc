@@ -26,7 +26,7 @@ size_t PrefetchInMemtables(const MemtableSet& memtables, uint16_t family, Sequen
     if (version == nullptr) {
       wanted[left++] = key;
     } else if (lookups[key.number].wants_value || version->has_expiry) {
-      const char* const record = memtables.Locate(*version);
+      const char* const record = memtables.Locate(*version).bytes;
       if (record != nullptr) PrefetchBytes(record, version->record_bytes);
     }
   }

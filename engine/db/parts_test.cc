@@ -440,6 +440,29 @@ TEST_CASE("the head of a value is read without the value", "[parts][damage]") {
   REQUIRE(absl::IsDataLoss(it->status()));
 }
 
+TEST_CASE("a part and its head in a memtable are checked when they come from the disk",
+          "[parts][damage]") {
+  Store store;
+  store.options.segment_bytes_max = store.options.log_distance_bytes_max = 8 << 20;
+  store.options.memory_bytes = 32 << 20;
+  store.Open();
+  for (int i = 0; i < 200; ++i) store.Put(1, Key(i), 9000);
+  store.disk.DropPageCache();
+  for (const auto& [key, value] : store.rows) REQUIRE(**store.db->Get(key) == value);
+  REQUIRE(store.db->GetStats().flushes == 0);
+  const std::string log = vfs::ReadFile(store.disk, "/db/000001.log", 64 << 20).value();
+  const std::string head = store.rows[Key(0)].substr(0, Store::kHeadBytes);
+  const bool is_head = GENERATE(false, true);  // The reference follows the entry.
+  CAPTURE(is_head);
+  REQUIRE_OK(store.disk.FlipBit("/db/000001.log", is_head ? log.rfind(head) : log.find(head), 0));
+
+  const auto it = store.db->NewIterator({});
+  it->Seek(Key(0));
+
+  REQUIRE((is_head ? it->value_head() : it->value()).empty());
+  REQUIRE(absl::IsDataLoss(it->status()));
+}
+
 TEST_CASE("a head is what of the value is asked for, and no more than 64 bytes", "[parts]") {
   Store store;
   store.Open();

@@ -213,7 +213,7 @@ bool PointTable::Place::StartRead() const {
 bool PointTable::Place::Copy(std::string* scratch) {
   const absl::StatusOr<std::string_view> copy =
       file_->reader->CopyAt(points::OffsetIn(content_), size_bytes(), scratch);
-  if (copy.ok()) bytes_ = *copy;
+  if (copy.ok()) UseCopy(*copy);
   return copy.ok();
 }
 
@@ -227,7 +227,10 @@ log::Position PointTable::Place::position() const {
 
 bool PointTable::Place::Check() {
   log::Record record;
-  if (!log::DecodeRecord(bytes_, position(), &record)) return false;
+  if (!log::DecodeRecord(bytes_, file_->reader->PositionAt(points::OffsetIn(content_)), &record)) {
+    file_->reader->NoteDamage();
+    return false;
+  }
   uint64_t expected = content_;  // A failed exchange must not move this place to a newer record.
   slot_->compare_exchange_strong(expected, content_ | points::kChecked, std::memory_order_relaxed);
   return true;

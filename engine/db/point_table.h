@@ -130,7 +130,7 @@ class PointTable {
     uint16_t family = 0;
     uint64_t hash = 0;  // HashOf() the key.
     Sequence bound = 0;
-    bool verify = true;  // Check the record's checksum when it is first read.
+    bool verify = true;  // Check the record when it is first read, and each copy of it.
   };
 
   // Where the newest record of a key is, unless it belongs to another key with a similar hash.
@@ -155,15 +155,19 @@ class PointTable {
     // A read of the record into `copy`. Needs has_size().
     vfs::DirectRead DirectReadTo(std::string* copy) const;
 
-    // Makes Read() use the result of that read.
-    void UseCopy(std::string_view copy) { bytes_ = copy; }
+    // Makes Read() use the result of that read. Earlier checks don't count for it.
+    void UseCopy(std::string_view copy) {
+      bytes_ = copy;
+      content_ &= ~points::kChecked;
+    }
 
     // The bytes to prefetch before Read().
     std::string_view bytes() const { return {bytes_.data(), size_bytes()}; }
 
     // Returns false if the record is damaged or belongs to another key.
     [[gnu::always_inline]] bool Read(const Wanted& wanted, log::Record* record) {
-      if (wanted.verify && (content_ & points::kChecked) == 0 && !Check()) return false;
+      const bool is_checked = (content_ & points::kChecked) != 0 && !file_->reader->is_damaged();
+      if (wanted.verify && !is_checked && !Check()) return false;
       return log::PeekRecordIn(bytes_, record) && record->kind == log::RecordKind::kSet &&
              record->column_family == wanted.family && AreEqualKeys(record->key, wanted.key);
     }

@@ -289,6 +289,8 @@ TEST_CASE("numbers of files are used again only when no place refers to them", "
 
     uint64_t OffsetOf(uint32_t) const override { return 0; }
 
+    log::Position PositionAt(uint64_t) const override { return 0; }
+
     bool StartRead(uint32_t, uint32_t, uint32_t) const override { return false; }
 
     bool StartReadAt(uint64_t, uint32_t) const override { return false; }

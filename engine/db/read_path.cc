@@ -109,9 +109,8 @@ absl::Status DBImpl::ReadVersion(const FoundVersion& version, std::string* scrat
       found->exists = true;  // This is known without reading the log.
       return absl::OkStatus();
     }
-    ASSIGN_OR_RETURN(
-        const log::Record record,
-        version.memtables->ReadRecord(*version.version, scratch, read_ahead_.is_active()));
+    ASSIGN_OR_RETURN(const log::Record record,
+                     version.memtables->ReadRecord(*version.version, scratch, value_checks()));
     if (version.version->has_expiry && record.expiry_ms <= clock_.WallMillis()) {
       return absl::OkStatus();
     }

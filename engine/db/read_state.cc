@@ -22,18 +22,21 @@ const log::Segment* MemtableSet::FindSegment(uint32_t number) const {
 }
 
 absl::StatusOr<MemtableSet::RecordOfPart> MemtableSet::ReadRecordOfPart(
-    const lsm::MemVersion& version, std::string* scratch) const {
+    const lsm::MemVersion& version, std::string* scratch, log::ReadChecks checks) const {
   const log::Segment& own = *SegmentOfVersion(version);
   const uint32_t offset = log::OffsetOf(version.sequence);
-  ASSIGN_OR_RETURN(const log::Record record, own.ReadAt(offset, version.record_bytes, scratch));
+  ASSIGN_OR_RETURN(const log::Record record,
+                   own.Doubts(checks) ? own.ReadCheckedAt(offset, version.record_bytes, scratch)
+                                      : own.ReadAt(offset, version.record_bytes, scratch));
   const auto reference = log::DecodePartReference(record.value, version.sequence);
   if (reference.has_value()) return RecordOfPart{record, *reference};
   return DataLossError("{} at {}: a malformed reference to a value", own.file_name(), offset);
 }
 
 absl::StatusOr<std::string_view> MemtableSet::ReadHead(const lsm::MemVersion& version,
-                                                       std::string* scratch) const {
-  ASSIGN_OR_RETURN(const RecordOfPart found, ReadRecordOfPart(version, scratch));
+                                                       std::string* scratch,
+                                                       log::ReadChecks checks) const {
+  ASSIGN_OR_RETURN(const RecordOfPart found, ReadRecordOfPart(version, scratch, checks));
   return found.reference.head;
 }
 
@@ -57,8 +60,9 @@ bool MemtableSet::StartRead(const lsm::MemVersion& version) const {
 }
 
 absl::StatusOr<log::Record> MemtableSet::ReadWithPart(const lsm::MemVersion& version,
-                                                      std::string* scratch, bool copy) const {
-  ASSIGN_OR_RETURN(auto found, ReadRecordOfPart(version, scratch));
+                                                      std::string* scratch,
+                                                      log::ReadChecks checks) const {
+  ASSIGN_OR_RETURN(auto found, ReadRecordOfPart(version, scratch, checks));
   auto& [record, reference] = found;
   const uint32_t number = log::SegmentOf(reference.position);
   const log::Segment* const segment = FindSegment(number);
@@ -68,13 +72,15 @@ absl::StatusOr<log::Record> MemtableSet::ReadWithPart(const lsm::MemVersion& ver
                          number);
   }
   const uint32_t place = log::OffsetOf(reference.position);
-  ASSIGN_OR_RETURN(const log::Record whole,
-                   segment->ReadAt(place, reference.record_bytes, scratch,
-                                   copy && reference.record_bytes <= log::kWholeBytesMax));
-  // The checksum is not verified here: before the reference was written, these bytes were compared
-  // with the value.
-  ASSIGN_OR_RETURN(record.value, log::ReadPart(whole, reference.part, /*verify=*/false,
-                                               segment->file_name(), place));
+  const bool copy = checks.copy && reference.record_bytes <= log::kWholeBytesMax;
+  ASSIGN_OR_RETURN(const log::Record whole, segment->ReadAt(place, reference.record_bytes, scratch,
+                                                            {.verify = false, .copy = copy}));
+  // The part needs no first check: before the reference was written, its bytes were compared with
+  // the value.
+  const absl::StatusOr<std::string_view> part =
+      log::ReadPart(whole, reference.part, segment->Doubts(checks), segment->file_name(), place);
+  if (!part.ok()) segment->NoteDamage();
+  ASSIGN_OR_RETURN(record.value, part);
   record.key = {};  // The old key may point into `scratch`, which was overwritten.
   return record;
 }

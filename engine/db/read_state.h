@@ -92,19 +92,18 @@ class MemtableSet {
   const log::Segment* FindSegment(uint32_t number) const;
 
   // Returns the log record of `version`, which must be in this set. If the record only refers to
-  // the value, the returned record has the value itself. Set `copy` if the value is probably on
-  // disk: see log::ReadChecks.
+  // the value, the returned record has the value itself. For `checks` see log::Segment::ReadAt().
   absl::StatusOr<log::Record> ReadRecord(const lsm::MemVersion& version, std::string* scratch,
-                                         bool copy = false) const {
-    if (version.is_part) return ReadWithPart(version, scratch, copy);
+                                         log::ReadChecks checks = {.verify = false}) const {
+    if (version.is_part) return ReadWithPart(version, scratch, checks);
     return SegmentOfVersion(version)->ReadAt(log::OffsetOf(version.sequence), version.record_bytes,
-                                             scratch, copy);
+                                             scratch, checks);
   }
 
   // Returns the first bytes of the value, which are stored together with the reference. May be
   // empty. Requires `version.is_part`.
-  absl::StatusOr<std::string_view> ReadHead(const lsm::MemVersion& version,
-                                            std::string* scratch) const;
+  absl::StatusOr<std::string_view> ReadHead(const lsm::MemVersion& version, std::string* scratch,
+                                            log::ReadChecks checks) const;
 
   // Size of the version's record. If the record only refers to the value, size of the value.
   absl::StatusOr<uint64_t> SizeOf(const lsm::MemVersion& version, std::string* scratch) const {
@@ -124,9 +123,11 @@ class MemtableSet {
   // Returns the handle by which tables refer to the record that `reference` points to.
   absl::StatusOr<table::ValueHandle> FindReferred(const log::PartReference& reference) const;
 
-  // The address of the version's record. Null if the log is not mapped.
-  const char* Locate(const lsm::MemVersion& version) const {
-    return SegmentOfVersion(version)->LocateAt(log::OffsetOf(version.sequence));
+  // Finds the version's record in the mapping. This process has written or checked it.
+  log::MappedRecord Locate(const lsm::MemVersion& version) const {
+    const log::Segment& segment = *SegmentOfVersion(version);
+    return {.bytes = segment.LocateAt(log::OffsetOf(version.sequence)),
+            .is_checked = !segment.is_damaged()};
   }
 
   // If the value is not in memory, starts to read it from disk and returns true.
@@ -177,9 +178,10 @@ class MemtableSet {
   };
 
   absl::StatusOr<RecordOfPart> ReadRecordOfPart(const lsm::MemVersion& version,
-                                                std::string* scratch) const;
+                                                std::string* scratch,
+                                                log::ReadChecks checks = {.verify = false}) const;
   absl::StatusOr<log::Record> ReadWithPart(const lsm::MemVersion& version, std::string* scratch,
-                                           bool copy) const;
+                                           log::ReadChecks checks) const;
 
   bool IsOwn(uint32_t number) const {
     return number >= first_segment_ && number - first_segment_ < kSegmentsMax;

@@ -367,11 +367,16 @@ void UserIterator::Prefetch(Row& row) {
   return true;
 }
 
+log::ReadChecks UserIterator::CurrentChecks() const {
+  log::ReadChecks checks = context_.checks;
+  checks.copy = context_.read_ahead->is_active();
+  return checks;
+}
+
 absl::Status UserIterator::LoadValue(Row* row) {
   row->loaded = Loaded::kNothing;  // A head may be in the memory that is read into.
   ++loaded_values_;
-  log::ReadChecks checks = context_.checks;
-  checks.copy = context_.read_ahead->is_active();
+  log::ReadChecks checks = CurrentChecks();
   if (row->reader != nullptr) {
     if (row->direct == Direct::kWanted && MemoryReads::AllowsLogValue()) ReadWantedRows();
     if (checks.copy && row->direct == Direct::kNo) CopyNeighbours();
@@ -381,7 +386,7 @@ absl::Status UserIterator::LoadValue(Row* row) {
     NotePlace(*row);
   } else {
     ASSIGN_OR_RETURN(const log::Record record,
-                     row->memtables->ReadRecord(*row->version, &row->bytes, checks.copy));
+                     row->memtables->ReadRecord(*row->version, &row->bytes, checks));
     row->expiry_ms = record.expiry_ms;
     row->value = record.value;
   }
@@ -410,7 +415,8 @@ absl::Status UserIterator::LoadValue(Row* row) {
 
 absl::Status UserIterator::LoadHead(Row* row) {
   if (row->version != nullptr && row->version->is_part) {
-    ASSIGN_OR_RETURN(row->value, row->memtables->ReadHead(*row->version, &row->bytes));
+    ASSIGN_OR_RETURN(row->value,
+                     row->memtables->ReadHead(*row->version, &row->bytes, CurrentChecks()));
     if (!row->value.empty()) {
       row->loaded = Loaded::kHead;
       return absl::OkStatus();

@@ -104,12 +104,8 @@ class UserIterator final : public Iterator {
     Direct direct = Direct::kNo;  // If kDone, `bytes` has the record.
 
     void Locate() {
-      if (reader != nullptr) {
-        record = reader->Locate(handle.ordinal, handle.record_bytes);
-      } else {
-        // This process has written or checked the records of memtables.
-        record = {.bytes = memtables->Locate(*version), .is_checked = true};
-      }
+      record = reader != nullptr ? reader->Locate(handle.ordinal, handle.record_bytes)
+                                 : memtables->Locate(*version);
     }
 
     // Size of the bytes that a read of the value needs.
@@ -191,6 +187,7 @@ class UserIterator final : public Iterator {
   bool MakeMemRow(const Source& source, Row* row);
   bool MakeTableRow(const Source& source, Row* row);
   void Prefetch(Row& row);
+  log::ReadChecks CurrentChecks() const;
   absl::Status LoadValue(Row* row);
   // Like LoadValue(), for most values in memory. False if LoadValue() must be called.
   bool PeekValue(Row* row);

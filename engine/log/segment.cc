@@ -301,13 +301,7 @@ absl::StatusOr<Record> Segment::ReadValue(uint32_t ordinal, uint32_t record_byte
   ASSIGN_OR_RETURN(const uint32_t offset, OffsetOfOrdinal(ordinal));
   ASSIGN_OR_RETURN(const std::string_view bytes,
                    ReadBytes(*file_, offset, record_bytes, checks, scratch));
-  if (!checks.verify || (!checks.again && sealed_offsets()[ordinal].is_checked())) {
-    return PeekRecord(bytes, name_, offset);
-  }
-  Record record;
-  RETURN_IF_ERROR(CheckRecord(bytes, MakePosition(number(), offset), name_, offset, &record));
-  if (!checks.again) sealed_offsets()[ordinal].MarkChecked();
-  return record;
+  return Parse(bytes, sealed_offsets()[ordinal], checks, [&] { return PositionAt(offset); });
 }
 
 uint64_t Segment::OffsetOf(uint32_t ordinal) const { return OffsetOfOrdinal(ordinal).value_or(0); }
@@ -319,18 +313,17 @@ bool Segment::StartRead(uint32_t ordinal, uint32_t begin, uint32_t size) const {
 }
 
 absl::StatusOr<Record> Segment::ReadAt(uint32_t offset, uint32_t record_bytes, std::string* scratch,
-                                       bool copy) const {
+                                       ReadChecks checks) const {
   ASSIGN_OR_RETURN(const std::string_view bytes,
-                   ReadBytes(*file_, offset, record_bytes, {.copy = copy}, scratch));
-  return PeekRecord(bytes, name_, offset);
+                   ReadBytes(*file_, offset, record_bytes, checks, scratch));
+  return Doubts(checks) ? Check(bytes, PositionAt(offset), offset)
+                        : PeekRecord(bytes, name_, offset);
 }
 
 absl::StatusOr<Record> Segment::ReadCheckedAt(uint32_t offset, uint32_t record_bytes,
                                               std::string* scratch) const {
   ASSIGN_OR_RETURN(const std::string_view bytes, file_->Read(offset, record_bytes, scratch));
-  Record record;
-  RETURN_IF_ERROR(CheckRecord(bytes, MakePosition(number(), offset), name_, offset, &record));
-  return record;
+  return Check(bytes, PositionAt(offset), offset);
 }
 
 absl::StatusOr<bool> Segment::Decode(uint32_t offset, Record* record, std::string* scratch) const {

@@ -130,6 +130,10 @@ class Segment final : public ValueLogReader {
   uint64_t OffsetOf(uint32_t ordinal) const override;
   bool StartRead(uint32_t ordinal, uint32_t begin, uint32_t size) const override;
 
+  Position PositionAt(uint64_t offset) const override {
+    return MakePosition(number(), static_cast<uint32_t>(offset));
+  }
+
   std::string_view mapped() const override {
     return data_ == nullptr ? std::string_view() : std::string_view(data_, capacity_);
   }
@@ -140,11 +144,10 @@ class Segment final : public ValueLogReader {
 
   uint32_t format_version() const override { return identity_.version; }
 
-  // Reads the record at `offset`, to which a memtable or a group refers. ReadAt() skips the
-  // checksum, because this process wrote the bytes or has already checked them. For `copy` see
-  // ReadChecks.
+  // Reads the record at `offset`, to which a memtable or a group refers. This process wrote the
+  // bytes or has already checked them, so ReadAt() verifies them only if it Doubts() them.
   absl::StatusOr<Record> ReadAt(uint32_t offset, uint32_t record_bytes, std::string* scratch,
-                                bool copy = false) const;
+                                ReadChecks checks = {.verify = false}) const;
   absl::StatusOr<Record> ReadCheckedAt(uint32_t offset, uint32_t record_bytes,
                                        std::string* scratch) const;
 

@@ -46,6 +46,15 @@ struct SectionView {
 
   const char* PlaceAt(uint32_t rank) const { return places + size_t{rank} * kPlaceBytes; }
 
+  // The rank of the last value that starts at or before `offset`, or 0. Offsets grow with the rank.
+  uint32_t RankAt(uint64_t offset) const {
+    uint32_t rank = 0;
+    for (uint32_t count = live; count > 1; count -= count / 2) {
+      if (LoadFixed<uint32_t>(PlaceAt(rank + count / 2)) <= offset) rank += count / 2;
+    }
+    return rank;
+  }
+
   // Null if the value isn't in this file. Takes one cache miss, or two in a sparse section.
   const ValueOffset* Find(uint32_t ordinal) const {
     const ValueOffset* const found = ordinal < ordinals ? offsets.Find(ordinal) : nullptr;
@@ -223,16 +232,9 @@ class ValueFile::SegmentReader final : public ValueLogReader {
                                    std::string* scratch) const override {
     const ValueOffset* const place = section_.Find(ordinal);
     if (place == nullptr) return MissingError(ordinal);
-    const uint32_t offset = place->offset();
     ASSIGN_OR_RETURN(const std::string_view bytes,
-                     ReadBytes(*state_.file, offset, record_bytes, checks, scratch));
-    if (!checks.verify || (!checks.again && place->is_checked())) {
-      return PeekRecord(bytes, state_.name, offset);
-    }
-    Record record;
-    RETURN_IF_ERROR(CheckRecord(bytes, OriginalPosition(ordinal), state_.name, offset, &record));
-    if (!checks.again) place->MarkChecked();
-    return record;
+                     ReadBytes(*state_.file, place->offset(), record_bytes, checks, scratch));
+    return Parse(bytes, *place, checks, [&] { return OriginalPosition(section_.RankOf(ordinal)); });
   }
 
   absl::StatusOr<std::string_view> ReadRaw(uint32_t ordinal, uint32_t record_bytes,
@@ -240,11 +242,15 @@ class ValueFile::SegmentReader final : public ValueLogReader {
                                            std::string* scratch) const override {
     const uint32_t offset = section_.FindOffset(ordinal);
     if (offset == 0) return MissingError(ordinal);
-    *position = OriginalPosition(ordinal);
+    *position = OriginalPosition(section_.RankOf(ordinal));
     return state_.file->Read(offset, record_bytes, scratch);
   }
 
   uint64_t OffsetOf(uint32_t ordinal) const override { return section_.FindOffset(ordinal); }
+
+  Position PositionAt(uint64_t offset) const override {
+    return section_.live == 0 ? 0 : OriginalPosition(section_.RankAt(offset));
+  }
 
   bool StartRead(uint32_t ordinal, uint32_t begin, uint32_t size) const override {
     const uint32_t offset = section_.FindOffset(ordinal);
@@ -272,10 +278,9 @@ class ValueFile::SegmentReader final : public ValueLogReader {
   uint32_t format_version() const override { return state_.version; }
 
  private:
-  // The position for which the record was written. The value must be in this file.
-  Position OriginalPosition(uint32_t ordinal) const {
-    const char* const place = section_.PlaceAt(section_.RankOf(ordinal));
-    return MakePosition(section_.segment, LoadFixed<uint32_t>(place + 4));
+  // The position for which the record of this rank was written.
+  Position OriginalPosition(uint32_t rank) const {
+    return MakePosition(section_.segment, LoadFixed<uint32_t>(section_.PlaceAt(rank) + 4));
   }
 
   absl::Status MissingError(uint32_t ordinal) const {

@@ -66,6 +66,7 @@ void RequireReads(const std::shared_ptr<const ValueFile>& file, const Contents& 
       const auto size = static_cast<uint32_t>(bytes.size());
       REQUIRE(Value(reader->ReadRaw(ordinal, size, &position, &scratch)) == bytes);
       REQUIRE(position == found->second.original);
+      REQUIRE(reader->PositionAt(reader->OffsetOf(ordinal)) == position);
       const std::string value(Value(PeekRecord(bytes, "f.val", 8)).value);
       REQUIRE(Value(reader->ReadValue(ordinal, size, {.verify = true}, &scratch)).value == value);
       REQUIRE(Value(reader->ReadValue(ordinal, size, {.verify = false}, &scratch)).value == value);

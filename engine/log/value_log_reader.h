@@ -20,9 +20,9 @@
 namespace nokv::log {
 
 struct ReadChecks {
-  bool verify = true;          // Check the record's checksum.
-  bool again = true;           // Verify it even if an earlier read has already done so.
-  bool copy = false;           // Read with SegmentFile::ReadCopy(), better for values on disk.
+  bool verify = true;  // Check the record's checksum.
+  bool again = true;   // Even if it has passed before and ValueLogReader::Doubts() is false.
+  bool copy = false;   // Read with SegmentFile::ReadCopy(), better for values on disk.
   bool is_in_scratch = false;  // The caller has already read the record into `scratch`.
 };
 
@@ -57,6 +57,10 @@ class alignas(kCacheLineBytes) ValueLogReader {
   // The offset of the record in the file that has it now. 0 if it isn't there.
   virtual uint64_t OffsetOf(uint32_t ordinal) const = 0;
 
+  // The position for which the record at this offset of the file was written. Its checksum covers
+  // that position. The result means nothing if no value of the segment starts there.
+  virtual Position PositionAt(uint64_t offset) const = 0;
+
   // If some of the `size` bytes from `begin` of the record are not in memory, starts to read them
   // from disk and returns true. See vfs::SegmentFile::StartRead().
   virtual bool StartRead(uint32_t ordinal, uint32_t begin, uint32_t size) const = 0;
@@ -84,12 +88,23 @@ class alignas(kCacheLineBytes) ValueLogReader {
   MappedRecord RecordAt(const ValueOffset* place, uint32_t record_bytes) const {
     const uint64_t offset = place == nullptr ? 0 : place->offset();
     if (offset == 0 || offset + record_bytes > records_.size()) return {};
-    return {.bytes = records_.data() + offset, .is_checked = place->is_checked()};
+    return {.bytes = records_.data() + offset, .is_checked = place->is_checked() && !is_damaged()};
   }
 
   // Starts loading the index entry that Locate() needs first. This is only a hint.
   void PrefetchPlace(uint32_t ordinal) const {
     if (ordinal < ordinals_.load(std::memory_order_acquire)) index_.Prefetch(ordinal);
+  }
+
+  // Call when a record has a wrong checksum. From then on, no earlier check counts.
+  void NoteDamage() const { is_damaged_.store(true, std::memory_order_relaxed); }
+
+  bool is_damaged() const { return is_damaged_.load(std::memory_order_relaxed); }
+
+  // True if a read must verify even bytes that were right before. A copy probably comes from the
+  // disk, which may have changed them.
+  bool Doubts(ReadChecks checks) const {
+    return checks.verify && (checks.copy || checks.is_in_scratch || is_damaged());
   }
 
   // The mapping of the whole file. Empty if the file is not mapped.
@@ -103,6 +118,28 @@ class alignas(kCacheLineBytes) ValueLogReader {
   virtual uint32_t format_version() const = 0;
 
  protected:
+  // Verifies and parses the record at `offset` of the file, which was written for `position`.
+  absl::StatusOr<Record> Check(std::string_view bytes, Position position, uint64_t offset) const {
+    Record record;
+    const absl::Status status = CheckRecord(bytes, position, file_name(), offset, &record);
+    if (status.ok()) return record;
+    NoteDamage();
+    return status;
+  }
+
+  // Parses the record at `place`, and verifies it if `checks` ask for that. Only then does it call
+  // `position`, which returns the position for which the record was written.
+  template <typename GetPosition>
+  absl::StatusOr<Record> Parse(std::string_view bytes, const ValueOffset& place, ReadChecks checks,
+                               GetPosition position) const {
+    if (!checks.verify || (place.is_checked() && !checks.again && !Doubts(checks))) {
+      return PeekRecord(bytes, file_name(), place.offset());
+    }
+    ASSIGN_OR_RETURN(const Record record, Check(bytes, position(), place.offset()));
+    if (!checks.again && !place.is_checked()) place.MarkChecked();
+    return record;
+  }
+
   // Lets Locate() find the values with lower ordinals than `ordinals`. `records` is empty if the
   // file is not mapped. Once there are readers, call this at most once.
   void PublishPlaces(uint32_t ordinals, const OffsetIndex& index, std::string_view records) const {
@@ -115,6 +152,7 @@ class alignas(kCacheLineBytes) ValueLogReader {
   // Mutable, because a segment loads its places when it is first read.
   // These fields are in one cache line.
   mutable std::atomic<uint32_t> ordinals_{0};
+  mutable std::atomic<bool> is_damaged_{false};
   mutable OffsetIndex index_;
   mutable std::string_view records_;
 };
