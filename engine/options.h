@@ -118,9 +118,7 @@ struct Options {
   // collection still work. 0 for none.
   uint64_t reserve_bytes = 16ull << 20;
 
-  // Check the checksum of a value when it is first read, and again while values come from the disk.
-  bool verify_reads = true;
-
+  bool verify_reads = true;     // Check the checksums of values. docs/durability.md says when.
   bool paranoid_reads = false;  // Check the checksum of a value at every read.
   bool prefer_mapping = true;   // False: use pread and pwrite instead of mapping the log.
   bool background_work = true;  // False: compact and collect only on explicit calls.

@@ -196,9 +196,8 @@ absl::Status CollectionTask::CopyLiveValues() {
       if (length > kBytesReadAhead) reader->StartRead(ordinal, 0, length);
       ASSIGN_OR_RETURN(bytes, reader->ReadRaw(ordinal, length, &position, &scratch));
       // Check each record, so that damage isn't copied. Its checksum covers its original position.
-      log::Record record;
-      RETURN_IF_ERROR(
-          log::CheckRecord(bytes, position, reader->file_name(), log::OffsetOf(position), &record));
+      ASSIGN_OR_RETURN(const log::Record record,
+                       reader->Check(bytes, position, log::OffsetOf(position)));
       RETURN_IF_ERROR(builder_->Add(victim.segment, ordinal, position, bytes));
       const uint64_t hash = table::Table::HashKey(record.key);
       victim.hashes.push_back(PointTable::HashOf(hash, record.column_family));

@@ -106,7 +106,7 @@ TEST_CASE("a value is checked again when it comes back from the disk", "[read][d
 
 TEST_CASE("damage stays known when values are in memory again", "[read][disk][damage]") {
   const Home home = GENERATE(Home::kMemtable, Home::kSegment, Home::kCollected, Home::kSorted);
-  const Reader first = GENERATE(Reader::kGet, Reader::kScan);
+  const Reader first = GENERATE(Reader::kGet, Reader::kMultiGet, Reader::kScan);
   ColdDatabase d;
   d.value_bytes = GENERATE(1000u, 2100u);  // The point table can't tell the larger size.
   CAPTURE(home, first, d.value_bytes);
@@ -122,6 +122,30 @@ TEST_CASE("damage stays known when values are in memory again", "[read][disk][da
     REQUIRE(absl::IsDataLoss(d.Read(reader, kDamaged).status()));
   }
   REQUIRE(d.files.disk_reads().copies == copies);
+}
+
+TEST_CASE("readers know of damage that garbage collection has found", "[read][damage]") {
+  ColdDatabase d;
+  d.Load(Home::kSegment);
+  for (int i = 0; i < kKeys; i += 2) REQUIRE_OK(d.db->Delete(Key(i)));
+  REQUIRE_OK(d.db->CompactRange(kDefaultColumnFamily, "", ""));
+  d.Damage(kDamaged);
+
+  REQUIRE(absl::IsDataLoss(d.db->RunValueLogGC(0.1).status()));
+
+  REQUIRE(absl::IsDataLoss(d.Read(Reader::kGet, kDamaged).status()));
+}
+
+TEST_CASE("paranoid reads find damage in a memtable, and no flush hides it", "[read][damage]") {
+  ColdDatabase d;
+  d.options.paranoid_reads = true;
+  d.Open();
+  REQUIRE_OK(d.db->SetWithTTL(Key(1), d.ValueOf(1), absl::Hours(1)));
+
+  d.Damage(1);
+
+  REQUIRE(absl::IsDataLoss(d.Read(Reader::kGet, 1).status()));
+  REQUIRE_FALSE(d.db->Flush().ok());
 }
 
 TEST_CASE("moved values pass their check in the point table", "[read][disk]") {

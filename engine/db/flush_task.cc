@@ -54,9 +54,11 @@ void FlushTask::StartFamily(uint16_t family) {
       memtable, snapshots_,
       [&memtables = *memtables_](const lsm::MemVersion& entry, std::string* scratch) {
         // A small value is copied from the log to the table. Check its record's checksum first,
-        // because the copy gets a new one and would hide a damage.
-        return entry.ordinal == lsm::kNoOrdinal ? memtables.ReadCheckedRecord(entry, scratch)
-                                                : memtables.ReadRecord(entry, scratch);
+        // because the copy gets a new one and would hide a damage. The expiry of a large value is
+        // checked only in a segment with known damage.
+        return entry.ordinal == lsm::kNoOrdinal
+                   ? memtables.ReadCheckedRecord(entry, scratch)
+                   : memtables.ReadRecord(entry, scratch, {.again = false});
       },
       [&memtables = *memtables_](const log::PartReference& reference) {
         return memtables.FindReferred(reference);

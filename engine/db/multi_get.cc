@@ -137,9 +137,13 @@ absl::Status DBImpl::ReadTogether(const CurrentState::Reading& reading,
     std::string& copy = copies->front();
     FoundValue found;
     found.wants_value = lookup->wants_value;
-    if (direct != nullptr) place->UseCopy(*direct);
-    const bool has_copy =
-        place && (direct != nullptr || (is_alone ? CopyAlone(*place, &copy) : place->Copy(&copy)));
+    bool has_copy = false;
+    if (direct != nullptr) {
+      place->UseCopy(*direct);
+      has_copy = !direct->empty();
+    } else if (place) {
+      has_copy = is_alone ? CopyAlone(*place, &copy) : place->Copy(&copy);
+    }
     if (has_copy && ReadPlace(point, *place, &found)) {
       counters_.Add(Counter::kPointReads);
     } else {

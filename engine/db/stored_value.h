@@ -70,6 +70,7 @@ inline absl::StatusOr<std::string_view> ReadStored(const log::ValueLogReader& re
       const auto part = CutPart(record.value, stored.part, checks.verify);
       if (part.has_value()) return *part;
     }
+    reader.NoteDamage();
     return DataLossError(
         "{}: value {} of segment {} does not contain the part that a key refers to",
         reader.file_name(), ordinal, segment);

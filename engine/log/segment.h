@@ -145,7 +145,7 @@ class Segment final : public ValueLogReader {
   uint32_t format_version() const override { return identity_.version; }
 
   // Reads the record at `offset`, to which a memtable or a group refers. This process wrote the
-  // bytes or has already checked them, so ReadAt() verifies them only if it Doubts() them.
+  // bytes or has already checked them, so ReadAt() verifies them only if Doubts() is true.
   absl::StatusOr<Record> ReadAt(uint32_t offset, uint32_t record_bytes, std::string* scratch,
                                 ReadChecks checks = {.verify = false}) const;
   absl::StatusOr<Record> ReadCheckedAt(uint32_t offset, uint32_t record_bytes,

@@ -20,9 +20,9 @@
 namespace nokv::log {
 
 struct ReadChecks {
-  bool verify = true;  // Check the record's checksum.
-  bool again = true;   // Even if it has passed before and ValueLogReader::Doubts() is false.
-  bool copy = false;   // Read with SegmentFile::ReadCopy(), better for values on disk.
+  bool verify = true;          // Check the record's checksum.
+  bool again = true;           // Verify it even if an earlier read has already done so.
+  bool copy = false;           // Read with SegmentFile::ReadCopy(), better for values on disk.
   bool is_in_scratch = false;  // The caller has already read the record into `scratch`.
 };
 
@@ -96,7 +96,16 @@ class alignas(kCacheLineBytes) ValueLogReader {
     if (ordinal < ordinals_.load(std::memory_order_acquire)) index_.Prefetch(ordinal);
   }
 
-  // Call when a record has a wrong checksum. From then on, no earlier check counts.
+  // Verifies and parses the record at `offset` of the file, which was written for `position`.
+  absl::StatusOr<Record> Check(std::string_view bytes, Position position, uint64_t offset) const {
+    Record record;
+    const absl::Status status = CheckRecord(bytes, position, file_name(), offset, &record);
+    if (status.ok()) return record;
+    NoteDamage();
+    return status;
+  }
+
+  // Call when a record, or a copy of it, has a wrong checksum. Then no earlier check counts.
   void NoteDamage() const { is_damaged_.store(true, std::memory_order_relaxed); }
 
   bool is_damaged() const { return is_damaged_.load(std::memory_order_relaxed); }
@@ -104,7 +113,7 @@ class alignas(kCacheLineBytes) ValueLogReader {
   // True if a read must verify even bytes that were right before. A copy probably comes from the
   // disk, which may have changed them.
   bool Doubts(ReadChecks checks) const {
-    return checks.verify && (checks.copy || checks.is_in_scratch || is_damaged());
+    return checks.verify && (checks.again || checks.copy || checks.is_in_scratch || is_damaged());
   }
 
   // The mapping of the whole file. Empty if the file is not mapped.
@@ -118,21 +127,12 @@ class alignas(kCacheLineBytes) ValueLogReader {
   virtual uint32_t format_version() const = 0;
 
  protected:
-  // Verifies and parses the record at `offset` of the file, which was written for `position`.
-  absl::StatusOr<Record> Check(std::string_view bytes, Position position, uint64_t offset) const {
-    Record record;
-    const absl::Status status = CheckRecord(bytes, position, file_name(), offset, &record);
-    if (status.ok()) return record;
-    NoteDamage();
-    return status;
-  }
-
   // Parses the record at `place`, and verifies it if `checks` ask for that. Only then does it call
   // `position`, which returns the position for which the record was written.
   template <typename GetPosition>
   absl::StatusOr<Record> Parse(std::string_view bytes, const ValueOffset& place, ReadChecks checks,
                                GetPosition position) const {
-    if (!checks.verify || (place.is_checked() && !checks.again && !Doubts(checks))) {
+    if (!checks.verify || (place.is_checked() && !Doubts(checks))) {
       return PeekRecord(bytes, file_name(), place.offset());
     }
     ASSIGN_OR_RETURN(const Record record, Check(bytes, position(), place.offset()));
