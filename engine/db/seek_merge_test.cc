@@ -106,7 +106,7 @@ TEST_CASE("a power cut at any step of a merge for seeks loses nothing", "[seeks]
     d.Open();
     REQUIRE(d.Level0Tables() >= 2);
     d.Seek(*d.db->NewIterator({}), kManySeeks);
-    faults.CrashAt({.mutation = faults.mutation_count() + step});
+    faults.CrashAt({.mutation = faults.mutation_count() + step, .then = {}});
     d.executor.RunUntilIdle();
     const bool has_crashed = faults.dead();
     faults.Kill();
