@@ -1,8 +1,8 @@
 # Installs the build tree BUILD into SCRATCH and builds the examples of SOURCE with what was installed:
 # one that embeds the engine, which is run twice (a new database, and one that is there), and a client of
 # a cluster, which tests/integration/client_example_test.py runs. Their sources must be those in the
-# README. The programs in SOURCE/names only have to compile. Those in EXAMPLES are built and run. Stops with
-# an error at the first thing that is wrong.
+# documents. The programs in SOURCE/names only have to compile. Those in EXAMPLES are built and run. Stops
+# with an error at the first thing that is wrong.
 
 function(run)
   execute_process(COMMAND ${ARGV} OUTPUT_VARIABLE output ERROR_VARIABLE output RESULT_VARIABLE result)
@@ -12,20 +12,20 @@ function(run)
   set(output "${output}" PARENT_SCOPE)
 endfunction()
 
-# check_readme(FOLDER LINE...): the README has the example's source, and both have the lines.
-function(check_readme folder)
-  file(READ ${README} readme)
+# check_page(PAGE FOLDER LINE...): the page has the example's source, and both have the lines.
+function(check_page page folder)
+  file(READ ${page} text)
   file(READ ${folder}/main.cc example)
-  string(FIND "${readme}" "```cpp\n${example}```" position)
+  string(FIND "${text}" "```cpp\n${example}```" position)
   if(position EQUAL -1)
-    message(FATAL_ERROR "No C++ example in ${README} is the source of ${folder}/main.cc")
+    message(FATAL_ERROR "No C++ example in ${page} is the source of ${folder}/main.cc")
   endif()
   file(READ ${folder}/CMakeLists.txt project)
   foreach(line IN LISTS ARGN)
-    string(FIND "${readme}" "${line}" in_readme)
+    string(FIND "${text}" "${line}" in_page)
     string(FIND "${project}" "${line}" in_project)
-    if(in_readme EQUAL -1 OR in_project EQUAL -1)
-      message(FATAL_ERROR "'${line}' is not in both ${README} and ${folder}/CMakeLists.txt")
+    if(in_page EQUAL -1 OR in_project EQUAL -1)
+      message(FATAL_ERROR "'${line}' is not in both ${page} and ${folder}/CMakeLists.txt")
     endif()
   endforeach()
 endfunction()
@@ -37,8 +37,9 @@ function(build folder name)
   run(${CMAKE_COMMAND} --build ${SCRATCH}/${name})
 endfunction()
 
-check_readme(${SOURCE} "find_package(nokv" "nokv::engine")
-check_readme(${SOURCE}/client "COMPONENTS client" "nokv::client")
+cmake_path(GET README PARENT_PATH root)
+check_page(${root}/docs/embedded.md ${SOURCE} "find_package(nokv" "nokv::engine")
+check_page(${EXAMPLES}/README.md ${SOURCE}/client "COMPONENTS client" "nokv::client")
 
 file(REMOVE_RECURSE ${SCRATCH})
 run(${CMAKE_COMMAND} --install ${BUILD} --prefix ${SCRATCH}/prefix)
