@@ -7,7 +7,7 @@ usage: manual_test.py MANUAL FOLDER_OF_PROGRAMS [--update]
 They run in a scratch folder with a copy of the folder deploy/, which the manual's commands name.
 
 --update writes what was printed into the manual instead; where the manual leaves something out
-("..."), it is left as it is.
+("..."), or has JSON with the right names, it is left as it is.
 """
 
 import os
@@ -93,9 +93,12 @@ def differences(command, documented, printed):
 
 def update(text, found, printed):
     lines = text.split("\n")
-    for (_, documented, at), output in reversed(list(zip(found, printed))):
+    for (command, documented, at), output in reversed(list(zip(found, printed))):
         if any(line.strip() == "..." for line in documented):
             continue
+        is_json = any(line.startswith("{") for line in documented)
+        if is_json and not differences(command, documented, output):
+            continue  # The manual has it in fewer lines than the program prints.
         lines[at:at + len(documented)] = output if output != [""] else []
     return "\n".join(lines)
 
