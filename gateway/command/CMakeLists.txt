@@ -1,6 +1,6 @@
 # The command table and the command handlers.
 nokv_library(gateway_command
-    SOURCES argument_syntax.cc arguments.cc basic_family.cc bit_commands.cc bitfield_command.cc
+    SOURCES additions.cc argument_syntax.cc arguments.cc basic_family.cc bit_commands.cc bitfield_command.cc
     bits.cc block_commands.cc blocking.cc client_commands.cc client_control_commands.cc
     command_commands.cc command_tips.cc connection_commands.cc counter_commands.cc dispatch.cc
     docs_command.cc dump_commands.cc dump_format.cc elements.cc event_classes.cc expiry_commands.cc
@@ -20,15 +20,15 @@ nokv_library(gateway_command
     stream_entry_commands.cc stream_family.cc stream_group_commands.cc stream_info_commands.cc
     stream_read_commands.cc stream_words.cc string_commands.cc strings.cc subscriptions.cc
     swapdb_command.cc table.cc trace.cc tracking.cc tracking_commands.cc turns.cc waiters.cc
-    write_check.cc
+    words.cc write_check.cc
   DEPS nokv::base nokv::gateway_keys nokv::gateway_types nokv::resp nokv::script
     absl::btree absl::flat_hash_map absl::flat_hash_set)
 
 nokv_test(gateway_command_test
-  SOURCES arguments_test.cc bit_commands_test.cc block_commands_test.cc command_test.cc
+  SOURCES bit_commands_test.cc block_commands_test.cc command_test.cc
     dump_format_test.cc function_commands_test.cc geo_commands_test.cc hash_commands_test.cc
     hyperloglog_commands_test.cc key_commands_test.cc list_commands_test.cc
     pubsub_commands_test.cc script_commands_test.cc server_commands_test.cc set_commands_test.cc
     sort_command_test.cc sorted_set_commands_test.cc stream_commands_test.cc string_commands_test.cc
-    table_test.cc tracking_commands_test.cc waiters_test.cc
+    table_test.cc tracking_commands_test.cc waiters_test.cc words_test.cc
   DEPS nokv::gateway_command)

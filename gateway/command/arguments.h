@@ -1,9 +1,10 @@
-// Parses the arguments of commands: keywords in any case, integers, glob patterns.
+// Parses the arguments of commands: integers, counts, databases and ranges.
 //
 // Thread-safety: pure functions.
 #pragma once
 
 #include "gateway/command/command.h"
+#include "gateway/command/words.h"
 
 #include <cstdint>
 #include <optional>
@@ -12,26 +13,6 @@
 #include <vector>
 
 namespace nokv::command {
-
-inline char ToLower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
-
-// Compares without regard to case. `lower_case` must be in lower case.
-inline bool IsWord(std::string_view text, std::string_view lower_case) {
-  if (text.size() != lower_case.size()) return false;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (ToLower(text[i]) != lower_case[i]) return false;
-  }
-  return true;
-}
-
-std::string Lowered(std::string_view text);
-std::string Uppered(std::string_view text);
-
-// Splits a text at single spaces.
-std::vector<std::string_view> SplitWords(std::string_view text);
-
-// Returns true if the text has this word between spaces.
-bool HasWord(std::string_view text, std::string_view word);
 
 // Replies that the subcommand doesn't accept this number of arguments.
 void AnswerWrongCount(Call& call);
@@ -69,12 +50,5 @@ struct IndexRange {
 
 // Converts the range to indexes from 0 on, for a value with `size` elements.
 IndexRange ToIndexes(const IndexRange& range, int64_t size);
-
-// Redis's glob patterns: * ? [a-z] [^x], and \ to escape any of them.
-struct GlobOptions {
-  bool ignores_case = false;
-};
-
-bool GlobMatches(std::string_view pattern, std::string_view text, const GlobOptions& options = {});
 
 }  // namespace nokv::command

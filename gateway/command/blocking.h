@@ -1,5 +1,5 @@
-// Lets commands such as BLPOP wait until a key has elements, and notes which commands add elements.
-// A new command that waits calls PopOrWait().
+// Lets commands such as BLPOP wait until a key has elements. A new command that waits calls
+// PopOrWait().
 //
 // Thread-safety: as Call.
 #pragma once
@@ -14,8 +14,6 @@
 #include <string_view>
 
 namespace nokv::command {
-
-class Waiters;
 
 struct KeysToPop {
   std::span<const std::string_view> keys;
@@ -35,11 +33,5 @@ absl::Status PopOrWait(Call& call, const KeysToPop& wanted, PopKey pop);
 // Reads a timeout in seconds and returns it in milliseconds; 0 means that the client waits for
 // ever. Returns nullopt if it has replied with an error.
 std::optional<uint64_t> ReadTimeout(Call& call, std::string_view text);
-
-// Notes the keys to which the command may have added elements, and the streams that it may have
-// removed, or from which it may have removed a consumer group. Waiters::WakeNoted() wakes the
-// clients that wait for them.
-void NoteAdditions(Waiters& waiters, const Command& command, int database,
-                   std::span<const std::string_view> words);
 
 }  // namespace nokv::command

@@ -3,7 +3,7 @@
 #include "engine/base/codec.h"
 #include "gateway/command/floats.h"
 #include "gateway/command/listpack.h"
-#include "gateway/command/strings.h"
+#include "gateway/command/words.h"
 #include "gateway/resp/integer.h"
 
 #include <absl/container/flat_hash_set.h>

@@ -1,6 +1,6 @@
 #include "gateway/command/script_calls.h"
 
-#include "gateway/command/blocking.h"
+#include "gateway/command/additions.h"
 #include "gateway/command/host.h"
 #include "gateway/command/key_events.h"
 #include "gateway/command/write_check.h"

@@ -3,7 +3,7 @@
 #include "engine/base/codec.h"
 #include "gateway/command/dump_format.h"
 #include "gateway/command/listpack.h"
-#include "gateway/command/strings.h"
+#include "gateway/command/words.h"
 #include "gateway/resp/integer.h"
 #include "gateway/types/members.h"
 #include "gateway/types/stream_group.h"

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "gateway/command/objects.h"
+#include "gateway/command/words.h"
 
 #include <cstddef>
 #include <string>
@@ -29,7 +30,5 @@ bool CheckStringSize(Call& call, size_t size, size_t added);
 
 // Like CheckStringSize(), but checks only the limit of the keyspace, not that of Redis.
 bool CheckFitsKeyspace(Call& call, size_t size);
-
-inline constexpr size_t kStringBytesMax = 512 << 20;
 
 }  // namespace nokv::command

@@ -1,6 +1,6 @@
 #include "gateway/command/subscriptions.h"
 
-#include "gateway/command/arguments.h"
+#include "gateway/command/words.h"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 // The part of ClientBatch that lets clients wait for keys, and wakes them.
-#include "gateway/command/blocking.h"
+#include "gateway/command/additions.h"
 #include "gateway/command/transfer.h"
 #include "gateway/server/client_batch.h"
 

@@ -1,7 +1,6 @@
 #include "raftstore/store/records.h"
 
 #include "engine/base/codec.h"
-#include "raftstore/store/store.h"
 
 #include <algorithm>
 #include <memory>

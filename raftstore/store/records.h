@@ -63,4 +63,11 @@ absl::StatusOr<bool> HasRows(DB& db);
 // Returns the regions in order of ID. DataLoss or Unimplemented if a record can't be decoded.
 absl::StatusOr<std::vector<RegionMeta>> LoadRegions(DB& db, ColumnFamilyHandle meta);
 
+// Lists the regions of a store's database, for tools. Empty if no store has used the database.
+absl::StatusOr<std::vector<RegionMeta>> ListRegions(DB& db);
+
+// Lists the regions that have ever left a store's database, even if they have come back, and those
+// that are being copied to it.
+absl::StatusOr<std::vector<RegionId>> ListMovedRegions(DB& db);
+
 }  // namespace nokv::store

@@ -94,11 +94,4 @@ class Store final : public transport::Inbox {
   const std::unique_ptr<Loop> loop_;
 };
 
-// Lists the regions of a store's database, for tools. Empty if no store has used the database.
-absl::StatusOr<std::vector<RegionMeta>> ListRegions(DB& db);
-
-// Lists the regions that have ever left a store's database, even if they have come back, and those
-// that are being copied to it.
-absl::StatusOr<std::vector<RegionId>> ListMovedRegions(DB& db);
-
 }  // namespace nokv::store

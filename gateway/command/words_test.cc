@@ -1,4 +1,4 @@
-#include "gateway/command/arguments.h"
+#include "gateway/command/words.h"
 
 #include <catch2/catch.hpp>
 
