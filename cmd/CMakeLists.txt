@@ -1,4 +1,3 @@
-add_subdirectory(cluster)
 add_subdirectory(config)
 add_subdirectory(daemon)
 if(TARGET nokv::pd_rpc)

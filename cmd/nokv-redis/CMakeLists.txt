@@ -10,9 +10,9 @@ nokv_binary(nokv-redis
     nokv::daemon
     CLI11::CLI11 nlohmann_json::nlohmann_json spdlog::spdlog)
 target_compile_definitions(nokv-redis PRIVATE NOKV_VERSION="${PROJECT_VERSION}")
-if(TARGET nokv::cluster_connection)
+if(TARGET nokv::client_grpc)
   target_sources(nokv-redis PRIVATE cluster_mode.cc gateways.cc)
-  target_link_libraries(nokv-redis PRIVATE nokv::cluster_connection nokv::gateway_cluster
+  target_link_libraries(nokv-redis PRIVATE nokv::client_grpc nokv::gateway_cluster
     nokv::vfs)
   target_compile_definitions(nokv-redis PRIVATE NOKV_CLUSTER)
 else()

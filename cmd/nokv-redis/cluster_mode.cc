@@ -1,5 +1,4 @@
 // Serves a cluster. The gateway stores no data and needs only PD's address.
-#include "cmd/cluster/connection.h"
 #include "cmd/config/topology.h"
 #include "cmd/nokv-redis/gateways.h"
 #include "cmd/nokv-redis/modes.h"
@@ -7,6 +6,7 @@
 #include "gateway/cluster/cluster_backend.h"
 #include "gateway/cluster/collection_sweep.h"
 #include "gateway/cluster/region_watch.h"
+#include "percolator/client/grpc/connection.h"
 
 #include <spdlog/spdlog.h>
 
@@ -27,9 +27,9 @@ std::vector<daemon::Problem> ProblemsOf(const cluster::ClusterState& state) {
 }  // namespace
 
 absl::Status ServeCluster(const Settings& settings) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<cluster::Connection> connection,
-                   cluster::Connection::Open({.pd_address = settings.cluster->pd_address,
-                                              .key_owner = mvcc::KeyOwner::kSystem}));
+  ASSIGN_OR_RETURN(const std::unique_ptr<client::Connection> connection,
+                   client::Connection::Open({.pd_address = settings.cluster->pd_address,
+                                             .key_owner = mvcc::KeyOwner::kSystem}));
   cluster::ClusterBackend backend(connection->client(), connection->executor(), SystemClock(),
                                   {.command_timeout = settings.cluster->command_timeout});
   cluster::RegionWatch regions(connection->client(), connection->pd(), SystemClock());

@@ -49,7 +49,7 @@ std::optional<std::string> OwnAddressTowards(const std::string& address) {
 // Regularly tells the server which other gateways there are, and which keys have expired.
 class Gateways {
  public:
-  Gateways(cluster::Connection& connection, const Settings& settings, server::Server& server,
+  Gateways(client::Connection& connection, const Settings& settings, server::Server& server,
            const command::Host& host)
       : connection_(connection),
         settings_(settings),
@@ -120,7 +120,7 @@ class Gateways {
     return true;
   }
 
-  cluster::Connection& connection_;
+  client::Connection& connection_;
   const Settings& settings_;
   server::Server& server_;
   const command::Host& host_;
@@ -133,7 +133,7 @@ class Gateways {
 
 }  // namespace
 
-std::shared_ptr<void> JoinGateways(cluster::Connection& connection, const Settings& settings,
+std::shared_ptr<void> JoinGateways(client::Connection& connection, const Settings& settings,
                                    server::Server& server, command::Host& host) {
   host.peer_token = NewRunId();
   host.gateway_id = EntropySeed();

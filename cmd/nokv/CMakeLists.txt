@@ -20,12 +20,12 @@ nokv_binary(nokv
     redis_keys.cc scan.cc set.cc stats.cc verify.cc vlog.cc
   DEPS nokv::daemon nokv::directory_owner nokv::engine nokv::gateway_backend nokv::vfs
        nokv::cli_text CLI11::CLI11 absl::strings absl::synchronization)
-if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::cluster_connection)
+if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   target_sources(nokv PRIVATE cluster.cc cluster_flags.cc kv.cc mvcc.cc pd.cc pd_call.cc region.cc
     region_compare.cc region_recover.cc region_routes.cc region_text.cc regions.cc serve.cc
     status.cc status_text.cc store.cc store_text.cc txn.cc)
   target_link_libraries(nokv PRIVATE
-    nokv::cluster_connection nokv::config nokv::placement nokv::serve nokv::store
+    nokv::client_grpc nokv::config nokv::placement nokv::serve nokv::store
     nokv::store_rpc spdlog::spdlog)
   nokv_test(nokv_status_test
     SOURCES region_text.cc region_text_test.cc status_text.cc status_text_test.cc store_text.cc

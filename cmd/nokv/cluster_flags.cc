@@ -29,12 +29,12 @@ absl::StatusOr<absl::Duration> TimeOf(std::string_view flag, const std::string& 
 }
 
 absl::Status WithCluster(const ClusterFlags& flags,
-                         const std::function<absl::Status(cluster::Connection& connection,
+                         const std::function<absl::Status(client::Connection& connection,
                                                           absl::Duration timeout)>& act) {
   ASSIGN_OR_RETURN(const absl::Duration timeout, TimeOf("--timeout", flags.timeout));
   ASSIGN_OR_RETURN(
-      const std::unique_ptr<cluster::Connection> connection,
-      cluster::Connection::Open({.pd_address = flags.pd_address, .key_owner = flags.key_owner}));
+      const std::unique_ptr<client::Connection> connection,
+      client::Connection::Open({.pd_address = flags.pd_address, .key_owner = flags.key_owner}));
   const absl::Status status = act(*connection, timeout);
   if (absl::IsUnknown(status)) {
     return WithHint(status, "read the keys to find out");

@@ -3,8 +3,8 @@
 // Thread-safety: none. Only the program's main thread uses this.
 #pragma once
 
-#include "cmd/cluster/connection.h"
 #include "cmd/nokv/command.h"
+#include "percolator/client/grpc/connection.h"
 
 #include <absl/time/time.h>
 
@@ -27,8 +27,8 @@ void AddClusterFlags(CLI::App& command, ClusterFlags& flags);
 absl::StatusOr<absl::Duration> TimeOf(std::string_view flag, const std::string& text);
 
 // Connects to the cluster and calls `act` with the connection and the timeout.
-absl::Status WithCluster(const ClusterFlags& flags,
-                         const std::function<absl::Status(cluster::Connection& connection,
-                                                          absl::Duration timeout)>& act);
+absl::Status WithCluster(
+    const ClusterFlags& flags,
+    const std::function<absl::Status(client::Connection& connection, absl::Duration timeout)>& act);
 
 }  // namespace nokv::cli

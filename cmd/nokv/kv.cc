@@ -29,7 +29,7 @@ struct KvFlags : ClusterFlags {
 // Connects to the cluster and calls `act` with a client and the timeout.
 template <typename Act>
 absl::Status WithClient(const KvFlags& flags, Act&& act) {
-  return WithCluster(flags, [&](cluster::Connection& connection, absl::Duration timeout) {
+  return WithCluster(flags, [&](client::Connection& connection, absl::Duration timeout) {
     BlockingClient client(connection.client(), connection.executor());
     return act(client, timeout);
   });

@@ -105,7 +105,7 @@ void PrintJson(const MvccFlags& flags, const kv::v1::KeyHistory& history) {
 absl::Status Mvcc(const MvccFlags& flags) {
   ASSIGN_OR_RETURN(const std::string key, KeyFromText(flags, flags.key));
   return WithCluster(
-      flags, [&](cluster::Connection& connection, absl::Duration timeout) -> absl::Status {
+      flags, [&](client::Connection& connection, absl::Duration timeout) -> absl::Status {
         ASSIGN_OR_RETURN(const kv::v1::KeyHistory history,
                          client::Await<kv::v1::KeyHistory>(connection.executor(), [&](auto done) {
                            connection.client().InspectKey(

@@ -164,7 +164,7 @@ absl::Status Txn(const TxnFlags& flags) {
     PrintOutcome(flags, {}, lines.status(), {});
     return lines.status();
   }
-  return WithCluster(flags, [&](cluster::Connection& connection, absl::Duration timeout) {
+  return WithCluster(flags, [&](client::Connection& connection, absl::Duration timeout) {
     client::Transaction transaction(
         connection.client(), connection.executor(),
         {.isolation = flags.is_serializable ? client::Isolation::kSerializable
