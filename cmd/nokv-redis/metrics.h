@@ -6,7 +6,7 @@
 #include "cmd/nokv-redis/watch.h"
 #include "engine/db.h"
 #include "gateway/backend/backend.h"
-#include "gateway/command/statistics.h"
+#include "gateway/clients/statistics.h"
 
 #include <prometheus/collectable.h>
 

@@ -14,7 +14,7 @@
 //   collection = database slot:u16 80 part:u32 id:u64
 //
 // The databases of the clients are 0 to 15. Database 16 has the libraries of functions
-// (gateway/command/function_store.h).
+// (gateway/command/scripts/function_store.h).
 //
 // Numbers in keys are big-endian, so byte order is numeric order. Each object with an expiry has
 // one expiry record. A database has no counts record if it has no keys, or if its keys must be

@@ -1,34 +1,60 @@
 # The command table and the command handlers.
 nokv_library(gateway_command
-    SOURCES additions.cc argument_syntax.cc arguments.cc basic_family.cc bit_commands.cc bitfield_command.cc
-    bits.cc block_commands.cc blocking.cc client_commands.cc client_control_commands.cc
-    command_commands.cc command_tips.cc connection_commands.cc counter_commands.cc dispatch.cc
-    docs_command.cc dump_commands.cc dump_format.cc elements.cc event_classes.cc expiry_commands.cc
-    expiry_options.cc floats.cc function_commands.cc function_dump.cc function_store.cc
-    geo_commands.cc geo_family.cc geo_search_commands.cc get_keys_command.cc hash_commands.cc
-    hash_family.cc hash_scan_commands.cc host.cc hyperloglog_commands.cc hyperloglog_family.cc
-    info_command.cc key_commands.cc key_events.cc key_specs.cc latency_commands.cc latency_events.cc
-    lcs_command.cc list_blocking_commands.cc list_commands.cc list_end_commands.cc list_family.cc
-    listpack.cc member_words.cc memory_commands.cc migrate_command.cc object_commands.cc
-    objects.cc outbox.cc pop_request.cc
-    pubsub_commands.cc pubsub_family.cc scan_commands.cc scan_options.cc script_calls.cc
-    script_commands.cc script_family.cc server_commands.cc server_family.cc set_algebra_commands.cc
-    set_command.cc set_family.cc set_type_commands.cc shown_words.cc slow_log.cc slowlog_commands.cc
-    sort_command.cc sorted_set_algebra_commands.cc sorted_set_blocking_commands.cc
-    sorted_set_commands.cc sorted_set_family.cc sorted_set_pop_commands.cc
-    sorted_set_range_commands.cc statistics.cc stream_claim_commands.cc stream_dump.cc
-    stream_entry_commands.cc stream_family.cc stream_group_commands.cc stream_info_commands.cc
-    stream_read_commands.cc stream_words.cc string_commands.cc strings.cc subscriptions.cc
-    swapdb_command.cc table.cc trace.cc tracking.cc tracking_commands.cc turns.cc waiters.cc
-    words.cc write_check.cc
+  SOURCES
+    arguments.cc basic_family.cc blocking.cc dispatch.cc elements.cc host.cc key_events.cc
+    key_specs.cc objects.cc pop_request.cc scan_options.cc shown_words.cc strings.cc table.cc
+    trace.cc write_check.cc
+    ../clients/event_classes.cc ../clients/latency_events.cc ../clients/outbox.cc
+    ../clients/slow_log.cc ../clients/statistics.cc ../clients/subscriptions.cc
+    ../clients/tracking.cc ../clients/turns.cc ../clients/waiters.cc
+    ../rdb/dump_format.cc ../rdb/function_dump.cc ../rdb/listpack.cc ../rdb/stream_dump.cc
+    ../text/floats.cc ../text/words.cc
+    admin/argument_syntax.cc admin/command_commands.cc admin/command_tips.cc admin/docs_command.cc
+    admin/get_keys_command.cc admin/info_command.cc admin/latency_commands.cc
+    admin/memory_commands.cc admin/server_commands.cc admin/server_family.cc
+    admin/slowlog_commands.cc
+    connection/block_commands.cc connection/client_commands.cc connection/client_control_commands.cc
+    connection/connection_commands.cc connection/tracking_commands.cc
+    effects/additions.cc effects/member_words.cc
+    geo/geo_commands.cc geo/geo_family.cc geo/geo_search_commands.cc
+    hashes/hash_commands.cc hashes/hash_family.cc hashes/hash_scan_commands.cc
+    keys/dump_commands.cc keys/expiry_commands.cc keys/key_commands.cc keys/migrate_command.cc
+    keys/object_commands.cc keys/scan_commands.cc keys/sort_command.cc keys/swapdb_command.cc
+    lists/list_blocking_commands.cc lists/list_commands.cc lists/list_end_commands.cc
+    lists/list_family.cc
+    pubsub/pubsub_commands.cc pubsub/pubsub_family.cc
+    scripts/function_commands.cc scripts/function_store.cc scripts/script_calls.cc
+    scripts/script_commands.cc scripts/script_family.cc
+    sets/set_algebra_commands.cc sets/set_family.cc sets/set_type_commands.cc
+    sorted_sets/sorted_set_algebra_commands.cc sorted_sets/sorted_set_blocking_commands.cc
+    sorted_sets/sorted_set_commands.cc sorted_sets/sorted_set_family.cc
+    sorted_sets/sorted_set_pop_commands.cc sorted_sets/sorted_set_range_commands.cc
+    streams/stream_claim_commands.cc streams/stream_entry_commands.cc streams/stream_family.cc
+    streams/stream_group_commands.cc streams/stream_info_commands.cc streams/stream_read_commands.cc
+    streams/stream_words.cc
+    strings/bit_commands.cc strings/bitfield_command.cc strings/bits.cc strings/counter_commands.cc
+    strings/expiry_options.cc strings/hyperloglog_commands.cc strings/hyperloglog_family.cc
+    strings/lcs_command.cc strings/set_command.cc strings/string_commands.cc
   DEPS nokv::base nokv::gateway_keys nokv::gateway_types nokv::resp nokv::script
     absl::btree absl::flat_hash_map absl::flat_hash_set)
 
 nokv_test(gateway_command_test
-  SOURCES bit_commands_test.cc block_commands_test.cc command_test.cc
-    dump_format_test.cc function_commands_test.cc geo_commands_test.cc hash_commands_test.cc
-    hyperloglog_commands_test.cc key_commands_test.cc list_commands_test.cc
-    pubsub_commands_test.cc script_commands_test.cc server_commands_test.cc set_commands_test.cc
-    sort_command_test.cc sorted_set_commands_test.cc stream_commands_test.cc string_commands_test.cc
-    table_test.cc tracking_commands_test.cc waiters_test.cc words_test.cc
+  SOURCES
+    command_test.cc table_test.cc
+    ../clients/waiters_test.cc
+    ../rdb/dump_format_test.cc
+    ../text/words_test.cc
+    admin/server_commands_test.cc
+    connection/block_commands_test.cc connection/tracking_commands_test.cc
+    geo/geo_commands_test.cc
+    hashes/hash_commands_test.cc
+    keys/key_commands_test.cc keys/sort_command_test.cc
+    lists/list_commands_test.cc
+    pubsub/pubsub_commands_test.cc
+    scripts/function_commands_test.cc scripts/script_commands_test.cc
+    sets/set_commands_test.cc
+    sorted_sets/sorted_set_commands_test.cc
+    streams/stream_commands_test.cc
+    strings/bit_commands_test.cc strings/hyperloglog_commands_test.cc
+    strings/string_commands_test.cc
   DEPS nokv::gateway_command)

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "gateway/command/command.h"
-#include "gateway/command/words.h"
+#include "gateway/text/words.h"
 
 #include <cstdint>
 #include <optional>

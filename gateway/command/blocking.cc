@@ -1,7 +1,7 @@
 #include "gateway/command/blocking.h"
 
-#include "gateway/command/floats.h"
 #include "gateway/command/host.h"
+#include "gateway/text/floats.h"
 
 #include <cmath>
 #include <string>

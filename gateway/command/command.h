@@ -9,7 +9,7 @@
 
 #include "engine/base/status.h"
 #include "gateway/backend/keyspace.h"
-#include "gateway/command/session.h"
+#include "gateway/clients/session.h"
 #include "gateway/resp/writer.h"
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 #include "gateway/command/host.h"
 
+#include "gateway/clients/event_classes.h"
 #include "gateway/command/command.h"
-#include "gateway/command/event_classes.h"
 #include "gateway/resp/integer.h"
 
 #include <fmt/format.h>

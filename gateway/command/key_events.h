@@ -8,8 +8,8 @@
 // Thread-safety: as Call.
 #pragma once
 
+#include "gateway/clients/event_classes.h"
 #include "gateway/command/command.h"
-#include "gateway/command/event_classes.h"
 
 #include <string_view>
 

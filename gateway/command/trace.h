@@ -5,8 +5,8 @@
 // Thread-safety: none.
 #pragma once
 
+#include "gateway/clients/slow_log.h"
 #include "gateway/command/command.h"
-#include "gateway/command/slow_log.h"
 
 #include <cstddef>
 #include <string>

@@ -1,9 +1,9 @@
 // The libraries of functions that this process has loaded, and the interpreter that runs them.
 //
-// The database stores the libraries (gateway/command/function_store.h). This process has a copy of
-// one state of them, which `version` identifies. Local variables of a library keep their values
-// from one call to the next, as in Redis. If the interpreter needs too much memory because of that,
-// everything is dropped, and the libraries must be loaded again.
+// The database stores the libraries (gateway/command/scripts/function_store.h). This process has a
+// copy of one state of them, which `version` identifies. Local variables of a library keep their
+// values from one call to the next, as in Redis. If the interpreter needs too much memory because
+// of that, everything is dropped, and the libraries must be loaded again.
 //
 // Thread-safety: none.
 #pragma once

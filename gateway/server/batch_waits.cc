@@ -1,6 +1,6 @@
 // The part of ClientBatch that lets clients wait for keys, and wakes them.
-#include "gateway/command/additions.h"
-#include "gateway/command/transfer.h"
+#include "gateway/clients/transfer.h"
+#include "gateway/command/effects/additions.h"
 #include "gateway/server/client_batch.h"
 
 #include <functional>

@@ -1,11 +1,11 @@
 #include "gateway/server/client_batch.h"
 
 #include "gateway/backend/key_encoding.h"
+#include "gateway/clients/transfer.h"
 #include "gateway/command/arguments.h"
-#include "gateway/command/function_store.h"
+#include "gateway/command/effects/member_words.h"
 #include "gateway/command/handlers.h"
-#include "gateway/command/member_words.h"
-#include "gateway/command/transfer.h"
+#include "gateway/command/scripts/function_store.h"
 #include "gateway/resp/integer.h"
 
 #include <optional>

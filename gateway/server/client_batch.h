@@ -35,7 +35,7 @@ class ClientBatch final : public backend::CommandBatch {
   explicit ClientBatch(command::Host& host, size_t reply_bytes_max = SIZE_MAX)
       : host_(host), id_(host.outbox.NewBatch()), reply_bytes_max_(reply_bytes_max) {}
 
-  // Identifies this batch in the outbox, which has its commands' messages (command/outbox.h).
+  // Identifies this batch in the outbox, which has its commands' messages (clients/outbox.h).
   uint64_t id() const { return id_; }
 
   // The words of added commands. They are valid until Clear().
@@ -64,7 +64,7 @@ class ClientBatch final : public backend::CommandBatch {
   void AddPoll(std::vector<command::WaitedKey> keys);
 
   // Lets clients sleep that must wait for a key, and wakes clients for which the batch may have
-  // added elements (command/waiters.h). Call this when the batch is done. `began_ms` is the time of
+  // added elements (clients/waiters.h). Call this when the batch is done. `began_ms` is the time of
   // Host::now_ms() at which it began. Returns the keys that must be read again, because another
   // batch may have added elements since their clients looked.
   std::vector<command::WaitedKey> SettleWaits(uint64_t began_ms);

@@ -18,8 +18,8 @@
 #pragma once
 
 #include "gateway/backend/arena.h"
-#include "gateway/command/session.h"
-#include "gateway/command/statistics.h"
+#include "gateway/clients/session.h"
+#include "gateway/clients/statistics.h"
 #include "gateway/resp/parser.h"
 #include "gateway/server/options.h"
 #include "gateway/server/reply_sender.h"

@@ -1,5 +1,5 @@
 // The part of Server that tells clients which of their cached keys have changed
-// (gateway/command/tracking.h).
+// (gateway/clients/tracking.h).
 #include "gateway/resp/writer.h"
 #include "gateway/server/server.h"
 

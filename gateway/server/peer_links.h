@@ -6,7 +6,7 @@
 //   subscribers KIND NAME NUMBER                         a name has this many subscribers there
 //   events CLASSES                                       the keyspace events that it wants
 //   notes 1, notes 0                                     from now on it sends the next two, or not
-//   changed KEY                                          a key has changed (command/tracking.h)
+//   changed KEY                                          a key has changed (clients/tracking.h)
 //   cleared                                              any key may have changed, e.g. by FLUSHDB
 // Other arrays are ignored, so that newer gateways can send more.
 //

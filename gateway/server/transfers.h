@@ -4,7 +4,7 @@
 #pragma once
 
 #include "engine/base/mutex.h"
-#include "gateway/command/transfer.h"
+#include "gateway/clients/transfer.h"
 
 #include <atomic>
 #include <cstdint>

@@ -16,7 +16,7 @@ namespace {
 constexpr uint64_t kNodeBytesMax = 1 << 30;  // Redis never makes larger nodes.
 constexpr uint64_t kFrameBytes = 7;          // The size of an empty listpack.
 
-// The size of an integer in a listpack (gateway/command/listpack.h).
+// The size of an integer in a listpack (gateway/rdb/listpack.h).
 uint64_t IntegerBytes(int64_t value) {
   if (value >= 0 && value < 128) return 2;
   if (value >= -4096 && value < 4096) return 3;

@@ -1,0 +1,99 @@
+// The state of one client that commands read and change.
+//
+// Thread-safety: none; the event loop's thread owns it.
+#pragma once
+
+#include "gateway/backend/keyspace.h"
+#include "gateway/clients/subscriptions.h"
+#include "gateway/resp/writer.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace nokv::command {
+
+struct Command;
+struct Transfer;
+
+// A command that waits for EXEC. It must not move, because `words` points into `bytes`.
+struct QueuedCommand {
+  const Command* named = nullptr;    // The command that the first word names.
+  const Command* command = nullptr;  // `named`, or its subcommand.
+  std::string bytes;
+  std::vector<std::string_view> words;
+};
+
+// The stamps of watched keys, by database and key. EXEC shares them with the session, so that a
+// WATCH that runs again also replaces the stamps that EXEC has taken.
+using WatchedKeys = std::map<std::pair<int, std::string>, std::shared_ptr<backend::KeyStamp>>;
+
+struct SubscriptionChange {
+  Topic kind = Topic::kChannel;
+  std::string name;
+  bool is_added = false;  // False: the subscription was removed.
+};
+
+// A MULTI block: the commands that wait for EXEC.
+struct Block {
+  std::deque<QueuedCommand> commands;
+  size_t bytes = 0;                                      // The memory for `commands`.
+  bool is_refused = false;                               // A command was rejected, so EXEC fails.
+  WatchedKeys watched;                                   // EXEC moves them here from the session.
+  std::vector<SubscriptionChange> subscription_changes;  // Made by the latest run of EXEC.
+};
+
+struct Session {
+  uint64_t id = 0;
+  int file_descriptor = -1;
+  std::string peer_address;
+  std::string local_address;
+  uint64_t connected_ms = 0;  // From Host::now_ms().
+  uint64_t active_ms = 0;
+
+  int database = 0;
+  resp::Protocol protocol = resp::Protocol::kResp2;
+  bool is_authenticated = false;
+  bool closes_after_reply = false;  // No later command runs.
+  std::shared_ptr<Block> block;     // Null outside MULTI.
+  WatchedKeys watched;
+  size_t watched_bytes = 0;
+  std::string name;
+  std::string library_name;
+  std::string library_version;
+  const Command* last_command = nullptr;
+
+  bool wants_replies = true;  // Set by CLIENT REPLY.
+  int skipped_replies = 0;    // How many replies to drop, including that of the running command.
+
+  uint64_t undone_nanos = 0;     // When a command last failed with TRYAGAIN or UNKNOWN; 0: never.
+  bool follows_failure = false;  // Later commands may have been sent before a failure was known.
+  bool postpones = false;        // The client's remaining commands wait for a later batch.
+
+  bool is_protected = false;  // Set by CLIENT NO-EVICT.
+
+  // None of the client's commands run, because it waits for a key (waiters.h), for a transfer or
+  // for the end of a pause.
+  bool is_asleep = false;
+  bool was_woken = false;              // The client's next command is the one that has waited.
+  size_t waiting_bytes = 0;            // The memory for the keys or the transfer that it waits for.
+  std::shared_ptr<Transfer> transfer;  // The values that its MIGRATE sends, or null.
+  std::string next_part;  // Where its FLUSHALL or FLUSHDB goes on. Empty if none is half done.
+
+  bool is_subscriber = false;     // The client has subscriptions (subscriptions.h).
+  size_t subscription_bytes = 0;  // The memory for its subscriptions.
+  size_t prefix_bytes = 0;        // The memory for its tracked prefixes (tracking.h).
+  bool is_follower = false;       // Another gateway, which gets all messages.
+  uint64_t gateway_id = 0;        // If the client is another gateway: its ID.
+
+  std::string output;     // Replies that are not sent yet.
+  std::string postponed;  // Commands that wait for the next batch, encoded in RESP.
+};
+
+}  // namespace nokv::command

@@ -1,0 +1,240 @@
+// COMMAND: shows the command table to clients.
+#include "gateway/command/admin/command_tips.h"
+#include "gateway/command/arguments.h"
+#include "gateway/command/handlers.h"
+#include "gateway/command/key_specs.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <vector>
+
+namespace nokv::command {
+namespace {
+
+// The names of the flags in COMMAND INFO, in the same order as in Redis.
+constexpr std::array<std::pair<uint32_t, std::string_view>, 16> kFlagNames = {{
+    {kWrite, "write"},
+    {kReadOnly, "readonly"},
+    {kDenyOom, "denyoom"},
+    {kAdmin, "admin"},
+    {Flags::kPubSub, "pubsub"},
+    {kNoScript, "noscript"},
+    {kBlocking, "blocking"},
+    {kLoading, "loading"},
+    {kStale, "stale"},
+    {kSkipMonitor, "skip_monitor"},
+    {kSkipSlowlog, "skip_slowlog"},
+    {kFast, "fast"},
+    {kNoAuth, "no_auth"},
+    {kNoMandatoryKeys, "no_mandatory_keys"},
+    {kMovableKeys, "movablekeys"},
+    {kAllowBusy, "allow_busy"},
+}};
+
+// Returns the command's categories in the same order as Redis.
+std::vector<std::string_view> Categories(const Command& command) {
+  if (command.handler == nullptr) return {"@slow"};  // The command has only subcommands.
+  const uint32_t flags = command.flags;
+  const Group group = command.group;
+  const bool is_sort = command.handler == Sort || command.handler == SortRo;
+  const bool is_admin =
+      (flags & kAdmin) != 0 || command.handler == LastSave || command.handler == Role;
+  const bool is_for_database =
+      group == Group::kServer && (flags & (kWrite | kReadOnly)) != 0 && command.first_key == 0;
+  const std::array<std::pair<bool, std::string_view>, 21> candidates = {{
+      {(group == Group::kGeneric && !is_sort) || is_for_database, "@keyspace"},
+      {(flags & kReadOnly) != 0 && group != Group::kScripting, "@read"},
+      {(flags & kWrite) != 0, "@write"},
+      {group == Group::kSet || is_sort, "@set"},
+      {group == Group::kSortedSet || is_sort, "@sortedset"},
+      {group == Group::kList || is_sort, "@list"},
+      {group == Group::kHash, "@hash"},
+      {group == Group::kString, "@string"},
+      {group == Group::kBitmap, "@bitmap"},
+      {group == Group::kHyperLogLog, "@hyperloglog"},
+      {group == Group::kGeo, "@geo"},
+      {group == Group::kStream, "@stream"},
+      {(flags & Flags::kPubSub) != 0, "@pubsub"},
+      {is_admin, "@admin"},
+      {(flags & kFast) != 0, "@fast"},
+      {(flags & kFast) == 0, "@slow"},
+      {(flags & kBlocking) != 0, "@blocking"},
+      {is_admin || (flags & kDangerous) != 0, "@dangerous"},
+      {group == Group::kConnection || command.name.starts_with("command"), "@connection"},
+      {group == Group::kTransactions, "@transaction"},
+      {group == Group::kScripting, "@scripting"},
+  }};
+  std::vector<std::string_view> categories;
+  for (const auto& [is_in, name] : candidates) {
+    if (is_in) categories.push_back(name);
+  }
+  return categories;
+}
+
+void AddNames(const std::vector<std::string_view>& names, resp::Writer& reply) {
+  reply.Set(names.size());
+  for (const std::string_view name : names) reply.Simple(name);
+}
+
+// Replies with a map: the type of a key search, and its numbers.
+void DescribeSearch(std::string_view type,
+                    std::initializer_list<std::pair<std::string_view, int64_t>> numbers,
+                    resp::Writer& reply) {
+  reply.Map(2);
+  reply.Bulk("type");
+  reply.Bulk(type);
+  reply.Bulk("spec");
+  reply.Map(numbers.size());
+  for (const auto& [name, number] : numbers) {
+    reply.Bulk(name);
+    reply.Integer(number);
+  }
+}
+
+void DescribeKeys(const KeySpec& spec, resp::Writer& reply) {
+  using Kind = KeySpec::Kind;
+  reply.Map(3);
+  reply.Bulk("flags");
+  AddNames(NamesOfKeyFlags(spec.flags), reply);
+  reply.Bulk("begin_search");
+  if (spec.kind == Kind::kAnywhere) {
+    DescribeSearch("unknown", {}, reply);
+  } else if (spec.keyword.empty()) {
+    DescribeSearch("index", {{"index", spec.start}}, reply);
+  } else {
+    reply.Map(2);
+    reply.Bulk("type");
+    reply.Bulk("keyword");
+    reply.Bulk("spec");
+    reply.Map(2);
+    reply.Bulk("keyword");
+    reply.Bulk(spec.keyword);
+    reply.Bulk("startfrom");
+    reply.Integer(spec.start);
+  }
+  reply.Bulk("find_keys");
+  if (spec.kind == Kind::kAnywhere) {
+    DescribeSearch("unknown", {}, reply);
+  } else if (spec.kind == Kind::kCounted) {
+    DescribeSearch("keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}}, reply);
+  } else {
+    DescribeSearch("range", {{"lastkey", spec.last}, {"keystep", spec.step}, {"limit", spec.limit}},
+                   reply);
+  }
+}
+
+void DescribeCommand(const Command& command, resp::Writer& reply) {
+  reply.Array(10);
+  reply.Bulk(command.name);
+  reply.Integer(command.arity);
+
+  std::vector<std::string_view> flags;
+  for (const auto& [flag, name] : kFlagNames) {
+    if ((command.flags & flag) != 0) flags.push_back(name);
+  }
+  AddNames(flags, reply);
+  const std::span<const KeySpec> specs = KeySpecsOf(command.name);
+  if (command.group == Group::kPubSub && !specs.empty()) {
+    // In COMMAND INFO, Redis treats shard channels as keys.
+    reply.Integer(specs[0].start);
+    reply.Integer(specs[0].last < 0 ? specs[0].last : specs[0].start);
+    reply.Integer(specs[0].step);
+  } else {
+    reply.Integer(command.first_key);
+    reply.Integer(command.last_key);
+    reply.Integer(command.key_step);
+  }
+
+  AddNames(Categories(command), reply);
+  const std::vector<std::string_view> tips = TipsOf(command.name);
+  reply.Set(tips.size());
+  for (const std::string_view tip : tips) reply.Bulk(tip);
+  reply.Set(specs.size());
+  for (const KeySpec& spec : specs) DescribeKeys(spec, reply);
+  const size_t subcommands = command.subcommands.size();
+  subcommands == 0 ? reply.Set(0) : reply.Array(subcommands);
+  for (const Command& subcommand : command.subcommands) DescribeCommand(subcommand, reply);
+}
+
+}  // namespace
+
+absl::Status Help(Call& call) {
+  const Command& command = *call.named;
+  std::vector<std::string> lines = {fmt::format(
+      "{} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:", Uppered(command.name))};
+  const auto add = [&lines](std::string head, std::string_view summary) {
+    lines.push_back(std::move(head));
+    lines.push_back(fmt::format("    {}.", summary));
+  };
+  if (command.handler != nullptr) add("(no subcommand)", command.summary);
+  for (const Command& subcommand : command.subcommands) {
+    const std::string name = Uppered(subcommand.name.substr(command.name.size() + 1));
+    add(subcommand.usage.empty() ? name : fmt::format("{} {}", name, subcommand.usage),
+        subcommand.summary);
+  }
+  call.reply.Array(lines.size());
+  for (const std::string& line : lines) call.reply.Simple(line);
+  return absl::OkStatus();
+}
+
+absl::Status CommandAll(Call& call) {
+  call.reply.Array(Table().size());
+  for (const Command& command : Table()) DescribeCommand(command, call.reply);
+  return absl::OkStatus();
+}
+
+absl::Status CommandCount(Call& call) {
+  call.reply.Integer(static_cast<int64_t>(Table().size()));
+  return absl::OkStatus();
+}
+
+absl::Status CommandInfo(Call& call) {
+  const auto names = call.arguments.subspan(2);
+  if (names.empty()) return CommandAll(call);
+  call.reply.Array(names.size());
+  for (const std::string_view name : names) {
+    const Command* command = FindByFullName(name);
+    if (command == nullptr) {
+      call.reply.Null();
+    } else {
+      DescribeCommand(*command, call.reply);
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CommandList(Call& call) {
+  const auto& arguments = call.arguments;
+  std::string_view pattern = "*";
+  std::string category;
+  if (arguments.size() == 5 && IsWord(arguments[2], "filterby")) {
+    if (IsWord(arguments[3], "pattern")) {
+      pattern = arguments[4];
+    } else if (IsWord(arguments[3], "aclcat")) {
+      category = "@" + Lowered(arguments[4]);
+    } else if (IsWord(arguments[3], "module")) {
+      pattern = "";  // There are no modules.
+    } else {
+      call.reply.Error(kSyntaxError);
+      return absl::OkStatus();
+    }
+  } else if (arguments.size() != 2) {
+    call.reply.Error(kSyntaxError);
+    return absl::OkStatus();
+  }
+  std::vector<std::string_view> names;
+  for (const Command* const command : AllCommands()) {
+    bool is_wanted = GlobMatches(pattern, command->name, {.ignores_case = true});
+    if (!category.empty()) {
+      const std::vector<std::string_view> categories = Categories(*command);
+      is_wanted = std::find(categories.begin(), categories.end(), category) != categories.end();
+    }
+    if (is_wanted) names.push_back(command->name);
+  }
+  call.reply.Array(names.size());
+  for (const std::string_view name : names) call.reply.Bulk(name);
+  return absl::OkStatus();
+}
+
+}  // namespace nokv::command
