@@ -5,7 +5,7 @@
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/region_text.h"
 #include "cmd/nokv/text.h"
-#include "raftstore/store/recover_region.h"
+#include "raftstore/store/storage/recover_region.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

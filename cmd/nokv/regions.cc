@@ -4,7 +4,7 @@
 #include "cmd/nokv/region_text.h"
 #include "cmd/nokv/text.h"
 #include "raftstore/log_store/log_store.h"
-#include "raftstore/store/records.h"
+#include "raftstore/store/storage/records.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

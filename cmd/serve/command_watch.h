@@ -6,7 +6,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
 #include "raftstore/rpc/kv_handler.h"
-#include "raftstore/store/latencies.h"
+#include "raftstore/store/runtime/latencies.h"
 
 #include <cstdint>
 #include <map>

@@ -11,7 +11,7 @@
 #include "engine/base/executor.h"
 #include "engine/base/mutex.h"
 #include "engine/base/status.h"
-#include "raftstore/store/dependencies.h"
+#include "raftstore/store/runtime/dependencies.h"
 
 #include <absl/time/time.h>
 

@@ -5,7 +5,7 @@
 
 #include "cmd/serve/command_watch.h"
 #include "engine/db.h"
-#include "raftstore/store/report.h"
+#include "raftstore/store/peer/report.h"
 #include "raftstore/transport/transport.h"
 
 #include <prometheus/collectable.h>

@@ -6,7 +6,7 @@
 
 #include "engine/base/mutex.h"
 #include "percolator/client/client.h"
-#include "raftstore/store/report.h"
+#include "raftstore/store/peer/report.h"
 
 #include <cstdint>
 #include <memory>

@@ -26,7 +26,7 @@
 #include "raftstore/rpc/copy_service.h"
 #include "raftstore/rpc/raft_network.h"
 #include "raftstore/rpc/server.h"
-#include "raftstore/store/records.h"
+#include "raftstore/store/storage/records.h"
 #include "raftstore/store/store.h"
 #include "raftstore/transport/transport.h"
 

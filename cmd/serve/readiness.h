@@ -4,7 +4,7 @@
 #pragma once
 
 #include "cmd/daemon/problems.h"
-#include "raftstore/store/report.h"
+#include "raftstore/store/peer/report.h"
 
 #include <string>
 #include <vector>

@@ -6,7 +6,7 @@
 #include "cmd/config/address.h"
 #include "cmd/config/topology.h"
 #include "engine/base/status.h"
-#include "raftstore/store/options.h"
+#include "raftstore/store/runtime/options.h"
 #include "region/region.h"
 
 #include <absl/time/time.h>

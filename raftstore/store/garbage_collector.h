@@ -12,9 +12,9 @@
 
 #include "engine/base/executor.h"
 #include "percolator/mvcc/garbage.h"
-#include "raftstore/store/engine_snapshot.h"
-#include "raftstore/store/mailbox.h"
-#include "raftstore/store/peer.h"
+#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/runtime/mailbox.h"
+#include "raftstore/store/storage/engine_snapshot.h"
 
 #include <cstdint>
 #include <map>

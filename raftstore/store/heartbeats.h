@@ -8,8 +8,8 @@
 #pragma once
 
 #include "pd/client/pd_client.h"
-#include "raftstore/store/mailbox.h"
-#include "raftstore/store/peer.h"
+#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/runtime/mailbox.h"
 
 #include <functional>
 #include <map>

@@ -2,7 +2,7 @@
 // the fault and fails with it.
 #include "raftstore/command/command.h"
 #include "raftstore/raft/raft.h"
-#include "raftstore/store/injected_fault.h"
+#include "raftstore/store/runtime/injected_fault.h"
 #include "raftstore/store/test_cluster.h"
 #include "raftstore/store/test_copy_faults.h"
 

@@ -1,7 +1,7 @@
 // Tests for bugs that other replicated stores have had. docs/faults.md lists them all.
 #include "raftstore/log_store/log_store.h"
 #include "raftstore/raft/raft.h"
-#include "raftstore/store/records.h"
+#include "raftstore/store/storage/records.h"
 #include "raftstore/store/store.h"
 #include "raftstore/store/test_cluster.h"
 

@@ -1,6 +1,6 @@
 #include "raftstore/store/loop.h"
 
-#include "raftstore/store/records.h"
+#include "raftstore/store/storage/records.h"
 #include "region/region_proto.h"
 
 #include <algorithm>

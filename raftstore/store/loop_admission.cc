@@ -5,10 +5,10 @@
 // store ID. PD also refuses an old copy of the directory, because the copy lacks votes and
 // acknowledged entries. PD recognises a copy by its lineage: a number in the directory that rises
 // while PD accepts the store.
-#include "raftstore/store/injected_fault.h"
 #include "raftstore/store/loop.h"
-#include "raftstore/store/records.h"
-#include "raftstore/store/shortage.h"
+#include "raftstore/store/runtime/injected_fault.h"
+#include "raftstore/store/runtime/shortage.h"
+#include "raftstore/store/storage/records.h"
 
 #include <algorithm>
 #include <string>

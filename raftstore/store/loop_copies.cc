@@ -6,10 +6,10 @@
 //
 // While the rows of an existing peer are replaced, the peer stays open but frozen. So it can still
 // vote.
-#include "raftstore/store/injected_fault.h"
 #include "raftstore/store/loop.h"
-#include "raftstore/store/region_removal.h"
-#include "raftstore/store/shortage.h"
+#include "raftstore/store/runtime/injected_fault.h"
+#include "raftstore/store/runtime/shortage.h"
+#include "raftstore/store/storage/region_removal.h"
 #include "region/region_proto.h"
 
 #include <algorithm>

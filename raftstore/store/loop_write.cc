@@ -1,7 +1,7 @@
 // The second half of a round: writes the log, sends messages and applies entries.
-#include "raftstore/store/injected_fault.h"
 #include "raftstore/store/loop.h"
-#include "raftstore/store/shortage.h"
+#include "raftstore/store/runtime/injected_fault.h"
+#include "raftstore/store/runtime/shortage.h"
 
 #include <algorithm>
 #include <cstddef>

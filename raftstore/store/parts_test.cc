@@ -1,10 +1,10 @@
 // Tests of single classes of a store: latches, proposals, timers, mailbox and ident.
 #include "engine/base/executor.h"
-#include "raftstore/store/ident.h"
-#include "raftstore/store/latches.h"
-#include "raftstore/store/mailbox.h"
-#include "raftstore/store/proposals.h"
-#include "raftstore/store/timers.h"
+#include "raftstore/store/peer/proposals.h"
+#include "raftstore/store/requests/latches.h"
+#include "raftstore/store/runtime/mailbox.h"
+#include "raftstore/store/runtime/timers.h"
+#include "raftstore/store/storage/ident.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,8 +1,8 @@
 // Opens a store: checks to which store the database belongs, and completes regions whose creation
 // was interrupted by a crash.
 #include "raftstore/store/loop.h"
-#include "raftstore/store/records.h"
-#include "raftstore/store/shortage.h"
+#include "raftstore/store/runtime/shortage.h"
+#include "raftstore/store/storage/records.h"
 
 #include <algorithm>
 #include <optional>

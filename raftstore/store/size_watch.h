@@ -8,9 +8,9 @@
 #pragma once
 
 #include "engine/base/executor.h"
-#include "raftstore/store/engine_snapshot.h"
-#include "raftstore/store/mailbox.h"
-#include "raftstore/store/peer.h"
+#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/runtime/mailbox.h"
+#include "raftstore/store/storage/engine_snapshot.h"
 
 #include <cstdint>
 #include <map>

@@ -1,8 +1,8 @@
 #include "raftstore/store/store.h"
 
-#include "raftstore/store/answers.h"
 #include "raftstore/store/loop.h"
-#include "raftstore/store/mailbox.h"
+#include "raftstore/store/requests/answers.h"
+#include "raftstore/store/runtime/mailbox.h"
 
 #include <utility>
 

@@ -23,12 +23,12 @@
 
 #include "engine/base/status.h"
 #include "proto/kv.pb.h"
-#include "raftstore/store/dependencies.h"
-#include "raftstore/store/ident.h"
-#include "raftstore/store/options.h"
-#include "raftstore/store/pending.h"
-#include "raftstore/store/region_meta.h"
-#include "raftstore/store/report.h"
+#include "raftstore/store/peer/report.h"
+#include "raftstore/store/runtime/dependencies.h"
+#include "raftstore/store/runtime/options.h"
+#include "raftstore/store/runtime/pending.h"
+#include "raftstore/store/storage/ident.h"
+#include "raftstore/store/storage/region_meta.h"
 #include "raftstore/transport/dependencies.h"
 
 #include <functional>

@@ -1,5 +1,5 @@
 // Tests that a store takes part in Raft only after PD has registered its identity.
-#include "raftstore/store/records.h"
+#include "raftstore/store/storage/records.h"
 #include "raftstore/store/test_cluster.h"
 
 namespace nokv::store::store_admission_test {

@@ -1,6 +1,6 @@
 // Tests that a busy region doesn't starve the other regions of its store.
 #include "percolator/mvcc/timestamp.h"
-#include "raftstore/store/budget.h"
+#include "raftstore/store/runtime/budget.h"
 #include "raftstore/store/test_cluster.h"
 
 #include <algorithm>

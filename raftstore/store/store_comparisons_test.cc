@@ -1,6 +1,6 @@
 // Tests that replicas are compared, and that a replica that differs is put in quarantine and copied
 // again.
-#include "raftstore/store/comparisons.h"
+#include "raftstore/store/compare/comparisons.h"
 #include "raftstore/store/test_compared_cluster.h"
 #include "raftstore/store/test_damage.h"
 #include "raftstore/store/test_log_limit.h"

@@ -1,5 +1,5 @@
 // Tests of the memory limits for all regions of a store together.
-#include "raftstore/store/part_of_total.h"
+#include "raftstore/store/runtime/part_of_total.h"
 #include "raftstore/store/test_cluster.h"
 
 namespace nokv::store::store_memory_test {

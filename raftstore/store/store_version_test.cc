@@ -1,5 +1,5 @@
 // Tests how a store learns the cluster version and remembers it.
-#include "raftstore/store/records.h"
+#include "raftstore/store/storage/records.h"
 #include "raftstore/store/test_cluster.h"
 
 namespace nokv::store::store_version_test {

@@ -6,7 +6,7 @@
 // faults.
 #include "pd/injected_fault.h"
 #include "raftstore/raft/injected_fault.h"
-#include "raftstore/store/injected_fault.h"
+#include "raftstore/store/runtime/injected_fault.h"
 #include "tests/simulation/cluster/cluster_simulation.h"
 #include "tests/support/child.h"
 

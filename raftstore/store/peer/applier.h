@@ -1,0 +1,98 @@
+// Applies committed entries to the engine.
+//
+// One write to the engine contains the changes of many regions. For each region it also contains a
+// mark, which is the index of the last applied entry.
+//
+// Invariant: the changes of an entry and its mark are in the same write. So after a crash the
+// engine has either all changes of an entry or none, and the mark tells which. Every command is
+// checked against the current state of its region. If the region's version has changed since the
+// command was evaluated, no peer applies the command.
+//
+// Thread-safety: used only by the loop.
+#pragma once
+
+#include "engine/db.h"
+#include "raftstore/command/command.h"
+#include "raftstore/raft/entry.h"
+#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/storage/engine_snapshot.h"
+
+#include <absl/container/inlined_vector.h>
+
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace nokv::store {
+
+class Applier {
+ public:
+  Applier(DB& db, const Families& families, Shared& shared)
+      : db_(db), families_(families), shared_(shared) {}
+
+  // Queues committed entries of `peer`, in the order of its log. `peer` must outlive them.
+  void Add(Peer& peer, std::vector<raft::Entry> entries);
+
+  // Applies some of the queued entries in one write, notifies their peers, and adds these peers to
+  // `applied`. Returns DataLoss or Unimplemented if an entry can't be decoded, because no entry may
+  // be skipped. If the disk is full, or the engine refuses writes because it is too far behind,
+  // applies nothing, and the next call retries.
+  absl::Status Run(std::vector<Peer*>& applied);
+
+  // An entry that asks all replicas to compare their rows.
+  struct Comparison {
+    Peer* peer = nullptr;
+    raft::Index index = 0;
+    uint64_t hash_method = 0;
+  };
+
+  // Set if the last entry that Run() applied asks for a comparison. The database then contains
+  // exactly the changes up to this entry of the region's log.
+  const std::optional<Comparison>& comparison() const { return comparison_; }
+
+  // Drops the queued entries of a peer that is about to be destroyed.
+  void Forget(const Peer& peer);
+
+  // True if entries are queued and the engine did not reject the last write.
+  bool has_work() const { return !waiting_.empty() && !is_held_up_; }
+
+ private:
+  struct Waiting {
+    Peer* peer = nullptr;
+    raft::Entry entry;
+  };
+
+  using Effects = absl::InlinedVector<bool, 16>;
+
+  // A change of a region's peers. A change that is impossible has no effect.
+  struct PeerChange {
+    raft::ConfigChange change;
+    RegionMeta region;  // After the change.
+  };
+
+  absl::Status Gather(const Waiting& waiting, WriteBatch& batch, Effects& effects);
+  absl::Status GatherPeerChange(const Waiting& waiting, WriteBatch& batch);
+  bool IsStale(const Peer& peer, const command::Command& command) const;
+  void UpdateLocks();
+  absl::Status Write(const WriteBatch& batch, const std::vector<GroupMark>& marks);
+
+  DB& db_;
+  const Families families_;
+  Shared& shared_;
+
+  // A change of the lock family that is being applied.
+  struct LockChange {
+    std::string key;
+    bool is_delete = false;
+  };
+
+  std::deque<Waiting> waiting_;
+  std::vector<LockChange> lock_changes_;
+  std::optional<PeerChange> peer_change_;  // Set by the last entry of the current write.
+  std::optional<Comparison> comparison_;   // Also set by the last entry of the current write.
+  bool is_held_up_ = false;
+  command::DecodedEntry decoded_;
+};
+
+}  // namespace nokv::store

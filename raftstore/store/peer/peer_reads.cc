@@ -1,0 +1,241 @@
+// Reads, and write commands that change nothing. Both must wait for a read index before they are
+// answered. This ensures that a deposed leader answers nothing.
+#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/requests/forgotten.h"
+#include "raftstore/store/requests/plain_reads.h"
+#include "raftstore/store/requests/txn_reads.h"
+#include "raftstore/store/runtime/injected_fault.h"
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+#include <utility>
+
+namespace nokv::store {
+
+void Peer::AddRead(std::unique_ptr<Pending> pending) {
+  const Command& command = pending->command;
+  const bool is_plain = command.has_get() || command.has_batch_get() || command.has_scan();
+  if (Refusal refusal = is_plain ? CheckRead(command, region_, shared_.options)
+                                 : CheckTxnRead(command, region_, shared_.options)) {
+    pending->Answer(store::Refuse(pending->command, *std::move(refusal)));
+    return;
+  }
+  arrived_.push_back({.pending = std::move(pending), .came = latches_.Now()});
+}
+
+// Requests one read index for all commands that have arrived since the last request. Some of them
+// are write commands that were already evaluated and change nothing. For these, the read index
+// proves that this peer was still the leader when it evaluated them.
+void Peer::AskToRead() {
+  if (Injected(Fault::kReadWithoutReadIndex) || Injected(Fault::kNoWithoutReadIndex)) {
+    std::vector<Waiter> at_once;
+    std::vector<Waiter> asked;
+    for (Waiter& waiter : arrived_) {
+      const Fault fault =
+          waiter.answer.has_value() ? Fault::kNoWithoutReadIndex : Fault::kReadWithoutReadIndex;
+      (Injected(fault) ? at_once : asked).push_back(std::move(waiter));
+    }
+    arrived_ = std::move(asked);
+    if (!at_once.empty()) confirmed_.push_front({.index = 0, .waiters = std::move(at_once)});
+  }
+  if (arrived_.empty()) return;
+  const uint64_t context = ++shared_.last_id;
+  const absl::Status asked = raft_->ReadIndex(context);
+  if (asked.ok()) {
+    ++shared_.statistics.read_rounds;
+    confirming_.emplace(context, std::exchange(arrived_, {}));
+  } else if (absl::IsResourceExhausted(asked)) {
+    for (Waiter& waiter : std::exchange(arrived_, {})) RefuseBusy(*waiter.pending, "confirmations");
+  } else {
+    RefuseReads(arrived_);
+  }
+}
+
+void Peer::TakeReads(const raft::Ready& ready) {
+  for (const raft::ReadState& read : ready.reads) {
+    const auto waiters = confirming_.find(read.context);
+    if (waiters == confirming_.end()) continue;
+    confirmed_.push_back({.index = read.index, .waiters = std::move(waiters->second)});
+    confirming_.erase(waiters);
+  }
+  for (const uint64_t context : ready.dropped_reads) {
+    const auto waiters = confirming_.find(context);
+    if (waiters == confirming_.end()) continue;
+    RefuseReads(waiters->second);
+    confirming_.erase(waiters);
+  }
+}
+
+void Peer::RefuseRead(const Waiter& waiter) {
+  waiter.pending->Answer(store::Refuse(waiter.pending->command, NotLeaderNow()));
+}
+
+void Peer::RefuseReads(std::vector<Waiter>& waiters) {
+  for (const Waiter& waiter : waiters) RefuseRead(waiter);
+  waiters.clear();
+}
+
+// Refuses all waiting reads, even confirmed ones. A snapshot read may have to wait for writes that
+// only the next leader knows.
+void Peer::RefuseAllReads() {
+  RefuseReads(arrived_);
+  RefuseReads(blocked_);
+  for (auto& [context, waiters] : confirming_) RefuseReads(waiters);
+  for (Confirmed& confirmed : confirmed_) RefuseReads(confirmed.waiters);
+  for (const Waiter& waiter : ready_reads_) RefuseRead(waiter);
+  confirming_.clear();
+  confirmed_.clear();
+  ready_reads_.clear();
+}
+
+// Answers reads whose read index is applied. A confirmation doesn't expire: if a read is served in
+// a later round, it only sees newer data.
+void Peer::Settle() {
+  const auto make_ready = [this](std::vector<Waiter> waiters) {
+    std::move(waiters.begin(), waiters.end(), std::back_inserter(ready_reads_));
+  };
+  if (std::exchange(was_released_, false)) make_ready(std::exchange(blocked_, {}));
+  while (!confirmed_.empty() && confirmed_.front().index <= raft_->applied()) {
+    make_ready(std::move(confirmed_.front().waiters));
+    confirmed_.pop_front();
+  }
+  if (ready_reads_.empty()) return;
+  mvcc::MvccReader reader(shared_.snapshot);  // Nothing is written while it is used.
+  std::shared_ptr<const Snapshot> state;      // The same state, for reader threads.
+  const Readers::Watch watch(*shared_.readers);
+  while (!ready_reads_.empty() && !shared_.budget.is_spent()) {
+    Waiter waiter = std::move(ready_reads_.front());
+    ready_reads_.pop_front();
+    had_read_turn_ = true;
+    Serve(std::move(waiter), reader, state);
+  }
+}
+
+void Peer::Serve(Waiter waiter, mvcc::MvccReader& reader, std::shared_ptr<const Snapshot>& state) {
+  if (waiter.pending->is_answered()) return;
+  shared_.budget.Spend(kCommandOverheadBytes);
+  if (waiter.answer.has_value()) {
+    waiter.pending->Answer(*std::move(waiter.answer));
+    return;
+  }
+  if (IsBlocked(waiter)) {
+    blocked_.push_back(std::move(waiter));
+    return;
+  }
+  if (std::optional<KeyError> too_old = RefuseForgotten(waiter.pending->command, region_)) {
+    waiter.pending->Answer(RefuseKey(waiter.pending->command, *std::move(too_old)));
+    return;
+  }
+  ++shared_.statistics.reads;
+  if (shared_.readers->MustTake(waiter.pending->command)) return HandOff(std::move(waiter), state);
+  const MemoryReads memory(shared_.readers->LoopSources(shared_.now_nanos));
+  absl::StatusOr<CommandResult> answer = Read(waiter.pending->command, reader);
+  if (!answer.ok() && memory.has_missed()) return HandOff(std::move(waiter), state);
+  // The read needs PD's time, which the store doesn't know yet. The store learns the time soon
+  // after PD answers again.
+  if (absl::IsUnavailable(answer.status())) return RefuseBusy(*waiter.pending, "the time");
+  if (answer.ok()) {
+    shared_.budget.Spend(answer->ByteSizeLong());
+    if (MustWaitForWrite(*answer)) {
+      blocked_.push_back(std::move(waiter));
+      return;
+    }
+  }
+  waiter.pending->Answer(std::move(answer));
+}
+
+// Passes the read to a reader thread, which answers the client. All checks were done: the current
+// state contains every write that the read must see.
+void Peer::HandOff(Waiter waiter, std::shared_ptr<const Snapshot>& state) {
+  if (state == nullptr) state = shared_.db.NewSnapshot();
+  const mvcc::ReadView view = ViewOf(waiter.pending->command);
+  ReadJob job{.pending = std::move(waiter.pending),
+              .came = waiter.came,
+              .region = region_,
+              .term = raft_->term(),
+              .view = view,
+              .state = state};
+  const absl::Status prepared = PrepareRead(shared_.locks, shared_.options, job);
+  if (!prepared.ok()) return job.pending->Answer(prepared);
+  if (!shared_.readers->Submit(job)) return RefuseBusy(*job.pending, "room for reads");
+  ++shared_.statistics.reads_handed_off;
+}
+
+// Continues with a read that a reader thread could not finish. The state has changed since the read
+// began. If the lock that stopped it is gone, the read starts again.
+void Peer::TakeBack(ReadJob& job, absl::StatusOr<CommandResult> answer) {
+  Waiter waiter{.pending = std::move(job.pending), .came = job.came};
+  if (!LeadsIn(job.term)) return RefuseRead(waiter);
+  if (!answer.ok()) return RefuseBusy(*waiter.pending, "time");
+  const std::string& key = LockIn(*answer)->key();
+  if (latches_.IsWanted(key)) {
+    blocked_.push_back(std::move(waiter));
+  } else if (!shared_.locks.Contains(mvcc::KeyPrefix(key))) {
+    ready_reads_.push_back(std::move(waiter));
+  } else {
+    waiter.pending->Answer(std::move(answer));
+  }
+}
+
+// True if a read has found a lock, and another command for the same key is in progress. The read
+// then waits for that command and starts again. The command is usually the commit, and waiting for
+// it is faster than asking for the transaction's status.
+bool Peer::MustWaitForWrite(const CommandResult& answer) const {
+  if (latches_.empty()) return false;
+  const KeyError* const lock = LockIn(answer);
+  return lock != nullptr && latches_.IsWanted(lock->key());
+}
+
+bool Peer::IsBlocked(const Waiter& waiter) const {
+  const Command& command = waiter.pending->command;
+  const ReadPoint read{.at = ReadTimestamp(command), .came = waiter.came};
+  if (latches_.empty()) return false;
+  if (command.has_get()) return latches_.Blocks(command.get().key(), read);
+  if (command.has_batch_get()) {
+    for (const std::string& key : command.batch_get().keys()) {
+      if (latches_.Blocks(key, read)) return true;
+    }
+    return false;
+  }
+  if (command.has_check_reads()) {
+    const kv::v1::CheckReadsRequest& request = command.check_reads();
+    const auto is_blocked = [&](const auto& range) {
+      return latches_.BlocksAny(range.start_key(), range.end_key(), read);
+    };
+    return std::any_of(request.keys().begin(), request.keys().end(),
+                       [&](const std::string& key) { return latches_.Blocks(key, read); }) ||
+           std::any_of(request.ranges().begin(), request.ranges().end(), is_blocked);
+  }
+  if (!command.has_scan()) return false;  // Other commands always read the newest state.
+  const mvcc::ScanRequest scan = ScanWithin(command.scan(), region_, shared_.options);
+  return latches_.BlocksAny(scan.start, scan.end, read);
+}
+
+// Returns the timestamp to read at, and the time that decides which values have expired. This is
+// the timestamp of a snapshot read, or otherwise PD's current time.
+mvcc::ReadView Peer::ViewOf(const Command& command) {
+  const mvcc::Timestamp at = ReadTimestamp(command);
+  mvcc::ReadView view = mvcc::ReadView::At(at);
+  if (at == mvcc::Timestamp::Max()) {
+    view.now_ms = shared_.pd_clock.Millis(shared_.now_nanos);
+  } else {
+    shared_.pd_clock.Follow(at.bits(), shared_.now_nanos);
+  }
+  view.ignored = IgnoredTransactions(command);
+  return view;
+}
+
+absl::StatusOr<CommandResult> Peer::Read(const Command& command, mvcc::MvccReader& reader) {
+  if (command.has_get()) return ServeGet(command, ViewOf(command), reader);
+  if (command.has_batch_get()) {
+    return ServeBatchGet(command, ViewOf(command),
+                         {.answer_bytes_max = shared_.options.answer_bytes_max}, reader);
+  }
+  if (!command.has_scan()) return ServeTxnRead(command, region_, shared_.snapshot);
+  mvcc::ScanRequest scan = ScanWithin(command.scan(), region_, shared_.options);
+  scan.must_end = [this] { return shared_.budget.is_spent(); };
+  return ServeScan(command, ViewOf(command), scan, reader);
+}
+
+}  // namespace nokv::store

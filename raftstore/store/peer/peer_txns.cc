@@ -1,0 +1,109 @@
+// Evaluates the commands of two-phase transactions, under latches like one-phase writes, and
+// handles turns (turns.h).
+#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/requests/forgotten.h"
+#include "raftstore/store/requests/txn_commands.h"
+
+#include <utility>
+#include <variant>
+
+namespace nokv::store {
+namespace {
+
+constexpr uint64_t kTurnMillisMax = 60'000;
+
+Refusal CheckTurn(const Command& command, const RegionMeta& region, const StoreOptions& options) {
+  if (command.has_end_turns()) {
+    const kv::v1::EndTurnsRequest& request = command.end_turns();
+    return CheckKeys(request.keys(), request.context(), region, options);
+  }
+  const kv::v1::TakeTurnRequest& request = command.take_turn();
+  if (request.owner() == 0) return NotServed("the owner of a turn is 0");
+  if (request.ttl_ms() == 0 || request.ttl_ms() > kTurnMillisMax) {
+    return NotServed(fmt::format("the turn lasts {} ms; 1 to {} ms are allowed", request.ttl_ms(),
+                                 kTurnMillisMax));
+  }
+  return CheckKey(request.key(), request.context(), region);
+}
+
+}  // namespace
+
+void Peer::AddTxnCommand(std::unique_ptr<Pending> pending) {
+  Command& command = pending->command;
+  Refusal refused = CheckWritable(command);
+  if (!refused.has_value()) refused = CheckThrottle(command);
+  if (command.has_prewrite() && shared_.locks.size_bytes() > shared_.options.lock_bytes_max) {
+    refused = Busy("memory for locks");
+  }
+  if (refused.has_value()) {
+    pending->Answer(store::Refuse(command, *std::move(refused)));
+    return;
+  }
+  auto prepared = PrepareTxnCommand(command, region_, shared_.options, shared_.snapshot);
+  if (!prepared.ok()) {
+    pending->Answer(prepared.status());
+    return;
+  }
+  if (auto* refusal = std::get_if<RegionError>(&*prepared)) {
+    pending->Answer(store::Refuse(command, std::move(*refusal)));
+    return;
+  }
+  auto& hold = std::get<KeysToHold>(*prepared);
+  Hold({.pending = std::move(pending), .request = {}}, std::move(hold.keys), hold.visible_from);
+}
+
+void Peer::EvaluateTxn(WriteId id, Write& write) {
+  const Command& command = write.pending->command;
+  const MemoryReads memory(SourcesFor(write));
+  absl::StatusOr<Evaluated> evaluated = EvaluateTxnCommand(command, shared_.snapshot);
+  if (!evaluated.ok() && memory.has_missed()) return Prefetch(id, write);
+  if (absl::IsInvalidArgument(evaluated.status())) {
+    return Refuse(id, NotServed(StdView(evaluated.status().message())));
+  }
+  if (!evaluated.ok()) {
+    write.pending->Answer(evaluated.status());
+    return Finish(id);
+  }
+  TakeBackForgotten(command, region_, *evaluated);
+  if (evaluated->changes.empty()) return AnswerNothingWritten(id, std::move(evaluated->answer));
+  const size_t bytes = command::SizeBytes(evaluated->changes) + command::kEntryHeaderBytes;
+  if (bytes > command::kEntryBytesMax) {
+    return Refuse(id, EntryTooLarge(region_.id, bytes, command::kEntryBytesMax));
+  }
+  write.changes = std::move(evaluated->changes);
+  write.answer = std::move(evaluated->answer);
+  write.state = WriteState::kStamped;
+  stamped_.push_back(id);
+}
+
+void Peer::AddTurnCommand(std::unique_ptr<Pending> pending) {
+  const Command& command = pending->command;
+  if (Refusal refusal = CheckTurn(command, region_, shared_.options)) {
+    pending->Answer(store::Refuse(command, *std::move(refusal)));
+    return;
+  }
+  if (command.has_take_turn()) return turns_.Take(std::move(pending), shared_.now_nanos);
+  EndTurns(command);
+  CommandResult result;
+  result.mutable_end_turns()->mutable_done();
+  pending->Answer(std::move(result));
+}
+
+// Ends the turns that the command's owner has on the command's keys. Call this for an EndTurns
+// request, and for a commit or a one-phase write that has changed the keys.
+void Peer::EndTurns(const Command& command) {
+  if (turns_.empty()) return;
+  const auto end_all = [this](const auto& keys, uint64_t owner) {
+    if (owner == 0) return;
+    for (const std::string& key : keys) turns_.End(key, owner, shared_.now_nanos);
+  };
+  if (command.has_end_turns()) end_all(command.end_turns().keys(), command.end_turns().owner());
+  if (command.has_commit()) end_all(command.commit().keys(), command.commit().turn_owner());
+  if (!command.has_prewrite() || !command.prewrite().is_one_phase()) return;
+  for (const kv::v1::Mutation& mutation : command.prewrite().mutations()) {
+    if (command.prewrite().turn_owner() == 0) return;
+    turns_.End(mutation.key(), command.prewrite().turn_owner(), shared_.now_nanos);
+  }
+}
+
+}  // namespace nokv::store

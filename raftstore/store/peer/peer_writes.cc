@@ -1,0 +1,331 @@
+// One-phase writes: the leader evaluates them under latches and replicates their changes.
+#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/requests/forgotten.h"
+#include "raftstore/store/requests/txn_commands.h"
+#include "raftstore/store/runtime/injected_fault.h"
+
+#include <utility>
+#include <variant>
+
+namespace nokv::store {
+
+void Peer::AddWrite(std::unique_ptr<Pending> pending) {
+  const Command& command = pending->command;
+  Refusal refused = CheckWritable(command);
+  if (!refused.has_value()) refused = CheckThrottle(command);
+  if (refused.has_value()) {
+    pending->Answer(store::Refuse(command, *std::move(refused)));
+    return;
+  }
+  auto read = ReadWrite(command.prewrite(), region_, shared_.options);
+  if (auto* refusal = std::get_if<RegionError>(&read)) {
+    pending->Answer(store::Refuse(command, std::move(*refusal)));
+    return;
+  }
+  auto& request = std::get<mvcc::OnePhase>(read);
+  std::vector<std::string> keys;
+  if (!Injected(Fault::kWritesShareKeys)) {
+    keys.reserve(request.mutations.size());
+    for (const mvcc::Mutation& mutation : request.mutations) keys.emplace_back(mutation.key);
+  }
+  Hold({.pending = std::move(pending), .request = std::move(request)}, std::move(keys),
+       mvcc::Timestamp());
+}
+
+void Peer::Hold(Write write, std::vector<std::string> keys, mvcc::Timestamp visible_from) {
+  const WriteId id = ++shared_.last_id;
+  const bool holds = latches_.Acquire(id, std::move(keys), visible_from);
+  write.state = holds ? WriteState::kRunnable : WriteState::kLatching;
+  writes_.emplace(id, std::move(write));
+  if (holds) runnable_.push_back(id);
+}
+
+// Checks whether there is space for the command. While the disk is nearly full, deletes are allowed
+// because they free space. Commands that end transactions are also allowed, because the values are
+// already written.
+Refusal Peer::CheckWritable(const Command& command) const {
+  if (shared_.has_disk_stalled()) return Busy("log");
+  if (shared_.uncommitted_bytes > shared_.options.uncommitted_bytes_max) {
+    return Busy("memory for replication");
+  }
+  if (!shared_.is_disk_full()) return std::nullopt;
+  bool only_deletes = true;
+  for (const kv::v1::Mutation& mutation : command.prewrite().mutations()) {
+    only_deletes &= mutation.kind() == kv::v1::MUTATION_KIND_DELETE;
+  }
+  if (only_deletes && !shared_.is_disk_at_floor()) return std::nullopt;
+  return DiskFull(shared_.disk.available_bytes, shared_.options.disk_reserve_bytes);
+}
+
+// Refuses commands while the engine is behind with its compactions. The engine would delay its
+// writers, but the loop must not sleep. So the client gets the time that it should wait.
+Refusal Peer::CheckThrottle(const Command& command) {
+  const absl::Duration delay = shared_.db.WriteDelay(command.ByteSizeLong());
+  if (delay <= absl::ZeroDuration()) return std::nullopt;
+  const uint64_t begin = std::max(shared_.caught_up_nanos, shared_.now_nanos);
+  const absl::Duration wait = absl::Nanoseconds(begin - shared_.now_nanos);
+  if (wait > shared_.options.busy_wait) {
+    ++shared_.statistics.refused_busy;
+    return ServerIsBusy("compaction", wait);
+  }
+  shared_.caught_up_nanos = begin + static_cast<uint64_t>(absl::ToInt64Nanoseconds(delay));
+  return std::nullopt;
+}
+
+// Evaluates writes that hold their latches. If a write ends here, its latches are released, and
+// other writes that now hold all their latches join the end of `runnable_`.
+void Peer::EvaluateRunnable() {
+  while (!runnable_.empty() && !shared_.budget.is_spent()) {
+    const WriteId id = runnable_.front();
+    runnable_.pop_front();
+    const auto write = writes_.find(id);
+    if (write == writes_.end()) continue;
+    had_write_turn_ = true;
+    shared_.budget.Spend(write->second.pending->ticket.bytes());
+    Evaluate(id, write->second);
+  }
+}
+
+// True if a write with this start timestamp is too old. Compares it with a timestamp that this
+// store got from PD itself, because the timestamps in commands can't be trusted.
+bool Peer::IsTooOld(mvcc::Timestamp start) const {
+  const auto age_max =
+      static_cast<uint64_t>(absl::ToInt64Milliseconds(shared_.options.start_age_max));
+  return start.millis() + age_max < mvcc::Timestamp(shared_.last_timestamp).millis();
+}
+
+void Peer::Evaluate(WriteId id, Write& write) {
+  write.term = raft_->term();
+  const Command& command = write.pending->command;
+  if (std::optional<KeyError> forgotten = RefuseForgotten(command, region_)) {
+    // The client can't repeat a blind write with a newer snapshot, so report an unknown outcome.
+    if (!command.prewrite().is_blind()) {
+      return AnswerNothingWritten(id, RefuseKey(command, *std::move(forgotten)));
+    }
+    write.pending->Answer(FailedPreconditionError(
+        "region {}: the write's start timestamp {} is below the GC limit {}", region_.id,
+        command.prewrite().start_ts(), region_.gc_limit_ts));
+    return Finish(id);
+  }
+  IsTxnCommand(write.pending->command) ? EvaluateTxn(id, write) : EvaluateOnePhase(id, write);
+}
+
+// Lets a reader thread load the newest commit record of each key from disk. The write keeps its
+// latches meanwhile. Then the loop evaluates it, and reads the rest, such as locks, itself.
+void Peer::Prefetch(WriteId id, Write& write) {
+  write.is_prefetched = true;
+  shared_.readers->Prefetch(region_.id, id, latches_.KeysOf(id));
+}
+
+void Peer::Resume(WriteId id) {
+  const auto write = writes_.find(id);
+  if (write == writes_.end() || write->second.state != WriteState::kRunnable) return;
+  runnable_.push_back(id);
+}
+
+// If a blind write is too old, returns a status and not a refusal, because an earlier attempt may
+// have succeeded. To find out, the store would have to read all versions since the write's start
+// timestamp.
+void Peer::EvaluateOnePhase(WriteId id, Write& write) {
+  const Command& command = write.pending->command;
+  if (write.request.is_blind && IsTooOld(write.request.start)) {
+    write.pending->Answer(FailedPreconditionError(
+        "region {}: the write's start timestamp {} is more than {} s behind {}, the newest one",
+        region_.id, write.request.start.bits(), absl::ToInt64Seconds(shared_.options.start_age_max),
+        shared_.last_timestamp));
+    return Finish(id);
+  }
+  const MemoryReads memory(SourcesFor(write));
+  absl::StatusOr<mvcc::OnePhaseAnswer> answer =
+      mvcc::CheckOnePhase(shared_.snapshot, write.request);
+  if (!answer.ok() && memory.has_missed()) return Prefetch(id, write);
+  if (absl::IsInvalidArgument(answer.status())) {
+    return Refuse(id, NotServed(StdView(answer.status().message())));
+  }
+  if (!answer.ok()) {
+    write.pending->Answer(answer.status());
+    return Finish(id);
+  }
+  if (auto* clear = std::get_if<mvcc::NoConflict>(&*answer)) {
+    write.clear = std::move(*clear);
+    write.state = WriteState::kAwaitingTimestamp;
+    shared_.timestamp_requests.push_back({.region = region_.id, .write = id});
+    return;
+  }
+  if (const auto* committed = std::get_if<mvcc::Committed>(&*answer)) {
+    CommandResult result;
+    kv::v1::PrewriteDone& done = *result.mutable_prewrite()->mutable_done();
+    done.set_min_commit_ts(committed->commit.bits());
+    done.set_one_phase_commit_ts(committed->commit.bits());
+    for (const int64_t sum : committed->sums) done.add_sums(sum);
+    return AnswerNothingWritten(id, std::move(result));
+  }
+  KeyError error = ObstacleError(*answer, write.request.mutations.front().key, write.request.start);
+  AnswerNothingWritten(id, RefuseKey(command, std::move(error)));
+}
+
+void Peer::Stamp(WriteId id, const absl::StatusOr<mvcc::Timestamp>& commit) {
+  const auto found = writes_.find(id);
+  if (found == writes_.end() || found->second.state != WriteState::kAwaitingTimestamp) return;
+  Write& write = found->second;
+  if (!commit.ok()) {
+    ++shared_.statistics.refused_busy;
+    return Refuse(id, Busy("timestamps"));
+  }
+  write.commit = *commit;
+  write.state = WriteState::kStamped;
+  latches_.SetCommit(id, *commit);
+  stamped_.push_back(id);
+}
+
+void Peer::ProposeStamped() {
+  command::EntryBuilder builder;
+  std::vector<WriteId> batch;
+  for (const WriteId id : std::exchange(stamped_, {})) {
+    const auto write = writes_.find(id);
+    if (write == writes_.end()) continue;
+    const std::optional<std::vector<mvcc::Change>> changes = Changes(id, write->second);
+    if (!changes.has_value()) continue;
+    const size_t bytes = command::SizeBytes(*changes);
+    if (!builder.empty() && builder.size_bytes() + bytes > shared_.options.batch_bytes) {
+      ProposeBatch(builder, batch);
+    }
+    builder.AddWrite(region_.epoch.version, *changes);
+    batch.push_back(id);
+  }
+  if (!builder.empty()) ProposeBatch(builder, batch);
+}
+
+// Returns the changes of a write at its commit timestamp. If the write fails, answers it and
+// returns nullopt.
+std::optional<std::vector<mvcc::Change>> Peer::Changes(WriteId id, Write& write) {
+  if (write.answer.has_value()) return std::move(write.changes);
+  const Command& command = write.pending->command;
+  const std::string_view first_key = write.request.mutations.front().key;
+  const uint64_t min_commit = command.prewrite().min_commit_ts();
+  if (write.commit.bits() < min_commit) {
+    AnswerNothingWritten(
+        id, RefuseKey(command, CommitTsTooSmall(first_key, write.commit.bits(), min_commit)));
+    return std::nullopt;
+  }
+  absl::StatusOr<mvcc::WriteAnswer> answer =
+      mvcc::WriteOnePhase(write.request, write.clear, write.commit);
+  if (absl::IsFailedPrecondition(answer.status())) {
+    const uint64_t above = std::max(write.clear.newest_commit, write.request.start).bits() + 1;
+    AnswerNothingWritten(
+        id, RefuseKey(command, CommitTsTooSmall(first_key, write.commit.bits(), above)));
+    return std::nullopt;
+  }
+  if (!answer.ok()) {
+    write.pending->Answer(answer.status());
+    Finish(id);
+    return std::nullopt;
+  }
+  if (const auto* cannot = std::get_if<mvcc::CannotAdd>(&*answer)) {
+    AnswerNothingWritten(id, RefuseKey(command, CannotAddError(*cannot)));
+    return std::nullopt;
+  }
+  auto& written = std::get<mvcc::Written>(*answer);
+  const size_t bytes = command::SizeBytes(written.changes) + command::kEntryHeaderBytes;
+  if (bytes > command::kEntryBytesMax) {
+    Refuse(id, EntryTooLarge(region_.id, bytes, command::kEntryBytesMax));
+    return std::nullopt;
+  }
+  write.sums = std::move(written.sums);
+  return std::move(written.changes);
+}
+
+// Proposes one entry for several writes. Raft accepts the entry only in the term in which the
+// writes were evaluated.
+void Peer::ProposeBatch(command::EntryBuilder& builder, std::vector<WriteId>& batch) {
+  std::vector<WriteId> writes = std::exchange(batch, {});
+  raft::Term term = writes_.at(writes.front()).term;
+  if (Injected(Fault::kStaleEvaluationAccepted)) term = raft_->term();
+  const absl::StatusOr<raft::Index> index = raft_->Propose({raft::Payload(builder.Take())}, term);
+  if (!index.ok()) {
+    const bool is_full = absl::IsResourceExhausted(index.status());
+    for (const WriteId id : writes) {
+      Refuse(id, is_full              ? Busy("log")
+                 : raft_->is_leader() ? StaleCommand(region_)
+                                      : NotLeaderNow());
+    }
+    return;
+  }
+  for (const WriteId id : writes) {
+    writes_.at(id).state = WriteState::kProposed;
+    if (Injected(Fault::kAnswerBeforeApply)) Succeed(id);
+  }
+  proposals_.Add({.index = *index, .term = term, .writes = std::move(writes)});
+}
+
+void Peer::Succeed(WriteId id) {
+  const auto found = writes_.find(id);
+  if (found == writes_.end()) return;
+  Write& write = found->second;
+  EndTurns(write.pending->command);
+  if (write.answer.has_value()) {
+    write.pending->Answer(*std::move(write.answer));
+    return Finish(id);
+  }
+  CommandResult result;
+  kv::v1::PrewriteDone& done = *result.mutable_prewrite()->mutable_done();
+  done.set_min_commit_ts(write.commit.bits());
+  done.set_one_phase_commit_ts(write.commit.bits());
+  for (const int64_t sum : write.sums) done.add_sums(sum);
+  write.pending->Answer(std::move(result));
+  Finish(id);
+}
+
+void Peer::Refuse(WriteId id, RegionError error) {
+  const auto found = writes_.find(id);
+  if (found == writes_.end()) return;
+  Pending& pending = *found->second.pending;
+  pending.Answer(store::Refuse(pending.command, std::move(error)));
+  Finish(id);
+}
+
+// Answers a write that changes nothing. Like a read, the answer needs a read index to prove that
+// this peer still leads.
+void Peer::AnswerNothingWritten(WriteId id, CommandResult answer) {
+  const auto found = writes_.find(id);
+  arrived_.push_back({.pending = std::move(found->second.pending), .answer = std::move(answer)});
+  Finish(id);
+}
+
+void Peer::Finish(WriteId id) {
+  writes_.erase(id);
+  was_released_ = true;
+  std::vector<WriteId> woken;
+  latches_.Release(id, woken);
+  for (const WriteId next : woken) {
+    writes_.at(next).state = WriteState::kRunnable;
+    runnable_.push_back(next);
+  }
+}
+
+// Frees the request body of a write whose outcome is unknown, to make room for other commands. The
+// outcome may stay unknown as long as a partition lasts. For the reply, only the callback and the
+// command type are needed.
+void Peer::ForgetBody(Write& write) {
+  if (!write.pending->command.has_prewrite()) return;  // Other bodies are small.
+  write.request = {};
+  write.clear = {};
+  kv::v1::PrewriteRequest().Swap(write.pending->command.mutable_prewrite());
+  write.pending->ticket = Ticket();
+}
+
+void Peer::RefuseUnproposed() {
+  runnable_.clear();
+  stamped_.clear();
+  for (auto at = writes_.begin(); at != writes_.end();) {
+    Write& write = at->second;
+    if (write.state == WriteState::kProposed) {
+      ++at;
+      continue;
+    }
+    write.pending->Answer(store::Refuse(write.pending->command, NotLeaderNow()));
+    at = writes_.erase(at);
+  }
+}
+
+}  // namespace nokv::store

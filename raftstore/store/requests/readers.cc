@@ -1,0 +1,113 @@
+#include "raftstore/store/requests/readers.h"
+
+#include "percolator/mvcc/key_codec.h"
+#include "raftstore/store/requests/plain_reads.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace nokv::store {
+namespace {
+
+constexpr int kLoopKeysMax = 16;  // Commands with more keys always run on a reader thread.
+constexpr uint64_t kColdNanos = 1'000'000'000;
+
+}  // namespace
+
+Readers::Readers(const Dependencies& dependencies, const StoreOptions& options,
+                 const Families& families, std::shared_ptr<Mailbox> mailbox, Callbacks callbacks)
+    : executor_(dependencies.readers),
+      db_(dependencies.db),
+      clock_(dependencies.clock),
+      disk_faults_(dependencies.readers == nullptr ? nullptr : dependencies.disk_faults),
+      options_(options),
+      families_(families),
+      mailbox_(std::move(mailbox)),
+      callbacks_(std::move(callbacks)),
+      admission_(options.reads_max, options.read_bytes_max) {}
+
+bool Readers::MustTake(const Command& command) const {
+  if (executor_ == nullptr) return false;
+  switch (command.request_case()) {
+    case Command::kScan:
+    case Command::kScanLocks:
+    case Command::kInspectKey:
+      return true;
+    case Command::kBatchGet:
+      return command.batch_get().keys_size() > kLoopKeysMax;
+    case Command::kCheckReads:
+      return command.check_reads().ranges_size() > 0 ||
+             command.check_reads().keys_size() > kLoopKeysMax;
+    default:
+      return false;
+  }
+}
+
+MemoryReads::Sources Readers::LoopSources(uint64_t now_nanos) const {
+  if (executor_ == nullptr) return MemoryReads::Sources::kAll;
+  return now_nanos < cold_until_nanos_.load(std::memory_order_relaxed)
+             ? MemoryReads::Sources::kMemory
+             : MemoryReads::Sources::kMemoryAndLog;
+}
+
+void Readers::NoteColdValue() {
+  cold_until_nanos_.store(clock_.MonotonicNanos() + kColdNanos, std::memory_order_relaxed);
+}
+
+// Gets have priority over all other reads that wait for a thread. A read that is larger than
+// `read_bytes_max` runs alone.
+bool Readers::Submit(ReadJob& job) {
+  const Command& command = job.pending->command;
+  const uint64_t bytes = std::min(LikelyAnswerBytes(command, options_) + job.locks.size_bytes(),
+                                  options_.read_bytes_max);
+  if (!admission_.Enter(bytes)) return false;
+  const Priority priority = command.has_get() ? Priority::kHigh : Priority::kLow;
+  job.place = Ticket(admission_, bytes);
+  executor_->Submit(priority,
+                    [self = shared_from_this(), moved = std::make_shared<ReadJob>(std::move(job))] {
+                      self->Run(moved);
+                    });
+  return true;
+}
+
+void Readers::Run(const std::shared_ptr<ReadJob>& job) {
+  absl::StatusOr<CommandResult> answer = UnavailableError("not read yet");
+  {
+    const EngineSnapshot snapshot(db_, families_, job->locks, job->state.get());
+    // If a get waits for the disk, the loop reads no values from the log for a second. Other reads
+    // don't count: a scan may wait although the values of gets are in memory.
+    std::optional<Watch> watch;
+    if (job->pending->command.has_get()) watch.emplace(*this);
+    answer = ServeJob(*job, snapshot, options_, clock_);
+  }
+  job->state.reset();
+  job->locks = LockIndex();
+  job->place = Ticket();
+  const bool is_finished =
+      answer.ok() ? LockIn(*answer) == nullptr : !absl::IsUnavailable(answer.status());
+  if (is_finished) return job->pending->Answer(std::move(answer));
+  mailbox_->Post([self = shared_from_this(), job, answer = std::move(answer)] {
+    self->callbacks_.on_unfinished(*job, answer);
+  });
+}
+
+// Reads the newest record of each key. This also loads the older records next to it. Locks need no
+// prefetch, because they are recent and so still in memory.
+void Readers::Prefetch(RegionId region, WriteId write, std::vector<std::string> keys) {
+  executor_->Submit(Priority::kHigh, [self = shared_from_this(), region, write,
+                                      keys = std::move(keys)] {
+    {
+      IteratorOptions options;
+      options.column_family = self->families_.Of(mvcc::Family::kWrite);
+      const std::unique_ptr<Iterator> records = self->db_.NewIterator(options);
+      for (const std::string& key : keys) {
+        records->Seek(mvcc::KeyPrefix(key));
+        if (records->Valid()) records->value_head();
+      }
+    }
+    self->mailbox_->Post([self, region, write] { self->callbacks_.on_prefetched(region, write); });
+  });
+}
+
+}  // namespace nokv::store

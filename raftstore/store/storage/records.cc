@@ -1,0 +1,297 @@
+#include "raftstore/store/storage/records.h"
+
+#include "engine/base/codec.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+namespace nokv::store {
+namespace {
+
+constexpr uint8_t kIdentVersion = 3;
+constexpr char kIdentTag = 1;
+constexpr char kRegionTag = 2;
+constexpr char kCopyTag = 3;
+constexpr char kRemovedTag = 4;
+constexpr char kRefusalTag = 5;
+constexpr char kLineageTag = 6;
+
+// Flags in the record of a copy.
+constexpr uint8_t kIsComplete = 1;
+constexpr uint8_t kIsQuarantine = 2;
+
+std::string KeyOf(char tag, RegionId region) {
+  std::string key(1, tag);
+  for (int shift = 56; shift >= 0; shift -= 8) key.push_back(static_cast<char>(region >> shift));
+  return key;
+}
+
+RegionId RegionOf(std::string_view key) {
+  RegionId region = 0;
+  for (const char byte : key.substr(1)) {
+    region = region << 8 | static_cast<unsigned char>(byte);
+  }
+  return region;
+}
+
+absl::StatusOr<RegionCopy> DecodeCopy(std::string_view bytes) {
+  Decoder decoder(bytes);
+  uint8_t version = 0;
+  uint8_t flags = 0;
+  std::string_view region;
+  RegionCopy copy;
+  if (!decoder.Fixed(&version) || version == 0) {
+    return DataLossError("the record of a region's copy is malformed");
+  }
+  if (version > 1) {
+    return UnimplementedError("the record of a region's copy has version {}; this program reads 1",
+                              version);
+  }
+  if (!decoder.Fixed(&flags) || flags > (kIsComplete | kIsQuarantine) ||
+      !decoder.Varint(&copy.index) || !decoder.Varint(&copy.term) ||
+      !decoder.LengthPrefixed(&region) || !decoder.done()) {
+    return DataLossError("the record of a region's copy is malformed");
+  }
+  copy.is_complete = (flags & kIsComplete) != 0;
+  copy.is_quarantine = (flags & kIsQuarantine) != 0;
+  ASSIGN_OR_RETURN(copy.region, DecodeRegionMeta(region));
+  return copy;
+}
+
+// Calls visit(key, value) for each record with the tag.
+template <typename Visit>
+absl::Status ForEach(DB& db, ColumnFamilyHandle meta, char tag, Visit&& visit) {
+  const std::unique_ptr<Iterator> rows =
+      db.NewIterator({.column_family = meta,
+                      .lower_bound = std::string(1, tag),
+                      .upper_bound = std::string(1, static_cast<char>(tag + 1))});
+  for (rows->SeekToFirst(); rows->Valid(); rows->Next()) {
+    const std::string_view value = rows->value();
+    RETURN_IF_ERROR(rows->status());
+    RETURN_IF_ERROR(visit(rows->key(), value));
+  }
+  return rows->status();
+}
+
+absl::StatusOr<std::optional<ColumnFamilyHandle>> FindMeta(DB& db) {
+  absl::StatusOr<ColumnFamilyHandle> found = db.FindColumnFamily("meta");
+  if (absl::IsNotFound(found.status())) return std::nullopt;
+  RETURN_IF_ERROR(found.status());
+  return *found;
+}
+
+}  // namespace
+
+absl::StatusOr<bool> HasRows(DB& db) {
+  for (const auto& [name, family] : db.ListColumnFamilies()) {
+    IteratorOptions options;
+    options.column_family = family;
+    options.keys_only = true;
+    const std::unique_ptr<Iterator> rows = db.NewIterator(options);
+    rows->SeekToFirst();
+    RETURN_IF_ERROR(rows->status());
+    if (rows->Valid()) return true;
+  }
+  return false;
+}
+
+std::string IdentKey() { return std::string(1, kIdentTag); }
+
+std::string RegionKey(RegionId region) { return KeyOf(kRegionTag, region); }
+
+std::string CopyKey(RegionId region) { return KeyOf(kCopyTag, region); }
+
+std::string RemovedKey(RegionId region) { return KeyOf(kRemovedTag, region); }
+
+std::string RefusalKey() { return std::string(1, kRefusalTag); }
+
+std::string EncodeRefusal(std::string_view why) { return std::string(1, '\1').append(why); }
+
+absl::Status RefusedDirectory(std::string_view why) {
+  return FailedPreconditionError("PD has refused this directory for good: {}", why);
+}
+
+absl::StatusOr<std::optional<std::string>> ReadRefusal(DB& db) {
+  ASSIGN_OR_RETURN(const std::optional<ColumnFamilyHandle> meta, FindMeta(db));
+  if (!meta.has_value()) return std::nullopt;
+  std::string bytes;
+  ASSIGN_OR_RETURN(const bool is_found, db.Get({.column_family = *meta}, RefusalKey(), &bytes));
+  if (!is_found) return std::nullopt;
+  return bytes.substr(std::min<size_t>(bytes.size(), 1));
+}
+
+std::string LineageKey() { return std::string(1, kLineageTag); }
+
+std::string EncodeLineage(uint64_t lineage) {
+  std::string bytes(1, '\1');
+  PutVarint(bytes, lineage);
+  return bytes;
+}
+
+absl::StatusOr<std::optional<uint64_t>> ReadLineage(DB& db, ColumnFamilyHandle meta) {
+  std::string bytes;
+  ASSIGN_OR_RETURN(const bool is_found, db.Get({.column_family = meta}, LineageKey(), &bytes));
+  if (!is_found) return std::nullopt;
+  Decoder decoder(bytes);
+  uint8_t version = 0;
+  uint64_t lineage = 0;
+  if (!decoder.Fixed(&version) || version != 1 || !decoder.Varint(&lineage) || !decoder.done() ||
+      lineage == 0) {
+    return DataLossError("the record of a store's lineage is malformed");
+  }
+  return lineage;
+}
+
+std::string Encode(const RegionCopy& copy) {
+  std::string bytes(1, '\1');
+  bytes.push_back(static_cast<char>((copy.is_complete ? kIsComplete : 0) |
+                                    (copy.is_quarantine ? kIsQuarantine : 0)));
+  PutVarint(bytes, copy.index);
+  PutVarint(bytes, copy.term);
+  PutLengthPrefixed(bytes, Encode(copy.region, kPeerChangesVersion));
+  return bytes;
+}
+
+std::string EncodeRemoved(PeerId peer) {
+  std::string bytes(1, '\1');
+  PutVarint(bytes, peer);
+  return bytes;
+}
+
+std::string Encode(const Ident& ident) {
+  const bool has_version = ident.cluster_version > kClusterVersionMin;
+  std::string bytes(1, static_cast<char>(has_version ? kIdentVersion : 2));
+  PutFixed(bytes, ident.cluster_id);
+  PutFixed(bytes, ident.store_id);
+  PutFixed(bytes, ident.identity);
+  PutFixed(bytes, ident.incarnation);
+  bytes.push_back(static_cast<char>(ident.is_admitted));
+  if (has_version) PutFixed(bytes, ident.cluster_version);
+  return bytes;
+}
+
+absl::StatusOr<Ident> DecodeIdent(std::string_view bytes) {
+  Decoder decoder(bytes);
+  uint8_t version = 0;
+  if (!decoder.Fixed(&version) || version == 0)
+    return DataLossError("a store's identity record is malformed");
+  if (version > kIdentVersion) {
+    return UnimplementedError(
+        "a store's identity record has version {}; this program reads up to {}", version,
+        kIdentVersion);
+  }
+  Ident ident;
+  uint8_t is_admitted = 0;
+  if (!decoder.Fixed(&ident.cluster_id) || !decoder.Fixed(&ident.store_id) ||
+      !decoder.Fixed(&ident.identity) || !decoder.Fixed(&ident.incarnation) ||
+      (version >= 2 && !decoder.Fixed(&is_admitted)) ||
+      (version >= 3 && !decoder.Fixed(&ident.cluster_version)) || !decoder.done() ||
+      is_admitted > 1 || ident.cluster_id == 0 || ident.store_id == 0 || ident.identity == 0 ||
+      ident.cluster_version < kClusterVersionMin) {
+    return DataLossError("a store's identity record is malformed");
+  }
+  ident.is_admitted = is_admitted == 1;
+  return ident;
+}
+
+absl::StatusOr<std::vector<RegionMeta>> LoadRegions(DB& db, ColumnFamilyHandle meta) {
+  std::vector<RegionMeta> regions;
+  const auto add = [&regions](std::string_view key, std::string_view value) -> absl::Status {
+    ASSIGN_OR_RETURN(RegionMeta region, DecodeRegionMeta(value));
+    if (RegionKey(region.id) != key) {
+      return DataLossError("the record of {} is stored under the key of another region",
+                           ToString(region));
+    }
+    regions.push_back(std::move(region));
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(ForEach(db, meta, kRegionTag, add));
+  return regions;
+}
+
+absl::StatusOr<std::vector<RegionCopy>> LoadCopies(DB& db, ColumnFamilyHandle meta) {
+  std::vector<RegionCopy> copies;
+  const auto add = [&copies](std::string_view, std::string_view value) -> absl::Status {
+    ASSIGN_OR_RETURN(RegionCopy copy, DecodeCopy(value));
+    copies.push_back(std::move(copy));
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(ForEach(db, meta, kCopyTag, add));
+  return copies;
+}
+
+absl::StatusOr<std::map<RegionId, PeerId>> LoadRemoved(DB& db, ColumnFamilyHandle meta) {
+  std::map<RegionId, PeerId> removed;
+  const auto add = [&removed](std::string_view key, std::string_view value) {
+    Decoder decoder(value);
+    uint8_t version = 0;
+    PeerId peer = 0;
+    if (!decoder.Fixed(&version) || version != 1 || !decoder.Varint(&peer.number) ||
+        !decoder.done()) {
+      return DataLossError("the record of a removed peer is malformed");
+    }
+    removed[RegionOf(key)] = peer;
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(ForEach(db, meta, kRemovedTag, add));
+  return removed;
+}
+
+absl::StatusOr<std::optional<Ident>> ReadIdent(DB& db) {
+  ASSIGN_OR_RETURN(const std::optional<ColumnFamilyHandle> meta, FindMeta(db));
+  if (!meta.has_value()) return std::nullopt;
+  std::string bytes;
+  ASSIGN_OR_RETURN(const bool is_found, db.Get({.column_family = *meta}, IdentKey(), &bytes));
+  if (!is_found) return std::nullopt;
+  return DecodeIdent(bytes);
+}
+
+absl::Status CheckOwner(DB& db, uint64_t cluster_id, uint64_t store_id) {
+  RETURN_IF_ERROR(CheckBelongsTo(db, cluster_id, store_id));
+  ASSIGN_OR_RETURN(const std::optional<std::string> refusal, ReadRefusal(db));
+  return refusal.has_value() ? RefusedDirectory(*refusal) : absl::OkStatus();
+}
+
+absl::Status CheckBelongsTo(DB& db, uint64_t cluster_id, uint64_t store_id) {
+  ASSIGN_OR_RETURN(const std::optional<Ident> known, ReadIdent(db));
+  if (!known.has_value()) {
+    ASSIGN_OR_RETURN(const bool has_rows, HasRows(db));
+    if (!has_rows && db.groups().List().empty()) return absl::OkStatus();
+    return FailedPreconditionError("the database is not empty, and it does not belong to a store");
+  }
+  if (cluster_id != 0 && cluster_id != known->cluster_id) {
+    return FailedPreconditionError("the database belongs to cluster {:016x}, not to {:016x}",
+                                   known->cluster_id, cluster_id);
+  }
+  if (store_id != 0 && store_id != known->store_id) {
+    return FailedPreconditionError("the database belongs to store {}, not to store {}",
+                                   known->store_id, store_id);
+  }
+  if (known->cluster_version > kClusterVersionMax) {
+    return FailedPreconditionError(
+        "store {} belongs to a cluster of version {}, and this program supports versions up to {}; "
+        "start it with the program that the other stores run",
+        known->store_id, known->cluster_version, kClusterVersionMax);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<RegionMeta>> ListRegions(DB& db) {
+  ASSIGN_OR_RETURN(const std::optional<ColumnFamilyHandle> meta, FindMeta(db));
+  if (!meta.has_value()) return std::vector<RegionMeta>();
+  return LoadRegions(db, *meta);
+}
+
+absl::StatusOr<std::vector<RegionId>> ListMovedRegions(DB& db) {
+  std::vector<RegionId> regions;
+  ASSIGN_OR_RETURN(const std::optional<ColumnFamilyHandle> meta, FindMeta(db));
+  if (!meta.has_value()) return regions;
+  ASSIGN_OR_RETURN(const auto removed, LoadRemoved(db, *meta));
+  for (const auto& [region, peer] : removed) regions.push_back(region);
+  ASSIGN_OR_RETURN(const std::vector<RegionCopy> copies, LoadCopies(db, *meta));
+  for (const RegionCopy& copy : copies) regions.push_back(copy.region.id);
+  return regions;
+}
+
+}  // namespace nokv::store

@@ -1,0 +1,26 @@
+// Deletes everything that a store has of a region, except for its log.
+//
+// Thread-safety: pure functions.
+#pragma once
+
+#include "engine/write_batch.h"
+#include "raftstore/store/storage/engine_snapshot.h"
+#include "region/region.h"
+
+#include <string>
+
+namespace nokv::store {
+
+// The range of the region's rows, in each family.
+struct RowBounds {
+  std::string start;
+  std::string end;
+};
+
+RowBounds BoundsOf(const Region& region);
+
+// Adds the removal of the region to `batch`: its rows, its records, and a record so that `peer`
+// never returns to this store. With this record, a start of the store also removes the log.
+void AddRemoval(const Region& region, PeerId peer, const Families& families, WriteBatch& batch);
+
+}  // namespace nokv::store
