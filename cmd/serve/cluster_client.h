@@ -10,7 +10,7 @@
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "percolator/client/client.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
-#include "percolator/client/tick_timer.h"
+#include "percolator/client/routing/tick_timer.h"
 #include "proto/net/poller.h"
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "cmd/serve/command_watch.h"
 
-#include "percolator/client/commands.h"
+#include "percolator/client/routing/commands.h"
 
 #include <utility>
 

@@ -1,6 +1,6 @@
 #include "gateway/cluster/region_watch.h"
 
-#include "percolator/client/test_world.h"
+#include "percolator/client/testing/test_world.h"
 
 #include <catch2/catch.hpp>
 

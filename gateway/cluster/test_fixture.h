@@ -6,7 +6,7 @@
 
 #include "gateway/cluster/cluster_backend.h"
 #include "gateway/server/client_batch.h"
-#include "percolator/client/test_world.h"
+#include "percolator/client/testing/test_world.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,17 +1,25 @@
 # The client library: reads and writes the keys of a cluster in all regions. The connections to
 # stores and PD are passed in.
 nokv_library(client
-  SOURCES backoff.cc cause.cc client.cc commands.cc commit_call.cc commit_decision.cc gc_hold.cc get_status.cc
-    inspect.cc key_call.cc kv_network.cc lock_cleaner.cc lock_resolver.cc old_locks.cc
-    parted_call.cc prepare_commit.cc reactions.cc read_check.cc read_set.cc reads.cc region_cache.cc
-    region_call.cc route_source.cc scan.cc status_source.cc tick_timer.cc timestamp_source.cc
-    transaction.cc turns.cc write_buffer.cc writes.cc
+  SOURCES
+    backoff.cc cause.cc read_set.cc transaction.cc write_buffer.cc
+    calls/key_call.cc calls/lock_cleaner.cc calls/lock_resolver.cc calls/parted_call.cc
+    calls/region_call.cc calls/status_source.cc
+    operations/client.cc operations/commit_call.cc operations/commit_decision.cc
+    operations/get_status.cc operations/inspect.cc operations/old_locks.cc
+    operations/prepare_commit.cc operations/read_check.cc operations/reads.cc operations/scan.cc
+    operations/turns.cc operations/writes.cc
+    routing/commands.cc routing/gc_hold.cc routing/kv_network.cc routing/reactions.cc
+    routing/region_cache.cc routing/route_source.cc routing/tick_timer.cc
+    routing/timestamp_source.cc
   DEPS nokv::base nokv::mvcc nokv::proto
   PRIVATE_DEPS PkgConfig::XXHASH)
 
 nokv_test(client_test
-  SOURCES backoff_test.cc client_faults_test.cc client_test.cc commit_test.cc commit_faults_test.cc
-    known_faults_test.cc locks_test.cc refusals_test.cc region_cache_test.cc
-    test_data.cc test_world.cc tick_timer_test.cc transaction_test.cc
+  SOURCES
+    backoff_test.cc client_faults_test.cc client_test.cc commit_faults_test.cc commit_test.cc
+    known_faults_test.cc locks_test.cc refusals_test.cc transaction_test.cc
+    routing/region_cache_test.cc routing/tick_timer_test.cc
+    testing/test_data.cc testing/test_world.cc
   DEPS nokv::client)
 nokv_test(client_threads_test SOURCES client_threads_test.cc DEPS nokv::client THREADS)

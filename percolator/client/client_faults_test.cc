@@ -1,7 +1,7 @@
 // Tests operations in an unhealthy cluster: every kind of refusal, lost replies, moved regions, an
 // unavailable PD, and timeouts.
 #include "percolator/client/client.h"
-#include "percolator/client/test_fixture.h"
+#include "percolator/client/testing/test_fixture.h"
 
 #include <catch2/catch.hpp>
 

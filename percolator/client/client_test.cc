@@ -1,7 +1,7 @@
 // Tests operations in a healthy cluster, with one region and with several.
 #include "percolator/client/client.h"
 
-#include "percolator/client/test_fixture.h"
+#include "percolator/client/testing/test_fixture.h"
 
 #include <catch2/catch.hpp>
 

@@ -3,8 +3,8 @@
 #include "pd/client/pd_client.h"
 #include "percolator/client/blocking_client.h"
 #include "percolator/client/client.h"
-#include "percolator/client/kv_network.h"
-#include "percolator/client/timer.h"
+#include "percolator/client/routing/kv_network.h"
+#include "percolator/client/routing/timer.h"
 #include "percolator/client/transaction.h"
 
 #include <catch2/catch.hpp>

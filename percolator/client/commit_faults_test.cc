@@ -1,7 +1,7 @@
 // Runs random transactions under faults: commands and replies are lost or late, regions split,
 // leaders change and clients die. Every snapshot must show each transaction completely or not at
 // all, and the outcomes that clients received must stay true.
-#include "percolator/client/test_fixture.h"
+#include "percolator/client/testing/test_fixture.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,7 +1,7 @@
 // Tests commits of several keys.
 #include "percolator/client/cause.h"
-#include "percolator/client/prepare_commit.h"
-#include "percolator/client/test_fixture.h"
+#include "percolator/client/operations/prepare_commit.h"
+#include "percolator/client/testing/test_fixture.h"
 
 #include <catch2/catch.hpp>
 

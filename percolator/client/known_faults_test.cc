@@ -1,6 +1,6 @@
 // Tests for known faults of other databases' clients. docs/faults.md lists all such faults.
 #include "percolator/client/client.h"
-#include "percolator/client/test_fixture.h"
+#include "percolator/client/testing/test_fixture.h"
 
 #include <catch2/catch.hpp>
 

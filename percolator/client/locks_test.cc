@@ -1,5 +1,5 @@
 // Tests how readers and writers handle the locks of live and dead transactions.
-#include "percolator/client/test_fixture.h"
+#include "percolator/client/testing/test_fixture.h"
 
 #include <catch2/catch.hpp>
 

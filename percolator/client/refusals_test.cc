@@ -1,8 +1,8 @@
 // Tests misleading refusals, and writes that use the start timestamp of another write.
+#include "percolator/client/calls/operation.h"
+#include "percolator/client/calls/used_starts.h"
 #include "percolator/client/cause.h"
-#include "percolator/client/operation.h"
-#include "percolator/client/test_fixture.h"
-#include "percolator/client/used_starts.h"
+#include "percolator/client/testing/test_fixture.h"
 
 #include <catch2/catch.hpp>
 

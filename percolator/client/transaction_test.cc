@@ -2,7 +2,7 @@
 #include "percolator/client/transaction.h"
 
 #include "percolator/client/read_set.h"
-#include "percolator/client/test_fixture.h"
+#include "percolator/client/testing/test_fixture.h"
 
 #include <catch2/catch.hpp>
 

@@ -3,7 +3,7 @@
 // Thread-safety: none.
 #pragma once
 
-#include "percolator/client/test_fixture.h"
+#include "percolator/client/testing/test_fixture.h"
 #include "percolator/service/operations.h"
 #include "proto/net/channel.h"
 

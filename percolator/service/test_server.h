@@ -6,7 +6,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
-#include "percolator/client/test_world.h"
+#include "percolator/client/testing/test_world.h"
 #include "percolator/service/transaction_service.h"
 #include "proto/net/channel.h"
 #include "proto/net/completion_loop.h"

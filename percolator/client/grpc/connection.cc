@@ -4,7 +4,7 @@
 #include "engine/base/random.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
-#include "percolator/client/tick_timer.h"
+#include "percolator/client/routing/tick_timer.h"
 #include "proto/net/poller.h"
 
 #include <atomic>

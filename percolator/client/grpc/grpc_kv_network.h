@@ -12,7 +12,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
-#include "percolator/client/kv_network.h"
+#include "percolator/client/routing/kv_network.h"
 #include "proto/net/channel.h"
 #include "proto/net/poller.h"
 

@@ -8,8 +8,8 @@
 
 #include "pd/client/pd_client.h"
 #include "pd/service/service.h"
-#include "percolator/client/kv_network.h"
-#include "percolator/client/timer.h"
+#include "percolator/client/routing/kv_network.h"
+#include "percolator/client/routing/timer.h"
 #include "proto/raft.pb.h"
 #include "tests/simulation/cluster/call_network.h"
 #include "tests/simulation/event_queue.h"

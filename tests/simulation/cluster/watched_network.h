@@ -6,7 +6,7 @@
 // Thread-safety: none; a world has one thread.
 #pragma once
 
-#include "percolator/client/kv_network.h"
+#include "percolator/client/routing/kv_network.h"
 #include "tests/simulation/cluster/world.h"
 
 #include <absl/time/time.h>

@@ -13,8 +13,8 @@ nokv_test(transaction_simulation_test
 # the faults break isolation, not memory safety.
 if(NOT NOKV_SANITIZE)
   set(faulty_sources
-    percolator/client/commit_call.cc percolator/client/commit_decision.cc
-    percolator/client/status_source.cc percolator/client/transaction.cc percolator/mvcc/change.cc
+    percolator/client/operations/commit_call.cc percolator/client/operations/commit_decision.cc
+    percolator/client/calls/status_source.cc percolator/client/transaction.cc percolator/mvcc/change.cc
     percolator/mvcc/reader.cc percolator/mvcc/txn_status.cc raftstore/store/peer/peer_gc.cc)
   list(TRANSFORM faulty_sources PREPEND ${PROJECT_SOURCE_DIR}/)
   nokv_test(transaction_faults_test

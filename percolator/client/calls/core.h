@@ -1,0 +1,51 @@
+// The state that all operations of a client share.
+//
+// Thread-safety: none; used only under the client's lock (gate.h).
+#pragma once
+
+#include "percolator/client/calls/lock_cleaner.h"
+#include "percolator/client/calls/lock_resolver.h"
+#include "percolator/client/calls/status_source.h"
+#include "percolator/client/calls/used_starts.h"
+#include "percolator/client/routing/environment.h"
+#include "percolator/client/routing/gc_hold.h"
+#include "percolator/client/routing/region_cache.h"
+#include "percolator/client/routing/route_source.h"
+#include "percolator/client/routing/timestamp_source.h"
+
+#include <cstddef>
+#include <memory>
+#include <utility>
+
+namespace nokv::client {
+
+struct Core {
+  Core(const Dependencies& dependencies, const ClientOptions& options, std::shared_ptr<Gate> gate)
+      : environment{.dependencies = dependencies,
+                    .options = options,
+                    .gate = std::move(gate),
+                    .random = Random(options.seed)},
+        cache(options.regions_max),
+        routes(environment, cache),
+        timestamps(environment),
+        statuses(*this),
+        cleaner(*this),
+        locks(*this, statuses, cleaner),
+        gc_hold(environment) {}
+
+  Core(const Core&) = delete;
+  Core& operator=(const Core&) = delete;
+
+  Environment environment;
+  RegionCache cache;
+  RouteSource routes;
+  TimestampSource timestamps;
+  StatusSource statuses;
+  LockCleaner cleaner;
+  LockResolver locks;
+  GcHold gc_hold;
+  UsedStarts used_starts;
+  size_t operations = 0;  // Operations in flight.
+};
+
+}  // namespace nokv::client

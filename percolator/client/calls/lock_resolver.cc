@@ -1,0 +1,100 @@
+#include "percolator/client/calls/lock_resolver.h"
+
+#include "percolator/client/calls/core.h"
+#include "percolator/client/calls/key_call.h"
+#include "percolator/client/calls/operation.h"
+#include "percolator/client/cause.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace nokv::client {
+namespace {
+
+constexpr size_t kIgnoredMax = 1024;  // The protocol's limit for one request.
+
+// Decides what to do if the status request has failed. If the transaction's outcome is no longer
+// known, the operation waits until garbage collection has removed the lock.
+absl::StatusOr<Wait> WaitAfter(const absl::Status& failure) {
+  if (CauseOf(failure) == Cause::kOutcomeForgotten) return Wait::kLocked;
+  return failure;
+}
+
+}  // namespace
+
+void LockResolver::Pass(const errors::v1::KeyError& error, ReadPoint& read, uint64_t deadline_nanos,
+                        Next next) {
+  if (read.at == mvcc::Timestamp::Max()) {
+    // Read at `now` - 1, which includes everything that was committed before the read began. The
+    // lock's transaction can then commit at `now`, which no other transaction uses.
+    core_.timestamps.Get(deadline_nanos,
+                         [this, error, &read, deadline_nanos,
+                          next = std::move(next)](const absl::StatusOr<mvcc::Timestamp>& now) {
+                           if (!now.ok()) return next(now.status());
+                           read.at = mvcc::Timestamp(now->bits() - 1);
+                           Pass(error, read, deadline_nanos, next);
+                         });
+    return;
+  }
+  const MetLock lock(error);
+  statuses_.Ask(lock, read.at, deadline_nanos,
+                [this, lock, &read, deadline_nanos,
+                 next = std::move(next)](const absl::StatusOr<OtherStatus>& status) {
+                  if (!status.ok()) return next(WaitAfter(status.status()));
+                  if (status->IsInvisibleAt(read.at)) return PassOver(lock, *status, read, next);
+                  if (!status->is_final()) return next(Wait::kLocked);
+                  Resolve(lock, *status, read.is_of_many_keys, deadline_nanos, next);
+                });
+}
+
+void LockResolver::PassOver(const MetLock& lock, const OtherStatus& status, ReadPoint& read,
+                            const Next& next) {
+  const uint64_t start = lock.transaction.start.bits();
+  const bool is_known =
+      std::find(read.ignored.begin(), read.ignored.end(), start) != read.ignored.end();
+  // Another command of the same read has already found out the status, after this one was sent. So
+  // send this one again without a wait. If the store refuses it again, kHint waits from the second
+  // time on.
+  if (is_known) return next(Wait::kHint);
+  if (read.ignored.size() == kIgnoredMax) read.ignored.erase(read.ignored.begin());
+  read.ignored.push_back(start);
+  // A live owner removes its locks itself, so clean up only expired locks.
+  const std::optional<uint64_t> now_ms =
+      core_.environment.pd_clock.Millis(core_.environment.now_nanos());
+  if (status.is_final() && now_ms && lock.HasExpired(*now_ms)) {
+    cleaner_.CleanRegion(lock.transaction, status.commit, lock.key);
+  }
+  next(Wait::kNone);
+}
+
+void LockResolver::Clear(const errors::v1::KeyError& error, uint64_t deadline_nanos, Next next) {
+  const MetLock lock(error);
+  statuses_.Ask(lock, mvcc::Timestamp(), deadline_nanos,
+                [this, lock, deadline_nanos,
+                 next = std::move(next)](const absl::StatusOr<OtherStatus>& status) {
+                  if (!status.ok()) return next(WaitAfter(status.status()));
+                  if (!status->is_final()) return next(Wait::kLocked);
+                  Resolve(lock, *status, /*is_of_many_keys=*/false, deadline_nanos, next);
+                });
+}
+
+void LockResolver::Resolve(const MetLock& lock, const OtherStatus& status, bool is_of_many_keys,
+                           uint64_t deadline_nanos, Next next) {
+  KeyCommand call{
+      .goal = {.key = lock.key, .deadline_nanos = deadline_nanos},
+      .command = {},
+      .what = fmt::format("removal of a lock of transaction {}", lock.transaction.start.bits())};
+  kv::v1::ResolveLockRequest& request = *call.command.mutable_resolve_lock();
+  request.set_start_ts(lock.transaction.start.bits());
+  request.set_mutations_hash(lock.transaction.mutations_hash);
+  request.set_commit_ts(status.commit.bits());
+  if (!is_of_many_keys || lock.txn_size <= 1) request.add_keys(lock.key);
+  Send(core_, std::move(call),
+       [next = std::move(next)](const absl::StatusOr<kv::v1::CommandResult>& result) {
+         if (!result.ok()) return next(result.status());
+         if (!result->resolve_lock().has_key_error()) return next(Wait::kNone);
+         next(WaitAfter(StatusOf(result->resolve_lock().key_error())));
+       });
+}
+
+}  // namespace nokv::client

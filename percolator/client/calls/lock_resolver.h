@@ -1,0 +1,64 @@
+// Handles the locks of other transactions that block an operation.
+//
+// A reader ignores the locks of transactions that commit above its timestamp or never. It does not
+// wait for live transactions: see "A reader meets a lock" in percolator/README.md. A writer must
+// wait until the lock is gone.
+//
+// Thread-safety: none; used only under the client's lock (gate.h).
+#pragma once
+
+#include "percolator/client/backoff.h"
+#include "percolator/client/calls/lock_cleaner.h"
+#include "percolator/client/calls/status_source.h"
+#include "percolator/mvcc/timestamp.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+namespace nokv::client {
+
+// The timestamp of a read, and the transactions whose locks the read ignores.
+struct ReadPoint {
+  // Max() reads the newest versions. Pass() replaces Max() with a timestamp from PD.
+  mvcc::Timestamp at = {};
+  bool is_of_many_keys = false;
+  std::vector<uint64_t> ignored = {};  // Start timestamps, sent as `ignored_start_ts`.
+
+  template <typename Request>
+  void Fill(Request& request) const {
+    request.set_read_ts(at.bits());
+    for (const uint64_t start : ignored) request.add_ignored_start_ts(start);
+  }
+};
+
+class LockResolver {
+ public:
+  // Receives the kind of wait before the command is sent again, or a failure.
+  using Next = std::function<void(absl::StatusOr<Wait>)>;
+
+  LockResolver(Core& core, StatusSource& statuses, LockCleaner& cleaner)
+      : core_(core), statuses_(statuses), cleaner_(cleaner) {}
+
+  // Call this when a read was refused because of a lock. `next` must keep `read` alive.
+  void Pass(const errors::v1::KeyError& error, ReadPoint& read, uint64_t deadline_nanos, Next next);
+
+  // Call this when a write was refused because of a lock. `next` gets kNone if the lock is gone,
+  // and kLocked if the write must wait for the lock.
+  void Clear(const errors::v1::KeyError& error, uint64_t deadline_nanos, Next next);
+
+ private:
+  void PassOver(const MetLock& lock, const OtherStatus& status, ReadPoint& read, const Next& next);
+
+  // Commits or removes the lock. With `is_of_many_keys`, does the same for all locks of the
+  // transaction in the region.
+  void Resolve(const MetLock& lock, const OtherStatus& status, bool is_of_many_keys,
+               uint64_t deadline_nanos, Next next);
+
+  Core& core_;
+  StatusSource& statuses_;
+  LockCleaner& cleaner_;
+};
+
+}  // namespace nokv::client

@@ -1,0 +1,134 @@
+#include "percolator/client/calls/status_source.h"
+
+#include "percolator/client/calls/key_call.h"
+#include "percolator/client/calls/operation.h"
+#include "percolator/mvcc/injected_fault.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace nokv::client {
+namespace {
+
+using State = OtherStatus::State;
+
+// Returns the status that the primary's region reports. `now` was taken from PD before the request.
+// So if the primary is not locked yet, the transaction will commit above `now`.
+absl::StatusOr<OtherStatus> Read(const kv::v1::CheckTxnStatusResponse& response,
+                                 mvcc::Timestamp now) {
+  if (response.has_key_error()) return StatusOf(response.key_error());
+  if (response.has_committed()) {
+    return OtherStatus{.state = State::kCommitted,
+                       .commit = mvcc::Timestamp(response.committed().commit_ts())};
+  }
+  if (response.has_rolled_back()) return OtherStatus{.state = State::kRolledBack};
+  if (response.has_missing()) return OtherStatus{.state = State::kMissing, .commit = now};
+  return OtherStatus{.state = State::kAlive,
+                     .commit = mvcc::Timestamp(response.alive().min_commit_ts())};
+}
+
+}  // namespace
+
+MetLock::MetLock(const errors::v1::KeyError& error)
+    : key(error.key()),
+      primary(error.locked().primary_key()),
+      transaction{.start = mvcc::Timestamp(error.locked().start_ts()),
+                  .mutations_hash = error.locked().mutations_hash()},
+      ttl_ms(error.locked().ttl_ms()),
+      txn_size(error.locked().txn_size()) {}
+
+void StatusSource::Ask(const MetLock& lock, mvcc::Timestamp reader, uint64_t deadline_nanos,
+                       Done done) {
+  const mvcc::TransactionName& name = lock.transaction;
+  if (const OtherStatus* known = known_.Find(name)) {
+    const bool is_reader = reader != mvcc::Timestamp();
+    if (known->is_final() || (is_reader && known->IsInvisibleAt(reader))) return done(*known);
+  }
+  Waiter waiter{.reader = reader, .deadline_nanos = deadline_nanos, .done = std::move(done)};
+  const auto [entry, is_new] = questions_.try_emplace(
+      name, Question{.lock = lock, .first_reader = reader, .deadline_nanos = deadline_nanos});
+  Question& question = entry->second;
+  question.lock.ttl_ms = std::max(question.lock.ttl_ms, lock.ttl_ms);
+  question.waiters.push_back(std::move(waiter));
+  Environment& environment = core_.environment;
+  if (!is_new) {
+    if (deadline_nanos >= question.deadline_nanos) return;
+    const uint64_t now_nanos = environment.now_nanos();
+    const uint64_t left_nanos = deadline_nanos > now_nanos ? deadline_nanos - now_nanos : 0;
+    return environment.After(absl::Nanoseconds(static_cast<int64_t>(left_nanos)),
+                             [this, name] { EndLate(name); });
+  }
+  core_.timestamps.Get(deadline_nanos, [this, name](const absl::StatusOr<mvcc::Timestamp>& now) {
+    now.ok() ? AskPrimary(name, *now) : Take(name, now.status());
+  });
+}
+
+void StatusSource::AskPrimary(const mvcc::TransactionName& name, mvcc::Timestamp now) {
+  Question& question = questions_.at(name);
+  question.now = now;
+  for (const Waiter& waiter : question.waiters) {
+    // Leave out readers with a timestamp from the future. They would raise the transaction's
+    // `min_commit_ts` into the future. Take() fails them.
+    if (waiter.reader < now) question.reader = std::max(question.reader, waiter.reader);
+  }
+  if (mvcc::Injected(mvcc::Fault::kSecondaryLockPushed)) question.lock.primary = question.lock.key;
+  KeyCommand call{.goal = {.key = question.lock.primary, .deadline_nanos = question.deadline_nanos},
+                  .command = {},
+                  .what = fmt::format("status of transaction {}", name.start.bits())};
+  kv::v1::CheckTxnStatusRequest& request = *call.command.mutable_check_txn_status();
+  request.set_primary_key(question.lock.primary);
+  request.set_start_ts(name.start.bits());
+  request.set_mutations_hash(name.mutations_hash);
+  request.set_caller_start_ts(question.reader.bits());
+  request.set_current_ts(now.bits());
+  // Ask for the rollback of a missing transaction only if the lock has expired. Before that, the
+  // transaction may still lock its primary key.
+  request.set_rollback_if_missing(question.lock.HasExpired(now.millis()));
+  Send(core_, std::move(call),
+       [this, name, now](const absl::StatusOr<kv::v1::CommandResult>& result) {
+         if (!result.ok()) return Take(name, result.status());
+         Take(name, Read(result->check_txn_status(), now));
+       });
+}
+
+// Answers the waiters. Two kinds of waiters need another request: readers with a higher timestamp
+// that arrived during this request, and waiters that still have time after this request has timed
+// out.
+void StatusSource::Take(const mvcc::TransactionName& name,
+                        const absl::StatusOr<OtherStatus>& answer) {
+  const auto entry = questions_.extract(name);
+  if (entry.empty()) return;
+  const Question& question = entry.mapped();
+  if (answer.ok()) known_.Set(name, *answer);
+  const uint64_t now_nanos = core_.environment.now_nanos();
+  for (const Waiter& waiter : question.waiters) {
+    const bool came_too_late = answer.ok() && !answer->is_final() &&
+                               !answer->IsInvisibleAt(waiter.reader) &&
+                               waiter.reader > question.reader;
+    const bool has_time = absl::IsUnavailable(answer.status()) && waiter.deadline_nanos > now_nanos;
+    if (came_too_late && waiter.reader == question.first_reader) {
+      waiter.done(FromFutureError(waiter.reader, question.now));
+    } else if (came_too_late || has_time) {
+      Ask(question.lock, waiter.reader, waiter.deadline_nanos, waiter.done);
+    } else {
+      waiter.done(answer);
+    }
+  }
+}
+
+void StatusSource::EndLate(const mvcc::TransactionName& name) {
+  const auto found = questions_.find(name);
+  if (found == questions_.end()) return;
+  const uint64_t now_nanos = core_.environment.now_nanos();
+  std::vector<Waiter> late;
+  std::erase_if(found->second.waiters, [&](Waiter& waiter) {
+    if (waiter.deadline_nanos > now_nanos) return false;
+    late.push_back(std::move(waiter));
+    return true;
+  });
+  for (const Waiter& waiter : late) {
+    waiter.done(UnavailableError("no status of transaction {} in time", name.start.bits()));
+  }
+}
+
+}  // namespace nokv::client

@@ -1,0 +1,250 @@
+#include "percolator/client/operations/commit_call.h"
+
+#include "percolator/client/calls/key_call.h"
+#include "percolator/client/calls/operation.h"
+#include "percolator/mvcc/injected_fault.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace nokv::client {
+namespace {
+
+// Limits of one command. A larger value is sent alone.
+constexpr size_t kKeysPerCommit = 1024;
+constexpr size_t kBytesPerCommand = 1 << 20;
+
+// How long locks live after the last heartbeat of their owner.
+constexpr uint64_t kLockLifeMs = 3000;
+constexpr size_t kBytesPerLifeMs = 16 << 10;  // Locks live 1 ms longer for each 16 KiB.
+
+constexpr absl::Duration kDriverTimeAge = absl::Seconds(10);
+
+// How long a transaction that has locks waits for the lock of an older transaction. Then it fails
+// with a conflict. It would conflict anyway if the older one commits, so it doesn't wait longer
+// than a healthy commit takes.
+constexpr absl::Duration kPatienceWithOlder = absl::Milliseconds(20);
+
+void Fill(const Mutation& from, kv::v1::Mutation& to) {
+  to.set_key(from.key);
+  switch (from.kind) {
+    case Mutation::Kind::kInsert:
+      to.set_must_be_absent(true);
+      [[fallthrough]];
+    case Mutation::Kind::kPut:
+      to.set_kind(kv::v1::MUTATION_KIND_PUT);
+      to.set_value(from.value);
+      to.set_expiry_ms(from.expiry_ms);
+      return;
+    case Mutation::Kind::kDelete:
+      return to.set_kind(kv::v1::MUTATION_KIND_DELETE);
+    case Mutation::Kind::kLock:
+      return to.set_kind(kv::v1::MUTATION_KIND_LOCK);
+    case Mutation::Kind::kCheckAbsent:
+      return to.set_kind(kv::v1::MUTATION_KIND_CHECK_ABSENT);
+  }
+}
+
+absl::StatusOr<CommitOutcome> OutcomeOf(const errors::v1::KeyError& error) {
+  if (error.has_write_conflict()) {
+    return CommitOutcome(
+        Conflict{.other_commit = mvcc::Timestamp(error.write_conflict().conflict_commit_ts()),
+                 .key = error.key()});
+  }
+  if (error.has_already_exists()) return CommitOutcome(AlreadyExists{.key = error.key()});
+  if (error.has_rolled_back()) return CommitOutcome(Aborted{});
+  return StatusOf(error);
+}
+
+}  // namespace
+
+CommitCall::CommitCall(Core& core, CommitRequest request, uint64_t mutations_hash,
+                       Done<CommitOutcome> done)
+    : PartedCall(core, {.keys = request.mutations.size(),
+                        .deadline_nanos = core.environment.DeadlineAfter(request.timeout)}),
+      request_(std::move(request)),
+      transaction_{.start = request_.start, .mutations_hash = mutations_hash},
+      done_(std::move(done)) {
+  for (const Mutation& mutation : request_.mutations) {
+    bytes_ += mutation.key.size() + mutation.value.size();
+  }
+}
+
+std::string CommitCall::Describe() const {
+  return fmt::format("commit of transaction {}", transaction_.start.bits());
+}
+
+// Starts the prewrites after two checks. The client must know PD's time, which decides how long the
+// locks live. And PD must have given out the start timestamp.
+void CommitCall::Begin() {
+  Environment& environment = core_.environment;
+  const uint64_t now_nanos = environment.now_nanos();
+  const auto start = [this, self = self()](const absl::Status& status) {
+    status.ok() ? Start() : Tell(status);
+  };
+  const bool is_fresh = environment.pd_clock.IsFresh(kDriverTimeAge, now_nanos);
+  if (is_fresh && !mvcc::Injected(mvcc::Fault::kEarlyCommitTimestamp)) {
+    return core_.timestamps.CheckGiven(request_.start, deadline_nanos(), start);
+  }
+  core_.timestamps.Get(deadline_nanos(), [this, start](const absl::StatusOr<mvcc::Timestamp>& now) {
+    if (!now.ok()) return start(now.status());
+    core_.timestamps.CheckGiven(request_.start, deadline_nanos(), start);
+  });
+}
+
+size_t CommitCall::CommandEnd(size_t begin, size_t end) const {
+  size_t bytes = 0;
+  size_t i = begin;
+  while (i < end && i - begin < kKeysPerCommit) {
+    bytes += request_.mutations[i].key.size() + request_.mutations[i].value.size();
+    if (i > begin && bytes > kBytesPerCommand) break;
+    ++i;
+  }
+  return i;
+}
+
+void CommitCall::Build(size_t begin, size_t end, kv::v1::Command* command) {
+  kv::v1::PrewriteRequest& request = *command->mutable_prewrite();
+  for (size_t i = begin; i < end; ++i) Fill(request_.mutations[i], *request.add_mutations());
+  request.set_primary_key(primary());
+  request.set_start_ts(transaction_.start.bits());
+  request.set_mutations_hash(transaction_.mutations_hash);
+  request.set_lock_ttl_ms(LockTtlMs());
+  request.set_txn_size(request_.mutations.size());
+  request.set_turn_owner(request_.turn_owner);
+  const bool is_whole = begin == 0 && end == request_.mutations.size();
+  is_one_phase_ = is_whole && !has_own_locks_ && !checks_reads();
+  has_tried_one_phase_ |= is_one_phase_;
+  request.set_is_one_phase(is_one_phase_);
+  sent_after_ = core_.timestamps.latest();
+}
+
+void CommitCall::Accept(const std::shared_ptr<Part>& part, const Answer& answer) {
+  const kv::v1::PrewriteResponse& response = answer.result.prewrite();
+  if (response.has_done()) return TakeDone(*part, response.done());
+  if (response.key_errors().errors().empty()) {
+    return part->GiveUp(InternalError("{}: the store refused without a reason", Describe()));
+  }
+  const errors::v1::KeyError& error = response.key_errors().errors(0);
+  if (error.has_locked()) return MeetLock(part, error);
+  Refuse(*part, OutcomeOf(error));
+}
+
+void CommitCall::TakeDone(Part& part, const kv::v1::PrewriteDone& done) {
+  const mvcc::Timestamp commit(done.one_phase_commit_ts());
+  if (commit != mvcc::Timestamp() && part.begin() > 0) {
+    // A secondary key is committed, but its record has no hash. RollBack() asks the primary whether
+    // this transaction or another one with the same start was committed.
+    errors::v1::KeyError other;
+    other.set_key(request_.mutations[part.begin()].key);
+    other.mutable_other_mutations()->set_start_ts(transaction_.start.bits());
+    if (phase_ == Phase::kPrewriting) RollBack(StatusOf(other));
+  } else if (commit != mvcc::Timestamp()) {
+    // A one-phase commit leaves no locks. But if an earlier attempt committed the transaction,
+    // another process or a prewrite in flight may have left locks.
+    const bool is_by_this = is_one_phase_ && commit > sent_after_;
+    TakeCommitted(commit, is_by_this ? request_.mutations.size() : 0);
+  } else {
+    has_own_locks_ = true;
+    if (!std::exchange(is_kept_alive_, true)) KeepAlive();
+  }
+  part.Done();
+}
+
+void CommitCall::MeetLock(const std::shared_ptr<Part>& part, const errors::v1::KeyError& error) {
+  const errors::v1::Locked& lock = error.locked();
+  if (lock.start_ts() == transaction_.start.bits()) {
+    if (lock.mutations_hash() == transaction_.mutations_hash) {
+      has_own_locks_ = true;  // Another process is committing this transaction in two phases.
+      return part->TryAgain(Wait::kHint);
+    }
+    errors::v1::KeyError other;
+    other.set_key(error.key());
+    other.mutable_other_mutations()->set_start_ts(lock.start_ts());
+    return Refuse(*part, StatusOf(other));
+  }
+  const bool is_older = lock.start_ts() < transaction_.start.bits();
+  core_.locks.Clear(
+      error, deadline_nanos(),
+      [this, self = self(), part, is_older, key = error.key()](const absl::StatusOr<Wait>& wait) {
+        if (!wait.ok()) return part->GiveUp(wait.status());
+        if (*wait == Wait::kNone) blocked_nanos_.reset();
+        if (*wait == Wait::kLocked && is_older && MustGiveWay()) {
+          return Refuse(*part, CommitOutcome(Conflict{.other_commit = {}, .key = key}));
+        }
+        part->TryAgain(*wait);
+      });
+}
+
+// Returns true if the transaction has waited too long for an older one, and must fail with a
+// conflict. Otherwise two transactions could wait for each other's locks.
+bool CommitCall::MustGiveWay() {
+  const uint64_t now_nanos = core_.environment.now_nanos();
+  if (!blocked_nanos_) blocked_nanos_ = now_nanos;
+  const auto blocked = absl::Nanoseconds(static_cast<int64_t>(now_nanos - *blocked_nanos_));
+  return has_own_locks_ && blocked >= kPatienceWithOlder;
+}
+
+// Ends the commit after a refusal. If a one-phase attempt was refused, this is final without a
+// rollback record: see README.md, "One phase or two".
+void CommitCall::Refuse(Part& part, const absl::StatusOr<CommitOutcome>& why) {
+  is_commit_open_ |= part.has_open_attempt();
+  if (phase_ == Phase::kPrewriting) {
+    const bool is_rolled_back = why.ok() && std::holds_alternative<Aborted>(*why);
+    const bool is_final = is_one_phase_ && !part.has_open_attempt() && !is_rolled_back;
+    is_final ? Tell(why) : RollBack(why);
+  }
+  part.Done();
+}
+
+void CommitCall::Fail(const Part& part, const absl::Status& status) {
+  const bool is_open = part.has_open_attempt();  // Only a one-phase attempt can be open.
+  if (absl::IsUnavailable(status) || absl::IsUnknown(status)) {
+    // Don't roll back. The caller may have repeated the same commit in another process, and a
+    // rollback could end that commit.
+    return Tell(is_open ? absl::UnknownError(status.message()) : status);
+  }
+  is_commit_open_ |= is_open;
+  is_one_phase_ && !is_open ? Tell(status) : RollBack(status);
+}
+
+void CommitCall::Ended() {
+  has_ended_ = true;
+  phase_ == Phase::kPrewriting ? TakeCommitTimestamp() : Clean();
+}
+
+uint64_t CommitCall::LockTtlMs() const {
+  Environment& environment = core_.environment;
+  const uint64_t now_ms = environment.pd_clock.Millis(environment.now_nanos()).value_or(0);
+  const uint64_t start_ms = transaction_.start.millis();
+  return (now_ms > start_ms ? now_ms - start_ms : 0) + kLockLifeMs + bytes_ / kBytesPerLifeMs;
+}
+
+// Extends the life of the primary's lock until the transaction is decided.
+void CommitCall::KeepAlive() {
+  const std::weak_ptr<PartedCall> weak = weak_from_this();
+  core_.environment.After(absl::Milliseconds(kLockLifeMs / 3), [this, weak] {
+    const std::shared_ptr<PartedCall> self = weak.lock();
+    if (self == nullptr || phase_ == Phase::kOver) return;
+    KeyCommand call{.goal = {.key = primary(),
+                             .deadline_nanos = core_.environment.DeadlineAfter(kDriverTimeAge)},
+                    .command = {},
+                    .what = Describe()};
+    kv::v1::TxnHeartBeatRequest& request = *call.command.mutable_txn_heart_beat();
+    request.set_primary_key(primary());
+    request.set_start_ts(transaction_.start.bits());
+    request.set_mutations_hash(transaction_.mutations_hash);
+    request.set_ttl_ms(LockTtlMs());
+    // If the lock is gone, the commit finds out why.
+    Send(core_, std::move(call), [](const absl::StatusOr<kv::v1::CommandResult>&) {});
+    KeepAlive();
+  });
+}
+
+void StartCommit(Core& core, const absl::Status& check, CommitRequest request,
+                 uint64_t mutations_hash, Done<CommitOutcome> done) {
+  if (!Begin(core, check, done)) return;
+  std::make_shared<CommitCall>(core, std::move(request), mutations_hash, std::move(done))->Begin();
+}
+
+}  // namespace nokv::client

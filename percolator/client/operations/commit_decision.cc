@@ -1,0 +1,177 @@
+// Decides a prewritten transaction: commits or rolls back its primary key.
+#include "percolator/client/calls/key_call.h"
+#include "percolator/client/calls/operation.h"
+#include "percolator/client/operations/commit_call.h"
+#include "percolator/mvcc/injected_fault.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace nokv::client {
+namespace {
+
+constexpr size_t kKeysWithPrimary = 256;
+
+}  // namespace
+
+// Commits the primary, together with secondary keys that lie in the same region.
+class CommitCall::PrimaryCommit final : public RegionCall {
+ public:
+  PrimaryCommit(std::shared_ptr<CommitCall> whole, mvcc::Timestamp commit)
+      : RegionCall(
+            whole->core_,
+            {.key = whole->primary(), .is_write = true, .deadline_nanos = whole->deadline_nanos()}),
+        whole_(std::move(whole)),
+        commit_(commit) {}
+
+  void Start() { Locate(); }
+
+ private:
+  void Build(const meta::v1::Region& region, kv::v1::Command* command) override {
+    kv::v1::CommitRequest& request = *command->mutable_commit();
+    const size_t end = whole_->EndOfKeys(0, whole_->request_.mutations.size(), kKeysWithPrimary);
+    for (keys_ = 0; keys_ < end && Contains(region, whole_->KeyAt(keys_)); ++keys_) {
+      request.add_keys(whole_->request_.mutations[keys_].key);
+    }
+    request.set_start_ts(whole_->transaction_.start.bits());
+    request.set_mutations_hash(whole_->transaction_.mutations_hash);
+    request.set_commit_ts(commit_.bits());
+    request.set_is_exact(whole_->checks_reads());
+    request.set_turn_owner(whole_->request_.turn_owner);
+  }
+
+  std::optional<Wait> Accept(const Answer& answer) override {
+    const kv::v1::CommitResponse& response = answer.result.commit();
+    if (response.has_done()) {
+      whole_->TakeCommitted(mvcc::Timestamp(response.done().commit_ts()), keys_);
+    } else if (response.key_error().has_commit_ts_too_small()) {
+      // Readers have raised `min_commit_ts`, which never goes down. So no earlier attempt can
+      // commit.
+      whole_->is_commit_open_ = false;
+      whole_->has_met_older_ ? whole_->RollBack(CommitOutcome(Conflict{}))
+                             : whole_->TakeCommitTimestamp();
+    } else {
+      // The lock is gone. The rollback finds out whether the transaction was committed.
+      whole_->is_commit_open_ |= has_open_attempt();
+      whole_->RollBack(response.key_error().has_lock_not_found()
+                           ? absl::StatusOr<CommitOutcome>(Aborted{})
+                           : StatusOf(response.key_error()));
+    }
+    return std::nullopt;
+  }
+
+  void Fail(const absl::Status& status) override {
+    const bool is_time_up = absl::IsUnavailable(status) || absl::IsUnknown(status);
+    is_time_up ? whole_->Tell(status) : whole_->RollBack(status);
+  }
+
+  std::string Describe() const override { return whole_->Describe(); }
+
+  const std::shared_ptr<CommitCall> whole_;
+  const mvcc::Timestamp commit_;
+  size_t keys_ = 0;
+};
+
+// All keys are locked before the client asks for the commit timestamp. So every reader with a
+// higher timestamp finds the locks.
+void CommitCall::TakeCommitTimestamp() {
+  phase_ = Phase::kDeciding;
+  if (mvcc::Injected(mvcc::Fault::kEarlyCommitTimestamp)) return CommitPrimary(sent_after_);
+  core_.timestamps.Get(deadline_nanos(),
+                       [this, self = self()](const absl::StatusOr<mvcc::Timestamp>& commit) {
+                         if (!commit.ok()) return Tell(commit.status());
+                         checks_reads() ? CheckReads(*commit) : CommitPrimary(*commit);
+                       });
+}
+
+void CommitCall::CheckReads(mvcc::Timestamp commit) {
+  client::CheckReads(core_,
+                     {.keys = request_.read_keys,
+                      .ranges = request_.read_ranges,
+                      .start = transaction_.start,
+                      .commit = commit,
+                      .deadline_nanos = deadline_nanos()},
+                     [this, self = self(), commit](const absl::StatusOr<ReadVerdict>& verdict) {
+                       if (!verdict.ok()) return RollBack(verdict.status());
+                       has_met_older_ = verdict->has_met_older;
+                       if (!verdict->conflict) return CommitPrimary(commit);
+                       RollBack(CommitOutcome(*verdict->conflict));
+                     });
+}
+
+void CommitCall::CommitPrimary(mvcc::Timestamp commit) {
+  std::make_shared<PrimaryCommit>(self(), commit)->Start();
+}
+
+// Writes the primary's rollback record, which makes the failure final: every later attempt to
+// commit the transaction fails, in this process or another one. If the transaction was already
+// committed, the outcome is Committed.
+void CommitCall::RollBack(const absl::StatusOr<CommitOutcome>& why) {
+  phase_ = Phase::kDeciding;
+  Stop();
+  KeyCommand call{.goal = {.key = primary(), .deadline_nanos = deadline_nanos()},
+                  .command = {},
+                  .what = fmt::format("rollback of transaction {}", transaction_.start.bits())};
+  kv::v1::BatchRollbackRequest& request = *call.command.mutable_batch_rollback();
+  request.add_keys(primary());
+  request.set_primary_key(primary());
+  request.set_start_ts(transaction_.start.bits());
+  request.set_mutations_hash(transaction_.mutations_hash);
+  Send(core_, std::move(call),
+       [this, self = self(), why](const absl::StatusOr<kv::v1::CommandResult>& result) {
+         TakeRollback(why, result);
+       });
+}
+
+void CommitCall::TakeRollback(const absl::StatusOr<CommitOutcome>& why,
+                              const absl::StatusOr<kv::v1::CommandResult>& result) {
+  if (!result.ok()) {
+    if (!is_commit_open_) return Tell(result.status());
+    return Tell(absl::UnknownError(result.status().message()));
+  }
+  const kv::v1::BatchRollbackResponse& response = result->batch_rollback();
+  if (response.has_key_error()) return Tell(StatusOf(response.key_error()));
+  if (response.done().commit_ts() != 0) {
+    return TakeCommitted(mvcc::Timestamp(response.done().commit_ts()), 0);
+  }
+  final_ = mvcc::Timestamp();
+  clean_keys_ = 1;
+  Tell(why);
+}
+
+void CommitCall::TakeCommitted(mvcc::Timestamp commit, size_t committed_keys) {
+  final_ = commit;
+  clean_keys_ = committed_keys;
+  Tell(CommitOutcome(Committed{.at = commit}));
+}
+
+void CommitCall::Tell(absl::StatusOr<CommitOutcome> outcome) {
+  if (phase_ == Phase::kOver) return;
+  phase_ = Phase::kOver;
+  Stop();
+  // If no other call can commit the transaction, it has ended, even without a rollback record.
+  is_abandoned_ =
+      request_.is_only_call && !has_tried_one_phase_ && absl::IsUnavailable(outcome.status());
+  if (is_abandoned_) final_ = mvcc::Timestamp();
+  End<CommitOutcome>(core_, std::move(done_), std::move(outcome));
+  Clean();
+}
+
+// Commits the remaining keys in the background, or removes their locks.
+void CommitCall::Clean() {
+  if (!has_ended_ || !final_ || clean_keys_ >= request_.mutations.size()) return;
+  Cleaning cleaning{
+      .transaction = transaction_, .commit = *final_, .turn_owner = request_.turn_owner};
+  for (size_t i = clean_keys_; i < request_.mutations.size(); ++i) {
+    if (is_abandoned_) {
+      // Keys of a region without a leader would hold up the cleaning of all others.
+      const std::optional<Target> target = core_.cache.Find(KeyAt(i));
+      if (target && target->is_failing) continue;
+    }
+    cleaning.keys.push_back(std::move(request_.mutations[i].key));
+  }
+  clean_keys_ = request_.mutations.size();
+  core_.cleaner.Clean(std::move(cleaning));
+}
+
+}  // namespace nokv::client

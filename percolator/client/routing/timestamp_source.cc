@@ -1,0 +1,114 @@
+#include "percolator/client/routing/timestamp_source.h"
+
+#include "percolator/client/routing/route_source.h"
+
+#include <algorithm>
+
+namespace nokv::client {
+namespace {
+
+static_assert(mvcc::Timestamp::kCounterBits == pd::kCounterBits);
+
+constexpr size_t kSparesMax = 4096;
+
+// A write with an old start is slow, because the store searches all versions of the key above the
+// start.
+constexpr absl::Duration kSpareAgeMax = absl::Milliseconds(20);
+
+}  // namespace
+
+absl::Status FromFutureError(mvcc::Timestamp timestamp, mvcc::Timestamp now) {
+  return WithCause(
+      Cause::kFromFuture,
+      InvalidArgumentError("timestamp {} is in the future: the newest timestamp from PD is {}",
+                           timestamp.bits(), now.bits()));
+}
+
+void TimestampSource::CheckGiven(mvcc::Timestamp timestamp, uint64_t deadline_nanos,
+                                 std::function<void(absl::Status)> done) {
+  if (timestamp <= latest_) return done(absl::OkStatus());
+  Get(deadline_nanos,
+      [timestamp, done = std::move(done)](const absl::StatusOr<mvcc::Timestamp>& now) {
+        if (!now.ok()) return done(now.status());
+        done(timestamp < *now ? absl::OkStatus() : FromFutureError(timestamp, *now));
+      });
+}
+
+void TimestampSource::GetPrefetched(uint64_t deadline_nanos, WaiterDone done) {
+  const uint64_t now_nanos = environment_.now_nanos();
+  const auto age_max = static_cast<uint64_t>(absl::ToInt64Nanoseconds(kSpareAgeMax));
+  while (!spares_.empty() && now_nanos - spares_.front().asked_nanos > age_max) {
+    spares_.pop_front();
+  }
+  if (spares_.empty()) {
+    Get(deadline_nanos, std::move(done));
+    return AskForSpare();
+  }
+  const mvcc::Timestamp name = spares_.front().timestamp;
+  spares_.pop_front();
+  AskForSpare();
+  done(name);
+}
+
+// Prefetches one more timestamp. Each timestamp that a write uses is replaced, and a write that
+// finds none adds one. So the number of prefetched timestamps adapts to the number of concurrent
+// writes, and an idle client prefetches none.
+void TimestampSource::AskForSpare() {
+  if (spares_.size() + spares_asked_ >= kSparesMax) return;
+  ++spares_asked_;
+  const uint64_t now_nanos = environment_.now_nanos();
+  Get(environment_.DeadlineAfter(kSpareAgeMax),
+      [this, now_nanos](const absl::StatusOr<mvcc::Timestamp>& spare) {
+        --spares_asked_;
+        if (spare.ok()) spares_.push_back({.timestamp = *spare, .asked_nanos = now_nanos});
+      });
+}
+
+void TimestampSource::Call() {
+  if (environment_.cluster_id == 0) return LearnCluster();
+  pd::v1::TsoRequest request;
+  request.set_cluster_id(environment_.cluster_id);
+  request.set_count(static_cast<uint32_t>(asked_.size()));
+  environment_.dependencies.pd.Tso(
+      std::move(request),
+      environment_.gate->Wrap<absl::StatusOr<pd::v1::TsoResponse>>(
+          [this, asked_nanos = environment_.now_nanos()](
+              absl::StatusOr<pd::v1::TsoResponse> response) { Take(response, asked_nanos); }));
+}
+
+void TimestampSource::LearnCluster() {
+  environment_.dependencies.pd.GetRegionByKey(
+      pd::v1::GetRegionByKeyRequest(),
+      environment_.gate->Wrap<absl::StatusOr<pd::v1::GetRegionByKeyResponse>>(
+          [this](absl::StatusOr<pd::v1::GetRegionByKeyResponse> response) {
+            absl::Status status = response.status();
+            if (status.ok()) status = AdoptCluster(environment_, response->cluster_id());
+            if (!status.ok()) return Failed(status);
+            Call();
+          }));
+}
+
+void TimestampSource::Take(const absl::StatusOr<pd::v1::TsoResponse>& response,
+                           uint64_t asked_nanos) {
+  if (!response.ok()) return Failed(response.status());
+  const mvcc::Timestamp first(response->first_timestamp());
+  const uint64_t count = response->count();
+  if (count == 0 || !first.is_issued() || UINT64_MAX - count <= first.bits()) {
+    return Failed(
+        InternalError("PD sent a wrong answer: {} timestamps from {} on", count, first.bits()));
+  }
+  environment_.pd_clock.Learn(first.bits(), asked_nanos, environment_.now_nanos());
+  latest_ = std::max(latest_, mvcc::Timestamp(first.bits() + count - 1));
+  uint64_t next = 0;
+  for (Waiter& waiter : Answered()) {
+    if (next < count) {
+      waiter.done(mvcc::Timestamp(first.bits() + next));
+    } else {
+      Add(std::move(waiter));  // PD returned fewer timestamps than requested.
+    }
+    ++next;
+  }
+  Pump();
+}
+
+}  // namespace nokv::client

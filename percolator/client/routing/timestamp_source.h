@@ -1,0 +1,63 @@
+// Gets timestamps from PD, many in one call.
+//
+// Get() uses a PD call that begins after Get() was called. So its timestamp is greater than every
+// timestamp that any client received before. The first call of a client also finds out the
+// cluster's ID.
+//
+// A blind write uses its start only as a unique ID. For blind writes the source prefetches
+// timestamps, so that the writes don't wait for PD.
+//
+// Thread-safety: none; used only under the client's lock (gate.h).
+#pragma once
+
+#include "pd/timestamp.h"
+#include "percolator/client/routing/pd_queue.h"
+#include "percolator/mvcc/timestamp.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+
+namespace nokv::client {
+
+// Returns the error for a timestamp that PD has not given out yet. `now` is a timestamp that PD has
+// just given out.
+absl::Status FromFutureError(mvcc::Timestamp timestamp, mvcc::Timestamp now);
+
+class TimestampSource final : public PdQueue<mvcc::Timestamp> {
+ public:
+  explicit TimestampSource(Environment& environment)
+      : PdQueue(environment, "timestamp", pd::kSmallCallMax) {}
+
+  void Get(uint64_t deadline_nanos, WaiterDone done) {
+    Add({.deadline_nanos = deadline_nanos, .key = {}, .done = std::move(done)});
+  }
+
+  // The highest timestamp received so far. PD gives out only higher timestamps from now on.
+  mvcc::Timestamp latest() const { return latest_; }
+
+  // InvalidArgument if PD has not yet given out `timestamp` or a later one.
+  void CheckGiven(mvcc::Timestamp timestamp, uint64_t deadline_nanos,
+                  std::function<void(absl::Status)> done);
+
+  // Gets a unique timestamp that is at most 20 ms old. It may have been prefetched.
+  void GetPrefetched(uint64_t deadline_nanos, WaiterDone done);
+
+ private:
+  struct Spare {
+    mvcc::Timestamp timestamp;
+    uint64_t asked_nanos = 0;
+  };
+
+  void AskForSpare();
+  void Call() override;
+  void LearnCluster();
+  void Take(const absl::StatusOr<pd::v1::TsoResponse>& response, uint64_t asked_nanos);
+
+  std::deque<Spare> spares_;  // Oldest first.
+  size_t spares_asked_ = 0;
+  mvcc::Timestamp latest_;
+};
+
+}  // namespace nokv::client
