@@ -1,7 +1,7 @@
 add_subdirectory(config)
 add_subdirectory(daemon)
 if(TARGET nokv::pd_rpc)
-  add_subdirectory(placement)
+  add_subdirectory(pd)
 endif()
 if(TARGET nokv::store AND TARGET nokv::pd_client_grpc)
   add_subdirectory(serve)

@@ -4,7 +4,7 @@
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/text.h"
-#include "cmd/placement/process.h"
+#include "cmd/pd/process.h"
 #include "engine/vfs/file_system.h"
 #include "proto/net/log.h"
 

@@ -1,10 +1,10 @@
-#include "cmd/placement/process.h"
+#include "cmd/pd/process.h"
 
 #include "cmd/daemon/admin_server.h"
 #include "cmd/daemon/metrics.h"
 #include "cmd/daemon/problems.h"
-#include "cmd/placement/health_text.h"
-#include "cmd/placement/metrics.h"
+#include "cmd/pd/health_text.h"
+#include "cmd/pd/metrics.h"
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "engine/base/random.h"

@@ -1,4 +1,4 @@
-#include "cmd/placement/settings.h"
+#include "cmd/pd/settings.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "cmd/placement/metrics.h"
+#include "cmd/pd/metrics.h"
 
 #include "cmd/daemon/metrics.h"
 

@@ -1,4 +1,4 @@
-#include "cmd/placement/health_text.h"
+#include "cmd/pd/health_text.h"
 
 #include <fmt/format.h>
 

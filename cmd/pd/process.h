@@ -5,7 +5,7 @@
 // it.
 #pragma once
 
-#include "cmd/placement/settings.h"
+#include "cmd/pd/settings.h"
 #include "engine/base/status.h"
 
 #include <cstddef>
