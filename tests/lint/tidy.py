@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy on the source files of a configured build, and remembers which files passed.
+"""Runs clang-tidy on new C++ code, and fails if it finds something in a new file or a changed line.
 
-A file that passed is checked again only if something changed that can affect the result: the file, a
-header that it includes, its compiler flags, .clang-tidy, or the packages with clang-tidy and the system's
-headers. What passed is remembered beside the compiler cache, so that it is kept wherever that is kept.
+Code is new if it differs from the commit given with --old. Findings in older lines are counted, but not
+printed. An error that keeps clang from reading a file always fails.
 
-With --commits, it checks only files that recent commits changed, those changed last first. With --seconds,
-it starts no file after that time. The next run continues with the files that were left out.
+A file is checked again only if something changed that can affect the result: the file, a header that it
+includes, its compiler flags, .clang-tidy, or the packages with clang-tidy and the system's headers. The
+results are kept beside the compiler cache.
+
+The exit code is 0 without new findings, 1 with some, and 77 if git can't tell which code is new.
 """
 
 from __future__ import annotations
@@ -14,6 +16,7 @@ from __future__ import annotations
 import argparse
 import concurrent.futures
 import contextlib
+import dataclasses
 import functools
 import hashlib
 import json
@@ -24,17 +27,19 @@ import shutil
 import subprocess
 import sys
 import time
-from collections.abc import Iterable
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+import new_code
+
+OLD_COMMIT = "a9b168c9"  # The code of this commit is older than the check, and gets no lint pass.
 KEPT_SECONDS = 30 * 24 * 3600  # An unused result is deleted after this time.
-INCLUDE = re.compile(rb'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
+INCLUDE = re.compile(rb'^\s*#\s*include\s*["<]([^">]+)[">]', re.MULTILINE)
+DIAGNOSTIC = re.compile(r"^(?:(\S.*?):(\d+):\d+: )?(?:fatal error|error|warning): ", re.MULTILINE)
 
 
 def output_of(*command: str) -> str:
     """What the command prints, or nothing if it fails or does not exist."""
     try:
-        return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False).stdout
+        return subprocess.run(command, capture_output=True, text=True, check=False).stdout
     except OSError:
         return ""
 
@@ -42,11 +47,12 @@ def output_of(*command: str) -> str:
 class Sources:
     """The source files of a build, and what they include."""
 
-    def __init__(self, build: pathlib.Path) -> None:
+    def __init__(self, root: pathlib.Path, build: pathlib.Path) -> None:
+        self.root = root
         self.build = build
         entries: dict[str, dict[str, str]] = {}
         for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
-            if not entry["file"].endswith(".pb.cc"):  # Generated code has its own style.
+            if not pathlib.Path(entry["file"]).is_relative_to(build):  # Generated code has its own style.
                 entries.setdefault(entry["file"], entry)
         self.commands = {pathlib.Path(name): entry["command"] for name, entry in entries.items()}
         # Several targets may compile a file. clang-tidy would check it once for each of them.
@@ -61,7 +67,7 @@ class Sources:
         content = path.read_bytes()
         included = []
         for name in INCLUDE.findall(content):
-            for folder in (ROOT, path.parent, self.build / "generated"):
+            for folder in (self.root, path.parent, self.build / "generated"):
                 if (folder / name.decode()).is_file():
                     included.append(folder / name.decode())
                     break
@@ -79,18 +85,23 @@ class Sources:
                     pending.append(path)
         return sorted(found)
 
-    def that_check(self, changed: pathlib.Path) -> pathlib.Path | None:
-        """The source file to check if `changed` has changed. For a header without a source file of its
-        name, it is the one that includes the header and least else."""
-        source = changed.with_suffix(".cc")
-        if source in self.commands:
-            return source
+    def that_check(self, changed: pathlib.Path, chosen: set[pathlib.Path]) -> pathlib.Path:
+        """The file to run clang-tidy on if `changed` has changed.
+
+        For a header it is the source file of its name. Otherwise it is a file that includes the header:
+        one that is checked anyway, or the one that includes least else. A file that the build does not use
+        is checked itself, and clang-tidy takes the flags of a file near it.
+        """
+        if changed.suffix == ".cc":
+            return changed
         users = [source for source in self.commands if changed in self.with_includes(source)]
-        return min(users, key=lambda source: len(self.with_includes(source)), default=None)
+        own = changed.with_suffix(".cc")
+        return min(users, default=changed,
+                   key=lambda user: (user != own, user not in chosen, len(self.with_includes(user))))
 
 
 class Results:
-    """Remembers the files that passed: an empty file for each, named by a hash of all that matters."""
+    """Runs clang-tidy, and keeps what it printed in a file that is named by a hash of all inputs."""
 
     def __init__(self, sources: Sources) -> None:
         self.sources = sources
@@ -100,25 +111,35 @@ class Results:
             self.folder.mkdir(parents=True, exist_ok=True)
             (self.folder / "writable").touch()
         except OSError:
-            self.folder = sources.build / "clang-tidy-passed"
+            self.folder = sources.build / "clang-tidy-results"
             self.folder.mkdir(exist_ok=True)
         self.common = (output_of("clang-tidy", "--version") + output_of("dpkg-query", "-W", "*-dev")
-                       + (ROOT / ".clang-tidy").read_text(encoding="utf-8"))
+                       + (sources.root / ".clang-tidy").read_text(encoding="utf-8"))
 
     def place(self, source: pathlib.Path) -> pathlib.Path:
         """Where the result of this file is, with everything as it is now."""
-        parts = [self.common, self.sources.commands[source].replace(str(ROOT), "")]
+        parts = [self.common, self.sources.commands.get(source, "")]
         for path in self.sources.with_includes(source):
-            parts += [str(path.relative_to(ROOT)), self.sources.read(path)[0]]
-        return self.folder / hashlib.sha256("\0".join(parts).encode()).hexdigest()
+            parts += [str(path), self.sources.read(path)[0]]
+        inputs = "\0".join(parts).replace(str(self.sources.root), "")  # Clones share their results.
+        return self.folder / f"{hashlib.sha256(inputs.encode()).hexdigest()}.txt"
 
-    def has_passed(self, source: pathlib.Path) -> bool:
-        """Whether the file passed before. Keeps the result for longer."""
+    def of(self, source: pathlib.Path) -> str:
+        """What clang-tidy prints about the file, with paths from the root of the project."""
         place = self.place(source)
-        if not place.exists():
-            return False
-        place.touch()
-        return True
+        with contextlib.suppress(FileNotFoundError):
+            os.utime(place)  # Keeps the result for longer.
+            return place.read_text(encoding="utf-8")
+        done = subprocess.run(["clang-tidy", "--quiet", "-p", str(self.sources.database), str(source)],
+                              capture_output=True, text=True, errors="replace", check=False)
+        text = done.stdout.replace(f"{self.sources.root}/", "")
+        if done.returncode not in (0, 1) or (done.returncode == 1 and not DIAGNOSTIC.search(text)):
+            return f"error: clang-tidy ended with code {done.returncode} on {source}\n{done.stderr}"
+        if not any(finding.stops_the_check for finding in findings_in(text)):
+            unfinished = place.with_suffix(f".{os.getpid()}")
+            unfinished.write_text(text, encoding="utf-8")
+            unfinished.rename(place)
+        return text
 
     def delete_old(self) -> None:
         """Deletes results that no run has used for a while."""
@@ -128,79 +149,91 @@ class Results:
                     place.unlink()
 
 
-class NoHistory(Exception):
-    """Nobody knows which files changed, for example in an unpacked archive."""
+@dataclasses.dataclass(frozen=True)
+class Finding:
+    """One error or warning, with its notes and quoted lines."""
+
+    path: str  # Empty if the finding has no place.
+    line: int
+    text: str
+
+    @property
+    def stops_the_check(self) -> bool:
+        """Whether clang could not read the file. Then it does not report the other findings."""
+        return not self.path or "[clang-diagnostic-error]" in self.text
 
 
-def changed_files(commits: int) -> Iterable[pathlib.Path]:
-    """C++ files with changes that are not committed, then those of the last commits, newest first."""
-    git = ["git", "-c", f"safe.directory={ROOT}"]  # root may test a repository of another user.
-    if not output_of(*git, "rev-parse", "HEAD"):
-        raise NoHistory("--commits needs git and the history of the repository")
-    names: list[str] = []
-    for command in (["ls-files", "--others", "--exclude-standard"], ["diff", "--name-only", "HEAD"],
-                    ["log", f"--max-count={commits}", "--format=", "--name-only"]):
-        names += output_of(*git, *command, "--", "*.cc", "*.h").splitlines()
-    return (ROOT / name for name in dict.fromkeys(names) if (ROOT / name).is_file())
+def findings_in(text: str) -> list[Finding]:
+    """Splits the output of clang-tidy."""
+    starts = list(DIAGNOSTIC.finditer(text))
+    ends = [start.start() for start in starts[1:]] + [len(text)]
+    return [Finding(os.path.normpath(start[1]) if start[1] else "", int(start[2] or 0),
+                    text[start.start():end].rstrip())
+            for start, end in zip(starts, ends)]
 
 
-def check(sources: Sources, source: pathlib.Path) -> tuple[bool, str]:
-    """Whether the file passes, and what clang-tidy says about it."""
-    found = subprocess.run(["clang-tidy", "--quiet", "-p", str(sources.database), str(source)],
-                           cwd=ROOT, capture_output=True, text=True, check=False)
-    return found.returncode == 0, found.stdout or found.stderr
+def parse_options() -> argparse.Namespace:
+    """Reads the command line."""
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--root", type=pathlib.Path, default=pathlib.Path(__file__).resolve().parents[2],
+                        help="the source tree (default: the one with this script)")
+    parser.add_argument("--build", type=pathlib.Path,
+                        help="folder with compile_commands.json (default: build/tidy in the source tree)")
+    parser.add_argument("--old", metavar="COMMIT", default=OLD_COMMIT,
+                        help="code of this commit is old (default: %(default)s)")
+    parser.add_argument("--since", metavar="COMMIT", help="check only files that changed after this commit")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="files at a time")
+    parser.add_argument("--json", action="store_true", help="print the result as JSON")
+    parser.add_argument("files", type=pathlib.Path, nargs="*", help="check only these files")
+    options = parser.parse_args()
+    options.root = options.root.resolve()
+    options.build = (options.build or options.root / "build/tidy").resolve()
+    if not shutil.which("clang-tidy"):
+        parser.error("there is no clang-tidy; deploy/install_deps.sh installs it")
+    if not (options.build / "compile_commands.json").is_file():
+        parser.error(f"{options.build} has no compile_commands.json; `tests/run.sh tidy` creates it")
+    for path in options.files:
+        if not path.is_file():
+            parser.error(f"{path} is not a file")
+    return options
 
 
 def main() -> int:
-    """Returns the exit code: 1 if clang-tidy found something, unless it should only report."""
-    parser = argparse.ArgumentParser(description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build/tidy",
-                        help="folder with compile_commands.json (default: build/tidy)")
-    parser.add_argument("--commits", type=int, help="check what so many commits changed")
-    parser.add_argument("--seconds", type=float, help="start no file after this time")
-    parser.add_argument("--report-only", action="store_true", help="exit with 0 despite findings")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="files at a time")
-    parser.add_argument("files", type=pathlib.Path, nargs="*", help="check these (default: all)")
-    options = parser.parse_args()
-    if not shutil.which("clang-tidy"):
-        sys.exit("tidy.py: there is no clang-tidy (deploy/install_deps.sh installs it)")
+    """Returns the exit code."""
+    options = parse_options()
+    try:
+        new_lines = new_code.changes_since(options.root, options.old)
+        names = new_code.changes_since(options.root, options.since) if options.since else new_lines
+    except new_code.NoHistory as error:
+        print(f"tidy.py: no file was checked, because the full git history is needed: {error}",
+              file=sys.stderr)
+        return 77
+    changed = [path.resolve() for path in options.files] or [options.root / name for name in names]
 
-    begin = time.monotonic()
-    sources = Sources(options.build.resolve())
-    wanted: Iterable[pathlib.Path | None] = sources.commands
-    if options.files:
-        wanted = [sources.that_check(path.resolve()) for path in options.files]
-        if None in wanted:
-            sys.exit(f"tidy.py: {options.files[wanted.index(None)]} is not part of this build")
-    elif options.commits:
-        try:
-            wanted = map(sources.that_check, changed_files(options.commits))
-        except NoHistory as error:
-            print(f"tidy.py: {error}; no file was checked")
-            return 0 if options.report_only else 1
-    files = [path for path in dict.fromkeys(wanted) if path]
+    sources = Sources(options.root, options.build)
+    files: set[pathlib.Path] = set()
+    for path in sorted(changed, key=lambda path: (path.suffix, path)):  # Source files before headers.
+        files.add(sources.that_check(path, files))
     results = Results(sources)
     results.delete_old()
-    unknown = [path for path in files if not results.has_passed(path)]
-
-    def check_in_time(source: pathlib.Path) -> bool | None:
-        if options.seconds and time.monotonic() - begin > options.seconds:
-            return None
-        is_clean, text = check(sources, source)
-        if is_clean:
-            results.place(source).touch()
-        else:
-            print(text, flush=True)
-        return is_clean
-
+    findings: list[Finding] = []
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as threads:
-        found = list(threads.map(check_in_time, unknown))
-    left_out = found.count(None)
-    print(f"clang-tidy: {len(files)} files; {len(files) - len(unknown)} had passed before, "
-          f"{found.count(True)} passed now, {found.count(False)} have findings"
-          + (f", {left_out} were left out after {options.seconds:.0f} s" if left_out else ""))
-    return 1 if False in found and not options.report_only else 0
+        for count, text in enumerate(threads.map(results.of, sorted(files)), 1):
+            print(f"[{count}/{len(files)}] checked", file=sys.stderr, flush=True)
+            findings += [finding for finding in findings_in(text) if finding not in findings]
+
+    new = [finding for finding in findings
+           if finding.stops_the_check or finding.line in new_lines.get(finding.path, ())]
+    if options.json:
+        print(json.dumps({"files": len(files), "old_findings": len(findings) - len(new),
+                          "findings": [dataclasses.asdict(finding) for finding in new]}))
+    else:
+        for finding in new:
+            print(finding.text)
+        print(f"clang-tidy: {len(files)} files, {len(new)} findings in new code, "
+              f"{len(findings) - len(new)} in old code")
+    return 1 if new else 0
 
 
 if __name__ == "__main__":
