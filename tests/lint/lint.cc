@@ -109,11 +109,6 @@ std::optional<Include> ParseInclude(std::string_view line) {
   return Include{.kind = kind, .path = line.substr(0, line.find(kind == '"' ? '"' : '>'))};
 }
 
-bool IsTest(std::string_view path) {
-  const std::string_view name = path.substr(path.rfind('/') + 1);
-  return name.ends_with("_test.cc") || (name.starts_with("test_") && name.ends_with(".h"));
-}
-
 bool IsOurText(const fs::path& path) {
   static const std::set<std::string> kExtensions = {".c",    ".cc",   ".h",     ".cmake", ".in",
                                                     ".json", ".md",   ".proto", ".py",    ".sh",
@@ -236,6 +231,22 @@ std::string CodeOnly(std::string_view text) {
 
 bool IsHeader(std::string_view path) { return path.ends_with(".h"); }
 
+bool IsTest(std::string_view path) {
+  const std::string_view name = path.substr(path.rfind('/') + 1);
+  return name.ends_with("_test.cc") || (name.starts_with("test_") && name.ends_with(".h"));
+}
+
+std::string_view ComponentOf(std::string_view module) { return module.substr(0, module.find('.')); }
+
+std::vector<std::string> IncludesOf(const SourceFile& file) {
+  std::vector<std::string> paths;
+  for (const std::string_view line : Lines(file.text)) {
+    const std::optional<Include> include = ParseInclude(line);
+    if (include && include->kind == '"') paths.emplace_back(include->path);
+  }
+  return paths;
+}
+
 bool IsCpp(std::string_view path) { return path.ends_with(".cc") || IsHeader(path); }
 
 Complaints CheckLayers(const SourceFile& file, const Layers& layers) {
@@ -257,7 +268,8 @@ Complaints CheckLayers(const SourceFile& file, const Layers& layers) {
     }
     const bool is_listed = std::find(allowed.begin(), allowed.end(), *to) != allowed.end();
     const bool is_test_support = *to == "support" && IsTest(file.path);
-    if (*to == *from || is_listed || is_test_support) continue;
+    const bool is_test_of_whole = ComponentOf(*to) == ComponentOf(*from) && IsTest(file.path);
+    if (*to == *from || is_listed || is_test_support || is_test_of_whole) continue;
     complaints.push_back(
         Complain(file, i,
                  fmt::format("{} may not include {} (\"{}\"); see tests/lint/layers.txt", *from,

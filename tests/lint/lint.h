@@ -48,6 +48,13 @@ std::string CodeOnly(std::string_view text);
 
 bool IsCpp(std::string_view path);
 bool IsHeader(std::string_view path);
+bool IsTest(std::string_view path);
+
+// The name before the first dot: the module db.files is a part of the component db.
+std::string_view ComponentOf(std::string_view module);
+
+// The paths that the file includes in quotes.
+std::vector<std::string> IncludesOf(const SourceFile& file);
 
 // Finds includes that layers.txt forbids, and included files that belong to no module.
 Complaints CheckLayers(const SourceFile& file, const Layers& layers);

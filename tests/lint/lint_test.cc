@@ -1,6 +1,7 @@
 #include "tests/lint/lint.h"
 
 #include "tests/lint/test_names.h"
+#include "tests/lint/tree_shape.h"
 
 #include <catch2/catch.hpp>
 
@@ -67,6 +68,12 @@ TEST_CASE("the layers have one direction", "[lint]") {
   }
 }
 
+TEST_CASE("no header includes itself", "[lint]") { RequireNone(CheckIncludeCycles(Tree())); }
+
+TEST_CASE("no folder has too many source files", "[lint]") {
+  RequireNone(CheckFolderSizes(Tree()));
+}
+
 TEST_CASE("banned words stand only where they may", "[lint]") {
   const std::vector<Row> rules = ParseTable(TextOf("tests/lint/rules.txt"));
   REQUIRE(rules.size() > 20);
@@ -121,8 +128,9 @@ TEST_CASE("every component has a README", "[lint]") {
     const bool has_code = std::any_of(paths.begin(), paths.end(), [&folder](const auto& path) {
       return IsCpp(path) && path.starts_with(folder);
     });
-    // The README of the tests describes what only tests use.
-    const bool is_described = name == "support" || paths.contains(folder + "README.md");
+    // The README of the tests describes what only tests use, and a component's README its parts.
+    const bool is_described =
+        name == "support" || ComponentOf(name) != name || paths.contains(folder + "README.md");
     if (has_code && !is_described) complaints.push_back(folder + "README.md is missing");
   }
   RequireNone(complaints);
@@ -170,6 +178,31 @@ TEST_CASE("an include against the layers is found", "[lint]") {
   REQUIRE(CheckLayers(File("lib/a.cc", "#  include \"lib/log/b.h\"\n"), layers).size() == 1);
   REQUIRE(CheckLayers(File("lib/log/a.cc", "#include \"b.h\"\n"), layers).size() == 1);
   REQUIRE(CheckLayers(File("elsewhere/a.cc", "\n"), layers).size() == 1);
+}
+
+TEST_CASE("only a test may include all parts of its component", "[lint]") {
+  Complaints complaints;
+  const Layers layers = ParseLayers("db db : db.files\ndb.files db/files :\ndbx x :\n", complaints);
+  REQUIRE(CheckLayers(File("db/files/a.cc", "#include \"db/b.h\"\n"), layers).size() == 1);
+  REQUIRE(CheckLayers(File("db/files/a_test.cc", "#include \"db/b.h\"\n"), layers).empty());
+  REQUIRE(CheckLayers(File("db/files/a_test.cc", "#include \"x/b.h\"\n"), layers).size() == 1);
+}
+
+TEST_CASE("a cycle of includes is found", "[lint]") {
+  std::vector<SourceFile> files = {File("a.h", "#include \"b.h\"\n#include \"c.h\"\n"),
+                                   File("b.h", "#include \"c.h\"\n"), File("c.h", "\n")};
+  REQUIRE(CheckIncludeCycles(files).empty());
+  files.back().text = "#include \"b.h\"\n";
+  REQUIRE(CheckIncludeCycles(files) ==
+          Complaints{"b.h includes c.h includes b.h; use a forward declaration"});
+}
+
+TEST_CASE("a folder with too many source files is found", "[lint]") {
+  std::vector<SourceFile> files = {File("a/b_test.cc", ""), File("a/b/c.cc", "")};
+  for (int i = 0; i < 60; ++i) files.push_back(File("a/" + std::to_string(i) + ".h", ""));
+  REQUIRE(CheckFolderSizes(files).empty());
+  files.push_back(File("a/b.cc", ""));
+  REQUIRE(CheckFolderSizes(files).size() == 1);
 }
 
 TEST_CASE("a mistake in the layers is found", "[lint]") {

@@ -1,0 +1,60 @@
+#include "tests/lint/tree_shape.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <string>
+
+namespace nokv::lint {
+namespace {
+
+constexpr size_t kFolderFilesMax = 60;
+
+// Searches depth first. `chain` has the files that led to `path`. Removes each visited file from
+// `unvisited`.
+void FindCycles(const std::string& path, std::map<std::string, const SourceFile*>& unvisited,
+                std::vector<std::string>& chain, Complaints& complaints) {
+  if (const auto first = std::find(chain.begin(), chain.end(), path); first != chain.end()) {
+    complaints.push_back(fmt::format("{} includes {}; use a forward declaration",
+                                     fmt::join(first, chain.end(), " includes "), path));
+    return;
+  }
+  const auto file = unvisited.extract(path);
+  if (file.empty()) return;
+  chain.push_back(path);
+  for (const std::string& next : IncludesOf(*file.mapped())) {
+    FindCycles(next, unvisited, chain, complaints);
+  }
+  chain.pop_back();
+}
+
+}  // namespace
+
+Complaints CheckFolderSizes(const std::vector<SourceFile>& files) {
+  std::map<std::string, size_t> counts;
+  for (const SourceFile& file : files) {
+    if (!IsCpp(file.path) || file.path.ends_with("_test.cc")) continue;
+    ++counts[file.path.substr(0, file.path.rfind('/') + 1)];
+  }
+  Complaints complaints;
+  for (const auto& [folder, count] : counts) {
+    if (count <= kFolderFilesMax) continue;
+    complaints.push_back(fmt::format("{}: {} source files; divide the folder ({} at most)", folder,
+                                     count, kFolderFilesMax));
+  }
+  return complaints;
+}
+
+Complaints CheckIncludeCycles(const std::vector<SourceFile>& files) {
+  std::map<std::string, const SourceFile*> unvisited;
+  for (const SourceFile& file : files) unvisited[file.path] = &file;
+  Complaints complaints;
+  std::vector<std::string> chain;
+  for (const SourceFile& file : files) {
+    if (IsHeader(file.path)) FindCycles(file.path, unvisited, chain, complaints);
+  }
+  return complaints;
+}
+
+}  // namespace nokv::lint
