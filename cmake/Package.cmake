@@ -51,6 +51,7 @@ if(TARGET nokv_client_grpc)
   install(TARGETS ${client_targets} EXPORT nokvClientTargets
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR})
   install(EXPORT nokvClientTargets NAMESPACE nokv:: DESTINATION ${package_dir})
+  install(FILES ${CMAKE_CURRENT_LIST_DIR}/Grpc.cmake DESTINATION ${package_dir})
   foreach(header IN ITEMS percolator/client/blocking_client.h percolator/client/cause.h
       percolator/client/client.h percolator/client/commit.h percolator/client/transaction.h
       percolator/client/grpc/connection.h percolator/mvcc/key_codec.h percolator/mvcc/timestamp.h)

@@ -37,7 +37,7 @@ endforeach()
 add_custom_target(generated_sources DEPENDS ${message_sources} ${service_sources})
 add_library(nokv_rpc STATIC ${service_sources})
 add_library(nokv::rpc ALIAS nokv_rpc)
-target_link_libraries(nokv_rpc PUBLIC nokv_proto PkgConfig::GRPCPP)
+target_link_libraries(nokv_rpc PUBLIC nokv_proto nokv::grpc)
 
 nokv_test(proto_test SOURCES contracts_test.cc DEPS nokv::rpc)
 if(NOKV_TESTS)

@@ -18,7 +18,7 @@ add_dependencies(generated_sources generated_etcd_sources)
 # Generated code has its own style, so it is compiled without our warnings.
 add_library(nokv_bench_etcd STATIC ${etcd_sources})
 target_include_directories(nokv_bench_etcd SYSTEM PUBLIC ${generated})
-target_link_libraries(nokv_bench_etcd PUBLIC protobuf::libprotobuf PkgConfig::GRPCPP)
+target_link_libraries(nokv_bench_etcd PUBLIC protobuf::libprotobuf nokv::grpc)
 
 # NoKV's servers use jemalloc too.
 pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
