@@ -6,6 +6,10 @@ function(nokv_build_on_demand target)
   endif()
 endfunction()
 
+if(NOKV_SANITIZE)
+  add_custom_target(on_demand_tests)  # See nokv_test().
+endif()
+
 # nokv_library(NAME SOURCES a.cc ... DEPS targets ...): one module, its sources and what it may use.
 # The target is nokv_NAME, known to others as nokv::NAME.
 function(nokv_library name)
@@ -23,44 +27,70 @@ function(nokv_library name)
   nokv_build_on_demand(nokv_${name})
 endfunction()
 
-# nokv_test(NAME SOURCES a_test.cc ... DEPS targets ... [LABELS unit] [ON_DEMAND] [SLOW] [THREADS]): one Catch2
-# program and one ctest entry.
+# nokv_library_with_faults(NAME MODULES a b ... DEPS targets ...): the library nokv::NAME_with_faults. It has
+# the code of the modules with their injected faults compiled in. DEPS are the other modules that they use.
+# Each module is compiled in this way only once, for all such libraries.
+function(nokv_library_with_faults name)
+  cmake_parse_arguments(arg "" "" "MODULES;DEPS" ${ARGN})
+  set(library nokv_${name}_with_faults)
+  add_library(${library} STATIC)
+  add_library(nokv::${name}_with_faults ALIAS ${library})
+  target_compile_definitions(${library} INTERFACE NOKV_INJECTED_FAULTS)
+  target_link_libraries(${library} INTERFACE ${arg_DEPS})
+  foreach(module IN LISTS arg_MODULES)
+    set(objects nokv_${module}_objects_with_faults)
+    if(NOT TARGET ${objects})
+      get_target_property(sources nokv_${module} SOURCES)
+      get_target_property(folder nokv_${module} SOURCE_DIR)
+      get_target_property(dependencies nokv_${module} LINK_LIBRARIES)
+      list(FILTER dependencies EXCLUDE REGEX "^::@")  # CMake's marks for other folders.
+      list(TRANSFORM sources PREPEND ${folder}/)
+      add_library(${objects} OBJECT ${sources})
+      target_link_libraries(${objects} PRIVATE ${dependencies})
+      target_compile_definitions(${objects} PRIVATE NOKV_INJECTED_FAULTS)
+      target_compile_options(${objects} PRIVATE -O1)  # Only tests run this code.
+    endif()
+    target_sources(${library} PRIVATE $<TARGET_OBJECTS:${objects}>)
+  endforeach()
+endfunction()
+
+# Builds test code with little optimisation. It then compiles three times as fast as with -O2, and the code
+# that it tests is still optimised.
+function(nokv_compile_quickly target)
+  target_compile_options(${target} PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og -Wno-maybe-uninitialized>)
+endfunction()
+
+# nokv_test(NAME SOURCES a_test.cc ... DEPS targets ... [LABELS unit] [SANITIZE address thread] [SLOW]): one
+# Catch2 program and one ctest entry.
 #
-# Sanitized builds leave out the tests with ON_DEMAND, to save time. The thread sanitizer finds nothing in
-# tests with one thread. Its build therefore has only unit tests, and where NOKV_THREADS_ARE_MARKED is set,
-# only those with THREADS. What a build leaves out has the label on-demand there, and the target
-# on_demand_tests builds it.
+# SANITIZE names the sanitizers under which a plain tests/run.sh runs the test. Under the others it has the
+# label on-demand, and only the target on_demand_tests builds it.
 function(nokv_test name)
-  cmake_parse_arguments(arg "ON_DEMAND;SLOW;THREADS" "TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
+  cmake_parse_arguments(arg "SLOW" "TIMEOUT" "SOURCES;DEPS;LABELS;SANITIZE" ${ARGN})
   if(NOT NOKV_TESTS)
     return()
   endif()
   add_executable(${name} ${arg_SOURCES})
   target_link_libraries(${name} PRIVATE nokv_test_main ${arg_DEPS} nokv_build_flags)
+  nokv_compile_quickly(${name})
   if(NOT arg_LABELS)
     set(arg_LABELS unit)
   endif()
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 300)
   endif()
-  if((NOKV_SANITIZE AND arg_ON_DEMAND) OR (NOKV_SANITIZE STREQUAL "thread" AND
-      (NOT arg_LABELS STREQUAL "unit" OR (NOKV_THREADS_ARE_MARKED AND NOT arg_THREADS))))
-    set(arg_LABELS on-demand)
-    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
-    if(NOT TARGET on_demand_tests)
-      add_custom_target(on_demand_tests)
+  string(REGEX MATCH "^[a-z]+" sanitizer "${NOKV_SANITIZE}")
+  if(sanitizer AND NOT sanitizer IN_LIST arg_SANITIZE)
+    nokv_build_on_demand(${name})
+    if(arg_LABELS STREQUAL "unit" OR (sanitizer STREQUAL "address" AND arg_LABELS MATCHES "sim|crash"))
+      add_dependencies(on_demand_tests ${name})
     endif()
-    add_dependencies(on_demand_tests ${name})
+    list(APPEND arg_LABELS on-demand)
   endif()
   add_test(NAME ${name} COMMAND ${name} --use-colour no)
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT})
-  # SLOW tests take minutes under sanitizers. They start first, or they would run alone in the end.
-  # Without sanitizers, the tests of real clusters must start first.
-  if(arg_SLOW AND NOKV_SANITIZE)
-    set_tests_properties(${name} PROPERTIES COST 100)
-  endif()
-  if("integration" IN_LIST arg_LABELS)
-    nokv_build_on_demand(${name})
+  if(arg_SLOW)  # It starts early, or it would run alone in the end.
+    set_tests_properties(${name} PROPERTIES COST 40)
   endif()
 endfunction()
 

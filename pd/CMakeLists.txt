@@ -9,7 +9,6 @@ add_subdirectory(schedule)
 add_subdirectory(storage)
 add_subdirectory(server)
 if(NOKV_CLUSTER)
-  set(NOKV_THREADS_ARE_MARKED ON)  # See nokv_test().
   add_subdirectory(service)
   add_subdirectory(client)
   if(NOKV_GRPC)

@@ -1,4 +1,3 @@
-set(NOKV_THREADS_ARE_MARKED ON)  # See nokv_test().
 add_subdirectory(mvcc)
 if(NOKV_CLUSTER)
   add_subdirectory(client)

@@ -2,7 +2,6 @@
 add_subdirectory(lint)
 add_subdirectory(engine)
 add_subdirectory(integration)
-set(NOKV_THREADS_ARE_MARKED ON)  # See nokv_test().
 add_subdirectory(checker)
 add_subdirectory(rpc)
 add_subdirectory(simulation)
@@ -21,7 +20,7 @@ endforeach()
 
 # Every header compiles alone. Where the source file of its name includes it first, that is the proof, in
 # builds that compile each source file alone (dev, tidy); for each other there is a source file here that
-# includes nothing else, and includes it twice.
+# includes nothing else, and includes it twice. `tests/run.sh headers` builds this target.
 if(NOT NOKV_SANITIZE AND (NOKV_GRPC OR NOT NOKV_CLUSTER))
   set(header_folders engine raftstore percolator pd)
   if(NOKV_DAEMONS)
@@ -35,7 +34,7 @@ if(NOT NOKV_SANITIZE AND (NOKV_GRPC OR NOT NOKV_CLUSTER))
       # These speak in the messages of the contracts.
       list(FILTER headers EXCLUDE REGEX "^(percolator/client|pd/(client|service|rpc))/")
       list(FILTER headers EXCLUDE REGEX "^(raftstore/(region|store|rpc)|gateway/cluster)/")
-      list(FILTER headers EXCLUDE REGEX "^cmd/(cluster|serve)/")
+      list(FILTER headers EXCLUDE REGEX "^cmd/serve/")
     endif()
     foreach(header IN LISTS headers)
       string(REGEX REPLACE "h$" "cc" own ${PROJECT_SOURCE_DIR}/${header})
@@ -50,7 +49,7 @@ if(NOT NOKV_SANITIZE AND (NOKV_GRPC OR NOT NOKV_CLUSTER))
       list(APPEND header_sources ${source})
     endforeach()
   endforeach()
-  add_library(nokv_headers_compile OBJECT ${header_sources})
+  add_library(nokv_headers_compile OBJECT EXCLUDE_FROM_ALL ${header_sources})
   target_include_directories(nokv_headers_compile PRIVATE ${PROJECT_SOURCE_DIR})
   target_compile_options(nokv_headers_compile PRIVATE -O0 -g0)
   set_target_properties(nokv_headers_compile PROPERTIES UNITY_BUILD OFF)

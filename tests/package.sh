@@ -4,7 +4,7 @@
 # 1. Installing nokv starts no service. The service nokv-redis keeps its data through kill -9.
 # 2. PD, three stores and the gateway run as services.
 # 3. Removing nokv stops its services and keeps the data.
-# 4. libnokv-dev is enough to build the C++ example of the README.
+# 4. libnokv-dev is enough to build the C++ example of docs/embedded.md.
 # 5. The README's commands build and install the library from the sources, with only the packages that it
 #    needs.
 set -euo pipefail
@@ -67,7 +67,7 @@ redis() { redis-cli -p 6380 "$@"; }
 serves() { [[ $(redis PING) == PONG ]]; }
 is_ready() { [[ $(redis SET ready yes) == OK ]]; }
 
-# build_example: builds and runs the C++ example of the README with the installed library.
+# build_example: builds and runs the C++ example of docs/embedded.md with the installed library.
 build_example() {
   mkdir -p "$machine/srv/example"
   cp "$source"/tests/consumer/{CMakeLists.txt,main.cc} "$machine/srv/example/"

@@ -7,8 +7,9 @@ usage() {
 usage: tests/run.sh [kind...]
 
 Installs what is missing (with apt), builds what the kinds need and tests it. Without a kind:
-asan, tsan, tidy-changed and release.
+tidy-changed, asan, tsan and release.
 
+  all            tidy, headers, asan-all, tsan-all and release
   release        the kinds from unit to bench-smoke, on the optimised build
   unit           one component at a time, on fakes
   sim            raft groups and whole clusters in simulated time, with faults; every state of small
@@ -18,12 +19,13 @@ asan, tsan, tidy-changed and release.
   lint           layers, banned words, headers, format, links of the documents; shellcheck, flake8 and mypy for
                  Python, and the syntax of JavaScript and Ruby
   bench-smoke    every benchmark, for a moment: that it runs, not how fast
-  asan           unit, sim and crash, under the address and undefined-behaviour sanitizers; without gRPC
-  tsan           the unit tests with threads, under the thread sanitizer; without gRPC
-  tidy           clang-tidy over everything, with thread-safety analysis
-  tidy-changed   the same for the files that the last 30 commits changed, those changed last first. Stops
-                 after 3 minutes, and prints how many files are left for the next run. Findings are printed,
-                 but do not make the run fail
+  asan           the engine, Raft, parsers and scripts under the address and undefined-behaviour sanitizers
+  asan-all       the same for all of unit, sim and crash that needs no gRPC
+  tsan           the unit tests with threads, under the thread sanitizer; without gRPC and the gateway
+  tsan-all       the same for the unit tests with one thread too
+  tidy           clang-tidy, with thread-safety analysis: fails on a finding in a new file or a changed line
+  tidy-changed   the same, but only for files that changed since tidy last passed (tidy_passed in this script)
+  headers        every header compiles alone
   long           a hundred kills, long simulations, long load (not part of a plain run)
   upgrade        an embedded database and a running cluster go from the programs of an older commit to
                  these (not part of a plain run; needs the history of the repository)
@@ -41,9 +43,16 @@ logs=$root/build/logs
 jobs=$(nproc)
 export CMAKE_BUILD_PARALLEL_LEVEL=$jobs CTEST_OUTPUT_ON_FAILURE=1
 
+# A commit at which the kind tidy passed. Without a cache, tidy-changed needs some seconds for each file that
+# changed after it. When that becomes too long, run the kind tidy and put its commit here.
+tidy_passed=a9b168c9
+
 release_kinds=(unit sim crash integration lint bench-smoke)
-kinds=("$@")
-((${#kinds[@]} > 0)) || kinds=(asan tsan tidy-changed release)
+kinds=()
+for kind in "$@"; do
+  if [[ $kind == all ]]; then kinds+=(tidy headers asan-all tsan-all release); else kinds+=("$kind"); fi
+done
+(($# > 0)) || kinds=(tidy-changed asan tsan release)
 
 # step NAME COMMAND...: runs the command, writes its output to a log, and prints how long it took. If the
 # command fails, prints the end of the log and exits.
@@ -60,10 +69,12 @@ step() {
   echo "    done in $((SECONDS - start)) s"
 }
 
+# build PRESET TARGET...: builds the targets, or the preset's usual ones.
 build() {
   local preset=$1 log=$logs/build-$1.log
+  shift
   step "configure-$preset" cmake --preset "$preset"
-  step "build-$preset" cmake --build --preset "$preset"
+  step "build-$preset" cmake --build --preset "$preset" ${1:+--target "$@"}
   if grep ' warning: ' "$log" >&2; then
     echo "==> build-$preset: FAILED, our code compiles without warnings" >&2
     exit 1
@@ -72,10 +83,14 @@ build() {
 
 # tidy ARGUMENT...: runs clang-tidy, which needs the commands of a build and its generated sources.
 tidy() {
+  # In an unpacked archive or a shallow clone, nobody knows which code is new. CI must not pass like that.
+  if [[ -z ${CI:-} ]] && ! git -c "safe.directory=$root" cat-file -e "$tidy_passed" 2>/dev/null; then
+    echo "==> tidy: SKIPPED, it needs the full history of the repository"
+    return
+  fi
   step configure-tidy cmake --preset tidy
   step generate-tidy cmake --build --preset tidy --target generated_sources
   step tidy tests/lint/tidy.py "$@"
-  grep -E ' (error|warning): ' "$logs/tidy.log" | sort -u || true
   tail -n 1 "$logs/tidy.log"
 }
 
@@ -92,7 +107,8 @@ for kind in "${kinds[@]}"; do
   case "$kind" in
     release) labels+=("${release_kinds[@]}") ;;
     unit | sim | crash | integration | lint | bench-smoke | long) labels+=("$kind") ;;
-    asan | tsan | tidy | tidy-changed | upgrade | package | fresh-machine | docker) ;;
+    asan | asan-all | tsan | tsan-all | tidy | tidy-changed | headers) ;;
+    upgrade | package | fresh-machine | docker) ;;
     -h | --help)
       usage
       exit 0
@@ -108,20 +124,29 @@ done
 if [[ -z ${NOKV_SKIP_INSTALL:-} ]]; then
   step install-packages deploy/install_deps.sh all
 fi
-# Builds one preset at a time, release first, so that compile errors show before any test runs.
+# The quick checks come first. Then the release build, so that compile errors show before any test runs.
+for kind in "${kinds[@]}"; do
+  case "$kind" in
+    tidy) tidy ;;
+    tidy-changed) tidy --since "$tidy_passed" ;;
+  esac
+done
 if ((${#labels[@]} > 0)); then build release; fi
 for kind in "${kinds[@]}"; do
   case "$kind" in
-    asan)
-      build asan
-      test_preset asan -LE 'integration|lint|bench-smoke|long|on-demand'
+    headers) build release nokv_headers_compile ;;
+    asan | tsan)
+      build "$kind"
+      test_preset "$kind" -L '^(unit|sim|crash)$' -LE on-demand
       ;;
-    tsan)
-      build tsan
+    asan-all)
+      build asan all on_demand_tests
+      test_preset asan -L '^(unit|sim|crash)$'
+      ;;
+    tsan-all)
+      build tsan all on_demand_tests
       test_preset tsan -L '^unit$'
       ;;
-    tidy) tidy ;;
-    tidy-changed) tidy --commits 30 --seconds 180 --report-only ;;
     upgrade)
       build cluster
       tests/upgrade.sh build/cluster/bin

@@ -7,7 +7,7 @@ nokv_library(config
 nokv_test(config_test
   SOURCES address_test.cc document_test.cc key_text_test.cc problems_test.cc schema_test.cc
     topology_fuzz_test.cc topology_test.cc
-  DEPS nokv::config nlohmann_json::nlohmann_json)
+  DEPS nokv::config nlohmann_json::nlohmann_json SANITIZE address)
 if(NOKV_TESTS)
   target_compile_definitions(config_test PRIVATE NOKV_DEPLOY_DIR="${PROJECT_SOURCE_DIR}/deploy")
 endif()

@@ -22,4 +22,4 @@ nokv_test(db_test
     throttle_test.cc transaction_test.cc value_sorter_test.cc value_staging_test.cc
     write_batch_test.cc write_throttle_test.cc
     ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
-  DEPS nokv::db SLOW TIMEOUT 900)
+  DEPS nokv::db SLOW TIMEOUT 900 SANITIZE address thread)

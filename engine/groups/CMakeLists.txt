@@ -5,4 +5,4 @@ nokv_library(groups
 
 nokv_test(groups_test
   SOURCES group_index_test.cc group_record_test.cc group_set_test.cc
-  DEPS nokv::groups)
+  DEPS nokv::groups SANITIZE address)

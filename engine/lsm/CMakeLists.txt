@@ -9,4 +9,4 @@ nokv_test(lsm_test
   SOURCES compaction_job_test.cc compaction_picker_test.cc internal_iterator_test.cc key_tree_test.cc
     level_iterator_test.cc manifest_test.cc memtable_test.cc placement_test.cc
     range_tombstones_test.cc value_reader_index_test.cc version_edit_test.cc version_filter_test.cc
-  DEPS nokv::lsm)
+  DEPS nokv::lsm SANITIZE address thread)

@@ -10,4 +10,4 @@ nokv_library(table
 nokv_test(table_test
   SOURCES block_cache_test.cc block_cursor_test.cc corruption_test.cc filter_test.cc golden_test.cc
     liveness_test.cc table_test.cc
-  DEPS nokv::table)
+  DEPS nokv::table SANITIZE address thread)

@@ -8,4 +8,4 @@ nokv_library(vfs
 nokv_test(vfs_test
   SOURCES direct_reads_test.cc fault_file_system_test.cc file_system_test.cc
     mem_file_system_test.cc polled_read_test.cc posix_file_system_test.cc scratch_directory.cc
-  DEPS nokv::vfs)
+  DEPS nokv::vfs SANITIZE address thread)

@@ -4,11 +4,6 @@ nokv_library(gateway_command
     arguments.cc basic_family.cc blocking.cc dispatch.cc elements.cc host.cc key_events.cc
     key_specs.cc objects.cc pop_request.cc scan_options.cc shown_words.cc strings.cc table.cc
     trace.cc write_check.cc
-    ../clients/event_classes.cc ../clients/latency_events.cc ../clients/outbox.cc
-    ../clients/slow_log.cc ../clients/statistics.cc ../clients/subscriptions.cc
-    ../clients/tracking.cc ../clients/turns.cc ../clients/waiters.cc
-    ../rdb/dump_format.cc ../rdb/function_dump.cc ../rdb/listpack.cc ../rdb/stream_dump.cc
-    ../text/floats.cc ../text/words.cc
     admin/argument_syntax.cc admin/command_commands.cc admin/command_tips.cc admin/docs_command.cc
     admin/get_keys_command.cc admin/info_command.cc admin/latency_commands.cc
     admin/memory_commands.cc admin/server_commands.cc admin/server_family.cc
@@ -35,15 +30,15 @@ nokv_library(gateway_command
     strings/bit_commands.cc strings/bitfield_command.cc strings/bits.cc strings/counter_commands.cc
     strings/expiry_options.cc strings/hyperloglog_commands.cc strings/hyperloglog_family.cc
     strings/lcs_command.cc strings/set_command.cc strings/string_commands.cc
-  DEPS nokv::base nokv::gateway_keys nokv::gateway_types nokv::resp nokv::script
+  DEPS nokv::base nokv::gateway_clients nokv::gateway_keys nokv::gateway_rdb nokv::gateway_text
+    nokv::gateway_types nokv::resp nokv::script
     absl::btree absl::flat_hash_map absl::flat_hash_set)
 
+# One program also has the tests of the small folders beside this one. Some of them run commands.
 nokv_test(gateway_command_test
   SOURCES
     command_test.cc table_test.cc
-    ../clients/waiters_test.cc
-    ../rdb/dump_format_test.cc
-    ../text/words_test.cc
+    ../clients/waiters_test.cc ../rdb/dump_format_test.cc ../text/words_test.cc
     admin/server_commands_test.cc
     connection/block_commands_test.cc connection/tracking_commands_test.cc
     geo/geo_commands_test.cc
@@ -57,4 +52,4 @@ nokv_test(gateway_command_test
     streams/stream_commands_test.cc
     strings/bit_commands_test.cc strings/hyperloglog_commands_test.cc
     strings/string_commands_test.cc
-  DEPS nokv::gateway_command)
+  DEPS nokv::gateway_command SANITIZE address)

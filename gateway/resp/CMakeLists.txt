@@ -5,4 +5,4 @@ nokv_library(resp
 
 nokv_test(resp_test
   SOURCES parser_test.cc writer_test.cc
-  DEPS nokv::resp nokv::base)
+  DEPS nokv::resp nokv::base SANITIZE address)

@@ -10,4 +10,4 @@ nokv_library(script
 nokv_test(script_test
   SOURCES interpreter_test.cc library_test.cc loaded_functions_test.cc pattern_test.cc reply_test.cc
     scripts_test.cc
-  DEPS nokv::script PkgConfig::LUA)
+  DEPS nokv::script PkgConfig::LUA SANITIZE address)

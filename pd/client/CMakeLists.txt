@@ -4,4 +4,4 @@ nokv_library(pd_client
   DEPS nokv::base nokv::proto)
 
 nokv_test(pd_client_test SOURCES driver_clock_test.cc timestamp_sharing_test.cc
-  DEPS nokv::pd_client ON_DEMAND)
+  DEPS nokv::pd_client)

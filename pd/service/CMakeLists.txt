@@ -5,4 +5,4 @@ nokv_library(pd_service
 
 nokv_test(pd_service_test
   SOURCES service_test.cc translate_test.cc
-  DEPS nokv::pd_service nokv::vfs ON_DEMAND)
+  DEPS nokv::pd_service nokv::vfs)

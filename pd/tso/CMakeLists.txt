@@ -5,4 +5,4 @@ nokv_library(pd_tso
 
 nokv_test(pd_tso_test
   SOURCES clock_watch_test.cc followed_clock_test.cc timestamp_allocator_test.cc timestamp_oracle_test.cc
-  DEPS nokv::pd_tso)
+  DEPS nokv::pd_tso SANITIZE thread)

@@ -22,4 +22,4 @@ nokv_test(client_test
     routing/region_cache_test.cc routing/tick_timer_test.cc
     testing/test_data.cc testing/test_world.cc
   DEPS nokv::client)
-nokv_test(client_threads_test SOURCES client_threads_test.cc DEPS nokv::client THREADS)
+nokv_test(client_threads_test SOURCES client_threads_test.cc DEPS nokv::client SANITIZE thread)

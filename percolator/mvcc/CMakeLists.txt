@@ -8,4 +8,4 @@ nokv_library(mvcc
 nokv_test(mvcc_test
   SOURCES garbage_test.cc integer_text_test.cc key_codec_test.cc mvcc_model_test.cc one_phase_add_test.cc
           one_phase_test.cc reader_test.cc record_test.cc two_phase_model_test.cc two_phase_test.cc
-  DEPS nokv::mvcc)
+  DEPS nokv::mvcc SANITIZE address)

@@ -6,6 +6,6 @@ nokv_library(txn_service
 
 nokv_test(txn_service_test
   SOURCES operations_test.cc transaction_service_test.cc
-    ${PROJECT_SOURCE_DIR}/percolator/client/test_data.cc
-    ${PROJECT_SOURCE_DIR}/percolator/client/test_world.cc
+    ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_data.cc
+    ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_world.cc
   DEPS nokv::txn_service LABELS integration)

@@ -5,4 +5,4 @@ nokv_library(command
 
 nokv_test(command_test
   SOURCES command_test.cc
-  DEPS nokv::command)
+  DEPS nokv::command SANITIZE address)

@@ -5,4 +5,4 @@ nokv_library(log_store
 
 nokv_test(log_store_test
   SOURCES known_faults_test.cc log_store_test.cc region_state_test.cc
-  DEPS nokv::log_store nokv::vfs)
+  DEPS nokv::log_store nokv::vfs SANITIZE address)

@@ -12,37 +12,33 @@ endif()
 nokv_test(raft_test
   SOURCES config_change_test.cc hostile_test.cc log_test.cc progress_test.cc quorum_test.cc
           raft_test.cc read_index_test.cc
-  DEPS nokv::raft_testing)
+  DEPS nokv::raft_testing SANITIZE address)
 if(NOT NOKV_SANITIZE)  # A sanitizer has its own allocator.
   nokv_test(raft_memory_test SOURCES memory_test.cc DEPS nokv::raft_testing)
 endif()
-nokv_test(raft_script_test SOURCES script_test.cc DEPS nokv::raft_testing)
+nokv_test(raft_script_test SOURCES script_test.cc DEPS nokv::raft_testing SANITIZE address)
 target_compile_definitions(raft_script_test PRIVATE
   NOKV_RAFT_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
 
 # Test peers with in-memory disks, and the invariants that the scripts, the explorer and the
 # simulation check.
-set(testing_sources testing/clients.cc testing/explorer.cc testing/invariants.cc
+nokv_library(raft_testing
+  SOURCES testing/clients.cc testing/explorer.cc testing/invariants.cc
     testing/memory_disk.cc testing/network.cc testing/node.cc testing/peer_states.cc
-    testing/script.cc testing/script_group.cc testing/simulation.cc testing/world.cc)
-nokv_library(raft_testing SOURCES ${testing_sources}
+    testing/script.cc testing/script_group.cc testing/simulation.cc testing/world.cc
   DEPS nokv::raft absl::flat_hash_map absl::flat_hash_set absl::inlined_vector)
 
 nokv_test(raft_simulation_test SOURCES simulation_test.cc DEPS nokv::raft_testing
-  LABELS sim TIMEOUT 900)
+  LABELS sim TIMEOUT 900 SANITIZE address)
 nokv_test(raft_explorer_test SOURCES explorer_test.cc DEPS nokv::raft_testing
   LABELS sim TIMEOUT 900)
 
 # Builds the core a second time with the faults of injected_fault.h. Not with sanitizers, because
 # the faults break the rules of Raft, not memory safety.
 if(NOT NOKV_SANITIZE)
-  get_target_property(core_sources nokv_raft SOURCES)
-  add_library(nokv_raft_with_faults STATIC ${core_sources} ${testing_sources})
-  target_compile_definitions(nokv_raft_with_faults PUBLIC NOKV_INJECTED_FAULTS)
-  target_link_libraries(nokv_raft_with_faults PUBLIC nokv::base absl::flat_hash_map absl::flat_hash_set
-    absl::function_ref absl::inlined_vector PRIVATE nokv_build_flags)
-  target_include_directories(nokv_raft_with_faults PUBLIC ${PROJECT_SOURCE_DIR})
+  nokv_library_with_faults(raft MODULES raft raft_testing
+    DEPS nokv::base absl::flat_hash_map absl::flat_hash_set absl::function_ref absl::inlined_vector)
 
-  nokv_test(raft_injected_faults_test SOURCES injected_faults_test.cc DEPS nokv_raft_with_faults
+  nokv_test(raft_injected_faults_test SOURCES injected_faults_test.cc DEPS nokv::raft_with_faults
     LABELS sim TIMEOUT 900)
 endif()

@@ -29,10 +29,7 @@ nokv_test(store_test
 
 # The same library with the injected faults of runtime/injected_fault.h compiled in.
 if(NOKV_TESTS AND NOT NOKV_SANITIZE)
-  add_library(nokv_store_with_faults STATIC ${sources})
-  target_compile_definitions(nokv_store_with_faults PUBLIC NOKV_INJECTED_FAULTS)
-  target_link_libraries(nokv_store_with_faults PUBLIC ${uses} PRIVATE nokv_build_flags)
-  target_include_directories(nokv_store_with_faults PUBLIC ${PROJECT_SOURCE_DIR})
+  nokv_library_with_faults(store MODULES store DEPS ${uses})
   nokv_test(store_injected_faults_test SOURCES injected_faults_test.cc
-    DEPS nokv_store_with_faults nokv::vfs)
+    DEPS nokv::store_with_faults nokv::vfs)
 endif()

@@ -6,4 +6,4 @@ nokv_library(transport
 
 nokv_test(transport_test
   SOURCES admission_test.cc batch_test.cc frame_test.cc lane_queue_test.cc transport_test.cc
-  DEPS nokv::transport)
+  DEPS nokv::transport SANITIZE address)

@@ -12,7 +12,7 @@ nokv_library(engine_trials
 
 nokv_test(history_test SOURCES history_test.cc DEPS nokv::engine_trials nokv::db)
 nokv_test(crash_test SOURCES crash_test.cc
-  DEPS nokv::engine_trials nokv::db LABELS crash SLOW TIMEOUT 900)
+  DEPS nokv::engine_trials nokv::db LABELS crash SLOW TIMEOUT 900 SANITIZE address)
 
 nokv_test(group_crash_test SOURCES group_crash_test.cc
   DEPS nokv::engine_trials nokv::db LABELS crash TIMEOUT 900)
@@ -22,17 +22,8 @@ set(metamorphic_sources cursor.cc metamorphic_run.cc metamorphic_script.cc metam
 # The engine once more, with the injected faults of engine/base/injected_fault.h. It is not built with a
 # sanitizer, because the faults may well cause undefined behaviour.
 if(NOT NOKV_SANITIZE)
-  set(sources_with_faults)
-  foreach(module table log groups lsm db)
-    get_target_property(sources nokv_${module} SOURCES)
-    get_target_property(folder nokv_${module} SOURCE_DIR)
-    list(TRANSFORM sources PREPEND ${folder}/)
-    list(APPEND sources_with_faults ${sources})
-  endforeach()
-  nokv_library(engine_with_faults
-    SOURCES ${sources_with_faults}
-    DEPS nokv::base nokv::vfs PRIVATE_DEPS PkgConfig::LZ4 PkgConfig::XXHASH)
-  target_compile_definitions(nokv_engine_with_faults PUBLIC NOKV_INJECTED_FAULTS)
+  nokv_library_with_faults(engine MODULES table log groups lsm db
+    DEPS nokv::base nokv::vfs PkgConfig::LZ4 PkgConfig::XXHASH)
 
   nokv_test(injected_faults_test
     SOURCES injected_faults_test.cc no_peer.cc ${metamorphic_sources}
@@ -62,15 +53,16 @@ target_compile_definitions(kill_test PRIVATE NOKV_KILL_WRITER="$<TARGET_FILE:kil
 add_dependencies(kill_test kill_writer)
 
 nokv_test(concurrency_test SOURCES concurrency_test.cc ${scratch}
-  DEPS nokv::engine_trials nokv::db LABELS unit)
+  DEPS nokv::engine_trials nokv::db LABELS unit SANITIZE address thread)
 
-nokv_test(c_api_test SOURCES c_api_test.cc ${scratch} DEPS nokv_c nokv::vfs)
+nokv_test(c_api_test SOURCES c_api_test.cc ${scratch} DEPS nokv_c nokv::vfs SANITIZE address thread)
 nokv_test(c_model_test SOURCES c_model_test.cc ${scratch} DEPS nokv_c nokv::vfs LABELS crash)
 
-nokv_test(process_test SOURCES process_test.cc ${scratch} DEPS nokv::db LABELS unit)
+nokv_test(process_test SOURCES process_test.cc ${scratch} DEPS nokv::db LABELS unit SANITIZE thread)
 
-nokv_test(damage_test SOURCES damage_test.cc DEPS nokv::engine_trials nokv::db LABELS crash)
+nokv_test(damage_test SOURCES damage_test.cc DEPS nokv::engine_trials nokv::db LABELS crash
+  SANITIZE address)
 nokv_test(fault_test SOURCES fault_test.cc full_disk_test.cc iterator_fault_test.cc
-  DEPS nokv::engine_trials nokv::db LABELS crash)
+  DEPS nokv::engine_trials nokv::db LABELS crash SANITIZE address)
 nokv_test(space_test SOURCES space_test.cc ${scratch}
   DEPS nokv::engine_trials nokv::db LABELS crash TIMEOUT 900)

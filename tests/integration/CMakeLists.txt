@@ -34,7 +34,7 @@ nokv_cluster_test(btrfs_test)
 nokv_cluster_test(cluster_script_test ${PROJECT_SOURCE_DIR}/deploy)
 nokv_cluster_test(cluster_monitoring_test ${PROJECT_SOURCE_DIR}/deploy)
 
-# The client example of the README, which consumer_test has built.
+# The client example of examples/README.md, which consumer_test has built.
 if(TARGET nokv_client_grpc AND NOKV_INSTALL AND NOT NOKV_SANITIZE)
   nokv_cluster_test(client_example_test ${PROJECT_BINARY_DIR}/tests/consumer/client/client_consumer)
   set_tests_properties(client_example_test PROPERTIES FIXTURES_REQUIRED consumer)

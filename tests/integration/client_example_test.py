@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the README's client example, built outside the source tree, against a real cluster.
+"""Runs the client example of examples/README.md, built outside the source tree, against a real cluster.
 
 usage: client_example_test.py FOLDER_OF_PROGRAMS EXAMPLE [unittest arguments]
 """

@@ -5,16 +5,15 @@ nokv_library(simulation_calls
 
 nokv_test(simulation_calls_test
   SOURCES call_network_test.cc oracle_test.cc
-  DEPS nokv::simulation_calls ON_DEMAND)
+  DEPS nokv::simulation_calls)
 
 if(NOT TARGET nokv_store)
   return()
 endif()
 
-set(cluster_sources administrator.cc client_host.cc cluster.cc cluster_run.cc cluster_simulation.cc pd_host.cc
-    machine.cc nemesis.cc recorder.cc store_host.cc worker.cc)
 nokv_library(cluster_simulation
-  SOURCES ${cluster_sources}
+  SOURCES administrator.cc client_host.cc cluster.cc cluster_run.cc cluster_simulation.cc machine.cc
+    nemesis.cc pd_host.cc recorder.cc store_host.cc worker.cc
   DEPS nokv::simulation_calls nokv::checker nokv::store nokv::transport nokv::db nokv::vfs nokv::pd)
 
 nokv_test(cluster_simulation_test
@@ -31,20 +30,12 @@ endif()
 # Builds stores and PD a second time with the injected faults of their injected_fault.h. Not under
 # sanitizers: the faults break guarantees of the cluster, not memory safety.
 if(NOT NOKV_SANITIZE)
-  set(sources_with_faults ${cluster_sources})
-  foreach(module IN ITEMS raft transport log_store store simulation simulation_calls
-      pd_id pd_tso pd_storage pd pd_service)
-    get_target_property(sources nokv_${module} SOURCES)
-    get_target_property(folder nokv_${module} SOURCE_DIR)
-    list(TRANSFORM sources PREPEND ${folder}/)
-    list(APPEND sources_with_faults ${sources})
-  endforeach()
-  nokv_library(cluster_simulation_with_faults
-    SOURCES ${sources_with_faults}
+  nokv_library_with_faults(cluster_simulation
+    MODULES cluster_simulation raft transport log_store store simulation simulation_calls
+      pd_id pd_tso pd_storage pd pd_service
     DEPS nokv::base nokv::vfs nokv::db nokv::mvcc nokv::command nokv::client nokv::checker
          nokv::pd_gc nokv::pd_schedule nokv::region_proto absl::core_headers absl::function_ref absl::inlined_vector
          absl::time)
-  target_compile_definitions(nokv_cluster_simulation_with_faults PUBLIC NOKV_INJECTED_FAULTS)
 
   nokv_test(cluster_injected_faults_test
     SOURCES cluster_injected_faults_test.cc

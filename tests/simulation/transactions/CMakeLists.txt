@@ -6,7 +6,7 @@ nokv_library(transaction_simulation
 
 nokv_test(transaction_simulation_test
   SOURCES transaction_simulation_test.cc
-  DEPS nokv::transaction_simulation LABELS sim TIMEOUT 900 ON_DEMAND)
+  DEPS nokv::transaction_simulation LABELS sim TIMEOUT 900)
 
 # Compiles the files that use percolator/mvcc/injected_fault.h a second time, with the faults
 # enabled. The linker takes these objects instead of those in the libraries. Not under sanitizers:
