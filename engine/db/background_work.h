@@ -11,7 +11,6 @@
 
 #include "engine/base/executor.h"
 #include "engine/base/mutex.h"
-#include "engine/base/processors.h"
 #include "engine/db/background_job.h"
 #include "engine/db/collection_pace.h"
 #include "engine/db/collection_task.h"
@@ -133,7 +132,7 @@ class BackgroundWork {
   CondVar changed_;                            // Signalled after each step.
   int steps_ ABSL_GUARDED_BY(mutex_) = 0;      // Submitted steps that have not finished.
   std::atomic<bool> is_flush_blocked_{false};  // Changes under the lock.
-  SortingPace sorting_pace_{context_.clock, ProcessorCount()};
+  SortingPace sorting_pace_{context_.clock};
   Requests compactions_ ABSL_GUARDED_BY(mutex_);
   Requests collections_ ABSL_GUARDED_BY(mutex_);
   bool is_purge_submitted_ ABSL_GUARDED_BY(mutex_) = false;

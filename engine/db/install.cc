@@ -41,15 +41,10 @@ void DBImpl::OnScatteredReads(const lsm::Version& version, uint16_t family, std:
     background_->Schedule({.compaction = true});
   }
   // Only one thread of a store serves its groups, so it goes on.
-  if (background_->sorting_pace().is_sorting() && !has_groups_ &&
+  if (background_->sorting_pace().is_sorting() && read_ahead_.is_active() && !has_groups_ &&
       lsm::WaitsForSorting(*tables, key, options_.sorted_after_scans)) {
     static constinit thread_local SortingPace::Scanner scanner;
-    SortingPace& pace = background_->sorting_pace();
-    if (read_ahead_.is_active()) return pace.GiveWay(scanner, SortingPace::kOnDisk);
-    // Scans that have gone on for twice as long as needed will probably gain from longer pauses.
-    const uint32_t twice = std::min(options_.sorted_after_scans, lsm::kNeverSorted / 2) * 2;
-    const bool is_lasting = twice > 0 && lsm::WaitsForSorting(*tables, key, twice);
-    pace.GiveWay(scanner, is_lasting ? pace.FreeingOneProcessor() : SortingPace::kInMemory);
+    background_->sorting_pace().GiveWay(scanner);
   }
 }
 

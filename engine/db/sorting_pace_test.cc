@@ -3,7 +3,6 @@
 #include <catch2/catch.hpp>
 
 #include <functional>
-#include <vector>
 
 namespace nokv::sorting_pace_test {
 namespace {
@@ -21,37 +20,18 @@ struct Bench final : Clock {
 
   uint64_t PauseOf(SortingPace::Scanner& scanner) {
     const uint64_t before = now_nanos;
-    pace.GiveWay(scanner, pauses);
+    pace.GiveWay(scanner);
     return now_nanos - before;
   }
 
   uint64_t now_nanos = 0;
   std::function<void()> while_asleep = [] {};
-  SortingPace::Pauses pauses = SortingPace::kInMemory;
-  SortingPace pace{*this, 2};
+  SortingPace pace{*this};
   SortingPace::Scanner first;
   SortingPace::Scanner second;
 };
 
 }  // namespace
-
-TEST_CASE("long pauses leave all but one processor to the scans", "[sorting_pace]") {
-  const auto [processors, scans, per_run] =
-      GENERATE(Catch::Generators::table<uint32_t, size_t, uint64_t>(
-          {{0, 8, 7}, {1, 2, 1}, {2, 16, 15}, {2, 100, 16}, {5, 16, 3}, {16, 16, 1}, {64, 16, 1}}));
-  ManualClock clock;
-  SortingPace pace(clock, processors);
-  pace.NoteStep(true);
-  std::vector<SortingPace::Scanner> scanners(scans);
-  for (SortingPace::Scanner& scanner : scanners) pace.GiveWay(scanner, SortingPace::kInMemory);
-  pace.NoteStep(true);
-  pace.NoteStep(true);  // A step during which no scan got a processor.
-  const SortingPace::Pauses pauses = pace.FreeingOneProcessor();
-  CHECK(pauses.per_run == per_run);
-  CHECK((pauses.nanos_max == SortingPace::kInMemory.nanos_max) == (per_run == 1));
-  pace.NoteStep(false);
-  CHECK(pace.FreeingOneProcessor().per_run == 1);
-}
 
 TEST_CASE("scans pause only while a step of sorting is late and several threads scan", "[order]") {
   Bench bench;
@@ -71,27 +51,26 @@ TEST_CASE("scans pause only while a step of sorting is late and several threads 
     bench.while_asleep = [&] { bench.pace.NoteStep(true); };
     const uint64_t pause = bench.PauseOf(bench.second);
     REQUIRE(pause > 0);
-    REQUIRE(pause < bench.pauses.nanos_max);  // It ended with the step.
+    REQUIRE(pause < SortingPace::kPauseNanosMax);  // It ended with the step.
   }
 }
 
 TEST_CASE("a step of sorting that never ends leaves a scan its share of the time", "[order]") {
   Bench bench;
   bench.pace.NoteStep(true);
-  bench.pauses = GENERATE(SortingPace::kInMemory, SortingPace::kOnDisk);
-  bench.pace.GiveWay(bench.second, bench.pauses);
+  bench.pace.GiveWay(bench.second);
   const uint64_t late_nanos = GENERATE(0, 1'500'000);  // The delay of each wake-up.
   bench.while_asleep = [&] { bench.now_nanos += late_nanos; };
   uint64_t paused = 0;
   while (bench.now_nanos < 1'000'000'000) {
     bench.now_nanos += 25'000;
     const uint64_t pause = bench.PauseOf(bench.first);
-    REQUIRE(pause <= bench.pauses.nanos_max);
+    REQUIRE(pause <= SortingPace::kPauseNanosMax);
     paused += pause;
   }
   REQUIRE(paused > bench.now_nanos / 3);
-  REQUIRE(paused <= bench.now_nanos / (bench.pauses.per_run + 1) * bench.pauses.per_run +
-                        bench.pauses.nanos_max);
+  constexpr uint64_t kPerRun = SortingPace::kPausePerRun;
+  REQUIRE(paused <= bench.now_nanos / (kPerRun + 1) * kPerRun + SortingPace::kPauseNanosMax);
 }
 
 }  // namespace nokv::sorting_pace_test

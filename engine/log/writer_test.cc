@@ -1,6 +1,5 @@
 #include "engine/log/writer.h"
 
-#include "engine/base/processors.h"
 #include "engine/log/test_log.h"
 #include "engine/vfs/fault_file_system.h"
 #include "engine/vfs/scratch_directory.h"
@@ -306,7 +305,8 @@ TEST_CASE("writers that poll return when their records are durable, or the sync 
     return writer.appended();
   };
   std::vector<std::jthread> threads;
-  for (uint32_t i = 0; i < 2 * Poller::kWaitersPerProcessorMin * ProcessorCount(); ++i) {
+  const uint32_t processors = std::thread::hardware_concurrency();
+  for (uint32_t i = 0; i < 2 * Poller::kWaitersPerProcessorMin * processors; ++i) {
     threads.emplace_back([&] {
       for (absl::Status status; status.ok();) {
         const Position end = append();

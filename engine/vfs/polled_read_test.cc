@@ -1,7 +1,6 @@
 #include "engine/vfs/polled_read.h"
 
 #include "engine/base/poller.h"
-#include "engine/base/processors.h"
 #include "engine/base/random.h"
 #include "engine/vfs/file_system.h"
 #include "engine/vfs/scratch_directory.h"
@@ -40,7 +39,7 @@ TEST_CASE("many threads that wait for the disk get their bytes, or the end of th
   ::posix_fadvise(file->get(), 0, 0, POSIX_FADV_RANDOM);
   ::posix_fadvise(file->get(), 0, 0, POSIX_FADV_DONTNEED);
 
-  const uint32_t count = 3 * Poller::kWaitersPerProcessorMin * ProcessorCount();
+  const uint32_t count = 3 * Poller::kWaitersPerProcessorMin * std::thread::hardware_concurrency();
   std::latch start(count);
   std::atomic<int> wrong{0};
   std::vector<std::jthread> threads;
