@@ -4,7 +4,7 @@ nokv_library(log
   DEPS nokv::base nokv::vfs)
 
 nokv_test(log_test
-  SOURCES closed_log_test.cc page_choice_test.cc part_test.cc record_test.cc replay_files_test.cc
+  SOURCES closed_log_test.cc part_test.cc record_test.cc replay_files_test.cc
     replay_test.cc segment_test.cc spares_test.cc value_file_test.cc value_offsets_test.cc
     writer_test.cc ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
   DEPS nokv::log SANITIZE address thread)

@@ -1,7 +1,6 @@
 #include "engine/log/spares.h"
 
 #include <algorithm>
-#include <thread>
 
 namespace nokv::log {
 
@@ -30,14 +29,6 @@ std::optional<std::string> Spares::BeginIfWanted() {
   return Begin();
 }
 
-vfs::SegmentOptions Spares::NextFileOptions(uint64_t capacity_bytes) {
-  vfs::SegmentOptions options = options_;
-  options.capacity_bytes = capacity_bytes;
-  MutexLock lock(mutex_);
-  if (options.pages == vfs::SegmentPages::kLarge) options.pages = page_choice_.Next();
-  return options;
-}
-
 std::unique_ptr<vfs::SegmentFile> Spares::Reuse(const std::string& old_path,
                                                 const std::string& path,
                                                 const vfs::SegmentOptions& options) {
@@ -53,14 +44,6 @@ std::unique_ptr<vfs::SegmentFile> Spares::Reuse(const std::string& old_path,
   return nullptr;
 }
 
-uint64_t Spares::Load(vfs::SegmentFile& file, vfs::SegmentPages pages) {
-  const uint64_t start_nanos = clock_.MonotonicNanos();
-  file.Prepare(0, file.capacity_bytes());
-  // Ignore an error: if this sync fails, the next sync of the segment fails too.
-  if (pages == vfs::SegmentPages::kWritten) file.Sync().IgnoreError();
-  return clock_.MonotonicNanos() - start_nanos;
-}
-
 void Spares::Make(const std::string& path, uint64_t capacity_bytes) {
   std::optional<std::string> old_path;
   {
@@ -72,17 +55,16 @@ void Spares::Make(const std::string& path, uint64_t capacity_bytes) {
 
 void Spares::MakeFrom(const std::optional<std::string>& old_path, const std::string& path,
                       uint64_t capacity_bytes) {
-  const vfs::SegmentOptions options = NextFileOptions(capacity_bytes);
-  // This thread may have displaced the writer that woke it, which still has the write lock.
-  if (options.pages == vfs::SegmentPages::kSmall) std::this_thread::yield();
+  vfs::SegmentOptions options = options_;
+  options.capacity_bytes = capacity_bytes;
   std::unique_ptr<vfs::SegmentFile> file = old_path ? Reuse(*old_path, path, options) : nullptr;
-  const bool is_new = file == nullptr;
-  if (is_new) file = files_.CreateSegment(path, options).value_or(nullptr);
-  const uint64_t nanos = file == nullptr ? 0 : Load(*file, options.pages);
-  MutexLock lock(mutex_);
-  if (file != nullptr && is_new && options.pages == vfs::SegmentPages::kLarge) {
-    page_choice_.NoteLargePages(file->capacity_bytes(), nanos);
+  if (file == nullptr) file = files_.CreateSegment(path, options).value_or(nullptr);
+  if (file != nullptr) {
+    file->Prepare(0, file->capacity_bytes());
+    // Ignore an error: if this sync fails, the next sync of the segment fails too.
+    if (options.pages == vfs::SegmentPages::kWritten) file->Sync().IgnoreError();
   }
+  MutexLock lock(mutex_);
   --preparing_;
   ++ended_;
   if (file != nullptr) ready_.push_back({std::move(file), path});
@@ -119,7 +101,6 @@ Spares::Spare Spares::Take(uint64_t room_bytes) {
   if (found == ready_.end()) return {};
   Spare spare = std::move(*found);
   ready_.erase(found);
-  page_choice_.NoteUse(spare.file->capacity_bytes(), now_nanos);
   return spare;
 }
 

@@ -11,7 +11,6 @@
 #include "engine/base/mutex.h"
 #include "engine/base/status.h"
 #include "engine/log/dead_files.h"
-#include "engine/log/page_choice.h"
 #include "engine/vfs/file_system.h"
 
 #include <cstddef>
@@ -84,9 +83,6 @@ class Spares {
   // Renames and opens the file. If that fails or gains nothing, removes it and returns null.
   std::unique_ptr<vfs::SegmentFile> Reuse(const std::string& old_path, const std::string& path,
                                           const vfs::SegmentOptions& options);
-  // Loads the pages of `file`, and returns how many nanoseconds that took.
-  uint64_t Load(vfs::SegmentFile& file, vfs::SegmentPages pages);
-  vfs::SegmentOptions NextFileOptions(uint64_t capacity_bytes);
 
   vfs::FileSystem& files_;
   Clock& clock_;
@@ -97,7 +93,6 @@ class Spares {
   CondVar has_ended_;
   std::vector<Spare> ready_ ABSL_GUARDED_BY(mutex_);
   DeadFiles dead_ ABSL_GUARDED_BY(mutex_);
-  PageChoice page_choice_ ABSL_GUARDED_BY(mutex_);  // Only used if `options_` ask for large pages.
   bool is_wanted_ ABSL_GUARDED_BY(mutex_) = false;  // No thread has begun with it yet.
   size_t preparing_ ABSL_GUARDED_BY(mutex_) = 0;
   int burst_segments_ ABSL_GUARDED_BY(mutex_) = 0;  // Two spares are kept for so many segments.

@@ -133,7 +133,7 @@ enum class SegmentPages : uint8_t {
   // pages, and random reads cause fewer TLB misses. For segments that are rarely synced while they
   // are written.
   kLarge,
-  // Like kLarge, but with small pages. The kernel can interrupt Prepare() after each of them.
+  // Like kLarge, but with small pages. The engine itself never asks for them.
   kSmall,
 };
 

@@ -236,11 +236,9 @@ void Mapping::Populate(uint64_t offset, uint64_t size) const {
     ::madvise(data_ + begin, end - begin, MADV_POPULATE_READ);
   }
   if (pages_ != SegmentPages::kClean) ::madvise(data_ + begin, end - begin, MADV_POPULATE_WRITE);
-  if (pages_ == SegmentPages::kWritten) Depopulate(begin, end);
-}
-
-void Mapping::Depopulate(uint64_t begin, uint64_t end) const {
-  ::madvise(data_ + begin, std::min<uint64_t>(end, size_) - begin, MADV_DONTNEED);
+  // The pages stay dirty in the page cache. If they stayed mapped, their write-back would interrupt
+  // all processors for each page, to make it read-only.
+  if (pages_ == SegmentPages::kWritten) ::madvise(data_ + begin, end - begin, MADV_DONTNEED);
 }
 
 }  // namespace nokv::vfs

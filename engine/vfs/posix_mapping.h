@@ -50,11 +50,6 @@ class Mapping {
   // SegmentPages::kClean. Only a hint.
   void Populate(uint64_t offset, uint64_t size) const;
 
-  // Unmaps the pages until their next use. They stay in the page cache, also if they are dirty. The
-  // write-back of mapped pages would interrupt all processors for each page, to make it read-only.
-  // `begin` must be the start of a page.
-  void Depopulate(uint64_t begin, uint64_t end) const;
-
   // Makes later reads from disk read small pages instead of large ones of 2 MiB, because most reads
   // are of one record. `file` is the mapped file.
   void ReadSmallPages(const FileDescriptor& file) const;

@@ -78,7 +78,6 @@ class PosixSegmentFile final : public SegmentFile {
 
   void StartSync(uint64_t size) override {
     if (file_.get() < 0) return;
-    PrepareLastSync();
     ::sync_file_range(file_.get(), 0, static_cast<off_t>(size), SYNC_FILE_RANGE_WRITE);
   }
 
@@ -88,7 +87,6 @@ class PosixSegmentFile final : public SegmentFile {
     if (pages_ == SegmentPages::kWritten && offset == 0 && size >= end) return WriteAhead(end);
     if (offset >= end) return;
     size = std::min(size, end - offset);
-    if (pages_ == SegmentPages::kSmall) return PopulateInPieces(offset, offset + size);
     mapping_->Populate(offset, size);
   }
 
@@ -168,7 +166,6 @@ class PosixSegmentFile final : public SegmentFile {
 
   absl::Status Truncate(uint64_t size) override {
     NOKV_CHECK(!read_only_);
-    PrepareLastSync();
     if (size >= size_bytes_.load()) return absl::OkStatus();
     // Reduce the size first: Read() must refuse offsets from `size` on before their bytes are gone.
     size_bytes_.store(size, std::memory_order_release);
@@ -191,11 +188,6 @@ class PosixSegmentFile final : public SegmentFile {
       mapping_->StartRead(begin, size);  // An old file would be read page by page.
       mapping_->Populate(begin, size);
     }
-  }
-
-  void PrepareLastSync() {
-    if (mapping_ == nullptr || pages_ != SegmentPages::kSmall) return;
-    mapping_->Depopulate(0, capacity_bytes_);
   }
 
   // Writes the pages to the disk. Each piece delays one sync of the active segment, so small pieces
