@@ -102,6 +102,14 @@ void nokv_options_set_compression(nokv_options* options, int compression) {
       compression == 0 ? nokv::Compression::kNone : nokv::Compression::kLz4;
 }
 
+void nokv_options_set_polling(nokv_options* options, int polling) {
+  options->options.polling = polling != 0;
+}
+
+void nokv_options_set_direct_reads(nokv_options* options, int direct_reads) {
+  options->options.direct_reads = direct_reads != 0;
+}
+
 char* nokv_open(const char* directory, const nokv_options* options, nokv_db** db) {
   nokv::Options chosen = options == nullptr ? nokv::Options() : options->options;
   chosen.directory = directory;

@@ -52,6 +52,11 @@ void nokv_options_set_memory_bytes(nokv_options* options, uint64_t bytes);
 // 1: compresses new tables, which have keys and small values, with LZ4. Also compresses large
 // values when they are copied into key order. The default is 0.
 void nokv_options_set_compression(nokv_options* options, int compression);
+// 0: threads that wait for the disk always sleep. With 1, the default, many of them poll instead.
+void nokv_options_set_polling(nokv_options* options, int polling);
+// 0: all reads use the page cache. With 1, the default, a database with more than twice as much
+// data as memory reads values past it.
+void nokv_options_set_direct_reads(nokv_options* options, int direct_reads);
 
 // --- The database.
 

@@ -143,6 +143,15 @@ struct Options {
   uint64_t table_bytes_target = 4ull << 20;
   uint64_t level_base_bytes = 64ull << 20;  // Minimum target of every level above the bottom one.
   uint32_t block_bytes_target = 4096;
+
+  // While many threads wait for a fast disk, they poll for the end of their read or sync, and the
+  // processors look fully busy. False: they sleep. The reads of a file system in `environment` are
+  // its own choice: see vfs::PosixFileSystemWithoutPolling().
+  bool polling = true;
+
+  // With more than twice as much data as memory, values are read past the page cache (O_DIRECT).
+  // False: all reads use the page cache.
+  bool direct_reads = true;
 };
 
 class Snapshot;

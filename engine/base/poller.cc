@@ -6,6 +6,13 @@
 #include <unistd.h>
 
 namespace nokv {
+namespace {
+
+constinit std::atomic<uint64_t> polled_waits{0};
+
+}  // namespace
+
+uint64_t Poller::PolledWaits() { return polled_waits.load(std::memory_order_relaxed); }
 
 uint64_t Poller::Begin(uint32_t waiters) {
   // With more threads, a yield returns so late that a wake-up is faster.
@@ -14,7 +21,10 @@ uint64_t Poller::Begin(uint32_t waiters) {
   const uint32_t sharing = waiters / processors_;
   if (sharing < kWaitersPerProcessorMin || sharing > kWaitersPerProcessorMax) return 0;
   const uint32_t left = waits_without_polling_.load(std::memory_order_relaxed);
-  if (left == 0) return sharing * kProcessorNanosMax;
+  if (left == 0) {
+    polled_waits.fetch_add(1, std::memory_order_relaxed);
+    return sharing * kProcessorNanosMax;
+  }
   waits_without_polling_.store(left - 1, std::memory_order_relaxed);
   return 0;
 }

@@ -47,6 +47,9 @@ class Poller {
     }
   }
 
+  // How many waits have polled so far, in all pollers of the process.
+  static uint64_t PolledWaits();
+
  private:
   // Returns how long this wait may poll.
   uint64_t Begin(uint32_t waiters);

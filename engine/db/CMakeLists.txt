@@ -17,8 +17,8 @@ nokv_test(db_test
     collection_pace_test.cc counters_test.cc db_test.cc disk_damage_test.cc disk_reads_test.cc
     disk_space_test.cc file_names_test.cc groups_impl_test.cc groups_space_test.cc hot_keys_test.cc
     live_files_test.cc memory_reads_test.cc merge_test.cc multi_get_test.cc never_wait_test.cc
-    owed_delay_test.cc parts_test.cc point_growth_test.cc point_table_test.cc prefix_test.cc
-    seek_merge_test.cc shared_memory_test.cc sorting_pace_test.cc sorting_space_test.cc
+    owed_delay_test.cc parts_test.cc point_growth_test.cc point_table_test.cc polling_test.cc
+    prefix_test.cc seek_merge_test.cc shared_memory_test.cc sorting_pace_test.cc sorting_space_test.cc
     throttle_test.cc transaction_test.cc value_sorter_test.cc value_staging_test.cc
     write_batch_test.cc write_throttle_test.cc
     ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc

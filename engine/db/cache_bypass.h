@@ -21,7 +21,7 @@ namespace nokv {
 
 class CacheBypass {
  public:
-  // `memory_bytes` is the most that the page cache can have.
+  // `memory_bytes` is the most that the page cache can have. With UINT64_MAX no read bypasses it.
   explicit CacheBypass(uint64_t memory_bytes) : memory_bytes_(memory_bytes) {}
 
   // Call this after each change of the version.

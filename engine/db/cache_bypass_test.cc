@@ -175,6 +175,30 @@ TEST_CASE("MultiGet uses the page cache when it is repeated", "[read][disk]") {
   REQUIRE(looks_of_read() <= 4);
 }
 
+TEST_CASE("without direct_reads, no reader bypasses the page cache", "[read][disk]") {
+  LargeDatabase bench;
+  bench.options.direct_reads = GENERATE(true, false);
+  bench.options.sorted_after_scans = 4;
+  bench.Load();
+  SECTION("Get") {
+    for (int i = 100; i < 200; ++i) REQUIRE(bench.Get(Key(i)) == bench.rows.at(Key(i)));
+  }
+  SECTION("MultiGet") {
+    std::vector<std::string> keys;
+    for (int i = 90; i < 110; ++i) keys.push_back(Key(i));
+    const std::vector<std::string_view> wanted(keys.begin(), keys.end());
+    REQUIRE_OK(bench.db->MultiGet({}, wanted).status());
+  }
+  SECTION("a scan") { bench.ScanFrom(500, 100); }
+  SECTION("sorting") {
+    for (int i = 0; i < 5; ++i) bench.ScanFrom(0, kKeys);
+    bench.files.DropPageCache();  // Also resets the counts.
+    bench.executor.RunUntilIdle();
+    REQUIRE(bench.db->GetStats().sorted_bytes_written > 0);
+  }
+  REQUIRE((bench.files.disk_reads().direct > 0) == bench.options.direct_reads);
+}
+
 TEST_CASE("scans past the page cache return the right rows, sorted or not", "[read][disk]") {
   LargeDatabase bench;
   bench.options.sorted_after_scans = 4;

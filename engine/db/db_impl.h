@@ -428,7 +428,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   std::atomic<bool> is_quiet_{false};  // Few writes: background work frees more space.
   Counters counters_;
   ReadAhead read_ahead_;
-  CacheBypass bypass_{files_.MemoryBytes()};
+  CacheBypass bypass_{options_.direct_reads ? files_.MemoryBytes() : UINT64_MAX};
   RepeatedScans repeated_scans_;
   HotKeyCounts hot_keys_;
   std::atomic<uint64_t> charged_bytes_{0};  // Memory counted by ChargeMemory().

@@ -48,12 +48,16 @@ vfs::SegmentPages SegmentPagesFor(Durability durability, bool has_groups) {
   return durability == Durability::kPower ? vfs::SegmentPages::kWritten : vfs::SegmentPages::kLarge;
 }
 
+vfs::FileSystem& FilesOf(const Options& options) {
+  if (options.environment.files != nullptr) return *options.environment.files;
+  return options.polling ? vfs::PosixFileSystem() : vfs::PosixFileSystemWithoutPolling();
+}
+
 }  // namespace
 
 DBImpl::DBImpl(const Options& options)
     : options_(options),
-      files_(options.environment.files != nullptr ? *options.environment.files
-                                                  : vfs::PosixFileSystem()),
+      files_(FilesOf(options)),
       clock_(options.environment.clock != nullptr ? *options.environment.clock : SystemClock()),
       executor_(options.environment.executor != nullptr ? *options.environment.executor
                                                         : SharedExecutor()),
@@ -79,9 +83,7 @@ absl::StatusOr<std::unique_ptr<DBImpl>> DBImpl::Open(const Options& options,
   RETURN_IF_ERROR(CheckOptions(options));
   Options normal = options;
   while (normal.directory.size() > 1 && normal.directory.back() == '/') normal.directory.pop_back();
-  const vfs::FileSystem& files =
-      options.environment.files != nullptr ? *options.environment.files : vfs::PosixFileSystem();
-  normal.directory = files.AbsolutePath(normal.directory);
+  normal.directory = FilesOf(options).AbsolutePath(normal.directory);
   CountForks();
   std::unique_ptr<DBImpl> db(new DBImpl(normal));
   const uint64_t started = db->clock_.MonotonicNanos();
@@ -135,7 +137,8 @@ absl::Status DBImpl::StartLog(RecoveredState* recovered) {
                          .database_id = database_id_,
                          .map = options_.prefer_mapping,
                          .pages = SegmentPagesFor(options_.durability, has_groups_),
-                         .format_version = LogVersion()});
+                         .format_version = LogVersion(),
+                         .polling = options_.polling});
   absl::Status opened =
       log_->OpenFirst(recovered->next_segment, space_.NextSegmentBytes(), recovered->unsynced);
   if (absl::IsResourceExhausted(opened)) {

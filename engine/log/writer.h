@@ -37,6 +37,7 @@ struct WriterOptions {
   bool map = true;
   vfs::SegmentPages pages = vfs::SegmentPages::kLarge;  // kWritten: new spares are synced.
   uint32_t format_version = kFormatWithoutGroups;       // Format version of new segments.
+  bool polling = true;  // Whether many writers may poll for the end of a sync.
 };
 
 class Writer {
@@ -149,7 +150,7 @@ class Writer {
   std::atomic<uint64_t> syncs_{0};  // Those that have ended. Changes under `sync_mutex_`.
   Mutex sync_mutex_;
   CondVar sync_done_;
-  Poller poller_{*options_.clock, ProcessorsForPolling()};
+  Poller poller_{*options_.clock, options_.polling ? ProcessorsForPolling() : 0};
   Position covered_ ABSL_GUARDED_BY(sync_mutex_) = 0;  // Covered by the running or last sync.
   int covered_waiters_ ABSL_GUARDED_BY(sync_mutex_) = 0;
   int waiting_ ABSL_GUARDED_BY(sync_mutex_) = 0;      // Writers that wait for the next sync.

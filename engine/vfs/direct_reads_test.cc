@@ -5,6 +5,7 @@
 #include "engine/vfs/posix_io.h"
 #include "engine/vfs/posix_read_queue.h"
 #include "engine/vfs/scratch_directory.h"
+#include "engine/vfs/test_waiters.h"
 #include "tests/support/require_ok.h"
 
 #include <catch2/catch.hpp>
@@ -151,6 +152,19 @@ TEST_CASE("many threads that read single pieces may poll for them", "[vfs][direc
   }
   threads.clear();
   REQUIRE(wrong == 0);
+}
+
+TEST_CASE("no read of a segment polls in the file system without polling", "[vfs][direct]") {
+  const ScratchDirectory directory;
+  const bool polls = GENERATE(true, false);
+  FileSystem& files = polls ? PosixFileSystem() : PosixFileSystemWithoutPolling();
+  const File file(files, directory.Path("file"), 1);
+  const TestWaiters waiters;
+  std::string bytes;
+  SECTION("a copy") { REQUIRE_OK(file.segment->ReadCopy(5000, 1000, &bytes).status()); }
+  SECTION("a direct read") { DirectReads({{file.segment.get(), 5000, 1000, &bytes}}).Finish(); }
+  REQUIRE(bytes == file.bytes.substr(5000, 1000));
+  REQUIRE(waiters.has_polled() == (polls && ProcessorsForPolling() > 0));
 }
 
 TEST_CASE("more threads than queues read at the same time", "[vfs][direct]") {

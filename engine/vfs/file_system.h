@@ -243,4 +243,7 @@ std::string_view DirectoryOf(std::string_view path);  // "." if there is no slas
 // Accesses the machine's files. The object exists until the process ends.
 FileSystem& PosixFileSystem();
 
+// The same files, but a thread that waits for a read always sleeps. See Options::polling.
+FileSystem& PosixFileSystemWithoutPolling();
+
 }  // namespace nokv::vfs

@@ -157,6 +157,13 @@ class MemSegmentFile final : public SegmentFile {
     return offset >= end || handle_.file().page_cache.Has(offset, std::min(size, end - offset));
   }
 
+  // DirectReads asks once for each read.
+  const ReopeningFile* direct_file() const override {
+    MutexLock lock(handle_.disk().mutex);
+    ++handle_.disk().reads.direct;
+    return nullptr;
+  }
+
   void ReadAhead() const override {}
 
   const char* data() const override { return mapping_ == nullptr ? nullptr : mapping_->bytes(); }

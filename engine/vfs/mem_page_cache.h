@@ -17,6 +17,7 @@ struct MemDiskReads {
   uint64_t faults = 0;     // Pages for which a reader had to wait, one after the other.
   uint64_t copies = 0;     // Number of calls of ReadCopy().
   uint64_t waits = 0;      // Calls of ReadCopy() that read from disk, all pages together.
+  uint64_t direct = 0;     // Reads that would be direct in a file of the machine.
 };
 
 class MemPageCache {

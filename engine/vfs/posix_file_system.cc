@@ -55,8 +55,9 @@ class PosixWritableFile final : public WritableFile {
 
 class PosixReadableFile final : public ReadableFile {
  public:
-  PosixReadableFile(const std::string& path, FileDescriptor file, uint64_t size_bytes)
-      : file_(path, std::move(file)), size_bytes_(size_bytes) {}
+  PosixReadableFile(const std::string& path, FileDescriptor file, uint64_t size_bytes,
+                    Polling polling)
+      : file_(path, std::move(file), polling), size_bytes_(size_bytes) {}
 
   absl::Status Read(uint64_t offset, size_t size, char* buffer) const override {
     return file_.Read(offset, size, buffer);
@@ -93,6 +94,8 @@ uint64_t ReadBootId() {
 
 class MachineFileSystem final : public FileSystem {
  public:
+  explicit MachineFileSystem(Polling polling) : polling_(polling) {}
+
   absl::StatusOr<std::unique_ptr<WritableFile>> Create(const std::string& path) override {
     ASSIGN_OR_RETURN(FileDescriptor file, OpenDescriptor(path, O_WRONLY | O_CREAT | O_EXCL));
     return std::make_unique<PosixWritableFile>(path, std::move(file));
@@ -106,17 +109,17 @@ class MachineFileSystem final : public FileSystem {
   absl::StatusOr<std::unique_ptr<ReadableFile>> OpenRead(const std::string& path) const override {
     ASSIGN_OR_RETURN(FileDescriptor file, OpenDescriptor(path, O_RDONLY));
     ASSIGN_OR_RETURN(const uint64_t size, DescriptorSize(file, path));
-    return std::make_unique<PosixReadableFile>(path, std::move(file), size);
+    return std::make_unique<PosixReadableFile>(path, std::move(file), size, polling_);
   }
 
   absl::StatusOr<std::unique_ptr<SegmentFile>> CreateSegment(
       const std::string& path, const SegmentOptions& options) override {
-    return CreatePosixSegment(path, options);
+    return CreatePosixSegment(path, options, polling_);
   }
 
   absl::StatusOr<std::unique_ptr<SegmentFile>> OpenSegment(const std::string& path,
                                                            const SegmentOptions& options) override {
-    return OpenPosixSegment(path, options);
+    return OpenPosixSegment(path, options, polling_);
   }
 
   absl::Status Rename(const std::string& from, const std::string& to) override {
@@ -206,6 +209,9 @@ class MachineFileSystem final : public FileSystem {
     static const uint64_t boot_id = ReadBootId();
     return boot_id;
   }
+
+ private:
+  const Polling polling_;
 };
 
 }  // namespace
@@ -213,7 +219,12 @@ class MachineFileSystem final : public FileSystem {
 FileSystem& PosixFileSystem() {
   static MachineFileSystem* const files =
       // Never destroyed, because threads may still run after main() returns.
-      new MachineFileSystem;
+      new MachineFileSystem(Polling::kOn);
+  return *files;
+}
+
+FileSystem& PosixFileSystemWithoutPolling() {
+  static MachineFileSystem* const files = new MachineFileSystem(Polling::kOff);
   return *files;
 }
 

@@ -100,6 +100,7 @@ bool ReadQueue::Add(const ReopeningFile& file, uint64_t begin, uint64_t end) {
   control.aio_buf = reinterpret_cast<uintptr_t>(buffer_->data()) + used_bytes_;
   control.aio_nbytes = size;
   control.aio_offset = static_cast<int64_t>(offset);
+  may_poll_ = may_poll_ && file.polling() == Polling::kOn;
   requests_.push_back({&file, begin - offset, control});
   used_bytes_ += RoundUp(size, ReopeningFile::kBlockBytesMax);
   return true;
@@ -149,7 +150,7 @@ void ReadQueue::TakeResults(size_t count_min) {
 std::span<const std::string_view> ReadQueue::Finish() {
   results_.assign(requests_.size(), {});
   std::optional<DiskWait> wait;
-  if (running_ == 1 && used_bytes_ <= kPolledBytesMax) {
+  if (may_poll_ && running_ == 1 && used_bytes_ <= kPolledBytesMax) {
     wait.emplace().Poll([this] {
       TakeResults(0);
       return running_ == 0;
@@ -158,6 +159,7 @@ std::span<const std::string_view> ReadQueue::Finish() {
   while (running_ > 0) TakeResults(running_);
   requests_.clear();
   used_bytes_ = 0;
+  may_poll_ = true;
   return results_;
 }
 

@@ -69,6 +69,7 @@ class ReadQueue {
   const std::unique_ptr<ZeroedMemory> buffer_;
   size_t used_bytes_ = 0;
   size_t running_ = 0;
+  bool may_poll_ = true;  // False if the file of any request forbids it.
   std::vector<Request> requests_;
   std::vector<std::string_view> results_;
 };

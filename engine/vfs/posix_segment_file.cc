@@ -23,7 +23,11 @@
 namespace nokv::vfs {
 namespace {
 
-enum class Origin { kCreated, kOpened };
+// How a segment's file was opened.
+struct Origin {
+  bool is_new;
+  Polling polling;
+};
 
 class PosixSegmentFile final : public SegmentFile {
  public:
@@ -37,7 +41,8 @@ class PosixSegmentFile final : public SegmentFile {
         writes_to_mapping_(mapping_ != nullptr && (options.pages == SegmentPages::kLarge ||
                                                    options.pages == SegmentPages::kSmall)),
         pages_(options.pages),
-        is_blank_(origin == Origin::kCreated),
+        polling_(origin.polling),
+        is_blank_(origin.is_new),
         size_bytes_(size) {
     if (read_only_) FinishWriting();
   }
@@ -151,8 +156,8 @@ class PosixSegmentFile final : public SegmentFile {
     if (mapping_ == nullptr || file_.get() < 0) return;  // Not mapped, or closed already.
     mapping_->ReadSmallPages(file_);
     const std::string path = CurrentPath();
-    reopening_ = ReopeningFile::Closed(path, file_, O_RDONLY);
-    direct_ = ReopeningFile::Closed(path, file_, O_RDONLY | O_DIRECT);
+    reopening_ = ReopeningFile::Closed(path, file_, O_RDONLY, polling_);
+    direct_ = ReopeningFile::Closed(path, file_, O_RDONLY | O_DIRECT, polling_);
     copy_from_.store(reopening_.get(), std::memory_order_release);
     file_ = FileDescriptor();
   }
@@ -242,6 +247,7 @@ class PosixSegmentFile final : public SegmentFile {
   // If false, writes use pwritev. The mapping shows these bytes too.
   const bool writes_to_mapping_;
   const SegmentPages pages_;
+  const Polling polling_;
   bool is_blank_;                     // The file is new, and nothing was written to it.
   std::atomic<uint64_t> size_bytes_;  // Size of the file, at most capacity_bytes_.
   std::atomic<bool> sync_failed_{false};
@@ -317,7 +323,8 @@ absl::StatusOr<std::unique_ptr<SegmentFile>> Finish(const std::string& path, Fil
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<SegmentFile>> CreatePosixSegment(const std::string& path,
-                                                                const SegmentOptions& options) {
+                                                                const SegmentOptions& options,
+                                                                Polling polling) {
   NOKV_CHECK(!options.read_only && options.capacity_bytes > 0);
   ASSIGN_OR_RETURN(FileDescriptor file, OpenDescriptor(path, O_RDWR | O_CREAT | O_EXCL));
   WriteInPlace(file);
@@ -326,7 +333,8 @@ absl::StatusOr<std::unique_ptr<SegmentFile>> CreatePosixSegment(const std::strin
   absl::Status status = space.status();
   if (status.ok()) {
     Adapt(*space, &chosen);
-    auto segment = Finish(path, std::move(file), options.capacity_bytes, chosen, Origin::kCreated);
+    auto segment = Finish(path, std::move(file), options.capacity_bytes, chosen,
+                          {.is_new = true, .polling = polling});
     if (segment.ok()) return segment;
     status = segment.status();
   }
@@ -335,7 +343,8 @@ absl::StatusOr<std::unique_ptr<SegmentFile>> CreatePosixSegment(const std::strin
 }
 
 absl::StatusOr<std::unique_ptr<SegmentFile>> OpenPosixSegment(const std::string& path,
-                                                              const SegmentOptions& options) {
+                                                              const SegmentOptions& options,
+                                                              Polling polling) {
   SegmentOptions chosen = options;
   ASSIGN_OR_RETURN(FileDescriptor file,
                    OpenDescriptor(path, options.read_only ? O_RDONLY : O_RDWR));
@@ -353,7 +362,7 @@ absl::StatusOr<std::unique_ptr<SegmentFile>> OpenPosixSegment(const std::string&
     }
     Adapt(*space, &chosen);
   }
-  return Finish(path, std::move(file), size, chosen, Origin::kOpened);
+  return Finish(path, std::move(file), size, chosen, {.is_new = false, .polling = polling});
 }
 
 }  // namespace nokv::vfs

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "engine/vfs/file_system.h"
+#include "engine/vfs/reopening_file.h"
 
 #include <memory>
 #include <string>
@@ -16,9 +17,11 @@
 namespace nokv::vfs {
 
 absl::StatusOr<std::unique_ptr<SegmentFile>> CreatePosixSegment(const std::string& path,
-                                                                const SegmentOptions& options);
+                                                                const SegmentOptions& options,
+                                                                Polling polling);
 
 absl::StatusOr<std::unique_ptr<SegmentFile>> OpenPosixSegment(const std::string& path,
-                                                              const SegmentOptions& options);
+                                                              const SegmentOptions& options,
+                                                              Polling polling);
 
 }  // namespace nokv::vfs

@@ -61,16 +61,16 @@ ReopeningFile::Identity ReopeningFile::IdentityOf(const FileDescriptor& file) {
   return {info.st_dev, info.st_ino};
 }
 
-ReopeningFile::ReopeningFile(std::string path, FileDescriptor file)
-    : ReopeningFile(std::move(path), IdentityOf(file), O_RDONLY, kBlockBytesMax) {
+ReopeningFile::ReopeningFile(std::string path, FileDescriptor file, Polling polling)
+    : ReopeningFile(std::move(path), IdentityOf(file), O_RDONLY, kBlockBytesMax, polling) {
   Install(std::move(file));
 }
 
 std::unique_ptr<ReopeningFile> ReopeningFile::Closed(std::string path, const FileDescriptor& file,
-                                                     int flags) {
+                                                     int flags, Polling polling) {
   const uint32_t block_bytes = (flags & O_DIRECT) != 0 ? BlockBytesOf(file) : kBlockBytesMax;
   return std::unique_ptr<ReopeningFile>(
-      new ReopeningFile(std::move(path), IdentityOf(file), flags, block_bytes));
+      new ReopeningFile(std::move(path), IdentityOf(file), flags, block_bytes, polling));
 }
 
 ReopeningFile::~ReopeningFile() {
@@ -103,6 +103,7 @@ void ReopeningFile::Use::End::operator()(const ReopeningFile* file) const {
 
 absl::Status ReopeningFile::Read(uint64_t offset, size_t size, char* buffer) const {
   ASSIGN_OR_RETURN(const Use use, Open());
+  if (polling_ == Polling::kOff) return ReadAllAt(use.descriptor(), offset, size, buffer, path_);
   return PolledRead(use.descriptor(), offset, {buffer, size}, path_);
 }
 

@@ -20,6 +20,9 @@
 
 namespace nokv::vfs {
 
+// Whether a thread may poll while it waits for a read (polled_read.h).
+enum class Polling : uint8_t { kOn, kOff };
+
 class ReopeningFile {
  public:
   static constexpr uint32_t kBlockBytesMax = 4096;
@@ -42,13 +45,13 @@ class ReopeningFile {
   };
 
   // `file` is the open file. Read() returns DataLoss if `path` no longer refers to it.
-  ReopeningFile(std::string path, FileDescriptor file);
+  ReopeningFile(std::string path, FileDescriptor file, Polling polling);
   ~ReopeningFile();
 
   // Creates an object that has no descriptor until the first read. `file` is an open descriptor of
   // the file. It is only used to recognize the file later. `flags` are those for open(2).
   static std::unique_ptr<ReopeningFile> Closed(std::string path, const FileDescriptor& file,
-                                               int flags);
+                                               int flags, Polling polling);
 
   ReopeningFile(const ReopeningFile&) = delete;
   ReopeningFile& operator=(const ReopeningFile&) = delete;
@@ -57,6 +60,8 @@ class ReopeningFile {
 
   // With O_DIRECT, offsets and sizes must be multiples of this, and so must addresses.
   uint32_t block_bytes() const { return block_bytes_; }
+
+  Polling polling() const { return polling_; }
 
   // Reads exactly `size` bytes. Returns DataLoss if the file ends earlier.
   absl::Status Read(uint64_t offset, size_t size, char* buffer) const;
@@ -72,8 +77,13 @@ class ReopeningFile {
     friend bool operator==(const Identity&, const Identity&) = default;
   };
 
-  ReopeningFile(std::string path, const Identity& identity, int flags, uint32_t block_bytes)
-      : path_(std::move(path)), flags_(flags), block_bytes_(block_bytes), identity_(identity) {}
+  ReopeningFile(std::string path, const Identity& identity, int flags, uint32_t block_bytes,
+                Polling polling)
+      : path_(std::move(path)),
+        flags_(flags),
+        block_bytes_(block_bytes),
+        polling_(polling),
+        identity_(identity) {}
 
   static Identity IdentityOf(const FileDescriptor& file);
 
@@ -92,6 +102,7 @@ class ReopeningFile {
   const std::string path_;
   const int flags_;
   const uint32_t block_bytes_;
+  const Polling polling_;
   const Identity identity_;                    // To detect that `path_` refers to another file.
   mutable std::atomic<uint32_t> state_{0};     // kIsOpen, and the number of readers.
   mutable std::atomic<bool> was_used_{false};  // Read since the pool last checked it.

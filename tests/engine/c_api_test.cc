@@ -174,6 +174,8 @@ TEST_CASE("C programs make checkpoints and backups", "[c]") {
   nokv_options_set_sync(options, 1);
   nokv_options_set_memory_bytes(options, 8 << 20);
   nokv_options_set_compression(options, 1);
+  nokv_options_set_polling(options, 0);
+  nokv_options_set_direct_reads(options, 0);
   for (const std::string& path : {copy, restored}) {
     nokv_db* db = nullptr;
     REQUIRE(Take(nokv_open(path.c_str(), options, &db)).empty());
