@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -132,9 +133,13 @@ TEST_CASE("routes that lead in a circle are followed once", "[serve]") {
 
 TEST_CASE("an answer after the end changes nothing", "[serve]") {
   World world;
-  world.Ask(2);
+  world.Ask(3);
+  const std::weak_ptr<Addresses> ended = world.addresses;
   world.addresses.reset();
-  world.pd.Answer(Routes("", 2, "new:1"));
+  CHECK(ended.expired());  // The request to PD doesn't keep it alive.
+  world.pd.Answer(Routes("m", 3, "three:1"));
+  CHECK_FALSE(world.answer);
+  CHECK(world.pd.asked.empty());  // Nobody asks for the next page.
 }
 
 }  // namespace

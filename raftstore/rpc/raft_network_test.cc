@@ -281,7 +281,28 @@ TEST_CASE("stores end while messages are on their way", "[rpc][sockets]") {
       one->transport().Send(2, {Append(n, std::string(50'000, 'x'))});
       two->transport().Send(1, {Heartbeat(n)});
     }
-    (i % 2 == 0 ? one : two).reset();
+    const StoreId ended = i % 2 == 0 ? 1 : 2;
+    (ended == 1 ? one : two).reset();
+
+    // The other store notices the end. Whatever it has received is whole and in order.
+    Store& other = ended == 1 ? *two : *one;
+    const size_t undelivered = other.messages.undelivered();
+    REQUIRE(Eventually([&] {
+      other.transport().Send(ended, {Heartbeat(21)});
+      return other.messages.undelivered() > undelivered;
+    }));
+    uint64_t last = 0;
+    for (const Envelope& envelope : other.messages.taken()) {
+      const raft::Message& message = envelope.message;
+      if (ended == 1) {
+        REQUIRE(message.entries.size() == 1);
+        REQUIRE(message.entries[0].data.view() == std::string(50'000, 'x'));
+      }
+      const uint64_t number = ended == 1 ? message.entries[0].index : message.round;
+      REQUIRE(number > last);
+      last = number;
+    }
+    REQUIRE(last <= 20);
   }
 }
 
