@@ -13,6 +13,9 @@ nokv_test(daemon_test
   SOURCES daemon_test.cc http_test.cc memory_limit_test.cc problems_test.cc
   DEPS nokv::daemon PkgConfig::CPP_HTTPLIB)
 nokv_test(process_setup_test SOURCES process_setup_test.cc DEPS nokv::daemon)  # Forks: no threads.
+if(TARGET process_setup_test)
+  nokv_skippable_test(process_setup_test namespaces)
+endif()
 nokv_test(suggestion_test SOURCES suggestion_test.cc DEPS nokv::daemon)
 if(NOT NOKV_SANITIZE)  # Sanitizers have their own allocator.
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)

@@ -1,6 +1,7 @@
 #include "cmd/daemon/process_setup.h"
 
 #include "cmd/daemon/signals.h"
+#include "tests/support/skip.h"
 
 #include <catch2/catch.hpp>
 
@@ -120,10 +121,11 @@ std::optional<int> StatusOfProcessOne(const std::function<int()>& run) {
   return WEXITSTATUS(status);
 }
 
-TEST_CASE("process 1 of a container can be ended while it starts and while it stops", "[daemon]") {
+TEST_CASE("process 1 of a container can be ended while it starts and while it stops",
+          "[daemon][needs-namespaces]") {
   const std::optional<int> while_stopping = StatusOfProcessOne(StopTwice);
   if (!while_stopping) {
-    WARN("no process namespaces here: not tested");
+    tests::NoteSkipped("this system allows no process namespaces");
     return;
   }
   CHECK(*while_stopping == 128 + SIGINT);

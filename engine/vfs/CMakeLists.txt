@@ -9,3 +9,6 @@ nokv_test(vfs_test
   SOURCES direct_reads_test.cc fault_file_system_test.cc file_system_test.cc
     mem_file_system_test.cc polled_read_test.cc posix_file_system_test.cc scratch_directory.cc
   DEPS nokv::vfs SANITIZE address thread)
+if(TARGET vfs_test)
+  nokv_skippable_test(vfs_test direct_reads disk mount)
+endif()

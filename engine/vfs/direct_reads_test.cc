@@ -7,6 +7,7 @@
 #include "engine/vfs/scratch_directory.h"
 #include "engine/vfs/test_waiters.h"
 #include "tests/support/require_ok.h"
+#include "tests/support/skip.h"
 
 #include <catch2/catch.hpp>
 
@@ -90,9 +91,11 @@ TEST_CASE("direct reads return the bytes of the files", "[vfs][direct]") {
     REQUIRE(ReadsRight(files.first, files.second, count, seed));
 }
 
-TEST_CASE("direct reads leave the page cache as it is", "[vfs][direct]") {
+TEST_CASE("direct reads leave the page cache as it is", "[vfs][direct][needs-direct_reads]") {
   const MachineFiles files;
-  if (!files.can_be_direct) WARN("this system has no direct reads, or keeps its files in memory");
+  if (!files.can_be_direct) {
+    tests::NoteSkipped("this system has no direct reads, or keeps its files in memory");
+  }
   REQUIRE(files.ReadsDirectly(3000, 1));
   std::string bytes;
   REQUIRE_OK(files.first.segment->ReadCopy(files.first.bytes.size() - 1, 1, &bytes).status());
@@ -192,8 +195,9 @@ TEST_CASE("a forked child makes direct reads too", "[vfs][direct]") {
 }
 
 #ifndef __SANITIZE_THREAD__  // This sanitizer ends the process if it can't map memory.
-TEST_CASE("queues that were refused for a while can be made later", "[vfs][direct]") {
-  if (ReadQueue::Take() == nullptr) return;  // This system has no queues.
+TEST_CASE("queues that were refused for a while can be made later",
+          "[vfs][direct][needs-direct_reads]") {
+  if (ReadQueue::Take() == nullptr) return tests::NoteSkipped("this system has no read queues");
   // A child begins without queues, and its limits don't disturb other tests.
   const auto recovers = [] {
     std::vector<ReadQueue::Lease> queues;

@@ -4,6 +4,7 @@
 #include "engine/vfs/file_system.h"
 #include "engine/vfs/reopening_file.h"
 #include "engine/vfs/scratch_directory.h"
+#include "tests/support/skip.h"
 
 #include <catch2/catch.hpp>
 
@@ -78,7 +79,7 @@ class Mount {
   Mount(const char* type, const char* options, const std::string& path) : path_(path) {
     std::filesystem::create_directory(path);
     mounted_ = ::mount(type, path.c_str(), type, 0, options) == 0;
-    if (!mounted_) WARN("not allowed to mount a " << type << ": skipped");
+    if (!mounted_) tests::NoteSkipped(fmt::format("not allowed to mount a {}", type));
   }
 
   ~Mount() {
@@ -289,7 +290,7 @@ TEST_CASE("a lock names the process that holds it and dies with it", "[vfs][posi
   ::close(ready[1]);
 }
 
-TEST_CASE("a full disk refuses a segment, leaves no file and heals", "[vfs][posix]") {
+TEST_CASE("a full disk refuses a segment, leaves no file and heals", "[vfs][posix][needs-mount]") {
   ScratchDirectory directory;
   const Mount mount("tmpfs", "size=1m", directory.Path("small"));
   if (!mount.mounted()) return;
@@ -314,7 +315,7 @@ TEST_CASE("a full disk refuses a segment, leaves no file and heals", "[vfs][posi
   REQUIRE(files.FileSize(path).value() > 900 << 10);
 }
 
-TEST_CASE("without preallocation a segment is not mapped", "[vfs][posix]") {
+TEST_CASE("without preallocation a segment is not mapped", "[vfs][posix][needs-mount]") {
   ScratchDirectory directory;
   const Mount mount("ramfs", nullptr, directory.Path("ram"));
   if (!mount.mounted()) return;
@@ -367,7 +368,8 @@ TEST_CASE("a segment that is read ahead is read in large steps, up to its end", 
   REQUIRE(sum == kSize / 4096 * 'x');
 }
 
-TEST_CASE("a read is started once, only for bytes that are not in memory", "[vfs][posix]") {
+TEST_CASE("a read is started once, only for bytes that are not in memory",
+          "[vfs][posix][needs-disk]") {
   constexpr uint64_t kSize = 1 << 20;
   ScratchDirectory directory;
 
@@ -375,7 +377,7 @@ TEST_CASE("a read is started once, only for bytes that are not in memory", "[vfs
 
   REQUIRE(::statfs(directory.path().c_str(), &info) == 0);
   if (info.f_type == TMPFS_MAGIC) {
-    WARN("files are always in memory here: skipped");
+    tests::NoteSkipped("files are always in memory here");
     return;
   }
   const bool map = GENERATE(true, false);

@@ -9,3 +9,6 @@ nokv_test(gateway_server_test
   SOURCES batch_report_test.cc client_batch_test.cc handovers_test.cc messages_test.cc
     migrate_test.cc server_test.cc shared_calls_test.cc tracking_test.cc
   DEPS nokv::gateway_server)
+if(TARGET gateway_server_test)
+  nokv_skippable_test(gateway_server_test io_uring)
+endif()

@@ -2,6 +2,7 @@
 #include "gateway/server/shared_calls.h"
 
 #include "gateway/server/test_server.h"
+#include "tests/support/skip.h"
 
 #include <array>
 #include <deque>
@@ -58,7 +59,9 @@ struct Pair {
 
 struct Pairs {
   explicit Pairs(size_t count) : options{.uses_io_uring = GENERATE(true, false)}, calls(options) {
-    if (options.uses_io_uring && !calls.is_available()) WARN("this system forbids io_uring");
+    if (options.uses_io_uring && !calls.is_available()) {
+      tests::NoteSkipped("this system forbids io_uring");
+    }
     for (size_t i = 0; i < count; ++i) {
       connections.push_back(all.emplace_back(options, host.statistics).connection.get());
     }
@@ -74,7 +77,7 @@ struct Pairs {
 
 using Words = std::vector<std::string>;
 
-TEST_CASE("connections that are read together get their own input", "[server]") {
+TEST_CASE("connections that are read together get their own input", "[server][needs-io_uring]") {
   Pairs pairs(6);
   const std::string large(10'000, 'v');
   pairs.all[0].Send("GET a\r\nGET b\r\n");
@@ -106,7 +109,8 @@ TEST_CASE("connections that are read together get their own input", "[server]") 
   CHECK(pairs.all[5].RunBatch() == Words{"QUIT"});
 }
 
-TEST_CASE("a full or closed socket doesn't hold up the replies of others", "[server]") {
+TEST_CASE("a full or closed socket doesn't hold up the replies of others",
+          "[server][needs-io_uring]") {
   Pairs pairs(2 * SharedCalls::kConnectionsMax + 1);
   std::string large;
   while (large.size() < 4 << 20) large += std::to_string(large.size());
