@@ -9,7 +9,7 @@
 // 5. Append to the log how long the manifest is now, see ManifestEnd.
 #include "engine/base/injected_fault.h"
 #include "engine/db/db_impl.h"
-#include "engine/db/load_files.h"
+#include "engine/db/jobs/load_files.h"
 #include "engine/lsm/placement.h"
 
 #include <utility>

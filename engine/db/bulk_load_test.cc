@@ -1,6 +1,6 @@
 #include "engine/bulk_load.h"
 
-#include "engine/db/current_manifest.h"
+#include "engine/db/state/current_manifest.h"
 #include "engine/db/test_groups.h"
 
 #include <map>

@@ -2,7 +2,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "engine/db.h"
-#include "engine/db/read_ahead.h"
+#include "engine/db/scan/read_ahead.h"
 #include "engine/vfs/fault_file_system.h"
 #include "engine/vfs/mem_file_system.h"
 #include "tests/support/require_ok.h"

@@ -8,9 +8,9 @@
 // 4. Create the reserve (disk_space.h), and start background work.
 #include "engine/db/db_impl.h"
 #include "engine/db/environment.h"
+#include "engine/db/files/new_database.h"
 #include "engine/db/groups_impl.h"
-#include "engine/db/new_database.h"
-#include "engine/db/point_budget.h"
+#include "engine/db/point/point_budget.h"
 #include "engine/db/recovery.h"
 
 #include <utility>

@@ -2,7 +2,7 @@
 // enlarge it, or change its positions.
 #include "engine/db/point_reads.h"
 
-#include "engine/db/point_budget.h"
+#include "engine/db/point/point_budget.h"
 
 #include <algorithm>
 #include <utility>

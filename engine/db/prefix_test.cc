@@ -1,5 +1,5 @@
 // Iterators over a prefix, and the short forms of reads and writes.
-#include "engine/db/prefix_bounds.h"
+#include "engine/db/scan/prefix_bounds.h"
 #include "engine/db/test_database.h"
 
 #include <catch2/catch.hpp>

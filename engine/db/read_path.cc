@@ -4,10 +4,10 @@
 #include "engine/base/key_compare.h"
 #include "engine/db/db_impl.h"
 #include "engine/db/point_reads.h"
-#include "engine/db/prefix_bounds.h"
+#include "engine/db/scan/prefix_bounds.h"
+#include "engine/db/scan/user_iterator.h"
 #include "engine/db/snapshot_impl.h"
-#include "engine/db/stored_value.h"
-#include "engine/db/user_iterator.h"
+#include "engine/db/state/stored_value.h"
 
 #include <algorithm>
 #include <utility>

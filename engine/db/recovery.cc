@@ -1,10 +1,10 @@
 #include "engine/db/recovery.h"
 
 #include "engine/base/injected_fault.h"
-#include "engine/db/file_names.h"
+#include "engine/db/files/file_names.h"
+#include "engine/db/files/new_database.h"
 #include "engine/db/groups_impl.h"
-#include "engine/db/new_database.h"
-#include "engine/db/point_budget.h"
+#include "engine/db/point/point_budget.h"
 #include "engine/db/shared_memory.h"
 #include "engine/lsm/manifest.h"
 #include "engine/table/table.h"

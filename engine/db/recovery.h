@@ -16,9 +16,9 @@
 
 #include "engine/base/status.h"
 #include "engine/db.h"
-#include "engine/db/current_manifest.h"
-#include "engine/db/live_files.h"
-#include "engine/db/read_state.h"
+#include "engine/db/files/live_files.h"
+#include "engine/db/state/current_manifest.h"
+#include "engine/db/state/read_state.h"
 #include "engine/log/replay.h"
 #include "engine/log/segment.h"
 #include "engine/lsm/version.h"

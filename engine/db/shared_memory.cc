@@ -1,7 +1,7 @@
 #include "engine/db/shared_memory.h"
 
 #include "engine/db/db_impl.h"
-#include "engine/db/point_budget.h"
+#include "engine/db/point/point_budget.h"
 
 #include <algorithm>
 

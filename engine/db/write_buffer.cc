@@ -1,6 +1,6 @@
 #include "engine/db/write_buffer.h"
 
-#include "engine/db/background_work.h"
+#include "engine/db/jobs/background_work.h"
 
 #include <algorithm>
 #include <utility>

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "engine/db/read_state.h"
+#include "engine/db/state/read_state.h"
 
 namespace nokv {
 

@@ -93,7 +93,7 @@ struct ValueFileSpace {
   uint32_t segments = 0;  // Segments whose values are in this file.
 };
 
-// Opens the files that an edit refers to. The database implements it (../db/live_files.h).
+// Opens the files that an edit refers to. The database implements it (../db/files/live_files.h).
 class FileOpener {
  public:
   virtual ~FileOpener() = default;

@@ -1,0 +1,264 @@
+#include "engine/db/jobs/background_work.h"
+
+#include "engine/base/fork.h"
+#include "engine/db/state/wait.h"
+
+#include <utility>
+
+namespace nokv {
+namespace {
+
+CollectionPace::Totals TotalsOf(const JobContext& context) {
+  const Counters& counters = context.counters;
+  return {.nanos = context.clock.MonotonicNanos(),
+          .operations = counters.Sum(Counter::kWrites) + counters.Sum(Counter::kReads) +
+                        counters.Sum(Counter::kIterators),
+          .written_bytes = counters.Sum(Counter::kLogBytes),
+          .collected_bytes = counters.Sum(Counter::kCollectedBytes)};
+}
+
+}  // namespace
+
+void BackgroundWork::Submit(Priority priority, Step step) {
+  ++steps_;
+  executor_.Submit(priority, [this, step] { (this->*step)(); });
+}
+
+void BackgroundWork::FinishStep() {
+  --steps_;
+  changed_.SignalAll();
+}
+
+void BackgroundWork::ScheduleLocked() {
+  if (is_closing_ || failures_.has_fatal()) return;
+  if (context_.state.unflushed_sets() > 0 && flush_ == nullptr && !is_flush_blocked()) {
+    flush_ = std::make_unique<FlushTask>(context_);
+    Submit(Priority::kHigh, &BackgroundWork::StepFlush);
+  }
+  if (!context_.space.is_full() && context_.log.spares().Want()) {
+    Submit(Priority::kHigh, &BackgroundWork::StepSpare);
+  }
+  if (!context_.options.background_work || pauses_ > 0) return;
+  if (compaction_ == nullptr && compactions_.is_open()) {
+    compaction_ = std::make_unique<CompactionTask>(context_, &staging_);
+    Submit(Priority::kLow, &BackgroundWork::StepCompaction);
+  }
+  if (collection_ == nullptr && collections_.is_open()) {
+    collection_ = std::make_unique<CollectionTask>(context_, collected_);
+    Submit(Priority::kLow, &BackgroundWork::StepCollection);
+  }
+}
+
+void BackgroundWork::Schedule(const Wanted& wanted) {
+  MutexLock lock(mutex_);
+  if (wanted.flush) is_flush_blocked_.store(false);
+  if (wanted.compaction) ++compactions_.made;
+  if (wanted.collection) ++collections_.made;
+  if (wanted.points && !is_closing_ && !std::exchange(are_points_submitted_, true)) {
+    Submit(Priority::kHigh, &BackgroundWork::StepPoints);
+  }
+  ScheduleLocked();
+}
+
+void BackgroundWork::PurgeSoon() {
+  MutexLock lock(mutex_);
+  if (is_purge_submitted_ || is_closing_) return;
+  is_purge_submitted_ = true;
+  Submit(Priority::kLow, &BackgroundWork::StepPurge);
+}
+
+bool BackgroundWork::is_closing() const {
+  MutexLock lock(mutex_);
+  return is_closing_;
+}
+
+// --- Jobs on the caller's thread.
+
+void BackgroundWork::Pause() {
+  MutexLock lock(mutex_);
+  ++pauses_;
+  WaitUntil(executor_, mutex_, changed_, [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS {
+    return compaction_ == nullptr && collection_ == nullptr;
+  });
+}
+
+std::optional<lsm::MergeOutput> BackgroundWork::PauseNew() {
+  MutexLock lock(mutex_);
+  ++pauses_;
+  WaitUntil(executor_, mutex_, changed_, [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS {
+    return compaction_ == nullptr || merge_.has_value();
+  });
+  return merge_;
+}
+
+void BackgroundWork::Resume() {
+  {
+    MutexLock lock(mutex_);
+    --pauses_;
+  }
+  Schedule({.compaction = true, .collection = true});
+}
+
+absl::StatusOr<bool> BackgroundWork::CompactNow(uint16_t column_family, std::string_view start,
+                                                std::string_view end) {
+  staging_.End();  // Its files would take space besides the sorted values.
+  CompactionTask compaction(context_);
+  ASSIGN_OR_RETURN(const bool has_begun, compaction.BeginInRange(column_family, start, end));
+  for (bool done = !has_begun; !done;) {
+    ASSIGN_OR_RETURN(done, compaction.Step());
+  }
+  return has_begun;
+}
+
+absl::StatusOr<bool> BackgroundWork::CollectNow(double dead_ratio_min) {
+  CollectionTask collection(context_, collected_, dead_ratio_min);
+  for (bool done = false; !done;) {
+    ASSIGN_OR_RETURN(done, collection.Step());
+  }
+  return collection.has_moved_values();
+}
+
+// --- Waiting.
+
+void BackgroundWork::WaitUntilIdle() {
+  MutexLock lock(mutex_);
+  ScheduleLocked();
+  ++idle_waiters_;
+  WaitUntil(executor_, mutex_, changed_,
+            [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return steps_ == 0; });
+  --idle_waiters_;
+}
+
+void BackgroundWork::Close() {
+  MutexLock lock(mutex_);
+  is_closing_ = true;
+  WaitUntil(executor_, mutex_, changed_,
+            [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return steps_ == 0; });
+}
+
+// --- Steps.
+
+template <typename Job>
+void BackgroundWork::Continue(std::unique_ptr<Job>& job, const absl::StatusOr<bool>& done,
+                              Priority priority, Step step) {
+  if (done.ok() && !*done) {
+    Submit(priority, step);
+  } else {
+    job.reset();
+    ScheduleLocked();
+  }
+  FinishStep();
+}
+
+absl::StatusOr<bool> BackgroundWork::RunFlush() {
+  if (!flush_->has_begun()) RETURN_IF_ERROR(flush_->Begin());
+  return flush_->Step();
+}
+
+void BackgroundWork::StepFlush() {
+  const absl::StatusOr<bool> done = RunFlush();
+  if (!done.ok()) {
+    {
+      // Set this before NoteJobFailure(). When a full disk has space again, the retry clears it.
+      MutexLock lock(mutex_);
+      is_flush_blocked_.store(true);
+    }
+    context_.host.NoteJobFailure(done.status());
+  }
+  MutexLock lock(mutex_);
+  Continue(flush_, done, Priority::kHigh, &BackgroundWork::StepFlush);
+}
+
+absl::StatusOr<bool> BackgroundWork::RunCompaction() {
+  if (!compaction_->has_begun()) {
+    if (is_closing()) return absl::CancelledError("closing");
+    ASSIGN_OR_RETURN(const bool has_begun, compaction_->Begin());
+    if (!has_begun) return true;
+  }
+  return compaction_->Step();
+}
+
+void BackgroundWork::StepCompaction() {
+  uint64_t made = 0;
+  {
+    MutexLock lock(mutex_);
+    made = compactions_.made;
+  }
+  const absl::StatusOr<bool> done = RunCompaction();
+  if (!done.ok()) {
+    staging_.End();
+    context_.host.NoteJobFailure(done.status());
+  }
+  MutexLock lock(mutex_);
+  merge_.reset();
+  if (done.ok() && !*done) merge_ = compaction_->output();
+  sorting_pace_.NoteStep(done.ok() && !*done && compaction_->is_sorting());
+  // After staging, the request stays open: the sorting is still to be done.
+  if (!done.ok() || !compaction_->is_staging()) compactions_.Answer(made, done);
+  Continue(compaction_, done, Priority::kLow, &BackgroundWork::StepCompaction);
+}
+
+void BackgroundWork::StepCollection() {
+  uint64_t made = 0;
+  {
+    MutexLock lock(mutex_);
+    made = collections_.made;
+  }
+  const uint64_t begin_nanos = context_.clock.MonotonicNanos();
+  const absl::StatusOr<bool> done = collection_->Step();
+  if (!done.ok()) context_.host.NoteJobFailure(done.status());
+  const absl::Duration rest = collection_pace_.RestAfter(begin_nanos, TotalsOf(context_));
+  if (done.ok() && !*done && rest > absl::ZeroDuration()) Rest(rest);
+  MutexLock lock(mutex_);
+  collections_.Answer(made, done);
+  Continue(collection_, done, Priority::kLow, &BackgroundWork::StepCollection);
+}
+
+void BackgroundWork::Rest(absl::Duration duration) {
+  // The program's own executor may have no thread to spare.
+  if (context_.options.environment.executor != nullptr || context_.host.IsUrgent()) return;
+  {
+    MutexLock lock(mutex_);
+    if (is_closing_ || pauses_ > 0 || idle_waiters_ > 0) return;
+  }
+  // All databases share the threads of the default executor, so only one thread may sleep. The mark
+  // names the process, because a forked child has none of its parent's threads.
+  static constinit std::atomic<uint32_t> resting{0};
+  const uint32_t mark = ForkCount() + 1;
+  if (resting.exchange(mark) == mark) return;
+  context_.clock.SleepFor(duration);
+  resting.store(0);
+}
+
+void BackgroundWork::StepSpare() {
+  context_.log.spares().Prepare(context_.space.NextSegmentBytes());
+  // If the disk has filled up since this step was queued, free the space of the spare segment.
+  if (context_.space.is_full()) context_.log.spares().Drop();
+  MutexLock lock(mutex_);
+  FinishStep();
+}
+
+void BackgroundWork::StepPoints() {
+  context_.host.MakeRoomForPoints();
+  MutexLock lock(mutex_);
+  are_points_submitted_ = false;
+  FinishStep();
+}
+
+void BackgroundWork::StepPurge() {
+  {
+    MutexLock lock(mutex_);
+    is_purge_submitted_ = false;
+  }
+  context_.live_files.Purge(&context_.log, context_.space.SpareBytes());
+  // Without periodic calls of FlushIfQuiet(), nothing would remove waiting files later.
+  const Options& options = context_.options;
+  const bool may_wait = options.background_work && !context_.space.is_full() &&
+                        (context_.has_groups || options.environment.executor == nullptr);
+  log::Spares& spares = context_.log.spares();
+  if (!may_wait || spares.has_stale_files()) spares.RemoveDeadFiles();
+  MutexLock lock(mutex_);
+  FinishStep();
+}
+
+}  // namespace nokv

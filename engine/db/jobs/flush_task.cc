@@ -1,0 +1,166 @@
+#include "engine/db/jobs/flush_task.h"
+
+#include "engine/base/injected_fault.h"
+#include "engine/base/prefetch.h"
+#include "engine/db/state/failures.h"
+#include "engine/lsm/memtable_source.h"
+
+#include <utility>
+
+namespace nokv {
+
+absl::Status FlushTask::Begin() {
+  CurrentState::OldestMemtables oldest = context_.state.oldest_memtables();
+  memtables_ = std::move(oldest.memtables);
+  boundary_ = oldest.boundary;
+  snapshots_ = std::move(oldest.snapshots);
+  // Make the log records durable before the tables that will refer to them.
+  if (!Injected(Fault::kInstallBeforeSegmentSync)) {
+    RETURN_IF_ERROR(context_.log.SyncTo(log::MakePosition(boundary_, 0)));
+  }
+  RETURN_IF_ERROR(context_.host.HoldForGroups(memtables_->first_segment(), boundary_, &held_));
+  for (const auto& [id, memtable] : memtables_->tables()) {
+    if (!memtable->empty()) families_.push_back(id);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> FlushTask::Step() {
+  if (job_ == nullptr) {
+    if (next_family_ == families_.size()) {
+      RETURN_IF_ERROR(Install());
+      return true;
+    }
+    StartFamily(families_[next_family_]);
+  }
+  absl::StatusOr<bool> finished = job_->Step(kEntriesPerStep);
+  if (!finished.ok()) {
+    Discard();
+    return std::move(finished).status();
+  }
+  if (*finished) FinishFamily();
+  return false;
+}
+
+void FlushTask::StartFamily(uint16_t family) {
+  const lsm::MemTable& memtable = *memtables_->table(family);
+  const std::shared_ptr<const lsm::Version> version = context_.state.version();
+  const lsm::Family* const tables = version->family(family);
+  family_replaced_share_ = tables == nullptr ? 0 : lsm::ReplacedShare(memtable, *tables);
+  keys_ += memtable.keys();
+  replaced_keys_ += family_replaced_share_ * static_cast<double>(memtable.keys());
+  std::vector<std::unique_ptr<table::TableIterator>> inputs;
+  inputs.push_back(lsm::NewMemTableSource(
+      memtable, snapshots_,
+      [&memtables = *memtables_](const lsm::MemVersion& entry, std::string* scratch) {
+        // A small value is copied from the log to the table. Check its record's checksum first,
+        // because the copy gets a new one and would hide a damage. The expiry of a large value is
+        // checked only in a segment with known damage.
+        return entry.ordinal == lsm::kNoOrdinal
+                   ? memtables.ReadCheckedRecord(entry, scratch)
+                   : memtables.ReadRecord(entry, scratch, {.again = false});
+      },
+      [&memtables = *memtables_](const log::PartReference& reference) {
+        return memtables.FindReferred(reference);
+      },
+      [&memtables = *memtables_](const lsm::MemVersion& entry) {
+        const char* const record = memtables.Locate(entry).bytes;
+        const bool is_small =
+            entry.ordinal == lsm::kNoOrdinal;  // Otherwise only its header is read.
+        if (record == nullptr) return;
+        PrefetchBytes(record, is_small ? entry.record_bytes : kCacheLineBytes);
+      }));
+  lsm::OutputOptions output = OutputFor(context_, family, 0);
+  output.table_bytes_target = UINT64_MAX;  // Level 0 is limited by its number of tables.
+  job_ = std::make_unique<lsm::CompactionJob>(
+      output, std::move(inputs), memtable.range_tombstone_list(),
+      lsm::VersionFilterOptions{.snapshots = snapshots_,
+                                .now_ms = context_.clock.WallMillis(),
+                                .is_bottom = nullptr,
+                                .range_tombstones = nullptr},
+      nullptr);
+}
+
+void FlushTask::FinishFamily() {
+  for (const lsm::NewTable& table : job_->outputs().tables()) {
+    tables_.push_back(table);
+    tables_.back().replaced_share = family_replaced_share_;
+  }
+  context_.counters.Add(Counter::kTableBytes, job_->outputs().bytes_written());
+  finished_jobs_.push_back(std::move(job_));
+  ++next_family_;
+}
+
+absl::Status FlushTask::Install() {
+  lsm::VersionEdit edit = held_;
+  edit.log_boundary = boundary_;
+  for (const auto& [group, index] : memtables_->marks()) {
+    edit.marks.push_back(
+        {group, Injected(Fault::kMarkAheadOfData) ? context_.groups.MarkOf(group) : index});
+  }
+  edit.new_tables = tables_;
+  const std::vector<uint32_t> unneeded = DivideSegments(&edit);
+  if (Injected(Fault::kRecycleBeforeEditDurable)) {
+    for (const uint32_t number : unneeded) {
+      context_.files.Remove(vfs::JoinPath(context_.options.directory, log::SegmentFileName(number)))
+          .IgnoreError();
+    }
+  }
+  if (absl::Status status = context_.host.Install(edit, memtables_.get()); !status.ok()) {
+    // After a shortage the edit isn't in the manifest, so remove its tables. After any other
+    // failure it may be there, and needs them.
+    if (IsShortage(status)) Discard();
+    return status;
+  }
+  memtables_.reset();
+  context_.counters.Add(Counter::kFlushes);
+  for (const uint32_t number : unneeded) context_.live_files.RetireSegment(number);
+  if (keys_ > 0) context_.state.SetReplacedShare(replaced_keys_ / static_cast<double>(keys_));
+  context_.host.PurgeSoon();
+  return absl::OkStatus();
+}
+
+std::vector<uint32_t> FlushTask::DivideSegments(lsm::VersionEdit* edit) const {
+  std::set<uint32_t> referenced;
+  for (const lsm::NewTable& table : tables_) {
+    for (const table::SegmentReference& reference : table.summary.segments) {
+      referenced.insert(reference.segment);
+    }
+  }
+  std::set<uint32_t> held;
+  for (const lsm::HeldSegment& segment : edit->held_segments) held.insert(segment.number);
+  // Neither tables nor groups need these segments. All live data in them was copied to the tables.
+  std::vector<uint32_t> unneeded;
+  for (const std::shared_ptr<const log::Segment>& segment : memtables_->segments()) {
+    if (segment->number() >= boundary_) continue;
+    if (referenced.contains(segment->number())) {
+      edit->segments.push_back({segment->number(), segment->size_bytes(), 0});
+    } else if (!held.contains(segment->number())) {
+      unneeded.push_back(segment->number());
+    }
+  }
+  AddOlderSegments(referenced, edit);
+  return unneeded;
+}
+
+// The new tables may refer to group entries in older segments, which so far were kept only for
+// groups. Registers these segments as containing values, too.
+void FlushTask::AddOlderSegments(const std::set<uint32_t>& referenced,
+                                 lsm::VersionEdit* edit) const {
+  const std::shared_ptr<const lsm::Version> version = context_.state.version();
+  for (const uint32_t number : referenced) {
+    if (number >= memtables_->first_segment() || version->segments().contains(number)) continue;
+    const auto held = version->held_segments().find(number);
+    if (held != version->held_segments().end()) {
+      edit->segments.push_back({number, held->second, 0});
+    }
+  }
+}
+
+// Removes the tables that this flush has written.
+void FlushTask::Discard() {
+  if (job_ != nullptr) job_->outputs().Discard();
+  for (const auto& finished : finished_jobs_) finished->outputs().Discard();
+}
+
+}  // namespace nokv

@@ -1,0 +1,57 @@
+// Flushes the oldest memtable set: writes it to tables of level 0 and installs them with one edit
+// for all column families.
+//
+// Log records are made durable before the tables that refer to them. Readers don't see the new
+// tables until the edit is installed.
+//
+// Thread-safety: none. Only one step of the task runs at a time.
+#pragma once
+
+#include "engine/db/jobs/background_job.h"
+
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <vector>
+
+namespace nokv {
+
+class FlushTask {
+ public:
+  explicit FlushTask(const JobContext& context) : context_(context) {}
+
+  bool has_begun() const { return memtables_ != nullptr; }
+
+  // Begins to flush the oldest memtable set. Requires that a set waits for a flush.
+  absl::Status Begin();
+
+  // Call after Begin(). Does a limited part of the work, and returns true once the edit is
+  // installed. After a failure the new tables are removed, unless the manifest may refer to them.
+  absl::StatusOr<bool> Step();
+
+ private:
+  void StartFamily(uint16_t family);
+  void FinishFamily();
+  absl::Status Install();
+  // Adds the segments that the new tables refer to to `edit->segments`. Returns the segments that
+  // neither tables nor groups need.
+  std::vector<uint32_t> DivideSegments(lsm::VersionEdit* edit) const;
+  void AddOlderSegments(const std::set<uint32_t>& referenced, lsm::VersionEdit* edit) const;
+  void Discard();
+
+  const JobContext context_;
+  std::shared_ptr<MemtableSet> memtables_;
+  uint32_t boundary_ = 0;  // The first segment after the memtable set.
+  std::vector<Sequence> snapshots_;
+  std::vector<uint16_t> families_;
+  size_t next_family_ = 0;
+  std::unique_ptr<lsm::CompactionJob> job_;  // Writes the tables of families_[next_family_].
+  std::vector<std::unique_ptr<lsm::CompactionJob>> finished_jobs_;
+  std::vector<lsm::NewTable> tables_;
+  lsm::VersionEdit held_;             // Contains the segments that must be kept for groups.
+  double family_replaced_share_ = 0;  // Share of the keys of `job_` that replace older entries.
+  size_t keys_ = 0;                   // Keys in the memtables written so far.
+  double replaced_keys_ = 0;          // Estimate of how many of them replace older entries.
+};
+
+}  // namespace nokv

@@ -1,0 +1,99 @@
+#include "engine/db/state/read_state.h"
+
+#include <optional>
+#include <utility>
+
+namespace nokv {
+
+void MemtableSet::AddReferred(std::shared_ptr<const log::Segment> segment) {
+  const uint32_t number = segment->number();
+  if (FindSegment(number) == nullptr) {
+    referred_.push_back({std::move(segment), last_referred_.load(std::memory_order_relaxed)});
+    last_referred_.store(&referred_.back(), std::memory_order_release);
+  }
+  if (number < oldest_referred()) oldest_referred_.store(number, std::memory_order_release);
+}
+
+const log::Segment* MemtableSet::FindSegment(uint32_t number) const {
+  if (IsOwn(number)) return segments_[number - first_segment_].load(std::memory_order_acquire);
+  const Referred* referred = last_referred_.load(std::memory_order_acquire);
+  while (referred != nullptr && referred->segment->number() != number) referred = referred->next;
+  return referred == nullptr ? nullptr : referred->segment.get();
+}
+
+absl::StatusOr<MemtableSet::RecordOfPart> MemtableSet::ReadRecordOfPart(
+    const lsm::MemVersion& version, std::string* scratch, log::ReadChecks checks) const {
+  const log::Segment& own = *SegmentOfVersion(version);
+  const uint32_t offset = log::OffsetOf(version.sequence);
+  ASSIGN_OR_RETURN(const log::Record record,
+                   own.Doubts(checks) ? own.ReadCheckedAt(offset, version.record_bytes, scratch)
+                                      : own.ReadAt(offset, version.record_bytes, scratch));
+  const auto reference = log::DecodePartReference(record.value, version.sequence);
+  if (reference.has_value()) return RecordOfPart{record, *reference};
+  return DataLossError("{} at {}: a malformed reference to a value", own.file_name(), offset);
+}
+
+absl::StatusOr<std::string_view> MemtableSet::ReadHead(const lsm::MemVersion& version,
+                                                       std::string* scratch,
+                                                       log::ReadChecks checks) const {
+  ASSIGN_OR_RETURN(const RecordOfPart found, ReadRecordOfPart(version, scratch, checks));
+  return found.reference.head;
+}
+
+bool MemtableSet::StartRead(const lsm::MemVersion& version) const {
+  if (!version.is_part) {
+    return SegmentOfVersion(version)->StartReadAt(log::OffsetOf(version.sequence),
+                                                  version.record_bytes);
+  }
+  // Reading the reference may itself wait for the disk. But references are small, so a page
+  // contains many of them.
+  std::string scratch;
+  const absl::StatusOr<RecordOfPart> found = ReadRecordOfPart(version, &scratch);
+  if (!found.ok()) return false;  // The read that follows returns the error.
+  const log::PartReference& reference = found->reference;
+  const log::Segment* const segment = FindSegment(log::SegmentOf(reference.position));
+  if (segment == nullptr) return false;
+  const uint64_t place = log::OffsetOf(reference.position);
+  return log::StartReadPart(
+      reference.record_bytes, reference.part,
+      [&](uint32_t begin, uint32_t size) { return segment->StartReadAt(place + begin, size); });
+}
+
+absl::StatusOr<log::Record> MemtableSet::ReadWithPart(const lsm::MemVersion& version,
+                                                      std::string* scratch,
+                                                      log::ReadChecks checks) const {
+  ASSIGN_OR_RETURN(auto found, ReadRecordOfPart(version, scratch, checks));
+  auto& [record, reference] = found;
+  const uint32_t number = log::SegmentOf(reference.position);
+  const log::Segment* const segment = FindSegment(number);
+  if (segment == nullptr) {
+    return DataLossError("{} at {}: refers to a value in segment {}, which is missing",
+                         SegmentOfVersion(version)->file_name(), log::OffsetOf(version.sequence),
+                         number);
+  }
+  const uint32_t place = log::OffsetOf(reference.position);
+  const bool copy = checks.copy && reference.record_bytes <= log::kWholeBytesMax;
+  ASSIGN_OR_RETURN(const log::Record whole, segment->ReadAt(place, reference.record_bytes, scratch,
+                                                            {.verify = false, .copy = copy}));
+  // The part needs no first check: before the reference was written, its bytes were compared with
+  // the value.
+  const absl::StatusOr<std::string_view> part =
+      log::ReadPart(whole, reference.part, segment->Doubts(checks), segment->file_name(), place);
+  if (!part.ok()) segment->NoteDamage();
+  ASSIGN_OR_RETURN(record.value, part);
+  record.key = {};  // The old key may point into `scratch`, which was overwritten.
+  return record;
+}
+
+absl::StatusOr<table::ValueHandle> MemtableSet::FindReferred(
+    const log::PartReference& reference) const {
+  const uint32_t number = log::SegmentOf(reference.position);
+  const log::Segment* const segment = FindSegment(number);
+  if (segment == nullptr) {
+    return DataLossError("segment {}: missing, but a key refers to a value in it", number);
+  }
+  ASSIGN_OR_RETURN(const uint32_t ordinal, segment->FindOrdinal(log::OffsetOf(reference.position)));
+  return table::ValueHandle{number, ordinal, reference.record_bytes};
+}
+
+}  // namespace nokv

@@ -1,0 +1,144 @@
+#include "engine/db/transaction/transaction_impl.h"
+
+#include "engine/base/epoch.h"
+#include "engine/db/scan/prefix_bounds.h"
+#include "engine/db/transaction/transaction_iterator.h"
+
+#include <utility>
+
+namespace nokv {
+namespace {
+
+constexpr uint64_t kBytesPerKey = 64;  // Approximate size of a map node.
+constexpr int kAttemptsMax = 100;
+
+}  // namespace
+
+absl::Status TransactionImpl::Charge(uint64_t bytes) {
+  charged_bytes_ += bytes;
+  if (charged_bytes_ <= options_.bytes_max) return absl::OkStatus();
+  return ResourceExhaustedError(
+      "a transaction that keeps {} bytes; TransactionOptions::bytes_max allows {}", charged_bytes_,
+      options_.bytes_max);
+}
+
+absl::StatusOr<std::optional<std::string>> TransactionImpl::Get(std::string_view key,
+                                                                ColumnFamilyHandle column_family) {
+  RETURN_IF_ERROR(end_);
+  const Writes& writes = writes_[column_family.id];
+  if (const auto own = writes.find(key); own != writes.end()) {
+    if (!IsVisible(own->second)) return std::optional<std::string>();
+    return std::optional<std::string>(own->second.value);
+  }
+  std::string value;
+  ASSIGN_OR_RETURN(const bool is_found, db_.Get({column_family, &snapshot_}, key, &value));
+  std::set<std::string, std::less<>>& keys = keys_read_[column_family.id];
+  if (!keys.contains(key)) {
+    RETURN_IF_ERROR(Charge(key.size() + kBytesPerKey));
+    keys.emplace(key);
+  }
+  if (!is_found) return std::optional<std::string>();
+  return std::optional<std::string>(std::move(value));
+}
+
+absl::StatusOr<CheckedRange*> TransactionImpl::AddRange(uint16_t family) {
+  RETURN_IF_ERROR(end_);
+  RETURN_IF_ERROR(Charge(sizeof(CheckedRange) + kBytesPerKey));
+  return &ranges_read_.emplace_back(CheckedRange{.family = family, .start = {}, .end = {}});
+}
+
+std::unique_ptr<Iterator> TransactionImpl::NewIterator(const IteratorOptions& options) {
+  IteratorOptions bounded = WithPrefixAsBounds(options);
+  bounded.snapshot = &snapshot_;
+  std::unique_ptr<Iterator> base = db_.NewIterator(bounded);
+  const Writes& writes = writes_[options.column_family.id];
+  return std::make_unique<TransactionIterator>(*this, std::move(base), writes, std::move(bounded));
+}
+
+void TransactionImpl::Add(const Change& change) {
+  if (write_failure_.ok()) write_failure_ = TryAdd(change);
+}
+
+absl::Status TransactionImpl::TryAdd(const Change& given) {
+  RETURN_IF_ERROR(end_);
+  Change change = given;
+  RETURN_IF_ERROR(db_.ResolveTTL(&change));
+  RETURN_IF_ERROR(db_.CheckChange(change));
+  if (change.kind == ChangeKind::kDeleteRange) {
+    return InvalidArgumentError("a transaction can't delete a range; delete its keys");
+  }
+  if (change.part.index != 0) {
+    return InvalidArgumentError("a transaction can't refer to entries of groups");
+  }
+  Writes& writes = writes_[change.column_family.id];
+  const auto found = writes.find(change.key);
+  if (found == writes.end()) {
+    RETURN_IF_ERROR(Charge(change.key.size() + kBytesPerKey + change.value.size()));
+    writes.emplace(change.key, Written{change.kind, change.expiry_ms, std::string(change.value)});
+    return absl::OkStatus();
+  }
+  charged_bytes_ -= found->second.value.size();
+  RETURN_IF_ERROR(Charge(change.value.size()));
+  // Copy before assigning, because the new value may be a view of the old one.
+  found->second = Written{change.kind, change.expiry_ms, std::string(change.value)};
+  return absl::OkStatus();
+}
+
+absl::Status TransactionImpl::Commit(const WriteOptions& options) {
+  RETURN_IF_ERROR(end_);
+  RETURN_IF_ERROR(write_failure_);
+  WriteBatch batch;
+  ConflictCheck check(snapshot_.sequence());
+  for (const auto& [family, writes] : writes_) {
+    for (const auto& [key, written] : writes) {
+      batch.Add({written.kind, {family}, written.expiry_ms, key, written.value});
+      check.AddKey(family, key);
+    }
+  }
+  for (const auto& [family, keys] : keys_read_) {
+    for (const std::string& key : keys) check.AddKey(family, key);
+  }
+  for (const CheckedRange& range : ranges_read_) check.AddRange(range);
+
+  // A transaction without writes has nothing to check: all its reads came from one snapshot.
+  absl::Status status =
+      batch.empty() ? db_.Write(batch, options) : db_.WriteUnlessChanged(batch, options, &check);
+  if (status.ok() || absl::IsAborted(status)) {
+    end_ = FailedPreconditionError("this transaction has ended");
+  }
+  return status;
+}
+
+absl::Status DBImpl::WriteUnlessChanged(const WriteBatch& batch, const WriteOptions& options,
+                                        ConflictCheck* check) {
+  while (true) {
+    {
+      std::optional<ReadStateRef> state;
+      {
+        const EpochGuard guard;
+        state.emplace(state_.read_state());
+      }
+      RETURN_IF_ERROR(check->SearchTables(**state));
+    }
+    absl::Status status = WriteIf(batch, options, check);
+    if (!absl::IsAborted(status) || !check->has_new_tables()) return status;
+  }
+}
+
+std::unique_ptr<Transaction> DBImpl::BeginTransaction(const TransactionOptions& options) {
+  return std::make_unique<TransactionImpl>(*this, options);
+}
+
+absl::Status DB::RunTransaction(const std::function<absl::Status(Transaction&)>& work,
+                                const WriteOptions& options) {
+  absl::Status status;
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    const std::unique_ptr<Transaction> transaction = BeginTransaction();
+    RETURN_IF_ERROR(work(*transaction));
+    status = transaction->Commit(options);
+    if (!absl::IsAborted(status)) return status;
+  }
+  return status;
+}
+
+}  // namespace nokv

@@ -1,0 +1,71 @@
+// A transaction of the embedded database: a snapshot, the writes so far, and the keys that were
+// read. Commit() uses ConflictCheck to check the keys.
+//
+// Thread-safety: none.
+#pragma once
+
+#include "engine/db/snapshot_impl.h"
+#include "engine/db/transaction/conflict_check.h"
+#include "engine/transaction.h"
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+
+namespace nokv {
+
+class TransactionImpl final : public Transaction {
+ public:
+  TransactionImpl(DBImpl& db, const TransactionOptions& options)
+      : db_(db), options_(options), snapshot_(db, db.state_.AddSnapshot()) {}
+
+  absl::StatusOr<std::optional<std::string>> Get(std::string_view key,
+                                                 ColumnFamilyHandle column_family) override;
+  std::unique_ptr<Iterator> NewIterator(const IteratorOptions& options) override;
+
+  const Snapshot& snapshot() const override { return snapshot_; }
+
+  void Add(const Change& change) override;
+  absl::Status Commit(const WriteOptions& options) override;
+
+  // --- For the iterators of the transaction.
+
+  struct Written {
+    ChangeKind kind;
+    uint64_t expiry_ms;
+    std::string value;
+  };
+
+  // The last change of each key. Keys are never removed, so iterators into the map stay valid.
+  using Writes = std::map<std::string, Written, std::less<>>;
+
+  bool IsVisible(const Written& written) const {
+    return written.kind == ChangeKind::kSet &&
+           (written.expiry_ms == 0 || written.expiry_ms > db_.clock_.WallMillis());
+  }
+
+  // Adds a range that was read. The iterator extends it while it moves.
+  absl::StatusOr<CheckedRange*> AddRange(uint16_t family);
+
+  // Counts memory that the transaction uses. Returns ResourceExhausted above the limit.
+  absl::Status Charge(uint64_t bytes);
+
+ private:
+  absl::Status TryAdd(const Change& given);
+
+  DBImpl& db_;
+  const TransactionOptions options_;
+  const SnapshotImpl snapshot_;
+  std::map<uint16_t, Writes> writes_;
+  std::map<uint16_t, std::set<std::string, std::less<>>> keys_read_;
+  std::deque<CheckedRange> ranges_read_;
+  uint64_t charged_bytes_ = 0;
+  absl::Status write_failure_;  // Error of the first write that could not be added.
+  absl::Status end_;            // Error of all calls after the end of the transaction.
+};
+
+}  // namespace nokv
