@@ -4,9 +4,14 @@
 # own CMake package stops with an error unless its plugins for protoc are installed too.
 function(nokv_find_grpc)
   # As pkg_check_modules() does, look below CMAKE_PREFIX_PATH too.
-  set(folders ${CMAKE_PREFIX_PATH})
-  list(TRANSFORM folders APPEND /lib/pkgconfig)
-  string(JOIN : folders $ENV{PKG_CONFIG_PATH} ${folders})
+  string(REPLACE : ";" prefixes "$ENV{CMAKE_PREFIX_PATH}")
+  set(folders $ENV{PKG_CONFIG_PATH})
+  foreach(prefix IN LISTS CMAKE_PREFIX_PATH prefixes)
+    foreach(folder IN ITEMS lib/${CMAKE_LIBRARY_ARCHITECTURE} lib64 lib share)
+      list(APPEND folders ${prefix}/${folder}/pkgconfig)
+    endforeach()
+  endforeach()
+  list(JOIN folders : folders)
   execute_process(
     COMMAND ${CMAKE_COMMAND} -E env PKG_CONFIG_PATH=${folders}
       ${PKG_CONFIG_EXECUTABLE} --cflags-only-I --libs-only-L --libs-only-l grpc++

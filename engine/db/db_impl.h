@@ -1,5 +1,5 @@
 // The class behind DB. Implements the public interface and connects the parts of the database. Each
-// part has a class of its own; README.md lists them and the order of their locks.
+// part has a class of its own; README.md has their folders and the order of their locks.
 //
 // Thread-safety: safe.
 #pragma once

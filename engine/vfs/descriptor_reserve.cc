@@ -14,8 +14,8 @@ namespace {
 
 // Enough descriptors for the files that a flush, a compaction and a garbage collection create, for
 // the directories that they sync, and for the log segments that are not yet in tables.
-constexpr size_t kReserved = 24;
-constexpr int kFirstNumber = 3;  // The first number after standard input, output and error.
+constexpr size_t kReservedDescriptors = 24;
+constexpr int kFirstPlace = 3;  // The first number after standard input, output and error.
 
 // The reserved descriptors are copies of one end of an unused pipe. The pipe's inode is stored, to
 // recognize them: a program may close descriptors that are not its own, and then get the same
@@ -24,8 +24,8 @@ struct Reserve {
   Reserve() {
     int ends[2];
     if (::pipe2(ends, O_CLOEXEC) != 0) return;
-    for (size_t i = 0; i <= kReserved; ++i) {
-      const int place = ::fcntl(ends[0], F_DUPFD_CLOEXEC, kFirstNumber);
+    for (size_t i = 0; i <= kReservedDescriptors; ++i) {
+      const int place = ::fcntl(ends[0], F_DUPFD_CLOEXEC, kFirstPlace);
       if (place >= 0) places.push_back(place);
     }
 
@@ -86,13 +86,13 @@ void CloseOrReserve(int number) {
   const bool has_holder = !reserve.places.empty() && reserve.IsOurs(reserve.places.front());
   // dup3() replaces the descriptor in one step. Between a close() and a dup(), another thread could
   // get the number.
-  if (!has_holder || reserve.places.size() > kReserved ||
+  if (!has_holder || reserve.places.size() > kReservedDescriptors ||
       ::dup3(reserve.places.front(), number, O_CLOEXEC) < 0) {
     ::close(number);
     return;
   }
   reserve.places.push_back(number);
-  reserve.is_full.store(reserve.places.size() > kReserved);
+  reserve.is_full.store(reserve.places.size() > kReservedDescriptors);
 }
 
 }  // namespace nokv::vfs

@@ -7,7 +7,8 @@ import pathlib
 import re
 import subprocess
 
-PATTERNS = ("*.cc", "*.h")
+# The programs in tests/consumer/names compile only with a header that their test writes.
+PATTERNS = ("*.cc", "*.h", ":!tests/consumer/names")
 HUNK = re.compile(r"@@ -\S+ \+(\d+)")
 # A move changes the includes and comments that name the file. They are not code to check.
 NO_CODE = re.compile(r"\s*(#\s*include\b.*|//.*)?")
@@ -42,7 +43,7 @@ def changes_since(root: pathlib.Path, commit: str) -> dict[str, set[int]]:
 
     Changes that are not committed count. A file that only lost lines has an empty set.
     """
-    diff = git(root, "diff", "--unified=0", "--inter-hunk-context=0", "--find-renames=30%", "-l0",
+    diff = git(root, "diff", "--unified=0", "--inter-hunk-context=0", "--find-renames", "-l0", "--ignore-cr-at-eol",
                "--diff-filter=d", "--no-color", "--no-ext-diff", "--text", "--relative",
                "--src-prefix=a/", "--dst-prefix=b/", commit, "--", *PATTERNS)
     changes: dict[str, set[int]] = {}

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Runs clang-tidy on new C++ code, and fails if it finds something in a new file or a changed line.
 
-Code is new if it differs from the commit given with --old. Findings in older lines are counted, but not
-printed. An error that keeps clang from reading a file always fails.
+Code is new if it differs from the commit given with --old. Findings in older lines are only counted. In
+a changed file, a missing lock fails in any line, because the change may have deleted the lock. An error
+that keeps clang from reading a file always fails.
 
 A file is checked again only if something changed that can affect the result: the file, a header that it
 includes, its compiler flags, .clang-tidy, or the packages with clang-tidy and the system's headers. The
@@ -33,6 +34,7 @@ import new_code
 OLD_COMMIT = "a9b168c9"  # The code of this commit is older than the check, and gets no lint pass.
 KEPT_SECONDS = 30 * 24 * 3600  # An unused result is deleted after this time.
 INCLUDE = re.compile(rb'^\s*#\s*include\s*["<]([^">]+)[">]', re.MULTILINE)
+PLACE = re.compile(r"^/.*?(?=:\d+:\d+: )", re.MULTILINE)
 DIAGNOSTIC = re.compile(r"^(?:(\S.*?):(\d+):\d+: )?(?:fatal error|error|warning): ", re.MULTILINE)
 
 
@@ -50,11 +52,12 @@ class Sources:
     def __init__(self, root: pathlib.Path, build: pathlib.Path) -> None:
         self.root = root
         self.build = build
-        entries: dict[str, dict[str, str]] = {}
+        entries: dict[pathlib.Path, dict[str, str]] = {}
         for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
-            if not pathlib.Path(entry["file"]).is_relative_to(build):  # Generated code has its own style.
-                entries.setdefault(entry["file"], entry)
-        self.commands = {pathlib.Path(name): entry["command"] for name, entry in entries.items()}
+            path = pathlib.Path(entry["file"]).resolve()
+            if path.is_file() and not path.is_relative_to(build):  # Generated code has its own style.
+                entries.setdefault(path, entry)
+        self.commands = {path: entry["command"] for path, entry in entries.items()}
         # Several targets may compile a file. clang-tidy would check it once for each of them.
         self.database = build / "clang-tidy"
         self.database.mkdir(exist_ok=True)
@@ -132,7 +135,7 @@ class Results:
             return place.read_text(encoding="utf-8")
         done = subprocess.run(["clang-tidy", "--quiet", "-p", str(self.sources.database), str(source)],
                               capture_output=True, text=True, errors="replace", check=False)
-        text = done.stdout.replace(f"{self.sources.root}/", "")
+        text = PLACE.sub(lambda path: os.path.relpath(os.path.realpath(path[0]), self.sources.root), done.stdout)
         if done.returncode not in (0, 1) or (done.returncode == 1 and not DIAGNOSTIC.search(text)):
             return f"error: clang-tidy ended with code {done.returncode} on {source}\n{done.stderr}"
         if not any(finding.stops_the_check for finding in findings_in(text)):
@@ -162,12 +165,18 @@ class Finding:
         """Whether clang could not read the file. Then it does not report the other findings."""
         return not self.path or "[clang-diagnostic-error]" in self.text
 
+    def is_new(self, new_lines: dict[str, set[int]]) -> bool:
+        """Whether the finding fails the run. `new_lines` has the files with changed code."""
+        if self.stops_the_check:
+            return True
+        return self.path in new_lines and (self.line in new_lines[self.path] or "-thread-safety-" in self.text)
+
 
 def findings_in(text: str) -> list[Finding]:
     """Splits the output of clang-tidy."""
     starts = list(DIAGNOSTIC.finditer(text))
     ends = [start.start() for start in starts[1:]] + [len(text)]
-    return [Finding(os.path.normpath(start[1]) if start[1] else "", int(start[2] or 0),
+    return [Finding(start[1] or "", int(start[2] or 0),
                     text[start.start():end].rstrip())
             for start, end in zip(starts, ends)]
 
@@ -184,6 +193,7 @@ def parse_options() -> argparse.Namespace:
                         help="code of this commit is old (default: %(default)s)")
     parser.add_argument("--since", metavar="COMMIT", help="check only files that changed after this commit")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="files at a time")
+    parser.add_argument("--show-old", action="store_true", help="print the findings in old code too")
     parser.add_argument("--json", action="store_true", help="print the result as JSON")
     parser.add_argument("files", type=pathlib.Path, nargs="*", help="check only these files")
     options = parser.parse_args()
@@ -193,9 +203,11 @@ def parse_options() -> argparse.Namespace:
         parser.error("there is no clang-tidy; deploy/install_deps.sh installs it")
     if not (options.build / "compile_commands.json").is_file():
         parser.error(f"{options.build} has no compile_commands.json; `tests/run.sh tidy` creates it")
+    if options.jobs < 1:
+        parser.error("--jobs must be at least 1")
     for path in options.files:
-        if not path.is_file():
-            parser.error(f"{path} is not a file")
+        if not path.is_file() or path.suffix not in (".cc", ".h"):
+            parser.error(f"{path} is not a .cc or .h file")
     return options
 
 
@@ -206,8 +218,8 @@ def main() -> int:
         new_lines = new_code.changes_since(options.root, options.old)
         names = new_code.changes_since(options.root, options.since) if options.since else new_lines
     except new_code.NoHistory as error:
-        print(f"tidy.py: no file was checked, because the full git history is needed: {error}",
-              file=sys.stderr)
+        print(f"tidy.py: no file was checked: {error}\nCheck the names of the commits. A shallow clone needs "
+              "`git fetch --unshallow`.", file=sys.stderr)
         return 77
     changed = [path.resolve() for path in options.files] or [options.root / name for name in names]
 
@@ -223,13 +235,12 @@ def main() -> int:
             print(f"[{count}/{len(files)}] checked", file=sys.stderr, flush=True)
             findings += [finding for finding in findings_in(text) if finding not in findings]
 
-    new = [finding for finding in findings
-           if finding.stops_the_check or finding.line in new_lines.get(finding.path, ())]
+    new = [finding for finding in findings if finding.is_new(new_lines)]
     if options.json:
         print(json.dumps({"files": len(files), "old_findings": len(findings) - len(new),
                           "findings": [dataclasses.asdict(finding) for finding in new]}))
     else:
-        for finding in new:
+        for finding in findings if options.show_old else new:
             print(finding.text)
         print(f"clang-tidy: {len(files)} files, {len(new)} findings in new code, "
               f"{len(findings) - len(new)} in old code")

@@ -15,7 +15,9 @@ HERE = pathlib.Path(__file__).resolve().parent
 HEADER = """#pragma once
 struct [[nodiscard]] Status {};
 Status Save();
-struct __attribute__((capability("mutex"))) Mutex {};
+struct __attribute__((capability("mutex"))) Mutex {
+  void AssertHeld() __attribute__((assert_capability()));
+};
 struct Counter {
   Mutex mutex;
   int count __attribute__((guarded_by(mutex)));
@@ -81,6 +83,21 @@ class TidyTest(unittest.TestCase):
         self.write("engine/old.cc", OLD.replace("int Second() { return 2; }",
                                                 "\n\nint Second(Counter& c) { return c.count; }"))
         self.assertEqual(self.findings(), ["engine/old.cc:6"])
+
+    def test_a_deleted_lock_fails_although_no_line_is_new(self):
+        self.write("engine/user.cc", '#include "status.h"\nvoid Add(Counter& c) {\n'
+                                     "  c.mutex.AssertHeld();\n  ++c.count;\n}\n")
+        self.old = self.commit()
+        self.write("engine/user.cc", '#include "status.h"\nvoid Add(Counter& c) {\n  ++c.count;\n}\n')
+        self.assertEqual(self.findings(), ["engine/user.cc:3"])
+
+    def test_a_tree_behind_a_symbolic_link_is_checked(self):
+        link = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "link"
+        link.symlink_to(self.root)
+        self.root = link
+        self.write("engine/new.h", "#pragma once\n" + DROPS_A_STATUS)
+        self.write("engine/new.cc", '#include "engine/new.h"\nvoid Other() { Save(); }\n')
+        self.assertEqual(sorted(self.findings()), ["engine/new.cc:2", "engine/new.h:3"])
 
     def test_a_moved_file_is_still_old(self):
         (self.root / "engine/part").mkdir()

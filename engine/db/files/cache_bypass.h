@@ -1,4 +1,4 @@
-// Decides which reads bypass the page cache (../vfs/direct_reads.h).
+// Decides which reads bypass the page cache (engine/vfs/direct_reads.h).
 //
 // With much more data than memory, most pages would leave the cache before anybody reads them
 // again. So a value comes into it only when it is read for the second time in a short while. A

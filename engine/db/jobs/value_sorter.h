@@ -1,4 +1,4 @@
-// Copies values of a table to value files of their own, in key order. ../lsm/value_order.h says
+// Copies values of a table to value files of their own, in key order. engine/lsm/value_order.h says
 // when that is worth it.
 //
 // The old copies stay readable until garbage collection frees them: older versions of the database

@@ -3,7 +3,7 @@
 // memtables and tables.
 //
 // Invariant: a search only returns the newest version of a key that is visible at the reader's
-// bound. README.md explains why.
+// bound. ../README.md explains why.
 //
 // Thread-safety: changes need the lock of WriteBuffer. Readers take no lock. They load the state
 // first, then the bound, and search inside the same EpochGuard.

@@ -186,7 +186,7 @@ bool CommitCall::MustGiveWay() {
 }
 
 // Ends the commit after a refusal. If a one-phase attempt was refused, this is final without a
-// rollback record: see README.md, "One phase or two".
+// rollback record: see ../README.md, "One phase or two".
 void CommitCall::Refuse(Part& part, const absl::StatusOr<CommitOutcome>& why) {
   is_commit_open_ |= part.has_open_attempt();
   if (phase_ == Phase::kPrewriting) {

@@ -5,7 +5,7 @@
 //      └─ refused ──► roll back the primary ───────────────────────────────┘
 //
 // If one prewrite has all keys and no reads must be checked, that prewrite commits the keys itself
-// (one phase). README.md, "One phase or two", says why this is safe when regions split or other
+// (one phase). ../README.md, "One phase or two", says why this is safe when regions split or other
 // processes commit the same transaction.
 //
 // Invariants: the caller gets exactly one answer. If the call has seen the primary's commit or

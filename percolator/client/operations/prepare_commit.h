@@ -18,7 +18,7 @@ namespace nokv::client {
 absl::Status Prepare(CommitRequest& request, mvcc::KeyOwner owner);
 
 // The hash that identifies a transaction together with its start. Every program must compute the
-// same number (README.md, "The hash of a transaction"). Never 0. `mutations` must be sorted.
+// same number (../README.md, "The hash of a transaction"). Never 0. `mutations` must be sorted.
 uint64_t HashOf(const std::vector<Mutation>& mutations);
 
 }  // namespace nokv::client

@@ -1,5 +1,5 @@
-// Decides how to react to a store's refusal: with new routes, a wait, or a failure. README.md has
-// the table of refusals.
+// Decides how to react to a store's refusal: with new routes, a wait, or a failure. ../README.md
+// has the table of refusals.
 //
 // Thread-safety: none; used only under the client's lock (gate.h).
 #pragma once

@@ -1,4 +1,4 @@
-// The ident of a database: a record that says to which store the database belongs. README.md has
+// The ident of a database: a record that says to which store the database belongs. ../README.md has
 // its format.
 //
 // Thread-safety: values. Functions that take a database are as safe as the database.
