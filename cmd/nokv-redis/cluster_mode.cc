@@ -13,7 +13,7 @@
 namespace nokv::redis {
 namespace {
 
-constexpr absl::Duration kLookPeriod = absl::Seconds(1);
+constexpr absl::Duration kRegionWatchPeriod = absl::Seconds(1);
 
 std::vector<daemon::Problem> ProblemsOf(const cluster::ClusterState& state) {
   std::vector<daemon::Problem> problems;
@@ -34,7 +34,7 @@ absl::Status ServeCluster(const Settings& settings) {
                                   {.command_timeout = settings.cluster->command_timeout});
   cluster::RegionWatch regions(connection->client(), connection->pd(), SystemClock());
   Watch watch([&regions](const auto& is_stopping) { return ProblemsOf(regions.Look(is_stopping)); },
-              kLookPeriod);
+              kRegionWatchPeriod);
   cluster::CollectionSweep sweep(connection->client(), connection->executor());
   const Watch sweeper(
       [&sweep](const auto& is_stopping) {

@@ -18,7 +18,7 @@ struct MvccFlags : ClusterFlags {
   uint32_t limit = 20;
 };
 
-constexpr size_t kShownValueBytesMax = 48;
+constexpr size_t kShownVersionBytesMax = 48;
 
 std::string_view NameOf(kv::v1::VersionKind kind) {
   switch (kind) {
@@ -46,7 +46,7 @@ std::string TimeOfTimestamp(uint64_t timestamp) {
 
 std::string ShowValue(const MvccFlags& flags, const kv::v1::KeyVersion& version) {
   if (version.kind() != kv::v1::VERSION_KIND_PUT) return "";
-  const std::string shown = version.value().substr(0, kShownValueBytesMax);
+  const std::string shown = version.value().substr(0, kShownVersionBytesMax);
   std::string text = flags.hex ? ToHex(shown) : Escape(shown);
   if (shown.size() < version.value_bytes()) {
     text += fmt::format("... ({})", HumanBytes(version.value_bytes()));

@@ -93,12 +93,11 @@ void DescribeSearch(std::string_view type,
 }
 
 void DescribeKeys(const KeySpec& spec, resp::Writer& reply) {
-  using Kind = KeySpec::Kind;
   reply.Map(3);
   reply.Bulk("flags");
   AddNames(NamesOfKeyFlags(spec.flags), reply);
   reply.Bulk("begin_search");
-  if (spec.kind == Kind::kAnywhere) {
+  if (spec.kind == KeySpec::Kind::kAnywhere) {
     DescribeSearch("unknown", {}, reply);
   } else if (spec.keyword.empty()) {
     DescribeSearch("index", {{"index", spec.start}}, reply);
@@ -114,9 +113,9 @@ void DescribeKeys(const KeySpec& spec, resp::Writer& reply) {
     reply.Integer(spec.start);
   }
   reply.Bulk("find_keys");
-  if (spec.kind == Kind::kAnywhere) {
+  if (spec.kind == KeySpec::Kind::kAnywhere) {
     DescribeSearch("unknown", {}, reply);
-  } else if (spec.kind == Kind::kCounted) {
+  } else if (spec.kind == KeySpec::Kind::kCounted) {
     DescribeSearch("keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}}, reply);
   } else {
     DescribeSearch("range", {{"lastkey", spec.last}, {"keystep", spec.step}, {"limit", spec.limit}},

@@ -15,7 +15,7 @@ constexpr size_t kKeysPerCheck = 1024;
 constexpr size_t kRangesAtOnce = 16;
 
 // The whole check. One KeysCheck checks all keys. Each range is checked region by region.
-struct Check {
+struct ReadsCheck {
   ReadCheckRequest request;
   ReadPoint point;
   size_t next_range = 0;
@@ -30,9 +30,9 @@ struct Check {
   }
 };
 
-using CheckPointer = std::shared_ptr<Check>;
+using CheckPointer = std::shared_ptr<ReadsCheck>;
 
-void Fill(const Check& check, kv::v1::CheckReadsRequest& request) {
+void Fill(const ReadsCheck& check, kv::v1::CheckReadsRequest& request) {
   request.set_start_ts(check.request.start.bits());
   request.set_commit_ts(check.request.commit.bits());
   for (const uint64_t start : check.point.ignored) request.add_ignored_start_ts(start);
@@ -181,7 +181,7 @@ void StartRanges(Core& core, const CheckPointer& check) {
 
 void CheckReads(Core& core, ReadCheckRequest request,
                 std::function<void(absl::StatusOr<ReadVerdict>)> done) {
-  const auto check = std::make_shared<Check>();
+  const auto check = std::make_shared<ReadsCheck>();
   check->point.at = request.commit;
   check->request = std::move(request);
   check->done = std::move(done);

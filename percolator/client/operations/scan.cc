@@ -10,7 +10,7 @@ namespace nokv::client {
 namespace {
 
 constexpr uint32_t kRowsPerCommand = 4096;
-constexpr size_t kBytesPerCommand = 1 << 20;
+constexpr size_t kScanBytesPerCommand = 1 << 20;
 constexpr char kFirstSystemByte = '\xff';
 
 // A whole scan: the rest of the request, and the rows found so far.
@@ -49,7 +49,7 @@ class ScanCall final : public RegionCall {
     request.set_limit(std::min(kRowsPerCommand,
                                rest.rows_max - static_cast<uint32_t>(progress_->page.rows.size())));
     request.set_bytes_max(
-        static_cast<uint32_t>(std::min(kBytesPerCommand, rest.bytes_max - progress_->bytes)));
+        static_cast<uint32_t>(std::min(kScanBytesPerCommand, rest.bytes_max - progress_->bytes)));
     progress_->point.Fill(request);
     request.set_reverse(rest.is_reverse);
     request.set_key_only(rest.is_keys_only);

@@ -6,7 +6,7 @@
 namespace nokv::transactions {
 namespace {
 
-constexpr size_t kOperationsMax = 20;  // Shown for each transaction.
+constexpr size_t kShownOperationsMax = 20;  // Shown for each transaction.
 constexpr size_t kLineMax = 300;
 
 std::string DescribeTransaction(const Transaction& transaction, size_t index) {
@@ -17,13 +17,14 @@ std::string DescribeTransaction(const Transaction& transaction, size_t index) {
   if (transaction.commit_ts != 0) text += fmt::format(", commit_ts {}", transaction.commit_ts);
   text += fmt::format(", {}\n", NameOf(transaction.outcome));
   const std::vector<Operation>& operations = transaction.operations;
-  for (size_t i = 0; i < std::min(operations.size(), kOperationsMax); ++i) {
+  for (size_t i = 0; i < std::min(operations.size(), kShownOperationsMax); ++i) {
     const std::string line = Describe(operations[i]);
     text += fmt::format("    {}{}\n", std::string_view(line).substr(0, kLineMax),
                         line.size() > kLineMax ? " ..." : "");
   }
-  if (operations.size() > kOperationsMax) {
-    text += fmt::format("    ... and {} operations more\n", operations.size() - kOperationsMax);
+  if (operations.size() > kShownOperationsMax) {
+    text +=
+        fmt::format("    ... and {} operations more\n", operations.size() - kShownOperationsMax);
   }
   return text;
 }
