@@ -11,7 +11,7 @@ namespace {
 
 constexpr uint32_t kRowsPerCommand = 4096;
 constexpr size_t kScanBytesPerCommand = 1 << 20;
-constexpr char kFirstSystemByte = '\xff';
+constexpr char kSystemKeysByte = '\xff';
 
 // A whole scan: the rest of the request, and the rows found so far.
 struct Progress {
@@ -156,7 +156,7 @@ absl::Status CheckScan(const ScanRequest& request) {
 void StartScan(Core& core, ScanRequest request, Done<ScanPage> done) {
   if (!Begin(core, CheckScan(request), done)) return;
   if (core.environment.options.key_owner == mvcc::KeyOwner::kClient) {
-    const std::string system_start(1, kFirstSystemByte);
+    const std::string system_start(1, kSystemKeysByte);
     if (request.end.empty() || request.end > system_start) request.end = system_start;
   }
   if (!request.end.empty() && request.start >= request.end) {
