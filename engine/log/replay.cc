@@ -153,25 +153,23 @@ absl::Status FindRecordsFrom(const Segment& segment, uint64_t offset, Behind* be
   std::string scratch;
   std::string record_scratch;
   offset = std::max<uint64_t>(AlignRecord(offset), kFileHeaderBytes);
-  while (offset + kRecordHeaderBytes <= segment.capacity_bytes()) {
-    const auto at = static_cast<uint32_t>(offset);
-    ASSIGN_OR_RETURN(const bool plausible, segment.LooksLikeRecord(at, &scratch));
+  while (true) {
+    ASSIGN_OR_RETURN(const std::optional<uint32_t> plausible,
+                     segment.FindPlausibleRecord(offset, &scratch));
+    if (!plausible) return absl::OkStatus();
+    const uint32_t at = *plausible;
     Record record;
-    bool found = false;
-    if (plausible) {
-      ASSIGN_OR_RETURN(found, segment.Decode(at, &record, &record_scratch));
-    }
+    ASSIGN_OR_RETURN(const bool found, segment.Decode(at, &record, &record_scratch));
     if (!found) {
-      offset += kRecordAlignment;
+      offset = at + kRecordAlignment;
       continue;
     }
     if (record.kind != RecordKind::kFooter && !IsPadding(record)) {
       if (behind->records++ == 0) behind->first = MakePosition(segment.number(), at);
     }
     behind->durable_max = std::max(behind->durable_max, record.durable);
-    offset += AlignRecord(record.length);
+    offset = at + AlignRecord(record.length);
   }
-  return absl::OkStatus();
 }
 
 // The end of the valid records. `stopped` is the segment that contains it, or null if the last

@@ -347,6 +347,24 @@ absl::StatusOr<bool> Segment::LooksLikeRecord(uint32_t offset, std::string* scra
                            capacity_ - offset);
 }
 
+absl::StatusOr<std::optional<uint32_t>> Segment::FindPlausibleRecord(uint64_t offset,
+                                                                     std::string* scratch) const {
+  constexpr uint64_t kWindowBytes = 4096;  // One read for each header would take most of the time.
+  while (offset + kRecordHeaderBytes <= capacity_) {
+    const uint64_t start = offset;
+    ASSIGN_OR_RETURN(const std::string_view window,
+                     file_->Read(start, std::min(kWindowBytes, capacity_ - start), scratch));
+    for (; offset - start + kRecordHeaderBytes <= window.size(); offset += kRecordAlignment) {
+      const auto at = static_cast<uint32_t>(offset);
+      if (IsPlausibleHeader(window.substr(offset - start), MakePosition(number(), at),
+                            identity_.durable, capacity_ - offset)) {
+        return at;
+      }
+    }
+  }
+  return std::nullopt;
+}
+
 absl::StatusOr<uint64_t> Segment::UnfinishedBytes(uint32_t offset) const {
   std::string scratch;
   ASSIGN_OR_RETURN(const bool plausible, LooksLikeRecord(offset, &scratch));

@@ -19,6 +19,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -181,6 +182,11 @@ class Segment final : public ValueLogReader {
   // For recovery: quickly checks whether the bytes at `offset` could be a record of this segment.
   // Returns false for old records of a recycled file, because their durable positions are too low.
   absl::StatusOr<bool> LooksLikeRecord(uint32_t offset, std::string* scratch) const;
+
+  // Returns the first place at which LooksLikeRecord() is true. Searches in aligned steps from
+  // `offset` on.
+  absl::StatusOr<std::optional<uint32_t>> FindPlausibleRecord(uint64_t offset,
+                                                              std::string* scratch) const;
 
   // Returns the size of the incomplete record at `offset`, as its header says. 0 if there is no
   // header.

@@ -1,6 +1,7 @@
 #include "engine/log/segment.h"
 
 #include "engine/log/test_log.h"
+#include "engine/vfs/fault_file_system.h"
 
 namespace nokv::log::segment_test {
 namespace {
@@ -320,6 +321,29 @@ TEST_CASE("a damaged mapping is told by the next sync", "[log][segment]") {
   REQUIRE_OK(log.writer->active()->Sync());
   REQUIRE_OK(log.files.DamageMapping(log.PathOf(1)));
   REQUIRE(absl::IsDataLoss(log.writer->active()->Sync()));
+}
+
+TEST_CASE("the search for records finds each one, with few reads", "[log][segment]") {
+  TestLog log;
+  log.Start(1, 64 << 10);
+  Fill(log, 10);
+  log.Set("key", std::string(10'000, 'v'));  // The search crosses windows to get past it.
+  Fill(log, 10);
+  vfs::FaultFileSystem counted(log.files);
+  const std::shared_ptr<Segment> segment = Value(Segment::Open(counted, kTestDirectory, 1, {}));
+  std::string scratch;
+
+  // Backwards, so that `next` is the first record from `offset` on.
+  std::optional<uint32_t> next;
+  for (uint32_t offset = 20 << 10; offset >= kFileHeaderBytes; offset -= kRecordAlignment) {
+    if (Value(segment->LooksLikeRecord(offset, &scratch))) next = offset;
+    REQUIRE(Value(segment->FindPlausibleRecord(offset, &scratch)) == next);
+  }
+  REQUIRE(next == kFileHeaderBytes);
+
+  const uint64_t reads_before = counted.count(vfs::OperationKind::kRead);
+  REQUIRE_FALSE(Value(segment->FindPlausibleRecord(20 << 10, &scratch)).has_value());
+  REQUIRE(counted.count(vfs::OperationKind::kRead) - reads_before <= 12);
 }
 
 }  // namespace nokv::log::segment_test
