@@ -21,7 +21,7 @@ nokv_test(cluster_simulation_test
   DEPS nokv::cluster_simulation LABELS sim SLOW TIMEOUT 1500)
 nokv_test(cluster_turnover_test
   SOURCES cluster_turnover_test.cc
-  DEPS nokv::cluster_simulation LABELS sim TIMEOUT 900)
+  DEPS nokv::cluster_simulation LABELS sim SLOW TIMEOUT 900)
 if(NOKV_TESTS AND NOKV_SANITIZE)  # The seeds of other builds would take minutes.
   set_tests_properties(cluster_simulation_test cluster_turnover_test PROPERTIES
     ENVIRONMENT NOKV_CLUSTER_SEEDS=10)
@@ -39,5 +39,5 @@ if(NOT NOKV_SANITIZE)
 
   nokv_test(cluster_injected_faults_test
     SOURCES cluster_injected_faults_test.cc
-    DEPS nokv::cluster_simulation_with_faults LABELS sim TIMEOUT 900)
+    DEPS nokv::cluster_simulation_with_faults LABELS sim SLOW TIMEOUT 900)
 endif()
