@@ -424,7 +424,7 @@ class Conversations(unittest.TestCase):
             for asker in (client, watcher):
                 seen += [asker.ask(*words) for words in (
                     ["DBSIZE"], ["GET", "both"], ["LLEN", "large"], ["LINDEX", "large", "999"])]
-                seen.append(asker.ask("TTL", "both") > b":900")
+                seen.append(int(asker.ask("TTL", "both")[1:]) > 900)
             return seen
 
         self.compare(talk)
