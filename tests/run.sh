@@ -164,5 +164,6 @@ if ((${#labels[@]} > 0)); then
   pattern="^($(IFS='|' && echo "${labels[*]}"))\$"
   excluded=(-LE '^long$')
   [[ $pattern != *long* ]] || excluded=()
+  jobs=$((jobs + 1))  # One of the tests mostly waits: see tests/integration/CMakeLists.txt.
   test_preset release -L "$pattern" "${excluded[@]}"
 fi

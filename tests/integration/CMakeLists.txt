@@ -4,35 +4,42 @@ if(NOT TARGET nokv OR NOT TARGET nokv-config)
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-# One cluster at a time: two could pick the same free ports, and would slow each other down. These tests
-# start first, so that the others run beside them. Otherwise one processor would be idle in the end.
+# nokv_cluster_test(NAME [WAITS] ARGUMENT...): WAITS marks a test that mostly waits, for elections or timeouts.
+#
+# One such test runs beside one of the others. More clusters would slow each other down until their timeouts
+# end. These tests start first, so that the other tests run beside them.
 function(nokv_cluster_test name)
+  cmake_parse_arguments(arg "WAITS" "" "" ${ARGN})
+  set(lock cluster)
+  if(arg_WAITS)
+    set(lock waiting_cluster)
+  endif()
   add_test(NAME ${name}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py
-      $<TARGET_FILE_DIR:nokv> ${ARGN})
+      $<TARGET_FILE_DIR:nokv> ${arg_UNPARSED_ARGUMENTS})
   set_tests_properties(${name} PROPERTIES
-    LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77 RESOURCE_LOCK cluster COST 50)
+    LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77 RESOURCE_LOCK ${lock} COST 50)
 endfunction()
 
-nokv_cluster_test(cluster_test)
-nokv_cluster_test(cluster_kv_test)
-nokv_cluster_test(cluster_txn_test)
-nokv_cluster_test(cluster_grpc_test)
-nokv_cluster_test(cluster_refusals_test)
+nokv_cluster_test(cluster_test WAITS)
+nokv_cluster_test(cluster_kv_test WAITS)
+nokv_cluster_test(cluster_txn_test WAITS)
+nokv_cluster_test(cluster_grpc_test WAITS)
+nokv_cluster_test(cluster_refusals_test WAITS)
 nokv_cluster_test(cluster_repair_test)
 nokv_cluster_test(cluster_restarts_test)
-nokv_cluster_test(cluster_bad_input_test)
+nokv_cluster_test(cluster_bad_input_test WAITS)
 nokv_cluster_test(caches_test)
 nokv_cluster_test(job_queues_test)
-nokv_cluster_test(redis_cluster_clients_test)
-nokv_cluster_test(redis_cluster_test)
+nokv_cluster_test(redis_cluster_clients_test WAITS)
+nokv_cluster_test(redis_cluster_test WAITS)
 nokv_cluster_test(redis_cluster_differential_test)
-nokv_cluster_test(redis_cluster_messages_test)
+nokv_cluster_test(redis_cluster_messages_test WAITS)
 nokv_cluster_test(redis_neighbours_test)
-nokv_cluster_test(daemon_surroundings_test)
-nokv_cluster_test(btrfs_test)
-nokv_cluster_test(cluster_script_test ${PROJECT_SOURCE_DIR}/deploy)
-nokv_cluster_test(cluster_monitoring_test ${PROJECT_SOURCE_DIR}/deploy)
+nokv_cluster_test(daemon_surroundings_test WAITS)
+nokv_cluster_test(btrfs_test WAITS)
+nokv_cluster_test(cluster_script_test WAITS ${PROJECT_SOURCE_DIR}/deploy)
+nokv_cluster_test(cluster_monitoring_test WAITS ${PROJECT_SOURCE_DIR}/deploy)
 
 # The client example of examples/README.md, which consumer_test has built.
 if(TARGET nokv_client_grpc AND NOKV_INSTALL AND NOT NOKV_SANITIZE)
@@ -58,7 +65,7 @@ endif()
 # Changes a value in the directory of a stopped store.
 add_executable(change_value change_value.cc)
 target_link_libraries(change_value PRIVATE nokv::engine nokv_build_flags)
-nokv_cluster_test(replica_comparison_test $<TARGET_FILE:change_value>)
+nokv_cluster_test(replica_comparison_test WAITS $<TARGET_FILE:change_value>)
 
 # Tests load this library into a store with LD_PRELOAD, so it links to nothing of NoKV.
 add_library(nokv_stalled_disk MODULE stalled_disk.cc)
