@@ -330,7 +330,8 @@ TEST_CASE("the search for records finds each one, with few reads", "[log][segmen
   log.Set("key", std::string(10'000, 'v'));  // The search crosses windows to get past it.
   Fill(log, 10);
   vfs::FaultFileSystem counted(log.files);
-  const std::shared_ptr<Segment> segment = Value(Segment::Open(counted, kTestDirectory, 1, {}));
+  const std::shared_ptr<Segment> segment =
+      Value(Segment::Open(counted, kTestDirectory, 1, {.database_id = kTestDatabase}));
   std::string scratch;
 
   // Backwards, so that `next` is the first record from `offset` on.
