@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import codecs
+import ast
 import pathlib
 import re
 import subprocess
@@ -34,7 +34,7 @@ def path_in_diff(header: str) -> str:
     """Returns the path of a line such as `+++ b/path`. git quotes some paths, and ends others with a tab."""
     name = header.removeprefix("+++ ").removesuffix("\t")
     if name.startswith('"'):
-        name = codecs.escape_decode(name[1:-1].encode())[0].decode()
+        name = ast.literal_eval(name)
     return name.removeprefix("b/")
 
 
