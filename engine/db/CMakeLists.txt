@@ -26,6 +26,12 @@ nokv_test(db_test
     groups_impl_test.cc groups_space_test.cc hot_keys_test.cc memory_reads_test.cc multi_get_test.cc
     never_wait_test.cc parts_test.cc polling_test.cc prefix_test.cc seek_merge_test.cc
     shared_memory_test.cc write_batch_test.cc
+    ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
+  DEPS nokv::db SLOW TIMEOUT 900 SANITIZE address thread)
+
+# A second program, so that two processors share these tests. They take minutes under sanitizers.
+nokv_test(db_parts_test
+  SOURCES
     backup/backup_test.cc
     files/cache_bypass_test.cc files/disk_space_test.cc files/file_names_test.cc
     files/live_files_test.cc files/sorting_space_test.cc files/throttle_test.cc
