@@ -19,6 +19,9 @@ target_compile_options(nokv_build_flags INTERFACE -fno-semantic-interposition)
 # CRC32C and the bit counts want SSE4.2 and POPCNT, which every x86-64 machine since 2009 has.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   target_compile_options(nokv_build_flags INTERFACE -msse4.2 -mpopcnt)
+elseif(CMAKE_SYSTEM_PROCESSOR MATCHES "aarch64|arm64" AND NOT CMAKE_CXX_FLAGS MATCHES "-march|-mcpu")
+  # Servers and the Raspberry Pi from model 3 on have the CRC instructions.
+  target_compile_options(nokv_build_flags INTERFACE -march=armv8-a+crc)
 endif()
 if(NOKV_SANITIZE)
   target_compile_options(nokv_build_flags INTERFACE

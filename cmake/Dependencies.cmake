@@ -28,7 +28,7 @@ if(NOKV_CLUSTER AND NOKV_GRPC)
   endif()
 endif()
 if(NOKV_TESTS)
-  find_package(Catch2 2 REQUIRED)
+  find_package(Catch2 REQUIRED)  # Version 2 or 3.
 endif()
 
 # Another Python on the PATH would not have the distribution's packages.

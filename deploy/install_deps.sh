@@ -74,11 +74,27 @@ test_packages=(
   shellcheck
 )
 
+# Needed to build the engine for arm64 on another machine, and to run its tests there.
+arm64_packages=(
+  catch2
+  ccache
+  cmake
+  g++-aarch64-linux-gnu
+  libabsl-dev:arm64
+  libfmt-dev:arm64
+  liblz4-dev:arm64
+  libxxhash-dev:arm64
+  ninja-build
+  pkgconf:arm64
+  python3
+  qemu-user
+)
+
 lock_seconds=600  # How long to wait for other apt processes.
 
 usage() {
   cat <<'TEXT'
-usage: deploy/install_deps.sh [library|run|cluster|deb|all]
+usage: deploy/install_deps.sh [library|run|cluster|deb|all|arm64]
 
 Installs the packages that NoKV needs, with apt. Does nothing if all of them are installed, and
 starts no services.
@@ -88,6 +104,7 @@ starts no services.
   cluster  these, and packages to build and run the parts of a cluster
   deb      these, and packages to build the Debian packages
   all      these, and packages for the tests, the style checks and the benchmarks (default)
+  arm64    packages to build and test the engine for arm64; first run: dpkg --add-architecture arm64
 
 The script must run as root, or needs sudo.
 TEXT
@@ -102,6 +119,7 @@ case "${1:-all}" in
     packages=("${run_packages[@]}" "${cluster_packages[@]}" "${deb_packages[@]}"
       "${test_packages[@]}")
     ;;
+  arm64) packages=("${arm64_packages[@]}") ;;
   -h | --help)
     usage
     exit 0

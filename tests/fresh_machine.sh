@@ -13,6 +13,8 @@ set -euo pipefail
 
 # shellcheck source-path=SCRIPTDIR source=new_machine.bash
 source "$(dirname "${BASH_SOURCE[0]}")/new_machine.bash"
+# shellcheck source-path=SCRIPTDIR source=quickstart.bash
+source "$source/tests/quickstart.bash"
 enter_namespaces "redis-cli git" "6380 6390 2379 20170 20171 20172 9100 9101 9102 9103 9110" "$@"
 make_machine sudo
 
@@ -31,33 +33,6 @@ enter_as stranger /srv/stranger
 
 # --- Use it.
 
-database=  # Process of the quick start, and of what it becomes.
-start_database() {  # With the quick start's arguments.
-  "${enter[@]}" bash -c "cd $checkout && exec deploy/quickstart.sh $*" \
-    >"$machine/quickstart.log" 2>&1 &
-  database=$!
-  local start_ms answer
-  start_ms=$(date +%s%3N)
-  while true; do
-    answer=$(redis-cli -p 6380 SET started yes 2>/dev/null || true)
-    [[ $answer != OK ]] || break
-    if ! kill -0 "$database" 2>/dev/null; then
-      tail -n 60 "$machine/quickstart.log"
-      fail "quickstart.sh ended without an answer"
-    fi
-    sleep 0.1
-  done
-  first_answer_ms=$(($(date +%s%3N) - start_ms))
-}
-
-expect() {
-  local expected=$1 answer
-  shift
-  answer=$(redis-cli -p 6380 "$@")
-  [[ $answer == "$expected" ]] ||
-    fail "$* answered '$answer' and not '$expected'"
-}
-
 say "deploy/quickstart.sh"
 start_database
 say "first answer after $((first_answer_ms / 1000)).$((first_answer_ms % 1000 / 100)) s"
@@ -70,9 +45,7 @@ expect hello GET greeting
 expect 1 INCR visits
 expect 2 INCR visits
 
-say "deploy/install_deps.sh all"
-inside 'deploy/install_deps.sh all' >"$machine/install.log" 2>&1 ||
-  { tail -n 20 "$machine/install.log"; exit 1; }
+quietly 'deploy/install_deps.sh all'
 
 say "python3-redis, and redis-benchmark beside redis-server"
 inside 'python3 tests/redis_side_by_side.py 6380 6390'

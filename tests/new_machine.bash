@@ -1,4 +1,4 @@
-# A new Debian 12 in a chroot, for scripts that use it as a stranger would. They source this file.
+# A new Debian in a chroot, for scripts that use it as a stranger would. They source this file.
 #
 # The chroot has mount and process namespaces of its own, so nothing stays mounted or running however the
 # script ends. It shares the network: its ports must be free on the loopback.
@@ -6,6 +6,7 @@
 
 source=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 checkout=/srv/nokv  # In the chroot.
+release=bookworm    # A script may name another one before it calls make_machine.
 
 say() { echo "==> $(date +%T) $*"; }
 
@@ -41,11 +42,11 @@ enter_namespaces() {
   exit
 }
 
-# What this host's apt knows about Debian 12: where it is, and how to get there.
+# Where the release is: at the sources from which this host's apt gets Debian 12.
 debian_sources() {
   # shellcheck disable=SC2016  # The dollars are apt's.
   apt-get indextargets --format 'deb $(REPO_URI) $(RELEASE) $(COMPONENT)' \
-    'Created-By: Packages' 'Origin: Debian' | grep bookworm | sort -u
+    'Created-By: Packages' 'Origin: Debian' | sed -n "s/bookworm/$release/p" | sort -u
 }
 
 # enter_as USER HOME: sets `enter`, the beginning of commands that run in the machine as this user. Each of
@@ -63,15 +64,21 @@ enter_as() {
 # inside COMMAND: runs it in the folder of the sources.
 inside() { "${enter[@]}" bash -c "cd $checkout && $1"; }
 
+# quietly COMMAND: the same, but prints the end of its output only if it fails.
+quietly() {
+  say "$1"
+  inside "$1" >"$machine/output.log" 2>&1 || { tail -n 60 "$machine/output.log" && fail "failed: $1"; }
+}
+
 # make_machine PACKAGE...: installs the smallest Debian with these packages, and clones our sources there.
 make_machine() {
   local sources mirror packages
-  say "debootstrap bookworm"
+  say "debootstrap $release"
   sources=$(debian_sources)
-  [[ -n $sources ]] || sources='deb http://deb.debian.org/debian bookworm main'
-  mirror=$(awk '$3 == "bookworm" { print $2; exit }' <<<"$sources")
+  [[ -n $sources ]] || sources="deb http://deb.debian.org/debian $release main"
+  mirror=$(awk -v "release=$release" '$3 == release { print $2; exit }' <<<"$sources")
   packages=$(IFS=, && echo "$*")
-  debootstrap --variant=minbase --include="$packages" bookworm "$machine" "$mirror" \
+  debootstrap --variant=minbase --include="$packages" "$release" "$machine" "$mirror" \
     >"$machine.log" 2>&1 || { tail -n 20 "$machine.log" && exit 1; }
   rm "$machine.log"
 

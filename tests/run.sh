@@ -31,6 +31,8 @@ tidy-changed, asan, tsan and release.
                  these (not part of a plain run; needs the history of the repository)
   package        the Debian packages, and the library built alone, on a new Debian 12 in a chroot (needs root)
   fresh-machine  the README's commands on a new Debian 12 in a chroot (needs root)
+  debian-13      both quick starts work and the tests compile on a new Debian 13 in a chroot (needs root)
+  arm64          the engine's unit tests for arm64, under qemu-user in a chroot (needs root)
   docker         the compose file: built, up, killed, up again; SKIPPED where there is no Docker
 
 Builds live in build/<preset>, logs in build/logs. NOKV_SKIP_INSTALL=1 leaves the packages alone.
@@ -108,7 +110,7 @@ for kind in "${kinds[@]}"; do
     release) labels+=("${release_kinds[@]}") ;;
     unit | sim | crash | integration | lint | bench-smoke | long) labels+=("$kind") ;;
     asan | asan-all | tsan | tsan-all | tidy | tidy-changed | headers) ;;
-    upgrade | package | fresh-machine | docker) ;;
+    upgrade | package | fresh-machine | debian-13 | arm64 | docker) ;;
     -h | --help)
       usage
       exit 0
@@ -157,7 +159,12 @@ for kind in "${kinds[@]}"; do
       tests/package.sh build/cluster/packages
       ;;
     fresh-machine) tests/fresh_machine.sh ;;
-    docker) tests/docker.sh || (($? == 77)) ;;  # 77: it was skipped, and has said so.
+    debian-13) tests/debian_13.sh ;;
+    arm64) tests/arm64.sh ;;
+    docker)
+      build cluster nokv
+      tests/docker.sh || (($? == 77))  # 77: it was skipped, and has said so.
+      ;;
   esac
 done
 if ((${#labels[@]} > 0)); then

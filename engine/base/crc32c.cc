@@ -7,6 +7,10 @@
 
 #if defined(__SSE4_2__)
 #include <nmmintrin.h>
+#define NOKV_HAS_CRC_INSTRUCTIONS
+#elif defined(__ARM_FEATURE_CRC32)
+#include <arm_acle.h>
+#define NOKV_HAS_CRC_INSTRUCTIONS
 #endif
 
 namespace nokv {
@@ -26,7 +30,27 @@ constexpr std::array<uint32_t, 256> MakeByteTable() {
 
 constexpr std::array<uint32_t, 256> kByteTable = MakeByteTable();
 
+#if defined(NOKV_HAS_CRC_INSTRUCTIONS)
+
 #if defined(__SSE4_2__)
+inline uint64_t Crc64(uint64_t crc, uint64_t word) { return _mm_crc32_u64(crc, word); }
+
+inline uint32_t Crc32(uint32_t crc, uint32_t word) { return _mm_crc32_u32(crc, word); }
+
+inline uint32_t Crc16(uint32_t crc, uint16_t word) { return _mm_crc32_u16(crc, word); }
+
+inline uint32_t Crc8(uint32_t crc, uint8_t word) { return _mm_crc32_u8(crc, word); }
+#else
+inline uint64_t Crc64(uint64_t crc, uint64_t word) {
+  return __crc32cd(static_cast<uint32_t>(crc), word);
+}
+
+inline uint32_t Crc32(uint32_t crc, uint32_t word) { return __crc32cw(crc, word); }
+
+inline uint32_t Crc16(uint32_t crc, uint16_t word) { return __crc32ch(crc, word); }
+
+inline uint32_t Crc8(uint32_t crc, uint8_t word) { return __crc32cb(crc, word); }
+#endif
 
 // The crc32 instruction takes three cycles, but a new one can start in every cycle. So the
 // checksums of three lanes are computed in parallel. To join the checksums of two lanes, the first
@@ -78,20 +102,20 @@ uint32_t ExtendHardware(uint32_t crc, const char* p, size_t size) {
     uint64_t b = 0;
     uint64_t c = 0;
     for (size_t i = 0; i < kLane; i += 8) {
-      a = _mm_crc32_u64(a, LoadFixed<uint64_t>(p + i));
-      b = _mm_crc32_u64(b, LoadFixed<uint64_t>(p + kLane + i));
-      c = _mm_crc32_u64(c, LoadFixed<uint64_t>(p + 2 * kLane + i));
+      a = Crc64(a, LoadFixed<uint64_t>(p + i));
+      b = Crc64(b, LoadFixed<uint64_t>(p + kLane + i));
+      c = Crc64(c, LoadFixed<uint64_t>(p + 2 * kLane + i));
     }
     state = Shift(TwoLaneShift(), static_cast<uint32_t>(a)) ^
             Shift(LaneShift(), static_cast<uint32_t>(b)) ^ c;
     p += 3 * kLane;
     size -= 3 * kLane;
   }
-  for (; size >= 8; p += 8, size -= 8) state = _mm_crc32_u64(state, LoadFixed<uint64_t>(p));
+  for (; size >= 8; p += 8, size -= 8) state = Crc64(state, LoadFixed<uint64_t>(p));
   auto tail = static_cast<uint32_t>(state);
-  if ((size & 4) != 0) tail = _mm_crc32_u32(tail, LoadFixed<uint32_t>(p));
-  if ((size & 2) != 0) tail = _mm_crc32_u16(tail, LoadFixed<uint16_t>(p + (size & 4)));
-  if ((size & 1) != 0) tail = _mm_crc32_u8(tail, LoadFixed<uint8_t>(p + size - 1));
+  if ((size & 4) != 0) tail = Crc32(tail, LoadFixed<uint32_t>(p));
+  if ((size & 2) != 0) tail = Crc16(tail, LoadFixed<uint16_t>(p + (size & 4)));
+  if ((size & 1) != 0) tail = Crc8(tail, LoadFixed<uint8_t>(p + size - 1));
   return tail;
 }
 
@@ -108,7 +132,7 @@ uint32_t ExtendCrc32cPortable(uint32_t crc, std::string_view bytes) {
 }
 
 uint32_t ExtendCrc32c(uint32_t crc, std::string_view bytes) {
-#if defined(__SSE4_2__)
+#if defined(NOKV_HAS_CRC_INSTRUCTIONS)
   return ~ExtendHardware(~crc, bytes.data(), bytes.size());
 #else
   return ExtendCrc32cPortable(crc, bytes);
@@ -116,16 +140,16 @@ uint32_t ExtendCrc32c(uint32_t crc, std::string_view bytes) {
 }
 
 uint32_t ExtendCrc32cWith32(uint32_t crc, uint32_t number) {
-#if defined(__SSE4_2__)
-  return ~_mm_crc32_u32(~crc, number);
+#if defined(NOKV_HAS_CRC_INSTRUCTIONS)
+  return ~Crc32(~crc, number);
 #else
   return ExtendCrc32cPortable(crc, {reinterpret_cast<const char*>(&number), sizeof(number)});
 #endif
 }
 
 uint32_t ExtendCrc32cWith64(uint32_t crc, uint64_t number) {
-#if defined(__SSE4_2__)
-  return ~static_cast<uint32_t>(_mm_crc32_u64(~crc, number));
+#if defined(NOKV_HAS_CRC_INSTRUCTIONS)
+  return ~static_cast<uint32_t>(Crc64(~crc, number));
 #else
   return ExtendCrc32cPortable(crc, {reinterpret_cast<const char*>(&number), sizeof(number)});
 #endif
