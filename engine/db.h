@@ -130,9 +130,10 @@ class DB {
 
   virtual std::unique_ptr<Transaction> BeginTransaction(const TransactionOptions& options = {}) = 0;
 
-  // Calls `work` with a new transaction and commits it. After a conflict it repeats both, up to 100
-  // times in total, and then returns Aborted. If `work` returns an error, nothing is changed and
-  // the error is returned.
+  // Calls `work` with a new transaction and commits it. After a conflict it repeats both. After
+  // three conflicts the transaction gets a turn, in which other writers of its keys wait. It
+  // returns Aborted only after 100 attempts, for example if `work` itself writes these keys outside
+  // the transaction. If `work` returns an error, nothing is changed and the error is returned.
   absl::Status RunTransaction(const std::function<absl::Status(Transaction& transaction)>& work,
                               const WriteOptions& options = {});
 
@@ -211,7 +212,7 @@ class DB {
 
   // Creates a copy of the database, as it is at this call, in `directory`, which must not exist.
   // Cheap, because files are hard-linked where possible. The copy survives a power cut once this
-  // returns.
+  // returns. Like Backup(), this also works with Options::read_only.
   virtual absl::Status Checkpoint(const std::string& directory) = 0;
 
   // Adds a backup of the database, as it is at this call, to a directory of backups, which may be

@@ -174,6 +174,11 @@ struct WriteOptions {
   // changes nothing and returns Unavailable, which says how long to wait. Callers should accept
   // less work while DB::WriteDelay() is high. InvalidArgument if the write has to wait for a sync.
   bool never_wait = false;
+
+  // The write only replaces values by ones that are no larger, for example to set an expiry. On a
+  // full disk it may use half of Options::reserve_bytes. It then waits up to 2 s until the space of
+  // the replaced values is free. Iterators, snapshots and pinned values keep that space in use.
+  bool only_replaces = false;
 };
 
 struct IteratorOptions {

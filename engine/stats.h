@@ -53,6 +53,9 @@ struct Stats {
   bool disk_full = false;
   bool read_only = false;  // Opened read-only, or after a failure.
   std::string read_only_cause;
+
+  // A counter: deleted and expired rows that iterators have passed. Each counts in steps of 128.
+  uint64_t skipped_rows = 0;
 };
 
 // A key that is read or written often. The numbers are estimates, of recent operations only.

@@ -52,7 +52,7 @@ nlohmann::ordered_json ToJson(const BackupInfo& info) {
 
 absl::Status MakeOne(const BackupFlags& flags) {
   RETURN_IF_ERROR(CheckIsNamed(flags.backups, "--backups"));
-  ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, OpenWritable(flags.workdir, IfMissing::kFail));
+  ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, OpenToCopy(flags.workdir));
   const absl::StatusOr<BackupInfo> info = db->Backup(flags.backups);
   if (!info.ok()) return HintFor(info.status(), flags);
   if (flags.json) {

@@ -14,7 +14,7 @@ struct CheckpointFlags : CommonFlags {
 
 absl::Status Checkpoint(const CheckpointFlags& flags) {
   RETURN_IF_ERROR(CheckIsNamed(flags.to, "--to"));
-  ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, OpenWritable(flags.workdir, IfMissing::kFail));
+  ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, OpenToCopy(flags.workdir));
   if (absl::Status status = db->Checkpoint(flags.to); !status.ok()) {
     return WithHint(
         status, status.code() == absl::StatusCode::kAlreadyExists

@@ -137,6 +137,11 @@ absl::StatusOr<std::unique_ptr<DB>> OpenWritable(const std::string& workdir, IfM
   return OpenWithHint(options, nullptr);
 }
 
+absl::StatusOr<std::unique_ptr<DB>> OpenToCopy(const std::string& workdir) {
+  absl::StatusOr<std::unique_ptr<DB>> db = OpenWritable(workdir, IfMissing::kFail);
+  return absl::IsPermissionDenied(db.status()) ? OpenReadOnly(workdir) : std::move(db);
+}
+
 absl::Status CheckIsNamed(const std::string& directory, std::string_view flag) {
   if (!directory.empty()) return absl::OkStatus();
   return WithHint(InvalidArgumentError("{} is empty", flag),

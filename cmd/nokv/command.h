@@ -119,6 +119,9 @@ enum class IfMissing { kFail, kCreate };
 // doesn't exist or is empty. So it is never created among other files.
 absl::StatusOr<std::unique_ptr<DB>> OpenWritable(const std::string& workdir, IfMissing if_missing);
 
+// Opens the database for a checkpoint or a backup: read-only if it may not be written.
+absl::StatusOr<std::unique_ptr<DB>> OpenToCopy(const std::string& workdir);
+
 // Returns InvalidArgument if `directory`, which is the value of `flag`, is empty.
 absl::Status CheckIsNamed(const std::string& directory, std::string_view flag);
 

@@ -8,6 +8,7 @@
 
 #include <absl/base/thread_annotations.h>
 
+#include <chrono>
 #include <condition_variable>
 #include <mutex>
 
@@ -69,6 +70,15 @@ class CondVar {
     std::unique_lock<std::mutex> lock(mutex.mutex_, std::adopt_lock);
     condition_.wait(lock);
     lock.release();
+  }
+
+  // Like Wait(), but for at most `timeout` of real time. Returns false if this time has passed.
+  bool WaitFor(Mutex& mutex, std::chrono::nanoseconds timeout)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+    std::unique_lock<std::mutex> lock(mutex.mutex_, std::adopt_lock);
+    const std::cv_status status = condition_.wait_for(lock, timeout);
+    static_cast<void>(lock.release());
+    return status == std::cv_status::no_timeout;
   }
 
   void SignalOne() { condition_.notify_one(); }

@@ -14,8 +14,8 @@ nokv_library(db
     point/lookup_prefetch.cc point/point_files.cc point/point_table.cc
     scan/ordered_reads.cc scan/prefix_bounds.cc scan/repeated_scans.cc scan/user_iterator.cc
     scan/user_iterator_disk.cc
-    state/counters.cc state/current_manifest.cc state/current_state.cc state/read_state.cc
-    state/write_throttle.cc
+    state/claims.cc state/counters.cc state/current_manifest.cc state/current_state.cc
+    state/key_ranges.cc state/read_state.cc state/write_throttle.cc
     transaction/conflict_check.cc transaction/merge.cc transaction/transaction_impl.cc
     transaction/transaction_iterator.cc
   DEPS nokv::base nokv::vfs nokv::log nokv::groups nokv::table nokv::lsm)
@@ -23,9 +23,9 @@ nokv_library(db
 nokv_test(db_test
   SOURCES
     approximate_size_test.cc bulk_load_test.cc db_test.cc disk_damage_test.cc disk_reads_test.cc
-    groups_impl_test.cc groups_space_test.cc hot_keys_test.cc memory_reads_test.cc multi_get_test.cc
-    never_wait_test.cc parts_test.cc polling_test.cc prefix_test.cc seek_merge_test.cc
-    shared_memory_test.cc write_batch_test.cc
+    full_disk_test.cc groups_impl_test.cc groups_space_test.cc hot_keys_test.cc
+    memory_reads_test.cc multi_get_test.cc never_wait_test.cc parts_test.cc polling_test.cc prefix_test.cc
+    seek_merge_test.cc shared_memory_test.cc skipped_rows_test.cc write_batch_test.cc
     ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
   DEPS nokv::db SLOW TIMEOUT 900 SANITIZE address thread)
 
@@ -39,6 +39,6 @@ nokv_test(db_parts_test
     jobs/value_staging_test.cc
     point/point_growth_test.cc point/point_table_test.cc
     state/counters_test.cc state/owed_delay_test.cc state/write_throttle_test.cc
-    transaction/merge_test.cc transaction/transaction_test.cc
+    transaction/merge_test.cc transaction/transaction_test.cc transaction/turns_test.cc
     ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
   DEPS nokv::db SLOW TIMEOUT 900 SANITIZE address thread)

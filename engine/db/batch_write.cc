@@ -159,7 +159,7 @@ absl::StatusOr<std::optional<log::Position>> DBImpl::AppendBatch(PlannedBatch& p
   MutexLock lock(buffer_.mutex(), buffer_.spins());
   RETURN_IF_ERROR(buffer_.MakeRoom({.bytes = planned.record_bytes + header_bytes,
                                     .members = members.size(),
-                                    .only_deletes = planned.only_deletes},
+                                    .only_deletes = planned.only_deletes || options.only_replaces},
                                    options.never_wait));
   for (const BatchMember& member : members) {
     if (!buffer_.TakesWrites(member.draft.column_family())) {
@@ -205,6 +205,7 @@ absl::Status DBImpl::WriteIf(const WriteBatch& batch, const WriteOptions& option
   PlannedBatch planned;
   RETURN_IF_ERROR(PlanBatch(batch, options, /*with_parts=*/true, &planned));
   RETURN_IF_ERROR(Admit(planned.user_bytes, planned.only_deletes, options));
+  if (!claims_.empty() && !options.never_wait) AwaitClaims(batch);
   ASSIGN_OR_RETURN(std::optional<log::Position> end, AppendBatch(planned, options, condition));
   if (!end.has_value()) {
     planned = {};

@@ -20,6 +20,7 @@
 #include "engine/db/point/point_table.h"
 #include "engine/db/scan/read_ahead.h"
 #include "engine/db/scan/repeated_scans.h"
+#include "engine/db/state/claims.h"
 #include "engine/db/state/counters.h"
 #include "engine/db/state/current_manifest.h"
 #include "engine/db/state/current_state.h"
@@ -176,6 +177,8 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // Like CheckAdmission(), but also delays the caller while background work is behind. With
   // never_wait there is no delay.
   absl::Status Admit(uint64_t bytes, bool only_deletes, const WriteOptions& options);
+  // Waits while a transaction has its turn on a key of the batch (state/claims.h).
+  void AwaitClaims(const WriteBatch& batch);
   bool WaitsForSync(const WriteOptions& options) const;
   absl::Status FinishWrite(const WriteOptions& options, log::Position end);
 
@@ -341,6 +344,8 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   void OnScatteredReads(const lsm::Version& version, uint16_t family, std::string_view key,
                         uint32_t reads) override;
   void OnSeeks(const lsm::Version& version, uint16_t family, const lsm::Seeks& seeks) override;
+  void OnSkippedRows(const lsm::Version& version, uint16_t family,
+                     const SkippedRows& rows) override;
   void NoteJobFailure(const absl::Status& status) override;
 
   void PurgeSoon() override { background_->PurgeSoon(); }
@@ -374,8 +379,12 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
 
   // --- upkeep.cc, checkpoint.cc
   absl::Status CheckWritable();
+
+  absl::Status CheckMayCopy() { return options_.read_only ? absl::OkStatus() : CheckWritable(); }
+
   void StartUpkeep();
   void FlushIfQuiet();  // See Groups::FlushIfQuiet().
+  void FlushIfUseful() override;
   absl::Status LinkState(const std::string& directory);
   // Opens the version to verify, and the segments that are kept for groups. Call it between
   // HoldRemovals() and ReleaseRemovals().
@@ -386,6 +395,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // Seals and syncs the log, and returns the current state. The caller must keep the files of the
   // state from being removed.
   absl::StatusOr<FrozenState> Freeze();
+  absl::StatusOr<FrozenState> FreezeReadOnly();
   // Writes the manifest of a copy into `directory`, and then CURRENT.
   absl::Status WriteManifest(const FrozenState& state, const std::string& directory);
 
@@ -398,6 +408,9 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // --- space.cc
   void NoteDiskFull();
   absl::Status TryLeaveDiskFull();
+  // On a full disk: true if `bytes` can be written without using the space that flushes and merges
+  // need. If not, frees the space of replaced values and waits for that.
+  bool AwaitReserve(uint64_t bytes);
   absl::Status TryAfterShortage();
   void RetryBackgroundWork();
 
@@ -426,12 +439,14 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   std::map<std::string, BackupFile> backed_up_ ABSL_GUARDED_BY(backup_mutex_);
 
   std::atomic<bool> is_quiet_{false};  // Few writes: background work frees more space.
+  std::atomic<uint64_t> awaits_reserve_from_nanos_{0};  // After a wait in vain.
   Counters counters_;
   ReadAhead read_ahead_;
   CacheBypass bypass_{options_.direct_reads ? files_.MemoryBytes() : UINT64_MAX};
   RepeatedScans repeated_scans_;
   HotKeyCounts hot_keys_;
   std::atomic<uint64_t> charged_bytes_{0};  // Memory counted by ChargeMemory().
+  Claims claims_{clock_};
   DiskSpace space_;
   WriteThrottle throttle_;
   CurrentState state_;

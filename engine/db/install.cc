@@ -56,6 +56,22 @@ void DBImpl::OnSeeks(const lsm::Version& version, uint16_t family, const lsm::Se
   }
 }
 
+void DBImpl::OnSkippedRows(const lsm::Version& version, uint16_t family, const SkippedRows& rows) {
+  counters_.Add(Counter::kSkippedRows, SkippedRows::kCount);
+  if (background_ == nullptr || !options_.background_work || !CheckNotForked().ok()) return;
+  if (rows.memtables != nullptr) {
+    const uint64_t total = rows.memtables->AddSkippedRows(SkippedRows::kCount);
+    if (total % buffer_.SkippedRowsPerFlush() == 0) background_->Schedule({.early_flush = true});
+    return;
+  }
+  const lsm::Family& tables = *version.family(family);
+  const lsm::Seeks time{.count = SkippedRows::kCount / lsm::kSkippedRowsPerSeek, .key = rows.key};
+  if (lsm::CountSkips(tables, lsm::BaseLevel(tables, options_.level_base_bytes), rows.level,
+                      time)) {
+    background_->Schedule({.compaction = true});
+  }
+}
+
 // After a shortage of disk space, descriptors or memory, background work is tried again later.
 // After damage or a failed sync the database becomes read-only.
 void DBImpl::NoteJobFailure(const absl::Status& status) {

@@ -1,10 +1,16 @@
 // Handles a full disk, and a shortage of memory or file descriptors.
 #include "engine/db/db_impl.h"
 
+#include <algorithm>
+
 namespace nokv {
 namespace {
 
 constexpr size_t kMemtableSetsInShortage = 4;
+
+constexpr absl::Duration kReservePause = absl::Milliseconds(20);
+constexpr int kReservePausesMax = 100;
+constexpr uint64_t kNoWaitAgainNanos = 20'000'000'000;
 
 }  // namespace
 
@@ -24,6 +30,23 @@ absl::Status DBImpl::TryLeaveDiskFull() {
       "{}: the disk is full; reads and deletes still work, and writes will work again once there "
       "is space",
       options_.directory);
+}
+
+bool DBImpl::AwaitReserve(uint64_t bytes) {
+  const auto has_room = [&] {
+    const uint64_t free = files_.FreeBytes(options_.directory).value_or(0);
+    return free >= options_.reserve_bytes / 2 + std::max(bytes, space_.NextSegmentBytes());
+  };
+  if (has_room()) return true;
+  if (!CheckWritable().ok() || clock_.MonotonicNanos() < awaits_reserve_from_nanos_) return false;
+  buffer_.FlushAll().IgnoreError();
+  RetryBackgroundWork();
+  for (int i = 0; i < kReservePausesMax; ++i) {
+    clock_.SleepFor(kReservePause);
+    if (has_room()) return true;
+  }
+  awaits_reserve_from_nanos_ = clock_.MonotonicNanos() + kNoWaitAgainNanos;
+  return false;
 }
 
 void DBImpl::RetryBackgroundWork() {

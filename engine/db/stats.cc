@@ -37,6 +37,7 @@ Stats DBImpl::GetStats() {
   stats.reads_found = counters_.Sum(Counter::kReadsFound);
   stats.point_reads = counters_.Sum(Counter::kPointReads);
   stats.iterators = counters_.Sum(Counter::kIterators);
+  stats.skipped_rows = counters_.Sum(Counter::kSkippedRows);
   stats.log_bytes_written = counters_.Sum(Counter::kLogBytes);
   stats.table_bytes_written = counters_.Sum(Counter::kTableBytes);
   stats.collected_bytes_written = counters_.Sum(Counter::kCollectedBytes);

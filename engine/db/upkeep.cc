@@ -10,6 +10,10 @@ namespace {
 constexpr absl::Duration kUpkeepInterval = absl::Seconds(2);
 constexpr int kLooksAtFullDiskMax = 32;  // About a minute.
 
+// A quiet database flushes even a few deletions if they free this much.
+constexpr uint64_t kFreedBytesMin = 1 << 20;
+constexpr uint64_t kLivePerFreedByte = 50;
+
 }  // namespace
 
 absl::Status DBImpl::CheckWritable() {
@@ -61,8 +65,31 @@ void DBImpl::FlushIfQuiet() {
   OnStateReleased();  // Removes obsolete files that were still in use at the last purge.
   if (log_->spares().has_stale_files()) background_->PurgeSoon();
   const bool is_quiet = buffer_.FlushIfQuiet();
-  if (is_quiet_.exchange(is_quiet) || !is_quiet) return;
-  background_->Schedule({.compaction = true, .collection = true});
+  const bool was_quiet = is_quiet_.exchange(is_quiet);
+  if (!is_quiet) return;
+  // Compaction looks each time, because values expire without any write. On a full disk it would
+  // fill the reserve again and again.
+  background_->Schedule({.compaction = !was_quiet || !space_.is_full(),
+                         .collection = !was_quiet,
+                         .early_flush = buffer_.TakeNewDeletions()});
+}
+
+void DBImpl::FlushIfUseful() {
+  if (buffer_.FlushForReaders() || !WantsSpace()) return;
+  std::optional<ReadStateRef> held;
+  {
+    const EpochGuard guard;
+    held.emplace(state_.read_state());
+  }
+  const ReadState& state = **held;
+  uint64_t freed = 0;
+  for (const auto& [id, memtable] : state.memtable_sets().front()->tables()) {
+    const lsm::Family* const tables = state.version().family(id);
+    if (tables != nullptr) freed += lsm::DeletedValueBytes(*memtable, *tables);
+  }
+  if (freed >= std::max(kFreedBytesMin, state.version().live_value_bytes() / kLivePerFreedByte)) {
+    buffer_.FlushDeletions();
+  }
 }
 
 absl::Status DBImpl::CompactRange(ColumnFamilyHandle column_family, std::string_view start,

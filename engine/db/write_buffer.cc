@@ -1,6 +1,7 @@
 #include "engine/db/write_buffer.h"
 
 #include "engine/db/jobs/background_work.h"
+#include "engine/lsm/compaction_picker.h"
 
 #include <algorithm>
 #include <utility>
@@ -27,7 +28,23 @@ constexpr absl::Duration kLoadDelay = absl::Milliseconds(10);
 constexpr uint64_t kQuietBytes = 256 << 10;
 constexpr uint64_t kWorthAFlushBytes = 1 << 20;
 constexpr uint64_t kEntriesPerDeletion = 50;
-constexpr uint64_t kDeletionsFlushedEveryNanos = 60'000'000'000;
+constexpr uint64_t kDeletionsFlushedEveryNanos = 20'000'000'000;
+
+// An estimate: a scan passes this many deleted rows in the time that one key takes to flush.
+constexpr uint64_t kSkippedRowsPerKey = 32;
+// A flush of a few large values leaves a small file for good, so it must save this much more time.
+constexpr uint64_t kSmallFileCost = 64;
+
+// The bytes that the next merges of level 0 will rewrite, as far as its present tables show.
+uint64_t Level0OverlapBytes(const lsm::Version& version, uint64_t level_base_bytes) {
+  uint64_t bytes = 0;
+  for (const auto& [id, family] : version.families()) {
+    if (family.levels[0].empty()) continue;
+    const lsm::TableList& base = family.levels[lsm::BaseLevel(family, level_base_bytes)];
+    bytes += lsm::BytesOf(lsm::Overlapping(base, family.levels[0]));
+  }
+  return bytes;
+}
 
 }  // namespace
 
@@ -213,6 +230,7 @@ absl::Status WriteBuffer::Rotate() {
   memtables->AddSegment(log_->active());
   std::erase_if(closed_families_, [&](uint16_t id) { return memtables->table(id) == nullptr; });
   active_ = memtables;
+  deletions_seen_ = 0;
   context_.state.AddMemtables(std::move(memtables));
   background_->Schedule();
   return absl::OkStatus();
@@ -223,16 +241,24 @@ absl::Status WriteBuffer::Rotate() {
 absl::Status WriteBuffer::Append(log::RecordDraft& draft, std::string_view key,
                                  std::string_view value) {
   const absl::Status status = log_->Append(draft, key, value);
-  // After a failure the log may end with an incomplete record, so nothing may be appended.
-  if (!status.ok()) context_.failures.NoteFatal(status);
+  if (!status.ok()) NoteFailedAppend(status);
   context_.counters.Add(Counter::kLogBytes, draft.aligned_bytes());
   return status;
 }
 
 absl::Status WriteBuffer::WriteHeld() {
   const absl::Status status = log_->WriteHeld();
-  if (!status.ok()) context_.failures.NoteFatal(status);
+  if (!status.ok()) NoteFailedAppend(status);
   return status;
+}
+
+// A file system that copies on write can be full although the segment was allocated. After other
+// failures it is unknown what the log contains, so nothing may be appended.
+void WriteBuffer::NoteFailedAppend(const absl::Status& status) {
+  if (!absl::IsResourceExhausted(status)) return context_.failures.NoteFatal(status);
+  log_->TakeBack();
+  context_.space.NoteFull(*log_);
+  context_.state.WakeWaiters();
 }
 
 void WriteBuffer::Index(const log::RecordDraft& draft, std::string_view key, std::string_view value,
@@ -340,7 +366,7 @@ void WriteBuffer::FlushDeletions() {
   RotateIfAllowed().IgnoreError();
 }
 
-// Returns true, at most once a minute, if flushing the deletions would free enough space. A flush
+// Returns true, at most every 20 s, if flushing the deletions would free enough space. A flush
 // isn't worthwhile for a few deletions, or in a small database, where sessions may be created and
 // deleted all day.
 bool WriteBuffer::FreesEnough() {
@@ -363,12 +389,31 @@ bool WriteBuffer::FlushIfQuiet() {
   const uint64_t unflushed = active_->log_bytes() + log_->active()->size_bytes();
   const uint64_t before = std::exchange(unflushed_bytes_seen_, unflushed);
   const bool is_quiet = unflushed >= before && unflushed - before < kQuietBytes;
-  const bool is_idle = unflushed == before;
   // If this fails, the memtables stay as they are, and a later call tries again.
-  if ((is_quiet && unflushed >= kWorthAFlushBytes) || (is_idle && FreesEnough())) {
+  if (is_quiet && (unflushed >= kWorthAFlushBytes || FreesEnough())) {
     RotateIfAllowed().IgnoreError();
   }
   return is_quiet;
+}
+
+bool WriteBuffer::TakeNewDeletions() {
+  MutexLock lock(mutex_);
+  return std::exchange(deletions_seen_, active_->deletions()) != active_->deletions();
+}
+
+bool WriteBuffer::FlushForReaders() {
+  MutexLock lock(mutex_);
+  if (context_.state.unflushed_sets() > 0 || !MayFlush()) return false;
+  const bool leaves_small_file =
+      active_->has_large_values() &&
+      active_->log_bytes() + log_->active()->size_bytes() < kWorthAFlushBytes;
+  uint64_t cost = SkippedRowsPerFlush() * (leaves_small_file ? kSmallFileCost : 1);
+  for (const auto& [id, memtable] : active_->tables()) {
+    cost = std::max<uint64_t>(cost, memtable->keys() * kSkippedRowsPerKey);
+  }
+  // An estimate: a scan passes a row while a merge handles a byte. Four flushes cause one merge.
+  cost += Level0OverlapBytes(*context_.state.version(), context_.options.level_base_bytes) / 4;
+  return active_->skipped_rows() >= cost && RotateIfAllowed().ok();
 }
 
 }  // namespace nokv

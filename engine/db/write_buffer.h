@@ -141,6 +141,16 @@ class WriteBuffer {
   // little was written.
   bool FlushIfQuiet();
 
+  // True if the active memtables have got deletions since the last call.
+  bool TakeNewDeletions();
+
+  // A scan passes this many deleted rows in the time that the smallest flush takes. Most of that is
+  // the time to prepare a new segment. A power of two.
+  uint64_t SkippedRowsPerFlush() const { return context_.space.NextSegmentBytes() / 2; }
+
+  // Flushes if scans have lost as much time with deleted rows as the flush takes. True if so.
+  bool FlushForReaders();
+
   // Call in a forked child. Leaks the members whose destructors would change files.
   void LeaveToParent();
 
@@ -149,6 +159,7 @@ class WriteBuffer {
 
  private:
   absl::Status HeldError() const;
+  void NoteFailedAppend(const absl::Status& status) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Returns Unavailable if all memtables together are too large. Call only if the active ones are
   // full.
   absl::Status CheckNotFarBehind() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -188,6 +199,7 @@ class WriteBuffer {
   // Families that are being created or dropped. They have a memtable, but accept no writes.
   std::set<uint16_t> closed_families_ ABSL_GUARDED_BY(mutex_);
   uint64_t unflushed_bytes_seen_ ABSL_GUARDED_BY(mutex_) = 0;  // As of the last FlushIfQuiet().
+  uint64_t deletions_seen_ ABSL_GUARDED_BY(mutex_) = 0;        // See TakeNewDeletions().
   uint64_t deletions_flushed_at_ ABSL_GUARDED_BY(mutex_) = 0;  // Nanoseconds; 0 for never.
 };
 

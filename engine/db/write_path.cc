@@ -87,7 +87,9 @@ bool DBImpl::WaitsForSync(const WriteOptions& options) const {
 }
 
 absl::Status DBImpl::Admit(uint64_t bytes, bool only_deletes, const WriteOptions& options) {
-  RETURN_IF_ERROR(CheckAdmission(only_deletes));
+  const bool uses_reserve = !only_deletes && options.only_replaces && !options.never_wait &&
+                            space_.is_full() && AwaitReserve(bytes);
+  RETURN_IF_ERROR(CheckAdmission(only_deletes || uses_reserve));
   if (options.never_wait) {
     if (!WaitsForSync(options)) return absl::OkStatus();
     return InvalidArgumentError("{}: a write with never_wait can't wait for a sync",
@@ -101,6 +103,18 @@ absl::Status DBImpl::Admit(uint64_t bytes, bool only_deletes, const WriteOptions
   counters_.Add(Counter::kThrottleNanos, owed);
   clock_.SleepFor(absl::Nanoseconds(owed));
   return absl::OkStatus();
+}
+
+void DBImpl::AwaitClaims(const WriteBatch& batch) {
+  KeyRanges keys;
+  batch.ForEach([&keys](const Change& change) {
+    if (change.kind == ChangeKind::kDeleteRange) {
+      keys.AddRange(change.column_family.id, change.key, change.value);
+    } else {
+      keys.AddKey(change.column_family.id, change.key);
+    }
+  });
+  claims_.AwaitWrite(keys);
 }
 
 log::RecordDraft DBImpl::MakeDraft(const Change& change, bool in_batch) const {
@@ -127,7 +141,7 @@ void DBImpl::PrefetchIndexes(uint16_t family, uint64_t key_hash) const {
 
 absl::Status DBImpl::Apply(const Change& change, const WriteOptions& options) {
   const bool has_ttl = change.ttl != absl::InfiniteDuration();
-  if (!options.marks.empty() || change.part.index != 0 || has_ttl) {
+  if (!options.marks.empty() || change.part.index != 0 || has_ttl || !claims_.empty()) {
     WriteBatch batch;
     batch.Add(change);
     return Write(batch, options);
@@ -142,9 +156,10 @@ absl::Status DBImpl::Apply(const Change& change, const WriteOptions& options) {
   log::Position end = 0;
   {
     MutexLock lock(buffer_.mutex(), buffer_.spins());
-    RETURN_IF_ERROR(buffer_.MakeRoom(
-        {.bytes = draft.aligned_bytes(), .members = 1, .only_deletes = only_deletes},
-        options.never_wait));
+    RETURN_IF_ERROR(buffer_.MakeRoom({.bytes = draft.aligned_bytes(),
+                                      .members = 1,
+                                      .only_deletes = only_deletes || options.only_replaces},
+                                     options.never_wait));
     if (!buffer_.TakesWrites(change.column_family.id)) {
       return InvalidArgumentError("no column family {}", change.column_family.id);
     }

@@ -105,7 +105,7 @@ absl::Status Segment::Append(const RecordDraft& draft, std::string_view key,
   static constexpr char kZeros[kRecordAlignment] = {};
   const std::string_view padding(kZeros, draft.aligned_bytes() - draft.length());
   const std::string_view pieces[] = {draft.header(), key, value, padding};
-  RETURN_IF_ERROR(file_->Write(size_, pieces));
+  RETURN_IF_ERROR(WriteAt(size_, draft.aligned_bytes(), pieces));
   size_ += draft.aligned_bytes();
   return absl::OkStatus();
 }
@@ -118,9 +118,45 @@ absl::Status Segment::WriteHeld() {
 absl::Status Segment::WriteGathered() {
   if (held_.empty()) return absl::OkStatus();
   const std::string_view piece = held_;
-  const absl::Status written = file_->Write(size_ - held_.size(), std::span(&piece, 1));
+  const absl::Status written = WriteAt(size_ - held_.size(), held_.size(), std::span(&piece, 1));
   held_.clear();
   return written;
+}
+
+absl::Status Segment::WriteAt(uint64_t offset, uint64_t size,
+                              std::span<const std::string_view> pieces) {
+  if (leftover_end_ != 0) [[unlikely]] {
+    RETURN_IF_ERROR(EraseLeftover(offset));
+  }
+  written_end_ = offset + size;
+  return file_->Write(offset, pieces);
+}
+
+void Segment::TakeBack(uint32_t offset) {
+  leftover_end_ = std::max(leftover_end_, written_end_);
+  size_ = offset;
+  held_.clear();
+  is_holding_ = false;
+  while (!ordinals_.empty() && ordinals_.back() >= offset) ordinals_.pop_back();
+}
+
+// The failed write may have left valid records, which recovery would find behind the next ones. So
+// the zeros must be durable first. They are written from the end, so that a crash in between finds
+// only an incomplete write.
+absl::Status Segment::EraseLeftover(uint64_t offset) {
+  static constexpr char kZeroPage[4096] = {};
+  std::string scratch;
+  for (uint64_t end = leftover_end_; end > offset;) {
+    const uint64_t begin = std::max(offset, (end - 1) / sizeof(kZeroPage) * sizeof(kZeroPage));
+    const std::string_view zeros(kZeroPage, std::exchange(end, begin) - begin);
+    ASSIGN_OR_RETURN(const std::string_view there, file_->Read(begin, zeros.size(), &scratch));
+    // Pages that the failed write didn't reach would need space.
+    if (there != zeros) RETURN_IF_ERROR(file_->Write(begin, std::span(&zeros, 1)));
+  }
+  if (const absl::Status synced = Sync(); !synced.ok())
+    return vfs::SyncFailure(file_name(), synced);
+  leftover_end_ = 0;
+  return absl::OkStatus();
 }
 
 void Segment::PrepareAhead() {
@@ -171,7 +207,7 @@ absl::Status Segment::WriteFooter(Position durable) {
   StoreFixed(trailer + 12, static_cast<uint32_t>(ordinals_.size()));
   StoreFixed(trailer + 16, TrailerCrc({trailer, kTrailerBytes}, NextPosition()));
   const std::string_view piece(trailer, sizeof(trailer));
-  RETURN_IF_ERROR(file_->Write(size_, std::span(&piece, 1)));
+  RETURN_IF_ERROR(WriteAt(size_, kTrailerBytes, std::span(&piece, 1)));
   size_ += kTrailerBytes;
   sealed_ordinals_ = static_cast<uint32_t>(ordinals_.size());
   PublishOffsets(offsets);

@@ -83,6 +83,13 @@ class Segment final : public ValueLogReader {
 
   absl::Status WriteHeld();
 
+  // Call if a write has found the disk full. Takes back the records from `offset` on. The bytes
+  // that they have left are erased before the next write, which fails as long as that is
+  // impossible.
+  void TakeBack(uint32_t offset);
+
+  bool has_leftover() const { return leftover_end_ != 0; }
+
   Position NextPosition() const { return MakePosition(number(), static_cast<uint32_t>(size_)); }
 
   // Gives the value of the record that was just appended at `offset` the next ordinal, and returns
@@ -222,6 +229,8 @@ class Segment final : public ValueLogReader {
           const SegmentIdentity& identity);
 
   absl::Status WriteGathered();
+  absl::Status WriteAt(uint64_t offset, uint64_t size, std::span<const std::string_view> pieces);
+  absl::Status EraseLeftover(uint64_t offset);
 
   // Offsets of the values, by ordinal. Null until the segment is sealed. If it was already sealed
   // when it was opened, null until the footer has been read.
@@ -242,6 +251,8 @@ class Segment final : public ValueLogReader {
   uint64_t capacity_;
   uint64_t size_ = kFileHeaderBytes;
   uint64_t prepared_ = 0;
+  uint64_t written_end_ = 0;   // The end of the last write, even if it has failed.
+  uint64_t leftover_end_ = 0;  // If above `size_`, the bytes up to here must be erased.
   bool is_holding_ = false;
   std::string held_;  // The last records before size_, which are not yet in the file.
   uint32_t footer_offset_ = 0;

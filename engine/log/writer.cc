@@ -34,7 +34,15 @@ absl::StatusOr<std::shared_ptr<Segment>> Writer::StartSegment(uint32_t number,
   }
   const SegmentIdentity identity{number, options_.files->BootId(), options_.database_id, durable(),
                                  options_.format_version};
-  return Segment::Start(std::move(spare.file), path, identity, was_prepared);
+  auto segment = Segment::Start(std::move(spare.file), path, identity, was_prepared);
+  if (absl::IsResourceExhausted(segment.status())) RETURN_IF_ERROR(RemoveUnused(path));
+  return segment;
+}
+
+// Removes the file of a segment that can't be used because the disk is full.
+absl::Status Writer::RemoveUnused(const std::string& path) const {
+  const absl::Status removed = options_.files->Remove(path);
+  return removed.ok() ? removed : InternalError("{}", StdView(removed.message()));
 }
 
 absl::Status Writer::Append(RecordDraft& draft, std::string_view key, std::string_view value) {
@@ -47,6 +55,12 @@ absl::Status Writer::Roll(uint64_t capacity_bytes, uint64_t room_bytes) {
                    StartSegment(active_->number() + 1, capacity_bytes, room_bytes));
   absl::Status sealed = active_->Pad(durable());
   if (sealed.ok()) sealed = active_->WriteFooter(durable());
+  if (absl::IsResourceExhausted(sealed)) {
+    TakeBack();
+    next.reset();
+    RETURN_IF_ERROR(RemoveUnused(PathOf(active_->number() + 1)));
+    return sealed;
+  }
   if (!sealed.ok()) {
     // Return an error that ends all writes: recovery stops at an incomplete footer, so nothing may
     // be appended after it.
@@ -67,6 +81,7 @@ absl::StatusOr<uint32_t> Writer::Close() {
     RETURN_IF_ERROR(SyncTo(MakePosition(number, 0)));
     // Remove the empty segment. If a crash restores the file, it is still empty.
     RETURN_IF_ERROR(options_.files->Remove(active_->file_name()));
+    if (active_->has_leftover()) RETURN_IF_ERROR(SyncNames());
     return number;
   }
   RETURN_IF_ERROR(active_->WriteFooter(durable()));

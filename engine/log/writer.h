@@ -64,6 +64,10 @@ class Writer {
 
   absl::Status WriteHeld() { return active_->WriteHeld(); }
 
+  // Call if Append() or WriteHeld() has returned ResourceExhausted. Takes back all records since
+  // the last PublishAppended(). Then records may be appended again.
+  void TakeBack() { active_->TakeBack(OffsetOf(appended())); }
+
   // Call after the last record of a batch. From then on SyncTo() covers all records appended so
   // far.
   void PublishAppended() { appended_.store(active_->NextPosition(), std::memory_order_release); }
@@ -136,6 +140,7 @@ class Writer {
   void Gather() ABSL_EXCLUSIVE_LOCKS_REQUIRED(sync_mutex_);
   // Makes one sync for all waiting threads. Releases the lock meanwhile.
   void SyncForAll() ABSL_EXCLUSIVE_LOCKS_REQUIRED(sync_mutex_);
+  absl::Status RemoveUnused(const std::string& path) const;
   absl::Status SyncNames();
   absl::Status SyncSegments(const std::vector<std::shared_ptr<Segment>>& segments);
   // Makes one sync for all waiting requests.

@@ -113,14 +113,29 @@ TEST_CASE("a log that can't be made durable is not closed", "[log][writer]") {
   REQUIRE(log.writer->Close().status() == Eio());
 }
 
-TEST_CASE("half a seal is no full disk that heals", "[log][writer]") {
+TEST_CASE("half a seal on a full disk is taken back", "[log][writer]") {
   FaultyLog log;
+  REQUIRE_OK(log.files.SyncDirectory("/"));
   log.StartFaulty();
   log.Set("a");
   // The header of the next segment is written first, then the footer and the trailer.
   const uint64_t nth = GENERATE(2, 3);
   log.faulty.FailNth(vfs::OperationKind::kSegmentWrite, nth, ResourceExhaustedError("no space"));
-  REQUIRE(log.writer->Roll(16 << 10, 0).code() == absl::StatusCode::kInternal);
+  const Position end = log.writer->appended();
+  REQUIRE(absl::IsResourceExhausted(log.writer->Roll(16 << 10, 0)));
+  REQUIRE(log.Set("b") == end);
+  log.Roll();
+  log.Sync();
+  log.writer.reset();
+  Random random(1);
+  log.files.PowerCut(random, vfs::PowerCutMode::kKeepNothing);
+  const auto segment =
+      Value(Segment::Open(log.files, kTestDirectory, 1, {.database_id = kTestDatabase}));
+  REQUIRE(segment->sealed());
+  Record record;
+  std::string scratch;
+  REQUIRE(Value(segment->Decode(OffsetOf(end), &record, &scratch)));
+  REQUIRE(record.key == "b");
 }
 
 TEST_CASE("a failed sync is final", "[log][writer]") {

@@ -132,14 +132,65 @@ constexpr double kUpperShareMaxToSort = 0.15;
 
 constexpr uint64_t kDroppableShare = 8;  // Rewrite a table if 1/8 of its entries can be dropped.
 
-// A compaction that writers don't depend on: reasons 5 to 7 of the header.
+// One late expiry would keep all expired values of its table. So they wait only this long.
+constexpr uint64_t kExpiredMillisMax = uint64_t{24} * 60 * 60 * 1000;
+
+bool HasExpired(const table::TableSummary& summary, uint64_t now_ms) {
+  return summary.expiring > 0 && summary.expiry_ms_min <= now_ms;
+}
+
+// Reason 5 of the header.
+bool NeedsRewrite(const TableRef& table, const PickerOptions& options) {
+  const table::TableSummary& summary = table->summary;
+  const uint64_t droppable = DroppableEntries(summary, options);
+  if (droppable > 0 && droppable * kDroppableShare >= summary.entries) return true;
+  if (!HasExpired(summary, options.now_ms)) return droppable > 0 && IsWorthRewriting(table);
+  const bool is_overdue = options.now_ms - summary.expiry_ms_min >= kExpiredMillisMax;
+  // A few of its entries may have most of the values.
+  const bool may_free_much = summary.expiring * kDroppableShare >= summary.entries ||
+                             table->value_bytes() >= summary.size_bytes;
+  return (may_free_much && (is_overdue || summary.expiry_ms_max <= options.now_ms)) ||
+         IsWorthRewriting(table);
+}
+
+// True if the deletions and expired values in `tables` free more bytes than their merge into
+// `below` reads.
+bool FreesMuch(const TableList& tables, const TableList& below, uint64_t now_ms) {
+  uint64_t freed = 0;
+  for (const TableRef& table : tables) {
+    const table::TableSummary& summary = table->summary;
+    freed += table->deleted_value_bytes;
+    if (summary.expiring == 0 || summary.expiry_ms_max > now_ms) continue;
+    freed += table->value_bytes() / summary.entries * summary.expiring;
+  }
+  return freed >= kMergeOverheadBytes &&
+         freed >= BytesOf(tables) + BytesOf(Overlapping(below, tables));
+}
+
+std::optional<Compaction> PickForSpace(const Version& version, const PickerOptions& options) {
+  for (const auto& [id, family] : version.families()) {
+    const uint32_t base = BaseLevel(family, options.level_base_bytes);
+    if (FreesMuch(family.levels[0], family.levels[base], options.now_ms)) {
+      return MakeCompaction(family, id, 0, family.levels[0], base);
+    }
+    for (uint32_t level = 1; level < kBottomLevel; ++level) {
+      for (const TableRef& table : family.levels[level]) {
+        if (!FreesMuch({table}, family.levels[level + 1], options.now_ms)) continue;
+        return MakeCompaction(family, id, level, {table}, level + 1);
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+// A compaction that writers don't depend on: the end of reason 4, and reasons 5 to 7 of the header.
 std::optional<Compaction> PickOptional(const Version& version, const PickerOptions& options) {
+  if (options.wants_space) {
+    if (std::optional<Compaction> merge = PickForSpace(version, options)) return merge;
+  }
   for (const auto& [id, family] : version.families()) {
     for (const TableRef& table : family.levels[kBottomLevel]) {
-      const uint64_t droppable = DroppableEntries(table->summary, options);
-      if (droppable > 0 && droppable * kDroppableShare >= table->summary.entries) {
-        return MakeRewrite(id, table);
-      }
+      if (NeedsRewrite(table, options)) return MakeRewrite(id, table);
     }
   }
   for (const auto& [id, family] : version.families()) {
@@ -279,7 +330,7 @@ std::optional<Compaction> PickManual(const Version& version, uint16_t column_fam
   }
   for (const TableRef& table : family->levels[kBottomLevel]) {
     const table::TableSummary& summary = table->summary;
-    const bool has_expired = summary.expiring > 0 && summary.expiry_ms_min <= options.now_ms;
+    const bool has_expired = HasExpired(summary, options.now_ms);
     if (meets(table) && (DroppableEntries(summary, options) > 0 || has_expired)) {
       return MakeRewrite(column_family, table);
     }

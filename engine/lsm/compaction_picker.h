@@ -13,14 +13,15 @@
 //    limits the dead values on disk.
 // 4. The deletions exceed their own share, which may be lower. A store process writes a batch as
 //    one log record, so one value that isn't known to be dead can keep many others on disk. One
-//    range tombstone above the bottom level is always enough.
+//    range tombstone above the bottom level is always enough. So are a few deletions that free more
+//    bytes of large values than their merge reads, if `wants_space` is set.
 // 5. Snapshots were released or values have expired: a bottom table with many droppable entries is
-//    rewritten alone.
+//    rewritten alone. A few such entries are enough if scans often pass them.
 // 6. The values of a bottom table are scanned, but are not in key order (value_order.h): the table
 //    is rewritten alone, with its values. Before that, most entries above it are merged into the
 //    bottom level, because only values in one table can be in order.
-// 7. Seeks have lost as much time in tables above the bottom level as their merge takes, or more
-//    if it moves little down (seek_cost.h).
+// 7. Seeks, or scans that pass deletions, have lost as much time in tables above the bottom level
+//    as their merge takes, or more if it moves little down (seek_cost.h).
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -47,6 +48,7 @@ struct PickerOptions {
   uint32_t sorted_after_scans = kNeverSorted;  // See IsWorthSorting().
   uint64_t sorted_bytes_max = UINT64_MAX;      // Bytes of values to sort in one compaction.
   uint64_t seek_merge_bytes_max = UINT64_MAX;  // Bytes to read in one merge because of seeks.
+  bool wants_space = false;                    // The disk is full, or there are few writes.
 };
 
 struct Compaction {

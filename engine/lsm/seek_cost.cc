@@ -55,12 +55,19 @@ Tables SearchedIn(const TableList& level, const Seeks& seeks) {
 bool CountSeeks(const Family& family, uint32_t base, const Seeks& seeks) {
   bool is_due = false;
   for (uint32_t level = 0; level < kBottomLevel; ++level) {
-    const Tables tables = level == 0 ? family.levels[0] : SearchedIn(family.levels[level], seeks);
-    if (tables.empty()) continue;
-    is_due |= Count(tables, family.levels[level == 0 ? base : level + 1], seeks.count);
+    is_due |= CountSkips(family, base, level, seeks);
   }
   return is_due;
 }
+
+bool CountSkips(const Family& family, uint32_t base, uint32_t level, const Seeks& seeks) {
+  const Tables tables = level == 0 ? family.levels[0] : SearchedIn(family.levels[level], seeks);
+  if (tables.empty()) return false;
+  if (level == kBottomLevel) return Count(tables, {}, seeks.count);
+  return Count(tables, family.levels[level == 0 ? base : level + 1], seeks.count);
+}
+
+bool IsWorthRewriting(const TableRef& table) { return IsWorthMerging({&table, 1}, {}, UINT64_MAX); }
 
 std::optional<SeekMerge> FindSeekMerge(const Family& family, uint32_t base, uint64_t bytes_max) {
   if (IsWorthMerging(family.levels[0], family.levels[base], bytes_max)) {

@@ -1,6 +1,7 @@
 #include "engine/lsm/version.h"
 
 #include "engine/base/check.h"
+#include "engine/base/epoch.h"
 
 #include <algorithm>
 #include <utility>
@@ -18,19 +19,31 @@ bool ByKey(const TableRef& a, const TableRef& b) {
   return a->summary.smallest_key < b->summary.smallest_key;
 }
 
-bool MayContain(const Family& family, std::string_view key, uint64_t hash) {
-  for (uint32_t number = 0; number < kLevels; ++number) {
+// Calls `is_last` for each table that may have the key, the newest first, until it returns true.
+template <typename Visit>
+bool AnyTableWith(const Family& family, std::string_view key, uint64_t hash, const Visit& is_last) {
+  for (const TableRef& file : family.levels[0]) {
+    if (file->table->MayContain(hash) && is_last(*file)) return true;
+  }
+  for (uint32_t number = 1; number < kLevels; ++number) {
     const TableList& level = family.levels[number];
-    if (number == 0) {
-      for (const TableRef& file : level) {
-        if (file->table->MayContain(hash)) return true;
-      }
-    } else if (const size_t index = FirstTableFor(level, key); index < level.size()) {
-      const TableFile& file = *level[index];
-      if (file.summary.smallest_key <= key && file.table->MayContain(hash)) return true;
+    const auto [first, end] = OverlappingRange(level, key, key);
+    for (size_t i = first; i < end; ++i) {
+      if (level[i]->table->MayContain(hash) && is_last(*level[i])) return true;
     }
   }
   return false;
+}
+
+// The size of the newest value of `key` in the tables, if it is stored in the log. Otherwise 0.
+uint64_t LoggedBytesOf(const Family& family, std::string_view key, uint64_t hash) {
+  const EpochGuard guard;
+  table::Entry entry;
+  const bool is_found = AnyTableWith(family, key, hash, [&](const TableFile& file) {
+    return file.table->Get(key, hash, kSequenceMax, &entry).value_or(false);
+  });
+  if (!is_found || !entry.has_handle()) return 0;
+  return entry.kind == table::EntryKind::kPart ? entry.part.size : entry.handle.record_bytes;
 }
 
 absl::StatusOr<TableRef> MakeTableFile(const NewTable& added, FileOpener* opener) {
@@ -40,6 +53,7 @@ absl::StatusOr<TableRef> MakeTableFile(const NewTable& added, FileOpener* opener
   file->number = number;
   file->summary = summary;
   file->replaced_share = added.replaced_share;
+  file->deleted_value_bytes = added.deleted_value_bytes;
   file->scattered_reads.store(added.scattered_reads, std::memory_order_relaxed);
   if (opener != nullptr) {
     ASSIGN_OR_RETURN(file->table, opener->OpenTable(number, summary.sequence_max));
@@ -355,6 +369,23 @@ size_t FirstTableFor(const TableList& level, std::string_view key) {
       level.begin(), level.end(), key,
       [](const TableRef& table, std::string_view k) { return table->summary.largest_key < k; });
   return static_cast<size_t>(found - level.begin());
+}
+
+bool MayContain(const Family& family, std::string_view key, uint64_t hash) {
+  return AnyTableWith(family, key, hash, [](const TableFile&) { return true; });
+}
+
+uint64_t DeletedValueBytes(const MemTable& memtable, const Family& family, bool counts_puts) {
+  constexpr size_t kSample = 1024;
+  const std::vector<std::string_view> keys = memtable.SampleKeys(kSample);
+  uint64_t bytes = 0;
+  for (const std::string_view key : keys) {
+    const uint64_t hash = table::Table::HashKey(key);
+    const MemVersion* const newest = memtable.Find(key, hash, kSequenceMax);
+    if (newest != nullptr && (newest->is_delete || counts_puts))
+      bytes += LoggedBytesOf(family, key, hash);
+  }
+  return keys.empty() ? 0 : bytes * memtable.keys() / keys.size();
 }
 
 double ReplacedShare(const MemTable& memtable, const Family& family,

@@ -43,9 +43,11 @@ struct TableFile {
   // Estimated share of the table's entries that replace an older entry in a lower level. 0 if
   // unknown.
   double replaced_share = 0;
+  // Estimated bytes of large values that the table's deletions hide. Lost at a restart.
+  uint64_t deleted_value_bytes = 0;
   // Values that scans have read from scattered places, see value_order.h. Lost at a restart.
   mutable std::atomic<uint64_t> scattered_reads{0};
-  // Seeks in this table while it is above the bottom level, see seek_cost.h. Lost at a restart.
+  // The time that readers have lost in this table, in seeks: see seek_cost.h. Lost at a restart.
   mutable std::atomic<uint64_t> seeks{0};
   // Set by value_order.cc once it has found that most values are not in key order.
   mutable std::atomic<bool> is_known_unsorted{false};
@@ -211,6 +213,15 @@ std::span<const TableRef> Overlapping(const TableList& level, std::span<const Ta
 
 // The first table of a sorted level whose largest key is >= `key`.
 size_t FirstTableFor(const TableList& level, std::string_view key);
+
+// False only if no table has a version of `key`. Reads nothing from disk. `hash` is
+// table::Table::HashKey(key).
+bool MayContain(const Family& family, std::string_view key, uint64_t hash);
+
+// Estimated bytes of the large values in the tables whose keys `memtable` deletes, or with
+// `counts_puts` also overwrites. Looks up a sample of the keys, which may read the disk.
+uint64_t DeletedValueBytes(const MemTable& memtable, const Family& family,
+                           bool counts_puts = false);
 
 // Estimated share of the keys of `memtable` that the tables or the `older` memtables already have.
 // Looks up `sample` keys. In tables it uses only the filters, so it reads nothing from disk.

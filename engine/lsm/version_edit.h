@@ -25,6 +25,7 @@ struct NewTable {
   // See TableFile. Not written to the manifest.
   double replaced_share = 0;
   uint64_t scattered_reads = 0;
+  uint64_t deleted_value_bytes = 0;
 
   friend bool operator==(const NewTable&, const NewTable&) = default;
 };

@@ -221,6 +221,9 @@ class FileSystem {
   // An ID that changes with each boot of the machine. If it has changed since some bytes were
   // written, those that were only in the page cache may be lost.
   virtual uint64_t BootId() const = 0;
+
+  // Asks the file system of `directory` to count the space of deleted files as free. Doesn't wait.
+  virtual void RecountFreeBytes(const std::string& /*directory*/) {}
 };
 
 // Reads a whole file of at most `size_max` bytes.

@@ -11,6 +11,8 @@
 #include <cstdlib>
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/btrfs.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -201,6 +203,14 @@ class MachineFileSystem final : public FileSystem {
     struct statvfs info;
     if (::statvfs(path.c_str(), &info) != 0) return ErrnoStatus(errno, "free space of", path);
     return static_cast<uint64_t>(info.f_bavail) * info.f_frsize;
+  }
+
+  // btrfs does so at its next commit, which may be 30 s away. Other file systems refuse the
+  // request.
+  void RecountFreeBytes(const std::string& directory) override {
+    const absl::StatusOr<FileDescriptor> file = OpenDescriptor(directory, O_RDONLY | O_DIRECTORY);
+    uint64_t commit = 0;
+    if (file.ok()) ::ioctl(file->get(), BTRFS_IOC_START_SYNC, &commit);
   }
 
   uint64_t MemoryBytes() const override { return MemoryLimitBytes(); }

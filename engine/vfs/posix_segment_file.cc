@@ -1,6 +1,7 @@
 #include "engine/vfs/posix_segment_file.h"
 
 #include "engine/base/check.h"
+#include "engine/base/mutex.h"
 #include "engine/base/prefetch.h"
 #include "engine/vfs/posix_io.h"
 #include "engine/vfs/posix_mapping.h"
@@ -73,6 +74,7 @@ class PosixSegmentFile final : public SegmentFile {
 
   absl::Status Sync() override {
     // The kernel reports a failed write only to one sync, so repeat the error in later calls.
+    MutexLock lock(sync_mutex_);
     if (sync_failed_.load()) return DataLossError("{}: an earlier sync has failed", path_);
     if (file_.get() < 0) return MappingStatus();  // Closed by FinishWriting(), after the last sync.
     absl::Status status = SyncData(file_, path_);
@@ -250,6 +252,7 @@ class PosixSegmentFile final : public SegmentFile {
   const Polling polling_;
   bool is_blank_;                     // The file is new, and nothing was written to it.
   std::atomic<uint64_t> size_bytes_;  // Size of the file, at most capacity_bytes_.
+  Mutex sync_mutex_;  // A second sync must not end before the first one has noted its failure.
   std::atomic<bool> sync_failed_{false};
 };
 

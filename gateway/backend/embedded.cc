@@ -172,7 +172,11 @@ absl::Status EmbeddedBackend::WriteChanges() {
   if (batch_.empty()) return absl::OkStatus();
   const WriteOptions options{.durability = durability_};
   absl::Status status = rows_.Write(batch_, options);
-  if (!absl::IsResourceExhausted(status) || !changes_.only_removes()) return status;
+  if (!absl::IsResourceExhausted(status)) return status;
+  if (!changes_.only_removes()) {
+    if (!changes_.only_expires()) return status;
+    return rows_.Write(batch_, {.durability = durability_, .only_replaces = true});
+  }
   // A full disk accepts deletions, but not the new counts.
   changes_.Build(&batch_, BatchKind::kOnlyDeletes);
   return rows_.Write(batch_, options);

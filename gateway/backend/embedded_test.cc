@@ -245,6 +245,30 @@ TEST_CASE("a key that is too long to be stored is absent", "[backend]") {
   CHECK(fixture.Run({Remove(0, key)})[0].ok());
 }
 
+TEST_CASE("keys on a full disk can expire earlier, but not later", "[backend]") {
+  Fixture fixture(4 << 20);
+  const uint64_t hour_ms = 3'600'000;
+  const uint64_t start_ms = fixture.now();
+  fixture.Run({Put(0, "a", "1"), Put(0, "b", "2", start_ms + 2 * hour_ms)});
+  fixture.FillDisk();
+  const auto expire = [&](const std::string& key, uint64_t expiry_ms) {
+    return fixture.Run({[&](Keyspace& keyspace) -> absl::Status {
+      ASSIGN_OR_RETURN(const Object* const found, keyspace.Find(0, key));
+      Object object = *found;
+      object.expiry_ms = expiry_ms;
+      return keyspace.Put(0, key, object);
+    }})[0];
+  };
+  CHECK(absl::IsResourceExhausted(expire("b", start_ms + 3 * hour_ms)));
+  CHECK(absl::IsResourceExhausted(fixture.Run({Put(0, "a", "9", start_ms + hour_ms)})[0]));
+  CHECK(expire("a", start_ms + hour_ms).ok());
+  CHECK(expire("b", start_ms + hour_ms).ok());
+  CHECK(fixture.Get(0, "a") == "1");
+  fixture.clock.Advance(absl::Minutes(90));
+  CHECK(fixture.Get(0, "a") == std::nullopt);
+  CHECK(fixture.Get(0, "b") == std::nullopt);
+}
+
 TEST_CASE("a full disk takes removals, and the counts stay true", "[backend]") {
   const bool writes_again = GENERATE(false, true);
   Fixture fixture(2 << 20);

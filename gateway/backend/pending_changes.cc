@@ -131,6 +131,9 @@ void PendingChanges::SetObject(Entry& entry, const Object& object) {
     earliest = std::min(earliest, object.expiry_ms);
   }
   if (object.collection) has_collections_ = true;
+  entry.has_new_value |= !entry.is_present || !entry.is_complete ||
+                         object.payload.data() != entry.object.payload.data() ||
+                         object.payload.size() != entry.object.payload.size();
   entry.object = object;
   entry.is_present = true;
   entry.is_changed = true;
@@ -358,6 +361,17 @@ bool PendingChanges::only_removes() const {
     if (entries_[i].is_changed && entries_[i].is_present) return false;
   }
   return true;
+}
+
+bool PendingChanges::only_expires() const {
+  for (size_t i = 0; i < index_.size(); ++i) {
+    const Entry& entry = entries_[i];
+    if (!entry.is_changed || !entry.is_present) continue;
+    const uint64_t before_ms = entry.stored_expiry_ms == 0 ? UINT64_MAX : entry.stored_expiry_ms;
+    const bool is_earlier = entry.object.expiry_ms != 0 && entry.object.expiry_ms <= before_ms;
+    if (entry.has_new_value || !is_earlier) return false;
+  }
+  return records_.changes() == 0;
 }
 
 void PendingChanges::Build(WriteBatch* batch, BatchKind kind) {

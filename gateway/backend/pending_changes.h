@@ -134,6 +134,9 @@ class PendingChanges final : public Keyspace {
   // True if the changes only remove keys.
   bool only_removes() const;
 
+  // True if the changes only remove keys, or let them expire earlier.
+  bool only_expires() const;
+
   // Stores the changes that the caches of collections have collected. Call this before Build().
   absl::Status FinishAll() { return caches_.Finish(*this); }
 
@@ -177,7 +180,8 @@ class PendingChanges final : public Keyspace {
     // Current state. An expired object is still present: it counts until it is removed.
     bool is_present = false;
     bool is_changed = false;
-    bool is_complete = false;  // False: only the object's expiry is known.
+    bool is_complete = false;    // False: only the object's expiry is known.
+    bool has_new_value = false;  // The object has changed in more than its expiry.
     Object object = {};
     uint64_t stamp = 0;  // Of the last Put() since Begin(); 0 if there was none.
   };

@@ -203,6 +203,7 @@ void RowCache::Append(uint64_t hash, const Lookup& row) {
 }
 
 absl::Status RowCache::Write(const WriteBatch& batch, const WriteOptions& options) {
+  if (options.only_replaces) pinned_.clear();  // It may wait until the old values are freed.
   absl::Status status = db_.Write(batch, options);
   // After a failed sync, readers of the engine may see the changes.
   if (!status.ok()) Clear();

@@ -41,7 +41,8 @@ class RowCache {
   // As DB::MultiGet(). The values are valid until Begin(), or until a write has succeeded.
   absl::Status Read(std::span<Lookup> lookups);
 
-  // As DB::Write(), for changes of the default column family without a TTL.
+  // As DB::Write(), for changes of the default column family without a TTL. With `only_replaces`,
+  // the values of Read() become invalid even if it fails.
   absl::Status Write(const WriteBatch& batch, const WriteOptions& options);
 
  private:

@@ -13,6 +13,7 @@
 #include "tests/engine/model.h"
 
 #include <catch2/catch.hpp>
+#include <fmt/ranges.h>
 
 #include <atomic>
 #include <string>

@@ -56,12 +56,23 @@ def fill(path):
 
 class Btrfs(unittest.TestCase):
     def test_values_stay_readable_when_another_program_fills_the_disk(self):
-        gateway = redis_server.Nokv(os.path.join(PROGRAMS, "nokv-redis"), os.path.join(VOLUME, "db"))
+        self.fill_and_free("plain", has_snapshot=False)
+
+    def test_writes_work_again_although_a_snapshot_shares_the_log(self):
+        self.fill_and_free("shared", has_snapshot=True)
+
+    def fill_and_free(self, name, has_snapshot):
+        data = os.path.join(VOLUME, name)
+        subprocess.run(["btrfs", "subvolume", "create", data], check=True, capture_output=True)
+        gateway = redis_server.Nokv(os.path.join(PROGRAMS, "nokv-redis"), os.path.join(data, "db"))
         self.addCleanup(gateway.kill)
         client = gateway.connect()
         acknowledged = [n for n in range(KEYS) if client.ask("SET", f"before:{n}", n) == b"+OK\r\n"]
         self.assertEqual(len(acknowledged), KEYS)
         keys = [f"before:{n}" for n in acknowledged]
+        if has_snapshot:
+            subprocess.run(["btrfs", "subvolume", "snapshot", data, data + "-monday"], check=True,
+                           capture_output=True)
 
         fill(os.path.join(VOLUME, "other"))
         keys += [f"full:{n}" for n in range(KEYS) if client.ask("SET", f"full:{n}", n) == b"+OK\r\n"]

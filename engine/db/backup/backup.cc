@@ -45,7 +45,7 @@ absl::Status DBImpl::OpenFrozen(FrozenState* state,
 }
 
 absl::StatusOr<BackupInfo> DBImpl::Backup(const std::string& directory) {
-  RETURN_IF_ERROR(CheckWritable());
+  RETURN_IF_ERROR(CheckMayCopy());
   ASSIGN_OR_RETURN(BackupDirectory target,
                    BackupDirectory::Open(files_, directory, BackupDirectory::Use::kCreate));
   FrozenState state;
@@ -70,7 +70,9 @@ absl::StatusOr<BackupInfo> DBImpl::CopyState(const FrozenState& state, BackupDir
   }
   // Forget files that the database no longer has.
   std::map<std::string, BackupFile> backed_up;
-  for (const std::string& name : state.FileNames()) {
+  std::vector<std::string> copied = state.FileNames();
+  copied.insert(copied.end(), state.unsealed.begin(), state.unsealed.end());
+  for (const std::string& name : copied) {
     const auto earlier = known.find(name);
     ASSIGN_OR_RETURN(BackupFile file,
                      target->Store(vfs::JoinPath(options_.directory, name), name,
@@ -78,7 +80,7 @@ absl::StatusOr<BackupInfo> DBImpl::CopyState(const FrozenState& state, BackupDir
     backed_up.emplace(name, file);
     list.files.push_back(std::move(file));
   }
-  RETURN_IF_ERROR(WriteManifest(state, target->unfinished()));
+  if (!options_.read_only) RETURN_IF_ERROR(WriteManifest(state, target->unfinished()));
   ASSIGN_OR_RETURN(const std::vector<std::string> names, files_.List(target->unfinished()));
   for (const std::string& name : names) {
     ASSIGN_OR_RETURN(list.files.emplace_back(), target->Adopt(name));

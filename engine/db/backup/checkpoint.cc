@@ -18,10 +18,7 @@ namespace {
 
 constexpr size_t kCopyBytes = 1 << 20;
 
-// Creates a hard link, or a copy if the file system doesn't support links.
-absl::Status LinkOrCopy(vfs::FileSystem& files, const std::string& from, const std::string& to) {
-  const absl::Status linked = files.Link(from, to);
-  if (linked.ok() || absl::IsAlreadyExists(linked) || absl::IsNotFound(linked)) return linked;
+absl::Status CopyWhole(vfs::FileSystem& files, const std::string& from, const std::string& to) {
   ASSIGN_OR_RETURN(const std::unique_ptr<vfs::ReadableFile> source, files.OpenRead(from));
   ASSIGN_OR_RETURN(const std::unique_ptr<vfs::WritableFile> target, files.Create(to));
   std::string buffer;
@@ -33,10 +30,29 @@ absl::Status LinkOrCopy(vfs::FileSystem& files, const std::string& from, const s
   return target->Sync();
 }
 
+// Creates a hard link, or a copy if the file system doesn't support links.
+absl::Status LinkOrCopy(vfs::FileSystem& files, const std::string& from, const std::string& to) {
+  absl::Status linked = files.Link(from, to);
+  if (linked.ok() || absl::IsAlreadyExists(linked) || absl::IsNotFound(linked)) return linked;
+  return CopyWhole(files, from, to);
+}
+
+// Copies FrozenState::unsealed. Each file gets its name when it and all earlier ones are durable.
+absl::Status CopyUnsealed(vfs::FileSystem& files, const std::vector<std::string>& names,
+                          const std::string& from, const std::string& to) {
+  for (const std::string& name : names) {
+    const std::string path = vfs::JoinPath(to, name);
+    RETURN_IF_ERROR(CopyWhole(files, vfs::JoinPath(from, name), path + ".tmp"));
+    RETURN_IF_ERROR(files.Rename(path + ".tmp", path));
+    RETURN_IF_ERROR(files.SyncDirectory(to));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status DBImpl::Checkpoint(const std::string& directory) {
-  RETURN_IF_ERROR(CheckWritable());
+  RETURN_IF_ERROR(CheckMayCopy());
   if (files_.Exists(directory)) return AlreadyExistsError("{}: already exists", directory);
 
   // Files must stay in place while they are linked.
@@ -44,7 +60,7 @@ absl::Status DBImpl::Checkpoint(const std::string& directory) {
   const absl::Status status = LinkState(directory);
   live_files_->MarkSegmentsShared();
   live_files_->ReleaseRemovals();
-  PurgeSoon();  // Removes files that became obsolete meanwhile.
+  if (!options_.read_only) PurgeSoon();  // Removes files that became obsolete meanwhile.
   return status;
 }
 
@@ -59,6 +75,8 @@ absl::Status DBImpl::LinkState(const std::string& directory) {
     RETURN_IF_ERROR(files_.SyncDirectory(directory));
     RETURN_IF_ERROR(files_.SyncDirectory(std::string(vfs::DirectoryOf(directory))));
   }
+  if (options_.read_only)
+    return CopyUnsealed(files_, state.unsealed, options_.directory, directory);
   return WriteManifest(state, directory);
 }
 

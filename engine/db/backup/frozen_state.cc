@@ -2,6 +2,7 @@
 
 #include "engine/base/injected_fault.h"
 #include "engine/db/db_impl.h"
+#include "engine/db/files/file_names.h"
 #include "engine/log/value_file.h"
 
 #include <algorithm>
@@ -32,7 +33,22 @@ std::vector<std::string> FrozenState::FileNames() const {
   return names;
 }
 
+absl::StatusOr<FrozenState> DBImpl::FreezeReadOnly() {
+  FrozenState state{.version = state_.version()};
+  state.segments_end = state.version->log_boundary();
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, files_.List(options_.directory));
+  for (const std::string& name : names) {
+    const std::optional<FileName> file = ParseFileName(name);
+    if (!file.has_value()) continue;
+    const bool is_log = file->kind == FileKind::kSegment && file->number >= state.segments_end;
+    if (is_log || file->kind == FileKind::kManifest) state.unsealed.push_back(name);
+  }
+  state.unsealed.emplace_back(lsm::kCurrentFileName);
+  return state;
+}
+
 absl::StatusOr<FrozenState> DBImpl::Freeze() {
+  if (options_.read_only) return FreezeReadOnly();
   const bool seals = !Injected(Fault::kCheckpointSharesActiveSegment);
   FrozenState state;
   {

@@ -16,6 +16,11 @@ struct FrozenState {
   std::shared_ptr<const lsm::Version> version;
   uint32_t segments_end = 0;  // The log consists of sealed segments with numbers below this one.
 
+  // Only for a read-only database, which can't seal its log: the manifest, the segments from
+  // `segments_end` on, and at last CURRENT. A copy needs them as they are, and recovers like the
+  // original. They must not be linked, because a later writer changes them.
+  std::vector<std::string> unsealed = {};
+
   // The tables, value files and segments that a copy needs, sorted by name.
   std::vector<std::string> FileNames() const;
 };

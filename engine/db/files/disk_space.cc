@@ -101,6 +101,7 @@ void DiskSpace::NoteFull(log::Writer& log) {
 bool DiskSpace::TryToLeaveFull() {
   const absl::StatusOr<uint64_t> free = files_.FreeBytes(options_.directory);
   const uint64_t wanted = options_.reserve_bytes + 2 * NextSegmentBytes();
+  if (free.ok() && *free < wanted) files_.RecountFreeBytes(options_.directory);
   MutexLock lock(mutex_);
   if (free.ok() && *free >= wanted && MakeReserve().ok()) is_full_.store(false);
   return !is_full();

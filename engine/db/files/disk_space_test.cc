@@ -33,6 +33,8 @@ struct Bench final : private ReadState::Owner {
   void OnScatteredReads(const lsm::Version&, uint16_t, std::string_view, uint32_t) override {}
 
   void OnSeeks(const lsm::Version&, uint16_t, const lsm::Seeks&) override {}
+
+  void OnSkippedRows(const lsm::Version&, uint16_t, const SkippedRows&) override {}
 };
 
 }  // namespace

@@ -53,6 +53,10 @@ class JobHost {
   // Enlarges the point table if it is crowded.
   virtual void MakeRoomForPoints() = 0;
 
+  // Flushes the active memtables although they aren't full, if their deletions slow readers down or
+  // keep much space in use.
+  virtual void FlushIfUseful() = 0;
+
   // True while the database is being closed: jobs then stop with a Cancelled error.
   virtual bool IsClosing() const = 0;
 

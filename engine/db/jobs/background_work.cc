@@ -57,6 +57,9 @@ void BackgroundWork::Schedule(const Wanted& wanted) {
   if (wanted.points && !is_closing_ && !std::exchange(are_points_submitted_, true)) {
     Submit(Priority::kHigh, &BackgroundWork::StepPoints);
   }
+  if (wanted.early_flush && !is_closing_ && !std::exchange(is_early_flush_submitted_, true)) {
+    Submit(Priority::kHigh, &BackgroundWork::StepEarlyFlush);
+  }
   ScheduleLocked();
 }
 
@@ -242,6 +245,13 @@ void BackgroundWork::StepPoints() {
   context_.host.MakeRoomForPoints();
   MutexLock lock(mutex_);
   are_points_submitted_ = false;
+  FinishStep();
+}
+
+void BackgroundWork::StepEarlyFlush() {
+  context_.host.FlushIfUseful();
+  MutexLock lock(mutex_);
+  is_early_flush_submitted_ = false;
   FinishStep();
 }
 

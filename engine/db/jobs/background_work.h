@@ -35,7 +35,8 @@ class BackgroundWork {
     bool flush = false;  // Needed only to retry after a failure.
     bool compaction = false;
     bool collection = false;
-    bool points = false;  // The point table needs more room.
+    bool points = false;       // The point table needs more room.
+    bool early_flush = false;  // See JobHost::FlushIfUseful().
   };
 
   // The arguments must outlive the object. No job begins before the first call of Schedule().
@@ -123,6 +124,7 @@ class BackgroundWork {
   void StepSpare();
   void StepPurge();
   void StepPoints();
+  void StepEarlyFlush();
 
   const JobContext context_;
   const Failures& failures_;
@@ -137,6 +139,7 @@ class BackgroundWork {
   Requests collections_ ABSL_GUARDED_BY(mutex_);
   bool is_purge_submitted_ ABSL_GUARDED_BY(mutex_) = false;
   bool are_points_submitted_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_early_flush_submitted_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_closing_ ABSL_GUARDED_BY(mutex_) = false;
   int pauses_ ABSL_GUARDED_BY(mutex_) = 0;
   int idle_waiters_ ABSL_GUARDED_BY(mutex_) = 0;  // Threads in WaitUntilIdle().

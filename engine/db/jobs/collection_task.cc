@@ -108,6 +108,7 @@ absl::StatusOr<bool> CollectionTask::FreeDeadSegments() {
 }
 
 bool CollectionTask::HasTooMuchDead(const lsm::Version& version) const {
+  if (context_.space.is_full()) return true;
   const SpaceBudget& budget = context_.space.budget();
   double allowed = budget.dead_share_known;
   if (lsm::HasTableToSort(version, context_.space.ScansBeforeSorting(version))) {
@@ -129,7 +130,11 @@ void CollectionTask::PickVictims() {
   if (!is_forced && !HasTooMuchDead(*version_)) return;
 
   // Collection runs when space is short, so its jobs are smaller than those of sorting.
-  const uint64_t output_max = MovedBytesMax(version_->live_value_bytes() / 2);
+  uint64_t output_max = MovedBytesMax(version_->live_value_bytes() / 2);
+  if (context_.space.is_full()) {
+    const uint64_t free = context_.files.FreeBytes(context_.options.directory).value_or(0);
+    output_max = std::clamp<uint64_t>(free / 2, 1, output_max);
+  }
   uint64_t live_taken = 0;
   std::erase_if(collected_,
                 [&](const auto& file) { return !version_->value_files().contains(file.first); });

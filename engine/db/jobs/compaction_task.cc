@@ -59,6 +59,18 @@ std::vector<table::RangeTombstone> TombstonesOf(const lsm::Compaction& compactio
   return tombstones;
 }
 
+// Divides TableFile::deleted_value_bytes of the inputs among the outputs, by their deletions.
+void InheritDeletedBytes(const lsm::TableList& inputs, std::vector<lsm::NewTable>& outputs) {
+  uint64_t bytes = 0;
+  uint64_t deletions = 0;
+  for (const lsm::TableRef& table : inputs) bytes += table->deleted_value_bytes;
+  for (const lsm::NewTable& table : outputs) deletions += table.summary.tombstones;
+  if (deletions == 0) return;
+  for (lsm::NewTable& table : outputs) {
+    table.deleted_value_bytes = bytes / deletions * table.summary.tombstones;
+  }
+}
+
 }  // namespace
 
 lsm::PickerOptions CompactionTask::PickerOptionsFor(const CurrentState::Tables& tables) const {
@@ -69,9 +81,10 @@ lsm::PickerOptions CompactionTask::PickerOptionsFor(const CurrentState::Tables& 
   const double replaced_share_min = context_.has_groups ? 0.1 : 0.4;
   picker.upper_share_max = UpperShareMax(context_, *tables.version) /
                            std::max(replaced_share_min, tables.replaced_share);
-  if (context_.host.WantsSpace()) picker.deletion_share_max = kDeletionShareMaxForSpace;
+  picker.wants_space = context_.host.WantsSpace();
+  if (picker.wants_space) picker.deletion_share_max = kDeletionShareMaxForSpace;
   // Each read of a store is a scan, which searches all tables of level 0.
-  picker.saves_merges = !context_.host.WantsSpace() && !context_.has_groups;
+  picker.saves_merges = !picker.wants_space && !context_.has_groups;
   picker.snapshots = tables.snapshots;
   picker.now_ms = context_.clock.WallMillis();
   picker.seek_merge_bytes_max = context_.space.OptionalMergeBytesMax();
@@ -225,7 +238,8 @@ lsm::VersionEdit CompactionTask::MakeEdit() const {
                                  .level = compaction_.output_level,
                                  .number = table->number,
                                  .summary = table->summary,
-                                 .replaced_share = table->replaced_share});
+                                 .replaced_share = table->replaced_share,
+                                 .deleted_value_bytes = table->deleted_value_bytes});
     }
   }
   for (const lsm::TableRef& table : compaction_.overlapping) {
@@ -237,6 +251,7 @@ lsm::VersionEdit CompactionTask::MakeEdit() const {
   if (compaction_.output_level < lsm::kBottomLevel) {
     const double replaced_share = ReplacedShare();
     for (lsm::NewTable& table : edit.new_tables) table.replaced_share = replaced_share;
+    InheritDeletedBytes(compaction_.inputs, edit.new_tables);
   }
   for (lsm::NewTable& table : edit.new_tables) {
     table.scattered_reads = ScatteredReads(table.summary);

@@ -5,9 +5,24 @@
 #include "engine/db/state/failures.h"
 #include "engine/lsm/memtable_source.h"
 
+#include <functional>
 #include <utility>
 
 namespace nokv {
+namespace {
+
+// Returns VersionFilterOptions::is_bottom for a flush. The memtables are the oldest ones, so only
+// `tables` can have older versions. Most deletions in a queue, and those of locks, hide nothing
+// there.
+std::function<bool(std::string_view)> IsInNoTable(const lsm::Family* tables) {
+  if (tables == nullptr) return nullptr;
+  // Don't keep the version: it would hold every value file that is collected in the meantime.
+  return [family = std::make_shared<const lsm::Family>(*tables)](std::string_view key) {
+    return !lsm::MayContain(*family, key, table::Table::HashKey(key));
+  };
+}
+
+}  // namespace
 
 absl::Status FlushTask::Begin() {
   CurrentState::OldestMemtables oldest = context_.state.oldest_memtables();
@@ -47,6 +62,10 @@ void FlushTask::StartFamily(uint16_t family) {
   const std::shared_ptr<const lsm::Version> version = context_.state.version();
   const lsm::Family* const tables = version->family(family);
   family_replaced_share_ = tables == nullptr ? 0 : lsm::ReplacedShare(memtable, *tables);
+  const bool is_full = context_.space.is_full();
+  const bool may_free_values = tables != nullptr && version->live_value_bytes() > 0 &&
+                               (memtables_->deletions() > 0 || is_full);
+  family_deleted_bytes_ = may_free_values ? lsm::DeletedValueBytes(memtable, *tables, is_full) : 0;
   keys_ += memtable.keys();
   replaced_keys_ += family_replaced_share_ * static_cast<double>(memtable.keys());
   std::vector<std::unique_ptr<table::TableIterator>> inputs;
@@ -76,7 +95,7 @@ void FlushTask::StartFamily(uint16_t family) {
       output, std::move(inputs), memtable.range_tombstone_list(),
       lsm::VersionFilterOptions{.snapshots = snapshots_,
                                 .now_ms = context_.clock.WallMillis(),
-                                .is_bottom = nullptr,
+                                .is_bottom = IsInNoTable(tables),
                                 .range_tombstones = nullptr},
       nullptr);
 }
@@ -85,6 +104,7 @@ void FlushTask::FinishFamily() {
   for (const lsm::NewTable& table : job_->outputs().tables()) {
     tables_.push_back(table);
     tables_.back().replaced_share = family_replaced_share_;
+    tables_.back().deleted_value_bytes = family_deleted_bytes_;
   }
   context_.counters.Add(Counter::kTableBytes, job_->outputs().bytes_written());
   finished_jobs_.push_back(std::move(job_));

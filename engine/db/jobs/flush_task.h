@@ -48,10 +48,11 @@ class FlushTask {
   std::unique_ptr<lsm::CompactionJob> job_;  // Writes the tables of families_[next_family_].
   std::vector<std::unique_ptr<lsm::CompactionJob>> finished_jobs_;
   std::vector<lsm::NewTable> tables_;
-  lsm::VersionEdit held_;             // Contains the segments that must be kept for groups.
-  double family_replaced_share_ = 0;  // Share of the keys of `job_` that replace older entries.
-  size_t keys_ = 0;                   // Keys in the memtables written so far.
-  double replaced_keys_ = 0;          // Estimate of how many of them replace older entries.
+  lsm::VersionEdit held_;              // Contains the segments that must be kept for groups.
+  double family_replaced_share_ = 0;   // Share of the keys of `job_` that replace older entries.
+  uint64_t family_deleted_bytes_ = 0;  // See lsm::TableFile::deleted_value_bytes.
+  size_t keys_ = 0;                    // Keys in the memtables written so far.
+  double replaced_keys_ = 0;           // Estimate of how many of them replace older entries.
 };
 
 }  // namespace nokv

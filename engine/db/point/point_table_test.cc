@@ -247,6 +247,8 @@ TEST_CASE("a place stays at its record if a write changes the slot meanwhile", "
     void OnScatteredReads(const lsm::Version&, uint16_t, std::string_view, uint32_t) override {}
 
     void OnSeeks(const lsm::Version&, uint16_t, const lsm::Seeks&) override {}
+
+    void OnSkippedRows(const lsm::Version&, uint16_t, const SkippedRows&) override {}
   } owner;
 
   const ReadStateRef state(new ReadState({}, std::make_shared<lsm::Version>(), 0, owner));

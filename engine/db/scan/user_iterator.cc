@@ -48,7 +48,7 @@ void UserIterator::AddSources(const ReadState& state, uint16_t family) {
     }
     if (number > 0 && !level.empty()) {
       sources_.push_back(
-          {lsm::NewTableSource(lsm::NewBorrowingLevelIterator(level), bound_), nullptr});
+          {lsm::NewTableSource(lsm::NewBorrowingLevelIterator(level), bound_), nullptr, number});
     }
   }
 }
@@ -214,6 +214,7 @@ bool UserIterator::CheckAll() {
 
 template <UserIterator::Direction direction>
 bool UserIterator::PrepareRowTowards() {
+  const uint32_t skipped_before = skipped_;
   while (!at_end_ && status_.ok()) {
     Source* const picked = PickSource(direction);
     if (picked == nullptr || IsOutside(picked->iterator->key(), direction)) {
@@ -224,11 +225,27 @@ bool UserIterator::PrepareRowTowards() {
     row.key.Assign(picked->iterator->key());
     const bool is_visible = MakeRow(*picked, &row);
     MovePast(row, picked, direction);
-    if (!is_visible) continue;
-    ++count_;
-    return true;
+    if (is_visible) {
+      ++count_;
+      return true;
+    }
+    if (++skipped_ % SkippedRows::kCount == 0) NoteSkipped(*picked, row);
+    if (count_ > 0 && skipped_ - skipped_before >= kSkippedAheadMax) break;
   }
   return false;
+}
+
+[[gnu::noinline]] void UserIterator::NoteSkipped(const Source& source, const Row& row) const {
+  const uint16_t family = options_.column_family.id;
+  SkippedRows rows{.memtables = source.memtables, .level = source.level, .key = row.key.view()};
+  for (const std::shared_ptr<MemtableSet>& memtables : state_->memtable_sets()) {
+    const lsm::MemTable* const memtable = memtables->table(family);
+    const lsm::RangeTombstones* const ranges = memtable ? memtable->range_tombstones() : nullptr;
+    if (ranges != nullptr && ranges->NewestCovering(rows.key, bound_) != 0) {
+      rows.memtables = memtables.get();
+    }
+  }
+  state_->owner().OnSkippedRows(state_->version(), family, rows);
 }
 
 template bool UserIterator::PrepareRowTowards<UserIterator::Direction::kForward>();

@@ -72,6 +72,8 @@ class UserIterator final : public Iterator {
   static constexpr uint64_t kBatchBytesMax = 1 << 20;
   static constexpr size_t kKeptBytesMax = 512 << 10;  // In a slot whose row was passed.
   static constexpr size_t kRowsFirst = 2;
+  // Rows ahead of the reader are prepared only if at most this many deleted ones lie before them.
+  static constexpr uint32_t kSkippedAheadMax = 16;
   static constexpr size_t kPrefetchRows = 6;
   static constexpr uint32_t kNearOrdinals = 16;
   static constexpr uint32_t kScatteredReadsPerNote = 64;
@@ -123,6 +125,7 @@ class UserIterator final : public Iterator {
   struct Source {
     std::unique_ptr<lsm::InternalIterator> iterator;
     const MemtableSet* memtables;  // For a memtable; null for tables.
+    uint32_t level = 0;            // For tables.
   };
 
   void AddSources(const ReadState& state, uint16_t family);
@@ -168,7 +171,8 @@ class UserIterator final : public Iterator {
 
   // ---
 
-  // Prepares one more row. False at the end of the range and after a failure.
+  // Prepares one more row. False at the end of the range and after a failure. If a row is prepared
+  // already, also false after kSkippedAheadMax deleted rows.
   bool PrepareRow() {
     return direction_ == Direction::kForward ? PrepareRowTowards<Direction::kForward>()
                                              : PrepareRowTowards<Direction::kBackward>();
@@ -186,6 +190,8 @@ class UserIterator final : public Iterator {
   bool MakeRow(const Source& source, Row* row);
   bool MakeMemRow(const Source& source, Row* row);
   bool MakeTableRow(const Source& source, Row* row);
+  // Tells the database that this iterator has passed many rows, of which `row` is the last.
+  void NoteSkipped(const Source& source, const Row& row) const;
   void Prefetch(Row& row);
   log::ReadChecks CurrentChecks() const;
   absl::Status LoadValue(Row* row);
@@ -222,6 +228,7 @@ class UserIterator final : public Iterator {
   std::vector<Source> sources_;
   bool has_upper_tables_ = false;  // Some sources are tables above the bottom level.
   uint32_t seeks_ = 0;             // In these tables.
+  uint32_t skipped_ = 0;           // Deleted and expired rows.
   std::vector<Source*> tied_;      // Sources with the picked key, besides the picked one.
   // leader_: the source picked last, if no other source had its key and none has moved since.
   // second_: the source with the next key if leader_ is left out.

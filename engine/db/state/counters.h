@@ -20,6 +20,7 @@ enum class Counter : size_t {
   kReadsFound,
   kPointReads,
   kIterators,
+  kSkippedRows,
   kLogBytes,
   kTableBytes,
   kCollectedBytes,

@@ -53,6 +53,7 @@ class MemtableSet {
   void Add(lsm::MemTable& memtable, std::string_view key, uint64_t hash,
            const lsm::MemVersion& version) {
     if (version.is_delete) ++deletions_;
+    has_large_values_ |= version.ordinal != lsm::kNoOrdinal || version.is_part;
     memtable.Add(key, hash, version);
   }
 
@@ -67,6 +68,17 @@ class MemtableSet {
   uint64_t range_tombstones() const { return range_tombstones_; }
 
   bool has_deletions() const { return deletions_ + range_tombstones_ > 0; }
+
+  // True if tables will refer to values in the log. Only for the writer.
+  bool has_large_values() const { return has_large_values_; }
+
+  // Counts rows that scans have passed, and that a flush of this set helps to remove. Returns the
+  // new total.
+  uint64_t AddSkippedRows(uint64_t rows) const {
+    return skipped_rows_.fetch_add(rows, std::memory_order_relaxed) + rows;
+  }
+
+  uint64_t skipped_rows() const { return skipped_rows_.load(std::memory_order_relaxed); }
 
   uint32_t first_segment() const { return first_segment_; }
 
@@ -200,10 +212,21 @@ class MemtableSet {
   std::vector<std::shared_ptr<const log::Segment>> owners_;
   uint64_t deletions_ = 0;  // Far from `segments_`, which readers load often.
   uint64_t range_tombstones_ = 0;
+  bool has_large_values_ = false;
+  mutable std::atomic<uint64_t> skipped_rows_{0};
   double replaced_share_ = 0;
   std::deque<Referred> referred_;
   std::atomic<const Referred*> last_referred_{nullptr};  // First of a list for readers.
   std::atomic<uint32_t> oldest_referred_{UINT32_MAX};
+};
+
+// Deleted or expired rows that a scan has passed, and the place of the last one.
+struct SkippedRows {
+  static constexpr uint32_t kCount = 128;
+
+  const MemtableSet* memtables = nullptr;  // Has the deletion. Null if a table has it.
+  uint32_t level = 0;                      // Of that table.
+  std::string_view key = {};
 };
 
 class ReadState {
@@ -221,6 +244,9 @@ class ReadState {
 
     // Iterators have searched tables of `version` that are above the bottom level.
     virtual void OnSeeks(const lsm::Version& version, uint16_t family, const lsm::Seeks& seeks) = 0;
+
+    virtual void OnSkippedRows(const lsm::Version& version, uint16_t family,
+                               const SkippedRows& rows) = 0;
 
    protected:
     ~Owner() = default;

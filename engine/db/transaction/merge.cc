@@ -9,6 +9,12 @@
 #include <utility>
 
 namespace nokv {
+namespace {
+
+// Most merges take a microsecond, so a few more attempts cost less than a wait for a turn.
+constexpr int kAttemptsWithoutClaim = 8;
+
+}  // namespace
 
 // Loads a state and a bound that fit together. If the state is still current after the bound was
 // loaded, no newer memtable can contain writes up to the bound. The tables of a state may contain a
@@ -29,7 +35,8 @@ absl::StatusOr<std::string> DBImpl::Merge(std::string_view key, std::string_view
   }
   RETURN_IF_ERROR(CheckKey(key));
   const uint64_t hash = HashAndPrefetch(column_family.id, key);
-  while (true) {
+  Contender contender(claims_);
+  for (int attempt = 1;; ++attempt) {
     std::string present;
     FoundValue found;
     std::optional<ConflictCheck> check;
@@ -51,6 +58,8 @@ absl::StatusOr<std::string> DBImpl::Merge(std::string_view key, std::string_view
     const absl::Status status = WriteIf(batch, options, &*check);
     if (status.ok()) return merged;
     if (!absl::IsAborted(status)) return status;
+    if (options.never_wait || attempt < kAttemptsWithoutClaim) continue;
+    contender.AwaitNextAttempt([&](KeyRanges& keys) { keys.AddKey(column_family.id, key); });
   }
 }
 

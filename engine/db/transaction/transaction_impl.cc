@@ -4,6 +4,7 @@
 #include "engine/db/scan/prefix_bounds.h"
 #include "engine/db/transaction/transaction_iterator.h"
 
+#include <optional>
 #include <utility>
 
 namespace nokv {
@@ -109,6 +110,17 @@ absl::Status TransactionImpl::Commit(const WriteOptions& options) {
   return status;
 }
 
+void TransactionImpl::AddUsedKeys(KeyRanges& keys) const {
+  for (const auto& [family, writes] : writes_) {
+    for (const auto& [key, written] : writes) keys.AddKey(family, key);
+  }
+  for (const auto& [family, read] : keys_read_) {
+    for (const std::string& key : read) keys.AddKey(family, key);
+  }
+  for (const CheckedRange& range : ranges_read_)
+    keys.AddRange(range.family, range.start, range.end);
+}
+
 absl::Status DBImpl::WriteUnlessChanged(const WriteBatch& batch, const WriteOptions& options,
                                         ConflictCheck* check) {
   while (true) {
@@ -131,14 +143,18 @@ std::unique_ptr<Transaction> DBImpl::BeginTransaction(const TransactionOptions& 
 
 absl::Status DB::RunTransaction(const std::function<absl::Status(Transaction&)>& work,
                                 const WriteOptions& options) {
-  absl::Status status;
-  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+  std::optional<Contender> contender;
+  for (int attempt = 1;; ++attempt) {
     const std::unique_ptr<Transaction> transaction = BeginTransaction();
     RETURN_IF_ERROR(work(*transaction));
-    status = transaction->Commit(options);
-    if (!absl::IsAborted(status)) return status;
+    absl::Status status = transaction->Commit(options);
+    if (!absl::IsAborted(status) || attempt == kAttemptsMax) return status;
+    // A program's own subclass of DB may have other transactions.
+    const auto* const lost = dynamic_cast<const TransactionImpl*>(transaction.get());
+    if (lost == nullptr || options.never_wait) continue;
+    if (!contender.has_value()) contender.emplace(lost->claims());
+    contender->AwaitNextAttempt([lost](KeyRanges& keys) { lost->AddUsedKeys(keys); });
   }
-  return status;
 }
 
 }  // namespace nokv

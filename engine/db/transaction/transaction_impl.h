@@ -32,6 +32,13 @@ class TransactionImpl final : public Transaction {
   void Add(const Change& change) override;
   absl::Status Commit(const WriteOptions& options) override;
 
+  // --- For DB::RunTransaction().
+
+  Claims& claims() const { return db_.claims_; }
+
+  // Adds the keys and ranges whose changes make the commit fail.
+  void AddUsedKeys(KeyRanges& keys) const;
+
   // --- For the iterators of the transaction.
 
   struct Written {
