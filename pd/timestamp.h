@@ -6,6 +6,7 @@
 // Thread-safety: values.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 
 namespace nokv::pd {
@@ -25,6 +26,20 @@ constexpr uint64_t MakeTimestamp(uint64_t physical_ms, uint64_t counter) {
 constexpr uint64_t PhysicalMs(uint64_t timestamp) { return timestamp >> kCounterBits; }
 
 constexpr uint64_t CounterOf(uint64_t timestamp) { return timestamp & (kTimestampsPerMs - 1); }
+
+// JavaScript and many JSON parsers keep integers in doubles, which have only 53 bits. So
+// transactions use only *exact* timestamps, which a double can hold. Each ExactStep()th timestamp
+// near `timestamp` is exact: one in 64 until the year 2039, and then one in 128.
+constexpr uint64_t ExactStep(uint64_t timestamp) { return std::bit_ceil((timestamp >> 53) + 1); }
+
+// The first exact timestamp from `timestamp` on.
+constexpr uint64_t NextExact(uint64_t timestamp) {
+  const uint64_t step = ExactStep(timestamp);
+  return (timestamp + step - 1) / step * step;
+}
+
+// How many exact timestamps a small call gets near `timestamp`.
+constexpr uint64_t ExactPerCall(uint64_t timestamp) { return kSmallCallMax / ExactStep(timestamp); }
 
 // Consecutive timestamps within one millisecond.
 struct TimestampRange {

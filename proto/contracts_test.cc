@@ -4,6 +4,7 @@
 #include "proto/kv.pb.h"
 #include "proto/pd.pb.h"
 #include "proto/raft.pb.h"
+#include "proto/relay.pb.h"
 #include "proto/txn.pb.h"
 
 #include <catch2/catch.hpp>
@@ -74,6 +75,7 @@ TEST_CASE("the contracts between processes are those that were written down", "[
   Describe(*pd::v1::Route::descriptor()->file(), done, now);
   Describe(*raft::v1::Frame::descriptor()->file(), done, now);
   Describe(*txn::v1::Mutation::descriptor()->file(), done, now);
+  Describe(*relay::v1::RelayRequest::descriptor()->file(), done, now);
   if (std::getenv("NOKV_WRITE_CONTRACTS") != nullptr) std::ofstream(NOKV_CONTRACTS) << now.str();
 
   std::ifstream file(NOKV_CONTRACTS);

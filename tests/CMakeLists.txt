@@ -12,7 +12,7 @@ foreach(test IN ITEMS crash_test injected_faults_test metamorphic_test fault_tes
     transport_simulation_test cluster_simulation_test cluster_turnover_test transaction_checker_test
     transaction_simulation_test)
   if(TARGET ${test})
-    add_test(NAME ${test}_long COMMAND ${test} --use-colour no)
+    add_test(NAME ${test}_long COMMAND ${test})
     set_tests_properties(${test}_long PROPERTIES
       LABELS long TIMEOUT 10800 ENVIRONMENT NOKV_TEST_SCALE=long)
   endif()

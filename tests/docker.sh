@@ -94,6 +94,11 @@ up
 expect OK SET greeting "hello, all"
 expect 1 INCR counter
 
+say "nokv txn on the host, which reaches only the published ports"
+nokv=${NOKV_PROGRAM:-build/cluster/bin/nokv}
+printf 'put alice 70\nput zoe 130\n' | "$nokv" txn || fail "$nokv txn ends with $?"
+[[ $("$nokv" kv get zoe) == 130 ]] || fail "the transaction has not written zoe"
+
 say "a store is killed"
 "${project[@]}" kill nokv-node2
 expect "hello, all" GET greeting

@@ -4,6 +4,7 @@
 #include "cmd/config/key_text.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <numeric>

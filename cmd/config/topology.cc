@@ -4,6 +4,7 @@
 #include "cmd/config/document.h"
 #include "cmd/config/draft.h"
 #include "cmd/config/problem_list.h"
+#include "cmd/config/saved_text.h"
 
 #include <memory>
 #include <utility>
@@ -24,7 +25,8 @@ absl::StatusOr<std::variant<std::string, Problems>> ReadText(const vfs::FileSyst
   if (file->size_bytes() > kFileBytesMax) return TooLarge(file->size_bytes());
   std::string text(file->size_bytes(), '\0');
   RETURN_IF_ERROR(file->Read(0, text.size(), text.data()));
-  return text;
+  // The parser says where a text that can't be decoded is wrong.
+  return DecodeSavedText(text).value_or(text);
 }
 
 }  // namespace

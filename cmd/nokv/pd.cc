@@ -88,7 +88,8 @@ void AddFlags(CLI::App& command, placement::Words& words) {
   command
       .add_option("--gc-lag", words.gc_lag,
                   "Keep old versions of keys for at least this long, from 1s to 720h. Snapshots "
-                  "and transactions can't be older")
+                  "and transactions can't be older. Without this flag: 10m, but 5s while a disk is "
+                  "full")
       ->type_name("TIME");
   command
       .add_option("--store-down-after", words.store_down_after,

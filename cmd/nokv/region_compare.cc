@@ -13,6 +13,7 @@
 #include "raftstore/rpc/copy_message.h"
 
 #include <CLI/CLI.hpp>
+#include <fmt/ranges.h>
 #include <grpc/support/time.h>
 #include <nlohmann/json.hpp>
 

@@ -8,6 +8,7 @@
 #include "proto/net/channel.h"
 
 #include <CLI/CLI.hpp>
+#include <fmt/ranges.h>
 #include <grpc/support/time.h>
 #include <nlohmann/json.hpp>
 

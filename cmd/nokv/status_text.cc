@@ -5,6 +5,7 @@
 
 #include <absl/time/time.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -23,6 +24,8 @@ constexpr size_t kIdsShownMax = 10;  // Maximum number of IDs in one line.
 constexpr int kRowsShownMax = 10;    // Maximum number of rows in a table of regions.
 // A disk is nearly full if less than one tenth of it is free, or less than twice the reserve.
 constexpr uint64_t kNearlyFullPart = 10;
+// A restart of PD puts timestamps a few seconds ahead.
+constexpr uint64_t kLeadShownMs = 10'000;
 
 std::string AgeText(uint64_t ms) {
   return absl::FormatDuration(absl::Seconds(static_cast<int64_t>(ms / 1'000)));
@@ -50,6 +53,8 @@ std::vector<uint64_t> StoresThat(const StatusResponse& status, const Predicate& 
 
 bool IsFull(const StoreStatus& store) { return !store.is_silent() && store.stats().is_disk_full(); }
 
+bool IsSlow(const StoreStatus& store) { return !store.is_silent() && store.stats().is_disk_slow(); }
+
 bool IsNearlyFull(const StoreStatus& store) {
   const pd::v1::StoreStats& stats = store.stats();
   if (store.is_silent() || !store.has_stats() || stats.is_disk_full()) return false;
@@ -65,6 +70,7 @@ std::string StateText(const StoreStatus& store) {
 
 std::string DiskText(const StoreStatus& store) {
   if (IsFull(store)) return "full";
+  if (IsSlow(store)) return "slow";
   return IsNearlyFull(store) ? "nearly full" : "";
 }
 
@@ -118,6 +124,28 @@ std::string MoreText(uint64_t count) {
   return fmt::format("and {} more; --json lists all\n", count - kRowsShownMax);
 }
 
+void AddTimeProblems(const StatusResponse& status, std::vector<std::string>& problems) {
+  if (status.short_gc_lag_ms() > 0) {
+    problems.push_back(
+        fmt::format("old versions are kept for only {} while a disk is full, so that deletes free "
+                    "space; older snapshots need a hold",
+                    AgeText(status.short_gc_lag_ms())));
+  }
+  if (!status.gives_timestamps()) {
+    problems.emplace_back("PD gives no timestamps, because its disk hangs");
+  }
+  if (status.timestamp_lead_ms() >= kLeadShownMs) {
+    problems.push_back(
+        fmt::format("timestamps are {} ahead of PD's clock; writes work, but keys that expire at a "
+                    "given date do so that much too early",
+                    AgeText(status.timestamp_lead_ms())));
+  }
+  if (status.clock_ahead_ms() > 0) {
+    problems.push_back(fmt::format("PD's clock is {} ahead of the cluster's time; check it",
+                                   AgeText(status.clock_ahead_ms())));
+  }
+}
+
 }  // namespace
 
 std::vector<std::string> StatusProblems(const StatusResponse& status) {
@@ -140,6 +168,9 @@ std::vector<std::string> StatusProblems(const StatusResponse& status) {
   };
   add_stores(StoresThat(status, is_missed), "is silent", "are silent");
   add_stores(StoresThat(status, IsFull), "has a full disk", "have full disks");
+  add_stores(StoresThat(status, IsSlow),
+             "has a disk that hangs or is slow, so others lead its regions",
+             "have disks that hang or are slow, so others lead their regions");
   std::set<uint64_t> left;
   for (const auto& replica : status.replicas_behind()) {
     if (replica.is_left_behind()) left.insert(replica.store_id());
@@ -150,12 +181,7 @@ std::vector<std::string> StatusProblems(const StatusResponse& status) {
     problems.push_back(fmt::format("PD has just started, and does not know the leaders of {} yet",
                                    Counted(status.regions_not_heard(), "region", "regions")));
   }
-  if (!status.gives_timestamps()) {
-    problems.push_back(
-        fmt::format("PD gives no timestamps, because its disk hangs or its clock was set back; the "
-                    "timestamps are {} ms ahead of the clock",
-                    status.timestamp_lead_ms()));
-  }
+  AddTimeProblems(status, problems);
   return problems;
 }
 
@@ -213,7 +239,9 @@ Json StatusJson(const StatusResponse& status, const std::string& pd_address) {
                      {"available_bytes", store.stats().available_bytes()},
                      {"reserve_bytes", store.stats().disk_reserve_bytes()},
                      {"is_full", store.stats().is_disk_full()},
-                     {"is_nearly_full", IsNearlyFull(store)}};
+                     {"is_nearly_full", IsNearlyFull(store)},
+                     {"is_slow", store.stats().is_disk_slow()},
+                     {"sync_milliseconds", store.stats().sync_ms()}};
     }
     out["stores"].push_back(std::move(row));
   }

@@ -1,4 +1,5 @@
 // `nokv txn`: reads commands from standard input, and runs them as one transaction.
+#include "cmd/config/saved_text.h"
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/text.h"
@@ -39,6 +40,8 @@ struct Line {
 // blanks. Returns nullopt for an empty line or a comment.
 absl::StatusOr<std::optional<Line>> ParseLine(const TxnFlags& flags, std::string text) {
   if (!text.empty() && text.back() == '\r') text.pop_back();
+  // Files that were joined have a byte order mark at the start of each part.
+  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
   const auto take_word = [&text] {
     const size_t begin = std::min(text.find_first_not_of(" \t"), text.size());
     const size_t end = std::min(text.find_first_of(" \t", begin), text.size());
@@ -112,8 +115,12 @@ absl::StatusOr<std::vector<NumberedLine>> ReadLines(const TxnFlags& flags) {
     return UnavailableError("cannot read standard input: {}; nothing was written",
                             std::strerror(errno));
   }
+  const absl::StatusOr<std::string> text = config::DecodeSavedText(std::move(input));
+  if (!text.ok()) {
+    return InvalidArgumentError("{}; nothing was written", StdView(text.status().message()));
+  }
   std::vector<NumberedLine> lines;
-  std::string_view rest = input;
+  std::string_view rest = *text;
   for (uint64_t number = 1; !rest.empty(); ++number) {
     const size_t end = std::min(rest.find('\n'), rest.size());
     absl::StatusOr<std::optional<Line>> line = ParseLine(flags, std::string(rest.substr(0, end)));

@@ -1,7 +1,7 @@
 # PD as a process, which `nokv pd` runs.
 nokv_library(placement
-  SOURCES health_text.cc metrics.cc process.cc settings.cc
-  DEPS nokv::config nokv::daemon nokv::pd_rpc nokv::vfs nlohmann_json::nlohmann_json
+  SOURCES health_text.cc metrics.cc process.cc relay.cc settings.cc
+  DEPS nokv::client_grpc nokv::config nokv::daemon nokv::pd_rpc nokv::vfs nlohmann_json::nlohmann_json
   PRIVATE_DEPS spdlog::spdlog)
 
 nokv_test(placement_test SOURCES settings_test.cc DEPS nokv::placement)

@@ -30,6 +30,10 @@ std::vector<daemon::Problem> ProblemsOf(const pd::Health& health) {
       problems.push_back(
           {.text = fmt::format("store {} refuses writes: its disk is full", store.record.id)});
     }
+    if (store.stats.is_disk_slow && !store.is_silent) {
+      problems.push_back(
+          {.text = fmt::format("store {} has a disk that hangs or is slow", store.record.id)});
+    }
     if (store.peers_left_behind > 0) {
       problems.push_back(
           {.text = fmt::format("store {} has replicas that need a new copy", store.record.id)});

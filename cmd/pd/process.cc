@@ -5,6 +5,7 @@
 #include "cmd/daemon/problems.h"
 #include "cmd/pd/health_text.h"
 #include "cmd/pd/metrics.h"
+#include "cmd/pd/relay.h"
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "engine/base/random.h"
@@ -17,6 +18,7 @@
 #include "pd/tso/followed_clock.h"
 #include "proto/net/poller.h"
 
+#include <absl/cleanup/cleanup.h>
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
@@ -37,6 +39,12 @@ constexpr absl::Duration kDrainTime = absl::Milliseconds(200);
 constexpr int kServiceThreads = 4;
 constexpr int kDatabaseThreads = 1;
 
+pd::GcOptions GcOptionsOf(const Settings& settings) {
+  pd::GcOptions options{.lag_ms = settings.gc_lag_ms};
+  if (settings.is_gc_lag_fixed) options.full_disk_lag_ms = settings.gc_lag_ms;
+  return options;
+}
+
 class PdProcess final : public Process {
  public:
   explicit PdProcess(const Settings& settings)
@@ -54,7 +62,7 @@ class PdProcess final : public Process {
                                                      .id_start = settings_.id_start,
                                                      .timestamp_start = settings_.timestamp_start,
                                                      .liveness = liveness,
-                                                     .gc = {.lag_ms = settings_.gc_lag_ms}},
+                                                     .gc = GcOptionsOf(settings_)},
                                                     {.files = vfs::PosixFileSystem(),
                                                      .clock = clock_,
                                                      .random = random_,
@@ -73,8 +81,12 @@ class PdProcess final : public Process {
 
   absl::Status Start() override {
     service_.emplace(*pd_, *executor_);
-    ASSIGN_OR_RETURN(server_, pd::Server::Start({.address = settings_.listen_address}, *service_,
-                                                net::Poller::OfServer()));
+    const std::shared_ptr<net::Poller> poller = net::Poller::OfServer();
+    relay_.emplace([this](const std::string& address) { return pd_->HasStoreAt(address); },
+                   *executor_, poller);
+    ASSIGN_OR_RETURN(server_,
+                     pd::Server::Start({.address = settings_.listen_address, .hosted = &*relay_},
+                                       *service_, poller));
     metrics_.emplace(
         Sources{.pd = *pd_, .clock_steps_back = clock_steps_back_, .free_bytes = [this] {
                   return vfs::PosixFileSystem().FreeBytes(settings_.workdir);
@@ -90,6 +102,7 @@ class PdProcess final : public Process {
   }
 
   absl::Status Run(const ShouldStop& should_stop) override {
+    const absl::Cleanup stop_relay = [this] { relay_->Stop(); };  // Also after a failure.
     for (int pauses = 1; !should_stop(); ++pauses) {
       clock_.SleepFor(kPause);
       RETURN_IF_ERROR(pd_->health());
@@ -101,6 +114,7 @@ class PdProcess final : public Process {
       WatchGc();
       WatchRepairs();
     }
+    relay_->Stop();
     server_->Drain(kDrainTime);
     return absl::OkStatus();
   }
@@ -109,10 +123,7 @@ class PdProcess final : public Process {
   absl::Status CheckReady() {
     RETURN_IF_ERROR(pd_->health());
     if (pd_->GivesTimestamps()) return absl::OkStatus();
-    return UnavailableError(
-        "PD issues no timestamps: the disk hangs, or the clock went back; timestamps are {} ms "
-        "ahead of it",
-        pd_->GetStats().timestamp_lead_ms);
+    return UnavailableError("PD issues no timestamps: the disk hangs");
   }
 
   // When the cluster version changes, or the stores that prevent it from rising, logs this.
@@ -153,7 +164,8 @@ class PdProcess final : public Process {
     const uint64_t held_back_ms = pd_->GetStats().clock_held_back_ms;
     if (held_back_ms != 0 && !std::exchange(is_held_back_, true)) {
       spdlog::error(
-          "the clock jumped ahead by {} ms; timestamps follow it in {} s, unless it is corrected",
+          "the clock jumped ahead by {} ms; timestamps follow it when the stores agree, or in {} s "
+          "if these say nothing",
           held_back_ms, pd::FollowedClock::kPatienceMs / 1000);
     }
     if (held_back_ms == 0) is_held_back_ = false;
@@ -161,10 +173,8 @@ class PdProcess final : public Process {
         watch_.Observe(clock_.WallMillis(), clock_.MonotonicNanos() / 1'000'000);
     if (back_ms == 0) return;
     ++clock_steps_back_;
-    spdlog::error(
-        "the clock went back by {} ms; timestamps do not: they are {} ms ahead of it now, and stop "
-        "at {} ms",
-        back_ms, pd_->GetStats().timestamp_lead_ms, pd::TimestampOptions().lead_ms_max);
+    spdlog::error("the clock went back by {} ms; timestamps do not: they are {} ms ahead of it now",
+                  back_ms, pd_->GetStats().timestamp_lead_ms);
   }
 
   const Settings settings_;
@@ -184,6 +194,7 @@ class PdProcess final : public Process {
   const std::unique_ptr<Executor> executor_;
   std::unique_ptr<pd::PlacementDriver> pd_;
   std::optional<pd::Service> service_;
+  std::optional<Relay> relay_;
   std::unique_ptr<pd::Server> server_;
   std::optional<Metrics> metrics_;
   std::unique_ptr<daemon::AdminServer> admin_;

@@ -85,7 +85,8 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   if (!words.metrics_addr.empty()) {
     ASSIGN_OR_RETURN(settings.metrics_address, AddressOf("--metrics-addr", words.metrics_addr));
   }
-  ASSIGN_OR_RETURN(settings.gc_lag_ms, GcLagOf(words.gc_lag));
+  ASSIGN_OR_RETURN(settings.gc_lag_ms, GcLagOf(words.gc_lag.value_or("10m")));
+  settings.is_gc_lag_fixed = words.gc_lag.has_value();
   ASSIGN_OR_RETURN(settings.store_down_after_ms, DownAfterOf(words.store_down_after));
   ASSIGN_OR_RETURN(settings.cluster_id, ClusterIdOf(words.cluster_id));
   return settings;

@@ -25,7 +25,7 @@ struct Words {
   std::string cluster_id = {};  // In hexadecimal, as in messages.
   uint64_t id_start = 1;
   uint64_t ts_start = 1;
-  std::string gc_lag = "10m";
+  std::optional<std::string> gc_lag = {};
   std::string store_down_after = "30m";
   std::string log_level = "info";
 };
@@ -38,6 +38,7 @@ struct Settings {
   uint64_t id_start = 1;
   uint64_t timestamp_start = 0;
   uint64_t gc_lag_ms = 0;
+  bool is_gc_lag_fixed = false;  // It was given, so a full disk doesn't shorten it.
   uint64_t store_down_after_ms = 0;
   std::vector<Region> regions = {};  // The regions with which the cluster begins.
 };

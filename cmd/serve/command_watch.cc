@@ -31,7 +31,8 @@ CommandCounts CommandWatch::Get() const {
   CommandCounts counts{.latencies = latencies_};
   for (int i = 0; i < reasons.field_count(); ++i) {
     const auto found = refusals_.find(reasons.field(i)->number());
-    counts.errors[reasons.field(i)->name()] = found == refusals_.end() ? 0 : found->second;
+    counts.errors[std::string(reasons.field(i)->name())] =
+        found == refusals_.end() ? 0 : found->second;
   }
   const auto other = refusals_.find(errors::v1::RegionError::REASON_NOT_SET);
   counts.errors["not_served"] = other == refusals_.end() ? 0 : other->second;

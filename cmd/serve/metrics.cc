@@ -57,11 +57,14 @@ std::vector<Figure> StoreCounters(const store::Statistics& from) {
       {"reads", "Reads answered", from.reads},
       {"reads_handed_off", "Reads that ran on reader threads, because they may wait for the disk",
        from.reads_handed_off},
+      {"records_read", "Versions and other records of keys that reads have visited",
+       from.records_read},
       {"read_confirmations", "Confirmations of leadership that reads shared", from.read_rounds},
       {"timestamp_calls", "Calls for timestamps that writes shared", from.timestamp_calls},
       {"messages_dropped", "Messages of other stores without room or peer", from.messages_dropped},
       {"messages_of_other_regions", "Messages whose sender has a different region with the same ID",
        from.messages_of_other_regions},
+      {"elections_won", "Times that a peer here became the leader", from.elections_won},
       {"compactions", "Times that a region's log was truncated", from.compactions},
       {"versions_deleted", "Old versions of keys that garbage collection deleted from here",
        from.versions_deleted},
@@ -99,6 +102,7 @@ std::vector<Figure> EngineCounters(const Stats& from) {
       {"syncs", "Syncs of the log", from.syncs},
       {"flushes", "Memtables flushed", from.flushes},
       {"engine_compactions", "Compactions of tables", from.compactions},
+      {"skipped_rows", "Deleted rows that reads had to pass in the engine", from.skipped_rows},
   };
 }
 

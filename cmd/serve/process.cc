@@ -30,6 +30,7 @@
 #include "raftstore/store/store.h"
 #include "raftstore/transport/transport.h"
 
+#include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
 #include <algorithm>

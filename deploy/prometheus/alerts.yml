@@ -50,6 +50,23 @@ groups:
           summary: The disk of the store at {{ $labels.instance }} hangs
           description: A write has been waiting for {{ $value | humanizeDuration }}. Look for disk errors in the system log.
 
+      - alert: NokvStoreDiskSlow
+        expr: nokv_pd_store_disk_slow == 1
+        for: 1m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The disk of store {{ $labels.store }} is slow
+          description: Other stores lead its regions. Look for other load on the disk, or replace the store.
+
+      - alert: NokvTimestampsAhead
+        expr: nokv_pd_timestamp_lead_seconds > 60
+        labels:
+          severity: ticket
+        annotations:
+          summary: Timestamps are {{ $value | humanizeDuration }} ahead of PD's clock
+          description: Writes work, but keys with a date of expiry expire too early. Check the clocks of all machines.
+
       - alert: NokvReplicaLeftBehind
         expr: nokv_pd_store_replicas_left_behind > 0
         for: 15m

@@ -131,7 +131,11 @@ std::vector<std::string> GcState::Expire(uint64_t monotonic_ms) {
 }
 
 uint64_t GcState::WantedLimit(uint64_t pd_ms) const {
-  return MakeTimestamp(pd_ms - std::min(pd_ms, options_.lag_ms), 0);
+  const auto behind = [pd_ms](uint64_t lag_ms) {
+    return MakeTimestamp(pd_ms - std::min(pd_ms, lag_ms), 0);
+  };
+  if (!is_lag_short_) return behind(options_.lag_ms);
+  return std::clamp(oldest_commit_ts_, behind(options_.lag_ms), behind(options_.full_disk_lag_ms));
 }
 
 const GcHold* GcState::OldestHold() const {
@@ -145,7 +149,7 @@ const GcHold* GcState::OldestHold() const {
 void GcState::RaiseLimit(uint64_t pd_ms) {
   uint64_t wanted = WantedLimit(pd_ms);
   if (const GcHold* oldest = OldestHold()) wanted = std::min(wanted, oldest->start_ts);
-  const uint64_t step_ms = std::max(options_.lag_ms / kStepsPerLag, kStepMsMin);
+  const uint64_t step_ms = std::max(is_lag_short_ ? 0 : options_.lag_ms / kStepsPerLag, kStepMsMin);
   if (wanted < limits_.limit_ts + MakeTimestamp(step_ms, 0)) return;
   limits_.limit_ts = wanted;
   if (first_limit_ts_ == 0) first_limit_ts_ = wanted;
@@ -165,7 +169,8 @@ GcStatus GcState::StatusAt(uint64_t pd_ms) const {
   GcStatus status{.limits = limits_,
                   .lag_ms = options_.lag_ms,
                   .holds = holds_.size(),
-                  .waits_for = waits_for_};
+                  .waits_for = waits_for_,
+                  .short_lag_ms = is_lag_short_ ? options_.full_disk_lag_ms : 0};
   const GcHold* const oldest = OldestHold();
   if (oldest != nullptr && oldest->start_ts < WantedLimit(pd_ms)) status.held_by = *oldest;
   if (limits_.limit_ts == 0) return status;

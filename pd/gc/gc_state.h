@@ -37,6 +37,8 @@ inline constexpr uint64_t kGcLagMsMax = uint64_t{30} * 24 * 3600 * 1000;
 
 struct GcOptions {
   uint64_t lag_ms = 10 * 60 * 1000;
+  // The lag while a disk is full, if it is shorter. Deletes free no space before the lag is over.
+  uint64_t full_disk_lag_ms = 5'000;
 };
 
 // Both are timestamps, or 0 if there is none yet.
@@ -95,6 +97,7 @@ struct GcStatus {
   size_t holds = 0;
   std::optional<GcHold> held_by = {};        // The oldest hold, if it limits `limit_ts`.
   std::optional<GcProgress> waits_for = {};  // Set if regions limit `delete_ts`.
+  uint64_t short_lag_ms = 0;                 // The lag that applies because a disk is full, or 0.
 
   // True if the delete limit is so far behind that an administrator should find the reason.
   bool is_stalled() const;
@@ -128,6 +131,15 @@ class GcState {
   // Removes expired holds and returns their names.
   std::vector<std::string> Expire(uint64_t monotonic_ms);
 
+  // While a disk is full, the GC limit follows the short lag, but it stays at or below
+  // `oldest_commit_ts`.
+  void SetFullDisk(bool is_full, uint64_t oldest_commit_ts) {
+    is_lag_short_ = is_full && options_.full_disk_lag_ms < options_.lag_ms;
+    oldest_commit_ts_ = oldest_commit_ts;
+  }
+
+  bool is_lag_short() const { return is_lag_short_; }
+
   // Raises both limits as far as possible. `pd_ms` is PD's time in milliseconds since 1970. With
   // many regions, the delete limit rises only after several calls.
   void Advance(uint64_t pd_ms, const RegionTree& regions);
@@ -151,6 +163,8 @@ class GcState {
   // The first GC limit since PD was started. While there is no delete limit, StatusAt() measures
   // the delay of deletions from here.
   uint64_t first_limit_ts_ = 0;
+  bool is_lag_short_ = false;
+  uint64_t oldest_commit_ts_ = 0;
   GcWalk walk_;
   std::optional<GcProgress> waits_for_;
   std::map<std::string, Held> holds_;

@@ -201,5 +201,26 @@ TEST_CASE("a delete limit that does not move is noticed and explained", "[pd][gc
       fmt::format("the GC limit is 310 s behind, held back by 'backup' at timestamp {}", limit_ts));
 }
 
+TEST_CASE("a full disk shortens the lag, but not past a commit or a hold", "[pd][gc]") {
+  GcState gc({});
+  const auto limit_with = [&gc](uint64_t oldest_commit_ts) {
+    gc.SetFullDisk(true, oldest_commit_ts);
+    gc.Advance(kNowMs, {});
+    return gc.limits().limit_ts;
+  };
+  REQUIRE(limit_with(0) == At(kNowMs - 10 * kMinute));
+  REQUIRE(limit_with(At(kNowMs - 2 * kMinute)) == At(kNowMs - 2 * kMinute));
+  REQUIRE(gc.Hold(HoldAt("export", At(kNowMs - kMinute)), 0).ok());
+  REQUIRE(limit_with(At(kNowMs)) == At(kNowMs - kMinute));
+  REQUIRE(gc.Hold(HoldAt("export", 0), 0).ok());
+  REQUIRE(limit_with(At(kNowMs)) == At(kNowMs - 5 * kSecond));
+  REQUIRE(gc.StatusAt(kNowMs).short_lag_ms == 5 * kSecond);
+
+  gc.SetFullDisk(false, At(kNowMs + kMinute));
+  gc.Advance(kNowMs + kMinute, {});
+  REQUIRE(gc.limits().limit_ts == At(kNowMs - 5 * kSecond));
+  REQUIRE(gc.StatusAt(kNowMs).short_lag_ms == 0);
+}
+
 }  // namespace
 }  // namespace nokv::pd

@@ -65,6 +65,10 @@ struct StoreStats {
   bool is_busy = false;  // Too slow at the moment to get more work.
   bool is_disk_full = false;
   uint64_t disk_reserve_bytes = 0;  // If less space is available, the disk counts as full.
+  uint64_t sync_ms = 0;             // How long syncs have taken lately.
+  bool is_disk_slow = false;        // The store has given up its leaderships.
+  uint64_t clock_ms = 0;            // Its wall clock at the report. 0 for an old program.
+  uint64_t oldest_commit_ts = 0;    // No commit in progress has an older start. 0: not known.
 };
 
 // The process of a store that PD accepted last.

@@ -22,12 +22,13 @@ class GrpcServer final : public Server {
     core_->loop->Stop();
   }
 
-  absl::Status Listen(const std::string& address) {
+  absl::Status Listen(const std::string& address, net::HostedService* hosted) {
     const std::unique_ptr<grpc::ServerBuilder> builder = poller_->TakeBuilder();
     int port = 0;
     net::Listen(*builder, address, {}, &port);
     builder->RegisterService(&core_->calls);
     builder->RegisterService(&health_.service());
+    if (hosted != nullptr) builder->RegisterService(&hosted->service());
     server_ = builder->BuildAndStart();
     if (server_ == nullptr || port == 0) {
       return AlreadyExistsError(
@@ -39,6 +40,7 @@ class GrpcServer final : public Server {
     core_->queue = poller_->server_queue();
     core_->loop = std::make_shared<net::CompletionLoop>(poller_);
     AcceptEverything(core_);
+    if (hosted != nullptr) hosted->Start(core_->loop, core_->queue);
     health_.Start(core_->loop, core_->queue);
     return absl::OkStatus();
   }
@@ -67,7 +69,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
                                                       Service& service,
                                                       std::shared_ptr<net::Poller> poller) {
   auto server = std::make_unique<GrpcServer>(options.limits, service, std::move(poller));
-  RETURN_IF_ERROR(server->Listen(options.address));
+  RETURN_IF_ERROR(server->Listen(options.address, options.hosted));
   return server;
 }
 

@@ -9,6 +9,7 @@
 
 #include "engine/base/status.h"
 #include "pd/service/service.h"
+#include "proto/net/hosted_service.h"
 #include "proto/net/poller.h"
 
 #include <absl/time/time.h>
@@ -28,6 +29,7 @@ struct ServerLimits {
 struct ServerOptions {
   std::string address = {};  // HOST:PORT. Port 0 selects a free port.
   ServerLimits limits = {};
+  net::HostedService* hosted = nullptr;  // One more service. It must outlive the server.
 };
 
 class Server {

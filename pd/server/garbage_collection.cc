@@ -1,5 +1,6 @@
 // Raises the GC limits and handles holds. `GcState` makes the decisions. PD saves the result before
 // it tells the stores.
+#include "pd/model/store_comparison.h"
 #include "pd/server/placement_driver.h"
 
 #include <utility>
@@ -9,13 +10,14 @@ namespace nokv::pd {
 // Does nothing before cluster version 2. Programs of version 1 can't open a directory with GC
 // records, and their stores don't know the limits.
 void PlacementDriver::RaiseGcLimits() {
-  const uint64_t pd_ms = timestamps_.NowMs();
   bool wants_save = false;
   {
     MutexLock lock(mutex_);
     if (saved_version_ < kTransactionsVersion) return;
     for (std::string& name : gc_.Expire(NowMs())) dirty_gc_holds_.insert(std::move(name));
-    gc_.Advance(pd_ms, cluster_.regions());
+    const absl::StatusOr<uint64_t> pd_ms = timestamps_.TrustedMs();
+    gc_.SetFullDisk(HasFullDisk(cluster_, NowMs()), OldestCommit(cluster_, NowMs()));
+    if (pd_ms.ok()) gc_.Advance(*pd_ms, cluster_.regions());
     wants_save = HasDirtyLocked() && !is_saving_;
   }
   if (wants_save) RequestSave();

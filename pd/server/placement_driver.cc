@@ -1,5 +1,6 @@
 #include "pd/server/placement_driver.h"
 
+#include "pd/model/store_comparison.h"
 #include "pd/schedule/drain_check.h"
 
 #include <algorithm>
@@ -120,6 +121,12 @@ void PlacementDriver::Load(const SavedState& saved) {
     if (known == nullptr || known->replicas_after_removal == 0) continue;
     removals_[region] = now_ms + kRemovalMsMax;
   }
+  CompareClocksLocked(now_ms);
+}
+
+void PlacementDriver::CompareClocksLocked(uint64_t now_ms) {
+  const StoreClocks clocks = CompareClocks(cluster_, now_ms);
+  timestamps_.SetWitnesses({.are_awaited = clocks.are_awaited, .wall_ms = clocks.wall_ms});
 }
 
 uint64_t PlacementDriver::NowMs() const { return env_.clock.MonotonicNanos() / 1'000'000; }
@@ -179,6 +186,9 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
     }
     reply.cluster_version = cluster_.version();
     reply.gc_limits = saved_gc_limits_;
+    reply.is_disk_slow = IsMuchSlower(cluster_, id, now_ms);
+    reply.wants_oldest_commit = gc_.is_lag_short();
+    if (!timestamps_.has_begun()) CompareClocksLocked(now_ms);  // Later each Tick() is enough.
   }
   // Save the store before the reply, after which the store may vote. From then on, PD must refuse
   // other stores with the same ID and older copies of the directory, even after a restart. It must
@@ -324,6 +334,15 @@ std::vector<Route> PlacementDriver::ScanRegions(std::string_view start, std::str
   return routes;
 }
 
+bool PlacementDriver::HasStoreAt(const std::string& address) {
+  MutexLock lock(mutex_);
+  return std::any_of(cluster_.stores().begin(), cluster_.stores().end(), [&](const auto& item) {
+    const StoreRecord& record = item.second.record;
+    return !address.empty() && record.address == address &&
+           record.intent != StoreIntent::kTombstone;
+  });
+}
+
 absl::StatusOr<bool> PlacementDriver::RemoveRegion(RegionId id) {
   bool is_known = false;
   {
@@ -363,7 +382,7 @@ PlacementStats PlacementDriver::GetStats() {
   PlacementStats stats{.uptime_ms = NowMs() - started_ms_,
                        .timestamps = timestamps_given_.load(std::memory_order_relaxed),
                        .ids = ids_given_.load(std::memory_order_relaxed),
-                       .timestamp_lead_ms = timestamps_.LeadMs(),
+                       .timestamp_lead_ms = timestamps_.LeadMs() + timestamps_.AheadMs(),
                        .clock_held_back_ms = timestamps_.HeldBackMs()};
   const uint64_t pd_ms = timestamps_.NowMs();
   MutexLock lock(mutex_);

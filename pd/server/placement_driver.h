@@ -101,6 +101,8 @@ struct StoreHeartbeatReply {
   GcLimits gc_limits = {};
   // Orders for regions that the store leads. Repeated until they are carried out.
   std::vector<Operator> orders = {};
+  bool is_disk_slow = false;         // Compared with the other stores.
+  bool wants_oldest_commit = false;  // See StoreStats::oldest_commit_ts.
 };
 
 // The cluster version, and the stores that prevent it from rising.
@@ -196,6 +198,9 @@ class PlacementDriver {
   // region.
   std::vector<Route> ScanRegions(std::string_view start, std::string_view end, size_t limit);
 
+  // True if a store that was not removed has this address.
+  bool HasStoreAt(const std::string& address);
+
   // Forgets a region. Returns true if it was known. If its leader reports it again, it is added
   // again.
   absl::StatusOr<bool> RemoveRegion(RegionId id);
@@ -234,8 +239,8 @@ class PlacementDriver {
   // Returns the problems of the cluster that the last Tick() has found.
   Health GetHealth();
 
-  // False if timestamps are too far ahead of the clock, or if saving the next window takes too
-  // long.
+  // False if saving the next window takes too long. The wait for the clocks of the stores doesn't
+  // count, because stores may be started only when PD is ready.
   bool GivesTimestamps();
 
   // Returns the first error of a save. After an error, restart the process. Nothing is lost,
@@ -255,6 +260,9 @@ class PlacementDriver {
   absl::Status ObserveIds(std::span<const Region* const> regions);
   RegionOutcome ApplyLocked(StoreId sender, RegionReport report, uint64_t now_ms)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
+  // Tells `timestamps_` what the clocks of the stores say.
+  void CompareClocksLocked(uint64_t now_ms) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   void ExcusePause();
   void RaiseGcLimits();

@@ -26,6 +26,10 @@ void PlacementDriver::ExcusePause() {
 
 void PlacementDriver::Tick() {
   ExcusePause();
+  {
+    MutexLock lock(mutex_);
+    CompareClocksLocked(NowMs());
+  }
   RaiseGcLimits();
   {
     MutexLock lock(mutex_);

@@ -290,6 +290,8 @@ void Service::GetStatus(v1::StatusRequest request, Reply<v1::StatusResponse> rep
   response.set_uptime_ms(stats.uptime_ms);
   response.set_timestamp_lead_ms(stats.timestamp_lead_ms);
   response.set_gives_timestamps(driver_.GivesTimestamps());
+  response.set_clock_ahead_ms(stats.clock_held_back_ms);
+  response.set_short_gc_lag_ms(stats.gc.short_lag_ms);
   response.set_regions_in_repair(stats.regions_in_repair);
   Fill(driver_.GetHealth(), &response);
   reply(std::move(response));

@@ -77,7 +77,11 @@ StoreReport StoreReportFrom(const v1::StoreHeartbeatRequest& proto) {
                     .available_bytes = proto.stats().available_bytes(),
                     .is_busy = proto.stats().is_busy(),
                     .is_disk_full = proto.stats().is_disk_full(),
-                    .disk_reserve_bytes = proto.stats().disk_reserve_bytes()},
+                    .disk_reserve_bytes = proto.stats().disk_reserve_bytes(),
+                    .sync_ms = proto.stats().sync_ms(),
+                    .is_disk_slow = proto.stats().is_disk_slow(),
+                    .clock_ms = proto.stats().clock_ms(),
+                    .oldest_commit_ts = proto.stats().oldest_commit_ts()},
           .cluster_version_max = proto.cluster_version_max(),
           .leaderless = IdsFrom<RegionId>(proto.leaderless_region_ids()),
           .location = {.zone = proto.location().zone(),
@@ -177,6 +181,8 @@ void Fill(const StoreHeartbeatReply& reply, v1::StoreHeartbeatResponse* proto) {
   proto->set_cluster_version(reply.cluster_version);
   proto->set_gc_limit_ts(reply.gc_limits.limit_ts);
   proto->set_gc_delete_ts(reply.gc_limits.delete_ts);
+  proto->set_is_disk_slow(reply.is_disk_slow);
+  proto->set_wants_oldest_commit(reply.wants_oldest_commit);
   for (const Operator& order : reply.orders) Fill(order, proto->add_orders());
 }
 
@@ -255,6 +261,8 @@ void Fill(const Health& health, v1::StatusResponse* proto) {
     stats->set_is_busy(store.stats.is_busy);
     stats->set_is_disk_full(store.stats.is_disk_full);
     stats->set_disk_reserve_bytes(store.stats.disk_reserve_bytes);
+    stats->set_sync_ms(store.stats.sync_ms);
+    stats->set_is_disk_slow(store.stats.is_disk_slow);
   }
   for (const RegionWithoutLeader& region : health.without_leader) {
     v1::RegionWithoutLeader* const shown = proto->add_without_leader();

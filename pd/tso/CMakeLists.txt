@@ -1,6 +1,6 @@
 # Timestamps: a pure allocator, and an oracle that saves the high-water mark.
 nokv_library(pd_tso
-  SOURCES timestamp_allocator.cc timestamp_oracle.cc
+  SOURCES followed_clock.cc timestamp_allocator.cc timestamp_oracle.cc
   DEPS nokv::base nokv::pd_id)
 
 nokv_test(pd_tso_test

@@ -1,10 +1,15 @@
-// The clock that timestamps follow. It follows the wall clock, but ignores a jump ahead for the
-// first minute.
+// The clock that timestamps follow: the wall clock, unless that looks wrong.
 //
-// Timestamps never go back. If the wall clock was a day ahead for just one second, and timestamps
-// followed it, PD could issue no timestamps for a day. So a jump of more than 10 s is followed only
-// after 60 s. Until then, the monotonic clock continues the old time. A machine that wakes up from
-// sleep looks the same as a jump, so PD's time is behind for that minute.
+// Timestamps never go back, so they must not follow a clock that is ahead by mistake. If the wall
+// clock is more than 10 s ahead of the last time, after a jump or at the start, the stores decide:
+//
+//   most stores agree with it     it is followed at once
+//   most stores are behind it     their time is followed
+//   they say nothing              the last time goes on for a minute, and then it is followed. At
+//                                 the start there is no time, until a client has waited for 10 s.
+//
+// If the wall clock is more than 5 s behind the last time, the last time goes on. It then runs 1 %
+// slower than the monotonic clock, until the wall clock has caught up.
 //
 // Thread-safety: none.
 #pragma once
@@ -14,40 +19,64 @@
 
 namespace nokv::pd {
 
+// What the clocks of the stores say.
+struct Witnesses {
+  bool are_awaited = false;              // They say nothing yet, but stores may report soon.
+  std::optional<uint64_t> wall_ms = {};  // The time on which most of them agree.
+};
+
 class FollowedClock {
  public:
-  static constexpr int64_t kJumpMs = 10'000;
+  static constexpr uint64_t kJumpMs = 10'000;
   static constexpr uint64_t kPatienceMs = 60'000;
 
-  // Returns the present time in milliseconds. The first value of the wall clock is always accepted.
-  uint64_t Read(uint64_t wall_ms, uint64_t monotonic_ms) {
-    // The offset may wrap around, but the difference between two offsets is still correct.
-    const uint64_t offset_ms = wall_ms - monotonic_ms;
-    const auto ahead_ms = static_cast<int64_t>(offset_ms - offset_ms_.value_or(offset_ms));
-    if (ahead_ms <= kJumpMs) {
-      ahead_since_ms_.reset();
-    } else if (!ahead_since_ms_.has_value()) {
-      ahead_since_ms_ = monotonic_ms;
-    }
-    const bool is_believed =
-        !ahead_since_ms_.has_value() || monotonic_ms - *ahead_since_ms_ >= kPatienceMs;
-    if (!is_believed) {
-      held_back_ms_ = static_cast<uint64_t>(ahead_ms);
-      return monotonic_ms + *offset_ms_;
-    }
-    offset_ms_ = offset_ms;
-    ahead_since_ms_.reset();
-    held_back_ms_ = 0;
-    return wall_ms;
+  // Time had reached `last_ms` before the start. 0 if it is not known.
+  explicit FollowedClock(uint64_t last_ms = 0, uint64_t monotonic_ms = 0)
+      : from_ms_(last_ms), from_monotonic_ms_(monotonic_ms) {}
+
+  void SetWitnesses(const Witnesses& witnesses, uint64_t monotonic_ms) {
+    witnesses_ = witnesses;
+    witnessed_monotonic_ms_ = monotonic_ms;
   }
+
+  // Call when a client asks for the time. Until then, waiting for the stores costs nothing.
+  void NoteAsked(uint64_t monotonic_ms) {
+    asked_monotonic_ms_ = asked_monotonic_ms_.value_or(monotonic_ms);
+  }
+
+  // True if Read() must not be called yet, because the stores may still contradict the wall clock.
+  bool AwaitsWitnesses(uint64_t wall_ms, uint64_t monotonic_ms) const;
+
+  // Returns the present time in milliseconds.
+  uint64_t Read(uint64_t wall_ms, uint64_t monotonic_ms);
+
+  // True after the first Read().
+  bool has_begun() const { return has_begun_; }
 
   // How far the wall clock was ahead of the result of the last Read().
   uint64_t held_back_ms() const { return held_back_ms_; }
 
+  // How far it was behind.
+  uint64_t ahead_ms() const { return ahead_ms_; }
+
  private:
-  std::optional<uint64_t> offset_ms_;       // Wall clock minus monotonic clock.
-  std::optional<uint64_t> ahead_since_ms_;  // When the jump began, by the monotonic clock.
+  // The last time, continued by the monotonic clock.
+  uint64_t Continued(uint64_t monotonic_ms) const;
+
+  // The time to follow, if the wall clock is far ahead of `continued_ms`.
+  uint64_t JudgeJump(uint64_t wall_ms, uint64_t continued_ms, uint64_t monotonic_ms);
+
+  uint64_t from_ms_;  // The time at `from_monotonic_ms_`.
+  uint64_t from_monotonic_ms_;
+  std::optional<uint64_t> asked_monotonic_ms_;
+  uint64_t highest_ms_ = 0;
+  bool has_begun_ = false;
+  Witnesses witnesses_;
+  uint64_t witnessed_monotonic_ms_ = 0;
+  std::optional<uint64_t> jumped_monotonic_ms_;  // Set while a jump is not followed.
+  bool is_contradicted_ = false;                 // Most stores were behind this jump.
   uint64_t held_back_ms_ = 0;
+  uint64_t ahead_ms_ = 0;
 };
 
 }  // namespace nokv::pd

@@ -2,6 +2,7 @@
 
 #include "pd/injected_fault.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace nokv::pd {
@@ -10,16 +11,49 @@ TimestampOracle::TimestampOracle(const TimestampOptions& options, uint64_t saved
                                  HighWaterMark::Save save, Clock& clock)
     : clock_(clock),
       high_water_mark_(saved_mark_ms, std::move(save)),
+      // The mark was saved a window ahead of the time.
+      followed_(saved_mark_ms - std::min(saved_mark_ms, options.window_ms), MonotonicMs()),
       allocator_(options, Injected(Fault::kRestartTrustsClock) ? 0 : saved_mark_ms) {}
 
+absl::StatusOr<uint64_t> TimestampOracle::TrustedMsLocked() {
+  const uint64_t wall_ms = clock_.WallMillis();
+  const uint64_t monotonic_ms = MonotonicMs();
+  if (followed_.AwaitsWitnesses(wall_ms, monotonic_ms)) {
+    return UnavailableError(
+        "no timestamps yet: PD has just started, and compares its clock with those of the stores");
+  }
+  if (Injected(Fault::kClockFollowedBackwards) || Injected(Fault::kRestartTrustsClock)) {
+    followed_ = FollowedClock();
+  }
+  return followed_.Read(wall_ms, monotonic_ms);
+}
+
 uint64_t TimestampOracle::NowMsLocked() {
-  return followed_.Read(clock_.WallMillis(), clock_.MonotonicNanos() / 1'000'000);
+  FollowedClock undecided = followed_;
+  return (followed_.has_begun() ? followed_ : undecided).Read(clock_.WallMillis(), MonotonicMs());
+}
+
+absl::StatusOr<uint64_t> TimestampOracle::TrustedMs() {
+  MutexLock lock(mutex_);
+  return TrustedMsLocked();
+}
+
+void TimestampOracle::SetWitnesses(const Witnesses& witnesses) {
+  MutexLock lock(mutex_);
+  followed_.SetWitnesses(witnesses, MonotonicMs());
+}
+
+bool TimestampOracle::has_begun() {
+  MutexLock lock(mutex_);
+  return followed_.has_begun();
 }
 
 absl::StatusOr<TimestampOracle::Answer> TimestampOracle::Next(uint64_t count) {
   MutexLock lock(mutex_);
   // Read the clock under the lock. Otherwise the time could be older than that of another call.
-  return allocator_.Take(count, NowMsLocked());
+  if (!followed_.has_begun()) followed_.NoteAsked(MonotonicMs());
+  ASSIGN_OR_RETURN(const uint64_t now_ms, TrustedMsLocked());
+  return allocator_.Take(count, now_ms);
 }
 
 absl::StatusOr<TimestampRange> TimestampOracle::Take(uint64_t count) {
@@ -51,6 +85,13 @@ uint64_t TimestampOracle::HeldBackMs() {
   MutexLock lock(mutex_);
   NowMsLocked();
   return followed_.held_back_ms();
+}
+
+uint64_t TimestampOracle::AheadMs() {
+  MutexLock lock(mutex_);
+  const uint64_t now_ms = NowMsLocked();
+  return followed_.has_begun() ? followed_.ahead_ms()
+                               : now_ms - std::min(now_ms, clock_.WallMillis());
 }
 
 absl::Status TimestampOracle::SaveMark(uint64_t high_water_ms) {

@@ -27,20 +27,31 @@ class TimestampOracle {
                   Clock& clock);
 
   // Like TimestampAllocator::Take(). Also returns the error if the next high-water mark can't be
-  // saved.
+  // saved, and those of TrustedMs().
   absl::StatusOr<TimestampRange> Take(uint64_t count);
 
   // Like Take(), but returns nullopt if it would have to wait for the disk.
   absl::StatusOr<std::optional<TimestampRange>> TryTake(uint64_t count);
 
-  // The time that timestamps follow, in milliseconds since 1970.
+  // The time that timestamps follow, in milliseconds since 1970. The first call decides whether to
+  // trust the wall clock. Unavailable while the stores may still contradict it.
+  absl::StatusOr<uint64_t> TrustedMs();
+
+  // Like TrustedMs(), but decides nothing. Only for reports.
   uint64_t NowMs();
+
+  // See FollowedClock for these two.
+  void SetWitnesses(const Witnesses& witnesses);
+  bool has_begun();
 
   // How far the newest timestamp is ahead of the clock, or 0.
   uint64_t LeadMs();
 
   // How far the wall clock has jumped ahead of NowMs(), or 0.
   uint64_t HeldBackMs();
+
+  // How far NowMs() is ahead of the wall clock, or 0.
+  uint64_t AheadMs();
 
   // Returns true once for each window, when half of it is used. The caller should then call
   // Extend().
@@ -52,6 +63,9 @@ class TimestampOracle {
  private:
   using Answer = std::variant<TimestampRange, MarkNeeded>;
 
+  uint64_t MonotonicMs() const { return clock_.MonotonicNanos() / 1'000'000; }
+
+  absl::StatusOr<uint64_t> TrustedMsLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   uint64_t NowMsLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::StatusOr<Answer> Next(uint64_t count);
   absl::Status SaveMark(uint64_t high_water_ms);

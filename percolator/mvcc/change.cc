@@ -37,10 +37,10 @@ absl::StatusOr<Change> SetValue(std::string_view key, Timestamp start, std::stri
                 .value = std::move(bytes)};
 }
 
-absl::StatusOr<Change> MarkRolledBack(Cursor& writes, std::string_view key, Timestamp start) {
+absl::StatusOr<Change> MarkRolledBack(const Snapshot& snapshot, std::string_view key,
+                                      Timestamp start) {
   uint64_t records = 0;
-  const std::string prefix = KeyPrefix(key);
-  VersionWalk walk(writes, prefix, records);
+  VersionWalk walk(snapshot, key, records);
   ASSIGN_OR_RETURN(const std::optional<Version> version, walk.Seek(start));
   if (!version.has_value() || version->commit != start) {
     if (Injected(Fault::kNoRollbackRecord)) {

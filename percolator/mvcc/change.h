@@ -38,7 +38,8 @@ absl::StatusOr<Change> SetValue(std::string_view key, Timestamp start, std::stri
 // Writes the rollback record of the transaction that started at `start`. If another transaction
 // committed at exactly that timestamp, that transaction's record gets the flag `overlaps_rollback`
 // instead.
-absl::StatusOr<Change> MarkRolledBack(Cursor& writes, std::string_view key, Timestamp start);
+absl::StatusOr<Change> MarkRolledBack(const Snapshot& snapshot, std::string_view key,
+                                      Timestamp start);
 
 // Replaces the lock of `key` with a commit record at `commit`.
 absl::Status AppendCommit(const Snapshot& snapshot, std::string_view key, const LockRecord& lock,

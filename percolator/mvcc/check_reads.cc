@@ -18,8 +18,7 @@ class Checker {
   Checker(const Snapshot& snapshot, const ReadCheck& check)
       : snapshot_(snapshot),
         check_(check),
-        view_{.at = check.commit, .now_ms = check.commit.millis(), .ignored = check.ignored},
-        writes_(snapshot.NewCursor(Family::kWrite, {})) {}
+        view_{.at = check.commit, .now_ms = check.commit.millis(), .ignored = check.ignored} {}
 
   absl::StatusOr<ReadCheckAnswer> Run();
 
@@ -53,7 +52,6 @@ class Checker {
   const Snapshot& snapshot_;
   const ReadCheck& check_;
   const ReadView view_;
-  const std::unique_ptr<Cursor> writes_;
   uint64_t records_ = 0;
   uint64_t locks_ = 0;  // Locks read in ranges.
 };
@@ -63,8 +61,7 @@ absl::StatusOr<Obstacle> Checker::CheckKey(std::string_view key) {
   if (lock.has_value() && IsInTheWay(*lock)) {
     return Blocked{.key = std::string(key), .lock = *std::move(lock)};
   }
-  const std::string prefix = KeyPrefix(key);
-  VersionWalk walk(*writes_, prefix, records_);
+  VersionWalk walk(snapshot_, key, records_);
   ASSIGN_OR_RETURN(const std::optional<Version> version,
                    walk.SkipToVersion(walk.Seek(check_.commit)));
   return CheckVersion(key, version);
@@ -100,8 +97,12 @@ absl::StatusOr<Obstacle> Checker::CheckRange(const KeyRange& range, std::string*
   ASSIGN_OR_RETURN(Obstacle locked, CheckLocks(start, &end));
   if (locked.has_value()) return locked;
   bool is_first = true;  // Each call checks at least one key, so that it makes progress.
-  for (writes_->Seek(start); writes_->Valid() && (end.empty() || writes_->key() < end);) {
-    ASSIGN_OR_RETURN(const VersionKeyParts parts, SplitVersionKey(writes_->key()));
+  const std::unique_ptr<Cursor> writes =
+      snapshot_.NewCursor(Family::kWrite, {.start = start, .end = end});
+  const EmptyRange* known = FindEmptyRange(check_.empty, range.start);
+  writes->Seek(known == nullptr ? start : KeyPrefix(known->end));
+  while (writes->Valid() && (end.empty() || writes->key() < end)) {
+    ASSIGN_OR_RETURN(const VersionKeyParts parts, SplitVersionKey(writes->key()));
     const std::string prefix(parts.prefix);
     ASSIGN_OR_RETURN(const std::string key, DecodeUserKey(prefix));
     if (is_spent() && !is_first) {
@@ -109,13 +110,19 @@ absl::StatusOr<Obstacle> Checker::CheckRange(const KeyRange& range, std::string*
       return Obstacle();
     }
     is_first = false;
-    VersionWalk walk(*writes_, prefix, records_);
+    known = FindEmptyRange(check_.empty, key);
+    if (known != nullptr) {
+      ++records_;
+      writes->Seek(KeyPrefix(known->end));
+      continue;
+    }
+    VersionWalk walk(snapshot_, *writes, prefix, records_);
     ASSIGN_OR_RETURN(const std::optional<Version> version,
                      walk.SkipToVersion(walk.SeekFromNewest(check_.commit)));
     if (Obstacle changed = CheckVersion(key, version)) return changed;
     walk.Leave();
   }
-  RETURN_IF_ERROR(writes_->status());
+  RETURN_IF_ERROR(writes->status());
   if (end != wanted_end) {
     ASSIGN_OR_RETURN(*stop, DecodeUserKey(end));
   }

@@ -33,6 +33,8 @@ struct ReadCheck {
   std::vector<KeyRange> ranges = {};
   uint64_t records_max = 64 << 10;  // Approximate limit of records to read.
   uint64_t locks_max = 64 << 10;    // Limit of locks to read in all ranges together.
+  // As `ScanRequest::empty`, for a reader at `start`.
+  std::span<const EmptyRange> empty = {};
 };
 
 // All reads checked so far are unchanged. If a limit was reached, `keys` and `ranges` count only

@@ -3,7 +3,6 @@
 #include "percolator/mvcc/reader.h"
 
 #include <algorithm>
-#include <memory>
 #include <optional>
 #include <utility>
 
@@ -19,7 +18,6 @@ struct OwnLock {
 
 absl::StatusOr<CommitAnswer> EvaluateCommit(const Snapshot& snapshot, const Commit& request) {
   const TransactionName& transaction = request.transaction;
-  std::unique_ptr<Cursor> writes;
   std::vector<OwnLock> locks;
   std::optional<Timestamp> committed;  // The commit timestamp of an earlier request.
   Timestamp commit = request.commit;
@@ -36,9 +34,8 @@ absl::StatusOr<CommitAnswer> EvaluateCommit(const Snapshot& snapshot, const Comm
       locks.push_back({.key = key, .lock = *std::move(lock)});
       continue;
     }
-    if (writes == nullptr) writes = snapshot.NewCursor(Family::kWrite, {});
     ASSIGN_OR_RETURN(const KeyPast past,
-                     LookBack(*writes, key, transaction.start, Since::kConflicts, records));
+                     LookBack(snapshot, key, transaction.start, Since::kConflicts, records));
     if (!past.own_commit.has_value()) {
       return NoLock{.key = std::string(key), .is_rolled_back = past.is_rolled_back};
     }

@@ -34,6 +34,9 @@ struct Garbage {
   uint64_t keys = 0;            // Number of keys searched.
   // Set if there may be more garbage: `start` of the next search.
   std::optional<std::string> resume;
+  // After the deletions, the searched keys have no garbage for any limit below this one, unless
+  // they are written again.
+  Timestamp next_limit = Timestamp::Max();
 };
 
 absl::StatusOr<Garbage> FindGarbage(const Snapshot& snapshot, const GarbageSearch& search);

@@ -4,7 +4,6 @@
 #include "percolator/mvcc/version_walk.h"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 namespace nokv::mvcc {
@@ -12,10 +11,8 @@ namespace nokv::mvcc {
 absl::StatusOr<History> ReadHistory(const Snapshot& snapshot, const HistoryQuestion& question) {
   History history;
   ASSIGN_OR_RETURN(history.lock, GetLock(snapshot, question.key));
-  const std::unique_ptr<Cursor> writes = snapshot.NewCursor(Family::kWrite, {});
-  const std::string prefix = KeyPrefix(question.key);
   uint64_t records = 0;
-  VersionWalk walk(*writes, prefix, records);
+  VersionWalk walk(snapshot, question.key, records);
   VersionWalk::Answer version = walk.Seek(question.before);
   for (; version.ok() && version->has_value(); version = walk.Next()) {
     if (history.versions.size() >= question.versions_max) {

@@ -38,11 +38,10 @@ absl::Status FindOwnCommit(VersionWalk& walk, Timestamp start, KeyPast& past) {
 
 }  // namespace
 
-absl::StatusOr<KeyPast> LookBack(Cursor& writes, std::string_view key, Timestamp start, Since since,
-                                 uint64_t& records) {
+absl::StatusOr<KeyPast> LookBack(const Snapshot& snapshot, std::string_view key, Timestamp start,
+                                 Since since, uint64_t& records) {
   KeyPast past;
-  const std::string prefix = KeyPrefix(key);
-  VersionWalk walk(writes, prefix, records);
+  VersionWalk walk(snapshot, key, records);
   VersionWalk::Answer version = walk.Seek(Timestamp::Max());
   for (; version.ok() && version->has_value(); version = walk.Next()) {
     const Timestamp at = (*version)->commit;

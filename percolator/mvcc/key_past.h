@@ -1,7 +1,7 @@
 // Finds what a transaction must know about the past of a key: the transaction's own commit or
 // rollback record, and newer commits by others.
 //
-// Thread-safety: pure functions; a cursor belongs to one thread.
+// Thread-safety: pure functions.
 #pragma once
 
 #include "engine/base/status.h"
@@ -74,7 +74,7 @@ enum class Since : uint8_t {
 // Finds the transaction's own record and newer commits. `records` counts the records read for all
 // keys of the transaction. FailedPrecondition if there are more than 65,536 records: then it is
 // unknown whether the transaction has committed.
-absl::StatusOr<KeyPast> LookBack(Cursor& writes, std::string_view key, Timestamp start, Since since,
-                                 uint64_t& records);
+absl::StatusOr<KeyPast> LookBack(const Snapshot& snapshot, std::string_view key, Timestamp start,
+                                 Since since, uint64_t& records);
 
 }  // namespace nokv::mvcc

@@ -4,7 +4,6 @@
 #include "percolator/mvcc/prewrite.h"
 
 #include <algorithm>
-#include <memory>
 #include <optional>
 #include <utility>
 
@@ -12,10 +11,9 @@ namespace nokv::mvcc {
 namespace {
 
 // The newest version of the key, even if it is newer than the transaction.
-absl::StatusOr<AddBase> FindBase(const Snapshot& snapshot, Cursor& writes, std::string_view key) {
+absl::StatusOr<AddBase> FindBase(const Snapshot& snapshot, std::string_view key) {
   uint64_t records = 0;
-  const std::string prefix = KeyPrefix(key);
-  VersionWalk walk(writes, prefix, records);
+  VersionWalk walk(snapshot, key, records);
   ASSIGN_OR_RETURN(const std::optional<Version> version,
                    walk.SkipToVersion(walk.Seek(Timestamp::Max())));
   if (!version.has_value() || version->write.kind == WriteKind::kDelete) return AddBase{};
@@ -24,14 +22,13 @@ absl::StatusOr<AddBase> FindBase(const Snapshot& snapshot, Cursor& writes, std::
 }
 
 // The sums of the adds of a committed transaction.
-absl::StatusOr<std::vector<int64_t>> FindSums(Cursor& writes, const OnePhase& write,
+absl::StatusOr<std::vector<int64_t>> FindSums(const Snapshot& snapshot, const OnePhase& write,
                                               Timestamp commit) {
   std::vector<int64_t> sums;
   for (const Mutation& mutation : write.mutations) {
     if (mutation.kind != MutationKind::kAdd) continue;
     uint64_t records = 0;
-    const std::string prefix = KeyPrefix(mutation.key);
-    VersionWalk walk(writes, prefix, records);
+    VersionWalk walk(snapshot, mutation.key, records);
     ASSIGN_OR_RETURN(const std::optional<Version> version, walk.Seek(commit));
     Integer sum = CannotAddReason::kNotAnInteger;
     if (version.has_value() && version->commit == commit && version->write.start == write.start &&
@@ -106,7 +103,6 @@ absl::StatusOr<OnePhaseAnswer> CheckOnePhase(const Snapshot& snapshot, const One
   NOKV_CHECK(write.start.is_issued() && !write.mutations.empty());
   const TransactionName transaction{.start = write.start, .mutations_hash = write.mutations_hash};
   const Since since = write.is_blind ? Since::kAnything : Since::kConflicts;
-  const std::unique_ptr<Cursor> writes = snapshot.NewCursor(Family::kWrite, {});
   NoConflict clear;
   uint64_t records = 0;
   bool is_undecided = false;  // The primary has no commit record, so no secondary key has one.
@@ -115,12 +111,12 @@ absl::StatusOr<OnePhaseAnswer> CheckOnePhase(const Snapshot& snapshot, const One
     const std::string_view key = mutation.key;
     // Look for the transaction's own record before any lock, so that a retry gets its outcome even
     // if another transaction has locked the key.
-    ASSIGN_OR_RETURN(const KeyPast past, LookBack(*writes, key, write.start, since, records));
+    ASSIGN_OR_RETURN(const KeyPast past, LookBack(snapshot, key, write.start, since, records));
     if (past.own_commit.has_value()) {
       if (is_undecided || !past.IsCommitOf(transaction, key == write.primary)) {
         return OtherMutations{std::string(key)};
       }
-      ASSIGN_OR_RETURN(std::vector<int64_t> sums, FindSums(*writes, write, *past.own_commit));
+      ASSIGN_OR_RETURN(std::vector<int64_t> sums, FindSums(snapshot, write, *past.own_commit));
       return Committed{.commit = *past.own_commit, .sums = std::move(sums)};
     }
     is_undecided |= write.mutations_hash != 0 && key == write.primary;
@@ -132,13 +128,13 @@ absl::StatusOr<OnePhaseAnswer> CheckOnePhase(const Snapshot& snapshot, const One
           .key = std::string(key), .start = past.newest_commit_start, .commit = past.newest_commit};
     }
     if (mutation.must_be_absent) {
-      ASSIGN_OR_RETURN(const bool exists, HasValue(*writes, key, write.start));
+      ASSIGN_OR_RETURN(const bool exists, HasValue(snapshot, key, write.start));
       if (exists) return Exists{std::string(key)};
     }
     clear.newest_commit = std::max(clear.newest_commit, past.newest_commit);
     for (const Timestamp at : past.marks) clear.marks.push_back({.mutation = i, .at = at});
     if (mutation.kind != MutationKind::kAdd) continue;
-    ASSIGN_OR_RETURN(AddBase base, FindBase(snapshot, *writes, key));
+    ASSIGN_OR_RETURN(AddBase base, FindBase(snapshot, key));
     clear.bases.push_back(std::move(base));
   }
   return clear;
@@ -183,9 +179,8 @@ absl::StatusOr<WriteAnswer> WriteOnePhase(const OnePhase& write, const NoConflic
 absl::StatusOr<RollBackAnswer> RollBackMissing(const Snapshot& snapshot, std::string_view key,
                                                Timestamp start) {
   NOKV_CHECK(start.is_issued());
-  const std::unique_ptr<Cursor> writes = snapshot.NewCursor(Family::kWrite, {});
   uint64_t records = 0;
-  ASSIGN_OR_RETURN(const KeyPast past, LookBack(*writes, key, start, Since::kAnything, records));
+  ASSIGN_OR_RETURN(const KeyPast past, LookBack(snapshot, key, start, Since::kAnything, records));
   if (past.own_commit.has_value()) return Committed{.commit = *past.own_commit};
   if (past.is_rolled_back) return Marked{};
   ASSIGN_OR_RETURN(std::optional<LockRecord> lock, GetLock(snapshot, key));
@@ -193,7 +188,7 @@ absl::StatusOr<RollBackAnswer> RollBackMissing(const Snapshot& snapshot, std::st
     return Blocked{.key = std::string(key), .lock = *std::move(lock)};
   }
   Marked marked;
-  ASSIGN_OR_RETURN(Change mark, MarkRolledBack(*writes, key, start));
+  ASSIGN_OR_RETURN(Change mark, MarkRolledBack(snapshot, key, start));
   marked.changes.push_back(std::move(mark));
   return marked;
 }

@@ -3,7 +3,6 @@
 #include "percolator/mvcc/version_walk.h"
 
 #include <algorithm>
-#include <memory>
 #include <string>
 #include <utility>
 
@@ -37,10 +36,9 @@ absl::Status AppendLock(const Prewrite& prewrite, const Mutation& mutation,
 
 }  // namespace
 
-absl::StatusOr<bool> HasValue(Cursor& writes, std::string_view key, Timestamp at) {
+absl::StatusOr<bool> HasValue(const Snapshot& snapshot, std::string_view key, Timestamp at) {
   uint64_t records = 0;
-  const std::string prefix = KeyPrefix(key);
-  VersionWalk walk(writes, prefix, records);
+  VersionWalk walk(snapshot, key, records);
   ASSIGN_OR_RETURN(const std::optional<Version> version, walk.SkipToVersion(walk.Seek(at)));
   if (!version.has_value() || version->write.kind == WriteKind::kDelete) return false;
   return version->write.expiry_ms == 0 || version->write.expiry_ms > at.millis();
@@ -49,7 +47,6 @@ absl::StatusOr<bool> HasValue(Cursor& writes, std::string_view key, Timestamp at
 absl::StatusOr<PrewriteAnswer> EvaluatePrewrite(const Snapshot& snapshot,
                                                 const Prewrite& prewrite) {
   const TransactionName& transaction = prewrite.transaction;
-  const std::unique_ptr<Cursor> writes = snapshot.NewCursor(Family::kWrite, {});
   Prewritten prewritten{
       .changes = {},
       .min_commit = std::max(prewrite.min_commit, Timestamp(transaction.start.bits() + 1))};
@@ -65,7 +62,7 @@ absl::StatusOr<PrewriteAnswer> EvaluatePrewrite(const Snapshot& snapshot,
       continue;
     }
     ASSIGN_OR_RETURN(const KeyPast past,
-                     LookBack(*writes, key, transaction.start, Since::kConflicts, records));
+                     LookBack(snapshot, key, transaction.start, Since::kConflicts, records));
     if (past.own_commit.has_value()) {
       if (is_undecided || !past.IsCommitOf(transaction, key == prewrite.primary)) {
         return OtherMutations{std::string(key)};
@@ -80,7 +77,7 @@ absl::StatusOr<PrewriteAnswer> EvaluatePrewrite(const Snapshot& snapshot,
           .key = std::string(key), .start = past.newest_commit_start, .commit = past.newest_commit};
     }
     if (mutation.must_be_absent) {
-      ASSIGN_OR_RETURN(const bool exists, HasValue(*writes, key, transaction.start));
+      ASSIGN_OR_RETURN(const bool exists, HasValue(snapshot, key, transaction.start));
       if (exists) return Exists{std::string(key)};
     }
     RETURN_IF_ERROR(AppendLock(prewrite, mutation, prewritten.changes));

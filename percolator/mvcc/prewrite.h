@@ -40,6 +40,6 @@ using PrewriteAnswer =
 absl::StatusOr<PrewriteAnswer> EvaluatePrewrite(const Snapshot& snapshot, const Prewrite& prewrite);
 
 // Whether the key has a value for a reader at `at`.
-absl::StatusOr<bool> HasValue(Cursor& writes, std::string_view key, Timestamp at);
+absl::StatusOr<bool> HasValue(const Snapshot& snapshot, std::string_view key, Timestamp at);
 
 }  // namespace nokv::mvcc

@@ -3,6 +3,7 @@
 #include "percolator/mvcc/injected_fault.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 namespace nokv::mvcc {
@@ -38,12 +39,19 @@ class Scanner {
         end_(request.end.empty() ? std::string() : KeyPrefix(request.end)),
         locks_(snapshot.NewCursor(Family::kLock, {.start = start_, .end = end_})),
         writes_(snapshot.NewCursor(Family::kWrite, {.start = start_, .end = end_})),
+        empty_(request.direction, is_forward_ ? request.start : request.end),
         records_(records) {}
 
   absl::StatusOr<Page> Run();
 
  private:
   void SeekToBegin(Cursor& cursor) const;
+
+  // Like SeekToBegin(), but skips an empty range there.
+  void SeekToFirstWrite();
+
+  // Moves `writes_` past the range.
+  void Skip(const EmptyRange& range);
 
   bool IsInRange(std::string_view prefix) const {
     return prefix >= start_ && (end_.empty() || prefix < end_);
@@ -66,6 +74,8 @@ class Scanner {
   // Reads the key of `prefix_`, then moves the cursors to the next key.
   absl::Status Visit(const std::string& user_key, Page& page);
   absl::Status VisitVersions(const std::string& user_key, Page& page);
+  absl::Status AddRow(const std::string& user_key, const VersionWalk& walk, const Version& version,
+                      Page& page);
 
   const Snapshot& snapshot_;
   const ScanRequest& request_;
@@ -81,6 +91,7 @@ class Scanner {
   bool has_writes_ = false;  // `writes_` is at the current key.
   size_t page_bytes_ = 0;
   uint64_t keys_seen_ = 0;
+  EmptyRangeFinder empty_;
   uint64_t& records_;
 };
 
@@ -93,6 +104,21 @@ void Scanner::SeekToBegin(Cursor& cursor) const {
     cursor.SeekForPrev(end_);
     if (cursor.Valid() && cursor.key() >= end_) cursor.Prev();
   }
+}
+
+void Scanner::SeekToFirstWrite() {
+  const std::span<const EmptyRange> known = request_.empty;
+  if (known.empty()) return SeekToBegin(*writes_);
+  const EmptyRange& first = is_forward_ ? known.front() : known.back();
+  const bool has_begin = is_forward_ ? first.start <= request_.start && request_.start < first.end
+                                     : first.start < request_.end && request_.end <= first.end;
+  has_begin ? Skip(first) : SeekToBegin(*writes_);
+}
+
+void Scanner::Skip(const EmptyRange& range) {
+  empty_.PassRange(range);
+  // No write record has a bare prefix as its key.
+  is_forward_ ? writes_->Seek(KeyPrefix(range.end)) : writes_->SeekForPrev(KeyPrefix(range.start));
 }
 
 absl::StatusOr<std::string_view> Scanner::LockPrefix() const {
@@ -124,29 +150,44 @@ absl::StatusOr<bool> Scanner::FindKey() {
   return true;
 }
 
+absl::Status Scanner::AddRow(const std::string& user_key, const VersionWalk& walk,
+                             const Version& version, Page& page) {
+  Row row{
+      .key = user_key, .value = {}, .expiry_ms = version.write.expiry_ms, .commit = version.commit};
+  if (!request_.is_keys_only) {
+    ASSIGN_OR_RETURN(row.value, LoadValue(snapshot_, user_key, walk, version.write));
+  }
+  page_bytes_ += row.key.size() + row.value.size();
+  page.rows.push_back(std::move(row));
+  return absl::OkStatus();
+}
+
 absl::Status Scanner::VisitVersions(const std::string& user_key, Page& page) {
-  VersionWalk walk(*writes_, prefix_, records_);
-  // In a backward scan the cursor is at the key's oldest record, so it must seek the visible one.
-  ASSIGN_OR_RETURN(
-      const std::optional<Version> version,
-      walk.SkipToVersion(is_forward_ ? walk.SeekFromNewest(view_.at) : walk.Seek(view_.at)));
-  bool is_there = version.has_value();
-  if (is_there) {
-    ASSIGN_OR_RETURN(const bool is_gone, IsGone(version->write, view_));
-    is_there = !is_gone;
+  const uint64_t records_before = records_;
+  VersionWalk walk(snapshot_, *writes_, prefix_, records_);
+  if (!is_forward_) {  // The cursor is at the key's oldest record.
+    writes_->Seek(prefix_);
+    RETURN_IF_ERROR(writes_->status());
   }
-  if (is_there) {
-    Row row{.key = user_key,
-            .value = {},
-            .expiry_ms = version->write.expiry_ms,
-            .commit = version->commit};
-    if (!request_.is_keys_only) {
-      ASSIGN_OR_RETURN(row.value, LoadValue(snapshot_, user_key, walk, version->write));
-    }
-    page_bytes_ += row.key.size() + row.value.size();
-    page.rows.push_back(std::move(row));
+  ASSIGN_OR_RETURN(const VersionKeyParts newest, SplitVersionKey(writes_->key()));
+  ASSIGN_OR_RETURN(const std::optional<Version> version,
+                   walk.SkipToVersion(walk.SeekFromNewest(view_.at)));
+  bool is_gone = true;
+  EmptySince since;
+  if (version.has_value()) {
+    ASSIGN_OR_RETURN(is_gone, IsGone(version->write, view_));
+    since = {.commit = version->commit, .expiry_ms = version->write.expiry_ms};
   }
-  if (is_forward_) {
+  if (!is_gone) RETURN_IF_ERROR(AddRow(user_key, walk, *version, page));
+  const EmptyRange* const known = is_gone ? FindEmptyRange(request_.empty, user_key) : nullptr;
+  if (known != nullptr || (is_gone && newest.timestamp <= view_.at)) {
+    empty_.PassKey(user_key, since, records_ - records_before);
+  } else {
+    empty_.MeetKey(user_key);
+  }
+  if (known != nullptr) {
+    Skip(*known);
+  } else if (is_forward_) {
     walk.Leave();
   } else {
     // Moves to the previous key, because no write record has a bare prefix as its key.
@@ -176,17 +217,21 @@ absl::Status Scanner::Visit(const std::string& user_key, Page& page) {
 
 absl::StatusOr<Page> Scanner::Run() {
   SeekToBegin(*locks_);
-  SeekToBegin(*writes_);
+  SeekToFirstWrite();
   const uint64_t records_before = records_;
   Page page;
   while (true) {
     ASSIGN_OR_RETURN(const bool has_key, FindKey());
-    if (!has_key) return page;
+    if (!has_key) {
+      page.empty = empty_.Finish(is_forward_ ? request_.end : request_.start);
+      return page;
+    }
     ASSIGN_OR_RETURN(const std::string user_key, DecodeUserKey(prefix_));
     const bool is_full = IsPageFull(page, records_before);
     if (!is_full) RETURN_IF_ERROR(Visit(user_key, page));
     if (is_full || page.blocked.has_value()) {
       page.resume = is_forward_ ? user_key : NextUserKey(user_key);
+      page.empty = empty_.Finish(*page.resume);
       return page;
     }
   }
@@ -229,9 +274,7 @@ absl::StatusOr<GetAnswer> MvccReader::Get(std::string_view key, const ReadView& 
   if (lock.has_value() && view.IsBlockedBy(*lock)) {
     return Blocked{.key = std::string(key), .lock = *std::move(lock)};
   }
-  if (writes_ == nullptr) writes_ = snapshot_.NewCursor(Family::kWrite, {});
-  const std::string prefix = KeyPrefix(key);
-  VersionWalk walk(*writes_, prefix, records_);
+  VersionWalk walk(snapshot_, key, records_);
   ASSIGN_OR_RETURN(const std::optional<Version> version, walk.SkipToVersion(walk.Seek(view.at)));
   if (!version.has_value()) return Absent{};
   ASSIGN_OR_RETURN(const bool is_gone, IsGone(version->write, view));

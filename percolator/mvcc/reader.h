@@ -5,6 +5,7 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "percolator/mvcc/empty_range.h"
 #include "percolator/mvcc/record.h"
 #include "percolator/mvcc/snapshot.h"
 #include "percolator/mvcc/timestamp.h"
@@ -13,7 +14,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -61,8 +61,6 @@ struct Blocked {
 
 using GetAnswer = std::variant<Absent, Found, Blocked>;
 
-enum class Direction : uint8_t { kForward, kBackward };
-
 // User keys [start, end); an empty end has no bound. System keys begin with byte FF, so the `end`
 // of a scan for a client must be at most "\xff".
 struct ScanRequest {
@@ -79,6 +77,10 @@ struct ScanRequest {
 
   // If set, it is called before each key but the first. The page ends when it returns true.
   std::function<bool()> must_end = {};
+
+  // Ranges that are empty in the snapshot, for the scan's view. They are in key order and don't
+  // overlap. The scan skips them. The caller owns the memory.
+  std::span<const EmptyRange> empty = {};
 };
 
 struct Row {
@@ -96,6 +98,8 @@ struct Page {
   // backward. If nothing else in the request changes, the pages together have each row exactly
   // once.
   std::optional<std::string> resume;
+  // The ranges of this page that later scans should skip, in the direction of the scan.
+  std::vector<EmptyRange> empty = {};
 };
 
 class MvccReader {
@@ -116,7 +120,6 @@ class MvccReader {
 
  private:
   const Snapshot& snapshot_;
-  std::unique_ptr<Cursor> writes_;  // Reused by Get(), which is often called for many keys.
   uint64_t records_ = 0;
 };
 

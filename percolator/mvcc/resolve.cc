@@ -19,8 +19,7 @@ absl::StatusOr<Resolved> EvaluateResolve(const Snapshot& snapshot, const Resolve
     }
     AppendUnlock(key, *lock, resolved.changes);
     if (lock->primary != key) continue;
-    const std::unique_ptr<Cursor> writes = snapshot.NewCursor(Family::kWrite, {});
-    ASSIGN_OR_RETURN(Change mark, MarkRolledBack(*writes, key, lock->start));
+    ASSIGN_OR_RETURN(Change mark, MarkRolledBack(snapshot, key, lock->start));
     resolved.changes.push_back(std::move(mark));
   }
   return resolved;

@@ -2,7 +2,6 @@
 
 #include "percolator/mvcc/reader.h"
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -11,7 +10,6 @@ namespace nokv::mvcc {
 
 absl::StatusOr<RollbackAnswer> EvaluateRollback(const Snapshot& snapshot, const Rollback& request) {
   const TransactionName& transaction = request.transaction;
-  const std::unique_ptr<Cursor> writes = snapshot.NewCursor(Family::kWrite, {});
   RollbackChanges answer;
   uint64_t records = 0;
   for (const std::string_view key : request.keys) {
@@ -25,7 +23,7 @@ absl::StatusOr<RollbackAnswer> EvaluateRollback(const Snapshot& snapshot, const 
     }
     if (!gets_mark) continue;
     ASSIGN_OR_RETURN(const KeyPast past,
-                     LookBack(*writes, key, transaction.start, Since::kConflicts, records));
+                     LookBack(snapshot, key, transaction.start, Since::kConflicts, records));
     if (past.own_commit.has_value()) {
       const bool may_be_secondary = request.primary.empty() && past.own_hash == 0;
       const bool is_own = may_be_secondary || past.IsCommitOf(transaction, /*is_primary=*/true);
@@ -33,7 +31,7 @@ absl::StatusOr<RollbackAnswer> EvaluateRollback(const Snapshot& snapshot, const 
       return Committed{.commit = *past.own_commit};
     }
     if (past.is_rolled_back) continue;
-    ASSIGN_OR_RETURN(Change mark, MarkRolledBack(*writes, key, transaction.start));
+    ASSIGN_OR_RETURN(Change mark, MarkRolledBack(snapshot, key, transaction.start));
     answer.changes.push_back(std::move(mark));
   }
   return answer;

@@ -41,10 +41,29 @@ class Cursor {
 };
 
 // Encoded keys [start, end); an empty end has no bound. A cursor may also return keys outside the
-// bounds.
+// bounds. Make them narrow: a cursor may have to pass any number of deleted records within them.
 struct CursorBounds {
   std::string start;
   std::string end;
+  bool is_lookup = false;  // The caller probably reads only one record after each seek.
+};
+
+// A key has no put or delete with a commit timestamp in (`above`, `up_to`], and will never get one.
+struct VersionGap {
+  Timestamp above;
+  Timestamp up_to;
+};
+
+// Remembers gaps of keys with many lock-only and rollback records, so that readers can skip these.
+// It may forget a gap at any time.
+class VersionGaps {
+ public:
+  // `prefix` is the key's KeyPrefix().
+  virtual std::optional<VersionGap> Find(std::string_view prefix) const = 0;
+  virtual void Add(std::string_view prefix, const VersionGap& gap) = 0;
+
+ protected:
+  ~VersionGaps() = default;
 };
 
 class Snapshot {
@@ -56,6 +75,9 @@ class Snapshot {
 
   // The cursor has no position yet. It must not outlive the snapshot.
   virtual std::unique_ptr<Cursor> NewCursor(Family family, CursorBounds bounds) const = 0;
+
+  // Null if gaps are not remembered.
+  virtual VersionGaps* gaps() const { return nullptr; }
 };
 
 }  // namespace nokv::mvcc

@@ -119,7 +119,12 @@ class TestStore final : public Snapshot {
     return found->second;
   }
 
-  std::unique_ptr<Cursor> NewCursor(Family from, CursorBounds) const override;
+  std::unique_ptr<Cursor> NewCursor(Family from, CursorBounds bounds) const override;
+
+  VersionGaps* gaps() const override { return version_gaps; }
+
+  VersionGaps* version_gaps = nullptr;
+  mutable std::vector<CursorBounds> write_bounds;  // Of the last 100 cursors of the write family.
 
   // Counts an operation of the store or of a cursor. Returns the injected failure if the operation
   // must fail.
@@ -205,7 +210,9 @@ class TestCursor final : public Cursor {
   absl::Status status_;
 };
 
-inline std::unique_ptr<Cursor> TestStore::NewCursor(Family from, CursorBounds) const {
+inline std::unique_ptr<Cursor> TestStore::NewCursor(Family from, CursorBounds bounds) const {
+  if (write_bounds.size() == 100) write_bounds.erase(write_bounds.begin());
+  if (from == Family::kWrite) write_bounds.push_back(std::move(bounds));
   return std::make_unique<TestCursor>(*this, from);
 }
 

@@ -4,7 +4,6 @@
 #include "percolator/mvcc/reader.h"
 
 #include <algorithm>
-#include <memory>
 #include <optional>
 #include <utility>
 
@@ -15,9 +14,8 @@ absl::StatusOr<StatusAnswer> RollBack(const Snapshot& snapshot, const StatusQues
                                       const LockRecord* lock) {
   Ended ended;
   if (lock != nullptr) AppendUnlock(question.primary, *lock, ended.changes);
-  const std::unique_ptr<Cursor> writes = snapshot.NewCursor(Family::kWrite, {});
   ASSIGN_OR_RETURN(Change mark,
-                   MarkRolledBack(*writes, question.primary, question.transaction.start));
+                   MarkRolledBack(snapshot, question.primary, question.transaction.start));
   ended.changes.push_back(std::move(mark));
   return ended;
 }
@@ -29,11 +27,10 @@ absl::StatusOr<StatusAnswer> RollBack(const Snapshot& snapshot, const StatusQues
 absl::StatusOr<StatusAnswer> EndForOther(const Snapshot& snapshot, const StatusQuestion& question,
                                          const LockRecord& other) {
   if (other.primary == question.primary) return Ended{};
-  const std::unique_ptr<Cursor> writes = snapshot.NewCursor(Family::kWrite, {});
   uint64_t records = 0;
   ASSIGN_OR_RETURN(
       const KeyPast past,
-      LookBack(*writes, question.primary, question.transaction.start, Since::kConflicts, records));
+      LookBack(snapshot, question.primary, question.transaction.start, Since::kConflicts, records));
   if (past.is_rolled_back) return Ended{};
   return RollBack(snapshot, question, nullptr);
 }
@@ -79,10 +76,9 @@ absl::StatusOr<StatusAnswer> EvaluateStatus(const Snapshot& snapshot,
     }
     return KeepAlive(question, *std::move(lock));
   }
-  const std::unique_ptr<Cursor> writes = snapshot.NewCursor(Family::kWrite, {});
   uint64_t records = 0;
   ASSIGN_OR_RETURN(const KeyPast past,
-                   LookBack(*writes, question.primary, transaction.start,
+                   LookBack(snapshot, question.primary, transaction.start,
                             has_hash ? Since::kConflicts : Since::kAnything, records));
   if (past.own_commit.has_value()) {
     if (!past.IsCommitOf(transaction, /*is_primary=*/true)) return Ended{};

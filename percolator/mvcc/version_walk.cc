@@ -1,5 +1,6 @@
 #include "percolator/mvcc/version_walk.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -9,12 +10,22 @@ namespace {
 // A seek costs about as much as this many steps.
 constexpr int kStepsBeforeSeek = 8;
 
+// A walk asks for a known gap after this many records that are no versions.
+constexpr int kStepsBeforeGap = 4;
+// It remembers a gap if it has passed this many.
+constexpr int kStepsOfGap = 12;
+
 // Reading a record together with its value costs more, so each 256 bytes count as one more record.
 constexpr size_t kBytesOfRecord = 256;
 
 // A rollback record is stored at the start timestamp of its transaction, a commit record above it.
 bool IsInPlace(const WriteHead& write, Timestamp at) {
   return write.kind == WriteKind::kRollback ? write.start == at : write.start < at;
+}
+
+// True for a lock-only or rollback record.
+bool IsOther(const VersionWalk::Answer& answer) {
+  return answer.ok() && answer->has_value() && !IsVersion((*answer)->write.kind);
 }
 
 std::string WithTimestamp(std::string_view prefix, Timestamp timestamp) {
@@ -31,6 +42,15 @@ absl::Status AboutRecord(const absl::Status& status, Family family, std::string_
           AbslView(fmt::format("family {}, key {}, timestamp {}: {}", FamilyName(family),
                                ShowKey(user_key), timestamp.bits(), StdView(status.message())))};
 }
+
+VersionWalk::VersionWalk(const Snapshot& snapshot, std::string_view user_key, uint64_t& records)
+    : snapshot_(snapshot),
+      own_prefix_(KeyPrefix(user_key)),
+      own_cursor_(snapshot.NewCursor(
+          Family::kWrite, {.start = own_prefix_, .end = KeyEnd(user_key), .is_lookup = true})),
+      cursor_(*own_cursor_),
+      prefix_(own_prefix_),
+      records_(records) {}
 
 VersionWalk::Answer VersionWalk::Seek(Timestamp timestamp) {
   cursor_.Seek(WithTimestamp(prefix_, timestamp));
@@ -66,8 +86,37 @@ VersionWalk::Answer VersionWalk::Previous() {
 }
 
 VersionWalk::Answer VersionWalk::SkipToVersion(Answer from) {
-  while (from.ok() && from->has_value() && !IsVersion((*from)->write.kind)) from = Next();
+  return IsOther(from) ? SkipOthers(std::move(from)) : std::move(from);
+}
+
+VersionWalk::Answer VersionWalk::SkipOthers(Answer from) {
+  const Timestamp newest = (*from)->commit;
+  Timestamp lock_only;
+  std::optional<VersionGap> known;
+  int steps = 0;
+  for (; IsOther(from); ++steps) {
+    const Timestamp at = (*from)->commit;
+    if ((*from)->write.kind == WriteKind::kLockOnly) lock_only = std::max(lock_only, at);
+    if (steps == kStepsBeforeGap && snapshot_.gaps() != nullptr) {
+      known = snapshot_.gaps()->Find(prefix_);
+    }
+    const bool is_in_gap = known.has_value() && known->above < at && at <= known->up_to;
+    from = is_in_gap ? Seek(known->above) : Next();
+  }
+  if (!from.ok() || steps < kStepsOfGap || snapshot_.gaps() == nullptr) return from;
+  const Timestamp version = from->has_value() ? (*from)->commit : Timestamp();
+  RETURN_IF_ERROR(NoteGap({.above = version, .up_to = newest}, lock_only));
   return from;
+}
+
+// A transaction gets its commit timestamp after it has locked the key. So only the owner of the
+// present lock can still commit below a rollback record. Nobody can commit below a lock-only
+// record.
+absl::Status VersionWalk::NoteGap(VersionGap gap, Timestamp lock_only) const {
+  ASSIGN_OR_RETURN(const std::optional<std::string> lock, snapshot_.Get(Family::kLock, prefix_));
+  if (lock.has_value()) gap.up_to = lock_only;
+  if (gap.above < gap.up_to) snapshot_.gaps()->Add(prefix_, gap);
+  return absl::OkStatus();
 }
 
 void VersionWalk::Leave() {

@@ -1,7 +1,7 @@
 // Iterates over the write records of one key, newest first, and checks each record.
 //
-// The walk moves a cursor of the write family, which the caller owns. It reads records without
-// their values; only Whole() reads a value.
+// The walk moves a cursor of the write family. It reads records without their values; only Whole()
+// reads a value.
 //
 // Thread-safety: none; a walk belongs to the cursor's thread.
 #pragma once
@@ -11,7 +11,9 @@
 #include "percolator/mvcc/snapshot.h"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace nokv::mvcc {
@@ -29,10 +31,16 @@ class VersionWalk {
  public:
   using Answer = absl::StatusOr<std::optional<Version>>;  // Unset: the key has no more records.
 
-  // `prefix` is the key's KeyPrefix(), and must outlive the walk. `records` counts the records
+  // For a lookup of one key, with a cursor that can't leave this key. `records` counts the records
   // read. A record read together with a large value counts as several.
-  VersionWalk(Cursor& cursor, std::string_view prefix, uint64_t& records)
-      : cursor_(cursor), prefix_(prefix), records_(records) {}
+  VersionWalk(const Snapshot& snapshot, std::string_view user_key, uint64_t& records);
+
+  // For a scan, which owns `cursor`. `prefix` is the key's KeyPrefix(), and must outlive the walk.
+  VersionWalk(const Snapshot& snapshot, Cursor& cursor, std::string_view prefix, uint64_t& records)
+      : snapshot_(snapshot), cursor_(cursor), prefix_(prefix), records_(records) {}
+
+  VersionWalk(const VersionWalk&) = delete;
+  VersionWalk& operator=(const VersionWalk&) = delete;
 
   // The newest record at or before `timestamp`.
   Answer Seek(Timestamp timestamp);
@@ -64,12 +72,22 @@ class VersionWalk {
 
   Answer Current();
 
+  // Like SkipToVersion(), for a record that is no version.
+  Answer SkipOthers(Answer from);
+
+  // Remembers that a walk has passed no version between `gap.up_to` and `gap.above`. `lock_only` is
+  // the newest lock-only record among those that it passed, or 0.
+  absl::Status NoteGap(VersionGap gap, Timestamp lock_only) const;
+
   absl::Status About(const absl::Status& status, Timestamp timestamp) const;
 
   // Checks the record at which the walk has ended. Returns Unimplemented if it belongs to this key,
   // too, but has a newer format.
   absl::Status CheckEnd() const;
 
+  const Snapshot& snapshot_;
+  const std::string own_prefix_;  // Only in a lookup, like `own_cursor_`.
+  const std::unique_ptr<Cursor> own_cursor_;
   Cursor& cursor_;
   const std::string_view prefix_;
   uint64_t& records_;

@@ -1,5 +1,6 @@
 #include "percolator/service/operations.h"
 
+#include "percolator/mvcc/key_codec.h"
 #include "percolator/service/failure.h"
 
 #include <algorithm>
@@ -13,6 +14,8 @@ namespace nokv::txn {
 namespace {
 
 constexpr uint32_t kRowsPerPage = 1024;
+// Most clients refuse messages above 4 MiB. Only a page of one row may be larger than this.
+constexpr size_t kPageBytesMax = 3 << 20;
 
 // Returns an error with ERROR_REASON_INVALID_KEY if clients can't use the key.
 absl::Status CheckKey(const client::Client& client, const std::string& key) {
@@ -135,15 +138,18 @@ void Commit(client::Client& client, v1::CommitRequest request, absl::Duration ti
             client::Done<v1::CommitResponse> done) {
   absl::StatusOr<client::CommitRequest> commit = ToClient(client, request, timeout);
   if (!commit.ok()) return done(commit.status());
-  client.Commit(*std::move(commit),
-                [done = std::move(done)](const absl::StatusOr<client::CommitOutcome>& outcome) {
-                  const absl::Status status =
-                      outcome.ok() ? StatusOf(*outcome) : Translate(outcome.status());
-                  if (!status.ok()) return done(status);
-                  v1::CommitResponse response;
-                  response.set_commit_ts(std::get<client::Committed>(*outcome).at.bits());
-                  done(std::move(response));
-                });
+  // A commit that has no lock yet must be able to learn its outcome, even with a short GC lag.
+  const mvcc::Timestamp start = commit->start;
+  client.KeepSnapshot(start);
+  client.Commit(*std::move(commit), [&client, start, done = std::move(done)](
+                                        const absl::StatusOr<client::CommitOutcome>& outcome) {
+    client.DropSnapshot(start);
+    const absl::Status status = outcome.ok() ? StatusOf(*outcome) : Translate(outcome.status());
+    if (!status.ok()) return done(status);
+    v1::CommitResponse response;
+    response.set_commit_ts(std::get<client::Committed>(*outcome).at.bits());
+    done(std::move(response));
+  });
 }
 
 void GetStatus(client::Client& client, v1::GetStatusRequest request, absl::Duration timeout,
@@ -187,10 +193,16 @@ client::ScanRequest PagedScan::NextPage(absl::Duration timeout) const {
 
 v1::ScanResponse PagedScan::Take(client::ScanPage page) {
   v1::ScanResponse response;
+  size_t bytes = 0;
   for (client::Row& row : page.rows) {
+    bytes += row.key.size() + row.value.bytes.size();
+    if (bytes > kPageBytesMax && !response.found().empty()) {  // The next page reads it again.
+      page.resume = rest_.is_reverse ? mvcc::NextUserKey(row.key) : row.key;
+      break;
+    }
     Fill(std::move(row.key), std::move(row.value), *response.add_found());
   }
-  rows_left_ = page.resume ? rows_left_ - page.rows.size() : 0;
+  rows_left_ = page.resume ? rows_left_ - static_cast<uint64_t>(response.found_size()) : 0;
   if (page.resume) (rest_.is_reverse ? rest_.end : rest_.start) = *std::move(page.resume);
   return response;
 }

@@ -214,5 +214,26 @@ TEST_CASE("reads that can't be answered as asked are refused", "[txn]") {
   CHECK(reason(request) == v1::ERROR_REASON_TOO_LARGE);
 }
 
+TEST_CASE("only a page of one row is larger than clients accept by default", "[txn]") {
+  Calls calls;
+  const std::vector<size_t> sizes = {400'000, 400'000, 3'900'000, 400'000, 10};
+  for (size_t i = 0; i < sizes.size(); ++i) {
+    calls.Put("a" + std::to_string(i), std::string(sizes[i], 'd'));
+  }
+  v1::ScanRequest request;
+  request.set_read_ts(calls.Start());
+  request.set_reverse(GENERATE(false, true));
+  std::vector<size_t> found;
+  for (PagedScan pages(request); pages.has_more();) {
+    auto page = calls.blocking.Scan(pages.NextPage(absl::Seconds(10)));
+    REQUIRE(page.ok());
+    const v1::ScanResponse response = pages.Take(*std::move(page));
+    CHECK(response.ByteSizeLong() < 4 << 20);
+    for (const v1::KeyValue& row : response.found()) found.push_back(row.value().size());
+  }
+  if (request.reverse()) std::reverse(found.begin(), found.end());
+  CHECK(found == sizes);
+}
+
 }  // namespace
 }  // namespace nokv::txn

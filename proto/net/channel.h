@@ -1,7 +1,7 @@
 // Creates channels and listening servers, with the same limits, keep-alive and statuses everywhere.
 //
-// A server detects within 13 s that the other end of a connection has died or is unreachable. A
-// client does so only while it has a call on the connection. Nothing is compressed. Each channel
+// While it has a call, a channel detects within 13 s that its server has died or is unreachable. A
+// server detects this of a client within 70 s. Nothing is compressed. Each channel
 // has a connection of its own, so streams that must not wait for each other need separate channels.
 //
 // Thread-safety: pure functions.

@@ -3,7 +3,7 @@
 //   first                           applying       persisted  handed    last
 //     │  read back from the LogReader   │  kept in the tail, until handed out to apply  │
 //     ├─────────────────────────────────┼──────────────┼─────────┼──────────────────────┤
-//                        applied ≤ applying ≤ min(committed, persisted)
+//                        applied ≤ applying ≤ min(committed, persisted), but see AllowApplying()
 //
 // The log is durable up to `persisted`. A new leader may replace entries while they are being
 // written. So each write in flight records the last index up to which its entries are still in the
@@ -12,7 +12,7 @@
 // write.
 //
 // Invariants: committed entries are never replaced. Entries are handed out to apply only when they
-// are committed and persisted.
+// are committed, and persisted or allowed by AllowApplying().
 //
 // Thread-safety: none.
 #pragma once
@@ -102,6 +102,15 @@ class Log {
   // Reports that all writes up to and including `write` are durable.
   void Persisted(uint64_t write);
 
+  // Lets the entries be applied that are committed and handed out to write, although they may not
+  // be durable here yet.
+  void AllowApplying() { allowed_ = std::min(committed_, handed_); }
+
+  // True if AllowApplying() would give TakeAppliable() something to return.
+  bool has_unallowed() const {
+    return !snapshot_ && applying_ < std::min(committed_, handed_) && applying_bytes_left();
+  }
+
   // True if TakeAppliable() would return entries.
   bool has_appliable() const { return applying_ < AppliableEnd() && applying_bytes_left(); }
 
@@ -121,7 +130,9 @@ class Log {
     Index snapshot = 0;
   };
 
-  Index AppliableEnd() const { return snapshot_ ? 0 : std::min(committed_, persisted_); }
+  Index AppliableEnd() const {
+    return snapshot_ ? 0 : std::min(committed_, std::max(persisted_, allowed_));
+  }
 
   bool applying_bytes_left() const { return applying_now_.bytes() < applying_bytes_max_; }
 
@@ -137,6 +148,7 @@ class Log {
   std::vector<Write> writes_;  // Writes in flight, oldest first.
   Index handed_;               // The last entry handed out to write.
   Index persisted_;
+  Index allowed_ = 0;  // See AllowApplying().
   Index committed_;
   Index applying_;
   Index applied_;

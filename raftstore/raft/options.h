@@ -32,6 +32,11 @@ struct RaftOptions {
   bool lease_reads = false;
   uint32_t lease_ticks = 6;
 
+  // A leader applies committed entries before they are durable here, so that a slow disk doesn't
+  // delay it. The caller must have written a Ready before it takes the next one, and a crash must
+  // never keep the changes of an entry without the entry.
+  bool leader_applies_early = false;
+
   uint64_t message_bytes_max = 1 << 20;         // Per append, unless a single entry is larger.
   uint64_t entry_bytes_max = 8 << 20;           // Larger proposals are refused.
   Inflights::Limits inflight = {256, 8 << 20};  // Sent to one follower and not acknowledged yet.

@@ -112,7 +112,7 @@ void Raft::Tick(uint64_t ticks) {
   if (!failure_.ok()) return;
   if (is_leader()) {
     TickLeader();
-  } else if (now_ >= election_due_) {
+  } else if (now_ >= election_due_ + election_delay_) {
     ResetElectionTimer();
     if (can_lead()) {
       // StartElection() fails while a configuration change is not applied. The next timeout tries
@@ -125,7 +125,7 @@ void Raft::Tick(uint64_t ticks) {
 }
 
 uint64_t Raft::ticks_until_action() const {
-  uint64_t due = is_leader() ? heartbeat_due_ : election_due_;
+  uint64_t due = is_leader() ? heartbeat_due_ : election_due_ + election_delay_;
   if (transferee_ != kNobody) due = std::min(due, transfer_due_);
   return due > now_ ? due - now_ : 1;
 }
@@ -157,8 +157,8 @@ bool Raft::HasReady() const {
   if (!failure_.ok()) return false;
   return must_replicate_ || is_own_vote_new_ || !messages_now_.empty() ||
          !messages_after_persist_.empty() || must_hand_hard_state() || log_.has_unwritten() ||
-         log_.has_appliable() || !answered_reads_.empty() || !dropped_reads_.empty() ||
-         soft_state() != handed_soft_state_;
+         log_.has_appliable() || (applies_early() && log_.has_unallowed()) ||
+         !answered_reads_.empty() || !dropped_reads_.empty() || soft_state() != handed_soft_state_;
 }
 
 Ready Raft::TakeReady() {
@@ -167,6 +167,7 @@ Ready Raft::TakeReady() {
   if (!failure_.ok()) return ready;
   if (must_replicate_) SendAppends();
 
+  if (applies_early()) log_.AllowApplying();  // Only entries of earlier Readies are written.
   ready.entries = log_.TakeUnwritten(ready.number, ready.snapshot);
   if (must_hand_hard_state() &&
       !(Injected(Fault::kHardStateAfterEntries) && !ready.entries.empty())) {

@@ -9,7 +9,8 @@
 //     of ready.h;
 //   - a leader never changes or removes an entry of its own log;
 //   - the commit index never decreases, and a leader advances it only to an entry of its own term;
-//   - applied ≤ committed, and entries are handed out to apply only when they are durable here;
+//   - applied ≤ committed, and entries are handed out to apply only when they are durable here
+//     (but see RaftOptions::leader_applies_early);
 //   - at most one configuration change is proposed but not applied yet.
 //
 // Step() returns an error for a message that it refuses. Such a message never changes the log, but
@@ -120,6 +121,10 @@ class Raft {
   // continues until it is deposed or transfers the leadership.
   void StopCampaigning();
 
+  // Makes this peer wait so many ticks longer before it campaigns, so that others are elected
+  // first.
+  void set_election_delay(uint64_t ticks) { election_delay_ = ticks; }
+
   // Reports that recent messages to `peer` were lost, so that the leader probes the peer's log
   // again.
   void ReportUnreachable(PeerId peer);
@@ -218,6 +223,9 @@ class Raft {
   void Send(Message message);
   void ResetElectionTimer();
   absl::Status RequireLeader() const;
+
+  bool applies_early() const { return options_.leader_applies_early && is_leader(); }
+
   absl::Status CheckEvaluationTerm(Term evaluated_in) const;
 
   SoftState soft_state() const { return {role_, leader_}; }
@@ -286,6 +294,7 @@ class Raft {
   PeerId vote_ = kNobody;
   Role role_ = Role::kFollower;
   bool may_campaign_ = true;
+  uint64_t election_delay_ = 0;
   PeerId leader_ = kNobody;
   bool needs_snapshot_ = false;  // From the leader's latest heartbeat.
   Index leader_commit_ = 0;      // The leader's commit index, from its heartbeats and appends.

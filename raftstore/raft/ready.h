@@ -9,11 +9,13 @@
 //      the write if `must_sync`.
 //   3. When this write and all earlier ones are durable, send `messages_after_persist` and call
 //      Persisted(number). The caller may take and write later Readies before that.
-//   4. Apply `committed` in order and call Applied(). These entries are already durable here. For a
-//      configuration change, call ApplyConfigChange(), unless the caller refuses the change.
+//   4. Apply `committed` in order and call Applied(). These entries are already durable here,
+//      except with RaftOptions::leader_applies_early. For a configuration change, call
+//      ApplyConfigChange(), unless the caller refuses the change.
 //   5. Answer each read in `reads` once its index is applied.
 //
-// Every Ready needs its Persisted() call, in order, even if it has nothing to write.
+// Call Persisted() in order. The call may be left out for a Ready without `must_sync`, if an
+// earlier Ready is not durable yet.
 //
 // Thread-safety: plain value types.
 #pragma once

@@ -8,6 +8,9 @@ namespace {
 
 constexpr size_t kDeletionsMax = 8192;  // Approximate limit for one log entry.
 constexpr uint64_t kFailureRestNanos = 60'000'000'000;
+// Each look for a region with garbage visits all regions, so a look without result is followed by a
+// pause.
+constexpr uint64_t kIdleRestNanos = 500'000'000;
 
 // After a search the collector pauses for kRestFactor times the duration of the search. It doesn't
 // pause if it found more than one deletion for every kWorthwhile keys.
@@ -48,7 +51,7 @@ bool GarbageCollector::Delete(Peer& peer) {
     sweep_.next = *std::move(garbage.resume);
     sweep_.found.reset();
   } else {
-    peer.EndSweep(sweep_.limit_ts);
+    peer.EndSweep(sweep_.limit_ts, sweep_.next_limit);
     sweep_ = {};
   }
   return has_changes;
@@ -68,10 +71,12 @@ void GarbageCollector::Begin(const Peers& peers) {
     peer->second->BeginSweep();
     return;
   }
+  rests_until_nanos_ = shared_.now_nanos + kIdleRestNanos;
 }
 
 void GarbageCollector::Search(const Peer& peer) {
   is_searching_ = true;
+  ++shared_.statistics.garbage_searches;
   const mvcc::GarbageSearch search{.start = sweep_.next,
                                    .end = peer.region().end_key,
                                    .limit = mvcc::Timestamp(sweep_.limit_ts),
@@ -96,6 +101,7 @@ void GarbageCollector::Take(absl::StatusOr<mvcc::Garbage> found, uint64_t nanos)
   }
   const bool is_worthwhile = found->changes.size() * kWorthwhile > found->keys;
   if (!is_worthwhile) rests_until_nanos_ = shared_.now_nanos + nanos * kRestFactor;
+  sweep_.next_limit = std::min(sweep_.next_limit, found->next_limit);
   sweep_.found = *std::move(found);
 }
 

@@ -45,6 +45,7 @@ class GarbageCollector {
     std::string next = {};
     std::optional<mvcc::Garbage> found = {};  // Deletions that were found, but not yet proposed.
     raft::Index deleted_at = 0;               // Log index of the deletions that were proposed last.
+    mvcc::Timestamp next_limit = mvcc::Timestamp::Max();  // Of the pages so far.
   };
 
   void Begin(const Peers& peers);

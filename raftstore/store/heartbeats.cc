@@ -82,6 +82,24 @@ void Heartbeats::Run(const Peers& peers) {
   if (!soon_.empty() && !is_regions_call_under_way_) ReportRegions(peers);
 }
 
+pd::v1::StoreStats Heartbeats::MakeStats() {
+  pd::v1::StoreStats stats;
+  stats.set_capacity_bytes(shared_.disk.capacity_bytes);
+  stats.set_available_bytes(shared_.disk.available_bytes);
+  stats.set_is_busy(shared_.has_disk_stalled() || shared_.disk_pace.is_slow() ||
+                    shared_.is_disk_full() || shared_.is_leaving);
+  stats.set_is_disk_full(shared_.is_disk_full());
+  stats.set_disk_reserve_bytes(shared_.options.disk_reserve_bytes);
+  stats.set_sync_ms(shared_.disk_pace.sync_ms());
+  stats.set_is_disk_slow(shared_.disk_pace.is_slow());
+  stats.set_clock_ms(shared_.clock.WallMillis());
+  if (commits_.has_value()) {
+    const mvcc::Timestamp now(shared_.last_timestamp);
+    stats.set_oldest_commit_ts(commits_->Continue(shared_.snapshot, now).bits());
+  }
+  return stats;
+}
+
 void Heartbeats::ReportStore(const Peers& peers) {
   store_due_nanos_ = shared_.now_nanos + IntervalNanos(shared_.options.store_heartbeat_interval);
   is_store_call_under_way_ = true;
@@ -98,12 +116,7 @@ void Heartbeats::ReportStore(const Peers& peers) {
   request.set_address(shared_.options.address);
   *request.mutable_location() = ToProto(shared_.options.location);
   request.set_cluster_version_max(kClusterVersionMax);
-  request.mutable_stats()->set_capacity_bytes(shared_.disk.capacity_bytes);
-  request.mutable_stats()->set_available_bytes(shared_.disk.available_bytes);
-  request.mutable_stats()->set_is_busy(shared_.has_disk_stalled() || shared_.is_disk_full() ||
-                                       shared_.is_leaving);
-  request.mutable_stats()->set_is_disk_full(shared_.is_disk_full());
-  request.mutable_stats()->set_disk_reserve_bytes(shared_.options.disk_reserve_bytes);
+  *request.mutable_stats() = MakeStats();
   for (const auto& [region, peer] : peers) {
     if (request.leaderless_region_ids_size() == kLeaderlessMax) break;
     if (peer->raft().leader() == raft::kNobody) request.add_leaderless_region_ids(region);
@@ -136,6 +149,12 @@ void Heartbeats::TakeStoreReply(const Told& told,
   if (std::exchange(has_missed_driver_, false)) regions_due_nanos_ = 0;
   shared_.alarms.Clear({.kind = AlarmTopic::Kind::kNotAdmitted});
   orders_.on_admission(reply->cluster_version());
+  if (reply->is_disk_slow()) shared_.disk_pace.NoteSlow();
+  if (!reply->wants_oldest_commit()) {
+    commits_.reset();
+  } else if (!commits_.has_value()) {
+    commits_.emplace();
+  }
   if (reply->gc_limit_ts() != 0) {
     orders_.on_gc_limits(reply->gc_limit_ts(), reply->gc_delete_ts());
   }

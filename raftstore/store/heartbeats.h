@@ -8,6 +8,7 @@
 #pragma once
 
 #include "pd/client/pd_client.h"
+#include "raftstore/store/commit_watch.h"
 #include "raftstore/store/peer/peer.h"
 #include "raftstore/store/runtime/mailbox.h"
 
@@ -86,6 +87,7 @@ class Heartbeats {
     uint64_t lineage = 0;
   };
 
+  pd::v1::StoreStats MakeStats();
   void ReportStore(const Peers& peers);
   void TakeStoreReply(const Told& told,
                       const absl::StatusOr<pd::v1::StoreHeartbeatResponse>& reply);
@@ -110,6 +112,7 @@ class Heartbeats {
   uint64_t regions_due_nanos_ = 0;
   bool is_regions_call_under_way_ = false;
   std::set<RegionId> soon_;
+  std::optional<CommitWatch> commits_;  // While PD asks for the oldest commit.
 };
 
 }  // namespace nokv::store

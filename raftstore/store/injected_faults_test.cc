@@ -200,13 +200,13 @@ bool OverlooksLatch() {
   cluster.pd(leader).is_held = true;
   const ReplyPtr write = cluster.Put(leader, "k", "new");
   cluster.Settle();
-  const uint64_t drawn = cluster.next_timestamp();
-  const ReplyPtr read = cluster.Get(leader, "k", drawn + 5);
+  const uint64_t snapshot = cluster.next_timestamp() + 1000;
+  const ReplyPtr read = cluster.Get(leader, "k", snapshot);
   cluster.Settle();
   for (const auto& held : cluster.pd(leader).held) held();
   cluster.Settle();
   REQUIRE(IsDone(write));
-  REQUIRE(write->prewrite().done().one_phase_commit_ts() <= drawn + 5);
+  REQUIRE(write->prewrite().done().one_phase_commit_ts() <= snapshot);
   return read->get().found().value() != "new";
 }
 

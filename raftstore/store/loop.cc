@@ -1,9 +1,11 @@
 #include "raftstore/store/loop.h"
 
+#include "pd/timestamp.h"
 #include "raftstore/store/storage/records.h"
 #include "region/region_proto.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 namespace nokv::store {
@@ -149,17 +151,22 @@ void Loop::SubmitAll(std::vector<std::unique_ptr<Pending>> commands) {
   }
 }
 
-// Requests timestamps from PD for all writes that hold their latches, in one call. The timestamps
+// Requests timestamps from PD for all writes that hold their latches, in few calls. The timestamps
 // must be requested after the latches were acquired, because snapshot reads rely on this order.
 void Loop::RequestTimestamps() {
-  if (shared_.timestamp_requests.empty()) return;
-  ++shared_.statistics.timestamp_calls;
-  const auto timestamp_requests = std::make_shared<const std::vector<TimestampRequest>>(
-      std::exchange(shared_.timestamp_requests, {}));
-  AskForTimestamps(timestamp_requests->size(),
-                   [this, timestamp_requests](std::optional<uint64_t> first) {
-                     Stamp(*timestamp_requests, first);
-                   });
+  const std::vector<TimestampRequest> all = std::exchange(shared_.timestamp_requests, {});
+  const uint64_t per_call = pd::ExactPerCall(shared_.last_timestamp);
+  for (std::span<const TimestampRequest> left = all; !left.empty();) {
+    const std::span<const TimestampRequest> some = left.first(std::min(left.size(), per_call));
+    left = left.subspan(some.size());
+    ++shared_.statistics.timestamp_calls;
+    const uint64_t count = some.size() * pd::ExactStep(shared_.last_timestamp);
+    const auto asked =
+        std::make_shared<const std::vector<TimestampRequest>>(some.begin(), some.end());
+    AskForTimestamps(count, [this, asked, count](std::optional<uint64_t> first) {
+      Stamp(*asked, first, count);
+    });
+  }
 }
 
 // Requests `count` consecutive timestamps from PD. Calls `take` with the first one, or with nullopt
@@ -185,20 +192,26 @@ std::optional<uint64_t> Loop::LearnFrom(const absl::StatusOr<pd::v1::TsoResponse
   const uint64_t first = reply->first_timestamp();
   if (first <= asked.above || first >= UINT64_MAX - asked.count) return std::nullopt;
   shared_.last_timestamp = std::max(shared_.last_timestamp, first + asked.count - 1);
+  shared_.readers->gaps().SetNewest(shared_.last_timestamp);
   shared_.pd_clock.Learn(first, asked.nanos, shared_.now_nanos);
   return first;
 }
 
+// Gives the writes the exact timestamps (pd/timestamp.h) among the `count` from `first` on.
 void Loop::Stamp(const std::vector<TimestampRequest>& timestamp_requests,
-                 std::optional<uint64_t> first) {
-  for (size_t i = 0; i < timestamp_requests.size(); ++i) {
-    Peer* const peer = FindPeer(timestamp_requests[i].region);
+                 std::optional<uint64_t> first, uint64_t count) {
+  uint64_t next = first.value_or(0);
+  for (const TimestampRequest& request : timestamp_requests) {
+    Peer* const peer = FindPeer(request.region);
     if (peer == nullptr) continue;
     Touch(*peer);
-    if (first.has_value()) {
-      peer->Stamp(timestamp_requests[i].write, mvcc::Timestamp(*first + i));
+    next = pd::NextExact(next);
+    if (!first.has_value()) {
+      peer->Stamp(request.write, UnavailableError("no timestamps"));
+    } else if (next - *first < count) {
+      peer->Stamp(request.write, mvcc::Timestamp(next++));
     } else {
-      peer->Stamp(timestamp_requests[i].write, UnavailableError("no timestamps"));
+      shared_.timestamp_requests.push_back(request);  // The first call didn't know the step.
     }
   }
 }
@@ -232,6 +245,7 @@ void Loop::RunPeriodicTasks() {
   if (shared_.now_nanos - looked_at_disk_nanos_ < Nanos(kLookAtDiskInterval)) return;
   looked_at_disk_nanos_ = shared_.now_nanos;
   if (dependencies_.disk != nullptr) shared_.disk = dependencies_.disk();
+  WatchDiskPace();
   CompactUnderPressure();
   for (const auto& [region, peer] : peers_) {
     const bool has_cut = peer->CutQuietLog();
@@ -242,7 +256,9 @@ void Loop::RunPeriodicTasks() {
   RemoveLeftRegions();
   AskAboutSilentRegion();
   copy_server_.CloseUnused();
-  if (++looks_at_disk_ % kLooksToFlush == 0) dependencies_.db.groups().FlushIfQuiet();
+  if (++looks_at_disk_ % kLooksToFlush == 0 || shared_.is_disk_full()) {
+    dependencies_.db.groups().FlushIfQuiet();
+  }
 }
 
 void Loop::RaiseGcLimits(uint64_t limit_ts, uint64_t delete_ts) {
@@ -320,12 +336,12 @@ Report Loop::MakeReport() {
                  .reserve_bytes = shared_.options.disk_reserve_bytes,
                  .is_full = shared_.is_disk_full()};
   report.pd_silent_ms = MillisSince(heartbeats_.answered_nanos());
-  const auto waiting = std::find_if(written_.begin(), written_.end(),
-                                    [](const Written& round) { return !round.is_durable; });
-  if (waiting != written_.end()) report.disk.wait_ms = MillisSince(waiting->begun_nanos);
+  report.disk.wait_ms = DiskWaitMs().value_or(0);
+  report.disk.is_slow = shared_.disk_pace.is_slow();
   report.why_not_ready = shared_.alarms.WhyNotReady(shared_.now_nanos);
   report.statistics = shared_.statistics;
   report.statistics.messages_dropped += mailbox_->messages_dropped();
+  report.statistics.records_read += shared_.readers->records_read();
   report.statistics.commands_waiting = mailbox_->admission().count();
   report.statistics.unsynced_bytes = shared_.unsynced_bytes;
   report.statistics.copies_done = copies_done_;

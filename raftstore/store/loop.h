@@ -141,8 +141,8 @@ class Loop {
   void AskForTimestamps(size_t count, std::function<void(std::optional<uint64_t>)> take);
   std::optional<uint64_t> LearnFrom(const absl::StatusOr<pd::v1::TsoResponse>& reply,
                                     const Asked& asked);
-  void Stamp(const std::vector<TimestampRequest>& timestamp_requests,
-             std::optional<uint64_t> first);
+  void Stamp(const std::vector<TimestampRequest>& timestamp_requests, std::optional<uint64_t> first,
+             uint64_t count);
   void RunPeriodicTasks();
   void CarryOut(const pd::v1::Order& order);
   bool EndRound();
@@ -159,6 +159,11 @@ class Loop {
   void OutrankCopy(uint64_t known_lineage);
   bool WriteLineage(uint64_t lineage);
   void GiveUpDirectory(const std::string& why);
+
+  // loop_disk.cc
+  std::optional<uint64_t> DiskWaitMs() const;  // The age of the oldest sync that has not ended.
+  void WatchDiskPace();
+  void TestDisk();
 
   // loop_reads.cc
   std::shared_ptr<Readers> NewReaders(const StoreOptions& options);
@@ -233,6 +238,8 @@ class Loop {
   uint64_t periodic_tasks_at_nanos_ = 0;  // 0: run at once, to be admitted soon.
   uint64_t looked_at_disk_nanos_ = 0;
   uint64_t looks_at_disk_ = 0;
+  uint64_t slow_looks_ = 0;                  // Since the disk became slow.
+  std::optional<uint64_t> disk_test_nanos_;  // When the running TestDisk() began.
   bool is_asking_time_ = false;
   std::map<StoreId, std::vector<RegionId>> left_behind_;  // See Report::left_behind.
   Ident written_ident_;  // The ident on disk. `shared_` gets its values when they are durable.

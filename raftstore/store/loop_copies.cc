@@ -177,6 +177,7 @@ void Loop::FinishCopy() {
 absl::Status Loop::Install(const RegionCopy& copy) {
   const RegionMeta& region = copy.region;
   ClosePeer(region.id);
+  shared_.readers->gaps().Clear();
   RETURN_IF_ERROR(logs_->Restart(
       region.id,
       {.index = copy.index, .term = copy.term, .configuration = ConfigurationOf(region)}));

@@ -14,7 +14,11 @@ std::shared_ptr<Readers> Loop::NewReaders(const StoreOptions& options) {
               [this](ReadJob& job, absl::StatusOr<CommandResult> answer) {
                 TakeBack(job, std::move(answer));
               },
-          .on_prefetched = [this](RegionId region, WriteId write) { Resume(region, write); }});
+          .on_prefetched = [this](RegionId region, WriteId write) { Resume(region, write); },
+          .on_empty =
+              [this](const ScanOrigin& scan, std::span<const mvcc::EmptyRange> found) {
+                if (Peer* const peer = FindPeer(scan.region)) peer->LearnEmptyRanges(scan, found);
+              }});
 }
 
 void Loop::TakeBack(ReadJob& job, absl::StatusOr<CommandResult> answer) {

@@ -3,6 +3,8 @@
 #include "raftstore/store/runtime/injected_fault.h"
 #include "raftstore/store/runtime/shortage.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
@@ -106,6 +108,12 @@ void Loop::FinishWrite(const log_store::WrittenRound& written, std::vector<Taken
     for (const raft::Entry& entry : taken.ready.entries) round.bytes += raft::SizeBytes(entry);
     taken.ready.entries.clear();
   }
+  if (round.is_durable && !written_.empty()) {
+    // Otherwise each heartbeat would take memory for as long as the disk hangs.
+    std::erase_if(round.readies,
+                  [](const Taken& taken) { return taken.ready.messages_after_persist.empty(); });
+    if (round.readies.empty()) return;
+  }
   shared_.unsynced_bytes += round.bytes;
   written_.push_back(std::move(round));
   if (written.must_sync) {
@@ -122,6 +130,7 @@ void Loop::TakeSynced(uint64_t number, const absl::Status& status) {
   for (Written& round : written_) {
     if (round.number > number || round.is_durable) continue;
     round.is_durable = true;
+    shared_.disk_pace.NoteSync(MillisSince(round.begun_nanos));
     shared_.statistics.log_latencies.Add(shared_.now_nanos -
                                          std::min(round.begun_nanos, shared_.now_nanos));
   }

@@ -30,6 +30,24 @@ absl::StatusOr<Ident> NextIdent(const StoreOptions& options, DB& db, Random& ran
   return *known;
 }
 
+Shared NewShared(const StoreOptions& options, const Dependencies& dependencies, const Ident& ident,
+                 const Families& families, LockIndex& locks,
+                 const std::shared_ptr<Readers>& readers) {
+  return {.options = options,
+          .ident = ident,
+          .clock = dependencies.clock,
+          .db = dependencies.db,
+          .locks = locks,
+          .readers = readers,
+          .snapshot =
+              EngineSnapshot(dependencies.db, families, locks, /*state=*/nullptr, &readers->gaps()),
+          .alarms = Alarms(dependencies.on_alarm),
+          .budget = Budget(dependencies.clock, options.round_time, options.round_bytes),
+          .now_nanos = dependencies.clock.MonotonicNanos(),
+          .cluster_version = ident.cluster_version,
+          .region_log_bytes = options.log_bytes};
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Loop>> Loop::Open(const StoreOptions& options,
@@ -62,18 +80,7 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
     : dependencies_(dependencies),
       mailbox_(std::move(mailbox)),
       families_(families),
-      shared_{.options = options,
-              .ident = ident,
-              .clock = dependencies.clock,
-              .db = dependencies.db,
-              .locks = locks_,
-              .snapshot = EngineSnapshot(dependencies.db, families, locks_),
-              .readers = NewReaders(options),
-              .alarms = Alarms(dependencies.on_alarm),
-              .budget = Budget(dependencies.clock, options.round_time, options.round_bytes),
-              .now_nanos = dependencies.clock.MonotonicNanos(),
-              .cluster_version = ident.cluster_version,
-              .region_log_bytes = options.log_bytes},
+      shared_(NewShared(options, dependencies, ident, families, locks_, NewReaders(options))),
       logs_(std::move(logs)),
       applier_(dependencies.db, families, shared_),
       heartbeats_(

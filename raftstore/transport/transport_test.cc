@@ -302,7 +302,7 @@ TEST_CASE("an answer that is wrong ends the connection, with the reason",
     return f.status().last_error;
   };
   const FrameBody welcome{.metadata = EncodeWelcome({.to = 1})};
-  using Catch::Matchers::Contains;
+  using Catch::Contains;
   CHECK_THAT(answer(FrameFrom(2, FrameKind::kWelcome, 0, welcome, 123)), Contains("cluster"));
   CHECK_THAT(answer(FrameFrom(3, FrameKind::kWelcome, 0, welcome)),
              Contains("store 3 answered where store 2 was called"));

@@ -59,6 +59,31 @@ class Txn(unittest.TestCase):
         self.assertEqual(self.txn("get anna\nget zed")["reads"],
                          {"anna": "Anna  Smith ", "zed": None})
 
+    def test_files_are_taken_as_editors_save_them(self):
+        command = [os.path.join(PROGRAMS, "nokv"), "txn", "--pd-addr", self.cluster.topology["pd"]["addr"]]
+        for encoding, end in (("utf-8-sig", "\r\n"), ("utf-16", "\r\n"), ("utf-8", "\r")):
+            text = f"# saved{end}put saved {encoding} \u00e4{end}put saved2 x{end}"
+            subprocess.run(command, input=text.encode(encoding), check=True, timeout=TIMEOUT_SECONDS)
+            self.assertEqual(self.txn("get saved\n")["reads"], {"saved": f"{encoding} \u00e4"})
+
+    def test_timestamps_fit_into_doubles(self):
+        for lines in ("put exact 1\n", "put a-exact 1\nput z-exact 2\n") * 5:
+            outcome = self.txn(lines)
+            for timestamp in (outcome["start_ts"], outcome["commit_ts"]):
+                self.assertEqual(int(float(timestamp)), timestamp)
+
+    def test_a_client_that_reaches_only_pd_commits_over_three_regions(self):
+        forward = os.path.join(os.path.dirname(os.path.abspath(__file__)), "port_forward.py")
+        pd_port = self.cluster.topology["pd"]["addr"].split(":")[1]
+        result = subprocess.run(
+            [sys.executable, forward, pd_port, "2379", os.path.join(PROGRAMS, "nokv"), "txn"],
+            input="put a-far 1\nput i-far 2\nput z-far 3\n", capture_output=True, text=True,
+            timeout=TIMEOUT_SECONDS, check=False)
+        if result.returncode == 77:
+            self.skipTest("a network of its own needs root")
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertEqual(self.txn("get a-far\nget z-far\n")["reads"], {"a-far": "1", "z-far": "3"})
+
     def test_a_bad_line_writes_nothing_and_is_named(self):
         for line, words in (("pot b 1", "use get, put or del"), ("get", "no key"),
                             ("get a b", "one key"), ("put \\xff 1", "belong to the system")):

@@ -11,6 +11,7 @@
 #include "tests/integration/stop.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <atomic>
 #include <cstdio>

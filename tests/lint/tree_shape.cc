@@ -1,6 +1,7 @@
 #include "tests/lint/tree_shape.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>

@@ -1,6 +1,6 @@
 # The client library's calls over gRPC.
 nokv_library(client_grpc
-  SOURCES connection.cc grpc_kv_network.cc store_stream.cc
+  SOURCES connection.cc grpc_kv_network.cc relayed_kv_network.cc store_stream.cc
   DEPS nokv::client nokv::pd_client_grpc nokv::net nokv::rpc nokv::base absl::time)
 
 nokv_test(client_grpc_test

@@ -4,6 +4,7 @@
 #include "engine/base/random.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
+#include "percolator/client/grpc/relayed_kv_network.h"
 #include "percolator/client/routing/tick_timer.h"
 #include "proto/net/poller.h"
 
@@ -31,7 +32,9 @@ class Connection::Parts {
       : poller_(net::Poller::OfCalls()),
         executor_(NewThreadPool(kThreads)),
         timer_(SystemClock(), *executor_),
-        network_(kv_options, *executor_, SystemClock(), poller_),
+        direct_(kv_options, *executor_, SystemClock(), poller_),
+        network_(pd_options.address,
+                 {.direct = direct_, .executor = *executor_, .clock = SystemClock()}, poller_),
         pd_(pd_options, *executor_, SystemClock(), poller_),
         client_({.network = network_,
                  .pd = pd_,
@@ -63,7 +66,8 @@ class Connection::Parts {
   const std::shared_ptr<net::Poller> poller_;
   const std::unique_ptr<Executor> executor_;
   TickTimer timer_;
-  GrpcKvNetwork network_;
+  GrpcKvNetwork direct_;
+  RelayedKvNetwork network_;
   pd::GrpcPdClient pd_;
   Client client_;
   std::atomic<bool> is_stopping_{false};

@@ -60,9 +60,9 @@ void GcHold::Tell(uint64_t start_ts) {
   request.set_name(name_);
   request.set_start_ts(start_ts);
   request.set_ttl_ms(kTtlMs);
-  environment_.dependencies.pd.HoldGc(
-      std::move(request), environment_.gate->Wrap<absl::StatusOr<pd::v1::HoldGcResponse>>(
-                              [](const absl::StatusOr<pd::v1::HoldGcResponse>&) {}));
+  // The answer may come inside the call, so it must not enter the gate.
+  environment_.dependencies.pd.HoldGc(std::move(request),
+                                      [](const absl::StatusOr<pd::v1::HoldGcResponse>&) {});
 }
 
 }  // namespace nokv::client

@@ -64,6 +64,12 @@ class PdQueue {
     return std::exchange(asked_, {});
   }
 
+  // Ends a successful call. The waiters that are left in `asked_` come first in the next call.
+  void AnsweredExceptAsked() {
+    std::deque<Waiter> left = Answered();
+    for (; !left.empty(); left.pop_back()) waiting_.push_front(std::move(left.back()));
+  }
+
   // Like Answered(), but also returns the waiters that arrived during the call.
   std::deque<Waiter> AnsweredForAll() {
     std::deque<Waiter> waiters = Answered();

@@ -3,6 +3,8 @@
 #include "percolator/client/routing/route_source.h"
 
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 namespace nokv::client {
 namespace {
@@ -68,7 +70,9 @@ void TimestampSource::Call() {
   if (environment_.cluster_id == 0) return LearnCluster();
   pd::v1::TsoRequest request;
   request.set_cluster_id(environment_.cluster_id);
-  request.set_count(static_cast<uint32_t>(asked_.size()));
+  // Before the first answer the step is not known. Waiters that get nothing wait for the next call.
+  const uint64_t wanted = asked_.size() * pd::ExactStep(latest_.bits());
+  request.set_count(static_cast<uint32_t>(std::min(wanted, pd::kSmallCallMax)));
   environment_.dependencies.pd.Tso(
       std::move(request),
       environment_.gate->Wrap<absl::StatusOr<pd::v1::TsoResponse>>(
@@ -99,15 +103,14 @@ void TimestampSource::Take(const absl::StatusOr<pd::v1::TsoResponse>& response,
   }
   environment_.pd_clock.Learn(first.bits(), asked_nanos, environment_.now_nanos());
   latest_ = std::max(latest_, mvcc::Timestamp(first.bits() + count - 1));
-  uint64_t next = 0;
-  for (Waiter& waiter : Answered()) {
-    if (next < count) {
-      waiter.done(mvcc::Timestamp(first.bits() + next));
-    } else {
-      Add(std::move(waiter));  // PD returned fewer timestamps than requested.
-    }
-    ++next;
+  std::vector<std::pair<WaiterDone, mvcc::Timestamp>> served;
+  for (uint64_t next = pd::NextExact(first.bits()); next - first.bits() < count && !asked_.empty();
+       next = pd::NextExact(next + 1)) {
+    served.emplace_back(std::move(asked_.front().done), mvcc::Timestamp(next));
+    asked_.pop_front();
   }
+  AnsweredExceptAsked();
+  for (const auto& [done, timestamp] : served) done(timestamp);
   Pump();
 }
 

@@ -2,7 +2,7 @@
 //
 // Get() uses a PD call that begins after Get() was called. So its timestamp is greater than every
 // timestamp that any client received before. The first call of a client also finds out the
-// cluster's ID.
+// cluster's ID. Of each range from PD the source uses only exact timestamps (pd/timestamp.h).
 //
 // A blind write uses its start only as a unique ID. For blind writes the source prefetches
 // timestamps, so that the writes don't wait for PD.

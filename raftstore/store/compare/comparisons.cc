@@ -2,6 +2,8 @@
 
 #include "engine/base/random.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <utility>
 

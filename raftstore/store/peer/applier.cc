@@ -101,7 +101,6 @@ absl::Status Applier::Gather(const Waiting& waiting, WriteBatch& batch, Effects&
       ++shared_.statistics.stale_commands;
       continue;
     }
-    bool has_versions = false;
     for (const command::ChangeView& change : decoded_.ChangesOf(command)) {
       if (change.family == mvcc::Family::kLock) {
         lock_changes_.push_back({std::string(change.key), change.is_delete});
@@ -110,13 +109,14 @@ absl::Status Applier::Gather(const Waiting& waiting, WriteBatch& batch, Effects&
         batch.Delete(change.key, families_.Of(change.family));
       } else {
         const auto offset = static_cast<uint32_t>(change.value.data() - entry.data.view().data());
-        has_versions |= change.family == mvcc::Family::kWrite;
+        if (change.family == mvcc::Family::kWrite) {
+          waiting.peer->NoteWritten(change.key, change.value);
+        }
         batch.SetFromEntry(change.key, change.value,
                            {region, entry.index, offset, HeadBytes(change)},
                            families_.Of(change.family));
       }
     }
-    if (has_versions) waiting.peer->NoteWritten();
     if (command.changes_end > command.changes_begin) {
       waiting.peer->compared.changed_at = entry.index;
     }

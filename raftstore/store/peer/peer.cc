@@ -57,7 +57,6 @@ Peer::Peer(Shared& shared, const RegionMeta& region, std::unique_ptr<raft::Raft>
       raft_(std::move(raft)),
       log_(log),
       ticks_given_(shared.ticks),
-      written_ts_(UINT64_MAX),
       counted_(shared.peers, 1),
       uncommitted_bytes_(shared.uncommitted_bytes),
       bytes_since_compaction_(LikelyBytes(log)) {
@@ -67,6 +66,8 @@ Peer::Peer(Shared& shared, const RegionMeta& region, std::unique_ptr<raft::Raft>
 
 void Peer::AdvanceTicks() {
   if (ticks_given_ == shared_.ticks) return;
+  // A store with a slow disk leads only if no other one can.
+  raft_->set_election_delay(shared_.disk_pace.is_slow() ? 2 * shared_.options.election_ticks : 0);
   raft_->Tick(shared_.ticks - std::exchange(ticks_given_, shared_.ticks));
 }
 
@@ -85,6 +86,7 @@ void Peer::Step(StoreId from, transport::Envelope envelope) {
     ++shared_.statistics.messages_dropped;
     return;
   }
+  if (message.type == raft::MessageType::kTimeoutNow && shared_.disk_pace.is_slow()) return;
   if (is_frozen_ || is_quarantined_) {
     if (message.type == raft::MessageType::kAppend ||
         message.type == raft::MessageType::kTimeoutNow) {
@@ -206,6 +208,7 @@ void Peer::UpdateLeadership() {
   if (leading_ != 0) LoseLeadership();
   leading_ = leading;
   is_report_due_ = leading != 0;
+  if (leading != 0) ++shared_.statistics.elections_won;
   gc_fence_ = raft_->last_index();
 }
 
@@ -228,6 +231,7 @@ void Peer::LoseLeadership() {
     if (write.state == WriteState::kProposed) ForgetBody(write);
   }
   RefuseAllReads();
+  ForgetEmptyRanges();
   turns_.Clear(
       [this](Pending& pending) { pending.Answer(store::Refuse(pending.command, NotLeaderNow())); });
 }
@@ -280,8 +284,9 @@ void Peer::ProposeCompaction() {
   bytes_looked_at_ = 0;
   raft::Index index = raft_->applied();
   for (const raft::Progress& peer : raft_->progress()) {
-    // A peer that needs a copy of the region anyway needs no older entries.
-    if (peer.id == raft_->id() || raft_->NeedsSnapshot(peer)) continue;
+    // A peer that needs a copy of the region anyway needs no older entries. The leader counts too:
+    // its own disk may be behind the entries that it has applied.
+    if (peer.id != raft_->id() && raft_->NeedsSnapshot(peer)) continue;
     index = std::min(index, peer.match);
   }
   if (shared_.now_nanos < kept_until_nanos_) index = std::min(index, kept_after_);

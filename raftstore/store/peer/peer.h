@@ -12,7 +12,6 @@
 // Thread-safety: used only by the loop.
 #pragma once
 
-#include "pd/client/pd_clock.h"
 #include "percolator/mvcc/one_phase.h"
 #include "proto/pd.pb.h"
 #include "raftstore/command/command.h"
@@ -20,18 +19,14 @@
 #include "raftstore/raft/raft.h"
 #include "raftstore/store/peer/proposals.h"
 #include "raftstore/store/peer/report.h"
+#include "raftstore/store/peer/shared.h"
 #include "raftstore/store/requests/answers.h"
 #include "raftstore/store/requests/latches.h"
 #include "raftstore/store/requests/readers.h"
 #include "raftstore/store/requests/request.h"
 #include "raftstore/store/requests/turns.h"
-#include "raftstore/store/runtime/alarms.h"
-#include "raftstore/store/runtime/budget.h"
-#include "raftstore/store/runtime/dependencies.h"
 #include "raftstore/store/runtime/part_of_total.h"
 #include "raftstore/store/runtime/pending.h"
-#include "raftstore/store/storage/engine_snapshot.h"
-#include "raftstore/store/storage/ident.h"
 #include "raftstore/store/storage/region_meta.h"
 #include "raftstore/store/storage/rows.h"
 #include "raftstore/transport/lane_queue.h"
@@ -49,86 +44,11 @@
 
 namespace nokv::store {
 
-// A request for a commit timestamp. The write already holds its latches.
-struct TimestampRequest {
-  RegionId region = 0;
-  WriteId write = 0;
-};
-
 // When a region's replicas are compared. See comparisons.h.
 struct ComparisonTimes {
   uint64_t due_nanos = 0;       // 0 if not decided yet.
   raft::Index compared_at = 0;  // The last entry that asked for a comparison.
   raft::Index changed_at = 0;   // The last entry that changed rows.
-};
-
-// State that all peers of a store share.
-struct Shared {
-  const StoreOptions options;
-  const Ident ident;
-  Clock& clock;
-  DB& db;
-  LockIndex& locks;  // The keys of all locks in `db`.
-  EngineSnapshot snapshot;
-  std::shared_ptr<Readers> readers;
-
-  Alarms alarms;
-
-  // State of the current round.
-  Budget budget;
-  uint64_t now_nanos = 0;
-  uint64_t ticks = 0;
-  DiskSpace disk = {.capacity_bytes = UINT64_MAX, .available_bytes = UINT64_MAX};
-  uint64_t unsynced_bytes = 0;
-  // The log rejected the last write, even if `disk` shows free space.
-  bool is_log_full = false;
-
-  // False until PD admits the store. Until then, Raft gets no ticks and no messages, so no peer
-  // here votes or leads. After a restart, `pd_answer_wait` limits this (options.h).
-  bool is_admitted = false;
-
-  // The highest lineage that is durable in the directory (records.h). Each heartbeat reports it to
-  // PD.
-  uint64_t lineage = 0;
-
-  // A random number that identifies this process. Each heartbeat reports it to PD.
-  uint64_t process = 0;
-
-  // The store is stopping. It transfers its leaderships, and should get no new ones.
-  bool is_leaving = false;
-
-  // The highest cluster version that is durable in this store. It determines which commands and
-  // record formats may be used (engine/base/cluster_version.h).
-  uint32_t cluster_version = kClusterVersionMin;
-
-  uint64_t peers = 0;              // Number of peers on this store.
-  uint64_t uncommitted_bytes = 0;  // Entries of all peers that are not yet committed.
-
-  // Approximate disk space of each region on this store. Doesn't contain regions that were not
-  // measured yet.
-  std::map<RegionId, uint64_t> region_bytes = {};
-
-  // Applied bytes after which a leader truncates its region's log.
-  uint64_t region_log_bytes = 0;
-
-  // Estimated time at which the engine will have finished the compactions for the accepted writes.
-  uint64_t caught_up_nanos = 0;
-
-  uint64_t last_id = 0;         // Last ID given to a write or a read index.
-  uint64_t last_timestamp = 0;  // The highest that PD has sent since the start.
-  pd::PdClock pd_clock = {};
-  std::vector<TimestampRequest> timestamp_requests = {};
-  Statistics statistics = {};
-
-  bool has_disk_stalled() const { return unsynced_bytes > options.unsynced_bytes_max; }
-
-  bool is_disk_full() const {
-    return is_log_full || disk.available_bytes < options.disk_reserve_bytes;
-  }
-
-  bool is_disk_at_floor() const {
-    return is_log_full || disk.available_bytes < options.disk_floor_bytes;
-  }
 };
 
 class Peer {
@@ -183,6 +103,9 @@ class Peer {
   // Continues with a read that a reader thread could not finish. See Readers::Callbacks.
   void TakeBack(ReadJob& job, absl::StatusOr<CommandResult> answer);
 
+  // Takes the empty ranges that a scan has passed.
+  void LearnEmptyRanges(const ScanOrigin& scan, std::span<const mvcc::EmptyRange> found);
+
   // Continues with a write whose records were loaded into memory.
   void Resume(WriteId id);
 
@@ -197,19 +120,20 @@ class Peer {
   // Applies an entry that raises the GC limits. Returns the changed region.
   const RegionMeta& RaiseGcLimits(uint64_t limit_ts, uint64_t delete_ts);
 
-  // Call when versions in this region were written.
-  void NoteWritten();
+  // Call before a record of the write family is set. Both arguments are encoded.
+  void NoteWritten(std::string_view key, std::string_view record);
 
   // Returns a timestamp below which the region has no locks and will never get new ones. Only for
   // leaders.
   uint64_t GcDoneUpTo();
 
-  // True if there may be versions below the delete limit that the last sweep has not seen.
+  // True if a sweep at the present delete limit may find something.
   bool HasGarbage() const;
 
   void BeginSweep();
 
-  void EndSweep(uint64_t limit_ts) { swept_ts_ = limit_ts; }
+  // `next_limit` is the lowest mvcc::Garbage::next_limit of the sweep.
+  void EndSweep(uint64_t limit_ts, mvcc::Timestamp next_limit);
 
   // Proposes `deletions` in one entry. Returns the entry's index, or nullopt if it can't be
   // proposed now.
@@ -407,6 +331,8 @@ class Peer {
   bool MustWaitForWrite(const CommandResult& answer) const;
   absl::StatusOr<CommandResult> Read(const Command& command, mvcc::MvccReader& reader);
   mvcc::ReadView ViewOf(const Command& command);
+  void LimitEmptyRanges();
+  void ForgetEmptyRanges();
   bool IsBlocked(const Waiter& waiter) const;
 
   // peer_writes.cc
@@ -476,8 +402,12 @@ class Peer {
   // Garbage collection.
   uint64_t gc_done_ts_ = 0;
   raft::Index gc_fence_ = 0;  // Entries up to here may have prewrites below the new limit.
-  uint64_t written_ts_;       // Approximate upper limit of the timestamps in the region.
   uint64_t swept_ts_ = 0;
+  mvcc::Timestamp next_limit_;  // The lowest limit with garbage, without later writes. 0: unknown.
+  mvcc::Timestamp written_from_ = mvcc::Timestamp::Max();  // Lowest since the last sweep began.
+
+  EmptyRanges empty_ranges_;  // Only while this peer leads.
+  PartOfTotal empty_range_bytes_{shared_.empty_range_bytes};
 
   bool others_use_parts_ = false;  // Other stores send the hashes of PartedHashOf().
   uint64_t peer_states_ = 0;       // Result of PeerStates() in the last call of WatchPeers().

@@ -8,12 +8,6 @@
 #include <utility>
 
 namespace nokv::store {
-namespace {
-
-// The newest timestamp known here may be about a second older than PD's.
-constexpr uint64_t kClockMargin = mvcc::Timestamp::FromParts(5'000, 0).bits();
-
-}  // namespace
 
 void Peer::ProposeGcLimits(uint64_t limit_ts, uint64_t delete_ts) {
   if (region_.gc_limit_ts >= limit_ts && region_.gc_delete_ts >= delete_ts) return;
@@ -30,14 +24,26 @@ void Peer::ProposeGcLimits(uint64_t limit_ts, uint64_t delete_ts) {
 }
 
 const RegionMeta& Peer::RaiseGcLimits(uint64_t limit_ts, uint64_t delete_ts) {
-  if (limit_ts > region_.gc_limit_ts) gc_fence_ = raft_->last_index();
+  if (limit_ts > region_.gc_limit_ts) {
+    gc_fence_ = raft_->last_index();
+    is_report_due_ |= raft_->is_leader();  // Nothing is deleted before all regions have reported.
+  }
   region_.gc_limit_ts = std::max(region_.gc_limit_ts, limit_ts);
   region_.gc_delete_ts = std::max(region_.gc_delete_ts, delete_ts);
   return region_;
 }
 
-void Peer::NoteWritten() {
-  if (written_ts_ != UINT64_MAX) written_ts_ = shared_.last_timestamp + kClockMargin;
+void Peer::NoteWritten(std::string_view key, std::string_view record) {
+  const absl::StatusOr<mvcc::VersionKeyParts> parts = mvcc::SplitVersionKey(key);
+  written_from_ = std::min(written_from_, parts.ok() ? parts->timestamp : mvcc::Timestamp());
+  if (empty_ranges_.empty()) return;
+  const absl::StatusOr<mvcc::WriteHead> write = mvcc::DecodeWriteHead(record);
+  if (!parts.ok() || !write.ok()) return ForgetEmptyRanges();
+  if (write->kind != mvcc::WriteKind::kPut) return;
+  const absl::StatusOr<std::string> user_key = mvcc::DecodeUserKey(parts->prefix);
+  if (!user_key.ok()) return ForgetEmptyRanges();
+  empty_ranges_.NotePut(*user_key);
+  LimitEmptyRanges();
 }
 
 // When the limit rises, the log may still contain prewrites that the older limit allowed. So the
@@ -57,11 +63,23 @@ uint64_t Peer::GcDoneUpTo() {
 }
 
 bool Peer::HasGarbage() const {
-  return LeadsIn(raft_->term()) && region_.gc_delete_ts > swept_ts_ && written_ts_ > swept_ts_;
+  return LeadsIn(raft_->term()) && region_.gc_delete_ts > swept_ts_ &&
+         region_.gc_delete_ts >= std::min(next_limit_, written_from_).bits();
 }
 
-// From now on, only new writes can make another sweep necessary.
-void Peer::BeginSweep() { written_ts_ = shared_.last_timestamp + kClockMargin; }
+// The sweep may be given up, so the writes before it must still count.
+void Peer::BeginSweep() {
+  next_limit_ = std::min(next_limit_, std::exchange(written_from_, mvcc::Timestamp::Max()));
+}
+
+void Peer::EndSweep(uint64_t limit_ts, mvcc::Timestamp next_limit) {
+  swept_ts_ = limit_ts;
+  next_limit_ = next_limit;
+  // Without records above the limit, no deleted keys are left to skip.
+  if (next_limit == mvcc::Timestamp::Max() && written_from_ == mvcc::Timestamp::Max()) {
+    ForgetEmptyRanges();
+  }
+}
 
 std::optional<raft::Index> Peer::ProposeDeletions(std::span<const mvcc::Change> deletions) {
   command::EntryBuilder builder;

@@ -12,6 +12,12 @@
 #include <utility>
 
 namespace nokv::store {
+namespace {
+
+// Memory for the empty ranges of all regions. Above it, regions with more than their share forget.
+constexpr uint64_t kEmptyRangeBytesMax = 32 << 20;
+
+}  // namespace
 
 void Peer::AddRead(std::unique_ptr<Pending> pending) {
   const Command& command = pending->command;
@@ -110,6 +116,7 @@ void Peer::Settle() {
     had_read_turn_ = true;
     Serve(std::move(waiter), reader, state);
   }
+  shared_.statistics.records_read += reader.records();
 }
 
 void Peer::Serve(Waiter waiter, mvcc::MvccReader& reader, std::shared_ptr<const Snapshot>& state) {
@@ -156,6 +163,8 @@ void Peer::HandOff(Waiter waiter, std::shared_ptr<const Snapshot>& state) {
               .term = raft_->term(),
               .view = view,
               .state = state};
+  job.empty = FindEmptyRanges(empty_ranges_, job.pending->command, view, region_, shared_.options);
+  job.begun = empty_ranges_.Now();
   const absl::Status prepared = PrepareRead(shared_.locks, shared_.options, job);
   if (!prepared.ok()) return job.pending->Answer(prepared);
   if (!shared_.readers->Submit(job)) return RefuseBusy(*job.pending, "room for reads");
@@ -176,6 +185,26 @@ void Peer::TakeBack(ReadJob& job, absl::StatusOr<CommandResult> answer) {
   } else {
     waiter.pending->Answer(std::move(answer));
   }
+}
+
+void Peer::LearnEmptyRanges(const ScanOrigin& scan, std::span<const mvcc::EmptyRange> found) {
+  if (!LeadsIn(scan.term)) return;
+  empty_ranges_.Learn(found, scan.begun);
+  LimitEmptyRanges();
+}
+
+void Peer::LimitEmptyRanges() {
+  const uint64_t bytes = empty_ranges_.size_bytes();
+  empty_range_bytes_.Set(bytes);
+  if (shared_.empty_range_bytes > kEmptyRangeBytesMax &&
+      bytes > kEmptyRangeBytesMax / shared_.peers) {
+    ForgetEmptyRanges();
+  }
+}
+
+void Peer::ForgetEmptyRanges() {
+  empty_ranges_.Clear();
+  empty_range_bytes_.Set(0);
 }
 
 // True if a read has found a lock, and another command for the same key is in progress. The read
@@ -232,10 +261,18 @@ absl::StatusOr<CommandResult> Peer::Read(const Command& command, mvcc::MvccReade
     return ServeBatchGet(command, ViewOf(command),
                          {.answer_bytes_max = shared_.options.answer_bytes_max}, reader);
   }
-  if (!command.has_scan()) return ServeTxnRead(command, region_, shared_.snapshot);
+  const mvcc::ReadView view = ViewOf(command);
+  const std::vector<mvcc::EmptyRange> empty =
+      FindEmptyRanges(empty_ranges_, command, view, region_, shared_.options);
+  if (!command.has_scan()) return ServeTxnRead(command, region_, shared_.snapshot, empty);
   mvcc::ScanRequest scan = ScanWithin(command.scan(), region_, shared_.options);
   scan.must_end = [this] { return shared_.budget.is_spent(); };
-  return ServeScan(command, ViewOf(command), scan, reader);
+  scan.empty = empty;
+  std::vector<mvcc::EmptyRange> found;
+  absl::StatusOr<CommandResult> answer = ServeScan(command, view, scan, reader, found);
+  LearnEmptyRanges({.region = region_.id, .term = raft_->term(), .begun = empty_ranges_.Now()},
+                   found);
+  return answer;
 }
 
 }  // namespace nokv::store

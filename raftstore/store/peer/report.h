@@ -41,16 +41,19 @@ struct Statistics {
   uint64_t stale_commands = 0;    // Commands without effect, because their region had changed.
   uint64_t reads = 0;             // Reads answered from the engine.
   uint64_t reads_handed_off = 0;  // Reads among these that ran on reader threads.
+  uint64_t records_read = 0;      // Write records that gets and scans have visited.
   uint64_t read_rounds = 0;       // Read indexes. A region's new reads share one per round.
   uint64_t timestamp_calls = 0;   // Calls to PD. All writes share one per round.
   // Raft messages that were dropped: there was no room or no such peer here, the sender is not a
   // member of the region, or PD has not admitted this store yet.
   uint64_t messages_dropped = 0;
   uint64_t messages_of_other_regions = 0;  // Dropped: the sender has another region.
+  uint64_t elections_won = 0;
   uint64_t compactions = 0;
   uint64_t refused_busy = 0;
   uint64_t commands_waiting = 0;
   uint64_t versions_deleted = 0;  // Deleted by garbage collection in regions that this store leads.
+  uint64_t garbage_searches = 0;  // Pages of regions that were searched for old versions.
   uint64_t unsynced_bytes = 0;
   uint64_t copies_done = 0;       // Regions that this store has copied from others.
   uint64_t copied_in_bytes = 0;   // Rows received for these copies.
@@ -74,6 +77,7 @@ struct DiskReport {
   uint64_t reserve_bytes = 0;  // If less is available, puts are refused.
   bool is_full = false;
   uint64_t wait_ms = 0;  // Age of the oldest log write that is not durable yet.
+  bool is_slow = false;  // The store leads no regions if it can avoid that.
 };
 
 struct Report {

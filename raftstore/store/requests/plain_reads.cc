@@ -46,8 +46,10 @@ absl::StatusOr<CommandResult> ServeBatchGet(const Command& command, const mvcc::
 }
 
 absl::StatusOr<CommandResult> ServeScan(const Command& command, const mvcc::ReadView& view,
-                                        const mvcc::ScanRequest& scan, mvcc::MvccReader& reader) {
+                                        const mvcc::ScanRequest& scan, mvcc::MvccReader& reader,
+                                        std::vector<mvcc::EmptyRange>& empty) {
   ASSIGN_OR_RETURN(mvcc::Page page, reader.Scan(scan, view));
+  empty = std::move(page.empty);
   if (page.blocked.has_value() && page.rows.empty()) {
     return RefuseKey(command, Locked(*page.blocked));
   }

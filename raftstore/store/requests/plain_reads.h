@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <vector>
 
 namespace nokv::store {
 
@@ -25,9 +26,10 @@ absl::StatusOr<CommandResult> ServeGet(const Command& command, const mvcc::ReadV
 absl::StatusOr<CommandResult> ServeBatchGet(const Command& command, const mvcc::ReadView& view,
                                             const BatchLimits& limits, mvcc::MvccReader& reader);
 
-// `scan` is the command's scan, as returned by ScanWithin().
+// `scan` is the command's scan, as returned by ScanWithin(). Sets `empty` to Page::empty.
 absl::StatusOr<CommandResult> ServeScan(const Command& command, const mvcc::ReadView& view,
-                                        const mvcc::ScanRequest& scan, mvcc::MvccReader& reader);
+                                        const mvcc::ScanRequest& scan, mvcc::MvccReader& reader,
+                                        std::vector<mvcc::EmptyRange>& empty);
 
 // Returns the lock that stopped a get, a batch get or a scan, or null.
 const KeyError* LockIn(const CommandResult& answer);

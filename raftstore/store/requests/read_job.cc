@@ -5,7 +5,10 @@
 #include "raftstore/store/requests/request.h"
 #include "raftstore/store/requests/txn_reads.h"
 
+#include <absl/cleanup/cleanup.h>
+
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace nokv::store {
@@ -109,6 +112,25 @@ absl::Status PrepareRead(const LockIndex& locks, const StoreOptions& options, Re
   }
 }
 
+std::vector<mvcc::EmptyRange> FindEmptyRanges(const EmptyRanges& known, const Command& command,
+                                              const mvcc::ReadView& view, const Region& region,
+                                              const StoreOptions& options) {
+  if (known.empty()) return {};
+  if (command.has_scan()) return known.Find(ScanWithin(command.scan(), region, options), view);
+  // The transaction has read these ranges at its start. If it sends them out of order, or too many,
+  // the check only skips less.
+  const auto start = mvcc::ReadView::At(mvcc::Timestamp(command.check_reads().start_ts()));
+  std::vector<mvcc::EmptyRange> all;
+  for (const kv::v1::KeyRange& range : command.check_reads().ranges()) {
+    if (all.size() >= options.keys_max) break;
+    if (!all.empty() && range.start_key() < all.back().end) continue;
+    std::vector<mvcc::EmptyRange> found =
+        known.Find({.start = range.start_key(), .end = range.end_key()}, start);
+    std::move(found.begin(), found.end(), std::back_inserter(all));
+  }
+  return all;
+}
+
 uint64_t LikelyAnswerBytes(const Command& command, const StoreOptions& options) {
   if (command.has_scan()) {
     const uint64_t wanted = command.scan().bytes_max();
@@ -119,12 +141,14 @@ uint64_t LikelyAnswerBytes(const Command& command, const StoreOptions& options) 
 }
 
 absl::StatusOr<CommandResult> ServeJob(const ReadJob& job, const EngineSnapshot& snapshot,
-                                       const StoreOptions& options, Clock& clock) {
+                                       const StoreOptions& options, Clock& clock,
+                                       ReadFindings& findings) {
   const Command& command = job.pending->command;
   const uint64_t begun_nanos = clock.MonotonicNanos();
   const uint64_t deadline_nanos = job.pending->deadline_nanos;
   if (begun_nanos >= deadline_nanos) return UnavailableError("the deadline has passed");
   mvcc::MvccReader reader(snapshot);
+  const absl::Cleanup count = [&] { findings.records = reader.records(); };
   if (command.has_get()) return ServeGet(command, job.view, reader);
   if (command.has_batch_get()) {
     const auto is_late = [&] { return clock.MonotonicNanos() >= deadline_nanos; };
@@ -132,12 +156,14 @@ absl::StatusOr<CommandResult> ServeJob(const ReadJob& job, const EngineSnapshot&
                          {.answer_bytes_max = options.answer_bytes_max, .is_late = is_late},
                          reader);
   }
-  if (!command.has_scan()) return ServeTxnRead(command, job.region, snapshot);
+  if (!command.has_scan()) return ServeTxnRead(command, job.region, snapshot, job.empty);
   mvcc::ScanRequest scan = job.scan;
+  scan.empty = job.empty;
   const uint64_t page_end_nanos =
       begun_nanos + static_cast<uint64_t>(absl::ToInt64Nanoseconds(options.page_time));
   scan.must_end = [&clock, page_end_nanos] { return clock.MonotonicNanos() >= page_end_nanos; };
-  ASSIGN_OR_RETURN(CommandResult answer, ServeScan(command, job.view, scan, reader));
+  ASSIGN_OR_RETURN(CommandResult answer,
+                   ServeScan(command, job.view, scan, reader, findings.empty));
   if (!job.cut.empty() && answer.scan().has_page() && answer.scan().page().next_key().empty()) {
     answer.mutable_scan()->mutable_page()->set_next_key(job.cut);
   }

@@ -11,6 +11,7 @@
 #include "percolator/mvcc/reader.h"
 #include "raftstore/raft/entry.h"
 #include "raftstore/store/requests/answers.h"
+#include "raftstore/store/requests/empty_ranges.h"
 #include "raftstore/store/requests/latches.h"
 #include "raftstore/store/runtime/options.h"
 #include "raftstore/store/runtime/pending.h"
@@ -21,6 +22,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace nokv::store {
 
@@ -37,7 +39,21 @@ struct ReadJob {
   LockIndex locks = {};
   mvcc::ScanRequest scan = {};  // For a scan.
   std::string cut = {};         // If `scan` was shortened: the key at which the next page starts.
+
+  std::vector<mvcc::EmptyRange> empty = {};  // From FindEmptyRanges().
+  EmptyRanges::Moment begun = 0;
 };
+
+// What a read has found out besides its answer.
+struct ReadFindings {
+  std::vector<mvcc::EmptyRange> empty = {};  // See mvcc::Page.
+  uint64_t records = 0;
+};
+
+// The empty ranges that a scan or a check of reads can skip. None for other commands.
+std::vector<mvcc::EmptyRange> FindEmptyRanges(const EmptyRanges& known, const Command& command,
+                                              const mvcc::ReadView& view, const Region& region,
+                                              const StoreOptions& options);
 
 // Copies to the job the locks in the range of the read. If there are too many, shortens the range
 // of a scan.
@@ -49,6 +65,7 @@ uint64_t LikelyAnswerBytes(const Command& command, const StoreOptions& options);
 // Serves the read. The page of a scan ends after `options.page_time`. Returns Unavailable after the
 // command's deadline.
 absl::StatusOr<CommandResult> ServeJob(const ReadJob& job, const EngineSnapshot& snapshot,
-                                       const StoreOptions& options, Clock& clock);
+                                       const StoreOptions& options, Clock& clock,
+                                       ReadFindings& findings);
 
 }  // namespace nokv::store

@@ -1,6 +1,6 @@
 #include "raftstore/store/requests/readers.h"
 
-#include "percolator/mvcc/key_codec.h"
+#include "percolator/mvcc/version_walk.h"
 #include "raftstore/store/requests/plain_reads.h"
 
 #include <algorithm>
@@ -73,17 +73,27 @@ bool Readers::Submit(ReadJob& job) {
 
 void Readers::Run(const std::shared_ptr<ReadJob>& job) {
   absl::StatusOr<CommandResult> answer = UnavailableError("not read yet");
+  ReadFindings findings;
   {
-    const EngineSnapshot snapshot(db_, families_, job->locks, job->state.get());
+    const EngineSnapshot snapshot(db_, families_, job->locks, job->state.get(), &gaps_);
     // If a get waits for the disk, the loop reads no values from the log for a second. Other reads
     // don't count: a scan may wait although the values of gets are in memory.
     std::optional<Watch> watch;
     if (job->pending->command.has_get()) watch.emplace(*this);
-    answer = ServeJob(*job, snapshot, options_, clock_);
+    answer = ServeJob(*job, snapshot, options_, clock_, findings);
   }
   job->state.reset();
   job->locks = LockIndex();
+  job->empty = {};
   job->place = Ticket();
+  records_read_.fetch_add(findings.records, std::memory_order_relaxed);
+  // This comes before the answer, so that the client's next scan already benefits.
+  if (!findings.empty.empty()) {
+    mailbox_->Post([self = shared_from_this(), region = job->region.id, term = job->term,
+                    begun = job->begun, found = std::move(findings.empty)] {
+      self->callbacks_.on_empty({.region = region, .term = term, .begun = begun}, found);
+    });
+  }
   const bool is_finished =
       answer.ok() ? LockIn(*answer) == nullptr : !absl::IsUnavailable(answer.status());
   if (is_finished) return job->pending->Answer(std::move(answer));
@@ -97,14 +107,12 @@ void Readers::Run(const std::shared_ptr<ReadJob>& job) {
 void Readers::Prefetch(RegionId region, WriteId write, std::vector<std::string> keys) {
   executor_->Submit(Priority::kHigh, [self = shared_from_this(), region, write,
                                       keys = std::move(keys)] {
-    {
-      IteratorOptions options;
-      options.column_family = self->families_.Of(mvcc::Family::kWrite);
-      const std::unique_ptr<Iterator> records = self->db_.NewIterator(options);
-      for (const std::string& key : keys) {
-        records->Seek(mvcc::KeyPrefix(key));
-        if (records->Valid()) records->value_head();
-      }
+    const LockIndex no_locks;
+    const EngineSnapshot snapshot(self->db_, self->families_, no_locks);
+    for (const std::string& key : keys) {
+      uint64_t records = 0;
+      // The loop meets the same failure, and reports it.
+      mvcc::VersionWalk(snapshot, key, records).Seek(mvcc::Timestamp::Max()).IgnoreError();
     }
     self->mailbox_->Post([self, region, write] { self->callbacks_.on_prefetched(region, write); });
   });

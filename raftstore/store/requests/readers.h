@@ -24,15 +24,24 @@
 #include "raftstore/store/runtime/mailbox.h"
 #include "raftstore/store/runtime/options.h"
 #include "raftstore/store/storage/engine_snapshot.h"
+#include "raftstore/store/storage/version_gap_cache.h"
 
 #include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
 namespace nokv::store {
+
+// Where and when a scan began.
+struct ScanOrigin {
+  RegionId region = 0;
+  raft::Term term = 0;
+  EmptyRanges::Moment begun = 0;
+};
 
 class Readers : public std::enable_shared_from_this<Readers> {
  public:
@@ -41,6 +50,8 @@ class Readers : public std::enable_shared_from_this<Readers> {
     // A reader thread could not finish the read. `answer` is Unavailable or contains a lock.
     std::function<void(ReadJob& job, absl::StatusOr<CommandResult> answer)> on_unfinished;
     std::function<void(RegionId region, WriteId write)> on_prefetched;
+    // A scan has passed empty ranges.
+    std::function<void(const ScanOrigin& scan, std::span<const mvcc::EmptyRange> found)> on_empty;
   };
 
   Readers(const Dependencies& dependencies, const StoreOptions& options, const Families& families,
@@ -58,6 +69,12 @@ class Readers : public std::enable_shared_from_this<Readers> {
 
   // Loads into memory the records that are needed to evaluate a write. Then calls on_prefetched.
   void Prefetch(RegionId region, WriteId write, std::vector<std::string> keys);
+
+  // For all reads of the store, also those on the loop.
+  VersionGapCache& gaps() { return gaps_; }
+
+  // The records that reads on reader threads have visited.
+  uint64_t records_read() const { return records_read_.load(std::memory_order_relaxed); }
 
   // Detects whether its thread waits for the disk while this object exists.
   class Watch {
@@ -93,6 +110,8 @@ class Readers : public std::enable_shared_from_this<Readers> {
   const Callbacks callbacks_;
   Admission admission_;
   std::atomic<uint64_t> cold_until_nanos_ = 0;
+  std::atomic<uint64_t> records_read_ = 0;
+  VersionGapCache gaps_;
 };
 
 }  // namespace nokv::store

@@ -48,13 +48,15 @@ Refusal CheckReadsToCheck(const kv::v1::CheckReadsRequest& request, const Region
 }
 
 absl::StatusOr<CommandResult> CheckReads(const kv::v1::CheckReadsRequest& request,
-                                         const RegionMeta& region, const mvcc::Snapshot& snapshot) {
+                                         const RegionMeta& region, const mvcc::Snapshot& snapshot,
+                                         std::span<const mvcc::EmptyRange> empty) {
   const auto& ignored = request.ignored_start_ts();
   mvcc::ReadCheck check{.start = Timestamp(request.start_ts()),
                         .commit = Timestamp(request.commit_ts()),
                         .ignored = {ignored.data(), static_cast<size_t>(ignored.size())},
                         .keys = {request.keys().begin(), request.keys().end()},
-                        .locks_max = kLocksReadMax};
+                        .locks_max = kLocksReadMax,
+                        .empty = empty};
   for (const kv::v1::KeyRange& range : request.ranges()) {
     check.ranges.push_back({.start = range.start_key(),
                             .end = range.end_key().empty() ? region.end_key : range.end_key()});
@@ -171,8 +173,9 @@ Refusal CheckTxnRead(const Command& command, const RegionMeta& region,
 }
 
 absl::StatusOr<CommandResult> ServeTxnRead(const Command& command, const RegionMeta& region,
-                                           const mvcc::Snapshot& snapshot) {
-  if (command.has_check_reads()) return CheckReads(command.check_reads(), region, snapshot);
+                                           const mvcc::Snapshot& snapshot,
+                                           std::span<const mvcc::EmptyRange> empty) {
+  if (command.has_check_reads()) return CheckReads(command.check_reads(), region, snapshot, empty);
   if (command.has_scan_locks()) return ScanLocks(command.scan_locks(), region, snapshot);
   return InspectKey(command.inspect_key(), region, snapshot);
 }

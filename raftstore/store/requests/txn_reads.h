@@ -4,6 +4,7 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include "percolator/mvcc/empty_range.h"
 #include "percolator/mvcc/snapshot.h"
 #include "raftstore/store/requests/answers.h"
 #include "raftstore/store/requests/request.h"
@@ -11,6 +12,7 @@
 #include "raftstore/store/storage/region_meta.h"
 
 #include <cstddef>
+#include <span>
 
 namespace nokv::store {
 
@@ -21,8 +23,9 @@ inline constexpr size_t kLocksReadMax = 4'096;
 
 Refusal CheckTxnRead(const Command& command, const RegionMeta& region, const StoreOptions& options);
 
-// Only for commands that CheckTxnRead() accepted.
+// Only for commands that CheckTxnRead() accepted. `empty` is for mvcc::ReadCheck.
 absl::StatusOr<CommandResult> ServeTxnRead(const Command& command, const RegionMeta& region,
-                                           const mvcc::Snapshot& snapshot);
+                                           const mvcc::Snapshot& snapshot,
+                                           std::span<const mvcc::EmptyRange> empty);
 
 }  // namespace nokv::store

@@ -115,10 +115,12 @@ std::unique_ptr<mvcc::Cursor> EngineSnapshot::NewCursor(mvcc::Family family,
     return std::make_unique<LockCursor>(
         locks_, db_, ReadOptions{.column_family = families_.Of(family), .snapshot = state_});
   }
-  return std::make_unique<EngineCursor>(db_.NewIterator({.column_family = families_.Of(family),
-                                                         .snapshot = state_,
-                                                         .lower_bound = std::move(bounds.start),
-                                                         .upper_bound = std::move(bounds.end)}));
+  return std::make_unique<EngineCursor>(
+      db_.NewIterator({.column_family = families_.Of(family),
+                       .snapshot = state_,
+                       .lower_bound = std::move(bounds.start),
+                       .upper_bound = std::move(bounds.end),
+                       .expected_rows = bounds.is_lookup ? 1U : 0U}));
 }
 
 }  // namespace nokv::store

@@ -32,10 +32,10 @@ absl::StatusOr<Families> OpenFamilies(DB& db);
 class EngineSnapshot final : public mvcc::Snapshot {
  public:
   // `locks` must have the keys of all locks in `db`. `state` is the state to read, or null for the
-  // newest. Both must outlive the snapshot.
+  // newest. `gaps` may be null. All must outlive the snapshot.
   EngineSnapshot(DB& db, const Families& families, const LockIndex& locks,
-                 const nokv::Snapshot* state = nullptr)
-      : db_(db), families_(families), locks_(locks), state_(state) {}
+                 const nokv::Snapshot* state = nullptr, mvcc::VersionGaps* gaps = nullptr)
+      : db_(db), families_(families), locks_(locks), state_(state), gaps_(gaps) {}
 
   absl::StatusOr<std::optional<std::string>> Get(mvcc::Family family,
                                                  std::string_view key) const override;
@@ -43,11 +43,14 @@ class EngineSnapshot final : public mvcc::Snapshot {
   std::unique_ptr<mvcc::Cursor> NewCursor(mvcc::Family family,
                                           mvcc::CursorBounds bounds) const override;
 
+  mvcc::VersionGaps* gaps() const override { return gaps_; }
+
  private:
   DB& db_;
   const Families families_;
   const LockIndex& locks_;
   const nokv::Snapshot* state_;
+  mvcc::VersionGaps* gaps_;
 };
 
 }  // namespace nokv::store

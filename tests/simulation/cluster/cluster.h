@@ -111,6 +111,9 @@ class Cluster {
 
   uint64_t clients() const { return clients_.size(); }
 
+  // The regions as they were at the start.
+  const std::vector<Region>& regions() const { return regions_; }
+
   // The region that holds the key.
   uint64_t RegionOf(std::string_view key) const;
 

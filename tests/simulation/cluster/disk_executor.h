@@ -1,5 +1,5 @@
 // The executor for the disk work of a simulated process. Each task takes a while, and a stalled
-// disk delays them all.
+// disk delays them all. A disk can also be slow, or hang until it is repaired.
 //
 // Thread-safety: none; a world has one thread.
 #pragma once
@@ -28,7 +28,7 @@ class DiskExecutor final : public Executor {
 
   void Submit(Priority priority, Task task) override {
     (priority == Priority::kHigh ? high_ : low_).push_back(std::move(task));
-    Arm(queue_.Between(options_.delay_min, options_.delay_max));
+    Arm(queue_.Between(options_.delay_min, options_.delay_max) + slowness_);
   }
 
   // For callers that block. Runs a task even if the disk is stalled: waiting would stop the whole
@@ -53,10 +53,20 @@ class DiskExecutor final : public Executor {
                  queue_.now_nanos() + static_cast<uint64_t>(absl::ToInt64Nanoseconds(duration)));
   }
 
+  // Each task takes this much longer from now on. With an infinite time no task runs, until the
+  // next call.
+  void SetSlowness(absl::Duration slowness) {
+    is_hanging_ = slowness == absl::InfiniteDuration();
+    slowness_ = is_hanging_ ? absl::ZeroDuration() : slowness;
+    for (; !is_hanging_ && missed_ > 0; --missed_) Arm(slowness_);
+  }
+
  private:
   void Arm(absl::Duration delay) {
     queue_.After(host_, delay, [this] {
-      if (queue_.now_nanos() < stalled_until_) {
+      if (is_hanging_) {
+        ++missed_;
+      } else if (queue_.now_nanos() < stalled_until_) {
         Arm(absl::Nanoseconds(stalled_until_ - queue_.now_nanos()));
       } else {
         HelpOnce();
@@ -68,6 +78,9 @@ class DiskExecutor final : public Executor {
   const HostId host_;
   const Options options_;
   uint64_t stalled_until_ = 0;
+  absl::Duration slowness_;
+  bool is_hanging_ = false;
+  uint64_t missed_ = 0;  // Tasks whose time has come while the disk was hanging.
   bool is_running_ = false;
   std::deque<Task> high_;
   std::deque<Task> low_;

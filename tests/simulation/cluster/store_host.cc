@@ -280,6 +280,10 @@ void StoreHost::JumpClock(int64_t millis) {
   if (is_up()) running_->clock.JumpWall(millis);
 }
 
+void StoreHost::SetDiskSlowness(absl::Duration slowness) {
+  if (running_ != nullptr) running_->disk_executor.SetSlowness(slowness);
+}
+
 void StoreHost::StallDisk(absl::Duration duration) {
   if (!is_up()) return;
   running_->disk_executor.Stall(duration);

@@ -94,6 +94,9 @@ class StoreHost {
   void JumpClock(int64_t millis);
   void StallDisk(absl::Duration duration);
 
+  // See DiskExecutor::SetSlowness(). A new process has a healthy disk.
+  void SetDiskSlowness(absl::Duration slowness);
+
   // Transfers the leadership of its regions to other stores, before a restart.
   void HandOver();
 

@@ -17,6 +17,8 @@ using transactions::Outcome;
 namespace {
 
 constexpr absl::Duration kSlownessMax = absl::Seconds(5);
+// The client may first try each store of an old route, and all of them may be turned off.
+constexpr absl::Duration kLastReadTimeout = absl::Seconds(20);
 
 // True for errors that no fault of the cluster may cause.
 bool IsUnexpected(const absl::Status& status) {
@@ -109,7 +111,7 @@ void TransactionUser::ReadPage(client::KeyRange range, Operation scan) {
                               .end = range.end,
                               .at = start_,
                               .rows_max = static_cast<uint32_t>(2 + random().Uniform(16)),
-                              .timeout = options_.timeout};
+                              .timeout = is_last_ ? kLastReadTimeout : options_.timeout};
   client_.Scan(std::move(request), [this, range, scan = std::move(scan)](
                                        const absl::StatusOr<client::ScanPage>& page) mutable {
     if (!page.ok()) return Fail(page.status());

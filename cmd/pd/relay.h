@@ -1,0 +1,40 @@
+// Passes the commands of clients on to stores (proto/relay.proto).
+//
+// Thread-safety: safe.
+#pragma once
+
+#include "engine/base/executor.h"
+#include "proto/net/hosted_service.h"
+#include "proto/net/poller.h"
+
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace nokv::placement {
+
+class Relay final : public net::HostedService {
+ public:
+  // Commands are sent only to addresses for which this returns true.
+  using IsStore = std::function<bool(const std::string& address)>;
+
+  // `executor` must outlive the relay. `poller` is that of the server.
+  Relay(IsStore is_store, Executor& executor, std::shared_ptr<net::Poller> poller);
+  ~Relay() override;
+
+  std::string name() const override;
+  grpc::Service& service() override;
+  size_t message_bytes_max() const override;
+  void Start(std::shared_ptr<net::CompletionLoop> loop,
+             grpc::ServerCompletionQueue* queue) override;
+
+  // Drops the calls that wait for stores. Call it before the server stops, which waits for them.
+  void Stop();
+
+ private:
+  struct Core;
+
+  const std::shared_ptr<Core> core_;
+};
+
+}  // namespace nokv::placement

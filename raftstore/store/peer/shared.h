@@ -1,0 +1,101 @@
+// The state that all peers of a store share.
+//
+// Thread-safety: used only by the loop.
+#pragma once
+
+#include "engine/base/cluster_version.h"
+#include "pd/client/pd_clock.h"
+#include "raftstore/store/peer/report.h"
+#include "raftstore/store/requests/latches.h"
+#include "raftstore/store/requests/readers.h"
+#include "raftstore/store/runtime/alarms.h"
+#include "raftstore/store/runtime/budget.h"
+#include "raftstore/store/runtime/dependencies.h"
+#include "raftstore/store/runtime/disk_pace.h"
+#include "raftstore/store/storage/engine_snapshot.h"
+#include "raftstore/store/storage/ident.h"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <vector>
+
+namespace nokv::store {
+
+// A request for a commit timestamp. The write already holds its latches.
+struct TimestampRequest {
+  RegionId region = 0;
+  WriteId write = 0;
+};
+
+struct Shared {
+  const StoreOptions options;
+  const Ident ident;
+  Clock& clock;
+  DB& db;
+  LockIndex& locks;  // The keys of all locks in `db`.
+  std::shared_ptr<Readers> readers;
+  EngineSnapshot snapshot;
+
+  Alarms alarms;
+
+  // State of the current round.
+  Budget budget;
+  uint64_t now_nanos = 0;
+  uint64_t ticks = 0;
+  DiskSpace disk = {.capacity_bytes = UINT64_MAX, .available_bytes = UINT64_MAX};
+  uint64_t unsynced_bytes = 0;
+  // The log rejected the last write, even if `disk` shows free space.
+  bool is_log_full = false;
+  DiskPace disk_pace = {};
+
+  // False until PD admits the store. Until then, Raft gets no ticks and no messages, so no peer
+  // here votes or leads. After a restart, `pd_answer_wait` limits this (options.h).
+  bool is_admitted = false;
+
+  // The highest lineage that is durable in the directory (records.h). Each heartbeat reports it to
+  // PD.
+  uint64_t lineage = 0;
+
+  // A random number that identifies this process. Each heartbeat reports it to PD.
+  uint64_t process = 0;
+
+  // The store is stopping. It transfers its leaderships, and should get no new ones.
+  bool is_leaving = false;
+
+  // The highest cluster version that is durable in this store. It determines which commands and
+  // record formats may be used (engine/base/cluster_version.h).
+  uint32_t cluster_version = kClusterVersionMin;
+
+  uint64_t peers = 0;              // Number of peers on this store.
+  uint64_t uncommitted_bytes = 0;  // Entries of all peers that are not yet committed.
+  uint64_t empty_range_bytes = 0;  // Memory for the EmptyRanges of all peers.
+
+  // Approximate disk space of each region on this store. Doesn't contain regions that were not
+  // measured yet.
+  std::map<RegionId, uint64_t> region_bytes = {};
+
+  // Applied bytes after which a leader truncates its region's log.
+  uint64_t region_log_bytes = 0;
+
+  // Estimated time at which the engine will have finished the compactions for the accepted writes.
+  uint64_t caught_up_nanos = 0;
+
+  uint64_t last_id = 0;         // Last ID given to a write or a read index.
+  uint64_t last_timestamp = 0;  // The highest that PD has sent since the start.
+  pd::PdClock pd_clock = {};
+  std::vector<TimestampRequest> timestamp_requests = {};
+  Statistics statistics = {};
+
+  bool has_disk_stalled() const { return unsynced_bytes > options.unsynced_bytes_max; }
+
+  bool is_disk_full() const {
+    return is_log_full || disk.available_bytes < options.disk_reserve_bytes;
+  }
+
+  bool is_disk_at_floor() const {
+    return is_log_full || disk.available_bytes < options.disk_floor_bytes;
+  }
+};
+
+}  // namespace nokv::store

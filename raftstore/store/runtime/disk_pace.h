@@ -1,0 +1,63 @@
+// Measures how long the syncs of the log take, and decides whether the disk is too slow to lead
+// regions.
+//
+// A disk is slow if a sync has waited for 3 s, or if PD says that those of the other stores are
+// much faster. It counts as slow for 10 s more, so that leaderships don't move back and forth.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+namespace nokv::store {
+
+class DiskPace {
+ public:
+  void NoteSync(uint64_t took_ms) {
+    ++syncs_;
+    total_ms_ += took_ms;
+  }
+
+  // Call about once a second. `waiting_ms` is the age of the oldest sync that has not ended, if
+  // any.
+  void Look(std::optional<uint64_t> waiting_ms) {
+    if (looks_slow_ > 0) --looks_slow_;
+    // After a pause of the process, the end of a sync may only be late to arrive. So look twice.
+    const bool has_waited = std::exchange(has_waited_, waiting_ms.value_or(0) >= kWaitedMs);
+    if (has_waited && waiting_ms.value_or(0) >= kStalledMs) NoteSlow();
+    if (syncs_ == 0 && !waiting_ms.has_value()) return;
+    std::rotate(samples_ms_.begin(), samples_ms_.begin() + 1, samples_ms_.end());
+    samples_ms_.back() = syncs_ > 0 ? total_ms_ / syncs_ : *waiting_ms;
+    syncs_ = 0;
+    total_ms_ = 0;
+  }
+
+  void NoteSlow() { looks_slow_ = kLooksSlow; }
+
+  bool is_slow() const { return looks_slow_ > 0; }
+
+  // The median over the last five seconds with syncs, of the mean time in each. So a short pause
+  // doesn't count.
+  uint64_t sync_ms() const {
+    auto sorted = samples_ms_;
+    std::sort(sorted.begin(), sorted.end());
+    return sorted[sorted.size() / 2];
+  }
+
+ private:
+  static constexpr uint64_t kWaitedMs = 1'000;
+  static constexpr uint64_t kStalledMs = 3'000;
+  static constexpr int kLooksSlow = 10;
+
+  uint64_t syncs_ = 0;  // Since the last look.
+  uint64_t total_ms_ = 0;
+  std::array<uint64_t, 5> samples_ms_ = {};
+  bool has_waited_ = false;
+  int looks_slow_ = 0;
+};
+
+}  // namespace nokv::store
