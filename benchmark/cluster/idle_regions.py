@@ -23,7 +23,7 @@ import urllib.request
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from run import Processes, free_ports
+from processes import Processes, free_ports
 
 STORES = (1, 2, 3)
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")

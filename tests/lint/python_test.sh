@@ -15,6 +15,6 @@ flake8 benchmark deploy examples tests
 # Each folder has programs of its own, which may share names with those of other folders.
 find benchmark deploy examples tests/lint -name "*.py" ! -name "*_pb2*" -printf '%h\n' | sort -u |
   while read -r folder; do
-    mypy --strict --no-warn-return-any --ignore-missing-imports --exclude '_pb2|_test\.py' \
-      --cache-dir /dev/null "$folder"
+    find "$folder" -maxdepth 1 -name "*.py" ! -name "*_pb2*" ! -name "*_test.py" -exec \
+      mypy --strict --no-warn-return-any --ignore-missing-imports --cache-dir /dev/null {} +
   done
