@@ -1,4 +1,4 @@
-// What the reports of all stores say together: about their disks, their clocks and their commits.
+// Compares the heartbeats of all stores: their disks, their clocks and their oldest commits.
 //
 // `now_ms` is the monotonic time.
 //

@@ -19,9 +19,9 @@
 
 namespace nokv::pd {
 
-// What the clocks of the stores say.
+// The time that the stores have reported. PD checks its own clock against it.
 struct Witnesses {
-  bool are_awaited = false;              // They say nothing yet, but stores may report soon.
+  bool are_awaited = false;              // There is no time yet, but more stores may report.
   std::optional<uint64_t> wall_ms = {};  // The time on which most of them agree.
 };
 

@@ -44,7 +44,7 @@ struct ReadJob {
   EmptyRanges::Moment begun = 0;
 };
 
-// What a read has found out besides its answer.
+// The empty ranges that a read has found, and the number of records that it has visited.
 struct ReadFindings {
   std::vector<mvcc::EmptyRange> empty = {};  // See mvcc::Page.
   uint64_t records = 0;
