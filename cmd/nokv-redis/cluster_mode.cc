@@ -38,8 +38,10 @@ absl::Status ServeCluster(const Settings& settings) {
   cluster::CollectionSweep sweep(connection->client(), connection->executor());
   const Watch sweeper(
       [&sweep](const auto& is_stopping) {
-        // Ignore a failure, because the next sweep handles the remaining keys.
-        sweep.Run(is_stopping).IgnoreError();
+        if (const absl::Status swept = sweep.Run(is_stopping); !swept.ok()) {
+          spdlog::warn("deleted large values keep their space until the next sweep: {}",
+                       StdView(swept.message()));
+        }
         return std::vector<daemon::Problem>();
       },
       cluster::CollectionSweep::kPeriod);

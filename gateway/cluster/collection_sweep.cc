@@ -4,7 +4,8 @@
 #include "gateway/backend/key_encoding.h"
 #include "gateway/cluster/stored_object.h"
 
-#include <algorithm>
+#include <absl/cleanup/cleanup.h>
+
 #include <optional>
 #include <utility>
 #include <variant>
@@ -14,15 +15,12 @@ namespace {
 
 constexpr absl::Duration kTimeout = absl::Seconds(2);  // Also limits how long a shutdown waits.
 constexpr uint32_t kOwnersPerPage = 1000;
+constexpr size_t kOwnersPerSnapshot = 50'000;  // A snapshot delays garbage collection.
 constexpr uint32_t kRecordsPerStep = 1000;
+constexpr int kPauses = 100;
 
 // The key of the record with the time of the last sweep. It is after the keys of all owner records.
 std::string PeriodKey() { return {backend::kSystemByte, backend::kOwnerSpace, '\xff'}; }
-
-mvcc::Timestamp Before(mvcc::Timestamp now, absl::Duration duration) {
-  const auto millis = static_cast<uint64_t>(absl::ToInt64Milliseconds(duration));
-  return mvcc::Timestamp::FromParts(now.millis() - std::min(now.millis(), millis), now.counter());
-}
 
 }  // namespace
 
@@ -31,24 +29,40 @@ absl::Status CollectionSweep::Run(const std::function<bool()>& is_stopping) {
   ASSIGN_OR_RETURN(const bool is_time, TakePeriod(now));
   std::optional<std::string> next = backend::SpaceStart(backend::kOwnerSpace, 0);
   while (is_time && next && !is_stopping()) {
-    ASSIGN_OR_RETURN(const mvcc::Timestamp current, client_.GetTimestamp(kTimeout));
-    const mvcc::Timestamp past = Before(current, kPatience);
+    ASSIGN_OR_RETURN(const std::vector<std::string> unowned, FindUnowned(next, is_stopping));
+    for (const std::string& owner : unowned) RETURN_IF_ERROR(Remove(owner, is_stopping));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<std::string>> CollectionSweep::FindUnowned(
+    std::optional<std::string>& next, const std::function<bool()>& is_stopping) {
+  // The GC lag may be shorter than the patience, as on a full disk. So keep a snapshot, and wait.
+  ASSIGN_OR_RETURN(const mvcc::Timestamp past, client_.GetTimestamp(kTimeout));
+  cluster_.KeepSnapshot(past);
+  const absl::Cleanup drop = [&] { cluster_.DropSnapshot(past); };
+  for (int i = 0; i < kPauses && !is_stopping(); ++i) {
+    cluster_.clock().SleepFor(kPatience / kPauses);
+  }
+  std::vector<std::string> unowned;
+  for (size_t seen = 0; next && seen < kOwnersPerSnapshot && !is_stopping();) {
     ASSIGN_OR_RETURN(client::ScanPage page, client_.Scan({.start = *next,
                                                           .end = PeriodKey(),
                                                           .at = past,
                                                           .rows_max = kOwnersPerPage,
                                                           .timeout = kTimeout}));
-    for (const client::Row& owner : page.rows) {
-      if (is_stopping()) return absl::OkStatus();
+    for (client::Row& owner : page.rows) {
+      if (is_stopping()) break;
       ASSIGN_OR_RETURN(bool is_owned, IsOwned(owner, past));
       if (!is_owned) {
         ASSIGN_OR_RETURN(is_owned, IsOwned(owner, mvcc::Timestamp::Max()));
       }
-      if (!is_owned) RETURN_IF_ERROR(Remove(owner, is_stopping));
+      if (!is_owned) unowned.push_back(std::move(owner.key));
     }
+    seen += page.rows.size();
     next = std::move(page.resume);
   }
-  return absl::OkStatus();
+  return unowned;
 }
 
 absl::StatusOr<bool> CollectionSweep::TakePeriod(mvcc::Timestamp now) {
@@ -61,8 +75,11 @@ absl::StatusOr<bool> CollectionSweep::TakePeriod(mvcc::Timestamp now) {
   }
   client::WriteRequest request{.key = PeriodKey(), .snapshot = now, .timeout = kTimeout};
   PutFixed<uint64_t>(request.value, now.millis());
-  ASSIGN_OR_RETURN(const client::WriteOutcome outcome, client_.Write(std::move(request)));
-  return std::holds_alternative<client::Committed>(outcome);
+  const absl::StatusOr<client::WriteOutcome> outcome = client_.Write(std::move(request));
+  // A full disk needs the sweep most.
+  if (absl::IsResourceExhausted(outcome.status())) return true;
+  RETURN_IF_ERROR(outcome.status());
+  return std::holds_alternative<client::Committed>(*outcome);
 }
 
 absl::StatusOr<bool> CollectionSweep::IsOwned(const client::Row& owner, mvcc::Timestamp at) {
@@ -74,9 +91,9 @@ absl::StatusOr<bool> CollectionSweep::IsOwned(const client::Row& owner, mvcc::Ti
   return !object.ok() || object->collection == backend::CollectionOf(owner.key);
 }
 
-absl::Status CollectionSweep::Remove(const client::Row& owner,
+absl::Status CollectionSweep::Remove(const std::string& owner,
                                      const std::function<bool()>& is_stopping) {
-  const backend::Collection collection = backend::CollectionOf(owner.key);
+  const backend::Collection collection = backend::CollectionOf(owner);
   while (true) {
     if (is_stopping()) return absl::OkStatus();
     ASSIGN_OR_RETURN(const mvcc::Timestamp now, client_.GetTimestamp(kTimeout));
@@ -96,7 +113,7 @@ absl::Status CollectionSweep::Remove(const client::Row& owner,
     RETURN_IF_ERROR(client_.Commit(std::move(request)).status());
   }
   return client_
-      .Write({.kind = client::WriteRequest::Kind::kDelete, .key = owner.key, .timeout = kTimeout})
+      .Write({.kind = client::WriteRequest::Kind::kDelete, .key = owner, .timeout = kTimeout})
       .status();
 }
 

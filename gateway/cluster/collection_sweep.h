@@ -23,7 +23,9 @@
 #include <absl/time/time.h>
 
 #include <functional>
+#include <optional>
 #include <string>
+#include <vector>
 
 namespace nokv::cluster {
 
@@ -34,7 +36,8 @@ class CollectionSweep {
 
   // `client` and `executor` must outlive this object. `client` must be for system keys
   // (mvcc::KeyOwner::kSystem). `executor` must be the one that runs the client's callbacks.
-  CollectionSweep(client::Client& client, Executor& executor) : client_(client, executor) {}
+  CollectionSweep(client::Client& client, Executor& executor)
+      : cluster_(client), client_(client, executor) {}
 
   // Sweeps unless a gateway has already done so in this period. Returns early once `is_stopping`
   // returns true. After a failure, the next sweep does the rest.
@@ -44,10 +47,15 @@ class CollectionSweep {
   // Starts a new period. Returns false if another gateway has swept recently or is just beginning
   // to.
   absl::StatusOr<bool> TakePeriod(mvcc::Timestamp now);
+  // Reads owner records from `next` on, and advances it. Returns the keys of those whose objects
+  // have been gone for kPatience.
+  absl::StatusOr<std::vector<std::string>> FindUnowned(std::optional<std::string>& next,
+                                                       const std::function<bool()>& is_stopping);
   // Returns true if the object in the owner record had the collection at time `at`.
   absl::StatusOr<bool> IsOwned(const client::Row& owner, mvcc::Timestamp at);
-  absl::Status Remove(const client::Row& owner, const std::function<bool()>& is_stopping);
+  absl::Status Remove(const std::string& owner, const std::function<bool()>& is_stopping);
 
+  client::Client& cluster_;
   client::BlockingClient client_;
 };
 

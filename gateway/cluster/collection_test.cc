@@ -9,6 +9,8 @@
 #include "gateway/types/test_random_stream.h"
 #include "gateway/types/test_rank_index.h"
 
+#include <algorithm>
+#include <optional>
 #include <set>
 
 namespace nokv::cluster::collection_test {
@@ -258,19 +260,40 @@ TEST_CASE("the sweep removes the records of objects that are gone", "[cluster]")
   const std::string left = f({"HLEN", "h"});
   const size_t fields = left == ":700\r\n" ? 700 : 0;
   CollectionSweep sweep(f.client, f.world.time);
-  const auto goes_on = [] { return false; };
-
   // The sweep must wait, because a command may still give an expired object a new expiry.
-  CHECK(sweep.Run(goes_on).ok());
+  const uint64_t stop_ms = f.world.time.WallMillis() + 9'000;
+  CHECK(sweep.Run([&] { return f.world.time.WallMillis() >= stop_ms; }).ok());
   CHECK(f.Stored(backend::kObjectSpace) > 3700 + fields);
 
-  f.world.time.RunFor(CollectionSweep::kPeriod + CollectionSweep::kPatience);
-  CHECK(sweep.Run(goes_on).ok());
+  f.world.time.RunFor(CollectionSweep::kPeriod);
+  CHECK(sweep.Run([] { return false; }).ok());
   const size_t objects = std::stoul(f({"DBSIZE"}).substr(1));
   CHECK(f.Stored(backend::kObjectSpace) == objects + 1200 + fields);
   CHECK(f.Stored(backend::kOwnerSpace) == (fields > 0 ? 3 : 2));
   CHECK(f({"HLEN", "stays"}) == ":600\r\n");
   CHECK(types::Strings(f({"HVALS", "other"})).size() == 600);
+}
+
+TEST_CASE("the sweep works on a full disk, which has a short GC lag", "[cluster]") {
+  SeveralRegions f;
+  f.FillLarge("h", 2500);
+  CHECK(f({"DEL", "h"}) == ":1\r\n");
+  f.world.refuse = [&](uint64_t, const kv::v1::Command& command) {
+    const uint64_t read_ts = std::max(command.get().read_ts(), command.scan().read_ts());
+    if (read_ts != 0 && mvcc::Timestamp(read_ts).millis() + 5'000 < f.world.time.WallMillis()) {
+      REQUIRE(f.world.gc_holds.size() == 1);
+      CHECK(f.world.gc_holds.begin()->second <= read_ts);
+    }
+    std::optional<errors::v1::RegionError> error;
+    for (const kv::v1::Mutation& mutation : command.prewrite().mutations()) {
+      if (!mutation.value().empty()) error.emplace().mutable_disk_full();
+    }
+    return error;
+  };
+  CHECK(CollectionSweep(f.client, f.world.time).Run([] { return false; }).ok());
+  CHECK(f.Stored(backend::kObjectSpace) == 0);
+  f.world.time.RunFor(absl::Seconds(1));
+  CHECK(f.world.gc_holds.empty());
 }
 
 TEST_CASE("a value that is too large to be read at once is refused", "[cluster]") {
