@@ -1,6 +1,5 @@
 #include "cmd/config/saved_text.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <iconv.h>
 #include <string_view>
@@ -31,10 +30,21 @@ absl::StatusOr<std::string> FromUtf16(std::string bytes) {
   return text;
 }
 
-// Beside LF, a CR may be part of a value. But a program that prints the text may have added one LF.
-bool EndsLinesWithCr(std::string_view text) {
-  if (text.ends_with("\r\n")) text.remove_suffix(1);
-  return text.find('\n') == std::string_view::npos;
+// A file may mix the kinds of line ends. One that was converted twice has CR CR LF.
+std::string WithPlainLineEnds(std::string_view text) {
+  std::string plain;
+  plain.reserve(text.size());
+  size_t returns = 0;
+  for (const char byte : text) {
+    if (byte == '\r') {
+      ++returns;
+      continue;
+    }
+    plain.append(byte == '\n' ? 0 : returns, '\n');
+    plain.push_back(byte);
+    returns = 0;
+  }
+  return plain.append(returns, '\n');
 }
 
 }  // namespace
@@ -44,8 +54,7 @@ absl::StatusOr<std::string> DecodeSavedText(std::string bytes) {
     ASSIGN_OR_RETURN(bytes, FromUtf16(std::move(bytes)));
   }
   if (bytes.starts_with(kUtf8Mark)) bytes.erase(0, kUtf8Mark.size());
-  if (EndsLinesWithCr(bytes)) std::replace(bytes.begin(), bytes.end(), '\r', '\n');
-  return bytes;
+  return WithPlainLineEnds(bytes);
 }
 
 }  // namespace nokv::config

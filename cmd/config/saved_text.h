@@ -10,7 +10,7 @@
 namespace nokv::config {
 
 // Returns the text without a byte order mark. If the mark is that of UTF-16, converts the text to
-// UTF-8. If CR is the only kind of line end, replaces it by LF. Other bytes stay as they are.
+// UTF-8. Replaces CR and CR LF by LF. Other bytes stay as they are.
 // InvalidArgument for UTF-16 that is incomplete or invalid.
 absl::StatusOr<std::string> DecodeSavedText(std::string bytes);
 

@@ -39,7 +39,6 @@ struct Line {
 // Parses a line such as "  put  user:1 Alice Smith" into two words and the rest. Tabs count as
 // blanks. Returns nullopt for an empty line or a comment.
 absl::StatusOr<std::optional<Line>> ParseLine(const TxnFlags& flags, std::string text) {
-  if (!text.empty() && text.back() == '\r') text.pop_back();
   // Files that were joined have a byte order mark at the start of each part.
   if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
   const auto take_word = [&text] {
