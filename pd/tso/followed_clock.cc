@@ -28,6 +28,8 @@ bool FollowedClock::AwaitsWitnesses(uint64_t wall_ms, uint64_t monotonic_ms) con
 uint64_t FollowedClock::JudgeJump(uint64_t wall_ms, uint64_t continued_ms, uint64_t monotonic_ms) {
   if (witnesses_.wall_ms.has_value()) {
     const uint64_t theirs_ms = *witnesses_.wall_ms + (monotonic_ms - witnessed_monotonic_ms_);
+    const bool is_first_start = !has_begun_ && from_ms_ == 0;
+    if (is_first_start && theirs_ms > wall_ms + kJumpMs) return theirs_ms;
     is_contradicted_ = wall_ms > theirs_ms + kJumpMs;
     return is_contradicted_ ? std::max(theirs_ms, continued_ms) : wall_ms;
   }

@@ -8,6 +8,9 @@
 //   they say nothing              the last time goes on for a minute, and then it is followed. At
 //                                 the start there is no time, until a client has waited for 10 s.
 //
+// At the very first start, stores that are ahead are followed too. Later a wrong majority would let
+// keys expire.
+//
 // If the wall clock is more than 5 s behind the last time, the last time goes on. It then runs 1 %
 // slower than the monotonic clock, until the wall clock has caught up.
 //

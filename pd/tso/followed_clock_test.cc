@@ -57,6 +57,15 @@ TEST_CASE("a start with a clock behind the last time goes on from that time", "[
   REQUIRE(clock.Read(kNow + 1'000, 1'050) == kNow + kDayMs + 990);
 }
 
+TEST_CASE("stores that are far ahead are followed only at the first start", "[pd][tso]") {
+  const uint64_t last_ms = GENERATE(uint64_t{0}, kNow - kDayMs);
+  FollowedClock clock(last_ms, 0);
+  clock.SetWitnesses({.wall_ms = kNow + kDayMs}, 0);
+  REQUIRE(clock.Read(kNow, 0) == (last_ms == 0 ? kNow + kDayMs : kNow));
+  REQUIRE(clock.ahead_ms() == (last_ms == 0 ? kDayMs : 0));
+  REQUIRE(clock.Read(kNow + kDayMs + 1'000, 1'000) == kNow + kDayMs + 1'000);
+}
+
 TEST_CASE("a start with a clock far ahead waits for the stores, who decide", "[pd][tso]") {
   FollowedClock clock(kNow, 0);
   clock.SetWitnesses({.are_awaited = true}, 0);
