@@ -41,6 +41,8 @@ struct EmptyRange {
   std::string start;
   std::string end;  // Never empty.
   EmptySince since = {};
+  // Only in the last range that a scan is given. More are known behind it, so the page ends there.
+  bool ends_page = false;
 };
 
 // Returns the range with `user_key`, or null. `ranges` are in key order and don't overlap.

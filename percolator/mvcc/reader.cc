@@ -71,6 +71,13 @@ class Scanner {
                                (request_.must_end && request_.must_end())));
   }
 
+  // See EmptyRange::ends_page.
+  bool IsPastKnownRanges(std::string_view user_key) const {
+    if (request_.empty.empty()) return false;
+    const EmptyRange& last = is_forward_ ? request_.empty.back() : request_.empty.front();
+    return last.ends_page && (is_forward_ ? user_key >= last.end : user_key < last.start);
+  }
+
   // Reads the key of `prefix_`, then moves the cursors to the next key.
   absl::Status Visit(const std::string& user_key, Page& page);
   absl::Status VisitVersions(const std::string& user_key, Page& page);
@@ -227,7 +234,7 @@ absl::StatusOr<Page> Scanner::Run() {
       return page;
     }
     ASSIGN_OR_RETURN(const std::string user_key, DecodeUserKey(prefix_));
-    const bool is_full = IsPageFull(page, records_before);
+    const bool is_full = IsPageFull(page, records_before) || IsPastKnownRanges(user_key);
     if (!is_full) RETURN_IF_ERROR(Visit(user_key, page));
     if (is_full || page.blocked.has_value()) {
       page.resume = is_forward_ ? user_key : NextUserKey(user_key);

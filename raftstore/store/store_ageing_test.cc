@@ -39,12 +39,14 @@ struct Aged : TestCluster {
     Write(kind, keys);
   }
 
-  ReplyPtr BeginScan(uint64_t at, uint32_t limit, bool is_reverse) {
+  // `resume` is the `next_key` of the page before.
+  ReplyPtr BeginScan(uint64_t at, uint32_t limit, bool is_reverse, const std::string& resume = {}) {
     kv::v1::Command command;
     kv::v1::ScanRequest& scan = *command.mutable_scan();
     *scan.mutable_context() = ContextFor(leader);
     scan.set_start_key("q/");
     scan.set_end_key("q0");
+    if (!resume.empty()) is_reverse ? scan.set_end_key(resume) : scan.set_start_key(resume);
     scan.set_read_ts(at);
     scan.set_limit(limit);
     scan.set_reverse(is_reverse);
@@ -64,6 +66,18 @@ struct Aged : TestCluster {
 
   std::vector<std::string> Scan(uint64_t at, uint32_t limit = 0, bool is_reverse = false) {
     return KeysOf(*BeginScan(at, limit, is_reverse));
+  }
+
+  // Asks for one row at a time, like the consumer of a queue.
+  std::vector<std::string> ScanAll(uint64_t at, bool is_reverse) {
+    std::vector<std::string> keys;
+    std::string resume;
+    do {
+      const ReplyPtr reply = BeginScan(at, 1, is_reverse, resume);
+      for (const std::string& key : KeysOf(*reply)) keys.push_back(key);
+      resume = reply->result().scan().page().next_key();
+    } while (!resume.empty());
+    return keys;
   }
 
   uint64_t records_read() { return StatisticsOf(leader).records_read; }
@@ -117,6 +131,22 @@ TEST_CASE("the head of a queue is found in a bounded number of records", "[store
     // Another worker has begun before the last delete.
     REQUIRE(cluster.Scan(std::exchange(earlier, now), 1, is_reverse) == std::vector{job(i - 1)});
     REQUIRE(cluster.records_read() - before < 200);
+  }
+}
+
+TEST_CASE("bursts of jobs between deleted ones cost no more with time", "[store][ageing]") {
+  const bool is_reverse = GENERATE(false, true);
+  Aged cluster;
+  constexpr uint64_t kBurst = 400;
+  constexpr uint64_t kBursts = 20;
+  for (uint64_t burst = 0; burst < kBursts; ++burst) {
+    std::vector<std::string> keys;
+    for (uint64_t i = 0; i < kBurst; ++i) keys.push_back(Job(i * kBursts + burst));
+    cluster.Write(kPut, keys);
+    cluster.Write(kDelete, keys);
+    const uint64_t before = cluster.records_read();
+    REQUIRE(cluster.ScanAll(cluster.GetTimestamp(), is_reverse).empty());
+    REQUIRE(cluster.records_read() - before < 6 * kBurst);
   }
 }
 

@@ -12,30 +12,34 @@ namespace {
 constexpr uint64_t kCopyEveryMillis = 3'000;
 
 // A scan gets a range for each of its rows, and some more for rows that have come and gone.
-constexpr size_t kRangesBeyondRows = 64;
+constexpr size_t kRangesBeyondRows = 128;
 
 }  // namespace
 
 std::vector<mvcc::EmptyRange> EmptyRanges::Find(const mvcc::ScanRequest& scan,
                                                 const mvcc::ReadView& view) const {
-  std::vector<mvcc::EmptyRange> usable;
-  const bool is_backward = scan.direction == mvcc::Direction::kBackward;
-  for (const Known::Range& part :
-       known_[0].Within(scan.start, scan.end, scan.rows_max + kRangesBeyondRows, is_backward)) {
-    AddUsable(part, 1, view, usable);
-  }
-  return usable;
+  Search search{.view = view,
+                .is_backward = scan.direction == mvcc::Direction::kBackward,
+                .parts_left = scan.rows_max + kRangesBeyondRows};
+  AddUsable(scan.start, scan.end, 0, search);
+  std::vector<mvcc::EmptyRange>& usable = search.usable;
+  if (search.parts_left == 0 && !usable.empty()) usable.back().ends_page = true;
+  if (search.is_backward) std::reverse(usable.begin(), usable.end());
+  return std::move(usable);
 }
 
-void EmptyRanges::AddUsable(const Known::Range& part, size_t age, const mvcc::ReadView& view,
-                            std::vector<mvcc::EmptyRange>& usable) const {
-  if (part.value.HoldsFor(view.at, view.now_ms)) {
-    usable.push_back({.start = part.start, .end = part.end, .since = part.value});
-    return;
-  }
-  if (age == known_.size()) return;
-  for (const Known::Range& older : known_[age].Within(part.start, part.end, kRangesBeyondRows)) {
-    AddUsable(older, age + 1, view, usable);
+void EmptyRanges::AddUsable(std::string_view start, std::string_view end, size_t age,
+                            Search& search) const {
+  for (Known::Range& part : known_[age].Within(start, end, search.parts_left, search.is_backward)) {
+    if (search.parts_left == 0) return;
+    const size_t before = search.parts_left;
+    if (part.value.HoldsFor(search.view.at, search.view.now_ms)) {
+      search.usable.push_back(
+          {.start = std::move(part.start), .end = std::move(part.end), .since = part.value});
+    } else if (age + 1 < known_.size()) {
+      AddUsable(part.start, part.end, age + 1, search);
+    }
+    search.parts_left = std::min(search.parts_left, before - 1);
   }
 }
 

@@ -50,9 +50,16 @@ class EmptyRanges {
  private:
   using Known = RangeMap<mvcc::EmptySince>;
 
-  // Adds the ranges in `part` that are empty for `view`. Tries `known_[age]` and older ones.
-  void AddUsable(const Known::Range& part, size_t age, const mvcc::ReadView& view,
-                 std::vector<mvcc::EmptyRange>& usable) const;
+  struct Search {
+    const mvcc::ReadView& view;
+    bool is_backward = false;
+    size_t parts_left = 0;                      // Limits the work of one call of Find().
+    std::vector<mvcc::EmptyRange> usable = {};  // In the direction of the scan.
+  };
+
+  // Adds the ranges in [start, end) that are empty for the view. Tries `known_[age]` and older
+  // ones.
+  void AddUsable(std::string_view start, std::string_view end, size_t age, Search& search) const;
   void LearnOne(const mvcc::EmptyRange& range, Moment begun);
 
   Moment now_ = 0;

@@ -35,22 +35,21 @@ class RangeMap {
     return found != by_end_.end() && found->second.start <= key;
   }
 
-  // The parts of the ranges that lie in [start, end), in key order. An empty `end` has no bound.
-  // Returns at most the first `count_max` parts, or the last ones if `takes_last` is set.
+  // The parts of the ranges that lie in [start, end), in key order or in reverse. An empty `end`
+  // has no bound. Returns at most `count_max` parts.
   std::vector<Range> Within(std::string_view start, std::string_view end,
-                            size_t count_max = SIZE_MAX, bool takes_last = false) const {
+                            size_t count_max = SIZE_MAX, bool is_reverse = false) const {
     if (!end.empty() && start >= end) return {};
     auto first = by_end_.upper_bound(start);
     auto last = end.empty() ? by_end_.end() : by_end_.upper_bound(end);
     if (last != by_end_.end() && last->second.start < end) ++last;
     std::vector<Range> parts;
     while (first != last && parts.size() < count_max) {
-      const auto& [its_end, rest] = takes_last ? *--last : *first++;
+      const auto& [its_end, rest] = is_reverse ? *--last : *first++;
       parts.push_back({.start = std::string(std::max<std::string_view>(rest.start, start)),
                        .end = end.empty() || its_end < end ? its_end : std::string(end),
                        .value = rest.value});
     }
-    if (takes_last) std::reverse(parts.begin(), parts.end());
     return parts;
   }
 
