@@ -281,7 +281,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   }
 
   static absl::Status KeySizeError(size_t size_bytes, size_t bytes_max);
-  void ReleaseSnapshot(Sequence sequence);
+  void ReleaseSnapshot(Sequence sequence, SnapshotUse use);
   Sequence BoundOf(const Snapshot* snapshot) const;
   // The state and bound for reading several keys. `snapshot` may be null.
   CurrentState::Reading ReadingOf(const Snapshot* snapshot) const;

@@ -73,8 +73,8 @@ TEST_CASE("what was deleted last is freed though nothing is written any more", "
   for (int i = 0; i < kKeys; ++i) REQUIRE_OK(bench.db->Set(std::to_string(i), value));
   REQUIRE_OK(bench.db->Flush());
   for (int i = 0; i < kKeys; ++i) REQUIRE_OK(bench.db->Del(std::to_string(i)));
+  REQUIRE(disk_bytes() > kKeys * value.size());
   bench.groups().FlushIfQuiet();
-  REQUIRE(disk_bytes() > kKeys * value.size());  // Too much was written since the last call.
   bench.groups().FlushIfQuiet();
   REQUIRE(disk_bytes() < kKeys * value.size() / 10);
 }
@@ -86,11 +86,11 @@ TEST_CASE("a few deletions are merged when hardly anything is written", "[groups
   bench.options.memory_bytes = 256 << 20;
   bench.options.log_distance_bytes_max = 64 << 20;
   bench.Open();
-  constexpr int kKeys = 40'000;
-  const std::string value(1000, 'v');
+  constexpr int kKeys = 25'000;
+  const std::string value(300, 'v');
   for (int i = 0; i < kKeys; ++i) REQUIRE_OK(bench.db->Set(std::to_string(i), value));
   REQUIRE_OK(bench.db->CompactRange(kDefaultColumnFamily, "", ""));
-  // Delete a tenth, spread over all segments. A busy database doesn't merge so few deletions.
+  // Delete a tenth, spread over all segments. A busy database doesn't merge to free so little.
   for (int i = 0; i < kKeys; i += 10) REQUIRE_OK(bench.db->Del(std::to_string(i)));
   REQUIRE_OK(bench.db->Flush());
   const auto live_bytes = [&bench] {

@@ -285,12 +285,12 @@ std::unique_ptr<Iterator> DBImpl::NewIterator(const IteratorOptions& options) {
 }
 
 std::unique_ptr<Snapshot> DBImpl::NewSnapshot() {
-  return std::make_unique<SnapshotImpl>(*this, state_.AddSnapshot());
+  return std::make_unique<SnapshotImpl>(*this, SnapshotUse::kReads);
 }
 
-void DBImpl::ReleaseSnapshot(Sequence sequence) {
+void DBImpl::ReleaseSnapshot(Sequence sequence, SnapshotUse use) {
   // Compactions may now drop the versions that only this snapshot could see.
-  if (state_.RemoveSnapshot(sequence)) background_->Schedule({.compaction = true});
+  if (state_.RemoveSnapshot(sequence, use)) background_->Schedule({.compaction = true});
 }
 
 }  // namespace nokv

@@ -34,11 +34,11 @@ struct Roomy : TestDatabase {
     return db->GetStats().skipped_rows - before;
   }
 
-  // Like a health check, writes one small key between periodic calls.
-  void Trickle(int seconds) {
+  // Like a health check, writes a small key between periodic calls.
+  void Trickle(int seconds, int writes = 1) {
     for (int i = 0; i < seconds; i += 2) {
       clock.Advance(absl::Seconds(2));
-      REQUIRE_OK(db->Set("health", "ok"));
+      for (int j = 0; j < writes; ++j) REQUIRE_OK(db->Set("health", std::string(50, 'h')));
       db->groups().FlushIfQuiet();
       executor.RunUntilIdle();
     }
@@ -53,6 +53,7 @@ TEST_CASE("a queue skips a bounded number of rows, in both directions", "[skippe
   constexpr int kLength = 100;
   const auto job = [&](int number) { return Job(is_forward ? number : 2 * kJobs - number); };
   Roomy test;
+  const std::unique_ptr<Snapshot> report = GENERATE(false, true) ? test.db->NewSnapshot() : nullptr;
   for (int i = 0; i < kLength; ++i) REQUIRE_OK(test.db->Set(job(i), "payload"));
   for (int i = 0; i < kJobs; ++i) {
     REQUIRE_OK(test.db->Set(job(i + kLength), "payload"));
@@ -102,19 +103,23 @@ TEST_CASE("a read of one row doesn't pass the deletions behind it", "[skipped]")
   CHECK(test.ReadHead(Job(0), 1) == 0);
 }
 
-TEST_CASE("deleted values are freed beside a trickle of writes", "[skipped]") {
+TEST_CASE("deleted and shortened values are freed beside other writes", "[skipped]") {
   Roomy test(/*has_groups=*/true);
   const int small_keys = GENERATE(0, 30'000);
-  constexpr int kFiles = 100;
+  constexpr int kFiles = 200;
   const std::string file(100'000, 'f');
   test.Fill(0, small_keys);
   for (int i = 0; i < kFiles; ++i) REQUIRE_OK(test.db->Set(fmt::format("file/{}", i), file));
   REQUIRE_OK(test.db->CompactRange(kDefaultColumnFamily, "", ""));
   test.Trickle(10);
   REQUIRE(test.db->GetStats().segment_bytes > kFiles * file.size());
-  for (int i = 0; i < kFiles; ++i) REQUIRE_OK(test.db->Delete(fmt::format("file/{}", i)));
-  test.Trickle(10);
-  CHECK(test.db->GetStats().segment_bytes < file.size());
+  const bool is_deleted = GENERATE(true, false);
+  for (int i = 0; i < kFiles; ++i) {
+    const std::string key = fmt::format("file/{}", i);
+    REQUIRE_OK(is_deleted ? test.db->Delete(key) : test.db->Set(key, "archived"));
+  }
+  test.Trickle(6, GENERATE(1, 4'000));  // With 4,000 the database is not quiet.
+  CHECK(test.db->GetStats().segment_bytes < 10 * file.size());
 }
 
 TEST_CASE("expired values are freed although nobody reads them", "[skipped]") {

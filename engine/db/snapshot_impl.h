@@ -9,14 +9,16 @@ namespace nokv {
 
 class SnapshotImpl final : public Snapshot {
  public:
-  SnapshotImpl(DBImpl& db, Sequence sequence) : db_(db), sequence_(sequence) {}
+  SnapshotImpl(DBImpl& db, SnapshotUse use)
+      : db_(db), use_(use), sequence_(db.state_.AddSnapshot(use)) {}
 
-  ~SnapshotImpl() override { db_.ReleaseSnapshot(sequence_); }
+  ~SnapshotImpl() override { db_.ReleaseSnapshot(sequence_, use_); }
 
   Sequence sequence() const { return sequence_; }
 
  private:
   DBImpl& db_;
+  const SnapshotUse use_;
   const Sequence sequence_;
 };
 

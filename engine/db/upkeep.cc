@@ -10,9 +10,11 @@ namespace {
 constexpr absl::Duration kUpkeepInterval = absl::Seconds(2);
 constexpr int kLooksAtFullDiskMax = 32;  // About a minute.
 
-// A quiet database flushes even a few deletions if they free this much.
+// Even a few deletions are flushed if they free this much.
 constexpr uint64_t kFreedBytesMin = 1 << 20;
 constexpr uint64_t kLivePerFreedByte = 50;
+// A busy database waits for its next flush, unless they free as much as it writes in a minute.
+constexpr uint64_t kFreedPerRecentByte = 30;
 
 }  // namespace
 
@@ -66,30 +68,33 @@ void DBImpl::FlushIfQuiet() {
   if (log_->spares().has_stale_files()) background_->PurgeSoon();
   const bool is_quiet = buffer_.FlushIfQuiet();
   const bool was_quiet = is_quiet_.exchange(is_quiet);
-  if (!is_quiet) return;
+  const bool has_calmed = is_quiet && !was_quiet;
   // Compaction looks each time, because values expire without any write. On a full disk it would
   // fill the reserve again and again.
-  background_->Schedule({.compaction = !was_quiet || !space_.is_full(),
-                         .collection = !was_quiet,
-                         .early_flush = buffer_.TakeNewDeletions()});
+  background_->Schedule({.compaction = has_calmed || !space_.is_full(),
+                         .collection = has_calmed,
+                         .early_flush = has_calmed || buffer_.recent_bytes() > 0});
 }
 
 void DBImpl::FlushIfUseful() {
-  if (buffer_.FlushForReaders() || !WantsSpace()) return;
+  if (buffer_.FlushForReaders()) return;
   std::optional<ReadStateRef> held;
   {
     const EpochGuard guard;
     held.emplace(state_.read_state());
   }
   const ReadState& state = **held;
+  const uint64_t live = state.version().live_value_bytes();
+  const uint64_t wanted =
+      std::max({kFreedBytesMin, live / kLivePerFreedByte,
+                WantsSpace() ? 0 : buffer_.recent_bytes() * kFreedPerRecentByte});
+  if (wanted > live) return;
   uint64_t freed = 0;
   for (const auto& [id, memtable] : state.memtable_sets().front()->tables()) {
     const lsm::Family* const tables = state.version().family(id);
     if (tables != nullptr) freed += lsm::DeletedValueBytes(*memtable, *tables);
   }
-  if (freed >= std::max(kFreedBytesMin, state.version().live_value_bytes() / kLivePerFreedByte)) {
-    buffer_.FlushDeletions();
-  }
+  if (freed >= wanted) buffer_.FlushForSpace();
 }
 
 absl::Status DBImpl::CompactRange(ColumnFamilyHandle column_family, std::string_view start,

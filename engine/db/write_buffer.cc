@@ -26,6 +26,7 @@ constexpr absl::Duration kLoadDelay = absl::Milliseconds(10);
 
 // FlushIfQuiet() counts a database as quiet if fewer bytes were written since its last call.
 constexpr uint64_t kQuietBytes = 256 << 10;
+constexpr uint64_t kRecentBytesUnknown = uint64_t{1} << 50;  // More than any database has.
 constexpr uint64_t kWorthAFlushBytes = 1 << 20;
 constexpr uint64_t kEntriesPerDeletion = 50;
 constexpr uint64_t kDeletionsFlushedEveryNanos = 20'000'000'000;
@@ -230,7 +231,6 @@ absl::Status WriteBuffer::Rotate() {
   memtables->AddSegment(log_->active());
   std::erase_if(closed_families_, [&](uint16_t id) { return memtables->table(id) == nullptr; });
   active_ = memtables;
-  deletions_seen_ = 0;
   context_.state.AddMemtables(std::move(memtables));
   background_->Schedule();
   return absl::OkStatus();
@@ -388,7 +388,9 @@ bool WriteBuffer::FlushIfQuiet() {
   MutexLock lock(mutex_);
   const uint64_t unflushed = active_->log_bytes() + log_->active()->size_bytes();
   const uint64_t before = std::exchange(unflushed_bytes_seen_, unflushed);
-  const bool is_quiet = unflushed >= before && unflushed - before < kQuietBytes;
+  const uint64_t recent = unflushed >= before ? unflushed - before : kRecentBytesUnknown;
+  recent_bytes_.store(recent, std::memory_order_relaxed);
+  const bool is_quiet = recent < kQuietBytes;
   // If this fails, the memtables stay as they are, and a later call tries again.
   if (is_quiet && (unflushed >= kWorthAFlushBytes || FreesEnough())) {
     RotateIfAllowed().IgnoreError();
@@ -396,9 +398,9 @@ bool WriteBuffer::FlushIfQuiet() {
   return is_quiet;
 }
 
-bool WriteBuffer::TakeNewDeletions() {
+void WriteBuffer::FlushForSpace() {
   MutexLock lock(mutex_);
-  return std::exchange(deletions_seen_, active_->deletions()) != active_->deletions();
+  if (!active_->empty() && context_.state.unflushed_sets() == 0) RotateIfAllowed().IgnoreError();
 }
 
 bool WriteBuffer::FlushForReaders() {

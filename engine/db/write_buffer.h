@@ -141,8 +141,11 @@ class WriteBuffer {
   // little was written.
   bool FlushIfQuiet();
 
-  // True if the active memtables have got deletions since the last call.
-  bool TakeNewDeletions();
+  // The bytes written between the last two calls of FlushIfQuiet(). Huge after a flush in between.
+  uint64_t recent_bytes() const { return recent_bytes_.load(std::memory_order_relaxed); }
+
+  // Like FlushDeletions(), but also without deletions.
+  void FlushForSpace();
 
   // A scan passes this many deleted rows in the time that the smallest flush takes. Most of that is
   // the time to prepare a new segment. A power of two.
@@ -199,7 +202,7 @@ class WriteBuffer {
   // Families that are being created or dropped. They have a memtable, but accept no writes.
   std::set<uint16_t> closed_families_ ABSL_GUARDED_BY(mutex_);
   uint64_t unflushed_bytes_seen_ ABSL_GUARDED_BY(mutex_) = 0;  // As of the last FlushIfQuiet().
-  uint64_t deletions_seen_ ABSL_GUARDED_BY(mutex_) = 0;        // See TakeNewDeletions().
+  std::atomic<uint64_t> recent_bytes_{0};
   uint64_t deletions_flushed_at_ ABSL_GUARDED_BY(mutex_) = 0;  // Nanoseconds; 0 for never.
 };
 

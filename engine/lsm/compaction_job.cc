@@ -118,6 +118,10 @@ absl::StatusOr<bool> CompactionJob::Step(size_t entries) {
     table::Entry entry = inputs_.entry();
     ++entries_read_;
     if (filter_.Keep(entry)) {
+      if (const std::optional<table::Entry> deletion = filter_.TakeNeededDeletion()) {
+        --entries_dropped_;
+        RETURN_IF_ERROR(outputs_.Add(*deletion));
+      }
       if (move_ != nullptr && entry.has_handle() && outputs_.IsForFirstTable(entry.key)) {
         RETURN_IF_ERROR(move_(entry));
       }

@@ -185,9 +185,7 @@ std::optional<Compaction> PickForSpace(const Version& version, const PickerOptio
 
 // A compaction that writers don't depend on: the end of reason 4, and reasons 5 to 7 of the header.
 std::optional<Compaction> PickOptional(const Version& version, const PickerOptions& options) {
-  if (options.wants_space) {
-    if (std::optional<Compaction> merge = PickForSpace(version, options)) return merge;
-  }
+  if (std::optional<Compaction> merge = PickForSpace(version, options)) return merge;
   for (const auto& [id, family] : version.families()) {
     for (const TableRef& table : family.levels[kBottomLevel]) {
       if (NeedsRewrite(table, options)) return MakeRewrite(id, table);

@@ -14,7 +14,7 @@
 // 4. The deletions exceed their own share, which may be lower. A store process writes a batch as
 //    one log record, so one value that isn't known to be dead can keep many others on disk. One
 //    range tombstone above the bottom level is always enough. So are a few deletions that free more
-//    bytes of large values than their merge reads, if `wants_space` is set.
+//    bytes of large values than their merge reads.
 // 5. Snapshots were released or values have expired: a bottom table with many droppable entries is
 //    rewritten alone. A few such entries are enough if scans often pass them.
 // 6. The values of a bottom table are scanned, but are not in key order (value_order.h): the table
@@ -48,7 +48,6 @@ struct PickerOptions {
   uint32_t sorted_after_scans = kNeverSorted;  // See IsWorthSorting().
   uint64_t sorted_bytes_max = UINT64_MAX;      // Bytes of values to sort in one compaction.
   uint64_t seek_merge_bytes_max = UINT64_MAX;  // Bytes to read in one merge because of seeks.
-  bool wants_space = false;                    // The disk is full, or there are few writes.
 };
 
 struct Compaction {

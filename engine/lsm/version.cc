@@ -382,8 +382,9 @@ uint64_t DeletedValueBytes(const MemTable& memtable, const Family& family, bool 
   for (const std::string_view key : keys) {
     const uint64_t hash = table::Table::HashKey(key);
     const MemVersion* const newest = memtable.Find(key, hash, kSequenceMax);
-    if (newest != nullptr && (newest->is_delete || counts_puts))
-      bytes += LoggedBytesOf(family, key, hash);
+    if (newest == nullptr) continue;
+    const bool is_large = newest->ordinal != kNoOrdinal || newest->is_part;
+    if (!is_large || counts_puts) bytes += LoggedBytesOf(family, key, hash);
   }
   return keys.empty() ? 0 : bytes * memtable.keys() / keys.size();
 }

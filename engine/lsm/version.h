@@ -218,8 +218,8 @@ size_t FirstTableFor(const TableList& level, std::string_view key);
 // table::Table::HashKey(key).
 bool MayContain(const Family& family, std::string_view key, uint64_t hash);
 
-// Estimated bytes of the large values in the tables whose keys `memtable` deletes, or with
-// `counts_puts` also overwrites. Looks up a sample of the keys, which may read the disk.
+// Estimated bytes of the large values in the tables whose keys `memtable` deletes or gives small
+// values, or with `counts_puts` any values. Looks up a sample of the keys, which may read the disk.
 uint64_t DeletedValueBytes(const MemTable& memtable, const Family& family,
                            bool counts_puts = false);
 

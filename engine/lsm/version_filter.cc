@@ -21,6 +21,7 @@ bool VersionFilter::Keep(table::Entry& entry) {
   if (!is_same_key) {
     key_.Assign(entry.key);
     has_key_ = true;
+    dropped_deletion_ = 0;
   }
   newer_stripe_ = stripe;
   if (is_shadowed) return false;
@@ -36,12 +37,15 @@ bool VersionFilter::Keep(table::Entry& entry) {
     entry.expiry_ms = 0;
     entry.value = {};
   }
-  if (entry.kind != table::EntryKind::kDelete || stripe != 0) return true;
+  if (entry.kind != table::EntryKind::kDelete) return true;
+  if (stripe != 0 && entry.sequence > options_.oldest_transaction) return true;
   if (Injected(is_expired ? Fault::kExpiredDroppedAboveBottom
                           : Fault::kTombstoneDroppedAboveBottom)) {
     return false;
   }
-  return options_.is_bottom == nullptr || !options_.is_bottom(entry.key);
+  if (options_.is_bottom == nullptr || !options_.is_bottom(entry.key)) return true;
+  if (stripe != 0) dropped_deletion_ = entry.sequence;
+  return false;
 }
 
 std::vector<Sequence> VersionFilter::KeepTombstones(const std::vector<Sequence>& sequences,

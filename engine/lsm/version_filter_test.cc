@@ -20,6 +20,7 @@ constexpr uint64_t kNow = 1000;
 
 struct Script {
   std::vector<Sequence> snapshots = {};
+  Sequence oldest_transaction = 0;
   bool is_bottom = false;
   std::vector<RangeTombstone> tombstones = {};
 };
@@ -29,6 +30,7 @@ struct Script {
 std::string Filter(const Script& script, const std::string& versions) {
   const RangeTombstones tombstones(script.tombstones);
   VersionFilterOptions options{.snapshots = script.snapshots,
+                               .oldest_transaction = script.oldest_transaction,
                                .now_ms = kNow,
                                .is_bottom = nullptr,
                                .range_tombstones = &tombstones};
@@ -47,6 +49,9 @@ std::string Filter(const Script& script, const std::string& versions) {
     if (mark == "e") version.expiry_ms = kNow + 1;
     Entry entry = version.entry();
     if (!filter.Keep(entry)) continue;
+    if (const std::optional<Entry> deletion = filter.TakeNeededDeletion()) {
+      kept += fmt::format("{}{}{}d", kept.empty() ? "" : " ", deletion->key, deletion->sequence);
+    }
     kept += fmt::format("{}{}{}{}", kept.empty() ? "" : " ", entry.key, entry.sequence,
                         entry.kind == EntryKind::kDelete ? "d"
                         : entry.expiry_ms != 0           ? "e"
@@ -77,6 +82,16 @@ TEST_CASE("a deletion stays until nothing can be below it", "[filter]") {
   // A snapshot still sees a5, so the newest state needs the deletion.
   REQUIRE(Filter({.snapshots = {6}, .is_bottom = true}, "a9d a5 b3") == "a9d a5 b3");
   REQUIRE(Filter({.snapshots = {9}, .is_bottom = true}, "a9d a5") == "");
+}
+
+TEST_CASE("only a transaction keeps newer deletions that hide nothing", "[filter]") {
+  Script script{.snapshots = {4, 6}, .oldest_transaction = kSequenceMax, .is_bottom = true};
+  REQUIRE(Filter(script, "a9d a8 b9x c3") == "c3");
+  REQUIRE(Filter(script, "a9d a5d a3 b9d b5 b3d c9 c5d") == "a5d a3 b9d b5 c9");
+  script.oldest_transaction = 6;
+  REQUIRE(Filter(script, "a9d a8 b5d") == "a9d");
+  script.is_bottom = false;
+  REQUIRE(Filter(script, "b5d") == "b5d");
 }
 
 TEST_CASE("an expired value counts as a deletion", "[filter]") {

@@ -59,15 +59,15 @@ std::vector<table::RangeTombstone> TombstonesOf(const lsm::Compaction& compactio
   return tombstones;
 }
 
-// Divides TableFile::deleted_value_bytes of the inputs among the outputs, by their deletions.
+// Divides TableFile::deleted_value_bytes of the inputs among the outputs, by their deletions. A
+// table without any may still have small values that replace large ones.
 void InheritDeletedBytes(const lsm::TableList& inputs, std::vector<lsm::NewTable>& outputs) {
   uint64_t bytes = 0;
   uint64_t deletions = 0;
   for (const lsm::TableRef& table : inputs) bytes += table->deleted_value_bytes;
-  for (const lsm::NewTable& table : outputs) deletions += table.summary.tombstones;
-  if (deletions == 0) return;
+  for (const lsm::NewTable& table : outputs) deletions += table.summary.tombstones + 1;
   for (lsm::NewTable& table : outputs) {
-    table.deleted_value_bytes = bytes / deletions * table.summary.tombstones;
+    table.deleted_value_bytes = bytes / deletions * (table.summary.tombstones + 1);
   }
 }
 
@@ -81,10 +81,9 @@ lsm::PickerOptions CompactionTask::PickerOptionsFor(const CurrentState::Tables& 
   const double replaced_share_min = context_.has_groups ? 0.1 : 0.4;
   picker.upper_share_max = UpperShareMax(context_, *tables.version) /
                            std::max(replaced_share_min, tables.replaced_share);
-  picker.wants_space = context_.host.WantsSpace();
-  if (picker.wants_space) picker.deletion_share_max = kDeletionShareMaxForSpace;
+  if (context_.host.WantsSpace()) picker.deletion_share_max = kDeletionShareMaxForSpace;
   // Each read of a store is a scan, which searches all tables of level 0.
-  picker.saves_merges = !picker.wants_space && !context_.has_groups;
+  picker.saves_merges = !context_.host.WantsSpace() && !context_.has_groups;
   picker.snapshots = tables.snapshots;
   picker.now_ms = context_.clock.WallMillis();
   picker.seek_merge_bytes_max = context_.space.OptionalMergeBytesMax();
@@ -146,6 +145,7 @@ absl::StatusOr<bool> CompactionTask::BeginPicked(std::optional<lsm::Compaction> 
       outputs, InputsOf(compaction_), TombstonesOf(compaction_),
       lsm::VersionFilterOptions{
           .snapshots = std::move(tables.snapshots),
+          .oldest_transaction = tables.oldest_transaction,
           .now_ms = context_.clock.WallMillis(),
           .is_bottom = [is_bottom](std::string_view key) { return is_bottom(key, key); },
           .range_tombstones = nullptr},

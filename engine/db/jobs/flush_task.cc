@@ -29,6 +29,7 @@ absl::Status FlushTask::Begin() {
   memtables_ = std::move(oldest.memtables);
   boundary_ = oldest.boundary;
   snapshots_ = std::move(oldest.snapshots);
+  oldest_transaction_ = oldest.oldest_transaction;
   // Make the log records durable before the tables that will refer to them.
   if (!Injected(Fault::kInstallBeforeSegmentSync)) {
     RETURN_IF_ERROR(context_.log.SyncTo(log::MakePosition(boundary_, 0)));
@@ -63,8 +64,7 @@ void FlushTask::StartFamily(uint16_t family) {
   const lsm::Family* const tables = version->family(family);
   family_replaced_share_ = tables == nullptr ? 0 : lsm::ReplacedShare(memtable, *tables);
   const bool is_full = context_.space.is_full();
-  const bool may_free_values = tables != nullptr && version->live_value_bytes() > 0 &&
-                               (memtables_->deletions() > 0 || is_full);
+  const bool may_free_values = tables != nullptr && version->live_value_bytes() > 0;
   family_deleted_bytes_ = may_free_values ? lsm::DeletedValueBytes(memtable, *tables, is_full) : 0;
   keys_ += memtable.keys();
   replaced_keys_ += family_replaced_share_ * static_cast<double>(memtable.keys());
@@ -94,6 +94,7 @@ void FlushTask::StartFamily(uint16_t family) {
   job_ = std::make_unique<lsm::CompactionJob>(
       output, std::move(inputs), memtable.range_tombstone_list(),
       lsm::VersionFilterOptions{.snapshots = snapshots_,
+                                .oldest_transaction = oldest_transaction_,
                                 .now_ms = context_.clock.WallMillis(),
                                 .is_bottom = IsInNoTable(tables),
                                 .range_tombstones = nullptr},

@@ -43,6 +43,7 @@ class FlushTask {
   std::shared_ptr<MemtableSet> memtables_;
   uint32_t boundary_ = 0;  // The first segment after the memtable set.
   std::vector<Sequence> snapshots_;
+  Sequence oldest_transaction_ = 0;
   std::vector<uint16_t> families_;
   size_t next_family_ = 0;
   std::unique_ptr<lsm::CompactionJob> job_;  // Writes the tables of families_[next_family_].

@@ -103,12 +103,16 @@ CurrentState::OldestMemtables CurrentState::oldest_memtables() const {
   NOKV_CHECK(memtable_sets_.size() > 1);
   return {.memtables = memtable_sets_.back(),
           .boundary = memtable_sets_[memtable_sets_.size() - 2]->first_segment(),
-          .snapshots = SnapshotsLocked()};
+          .snapshots = SnapshotsLocked(),
+          .oldest_transaction = OldestTransactionLocked()};
 }
 
 CurrentState::Tables CurrentState::tables() const {
   MutexLock lock(mutex_);
-  return {.version = version_, .snapshots = SnapshotsLocked(), .replaced_share = replaced_share_};
+  return {.version = version_,
+          .snapshots = SnapshotsLocked(),
+          .oldest_transaction = OldestTransactionLocked(),
+          .replaced_share = replaced_share_};
 }
 
 void CurrentState::SetReplacedShare(double share) {
@@ -125,21 +129,30 @@ bool CurrentState::UpdateThrottle() {
 }
 
 std::vector<Sequence> CurrentState::SnapshotsLocked() const {
-  std::vector<Sequence> sequences(snapshots_.begin(), snapshots_.end());
-  sequences.erase(std::unique(sequences.begin(), sequences.end()), sequences.end());
+  std::vector<Sequence> sequences;
+  for (const auto& [sequence, use] : snapshots_) {
+    if (sequences.empty() || sequences.back() != sequence) sequences.push_back(sequence);
+  }
   return sequences;
 }
 
-Sequence CurrentState::AddSnapshot() {
+Sequence CurrentState::OldestTransactionLocked() const {
+  for (const auto& [sequence, use] : snapshots_) {
+    if (use == SnapshotUse::kTransaction) return sequence;
+  }
+  return kSequenceMax;
+}
+
+Sequence CurrentState::AddSnapshot(SnapshotUse use) {
   MutexLock lock(mutex_);
   const Sequence sequence = visible_.load();
-  snapshots_.insert(sequence);
+  snapshots_.emplace(sequence, use);
   return sequence;
 }
 
-bool CurrentState::RemoveSnapshot(Sequence sequence) {
+bool CurrentState::RemoveSnapshot(Sequence sequence, SnapshotUse use) {
   MutexLock lock(mutex_);
-  const auto released = snapshots_.find(sequence);
+  const auto released = snapshots_.find({sequence, use});
   const bool was_oldest = released == snapshots_.begin();
   snapshots_.erase(released);
   return was_oldest && has_superseded_;

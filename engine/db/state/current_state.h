@@ -23,6 +23,8 @@
 
 namespace nokv {
 
+enum class SnapshotUse : uint8_t { kReads, kTransaction };
+
 class CurrentState {
  public:
   using MemtableSets = std::vector<std::shared_ptr<MemtableSet>>;  // Newest first.
@@ -37,12 +39,14 @@ class CurrentState {
     std::shared_ptr<MemtableSet> memtables;
     uint32_t boundary = 0;  // The first segment of the next set.
     std::vector<Sequence> snapshots;
+    Sequence oldest_transaction = 0;  // kSequenceMax if there is none.
   };
 
   // The input for choosing a compaction.
   struct Tables {
     std::shared_ptr<const lsm::Version> version;
     std::vector<Sequence> snapshots;  // Ascending.
+    Sequence oldest_transaction = 0;  // kSequenceMax if there is none.
     double replaced_share = 0;
   };
 
@@ -125,10 +129,10 @@ class CurrentState {
 
   // Returns the current sequence. Until RemoveSnapshot(), compactions keep the versions that are
   // visible at it.
-  Sequence AddSnapshot();
+  Sequence AddSnapshot(SnapshotUse use);
 
   // Returns true if tables may now contain versions that no snapshot needs any more.
-  bool RemoveSnapshot(Sequence sequence);
+  bool RemoveSnapshot(Sequence sequence, SnapshotUse use);
 
   size_t snapshot_count() const;
 
@@ -163,6 +167,7 @@ class CurrentState {
   void PublishLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { PublishLocked(newest_load_.load()); }
 
   std::vector<Sequence> SnapshotsLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  Sequence OldestTransactionLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   ReadState::Owner& owner_;
   WriteThrottle& throttle_;
@@ -174,7 +179,7 @@ class CurrentState {
   std::unique_ptr<CondVar> flushed_ = std::make_unique<CondVar>();
   std::shared_ptr<const lsm::Version> version_ ABSL_GUARDED_BY(mutex_);
   MemtableSets memtable_sets_ ABSL_GUARDED_BY(mutex_);
-  std::multiset<Sequence> snapshots_ ABSL_GUARDED_BY(mutex_);
+  std::multiset<std::pair<Sequence, SnapshotUse>> snapshots_ ABSL_GUARDED_BY(mutex_);
   bool has_superseded_ ABSL_GUARDED_BY(mutex_) = false;  // Tables contain superseded versions.
   double replaced_share_ ABSL_GUARDED_BY(mutex_) = 0;    // As estimated by the last flush.
   // Derived from memtable_sets_, for readers without the lock. Changed only under the lock.

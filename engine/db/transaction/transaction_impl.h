@@ -21,7 +21,7 @@ namespace nokv {
 class TransactionImpl final : public Transaction {
  public:
   TransactionImpl(DBImpl& db, const TransactionOptions& options)
-      : db_(db), options_(options), snapshot_(db, db.state_.AddSnapshot()) {}
+      : db_(db), options_(options), snapshot_(db, SnapshotUse::kTransaction) {}
 
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key,
                                                  ColumnFamilyHandle column_family) override;
