@@ -1,8 +1,6 @@
 #include "gateway/command/test_client.h"
 #include "gateway/types/stream_group.h"
 
-#include <absl/strings/escaping.h>
-
 #include <string>
 
 namespace nokv::command::stream_commands_test {
@@ -177,7 +175,10 @@ TEST_CASE("a stream of the first version can be read and changed", "[command]") 
   Client client;
   backend::Object stored;
   stored.type = backend::ObjectType::kStream;
-  const std::string payload = absl::HexStringToBytes(kStored);
+  std::string payload;
+  for (std::string_view hex = kStored; !hex.empty(); hex.remove_prefix(2)) {
+    payload.push_back(static_cast<char>(std::stoi(std::string(hex.substr(0, 2)), nullptr, 16)));
+  }
   stored.payload = payload;
   REQUIRE(client.keyspace.Put(0, "s", stored).ok());
   const std::string first = Entry("1-1", "f", "a");

@@ -9,12 +9,15 @@ nokv_test(transaction_simulation_test
   DEPS nokv::transaction_simulation LABELS sim SLOW TIMEOUT 900)
 
 # The modules that use percolator/mvcc/injected_fault.h, with the faults enabled. The test links all of their
-# objects, so the linker takes nothing from the normal libraries of these modules. Not under sanitizers: the
-# faults break isolation, not memory safety.
+# objects first, so they win if the linker also takes an object of a normal library, for a template in it. Not
+# under sanitizers: the faults break isolation, not memory safety.
 if(NOT NOKV_SANITIZE)
   nokv_library_with_faults(transactions MODULES client mvcc store)
   nokv_test(transaction_faults_test
     SOURCES transaction_faults_test.cc
     DEPS $<LINK_LIBRARY:WHOLE_ARCHIVE,nokv_transactions_with_faults> nokv::transaction_simulation
     LABELS sim SLOW TIMEOUT 900)
+  if(NOKV_TESTS)
+    target_link_options(transaction_faults_test PRIVATE LINKER:--allow-multiple-definition)
+  endif()
 endif()
