@@ -9,8 +9,10 @@ import concurrent.futures
 import json
 import os
 import signal
+import socket
 import subprocess
 import sys
+import time
 import unittest
 
 import cluster_processes as processes
@@ -163,6 +165,32 @@ class Transactions(Case):
         last = self.stores[3].scan("x-scan", "y", reverse=True, limit=3, key_only=True)
         self.assertEqual([(pair.key, pair.value) for pair in last],
                          [(f"x-scan-0{i}".encode(), b"") for i in (999, 998, 997)])
+
+    def test_a_busy_client_may_answer_a_ping_late(self):
+        def send(kind, payload=b"", flags=0):
+            client.sendall(len(payload).to_bytes(3, "big") + bytes([kind, flags, 0, 0, 0, 0]) + payload)
+
+        def await_frame(kind, flags):
+            while True:
+                head = frames.read(9)
+                self.assertEqual(len(head), 9, "the store has closed the connection")
+                payload = frames.read(int.from_bytes(head[:3], "big"))
+                if (head[3], head[4]) == (kind, flags):
+                    return payload
+
+        settings, ping, answer = 4, 6, 1  # Of HTTP/2.
+        host, port = self.addresses[1].split(":")
+        with socket.create_connection((host, int(port)), processes.PATIENCE_SECONDS) as client:
+            frames = client.makefile("rb")
+            client.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+            send(settings)
+            await_frame(settings, 0)
+            send(settings, flags=answer)
+            asked = await_frame(ping, 0)
+            time.sleep(6)  # Between calls, Python's gRPC reads its socket every 5 s.
+            send(ping, asked, answer)
+            send(ping, b"still up")
+            self.assertEqual(await_frame(ping, answer), b"still up")
 
     def test_health_and_reflection_name_the_service(self):
         name = b"nokv.txn.v1.Transactions"
