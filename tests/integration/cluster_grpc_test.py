@@ -166,6 +166,16 @@ class Transactions(Case):
         self.assertEqual([(pair.key, pair.value) for pair in last],
                          [(f"x-scan-0{i}".encode(), b"") for i in (999, 998, 997)])
 
+    def test_timestamps_of_one_millisecond_fit_into_doubles(self):
+        def write(number):  # Half of the commits have two regions.
+            start_ts = self.stores[1].begin()
+            keys = [f"{region}-exact-{number}" for region in "az"[:1 + number % 2]]
+            return start_ts, self.stores[1].commit(start_ts, [put(key, "1") for key in keys])
+
+        with concurrent.futures.ThreadPoolExecutor(32) as pool:
+            timestamps = [each for pair in pool.map(write, range(300)) for each in pair]
+        self.assertEqual([each for each in timestamps if int(float(each)) != each], [])
+
     def test_a_busy_client_may_answer_a_ping_late(self):
         def send(kind, payload=b"", flags=0):
             client.sendall(len(payload).to_bytes(3, "big") + bytes([kind, flags, 0, 0, 0, 0]) + payload)

@@ -66,12 +66,6 @@ class Txn(unittest.TestCase):
             subprocess.run(command, input=text.encode(encoding), check=True, timeout=TIMEOUT_SECONDS)
             self.assertEqual(self.txn("get saved\n")["reads"], {"saved": f"{encoding} \u00e4"})
 
-    def test_timestamps_fit_into_doubles(self):
-        for lines in ("put exact 1\n", "put a-exact 1\nput z-exact 2\n") * 5:
-            outcome = self.txn(lines)
-            for timestamp in (outcome["start_ts"], outcome["commit_ts"]):
-                self.assertEqual(int(float(timestamp)), timestamp)
-
     def test_a_client_that_reaches_only_pd_commits_over_three_regions(self):
         forward = os.path.join(os.path.dirname(os.path.abspath(__file__)), "port_forward.py")
         pd_port = self.cluster.topology["pd"]["addr"].split(":")[1]
