@@ -380,6 +380,10 @@ TEST_CASE("a read is started once, only for bytes that are not in memory",
     tests::NoteSkipped("files are always in memory here");
     return;
   }
+  if (::madvise(nullptr, 0, -1) == 0) {  // Linux refuses unknown advice.
+    tests::NoteSkipped("this emulator ignores madvise");
+    return;
+  }
   const bool map = GENERATE(true, false);
   const auto segment = OpenColdSegment(directory.Path("s"), kSize, map);
   // A mapping can tell what is in memory without starting a read.
