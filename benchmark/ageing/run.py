@@ -43,6 +43,7 @@ class Cluster:
         commit = [nokv, "txn", "--pd-addr", self.pd]
         await_true("the cluster commits", lambda: run(
             commit, input=b"put ready yes", capture_output=True, check=False).returncode == 0, processes)
+        await_true("the metrics count the first election", lambda: self.totals()["elections"] > 0, processes)
 
     def totals(self) -> Totals:
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
