@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the required packages, and builds and starts a database or a cluster. Needs only a fresh
-# Debian 12.
+# Debian 12 or 13.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
