@@ -334,6 +334,7 @@ void StoreHost::HandOver() {
 
 void StoreHost::Inspect(std::function<void(const store::Report&)> done) {
   running_->store->Inspect([this, done = std::move(done)](const store::Report& report) {
+    if (running_->files.dead()) return;
     running_->is_inspected = true;
     stray_rows_ = ReadRows(/*region=*/{}).count;
     for (const store::PeerStatus& peer : report.peers) {
