@@ -16,6 +16,7 @@
 #include "engine/base/status.h"
 #include "percolator/client/commit.h"
 #include "percolator/mvcc/key_codec.h"
+#include "percolator/mvcc/skipped_keys.h"
 #include "percolator/mvcc/timestamp.h"
 
 #include <absl/time/time.h>
@@ -25,6 +26,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -112,6 +114,7 @@ struct ScanRequest {
   uint32_t rows_max = 1024;  // A page ends with the row that reaches one of these two limits.
   size_t bytes_max = 1 << 20;
   absl::Duration timeout = kDefaultTimeout;
+  mvcc::SkippedKeys skipped = {};  // A hint: older stores return these keys too.
 };
 
 struct Row {
@@ -194,6 +197,12 @@ struct TurnRequest {
 
 struct Turn {};
 
+// What the client knows about the region of a key.
+struct KeyPlace {
+  uint64_t region = 0;      // 0: it is not known.
+  bool is_failing = false;  // It may have no leader, because its last command has failed.
+};
+
 // Whether `status` means that an attempt to write got no reply in time. The attempt may have
 // succeeded, or may still succeed.
 inline bool IsUndetermined(const absl::Status& status) {
@@ -237,6 +246,9 @@ class Client {
   // regions locked while it waits for these. Sends no request.
   std::vector<std::string> KeysInFailingRegions(const CommitRequest& request);
 
+  // Returns a place for each key. Sends no request.
+  std::vector<KeyPlace> Locate(std::span<const std::string_view> keys);
+
   // Asks whether a transaction has committed, and ends it if its locks have expired.
   void GetStatus(StatusRequest request, Done<TransactionStatus> done);
 
@@ -278,6 +290,8 @@ class Client {
   uint64_t RandomNumber();
 
   Clock& clock() const;
+
+  Timer& timer() const;
 
   // InvalidArgument for a key that this client can't use.
   absl::Status CheckKey(std::string_view key) const;

@@ -40,6 +40,11 @@ void EmptyRangeFinder::MeetKey(std::string_view user_key) {
   if (is_forward_) edge_.push_back('\0');
 }
 
+void EmptyRangeFinder::Jump(std::string_view user_key, std::string_view end) {
+  MeetKey(user_key);
+  edge_.assign(end);
+}
+
 void EmptyRangeFinder::Close(std::string_view bound) {
   EmptyRange range{.start = edge_, .end = std::string(bound), .since = since_};
   if (!is_forward_) range.start.swap(range.end);

@@ -64,6 +64,9 @@ class EmptyRangeFinder {
   // The scan has met a key that has a value, or that is changed after the scan's timestamp.
   void MeetKey(std::string_view user_key);
 
+  // A forward scan has jumped from `user_key` to `end`, and knows nothing about the keys between.
+  void Jump(std::string_view user_key, std::string_view end);
+
   // `bound` is where the scan has ended. Empty in a forward scan: it has no bound.
   std::vector<EmptyRange> Finish(std::string_view bound);
 

@@ -9,6 +9,8 @@
 namespace nokv::mvcc {
 namespace {
 
+constexpr uint64_t kRecordsPerJump = 8;  // A seek takes about as long as reading these.
+
 absl::StatusOr<bool> IsGone(const WriteHead& write, const ReadView& view) {
   if (write.kind == WriteKind::kDelete) return true;
   if (write.expiry_ms == 0) return false;
@@ -81,6 +83,7 @@ class Scanner {
   // Reads the key of `prefix_`, then moves the cursors to the next key.
   absl::Status Visit(const std::string& user_key, Page& page);
   absl::Status VisitVersions(const std::string& user_key, Page& page);
+  void JumpOverSkipped(const std::string& user_key);
   absl::Status AddRow(const std::string& user_key, const VersionWalk& walk, const Version& version,
                       Page& page);
 
@@ -203,8 +206,23 @@ absl::Status Scanner::VisitVersions(const std::string& user_key, Page& page) {
   return absl::OkStatus();
 }
 
+void Scanner::JumpOverSkipped(const std::string& user_key) {
+  std::string end = request_.skipped.End(user_key);
+  if (end.empty()) end = NextUserKey(user_key);
+  empty_.Jump(user_key, end);
+  const std::string target = KeyPrefix(end);
+  for (Cursor* const cursor : {locks_.get(), writes_.get()}) {
+    if (cursor->Valid() && cursor->key() < target) cursor->Seek(target);
+  }
+  records_ += kRecordsPerJump;
+}
+
 absl::Status Scanner::Visit(const std::string& user_key, Page& page) {
   ++keys_seen_;
+  if (is_forward_ && request_.skipped.Contains(user_key)) {
+    JumpOverSkipped(user_key);
+    return absl::OkStatus();
+  }
   if (has_lock_) {
     absl::StatusOr<LockRecord> lock = DecodeLockOf(user_key, locks_->value());
     RETURN_IF_ERROR(locks_->status());

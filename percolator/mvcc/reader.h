@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "percolator/mvcc/empty_range.h"
 #include "percolator/mvcc/record.h"
+#include "percolator/mvcc/skipped_keys.h"
 #include "percolator/mvcc/snapshot.h"
 #include "percolator/mvcc/timestamp.h"
 #include "percolator/mvcc/version_walk.h"
@@ -68,6 +69,7 @@ struct ScanRequest {
   std::string end = {};
   Direction direction = Direction::kForward;
   bool is_keys_only = false;
+  SkippedKeys skipped = {};  // Their locks don't block the scan.
 
   // A page ends with the row that reaches `rows_max` or `bytes_max`, or after `records_max`
   // records. A record read together with a large value counts as several.

@@ -281,6 +281,31 @@ TEST_CASE("a scan steps over a few versions and seeks over many", "[mvcc]") {
   REQUIRE(store.operations() - before < 40);
 }
 
+TEST_CASE("a scan jumps over skipped keys and their locks, and calls no such range empty",
+          "[mvcc]") {
+  TestStore store;
+  for (const std::string group : {"a", "b", "\xff"}) {
+    store.Put(group + "1", 1, 2, "v");
+    for (int i = 0; i < (group == "\xff" ? 2 : 1000); ++i) {
+      store.Put(group + "x" + std::to_string(i), 1, 2, "v");
+    }
+  }
+  store.Lock("ax5", 3);
+  const SkippedKeys skipped{.offset = 1, .byte_min = 'x'};
+  store.FailAfter(-1);
+  const int64_t before = store.operations();
+  REQUIRE(Scan(store, {.skipped = skipped}, 9) ==
+          "a1=v b1=v \xff"
+          "1=v ");
+  REQUIRE(store.operations() - before < 40);
+  REQUIRE(Scan(store, {.skipped = skipped, .records_max = 4}, 9) == "a1=v >b1");
+
+  for (int i = 0; i < 100; ++i) store.Delete("b0" + std::to_string(i), 3, 4);
+  const Page page = Unwrap(MvccReader(store).Scan({.skipped = skipped}, ReadView::At(Ts(9))));
+  REQUIRE(page.empty.size() == 1);
+  REQUIRE(page.empty[0].start == "b");
+}
+
 TEST_CASE("system keys are scanned unless the range ends before them", "[mvcc]") {
   TestStore store;
   store.Put(

@@ -62,6 +62,19 @@ std::vector<std::string> Client::KeysInFailingRegions(const CommitRequest& reque
   return keys;
 }
 
+std::vector<KeyPlace> Client::Locate(std::span<const std::string_view> keys) {
+  std::vector<KeyPlace> places(keys.size());
+  if (keys.empty()) return places;
+  gate_->EnterFromUser([&] {
+    std::optional<Target> target;
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (!target || !Contains(*target->region, keys[i])) target = core_->cache.Find(keys[i]);
+      if (target) places[i] = {.region = target->region->id(), .is_failing = target->is_failing};
+    }
+  });
+  return places;
+}
+
 void Client::GetStatus(StatusRequest request, Done<TransactionStatus> done) {
   gate_->EnterFromUser([&] { StartGetStatus(*core_, std::move(request), std::move(done)); });
 }
@@ -94,6 +107,8 @@ absl::Status Client::CheckKey(std::string_view key) const {
 }
 
 Clock& Client::clock() const { return core_->environment.dependencies.clock; }
+
+Timer& Client::timer() const { return core_->environment.dependencies.timer; }
 
 void Client::InspectKey(InspectRequest request, Done<kv::v1::KeyHistory> done) {
   gate_->EnterFromUser([&] { StartInspectKey(*core_, std::move(request), std::move(done)); });

@@ -53,6 +53,8 @@ class ScanCall final : public RegionCall {
     progress_->point.Fill(request);
     request.set_reverse(rest.is_reverse);
     request.set_key_only(rest.is_keys_only);
+    request.set_skip_offset(rest.skipped.offset);
+    request.set_skip_byte_min(rest.skipped.byte_min);
   }
 
   std::optional<Wait> Accept(const Answer& answer) override {

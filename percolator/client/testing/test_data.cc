@@ -447,6 +447,7 @@ kv::v1::ScanResponse TestData::Scan(const kv::v1::ScanRequest& request, const Sc
       .end = request.end_key().empty() ? scene.region_end : request.end_key(),
       .direction = request.reverse() ? mvcc::Direction::kBackward : mvcc::Direction::kForward,
       .is_keys_only = request.key_only(),
+      .skipped = {.offset = request.skip_offset(), .byte_min = request.skip_byte_min()},
       .rows_max = std::min(scene.rows_max, request.limit()),
       .bytes_max = request.bytes_max()};
   mvcc::Page page = Unwrap(mvcc::MvccReader(store).Scan(scan, ViewOf(request, scene)));

@@ -219,6 +219,7 @@ mvcc::ScanRequest ScanWithin(const kv::v1::ScanRequest& request, const Region& r
       .end = request.end_key(),
       .direction = request.reverse() ? mvcc::Direction::kBackward : mvcc::Direction::kForward,
       .is_keys_only = request.key_only(),
+      .skipped = {.offset = request.skip_offset(), .byte_min = request.skip_byte_min()},
       .rows_max = static_cast<uint32_t>(within(request.limit(), options.keys_max)),
       .bytes_max = within(request.bytes_max(), options.page_bytes_max),
       .records_max = kRecordsMax};
