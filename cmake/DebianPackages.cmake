@@ -52,6 +52,9 @@ install(FILES ${debian}/README.md DESTINATION share/doc/nokv RENAME README.Debia
   COMPONENT programs EXCLUDE_FROM_ALL)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/nokv RENAME copyright
   COMPONENT programs EXCLUDE_FROM_ALL)
+# nokv-redis contains Lua.
+install(FILES /usr/share/doc/liblua5.1-0-dev/copyright DESTINATION share/doc/nokv RENAME copyright.lua
+  COMPONENT programs EXCLUDE_FROM_ALL)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/libnokv-dev RENAME copyright
   COMPONENT dev EXCLUDE_FROM_ALL)
 file(WRITE ${package_files}/conffiles "${conffiles}")

@@ -14,7 +14,12 @@ if(NOKV_DAEMONS)
   find_package(spdlog REQUIRED)
   find_package(prometheus-cpp REQUIRED)
   find_package(OpenSSL REQUIRED)
-  pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.1-c++)
+  # gateway/script/string_table.h says why Lua is linked statically.
+  pkg_check_modules(LUA REQUIRED lua5.1-c++)
+  find_library(LUA_ARCHIVE liblua5.1-c++.a HINTS ${LUA_LIBDIR} REQUIRED)
+  add_library(Lua::static STATIC IMPORTED)
+  set_target_properties(Lua::static PROPERTIES IMPORTED_LOCATION ${LUA_ARCHIVE}
+    INTERFACE_INCLUDE_DIRECTORIES "${LUA_INCLUDE_DIRS}")
   pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
 endif()
 if(NOKV_CLUSTER)

@@ -41,6 +41,7 @@ RUN apt-get -q update \
     && rm -r /var/lib/apt/lists/* /tmp/packages \
     && useradd --system --home-dir /var/lib/nokv --create-home nokv
 COPY --from=build /usr/local/bin/nokv* /usr/local/bin/
+COPY --from=build /usr/share/doc/liblua5.1-0-dev/copyright /usr/share/doc/nokv/copyright.lua
 RUN nokv --version && nokv-config --version && nokv-redis --version
 USER nokv
 WORKDIR /var/lib/nokv

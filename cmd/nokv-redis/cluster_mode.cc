@@ -31,7 +31,8 @@ absl::Status ServeCluster(const Settings& settings) {
                    client::Connection::Open({.pd_address = settings.cluster->pd_address,
                                              .key_owner = mvcc::KeyOwner::kSystem}));
   cluster::ClusterBackend backend(connection->client(), connection->executor(), SystemClock(),
-                                  {.command_timeout = settings.cluster->command_timeout});
+                                  {.command_timeout = settings.cluster->command_timeout,
+                                   .read_bytes_max = settings.command_limits.command_bytes_max});
   cluster::RegionWatch regions(connection->client(), connection->pd(), SystemClock());
   Watch watch([&regions](const auto& is_stopping) { return ProblemsOf(regions.Look(is_stopping)); },
               kRegionWatchPeriod);
@@ -54,7 +55,7 @@ absl::Status ServeCluster(const Settings& settings) {
                  .readiness = [&watch] { return watch.status(); },
                  .join =
                      [&](server::Server& server, command::Host& host) {
-                       return JoinGateways(*connection, settings, server, host);
+                       return JoinGateways(*connection, settings, backend, server, host);
                      }}));
   spdlog::info("stopping: all received commands have been answered");
   return absl::OkStatus();

@@ -92,6 +92,7 @@ absl::Status ServeEmbedded(const Settings& settings) {
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<backend::EmbeddedBackend> backend,
                    backend::EmbeddedBackend::Create(*db, SystemClock(), RowCacheBytes(settings)));
+  backend->set_kept_bytes_max(settings.command_limits.command_bytes_max);
   Watch watch([&db](const auto&) { return ProblemsOf(*db); }, kLookPeriod);
   Service service{.backend = *backend,
                   .db = db.get(),

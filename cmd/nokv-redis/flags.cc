@@ -142,6 +142,32 @@ absl::StatusOr<std::optional<ClusterSettings>> ClusterOf(const CLI::App& app, co
   return cluster;
 }
 
+// Lowers the limits that would let clients use more memory than the machine or container has.
+void FitLimitsTo(uint64_t memory_limit, Settings& settings) {
+  server::ServerOptions& limits = settings.server;
+  limits.clients_bytes_max =
+      std::clamp<size_t>(memory_limit / 4, kClientsBytesMin, limits.clients_bytes_max);
+  // With 1 GiB or more, these limits have their defaults.
+  limits.batch_reply_bytes_max =
+      std::clamp<size_t>(memory_limit / 16, 4 << 20, limits.batch_reply_bytes_max);
+  limits.output_pause_bytes =
+      std::clamp<size_t>(memory_limit / 1024, 64 << 10, limits.output_pause_bytes);
+  limits.open_bytes_max = std::clamp<size_t>(memory_limit / 16, 8 << 20, limits.open_bytes_max);
+  limits.read_bytes_max = std::clamp<size_t>(memory_limit / 4, 16 << 20, limits.read_bytes_max);
+  settings.script_bytes_max =
+      std::clamp<size_t>(memory_limit / 4, 16 << 20, settings.script_bytes_max);
+
+  // A large value has several copies: in the input, the write and the reply. They must fit beside
+  // the engine. On a cluster, the requests get the engine's part.
+  const uint64_t spare_bytes = memory_limit - std::min(settings.memory_bytes, memory_limit);
+  const size_t value_bytes =
+      std::max<size_t>(std::min(memory_limit / 4, spare_bytes / 2), 16 << 20);
+  command::MemoryLimits& commands = settings.command_limits;
+  commands.command_bytes_max = value_bytes;
+  commands.read_string_bytes_max = std::min(value_bytes, commands.read_string_bytes_max);
+  limits.argument_bytes_max = static_cast<int64_t>(commands.read_string_bytes_max);
+}
+
 absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
   Settings settings{
       .cluster = std::nullopt,
@@ -161,14 +187,7 @@ absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
                                                             .default_bytes = kMemoryBytes,
                                                             .min_bytes = kMemoryBytesMin},
                                                            memory_limit));
-  server::ServerOptions& limits = settings.server;
-  limits.clients_bytes_max =
-      std::clamp<size_t>(memory_limit / 4, kClientsBytesMin, limits.clients_bytes_max);
-  // With 1 GiB or more, these limits have their defaults.
-  limits.batch_reply_bytes_max =
-      std::clamp<size_t>(memory_limit / 16, 4 << 20, limits.batch_reply_bytes_max);
-  limits.output_pause_bytes =
-      std::clamp<size_t>(memory_limit / 1024, 64 << 10, limits.output_pause_bytes);
+  FitLimitsTo(memory_limit, settings);
   if (!words.metrics_address.empty()) {
     ASSIGN_OR_RETURN(settings.metrics_address, AddressOf("--metrics-addr", words.metrics_address));
   }

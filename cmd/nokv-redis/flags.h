@@ -4,6 +4,7 @@
 #pragma once
 
 #include "engine/options.h"
+#include "gateway/command/host/memory_limits.h"
 #include "gateway/server/options.h"
 #include "gateway/server/socket.h"
 
@@ -27,6 +28,8 @@ struct Settings {
   std::optional<server::HostAndPort> metrics_address;
   Durability durability = Durability::kProcess;
   uint64_t memory_bytes = 512ull << 20;
+  size_t script_bytes_max = 256 << 20;  // Memory of one Lua script.
+  command::MemoryLimits command_limits = {};
   std::string password;
   server::ServerOptions server;
   std::string log_level = "info";

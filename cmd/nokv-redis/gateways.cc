@@ -4,9 +4,11 @@
 #include "cmd/nokv-redis/process_figures.h"
 #include "cmd/nokv-redis/watch.h"
 #include "engine/base/random.h"
+#include "gateway/backend/format_record.h"
 #include "gateway/cluster/expired_keys.h"
 #include "gateway/cluster/gateway_list.h"
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <netdb.h>
@@ -21,6 +23,8 @@ namespace {
 
 constexpr absl::Duration kPeriod = absl::Seconds(1);
 constexpr absl::Duration kExpiryPeriod = absl::Milliseconds(200);
+constexpr absl::Duration kFirstListPause = absl::Milliseconds(10);
+constexpr absl::Duration kFirstListWaitMax = absl::Milliseconds(500);
 
 // Returns the IP address that this machine uses to reach `address`. Sends nothing to `address`.
 std::optional<std::string> OwnAddressTowards(const std::string& address) {
@@ -49,15 +53,16 @@ std::optional<std::string> OwnAddressTowards(const std::string& address) {
 // Regularly tells the server which other gateways there are, and which keys have expired.
 class Gateways {
  public:
-  Gateways(client::Connection& connection, const Settings& settings, server::Server& server,
-           const command::Host& host)
+  Gateways(client::Connection& connection, const Settings& settings,
+           cluster::ClusterBackend& backend, server::Server& server, const command::Host& host)
       : connection_(connection),
         settings_(settings),
+        backend_(backend),
         server_(server),
         host_(host),
         expired_(connection.client(), connection.executor()),
         watch_(
-            std::in_place, [this](const auto&) { return Look(); }, kPeriod),
+            std::in_place, [this](const auto& is_stopping) { return Look(is_stopping); }, kPeriod),
         expiry_watch_(
             std::in_place, [this](const auto& is_stopping) { return ReportExpired(is_stopping); },
             kExpiryPeriod) {}
@@ -71,12 +76,26 @@ class Gateways {
   Gateways(const Gateways&) = delete;
   Gateways& operator=(const Gateways&) = delete;
 
+  // Gives up after kFirstListWaitMax, because a gateway also serves while its cluster is down.
+  void AwaitFirstList() const {
+    for (absl::Duration slept; !has_list_ && slept < kFirstListWaitMax; slept += kFirstListPause) {
+      SystemClock().SleepFor(kFirstListPause);
+    }
+  }
+
  private:
   // Returns no problems, because other checks already report that the cluster can't be reached.
-  std::vector<daemon::Problem> Look() {
+  std::vector<daemon::Problem> Look(const std::function<bool()>& is_stopping) {
     if (!list_ && !Begin()) return {};
-    const absl::StatusOr<std::vector<cluster::GatewayRecord>> others = list_->Meet();
+    absl::StatusOr<std::vector<cluster::GatewayRecord>> others = list_->Meet();
+    // Until the first list, commands can't write the newest format. So don't wait a whole period.
+    while (!others.ok() && !has_list_ && !is_stopping()) {
+      SystemClock().SleepFor(5 * kFirstListPause);
+      others = list_->Meet();
+    }
     if (!others.ok()) return {};
+    backend_.set_format_max(list_->CommonFormat());
+    has_list_ = true;
     std::vector<server::PeerGateway> peers;
     for (const cluster::GatewayRecord& other : *others) {
       const absl::StatusOr<server::HostAndPort> address = server::ParseAddress(other.address);
@@ -113,18 +132,21 @@ class Gateways {
       if (!host) return false;
       own.host = *host;
     }
-    list_.emplace(
-        connection_.client(), connection_.executor(), SystemClock(),
-        cluster::GatewayRecord{
-            .id = host_.gateway_id, .address = server::ToText(own), .token = host_.peer_token});
+    list_.emplace(connection_.client(), connection_.executor(), SystemClock(),
+                  cluster::GatewayRecord{.id = host_.peers.gateway_id,
+                                         .address = server::ToText(own),
+                                         .token = host_.peers.token,
+                                         .format_max = backend::kNewestFormat});
     return true;
   }
 
   client::Connection& connection_;
   const Settings& settings_;
+  cluster::ClusterBackend& backend_;
   server::Server& server_;
   const command::Host& host_;
   std::optional<cluster::GatewayList> list_;
+  std::atomic<bool> has_list_ = false;
   cluster::ExpiredKeys expired_;
   // These must be the last members, because their threads use the others.
   std::optional<Watch> watch_;
@@ -134,10 +156,13 @@ class Gateways {
 }  // namespace
 
 std::shared_ptr<void> JoinGateways(client::Connection& connection, const Settings& settings,
-                                   server::Server& server, command::Host& host) {
-  host.peer_token = NewRunId();
-  host.gateway_id = EntropySeed();
-  return std::make_shared<Gateways>(connection, settings, server, host);
+                                   cluster::ClusterBackend& backend, server::Server& server,
+                                   command::Host& host) {
+  host.peers.token = NewRunId();
+  host.peers.gateway_id = EntropySeed();
+  auto gateways = std::make_shared<Gateways>(connection, settings, backend, server, host);
+  gateways->AwaitFirstList();
+  return gateways;
 }
 
 }  // namespace nokv::redis

@@ -1,10 +1,12 @@
 // Connects this gateway with the other gateways of its cluster, so that they share pub/sub
-// messages. Also reports expired keys to the server, for keyspace events.
+// messages and agree on the format of the data. Also reports expired keys to the server, for
+// keyspace events.
 //
 // Thread-safety: call this on the program's first thread.
 #pragma once
 
 #include "cmd/nokv-redis/flags.h"
+#include "gateway/cluster/cluster_backend.h"
 #include "gateway/command/host.h"
 #include "gateway/server/server.h"
 #include "percolator/client/grpc/connection.h"
@@ -13,9 +15,11 @@
 
 namespace nokv::redis {
 
-// Call this before the server runs. The connection lasts as long as the result exists. All
+// Call this before the server runs. Waits a moment for the list of gateways, so that the backend
+// knows its format before the first command. The connection lasts as long as the result exists. All
 // arguments must outlive it.
 std::shared_ptr<void> JoinGateways(client::Connection& connection, const Settings& settings,
-                                   server::Server& server, command::Host& host);
+                                   cluster::ClusterBackend& backend, server::Server& server,
+                                   command::Host& host);
 
 }  // namespace nokv::redis

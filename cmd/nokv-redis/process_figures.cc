@@ -3,6 +3,8 @@
 #include "cmd/daemon/metrics.h"
 #include "engine/base/random.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <sys/resource.h>
 #include <unistd.h>

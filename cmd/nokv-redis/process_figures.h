@@ -3,7 +3,7 @@
 // Thread-safety: safe.
 #pragma once
 
-#include "gateway/command/host.h"
+#include "gateway/command/host/process_info.h"
 
 #include <string>
 

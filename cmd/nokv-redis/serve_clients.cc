@@ -16,27 +16,29 @@ namespace nokv::redis {
 namespace {
 
 void DescribeTo(command::Host& host, const Settings& settings, const Service& service) {
-  host.version = NOKV_VERSION;
-  host.process_id = getpid();
-  host.password = settings.password;
-  host.durability = service.durability;
-  host.sync_writes = service.sync_writes;
-  host.run_id = NewRunId();
-  host.figures = ReadProcessFigures;
-  host.purge_memory = daemon::PurgeMemory;
-  host.allocator_report = daemon::AllocatorReport;
-  host.log = [](const std::string& line) { spdlog::info("{}", line); };
-  host.settings["appendfsync"] = service.durability == "L2" ? "always" : "everysec";
-  host.settings["bind"] = settings.address.host;
-  host.settings["dir"] = settings.cluster ? "" : settings.workdir;
+  host.process.version = NOKV_VERSION;
+  host.process.id = getpid();
+  host.config.password = settings.password;
+  host.scripting.bytes_max = settings.script_bytes_max;
+  host.limits = settings.command_limits;
+  host.config.durability = service.durability;
+  host.config.sync_writes = service.sync_writes;
+  host.process.run_id = NewRunId();
+  host.process.figures = ReadProcessFigures;
+  host.process.purge_memory = daemon::PurgeMemory;
+  host.process.allocator_report = daemon::AllocatorReport;
+  host.scripting.log = [](const std::string& line) { spdlog::info("{}", line); };
+  host.config.settings["appendfsync"] = service.durability == "L2" ? "always" : "everysec";
+  host.config.settings["bind"] = settings.address.host;
+  host.config.settings["dir"] = settings.cluster ? "" : settings.workdir;
   const server::ServerOptions& limits = settings.server;
-  host.settings["client-output-buffer-limit"] = fmt::format(
+  host.config.settings["client-output-buffer-limit"] = fmt::format(
       "normal {} 0 0 slave 0 0 0 pubsub {} {} {}", limits.output_bytes_max,
       limits.subscriber_bytes_max, limits.subscriber_bytes_soft, limits.subscriber_soft_ms / 1000);
-  host.settings["client-query-buffer-limit"] = std::to_string(limits.query_bytes_max);
-  host.settings["maxclients"] = std::to_string(limits.clients_max);
-  host.settings["maxmemory-clients"] = std::to_string(limits.clients_bytes_max);
-  host.settings["proto-max-bulk-len"] = std::to_string(limits.argument_bytes_max);
+  host.config.settings["client-query-buffer-limit"] = std::to_string(limits.query_bytes_max);
+  host.config.settings["maxclients"] = std::to_string(limits.clients_max);
+  host.config.settings["maxmemory-clients"] = std::to_string(limits.clients_bytes_max);
+  host.config.settings["proto-max-bulk-len"] = std::to_string(limits.argument_bytes_max);
 }
 
 absl::StatusOr<std::unique_ptr<daemon::AdminServer>> StartAdmin(const server::HostAndPort& address,
@@ -64,7 +66,7 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
       const std::unique_ptr<server::Server> server,
       server::Server::Create(settings.address, settings.server, host, service.backend,
                              [](const std::string& line) { spdlog::warn("{}", line); }));
-  host.settings["port"] = std::to_string(server->port());
+  host.config.settings["port"] = std::to_string(server->port());
 
   const Metrics metrics({.statistics = host.statistics,
                          .backend = service.backend,

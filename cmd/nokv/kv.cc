@@ -3,6 +3,7 @@
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/redis_keys.h"
 #include "cmd/nokv/text.h"
+#include "gateway/backend/key_encoding.h"
 #include "percolator/client/blocking_client.h"
 
 #include <CLI/CLI.hpp>
@@ -35,18 +36,38 @@ absl::Status WithClient(const KvFlags& flags, Act&& act) {
   });
 }
 
+// Reads the value of a string in pieces, in the snapshot in which the object was read.
+absl::Status ReadClusterPieces(BlockingClient& client, mvcc::Timestamp at, absl::Duration timeout,
+                               RedisObject* object) {
+  object->value.resize(object->header.size);
+  std::optional<std::string> start = backend::RecordKey(object->pieces, {});
+  const std::string end = backend::RecordsEnd(object->pieces);
+  while (start) {
+    ASSIGN_OR_RETURN(const client::ScanPage page,
+                     client.Scan({.start = *start, .end = end, .at = at, .timeout = timeout}));
+    for (const client::Row& row : page.rows) {
+      AddPiece({.key = row.key, .value = row.value.bytes}, object);
+    }
+    start = page.resume;
+  }
+  return absl::OkStatus();
+}
+
 // Reads a Redis key. Its encoding in a cluster is the same as in an embedded database.
 absl::StatusOr<std::optional<std::string>> GetRedis(BlockingClient& client, int database,
                                                     const std::string& key,
                                                     absl::Duration timeout) {
   RETURN_IF_ERROR(CheckFitsRedis(key));
-  ASSIGN_OR_RETURN(const std::optional<client::Value> value,
-                   client.Get({.key = RedisKeyInEngine(database, key), .timeout = timeout}));
+  ASSIGN_OR_RETURN(const mvcc::Timestamp now, client.GetTimestamp(timeout));
+  ASSIGN_OR_RETURN(
+      const std::optional<client::Value> value,
+      client.Get({.key = RedisKeyInEngine(database, key), .at = now, .timeout = timeout}));
   if (!value) return std::nullopt;
-  ASSIGN_OR_RETURN(const std::optional<RedisObject> object, DecodeRedisObject(value->bytes));
+  ASSIGN_OR_RETURN(std::optional<RedisObject> object, DecodeRedisObject(value->bytes));
   if (!object) return std::nullopt;
   RETURN_IF_ERROR(CheckIsString(*object));
-  return object->value;
+  if (object->pieces) RETURN_IF_ERROR(ReadClusterPieces(client, now, timeout, &*object));
+  return std::move(object->value);
 }
 
 absl::Status Get(const KvFlags& flags) {

@@ -37,6 +37,14 @@ class OneChange final : public backend::CommandBatch {
   absl::Status status_;
 };
 
+absl::StatusOr<std::optional<RedisObject>> GetWithoutPieces(DB& db, int database,
+                                                            std::string_view key) {
+  RETURN_IF_ERROR(CheckFitsRedis(key));
+  ASSIGN_OR_RETURN(const std::optional<std::string> value, db.Get(RedisKeyInEngine(database, key)));
+  if (!value) return std::nullopt;
+  return DecodeRedisObject(*value);
+}
+
 }  // namespace
 
 void AddRedisFlags(CLI::App& command, CommonFlags& flags) {
@@ -71,9 +79,38 @@ absl::StatusOr<std::optional<RedisObject>> DecodeRedisObject(std::string_view va
   RETURN_IF_ERROR(backend::DecodeObject(value, &object));
   if (object.expiry_ms != 0 && SystemClock().WallMillis() > object.expiry_ms) return std::nullopt;
   const bool is_string = object.type == backend::ObjectType::kString;
-  return RedisObject{.type = std::string(backend::TypeName(object.type)),
-                     .value = std::string(is_string ? object.payload : std::string_view()),
-                     .expiry_ms = object.expiry_ms};
+  RedisObject decoded{.type = std::string(backend::TypeName(object.type)),
+                      .value = {},
+                      .expiry_ms = object.expiry_ms};
+  if (is_string && object.collection) {
+    decoded.pieces = object.collection;
+    decoded.header = backend::DecodeStringHeader(object.payload);
+  } else if (is_string) {
+    decoded.value = object.payload;
+  }
+  return decoded;
+}
+
+void AddPiece(const backend::Record& encoded, RedisObject* object) {
+  const backend::StringPart part = backend::DecodeStringPiece(
+      object->header,
+      {.key = encoded.key.substr(backend::kRecordPrefixBytes), .value = encoded.value});
+  object->value.replace(part.offset, part.bytes.size(), part.bytes);
+}
+
+absl::Status ReadPieces(DB& db, RedisObject* object) {
+  if (!object->pieces) return absl::OkStatus();
+  object->value.resize(object->header.size);
+  const std::unique_ptr<Iterator> piece =
+      db.NewIterator({.snapshot = nullptr,
+                      .lower_bound = backend::RecordKey(object->pieces, {}),
+                      .upper_bound = backend::RecordsEnd(object->pieces)});
+  for (piece->SeekToFirst(); piece->Valid(); piece->Next()) {
+    const backend::Record record{.key = piece->key(), .value = piece->value()};
+    RETURN_IF_ERROR(piece->status());  // If a value can't be read, it looks empty.
+    AddPiece(record, object);
+  }
+  return piece->status();
 }
 
 absl::Status CheckIsString(const RedisObject& object) {
@@ -84,10 +121,9 @@ absl::Status CheckIsString(const RedisObject& object) {
 
 absl::StatusOr<std::optional<RedisObject>> GetRedisObject(DB& db, int database,
                                                           std::string_view key) {
-  RETURN_IF_ERROR(CheckFitsRedis(key));
-  ASSIGN_OR_RETURN(const std::optional<std::string> value, db.Get(RedisKeyInEngine(database, key)));
-  if (!value) return std::nullopt;
-  return DecodeRedisObject(*value);
+  ASSIGN_OR_RETURN(std::optional<RedisObject> object, GetWithoutPieces(db, database, key));
+  if (object) RETURN_IF_ERROR(ReadPieces(db, &*object));
+  return object;
 }
 
 absl::Status ChangeRedisKeys(DB& db,
@@ -105,7 +141,7 @@ std::string HintForOtherKey(DB& db, const CommonFlags& flags, std::string_view k
     if (value.ok() && *value) return "this key exists, but not as a Redis key: leave out --redis";
   }
   for (int i = 0; i < backend::kDatabases; ++i) {
-    const absl::StatusOr<std::optional<RedisObject>> object = GetRedisObject(db, i, key);
+    const absl::StatusOr<std::optional<RedisObject>> object = GetWithoutPieces(db, i, key);
     if (!object.ok() || !*object) continue;
     return fmt::format("Redis database {0} has this key: add --redis --db {0}", i);
   }

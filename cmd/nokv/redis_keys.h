@@ -6,6 +6,7 @@
 
 #include "cmd/nokv/command.h"
 #include "gateway/backend/keyspace.h"
+#include "gateway/backend/string_pieces.h"
 
 #include <functional>
 #include <optional>
@@ -18,6 +19,9 @@ struct RedisObject {
   std::string type;        // "string", "hash", ...
   std::string value;       // Set only for strings.
   uint64_t expiry_ms = 0;  // 0 for never.
+  // Set for a string in pieces. Its value is empty until ReadPieces() or AddPiece() fills it.
+  backend::Collection pieces = {};
+  backend::StringHeader header = {};
 };
 
 // Returns FailedPrecondition unless the object is a string.
@@ -38,6 +42,12 @@ std::string RedisKeyInEngine(int database, std::string_view key);
 
 // Returns nullopt if the object has expired.
 absl::StatusOr<std::optional<RedisObject>> DecodeRedisObject(std::string_view value);
+
+// Copies a record of `object->pieces` into the value, which must have its full size already.
+void AddPiece(const backend::Record& encoded, RedisObject* object);
+
+// Reads the value of a string in pieces. Does nothing for other objects.
+absl::Status ReadPieces(DB& db, RedisObject* object);
 
 // Returns nullopt if there is no such key.
 absl::StatusOr<std::optional<RedisObject>> GetRedisObject(DB& db, int database,

@@ -133,7 +133,7 @@ class Scanner {
     ASSIGN_OR_RETURN(std::string prefix, KeyFromText(flags, flags.prefix));
     // The expiry of a Redis key is in its value.
     options.keys_only = flags.keys_only && !flags.redis;
-    return Scanner(flags, std::move(prefix), db.NewIterator(options));
+    return Scanner(db, flags, std::move(prefix), db.NewIterator(options));
   }
 
   // Returns nullopt at the end. If `wants_value` is false, the value may be missing.
@@ -142,7 +142,7 @@ class Scanner {
       Step();
       if (!iterator_->Valid()) break;
       ASSIGN_OR_RETURN(std::optional<Entry> entry,
-                       flags_.redis ? RedisEntry() : PlainEntry(wants_value));
+                       flags_.redis ? RedisEntry(wants_value) : PlainEntry(wants_value));
       if (entry) return entry;
     }
     RETURN_IF_ERROR(iterator_->status());
@@ -150,8 +150,8 @@ class Scanner {
   }
 
  private:
-  Scanner(const ScanFlags& flags, std::string prefix, std::unique_ptr<Iterator> iterator)
-      : flags_(flags), prefix_(std::move(prefix)), iterator_(std::move(iterator)) {}
+  Scanner(DB& db, const ScanFlags& flags, std::string prefix, std::unique_ptr<Iterator> iterator)
+      : db_(db), flags_(flags), prefix_(std::move(prefix)), iterator_(std::move(iterator)) {}
 
   void Step() {
     if (is_started_) {
@@ -172,19 +172,21 @@ class Scanner {
   }
 
   // Returns nullopt if the key has another prefix or has expired.
-  absl::StatusOr<std::optional<Entry>> RedisEntry() {
+  absl::StatusOr<std::optional<Entry>> RedisEntry(bool wants_value) {
     std::optional<backend::DecodedKey> key = backend::DecodeObjectKey(iterator_->key());
     if (!key || !key->key.starts_with(prefix_)) return std::nullopt;
     const std::string_view value = iterator_->value();
     RETURN_IF_ERROR(iterator_->status());
     ASSIGN_OR_RETURN(std::optional<RedisObject> object, DecodeRedisObject(value));
     if (!object) return std::nullopt;
+    if (wants_value) RETURN_IF_ERROR(ReadPieces(db_, &*object));
     return Entry{.key = std::move(key->key),
                  .value = object->type == "string" ? std::move(object->value)
                                                    : fmt::format("({})", object->type),
                  .expiry_ms = object->expiry_ms};
   }
 
+  DB& db_;
   const ScanFlags& flags_;
   std::string prefix_;
   std::unique_ptr<Iterator> iterator_;

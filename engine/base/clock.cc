@@ -14,6 +14,12 @@ class MachineClock final : public Clock {
                                      .count());
   }
 
+  uint64_t WallMicros() override {
+    return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(
+                                     std::chrono::system_clock::now().time_since_epoch())
+                                     .count());
+  }
+
   uint64_t MonotonicNanos() override {
     return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::nanoseconds>(
                                      std::chrono::steady_clock::now().time_since_epoch())

@@ -22,6 +22,9 @@ class Clock {
 
   // Blocks the calling thread.
   virtual void SleepFor(absl::Duration duration) = 0;
+
+  // The time of WallMillis() in microseconds, as exact as this clock has it.
+  virtual uint64_t WallMicros() { return WallMillis() * 1000; }
 };
 
 // The machine's clock. Lives for the whole process.
@@ -33,6 +36,8 @@ class ManualClock final : public Clock {
   explicit ManualClock(uint64_t wall_millis = 1'700'000'000'000) : wall_millis_(wall_millis) {}
 
   uint64_t WallMillis() override { return wall_millis_ + monotonic_nanos_ / 1'000'000; }
+
+  uint64_t WallMicros() override { return wall_millis_ * 1000 + monotonic_nanos_ / 1000; }
 
   uint64_t MonotonicNanos() override { return monotonic_nanos_; }
 

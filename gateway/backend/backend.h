@@ -15,13 +15,19 @@
 
 namespace nokv::backend {
 
+// The commands with which a command can share a transaction.
+enum class Company : uint8_t {
+  kNone,     // Its effects must follow those of earlier commands, and running again repeats none.
+  kEarlier,  // It may wait for a key. Then the client's later commands must not have run.
+  kAny,
+};
+
 // Properties of a command that are known before it runs.
 struct Traits {
-  uint64_t client = 0;     // Client ID. Commands of one client take effect in order.
-  bool may_write = false;  // False if the command never changes data.
-  // The command uses only keys that it names, never waits for a key or another server, and is not
-  // in a MULTI block. So it can share a transaction with the commands next to it.
-  bool can_share = false;
+  uint64_t client = 0;       // Client ID. Commands of one client take effect in order.
+  bool may_write = false;    // False if the command never changes data.
+  bool is_addition = false;  // It only calls Keyspace::Add().
+  Company company = Company::kNone;
   // True if an earlier command of the client was not done in time or has an unknown outcome, and
   // the client sent this one before it got that reply.
   bool follows_failure = false;
@@ -39,20 +45,30 @@ class CommandBatch {
   // Monotonic time at which the oldest command may have arrived; 0 means just now.
   virtual uint64_t waiting_since_nanos() const { return 0; }
 
-  // Sets the deadline of the batch (monotonic time), so that long commands can stop before it.
-  virtual void EndBy(uint64_t /*deadline_nanos*/) {}
+  // Postpones the commands that have not run yet to a later batch. Run() does nothing for them.
+  virtual void EndSoon() {}
 
   // Appends the keys that command `index` names in its arguments, so that a backend can read the
   // keys of a whole batch together. A hint: a command may use other keys too.
   virtual void NameKeys(size_t index, std::vector<KeyUse>* keys) const = 0;
 
-  // If command `index` is EXEC, appends the keys of the commands that it will run. Call this only
-  // when all earlier commands of the client have run. The keys are valid until the command runs.
+  // If command `index` is EXEC, appends the keys of the commands that the client has queued so far.
+  // The keys are valid until a command of the client runs.
   virtual void NameBlockKeys(size_t /*index*/, std::vector<KeyUse>* /*keys*/) const {}
 
   // Runs command `index`. Its reply replaces that of an earlier run. Fails only if the keyspace
   // fails: a command that replies with an error of its own returns OK.
   virtual absl::Status Run(size_t index, Keyspace& keyspace) = 0;
+
+  // Runs the command as well as it can over the keyspace of a trial, and drops the reply. Changes
+  // nothing else. Any command may be tried at any time, also while it is suspended.
+  virtual void Try(size_t /*index*/, Keyspace& /*keyspace*/) {}
+
+  // If a command is suspended while others run, call the first function before that. Afterwards
+  // pass its result to the second one.
+  virtual uint64_t CurrentRun() const { return 0; }
+
+  virtual void ContinueRun(uint64_t /*run*/) {}
 
   // Returns true if the backend should call NoteExpired().
   virtual bool wants_expired_keys() const { return false; }
@@ -61,12 +77,12 @@ class CommandBatch {
   // is durable.
   virtual void NoteExpired(int /*database*/, std::string_view /*key*/) {}
 
-  // Reports how long command `index` took, including waits. Backends call this only if the time is
-  // longer than that of Run().
-  virtual void NoteTime(size_t /*index*/, uint64_t /*nanos*/) {}
+  // Reports that the reply of command `index` is final, and how long it took with its waits. Only
+  // backends whose batches overlap call this.
+  virtual void NoteDone(size_t /*index*/, uint64_t /*nanos*/) {}
 
   // Replaces the reply of command `index` by an error, because its change was lost or a read
-  // failed.
+  // failed. A command that has run and uses no data keeps its reply.
   virtual void Fail(size_t index, const absl::Status& cause) = 0;
 };
 
@@ -79,6 +95,10 @@ class Backend {
   // may begin unless may_overlap() is true. Calls Fail() only for commands that failed themselves.
   // An empty batch gives the backend time for periodic tasks such as expiry.
   virtual void Execute(CommandBatch& commands, std::function<void()> done) = 0;
+
+  // True if the last batch has left periodic tasks that are due. The next batch should then begin
+  // at once, even if it is empty.
+  virtual bool is_behind() const { return false; }
 
   // True if a batch may begin before an earlier one is done. A client may be in one batch at a
   // time. Such a backend calls the function of SetWaker() when it has work, and does this work in

@@ -2,7 +2,8 @@
 //
 // A small list, set, hash, sorted set or stream is the payload of its object. A large one has
 // records: pieces of data with keys of their own, ordered by these keys. Then the payload is only a
-// header, and Object::collection identifies the records.
+// header, and Object::collection identifies the records. A long string has records too
+// (string_pieces.h).
 //
 // Thread-safety: values.
 #pragma once

@@ -5,14 +5,20 @@
 #include "gateway/backend/key_encoding.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace nokv::backend {
 namespace {
 
-constexpr uint64_t kExpiredKeysPerRound = 200;
 constexpr uint64_t kPauseAfterFailureNanos = 1'000'000'000;
 constexpr size_t kBatchBytesKept = 4 << 20;
 constexpr size_t kUsesKept = 32 << 10;
+
+// See ExpiredKeysMax().
+constexpr uint64_t kExpiredKeysPerBatch = 200;
+constexpr uint64_t kExpiredKeysWhenIdle = 1000;
+constexpr uint64_t kExpiredKeysPerMilli = 50;
+constexpr uint64_t kExpiryMillisMax = 200;
 
 // About how many records of dropped collections Execute() removes: before a batch with commands
 // (more if the last batch changed many records), and before an empty batch.
@@ -31,10 +37,10 @@ absl::StatusOr<std::unique_ptr<EmbeddedBackend>> EmbeddedBackend::Create(DB& db,
 absl::Status EmbeddedBackend::LoadFormat() {
   std::string record;
   ASSIGN_OR_RETURN(const bool has_format, db_.Get(ReadOptions{}, FormatKey(), &record));
-  if (!has_format) return db_.Set(FormatKey(), EncodeFormat(1));
-  ASSIGN_OR_RETURN(const uint64_t next_collection, DecodeFormat(record));
-  changes_.set_format(next_collection, /*is_old=*/record != EncodeFormat(next_collection));
-  if (next_collection > 1) dropped_.ExpectNotes();
+  if (!has_format) return db_.Set(FormatKey(), EncodeFormat({}));
+  ASSIGN_OR_RETURN(const FormatRecord format, DecodeFormat(record));
+  changes_.set_format(format, /*is_old=*/record != EncodeFormat(format));
+  if (format.next_collection > 1) dropped_.ExpectNotes();
   return absl::OkStatus();
 }
 
@@ -94,9 +100,11 @@ void EmbeddedBackend::Execute(CommandBatch& commands, std::function<void()> done
 absl::Status EmbeddedBackend::RunTogether(CommandBatch* commands) {
   changes_.Begin(clock_.WallMillis(), counts_, stored_counts_);
   const std::array<uint64_t, kDatabases> next_expiry_before = next_expiry_ms_;
-  absl::StatusOr<uint64_t> expired = RemoveExpired();
-  absl::Status status = expired.status();
+  const uint64_t expiring_before = ExpiringKeys();
   const size_t count = commands == nullptr ? 0 : commands->size();
+  const uint64_t expired_max = ExpiredKeysMax(count);
+  absl::StatusOr<uint64_t> expired = RemoveExpired(expired_max);
+  absl::Status status = expired.status();
   if (status.ok() && count > 0) status = Fetch(*commands);
   for (size_t i = 0; i < count && status.ok(); ++i) {
     changes_.Expect(first_uses_[i]);
@@ -105,8 +113,13 @@ absl::Status EmbeddedBackend::RunTogether(CommandBatch* commands) {
   if (status.ok()) status = Commit();
   if (!status.ok()) {
     next_expiry_ms_ = next_expiry_before;
+    for (std::string& key : next_expiry_key_) key.clear();
+    is_behind_ = false;
     return status;
   }
+  is_behind_ = *expired == expired_max;
+  last_batch_ms_ = changes_.now_ms();
+  new_expiring_keys_ = std::max(ExpiringKeys() + *expired, expiring_before) - expiring_before;
   if (*expired > 0) expired_keys_.fetch_add(*expired, std::memory_order_relaxed);
   return absl::OkStatus();
 }
@@ -149,7 +162,9 @@ absl::Status EmbeddedBackend::Commit() {
 
   for (int i = 0; i < kDatabases; ++i) {
     uint64_t& next = next_expiry_ms_[static_cast<size_t>(i)];
-    next = std::min(next, changes_.earliest_expiry_ms(i));
+    if (changes_.earliest_expiry_ms(i) > next) continue;
+    next = changes_.earliest_expiry_ms(i);
+    next_expiry_key_[static_cast<size_t>(i)].clear();
   }
   if (counts_ != changes_.counts()) {
     counts_ = changes_.counts();
@@ -192,15 +207,31 @@ void EmbeddedBackend::RemoveDropped(bool is_idle) {
   no_removal_before_nanos_ = clock_.MonotonicNanos() + kPauseAfterFailureNanos;
 }
 
-absl::StatusOr<uint64_t> EmbeddedBackend::RemoveExpired() {
+// Clients wait while expired keys are removed, so a batch removes few. But the number grows with
+// the work of the commands. Then expiry keeps up with any load, and takes only a share of the time.
+uint64_t EmbeddedBackend::ExpiredKeysMax(size_t commands) const {
+  const uint64_t least = commands == 0 ? kExpiredKeysWhenIdle : kExpiredKeysPerBatch;
+  if (!is_behind_) return least;
+  const uint64_t passed_ms = std::max(changes_.now_ms(), last_batch_ms_) - last_batch_ms_;
+  return std::max({least, 2 * new_expiring_keys_,
+                   std::min(passed_ms, kExpiryMillisMax) * kExpiredKeysPerMilli});
+}
+
+uint64_t EmbeddedBackend::ExpiringKeys() const {
+  uint64_t keys = 0;
+  for (const KeyCounts& counts : counts_) keys += counts.expiring;
+  return keys;
+}
+
+absl::StatusOr<uint64_t> EmbeddedBackend::RemoveExpired(uint64_t keys_max) {
   uint64_t removed = 0;
   if (no_expiry_before_nanos_ != 0 && clock_.MonotonicNanos() < no_expiry_before_nanos_) {
     return removed;
   }
-  for (int i = 0; i < kDatabases && removed < kExpiredKeysPerRound; ++i) {
+  for (int i = 0; i < kDatabases && removed < keys_max; ++i) {
     const auto index = static_cast<size_t>(i);
     if (counts_[index].expiring == 0 || next_expiry_ms_[index] >= changes_.now_ms()) continue;
-    ASSIGN_OR_RETURN(const uint64_t count, RemoveExpired(i, kExpiredKeysPerRound - removed));
+    ASSIGN_OR_RETURN(const uint64_t count, RemoveExpired(i, keys_max - removed));
     removed += count;
   }
   return removed;
@@ -208,9 +239,11 @@ absl::StatusOr<uint64_t> EmbeddedBackend::RemoveExpired() {
 
 absl::StatusOr<uint64_t> EmbeddedBackend::RemoveExpired(int database, uint64_t keys_max) {
   uint64_t& next_expiry_ms = next_expiry_ms_[static_cast<size_t>(database)];
+  std::string& next_key = next_expiry_key_[static_cast<size_t>(database)];
+  if (next_key.empty()) next_key = ExpiryKeyBound(database, next_expiry_ms);
   const std::unique_ptr<Iterator> records =
       db_.NewIterator({.snapshot = nullptr,
-                       .lower_bound = ExpiryKeyBound(database, next_expiry_ms),
+                       .lower_bound = std::exchange(next_key, std::string()),
                        .upper_bound = SpaceEnd(kExpirySpace, database),
                        .keys_only = true});
   uint64_t removed = 0;
@@ -221,7 +254,11 @@ absl::StatusOr<uint64_t> EmbeddedBackend::RemoveExpired(int database, uint64_t k
                            database, records->key().size());
     }
     next_expiry_ms = record->expiry_ms;
-    if (record->expiry_ms >= changes_.now_ms() || removed == keys_max) return removed;
+    if (record->expiry_ms >= changes_.now_ms()) return removed;
+    if (removed == keys_max) {
+      next_key = records->key();
+      return removed;
+    }
     RETURN_IF_ERROR(changes_.Expire(database, record->expiry_ms, record->object_key));
     ++removed;
   }

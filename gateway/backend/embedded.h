@@ -18,6 +18,7 @@
 #include <array>
 #include <atomic>
 #include <memory>
+#include <string>
 #include <vector>
 
 namespace nokv::backend {
@@ -31,8 +32,13 @@ class EmbeddedBackend final : public Backend {
 
   void Execute(CommandBatch& commands, std::function<void()> done) override;
 
+  bool is_behind() const override { return is_behind_; }
+
   // Sets the durability of later writes. The database's options may require a higher one.
   void set_durability(Durability durability) { durability_ = durability; }
+
+  // Sets Keyspace::kept_bytes_max().
+  void set_kept_bytes_max(size_t bytes) { changes_.set_kept_bytes_max(bytes); }
 
   KeyCounts Counts(int database) const override;
 
@@ -40,7 +46,7 @@ class EmbeddedBackend final : public Backend {
 
  private:
   EmbeddedBackend(DB& db, Clock& clock, uint64_t cache_bytes)
-      : db_(db), clock_(clock), rows_(db, cache_bytes), changes_(db, rows_), dropped_(db) {}
+      : db_(db), clock_(clock), rows_(db, cache_bytes), changes_(db, rows_, clock), dropped_(db) {}
 
   absl::Status Load();
   absl::Status LoadFormat();
@@ -54,8 +60,12 @@ class EmbeddedBackend final : public Backend {
   void PublishCounts();
   void RemoveDropped(bool is_idle);
 
-  // Removes a bounded number of expired keys; returns how many.
-  absl::StatusOr<uint64_t> RemoveExpired();
+  // How many expired keys may be removed before a batch with this number of commands.
+  uint64_t ExpiredKeysMax(size_t commands) const;
+  uint64_t ExpiringKeys() const;
+
+  // Return how many keys they have removed.
+  absl::StatusOr<uint64_t> RemoveExpired(uint64_t keys_max);
   absl::StatusOr<uint64_t> RemoveExpired(int database, uint64_t keys_max);
 
   DB& db_;
@@ -72,6 +82,13 @@ class EmbeddedBackend final : public Backend {
 
   // For each database: none of its objects expires before this time.
   std::array<uint64_t, kDatabases> next_expiry_ms_{};
+  // For each database: the record of the expiry index at which the last batch has stopped, or
+  // empty. Millions of keys can have the same expiry. Starting at their time, each batch would have
+  // to skip the tombstones of all earlier ones.
+  std::array<std::string, kDatabases> next_expiry_key_;
+  bool is_behind_ = false;          // The last batch has removed as many expired keys as it could.
+  uint64_t last_batch_ms_ = 0;      // When it began.
+  uint64_t new_expiring_keys_ = 0;  // By how much its commands have raised the expiring keys.
   // Pauses expiry after a failure, which would otherwise fail every batch.
   uint64_t no_expiry_before_nanos_ = 0;
 

@@ -2,6 +2,7 @@
 #include "gateway/backend/embedded.h"
 
 #include "gateway/backend/key_encoding.h"
+#include "gateway/backend/micros_clock.h"
 #include "gateway/backend/test_fixture.h"
 
 #include <catch2/catch.hpp>
@@ -160,6 +161,38 @@ TEST_CASE("an expired key is gone at once, and counted down in the next batch", 
   CHECK(fixture.backend->expired_keys() == 1);
   CHECK(fixture.StoredObjects(0) == 1);
   CHECK(fixture.ExpiryRecords(0) == 0);
+}
+
+TEST_CASE("the time of TIME advances within a batch, and that of expiry does not", "[backend]") {
+  Fixture fixture;
+  const uint64_t start_ms = fixture.now();
+  fixture.Run({[&](Keyspace& keyspace) {
+    const uint64_t first = keyspace.ReadClockMicros();
+    CHECK(first / 1000 == start_ms);
+    fixture.clock.Advance(absl::Microseconds(2007));
+    CHECK(keyspace.ReadClockMicros() == first + 2007);
+    CHECK(keyspace.ReadClockMicros() == first + 2007);
+    CHECK(keyspace.now_ms() == start_ms);
+    return absl::OkStatus();
+  }});
+}
+
+TEST_CASE("two readings for TIME differ, even within a microsecond", "[backend]") {
+  struct FastClock final : Clock {
+    uint64_t WallMillis() override { return WallMicros() / 1000; }
+
+    uint64_t WallMicros() override { return 1000 + ++reads / 50; }
+
+    uint64_t MonotonicNanos() override { return 0; }
+
+    void SleepFor(absl::Duration) override {}
+
+    uint64_t reads = 0;
+  };
+
+  FastClock fast;
+  MicrosClock clock(fast);
+  for (uint64_t micros = 1000; micros < 1010; ++micros) CHECK(clock.Read() == micros);
 }
 
 TEST_CASE("a clock that steps ahead within a batch shows no empty value", "[backend]") {
@@ -369,7 +402,7 @@ TEST_CASE("the count agrees with the data after any history", "[backend]") {
 
 TEST_CASE("a keyspace of a newer format is refused", "[backend]") {
   Fixture fixture;
-  REQUIRE(fixture.db->Set(FormatKey(), "\x04").ok());
+  REQUIRE(fixture.db->Set(FormatKey(), "\x05").ok());
   CHECK(absl::IsUnimplemented(EmbeddedBackend::Create(*fixture.db, fixture.clock).status()));
 }
 

@@ -1,13 +1,16 @@
-// Encodes the record with the format version of the Redis data in an embedded database.
+// The versions of the format of Redis data, and the record with the version in an embedded
+// database.
 //
 //   version 1: 01
 //   version 2: 02 next_collection:u64, little-endian
 //   version 3: 03 next_collection:u64
+//   version 4: 04 next_collection:u64
 //
-// Version 2 allows large collections (collection.h), and version 3 also journals of sorted sets
-// (gateway/types/rank_journal.h). The version becomes 3 with the first change of a large
-// collection, so that older programs refuse the database instead of misreading it.
-// `next_collection` is the ID that the next new collection will get.
+// Version 2 allows large collections (collection.h), version 3 also journals of sorted sets
+// (gateway/types/rank_journal.h), and version 4 also objects with pieces (string_pieces.h,
+// gateway/types/long_records.h). The version becomes 3 with the first change of a large collection,
+// and 4 with the first object that has pieces. So older programs refuse the database instead of
+// misreading it.
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -20,10 +23,24 @@
 
 namespace nokv::backend {
 
-// `next_collection` is 1 if there has been no large collection yet.
-std::string EncodeFormat(uint64_t next_collection);
+inline constexpr int kFormatWithJournals = 3;
+inline constexpr int kFormatWithPieces = 4;
+inline constexpr int kNewestFormat = kFormatWithPieces;
 
-// Returns `next_collection`. Unimplemented if a newer version wrote the record.
-absl::StatusOr<uint64_t> DecodeFormat(std::string_view record);
+// Ends the message of a refusal that Keyspace::format_max() has caused.
+inline constexpr std::string_view kUpgradeAdvice =
+    "upgrade all gateways of the cluster to lift this limit";
+
+struct FormatRecord {
+  uint64_t next_collection = 1;  // The ID of the next new collection; 1 if there has been none.
+  bool has_pieces = false;       // An object with pieces has been stored.
+
+  friend bool operator==(const FormatRecord&, const FormatRecord&) = default;
+};
+
+std::string EncodeFormat(const FormatRecord& format);
+
+// Unimplemented if a newer version wrote the record.
+absl::StatusOr<FormatRecord> DecodeFormat(std::string_view record);
 
 }  // namespace nokv::backend

@@ -5,7 +5,7 @@
 //   expiry   = FF 'e' database expiry_ms:u64 rest   -> an empty value
 //   dropped  = FF 'g' collection                    -> an empty value
 //   owner    = FF 'o' collection                    -> the key of the object that owns the records
-//   gateway  = FF 'm' id                            -> gateway/cluster/gateway_list.h
+//   gateway  = FF 'm' id ['f']                      -> gateway/cluster/gateway_list.h
 //   due      = FF 'd' expiry_ms:u64 object key       -> gateway/cluster/expired_keys.h
 //   counts   = FF 'c' database                      -> keys:u64 expiring:u64, little-endian
 //   format   = FF 'f'                               -> format_record.h
@@ -94,10 +94,14 @@ std::optional<DecodedKey> DecodeObjectKey(std::string_view encoded);
 // Records of collections: their keys begin with kRecordPrefixBytes that name the collection.
 inline constexpr size_t kRecordPrefixBytes = 18;
 
+// The byte after the slot tells records from objects.
+inline constexpr uint32_t kRecordMarkOffset = 5;
+inline constexpr uint32_t kRecordMarkMin = 0x40;
+
 // True if the key belongs to a record and not to an object. Both are in the object space.
 inline bool IsRecordKey(std::string_view encoded) {
-  constexpr size_t kMarkOffset = 5;
-  return encoded.size() > kMarkOffset && static_cast<unsigned char>(encoded[kMarkOffset]) >= 0x40;
+  return encoded.size() > kRecordMarkOffset &&
+         static_cast<unsigned char>(encoded[kRecordMarkOffset]) >= kRecordMarkMin;
 }
 
 bool RecordKeyFits(size_t element_bytes);

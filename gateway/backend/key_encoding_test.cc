@@ -121,12 +121,16 @@ TEST_CASE("records follow the objects of their slot", "[keys]") {
 }
 
 TEST_CASE("the format is refused if it is newer or damaged", "[keys]") {
-  CHECK(EncodeFormat(1) == "\x01");
-  CHECK(EncodeFormat(7) == std::string("\x03\x07\0\0\0\0\0\0\0", 9));
-  CHECK(DecodeFormat(std::string("\x02\x07\0\0\0\0\0\0\0", 9)).value() == 7);
-  CHECK(DecodeFormat(EncodeFormat(1)).value() == 1);
-  CHECK(DecodeFormat(EncodeFormat(7)).value() == 7);
-  CHECK(absl::IsUnimplemented(DecodeFormat("\x04").status()));
+  const FormatRecord large{.next_collection = 7};
+  const FormatRecord pieces{.next_collection = 7, .has_pieces = true};
+  CHECK(EncodeFormat({}) == "\x01");
+  CHECK(EncodeFormat(large) == std::string("\x03\x07\0\0\0\0\0\0\0", 9));
+  CHECK(EncodeFormat(pieces) == std::string("\x04\x07\0\0\0\0\0\0\0", 9));
+  CHECK(DecodeFormat(std::string("\x02\x07\0\0\0\0\0\0\0", 9)).value() == large);
+  for (const FormatRecord& format : {FormatRecord(), large, pieces}) {
+    CHECK(DecodeFormat(EncodeFormat(format)).value() == format);
+  }
+  CHECK(absl::IsUnimplemented(DecodeFormat("\x05").status()));
   for (const std::string_view record : {"", "\x02", "\x01x"}) {
     CHECK(absl::IsDataLoss(DecodeFormat(record).status()));
   }

@@ -1,9 +1,11 @@
 // The interface through which commands read and change the data: 16 numbered databases of typed
 // objects. A command sees the changes of all earlier commands, even those that are not written yet.
 //
-// Commands are plain functions over this interface. A backend may run a command again: after a
-// failed write, after a conflict, or to fetch more data. So a command may change only the keyspace
-// and its reply.
+// Commands are plain functions over this interface. A backend may run a command again, after a
+// failed write or a conflict. So a command may change only the keyspace and its reply.
+//
+// On a cluster, a function that reads or changes data may suspend the command until its data has
+// arrived. Other commands run meanwhile, on the same thread but over other keyspaces.
 //
 // Thread-safety: none.
 #pragma once
@@ -11,6 +13,7 @@
 #include "engine/base/status.h"
 #include "gateway/backend/collection.h"
 
+#include <climits>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -44,6 +47,7 @@ enum class ObjectType : uint8_t {
 
 struct Object {
   ObjectType type = ObjectType::kString;
+  bool has_pieces = false;     // The collection may have records of format 4 (format_record.h).
   Collection collection = {};  // The records that the object owns, if it has any.
   uint64_t expiry_ms = 0;      // Unix milliseconds after which the object is gone; 0 for never.
   std::string_view payload;
@@ -117,6 +121,8 @@ enum class AddRefusal : uint8_t { kWrongType, kNotAnInteger, kOverflow };
 
 using AddOutcome = std::variant<int64_t, AddRefusal>;
 
+inline constexpr size_t kKeptBytesMax = 1 << 30;  // The program sets one that suits its memory.
+
 class Keyspace;
 
 // The cache of one collection. Each type of values has its own kind: see Keyspace::CacheOf().
@@ -139,9 +145,18 @@ class Keyspace {
   // The time for all expiry decisions of this command, in Unix milliseconds.
   virtual uint64_t now_ms() const = 0;
 
+  // The time for TIME, in Unix microseconds. Unlike now_ms(), it advances while commands run.
+  virtual uint64_t ReadClockMicros() { return now_ms() * 1000; }
+
   // Returns null if the key is absent, expired, or too long to be stored. The object is valid until
   // the key changes or the batch ends.
   virtual absl::StatusOr<const Object*> Find(int database, std::string_view key) = 0;
+
+  // As Find(), for a command that may read any number of keys. Beyond 10,000 keys, a cluster
+  // doesn't notice if others change them before the command is done.
+  virtual absl::StatusOr<const Object*> Peek(int database, std::string_view key) {
+    return Find(database, key);
+  }
 
   // Stores the object. The key must fit (KeyFits()). A payload without an owner must stay valid
   // until the batch ends: command arguments do, and Keep() copies any other payload. If the
@@ -186,8 +201,7 @@ class Keyspace {
   // should ask for all records that it needs in one call.
   virtual absl::Status ReadRecords(std::span<RecordRead> reads) = 0;
 
-  // Visits the records of several ranges. On a cluster, all ranges are read completely before the
-  // first visit, in one request; the call fails if they have more than 64 MiB.
+  // Visits the records of several ranges. On a cluster, their beginnings are read together.
   virtual absl::Status VisitRecords(std::span<const RecordRange> ranges, RecordVisitor visit) = 0;
 
   // The key must fit (RecordKeyFits()) and is copied. The value must stay valid until the batch
@@ -195,6 +209,13 @@ class Keyspace {
   virtual void PutRecord(const Collection& collection, std::string_view key,
                          std::string_view value) = 0;
   virtual void RemoveRecord(const Collection& collection, std::string_view key) = 0;
+
+  // As PutRecord(), but copies the value. It may overwrite the record's earlier copy, so that many
+  // changes of one record need little memory. Values that were read from the record become invalid.
+  virtual void PutRecordCopy(const Collection& collection, std::string_view key,
+                             std::string_view value) {
+    PutRecord(collection, key, Keep(value));
+  }
 
   // Returns the pointer that owns the cache of this collection. If it is empty, the caller may
   // create a cache. The pointer's address is valid until the next call. The keyspace may drop the
@@ -222,9 +243,31 @@ class Keyspace {
 
   virtual absl::StatusOr<KeyCounts> Count(int database) = 0;
 
+  // As Count(), but it may be inexact, and it never takes long.
+  virtual absl::StatusOr<KeyCounts> Estimate(int database) { return Count(database); }
+
   virtual absl::StatusOr<KeyPage> List(const ListRequest& request) = 0;
 
   virtual absl::StatusOr<KeyStamp> Stamp(int database, std::string_view key) = 0;
+
+  // --- Long commands.
+
+  // Call this often while computing for long. On a cluster it lets other commands run now and then.
+  // After an error the command must end.
+  virtual absl::Status Yield() { return absl::OkStatus(); }
+
+  // For how long commands over this keyspace were suspended, in total.
+  virtual uint64_t waited_nanos() const { return 0; }
+
+  // True in a trial run, which only finds out what data the commands will need. Its replies and
+  // changes are dropped. It never waits for data: keys that are not fetched yet seem absent, and
+  // reads of such records return Cancelled. The command should go on if it can ask for more data.
+  virtual bool is_trial() const { return false; }
+
+  // --- Memory and limits.
+
+  // The newest format of Redis data (format_record.h) that commands may write.
+  virtual int format_max() const { return INT_MAX; }
 
   // Returns a copy of `bytes` that is valid until the batch ends.
   virtual std::string_view Keep(std::string_view bytes) = 0;
@@ -238,11 +281,15 @@ class Keyspace {
   // Put() fails for a larger payload, so commands check this before they compute one.
   virtual size_t payload_bytes_max() const { return SIZE_MAX; }
 
-  // A command that changes more keys and records than this fails.
+  // A command that changes more keys than this fails. One that changes more records of a
+  // collection copies it.
   virtual size_t changes_max() const { return SIZE_MAX; }
 
   // Returns how much memory the batch uses for keys and computed values.
   virtual size_t kept_bytes() const { return 0; }
+
+  // A command that would keep more bytes of elements in memory fails.
+  virtual size_t kept_bytes_max() const { return kKeptBytesMax; }
 
   // Returns kept_bytes() plus the size of computed values that were replaced and freed.
   virtual size_t computed_bytes() const { return 0; }

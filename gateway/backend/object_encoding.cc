@@ -7,6 +7,7 @@ namespace {
 
 constexpr unsigned kPlainFormat = 1;
 constexpr unsigned kCollectionFormat = 2;
+constexpr unsigned kPiecesFormat = 3;
 constexpr unsigned kHasExpiry = 1;
 constexpr unsigned kHasCollection = 2;
 
@@ -20,7 +21,8 @@ bool ReadCollection(Decoder& decoder, Collection* collection) {
 
 void EncodeObject(const Object& object, std::string* out) {
   const Collection& collection = object.collection;
-  const unsigned format = collection ? kCollectionFormat : kPlainFormat;
+  unsigned format = kPlainFormat;
+  if (collection) format = object.has_pieces ? kPiecesFormat : kCollectionFormat;
   out->clear();
   out->push_back(static_cast<char>(format << 4 | static_cast<unsigned>(object.type)));
   out->push_back(static_cast<char>((object.expiry_ms != 0 ? kHasExpiry : 0) |
@@ -67,14 +69,14 @@ absl::Status DecodeObject(std::string_view encoded, Object* object) {
   *object = {};
   bool is_valid = decoder.Fixed(&head) && decoder.Fixed(&flags);
   const unsigned format = head >> 4;
-  if (is_valid && format > kCollectionFormat) {
+  if (is_valid && format > kPiecesFormat) {
     return UnimplementedError(
         "a Redis value of {} bytes has format {}, but this program supports only {}",
-        encoded.size(), format, kCollectionFormat);
+        encoded.size(), format, kPiecesFormat);
   }
   const unsigned type = head & 15u;
   const bool has_collection = (flags & kHasCollection) != 0;
-  is_valid = is_valid && has_collection == (format == kCollectionFormat) && format != 0;
+  is_valid = is_valid && has_collection == (format >= kCollectionFormat) && format != 0;
   if ((flags & kHasExpiry) != 0) is_valid = is_valid && decoder.Fixed(&object->expiry_ms);
   if (has_collection) is_valid = is_valid && ReadCollection(decoder, &object->collection);
   if (!is_valid || (flags & ~(kHasExpiry | kHasCollection)) != 0 ||
@@ -84,6 +86,7 @@ absl::Status DecodeObject(std::string_view encoded, Object* object) {
                          encoded.size(), head, flags);
   }
   object->type = static_cast<ObjectType>(type);
+  object->has_pieces = format == kPiecesFormat;
   return decoder.Bytes(decoder.remaining(), &object->payload)
              ? absl::OkStatus()
              : InternalError("a Redis value has no payload");

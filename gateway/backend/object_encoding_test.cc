@@ -35,7 +35,17 @@ TEST_CASE("invalid objects are reported as damaged or too new", "[keys]") {
         std::string_view("\x25\0", 2), std::string_view("\x25\x02\x01", 3)}) {
     CHECK(absl::IsDataLoss(DecodeObject(bytes, &object)));
   }
-  CHECK(absl::IsUnimplemented(DecodeObject(std::string_view("\x31\0", 2), &object)));
+  CHECK(absl::IsUnimplemented(DecodeObject(std::string_view("\x41\0", 2), &object)));
+}
+
+TEST_CASE("an object with pieces has format 3", "[keys]") {
+  std::string encoded;
+  EncodeObject({.has_pieces = true, .collection = {.id = 1}, .payload = "x"}, &encoded);
+  CHECK(encoded == std::string("\x31\x02\x01\0\0\0\0\0\0\0\0\0\0\0\0\0\0x", 18));
+  Object object;
+  REQUIRE(DecodeObject(encoded, &object).ok());
+  CHECK(object.has_pieces);
+  CHECK(absl::IsDataLoss(DecodeObject(std::string_view("\x31\0", 2), &object)));
 }
 
 }  // namespace

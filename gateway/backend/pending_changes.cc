@@ -3,7 +3,6 @@
 #include "engine/base/check.h"
 #include "engine/base/codec.h"
 #include "gateway/backend/engine_expiry.h"
-#include "gateway/backend/format_record.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/object_encoding.h"
 
@@ -24,6 +23,7 @@ void PendingChanges::Begin(uint64_t now_ms, const AllCounts& counts, const AllCo
     for (size_t i = 0; i < index_.size(); ++i) entries_[i].object = {};
   }
   index_.Clear();
+  changed_.Clear();
   if (entries_.size() > kEntriesKeptMax) {
     entries_.clear();
     lookups_ = std::vector<Lookup>();
@@ -40,7 +40,8 @@ void PendingChanges::Begin(uint64_t now_ms, const AllCounts& counts, const AllCo
   caches_.Begin();
   records_.Begin();
   arena_.Clear();
-  has_collections_ = has_new_collections_ = stores_format_ = omits_records_ = false;
+  has_collections_ = has_new_collections_ = stores_format_ = stores_pieces_ = omits_records_ =
+      false;
   dropped_.clear();
   is_cleared_.fill(false);
   orphans_.clear();
@@ -136,7 +137,7 @@ void PendingChanges::SetObject(Entry& entry, const Object& object) {
                          object.payload.size() != entry.object.payload.size();
   entry.object = object;
   entry.is_present = true;
-  entry.is_changed = true;
+  changed_.Mark(entry);
   entry.is_complete = true;
   has_changes_ = true;
 }
@@ -157,8 +158,9 @@ absl::StatusOr<bool> PendingChanges::Remove(int database, std::string_view key) 
 
 absl::StatusOr<Collection> PendingChanges::NewCollection(int database, std::string_view key) {
   has_new_collections_ = true;
-  return Collection{
-      .id = next_collection_++, .slot = SlotOf(key), .database = static_cast<uint8_t>(database)};
+  return Collection{.id = format_.next_collection++,
+                    .slot = SlotOf(key),
+                    .database = static_cast<uint8_t>(database)};
 }
 
 absl::Status PendingChanges::Clear(std::optional<int> database) {
@@ -172,23 +174,14 @@ absl::StatusOr<KeyCounts> PendingChanges::Count(int database) { return CountsOf(
 
 absl::StatusOr<KeyPage> PendingChanges::List(const ListRequest& request) {
   if (request.cursor >= kPlaces) return KeyPage();
-  PageSource source{.rows = {}, .changes = ChangesFrom(request)};
+  const auto type_of = [this](const Entry& entry) {
+    return IsVisible(entry) ? std::optional(entry.object.type) : std::nullopt;
+  };
+  PageSource source{.rows = {}, .changes = changed_.From(request, type_of)};
   if (!is_cleared_[static_cast<size_t>(request.database)]) {
     RETURN_IF_ERROR(ReadRows(request, &source));
   }
   return MakePage(request, std::move(source));
-}
-
-std::vector<KeyChange> PendingChanges::ChangesFrom(const ListRequest& request) const {
-  std::vector<KeyChange> changes;
-  for (size_t i = 0; i < index_.size(); ++i) {
-    const Entry& entry = entries_[i];
-    if (!entry.is_changed || entry.database != request.database) continue;
-    if (PlaceOf(entry.key) < request.cursor || !Chooses(request.filter, entry.key)) continue;
-    changes.push_back(
-        {.encoded = entry.key, .is_present = IsVisible(entry), .type = entry.object.type});
-  }
-  return changes;
 }
 
 absl::Status PendingChanges::ReadRows(const ListRequest& request, PageSource* source) {
@@ -223,6 +216,7 @@ absl::StatusOr<KeyStamp> PendingChanges::Stamp(int database, std::string_view ke
 void PendingChanges::NoteWritten() {
   if (!omits_records_) caches_.NoteWritten();
   if (stores_format_) is_format_old_ = false;
+  format_.has_pieces |= stores_pieces_;
   if (stamps_.empty()) return;
   for (size_t i = 0; i < index_.size(); ++i) {
     if (entries_[i].stamp != 0) stamps_.Set(entries_[i].key, entries_[i].stamp);
@@ -230,7 +224,8 @@ void PendingChanges::NoteWritten() {
 }
 
 absl::Status PendingChanges::Expire(int database, uint64_t expiry_ms, std::string_view object_key) {
-  ASSIGN_OR_RETURN(Entry * entry, LoadEncoded(database, arena_.Copy(object_key)));
+  const Lookup lookup{.key = arena_.Copy(object_key), .wants_value = false};
+  ASSIGN_OR_RETURN(Entry * entry, LoadEncoded(database, lookup));
   if (entry->is_present && entry->object.expiry_ms == expiry_ms) {
     if (notes_expired_) NoteIfExpired(*entry);
     RemoveEntry(*entry);
@@ -280,16 +275,14 @@ PendingChanges::Entry* PendingChanges::FindExpected(int database, std::string_vi
 
 absl::StatusOr<PendingChanges::Entry*> PendingChanges::Load(int database, std::string_view key) {
   if (Entry* const entry = FindExpected(database, key); entry != nullptr) return entry;
-  return LoadEncoded(database, Encode(database, key));
+  return LoadEncoded(database, {.key = Encode(database, key)});
 }
 
-absl::StatusOr<PendingChanges::Entry*> PendingChanges::LoadEncoded(int database,
-                                                                   std::string_view encoded) {
+absl::StatusOr<PendingChanges::Entry*> PendingChanges::LoadEncoded(int database, Lookup lookup) {
   const uint32_t known = index_.size();
-  const uint32_t number = Enter(database, encoded);
+  const uint32_t number = Enter(database, lookup.key);
   Entry& entry = entries_[number];
   if (number != known || is_cleared_[static_cast<size_t>(database)]) return &entry;
-  Lookup lookup{.key = encoded};
   RETURN_IF_ERROR(rows_.Read({&lookup, 1}));
   RETURN_IF_ERROR(TakeAnswer(lookup, &entry));
   return &entry;
@@ -328,7 +321,7 @@ void PendingChanges::RemoveEntry(Entry& entry) {
   if (entry.object.expiry_ms != 0) --counts.expiring;
   entry.object = {};
   entry.is_present = false;
-  entry.is_changed = true;
+  changed_.Mark(entry);
   has_changes_ = true;
 }
 
@@ -412,6 +405,7 @@ void PendingChanges::AddCollections(WriteBatch* batch, BatchKind kind) {
     const Entry& entry = entries_[i];
     const Collection& collection = entry.object.collection;
     if (!collection) continue;
+    stores_pieces_ |= entry.is_changed && entry.object.has_pieces;
     if (entry.is_changed || (kind == BatchKind::kNormal && caches_.IsUsed(collection))) {
       owned.insert(collection);
     }
@@ -429,8 +423,10 @@ void PendingChanges::AddCollections(WriteBatch* batch, BatchKind kind) {
   }
   records_.Build(owned, batch);
   const bool changes_records = kind == BatchKind::kNormal && records_.changes() > 0;
-  stores_format_ = has_new_collections_ || (is_format_old_ && changes_records);
-  if (stores_format_) batch->Set(FormatKey(), EncodeFormat(next_collection_));
+  FormatRecord format = format_;
+  format.has_pieces |= stores_pieces_;
+  stores_format_ = has_new_collections_ || format != format_ || (is_format_old_ && changes_records);
+  if (stores_format_) batch->Set(FormatKey(), EncodeFormat(format));
 }
 
 void PendingChanges::AddEntry(const Entry& entry, WriteBatch* batch) {

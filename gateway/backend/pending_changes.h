@@ -21,11 +21,14 @@
 
 #include "engine/db.h"
 #include "gateway/backend/arena.h"
+#include "gateway/backend/changed_keys.h"
 #include "gateway/backend/collection_caches.h"
+#include "gateway/backend/format_record.h"
 #include "gateway/backend/key_index.h"
 #include "gateway/backend/key_page.h"
 #include "gateway/backend/key_stamps.h"
 #include "gateway/backend/keyspace.h"
+#include "gateway/backend/micros_clock.h"
 #include "gateway/backend/pending_records.h"
 #include "gateway/backend/row_cache.h"
 
@@ -48,12 +51,13 @@ enum class BatchKind : uint8_t { kNormal, kOnlyDeletes };
 class PendingChanges final : public Keyspace {
  public:
   // Write the built batches through `rows`.
-  PendingChanges(DB& db, RowCache& rows) : db_(db), rows_(rows), records_(db, rows, arena_) {}
+  PendingChanges(DB& db, RowCache& rows, Clock& clock)
+      : db_(db), rows_(rows), clock_(clock), records_(db, rows, arena_) {}
 
-  // Sets the ID of the next new collection (format_record.h). An old record of the format is
-  // replaced by the first write that changes records.
-  void set_format(uint64_t next_collection, bool is_old) {
-    next_collection_ = next_collection;
+  // Sets the stored format. An old record of the format is replaced by the first write that changes
+  // records.
+  void set_format(const FormatRecord& format, bool is_old) {
+    format_ = format;
     is_format_old_ = is_old;
   }
 
@@ -73,6 +77,8 @@ class PendingChanges final : public Keyspace {
 
   uint64_t now_ms() const override { return now_ms_; }
 
+  uint64_t ReadClockMicros() override { return clock_.Read(); }
+
   absl::StatusOr<const Object*> Find(int database, std::string_view key) override;
   absl::Status Put(int database, std::string_view key, const Object& object) override;
   absl::Status PutQuietly(int database, std::string_view key, const Object& object) override;
@@ -89,6 +95,11 @@ class PendingChanges final : public Keyspace {
   void PutRecord(const Collection& collection, std::string_view key,
                  std::string_view value) override {
     records_.Set(collection, key, {.value = value});
+  }
+
+  void PutRecordCopy(const Collection& collection, std::string_view key,
+                     std::string_view value) override {
+    records_.SetCopy(collection, key, value);
   }
 
   void RemoveRecord(const Collection& collection, std::string_view key) override {
@@ -115,6 +126,10 @@ class PendingChanges final : public Keyspace {
   }
 
   size_t kept_bytes() const override { return arena_.size_bytes() + arena_.owned_bytes(); }
+
+  size_t kept_bytes_max() const override { return kept_bytes_max_; }
+
+  void set_kept_bytes_max(size_t bytes) { kept_bytes_max_ = bytes; }
 
   size_t computed_bytes() const override { return arena_.size_bytes() + arena_.adopted_bytes(); }
 
@@ -188,7 +203,7 @@ class PendingChanges final : public Keyspace {
 
   std::string_view Encode(int database, std::string_view key);
   absl::StatusOr<Entry*> Load(int database, std::string_view key);
-  absl::StatusOr<Entry*> LoadEncoded(int database, std::string_view encoded);
+  absl::StatusOr<Entry*> LoadEncoded(int database, Lookup lookup);
   Entry* FindExpected(int database, std::string_view key);
   // Returns the number of the key's entry. A new entry gets the old index_.size() as its number.
   uint32_t Enter(int database, std::string_view encoded);
@@ -199,7 +214,6 @@ class PendingChanges final : public Keyspace {
   void RemoveEntry(Entry& entry);
   void NoteIfExpired(const Entry& entry);
   void ClearDatabase(int database);
-  std::vector<KeyChange> ChangesFrom(const ListRequest& request) const;
   absl::Status ReadRows(const ListRequest& request, PageSource* source);
   void AddEntry(const Entry& entry, WriteBatch* batch);
   void AddCounts(WriteBatch* batch, BatchKind kind);
@@ -213,11 +227,13 @@ class PendingChanges final : public Keyspace {
 
   DB& db_;
   RowCache& rows_;  // Holds the payloads of objects that were not changed.
+  MicrosClock clock_;
   uint64_t now_ms_ = 0;
   Arena arena_;
   KeyIndex index_;
   // Entries by number; the first index_.size() are in use. Addresses are stable.
   std::deque<Entry> entries_;
+  ChangedKeys<Entry> changed_;
   std::vector<Lookup> lookups_;
   std::span<const KeyUse> uses_;
   std::vector<Entry*> used_;  // The entry of each key in uses_.
@@ -239,12 +255,15 @@ class PendingChanges final : public Keyspace {
   bool has_collections_ = false;  // An object in entries_ owns a collection, or did.
   bool has_new_collections_ = false;
   bool stores_format_ = false;  // In the built batch.
+  bool stores_pieces_ = false;  // An object in the built batch has pieces.
   bool omits_records_ = false;  // The built batch does, so the caches are ahead of the engine.
   bool is_format_old_ = false;  // Not reset by Begin().
   std::vector<Collection> dropped_;
-  uint64_t next_collection_ = 1;  // Not reset by Begin(), because no ID is used twice.
-  KeyStamps stamps_;              // Not reset by Begin().
-  std::string scratch_;           // For AddEntry().
+  FormatRecord format_;  // Not reset by Begin(), because no ID is used twice.
+  KeyStamps stamps_;     // Not reset by Begin().
+  std::string scratch_;  // For AddEntry().
+
+  size_t kept_bytes_max_ = kKeptBytesMax;
 };
 
 // Moves an iterator over objects past the records of collections. Returns false at the end.

@@ -53,6 +53,10 @@ class PendingRecords {
     changes_.Set(arena_, collection, key, change);
   }
 
+  void SetCopy(const Collection& collection, std::string_view key, std::string_view value) {
+    changes_.SetCopy(arena_, collection, key, value);
+  }
+
   size_t changes() const { return changes_.size(); }
 
   // Adds the changes of records in these collections to the batch.

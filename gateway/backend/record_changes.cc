@@ -3,6 +3,7 @@
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/range_filter.h"
 
+#include <algorithm>
 #include <cstring>
 #include <iterator>
 #include <optional>
@@ -82,6 +83,21 @@ void RecordChanges::Set(Arena& arena, const Collection& collection, std::string_
   } else if (Index(encoded, change)) {
     arena.Take(size);
   }
+}
+
+void RecordChanges::SetCopy(Arena& arena, const Collection& collection, std::string_view key,
+                            std::string_view value) {
+  const Change* const last = Find(RecordKey(collection, key));
+  size_t room = last == nullptr ? 0 : last->room;
+  char* space = room == 0 ? nullptr : const_cast<char*>(last->value.data());
+  if (value.size() > room) {
+    room = std::max(value.size(), 2 * room);  // A value that grows moves only a few times.
+    space = arena.Reserve(room);
+    arena.Take(room);
+  }
+  std::ranges::copy(value, space);
+  Set(arena, collection, key,
+      {.value = {space, value.size()}, .room = static_cast<uint32_t>(room)});
 }
 
 bool RecordChanges::Index(std::string_view encoded, const Change& change) const {

@@ -38,6 +38,7 @@ class RecordChanges {
   struct Change {
     std::string_view value;
     bool is_present = true;  // False: the record is removed.
+    uint32_t room = 0;       // If SetCopy() has copied the value: the size of its memory.
   };
 
   // The keys are encoded (key_encoding.h).
@@ -48,6 +49,10 @@ class RecordChanges {
 
   // Copies the key to `arena`. The arena and the value must stay valid until Clear().
   void Set(Arena& arena, const Collection& collection, std::string_view key, const Change& change);
+
+  // Also copies the value, into the memory of the record's last copy if it fits there.
+  void SetCopy(Arena& arena, const Collection& collection, std::string_view key,
+               std::string_view value);
 
   // Returns null if the record was not changed. Valid until the next Set().
   const Change* Find(std::string_view encoded) const;

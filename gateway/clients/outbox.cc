@@ -1,5 +1,7 @@
 #include "gateway/clients/outbox.h"
 
+#include <algorithm>
+
 namespace nokv::command {
 
 void Outbox::Add(Topic kind, std::string_view channel, std::string_view payload) {
@@ -30,6 +32,9 @@ void Outbox::Drop(uint64_t run) {
 
 std::vector<Message> Outbox::Take(uint64_t batch) {
   std::vector<Message> messages = std::exchange(first_, {});
+  if (!std::ranges::is_sorted(messages_, {}, &Sent::run)) {
+    std::ranges::stable_sort(messages_, {}, &Sent::run);
+  }
   for (Sent& sent : std::exchange(messages_, {})) {
     if (sent.batch != batch) {
       messages_.push_back(std::move(sent));

@@ -38,12 +38,21 @@ class Outbox {
 
   // Begins a run of a command, and returns its number. Messages that are added later belong to this
   // run, until the next run begins. `previous` is the number of the command's earlier run, whose
-  // messages are dropped, or 0 if there was none.
+  // messages are dropped, or 0 if there was none. A command keeps its number, and so its messages
+  // keep their place.
   uint64_t BeginRun(uint64_t previous, uint64_t batch = 0) {
     Drop(previous);
-    batch_ = batch;
-    return ++run_;
+    ContinueRun(previous != 0 ? previous : ++runs_, batch);
+    return run_;
   }
+
+  // Goes on with a run that was suspended.
+  void ContinueRun(uint64_t run, uint64_t batch) {
+    run_ = run;
+    batch_ = batch;
+  }
+
+  uint64_t run() const { return run_; }
 
   void Drop(uint64_t run);
 
@@ -82,6 +91,7 @@ class Outbox {
   size_t bytes_ = 0;
   uint64_t run_ = 0;
   uint64_t batch_ = 0;  // Of this run.
+  uint64_t runs_ = 0;
   uint64_t batches_ = 0;
 };
 

@@ -131,7 +131,8 @@ TEST_CASE("a string that is too large for a cluster is refused before it is comp
           "[cluster]") {
   SeveralRegions f;
   const std::string refusal =
-      "-ERR NoKV: a value can have at most 6291456 bytes; this one would have 500000001\r\n";
+      "-ERR NoKV: a value can have at most 6291456 bytes; this one would have 500000001; "
+      "upgrade all gateways of the cluster to lift this limit\r\n";
   CHECK(f({"SETRANGE", "a", "500000000", "x"}) == refusal);
   CHECK(f({"SETBIT", "a", "4000000000", "1"}) == refusal);
   CHECK(f({"BITFIELD", "a", "SET", "u8", "4000000000", "1"}) == refusal);

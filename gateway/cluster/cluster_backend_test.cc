@@ -142,7 +142,7 @@ TEST_CASE("a read never returns older data than the read before it", "[cluster]"
   f.world.refuse = [&](uint64_t, const kv::v1::Command& command) {
     errors::v1::RegionError error;
     error.mutable_stale_command();
-    if (command.has_get() && std::exchange(is_first, false)) {
+    if ((command.has_get() || command.has_batch_get()) && std::exchange(is_first, false)) {
       f.world.time.After(absl::Microseconds(1200), [&] {
         client::TestData::Version version = f.world.data.Versions(key).back();
         version.value->replace(version.value->size() - 3, 3, "new");
@@ -325,8 +325,7 @@ TEST_CASE("errors tell whether the command had an effect", "[cluster]") {
     version.value = "\x7f";
     f.world.data.Add(key, version);
     CHECK(f({"GET", "k"}).starts_with("-ERR NoKV: "));
-    CHECK(f({"INCR", "k"}) ==
-          "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n");
+    CHECK(f({"INCR", "k"}).starts_with("-ERR NoKV: "));
   }
 }
 
@@ -367,13 +366,13 @@ absl::Duration FailToSet(Fixture& f, std::string_view reply) {
   return absl::Nanoseconds(f.world.time.MonotonicNanos() - before);
 }
 
-TEST_CASE("the time that a command has waited for another batch is a part of its timeout",
+TEST_CASE("the time that a command has waited for the event loop is a part of its timeout",
           "[cluster]") {
   Fixture f;  // With the default timeout.
   f({"SET", "k", "v"});
   f.world.RegionOf(StoredKey(0, "k")).leader_store = 0;
   const uint64_t came_nanos = f.world.time.MonotonicNanos();
-  CHECK(FailToSet(f, "-TRYAGAIN") <= absl::Milliseconds(2001));
+  f.world.time.RunFor(absl::Seconds(2));
   f.commands.NoteWaiting(came_nanos);
   FailToSet(f, "-TRYAGAIN");
   CHECK(f.world.time.MonotonicNanos() - came_nanos <= 2'500'000'000);

@@ -7,8 +7,8 @@
 // has the collection, it removes the collection's records.
 //
 // A command that began before an object expired can still give it a new expiry. So the sweep
-// removes a collection only if its object was already gone kPatience ago. No command takes that
-// long.
+// removes a collection only if its object was already gone kPatience ago. A command that takes
+// longer commits at a newer snapshot (committer.h).
 //
 // Every gateway calls Run() regularly, but only one sweeps in each kPeriod. It stores the time of
 // its sweep in the cluster.

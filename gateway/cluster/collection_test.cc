@@ -296,11 +296,11 @@ TEST_CASE("the sweep works on a full disk, which has a short GC lag", "[cluster]
   CHECK(f.world.gc_holds.empty());
 }
 
-TEST_CASE("a value that is too large to be read at once is refused", "[cluster]") {
+TEST_CASE("a value of any size can be read at once", "[cluster]") {
   SeveralRegions f;
   const std::string value(4 << 20, 'v');
   for (int i = 0; i < 18; ++i) f({"HSET", "h", std::to_string(i), value});
-  CHECK_THAT(f({"HGETALL", "h"}), Catch::StartsWith("-ERR NoKV: a command can read at most"));
+  CHECK(f({"HGETALL", "h"}).size() > 18 * value.size());
   CHECK(f({"HLEN", "h"}) == ":18\r\n");
   CHECK(f({"HGET", "h", "3"}).size() > value.size());
 }

@@ -2,7 +2,9 @@
 
 #include "engine/base/codec.h"
 #include "gateway/backend/key_encoding.h"
+#include "gateway/cluster/context.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -20,6 +22,8 @@ std::string KeyOf(uint64_t id) {
   return key;
 }
 
+std::string FormatKeyOf(uint64_t id) { return KeyOf(id) + 'f'; }
+
 // Returns nullopt if this program can't read the record.
 std::optional<GatewayRecord> Decode(const client::Row& row) {
   const size_t prefix_bytes = SpaceOfGateways().size();
@@ -32,16 +36,19 @@ std::optional<GatewayRecord> Decode(const client::Row& row) {
                        .token = value.substr(1, GatewayList::kTokenBytes)};
 }
 
-uint64_t Nanos(absl::Duration duration) {
-  return static_cast<uint64_t>(absl::ToInt64Nanoseconds(duration));
-}
-
 }  // namespace
 
 absl::Status GatewayList::Renew(mvcc::Timestamp now) {
   const uint64_t now_nanos = clock_.MonotonicNanos();
   if (renewed_nanos_ != 0 && now_nanos < renewed_nanos_ + Nanos(kRenewal)) return absl::OkStatus();
   const auto lease_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(kLease));
+  // Write the format first. A record without it would look like that of an older gateway.
+  RETURN_IF_ERROR(client_
+                      .Write({.key = FormatKeyOf(own_.id),
+                              .value = std::string(1, static_cast<char>(own_.format_max)),
+                              .expiry_ms = now.millis() + lease_ms,
+                              .timeout = kRecordTimeout})
+                      .status());
   RETURN_IF_ERROR(client_
                       .Write({.key = KeyOf(own_.id),
                               .value = kRecordVersion + own_.token + own_.address,
@@ -59,14 +66,18 @@ absl::StatusOr<std::vector<GatewayRecord>> GatewayList::Meet() {
                    client_.Scan({.start = SpaceOfGateways(),
                                  .end = {backend::kSystemByte, backend::kGatewaySpace + 1},
                                  .at = now,
-                                 .rows_max = kGatewaysMax,
+                                 .rows_max = 2 * kGatewaysMax,
                                  .timeout = kRecordTimeout}));
   const uint64_t now_nanos = clock_.MonotonicNanos();
   for (auto& [id, known] : known_) known.record.is_there = false;
-  for (const client::Row& row : page.rows) {
-    std::optional<GatewayRecord> record = Decode(row);
+  for (size_t i = 0; i < page.rows.size(); ++i) {
+    std::optional<GatewayRecord> record = Decode(page.rows[i]);
     if (!record || record->id == own_.id) continue;
     const uint64_t id = record->id;
+    if (i + 1 < page.rows.size() && page.rows[i + 1].key == FormatKeyOf(id)) {
+      uint8_t version = 0;
+      if (Decoder(page.rows[i + 1].value.bytes).Fixed(&version)) record->format_max = version;
+    }
     known_[id] = {.record = *std::move(record), .seen_nanos = now_nanos};
   }
   std::vector<GatewayRecord> others;
@@ -81,12 +92,22 @@ absl::StatusOr<std::vector<GatewayRecord>> GatewayList::Meet() {
   return others;
 }
 
+int GatewayList::CommonFormat() const {
+  int format = own_.format_max;
+  for (const auto& [id, known] : known_) format = std::min(format, known.record.format_max);
+  return format;
+}
+
 void GatewayList::Leave() {
-  client_
-      .Write({.kind = client::WriteRequest::Kind::kDelete,
-              .key = KeyOf(own_.id),
-              .timeout = kRecordTimeout})
-      .IgnoreError();
+  const auto remove = [this](std::string key) {
+    return client_
+        .Write({.kind = client::WriteRequest::Kind::kDelete,
+                .key = std::move(key),
+                .timeout = kRecordTimeout})
+        .ok();
+  };
+  // If the gateway's record stays, that of its format must stay too.
+  if (remove(KeyOf(own_.id))) remove(FormatKeyOf(own_.id));
 }
 
 }  // namespace nokv::cluster

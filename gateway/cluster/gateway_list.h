@@ -5,6 +5,9 @@
 // For stores and PD these are ordinary keys, so all of their versions support this.
 //
 //   record = FF 'm' id -> 1 token address        id: 8 bytes; token: kTokenBytes
+//   format = FF 'm' id 'f' -> version:u8         the newest format of Redis data that it reads
+//
+// A gateway without a record of its format reads format 3. Such gateways ignore these records.
 //
 // Thread-safety: none; the caller waits.
 #pragma once
@@ -12,6 +15,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "engine/base/status.h"
+#include "gateway/backend/format_record.h"
 #include "percolator/client/blocking_client.h"
 #include "percolator/client/client.h"
 
@@ -29,6 +33,7 @@ struct GatewayRecord {
   std::string address;   // Where the other gateways reach it.
   std::string token;     // kTokenBytes long. Gateways that connect to this one must send it.
   bool is_there = true;  // False: the record vanished less than kLease ago.
+  int format_max = backend::kFormatWithJournals;  // The newest format of Redis data that it reads.
 
   bool operator==(const GatewayRecord&) const = default;
 };
@@ -50,7 +55,10 @@ class GatewayList {
   // can't renew them.
   absl::StatusOr<std::vector<GatewayRecord>> Meet();
 
-  // Removes this gateway's record.
+  // Returns the newest format of Redis data that this gateway and all from the last Meet() read.
+  int CommonFormat() const;
+
+  // Removes this gateway's records.
   void Leave();
 
  private:

@@ -1,5 +1,6 @@
 #include "gateway/cluster/gateway_list.h"
 
+#include "engine/base/codec.h"
 #include "gateway/cluster/test_fixture.h"
 
 namespace nokv::cluster {
@@ -46,6 +47,37 @@ TEST_CASE("a gateway that renews its record stays, and one that is killed vanish
   }
   gateways.world.time.SleepFor(GatewayList::kLease);
   CHECK(*first.Meet() == Records{});
+}
+
+TEST_CASE("a format is common only while no live gateway is too old for it", "[cluster]") {
+  Gateways gateways;
+  TestWorld& world = gateways.world;
+  const auto make_new = [&](uint64_t id) {
+    GatewayRecord own = RecordOf(id);
+    own.format_max = 4;
+    return GatewayList(gateways.fixture.client, world.time, world.time, own);
+  };
+  GatewayList first = make_new(1);
+  GatewayList second = make_new(2);
+  REQUIRE(second.Meet().ok());
+  REQUIRE(first.Meet().ok());
+  CHECK(first.CommonFormat() == 4);
+
+  // An old gateway writes only this record.
+  client::BlockingClient old(gateways.fixture.client, world.time);
+  std::string key("\xffm");
+  PutFixed<uint64_t>(key, 3);
+  REQUIRE(old.Write({.key = key, .value = '\1' + RecordOf(3).token + RecordOf(3).address}).ok());
+  CHECK(first.Meet()->size() == 2);
+  CHECK(first.CommonFormat() == 3);
+
+  // It may still run if it has only failed to renew its record.
+  REQUIRE(old.Write({.kind = client::WriteRequest::Kind::kDelete, .key = key}).ok());
+  REQUIRE(first.Meet().ok());
+  CHECK(first.CommonFormat() == 3);
+  world.time.SleepFor(GatewayList::kLease);
+  REQUIRE(first.Meet().ok());
+  CHECK(first.CommonFormat() == 4);
 }
 
 }  // namespace

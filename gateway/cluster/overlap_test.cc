@@ -1,5 +1,6 @@
 // Tests batches that run at the same time, on a simulated cluster.
 #include "gateway/backend/key_encoding.h"
+#include "gateway/cluster/busy_keys.h"
 #include "gateway/cluster/stored_object.h"
 #include "gateway/cluster/test_fixture.h"
 
@@ -17,6 +18,7 @@ struct OwnBatch {
 
   void Start() {
     fixture.backend.Execute(commands, [this] { is_done = true; });
+    fixture.backend.Continue();
   }
 
   Fixture& fixture;

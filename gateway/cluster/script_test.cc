@@ -1,5 +1,4 @@
-// Tests scripts on a simulated cluster. Each script is one transaction, and runs again when it
-// lacks data.
+// Tests scripts on a simulated cluster.
 #include "gateway/backend/key_encoding.h"
 #include "gateway/cluster/stored_object.h"
 #include "gateway/cluster/test_fixture.h"
@@ -84,36 +83,16 @@ TEST_CASE("a script in a MULTI block is part of its transaction", "[cluster]") {
   CHECK(f({"EXEC"}) == "*2\r\n:2\r\n:3\r\n");
 }
 
-TEST_CASE("a script gets a quarter of the timeout of its command", "[cluster]") {
-  ScriptFixture f;
-  const uint64_t now_nanos = f.world.time.MonotonicNanos();
-  f.Eval("return 1");
-  CHECK(f.host.scripts_end_nanos > now_nanos);
-  CHECK(f.host.scripts_end_nanos <= now_nanos + 600'000'000);
-}
-
-TEST_CASE("many endless scripts together get less than half of a timeout", "[cluster]") {
-  constexpr uint64_t kTimeoutNanos = 2'400'000'000;
-  ScriptTime time(absl::Nanoseconds(kTimeoutNanos));
-  uint64_t now_nanos = 0;
-  for (int i = 0; i < 100; ++i) {
-    REQUIRE(time.NanosAt(now_nanos) > 1'000'000);
-    now_nanos += time.NanosAt(now_nanos);
-    time.NoteStopped(now_nanos);
-  }
-  CHECK(now_nanos < kTimeoutNanos / 2);
-  CHECK(time.NanosAt(time.full_nanos() + kTimeoutNanos) == time.full_nanos());
-}
-
-TEST_CASE("a script that comes too late is refused like any other command", "[cluster]") {
+TEST_CASE("a script after a command that was not done has no effect", "[cluster]") {
   ScriptFixture f;
   f({"SET", "a", "1"});
   f.world.RegionOf(StoredKey(0, "a")).leader_store = 0;
   f.Add(1, {"GET", "a"});
-  f.Add(1, {"EVAL", "return 1", "0"});
+  f.Add(1, {"EVAL", "return redis.call('set', 'b', 1)", "0"});
   f.Run();
-  CHECK_THAT(f.TakeReplies(1),
-             Catch::Matches("-TRYAGAIN NoKV: .*\r\n-TRYAGAIN NoKV: not executed: earlier .*\r\n"));
+  CHECK_THAT(f.TakeReplies(1), Catch::Matches("-TRYAGAIN NoKV: .*\r\n"
+                                              "-TRYAGAIN NoKV: not executed: an earlier .*\r\n"));
+  CHECK(f.world.data.Versions(StoredKey(0, "b")).empty());
 }
 
 TEST_CASE("a script whose data can't be reached has no effect", "[cluster]") {

@@ -38,6 +38,12 @@ inline void AddCommand(server::ClientBatch& commands, command::Session& session,
   commands.Add(session, first, words.size());
 }
 
+// Only a server runs commands that a batch has postponed.
+inline ClusterOptions WithWholeBatches(ClusterOptions options) {
+  options.batch_time = absl::InfiniteDuration();
+  return options;
+}
+
 struct Fixture {
   explicit Fixture(const ClusterOptions& options = {},
                    const std::vector<std::string>& borders = {"\xff", "\xffr\x01", "\xffs"})
@@ -48,7 +54,7 @@ struct Fixture {
                 .clock = world.time,
                 .executor = world.time},
                {.key_owner = mvcc::KeyOwner::kSystem}),
-        backend(client, world.time, world.time, options),
+        backend(client, world.time, world.time, WithWholeBatches(options)),
         host(world.time, backend),
         commands(host) {}
 

@@ -2,8 +2,8 @@
 nokv_library(gateway_command
   SOURCES
     arguments.cc basic_family.cc blocking.cc dispatch.cc elements.cc host.cc key_events.cc
-    key_specs.cc objects.cc pop_request.cc scan_options.cc shown_words.cc strings.cc table.cc
-    trace.cc write_check.cc
+    key_specs.cc memory_budget.cc objects.cc pop_request.cc scan_options.cc shown_words.cc
+    strings.cc table.cc trace.cc write_check.cc
     admin/argument_syntax.cc admin/command_commands.cc admin/command_tips.cc admin/docs_command.cc
     admin/get_keys_command.cc admin/info_command.cc admin/latency_commands.cc
     admin/memory_commands.cc admin/server_commands.cc admin/server_family.cc
@@ -13,6 +13,7 @@ nokv_library(gateway_command
     effects/additions.cc effects/member_words.cc
     geo/geo_commands.cc geo/geo_family.cc geo/geo_search_commands.cc
     hashes/hash_commands.cc hashes/hash_family.cc hashes/hash_scan_commands.cc
+    host/configuration.cc
     keys/dump_commands.cc keys/expiry_commands.cc keys/key_commands.cc keys/migrate_command.cc
     keys/object_commands.cc keys/scan_commands.cc keys/sort_command.cc keys/swapdb_command.cc
     lists/list_blocking_commands.cc lists/list_commands.cc lists/list_end_commands.cc
@@ -37,7 +38,7 @@ nokv_library(gateway_command
 # One program also has the tests of the small folders beside this one. Some of them run commands.
 nokv_test(gateway_command_test
   SOURCES
-    command_test.cc table_test.cc
+    command_test.cc long_elements_test.cc memory_budget_test.cc table_test.cc
     ../clients/waiters_test.cc ../rdb/dump_format_test.cc ../text/words_test.cc
     admin/server_commands_test.cc
     connection/block_commands_test.cc connection/tracking_commands_test.cc
@@ -51,5 +52,5 @@ nokv_test(gateway_command_test
     sorted_sets/sorted_set_commands_test.cc
     streams/stream_commands_test.cc
     strings/bit_commands_test.cc strings/hyperloglog_commands_test.cc
-    strings/string_commands_test.cc
+    strings/long_strings_test.cc strings/string_commands_test.cc
   DEPS nokv::gateway_command SANITIZE address)

@@ -24,7 +24,7 @@ std::optional<uint64_t> ReadTimeout(Call& call, std::string_view text) {
 }
 
 absl::Status PopOrWait(Call& call, const KeysToPop& wanted, PopKey pop) {
-  const Waiters& waiters = call.host.waiters;
+  const Waiters& waiters = call.host.clients.waiters;
   const bool may_wait = !call.is_executed;
   const bool has_waited = may_wait && call.has_waited;
   const WaitEnd end = has_waited ? waiters.EndOf(call.session.id) : WaitEnd::kNone;

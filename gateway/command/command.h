@@ -66,8 +66,9 @@ struct Call {
   std::optional<KeyWait> wait = {};  // Set instead of a reply if the client must wait.
   uint64_t elements_left = 1;        // Elements left at the key. Only for commands that can wait.
   std::vector<StreamEvent> stream_events = {};
-  bool is_scripted = false;  // A script runs the call.
-  Trace* trace = nullptr;    // Set if MONITOR or SLOWLOG needs the commands that run.
+  bool is_scripted = false;     // A script runs the call.
+  Trace* trace = nullptr;       // Set if MONITOR or SLOWLOG needs the commands that run.
+  std::string_view guess = {};  // If set, a script in a trial gets this instead of each nil.
   Session& session;
   Host& host;
   backend::Keyspace& keyspace;
@@ -190,10 +191,6 @@ void UndoSubscriptions(Host& host, Session& session, Block& block);
 
 // Drops the client's MULTI block and its watched keys.
 void EndBlock(Session& session);
-
-// A MULTI block or a script fails if its computed values, messages and replies need more bytes of
-// memory than this.
-inline constexpr size_t kBlockBytesMax = 1 << 30;
 
 inline constexpr std::string_view kSyntaxError = "ERR syntax error";
 inline constexpr std::string_view kNotAnInteger = "ERR value is not an integer or out of range";

@@ -201,7 +201,7 @@ TEST_CASE("HELLO chooses the protocol", "[command]") {
 
 TEST_CASE("without the password nothing but asking for it is allowed", "[command]") {
   Client client;
-  client.host.password = "secret";
+  client.host.config.password = "secret";
   client.session.is_authenticated = false;
   const std::string wrong = "-WRONGPASS invalid username-password pair or user is disabled.\r\n";
   CHECK(client({"GET", "k"}) == "-NOAUTH Authentication required.\r\n");
@@ -260,14 +260,14 @@ TEST_CASE("INFO, CONFIG and TIME tell about the server", "[command]") {
 TEST_CASE("CONFIG SET applies a setting or refuses it", "[command]") {
   Client client;
   CHECK(client({"CONFIG", "SET", "tcp-keepalive", "60"}) == kOk);
-  CHECK(client.host.keepalive_seconds() == 60);
+  CHECK(client.host.config.keepalive_seconds() == 60);
   CHECK_THAT(client({"CONFIG", "SET", "tcp-keepalive", "x"}),
              Catch::EndsWith("- argument couldn't be parsed into an integer\r\n"));
 
   CHECK_THAT(client({"CONFIG", "SET", "appendfsync", "always"}), Catch::Contains("immutable"));
   CHECK(client({"CONFIG", "SET", "appendfsync", "everysec"}) == kOk);
   bool syncs = false;
-  client.host.sync_writes = [&](bool each) { syncs = each; };
+  client.host.config.sync_writes = [&](bool each) { syncs = each; };
   CHECK(client({"CONFIG", "SET", "appendfsync", "always"}) == kOk);
   CHECK(syncs);
   CHECK(client({"CONFIG", "GET", "appendfsync"}) == "*2\r\n$11\r\nappendfsync\r\n$6\r\nalways\r\n");

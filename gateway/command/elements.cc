@@ -20,8 +20,8 @@ using types::MemberPage;
 // Reads a page of the elements. As in Redis, a small collection is a single page.
 absl::StatusOr<MemberPage> ReadPage(Call& call, const ElementSource& elements, uint64_t cursor,
                                     size_t elements_max) {
-  if (elements.collection) {
-    return types::ScanMembers(call.keyspace, elements.collection, cursor, elements_max);
+  if (elements.object.collection) {
+    return types::ScanMembers(call.keyspace, elements.object, cursor, elements_max);
   }
   MemberPage page;
   const auto add = [&](std::string_view name, std::string_view value) {
@@ -77,7 +77,7 @@ absl::Status ChooseSample(Call& call, const ElementSource& elements, const Rando
     if (!request.may_repeat && !known.insert(std::string(name)).second) return true;
     return take(name, record.value) && --left > 0;
   };
-  return types::SampleMembers(call.keyspace, elements.collection, elements.size, call.random,
+  return types::SampleMembers(call.keyspace, elements.object, elements.size, call.random,
                               request.count, choose);
 }
 
@@ -136,19 +136,19 @@ absl::Status ChooseElements(Call& call, const ElementSource& elements, const Ran
   if (count == 0) return absl::OkStatus();
   // If many elements are wanted, random samples would often repeat an element. So choose a subset.
   const bool is_large_part = request.count > elements.size / 3;
-  if (!request.may_repeat && (is_large_part || !elements.collection)) {
+  if (!request.may_repeat && (is_large_part || !elements.object.collection)) {
     return ChooseSubset(call, elements, count, take);
   }
-  return elements.collection ? ChooseSample(call, elements, request, take)
-                             : ChooseRepeated(call, elements, count, take);
+  return elements.object.collection ? ChooseSample(call, elements, request, take)
+                                    : ChooseRepeated(call, elements, count, take);
 }
 
 absl::Status AnswerRandom(Call& call, const ElementSource& elements, const RandomRequest& request,
                           absl::FunctionRef<void(std::string_view value)> answer_value) {
   const bool has_pairs = request.wants_values && call.reply.protocol() == resp::Protocol::kResp3;
   const bool is_flat = request.wants_values && !has_pairs;
-  RETURN_IF_ERROR(ReplyLimit::CheckCount(CountChosen(elements, request)));
   const ReplyLimit limit(call);
+  RETURN_IF_ERROR(limit.CheckCount(CountChosen(elements, request)));
   call.reply.Array(CountChosen(elements, request) * (is_flat ? 2 : 1));
   const auto answer = [&](std::string_view name, std::string_view value) {
     if (has_pairs) call.reply.Array(2);

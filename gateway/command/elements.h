@@ -21,7 +21,7 @@ struct ElementSource {
   using Visitor = absl::FunctionRef<bool(std::string_view name, std::string_view value)>;
 
   uint64_t size = 0;
-  backend::Collection collection = {};  // Set if the collection is large (types/members.h).
+  const backend::Object& object;  // Has a collection if it is large (types/members.h).
   absl::FunctionRef<absl::Status(Visitor)> visit_all;
 };
 

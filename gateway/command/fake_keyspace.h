@@ -10,6 +10,7 @@
 #include "gateway/backend/record_changes.h"
 
 #include <algorithm>
+#include <climits>
 #include <deque>
 #include <map>
 #include <set>
@@ -24,6 +25,8 @@ class FakeKeyspace final : public backend::Keyspace {
 
   uint64_t now_ms() const override { return clock_.WallMillis(); }
 
+  uint64_t ReadClockMicros() override { return clock_.WallMicros(); }
+
   absl::StatusOr<const backend::Object*> Find(int database, std::string_view key) override {
     const auto found = objects_.find({database, std::string(key)});
     if (found == objects_.end()) return nullptr;
@@ -34,6 +37,7 @@ class FakeKeyspace final : public backend::Keyspace {
   absl::Status Put(int database, std::string_view key, const backend::Object& object) override {
     backend::Object kept = object;
     kept.payload = Keep(object.payload);  // In tests, arguments are valid only during the call.
+    CountWrite(object.payload);
     objects_[{database, std::string(key)}] = kept;
     unowned_.erase(object.collection.id);
     ++puts_[{database, std::string(key)}];
@@ -62,10 +66,12 @@ class FakeKeyspace final : public backend::Keyspace {
   }
 
   absl::Status ReadRecords(std::span<backend::RecordRead> reads) override {
+    if (is_trial_) return absl::CancelledError("not fetched");
     for (backend::RecordRead& read : reads) {
       const auto found = records_.find(backend::RecordKey(read.collection, read.key));
       read.is_found = found != records_.end();
       if (read.is_found && read.wants_value) read.value = found->second;
+      read_record_bytes_ += read.value.size();
     }
     return absl::OkStatus();
   }
@@ -85,6 +91,7 @@ class FakeKeyspace final : public backend::Keyspace {
       found.resize(std::min(found.size(), range.records_max));
       for (const backend::Record& record : found) {
         ++visited_records_;
+        read_record_bytes_ += record.value.size();
         if (!visit(i, record)) return absl::OkStatus();
       }
     }
@@ -94,6 +101,8 @@ class FakeKeyspace final : public backend::Keyspace {
   void PutRecord(const backend::Collection& collection, std::string_view key,
                  std::string_view value) override {
     records_[backend::RecordKey(collection, key)] = Keep(value);
+    CountWrite(value);
+    is_beyond_limits_ |= !backend::RecordKeyFits(key.size());
     unowned_.insert(collection.id);
   }
 
@@ -102,7 +111,39 @@ class FakeKeyspace final : public backend::Keyspace {
     unowned_.insert(collection.id);
   }
 
+  // In a trial run, ReadRecords() fails. Changes are not dropped.
+  void set_is_trial(bool value) { is_trial_ = value; }
+
+  bool is_trial() const override { return is_trial_; }
+
   uint64_t visited_records() const { return visited_records_; }
+
+  // The sizes of the values of records that were read, and of the values and payloads written.
+  uint64_t read_record_bytes() const { return read_record_bytes_; }
+
+  uint64_t written_bytes() const { return written_bytes_; }
+
+  // Returns the size of the keys and values of all records of the object at the key in database 0.
+  uint64_t RecordBytesOf(std::string_view key) const {
+    const backend::Collection& collection = objects_.at({0, std::string(key)}).collection;
+    const std::string prefix = backend::RecordKey(collection, {});
+    uint64_t bytes = 0;
+    for (const auto& [encoded, value] : records_) {
+      if (encoded.starts_with(prefix)) bytes += encoded.size() + value.size();
+    }
+    return bytes;
+  }
+
+  void set_format_max(int format) { format_max_ = format; }
+
+  void set_payload_bytes_max(size_t bytes) { payload_bytes_max_ = bytes; }
+
+  int format_max() const override { return format_max_; }
+
+  size_t payload_bytes_max() const override { return payload_bytes_max_; }
+
+  // Returns true if a command has written a key or a value that a real keyspace would refuse.
+  bool is_beyond_limits() const { return is_beyond_limits_; }
 
   // Returns true if a command has changed records without a Put() of their object. In a real
   // keyspace, such changes are lost.
@@ -148,6 +189,11 @@ class FakeKeyspace final : public backend::Keyspace {
   std::string_view Keep(std::string_view bytes) override { return kept_.emplace_back(bytes); }
 
  private:
+  void CountWrite(std::string_view value) {
+    written_bytes_ += value.size();
+    is_beyond_limits_ |= value.size() > payload_bytes_max_;
+  }
+
   Clock& clock_;
   std::map<std::pair<int, std::string>, backend::Object> objects_;
   std::map<std::pair<int, std::string>, uint64_t> puts_;
@@ -155,6 +201,12 @@ class FakeKeyspace final : public backend::Keyspace {
   std::set<uint64_t> unowned_;  // Collections with changes since the last Put() of their object.
   uint64_t collections_ = 0;
   uint64_t visited_records_ = 0;
+  bool is_trial_ = false;
+  uint64_t read_record_bytes_ = 0;
+  uint64_t written_bytes_ = 0;
+  int format_max_ = INT_MAX;
+  size_t payload_bytes_max_ = SIZE_MAX;
+  bool is_beyond_limits_ = false;
   std::deque<std::string> kept_;
 };
 

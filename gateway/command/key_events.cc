@@ -140,8 +140,8 @@ class Emitter {
 
  private:
   void Send(const std::string& channel, std::string_view payload) {
-    if (call_.host.subscriptions.CountReceivers(Topic::kChannel, channel) == 0) return;
-    call_.host.outbox.Add(Topic::kChannel, channel, payload);
+    if (call_.host.messages.subscriptions.CountReceivers(Topic::kChannel, channel) == 0) return;
+    call_.host.messages.outbox.Add(Topic::kChannel, channel, payload);
   }
 
   Call& call_;
@@ -305,7 +305,7 @@ bool MayChangeKeys(const Command& command) {
 
 // Adds the changed keys to the outbox, for Tracking.
 void NoteForTracking(Call& call, const RecordingKeyspace& keyspace) {
-  Outbox& outbox = call.host.outbox;
+  Outbox& outbox = call.host.messages.outbox;
   if (keyspace.has_cleared()) outbox.AddKeyUse(Topic::kNoKeys, {}, call.session.id);
   for (const ChangedKey& change : keyspace.changes()) {
     if (!change.is_quiet) outbox.AddKeyUse(Topic::kChangedKey, change.key, call.session.id);
@@ -370,24 +370,26 @@ absl::Status RunCommand(Call& call) {
 void NoteReads(Call& call) {
   for (const FoundKey& key : FindKeys(*call.command, call.arguments)) {
     const std::string_view name = call.arguments[key.place];
-    call.host.outbox.AddKeyUse(Topic::kReadKey, name, call.session.id, TimeToLive(call, name));
+    call.host.messages.outbox.AddKeyUse(Topic::kReadKey, name, call.session.id,
+                                        TimeToLive(call, name));
   }
 }
 
 void NoteUnknownChange(Host& host) {
   constexpr uint64_t kChangeMs = 5'000;
-  host.outbox.AddFirst({.kind = Topic::kNoKeys, .channel = {}, .payload = {}});
-  host.unknown_change_ends_ms = host.now_ms() + kChangeMs;
+  host.messages.outbox.AddFirst({.kind = Topic::kNoKeys, .channel = {}, .payload = {}});
+  host.messages.unknown_change_ends_ms = host.now_ms() + kChangeMs;
 }
 
 void NoteExpiredKey(Host& host, int database, std::string_view key) {
   if (host.notes_changes()) {
-    host.outbox.AddFirst({.kind = Topic::kChangedKey, .channel = std::string(key), .payload = {}});
+    host.messages.outbox.AddFirst(
+        {.kind = Topic::kChangedKey, .channel = std::string(key), .payload = {}});
   }
   if ((host.event_classes & kExpiredEvent) == 0) return;
   const auto send = [&host](const std::string& channel, std::string_view payload) {
-    if (host.subscriptions.CountReceivers(Topic::kChannel, channel) == 0) return;
-    host.outbox.AddFirst({.channel = channel, .payload = std::string(payload)});
+    if (host.messages.subscriptions.CountReceivers(Topic::kChannel, channel) == 0) return;
+    host.messages.outbox.AddFirst({.channel = channel, .payload = std::string(payload)});
   };
   if ((host.event_classes & kKeyspaceChannel) != 0) {
     send(KeyspaceChannel(database, key), "expired");

@@ -1,7 +1,10 @@
 #include "gateway/command/objects.h"
 
+#include "gateway/backend/format_record.h"
 #include "gateway/command/host.h"
 #include "gateway/types/members.h"
+
+#include <algorithm>
 
 namespace nokv::command {
 
@@ -25,22 +28,31 @@ absl::StatusOr<FoundObject> FindObject(Call& call, std::string_view key, backend
 
 bool CheckMemberFits(Call& call, std::string_view member) {
   if (types::MemberFits(member)) return true;
-  call.reply.Error(
-      fmt::format("ERR NoKV: a field or member of {} bytes is too long; use at most 65000 bytes",
-                  member.size()));
+  if (call.keyspace.format_max() >= backend::kFormatWithPieces) return true;
+  call.reply.Error(fmt::format(
+      "ERR NoKV: a field or member of {} bytes is too long; use at most 65000 bytes, or {}",
+      member.size(), backend::kUpgradeAdvice));
   return false;
 }
 
-absl::Status ReplyLimit::status() const { return is_exceeded() ? Refusal() : absl::OkStatus(); }
-
-absl::Status ReplyLimit::CheckCount(uint64_t strings) {
-  constexpr std::string_view kEmpty = "$0\r\n\r\n";
-  return strings > kReplyBytesMax / kEmpty.size() ? Refusal() : absl::OkStatus();
+size_t ReplyBytesMax(const Call& call) {
+  // With enough memory, a reply has room for one element of the largest size.
+  return std::min(kStringBytesMax + 1024, call.host.limits.command_bytes_max);
 }
 
-absl::Status ReplyLimit::Refusal() {
+ReplyLimit::ReplyLimit(const Call& call)
+    : call_(call), start_(call.reply.output_bytes()), bytes_max_(ReplyBytesMax(call)) {}
+
+absl::Status ReplyLimit::status() const { return is_exceeded() ? Refusal() : absl::OkStatus(); }
+
+absl::Status ReplyLimit::CheckCount(uint64_t strings) const {
+  constexpr std::string_view kEmpty = "$0\r\n\r\n";
+  return strings > bytes_max_ / kEmpty.size() ? Refusal() : absl::OkStatus();
+}
+
+absl::Status ReplyLimit::Refusal() const {
   return ResourceExhaustedError("the reply has more than {} bytes; read the elements in parts",
-                                kReplyBytesMax);
+                                bytes_max_);
 }
 
 }  // namespace nokv::command

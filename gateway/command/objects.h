@@ -24,30 +24,33 @@ struct FoundObject {
 // Replies with WRONGTYPE if the key has another type.
 absl::StatusOr<FoundObject> FindObject(Call& call, std::string_view key, backend::ObjectType type);
 
-// Replies with an error and returns false if the name of a field or member is too long.
+// Replies with an error and returns false if the name of a field or member needs pieces, but the
+// keyspace allows none.
 bool CheckMemberFits(Call& call, std::string_view member);
+
+// Returns the largest size of a reply with many elements.
+size_t ReplyBytesMax(const Call& call);
 
 // Limits the size of a reply with many elements. The handler must stop when the limit is exceeded,
 // and return status().
 class ReplyLimit {
  public:
-  explicit ReplyLimit(const Call& call) : call_(call), start_(call.reply.output_bytes()) {}
+  explicit ReplyLimit(const Call& call);
 
-  bool is_exceeded() const { return call_.reply.output_bytes() - start_ > kReplyBytesMax; }
+  bool is_exceeded() const { return call_.reply.output_bytes() - start_ > bytes_max_; }
 
   // Returns ResourceExhausted if the limit is exceeded.
   absl::Status status() const;
 
   // Returns ResourceExhausted if so many strings exceed the limit, even if they are empty.
-  static absl::Status CheckCount(uint64_t strings);
+  absl::Status CheckCount(uint64_t strings) const;
 
  private:
-  static absl::Status Refusal();
-
-  static constexpr size_t kReplyBytesMax = 512 << 20;
+  absl::Status Refusal() const;
 
   const Call& call_;
   const size_t start_;
+  const size_t bytes_max_;
 };
 
 }  // namespace nokv::command

@@ -52,6 +52,10 @@ class RecordingKeyspace final : public backend::Keyspace {
     return object;
   }
 
+  absl::StatusOr<const backend::Object*> Peek(int database, std::string_view key) override {
+    return options_.notes_misses ? Find(database, key) : keyspace_.Peek(database, key);
+  }
+
   absl::Status Put(int database, std::string_view key, const backend::Object& object) override {
     ASSIGN_OR_RETURN(const bool is_new, IsNew(database, key));
     const uint64_t expiry_ms = object.expiry_ms;
@@ -113,6 +117,11 @@ class RecordingKeyspace final : public backend::Keyspace {
     keyspace_.PutRecord(collection, key, value);
   }
 
+  void PutRecordCopy(const backend::Collection& collection, std::string_view key,
+                     std::string_view value) override {
+    keyspace_.PutRecordCopy(collection, key, value);
+  }
+
   void RemoveRecord(const backend::Collection& collection, std::string_view key) override {
     keyspace_.RemoveRecord(collection, key);
   }
@@ -156,11 +165,27 @@ class RecordingKeyspace final : public backend::Keyspace {
     return keyspace_.Adopt(std::move(value));
   }
 
+  uint64_t ReadClockMicros() override { return keyspace_.ReadClockMicros(); }
+
+  absl::StatusOr<backend::KeyCounts> Estimate(int database) override {
+    return keyspace_.Estimate(database);
+  }
+
+  absl::Status Yield() override { return keyspace_.Yield(); }
+
+  uint64_t waited_nanos() const override { return keyspace_.waited_nanos(); }
+
+  bool is_trial() const override { return keyspace_.is_trial(); }
+
+  int format_max() const override { return keyspace_.format_max(); }
+
   size_t payload_bytes_max() const override { return keyspace_.payload_bytes_max(); }
 
   size_t changes_max() const override { return keyspace_.changes_max(); }
 
   size_t kept_bytes() const override { return keyspace_.kept_bytes(); }
+
+  size_t kept_bytes_max() const override { return keyspace_.kept_bytes_max(); }
 
   size_t computed_bytes() const override { return keyspace_.computed_bytes(); }
 

@@ -30,6 +30,8 @@ class TestClock final : public Clock {
  public:
   uint64_t WallMillis() override { return clock_.WallMillis() - back_ms_; }
 
+  uint64_t WallMicros() override { return clock_.WallMicros() - back_ms_ * 1000; }
+
   uint64_t MonotonicNanos() override { return clock_.MonotonicNanos(); }
 
   void SleepFor(absl::Duration duration) override { clock_.SleepFor(duration); }
@@ -50,7 +52,7 @@ class Client {
   Client() {
     session.id = 7;
     session.is_authenticated = true;
-    host.sessions[session.id] = &session;
+    host.clients.sessions[session.id] = &session;
   }
 
   std::string operator()(const std::initializer_list<std::string_view> words) {
@@ -72,6 +74,7 @@ class Client {
               .reply = reply};
     const absl::Status status = Dispatch(call);
     REQUIRE_FALSE(keyspace.HasLostRecords());
+    REQUIRE_FALSE(keyspace.is_beyond_limits());
     return status.ok() ? out : "status: " + std::string(StdView(status.message()));
   }
 

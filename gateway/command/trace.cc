@@ -50,7 +50,7 @@ void NoteSlow(const Call& call, uint64_t nanos, Trace* trace) {
   slow.time_seconds = call.host.clock.WallMillis() / 1000;
   slow.nanos = nanos;
   std::vector<SlowCommand>& all = trace->slow;
-  const size_t entries_max = call.host.slow_log.entries_max();
+  const size_t entries_max = call.host.times.slow_log.entries_max();
   if (entries_max == 0) return;
   if (all.size() >= 2 * entries_max) {
     all.erase(all.begin(), all.begin() + static_cast<ptrdiff_t>(entries_max));
@@ -76,7 +76,7 @@ absl::Status RunTraced(Call& call) {
   if ((flags & (kSkipMonitor | kAdmin)) == 0) AppendLine(call, &trace);
   if (!is_timed) return absl::OkStatus();
   const uint64_t nanos = call.host.clock.MonotonicNanos() - started_nanos;
-  if (nanos >= call.host.slow_log.threshold_nanos()) NoteSlow(call, nanos, &trace);
+  if (nanos >= call.host.times.slow_log.threshold_nanos()) NoteSlow(call, nanos, &trace);
   return absl::OkStatus();
 }
 

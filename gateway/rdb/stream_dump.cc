@@ -5,7 +5,6 @@
 #include "gateway/rdb/listpack.h"
 #include "gateway/resp/integer.h"
 #include "gateway/text/words.h"
-#include "gateway/types/members.h"
 #include "gateway/types/stream_group.h"
 
 #include <algorithm>
@@ -277,7 +276,6 @@ absl::Status LoadConsumers(StreamReader& reader, std::vector<PendingEntry>& pend
                            StreamGroup& group) {
   for (uint64_t left = reader.Count(); left > 0 && reader.is_valid(); --left) {
     const std::string name = reader.Text();
-    if (!types::MemberFits(name)) reader.Refuse();
     ASSIGN_OR_RETURN(const ConsumerState* const old, group.FindConsumer(name));
     if (old != nullptr) reader.Refuse();
     if (!reader.is_valid()) break;
@@ -300,7 +298,6 @@ absl::Status LoadConsumers(StreamReader& reader, std::vector<PendingEntry>& pend
 
 absl::Status LoadGroup(StreamReader& reader, bool is_old, Stream* stream) {
   const std::string name = reader.Text();
-  if (!types::MemberFits(name)) reader.Refuse();
   ASSIGN_OR_RETURN(const std::optional<StreamGroup> old, StreamGroup::Find(*stream, name));
   if (old) reader.Refuse();
   if (!reader.is_valid()) return absl::OkStatus();

@@ -85,6 +85,11 @@ void Writer::Bulk(std::string_view bytes) {
   out_->append(buffer, static_cast<size_t>(end - buffer));
 }
 
+void Writer::BeginBulk(size_t size) {
+  Head('$', size);
+  if (const size_t bytes = out_->size() + size + 2; bytes > out_->capacity()) out_->reserve(bytes);
+}
+
 void Writer::BulkInteger(int64_t value) {
   char buffer[kNumberBytesMax];
   Bulk(Digits(value, buffer));

@@ -44,6 +44,14 @@ class Writer {
 
   void Integer(int64_t value);
   void Bulk(std::string_view bytes);
+
+  // A bulk string in parts: `size` bytes of Append() and AppendZeros() must come before EndBulk().
+  void BeginBulk(size_t size);
+
+  void AppendZeros(size_t count) { out_->append(count, '\0'); }
+
+  void EndBulk() { out_->append("\r\n"); }
+
   void BulkInteger(int64_t value);
   void Double(double value);
 

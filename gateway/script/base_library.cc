@@ -92,7 +92,7 @@ int ProtectedCall(lua_State* lua) {
 // Lua calls this with an error that a function under xpcall() has raised. If the script was
 // stopped, its own handler must not run, because Lua could not stop the handler.
 int HandleError(lua_State* lua) {
-  if (!ContextOf(lua).stop.ok()) return 1;
+  if (!RunOf(lua).stop.ok()) return 1;
   lua_pushvalue(lua, lua_upvalueindex(1));
   lua_insert(lua, 1);
   lua_call(lua, 1, 1);
@@ -189,6 +189,17 @@ int TableSort(lua_State* lua) {
   return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }
 
+// coroutine.running(). As in Redis, it is nil outside of the script's own coroutines. The thread of
+// the run is reused, so scripts must not get it.
+int RunningCoroutine(lua_State* lua) {
+  if (lua == RunOf(lua).lua) {
+    lua_pushnil(lua);
+  } else {
+    lua_pushthread(lua);
+  }
+  return 1;
+}
+
 constexpr luaL_Reg kBaseFunctions[] = {{"collectgarbage", CollectGarbage},
                                        {"load", LoadFunction},
                                        {"loadstring", LoadString},
@@ -200,6 +211,8 @@ constexpr luaL_Reg kBaseFunctions[] = {{"collectgarbage", CollectGarbage},
                                        {"unpack", Unpack},
                                        {"xpcall", ProtectedCallWithHandler},
                                        {nullptr, nullptr}};
+
+constexpr luaL_Reg kCoroutineFunctions[] = {{"running", RunningCoroutine}, {nullptr, nullptr}};
 
 constexpr luaL_Reg kTableFunctions[] = {{"insert", TableInsert}, {nullptr, nullptr}};
 
@@ -223,6 +236,8 @@ void AddBaseFunctions(lua_State* lua) {
   lua_getfield(lua, -1, "next");
   lua_pushcclosure(lua, Pairs, 1);
   lua_setfield(lua, -2, "pairs");
+  lua_pop(lua, 1);
+  luaL_register(lua, LUA_COLIBNAME, kCoroutineFunctions);
   lua_pop(lua, 1);
   luaL_register(lua, LUA_TABLIBNAME, kTableFunctions);
   lua_getfield(lua, -1, "sort");

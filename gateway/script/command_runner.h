@@ -1,5 +1,9 @@
 // The interface through which scripts run commands and write to the log.
 //
+// Run() and Yield() may suspend the script. Other scripts may then begin and end in the same
+// interpreter, in any order. Both functions must return: Lua would swallow an exception that
+// unwinds the stack of a suspended script.
+//
 // Thread-safety: none.
 #pragma once
 
@@ -28,6 +32,12 @@ class CommandRunner {
   // status other than OK stops the script, even if the script catches errors.
   virtual absl::Status Run(std::span<const std::string_view> words, resp::Protocol protocol,
                            std::string* reply) = 0;
+
+  // Called now and then while the script computes. A status other than OK stops it, as with Run().
+  virtual absl::Status Yield() { return absl::OkStatus(); }
+
+  // For how long Run() and Yield() were suspended, in total. This isn't running time of the script.
+  virtual uint64_t waited_nanos() const { return 0; }
 
   // True if the words name a command.
   virtual bool HasCommand(std::span<const std::string_view> words) const = 0;

@@ -36,6 +36,8 @@ class FunctionLibrary {
   FunctionLibrary(const FunctionLibrary&) = delete;
   FunctionLibrary& operator=(const FunctionLibrary&) = delete;
 
+  const Interpreter& interpreter() const { return *interpreter_; }
+
   const std::string& name() const { return name_; }
 
   const std::string& source() const { return source_; }

@@ -110,7 +110,7 @@ RegisteredFunction ReadArguments(lua_State* lua) {
 }  // namespace
 
 int RegisterFunction(lua_State* lua) {
-  FunctionRegistry* const registry = ContextOf(lua).registry;
+  FunctionRegistry* const registry = RunOf(lua).registry;
   if (registry == nullptr) {
     Refuse(lua, "redis.register_function can only be called on FUNCTION LOAD command");
   }

@@ -4,36 +4,21 @@
 #include "gateway/script/chunk.h"
 #include "gateway/script/context.h"
 #include "gateway/script/libraries.h"
+#include "gateway/script/memory.h"
 #include "gateway/script/reply.h"
 #include "gateway/script/sandbox.h"
+#include "gateway/script/string_table.h"
 
-#include <cstdlib>
+#include <algorithm>
 #include <utility>
 
 namespace nokv::script {
 namespace {
 
-// After a script, all garbage is collected if there may be more than this.
-constexpr size_t kGarbageBytesMax = 32 << 20;
+// After a script, all garbage is collected if there may be more than this part of its limit.
+constexpr size_t kGarbageDivisor = 8;
 
-// Lua's allocator. If there is no memory, or if the script would exceed its limit, it returns null:
-// that raises an error in Lua.
-void* Allocate(void* data, void* block, size_t old_size, size_t new_size) {
-  auto& context = *static_cast<Context*>(data);
-  const size_t bytes = context.memory_bytes - old_size + new_size;
-  if (new_size > old_size && bytes > context.memory_bytes_max) return nullptr;
-  void* moved = nullptr;
-  if (new_size == 0) {
-    std::free(block);
-  } else {
-    moved = std::realloc(block, new_size);
-    if (moved == nullptr) return nullptr;
-  }
-  context.memory_bytes = bytes;
-  if (new_size >= kLargeValueBytes) AddLargeValue(context);
-  if (old_size >= kLargeValueBytes) --context.large_values;
-  return moved;
-}
+constexpr size_t kSpareRunsMax = 16;
 
 int DieOfError(lua_State*) {
   CheckFailed(__FILE__, __LINE__, "errors in Lua end in Protect()");
@@ -44,16 +29,27 @@ void PushTexts(lua_State* lua, std::span<const std::string_view> texts) {
   lua_createtable(lua, static_cast<int>(texts.size()), 0);
   int index = 0;
   for (const std::string_view text : texts) {
-    lua_pushlstring(lua, text.data(), text.size());
+    PushText(lua, text);
     lua_rawseti(lua, -2, ++index);
   }
 }
 
-void SetGlobalArray(lua_State* lua, const char* name, std::span<const std::string_view> texts) {
+// Frees the values of the globals KEYS and ARGV. The fields stay, so that ShowArguments() needs no
+// memory.
+void HideArguments(lua_State* lua) {
   PushGlobals(lua);
-  PushTexts(lua, texts);
-  lua_setfield(lua, -2, name);
+  for (const char* const name : {"KEYS", "ARGV"}) {
+    lua_pushboolean(lua, 0);
+    lua_setfield(lua, -2, name);
+  }
   lua_pop(lua, 1);
+  ContextOf(lua).shown_run = nullptr;
+}
+
+// Returns a reference in the registry that can be changed without allocating memory.
+int NewReference(lua_State* lua) {
+  lua_pushboolean(lua, 0);
+  return luaL_ref(lua, LUA_REGISTRYINDEX);
 }
 
 // Lua calls this where an error begins that the script doesn't catch. Notes the line, which may be
@@ -67,7 +63,7 @@ int NoteError(lua_State* lua) {
     lua_pop(lua, 1);
     if (function == CompareInTime) continue;  // Redis has no such call.
     if (std::exchange(is_innermost, false) && function != nullptr) continue;
-    ContextOf(lua).error_position = fmt::format("{}:{}", where.source, where.currentline);
+    RunOf(lua).error_position = fmt::format("{}:{}", where.source, where.currentline);
     return 1;
   }
 }
@@ -94,30 +90,31 @@ std::string TextOfError(lua_State* lua) {
 }
 
 // Redis adds the script and the line to each error that a script doesn't catch.
-std::string OriginOf(const Context& context, std::string_view name) {
-  if (context.error_position.empty()) return "";
-  return fmt::format(" script: {}, on {}.", name, context.error_position);
+std::string OriginOf(const RunState& run) {
+  if (run.error_position.empty()) return "";
+  return fmt::format(" script: {}, on {}.", run.name, run.error_position);
 }
 
 void RunFunction(lua_State* lua, Purpose purpose, const Invocation& invocation,
                  resp::Writer& reply) {
-  Context& context = ContextOf(lua);
+  RunState& run = RunOf(lua);
   lua_pushcfunction(lua, NoteError);
+  // This comes first, because the function may be released as soon as the run is suspended.
   lua_rawgeti(lua, LUA_REGISTRYINDEX, invocation.function);
-  int parameters = 0;
-  if (purpose == Purpose::kFunctions) {
-    PushTexts(lua, invocation.keys);
-    PushTexts(lua, invocation.arguments);
-    parameters = 2;
-  } else {
-    SetGlobalArray(lua, "KEYS", invocation.keys);
-    SetGlobalArray(lua, "ARGV", invocation.arguments);
+  PushTexts(lua, invocation.keys);
+  PushTexts(lua, invocation.arguments);
+  if (purpose == Purpose::kScripts) {
+    lua_rawseti(lua, LUA_REGISTRYINDEX, run.arguments);
+    lua_rawseti(lua, LUA_REGISTRYINDEX, run.keys);
   }
-  const int failure = lua_pcall(lua, parameters, 1, 1);
-  if (!context.stop.ok()) return;
+  ShowArguments(ContextOf(lua));
+  const int failure = lua_pcall(lua, purpose == Purpose::kFunctions ? 2 : 0, 1, 1);
+  if (!run.stop.ok()) return;
+  // Otherwise another function could change a table of its library after its size was written.
+  run.may_yield = false;
   if (failure == 0) return WriteValue(lua, reply);
   if (failure == LUA_ERRMEM) RaiseValue(lua);
-  reply.Error(TextOfError(lua) + OriginOf(context, invocation.name));
+  reply.Error(TextOfError(lua) + OriginOf(run));
 }
 
 // Runs the code of a library. Returns Redis's message without an error code if it fails, or an
@@ -129,9 +126,8 @@ std::string RunLibrary(lua_State* lua, std::string_view code) {
   const int failure = lua_pcall(lua, 0, 0, 0);
   if (failure == LUA_ERRMEM) RaiseValue(lua);
   if (failure == 0) return "";
-  const bool is_late = !ContextOf(lua).stop.ok();
   return "Error registering functions: " +
-         (is_late ? "ERR FUNCTION LOAD timeout" : TextOfError(lua));
+         (RunOf(lua).is_late ? "ERR FUNCTION LOAD timeout" : TextOfError(lua));
 }
 
 }  // namespace
@@ -139,10 +135,16 @@ std::string RunLibrary(lua_State* lua, std::string_view code) {
 Interpreter::Interpreter(Clock& clock, size_t script_bytes_max, Purpose purpose)
     : purpose_(purpose),
       context_(std::make_unique<Context>(clock, script_bytes_max)),
-      lua_(lua_newstate(Allocate, context_.get())) {
+      lua_(lua_newstate(AllocateForLua, context_.get())) {
   NOKV_CHECK(lua_ != nullptr);
   lua_atpanic(lua_, DieOfError);
-  NOKV_CHECK(Protect(lua_, [purpose](lua_State* lua) { OpenSandbox(lua, purpose); }) == 0);
+  context_->lua = lua_;
+  NOKV_CHECK(Protect(lua_, [this](lua_State* lua) {
+               OpenSandbox(lua, purpose_);
+               if (purpose_ == Purpose::kScripts) HideArguments(lua);
+               NOKV_CHECK(HashesWholeStrings(lua));
+             }) == 0);
+  live_bytes_ = context_->memory_bytes;
 }
 
 Interpreter::~Interpreter() { lua_close(lua_); }
@@ -169,56 +171,101 @@ void Interpreter::Release(int function) {
              }) == 0);
 }
 
-void Interpreter::Begin(const Invocation& invocation) {
+std::unique_ptr<RunState> Interpreter::NewRunState() {
+  auto run = std::make_unique<RunState>();
+  context_->memory_bytes_max = SIZE_MAX;
+  NOKV_CHECK(Protect(lua_, [&](lua_State* lua) {
+               run->lua = lua_newthread(lua);
+               run->thread = luaL_ref(lua, LUA_REGISTRYINDEX);
+               if (purpose_ == Purpose::kFunctions) return;
+               run->keys = NewReference(lua);
+               run->arguments = NewReference(lua);
+             }) == 0);
+  return run;
+}
+
+std::unique_ptr<RunState> Interpreter::Begin(const Invocation& invocation) {
   Context& context = *context_;
-  context.memory_bytes_max = context.memory_bytes + context.script_bytes_max;
-  context.commands = &invocation.commands;
-  context.end_nanos = invocation.end_nanos;
-  context.protocol = resp::Protocol::kResp2;
-  context.random = invocation.seed & ((uint64_t{1} << 48) - 1);
-  context.json = {};
-  context.stop = absl::OkStatus();
-  context.error_position.clear();
-  context.lua = lua_;
-  lua_sethook(lua_, CheckScript, LUA_MASKCOUNT, InstructionsPerCheck(context));
+  NOKV_CHECK(context.run == nullptr);
+  if (spare_runs_.empty()) spare_runs_.push_back(NewRunState());
+  std::unique_ptr<RunState> run = std::move(spare_runs_.back());
+  spare_runs_.pop_back();
+  if (runs_++ == 0) context.idle_bytes = context.memory_bytes;
+  run->commands = &invocation.commands;
+  run->name = invocation.name;
+  run->registry = nullptr;
+  run->end_nanos = invocation.end_nanos;
+  run->waited_before_nanos = invocation.commands.waited_nanos();
+  run->may_yield = true;
+  run->memory_bytes_max = LimitOfRun(context, context.memory_bytes + context.script_bytes_max);
+  run->protocol = resp::Protocol::kResp2;
+  run->random = invocation.seed & ((uint64_t{1} << 48) - 1);
+  run->json = {};
+  run->stop = absl::OkStatus();
+  run->is_late = false;
+  run->error_position.clear();
+  context.run = run.get();
+  context.memory_bytes_max = run->memory_bytes_max;
+  lua_sethook(run->lua, CheckScript, LUA_MASKCOUNT, InstructionsPerCheck(context));
+  return run;
+}
+
+void Interpreter::End(std::unique_ptr<RunState> run) {
+  Context& context = *context_;
+  context.run = nullptr;
+  context.shown_run = nullptr;
+  context.memory_bytes_max = SIZE_MAX;
+  lua_settop(run->lua, 0);
+  if (spare_runs_.size() == kSpareRunsMax) {
+    for (const int reference : {run->thread, run->keys, run->arguments}) Release(reference);
+  } else {
+    for (const int reference : {run->keys, run->arguments}) {
+      if (reference == LUA_NOREF) continue;
+      lua_pushboolean(lua_, 0);
+      lua_rawseti(lua_, LUA_REGISTRYINDEX, reference);
+    }
+    run->ClearReply();
+    spare_runs_.push_back(std::move(run));
+  }
+  if (--runs_ > 0) return;  // The data of other runs would look like garbage.
+  live_bytes_ = std::min(live_bytes_, context.memory_bytes);
+  if (context.memory_bytes - live_bytes_ >= context.script_bytes_max / kGarbageDivisor) {
+    CollectAllGarbage();
+  }
 }
 
 absl::Status Interpreter::Run(const Invocation& invocation, resp::Writer& reply) {
-  Begin(invocation);
+  std::unique_ptr<RunState> run = Begin(invocation);
   const size_t reply_start = reply.output_bytes();
   const int failure =
-      Protect(lua_, [&](lua_State* lua) { RunFunction(lua, purpose_, invocation, reply); });
-  lua_settop(lua_, 0);
-  CollectGarbage();
-  const absl::Status& stop = context_->stop;
-  if (failure != 0 || !stop.ok()) reply.Undo(reply_start);
-  if (absl::IsDeadlineExceeded(stop) && !invocation.fails_when_late) {
-    reply.Error(fmt::format("ERR NoKV: {}{}", StdView(stop.message()),
-                            OriginOf(*context_, invocation.name)));
-    return absl::OkStatus();
+      Protect(run->lua, [&](lua_State* lua) { RunFunction(lua, purpose_, invocation, reply); });
+  absl::Status status = run->stop;
+  if (failure != 0 || !status.ok()) reply.Undo(reply_start);
+  if (run->is_late && !invocation.fails_when_late) {
+    reply.Error(fmt::format("ERR NoKV: {}{}", StdView(status.message()), OriginOf(*run)));
+    status = absl::OkStatus();
+  } else if (status.ok() && failure != 0) {
+    reply.Error(fmt::format("OOM NoKV: the script {} needs more than {} MiB of memory", run->name,
+                            context_->script_bytes_max >> 20));
   }
-  if (stop.ok() && failure != 0) {
-    reply.Error(fmt::format("OOM NoKV: the script {} needs more than {} MiB of memory",
-                            invocation.name, context_->script_bytes_max >> 20));
-  }
-  return stop;
+  End(std::move(run));
+  return status;
 }
 
 absl::StatusOr<std::vector<RegisteredFunction>> Interpreter::Load(std::string_view code,
                                                                   CommandRunner& commands,
                                                                   uint64_t end_nanos) {
   NOKV_CHECK(purpose_ == Purpose::kFunctions);
-  Begin({.end_nanos = end_nanos, .commands = commands});
+  std::unique_ptr<RunState> run = Begin({.end_nanos = end_nanos, .commands = commands});
   FunctionRegistry registry;
-  context_->registry = &registry;
+  run->registry = &registry;
+  run->may_yield = false;  // Other runs would see the globals for loading.
   std::string error;
-  const int failure = Protect(lua_, [&](lua_State* lua) {
+  const int failure = Protect(run->lua, [&](lua_State* lua) {
     ShowGlobals(lua, Visible::kForLoading);
     error = RunLibrary(lua, code);
   });
-  lua_settop(lua_, 0);
-  context_->registry = nullptr;
-  context_->memory_bytes_max = SIZE_MAX;
+  End(std::move(run));
   NOKV_CHECK(Protect(lua_, [](lua_State* lua) { ShowGlobals(lua, Visible::kAll); }) == 0);
   if (failure != 0) error = "NoKV: the library needs too much memory";
   if (error.empty()) return registry.functions();
@@ -226,17 +273,10 @@ absl::StatusOr<std::vector<RegisteredFunction>> Interpreter::Load(std::string_vi
   return InvalidArgumentError("{}", error);
 }
 
-void Interpreter::CollectGarbage() {
-  if (context_->memory_bytes >= live_bytes_ + kGarbageBytesMax) CollectAllGarbage();
-}
-
 void Interpreter::CollectAllGarbage() {
   context_->memory_bytes_max = SIZE_MAX;
   NOKV_CHECK(Protect(lua_, [this](lua_State* lua) {
-               if (purpose_ == Purpose::kScripts) {
-                 SetGlobalArray(lua, "KEYS", {});
-                 SetGlobalArray(lua, "ARGV", {});
-               }
+               if (purpose_ == Purpose::kScripts) HideArguments(lua);
                lua_gc(lua, LUA_GCCOLLECT, 0);
              }) == 0);
   live_bytes_ = context_->memory_bytes;

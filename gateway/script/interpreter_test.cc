@@ -180,6 +180,36 @@ TEST_CASE("garbage doesn't count as the memory of a script", "[script]") {
   CHECK(run("for i = 1, 1000 do local s = ('x'):rep(1e5 + i) end return 1") == ":1\r\n");
 }
 
+TEST_CASE("a script can keep nearly all its memory while it makes garbage", "[script]") {
+  ScriptRunner run;
+  run.has_time_limit = false;
+  const std::string keep =
+      "local function keep(n) local t = {} for i = 1, n do t[i] = ('x'):rep(1e5 + i) end "
+      "for i = 1, 1000 do local s = ('y'):rep(1e5 + i) end return #t end ";
+  CHECK(run(keep + "return keep(155)") == ":155\r\n");
+  CHECK(run(keep + "return keep(210)") ==
+        "-OOM NoKV: the script SHA needs more than 16 MiB of memory\r\n");
+  CHECK(run(keep + "return select(2, pcall(keep, 210))") == Bulk("not enough memory"));
+}
+
+TEST_CASE("garbage doesn't take the room of a large reply", "[script]") {
+  ScriptRunner run;
+  run.has_time_limit = false;
+  std::string& reply = run.replies["lrange"];
+  reply = "*140\r\n";
+  for (size_t i = 0; i < 140; ++i) reply += Bulk(std::string(100'000 + i, 'x'));
+  CHECK(run("local t = {} for i = 1, 140 do t[i] = ('y'):rep(1e5 + i) end collectgarbage() "
+            "t = nil return #redis.call('lrange')") == ":140\r\n");
+}
+
+TEST_CASE("the thread of a run is no coroutine for the script", "[script]") {
+  ScriptRunner run;
+  CHECK(run("return type(coroutine.running())") == Bulk("nil"));
+  CHECK(run("return type(coroutine.wrap(function() return coroutine.running() end)())") ==
+        Bulk("thread"));
+  CHECK_THAT(run("coroutine.yield()"), Catch::Contains("attempt to yield across"));
+}
+
 TEST_CASE("deep recursion is an error", "[script]") {
   ScriptRunner run;
   run.has_time_limit = false;

@@ -76,7 +76,11 @@ void AppendUtf8(uint32_t code, std::string* text) {
 class JsonDecoder {
  public:
   explicit JsonDecoder(lua_State* lua)
-      : lua_(lua), options_(ContextOf(lua).json), begin_(lua_tostring(lua, 1)), at_(begin_) {}
+      : lua_(lua),
+        guard_(lua),
+        options_(JsonOptionsOf(lua)),
+        begin_(lua_tostring(lua, 1)),
+        at_(begin_) {}
 
   void PushAll() {
     Next();
@@ -111,6 +115,7 @@ class JsonDecoder {
   }
 
   lua_State* const lua_;
+  LoopGuard guard_;
   const JsonOptions& options_;
   const char* const begin_;  // Ends with a zero byte.
   const char* at_;
@@ -219,10 +224,10 @@ bool JsonDecoder::ReadUnicode() {
 }
 
 void JsonDecoder::PushValue() {
+  guard_.Step();
   switch (token_) {
     case JsonToken::kString:
-      lua_pushlstring(lua_, string_.data(), string_.size());
-      return;
+      return PushText(lua_, string_);
     case JsonToken::kNumber:
       return lua_pushnumber(lua_, number_);
     case JsonToken::kBoolean:
@@ -250,7 +255,7 @@ void JsonDecoder::PushObject() {
   Next();
   while (token_ != JsonToken::kObjectEnd) {
     if (token_ != JsonToken::kString) Refuse("object key string");
-    lua_pushlstring(lua_, string_.data(), string_.size());
+    PushText(lua_, string_);
     Next();
     if (token_ != JsonToken::kColon) Refuse("colon");
     Next();

@@ -11,7 +11,8 @@ namespace {
 
 class JsonEncoder {
  public:
-  explicit JsonEncoder(lua_State* lua) : lua_(lua), options_(ContextOf(lua).json), output_(lua) {}
+  explicit JsonEncoder(lua_State* lua)
+      : lua_(lua), guard_(lua), options_(JsonOptionsOf(lua)), output_(lua) {}
 
   // Adds the value at the top of the stack.
   void AddValue(int depth);
@@ -33,6 +34,7 @@ class JsonEncoder {
   int ArraySize();
 
   lua_State* const lua_;
+  LoopGuard guard_;
   const JsonOptions& options_;
   Output output_;
 };
@@ -146,7 +148,7 @@ void JsonEncoder::AddObject(int depth) {
   output_.Add('{');
   bool is_first = true;
   lua_pushnil(lua_);
-  while (lua_next(lua_, -2) != 0) {
+  while (guard_.NextField()) {
     if (!is_first) output_.Add(',');
     is_first = false;
     const int kind = lua_type(lua_, -2);

@@ -6,6 +6,7 @@
 #include "gateway/script/libraries.h"
 
 #include <climits>
+#include <memory>
 
 namespace nokv::script {
 namespace {
@@ -14,7 +15,7 @@ namespace {
 JsonOptions& OptionsFor(lua_State* lua, int arguments_max) {
   luaL_argcheck(lua, lua_gettop(lua) <= arguments_max, arguments_max + 1,
                 "found too many arguments");
-  return ContextOf(lua).json;
+  return JsonOptionsOf(lua);
 }
 
 // The functions below set an option if there is an argument at `index`, and push its value.
@@ -100,26 +101,42 @@ constexpr luaL_Reg kJsonFunctions[] = {{"decode", DecodeJson},
                                        {"encode_max_depth", EncodeMaxDepth},
                                        {"encode_number_precision", EncodeNumberPrecision},
                                        {"encode_sparse_array", EncodeSparseArray},
-                                       {"new", NewJson},
-                                       {nullptr, nullptr}};
+                                       {"new", NewJson}};
 
-// Pushes a table with the library. All of them share their settings.
-int NewJson(lua_State* lua) {
+// Replaces the value at the top of the stack by a table with the library. The value becomes the
+// upvalue of all functions: see JsonOptionsOf().
+void MakeJsonLibrary(lua_State* lua) {
   lua_newtable(lua);
-  luaL_register(lua, nullptr, kJsonFunctions);
+  for (const luaL_Reg& function : kJsonFunctions) {
+    lua_pushvalue(lua, -2);
+    lua_pushcclosure(lua, function.func, 1);
+    lua_setfield(lua, -2, function.name);
+  }
+  lua_remove(lua, -2);
   lua_pushlightuserdata(lua, nullptr);
   lua_setfield(lua, -2, "null");
   lua_pushliteral(lua, "cjson");
   lua_setfield(lua, -2, "_NAME");
   lua_pushliteral(lua, "2.1.0");
   lua_setfield(lua, -2, "_VERSION");
+}
+
+int NewJson(lua_State* lua) {
+  std::construct_at(static_cast<JsonOptions*>(lua_newuserdata(lua, sizeof(JsonOptions))));
+  MakeJsonLibrary(lua);
   return 1;
 }
 
 }  // namespace
 
+JsonOptions& JsonOptionsOf(lua_State* lua) {
+  void* const own = lua_touserdata(lua, lua_upvalueindex(1));
+  return own == nullptr ? RunOf(lua).json : *static_cast<JsonOptions*>(own);
+}
+
 void AddJson(lua_State* lua) {
-  NewJson(lua);
+  lua_pushnil(lua);
+  MakeJsonLibrary(lua);
   lua_setglobal(lua, "cjson");
 }
 

@@ -57,6 +57,15 @@ TEST_CASE("cjson has settings", "[script]") {
   CHECK(run("return cjson.new().encode({1})") == Bulk("[1]"));
 }
 
+TEST_CASE("each result of cjson.new has its own settings", "[script]") {
+  ScriptRunner run;
+  CHECK(
+      run("local a, b = cjson.new(), cjson.new() a.encode_number_precision(3) collectgarbage() "
+          "return a.encode(1.23456) .. ' ' .. b.encode(1.23456) .. ' ' .. cjson.encode(1.23456)") ==
+      Bulk("1.23 1.23456 1.23456"));
+  CHECK(run("cjson.decode_max_depth(1) return #cjson.new().new().decode('[[]]')") == ":1\r\n");
+}
+
 TEST_CASE("cjson reads JSON", "[script]") {
   ScriptRunner run;
   CHECK(

@@ -25,6 +25,24 @@ absl::StatusOr<std::shared_ptr<const FunctionLibrary>> LoadedFunctions::Load(
   return library;
 }
 
+void LoadedFunctions::Set(FunctionLibraries libraries, std::string version) {
+  for (const auto& [name, library] : libraries.all()) {
+    if (&library->interpreter() == interpreter_.get()) continue;
+    libraries_ = {};
+    version_.clear();
+    return;
+  }
+  libraries_ = std::move(libraries);
+  version_ = std::move(version);
+}
+
+LoadedFunctions& LoadedFunctions::ForTrials() {
+  if (for_trials_ == nullptr) {
+    for_trials_ = std::make_unique<LoadedFunctions>(clock_, script_bytes_max_);
+  }
+  return *for_trials_;
+}
+
 absl::Status LoadedFunctions::Run(const Invocation& invocation, resp::Writer& reply) {
   const std::shared_ptr<Interpreter> interpreter = interpreter_;
   const absl::Status status = interpreter->Run(invocation, reply);
@@ -33,6 +51,7 @@ absl::Status LoadedFunctions::Run(const Invocation& invocation, resp::Writer& re
 }
 
 bool LoadedFunctions::NeedsTooMuchMemory() {
+  if (interpreter_->is_running()) return false;  // The last run to end asks again.
   if (interpreter_->memory_bytes() <= script_bytes_max_ / 2) return false;
   interpreter_->CollectAllGarbage();
   return interpreter_->memory_bytes() > script_bytes_max_ / 2;

@@ -34,12 +34,15 @@ class LoadedFunctions {
   // Empty if no libraries are loaded.
   const std::string& version() const { return version_; }
 
-  void Set(FunctionLibraries libraries, std::string version) {
-    libraries_ = std::move(libraries);
-    version_ = std::move(version);
-  }
+  // Empties libraries() instead if everything was dropped since one of these was loaded.
+  void Set(FunctionLibraries libraries, std::string version);
 
-  // As Interpreter::Run(), for a function of libraries().
+  // A second set of libraries with an interpreter of its own, for trial runs
+  // (gateway/backend/keyspace.h). These must not change the local variables of the real ones.
+  LoadedFunctions& ForTrials();
+
+  // As Interpreter::Run(), for a function of libraries(). While the run is suspended, all functions
+  // may be called. It ends with the library with which it began.
   absl::Status Run(const Invocation& invocation, resp::Writer& reply);
 
   size_t memory_bytes() const { return interpreter_->memory_bytes(); }
@@ -53,6 +56,7 @@ class LoadedFunctions {
   std::shared_ptr<Interpreter> interpreter_;
   FunctionLibraries libraries_;
   std::string version_;
+  std::unique_ptr<LoadedFunctions> for_trials_;
 };
 
 }  // namespace nokv::script

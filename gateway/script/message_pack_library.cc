@@ -53,7 +53,7 @@ bool IsIntegral(double number) {
 
 class Packer {
  public:
-  explicit Packer(lua_State* lua) : lua_(lua), output_(lua) {}
+  explicit Packer(lua_State* lua) : lua_(lua), guard_(lua), output_(lua) {}
 
   // Adds the value at the top of the stack and pops it.
   void AddValue(int depth);
@@ -87,6 +87,7 @@ class Packer {
   bool IsArray();
 
   lua_State* const lua_;
+  LoopGuard guard_;
   Output output_;
 };
 
@@ -194,10 +195,10 @@ void Packer::AddArray(int depth) {
 void Packer::AddMap(int depth) {
   uint64_t size = 0;
   lua_pushnil(lua_);
-  for (; lua_next(lua_, -2) != 0; ++size) lua_pop(lua_, 1);
+  for (; guard_.NextField(); ++size) lua_pop(lua_, 1);
   AddSize({kFixMap, 15, kMap16, kMap32}, size);
   lua_pushnil(lua_);
-  while (lua_next(lua_, -2) != 0) {
+  while (guard_.NextField()) {
     lua_pushvalue(lua_, -2);
     AddValue(depth);  // The key.
     AddValue(depth);
@@ -206,7 +207,7 @@ void Packer::AddMap(int depth) {
 
 class Unpacker {
  public:
-  Unpacker(lua_State* lua, std::string_view text) : lua_(lua), text_(text) {}
+  Unpacker(lua_State* lua, std::string_view text) : lua_(lua), guard_(lua), text_(text) {}
 
   // Reads a value and pushes it.
   void PushValue();
@@ -231,10 +232,7 @@ class Unpacker {
   // Numbers from 2^63 on become negative, as in Redis.
   void PushInteger(int64_t number) { lua_pushnumber(lua_, static_cast<double>(number)); }
 
-  void PushString(uint64_t size) {
-    const std::string_view text = Take(size);
-    lua_pushlstring(lua_, text.data(), text.size());
-  }
+  void PushString(uint64_t size) { PushText(lua_, Take(size)); }
 
   void Nest();
   void PushArray(uint32_t size);
@@ -242,6 +240,7 @@ class Unpacker {
   void PushSmall(uint8_t type);
 
   lua_State* const lua_;
+  LoopGuard guard_;
   std::string_view text_;
   int depth_ = 0;
 };
@@ -253,6 +252,7 @@ void Unpacker::Nest() {
 }
 
 void Unpacker::PushValue() {
+  guard_.Step();
   luaL_checkstack(lua_, 3, kTooMany);
   const auto type = TakeNumber<uint8_t>();
   switch (type) {

@@ -13,9 +13,10 @@ namespace nokv::script {
 
 class Output {
  public:
-  explicit Output(lua_State* lua) : lua_(lua), guard_(lua), context_(ContextOf(lua)) {}
+  explicit Output(lua_State* lua)
+      : lua_(lua), guard_(lua), run_(RunOf(lua)), bytes_max_(ContextOf(lua).script_bytes_max) {}
 
-  ~Output() { context_.output_bytes -= text_.size(); }
+  ~Output() { run_.output_bytes -= text_.size(); }
 
   Output(const Output&) = delete;
   Output& operator=(const Output&) = delete;
@@ -23,13 +24,13 @@ class Output {
   void Add(char byte) {
     Check(1);
     text_ += byte;
-    ++context_.output_bytes;
+    ++run_.output_bytes;
   }
 
   void Add(std::string_view bytes) {
     Check(bytes.size());
     text_ += bytes;
-    context_.output_bytes += bytes.size();
+    run_.output_bytes += bytes.size();
   }
 
   void AddRepeated(std::string_view bytes, size_t count) {
@@ -40,11 +41,11 @@ class Output {
     } else {
       for (size_t i = 0; i < count; ++i) text_ += bytes;
     }
-    context_.output_bytes += bytes.size() * count;
+    run_.output_bytes += bytes.size() * count;
   }
 
   // Pushes the text as a Lua string.
-  void Push() const { lua_pushlstring(lua_, text_.data(), text_.size()); }
+  void Push() const { PushText(lua_, text_); }
 
  private:
   void Check(size_t size) {
@@ -54,13 +55,14 @@ class Output {
 
   // Raises an error if there is no room for `count` pieces of `size` bytes.
   void CheckRoom(size_t size, size_t count) {
-    const size_t room = context_.script_bytes_max - context_.output_bytes;
+    const size_t room = bytes_max_ - run_.output_bytes;
     if (size > room / count) Raise(lua_, "not enough memory");
   }
 
   lua_State* const lua_;
   LoopGuard guard_;
-  Context& context_;
+  RunState& run_;
+  const size_t bytes_max_;
   std::string text_;
 };
 

@@ -247,7 +247,7 @@ int Matcher::PushCaptures(const char* from, const char* end) const {
 void Matcher::PushCapture(size_t index, const char* from, const char* end) const {
   if (index >= captures_) {
     if (index != 0) Raise(lua_, "invalid capture index");
-    lua_pushlstring(lua_, from, static_cast<size_t>(end - from));
+    PushText(lua_, {from, static_cast<size_t>(end - from)});
     return;
   }
   const CapturedText& capture = captured_[index];
@@ -255,7 +255,7 @@ void Matcher::PushCapture(size_t index, const char* from, const char* end) const
   if (capture.state == Capture::kPosition) {
     lua_pushinteger(lua_, capture.start - text_.data() + 1);
   } else {
-    lua_pushlstring(lua_, capture.start, capture.size);
+    PushText(lua_, {capture.start, capture.size});
   }
 }
 

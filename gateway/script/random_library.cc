@@ -10,17 +10,17 @@ namespace nokv::script {
 namespace {
 
 // The next number in [0, 1).
-double NextRandom(Context& context) {
+double NextRandom(RunState& run) {
   constexpr uint64_t kFactor = 0x5DEECE66D;
   constexpr uint64_t kIncrement = 0xB;
   constexpr uint64_t kMask = (uint64_t{1} << 48) - 1;
   constexpr uint64_t kNumbers = INT32_MAX;
-  context.random = (context.random * kFactor + kIncrement) & kMask;
-  return static_cast<double>((context.random >> 17) % kNumbers) / static_cast<double>(kNumbers);
+  run.random = (run.random * kFactor + kIncrement) & kMask;
+  return static_cast<double>((run.random >> 17) % kNumbers) / static_cast<double>(kNumbers);
 }
 
 int RandomNumber(lua_State* lua) {
-  const double number = NextRandom(ContextOf(lua));
+  const double number = NextRandom(RunOf(lua));
   const int arguments = lua_gettop(lua);
   if (arguments > 2) return luaL_error(lua, "wrong number of arguments");
   if (arguments == 0) {
@@ -36,7 +36,7 @@ int RandomNumber(lua_State* lua) {
 
 int SetRandomSeed(lua_State* lua) {
   const int seed = luaL_checkint(lua, 1);
-  ContextOf(lua).random = uint64_t{static_cast<uint32_t>(seed)} << 16 | 0x330E;
+  RunOf(lua).random = uint64_t{static_cast<uint32_t>(seed)} << 16 | 0x330E;
   return 0;
 }
 

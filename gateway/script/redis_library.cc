@@ -12,8 +12,6 @@
 namespace nokv::script {
 namespace {
 
-constexpr size_t kReplyBytesKept = 1 << 20;
-
 [[noreturn]] void RaiseRedisError(lua_State* lua, std::string_view message) {
   PushError(lua, message);
   RaiseValue(lua);
@@ -50,21 +48,27 @@ std::string_view CollectWords(lua_State* lua, std::vector<std::string_view>* wor
   return {};
 }
 
+absl::Status RunWords(Context& context) {
+  RunState& run = *context.run;
+  const Suspension suspension(context);
+  return run.commands->Run(run.words, run.protocol, &run.reply);
+}
+
 // Runs a command and pushes its reply. Returns false if the reply is an error.
 bool RunCommand(lua_State* lua) {
   Context& context = ContextOf(lua);
-  if (!context.stop.ok()) Stop(lua, context.stop);
-  if (const std::string_view error = CollectWords(lua, &context.words); !error.empty()) {
+  RunState& run = *context.run;
+  if (!run.stop.ok()) Stop(lua, run.stop);
+  if (const std::string_view error = CollectWords(lua, &run.words); !error.empty()) {
     lua_settop(lua, 0);
     PushError(lua, error);
     return false;
   }
-  context.reply.clear();
-  if (context.reply.capacity() > kReplyBytesKept) context.reply.shrink_to_fit();
-  absl::Status status = context.commands->Run(context.words, context.protocol, &context.reply);
+  run.ClearReply();
+  absl::Status status = RunWords(context);
   if (!status.ok()) Stop(lua, std::move(status));
   lua_settop(lua, 0);
-  std::string_view reply = context.reply;
+  std::string_view reply = run.reply;
   const bool is_error = reply.starts_with('-');
   PushReply(lua, &reply);
   return !is_error;
@@ -122,7 +126,7 @@ int WriteLog(lua_State* lua) {
     if (i > 2) text += ' ';
     text += TextAt(lua, i).substr(0, kLogBytesMax);
   }
-  ContextOf(lua).commands->Log(static_cast<LogLevel>(level), text);
+  RunOf(lua).commands->Log(static_cast<LogLevel>(level), text);
   return 0;
 }
 
@@ -130,7 +134,7 @@ int SetProtocol(lua_State* lua) {
   if (lua_gettop(lua) != 1) RaiseRedisError(lua, "ERR redis.setresp() requires one argument.");
   const lua_Integer version = lua_tointeger(lua, 1);
   if (version != 2 && version != 3) RaiseRedisError(lua, "ERR RESP version must be 2 or 3.");
-  ContextOf(lua).protocol = static_cast<resp::Protocol>(version);
+  RunOf(lua).protocol = static_cast<resp::Protocol>(version);
   return 0;
 }
 
@@ -145,11 +149,11 @@ int SetReplication(lua_State* lua) {
 
 // redis.acl_check_cmd(): true for every command that exists, because the only user may run all.
 int MayRunCommand(lua_State* lua) {
-  Context& context = ContextOf(lua);
-  if (const std::string_view error = CollectWords(lua, &context.words); !error.empty()) {
+  RunState& run = RunOf(lua);
+  if (const std::string_view error = CollectWords(lua, &run.words); !error.empty()) {
     RaiseRedisError(lua, error);
   }
-  if (!context.commands->HasCommand(context.words)) {
+  if (!run.commands->HasCommand(run.words)) {
     RaiseRedisError(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
   }
   lua_pushboolean(lua, 1);

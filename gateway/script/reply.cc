@@ -19,7 +19,7 @@ std::string_view TakeLine(std::string_view* text) {
 }
 
 void SetText(lua_State* lua, const char* field, std::string_view text) {
-  lua_pushlstring(lua, text.data(), text.size());
+  PushText(lua, text);
   lua_setfield(lua, -2, field);
 }
 
@@ -43,26 +43,29 @@ void PushString(lua_State* lua, char kind, int64_t size, std::string_view* text)
   const std::string_view bytes = text->substr(0, static_cast<size_t>(size));
   text->remove_prefix(bytes.size() + 2);
   if (kind == '=') return PushVerbatim(lua, bytes);
-  lua_pushlstring(lua, bytes.data(), bytes.size());
+  PushText(lua, bytes);
 }
 
-void PushArray(lua_State* lua, int64_t size, std::string_view* text) {
+void PushNextReply(lua_State* lua, std::string_view* text, LoopGuard& guard);
+
+void PushArray(lua_State* lua, int64_t size, std::string_view* text, LoopGuard& guard) {
   if (size < 0) return lua_pushboolean(lua, 0);
   lua_createtable(lua, static_cast<int>(size), 0);
   for (int64_t i = 1; i <= size; ++i) {
-    PushReply(lua, text);
+    PushNextReply(lua, text, guard);
     lua_rawseti(lua, -2, static_cast<int>(i));
   }
 }
 
 // Pushes a RESP3 map or set: a table whose field `map` or `set` contains the elements.
-void PushNamedTable(lua_State* lua, char kind, int64_t size, std::string_view* text) {
+void PushNamedTable(lua_State* lua, char kind, int64_t size, std::string_view* text,
+                    LoopGuard& guard) {
   lua_createtable(lua, 0, 1);
   lua_createtable(lua, 0, static_cast<int>(size));
   for (int64_t i = 0; i < size; ++i) {
-    PushReply(lua, text);
+    PushNextReply(lua, text, guard);
     if (kind == '%') {
-      PushReply(lua, text);
+      PushNextReply(lua, text, guard);
     } else {
       lua_pushboolean(lua, 1);
     }
@@ -77,6 +80,46 @@ void PushDouble(lua_State* lua, std::string_view text) {
   lua_createtable(lua, 0, 1);
   lua_pushnumber(lua, number);
   lua_setfield(lua, -2, "double");
+}
+
+void PushNextReply(lua_State* lua, std::string_view* text, LoopGuard& guard) {
+  constexpr int kSlots = 5;
+  guard.Step();
+  luaL_checkstack(lua, kSlots, "the reply is nested too deeply");
+  const char kind = text->front();
+  text->remove_prefix(1);
+  const std::string_view line = TakeLine(text);
+  switch (kind) {
+    case '+':
+      return PushNamedText(lua, "ok", line);
+    case '-':
+      PushError(lua, line);
+      lua_pushboolean(lua, 1);
+      return lua_setfield(lua, -2, "ignore_error_stats_update");
+    case '_':
+      return lua_pushnil(lua);
+    case '#':
+      return lua_pushboolean(lua, line == "t" ? 1 : 0);
+    case ',':
+      return PushDouble(lua, line);
+    case '(':
+      return PushNamedText(lua, "big_number", line);
+    default:
+      break;
+  }
+  const int64_t number = resp::ParseInteger(line).value_or(0);
+  switch (kind) {
+    case ':':
+      return lua_pushnumber(lua, static_cast<double>(number));
+    case '$':
+    case '=':
+      return PushString(lua, kind, number, text);
+    case '%':
+    case '~':
+      return PushNamedTable(lua, kind, number, text, guard);
+    default:
+      return PushArray(lua, number, text, guard);
+  }
 }
 
 // A number as an integer, as x86 processors convert it: without the fraction, and the smallest
@@ -156,7 +199,7 @@ void ValueWriter::Write() {
       break;
     case LUA_TBOOLEAN: {
       const bool value = lua_toboolean(lua_, -1) != 0;
-      if (ContextOf(lua_).protocol == resp::Protocol::kResp3) {
+      if (RunOf(lua_).protocol == resp::Protocol::kResp3) {
         reply_.Boolean(value);
       } else if (value) {
         reply_.Integer(1);
@@ -232,14 +275,14 @@ void ValueWriter::WriteBigNumber() { reply_.BigNumber(OnOneLine(std::string(Text
 size_t ValueWriter::CountFields() {
   size_t count = 0;
   lua_pushnil(lua_);
-  for (; lua_next(lua_, -2) != 0; ++count) lua_pop(lua_, 1);
+  for (; guard_.NextField(); ++count) lua_pop(lua_, 1);
   return count;
 }
 
 void ValueWriter::WriteMap() {
   reply_.Map(CountFields());
   lua_pushnil(lua_);
-  while (lua_next(lua_, -2) != 0) {
+  while (guard_.NextField()) {
     lua_pushvalue(lua_, -2);
     Write();  // The key.
     Write();
@@ -249,7 +292,7 @@ void ValueWriter::WriteMap() {
 void ValueWriter::WriteSet() {
   reply_.Set(CountFields());
   lua_pushnil(lua_);
-  while (lua_next(lua_, -2) != 0) {
+  while (guard_.NextField()) {
     lua_pop(lua_, 1);
     lua_pushvalue(lua_, -1);
     Write();
@@ -276,42 +319,8 @@ void ValueWriter::WriteArray() {
 }  // namespace
 
 void PushReply(lua_State* lua, std::string_view* text) {
-  constexpr int kSlots = 5;
-  luaL_checkstack(lua, kSlots, "the reply is nested too deeply");
-  const char kind = text->front();
-  text->remove_prefix(1);
-  const std::string_view line = TakeLine(text);
-  switch (kind) {
-    case '+':
-      return PushNamedText(lua, "ok", line);
-    case '-':
-      PushError(lua, line);
-      lua_pushboolean(lua, 1);
-      return lua_setfield(lua, -2, "ignore_error_stats_update");
-    case '_':
-      return lua_pushnil(lua);
-    case '#':
-      return lua_pushboolean(lua, line == "t" ? 1 : 0);
-    case ',':
-      return PushDouble(lua, line);
-    case '(':
-      return PushNamedText(lua, "big_number", line);
-    default:
-      break;
-  }
-  const int64_t number = resp::ParseInteger(line).value_or(0);
-  switch (kind) {
-    case ':':
-      return lua_pushnumber(lua, static_cast<double>(number));
-    case '$':
-    case '=':
-      return PushString(lua, kind, number, text);
-    case '%':
-    case '~':
-      return PushNamedTable(lua, kind, number, text);
-    default:
-      return PushArray(lua, number, text);
-  }
+  LoopGuard guard(lua);
+  PushNextReply(lua, text, guard);
 }
 
 void PushError(lua_State* lua, std::string_view message) {

@@ -14,8 +14,10 @@ namespace {
 constexpr size_t kShaSize = 40;
 
 // A compiled script needs several times more memory than its source.
-constexpr size_t kSourceBytesMax = 16 << 20;
-constexpr size_t kScriptsMax = 10'000;
+constexpr size_t kRecentBytesMax = 16 << 20;
+constexpr size_t kRecentScriptsMax = 10'000;
+constexpr size_t kKeptBytesPerScript = 512;
+constexpr size_t kTrialScriptsMax = 16;
 
 // Splits off the text before the next separator.
 std::string_view TakeUntil(char separator, std::string_view* text) {
@@ -73,13 +75,11 @@ const Script* Scripts::Find(std::string_view sha) {
                  [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
   const auto found = by_sha_.find(std::string_view(lowered.data(), lowered.size()));
   if (found == by_sha_.end()) return nullptr;
-  scripts_.splice(scripts_.begin(), scripts_, found->second);
-  return &scripts_.front();
+  if (!found->second->is_kept) recent_.splice(recent_.begin(), recent_, found->second);
+  return &*found->second;
 }
 
-absl::StatusOr<const Script*> Scripts::Load(std::string_view source) {
-  std::string sha = Sha1Hex(source);
-  if (const Script* const known = Find(sha)) return known;
+absl::StatusOr<Script> Scripts::Compile(std::string sha, std::string_view source) {
   Script script{.sha = std::move(sha), .source_bytes = source.size()};
   ASSIGN_OR_RETURN(const std::string_view code, ReadHeader(source, &script));
   const absl::StatusOr<int> function = interpreter_->Compile(code);
@@ -88,29 +88,89 @@ absl::StatusOr<const Script*> Scripts::Load(std::string_view source) {
                                 StdView(function.status().message()));
   }
   script.function = *function;
-  source_bytes_ += script.source_bytes;
-  scripts_.push_front(std::move(script));
-  by_sha_.emplace(scripts_.front().sha, scripts_.begin());
-  while (scripts_.size() > 1 &&
-         (source_bytes_ > kSourceBytesMax || scripts_.size() > kScriptsMax)) {
+  return script;
+}
+
+absl::StatusOr<const Script*> Scripts::Load(std::string_view source) {
+  std::string sha = Sha1Hex(source);
+  if (const Script* const known = Find(sha)) return known;
+  ASSIGN_OR_RETURN(Script script, Compile(std::move(sha), source));
+  recent_bytes_ += script.source_bytes;
+  recent_.push_front(std::move(script));
+  by_sha_.emplace(recent_.front().sha, recent_.begin());
+  const size_t bytes_max = std::min(kRecentBytesMax, script_bytes_max_ / 4);
+  while (recent_.size() > 1 && (recent_bytes_ > bytes_max || recent_.size() > kRecentScriptsMax)) {
     ForgetLast();
   }
-  return &scripts_.front();
+  return &recent_.front();
+}
+
+absl::StatusOr<const Script*> Scripts::Keep(std::string_view source) {
+  std::string sha = Sha1Hex(source);
+  const auto known = by_sha_.find(std::string_view(sha));
+  if (known != by_sha_.end() && known->second->is_kept) return &*known->second;
+  const size_t bytes = kept_bytes_ + source.size() + kKeptBytesPerScript;
+  if (bytes > script_bytes_max_ / 4) {
+    return ResourceExhaustedError(
+        "the scripts of SCRIPT LOAD can have {} MiB together; remove them with SCRIPT FLUSH",
+        script_bytes_max_ / 4 >> 20);
+  }
+  if (known != by_sha_.end()) {
+    recent_bytes_ -= source.size();
+    kept_.splice(kept_.begin(), recent_, known->second);
+  } else {
+    ASSIGN_OR_RETURN(Script script, Compile(std::move(sha), source));
+    kept_.push_front(std::move(script));
+    by_sha_.emplace(kept_.front().sha, kept_.begin());
+  }
+  kept_bytes_ = bytes;
+  kept_.front().is_kept = true;
+  return &kept_.front();
+}
+
+const Script* Scripts::FindForTrial(std::string_view sha) {
+  if (const Script* const known = Find(sha)) return known;
+  const auto found = std::find_if(for_trials_.begin(), for_trials_.end(),
+                                  [sha](const Script& script) { return script.sha == sha; });
+  return found == for_trials_.end() ? nullptr : &*found;
+}
+
+absl::StatusOr<const Script*> Scripts::LoadForTrial(std::string_view source) {
+  std::string sha = Sha1Hex(source);
+  if (const Script* const known = FindForTrial(sha)) return known;
+  ASSIGN_OR_RETURN(Script script, Compile(std::move(sha), source));
+  // After a large script only that one stays, so they need little memory together.
+  const size_t others_max =
+      source.size() > kRecentBytesMax / kTrialScriptsMax ? 0 : kTrialScriptsMax - 1;
+  while (for_trials_.size() > others_max) {
+    interpreter_->Release(for_trials_.back().function);
+    for_trials_.pop_back();
+  }
+  for_trials_.push_front(std::move(script));
+  return &for_trials_.front();
+}
+
+absl::Status Scripts::Run(const Invocation& invocation, resp::Writer& reply) {
+  const std::shared_ptr<Interpreter> interpreter = interpreter_;
+  return interpreter->Run(invocation, reply);
 }
 
 void Scripts::ForgetLast() {
-  const Script& last = scripts_.back();
+  const Script& last = recent_.back();
   interpreter_->Release(last.function);
-  source_bytes_ -= last.source_bytes;
+  recent_bytes_ -= last.source_bytes;
   by_sha_.erase(last.sha);
-  scripts_.pop_back();
+  recent_.pop_back();
 }
 
 void Scripts::Clear() {
   by_sha_.clear();
-  scripts_.clear();
-  source_bytes_ = 0;
-  interpreter_ = std::make_unique<Interpreter>(clock_, script_bytes_max_);
+  recent_.clear();
+  kept_.clear();
+  for_trials_.clear();
+  recent_bytes_ = 0;
+  kept_bytes_ = 0;
+  interpreter_ = std::make_shared<Interpreter>(clock_, script_bytes_max_);
 }
 
 }  // namespace nokv::script

@@ -41,6 +41,31 @@ TEST_CASE("the least recently used scripts are forgotten", "[script]") {
   CHECK(run(first) == Bulk("first"));
 }
 
+TEST_CASE("scripts of SCRIPT LOAD are never forgotten", "[script]") {
+  ScriptRunner run;
+  REQUIRE(run.scripts.Keep("return 'loaded'").ok());
+  REQUIRE(run.scripts.Load("return 'run first'").ok());
+  REQUIRE(run.scripts.Keep("return 'run first'").ok());
+  CHECK(run("return 'loaded'") == Bulk("loaded"));
+  for (int i = 0; i < 10'010; ++i) REQUIRE(run.scripts.Load("return " + std::to_string(i)).ok());
+  CHECK(run.scripts.size() == 10'002);
+  CHECK(run.scripts.Find(Sha1Hex("return 'loaded'")) != nullptr);
+  CHECK(run.scripts.Find(Sha1Hex("return 'run first'")) != nullptr);
+}
+
+TEST_CASE("too many scripts of SCRIPT LOAD are refused until they are flushed", "[script]") {
+  ScriptRunner run;
+  const std::string comment = "--" + std::string(1 << 20, 'x') + "\n";
+  for (int i = 0; i < 3; ++i) {
+    REQUIRE(run.scripts.Keep(comment + "return " + std::to_string(i)).ok());
+  }
+  CHECK(absl::IsResourceExhausted(run.scripts.Keep(comment + "return 3").status()));
+  CHECK(run.scripts.Keep(comment + "return 0").ok());
+  CHECK(run(comment + "return 3") == ":3\r\n");
+  run.scripts.Clear();
+  CHECK(run.scripts.Keep(comment + "return 3").ok());
+}
+
 TEST_CASE("the first line of a script can have flags", "[script]") {
   ScriptRunner run;
   const auto load = [&run](std::string_view source) {

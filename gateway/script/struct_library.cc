@@ -194,7 +194,7 @@ class StructReader {
       if (field.kind == 'c' && field.size == 0) field.size = TakeSize();
       const std::string_view bytes = field.kind == 's' ? ReadString() : Read(field.size);
       if (field.kind == 'c' || field.kind == 's') {
-        lua_pushlstring(lua_, bytes.data(), bytes.size());
+        PushText(lua_, bytes);
         ++values_;
       } else if (field.kind != 'x' && (field.size > 0 || field.is_integer())) {
         lua_pushnumber(lua_, NumberIn(field, BitsOf(bytes, format.is_big_endian())));

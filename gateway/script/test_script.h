@@ -36,7 +36,7 @@ struct ScriptRunner final : public CommandRunner {
     if (!script.ok()) return "not loaded: " + std::string(StdView(script.status().message()));
     std::string out;
     resp::Writer reply(&out, protocol);
-    const absl::Status status = scripts.interpreter().Run(
+    const absl::Status status = scripts.Run(
         {.function = (*script)->function,
          .name = "SHA",
          .keys = keys,
@@ -52,10 +52,16 @@ struct ScriptRunner final : public CommandRunner {
   absl::Status Run(std::span<const std::string_view> words, resp::Protocol,
                    std::string* reply) override {
     calls.emplace_back(words.begin(), words.end());
+    clock.nanos += wait_nanos;
+    total_wait_nanos += wait_nanos;
     if (!failure.ok()) return failure;
     *reply += replies[std::string(words[0])];
     return absl::OkStatus();
   }
+
+  absl::Status Yield() override { return yield_failure; }
+
+  uint64_t waited_nanos() const override { return total_wait_nanos; }
 
   bool HasCommand(std::span<const std::string_view> words) const override {
     return replies.contains(std::string(words[0]));
@@ -70,6 +76,9 @@ struct ScriptRunner final : public CommandRunner {
   bool has_time_limit = true;
   std::map<std::string, std::string> replies = {{"ping", "+PONG\r\n"}};
   absl::Status failure = absl::OkStatus();  // Of all commands.
+  absl::Status yield_failure = absl::OkStatus();
+  uint64_t wait_nanos = 0;  // For how long each command is suspended.
+  uint64_t total_wait_nanos = 0;
   std::vector<std::vector<std::string>> calls;
   std::string logged;
 };

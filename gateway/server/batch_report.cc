@@ -13,7 +13,7 @@ void ClientBatch::CountReplies(uint64_t batch_nanos) {
   const uint64_t share_nanos = batch_nanos / size();
   const size_t duration = command::DurationOf(share_nanos);
   const uint64_t slow_nanos =
-      std::min(host_.slow_log.threshold_nanos(), host_.latency.threshold_nanos());
+      std::min(host_.times.slow_log.threshold_nanos(), host_.times.latency.threshold_nanos());
   const command::Command* command = nullptr;  // Cached, because entries often repeat it.
   command::Statistics::PerCommand* figures = nullptr;
   for (const Entry& entry : entries_) {
@@ -40,19 +40,20 @@ void ClientBatch::NoteSlow(const Entry& entry) {
   if (entry.wait) return;  // The command has not ended.
   const uint64_t now_seconds = host_.clock.WallMillis() / 1000;
   if (entry.trace) {
-    for (command::SlowCommand& slow : entry.trace->slow) host_.slow_log.Add(std::move(slow));
+    for (command::SlowCommand& slow : entry.trace->slow) host_.times.slow_log.Add(std::move(slow));
   }
   const uint32_t flags = entry.command->flags;
-  if (entry.nanos >= host_.slow_log.threshold_nanos() && (flags & command::kSkipSlowlog) == 0) {
+  if (entry.nanos >= host_.times.slow_log.threshold_nanos() &&
+      (flags & command::kSkipSlowlog) == 0) {
     const auto words = std::span(words_).subspan(entry.first_word, entry.words);
     command::SlowCommand slow = DescribeSlow(command::ShownWords(words), *entry.session);
     slow.time_seconds = now_seconds;
     slow.nanos = entry.nanos;
-    host_.slow_log.Add(std::move(slow));
+    host_.times.slow_log.Add(std::move(slow));
   }
-  if (entry.nanos >= host_.latency.threshold_nanos()) {
-    host_.latency.Add((flags & command::kFast) != 0 ? "fast-command" : "command",
-                      {.time_seconds = now_seconds, .millis = entry.nanos / 1'000'000});
+  if (entry.nanos >= host_.times.latency.threshold_nanos()) {
+    host_.times.latency.Add((flags & command::kFast) != 0 ? "fast-command" : "command",
+                            {.time_seconds = now_seconds, .millis = entry.nanos / 1'000'000});
   }
 }
 
@@ -62,9 +63,9 @@ void ClientBatch::StartTrace(Entry& entry) {
     slow_commands_ -= entry.trace->slow.size();
   }
   entry.trace.reset();
-  const bool is_monitored = !host_.monitors.empty();
+  const bool is_monitored = !host_.clients.monitors.empty();
   const bool is_timed =
-      host_.slow_log.is_on() && entry.named != nullptr && RunsOthers(*entry.named);
+      host_.times.slow_log.is_on() && entry.named != nullptr && RunsOthers(*entry.named);
   if (!is_monitored && !is_timed) return;
   const size_t bytes_left =
       command::kMonitorBytesMax - std::min(command::kMonitorBytesMax, monitor_bytes_);
@@ -80,7 +81,8 @@ void ClientBatch::EndTrace(const Entry& entry) {
   slow_commands_ += entry.trace->slow.size();
   const auto index = static_cast<size_t>(&entry - entries_.data());
   first_slow_ = std::min(first_slow_, index);
-  for (; first_slow_ < index && slow_commands_ > 3 * host_.slow_log.entries_max(); ++first_slow_) {
+  for (; first_slow_ < index && slow_commands_ > 3 * host_.times.slow_log.entries_max();
+       ++first_slow_) {
     const std::unique_ptr<command::Trace>& oldest = entries_[first_slow_].trace;
     if (oldest) slow_commands_ -= std::exchange(oldest->slow, {}).size();
   }
@@ -103,7 +105,7 @@ bool ClientBatch::IsHeld(const Entry& entry) const {
     command = command::FindSubcommand(*command, words_[entry.first_word + 1]);
   }
   if (command == nullptr || !command::HasArity(*command, entry.words)) return false;
-  if (!host_.pause.allows_reads()) return true;
+  if (!host_.clients.pause.allows_reads()) return true;
   const auto words = std::span(words_).subspan(entry.first_word, entry.words);
   if (command->handler != command::Exec) return command::IsWrite(host_, *command, words);
   const std::shared_ptr<command::Block>& block = entry.session->block;

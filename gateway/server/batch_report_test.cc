@@ -25,7 +25,7 @@ class ReportingClient {
     batch.Add(client.session, 0, words.size());
     CHECK(batch.Run(0, client.keyspace).ok());
     if (runs_twice) CHECK(batch.Run(0, client.keyspace).ok());
-    if (nanos != 0) batch.NoteTime(0, nanos);
+    if (nanos != 0) batch.NoteDone(0, nanos);
     batch.CountReplies(1000);
     monitored += batch.MonitorLines();
     batch.ReturnPostponed();
@@ -34,7 +34,7 @@ class ReportingClient {
 
   std::vector<std::string> SlowWords() const {
     std::vector<std::string> words;
-    for (const command::SlowCommand& slow : client.host.slow_log.entries()) {
+    for (const command::SlowCommand& slow : client.host.times.slow_log.entries()) {
       words.push_back(slow.words[0]);
     }
     return words;
@@ -47,20 +47,20 @@ class ReportingClient {
 
 TEST_CASE("only commands that took long are logged", "[server]") {
   ReportingClient client;
-  client.client.host.latency.set_threshold_millis(50);
+  client.client.host.times.latency.set_threshold_millis(50);
   client({"PING"}, 9'999'999);
   client({"KEYS", "*"}, 10'000'000);
   client({"GET", "k"}, 70'000'000);
   CHECK(client.SlowWords() == std::vector<std::string>{"GET", "KEYS"});
-  CHECK(client.client.host.slow_log.entries()[0].nanos == 70'000'000);
-  CHECK(client.client.host.latency.events().size() == 1);
-  CHECK(client.client.host.latency.events().at("fast-command").max_millis == 70);
+  CHECK(client.client.host.times.slow_log.entries()[0].nanos == 70'000'000);
+  CHECK(client.client.host.times.latency.events().size() == 1);
+  CHECK(client.client.host.times.latency.events().at("fast-command").max_millis == 70);
 }
 
 TEST_CASE("the commands of a MULTI block are logged once, without EXEC", "[server]") {
   ReportingClient client;
   client.runs_twice = true;
-  client.client.host.slow_log.set_threshold_micros(0);
+  client.client.host.times.slow_log.set_threshold_micros(0);
   client({"MULTI"});
   client({"SET", "k", "v"});
   client({"EXEC"});
@@ -70,8 +70,8 @@ TEST_CASE("the commands of a MULTI block are logged once, without EXEC", "[serve
 TEST_CASE("the slow commands of many scripts need a bounded amount of memory", "[server]") {
   ReportingClient client;
   command::Host& host = client.client.host;
-  host.slow_log.set_threshold_micros(0);
-  host.slow_log.set_entries_max(10);
+  host.times.slow_log.set_threshold_micros(0);
+  host.times.slow_log.set_entries_max(10);
   constexpr std::string_view kScript = "for i = 1, 100 do redis.call('ECHO', KEYS[1] .. i) end";
   ClientBatch batch(host);
   const std::vector<std::string> names = {"a", "b", "c", "d", "e"};
@@ -83,7 +83,7 @@ TEST_CASE("the slow commands of many scripts need a bounded amount of memory", "
   for (size_t i = 0; i < batch.size(); ++i) CHECK(batch.Run(i, client.client.keyspace).ok());
   CHECK(batch.slow_commands() <= 30);
   batch.CountReplies(1000);
-  const auto& entries = host.slow_log.entries();
+  const auto& entries = host.times.slow_log.entries();
   REQUIRE(entries.size() == 10);
   CHECK(entries[0].words[0] == "EVAL");
   CHECK(entries[1].words[1] == "e100");
@@ -125,11 +125,11 @@ TEST_CASE("CLIENT PAUSE holds back commands that may write, but not wrong ones",
   command::Host& host = client.client.host;
   client({"MULTI"});
   client({"SET", "k", "v"});
-  host.pause.Begin(host.now_ms() + 1000, false);
+  host.clients.pause.Begin(host.now_ms() + 1000, false);
   CHECK(client({"EXEC"}).empty());
   CHECK(client.client.session.is_asleep);
   CHECK(client.client.session.postponed == "*1\r\n$4\r\nEXEC\r\n");
-  CHECK(host.pause.TakeReleased().empty());
+  CHECK(host.clients.pause.TakeReleased().empty());
 
   client.client.session.is_asleep = false;
   client.client.session.block.reset();
@@ -138,8 +138,8 @@ TEST_CASE("CLIENT PAUSE holds back commands that may write, but not wrong ones",
   CHECK(client({"EVAL_RO", "return 1", "0"}) == ":1\r\n");
   CHECK(client({"EVAL", "return 1", "0"}).empty());
 
-  host.pause.End();
-  CHECK(host.pause.TakeReleased() == std::set<uint64_t>{7});
+  host.clients.pause.End();
+  CHECK(host.clients.pause.TakeReleased() == std::set<uint64_t>{7});
   client.client.session.is_asleep = false;
   CHECK(client({"EVAL", "return 1", "0"}) == ":1\r\n");
 }
@@ -154,7 +154,7 @@ TEST_CASE("CLIENT PAUSE knows scripts and functions without writes", "[server]")
           "#!lua name=lib\nredis.register_function{function_name='reads', "
           "callback=function() return 2 end, flags={'no-writes'}}\n"
           "redis.register_function('writes', function() return 3 end)"});
-  host.pause.Begin(host.now_ms() + 1000, false);
+  host.clients.pause.Begin(host.now_ms() + 1000, false);
   CHECK(client({"EVAL", script, "0"}) == ":1\r\n");
   CHECK(client({"EVALSHA", sha, "0"}) == ":1\r\n");
   CHECK(client({"FCALL", "reads", "0"}) == ":2\r\n");

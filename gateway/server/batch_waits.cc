@@ -35,7 +35,7 @@ absl::Status ClientBatch::Poll(backend::Keyspace& keyspace) {
 }
 
 std::vector<command::WaitedKey> ClientBatch::SettleWaits(uint64_t began_ms) {
-  command::Waiters& waiters = host_.waiters;
+  command::Waiters& waiters = host_.clients.waiters;
   std::vector<command::WaitedKey> slept;
   if (!has_waits_ && waiters.empty()) {
     waiters.WakeNoted();  // Only clears the notes.
@@ -76,7 +76,7 @@ std::vector<command::WaitedKey> ClientBatch::SettleWaits(uint64_t began_ms) {
         session.waiting_bytes += value.key.size() + value.dump.size();
       }
       session.transfer = entry.wait->transfer;
-      host_.start_transfer(session.id, entry.wait->transfer);
+      host_.clients.start_transfer(session.id, entry.wait->transfer);
     }
   }
   for (const Entry& entry : entries_) NoteAdditions(entry);
@@ -87,7 +87,7 @@ std::vector<command::WaitedKey> ClientBatch::SettleWaits(uint64_t began_ms) {
 }
 
 void ClientBatch::WakeForPolled(uint64_t now_ms) {
-  command::Waiters& waiters = host_.waiters;
+  command::Waiters& waiters = host_.clients.waiters;
   for (const auto& [i, state] : found_) {
     const command::WaitedKey& key = polled_[i];
     if (waiters.HasHeld(key)) continue;  // A later poll finds the change again.
@@ -107,18 +107,18 @@ void ClientBatch::NoteAdditions(const Entry& entry) {
     const auto words = std::span(words_).subspan(entry.first_word, entry.words);
     const command::KeyPlaces places = command::PlacesOfKeys(*entry.command, words);
     for (size_t i = places.first; i < places.end; i += places.step) {
-      host_.waiters.NoteAdded(entry.database, words[i], 1);
+      host_.clients.waiters.NoteAdded(entry.database, words[i], 1);
     }
     return;
   }
   if (!IsExec(entry.command)) {
-    return command::NoteAdditions(host_.waiters, *entry.command, entry.database,
+    return command::NoteAdditions(host_.clients.waiters, *entry.command, entry.database,
                                   std::span(words_).subspan(entry.first_word, entry.words));
   }
   if (entry.executed == nullptr) return;
   int database = entry.database;
   for (const command::QueuedCommand& queued : entry.executed->commands) {
-    command::NoteAdditions(host_.waiters, *queued.command, database, queued.words);
+    command::NoteAdditions(host_.clients.waiters, *queued.command, database, queued.words);
     database = DatabaseAfter(queued, database);
   }
 }

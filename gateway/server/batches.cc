@@ -1,5 +1,4 @@
 // The part of Server that runs commands in batches.
-#include "gateway/backend/key_encoding.h"
 #include "gateway/command/arguments.h"
 #include "gateway/server/server.h"
 
@@ -10,7 +9,8 @@ namespace nokv::server {
 namespace {
 
 constexpr uint64_t kPipelineNanosMax = 5'000'000'000;  // See NoteFailure().
-constexpr size_t kPolledKeysMax = 20'000;
+
+constexpr uint64_t kLongBatchNanos = 100'000'000;
 
 // With so many commands from each client, the event loop is busier than the clients, and another
 // thread sends the replies. With fewer, it would only take processor time from the clients.
@@ -24,7 +24,7 @@ constexpr size_t kLocalSenderBytesMax = 4 << 10;
 bool Server::MayStartBatch() const {
   if (open_.empty()) return true;
   return backend_.may_overlap() && open_bytes_ < 2 * options_.open_bytes_max &&
-         host_.reply_bytes <= options_.batch_reply_bytes_max &&
+         host_.clients.reply_bytes <= options_.batch_reply_bytes_max &&
          backend_.held_bytes() < options_.read_bytes_max;
 }
 
@@ -38,31 +38,27 @@ std::unique_ptr<OpenBatch> Server::NewBatch(uint64_t now_nanos) {
 void Server::StartBatches() {
   const uint64_t now_nanos = host_.clock.MonotonicNanos();
   const bool has_own_batches = backend_.may_overlap();
-  host_.scripts_end_nanos = now_nanos + command::kScriptNanosMax;
+  host_.scripting.end_nanos = now_nanos + command::kScriptNanosMax;
   last_upkeep_ms_ = now_nanos / 1'000'000;
   host_.statistics.Sample(last_upkeep_ms_);
   if (!is_listener_polled_) PollListenerAgain();
   if (!slow_subscribers_.empty()) LimitSlowSubscribers();
   peers_.Maintain();
-  if (host_.unknown_change_ends_ms != 0 && last_upkeep_ms_ >= host_.unknown_change_ends_ms) {
-    host_.unknown_change_ends_ms = 0;
-    host_.outbox.AddFirst({.kind = command::Topic::kNoKeys, .channel = {}, .payload = {}});
+  if (host_.messages.unknown_change_ends_ms != 0 &&
+      last_upkeep_ms_ >= host_.messages.unknown_change_ends_ms) {
+    host_.messages.unknown_change_ends_ms = 0;
+    host_.messages.outbox.AddFirst({.kind = command::Topic::kNoKeys, .channel = {}, .payload = {}});
   }
-  for (const uint64_t client : handovers_.TakeLate(now_nanos)) EndDelay(client);
+  wakeups_.EndLateHandovers(now_nanos);
   std::unique_ptr<OpenBatch> batch = NewBatch(now_nanos);
   expired_keys_.set_is_wanted(batch->commands.wants_expired_keys());
   for (const ExpiredKey& expired : expired_keys_.Take()) {
     batch->commands.NoteExpired(expired.database, expired.key);
   }
-  std::vector<uint64_t> waiting;
-  waiting.swap(ready_);
-  const size_t woken = std::exchange(woken_, 0);
-  if (woken > 0 && !has_own_batches) {
-    // Only clients that have waited for a key run in this batch. The others run after them, and
-    // after the clients that this batch wakes, as in Redis.
-    ready_.assign(waiting.begin() + static_cast<ptrdiff_t>(woken), waiting.end());
-    waiting.resize(woken);
-  }
+  // In a shared batch, woken clients run alone. The others run after them, and after the clients
+  // that this batch wakes, as in Redis.
+  const std::vector<uint64_t> waiting =
+      has_own_batches ? ready_.TakeAll() : ready_.TakeWokenOrAll();
   for (size_t i = 0; i < waiting.size(); ++i) {
     if (i % SharedCalls::kConnectionsMax == 0 && !IsFull(*batch)) {
       ReceiveTogether(std::span(waiting).subspan(i));
@@ -87,9 +83,10 @@ void Server::StartBatches() {
   }
   Begin(std::move(batch));
   if (has_own_batches) arena_.Clear();
-  if (backend_.has_other_writers() && last_upkeep_ms_ >= last_poll_ms_ + kUpkeepPeriodMs) {
-    last_poll_ms_ = last_upkeep_ms_;
-    ReadWaitedKeys(now_nanos);
+  if (backend_.has_other_writers()) {
+    for (KeyPolls::Poll& poll : key_polls_.TakeDue(host_.clients.waiters, last_upkeep_ms_)) {
+      BeginPoll(std::move(poll.keys), poll.group, now_nanos);
+    }
   }
   FinishBatches();
 }
@@ -116,7 +113,6 @@ void Server::Collect(uint64_t id, Connection& connection, OpenBatch& batch) {
   command::Session& session = connection.session();
   session.active_ms = last_upkeep_ms_;
   connection.is_in_batch = true;
-  connection.sent_since_nanos = 0;
   batch.clients.push_back(id);
   batch.commands.NoteWaiting(connection.waiting_since_nanos);
   std::vector<std::string_view>* const words = batch.commands.words();
@@ -139,6 +135,8 @@ void Server::Collect(uint64_t id, Connection& connection, OpenBatch& batch) {
 void Server::Begin(std::unique_ptr<OpenBatch> batch) {
   OpenBatch* const begun = batch.get();
   begun->place = open_.insert(open_.end(), std::move(batch));
+  // One huge command must not keep small ones from running.
+  begun->bytes = std::min(begun->bytes, options_.open_bytes_max);
   open_bytes_ += begun->bytes;
   backend_.Execute(begun->commands, [this, begun] {
     {
@@ -149,22 +147,13 @@ void Server::Begin(std::unique_ptr<OpenBatch> batch) {
   });
 }
 
-// Reads the keys that clients wait for, because another gateway may have changed them. Each part of
-// the slots has its own batch, so a region without a leader delays only its part.
-void Server::ReadWaitedKeys(uint64_t now_nanos) {
-  if (host_.waiters.empty()) return;
-  std::array<std::vector<command::WaitedKey>, kPollGroups> groups;
-  for (command::WaitedKey& key : host_.waiters.NextKeys(kPolledKeysMax)) {
-    groups[backend::SlotOf(key.key) * kPollGroups / backend::kSlots].push_back(std::move(key));
-  }
-  for (size_t i = 0; i < kPollGroups; ++i) {
-    if (groups[i].empty() || is_group_open_[i]) continue;
-    std::unique_ptr<OpenBatch> batch = NewBatch(now_nanos);
-    batch->poll_group = i;
-    is_group_open_[i] = true;
-    batch->commands.AddPoll(std::move(groups[i]));
-    Begin(std::move(batch));
-  }
+// Begins a batch that reads keys for which clients wait. `group` is set if `key_polls_` planned it.
+void Server::BeginPoll(std::vector<command::WaitedKey> keys, std::optional<size_t> group,
+                       uint64_t now_nanos) {
+  std::unique_ptr<OpenBatch> batch = NewBatch(now_nanos);
+  batch->poll_group = group;
+  batch->commands.AddPoll(std::move(keys));
+  Begin(std::move(batch));
 }
 
 void Server::FinishBatches() {
@@ -175,58 +164,81 @@ void Server::FinishBatches() {
     done.swap(done_);
   }
   for (OpenBatch* const batch : done) FinishBatch(*batch);
-  if (backend_.may_overlap()) NoteFirstTracking();
+  if (!backend_.may_overlap()) return;
+  NoteFirstTracking();
+  SendFinalReplies();
+}
+
+// A client that gets no reply sends the command again. So replies don't wait for a later command
+// that takes long.
+void Server::SendFinalReplies() {
+  const uint64_t now_nanos = host_.clock.MonotonicNanos();
+  if (now_nanos < final_replies_nanos_ + kLongBatchNanos) return;
+  final_replies_nanos_ = now_nanos;
+  for (const std::unique_ptr<OpenBatch>& batch : open_) {
+    if (now_nanos < batch->started_nanos + kLongBatchNanos) break;
+    if (batch->clients.size() != 1) continue;
+    connections_.at(batch->clients[0])->FlushUpTo(batch->commands.final_bytes());
+  }
 }
 
 void Server::FinishBatch(OpenBatch& batch) {
   const uint64_t now_nanos = host_.clock.MonotonicNanos();
   ClientBatch& commands = batch.commands;
-  if (commands.size() > 0) {
-    host_.statistics.batch_commands.Observe(commands.size());
-    host_.statistics.batch_nanos.Observe(now_nanos - batch.started_nanos);
-    commands.CountReplies(now_nanos - batch.started_nanos);
-    if (!host_.monitors.empty()) FeedMonitors(batch);
-  }
+  if (commands.size() > 0) ReportBatch(batch, now_nanos);
   commands.ReturnPostponed();
   std::vector<command::WaitedKey> slept = commands.SettleWaits(batch.started_nanos / 1'000'000);
-  Woken woken = WakeClients();
-  const std::vector<command::Waiters::Replacement> replacements = host_.waiters.TakeReplacements();
-  if (backend_.may_overlap() && !batch.clients.empty()) {
-    std::erase_if(woken.all, [this](uint64_t id) { return !host_.waiters.MayTake(id); });
-    // A client that replaces a held one delays that one's writer: see PassHandovers().
-    for (const auto& replacement : replacements) std::erase(woken.all, replacement.earlier);
-    handovers_.Begin(batch.clients[0], woken.all, now_nanos);
-  }
+  const Wakeups::Woken woken = wakeups_.WakeAfterBatch(batch.clients, now_nanos);
+
   TellFollowers();
   SendReplies(batch, now_nanos);
-  // A client of this batch may be among the woken ones, and must keep its place.
-  for (const uint64_t id : batch.clients) connections_.at(id)->is_in_batch = false;
-  QueueFirst(woken.running);
-  for (const uint64_t id : batch.clients) Settle(now_nanos, id, *connections_.at(id));
-  for (const uint64_t id : batch.clients) {
-    if (const std::optional<uint64_t> delayed = handovers_.End(id)) EndDelay(*delayed);
-  }
-  PassHandovers(replacements);
-  if (!host_.killed.empty()) DropKilledClients();
+  RequeueClients(batch, woken, now_nanos);
+
+  if (!host_.clients.killed.empty()) DropKilledClients();
   if (!read_expiries_.empty()) EndExpiredReads();
   DeliverMessages(commands.id(), batch.started_nanos);
   if (held_bytes_ > options_.clients_bytes_max) LimitHeldBytes();
-  commands.Clear();
+  CloseBatch(batch);
+
+  if (slept.empty()) return;
+  BeginPoll(std::move(slept), std::nullopt, now_nanos);
+  Wake();  // The next Continue() begins it.
+}
+
+// Adds the batch to the statistics, and shows it to the clients of MONITOR.
+void Server::ReportBatch(OpenBatch& batch, uint64_t now_nanos) {
+  const uint64_t batch_nanos = now_nanos - batch.started_nanos;
+  host_.statistics.batch_commands.Observe(batch.commands.size());
+  host_.statistics.batch_nanos.Observe(batch_nanos);
+  batch.commands.CountReplies(batch_nanos);
+  if (!host_.clients.monitors.empty()) FeedMonitors(batch);
+}
+
+// Queues the woken clients, then the batch's own, then those that were delayed for the batch.
+void Server::RequeueClients(const OpenBatch& batch, const Wakeups::Woken& woken,
+                            uint64_t now_nanos) {
+  // A client of this batch may be among the woken ones, and must keep its place.
+  for (const uint64_t id : batch.clients) connections_.at(id)->is_in_batch = false;
+  wakeups_.QueueFirst(woken);
+  for (const uint64_t id : batch.clients) Settle(now_nanos, id, *connections_.at(id));
+  wakeups_.EndHandovers(batch.clients, woken);
+}
+
+// Frees what the batch has held. The caller must not use `batch` afterwards.
+void Server::CloseBatch(OpenBatch& batch) {
+  batch.commands.Clear();
   batch.clients.clear();
   open_bytes_ -= std::exchange(batch.bytes, 0);
   if (open_bytes_ < options_.open_bytes_max) {
-    ready_.insert(ready_.end(), large_.begin(), large_.end());
+    for (const uint64_t id : large_) ready_.Add(id);
     large_.clear();
   }
-  if (batch.poll_group) is_group_open_[*std::exchange(batch.poll_group, std::nullopt)] = false;
+  if (batch.poll_group) key_polls_.End(*batch.poll_group);
+  batch.poll_group.reset();
   if (!backend_.may_overlap()) arena_.Clear();
   std::unique_ptr<OpenBatch> ended = std::move(*batch.place);
   open_.erase(batch.place);
   if (!spare_) spare_ = std::move(ended);
-  if (slept.empty()) return;
-  std::unique_ptr<OpenBatch> poll = NewBatch(now_nanos);
-  poll->commands.AddPoll(std::move(slept));
-  Begin(std::move(poll));
 }
 
 bool Server::UsesSender(const OpenBatch& batch, uint64_t now_nanos,
@@ -260,8 +272,7 @@ void Server::Settle(uint64_t now_nanos, uint64_t id, Connection& connection) {
   if (connection.session().is_asleep) ReadWhileAsleep(id, connection);
   CountHeldBytes(connection);
   if (connection.is_done()) return Drop(id, connection);
-  // Commands that were received with those of this batch begin to wait now.
-  Queue(id, connection, connection.sent_since_nanos == 0 ? now_nanos : connection.sent_since_nanos);
+  Queue(id, connection, now_nanos);  // The turn of its next command begins now.
 }
 
 // If a command was not done in time, clients repeat the whole pipeline. So none of the pipeline's
@@ -278,62 +289,19 @@ void Server::NoteFailure(const OpenBatch& batch, uint64_t now_nanos, Connection&
 // Wakes the clients whose MIGRATE has ended.
 void Server::FinishTransfers() {
   for (const auto& [client, transfer] : transfers_.TakeDone()) {
-    const auto found = host_.sessions.find(client);
+    const auto found = host_.clients.sessions.find(client);
     // The client may have stopped waiting for it.
-    if (found == host_.sessions.end() || found->second->transfer != transfer) continue;
-    host_.waiters.Interrupt(client, command::WaitEnd::kNone);
-  }
-}
-
-// Returns the clients whose wait for a key has ended.
-Server::Woken Server::WakeClients() {
-  if (host_.waiters.empty()) return {};
-  const uint64_t now_ms = host_.now_ms();
-  host_.waiters.Expire(now_ms);
-  Woken woken{.all = host_.waiters.TakeWoken()};
-  woken.running = backend_.may_overlap() ? host_.waiters.BeginTurns(woken.all, now_ms) : woken.all;
-  for (const uint64_t id : woken.running) {
-    const auto found = connections_.find(id);
-    if (found == connections_.end()) continue;
-    command::Session& session = found->second->session();
-    session.is_asleep = false;
-    session.was_woken = true;
-  }
-  return woken;
-}
-
-// Lets clients that were delayed for a held client wait for the one that runs in its place.
-void Server::PassHandovers(std::span<const command::Waiters::Replacement> replacements) {
-  for (const auto& [held, earlier] : replacements) {
-    const auto delayed = handovers_.Pass(held, earlier, host_.clock.MonotonicNanos());
-    if (delayed) EndDelay(*delayed);
-  }
-}
-
-// Queues woken clients before those that have sent something meanwhile.
-void Server::QueueFirst(std::span<const uint64_t> clients) {
-  if (clients.empty()) return;
-  const std::vector<uint64_t> others = std::exchange(ready_, {});
-  for (const uint64_t id : clients) {
-    const auto found = connections_.find(id);
-    if (found != connections_.end()) Queue(id, *found->second, host_.clock.MonotonicNanos());
-  }
-  woken_ += ready_.size();
-  ready_.insert(ready_.end(), others.begin(), others.end());
-}
-
-// Queues a client whose next command has waited for the clients that it has woken.
-void Server::EndDelay(uint64_t client) {
-  const auto found = connections_.find(client);
-  if (found != connections_.end()) {
-    Queue(client, *found->second, host_.clock.MonotonicNanos());
+    if (found == host_.clients.sessions.end() || found->second->transfer != transfer) continue;
+    host_.clients.waiters.Interrupt(client, command::WaitEnd::kNone);
   }
 }
 
 // Queues the clients that CLIENT PAUSE has delayed, when the pause has ended.
 void Server::ReleaseHeldClients() {
-  if (host_.pause.is_on() && host_.now_ms() >= host_.pause.end_ms()) host_.pause.End();
-  for (const uint64_t id : host_.pause.TakeReleased()) {
+  if (host_.clients.pause.is_on() && host_.now_ms() >= host_.clients.pause.end_ms()) {
+    host_.clients.pause.End();
+  }
+  for (const uint64_t id : host_.clients.pause.TakeReleased()) {
     Connection& connection = *connections_.at(id);
     connection.session().is_asleep = false;
     Queue(id, connection, host_.clock.MonotonicNanos());
@@ -345,7 +313,7 @@ void Server::ReleaseHeldClients() {
 void Server::FeedMonitors(const OpenBatch& batch) {
   const std::string lines = batch.commands.MonitorLines();
   if (lines.empty()) return;
-  const std::set<uint64_t> monitors = host_.monitors;  // Drop() changes the original.
+  const std::set<uint64_t> monitors = host_.clients.monitors;  // Drop() changes the original.
   for (const uint64_t id : monitors) {
     Connection& connection = *connections_.at(id);
     if (connection.unsent_bytes() + lines.size() < command::kMonitorBytesMax) {

@@ -20,7 +20,7 @@ constexpr size_t kWordsKept = 1 << 20;
 constexpr size_t kClientReplyBytesMax = 8 << 20;
 
 // When the values that a batch has computed are larger than this, its remaining commands wait for a
-// later batch. For example, each SETBIT copies its whole string.
+// later batch.
 constexpr size_t kValueBytesMax = 64 << 20;
 
 // True if the command overwrites its keys without using their old values. SET does so unless it has
@@ -51,6 +51,11 @@ void AppendKeys(const command::Command& command, int database,
     use.is_blind = overwrites && (command.flags & command::kDenyOom) != 0;
   }
   if (keys->size() > first_use) (*keys)[first_use].members = command::MembersIn(command, arguments);
+}
+
+bool UsesData(const command::Command* command) {
+  constexpr uint32_t kUsesData = command::kWrite | command::kReadOnly | command::kUsesKeys;
+  return command != nullptr && (command->flags & kUsesData) != 0;
 }
 
 // Returns false if the client doesn't want the reply (CLIENT REPLY). Call this once for each
@@ -101,30 +106,18 @@ void ClientBatch::ReturnPostponed() {
 
 void ClientBatch::CountReplyBytes(size_t added, size_t removed) {
   reply_bytes_ += added - removed;
-  host_.reply_bytes += added - removed;
+  host_.clients.reply_bytes += added - removed;
 }
 
 void ClientBatch::Clear() {
   waiting_since_nanos_ = UINT64_MAX;
   CountReplyBytes(0, reply_bytes_);
-  has_large_values_ = has_waits_ = false;
+  has_enough_ = has_waits_ = false;
   ended_nanos_ = 0;
-  monitor_bytes_ = slow_commands_ = first_slow_ = 0;
+  monitor_bytes_ = slow_commands_ = first_slow_ = final_bytes_ = 0;
   if (words_.capacity() > kWordsKept) words_ = decltype(words_)();
   words_.clear();
   entries_.clear();
-}
-
-backend::Traits ClientBatch::TraitsOf(size_t index) const {
-  const Entry& entry = entries_[index];
-  const uint32_t flags = entry.named == nullptr ? 0 : entry.named->flags;
-  const bool may_wait = (flags & command::kBlocking) != 0 ||
-                        (entry.named != nullptr && entry.named->handler == command::Migrate);
-  const bool uses_data = (flags & (command::kWrite | command::kReadOnly)) != 0 && !may_wait;
-  return {.client = entry.session->id,
-          .may_write = (flags & (command::kWrite | command::kMayWrite)) != 0,
-          .can_share = uses_data && entry.named->first_key > 0 && entry.session->block == nullptr,
-          .follows_failure = entry.session->follows_failure};
 }
 
 void ClientBatch::NameKeys(size_t index, std::vector<backend::KeyUse>* keys) const {
@@ -138,7 +131,9 @@ void ClientBatch::NameKeys(size_t index, std::vector<backend::KeyUse>* keys) con
     return;
   }
   if (command == nullptr || !entry.session->is_authenticated) return;
-  if (entry.session->postpones || host_.reply_bytes > reply_bytes_max_) return;
+  const bool will_wait =
+      entry.session->postpones || has_enough_ || host_.clients.reply_bytes > reply_bytes_max_;
+  if (will_wait && !entry.has_run) return;
   if (entry.session->block != nullptr) return;
   AppendKeys(*command, entry.session->database, arguments, keys);
 }
@@ -164,15 +159,14 @@ absl::Status ClientBatch::Run(size_t index, backend::Keyspace& keyspace) {
   if (IsPoll(entry)) return Poll(keyspace);
   if (Postpones(entry)) return absl::OkStatus();
   const absl::Status status = entry.has_run ? RunAgain(index, keyspace) : RunFirst(entry, keyspace);
-  has_large_values_ |= keyspace.computed_bytes() > kValueBytesMax;
+  has_enough_ |= keyspace.computed_bytes() > kValueBytesMax;
   return status;
 }
 
 absl::Status ClientBatch::RunAgain(size_t index, backend::Keyspace& keyspace) {
-  constexpr uint32_t kUsesData = command::kWrite | command::kReadOnly | command::kUsesKeys;
   Entry& entry = entries_[index];
   ended_nanos_ = 0;
-  if (entry.command == nullptr || (entry.command->flags & kUsesData) == 0) return absl::OkStatus();
+  if (!UsesData(entry.command)) return absl::OkStatus();
   std::string reply;
   const bool has_waited = entry.wait.has_value();
   absl::Status status = IsExec(entry.command) ? RunBlockAgain(index, keyspace, &reply)
@@ -247,10 +241,10 @@ void ClientBatch::ChooseAfter(size_t index, const Choices& choices) {
 bool ClientBatch::Postpones(Entry& entry) {
   if (entry.has_run) return false;
   command::Session& session = *entry.session;
-  const bool has_enough = has_large_values_ || host_.reply_bytes > reply_bytes_max_ ||
+  const bool has_enough = has_enough_ || host_.clients.reply_bytes > reply_bytes_max_ ||
                           session.output.size() > kClientReplyBytesMax;
-  if (!session.postpones && host_.pause.is_on() && IsHeld(entry)) {
-    host_.pause.Hold(session.id);
+  if (!session.postpones && host_.clients.pause.is_on() && IsHeld(entry)) {
+    host_.clients.pause.Hold(session.id);
     session.is_asleep = true;
   }
   if (session.postpones || session.is_asleep || has_enough) {
@@ -268,17 +262,27 @@ absl::Status ClientBatch::RunFirst(Entry& entry, backend::Keyspace& keyspace) {
   entry.is_authenticated = session.is_authenticated;
   entry.is_in_block = session.block != nullptr;
   entry.random = host_.random.Next();
-  entry.is_tracked = host_.tracking.is_on() &&
-                     (host_.tracking.RemembersReadsOf(session.id) ||
-                      (host_.backend.may_overlap() && host_.tracking.IsBroadcast(session.id)));
+  entry.is_tracked =
+      host_.messages.tracking.is_on() &&
+      (host_.messages.tracking.RemembersReadsOf(session.id) ||
+       (host_.backend.may_overlap() && host_.messages.tracking.IsBroadcast(session.id)));
   entry.was_woken = std::exchange(session.was_woken, false);
   has_waits_ |= entry.was_woken;
   entry.reply_offset = session.output.size();
   if (entry.is_skipped) return absl::OkStatus();
-  const absl::Status status = Dispatch(entry, keyspace, &session.output);
+  if (IsExec(entry.named)) entry.queued = session.block;
+  // While a command is suspended, others may add messages to the output.
+  const bool may_suspend = host_.backend.may_overlap();
+  std::string reply;
+  const absl::Status status = Dispatch(entry, keyspace, may_suspend ? &reply : &session.output);
+  if (may_suspend) {
+    entry.reply_offset = session.output.size();
+    if (session.output.empty()) session.output.swap(reply);
+    session.output += reply;
+  }
   const bool is_client = entry.named != nullptr && entry.named->name == "client";
-  if (host_.tracking.is_on() && !is_client && session.block == nullptr) {
-    host_.tracking.ForgetCachingWord(session.id);
+  if (host_.messages.tracking.is_on() && !is_client && session.block == nullptr) {
+    host_.messages.tracking.ForgetCachingWord(session.id);
   }
   if (entry.wait) {
     entry.held_back = session.postpones = has_postponed_ = has_waits_ = true;
@@ -294,11 +298,13 @@ absl::Status ClientBatch::RunFirst(Entry& entry, backend::Keyspace& keyspace) {
 }
 
 absl::Status ClientBatch::Dispatch(Entry& entry, backend::Keyspace& keyspace, std::string* out) {
-  entry.run = host_.outbox.BeginRun(entry.run, id_);
+  entry.run = host_.messages.outbox.BeginRun(entry.run, id_);
   resp::Writer reply(out, entry.protocol);
   StartTrace(entry);
-  // On a cluster, the backend measures the time, because it includes waits (NoteTime()).
-  const bool is_timed = host_.times_commands() && !host_.backend.has_other_writers();
+  // On a cluster, the backend measures the time, because it includes waits (NoteDone()).
+  const bool is_cluster = host_.backend.has_other_writers();
+  const bool is_timed = host_.times.are_wanted() && !is_cluster;
+  if (is_cluster) GiveScriptsTime();
   command::Call call{.arguments = std::span(words_).subspan(entry.first_word, entry.words),
                      .named = entry.named,
                      .database = entry.database,
@@ -324,6 +330,7 @@ absl::Status ClientBatch::Dispatch(Entry& entry, backend::Keyspace& keyspace, st
   }
   if (entry.trace) EndTrace(entry);
   entry.command = call.command;
+  entry.is_complete = status.ok();
   entry.executed = std::move(call.executed);
   entry.stamps = std::move(call.stamps);
   entry.wait = status.ok() ? std::move(call.wait) : std::nullopt;
@@ -331,10 +338,16 @@ absl::Status ClientBatch::Dispatch(Entry& entry, backend::Keyspace& keyspace, st
   return status;
 }
 
+void ClientBatch::NoteDone(size_t index, uint64_t nanos) {
+  Entry& entry = entries_[index];
+  entry.nanos = nanos;
+  if (entry.reply_bytes > 0) final_bytes_ = entry.reply_offset + entry.reply_bytes;
+}
+
 void ClientBatch::Fail(size_t index, const absl::Status& cause) {
   Entry& entry = entries_[index];
   if (IsPoll(entry)) return found_.clear();
-  if (Postpones(entry)) return;
+  if (Postpones(entry) || (entry.has_run && entry.is_complete && !UsesData(entry.command))) return;
   command::Session& session = *entry.session;
   if (entry.wait) entry.is_muted = !TakesReply(session);
   entry.wait.reset();
@@ -344,7 +357,7 @@ void ClientBatch::Fail(size_t index, const absl::Status& cause) {
   if ((absl::IsUnavailable(cause) || absl::IsUnknown(cause)) && !session.follows_failure) {
     session.undone_nanos = host_.clock.MonotonicNanos();
   }
-  host_.outbox.Drop(entry.run);
+  host_.messages.outbox.Drop(entry.run);
   if (absl::IsUnknown(cause) && host_.notes_changes()) command::NoteUnknownChange(host_);
   if (entry.executed != nullptr) command::UndoSubscriptions(host_, session, *entry.executed);
   std::string reply;
@@ -385,7 +398,8 @@ void ClientBatch::ReplaceReply(size_t index, std::string_view reply) {
   CountReplyBytes(reply.size(), before);
   for (size_t i = index + 1; i < entries_.size(); ++i) {
     Entry& later = entries_[i];
-    if (later.session != entry.session || !later.has_run) continue;
+    if (later.session != entry.session) continue;
+    if (!later.has_run) break;
     later.reply_offset = later.reply_offset - before + reply.size();
   }
 }

@@ -33,7 +33,7 @@ namespace nokv::server {
 class ClientBatch final : public backend::CommandBatch {
  public:
   explicit ClientBatch(command::Host& host, size_t reply_bytes_max = SIZE_MAX)
-      : host_(host), id_(host.outbox.NewBatch()), reply_bytes_max_(reply_bytes_max) {}
+      : host_(host), id_(host.messages.outbox.NewBatch()), reply_bytes_max_(reply_bytes_max) {}
 
   // Identifies this batch in the outbox, which has its commands' messages (clients/outbox.h).
   uint64_t id() const { return id_; }
@@ -72,6 +72,9 @@ class ClientBatch final : public backend::CommandBatch {
   // How many slow commands of MULTI blocks and scripts are kept for SLOWLOG.
   size_t slow_commands() const { return slow_commands_; }
 
+  // If the batch has one client: how many bytes of its output won't change any more.
+  size_t final_bytes() const { return final_bytes_; }
+
   void Clear();
 
   size_t size() const override { return entries_.size(); }
@@ -82,10 +85,10 @@ class ClientBatch final : public backend::CommandBatch {
     return waiting_since_nanos_ == UINT64_MAX ? 0 : waiting_since_nanos_;
   }
 
-  void EndBy(uint64_t deadline_nanos) override { host_.scripts_end_nanos = deadline_nanos; }
+  void EndSoon() override { has_enough_ = true; }
 
   bool wants_expired_keys() const override {
-    const bool tracks_keys = host_.tracking.is_on() && !host_.backend.may_overlap();
+    const bool tracks_keys = host_.messages.tracking.is_on() && !host_.backend.may_overlap();
     return (host_.event_classes & command::kExpiredEvent) != 0 || tracks_keys;
   }
 
@@ -97,7 +100,13 @@ class ClientBatch final : public backend::CommandBatch {
   void NameBlockKeys(size_t index, std::vector<backend::KeyUse>* keys) const override;
   absl::Status Run(size_t index, backend::Keyspace& keyspace) override;
 
-  void NoteTime(size_t index, uint64_t nanos) override { entries_[index].nanos = nanos; }
+  void Try(size_t index, backend::Keyspace& keyspace) override;
+
+  uint64_t CurrentRun() const override { return host_.messages.outbox.run(); }
+
+  void ContinueRun(uint64_t run) override;
+
+  void NoteDone(size_t index, uint64_t nanos) override;
 
   void Fail(size_t index, const absl::Status& cause) override;
 
@@ -114,6 +123,7 @@ class ClientBatch final : public backend::CommandBatch {
 
     // Set by the first run.
     bool has_run = false;
+    bool is_complete = false;   // The keyspace has not failed in the last run.
     bool is_skipped = false;    // Came after QUIT, so it doesn't run.
     bool is_postponed = false;  // Waits for a later batch.
     bool is_muted = false;      // The client wants no reply to it.
@@ -123,7 +133,8 @@ class ClientBatch final : public backend::CommandBatch {
     bool is_in_block = false;
     uint64_t random = 0;
     bool is_tracked = false;
-    std::shared_ptr<command::Block> executed = {};                // The block that EXEC runs.
+    std::shared_ptr<command::Block> executed = {};      // The block that EXEC runs.
+    std::shared_ptr<const command::Block> queued = {};  // The same, already while EXEC runs.
     std::vector<std::shared_ptr<backend::KeyStamp>> stamps = {};  // Taken by WATCH.
     std::optional<command::KeyWait> wait;  // The client must wait instead of getting a reply.
     bool was_woken = false;                // The client has waited before this run.
@@ -151,6 +162,10 @@ class ClientBatch final : public backend::CommandBatch {
   // True for the entry of AddPoll().
   bool IsPoll(const Entry& entry) const { return entry.session == &poll_session_; }
 
+  void TryCommand(const Entry& entry, const command::Command& named,
+                  std::span<const std::string_view> words, int database,
+                  backend::Keyspace& keyspace);
+  void GiveScriptsTime();
   void CountReplyBytes(size_t added, size_t removed);
   absl::Status Poll(backend::Keyspace& keyspace);
   absl::Status WaitAgain(size_t index);
@@ -176,7 +191,8 @@ class ClientBatch final : public backend::CommandBatch {
   std::vector<Entry> entries_;
   uint64_t waiting_since_nanos_ = UINT64_MAX;
   size_t reply_bytes_ = 0;
-  bool has_large_values_ = false;  // Commands have computed so much that the rest must wait.
+  size_t final_bytes_ = 0;
+  bool has_enough_ = false;  // The commands have needed so much that the rest must wait.
   bool has_postponed_ = false;
   bool has_waits_ = false;  // A client has waited, or must wait.
 

@@ -150,7 +150,7 @@ TEST_CASE("a command that waits holds back the later ones of its client", "[serv
   pipeline.AddFor(other, {"RPUSH", "k", "x"});
   pipeline.Run();
   pipeline.batch.SettleWaits(0);
-  CHECK(pipeline.client.host.waiters.TakeWoken() == std::vector<uint64_t>{session.id});
+  CHECK(pipeline.client.host.clients.waiters.TakeWoken() == std::vector<uint64_t>{session.id});
 }
 
 TEST_CASE("elements that a script adds wake a waiting client", "[server]") {
@@ -170,7 +170,7 @@ TEST_CASE("elements that a script adds wake a waiting client", "[server]") {
   if (is_in_block) pipeline.AddFor(other, {"EXEC"});
   pipeline.Run();
   pipeline.batch.SettleWaits(0);
-  CHECK(pipeline.client.host.waiters.TakeWoken() ==
+  CHECK(pipeline.client.host.clients.waiters.TakeWoken() ==
         std::vector<uint64_t>{pipeline.client.session.id});
 }
 

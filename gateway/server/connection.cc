@@ -260,13 +260,21 @@ void Connection::NoteSent(ssize_t result) {
   }
 }
 
+void Connection::FlushUpTo(size_t end) {
+  if (has_sender_) {
+    reply_.Wait();
+    if (reply_.sent_bytes < reply_.bytes.size()) return;
+  }
+  while (may_write_ && sent_ < end) {
+    NoteSent(ResultOf(
+        send(file_descriptor_, session_.output.data() + sent_, end - sent_, MSG_NOSIGNAL)));
+  }
+}
+
 void Connection::Flush() {
   TakeUnsent();
   std::string& output = session_.output;
-  while (may_write_ && sent_ < output.size()) {
-    NoteSent(ResultOf(
-        send(file_descriptor_, output.data() + sent_, output.size() - sent_, MSG_NOSIGNAL)));
-  }
+  FlushUpTo(output.size());
   if (sent_ == output.size()) {
     output.clear();
     sent_ = 0;

@@ -80,6 +80,9 @@ class Connection {
   // Sends as much output as the socket takes.
   void Flush();
 
+  // Sends the output up to `end` during a batch. The output keeps its offsets.
+  void FlushUpTo(size_t end);
+
   // As Flush(), but lets the sender do it if there is not much output.
   void FlushWith(ReplySender& sender);
 
@@ -128,7 +131,6 @@ class Connection {
   bool is_follower = false;          // Another gateway, which gets all messages.
   bool shares_processor = false;     // The client needs the processor that the sender would use.
   bool is_in_batch = false;          // The batch may still change its replies.
-  uint64_t sent_since_nanos = 0;     // When more input arrived during the batch; 0 if none has.
   size_t counted_bytes = 0;          // This connection's share of Server::held_bytes_.
 
  private:

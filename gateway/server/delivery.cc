@@ -38,11 +38,12 @@ std::string Encode(const command::Message& message, const command::Receivers& re
 
 // Delivers the messages of a batch that began at `since_nanos`, and those that belong to none.
 void Server::DeliverMessages(uint64_t batch, uint64_t since_nanos) {
-  if (host_.outbox.empty() && reached_.empty() && !host_.tracking.is_full()) return;
-  const std::vector<command::Message> messages = host_.outbox.Take(batch);
+  if (host_.messages.outbox.empty() && reached_.empty() && !host_.messages.tracking.is_full())
+    return;
+  const std::vector<command::Message> messages = host_.messages.outbox.Take(batch);
   for (const command::Message& message : messages) {
     if (static_cast<size_t>(message.kind) >= command::kTopicKinds) {
-      if (host_.tracking.is_on()) TrackKey(message, since_nanos);
+      if (host_.messages.tracking.is_on()) TrackKey(message, since_nanos);
       continue;
     }
     if (!followers_.empty() && !message.is_from_peer) {
@@ -51,7 +52,7 @@ void Server::DeliverMessages(uint64_t batch, uint64_t since_nanos) {
       for (const uint64_t client : followers) Deliver(client, bytes);
     }
     for (const command::Receivers& receivers :
-         host_.subscriptions.ReceiversOf(message.kind, message.channel)) {
+         host_.messages.subscriptions.ReceiversOf(message.kind, message.channel)) {
       const std::string bytes = Encode(message, receivers);
       for (const uint64_t client : receivers.clients) Deliver(client, bytes);
     }
@@ -61,7 +62,7 @@ void Server::DeliverMessages(uint64_t batch, uint64_t since_nanos) {
       if (message.kind == Topic::kChangedKey || message.kind == Topic::kNoKeys) NoteChange(message);
     }
   }
-  if (host_.tracking.is_on()) EndTracking();
+  if (host_.messages.tracking.is_on()) EndTracking();
   for (const uint64_t client : std::exchange(reached_, {})) {
     const auto found = connections_.find(client);
     if (found == connections_.end()) continue;

@@ -41,14 +41,14 @@ void Server::AddFollower(uint64_t client, Connection& connection) {
   connection.is_follower = true;
   AbandonAfter(connection.session().file_descriptor, kSilenceSeconds);
   followers_.push_back(client);
-  host_.subscriptions.SetIsFollower(connection.session().gateway_id, true);
-  host_.has_followers = true;
-  host_.subscriptions.set_notes_changes(true);
+  host_.messages.subscriptions.SetIsFollower(connection.session().gateway_id, true);
+  host_.peers.has_followers = true;
+  host_.messages.subscriptions.set_notes_changes(true);
   std::string& output = connection.session().output;
   PutNumber("events", WantedClasses(), &output);
   told_notes_.reset();  // So that TellFollowers() sends `notes` again.
-  for (const command::Subscriptions::Name& name : host_.subscriptions.OwnNames()) {
-    PutSubscribers(host_.subscriptions, name, &output);
+  for (const command::Subscriptions::Name& name : host_.messages.subscriptions.OwnNames()) {
+    PutSubscribers(host_.messages.subscriptions, name, &output);
   }
 }
 
@@ -60,19 +60,19 @@ void Server::RemoveFollower(uint64_t client) {
       std::any_of(followers_.begin(), followers_.end(), [&](const uint64_t other) {
         return connections_.at(other)->session().gateway_id == gateway;
       });
-  host_.subscriptions.SetIsFollower(gateway, is_follower);
-  host_.has_followers = !followers_.empty();
-  host_.subscriptions.set_notes_changes(host_.has_followers);
+  host_.messages.subscriptions.SetIsFollower(gateway, is_follower);
+  host_.peers.has_followers = !followers_.empty();
+  host_.messages.subscriptions.set_notes_changes(host_.peers.has_followers);
 }
 
 uint32_t Server::WantedClasses() const {
-  return host_.own_event_classes | (host_.tracking.is_on() ? command::kTrackedKeys : 0);
+  return host_.config.event_classes | (host_.messages.tracking.is_on() ? command::kTrackedKeys : 0);
 }
 
 // Returns true if other gateways track keys, and all running commands tell them what they change.
 // Commands that began before this gateway knew of the tracking may not do so.
 bool Server::NotesChangesForPeers() {
-  if (!host_.peers_track_keys) {
+  if (!host_.peers.track_keys) {
     peers_track_since_nanos_ = 0;
     return false;
   }
@@ -94,8 +94,8 @@ void Server::TellFollowers() {
   const uint32_t wanted = WantedClasses();
   if (std::exchange(told_event_classes_, wanted) != wanted) PutNumber("events", wanted, &news);
   if (std::exchange(told_notes_, notes) != notes) PutNumber("notes", notes ? 1 : 0, &news);
-  for (const command::Subscriptions::Name& name : host_.subscriptions.TakeChanges()) {
-    PutSubscribers(host_.subscriptions, name, &news);
+  for (const command::Subscriptions::Name& name : host_.messages.subscriptions.TakeChanges()) {
+    PutSubscribers(host_.messages.subscriptions, name, &news);
   }
   if (news.empty()) return;
   for (const uint64_t client : followers_) {

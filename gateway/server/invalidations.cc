@@ -10,7 +10,7 @@ using command::Topic;
 // Handles a message about a key that a command has read or changed. The command's batch began at
 // `since_nanos`.
 void Server::TrackKey(const command::Message& message, uint64_t since_nanos) {
-  command::Tracking& tracking = host_.tracking;
+  command::Tracking& tracking = host_.messages.tracking;
   if (message.kind == Topic::kReadKey) return TrackRead(message, since_nanos);
   if (message.kind == Topic::kChangedKey) {
     return Invalidate(tracking.NoteChange(message.channel, message.client));
@@ -22,14 +22,14 @@ void Server::TrackKey(const command::Message& message, uint64_t since_nanos) {
 // Or it may remain unknown, because another gateway can't be reached.
 void Server::TrackRead(const command::Message& message, uint64_t since_nanos) {
   const std::string& key = message.channel;
-  const bool is_old = backend_.may_overlap() &&
-                      (host_.misses_changes || recent_changes_.HasChangedSince(key, since_nanos));
-  if (host_.tracking.IsBroadcast(message.client)) {
+  const bool is_old = backend_.may_overlap() && (host_.peers.misses_changes ||
+                                                 recent_changes_.HasChangedSince(key, since_nanos));
+  if (host_.messages.tracking.IsBroadcast(message.client)) {
     if (is_old) Invalidate({{.client = message.client, .keys = {key}}});
     return;
   }
-  host_.tracking.NoteRead(message.client, key);
-  if (is_old) return Invalidate(host_.tracking.NoteChange(key, 0));
+  host_.messages.tracking.NoteRead(message.client, key);
+  if (is_old) return Invalidate(host_.messages.tracking.NoteChange(key, 0));
   if (message.expires_in_ms == 0) return;
   // Rounded up, so that repeated reads of a key add few entries.
   read_expiries_.emplace((host_.now_ms() + message.expires_in_ms) | 63, key);
@@ -39,7 +39,7 @@ void Server::TrackRead(const command::Message& message, uint64_t since_nanos) {
 // Invalidates a key that has expired, or might do so unnoticed.
 void Server::EndRead(std::set<std::pair<uint64_t, std::string>>::iterator read) {
   const std::string key = std::move(read_expiries_.extract(read).value().second);
-  Invalidate(host_.tracking.NoteChange(key, 0));
+  Invalidate(host_.messages.tracking.NoteChange(key, 0));
 }
 
 void Server::EndExpiredReads() {
@@ -52,7 +52,7 @@ void Server::EndExpiredReads() {
 // When the first client begins to track keys, commands that are running may change keys without a
 // message. So when they have ended, clients must drop all keys.
 void Server::NoteFirstTracking() {
-  if (!host_.tracking.is_on()) {
+  if (!host_.messages.tracking.is_on()) {
     tracked_since_nanos_ = 0;
     misses_first_changes_ = false;
   } else if (tracked_since_nanos_ == 0) {
@@ -60,7 +60,7 @@ void Server::NoteFirstTracking() {
     misses_first_changes_ = !open_.empty();
   } else if (misses_first_changes_ && HaveEnded(tracked_since_nanos_)) {
     misses_first_changes_ = false;
-    host_.outbox.AddFirst(
+    host_.messages.outbox.AddFirst(
         {.kind = Topic::kNoKeys, .channel = {}, .payload = {}, .is_from_peer = true});
   }
 }
@@ -69,7 +69,7 @@ void Server::NoteFirstTracking() {
 // begun.
 void Server::NoteChange(const command::Message& message) {
   const bool is_one_key = message.kind == Topic::kChangedKey;
-  if (backend_.may_overlap() && host_.tracking.is_on()) {
+  if (backend_.may_overlap() && host_.messages.tracking.is_on()) {
     const uint64_t now_nanos = host_.clock.MonotonicNanos();
     if (is_one_key) {
       recent_changes_.Note(message.channel, now_nanos);
@@ -77,7 +77,7 @@ void Server::NoteChange(const command::Message& message) {
       recent_changes_.NoteAll(now_nanos);
     }
   }
-  if (!host_.peers_track_keys || message.is_from_peer) return;
+  if (!host_.peers.track_keys || message.is_from_peer) return;
   std::string news;
   resp::Writer writer(&news, resp::Protocol::kResp3);
   writer.Push(is_one_key ? 2 : 1);
@@ -90,8 +90,8 @@ void Server::NoteChange(const command::Message& message) {
 // Sends the collected messages to broadcasting clients, and stops tracking some keys if there are
 // too many. Called after all messages of a batch.
 void Server::EndTracking() {
-  Invalidate(host_.tracking.TakeBroadcasts());
-  while (host_.tracking.is_full()) Invalidate(host_.tracking.Evict());
+  Invalidate(host_.messages.tracking.TakeBroadcasts());
+  while (host_.messages.tracking.is_full()) Invalidate(host_.messages.tracking.Evict());
 }
 
 void Server::Invalidate(const std::vector<command::Invalidation>& invalidations) {
@@ -103,7 +103,7 @@ void Server::Invalidate(const std::vector<command::Invalidation>& invalidations)
 // Tells the client that these keys have changed; null means all keys. Clients with RESP2 get this
 // only if they redirect it to a subscriber, as a message of a channel.
 void Server::Invalidate(uint64_t client, const std::vector<std::string>* keys) {
-  const command::Tracking::Client* const tracked = host_.tracking.Find(client);
+  const command::Tracking::Client* const tracked = host_.messages.tracking.Find(client);
   const auto tracker = connections_.find(client);
   if (tracked == nullptr || tracker == connections_.end()) return;
   const resp::Protocol protocol = tracker->second->session().protocol;
@@ -112,7 +112,7 @@ void Server::Invalidate(uint64_t client, const std::vector<std::string>* keys) {
   std::string push;
   resp::Writer writer(&push, resp::Protocol::kResp3);
   if (receiver == connections_.end()) {
-    host_.tracking.NoteBrokenRedirect(client);
+    host_.messages.tracking.NoteBrokenRedirect(client);
     if (protocol != resp::Protocol::kResp3) return;
     writer.Push(2);
     writer.Bulk("tracking-redir-broken");

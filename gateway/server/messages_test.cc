@@ -29,8 +29,8 @@ void AskUntil(Peer& client, const std::string& command, const std::string& reply
 // Two gateways of one cluster, which follow each other.
 struct Pair {
   Pair() {
-    first.host.gateway_id = 1;
-    second.host.gateway_id = 2;
+    first.host.peers.gateway_id = 1;
+    second.host.peers.gateway_id = 2;
     first.server->SetPeers(
         {{.id = 2, .address = {"127.0.0.1", second.port()}, .token = kPeerToken}});
     second.server->SetPeers(
@@ -96,8 +96,8 @@ TEST_CASE("messages reach the subscribers at another gateway, and they are count
 TEST_CASE("subscribers at a gateway that doesn't get the messages yet don't count", "[server]") {
   Fixture first;
   Fixture second;
-  first.host.gateway_id = 1;
-  second.host.gateway_id = 2;
+  first.host.peers.gateway_id = 1;
+  second.host.peers.gateway_id = 2;
   Peer subscriber(second.port());
   std::string reply = Subscribed("subscribe", "c", 1);
   CHECK(subscriber.Ask("SUBSCRIBE c\r\n", reply.size()) == reply);

@@ -25,7 +25,7 @@ struct OpenBatch {
   std::vector<uint64_t> clients = {};
   size_t bytes = 0;  // Size of the commands.
   uint64_t started_nanos = 0;
-  std::optional<size_t> poll_group = {};  // If set, reads this group of keys for waiting clients.
+  std::optional<size_t> poll_group = {};  // If set, reads this group of keys (key_polls.h).
   std::list<std::unique_ptr<OpenBatch>>::iterator place = {};  // In Server::open_.
 };
 

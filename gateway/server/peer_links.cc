@@ -24,7 +24,7 @@ constexpr int kKeepAliveSeconds = 9;
 
 // Adds the message that any key may have changed at another gateway.
 void AddCleared(command::Host& host) {
-  host.outbox.AddFirst(
+  host.messages.outbox.AddFirst(
       {.kind = command::Topic::kNoKeys, .channel = {}, .payload = {}, .is_from_peer = true});
 }
 
@@ -32,7 +32,7 @@ void AddCleared(command::Host& host) {
 
 // Until the first Set(), there may be gateways that this one doesn't know, so it may miss changes.
 PeerLinks::PeerLinks(command::Host& host, Log log) : host_(host), log_(std::move(log)) {
-  host_.misses_changes = host_.backend.has_other_writers();
+  host_.peers.misses_changes = host_.backend.has_other_writers();
 }
 
 PeerLinks::~PeerLinks() {
@@ -111,7 +111,7 @@ void PeerLinks::FinishConnect(Link& link) {
   writer.Array(3);
   writer.Bulk("NOKV.FOLLOW");
   writer.Bulk(link.peer.token);
-  writer.BulkInteger(static_cast<int64_t>(host_.gateway_id));
+  writer.BulkInteger(static_cast<int64_t>(host_.peers.gateway_id));
   // The socket is new, so its buffer has room for these few bytes.
   if (send(link.socket, request.data(), request.size(), MSG_NOSIGNAL) !=
       static_cast<ssize_t>(request.size())) {
@@ -174,7 +174,7 @@ void PeerLinks::Parse(Link& link) {
 
 void PeerLinks::Apply(Link& link, std::span<const std::string_view> words) {
   if (words.size() == 3 && (words[0] == "message" || words[0] == "smessage")) {
-    host_.outbox.AddFirst(
+    host_.messages.outbox.AddFirst(
         {.kind = words[0] == "message" ? command::Topic::kChannel : command::Topic::kShardChannel,
          .channel = std::string(words[1]),
          .payload = std::string(words[2]),
@@ -182,10 +182,10 @@ void PeerLinks::Apply(Link& link, std::span<const std::string_view> words) {
     return;
   }
   if (words.size() == 2 && words[0] == "changed") {
-    host_.outbox.AddFirst({.kind = command::Topic::kChangedKey,
-                           .channel = std::string(words[1]),
-                           .payload = {},
-                           .is_from_peer = true});
+    host_.messages.outbox.AddFirst({.kind = command::Topic::kChangedKey,
+                                    .channel = std::string(words[1]),
+                                    .payload = {},
+                                    .is_from_peer = true});
     return;
   }
   if (words.size() == 1 && words[0] == "cleared") return AddCleared(host_);
@@ -195,7 +195,7 @@ void PeerLinks::Apply(Link& link, std::span<const std::string_view> words) {
   if (words.size() == 4 && words[0] == "subscribers") {
     const std::optional<int64_t> kind = resp::ParseInteger(words[1]);
     if (!kind || *kind < 0 || *kind >= static_cast<int64_t>(command::kTopicKinds)) return;
-    host_.subscriptions.SetElsewhere(
+    host_.messages.subscriptions.SetElsewhere(
         link.peer.id, {.kind = static_cast<command::Topic>(*kind), .text = std::string(words[2])},
         static_cast<size_t>(*number));
   } else if (words.size() == 2 && words[0] == "notes") {
@@ -218,7 +218,7 @@ void PeerLinks::Close(Link& link, std::string_view reason) {
   link.input = {};
   link.received = 0;
   link.retry_ms = host_.now_ms() + kRetryMs;
-  host_.subscriptions.RemoveGateway(link.peer.id);
+  host_.messages.subscriptions.RemoveGateway(link.peer.id);
   if (std::exchange(link.event_classes, 0) != 0) CombineEventClasses();
   SetNotesChanges(link, false);
   if (link.failed_ms == 0) link.failed_ms = host_.now_ms();
@@ -246,13 +246,13 @@ void PeerLinks::CheckNotes(bool has_changed) {
   const bool misses_changes = std::any_of(links_.begin(), links_.end(), [](const auto& item) {
     return item.second.peer.is_registered && !item.second.notes_changes;
   });
-  has_changed |= std::exchange(host_.misses_changes, misses_changes) != misses_changes;
+  has_changed |= std::exchange(host_.peers.misses_changes, misses_changes) != misses_changes;
   if (has_changed) AddCleared(host_);
 }
 
 void PeerLinks::CombineEventClasses() {
-  host_.peer_event_classes = 0;
-  for (const auto& [id, link] : links_) host_.peer_event_classes |= link.event_classes;
+  host_.peers.event_classes = 0;
+  for (const auto& [id, link] : links_) host_.peers.event_classes |= link.event_classes;
   host_.CombineEventClasses();
 }
 

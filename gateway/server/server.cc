@@ -44,9 +44,11 @@ Server::Server(const ServerOptions& options, command::Host& host, backend::Backe
       host_(host),
       backend_(backend),
       log_(std::move(log)),
+      wakeups_(host, ready_, [this](uint64_t id) { QueueIfConnected(id); }),
       peers_(host, log_),
       transfers_([this] { Wake(); }) {
-  host_.start_transfer = [this](uint64_t client, std::shared_ptr<command::Transfer> transfer) {
+  host_.clients.start_transfer = [this](uint64_t client,
+                                        std::shared_ptr<command::Transfer> transfer) {
     transfers_.Start(client, std::move(transfer));
   };
 }
@@ -54,13 +56,13 @@ Server::Server(const ServerOptions& options, command::Host& host, backend::Backe
 Server::~Server() {
   transfers_.Stop();  // Its threads use `waker_`.
   backend_.SetWaker({});
-  host_.start_transfer = {};
-  host_.sessions.clear();
-  host_.waiters = {};
-  host_.subscriptions.Clear();
-  host_.tracking = {};
-  host_.pause = {};
-  host_.monitors.clear();
+  host_.clients.start_transfer = {};
+  host_.clients.sessions.clear();
+  host_.clients.waiters = {};
+  host_.messages.subscriptions.Clear();
+  host_.messages.tracking = {};
+  host_.clients.pause = {};
+  host_.clients.monitors.clear();
   for (const int descriptor : {listener_, poller_, waker_, spare_descriptor_}) {
     if (descriptor >= 0) close(descriptor);
   }
@@ -68,7 +70,7 @@ Server::~Server() {
 
 absl::Status Server::Open(const HostAndPort& address) {
   ASSIGN_OR_RETURN(listener_, Listen(address));
-  host_.port = port();
+  host_.process.port = port();
   if (processors_ > 1) sender_ = std::make_unique<ReplySender>();
   spare_descriptor_ = open("/dev/null", O_RDONLY | O_CLOEXEC);
   poller_ = epoll_create1(EPOLL_CLOEXEC);
@@ -112,9 +114,8 @@ absl::Status Server::Run() {
     if (!open_.empty() && !backend_.may_overlap()) continue;
     if (has_peer_events_) HandlePeers();
     if (!transfers_.empty()) FinishTransfers();
-    QueueFirst(WakeClients().running);
-    PassHandovers(host_.waiters.TakeReplacements());
-    if (host_.pause.held() > 0) ReleaseHeldClients();
+    wakeups_.WakeBetweenBatches();
+    if (host_.clients.pause.held() > 0) ReleaseHeldClients();
     if (MayStartBatch() && (!ready_.empty() || IsUpkeepDue())) StartBatches();
   }
   while (!open_.empty()) {
@@ -140,16 +141,17 @@ bool Server::FlushAll() {
 }
 
 int Server::PollTimeoutMs() const {
-  const bool has_released = host_.pause.held() > 0 && !host_.pause.is_on();
-  const bool has_input = !ready_.empty() || host_.waiters.has_woken() || has_released;
-  if (has_input && MayStartBatch()) return 0;
+  const bool has_released = host_.clients.pause.held() > 0 && !host_.clients.pause.is_on();
+  const bool has_input = !ready_.empty() || host_.clients.waiters.has_woken() || has_released;
+  if ((has_input || backend_.is_behind()) && MayStartBatch()) return 0;
   const uint64_t now_ms = host_.now_ms();
-  const uint64_t deadline_ms = host_.waiters.next_deadline_ms().value_or(UINT64_MAX);
+  const uint64_t deadline_ms = host_.clients.waiters.next_deadline_ms().value_or(UINT64_MAX);
   const uint64_t wait_ms = std::max(deadline_ms, now_ms) - now_ms;
   return static_cast<int>(std::min(wait_ms, kUpkeepPeriodMs));
 }
 
 bool Server::IsUpkeepDue() const {
+  if (backend_.is_behind()) return true;
   return host_.clock.MonotonicNanos() / 1'000'000 >= last_upkeep_ms_ + kUpkeepPeriodMs;
 }
 
@@ -184,11 +186,7 @@ void Server::HandleEvent(uint64_t id, uint32_t events) {
   if ((events & (EPOLLRDHUP | EPOLLHUP)) != 0) connection.NotePeerClosed();
   if ((events & EPOLLOUT) != 0) connection.NoteWritable();
   if (connection.session().is_asleep && connection.has_peer_closed()) connection.Break("");
-  if (connection.is_in_batch) {
-    const bool is_first = (events & EPOLLIN) != 0 && connection.sent_since_nanos == 0;
-    if (is_first) connection.sent_since_nanos = polled_before_nanos_;
-    return;
-  }
+  if (connection.is_in_batch) return;
   connection.Flush();
   if (connection.session().is_asleep) ReadWhileAsleep(id, connection);
   CountHeldBytes(connection);
@@ -211,10 +209,15 @@ void Server::ReadWhileAsleep(uint64_t id, Connection& connection) {
 
 void Server::Queue(uint64_t id, Connection& connection, uint64_t waiting_since_nanos) {
   if (connection.is_queued || connection.is_in_batch || !connection.wants_batch()) return;
-  if (handovers_.IsDelayed(id) && !connection.session().was_woken) return;
+  if (wakeups_.IsDelayed(connection.session())) return;
   connection.is_queued = true;
   connection.waiting_since_nanos = waiting_since_nanos;
-  ready_.push_back(id);
+  ready_.Add(id);
+}
+
+void Server::QueueIfConnected(uint64_t id) {
+  const auto found = connections_.find(id);
+  if (found != connections_.end()) Queue(id, *found->second, host_.clock.MonotonicNanos());
 }
 
 void Server::Accept() {
@@ -270,7 +273,7 @@ bool Server::Admit(int descriptor) {
   }
   const int one = 1;
   setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-  KeepAlive(descriptor, host_.keepalive_seconds());
+  KeepAlive(descriptor, host_.config.keepalive_seconds());
   const uint64_t id = next_id_;
   if (absl::Status status = Register(descriptor, id, kClientEvents); !status.ok()) {
     log_(std::string(StdView(status.message())));
@@ -285,8 +288,8 @@ bool Server::Admit(int descriptor) {
   const absl::StatusOr<HostAndPort> peer = ParseAddress(session.peer_address);
   connection->shares_processor = processors_ == 2 && peer.ok() && IsLoopback(*peer);
   session.connected_ms = session.active_ms = host_.now_ms();
-  session.is_authenticated = host_.password.empty();
-  host_.sessions[id] = &session;
+  session.is_authenticated = host_.config.password.empty();
+  host_.clients.sessions[id] = &session;
   connections_[id] = std::move(connection);
   host_.statistics.connections.Add();
   host_.statistics.connections_accepted.Add();
@@ -294,7 +297,7 @@ bool Server::Admit(int descriptor) {
 }
 
 void Server::DropKilledClients() {
-  for (const uint64_t id : std::exchange(host_.killed, {})) {
+  for (const uint64_t id : std::exchange(host_.clients.killed, {})) {
     const auto found = connections_.find(id);
     if (found == connections_.end()) continue;
     found->second->Break("");
@@ -343,16 +346,16 @@ void Server::Drop(uint64_t id, Connection& connection) {
   }
   if (connection.is_follower) RemoveFollower(id);
   EndTransfer(connection.session());
-  host_.sessions.erase(id);
-  host_.waiters.Remove(id);
-  host_.subscriptions.RemoveClient(id);
-  host_.tracking.Stop(id);
+  host_.clients.sessions.erase(id);
+  host_.clients.waiters.Remove(id);
+  host_.messages.subscriptions.RemoveClient(id);
+  host_.messages.tracking.Stop(id);
   slow_subscribers_.erase(id);
-  host_.pause.Forget(id);
-  host_.monitors.erase(id);
+  host_.clients.pause.Forget(id);
+  host_.clients.monitors.erase(id);
   host_.statistics.connections.Subtract();
   connections_.erase(id);
-  if (const std::optional<uint64_t> delayed = handovers_.End(id)) EndDelay(*delayed);
+  wakeups_.NoteGone(id);
 }
 
 }  // namespace nokv::server

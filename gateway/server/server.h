@@ -22,16 +22,17 @@
 #include "gateway/command/host.h"
 #include "gateway/server/connection.h"
 #include "gateway/server/expired_inbox.h"
-#include "gateway/server/handovers.h"
+#include "gateway/server/key_polls.h"
 #include "gateway/server/open_batch.h"
 #include "gateway/server/options.h"
 #include "gateway/server/peer_links.h"
+#include "gateway/server/ready_clients.h"
 #include "gateway/server/recent_changes.h"
 #include "gateway/server/shared_calls.h"
 #include "gateway/server/socket.h"
 #include "gateway/server/transfers.h"
+#include "gateway/server/wakeups.h"
 
-#include <array>
 #include <atomic>
 #include <functional>
 #include <list>
@@ -77,11 +78,6 @@ class Server {
   ExpiredInbox& expired_keys() { return expired_keys_; }
 
  private:
-  struct Woken {
-    std::vector<uint64_t> all = {};
-    std::vector<uint64_t> running = {};  // Without those that are held for their turn.
-  };
-
   Server(const ServerOptions& options, command::Host& host, backend::Backend& backend, Log log);
 
   absl::Status Open(const HostAndPort& address);
@@ -101,13 +97,14 @@ class Server {
   void ReceiveTogether(std::span<const uint64_t> clients);
   void Collect(uint64_t id, Connection& connection, OpenBatch& batch);
   void Begin(std::unique_ptr<OpenBatch> batch);
-  void ReadWaitedKeys(uint64_t now_nanos);
+  void BeginPoll(std::vector<command::WaitedKey> keys, std::optional<size_t> group,
+                 uint64_t now_nanos);
   void FinishBatches();
+  void SendFinalReplies();
   void FinishBatch(OpenBatch& batch);
-  Woken WakeClients();
-  void QueueFirst(std::span<const uint64_t> clients);
-  void PassHandovers(std::span<const command::Waiters::Replacement> replacements);
-  void EndDelay(uint64_t client);
+  void ReportBatch(OpenBatch& batch, uint64_t now_nanos);
+  void RequeueClients(const OpenBatch& batch, const Wakeups::Woken& woken, uint64_t now_nanos);
+  void CloseBatch(OpenBatch& batch);
   void ReleaseHeldClients();
   void FeedMonitors(const OpenBatch& batch);
   void DropKilledClients();
@@ -145,11 +142,11 @@ class Server {
   bool FlushAll();
   void Wake();
   void Queue(uint64_t id, Connection& connection, uint64_t waiting_since_nanos);
+  void QueueIfConnected(uint64_t id);
   int PollTimeoutMs() const;
   bool IsUpkeepDue() const;
 
   static constexpr uint64_t kUpkeepPeriodMs = 100;
-  static constexpr size_t kPollGroups = 8;
   static constexpr size_t kReadExpiriesMax = 100'000;
 
   const ServerOptions options_;
@@ -173,11 +170,10 @@ class Server {
   uint64_t next_id_ = 1;
   std::unordered_map<uint64_t, std::unique_ptr<Connection>> connections_;
 
-  // Clients with input to read or to parse, each at most once.
-  std::vector<uint64_t> ready_;
-  size_t woken_ = 0;               // How many of them, at the beginning, have waited for a key.
+  ReadyClients ready_;
+  Wakeups wakeups_;
+  KeyPolls key_polls_;
   std::vector<uint64_t> large_;    // Clients with large input that wait for fewer `open_bytes_`.
-  Handovers handovers_;            // Used only if batches may overlap.
   std::vector<uint64_t> reached_;  // Subscribers with messages that are not sent.
   std::unordered_map<uint64_t, uint64_t> slow_subscribers_;  // Slow since (Host::now_ms()).
   ExpiredInbox expired_keys_;
@@ -199,8 +195,7 @@ class Server {
   uint64_t polled_nanos_ = 0;                   // When the last poll ended.
   uint64_t polled_before_nanos_ = 0;            // When the poll before the last one ended.
   uint64_t last_upkeep_ms_ = 0;
-  uint64_t last_poll_ms_ = 0;                      // When ReadWaitedKeys() was last called.
-  std::array<bool, kPollGroups> is_group_open_{};  // A batch reads the keys of this group.
+  uint64_t final_replies_nanos_ = 0;  // When SendFinalReplies() last looked.
   Mutex mutex_;
   std::vector<OpenBatch*> done_ ABSL_GUARDED_BY(mutex_);  // For FinishBatch().
   std::atomic<bool> is_stopping_{false};

@@ -155,8 +155,8 @@ class Fixture {
  public:
   explicit Fixture(ServerOptions options = {}, std::string_view password = "") {
     options.local_sender_nanos_min = 0;  // Pipelines use the sender, however fast the machine is.
-    host.password = password;
-    host.peer_token = kPeerToken;
+    host.config.password = password;
+    host.peers.token = kPeerToken;
     backend.overlaps = GENERATE(false, true);
     auto made = Server::Create({"127.0.0.1", 0}, options, host, backend, [this](const auto& line) {
       MutexLock lock(mutex_);

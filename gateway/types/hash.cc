@@ -73,7 +73,7 @@ absl::Status Hash::Read(std::span<FieldRead> fields) const {
                      .key = keys.Add(field.name),
                      .wants_value = field.wants_value});
   }
-  RETURN_IF_ERROR(keyspace_.ReadRecords(reads));
+  RETURN_IF_ERROR(ReadWholeRecords(keyspace_, object_, reads));
   for (size_t i = 0; i < fields.size(); ++i) {
     fields[i].is_found = reads[i].is_found;
     fields[i].value = reads[i].value;
@@ -84,7 +84,7 @@ absl::Status Hash::Read(std::span<FieldRead> fields) const {
 absl::Status Hash::VisitAll(Visitor visit) const {
   if (object_.collection) {
     const backend::RecordRange all = AllMembers(object_.collection);
-    return keyspace_.VisitRecords({&all, 1}, [&](size_t, const Record& record) {
+    return VisitWholeRecords(keyspace_, object_, {&all, 1}, [&](size_t, const Record& record) {
       return visit(MemberOf(record.key), record.value);
     });
   }
@@ -140,9 +140,9 @@ absl::StatusOr<uint64_t> Hash::SetRecords(std::span<const std::string_view> word
   for (size_t i = 0; i + 1 < words.size(); i += 2) names.push_back(words[i]);
   MemberKeys keys(names.size(), TotalBytes(names));
   ASSIGN_OR_RETURN(const PerMember<RecordRead> reads,
-                   LookUpMembers(keyspace_, object_.collection, names, &keys));
+                   LookUpMembers(keyspace_, object_, names, &keys));
   for (size_t i = 0; i < reads.size(); ++i) {
-    keyspace_.PutRecord(object_.collection, reads[i].key, words[2 * i + 1]);
+    writer_.Put(keyspace_, &object_, reads[i].key, words[2 * i + 1]);
   }
   const uint64_t created = CountMembers(reads, false);
   size_ += created;
@@ -177,9 +177,9 @@ absl::StatusOr<uint64_t> Hash::RemovePacked(std::span<const std::string_view> na
 absl::StatusOr<uint64_t> Hash::RemoveRecords(std::span<const std::string_view> names) {
   MemberKeys keys(names.size(), TotalBytes(names));
   ASSIGN_OR_RETURN(const PerMember<RecordRead> reads,
-                   LookUpMembers(keyspace_, object_.collection, names, &keys));
+                   LookUpMembers(keyspace_, object_, names, &keys));
   for (const RecordRead& read : reads) {
-    if (read.is_found) keyspace_.RemoveRecord(object_.collection, read.key);
+    if (read.is_found) writer_.Remove(keyspace_, object_, read.key);
   }
   const uint64_t removed = CountMembers(reads, true);
   size_ -= removed;
@@ -195,7 +195,7 @@ absl::Status Hash::MakeLarge() {
   MemberKeys keys(size_, object_.payload.size());
   std::optional<PackedField> field = FieldAt(packed, Packed::kHeaderBytes);
   for (; field; field = FieldAt(packed, field->value.end)) {
-    keyspace_.PutRecord(object_.collection, keys.Add(field->name.text), field->value.text);
+    writer_.Put(keyspace_, &object_, keys.Add(field->name.text), field->value.text);
   }
   return absl::OkStatus();
 }
@@ -206,6 +206,7 @@ absl::Status Hash::Store(std::string payload) {
 }
 
 absl::Status Hash::StoreHeader() {
+  RETURN_IF_ERROR(writer_.Finish(keyspace_, object_));
   std::string header;
   PutFixed(header, flags_);
   PutFixed(header, size_);

@@ -10,6 +10,7 @@
 #pragma once
 
 #include "gateway/backend/keyspace.h"
+#include "gateway/types/long_records.h"
 
 #include <absl/functional/function_ref.h>
 
@@ -40,8 +41,8 @@ class Hash {
 
   bool is_hashtable() const { return (flags_ & kHashtable) != 0; }
 
-  // Set only if the hash is large.
-  const backend::Collection& collection() const { return object_.collection; }
+  // Has a collection only if the hash is large.
+  const backend::Object& object() const { return object_; }
 
   absl::Status Read(std::span<FieldRead> fields) const;
 
@@ -49,8 +50,8 @@ class Hash {
   using Visitor = absl::FunctionRef<bool(std::string_view name, std::string_view value)>;
   absl::Status VisitAll(Visitor visit) const;
 
-  // `words` has a name and a value for each field. They must stay valid until the batch ends, and
-  // the names must fit (MemberFits()). Returns the number of new fields.
+  // `words` has a name and a value for each field. They must stay valid until the batch ends.
+  // Returns the number of new fields.
   absl::StatusOr<uint64_t> Set(std::span<const std::string_view> words);
 
   // Returns the number of fields that existed. If no field is left, removes the key.
@@ -71,6 +72,7 @@ class Hash {
   const int database_;
   const std::string_view key_;
   backend::Object object_;
+  RecordWriter writer_;
   uint8_t flags_ = 0;
   uint64_t size_ = 0;
 };

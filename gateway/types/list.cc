@@ -255,7 +255,7 @@ absl::Status List::VisitLeaves(
     for (const std::string& key : keys) {
       reads.push_back({.collection = object_.collection, .key = key});
     }
-    RETURN_IF_ERROR(keyspace_->ReadRecords(reads));
+    RETURN_IF_ERROR(ReadWholeRecords(*keyspace_, object_, reads));
     for (size_t i = 0; i < leaves.size() && visit(leaves[i], reads[i].value); ++i) continue;
     return absl::OkStatus();
   }
@@ -267,8 +267,8 @@ absl::Status List::VisitLeaves(
     ++next;
     return goes_on;
   };
-  RETURN_IF_ERROR(
-      keyspace_->VisitRecords(RangesOf(object_.collection, leaves, &keys), visit_record));
+  RETURN_IF_ERROR(VisitWholeRecords(*keyspace_, object_,
+                                    RangesOf(object_.collection, leaves, &keys), visit_record));
   return goes_on && next < leaves.size() ? DamagedRecord() : absl::OkStatus();
 }
 
@@ -280,7 +280,7 @@ absl::StatusOr<std::vector<List::Strings>> List::ReadLeaves(
   for (const std::string& key : keys) {
     reads.push_back({.collection = object_.collection, .key = key});
   }
-  RETURN_IF_ERROR(keyspace_->ReadRecords(reads));
+  RETURN_IF_ERROR(ReadWholeRecords(*keyspace_, object_, reads));
   std::vector<Strings> elements(leaves.size());
   for (size_t i = 0; i < leaves.size(); ++i) {
     if (!LoadLeaf(leaves[i], reads[i].value, &elements[i])) return DamagedRecord();

@@ -13,6 +13,7 @@
 
 #include "gateway/backend/keyspace.h"
 #include "gateway/types/list_nodes.h"
+#include "gateway/types/long_records.h"
 #include "gateway/types/packed.h"
 
 #include <absl/functional/function_ref.h>
@@ -116,6 +117,7 @@ class List {
   uint64_t size_ = 0;
 
   // Used only if the list is large.
+  RecordWriter writer_;
   ListNodes nodes_;
   ListNodes opened_;  // Pages whose nodes are now in `nodes_`. StoreHeader() removes their records.
   uint64_t next_front_ = 1;

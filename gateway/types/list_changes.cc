@@ -1,6 +1,7 @@
 // The part of List that sets, inserts and removes elements, and stores the list.
 #include "engine/base/codec.h"
 #include "gateway/types/list.h"
+#include "gateway/types/members.h"
 #include "gateway/types/payload.h"
 
 #include <algorithm>
@@ -87,6 +88,7 @@ absl::Status List::RemoveFromRecords(std::span<const uint64_t> indexes) {
   }
   ASSIGN_OR_RETURN(const std::vector<Strings> leaves, ReadLeaves(cut));
 
+  const size_t kept_bytes_max = keyspace_->kept_bytes() + keyspace_->kept_bytes_max();
   ListNodes result;
   size_t next_leaf = 0;
   start = 0;
@@ -106,9 +108,9 @@ absl::Status List::RemoveFromRecords(std::span<const uint64_t> indexes) {
       result.insert(result.end(), changed.begin(), changed.end());
     }
     start += node.size;
-    if (keyspace_->kept_bytes() > kCopiedBytesMax) {
+    if (keyspace_->kept_bytes() > kept_bytes_max) {
       return ResourceExhaustedError("this change of a list needs more than {} bytes of memory",
-                                    kCopiedBytesMax);
+                                    keyspace_->kept_bytes_max());
     }
   }
   nodes_ = std::move(result);
@@ -198,8 +200,8 @@ ListNodes List::PutElements(const Strings& elements, const ListNode* replaced, L
     } else {
       node.id = static_cast<int64_t>(is_back ? next_back_++ : 0 - next_front_++);
     }
-    keyspace_->PutRecord(object_.collection, KeyOf(node),
-                         node.is_alone ? part[0] : keyspace_->Keep(Pack(part)));
+    writer_.Put(*keyspace_, &object_, KeyOf(node),
+                node.is_alone ? part[0] : keyspace_->Keep(Pack(part)));
     nodes.push_back(node);
     done = end;
   }
@@ -207,14 +209,14 @@ ListNodes List::PutElements(const Strings& elements, const ListNode* replaced, L
   return nodes;
 }
 
-void List::RemoveRecord(const ListNode& node) {
-  keyspace_->RemoveRecord(object_.collection, KeyOf(node));
-}
+void List::RemoveRecord(const ListNode& node) { writer_.Remove(*keyspace_, object_, KeyOf(node)); }
 
 // Stores the elements of a small list. If they no longer fit, the list becomes large.
 absl::Status List::StoreElements(const Strings& elements) {
-  std::string packed = Pack(elements);
-  if (packed.size() <= limits_.packed_bytes_max) return Store(std::move(packed));
+  if (TotalBytes(elements) <= limits_.packed_bytes_max) {  // Avoids a copy of long elements.
+    std::string packed = Pack(elements);
+    if (packed.size() <= limits_.packed_bytes_max) return Store(std::move(packed));
+  }
   ASSIGN_OR_RETURN(object_.collection, keyspace_->NewCollection(database_, key_));
   nodes_ = PutElements(elements, nullptr, ListEnd::kBack, limits_.record_bytes_max);
   return StoreHeader();
@@ -231,6 +233,7 @@ absl::Status List::StoreHeader() {
     return page.id;
   };
   FoldNodes(limits_.nodes_max, put_page, &nodes_);
+  RETURN_IF_ERROR(writer_.Finish(*keyspace_, object_));
   std::string header(1, '\0');  // No flags are defined yet.
   PutVarint(header, next_front_);
   PutVarint(header, next_back_);

@@ -5,6 +5,7 @@
 #include "engine/db.h"
 #include "gateway/backend/big_endian.h"
 #include "gateway/backend/key_encoding.h"
+#include "gateway/types/long_records.h"
 
 #include <absl/container/flat_hash_set.h>
 #include <xxhash.h>
@@ -16,6 +17,7 @@ namespace {
 
 using backend::Collection;
 using backend::Keyspace;
+using backend::Object;
 using backend::Record;
 using backend::RecordRange;
 using backend::RecordRead;
@@ -110,16 +112,16 @@ size_t TotalBytes(std::span<const std::string_view> texts) {
   return bytes;
 }
 
-absl::StatusOr<PerMember<RecordRead>> LookUpMembers(Keyspace& keyspace,
-                                                    const Collection& collection,
+absl::StatusOr<PerMember<RecordRead>> LookUpMembers(Keyspace& keyspace, const Object& object,
                                                     std::span<const std::string_view> members,
                                                     MemberKeys* keys) {
   PerMember<RecordRead> reads;
   reads.reserve(members.size());
   for (const std::string_view member : members) {
-    reads.push_back({.collection = collection, .key = keys->Add(member), .wants_value = false});
+    reads.push_back(
+        {.collection = object.collection, .key = keys->Add(member), .wants_value = false});
   }
-  RETURN_IF_ERROR(keyspace.ReadRecords(reads));
+  RETURN_IF_ERROR(ReadWholeRecords(keyspace, object, reads));
   return reads;
 }
 
@@ -132,18 +134,22 @@ uint64_t CountMembers(std::span<const RecordRead> reads, bool is_found) {
   return counted.size();
 }
 
-absl::Status CheckKeptBytes(size_t bytes) {
-  if (bytes <= kKeptBytesMax) return absl::OkStatus();
+size_t KeptBytesMax(const backend::Keyspace& keyspace) {
+  return std::min<size_t>((512 << 20) + 1024, keyspace.kept_bytes_max());
+}
+
+absl::Status CheckKeptBytes(const backend::Keyspace& keyspace, size_t bytes) {
+  if (bytes <= KeptBytesMax(keyspace)) return absl::OkStatus();
   return ResourceExhaustedError("the command needs elements of more than {} bytes at once",
-                                kKeptBytesMax);
+                                KeptBytesMax(keyspace));
 }
 
 RecordRange AllMembers(const Collection& collection) {
   return {.collection = collection, .start = kMembersStart, .end = kMembersEnd};
 }
 
-absl::StatusOr<MemberPage> ScanMembers(Keyspace& keyspace, const Collection& collection,
-                                       uint64_t cursor, size_t members_max) {
+absl::StatusOr<MemberPage> ScanMembers(Keyspace& keyspace, const Object& object, uint64_t cursor,
+                                       size_t members_max) {
   MemberPage page;
   if (cursor >= uint64_t{1} << kCursorBits) return page;
   const std::string start = HashStart(cursor << (kHashBits - kCursorBits));
@@ -155,8 +161,10 @@ absl::StatusOr<MemberPage> ScanMembers(Keyspace& keyspace, const Collection& col
     page.rows.clear();
     size_t bytes = 0;
     bool is_full = false;
-    const RecordRange range{
-        .collection = collection, .start = start, .end = kMembersEnd, .records_max = rows_max};
+    const RecordRange range{.collection = object.collection,
+                            .start = start,
+                            .end = kMembersEnd,
+                            .records_max = rows_max};
     const auto add = [&](size_t, const Record& record) {
       last_cursor = CursorOf(record.key);
       if (page.rows.empty()) first_cursor = last_cursor;
@@ -166,7 +174,7 @@ absl::StatusOr<MemberPage> ScanMembers(Keyspace& keyspace, const Collection& col
           page.rows.size() == rows_max || (bytes > kPageBytesMax && last_cursor != first_cursor);
       return !is_full;
     };
-    RETURN_IF_ERROR(keyspace.VisitRecords({&range, 1}, add));
+    RETURN_IF_ERROR(VisitWholeRecords(keyspace, object, {&range, 1}, add));
     if (!is_full) return page;
     const auto belongs_to_next = [&](const MemberPage::Row& row) {
       return XXH3_64bits(row.member.data(), row.member.size()) >> (kHashBits - kCursorBits) ==
@@ -180,13 +188,12 @@ absl::StatusOr<MemberPage> ScanMembers(Keyspace& keyspace, const Collection& col
   }
 }
 
-absl::Status SampleMembers(Keyspace& keyspace, const Collection& collection, uint64_t size,
-                           uint64_t seed, size_t count,
-                           absl::FunctionRef<bool(const Record&)> take) {
+absl::Status SampleMembers(Keyspace& keyspace, const Object& object, uint64_t size, uint64_t seed,
+                           size_t count, absl::FunctionRef<bool(const Record&)> take) {
   constexpr size_t kPicksMin = 8;
   constexpr size_t kPicksMax = 256;
   constexpr size_t kMissesMax = 10'000;  // So many misses in a row can't be chance.
-  Picks picks(collection, size, seed);
+  Picks picks(object.collection, size, seed);
   size_t misses = 0;
   while (misses < kMissesMax) {
     // About a quarter of the picks find a member.
@@ -195,15 +202,29 @@ absl::Status SampleMembers(Keyspace& keyspace, const Collection& collection, uin
     size_t current = SIZE_MAX;
     size_t position = 0;
     bool goes_on = true;
+    std::string referring;  // The key of a chosen record with pieces. Only its pieces are read.
     const auto visit = [&](size_t range, const Record& record) {
       position = range == current ? position + 1 : 1;
       current = range;
       if (position < picks.ranges()[range].records_max) return true;
       misses = 0;
+      if (object.has_pieces && HasReference(record)) {
+        referring = record.key;
+        return false;
+      }
       goes_on = take(record);
       return goes_on;
     };
     RETURN_IF_ERROR(keyspace.VisitRecords(picks.ranges(), visit));
+    if (!referring.empty()) {
+      const std::string end = referring + '\0';
+      const RecordRange chosen{.collection = object.collection, .start = referring, .end = end};
+      const auto take_whole = [&](size_t, const Record& record) {
+        goes_on = take(record);
+        return false;
+      };
+      RETURN_IF_ERROR(VisitWholeRecords(keyspace, object, {&chosen, 1}, take_whole));
+    }
     if (!goes_on) return absl::OkStatus();
   }
   return DataLossError("a collection has fewer members than the {} of its header", size);

@@ -28,10 +28,10 @@ namespace nokv::types {
 using backend::kMemberPrefixBytes;
 using backend::kMemberSpace;
 
-// Returns the length of the longest member that can be stored.
+// Returns the length of the longest member that can be stored without pieces (long_records.h).
 size_t MemberBytesMax();
 
-// Returns false if the member is too long to be stored. Members of up to 65,000 bytes fit.
+// Returns false if the member needs pieces. Members of up to 65,000 bytes fit.
 bool MemberFits(std::string_view member);
 
 // A list with one item for each member that a command names. Most commands name one or a few, and
@@ -66,17 +66,17 @@ size_t TotalBytes(std::span<const std::string_view> texts);
 // Looks up which of the members exist. The result has one item for each member, in order. It refers
 // to `keys`, which must have room for them.
 absl::StatusOr<PerMember<backend::RecordRead>> LookUpMembers(
-    backend::Keyspace& keyspace, const backend::Collection& collection,
+    backend::Keyspace& keyspace, const backend::Object& object,
     std::span<const std::string_view> members, MemberKeys* keys);
 
 // Counts the different members that exist, or those that don't exist if `is_found` is false.
 uint64_t CountMembers(std::span<const backend::RecordRead> reads, bool is_found);
 
 // Commands that need many elements at once keep them in memory, up to this limit. CheckKeptBytes()
-// returns ResourceExhausted above it.
-inline constexpr size_t kKeptBytesMax = 512 << 20;
+// returns ResourceExhausted above it. With enough memory, one element of the largest size fits.
+size_t KeptBytesMax(const backend::Keyspace& keyspace);
 
-absl::Status CheckKeptBytes(size_t bytes);
+absl::Status CheckKeptBytes(const backend::Keyspace& keyspace, size_t bytes);
 
 // Returns the range of all members, in the order of their hashes.
 backend::RecordRange AllMembers(const backend::Collection& collection);
@@ -95,15 +95,14 @@ struct MemberPage {
 // Reads the members from `cursor` on. A cursor is the first 52 bits of a hash. Members with equal
 // cursors are always on one page, so a page can have more than `members_max` rows. It has fewer if
 // they are large: it ends after about 16 MiB.
-absl::StatusOr<MemberPage> ScanMembers(backend::Keyspace& keyspace,
-                                       const backend::Collection& collection, uint64_t cursor,
-                                       size_t members_max);
+absl::StatusOr<MemberPage> ScanMembers(backend::Keyspace& keyspace, const backend::Object& object,
+                                       uint64_t cursor, size_t members_max);
 
-// Calls `take` with random members of the collection until it returns false. Every member has the
+// Calls `take` with random members of the object until it returns false. Every member has the
 // same chance each time. `size` is the number of members and must not be 0. The same `seed` gives
 // the same members, so that a command can run again. `count` is how many members the caller will
 // probably take: on a cluster, they are read together.
-absl::Status SampleMembers(backend::Keyspace& keyspace, const backend::Collection& collection,
+absl::Status SampleMembers(backend::Keyspace& keyspace, const backend::Object& object,
                            uint64_t size, uint64_t seed, size_t count,
                            absl::FunctionRef<bool(const backend::Record&)> take);
 

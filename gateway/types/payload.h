@@ -14,11 +14,9 @@ namespace nokv::types {
 void SetPayload(backend::Keyspace& keyspace, std::string payload, backend::Object* object);
 
 // Copies an object and all of its records, so that the caller can store it under `key`. Returns
-// ResourceExhausted if the batch would need more than kCopiedBytesMax of memory.
+// ResourceExhausted if the copy would need more than Keyspace::kept_bytes_max() of memory.
 absl::StatusOr<backend::Object> CopyObject(backend::Keyspace& keyspace,
                                            const backend::Object& object, int database,
                                            std::string_view key);
-
-inline constexpr size_t kCopiedBytesMax = 1 << 30;
 
 }  // namespace nokv::types

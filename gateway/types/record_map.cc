@@ -62,7 +62,7 @@ absl::Status RecordMap::Load(std::span<const std::string> keys) {
     reads.push_back({.collection = object_.collection, .key = key});
   }
   if (reads.empty()) return absl::OkStatus();
-  RETURN_IF_ERROR(keyspace_.ReadRecords(reads));
+  RETURN_IF_ERROR(ReadWholeRecords(keyspace_, object_, reads));
   for (const RecordRead& read : reads) {
     loaded_[std::string(read.key)] = read.is_found ? std::optional(read.value) : std::nullopt;
   }
@@ -95,7 +95,7 @@ absl::StatusOr<std::vector<bool>> RecordMap::Contains(std::span<const std::strin
   for (const std::string& key : keys) {
     reads.push_back({.collection = object_.collection, .key = key, .wants_value = false});
   }
-  RETURN_IF_ERROR(keyspace_.ReadRecords(reads));
+  RETURN_IF_ERROR(ReadWholeRecords(keyspace_, object_, reads));
   for (const RecordRead& read : reads) contains.push_back(read.is_found);
   return contains;
 }
@@ -116,7 +116,7 @@ bool RecordMap::VisitPacked(size_t index, const RecordRange& range, backend::Rec
 absl::Status RecordMap::Visit(std::span<RecordRange> ranges, backend::RecordVisitor visit) {
   if (is_large()) {
     for (RecordRange& range : ranges) range.collection = object_.collection;
-    return keyspace_.VisitRecords(ranges, visit);
+    return VisitWholeRecords(keyspace_, object_, ranges, visit);
   }
   for (size_t i = 0; i < ranges.size(); ++i) {
     if (!VisitPacked(i, ranges[i], visit)) break;
@@ -131,7 +131,7 @@ absl::Status RecordMap::Put(std::string_view key, std::string_view value) {
   const std::string_view kept = keyspace_.Keep(value);
   ++put_count_;
   if (is_large()) {
-    keyspace_.PutRecord(object_.collection, key, kept);
+    writer_.Put(keyspace_, &object_, key, kept);
     if (const auto found = loaded_.find(key); found != loaded_.end()) found->second = kept;
     return absl::OkStatus();
   }
@@ -148,7 +148,7 @@ absl::Status RecordMap::Put(std::string_view key, std::string_view value) {
 
 void RecordMap::Remove(std::string_view key) {
   if (is_large()) {
-    keyspace_.RemoveRecord(object_.collection, key);
+    writer_.Remove(keyspace_, object_, key);
     if (const auto found = loaded_.find(key); found != loaded_.end()) found->second.reset();
     return;
   }
@@ -178,7 +178,7 @@ absl::StatusOr<bool> RecordMap::KeepOnly(std::span<RecordRange> ranges) {
   if (!fits) return false;
   ASSIGN_OR_RETURN(object_.collection, keyspace_.NewCollection(database_, key_));
   for (const Record& record : kept) {
-    keyspace_.PutRecord(object_.collection, record.key, record.value);
+    writer_.Put(keyspace_, &object_, record.key, record.value);
   }
   loaded_.clear();
   return true;
@@ -189,7 +189,7 @@ absl::Status RecordMap::MakeLarge() {
   ASSIGN_OR_RETURN(object_.collection, keyspace_.NewCollection(database_, key_));
   for (const Record& record : records_) {
     // Copy the value, because its payload may be freed before the batch ends.
-    keyspace_.PutRecord(object_.collection, record.key, keyspace_.Keep(record.value));
+    writer_.Put(keyspace_, &object_, record.key, keyspace_.Keep(record.value));
   }
   records_.clear();
   return absl::OkStatus();
@@ -221,7 +221,10 @@ absl::Status RecordMap::MakePayload(std::string_view header) {
       payload = std::move(editor).Take();
     }
   }
-  if (is_large()) payload = header;
+  if (is_large()) {
+    RETURN_IF_ERROR(writer_.Finish(keyspace_, object_));
+    payload = header;
+  }
   SetPayload(keyspace_, std::move(payload), &object_);
   return absl::OkStatus();
 }

@@ -5,12 +5,14 @@
 //   large: payload = header, and the records are those of the object's collection
 //
 // The object becomes large when it no longer fits into kPackedBytesMax. It stays large until it is
-// deleted. Callers don't see the difference.
+// deleted. Callers don't see the difference. Keys and values can have any size, but long keys are
+// ordered only by their heads (long_records.h).
 //
 // Thread-safety: as Keyspace.
 #pragma once
 
 #include "gateway/backend/keyspace.h"
+#include "gateway/types/long_records.h"
 
 #include <cstddef>
 #include <functional>
@@ -34,6 +36,9 @@ class RecordMap {
   std::string_view header() const { return header_; }
 
   bool is_large() const { return static_cast<bool>(object_.collection); }
+
+  // False if all keys are in their exact order.
+  bool may_have_long_keys() const { return object_.has_pieces; }
 
   // Reads several records in one request, so that Find() needs none for them. On a cluster, each
   // request takes a round trip.
@@ -87,6 +92,7 @@ class RecordMap {
   const int database_;
   const std::string_view key_;
   backend::Object object_;
+  RecordWriter writer_;
   std::shared_ptr<const std::string> owner_;  // Owns the payload that `records_` refers to.
   std::string_view header_;
   Records records_;  // Used only if the object is small.

@@ -53,7 +53,7 @@ absl::StatusOr<std::vector<bool>> Set::Contains(std::span<const std::string_view
   }
   MemberKeys keys(names.size(), TotalBytes(names));
   ASSIGN_OR_RETURN(const PerMember<RecordRead> reads,
-                   LookUpMembers(keyspace_, object_.collection, names, &keys));
+                   LookUpMembers(keyspace_, object_, names, &keys));
   for (const RecordRead& read : reads) found.push_back(read.is_found);
   return found;
 }
@@ -61,8 +61,9 @@ absl::StatusOr<std::vector<bool>> Set::Contains(std::span<const std::string_view
 absl::Status Set::VisitAll(Visitor visit) const {
   if (object_.collection) {
     const backend::RecordRange all = AllMembers(object_.collection);
-    return keyspace_.VisitRecords(
-        {&all, 1}, [&](size_t, const Record& record) { return visit(MemberOf(record.key)); });
+    return VisitWholeRecords(keyspace_, object_, {&all, 1}, [&](size_t, const Record& record) {
+      return visit(MemberOf(record.key));
+    });
   }
   const Packed packed(object_.payload);
   std::optional<PackedEntry> entry = packed.First();
@@ -76,10 +77,10 @@ absl::StatusOr<std::vector<std::string_view>> Set::ReadAll() const {
   const auto keep = [&](std::string_view member) {
     members.push_back(keyspace_.Keep(member));
     bytes += sizeof(member) + member.size();
-    return bytes <= kKeptBytesMax;
+    return bytes <= KeptBytesMax(keyspace_);
   };
   RETURN_IF_ERROR(VisitAll(keep));
-  RETURN_IF_ERROR(CheckKeptBytes(bytes));
+  RETURN_IF_ERROR(CheckKeptBytes(keyspace_, bytes));
   return members;
 }
 
@@ -120,9 +121,9 @@ absl::StatusOr<uint64_t> Set::AddPacked(std::span<const std::string_view> member
 absl::StatusOr<uint64_t> Set::AddRecords(std::span<const std::string_view> members) {
   MemberKeys keys(members.size(), TotalBytes(members));
   ASSIGN_OR_RETURN(const PerMember<RecordRead> reads,
-                   LookUpMembers(keyspace_, object_.collection, members, &keys));
+                   LookUpMembers(keyspace_, object_, members, &keys));
   for (const RecordRead& read : reads) {
-    if (!read.is_found) keyspace_.PutRecord(object_.collection, read.key, {});
+    if (!read.is_found) writer_.Put(keyspace_, &object_, read.key, {});
   }
   const uint64_t added = CountMembers(reads, false);
   size_ += added;
@@ -157,9 +158,9 @@ absl::StatusOr<uint64_t> Set::RemovePacked(std::span<const std::string_view> mem
 absl::StatusOr<uint64_t> Set::RemoveRecords(std::span<const std::string_view> members) {
   MemberKeys keys(members.size(), TotalBytes(members));
   ASSIGN_OR_RETURN(const PerMember<RecordRead> reads,
-                   LookUpMembers(keyspace_, object_.collection, members, &keys));
+                   LookUpMembers(keyspace_, object_, members, &keys));
   for (const RecordRead& read : reads) {
-    if (read.is_found) keyspace_.RemoveRecord(object_.collection, read.key);
+    if (read.is_found) writer_.Remove(keyspace_, object_, read.key);
   }
   const uint64_t removed = CountMembers(reads, true);
   size_ -= removed;
@@ -174,7 +175,7 @@ absl::Status Set::MakeLarge() {
   MemberKeys keys(size_, object_.payload.size());
   std::optional<PackedEntry> entry = packed.First();
   for (; entry; entry = packed.After(*entry)) {
-    keyspace_.PutRecord(object_.collection, keys.Add(entry->text), {});
+    writer_.Put(keyspace_, &object_, keys.Add(entry->text), {});
   }
   return StoreHeader();
 }
@@ -185,6 +186,7 @@ absl::Status Set::Store(std::string payload) {
 }
 
 absl::Status Set::StoreHeader() {
+  RETURN_IF_ERROR(writer_.Finish(keyspace_, object_));
   std::string header;
   PutFixed(header, flags_);
   PutFixed(header, size_);

@@ -10,6 +10,7 @@
 #pragma once
 
 #include "gateway/backend/keyspace.h"
+#include "gateway/types/long_records.h"
 
 #include <absl/functional/function_ref.h>
 
@@ -32,9 +33,8 @@ class Set {
 
   bool is_hashtable() const { return (flags_ & kHashtable) != 0; }
 
-  // Returns the collection that has a record for each member. Its ID is 0 if the set is small,
-  // because a small set has no records.
-  const backend::Collection& collection() const { return object_.collection; }
+  // Has a collection only if the set is large.
+  const backend::Object& object() const { return object_; }
 
   // Returns for each name whether it is a member.
   absl::StatusOr<std::vector<bool>> Contains(std::span<const std::string_view> names) const;
@@ -44,11 +44,10 @@ class Set {
   absl::Status VisitAll(Visitor visit) const;
 
   // Returns all members. The views are valid until the batch ends. ResourceExhausted if the members
-  // have more than kKeptBytesMax bytes.
+  // have more than KeptBytesMax() bytes.
   absl::StatusOr<std::vector<std::string_view>> ReadAll() const;
 
-  // The members must stay valid until the call ends, and must fit (MemberFits()). Returns the
-  // number of new members.
+  // The members must stay valid until the call ends. Returns the number of new members.
   absl::StatusOr<uint64_t> Add(std::span<const std::string_view> members);
 
   // Returns the number of members that existed. If no member is left, removes the key.
@@ -69,6 +68,7 @@ class Set {
   const int database_;
   const std::string_view key_;
   backend::Object object_;
+  RecordWriter writer_;
   uint8_t flags_ = 0;
   uint64_t size_ = 0;
 };

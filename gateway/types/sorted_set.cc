@@ -126,7 +126,7 @@ absl::StatusOr<std::vector<std::optional<double>>> SortedSet::Scores(
   for (const std::string_view member : members) {
     reads.push_back({.collection = object_.collection, .key = keys.Add(member)});
   }
-  RETURN_IF_ERROR(keyspace_.ReadRecords(reads));
+  RETURN_IF_ERROR(ReadWholeRecords(keyspace_, object_, reads));
   for (size_t i = 0; i < reads.size(); ++i) {
     if (reads[i].is_found) scores[i] = DecodeScore(reads[i].value);
   }
@@ -136,7 +136,7 @@ absl::StatusOr<std::vector<std::optional<double>>> SortedSet::Scores(
 absl::Status SortedSet::VisitAll(Visitor visit) const {
   if (object_.collection) {
     const RecordRange all = AllMembers(object_.collection);
-    return keyspace_.VisitRecords({&all, 1}, [&](size_t, const Record& record) {
+    return VisitWholeRecords(keyspace_, object_, {&all, 1}, [&](size_t, const Record& record) {
       return visit(MemberOf(record.key), record.value);
     });
   }
@@ -165,12 +165,28 @@ absl::Status SortedSet::VisitRanges(std::span<const PlaceRange> ranges,
   std::vector<std::pair<std::string, std::string>> bounds(ranges.size());
   std::vector<RecordRange> wanted;
   for (size_t i = 0; i < ranges.size(); ++i) {
-    const Place start = std::max(ranges[i].start, Place{.score = shape_.lowest[0]});
-    const Place end = std::min(ranges[i].end, Place{.score = shape_.highest + 1});
-    if (start < end) wanted.push_back(index().Elements(start, end, &bounds[i]));
+    PlaceRange range = ranges[i];
+    RETURN_IF_ERROR(MoveToIndex(&range));
+    if (range.start >= range.end) continue;
+    wanted.push_back(index().Elements(range.start, range.end, &bounds[i]));
   }
-  return keyspace_.VisitRecords(wanted, [&](size_t, const Record& record) {
-    return visit(RankIndex::ElementOf(record.key));
+  return VisitElements(wanted, visit);
+}
+
+// Replaces the range by the same one among the names in the index, within the limits of the scores.
+absl::Status SortedSet::MoveToIndex(PlaceRange* range) const {
+  range->start = std::max(range->start, Place{.score = shape_.lowest[0]});
+  range->end = std::min(range->end, Place{.score = shape_.highest + 1});
+  RETURN_IF_ERROR(long_members().MoveToIndex(&range->start));
+  return long_members().MoveToIndex(&range->end);
+}
+
+// Visits ranges from RankIndex::Elements().
+absl::Status SortedSet::VisitElements(std::span<RecordRange> ranges,
+                                      absl::FunctionRef<bool(const Scored&)> visit) const {
+  for (RecordRange& range : ranges) range.wants_values = object_.has_pieces;  // For the links.
+  return VisitWholeRecords(keyspace_, object_, ranges, [&](size_t, const Record& record) {
+    return visit(LongMembers::ElementOf(record));
   });
 }
 
@@ -182,15 +198,22 @@ std::pair<uint64_t, uint64_t> SortedSet::ScoreLimits() const {
 }
 
 absl::StatusOr<std::vector<uint64_t>> SortedSet::CountBefore(std::span<const Place> places) const {
-  std::vector<uint64_t> counts(places.size());
-  if (!object_.collection) {
-    const std::vector<Scored> elements = PackedElements();
-    for (size_t i = 0; i < places.size(); ++i) {
-      const auto end = std::lower_bound(elements.begin(), elements.end(), places[i], IsBeforePlace);
-      counts[i] = static_cast<uint64_t>(end - elements.begin());
-    }
-    return counts;
+  if (object_.collection) {
+    PerMember<Place> in_index(places.begin(), places.end());
+    for (Place& place : in_index) RETURN_IF_ERROR(long_members().MoveToIndex(&place));
+    return CountInIndex(in_index);
   }
+  std::vector<uint64_t> counts(places.size());
+  const std::vector<Scored> elements = PackedElements();
+  for (size_t i = 0; i < places.size(); ++i) {
+    const auto end = std::lower_bound(elements.begin(), elements.end(), places[i], IsBeforePlace);
+    counts[i] = static_cast<uint64_t>(end - elements.begin());
+  }
+  return counts;
+}
+
+absl::StatusOr<std::vector<uint64_t>> SortedSet::CountInIndex(std::span<const Place> places) const {
+  std::vector<uint64_t> counts(places.size());
   const auto is_first = [&](const Place& place) {
     return place <= Place{.score = shape_.lowest[0]};
   };
@@ -214,11 +237,11 @@ absl::StatusOr<std::vector<uint64_t>> SortedSet::CountBefore(std::span<const Pla
   return counts;
 }
 
-// Returns the same selection without an offset: the index finds the element where it begins. For
-// large sorted sets only.
+// Returns the same selection without an offset: the index finds the element where it begins. The
+// ranges are among the names in the index.
 absl::StatusOr<Selection> SortedSet::SkipOffset(const Selection& selection) const {
   const std::array<Place, 2> places = {selection.range.start, selection.range.end};
-  ASSIGN_OR_RETURN(const std::vector<uint64_t> ranks, CountBefore(places));
+  ASSIGN_OR_RETURN(const std::vector<uint64_t> ranks, CountInIndex(places));
   Selection rest = selection;
   rest.offset = 0;
   if (ranks[0] >= ranks[1] || selection.offset >= ranks[1] - ranks[0]) {
@@ -245,7 +268,7 @@ absl::StatusOr<std::vector<Scored>> SortedSet::Select(const Selection& selection
     }
     selected.push_back({.member = keyspace_.Keep(element.member), .score = element.score});
     bytes += sizeof(element) + element.member.size();
-    return --left > 0 && bytes <= kKeptBytesMax;
+    return --left > 0 && bytes <= KeptBytesMax(keyspace_);
   };
   if (left == 0) return selected;
   if (!object_.collection) {
@@ -261,21 +284,18 @@ absl::StatusOr<std::vector<Scored>> SortedSet::Select(const Selection& selection
     return selected;
   }
   Selection rest = selection;
+  RETURN_IF_ERROR(MoveToIndex(&rest.range));
   if (selection.offset > kSkippedMax) {
-    ASSIGN_OR_RETURN(rest, SkipOffset(selection));
+    ASSIGN_OR_RETURN(rest, SkipOffset(rest));
     skipped = 0;
   }
-  rest.range.start = std::max(rest.range.start, Place{.score = shape_.lowest[0]});
-  rest.range.end = std::min(rest.range.end, Place{.score = shape_.highest + 1});
   if (rest.count == 0 || rest.range.start >= rest.range.end) return selected;
   std::pair<std::string, std::string> bounds;
   RecordRange range = index().Elements(rest.range.start, rest.range.end, &bounds);
   range.is_reverse = rest.is_reverse;
   if (rest.count <= SIZE_MAX - skipped) range.records_max = skipped + rest.count;
-  RETURN_IF_ERROR(keyspace_.VisitRecords({&range, 1}, [&](size_t, const Record& record) {
-    return take(RankIndex::ElementOf(record.key));
-  }));
-  RETURN_IF_ERROR(CheckKeptBytes(bytes));
+  RETURN_IF_ERROR(VisitElements({&range, 1}, take));
+  RETURN_IF_ERROR(CheckKeptBytes(keyspace_, bytes));
   return selected;
 }
 
@@ -341,32 +361,40 @@ absl::StatusOr<bool> SortedSet::ChangePacked(std::span<const ScoreChange> change
 }
 
 absl::Status SortedSet::ChangeRecords(std::span<const ScoreChange> changes) {
-  const size_t names_bytes = BytesOf(changes);
-  if (3 * names_bytes + kBytesPerChange * changes.size() > kCopiedBytesMax) {
-    return ResourceExhaustedError("a change of {} elements needs more than {} bytes of memory",
-                                  changes.size(), kCopiedBytesMax);
+  size_t bytes = 0;
+  bool has_labels = object_.has_pieces;
+  for (const ScoreChange& change : changes) {
+    const bool fits = MemberFits(change.member);
+    bytes += kBytesPerChange + (fits ? 3 : 1) * change.member.size();
+    has_labels |= !fits && change.after.has_value();
   }
-  MemberKeys keys(changes.size(), names_bytes);
+  const auto too_large = [&] {
+    return ResourceExhaustedError("a change of {} elements needs more than {} bytes of memory",
+                                  changes.size(), keyspace_.kept_bytes_max());
+  };
+  if (bytes > keyspace_.kept_bytes_max()) return too_large();
+  const size_t kept_bytes_max = keyspace_.kept_bytes() + keyspace_.kept_bytes_max();
+  MemberKeys keys(changes.size(), BytesOf(changes));
+  RankIndex index = this->index();
   PerMember<RankIndex::Change> order;
   order.reserve(changes.size());
   for (const ScoreChange& change : changes) {
     if (change.before == change.after) continue;
-    const std::string_view key = keys.Add(change.member);
-    if (change.before) {
-      order.push_back({.element = {change.member, *change.before}, .is_added = false});
+    const std::string_view member = change.member;
+    const std::string_view key = keys.Add(member);
+    if (has_labels && LongMembers::IsLong(member)) {
+      if (change.before) RETURN_IF_ERROR(long_members().Remove({member, *change.before}, &index));
+      ChangeMember(change, key);
+      if (change.after) RETURN_IF_ERROR(long_members().Add({member, *change.after}, key, &index));
+      if (keyspace_.kept_bytes() > kept_bytes_max) return too_large();  // New labels need memory.
+      continue;
     }
-    if (change.after) {
-      char bytes[sizeof(double)];
-      keyspace_.PutRecord(object_.collection, key,
-                          keyspace_.Keep(EncodeScore(*change.after, bytes)));
-      order.push_back({.element = {change.member, *change.after}, .is_added = true});
-    } else {
-      keyspace_.RemoveRecord(object_.collection, key);
-    }
+    ChangeMember(change, key);
+    if (change.before) order.push_back({.element = {member, *change.before}, .is_added = false});
+    if (change.after) order.push_back({.element = {member, *change.after}, .is_added = true});
   }
   // Apply the changes in parts, to limit the memory for them.
   constexpr size_t kChangesTogether = 16'384;
-  RankIndex index = this->index();
   for (std::span<const RankIndex::Change> rest = order; !rest.empty();) {
     const size_t count = std::min(rest.size(), kChangesTogether);
     RETURN_IF_ERROR(index.Apply(rest.first(count)));
@@ -374,6 +402,13 @@ absl::Status SortedSet::ChangeRecords(std::span<const ScoreChange> changes) {
   }
   shape_ = index.shape();
   return absl::OkStatus();
+}
+
+// Changes the record that is found by the member.
+void SortedSet::ChangeMember(const ScoreChange& change, std::string_view key) {
+  if (!change.after) return writer_.Remove(keyspace_, object_, key);
+  char bytes[sizeof(double)];
+  writer_.Put(keyspace_, &object_, key, keyspace_.Keep(EncodeScore(*change.after, bytes)));
 }
 
 absl::StatusOr<uint64_t> SortedSet::Remove(const PlaceRange& range) {
@@ -427,6 +462,7 @@ absl::Status SortedSet::Store(std::string payload) {
 }
 
 absl::Status SortedSet::StoreHeader() {
+  RETURN_IF_ERROR(writer_.Finish(keyspace_, object_));
   std::array<char, 2 + (4 + RankIndex::kLevelsMax) * sizeof(uint64_t)> header;
   size_t size = 0;
   const auto put = [&](auto number) {

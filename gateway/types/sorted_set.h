@@ -3,7 +3,7 @@
 //   small: packed.h, with the score (8 bytes) before each member, in the order of the elements
 //   large: payload = flags:u8 elements:u64 seed:u64 highest:u64 levels:u8 lowest:u64..., and two
 //          records for each element: one that is found by the member (members.h) and has the score,
-//          and one in the order of the elements (rank_index.h)
+//          and one in the order of the elements (rank_index.h, long_members.h)
 //
 // Numbers are little-endian. Flag 1 is set when Redis would have changed the encoding from
 // `listpack` to `skiplist`. A small sorted set becomes large above kPackedBytesMax bytes. It stays
@@ -13,6 +13,8 @@
 #pragma once
 
 #include "gateway/backend/keyspace.h"
+#include "gateway/types/long_members.h"
+#include "gateway/types/long_records.h"
 #include "gateway/types/rank_index.h"
 
 #include <absl/functional/function_ref.h>
@@ -60,8 +62,8 @@ class SortedSet {
 
   bool is_skiplist() const { return (flags_ & kSkiplist) != 0; }
 
-  // Set only if the sorted set is large.
-  const backend::Collection& collection() const { return object_.collection; }
+  // Has a collection only if the sorted set is large.
+  const backend::Object& object() const { return object_; }
 
   // Returns the score of each member, or nullopt if it is absent.
   absl::StatusOr<std::vector<std::optional<double>>> Scores(
@@ -73,7 +75,7 @@ class SortedSet {
   absl::Status VisitAll(Visitor visit) const;
 
   // Returns the selected elements in order. Their members are valid until the batch ends.
-  // ResourceExhausted if they have more than kKeptBytesMax bytes.
+  // ResourceExhausted if they have more than KeptBytesMax() bytes.
   absl::StatusOr<std::vector<Scored>> Select(const Selection& selection) const;
 
   // Visits the elements of each range in order, one range after the other, until `visit` returns
@@ -88,7 +90,7 @@ class SortedSet {
   absl::StatusOr<std::vector<uint64_t>> CountBefore(std::span<const Place> places) const;
 
   // Applies the changes, which must not name a member twice. The members must stay valid until the
-  // call ends, and must fit (MemberFits()). If no element is left, removes the key.
+  // call ends. If no element is left, removes the key.
   absl::Status Change(std::span<const ScoreChange> changes);
 
   // Removes the elements in the range and returns their number. If no element is left, removes the
@@ -100,10 +102,17 @@ class SortedSet {
 
   RankIndex index() const { return {keyspace_, object_.collection, shape_}; }
 
+  LongMembers long_members() const { return {keyspace_, object_}; }
+
   std::vector<Scored> PackedElements() const;
+  absl::Status MoveToIndex(PlaceRange* range) const;
+  absl::Status VisitElements(std::span<backend::RecordRange> ranges,
+                             absl::FunctionRef<bool(const Scored&)> visit) const;
+  absl::StatusOr<std::vector<uint64_t>> CountInIndex(std::span<const Place> places) const;
   absl::StatusOr<Selection> SkipOffset(const Selection& selection) const;
   absl::StatusOr<bool> ChangePacked(std::span<const ScoreChange> changes);
   absl::Status ChangeRecords(std::span<const ScoreChange> changes);
+  void ChangeMember(const ScoreChange& change, std::string_view key);
   absl::Status MakeLarge();
   absl::Status Store(std::string payload);
   absl::Status StoreHeader();
@@ -112,6 +121,7 @@ class SortedSet {
   const int database_;
   const std::string_view key_;
   backend::Object object_;
+  RecordWriter writer_;
   uint8_t flags_ = 0;
   RankIndex::Shape shape_;
 };

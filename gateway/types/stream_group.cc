@@ -1,7 +1,6 @@
 #include "gateway/types/stream_group.h"
 
 #include "engine/base/codec.h"
-#include "gateway/types/members.h"
 #include "gateway/types/stream_keys.h"
 #include "gateway/types/stream_leftovers.h"
 
@@ -98,7 +97,7 @@ absl::Status RemoveAll(RecordMap& records, char space, uint64_t group) {
 
 absl::StatusOr<std::optional<StreamGroup>> StreamGroup::Find(Stream& stream,
                                                              std::string_view name) {
-  if (stream.state().groups == 0 || !MemberFits(name)) return std::nullopt;
+  if (stream.state().groups == 0) return std::nullopt;
   ASSIGN_OR_RETURN(const std::optional<std::string_view> value,
                    stream.records().Find(stream_keys::Group(name)));
   if (!value) return std::nullopt;
@@ -132,7 +131,6 @@ StreamGroup StreamGroup::Create(Stream& stream, std::string_view name) {
 
 absl::StatusOr<ConsumerState*> StreamGroup::FindConsumer(std::string_view name) {
   if (const auto known = consumers_.find(name); known != consumers_.end()) return &known->second;
-  if (!MemberFits(name)) return nullptr;
   ASSIGN_OR_RETURN(const std::optional<std::string_view> value,
                    stream_->records().Find(ConsumerKey(name)));
   if (!value) return nullptr;
@@ -150,9 +148,18 @@ absl::Status StreamGroup::VisitConsumers(ConsumerVisitor visit) {
   const std::string start = ConsumerKey({});
   const std::string end = stream_keys::Numbered(stream_keys::kConsumers, state_.number + 1);
   RecordRange range{.collection = {}, .start = start, .end = end};
-  return stream_->records().Visit({&range, 1}, [&](size_t, const Record& record) {
-    return visit(record.key.substr(start.size()), DecodeConsumer(record.value));
-  });
+  const bool is_in_order = !stream_->records().may_have_long_keys();
+  std::map<std::string, ConsumerState> sorted;
+  RETURN_IF_ERROR(stream_->records().Visit({&range, 1}, [&](size_t, const Record& record) {
+    const std::string_view name = record.key.substr(start.size());
+    if (is_in_order) return visit(name, DecodeConsumer(record.value));
+    sorted.emplace(name, DecodeConsumer(record.value));
+    return true;
+  }));
+  for (const auto& [name, consumer] : sorted) {
+    if (!visit(name, consumer)) break;
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::vector<PendingEntry>> StreamGroup::ReadPending(const PendingRange& range) {
@@ -349,6 +356,7 @@ absl::StatusOr<std::vector<std::string>> GroupNames(Stream& stream) {
     names.emplace_back(record.key.substr(1));
     return true;
   }));
+  if (stream.records().may_have_long_keys()) std::sort(names.begin(), names.end());
   return names;
 }
 

@@ -54,7 +54,6 @@ struct PendingRange {
   const ConsumerState* consumer = nullptr;  // Null selects the entries of all consumers.
 };
 
-// Names of groups and consumers must fit (MemberFits()).
 class StreamGroup {
  public:
   // Returns nullopt if the stream has no such group. `stream` must outlive the group and must not
@@ -75,6 +74,7 @@ class StreamGroup {
   // Adds a consumer, which must not exist yet.
   ConsumerState& AddConsumer(std::string_view name, uint64_t now_ms);
 
+  // Visits the consumers in the order of their names.
   using ConsumerVisitor =
       absl::FunctionRef<bool(std::string_view name, const ConsumerState& consumer)>;
   absl::Status VisitConsumers(ConsumerVisitor visit);

@@ -1,6 +1,7 @@
 #include "gateway/types/stream_leftovers.h"
 
 #include "engine/base/codec.h"
+#include "gateway/types/long_records.h"
 #include "gateway/types/stream_keys.h"
 
 #include <algorithm>
@@ -18,7 +19,7 @@ using backend::RecordRange;
 // A removed group or consumer.
 struct OldNumber {
   std::string key;   // The key of the record that notes the removal.
-  std::string last;  // The last key that was removed.
+  std::string last;  // The head of the last key that was removed.
   uint64_t group = 0;
   uint64_t consumer = 0;  // 0: the whole group.
 };
@@ -91,7 +92,10 @@ absl::Status RemoveOldNumber(uint64_t records_max, StreamState* state, RecordMap
   ASSIGN_OR_RETURN(const std::vector<std::string> keys, OldKeys(*old, records_max, *records));
   if (old->consumer != 0) RETURN_IF_ERROR(RemovePendingOf(*old, keys, *records));
   for (const std::string& key : keys) records->Remove(key);
-  if (keys.size() == records_max) return records->Put(old->key, keys.back());
+  if (keys.size() == records_max) {
+    // The next step begins at this key. Of a long key, only the head has a place in the order.
+    return records->Put(old->key, keys.back().substr(0, kLongKeyHeadBytes));
+  }
   records->Remove(old->key);
   --state->old_numbers;
   return absl::OkStatus();

@@ -63,6 +63,11 @@ class CliRedisTest(unittest.TestCase):
         self.assertEqual(sorted(line.split("  [")[0] for line in lines),
                          ["user:1  alice", "user:2  bob"])
 
+    def test_a_string_in_pieces_is_printed_whole(self):
+        self.redis(["SET", "text", "x" * 20_000], ["SETRANGE", "text", "30000", "end"])
+        self.assertTrue(self.nokv("get", "--redis", "text").stdout
+                        == "x" * 20_000 + "\0" * 10_000 + "end")
+
     def test_hashes_are_shown_but_not_printed(self):
         fields = [word for i in range(600) for word in (f"field{i}", "v")]
         self.redis(["HSET", "small", "a", "1"], ["HSET", "large", *fields], ["SET", "text", "x"])

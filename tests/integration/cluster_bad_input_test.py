@@ -182,16 +182,16 @@ class Keys(Case):
         for key in redis_keys:
             self.assertEqual(self.cluster.ask("INCR", key), b":8\r\n")
 
-    def test_values_that_are_too_large(self):
+    def test_strings_around_the_limit_of_one_stored_value(self):
         self.cluster.start()
         self.write()
-        self.assertEqual(self.cluster.ask("SET", "large", b"x" * (6 * MIB - 1024)), b"+OK\r\n")
-        for size in (6 * MIB + 1, 7 * MIB, 64 * MIB):
-            self.assertRegex(self.cluster.ask("SET", "large", b"y" * size),
-                             b"^-ERR NoKV: a value can have at most 6291456 bytes")
-        self.assertEqual(self.cluster.ask("APPEND", "large", b"y" * (6 * MIB))[:4], b"-ERR")
-        self.assertEqual(self.cluster.ask("GET", "large"),
-                         b"$%d\r\n%s\r\n" % (6 * MIB - 1024, b"x" * (6 * MIB - 1024)))
+        for size in (6 * MIB - 1024, 6 * MIB, 6 * MIB + 1, 7 * MIB):
+            self.assertEqual(self.cluster.ask("SET", "large", b"x" * size), b"+OK\r\n")
+        self.assertEqual(self.cluster.ask("APPEND", "large", b"y" * MIB), b":%d\r\n" % (8 * MIB))
+        text = b"x" * (7 * MIB) + b"y" * MIB
+        self.assertTrue(self.cluster.ask("GET", "large") == b"$%d\r\n%s\r\n" % (len(text), text))
+        self.assertTrue(self.run_program(*self.kv("get", "--redis", "large")).stdout
+                        == text.decode() + "\n")
         self.all_run()
 
     def test_a_value_beyond_the_protocol_s_limit_costs_the_connection_only(self):

@@ -11,6 +11,7 @@ import cluster_case
 import redis_comparison
 import redis_server
 from redis_commands import VALUES, Source
+from redis_large_values import compare_large_values
 
 COMMANDS = int(os.environ.get("NOKV_TEST_COMMANDS", "4000"))
 SEED = int(os.environ.get("NOKV_TEST_SEED", "1"))
@@ -29,6 +30,7 @@ class Differential(cluster_case.Case):
         self.assertIsNone(
             redis_comparison.compare_commands(self.cluster, theirs, Source(SEED), COMMANDS))
         self.assertIsNone(redis_comparison.compare_scripts(self.cluster, theirs))
+        self.assertIsNone(compare_large_values(self.cluster, theirs, SEED, 400))
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ import sys
 import redis_comparison
 import redis_server
 from redis_commands import VALUES, Source
+from redis_large_values import compare_large_values
 from redis_server import Nokv, RealRedis
 
 STREAMS = [
@@ -63,7 +64,8 @@ def main():
                     or redis_comparison.compare_collection_dumps(ours, theirs)
                     or redis_comparison.compare_stream_dumps(ours, theirs)
                     or redis_comparison.compare_commands(ours, theirs, Source(seed), count)
-                    or redis_comparison.compare_watches(ours, theirs, Source(seed), count // 20))
+                    or redis_comparison.compare_watches(ours, theirs, Source(seed), count // 20)
+                    or compare_large_values(ours, theirs, seed, count // 40))
             finally:
                 ours.stop()
     finally:

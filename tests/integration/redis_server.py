@@ -40,6 +40,10 @@ def encode(*words):
     return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
 
 
+def bulk(value):
+    return encode(value).removeprefix(b"*1\r\n")
+
+
 class Raw:
     """One connection. Replies are returned as raw bytes."""
 

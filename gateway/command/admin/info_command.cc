@@ -50,13 +50,13 @@ std::string SystemName() {
 
 absl::Status AddServer(Call& call, std::string& out) {
   const Host& host = call.host;
-  const uint64_t uptime_seconds = (host.now_ms() - host.started_ms) / 1000;
+  const uint64_t uptime_seconds = (host.now_ms() - host.process.started_ms) / 1000;
   out += "# Server\r\n";
   AddLine(out, "redis_version", kRedisVersion);
   AddLine(out, "redis_git_sha1", "00000000");
   AddLine(out, "redis_git_dirty", 0);
-  AddLine(out, "redis_build_id", fmt::format("nokv-{}", host.version));
-  AddLine(out, "nokv_version", host.version);
+  AddLine(out, "redis_build_id", fmt::format("nokv-{}", host.process.version));
+  AddLine(out, "nokv_version", host.process.version);
   AddLine(out, "redis_mode", "standalone");
   AddLine(out, "os", SystemName());
   AddLine(out, "arch_bits", 64);
@@ -64,10 +64,10 @@ absl::Status AddServer(Call& call, std::string& out) {
   AddLine(out, "multiplexing_api", "epoll");
   AddLine(out, "atomicvar_api", "c11-builtin");
   AddLine(out, "gcc_version", __VERSION__);
-  AddLine(out, "process_id", host.process_id);
+  AddLine(out, "process_id", host.process.id);
   AddLine(out, "process_supervised", "no");
-  AddLine(out, "run_id", host.run_id);
-  AddLine(out, "tcp_port", host.port);
+  AddLine(out, "run_id", host.process.run_id);
+  AddLine(out, "tcp_port", host.process.port);
   AddLine(out, "server_time_usec", host.clock.WallMillis() * 1000);
   AddLine(out, "uptime_in_seconds", uptime_seconds);
   AddLine(out, "uptime_in_days", uptime_seconds / 86400);
@@ -84,11 +84,12 @@ absl::Status AddClients(Call& call, std::string& out) {
   out += "# Clients\r\n";
   AddLine(out, "connected_clients", call.host.statistics.connections.value());
   AddLine(out, "cluster_connections", 0);
-  AddLine(out, "maxclients", call.host.settings["maxclients"]);
+  AddLine(out, "maxclients", call.host.config.settings["maxclients"]);
   AddLine(out, "client_recent_max_input_buffer", 0);
   AddLine(out, "client_recent_max_output_buffer", 0);
-  AddLine(out, "blocked_clients", call.host.waiters.size() + call.host.pause.held());
-  AddLine(out, "tracking_clients", call.host.tracking.clients());
+  AddLine(out, "blocked_clients",
+          call.host.clients.waiters.size() + call.host.clients.pause.held());
+  AddLine(out, "tracking_clients", call.host.messages.tracking.clients());
   AddLine(out, "clients_in_timeout_table", 0);
   return absl::OkStatus();
 }
@@ -96,14 +97,15 @@ absl::Status AddClients(Call& call, std::string& out) {
 // Reports the memory that the process has from the system as used. How much of it has data is
 // unknown.
 absl::Status AddMemory(Call& call, std::string& out) {
-  const ProcessFigures figures = call.host.figures();
-  const script::Scripts* const scripts = call.host.scripts.get();
-  const script::LoadedFunctions* const functions = call.host.functions.get();
+  const ProcessFigures figures = call.host.process.figures();
+  const script::Scripts* const scripts = call.host.scripting.scripts.get();
+  const script::LoadedFunctions* const functions = call.host.scripting.functions.get();
   const uint64_t eval_bytes = scripts == nullptr ? 0 : scripts->memory_bytes();
   const uint64_t function_bytes = functions == nullptr ? 0 : functions->memory_bytes();
   const uint64_t script_bytes = eval_bytes + function_bytes;
   uint64_t client_bytes = 0;
-  for (const auto& [id, session] : call.host.sessions) client_bytes += session->output.capacity();
+  for (const auto& [id, session] : call.host.clients.sessions)
+    client_bytes += session->output.capacity();
   const uint64_t overhead = std::min(figures.memory_bytes, script_bytes + client_bytes);
   const uint64_t data = figures.memory_bytes - overhead;
   out += "# Memory\r\n";
@@ -175,7 +177,7 @@ absl::Status AddPersistence(Call& call, std::string& out) {
   AddLine(out, "aof_last_bgrewrite_status", "ok");
   AddLine(out, "aof_last_write_status", "ok");
   AddLine(out, "aof_last_cow_size", 0);
-  AddLine(out, "nokv_durability", call.host.durability);
+  AddLine(out, "nokv_durability", call.host.config.durability);
   return absl::OkStatus();
 }
 
@@ -197,24 +199,26 @@ absl::Status AddStats(Call& call, std::string& out) {
   AddZeros(out,
            "total_net_repl_input_bytes total_net_repl_output_bytes instantaneous_input_repl_kbps "
            "instantaneous_output_repl_kbps sync_full sync_partial_ok sync_partial_err");
-  AddLine(out, "expired_keys", call.host.backend.expired_keys() - call.host.expired_keys_at_reset);
+  AddLine(out, "expired_keys",
+          call.host.backend.expired_keys() - call.host.process.expired_keys_at_reset);
   AddZeros(out,
            "expired_stale_perc expired_time_cap_reached_count expire_cycle_cpu_milliseconds "
            "evicted_keys evicted_clients total_eviction_exceeded_time "
            "current_eviction_exceeded_time");
   AddLine(out, "keyspace_hits", statistics.keyspace_hits.since_reset());
   AddLine(out, "keyspace_misses", statistics.keyspace_misses.since_reset());
-  AddLine(out, "pubsub_channels", call.host.subscriptions.names(Topic::kChannel));
-  AddLine(out, "pubsub_patterns", call.host.subscriptions.names(Topic::kPattern));
-  AddLine(out, "pubsubshard_channels", call.host.subscriptions.names(Topic::kShardChannel));
+  AddLine(out, "pubsub_channels", call.host.messages.subscriptions.names(Topic::kChannel));
+  AddLine(out, "pubsub_patterns", call.host.messages.subscriptions.names(Topic::kPattern));
+  AddLine(out, "pubsubshard_channels",
+          call.host.messages.subscriptions.names(Topic::kShardChannel));
   AddZeros(out,
            "latest_fork_usec total_forks migrate_cached_sockets "
            "slave_expires_tracked_keys active_defrag_hits active_defrag_misses "
            "active_defrag_key_hits active_defrag_key_misses total_active_defrag_time "
            "current_active_defrag_time");
-  AddLine(out, "tracking_total_keys", call.host.tracking.keys());
-  AddLine(out, "tracking_total_items", call.host.tracking.items());
-  AddLine(out, "tracking_total_prefixes", call.host.tracking.prefixes());
+  AddLine(out, "tracking_total_keys", call.host.messages.tracking.keys());
+  AddLine(out, "tracking_total_items", call.host.messages.tracking.items());
+  AddLine(out, "tracking_total_prefixes", call.host.messages.tracking.prefixes());
   AddLine(out, "unexpected_error_replies", 0);
   AddLine(out, "total_error_replies", statistics.error_replies.since_reset());
   AddLine(out, "total_reads_processed", statistics.reads.since_reset());
@@ -231,7 +235,7 @@ absl::Status AddReplication(Call& call, std::string& out) {
   AddLine(out, "role", "master");
   AddLine(out, "connected_slaves", 0);
   AddLine(out, "master_failover_state", "no-failover");
-  AddLine(out, "master_replid", call.host.run_id);
+  AddLine(out, "master_replid", call.host.process.run_id);
   AddLine(out, "master_replid2", std::string(40, '0'));
   AddLine(out, "master_repl_offset", 0);
   AddLine(out, "second_repl_offset", -1);
@@ -243,7 +247,7 @@ absl::Status AddReplication(Call& call, std::string& out) {
 }
 
 absl::Status AddCpu(Call& call, std::string& out) {
-  const ProcessFigures figures = call.host.figures();
+  const ProcessFigures figures = call.host.process.figures();
   out += "# CPU\r\n";
   AddLine(out, "used_cpu_sys", fmt::format("{:.6f}", figures.cpu_system_seconds));
   AddLine(out, "used_cpu_user", fmt::format("{:.6f}", figures.cpu_user_seconds));
@@ -320,9 +324,8 @@ absl::Status AddErrorStats(Call& call, std::string& out) {
 
 absl::Status AddKeyspace(Call& call, std::string& out) {
   out += "# Keyspace\r\n";
-  if (call.host.backend.has_other_writers()) return absl::OkStatus();  // A cluster counts no keys.
   for (int i = 0; i < backend::kDatabases; ++i) {
-    ASSIGN_OR_RETURN(const backend::KeyCounts counts, call.keyspace.Count(i));
+    ASSIGN_OR_RETURN(const backend::KeyCounts counts, call.keyspace.Estimate(i));
     if (counts.keys == 0) continue;
     AddLine(out, fmt::format("db{}", i),
             fmt::format("keys={},expires={},avg_ttl=0", counts.keys, counts.expiring));

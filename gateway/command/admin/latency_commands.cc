@@ -12,7 +12,7 @@ namespace {
 using Event = LatencyEvents::Event;
 
 const Event* FindEvent(const Call& call, std::string_view name) {
-  const auto& events = call.host.latency.events();
+  const auto& events = call.host.times.latency.events();
   const auto found = events.find(name);
   return found == events.end() ? nullptr : &found->second;
 }
@@ -100,9 +100,9 @@ void ReplyDurations(const Statistics::PerCommand& figures, resp::Writer& reply) 
 }  // namespace
 
 absl::Status LatencyDoctor(Call& call) {
-  const auto& events = call.host.latency.events();
+  const auto& events = call.host.times.latency.events();
   std::string text;
-  if (call.host.latency.threshold_nanos() == UINT64_MAX && events.empty()) {
+  if (call.host.times.latency.threshold_nanos() == UINT64_MAX && events.empty()) {
     text =
         "Slow commands are not recorded. CONFIG SET latency-monitor-threshold <milliseconds> "
         "records those that take at least this long.\n";
@@ -172,7 +172,7 @@ absl::Status LatencyHistory(Call& call) {
 }
 
 absl::Status LatencyLatest(Call& call) {
-  const auto& events = call.host.latency.events();
+  const auto& events = call.host.times.latency.events();
   call.reply.Array(events.size());
   for (const auto& [name, event] : events) {
     call.reply.Array(4);
@@ -186,9 +186,9 @@ absl::Status LatencyLatest(Call& call) {
 
 absl::Status LatencyReset(Call& call) {
   size_t cleared = 0;
-  if (call.arguments.size() == 2) cleared = call.host.latency.ClearAll();
+  if (call.arguments.size() == 2) cleared = call.host.times.latency.ClearAll();
   for (const std::string_view name : call.arguments.subspan(2)) {
-    if (call.host.latency.Clear(Lowered(name))) ++cleared;
+    if (call.host.times.latency.Clear(Lowered(name))) ++cleared;
   }
   call.reply.Integer(static_cast<int64_t>(cleared));
   return absl::OkStatus();

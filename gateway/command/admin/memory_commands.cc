@@ -6,10 +6,12 @@
 #include "gateway/script/scripts.h"
 #include "gateway/types/hash.h"
 #include "gateway/types/list.h"
+#include "gateway/types/long_records.h"
 #include "gateway/types/members.h"
 #include "gateway/types/set.h"
 #include "gateway/types/sorted_set.h"
 #include "gateway/types/stream.h"
+#include "gateway/types/string_value.h"
 
 #include <algorithm>
 
@@ -69,19 +71,32 @@ absl::StatusOr<uint64_t> StreamBytes(Call& call, const backend::Object& object, 
   return sample.Extrapolate(stream.state().size);
 }
 
+// Extrapolates from the first pieces, so the zeros that a sparse bitmap doesn't store don't count.
+absl::StatusOr<uint64_t> PiecesBytes(Call& call, const backend::Object& object, uint64_t samples) {
+  const types::String text(call.keyspace, call.database, call.arguments[2], &object);
+  Sample sample;
+  uint64_t end = text.size();  // Of the sampled bytes.
+  RETURN_IF_ERROR(text.VisitStored({}, [&](const types::StringPart& part) {
+    sample.Add(part.bytes.size());
+    if (sample.elements == samples) end = part.end();
+    return sample.elements < samples;
+  }));
+  return end == 0 ? 0 : sample.bytes * text.size() / end;
+}
+
 // Estimates the size of a large value's records.
 absl::StatusOr<uint64_t> RecordBytes(Call& call, const backend::Object& object, uint64_t samples) {
+  if (object.type == backend::ObjectType::kString) return PiecesBytes(call, object, samples);
   if (object.type == backend::ObjectType::kList) return ListBytes(call, object, samples);
   if (object.type == backend::ObjectType::kStream) return StreamBytes(call, object, samples);
   Sample sample;
-  const backend::RecordRange range{.collection = object.collection,
-                                   .start = std::string_view(&types::kMemberSpace, 1),
-                                   .records_max = static_cast<size_t>(samples)};
-  RETURN_IF_ERROR(
-      call.keyspace.VisitRecords({&range, 1}, [&](size_t, const backend::Record& record) {
-        sample.Add(record.key.size() + record.value.size());
-        return true;
-      }));
+  backend::RecordRange range = types::AllMembers(object.collection);
+  range.records_max = static_cast<size_t>(samples);
+  const auto add = [&](size_t, const backend::Record& record) {
+    sample.Add(record.key.size() + record.value.size());
+    return true;
+  };
+  RETURN_IF_ERROR(types::VisitWholeRecords(call.keyspace, object, {&range, 1}, add));
   // For each member, a sorted set has another record in the order of the scores.
   const uint64_t records = object.type == backend::ObjectType::kSortedSet ? 2 : 1;
   return sample.Extrapolate(records * CountMembers(call, object));
@@ -109,7 +124,7 @@ void AddDatabase(resp::Writer& reply, int number) {
 }  // namespace
 
 absl::Status MemoryDoctor(Call& call) {
-  const ProcessFigures figures = call.host.figures();
+  const ProcessFigures figures = call.host.process.figures();
   call.reply.Verbatim(fmt::format(
       "The process has {} MiB of memory. --memory limits what the database uses of it, and "
       "maxmemory-clients limits what clients use.\n",
@@ -118,12 +133,12 @@ absl::Status MemoryDoctor(Call& call) {
 }
 
 absl::Status MemoryMallocStats(Call& call) {
-  call.reply.Verbatim(call.host.allocator_report());
+  call.reply.Verbatim(call.host.process.allocator_report());
   return absl::OkStatus();
 }
 
 absl::Status MemoryPurge(Call& call) {
-  call.host.purge_memory();
+  call.host.process.purge_memory();
   call.reply.Ok();
   return absl::OkStatus();
 }
@@ -131,11 +146,13 @@ absl::Status MemoryPurge(Call& call) {
 // Replies with the same fields as Redis. Fields without a meaning here are 0, or 1 for a ratio.
 absl::Status MemoryStats(Call& call) {
   const Host& host = call.host;
-  const ProcessFigures figures = host.figures();
-  const uint64_t scripts = host.scripts == nullptr ? 0 : host.scripts->memory_bytes();
-  const uint64_t functions = host.functions == nullptr ? 0 : host.functions->memory_bytes();
+  const ProcessFigures figures = host.process.figures();
+  const uint64_t scripts =
+      host.scripting.scripts == nullptr ? 0 : host.scripting.scripts->memory_bytes();
+  const uint64_t functions =
+      host.scripting.functions == nullptr ? 0 : host.scripting.functions->memory_bytes();
   uint64_t clients = 0;
-  for (const auto& [id, session] : host.sessions) clients += session->output.capacity();
+  for (const auto& [id, session] : host.clients.sessions) clients += session->output.capacity();
   std::vector<int> databases;
   uint64_t keys = 0;
   for (int i = 0; i < backend::kDatabases; ++i) {

@@ -30,21 +30,27 @@ constexpr std::array<NumberSetting, 8> kNumbers = {{
     {"hll-sparse-max-bytes", 0, INT64_MAX, [](Host&, int64_t) {}},  // Read by PFADD and PFMERGE.
     {"latency-monitor-threshold", 0, INT64_MAX,
      [](Host& host, int64_t value) {
-       host.latency.set_threshold_millis(static_cast<uint64_t>(value));
+       host.times.latency.set_threshold_millis(static_cast<uint64_t>(value));
      }},
     {"slowlog-log-slower-than", -1, INT64_MAX,
-     [](Host& host, int64_t value) { host.slow_log.set_threshold_micros(value); }},
+     [](Host& host, int64_t value) { host.times.slow_log.set_threshold_micros(value); }},
     {"slowlog-max-len", 0, INT64_MAX,
      [](Host& host, int64_t value) {
-       host.slow_log.set_entries_max(static_cast<uint64_t>(value));
+       host.times.slow_log.set_entries_max(static_cast<uint64_t>(value));
      }},
     {"stream-node-max-bytes", 0, INT64_MAX,
-     [](Host& host, int64_t value) { host.node_limits.bytes = static_cast<uint64_t>(value); }},
+     [](Host& host, int64_t value) {
+       host.config.node_limits.bytes = static_cast<uint64_t>(value);
+     }},
     {"stream-node-max-entries", 0, INT64_MAX,
-     [](Host& host, int64_t value) { host.node_limits.entries = static_cast<uint64_t>(value); }},
+     [](Host& host, int64_t value) {
+       host.config.node_limits.entries = static_cast<uint64_t>(value);
+     }},
     {"tcp-keepalive", 0, INT32_MAX, [](Host&, int64_t) {}},  // Read for each new connection.
     {"tracking-table-max-keys", 0, INT64_MAX,
-     [](Host& host, int64_t value) { host.tracking.set_keys_max(static_cast<size_t>(value)); }},
+     [](Host& host, int64_t value) {
+       host.messages.tracking.set_keys_max(static_cast<size_t>(value));
+     }},
 }};
 
 const NumberSetting* FindNumber(std::string_view name) {
@@ -85,9 +91,10 @@ std::string WhyNot(const Host& host, std::string_view name, std::string_view val
       return "argument(s) must be one of the following: everysec, always, no";
     }
     // Accept "no" or "everysec" even if the writes are synced more often.
-    return is_always && host.durability == "L1" && !host.sync_writes ? kImmutable : "";
+    return is_always && host.config.durability == "L1" && !host.config.sync_writes ? kImmutable
+                                                                                   : "";
   }
-  return IsWord(value, Lowered(host.settings.find(name)->second)) ? "" : kImmutable;
+  return IsWord(value, Lowered(host.config.settings.find(name)->second)) ? "" : kImmutable;
 }
 
 // Returns true if the name occurs in the pairs of names and values. The pairs are valid settings
@@ -100,22 +107,22 @@ bool IsRepeated(std::span<const std::string_view> pairs, std::string_view name) 
 }
 
 void Apply(Host& host, const std::string& name, std::string_view value) {
-  if (name == "appendfsync" && !host.sync_writes) return;
+  if (name == "appendfsync" && !host.config.sync_writes) return;
   if (name == "notify-keyspace-events") {
-    host.own_event_classes = ParseEventClasses(value).value_or(0);
+    host.config.event_classes = ParseEventClasses(value).value_or(0);
     host.CombineEventClasses();
-    host.settings[name] = ToLetters(host.own_event_classes);
+    host.config.settings[name] = ToLetters(host.config.event_classes);
     return;
   }
   if (name == "appendfsync") {
     const bool is_always = IsWord(value, "always");
-    host.sync_writes(is_always);
-    host.durability = is_always ? "L2" : "L1";
+    host.config.sync_writes(is_always);
+    host.config.durability = is_always ? "L2" : "L1";
   }
   if (const NumberSetting* const number = FindNumber(name)) {
     number->apply(host, *resp::ParseInteger(value));
   }
-  host.settings[name] = value;
+  host.config.settings[name] = value;
 }
 
 // Returns true if the call has SYNC, ASYNC or no argument. All three mean the same, because the
@@ -150,7 +157,7 @@ absl::Status Flush(Call& call, std::optional<int> database) {
 
 absl::Status ConfigGet(Call& call) {
   std::vector<std::pair<std::string_view, std::string_view>> found;
-  for (const auto& [name, value] : call.host.settings) {
+  for (const auto& [name, value] : call.host.config.settings) {
     for (const std::string_view pattern : call.arguments.subspan(2)) {
       if (!GlobMatches(pattern, name, {.ignores_case = true})) continue;
       found.emplace_back(name, value);
@@ -178,7 +185,7 @@ absl::Status ConfigSet(Call& call) {
   };
   for (size_t i = 0; i < pairs.size(); i += 2) {
     const std::string name = Lowered(pairs[i]);
-    if (!call.host.settings.contains(name)) {
+    if (!call.host.config.settings.contains(name)) {
       call.reply.Error(
           fmt::format("ERR Unknown option or number of arguments for CONFIG SET - '{}'", pairs[i]));
       return absl::OkStatus();
@@ -196,7 +203,7 @@ absl::Status ConfigSet(Call& call) {
 
 absl::Status ConfigResetStat(Call& call) {
   call.host.statistics.Reset();
-  call.host.expired_keys_at_reset = call.host.backend.expired_keys();
+  call.host.process.expired_keys_at_reset = call.host.backend.expired_keys();
   call.reply.Ok();
   return absl::OkStatus();
 }
@@ -229,15 +236,13 @@ absl::Status Role(Call& call) {
   return absl::OkStatus();
 }
 
-// In a script or a MULTI block, replies with the time that decides about expiry. It stays the same
-// if the block must run again.
 absl::Status Time(Call& call) {
-  const uint64_t now_ms = call.is_executed ? call.keyspace.now_ms() : call.host.clock.WallMillis();
-  // On a cluster the time can be unknown. Then any read suspends the command until it is known.
-  if (now_ms == 0) return call.keyspace.Find(call.database, "").status();
+  constexpr uint64_t kMicrosPerSecond = 1'000'000;
+  uint64_t micros = call.keyspace.ReadClockMicros();
+  if (micros == 0) micros = call.host.clock.WallMicros();  // The cluster's time is not known yet.
   call.reply.Array(2);
-  call.reply.BulkInteger(static_cast<int64_t>(now_ms / 1000));
-  call.reply.BulkInteger(static_cast<int64_t>(now_ms % 1000 * 1000));
+  call.reply.BulkInteger(static_cast<int64_t>(micros / kMicrosPerSecond));
+  call.reply.BulkInteger(static_cast<int64_t>(micros % kMicrosPerSecond));
   return absl::OkStatus();
 }
 

@@ -21,7 +21,7 @@ SlowCommand Slow(std::string word) {
 TEST_CASE("the log of slow commands keeps the newest", "[command]") {
   Client client;
   CHECK(client({"CONFIG", "SET", "slowlog-max-len", "2"}) == kOk);
-  for (const char* const word : {"a", "b", "c"}) client.host.slow_log.Add(Slow(word));
+  for (const char* const word : {"a", "b", "c"}) client.host.times.slow_log.Add(Slow(word));
   CHECK(client({"SLOWLOG", "LEN"}) == ":2\r\n");
   CHECK(client({"SLOWLOG", "GET", "1"}) ==
         "*1\r\n*6\r\n:2\r\n:0\r\n:0\r\n*1\r\n$1\r\nc\r\n$0\r\n\r\n$0\r\n\r\n");
@@ -32,15 +32,28 @@ TEST_CASE("the log of slow commands keeps the newest", "[command]") {
 TEST_CASE("the log of slow commands is bounded, whatever the setting", "[command]") {
   Client client;
   CHECK(client({"CONFIG", "SET", "slowlog-max-len", "9223372036854775807"}) == kOk);
-  for (size_t i = 0; i <= SlowLog::kEntriesMax; ++i) client.host.slow_log.Add(Slow("x"));
-  CHECK(client.host.slow_log.entries().size() == SlowLog::kEntriesMax);
+  for (size_t i = 0; i <= SlowLog::kEntriesMax; ++i) client.host.times.slow_log.Add(Slow("x"));
+  CHECK(client.host.times.slow_log.entries().size() == SlowLog::kEntriesMax);
+}
+
+TEST_CASE("TIME has microseconds, also in scripts and blocks", "[command]") {
+  Client client;
+  const std::string seconds = "*2\r\n$10\r\n1700000000\r\n";
+  client.clock.Advance(absl::Microseconds(1234));
+  CHECK(client({"TIME"}) == seconds + "$4\r\n1234\r\n");
+  client.clock.Advance(absl::Microseconds(1));
+  CHECK(client({"EVAL", "return redis.call('time')", "0"}) == seconds + "$4\r\n1235\r\n");
+  client({"MULTI"});
+  client({"TIME"});
+  client.clock.Advance(absl::Microseconds(1));
+  CHECK(client({"EXEC"}) == "*1\r\n" + seconds + "$4\r\n1236\r\n");
 }
 
 TEST_CASE("LATENCY keeps the longest time of each second", "[command]") {
   Client client;
-  client.host.latency.Add("command", {.time_seconds = 7, .millis = 5});
-  client.host.latency.Add("command", {.time_seconds = 7, .millis = 9});
-  client.host.latency.Add("command", {.time_seconds = 8, .millis = 6});
+  client.host.times.latency.Add("command", {.time_seconds = 7, .millis = 5});
+  client.host.times.latency.Add("command", {.time_seconds = 7, .millis = 9});
+  client.host.times.latency.Add("command", {.time_seconds = 8, .millis = 6});
   CHECK(client({"LATENCY", "HISTORY", "command"}) == "*2\r\n*2\r\n:7\r\n:9\r\n*2\r\n:8\r\n:6\r\n");
   CHECK(client({"LATENCY", "LATEST"}) == "*1\r\n*4\r\n$7\r\ncommand\r\n:8\r\n:6\r\n:9\r\n");
   CHECK_THAT(client({"LATENCY", "GRAPH", "command"}),
@@ -116,11 +129,11 @@ TEST_CASE("CLIENT KILL ends the clients that match every option", "[command]") {
   for (size_t i = 0; i < others.size(); ++i) {
     others[i].id = 10 + i;
     others[i].peer_address = i == 2 ? "b" : "a";
-    client.host.sessions[others[i].id] = &others[i];
+    client.host.clients.sessions[others[i].id] = &others[i];
   }
   CHECK(client({"CLIENT", "KILL", "ADDR", "a", "ID", "12"}) == ":0\r\n");
   CHECK(client({"CLIENT", "KILL", "ADDR", "a", "ID", "11"}) == ":1\r\n");
-  CHECK(client.host.killed == std::vector<uint64_t>{11});
+  CHECK(client.host.clients.killed == std::vector<uint64_t>{11});
   CHECK(others[1].closes_after_reply);
   CHECK(client({"CLIENT", "KILL", "b"}) == kOk);
   CHECK(client({"CLIENT", "KILL", "TYPE", "pubsub"}) == ":0\r\n");

@@ -21,7 +21,7 @@ absl::Status SlowLogGet(Call& call) {
     if (!wanted) return absl::OkStatus();
     count = *wanted;
   }
-  const std::deque<SlowCommand>& entries = call.host.slow_log.entries();
+  const std::deque<SlowCommand>& entries = call.host.times.slow_log.entries();
   const size_t shown =
       count < 0 ? entries.size() : std::min(entries.size(), static_cast<size_t>(count));
   resp::Writer& reply = call.reply;
@@ -41,12 +41,12 @@ absl::Status SlowLogGet(Call& call) {
 }
 
 absl::Status SlowLogLen(Call& call) {
-  call.reply.Integer(static_cast<int64_t>(call.host.slow_log.entries().size()));
+  call.reply.Integer(static_cast<int64_t>(call.host.times.slow_log.entries().size()));
   return absl::OkStatus();
 }
 
 absl::Status SlowLogReset(Call& call) {
-  call.host.slow_log.Clear();
+  call.host.times.slow_log.Clear();
   call.reply.Ok();
   return absl::OkStatus();
 }

@@ -4,6 +4,7 @@
 // changes are written together or not at all.
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
+#include "gateway/command/memory_budget.h"
 
 #include <memory>
 #include <utility>
@@ -22,20 +23,15 @@ absl::StatusOr<bool> HasWatchedKeyChanged(Call& call) {
   return false;
 }
 
-// Runs the commands of the block. If a command must wait for data, returns Cancelled, and the whole
-// block runs again later. The commands after it still run once, without effect, so that the data
-// for all of them is requested together. But if a script follows a command that must wait, the run
-// ends before the script: without the changes of earlier commands, a script could run for ever.
 absl::Status RunQueued(Call& call) {
   const std::deque<QueuedCommand>& commands = call.executed->commands;
   const size_t output_bytes_before = call.reply.output_bytes();
+  const MemoryBudget budget(call, "the values and replies of a MULTI block");
   call.reply.Array(commands.size());
   int database = call.database;
   uint64_t random = call.random;
   bool is_tracked = call.is_tracked;
-  absl::Status waiting = absl::OkStatus();
   for (const QueuedCommand& queued : commands) {
-    if (!waiting.ok() && queued.command->group == Group::kScripting) return waiting;
     Call inner{.arguments = queued.words,
                .named = queued.named,
                .command = queued.command,
@@ -51,24 +47,13 @@ absl::Status RunQueued(Call& call) {
                .host = call.host,
                .keyspace = call.keyspace,
                .reply = call.reply};
-    absl::Status status = RunHandler(inner);
-    if (waiting.ok()) {
-      if (!status.ok() && !absl::IsCancelled(status)) return status;
-      waiting = std::move(status);
-    }
+    RETURN_IF_ERROR(RunHandler(inner));
     database = inner.database;
     const bool is_client = queued.named != nullptr && queued.named->name == "client";
-    if (is_client) is_tracked = call.host.tracking.RemembersReadsOf(call.session.id);
-    const size_t reply_bytes = call.reply.output_bytes() - output_bytes_before;
-    const size_t message_bytes = call.host.outbox.size_bytes();
-    if (call.keyspace.kept_bytes() + message_bytes + reply_bytes > kBlockBytesMax) {
-      if (!waiting.ok()) return waiting;
-      return ResourceExhaustedError(
-          "the values and replies of a MULTI block need more than {} bytes of memory",
-          kBlockBytesMax);
-    }
+    if (is_client) is_tracked = call.host.messages.tracking.RemembersReadsOf(call.session.id);
+    RETURN_IF_ERROR(budget.Check(call.reply.output_bytes() - output_bytes_before));
   }
-  return waiting;
+  return absl::OkStatus();
 }
 
 // Adds the keys of a WATCH to the session. A key that is already watched keeps its older stamp.

@@ -3,6 +3,8 @@
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <vector>
 
@@ -20,6 +22,39 @@ size_t RunningBytes(const Call& call) {
   stream.Array(call.arguments.size());
   for (const std::string_view word : call.arguments) stream.Bulk(word);
   return bytes.size();
+}
+
+// Returns the client's line for CLIENT LIST, without the line end. `running_bytes` is the size of
+// the command that the client is running.
+std::string DescribeClient(const Host& host, const Session& session, size_t running_bytes) {
+  const ClientRegistry& clients = host.clients;
+  const Subscriptions& subscriptions = host.messages.subscriptions;
+  std::string flags = clients.monitors.contains(session.id) ? "O" : "";
+  if (session.is_subscriber) flags += 'P';
+  if (session.block != nullptr) flags += 'x';
+  if (clients.waiters.Has(session.id) || clients.pause.Holds(session.id)) flags += 'b';
+  const Tracking::Client* const tracked = host.messages.tracking.Find(session.id);
+  if (tracked != nullptr) {
+    flags += 't';
+    if (tracked->has_broken_redirect) flags += 'R';
+    if (tracked->options.is_broadcast) flags += 'B';
+  }
+  if (session.is_protected) flags += 'e';
+  return fmt::format(
+      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
+      "multi={} qbuf={} qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem={} "
+      "tot-mem={} events=r cmd={} user=default redir={} resp={} lib-name={} lib-ver={}",
+      session.id, session.peer_address, session.local_address, session.file_descriptor,
+      session.name, (host.now_ms() - session.connected_ms) / 1000,
+      (host.now_ms() - session.active_ms) / 1000, flags.empty() ? "N" : flags, session.database,
+      subscriptions.CountOf(session.id, Topic::kChannel),
+      subscriptions.CountOf(session.id, Topic::kPattern),
+      subscriptions.CountOf(session.id, Topic::kShardChannel),
+      session.block == nullptr ? -1 : static_cast<int64_t>(session.block->commands.size()),
+      running_bytes, session.output.size(), sizeof(session) + session.output.capacity(),
+      session.last_command == nullptr ? "NULL" : session.last_command->name,
+      tracked == nullptr ? -1 : static_cast<int64_t>(tracked->options.redirect),
+      static_cast<int>(session.protocol), session.library_name, session.library_version);
 }
 
 }  // namespace
@@ -112,24 +147,24 @@ absl::Status ClientUnblock(Call& call) {
   const std::optional<int64_t> id = ReadInteger(call, arguments[2]);
   if (!id) return absl::OkStatus();
   call.reply.Integer(
-      call.host.waiters.Interrupt(static_cast<uint64_t>(*id),
-                                  ends_with_error ? WaitEnd::kError : WaitEnd::kTimeout)
+      call.host.clients.waiters.Interrupt(static_cast<uint64_t>(*id),
+                                          ends_with_error ? WaitEnd::kError : WaitEnd::kTimeout)
           ? 1
           : 0);
   return absl::OkStatus();
 }
 
 absl::Status ClientInfo(Call& call) {
-  call.reply.Verbatim(call.host.Describe(call.session, RunningBytes(call)) + "\n");
+  call.reply.Verbatim(DescribeClient(call.host, call.session, RunningBytes(call)) + "\n");
   return absl::OkStatus();
 }
 
 absl::Status ClientList(Call& call) {
   const auto& arguments = call.arguments;
-  const auto& sessions = call.host.sessions;
+  const auto& sessions = call.host.clients.sessions;
   std::string lines;
   const auto add = [&](const Session& session) {
-    lines += call.host.Describe(session, &session == &call.session ? RunningBytes(call) : 0);
+    lines += DescribeClient(call.host, session, &session == &call.session ? RunningBytes(call) : 0);
     lines += '\n';
   };
   if (arguments.size() == 2) {

@@ -57,11 +57,11 @@ bool ReadKillOption(Call& call, std::string_view name, std::string_view value, K
 // the batch. If the caller is among them, it still gets its reply.
 int64_t Kill(Call& call, const KillFilter& filter) {
   int64_t killed = 0;
-  for (const auto& [id, session] : call.host.sessions) {
+  for (const auto& [id, session] : call.host.clients.sessions) {
     const bool is_caller = id == call.session.id;
     if (!filter.Matches(*session) || (is_caller && filter.skips_caller)) continue;
     session->closes_after_reply = true;
-    if (!is_caller) call.host.killed.push_back(id);
+    if (!is_caller) call.host.clients.killed.push_back(id);
     ++killed;
   }
   return killed;
@@ -126,14 +126,14 @@ absl::Status ClientPause(Call& call) {
   } else if (static_cast<uint64_t>(*millis) > std::numeric_limits<int64_t>::max() - now_ms) {
     call.reply.Error("ERR timeout is out of range");
   } else {
-    call.host.pause.Begin(now_ms + static_cast<uint64_t>(*millis), holds_reads);
+    call.host.clients.pause.Begin(now_ms + static_cast<uint64_t>(*millis), holds_reads);
     call.reply.Ok();
   }
   return absl::OkStatus();
 }
 
 absl::Status ClientUnpause(Call& call) {
-  call.host.pause.End();
+  call.host.clients.pause.End();
   call.reply.Ok();
   return absl::OkStatus();
 }
@@ -143,7 +143,7 @@ absl::Status Monitor(Call& call) {
     call.reply.Error("ERR MONITOR isn't allowed for DENY BLOCKING client");
     return absl::OkStatus();
   }
-  call.host.monitors.insert(call.session.id);
+  call.host.clients.monitors.insert(call.session.id);
   call.reply.Ok();
   return absl::OkStatus();
 }

@@ -24,7 +24,7 @@ bool IsSame(std::string_view a, std::string_view b) {
 
 // Checks the password. As in Redis, any password is accepted if none is configured.
 bool Authenticate(Call& call, std::string_view user, std::string_view password) {
-  const std::string& expected = call.host.password;
+  const std::string& expected = call.host.config.password;
   if (user != kOnlyUser || (!expected.empty() && !IsSame(password, expected))) {
     call.reply.Error("WRONGPASS invalid username-password pair or user is disabled.");
     return false;
@@ -94,7 +94,7 @@ absl::Status Echo(Call& call) {
 }
 
 absl::Status Follow(Call& call) {
-  const std::string& token = call.host.peer_token;
+  const std::string& token = call.host.peers.token;
   const std::optional<int64_t> id = resp::ParseInteger(call.arguments[2]);
   if (token.empty() || !IsSame(call.arguments[1], token) || !id) {
     call.reply.Error("ERR NoKV: this is not a gateway of your cluster");
@@ -117,11 +117,11 @@ absl::Status Reset(Call& call) {
   call.session.name.clear();
   EndBlock(call.session);
   Unsubscribe(call.host, call.session);
-  call.host.monitors.erase(call.session.id);
-  call.host.tracking.Stop(call.session.id);
+  call.host.clients.monitors.erase(call.session.id);
+  call.host.messages.tracking.Stop(call.session.id);
   call.session.prefix_bytes = 0;
   call.session.wants_replies = true;
-  call.session.is_authenticated = call.host.password.empty();
+  call.session.is_authenticated = call.host.config.password.empty();
   call.reply.Simple("RESET");
   return absl::OkStatus();
 }
@@ -130,7 +130,7 @@ absl::Status Auth(Call& call) {
   const auto& arguments = call.arguments;
   if (arguments.size() > 3) {
     call.reply.Error(kSyntaxError);
-  } else if (arguments.size() == 2 && call.host.password.empty()) {
+  } else if (arguments.size() == 2 && call.host.config.password.empty()) {
     call.reply.Error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");

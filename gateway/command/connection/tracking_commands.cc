@@ -32,7 +32,7 @@ std::optional<TrackingWords> ReadTrackingWords(Call& call) {
       const std::optional<int64_t> id = ReadInteger(call, rest[++i]);
       if (!id) return std::nullopt;
       options.redirect = static_cast<uint64_t>(*id);
-      if (!call.host.sessions.contains(options.redirect)) {
+      if (!call.host.clients.sessions.contains(options.redirect)) {
         call.reply.Error("ERR The client ID you want redirect to does not exist");
         return std::nullopt;
       }
@@ -117,7 +117,7 @@ std::string_view WhyNotTracked(const TrackingWords& words, const Tracking::Clien
 }  // namespace
 
 absl::Status ClientTracking(Call& call) {
-  Tracking& tracking = call.host.tracking;
+  Tracking& tracking = call.host.messages.tracking;
   const uint64_t id = call.session.id;
   std::optional<TrackingWords> words = ReadTrackingWords(call);
   if (!words) return absl::OkStatus();
@@ -154,7 +154,7 @@ absl::Status ClientTracking(Call& call) {
 }
 
 absl::Status ClientCaching(Call& call) {
-  const Tracking::Client* const client = call.host.tracking.Find(call.session.id);
+  const Tracking::Client* const client = call.host.messages.tracking.Find(call.session.id);
   const std::string_view word = call.arguments[2];
   if (client == nullptr) {
     call.reply.Error(
@@ -169,20 +169,20 @@ absl::Status ClientCaching(Call& call) {
   } else if (!IsWord(word, "yes") && !IsWord(word, "no")) {
     call.reply.Error(kSyntaxError);
   } else {
-    call.host.tracking.NoteCachingWord(call.session.id);
+    call.host.messages.tracking.NoteCachingWord(call.session.id);
     call.reply.Ok();
   }
   return absl::OkStatus();
 }
 
 absl::Status ClientGetRedir(Call& call) {
-  const Tracking::Client* const client = call.host.tracking.Find(call.session.id);
+  const Tracking::Client* const client = call.host.messages.tracking.Find(call.session.id);
   call.reply.Integer(client == nullptr ? -1 : static_cast<int64_t>(client->options.redirect));
   return absl::OkStatus();
 }
 
 absl::Status ClientTrackingInfo(Call& call) {
-  const Tracking::Client* const client = call.host.tracking.Find(call.session.id);
+  const Tracking::Client* const client = call.host.messages.tracking.Find(call.session.id);
   std::vector<std::string_view> flags = {client == nullptr ? "off" : "on"};
   if (client != nullptr) {
     const TrackingOptions& options = client->options;

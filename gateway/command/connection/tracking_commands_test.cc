@@ -23,7 +23,7 @@ TEST_CASE("CLIENT TRACKING refuses options that don't fit together", "[command]"
   const std::string long_prefix(2000, 'x');
   CHECK(client({"CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", long_prefix}) ==
         "-ERR NoKV: a prefix can have at most 1024 bytes\r\n");
-  CHECK_FALSE(client.host.tracking.is_on());
+  CHECK_FALSE(client.host.messages.tracking.is_on());
 
   CHECK(client({"CLIENT", "TRACKING", "ON", "OPTIN", "REDIRECT", "7"}) == kOk);
   CHECK(client({"CLIENT", "GETREDIR"}) == ":7\r\n");
@@ -35,7 +35,7 @@ TEST_CASE("CLIENT TRACKING refuses options that don't fit together", "[command]"
         "*6\r\n$5\r\nflags\r\n*3\r\n$2\r\non\r\n$5\r\noptin\r\n$11\r\ncaching-yes\r\n"
         "$8\r\nredirect\r\n:7\r\n$8\r\nprefixes\r\n*0\r\n");
   CHECK(client({"RESET"}) == "+RESET\r\n");
-  CHECK_FALSE(client.host.tracking.is_on());
+  CHECK_FALSE(client.host.messages.tracking.is_on());
 }
 
 TEST_CASE("keys that clients have read are forgotten with their clients", "[command]") {

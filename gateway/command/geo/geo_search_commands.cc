@@ -270,10 +270,10 @@ absl::StatusOr<std::vector<FoundPlace>> FindPlaces(Call& call, const SortedSet& 
                      .point = point,
                      .distance = *meters / query.meters_per_unit});
     bytes += sizeof(FoundPlace) + element.member.size();
-    return found.size() < found_max && bytes <= types::kKeptBytesMax;
+    return found.size() < found_max && bytes <= types::KeptBytesMax(call.keyspace);
   };
   RETURN_IF_ERROR(set.VisitRanges(ranges, take));
-  RETURN_IF_ERROR(types::CheckKeptBytes(bytes));
+  RETURN_IF_ERROR(types::CheckKeptBytes(call.keyspace, bytes));
   return found;
 }
 

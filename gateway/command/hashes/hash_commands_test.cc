@@ -223,8 +223,9 @@ TEST_CASE("HRANDFIELD returns different fields for a positive count", "[command]
   CHECK(client({"HGETALL", "h"}).starts_with("%600\r\n"));
 }
 
-TEST_CASE("a name that is too long for a key is refused, and absent", "[command]") {
+TEST_CASE("in format 3, a name that is too long for a key is refused, and absent", "[command]") {
   Client client;
+  client.keyspace.set_format_max(3);
   const std::string name(70'000, 'f');
   CHECK_THAT(client({"HSET", "h", name, "v"}), Catch::StartsWith("-ERR NoKV: a field or member"));
   FillLarge(client, 600);

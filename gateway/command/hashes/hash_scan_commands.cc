@@ -32,8 +32,7 @@ absl::Status AnswerAll(Call& call, Parts parts) {
 template <typename Use>
 absl::Status WithFields(const Hash& hash, Use&& use) {
   const auto visit_all = [&](ElementSource::Visitor visit) { return hash.VisitAll(visit); };
-  return use(
-      ElementSource{.size = hash.size(), .collection = hash.collection(), .visit_all = visit_all});
+  return use(ElementSource{.size = hash.size(), .object = hash.object(), .visit_all = visit_all});
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "gateway/backend/object_encoding.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
+#include "gateway/command/host.h"
 #include "gateway/command/objects.h"
 #include "gateway/command/strings.h"
 #include "gateway/rdb/dump_format.h"
@@ -89,13 +90,13 @@ std::optional<uint64_t> ReadTimeToLive(Call& call, const RestoreOptions& options
   return static_cast<uint64_t>(expiry_ms);
 }
 
-absl::StatusOr<std::string> Finish(DumpWriter writer) {
-  if (writer.size_bytes() <= kStringBytesMax) return std::move(writer).Finish();
-  return ResourceExhaustedError("the dump has more than {} bytes", kStringBytesMax);
+absl::StatusOr<std::string> Finish(DumpWriter writer, size_t bytes_max) {
+  if (writer.size_bytes() <= bytes_max) return std::move(writer).Finish();
+  return ResourceExhaustedError("the dump has more than {} bytes", bytes_max);
 }
 
 // Encodes the hash in the format that Redis would use.
-absl::StatusOr<std::string> DumpHash(const types::Hash& hash) {
+absl::StatusOr<std::string> DumpHash(const types::Hash& hash, size_t bytes_max) {
   DumpWriter writer(hash.is_hashtable() ? DumpType::kHash : DumpType::kHashListpack);
   ListpackWriter listpack;
   if (hash.is_hashtable()) writer.AddLength(hash.size());
@@ -107,15 +108,15 @@ absl::StatusOr<std::string> DumpHash(const types::Hash& hash) {
     }
     writer.AddString(name);
     writer.AddString(value);
-    return writer.size_bytes() <= kStringBytesMax;
+    return writer.size_bytes() <= bytes_max;
   };
   RETURN_IF_ERROR(hash.VisitAll(add));
   if (!hash.is_hashtable()) writer.AddString(std::move(listpack).Finish());
-  return Finish(std::move(writer));
+  return Finish(std::move(writer), bytes_max);
 }
 
 // Encodes the set in the format that Redis 7.0 would use: an intset, or the members as strings.
-absl::StatusOr<std::string> DumpSet(const types::Set& set) {
+absl::StatusOr<std::string> DumpSet(const types::Set& set, size_t bytes_max) {
   ASSIGN_OR_RETURN(const std::vector<std::string_view> members, set.ReadAll());
   if (!set.is_hashtable()) {
     DumpWriter writer(DumpType::kSetIntset);
@@ -125,11 +126,11 @@ absl::StatusOr<std::string> DumpSet(const types::Set& set) {
   DumpWriter writer(DumpType::kSet);
   writer.AddLength(members.size());
   for (const std::string_view member : members) writer.AddString(member);
-  return Finish(std::move(writer));
+  return Finish(std::move(writer), bytes_max);
 }
 
 // Encodes the sorted set in the format that Redis would use.
-absl::StatusOr<std::string> DumpSortedSet(const types::SortedSet& set) {
+absl::StatusOr<std::string> DumpSortedSet(const types::SortedSet& set, size_t bytes_max) {
   ASSIGN_OR_RETURN(const std::vector<types::Scored> elements, set.Select({}));
   if (!set.is_skiplist()) {
     ListpackWriter listpack;
@@ -139,7 +140,7 @@ absl::StatusOr<std::string> DumpSortedSet(const types::SortedSet& set) {
     }
     DumpWriter writer(DumpType::kSortedSetListpack);
     writer.AddString(std::move(listpack).Finish());
-    return Finish(std::move(writer));
+    return Finish(std::move(writer), bytes_max);
   }
   DumpWriter writer(DumpType::kSortedSet);
   writer.AddLength(elements.size());
@@ -147,11 +148,11 @@ absl::StatusOr<std::string> DumpSortedSet(const types::SortedSet& set) {
     writer.AddString(element.member);
     writer.AddScore(element.score);
   }
-  return Finish(std::move(writer));
+  return Finish(std::move(writer), bytes_max);
 }
 
 // Encodes the list as listpacks, with the same maximum size as in Redis.
-absl::StatusOr<std::string> DumpList(const types::List& list) {
+absl::StatusOr<std::string> DumpList(const types::List& list, size_t bytes_max) {
   constexpr size_t kListpackBytesMax = 8192;
   std::vector<std::string> listpacks;
   ListpackWriter writer;
@@ -162,11 +163,11 @@ absl::StatusOr<std::string> DumpList(const types::List& list) {
       writer = ListpackWriter();
     }
     writer.Add(element);
-    return bytes + writer.size_bytes() <= kStringBytesMax;
+    return bytes + writer.size_bytes() <= bytes_max;
   };
   RETURN_IF_ERROR(list.Visit({}, add));
-  if (bytes + writer.size_bytes() > kStringBytesMax) {
-    return ResourceExhaustedError("the dump has more than {} bytes", kStringBytesMax);
+  if (bytes + writer.size_bytes() > bytes_max) {
+    return ResourceExhaustedError("the dump has more than {} bytes", bytes_max);
   }
   listpacks.push_back(std::move(writer).Finish());
   DumpWriter dump(DumpType::kListNodes);
@@ -182,20 +183,24 @@ absl::StatusOr<std::string> DumpList(const types::List& list) {
 
 absl::StatusOr<std::string> DumpObject(Call& call, std::string_view key,
                                        const backend::Object& object) {
+  const size_t bytes_max = call.host.limits.read_string_bytes_max;  // A dump is a string.
   switch (object.type) {
-    case backend::ObjectType::kString:
-      return DumpString(object.payload);
+    case backend::ObjectType::kString: {
+      std::string buffer;
+      ASSIGN_OR_RETURN(const std::string_view text, ReadString(call, &object, &buffer));
+      return DumpString(text);
+    }
     case backend::ObjectType::kList: {
       ASSIGN_OR_RETURN(const types::List list,
                        types::List::Open(call.keyspace, call.database, key, &object));
-      return DumpList(list);
+      return DumpList(list, bytes_max);
     }
     case backend::ObjectType::kSet:
-      return DumpSet(types::Set(call.keyspace, call.database, key, &object));
+      return DumpSet(types::Set(call.keyspace, call.database, key, &object), bytes_max);
     case backend::ObjectType::kSortedSet:
-      return DumpSortedSet(types::SortedSet(call.keyspace, call.database, key, &object));
+      return DumpSortedSet(types::SortedSet(call.keyspace, call.database, key, &object), bytes_max);
     case backend::ObjectType::kHash:
-      return DumpHash(types::Hash(call.keyspace, call.database, key, &object));
+      return DumpHash(types::Hash(call.keyspace, call.database, key, &object), bytes_max);
     case backend::ObjectType::kStream: {
       ASSIGN_OR_RETURN(types::Stream stream,
                        types::Stream::Open(call.keyspace, call.database, key, &object));
@@ -214,7 +219,7 @@ absl::Status StoreDumped(Call& call, std::string_view key, const DumpedValue& va
   for (const std::string& element : value.elements) words.push_back(call.keyspace.Keep(element));
   switch (value.type) {
     case backend::ObjectType::kString:
-      return call.keyspace.Put(call.database, key, {.payload = words[0]});
+      return PutString(call, key, {.payload = words[0]});
     case backend::ObjectType::kList: {
       ASSIGN_OR_RETURN(types::List list,
                        types::List::Open(call.keyspace, call.database, key, nullptr));

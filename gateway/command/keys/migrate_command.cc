@@ -139,7 +139,7 @@ absl::Status Migrate(Call& call) {
   }
   const std::shared_ptr<const Transfer> sent = call.session.transfer;
   if (call.has_waited && sent != nullptr) {
-    if (call.host.waiters.EndOf(call.session.id) == WaitEnd::kNone) {
+    if (call.host.clients.waiters.EndOf(call.session.id) == WaitEnd::kNone) {
       return FinishTransfer(call, *options, *sent, std::move(transfer));
     }
     call.reply.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK");

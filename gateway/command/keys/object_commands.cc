@@ -3,6 +3,7 @@
 // Objects are not stored as in Redis. So these commands reply what Redis would reply for an object
 // that was just set.
 #include "gateway/command/handlers.h"
+#include "gateway/command/strings.h"
 #include "gateway/resp/integer.h"
 #include "gateway/types/hash.h"
 #include "gateway/types/set.h"
@@ -30,7 +31,7 @@ std::string_view EncodingName(Call& call, const backend::Object& object) {
   const std::string_view key = call.arguments[2];
   switch (object.type) {
     case backend::ObjectType::kString:
-      return EncodingOfString(object.payload);
+      return object.collection ? "raw" : EncodingOfString(object.payload);
     case backend::ObjectType::kList:
       return "quicklist";
     case backend::ObjectType::kSet: {
@@ -75,7 +76,7 @@ absl::Status ObjectRefCount(Call& call) {
   constexpr int64_t kSharedIntegers = 10'000;  // Redis shares the objects of small integers.
   return AnswerObject(call, [&](const backend::Object& object) {
     const bool is_string = object.type == backend::ObjectType::kString;
-    const int64_t value = is_string ? resp::ParseInteger(object.payload).value_or(-1) : -1;
+    const int64_t value = is_string ? resp::ParseInteger(NumberText(object)).value_or(-1) : -1;
     call.reply.Integer(value >= 0 && value < kSharedIntegers ? INT32_MAX : 1);
   });
 }

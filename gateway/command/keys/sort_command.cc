@@ -2,6 +2,7 @@
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/objects.h"
+#include "gateway/command/strings.h"
 #include "gateway/types/hash.h"
 #include "gateway/types/list.h"
 #include "gateway/types/members.h"
@@ -74,10 +75,10 @@ absl::StatusOr<std::vector<std::string_view>> ReadList(Call& call, std::string_v
   const auto add = [&](uint64_t, std::string_view element) {
     elements.push_back(call.keyspace.Keep(element));
     bytes += sizeof(element) + element.size();
-    return bytes <= types::kKeptBytesMax;
+    return bytes <= types::KeptBytesMax(call.keyspace);
   };
   RETURN_IF_ERROR(list.Visit({}, add));
-  RETURN_IF_ERROR(types::CheckKeptBytes(bytes));
+  RETURN_IF_ERROR(types::CheckKeptBytes(call.keyspace, bytes));
   return elements;
 }
 
@@ -136,7 +137,7 @@ class PatternValues {
       std::span<const std::string_view> elements) {
     std::vector<std::optional<std::string_view>> values;
     values.reserve(elements.size());
-    // On a cluster, a read that must wait returns Cancelled. Continue, so that the later values are
+    // In a trial, a read that must wait returns Cancelled. Continue, so that the later values are
     // requested too and all are fetched together.
     absl::Status waits;
     for (const std::string_view element : elements) {
@@ -158,10 +159,19 @@ class PatternValues {
     if (pattern_ == "#") return std::optional(element);
     if (pattern_.find('*') == std::string_view::npos) return std::optional<std::string_view>();
     key_.assign(prefix_).append(element).append(suffix_);
-    ASSIGN_OR_RETURN(const backend::Object* object, LookUp(call_, key_));
+    const bool only_reads = (call_.command->flags & kReadOnly) != 0;
+    ASSIGN_OR_RETURN(const backend::Object* object,
+                     only_reads ? LookUp(call_, key_) : call_.keyspace.Peek(call_.database, key_));
     const auto type = field_ ? backend::ObjectType::kHash : backend::ObjectType::kString;
     if (object == nullptr || object->type != type) return std::optional<std::string_view>();
-    if (!field_) return std::optional(object->payload);
+    if (!field_) {
+      std::string buffer;
+      ASSIGN_OR_RETURN(const std::string_view text, ReadString(call_, object, &buffer));
+      if (buffer.empty()) return std::optional(text);
+      kept_bytes_ += buffer.size();
+      RETURN_IF_ERROR(types::CheckKeptBytes(call_.keyspace, kept_bytes_));
+      return std::optional(call_.keyspace.Keep(buffer));
+    }
     types::FieldRead read{.name = *field_};
     const types::Hash hash(call_.keyspace, call_.database, key_, object);
     RETURN_IF_ERROR(hash.Read({&read, 1}));
@@ -174,6 +184,7 @@ class PatternValues {
   std::string_view suffix_;
   std::optional<std::string_view> field_;
   std::string key_;
+  size_t kept_bytes_ = 0;  // Of strings that were joined from their pieces.
 };
 
 struct Weighed {

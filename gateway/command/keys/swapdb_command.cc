@@ -2,6 +2,7 @@
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
+#include "gateway/command/memory_budget.h"
 #include "gateway/types/payload.h"
 
 #include <utility>
@@ -20,38 +21,31 @@ struct Moved {
   backend::Object object;
 };
 
-// Appends the objects of database `from`, as `to` will have them. On a cluster, continues after a
-// key that must be fetched, so that all are fetched together.
-absl::Status CollectMoved(Call& call, int from, int to, std::vector<Moved>* moved) {
+// Appends the objects of database `from`, as `to` will have them.
+absl::Status CollectMoved(Call& call, int from, int to, const MemoryBudget& budget,
+                          std::vector<Moved>* moved) {
   ASSIGN_OR_RETURN(const backend::KeyPage page,
                    call.keyspace.List({.database = from, .keys_max = kKeysMax + 1}));
   if (moved->size() + page.keys.size() > kKeysMax) {
     return ResourceExhaustedError(
         "SWAPDB moves each key, so the databases may have at most {} keys together", kKeysMax);
   }
-  absl::Status waiting = absl::OkStatus();
   for (const std::string& name : page.keys) {
     const std::string_view key = call.keyspace.Keep(name);
-    const absl::StatusOr<const backend::Object*> found = call.keyspace.Find(from, key);
-    absl::Status status = found.status();
-    if (found.ok() && *found != nullptr) {
-      absl::StatusOr<backend::Object> copy = types::CopyObject(call.keyspace, **found, to, key);
-      status = copy.status();
-      if (copy.ok()) moved->push_back({.database = to, .key = key, .object = *std::move(copy)});
-    }
-    if (status.ok()) continue;
-    if (!absl::IsCancelled(status)) return status;
-    waiting = std::move(status);
+    ASSIGN_OR_RETURN(const backend::Object* const found, call.keyspace.Find(from, key));
+    if (found == nullptr) continue;
+    ASSIGN_OR_RETURN(backend::Object copy, types::CopyObject(call.keyspace, *found, to, key));
+    moved->push_back({.database = to, .key = key, .object = std::move(copy)});
+    RETURN_IF_ERROR(budget.Check(0));
   }
-  return waiting;
+  return absl::OkStatus();
 }
 
 absl::Status Swap(Call& call, int first, int second) {
   std::vector<Moved> moved;
-  absl::Status status = CollectMoved(call, first, second, &moved);
-  if (!status.ok() && !absl::IsCancelled(status)) return status;
-  RETURN_IF_ERROR(CollectMoved(call, second, first, &moved));
-  RETURN_IF_ERROR(status);
+  const MemoryBudget budget(call, "the values of SWAPDB");
+  RETURN_IF_ERROR(CollectMoved(call, first, second, budget, &moved));
+  RETURN_IF_ERROR(CollectMoved(call, second, first, budget, &moved));
   for (const Moved& item : moved) {
     const int from = item.database == first ? second : first;
     RETURN_IF_ERROR(call.keyspace.Remove(from, item.key).status());

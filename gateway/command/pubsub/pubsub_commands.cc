@@ -14,7 +14,7 @@ namespace {
 // Returns the client's number of subscriptions for a reply: to shard channels, or to channels and
 // patterns together.
 size_t CountFor(const Call& call, Topic kind) {
-  const Subscriptions& subscriptions = call.host.subscriptions;
+  const Subscriptions& subscriptions = call.host.messages.subscriptions;
   const uint64_t client = call.session.id;
   if (kind == Topic::kShardChannel) return subscriptions.CountOf(client, kind);
   return subscriptions.CountOf(client, Topic::kChannel) +
@@ -22,8 +22,8 @@ size_t CountFor(const Call& call, Topic kind) {
 }
 
 void NoteSubscriptions(const Host& host, Session& session) {
-  session.is_subscriber = host.subscriptions.CountOf(session.id) > 0;
-  session.subscription_bytes = host.subscriptions.BytesOf(session.id);
+  session.is_subscriber = host.messages.subscriptions.CountOf(session.id) > 0;
+  session.subscription_bytes = host.messages.subscriptions.BytesOf(session.id);
 }
 
 // Notes the change for EXEC, which may run again and must then undo it.
@@ -34,7 +34,7 @@ void NoteChange(Call& call, Topic kind, std::string_view name, bool is_added) {
 }
 
 absl::Status Subscribe(Call& call, Topic kind, std::string_view word) {
-  Subscriptions& subscriptions = call.host.subscriptions;
+  Subscriptions& subscriptions = call.host.messages.subscriptions;
   const uint64_t client = call.session.id;
   for (const std::string_view name : call.arguments.subspan(1)) {
     if (subscriptions.Add(client, kind, name)) {
@@ -57,9 +57,9 @@ absl::Status Subscribe(Call& call, Topic kind, std::string_view word) {
 
 absl::Status Unsubscribe(Call& call, Topic kind, std::string_view word) {
   std::vector<std::string> names(call.arguments.begin() + 1, call.arguments.end());
-  if (names.empty()) names = call.host.subscriptions.NamesOf(call.session.id, kind);
+  if (names.empty()) names = call.host.messages.subscriptions.NamesOf(call.session.id, kind);
   for (const std::string& name : names) {
-    if (call.host.subscriptions.Remove(call.session.id, kind, name)) {
+    if (call.host.messages.subscriptions.Remove(call.session.id, kind, name)) {
       NoteChange(call, kind, name, false);
     }
     call.reply.Push(3);
@@ -79,10 +79,10 @@ absl::Status Unsubscribe(Call& call, Topic kind, std::string_view word) {
 
 absl::Status Publish(Call& call, Topic kind) {
   const std::string_view channel = call.arguments[1];
-  const size_t receivers = call.host.subscriptions.CountReceivers(kind, channel);
+  const size_t receivers = call.host.messages.subscriptions.CountReceivers(kind, channel);
   // Send the message anyway if there are other gateways: a client there may have just subscribed.
-  if (receivers > 0 || call.host.has_followers) {
-    call.host.outbox.Add(kind, channel, call.arguments[2]);
+  if (receivers > 0 || call.host.peers.has_followers) {
+    call.host.messages.outbox.Add(kind, channel, call.arguments[2]);
   }
   call.reply.Integer(static_cast<int64_t>(receivers));
   return absl::OkStatus();
@@ -96,7 +96,7 @@ absl::Status ListNames(Call& call, Topic kind) {
                     call.arguments[1].substr(0, 128)));
     return absl::OkStatus();
   }
-  std::vector<std::string_view> names = call.host.subscriptions.Names(kind);
+  std::vector<std::string_view> names = call.host.messages.subscriptions.Names(kind);
   if (call.arguments.size() == 3) {
     std::erase_if(names,
                   [&](std::string_view name) { return !GlobMatches(call.arguments[2], name); });
@@ -111,7 +111,8 @@ absl::Status CountSubscribers(Call& call, Topic kind) {
   call.reply.Array(2 * names.size());
   for (const std::string_view name : names) {
     call.reply.Bulk(name);
-    call.reply.Integer(static_cast<int64_t>(call.host.subscriptions.SubscribersOf(kind, name)));
+    call.reply.Integer(
+        static_cast<int64_t>(call.host.messages.subscriptions.SubscribersOf(kind, name)));
   }
   return absl::OkStatus();
 }
@@ -119,7 +120,7 @@ absl::Status CountSubscribers(Call& call, Topic kind) {
 }  // namespace
 
 void Unsubscribe(Host& host, Session& session) {
-  host.subscriptions.RemoveClient(session.id);
+  host.messages.subscriptions.RemoveClient(session.id);
   NoteSubscriptions(host, session);
 }
 
@@ -128,9 +129,9 @@ void UndoSubscriptions(Host& host, Session& session, Block& block) {
   while (!block.subscription_changes.empty()) {
     const SubscriptionChange& change = block.subscription_changes.back();
     if (change.is_added) {
-      host.subscriptions.Remove(session.id, change.kind, change.name);
+      host.messages.subscriptions.Remove(session.id, change.kind, change.name);
     } else {
-      host.subscriptions.Add(session.id, change.kind, change.name);
+      host.messages.subscriptions.Add(session.id, change.kind, change.name);
     }
     block.subscription_changes.pop_back();
   }
@@ -172,7 +173,7 @@ absl::Status PubSubNumSub(Call& call) { return CountSubscribers(call, Topic::kCh
 absl::Status PubSubShardNumSub(Call& call) { return CountSubscribers(call, Topic::kShardChannel); }
 
 absl::Status PubSubNumPat(Call& call) {
-  call.reply.Integer(static_cast<int64_t>(call.host.subscriptions.names(Topic::kPattern)));
+  call.reply.Integer(static_cast<int64_t>(call.host.messages.subscriptions.names(Topic::kPattern)));
   return absl::OkStatus();
 }
 

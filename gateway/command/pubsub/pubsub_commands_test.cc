@@ -9,7 +9,7 @@ namespace {
 // Returns the messages that were sent since the last call, as lines of "channel payload".
 std::string TakeMessages(Host& host) {
   std::string lines;
-  for (const Message& message : host.outbox.Take()) {
+  for (const Message& message : host.messages.outbox.Take()) {
     lines += message.channel + " " + message.payload + "\n";
   }
   return lines;
@@ -69,7 +69,7 @@ TEST_CASE("the messages of a run that doesn't count are dropped", "[command]") {
   outbox.AddFirst({.channel = "c", .payload = "0"});
   std::string payloads;
   for (const Message& message : outbox.Take()) payloads += message.payload;
-  CHECK(payloads == "023");
+  CHECK(payloads == "032");  // A command that runs again keeps its place.
   CHECK(outbox.empty());
   CHECK(outbox.size_bytes() == 0);
 }
@@ -77,11 +77,11 @@ TEST_CASE("the messages of a run that doesn't count are dropped", "[command]") {
 TEST_CASE("events are sent only while a setting and a subscriber want them", "[command]") {
   Client client;
   client({"SET", "k", "v"});
-  CHECK(client.host.outbox.empty());
+  CHECK(client.host.messages.outbox.empty());
   CHECK(client({"CONFIG", "SET", "notify-keyspace-events", "K$g"}) == kOk);
   client({"SET", "k", "v"});
-  CHECK(client.host.outbox.empty());
-  client.host.subscriptions.Add(9, Topic::kPattern, "*:k");
+  CHECK(client.host.messages.outbox.empty());
+  client.host.messages.subscriptions.Add(9, Topic::kPattern, "*:k");
   client({"SET", "k", "v", "EX", "10"});
   client({"SET", "other", "v"});
   client({"HSET", "h", "f", "v"});
@@ -106,7 +106,7 @@ TEST_CASE("a block that runs again subscribes once, with the same replies", "[co
   client.session.block = block;
   CHECK(client({"EXEC"}) == replies);
   UndoSubscriptions(client.host, client.session, *block);
-  CHECK(client.host.subscriptions.NamesOf(client.session.id, Topic::kChannel) ==
+  CHECK(client.host.messages.subscriptions.NamesOf(client.session.id, Topic::kChannel) ==
         std::vector<std::string>{"a"});
 }
 

@@ -1,11 +1,13 @@
 // FUNCTION. FCALL is in script_commands.cc.
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
+#include "gateway/command/host.h"
 #include "gateway/command/scripts/function_store.h"
 #include "gateway/command/scripts/script_calls.h"
 #include "gateway/rdb/function_dump.h"
 #include "gateway/script/script_flags.h"
 
+#include <algorithm>
 #include <bit>
 #include <optional>
 
@@ -16,7 +18,7 @@ using script::FunctionLibraries;
 using script::FunctionLibrary;
 using script::RegisteredFunction;
 
-constexpr absl::Duration kLoadTimeMax = absl::Milliseconds(500);  // For FUNCTION LOAD, as in Redis.
+constexpr uint64_t kLoadNanosMax = 500'000'000;  // For FUNCTION LOAD, as in Redis.
 
 // Replies with the error that a library has caused.
 void AnswerError(Call& call, const absl::Status& status) {
@@ -98,11 +100,12 @@ std::optional<RestorePolicy> ReadPolicy(Call& call) {
 }
 
 // Adds the libraries of the dump to `libraries`. With kFlush, removes all others.
-absl::Status Restore(Call& call, RestorePolicy policy, FunctionLibraries* libraries) {
+absl::Status Restore(Call& call, RestorePolicy policy, uint64_t end_nanos,
+                     FunctionLibraries* libraries) {
   ASSIGN_OR_RETURN(const std::vector<std::string> sources, LoadLibraryDump(call.arguments[2]));
   FunctionLibraries restored;
   for (const std::string& source : sources) {
-    RETURN_IF_ERROR(AddLibrary(call, {.source = source}, &restored));
+    RETURN_IF_ERROR(AddLibrary(call, {.source = source, .end_nanos = end_nanos}, &restored));
   }
   if (policy == RestorePolicy::kFlush) *libraries = {};
   return libraries->Join(restored, {.replaces = policy == RestorePolicy::kReplace});
@@ -167,13 +170,15 @@ absl::Status FunctionLoad(Call& call) {
     call.reply.Error(fmt::format("ERR Unknown option given: {}", option));
     return absl::OkStatus();
   }
+  const ScriptDeadline deadline(call);
   ASSIGN_OR_RETURN(const FunctionLibraries* found, ReadFunctions(call));
-  ASSIGN_OR_RETURN(const bool may_run, MayRunScript(call));
-  if (!may_run) return absl::OkStatus();
+  if (!MayRunScript(call, deadline)) return absl::OkStatus();
   FunctionLibraries libraries = *found;
   const std::string_view source = call.arguments.back();
+  const uint64_t end_nanos =
+      std::min(deadline.end_nanos(), call.host.clock.MonotonicNanos() + kLoadNanosMax);
   const absl::Status status = AddLibrary(
-      call, {.source = source, .replaces = !options.empty(), .time_max = kLoadTimeMax}, &libraries);
+      call, {.source = source, .replaces = !options.empty(), .end_nanos = end_nanos}, &libraries);
   if (!status.ok()) {
     AnswerError(call, status);
     return absl::OkStatus();
@@ -186,11 +191,11 @@ absl::Status FunctionLoad(Call& call) {
 absl::Status FunctionRestore(Call& call) {
   const std::optional<RestorePolicy> policy = ReadPolicy(call);
   if (!policy) return absl::OkStatus();
+  const ScriptDeadline deadline(call);
   ASSIGN_OR_RETURN(const FunctionLibraries* found, ReadFunctions(call));
-  ASSIGN_OR_RETURN(const bool may_run, MayRunScript(call));
-  if (!may_run) return absl::OkStatus();
+  if (!MayRunScript(call, deadline)) return absl::OkStatus();
   FunctionLibraries libraries = *found;
-  const absl::Status status = Restore(call, *policy, &libraries);
+  const absl::Status status = Restore(call, *policy, deadline.end_nanos(), &libraries);
   if (!status.ok()) {
     AnswerError(call, status);
     return absl::OkStatus();

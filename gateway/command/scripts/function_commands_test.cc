@@ -59,7 +59,7 @@ TEST_CASE("libraries are data that only FUNCTION shows and deletes", "[command]"
   CHECK(client({"FCALL", "f", "0"}) == ":1\r\n");
 
   // Another process with the same data.
-  client.host.functions.reset();
+  client.host.scripting.functions.reset();
   CHECK(client({"FCALL", "f", "0"}) == ":1\r\n");
   CHECK(client({"FUNCTION", "DELETE", "lib"}) == kOk);
   CHECK(client({"FUNCTION", "DELETE", "lib"}) == "-ERR Library not found\r\n");
@@ -174,6 +174,35 @@ TEST_CASE("a MULTI block sees the libraries that it loads", "[command]") {
   CHECK(client({"EXEC"}) == "*4\r\n" + Bulk("a") + ":1\r\n+OK\r\n-ERR Function not found\r\n");
 }
 
+TEST_CASE("a trial run changes neither libraries nor their variables", "[command]") {
+  Client client;
+  client({"FUNCTION", "LOAD",
+          "#!lua name=a\nlocal n = 0 redis.register_function('f', function() n = n + 1 return n "
+          "end)"});
+  CHECK(client({"FCALL", "f", "0"}) == ":1\r\n");
+
+  // The libraries are not fetched yet, so they seem absent.
+  FakeKeyspace trial(client.clock);
+  trial.set_is_trial(true);
+  const auto run_in_trial = [&](const std::vector<std::string_view>& words) {
+    std::string out;
+    resp::Writer reply(&out, resp::Protocol::kResp2);
+    Call call{.arguments = words,
+              .named = FindCommand(words[0]),
+              .is_authenticated = true,
+              .session = client.session,
+              .host = client.host,
+              .keyspace = trial,
+              .reply = reply};
+    CHECK(Dispatch(call).ok());
+    return out;
+  };
+  CHECK(run_in_trial({"FCALL", "f", "0"}) == ":1\r\n");
+  CHECK(run_in_trial({"FCALL", "f", "0"}) == ":2\r\n");
+  CHECK(run_in_trial({"FUNCTION", "FLUSH"}) == kOk);
+  CHECK(client({"FCALL", "f", "0"}) == ":2\r\n");
+}
+
 TEST_CASE("libraries have a total size limit", "[command]") {
   Client client;
   const std::string comment = " -- " + std::string(3 << 20, 'x');
@@ -195,7 +224,7 @@ TEST_CASE("scripts can't call functions or change libraries", "[command]") {
 TEST_CASE("functions don't run after the time of the batch", "[command]") {
   Client client;
   client({"FUNCTION", "LOAD", Library("a", "f", "1")});
-  client.host.scripts_end_nanos = 0;
+  client.host.scripting.end_nanos = 0;
   CHECK_THAT(client({"FCALL", "f", "0"}), Catch::StartsWith("-BUSY "));
   CHECK_THAT(client({"FUNCTION", "LOAD", Library("b", "g", "1")}), Catch::StartsWith("-BUSY "));
 }

@@ -15,27 +15,28 @@
 #include "gateway/command/command.h"
 #include "gateway/script/loaded_functions.h"
 
-#include <absl/time/time.h>
-
+#include <cstdint>
 #include <string_view>
 
 namespace nokv::command {
 
 inline constexpr std::string_view kFunctionVersionKey = "{functions}version";
 
-script::LoadedFunctions& FunctionsOf(Host& host);
+// A trial run gets libraries of its own, because it may guess wrong and must leave nothing behind.
+script::LoadedFunctions& FunctionsOf(Call& call);
 
 struct NewLibrary {
   std::string_view source;
-  bool replaces = false;                               // Replaces a library with the same name.
-  absl::Duration time_max = absl::InfiniteDuration();  // For running the source.
+  bool replaces = false;            // Replaces a library with the same name.
+  uint64_t end_nanos = UINT64_MAX;  // Monotonic time at which running the source is stopped.
 };
 
 // Runs the source of a library and adds the library. InvalidArgument or AlreadyExists with Redis's
 // message if it has errors or is there already, ResourceExhausted if there is no room for it.
 absl::Status AddLibrary(Call& call, const NewLibrary& added, script::FunctionLibraries* libraries);
 
-// The libraries in the keyspace. They stay in place until another function of this file is called.
+// The libraries in the keyspace. They stay in place until another function of this file is called,
+// or the command is suspended.
 absl::StatusOr<const script::FunctionLibraries*> ReadFunctions(Call& call);
 
 // Replaces the libraries in the keyspace.

@@ -1,6 +1,7 @@
 #include "gateway/command/scripts/script_calls.h"
 
 #include "gateway/command/effects/additions.h"
+#include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
 #include "gateway/command/key_events.h"
 #include "gateway/command/write_check.h"
@@ -30,17 +31,44 @@ std::string_view WhyNotCalled(const Command* command, size_t words, bool is_read
   return {};
 }
 
-// ResourceExhausted if the values of a script need too much memory.
-absl::Status CheckMemory(size_t bytes) {
-  if (bytes <= kBlockBytesMax) return absl::OkStatus();
-  return ResourceExhaustedError("the values of a script need more than {} bytes of memory",
-                                kBlockBytesMax);
+// Runs only the handler, so there are no keyspace events and no statistics.
+absl::Status RunInTrial(Call& call) {
+  const Handler handler = call.command->handler;
+  if (handler == PublishToChannel || handler == PublishToShardChannel) {
+    call.reply.Integer(0);
+    return absl::OkStatus();
+  }
+  const size_t reply_start = call.reply.output_bytes();
+  absl::Status status = handler(call);
+  if (!absl::IsCancelled(status)) return status;
+  call.reply.Undo(reply_start);
+  call.reply.Null();
+  return absl::OkStatus();
+}
+
+// Replaces a nil, or the elements of an array that has only nils.
+void ReplaceNils(std::string_view guess, resp::Protocol protocol, std::string* reply) {
+  std::string nil;
+  resp::Writer(&nil, protocol).Null();
+  const size_t start = reply->starts_with('*') ? reply->find('\n') + 1 : 0;
+  size_t nils = 0;
+  for (std::string_view rest = std::string_view(*reply).substr(start); !rest.empty(); ++nils) {
+    if (!rest.starts_with(nil)) return;
+    rest.remove_prefix(nil.size());
+  }
+  reply->resize(start);
+  resp::Writer writer(reply, protocol);
+  for (size_t i = 0; i < nils; ++i) writer.Bulk(guess);
 }
 
 }  // namespace
 
 ScriptCalls::ScriptCalls(Call& call, bool is_read_only)
-    : call_(call), is_read_only_(is_read_only), database_(call.database), random_(call.random) {
+    : call_(call),
+      is_read_only_(is_read_only),
+      budget_(call, "the values of a script"),
+      database_(call.database),
+      random_(call.random) {
   session_.id = call.session.id;
   session_.is_authenticated = true;
   session_.peer_address = "lua";  // For MONITOR.
@@ -59,33 +87,37 @@ absl::Status ScriptCalls::Run(std::span<const std::string_view> words, resp::Pro
   // The keyspace may use the words until the batch ends, but Lua frees its strings earlier. A
   // script can pass one large string thousands of times, so the copies can need more memory than
   // the script itself.
-  size_t bytes = call_.keyspace.kept_bytes();
+  size_t bytes = 0;
   for (const std::string_view word : words) bytes += word.size();
-  RETURN_IF_ERROR(CheckMemory(bytes));
+  RETURN_IF_ERROR(budget_.Check(bytes));
   words_.clear();
   for (const std::string_view word : words) words_.push_back(call_.keyspace.Keep(word));
   session_.protocol = protocol;
+  const bool is_trial = call_.keyspace.is_trial();
   Call inner{.arguments = words_,
              .named = named,
              .command = command,
              .database = database_,
              .is_authenticated = true,
              .is_executed = true,
-             .is_repeated = call_.is_repeated,
+             .is_repeated = call_.is_repeated || is_trial,
              .random = random_++,
              .is_scripted = true,
-             .trace = call_.trace,
+             .trace = is_trial ? nullptr : call_.trace,
              .session = session_,
              .host = call_.host,
              .keyspace = call_.keyspace,
              .reply = writer};
   if (!CheckKeysFit(inner, *command)) return absl::OkStatus();
-  RETURN_IF_ERROR(RunHandler(inner));
-  // As in Redis, the keys that the script declares are tracked, and not those that it reads.
-  if (call_.is_tracked && (command->flags & kReadOnly) != 0) NoteReads(call_);
-  NoteAdditions(call_.host.waiters, *command, database_, words_);
+  RETURN_IF_ERROR(is_trial ? RunInTrial(inner) : RunHandler(inner));
+  if (!call_.guess.empty()) ReplaceNils(call_.guess, protocol, reply);
+  if (!is_trial) {
+    // As in Redis, the keys that the script declares are tracked, and not those that it reads.
+    if (call_.is_tracked && (command->flags & kReadOnly) != 0) NoteReads(call_);
+    NoteAdditions(call_.host.clients.waiters, *command, database_, words_);
+  }
   database_ = inner.database;
-  return CheckMemory(call_.keyspace.kept_bytes() + call_.host.outbox.size_bytes() + reply->size());
+  return budget_.Check(reply->size());
 }
 
 bool ScriptCalls::HasCommand(std::span<const std::string_view> words) const {
@@ -94,19 +126,26 @@ bool ScriptCalls::HasCommand(std::span<const std::string_view> words) const {
 
 // As in Redis with its default settings, only notices and warnings are logged.
 void ScriptCalls::Log(script::LogLevel level, std::string_view text) {
-  if (level < script::LogLevel::kNotice) return;
+  if (level < script::LogLevel::kNotice || call_.keyspace.is_trial()) return;
   std::string line = fmt::format("script of client {}: {}", call_.session.id,
                                  text.substr(0, script::kLogBytesMax));
   std::replace_if(
       line.begin(), line.end(), [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');
-  call_.host.log(line);
+  call_.host.scripting.log(line);
 }
 
-absl::StatusOr<bool> MayRunScript(Call& call) {
-  if (call.host.clock.MonotonicNanos() < call.host.scripts_end_nanos) return true;
-  if (call.host.backend.has_other_writers()) {
-    return UnavailableError("not executed: earlier commands used up the time");
-  }
+ScriptDeadline::ScriptDeadline(const Call& call)
+    : keyspace_(call.keyspace),
+      end_nanos_(call.host.scripting.end_nanos),
+      waited_before_nanos_(call.keyspace.waited_nanos()) {}
+
+uint64_t ScriptDeadline::end_nanos() const {
+  const uint64_t waited_nanos = keyspace_.waited_nanos() - waited_before_nanos_;
+  return end_nanos_ + std::min(waited_nanos, UINT64_MAX - end_nanos_);
+}
+
+bool MayRunScript(Call& call, const ScriptDeadline& deadline) {
+  if (call.host.clock.MonotonicNanos() < deadline.end_nanos()) return true;
   call.reply.Error("BUSY NoKV: not executed, because other scripts have run for too long");
   return false;
 }

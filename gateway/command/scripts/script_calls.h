@@ -1,12 +1,17 @@
 // Runs the commands that a script calls, over the keyspace of the script's own command. So the
 // changes of a script are written together, like those of a MULTI block.
 //
+// In a trial run, a command that lacks data replies with null, so that the script goes on and asks
+// for more. Nothing is logged or counted then.
+//
 // Thread-safety: as Call.
 #pragma once
 
 #include "gateway/command/command.h"
+#include "gateway/command/memory_budget.h"
 #include "gateway/script/command_runner.h"
 
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
@@ -22,6 +27,10 @@ class ScriptCalls final : public script::CommandRunner {
   absl::Status Run(std::span<const std::string_view> words, resp::Protocol protocol,
                    std::string* reply) override;
 
+  absl::Status Yield() override { return call_.keyspace.Yield(); }
+
+  uint64_t waited_nanos() const override { return call_.keyspace.waited_nanos(); }
+
   bool HasCommand(std::span<const std::string_view> words) const override;
 
   void Log(script::LogLevel level, std::string_view text) override;
@@ -29,14 +38,28 @@ class ScriptCalls final : public script::CommandRunner {
  private:
   Call& call_;
   const bool is_read_only_;
+  const MemoryBudget budget_;
   Session session_;  // SELECT in a script must not change the client's session.
   int database_;
   uint64_t random_;
   std::vector<std::string_view> words_;
 };
 
-// Returns false after an error reply if the scripts of this batch have used up their time. On a
-// cluster this is the time of all commands, and the result is Unavailable, as for other commands.
-absl::StatusOr<bool> MayRunScript(Call& call);
+// The monotonic time at which the scripts of a command are stopped: ScriptState::end_nanos when
+// this object was made, plus the time for which the command has been suspended since.
+class ScriptDeadline {
+ public:
+  explicit ScriptDeadline(const Call& call);
+
+  uint64_t end_nanos() const;
+
+ private:
+  const backend::Keyspace& keyspace_;
+  const uint64_t end_nanos_;
+  const uint64_t waited_before_nanos_;
+};
+
+// Returns false after an error reply if the scripts of this batch have used up their time.
+bool MayRunScript(Call& call, const ScriptDeadline& deadline);
 
 }  // namespace nokv::command

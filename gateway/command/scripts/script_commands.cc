@@ -21,8 +21,11 @@ struct EvalKind {
 };
 
 script::Scripts& ScriptsOf(Host& host) {
-  if (host.scripts == nullptr) host.scripts = std::make_shared<script::Scripts>(host.clock);
-  return *host.scripts;
+  if (host.scripting.scripts == nullptr) {
+    host.scripting.scripts =
+        std::make_shared<script::Scripts>(host.clock, host.scripting.bytes_max);
+  }
+  return *host.scripting.scripts;
 }
 
 // Reads the number of keys from argument 2. Returns nothing after replying with an error.
@@ -39,24 +42,33 @@ std::optional<size_t> ReadKeyCount(Call& call, std::string_view error = kNotAnIn
   return std::nullopt;
 }
 
-// Returns null after replying with an error if the source can't be compiled.
-const script::Script* LoadScript(Call& call, std::string_view source) {
-  const absl::StatusOr<const script::Script*> script = ScriptsOf(call.host).Load(source);
-  if (script.ok()) return *script;
-  call.reply.Error(fmt::format("ERR {}", StdView(script.status().message())));
+// Returns null after replying with an error if the source can't be compiled or kept. Without
+// `is_kept`, the script may be forgotten later.
+const script::Script* LoadScript(Call& call, std::string_view source, bool is_kept) {
+  script::Scripts& scripts = ScriptsOf(call.host);
+  const absl::StatusOr<const script::Script*> loaded = call.keyspace.is_trial()
+                                                           ? scripts.LoadForTrial(source)
+                                                       : is_kept ? scripts.Keep(source)
+                                                                 : scripts.Load(source);
+  if (loaded.ok()) return *loaded;
+  const std::string_view code = absl::IsResourceExhausted(loaded.status()) ? "OOM NoKV:" : "ERR";
+  call.reply.Error(fmt::format("{} {}", code, StdView(loaded.status().message())));
   return nullptr;
 }
 
 // Returns null after replying with an error.
 const script::Script* FindScript(Call& call, const EvalKind& kind) {
   const std::string_view text = call.arguments[1];
-  if (!kind.is_by_sha) return LoadScript(call, text);
-  const script::Script* const script = ScriptsOf(call.host).Find(text);
-  if (script == nullptr) call.reply.Error(kUnknownScript);
-  return script;
+  if (!kind.is_by_sha) return LoadScript(call, text, /*is_kept=*/false);
+  script::Scripts& scripts = ScriptsOf(call.host);
+  const script::Script* const found =
+      call.keyspace.is_trial() ? scripts.FindForTrial(text) : scripts.Find(text);
+  if (found == nullptr) call.reply.Error(kUnknownScript);
+  return found;
 }
 
 absl::Status RunScript(Call& call, const EvalKind& kind) {
+  const ScriptDeadline deadline(call);
   const std::optional<size_t> keys = ReadKeyCount(call);
   if (!keys) return absl::OkStatus();
   const script::Script* const script = FindScript(call, kind);
@@ -65,22 +77,21 @@ absl::Status RunScript(Call& call, const EvalKind& kind) {
     call.reply.Error(kMayWriteError);
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(const bool may_run, MayRunScript(call));
-  if (!may_run) return absl::OkStatus();
+  if (!MayRunScript(call, deadline)) return absl::OkStatus();
   ScriptCalls calls(call, kind.is_read_only || script->is_read_only);
-  return ScriptsOf(call.host).interpreter().Run(
-      {.function = script->function,
-       .name = script->sha,
-       .keys = call.arguments.subspan(3, *keys),
-       .arguments = call.arguments.subspan(3 + *keys),
-       .seed = call.random,
-       .end_nanos = call.host.scripts_end_nanos,
-       .fails_when_late = call.host.backend.has_other_writers(),
-       .commands = calls},
-      call.reply);
+  return ScriptsOf(call.host).Run({.function = script->function,
+                                   .name = script->sha,
+                                   .keys = call.arguments.subspan(3, *keys),
+                                   .arguments = call.arguments.subspan(3 + *keys),
+                                   .seed = call.random,
+                                   .end_nanos = deadline.end_nanos(),
+                                   .fails_when_late = call.host.backend.has_other_writers(),
+                                   .commands = calls},
+                                  call.reply);
 }
 
 absl::Status CallFunction(Call& call, const EvalKind& kind) {
+  const ScriptDeadline deadline(call);
   ASSIGN_OR_RETURN(const script::FunctionLibraries* libraries, ReadFunctions(call));
   const script::FoundFunction found = libraries->Find(call.arguments[1]);
   if (found.function == nullptr) {
@@ -94,18 +105,17 @@ absl::Status CallFunction(Call& call, const EvalKind& kind) {
     call.reply.Error(kMayWriteError);
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(const bool may_run, MayRunScript(call));
-  if (!may_run) return absl::OkStatus();
+  if (!MayRunScript(call, deadline)) return absl::OkStatus();
   ScriptCalls calls(call, is_read_only);
-  return FunctionsOf(call.host).Run({.function = found.function->function,
-                                     .name = found.function->name,
-                                     .keys = call.arguments.subspan(3, *keys),
-                                     .arguments = call.arguments.subspan(3 + *keys),
-                                     .seed = call.random,
-                                     .end_nanos = call.host.scripts_end_nanos,
-                                     .fails_when_late = call.host.backend.has_other_writers(),
-                                     .commands = calls},
-                                    call.reply);
+  return FunctionsOf(call).Run({.function = found.function->function,
+                                .name = found.function->name,
+                                .keys = call.arguments.subspan(3, *keys),
+                                .arguments = call.arguments.subspan(3 + *keys),
+                                .seed = call.random,
+                                .end_nanos = deadline.end_nanos(),
+                                .fails_when_late = call.host.backend.has_other_writers(),
+                                .commands = calls},
+                               call.reply);
 }
 
 }  // namespace
@@ -150,7 +160,7 @@ absl::Status ScriptFlush(Call& call) {
   const bool is_right = modes.empty() || (modes.size() == 1 &&
                                           (IsWord(modes[0], "sync") || IsWord(modes[0], "async")));
   if (is_right) {
-    ScriptsOf(call.host).Clear();
+    if (!call.keyspace.is_trial()) ScriptsOf(call.host).Clear();
     call.reply.Ok();
   } else {
     call.reply.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
@@ -158,14 +168,14 @@ absl::Status ScriptFlush(Call& call) {
   return absl::OkStatus();
 }
 
-// Other commands run only when no script is running.
+// Scripts that run for too long are stopped anyway.
 absl::Status ScriptKill(Call& call) {
   call.reply.Error("NOTBUSY No scripts in execution right now.");
   return absl::OkStatus();
 }
 
 absl::Status ScriptLoad(Call& call) {
-  const script::Script* const script = LoadScript(call, call.arguments[2]);
+  const script::Script* const script = LoadScript(call, call.arguments[2], /*is_kept=*/true);
   if (script != nullptr) call.reply.Bulk(script->sha);
   return absl::OkStatus();
 }

@@ -115,6 +115,39 @@ TEST_CASE("SCRIPT loads, finds and forgets scripts", "[command]") {
   CHECK_THAT(client({"SCRIPT", "LOAD", "x x"}), Catch::StartsWith("-ERR Error compiling script"));
 }
 
+TEST_CASE("SCRIPT LOAD refuses scripts that it can't keep", "[command]") {
+  Client client;
+  client.host.scripting.bytes_max = 4 << 20;
+  CHECK(client({"SCRIPT", "LOAD", "--" + std::string(1 << 20, 'x')}) ==
+        "-OOM NoKV: the scripts of SCRIPT LOAD can have 1 MiB together; remove them with SCRIPT "
+        "FLUSH\r\n");
+}
+
+TEST_CASE("a trial run neither adds nor removes scripts, and logs nothing", "[command]") {
+  Client client;
+  std::string logged;
+  client.host.scripting.log = [&logged](const std::string& line) { logged = line; };
+  client({"SCRIPT", "LOAD", "return 1"});
+  client.keyspace.set_is_trial(true);
+  CHECK(client({"EVAL", kGet, "1", "k"}) == kNil);
+  CHECK(client({"EVALSHA", kSha, "1", "k"}) == kNil);
+  client({"SCRIPT", "LOAD", "return 2"});
+  client({"SCRIPT", "FLUSH"});
+  client({"EVAL", "redis.log(redis.LOG_WARNING, 'text')", "0"});
+  client.keyspace.set_is_trial(false);
+  CHECK(logged.empty());
+  CHECK_THAT(client({"EVALSHA", kSha, "1", "k"}), Catch::StartsWith("-NOSCRIPT "));
+  CHECK_THAT(client({"INFO", "memory"}), Catch::Contains("number_of_cached_scripts:1\r\n"));
+}
+
+TEST_CASE("in a trial run a script goes on after a command that lacks data", "[command]") {
+  Client client;
+  client({"EVAL", "for i = 1, 1000 do redis.call('hset', 'h', 'field' .. i, 'value') end", "0"});
+  client.keyspace.set_is_trial(true);
+  CHECK(client({"EVAL", "return {redis.call('hget', 'h', 'field7'), 1}", "0"}) ==
+        "*2\r\n$-1\r\n:1\r\n");
+}
+
 TEST_CASE("a script runs in a MULTI block", "[command]") {
   Client client;
   client({"MULTI"});
@@ -126,7 +159,7 @@ TEST_CASE("a script runs in a MULTI block", "[command]") {
 
 TEST_CASE("scripts that come after the time of the batch don't run", "[command]") {
   Client client;
-  client.host.scripts_end_nanos = 0;
+  client.host.scripting.end_nanos = 0;
   CHECK_THAT(client({"EVAL", "redis.call('set', 'a', 1)", "0"}), Catch::StartsWith("-BUSY "));
   CHECK(client({"EXISTS", "a"}) == ":0\r\n");
 }
@@ -153,7 +186,7 @@ TEST_CASE("equal random numbers give a script the same random keys", "[command]"
 TEST_CASE("what a script logs is one line of limited length", "[command]") {
   Client client;
   std::string logged;
-  client.host.log = [&logged](const std::string& line) { logged = line; };
+  client.host.scripting.log = [&logged](const std::string& line) { logged = line; };
   client({"EVAL", "redis.log(redis.LOG_NOTICE, 'a\\nb')", "0"});
   CHECK(logged == "script of client 7: a b");
   client({"EVAL", "redis.log(redis.LOG_WARNING, ('x'):rep(5000))", "0"});

@@ -31,7 +31,7 @@ absl::StatusOr<std::optional<Sets>> FindSets(Call& call, std::span<const std::st
 
 // Returns for each name whether the set contains it. Reads the whole set if that is faster.
 absl::StatusOr<std::vector<bool>> FindMembers(const types::Set& set, const Members& names) {
-  if (set.collection() && set.size() / 4 > names.size()) return set.Contains(names);
+  if (set.object().collection && set.size() / 4 > names.size()) return set.Contains(names);
   ASSIGN_OR_RETURN(const Members members, set.ReadAll());
   const absl::flat_hash_set<std::string_view> known(members.begin(), members.end());
   std::vector<bool> found;
@@ -66,14 +66,14 @@ absl::StatusOr<Members> Intersect(const Sets& sets) {
   return members;
 }
 
-absl::StatusOr<Members> Unite(const Sets& sets) {
+absl::StatusOr<Members> Unite(const backend::Keyspace& keyspace, const Sets& sets) {
   Members members;
   absl::flat_hash_set<std::string_view> known;
   size_t kept_bytes = 0;
   for (const types::Set& set : sets) {
     ASSIGN_OR_RETURN(const Members more, set.ReadAll());
     kept_bytes += types::TotalBytes(more);
-    RETURN_IF_ERROR(types::CheckKeptBytes(kept_bytes));
+    RETURN_IF_ERROR(types::CheckKeptBytes(keyspace, kept_bytes));
     for (const std::string_view member : more) {
       if (known.insert(member).second) members.push_back(member);
     }
@@ -87,15 +87,16 @@ absl::StatusOr<Members> Subtract(const Sets& sets) {
   return members;
 }
 
-absl::StatusOr<Members> Combine(SetOperation operation, const Sets& sets) {
+absl::StatusOr<Members> Combine(const backend::Keyspace& keyspace, SetOperation operation,
+                                const Sets& sets) {
   if (operation == SetOperation::kInter) return Intersect(sets);
-  return operation == SetOperation::kUnion ? Unite(sets) : Subtract(sets);
+  return operation == SetOperation::kUnion ? Unite(keyspace, sets) : Subtract(sets);
 }
 
 absl::Status AnswerCombined(Call& call, SetOperation operation) {
   ASSIGN_OR_RETURN(const std::optional<Sets> sets, FindSets(call, call.arguments.subspan(1)));
   if (!sets) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const Members members, Combine(operation, *sets));
+  ASSIGN_OR_RETURN(const Members members, Combine(call.keyspace, operation, *sets));
   call.reply.Set(members.size());
   for (const std::string_view member : members) call.reply.Bulk(member);
   return absl::OkStatus();
@@ -105,7 +106,7 @@ absl::Status StoreCombined(Call& call, SetOperation operation) {
   const std::string_view target = call.arguments[1];
   ASSIGN_OR_RETURN(const std::optional<Sets> sets, FindSets(call, call.arguments.subspan(2)));
   if (!sets) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const Members members, Combine(operation, *sets));
+  ASSIGN_OR_RETURN(const Members members, Combine(call.keyspace, operation, *sets));
   if (members.empty()) {
     RETURN_IF_ERROR(call.keyspace.Remove(call.database, target).status());
   } else {

@@ -190,6 +190,7 @@ TEST_CASE("invalid arguments of commands for sets are refused", "[command]") {
         "-ERR Number of keys can't be greater than number of args\r\n");
   CHECK(client({"SINTERCARD", "1", "s", "LIMIT", "-1"}) == "-ERR LIMIT can't be negative\r\n");
   CHECK(client({"SINTERCARD", "1", "s", "LIMIT"}) == kSyntax);
+  client.keyspace.set_format_max(3);
   CHECK_THAT(client({"SADD", "s", std::string(70'000, 'f')}),
              Catch::StartsWith("-ERR NoKV: a field or member"));
   CHECK(client({"SISMEMBER", "s", std::string(70'000, 'f')}) == ":0\r\n");

@@ -19,8 +19,7 @@ absl::Status WithMembers(const types::Set& set, Use&& use) {
   const auto visit_all = [&](ElementSource::Visitor visit) {
     return set.VisitAll([&](std::string_view member) { return visit(member, {}); });
   };
-  return use(
-      ElementSource{.size = set.size(), .collection = set.collection(), .visit_all = visit_all});
+  return use(ElementSource{.size = set.size(), .object = set.object(), .visit_all = visit_all});
 }
 
 // Replies with random members and removes them.

@@ -169,7 +169,8 @@ double Weighted(const Source& source, double score) {
   return std::isnan(product) ? 0 : product;
 }
 
-absl::StatusOr<ScoredMembers> UniteScored(const CombineRequest& request,
+absl::StatusOr<ScoredMembers> UniteScored(const backend::Keyspace& keyspace,
+                                          const CombineRequest& request,
                                           const std::vector<const Source*>& sources) {
   ScoredMembers united;
   absl::flat_hash_map<std::string_view, size_t> places;
@@ -187,7 +188,7 @@ absl::StatusOr<ScoredMembers> UniteScored(const CombineRequest& request,
         sum = Combine(request.aggregate, sum, score);
       }
     }
-    RETURN_IF_ERROR(types::CheckKeptBytes(kept_bytes));
+    RETURN_IF_ERROR(types::CheckKeptBytes(keyspace, kept_bytes));
   }
   return united;
 }
@@ -226,21 +227,22 @@ absl::StatusOr<ScoredMembers> SubtractScored(const std::vector<Source>& sources)
   return left;
 }
 
-absl::StatusOr<ScoredMembers> CombineSources(const CombineRequest& request) {
+absl::StatusOr<ScoredMembers> CombineSources(const backend::Keyspace& keyspace,
+                                             const CombineRequest& request) {
   if (request.operation == ScoredOperation::kDiff) return SubtractScored(request.sources);
   // Sums of floating-point numbers depend on the order. Like Redis, begin with the smallest source.
   std::vector<const Source*> sources;
   for (const Source& source : request.sources) sources.push_back(&source);
   std::stable_sort(sources.begin(), sources.end(),
                    [](const Source* a, const Source* b) { return a->size() < b->size(); });
-  return request.operation == ScoredOperation::kUnion ? UniteScored(request, sources)
+  return request.operation == ScoredOperation::kUnion ? UniteScored(keyspace, request, sources)
                                                       : IntersectScored(request, sources);
 }
 
 absl::Status RunCombination(Call& call, CombineRequest request) {
   ASSIGN_OR_RETURN(const bool is_valid, ReadRequest(call, &request));
   if (!is_valid) return absl::OkStatus();
-  ASSIGN_OR_RETURN(ScoredMembers elements, CombineSources(request));
+  ASSIGN_OR_RETURN(ScoredMembers elements, CombineSources(call.keyspace, request));
   if (request.is_counted) {
     const auto count = static_cast<int64_t>(elements.size());
     call.reply.Integer(request.limit > 0 ? std::min(count, request.limit) : count);

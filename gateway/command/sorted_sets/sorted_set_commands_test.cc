@@ -353,6 +353,7 @@ TEST_CASE("invalid arguments of commands for sorted sets are refused", "[command
         "-ERR timeout is not a float or out of range\r\n");
   CHECK(client({"BZPOPMIN", "z", "-1"}) == "-ERR timeout is negative\r\n");
   CHECK(client({"BZPOPMIN", "t", "z", "0"}) == kWrongTypeReply);
+  client.keyspace.set_format_max(3);
   CHECK_THAT(client({"ZADD", "z", "1", std::string(70'000, 'f')}),
              Catch::StartsWith("-ERR NoKV: a field or member"));
 }

@@ -15,8 +15,7 @@ using types::SortedSet;
 template <typename Use>
 absl::Status WithScored(const SortedSet& set, Use&& use) {
   const auto visit_all = [&](ElementSource::Visitor visit) { return set.VisitAll(visit); };
-  return use(
-      ElementSource{.size = set.size(), .collection = set.collection(), .visit_all = visit_all});
+  return use(ElementSource{.size = set.size(), .object = set.object(), .visit_all = visit_all});
 }
 
 absl::Status PopFromOne(Call& call, bool takes_highest) {

@@ -2,7 +2,6 @@
 // ZREMRANGEBYRANK, ZREMRANGEBYSCORE, ZREMRANGEBYLEX.
 #include "gateway/command/arguments.h"
 #include "gateway/command/sorted_sets/sorted_set_commands.h"
-#include "gateway/types/members.h"
 
 #include <algorithm>
 #include <array>
@@ -60,10 +59,8 @@ std::optional<LexBound> ReadLexBound(std::string_view text, bool is_end) {
   if (text == "+") return LexBound{.kind = LexBound::Kind::kLast};
   const bool is_exclusive = text.starts_with('(');
   if (!is_exclusive && !text.starts_with('[')) return std::nullopt;
-  // Cut a longer name, because no stored member is longer than this.
-  std::string member(text.substr(1, types::MemberBytesMax()));
-  const bool is_cut = member.size() < text.size() - 1;
-  if (is_cut || is_exclusive != is_end) member += '\0';  // The place just after this member.
+  std::string member(text.substr(1));
+  if (is_exclusive != is_end) member += '\0';  // The place just after this member.
   return LexBound{.member = std::move(member)};
 }
 

@@ -98,7 +98,7 @@ absl::StatusOr<std::vector<StreamEntry>> ReadEntries(Stream& stream, std::span<c
 class Claim {
  public:
   Claim(Call& call, Stream& stream, StreamGroup& group, const ClaimRequest& request)
-      : call_(call), stream_(stream), group_(group), request_(request), answer_(call.reply) {}
+      : call_(call), stream_(stream), group_(group), request_(request), answer_(call, call.reply) {}
 
   uint64_t now_ms() const { return call_.keyspace.now_ms(); }
 

@@ -76,7 +76,8 @@ absl::StatusOr<types::ConsumerState*> UseConsumer(Call& call, std::string_view k
 // An array or a map whose size is known only at its end.
 class OpenArray {
  public:
-  explicit OpenArray(resp::Writer& reply) : reply_(reply), writer_(&bytes_, reply.protocol()) {}
+  OpenArray(const Call& call, resp::Writer& reply)
+      : reply_(reply), bytes_max_(ReplyBytesMax(call)), writer_(&bytes_, reply.protocol()) {}
 
   OpenArray(const OpenArray&) = delete;
   OpenArray& operator=(const OpenArray&) = delete;
@@ -90,18 +91,17 @@ class OpenArray {
   size_t size() const { return size_; }
 
   // False if the reply is too large. Then stop: Finish() fails.
-  bool has_room() const { return bytes_.size() <= kBytesMax; }
+  bool has_room() const { return bytes_.size() <= bytes_max_; }
 
   // Both append the collected elements to the reply: as an array, or as a map.
   absl::Status Finish();
   absl::Status FinishMap();
 
  private:
-  static constexpr size_t kBytesMax = 512 << 20;
-
   absl::Status Append();
 
   resp::Writer& reply_;
+  const size_t bytes_max_;
   std::string bytes_;
   resp::Writer writer_;
   size_t size_ = 0;

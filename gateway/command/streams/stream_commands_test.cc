@@ -139,10 +139,10 @@ TEST_CASE("clients that watch or track a stream don't notice its groups", "[comm
   CHECK(client({"CLIENT", "TRACKING", "ON", "REDIRECT", "7"}) == kOk);
   const auto is_noticed = [&](const std::initializer_list<std::string_view> words) {
     client({"WATCH", "s"});
-    client.host.outbox.Take();
+    client.host.messages.outbox.Take();
     CHECK(client(words)[0] != '-');
     size_t changes = 0;
-    for (const Message& message : client.host.outbox.Take()) {
+    for (const Message& message : client.host.messages.outbox.Take()) {
       if (message.kind == Topic::kChangedKey) ++changes;
     }
     client({"MULTI"});

@@ -82,7 +82,7 @@ bool CheckLimit(Call& call, bool is_add, EntryOptions* options) {
   }
   if (!options->trim || !options->trim->keeps_nodes) return true;
   constexpr uint64_t kLimitMax = 1'000'000;
-  const uint64_t entries = call.host.node_limits.entries;
+  const uint64_t entries = call.host.config.node_limits.entries;
   const uint64_t usual = entries == 0 ? 10'000 : 100 * std::min(entries, kLimitMax / 100);
   options->trim->limit = options->limit ? static_cast<uint64_t>(*options->limit) : usual;
   return true;
@@ -155,7 +155,7 @@ absl::Status AnswerRange(Call& call, std::string_view start_text, std::string_vi
     call.reply.NullArray();
     return absl::OkStatus();
   }
-  OpenArray entries(call.reply);
+  OpenArray entries(call, call.reply);
   RETURN_IF_ERROR(stream->Visit(range, [&](const types::StreamEntry& entry) {
     ReplyEntry(entries.Next(), entry);
     return entries.has_room();
@@ -201,7 +201,7 @@ absl::Status XAdd(Call& call) {
     return absl::OkStatus();
   }
   if (!CheckFitsKeyspace(call, bytes)) return absl::OkStatus();
-  RETURN_IF_ERROR(stream->Add(*id, words, call.host.node_limits));
+  RETURN_IF_ERROR(stream->Add(*id, words, call.host.config.node_limits));
   call.stream_events.push_back({.name = "xadd", .key = key});
   if (options->trim) {
     ASSIGN_OR_RETURN(const uint64_t removed, stream->Trim(*options->trim));

@@ -256,7 +256,7 @@ absl::Status AnswerSummary(Call& call, StreamGroup& group) {
   for (const std::vector<PendingEntry>& entries : {first, last}) {
     ReplyId(call.reply, entries.empty() ? StreamId() : entries[0].id);
   }
-  OpenArray consumers(call.reply);
+  OpenArray consumers(call, call.reply);
   RETURN_IF_ERROR(group.VisitConsumers([&](std::string_view name, const ConsumerState& consumer) {
     if (consumer.pending == 0) return true;
     resp::Writer& writer = consumers.Next();
@@ -276,7 +276,7 @@ absl::Status AnswerPending(Call& call, StreamGroup& group, const PendingRequest&
   if (request.consumer) {
     ASSIGN_OR_RETURN(range.consumer, group.FindConsumer(*request.consumer));
   }
-  OpenArray answer(call.reply);
+  OpenArray answer(call, call.reply);
   bool is_done = request.consumer && range.consumer == nullptr;
   while (!is_done && answer.size() < request.count) {
     range.count = std::min(request.count - answer.size(), kEntriesPerStep);

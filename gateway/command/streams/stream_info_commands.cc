@@ -109,7 +109,7 @@ absl::Status ShowGroup(resp::Writer& reply, Stream& stream, std::string_view nam
 
 absl::Status AddAll(Call& call, Stream& stream, uint64_t count) {
   call.reply.Bulk("entries");
-  OpenArray entries(call.reply);
+  OpenArray entries(call, call.reply);
   RETURN_IF_ERROR(stream.Visit({.count = count}, [&](const StreamEntry& entry) {
     ReplyEntry(entries.Next(), entry);
     return entries.has_room();

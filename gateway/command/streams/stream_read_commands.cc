@@ -239,7 +239,7 @@ absl::Status ReadPlain(Call& call, std::string_view key, const StreamId& after, 
   ASSIGN_OR_RETURN(Stream stream, Stream::Open(call.keyspace, call.database, key, object));
   std::optional<OpenArray> entries;
   RETURN_IF_ERROR(stream.Visit(limit->From(*start), [&](const StreamEntry& entry) {
-    if (!entries) entries.emplace(AddStream(*reply, key));
+    if (!entries) entries.emplace(call, AddStream(*reply, key));
     ReplyEntry(entries->Next(), entry);
     limit->Take(entry);
     return entries->has_room();
@@ -268,7 +268,7 @@ absl::Status ReadNew(Call& call, const StreamRequest& request, std::string_view 
   std::optional<OpenArray> entries;
   std::vector<StreamId> ids;
   RETURN_IF_ERROR(stream->Visit(limit->From(*start), [&](const StreamEntry& entry) {
-    if (!entries) entries.emplace(AddStream(*reply, key));
+    if (!entries) entries.emplace(call, AddStream(*reply, key));
     ReplyEntry(entries->Next(), entry);
     ids.push_back(entry.id);
     limit->Take(entry);
@@ -313,7 +313,7 @@ absl::Status ReadHistory(Call& call, const StreamRequest& request, std::string_v
   std::vector<StreamId> ids;
   for (const PendingEntry& entry : pending) ids.push_back(entry.id);
   ASSIGN_OR_RETURN(const std::vector<StreamEntry> entries, stream->Read(ids));
-  OpenArray answer(AddStream(*reply, key));
+  OpenArray answer(call, AddStream(*reply, key));
   for (size_t i = 0; i < entries.size() && answer.has_room(); ++i) {
     limit->Take(entries[i]);
     if (!entries[i].words.empty()) {
@@ -357,7 +357,8 @@ absl::Status XRead(Call& call) {
   const std::optional<StreamRequest> request = ReadStreams(call, is_for_group);
   if (!request) return absl::OkStatus();
   const bool has_waited = call.has_waited && !call.is_executed;
-  const WaitEnd end = has_waited ? call.host.waiters.EndOf(call.session.id) : WaitEnd::kNone;
+  const WaitEnd end =
+      has_waited ? call.host.clients.waiters.EndOf(call.session.id) : WaitEnd::kNone;
   if (end == WaitEnd::kError) {
     call.reply.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
     return absl::OkStatus();
@@ -370,7 +371,7 @@ absl::Status XRead(Call& call) {
                    has_waited ? FindPlacesAgain(call, *request) : FindPlaces(call, *request));
   if (places.empty()) return absl::OkStatus();
   ReadLimit limit(call, *request);
-  OpenArray streams(call.reply);
+  OpenArray streams(call, call.reply);
   for (size_t i = 0; i < places.size() && streams.has_room() && limit.has_room(); ++i) {
     // As in Redis, a client that has waited gets the entries of one stream.
     if (has_waited && streams.size() > 0) break;

@@ -118,7 +118,7 @@ absl::Status OpenArray::FinishMap() {
 absl::Status OpenArray::Append() {
   if (!has_room()) {
     return ResourceExhaustedError("the reply has more than {} bytes; read the entries in parts",
-                                  kBytesMax);
+                                  bytes_max_);
   }
   reply_.Append(bytes_);
   return absl::OkStatus();

@@ -116,10 +116,6 @@ std::optional<Wide> FitValue(const FieldStep& step, Wide value) {
   return ValueOf(step.type, static_cast<uint64_t>(value) & mask);
 }
 
-Wide LoadField(const FieldStep& step, std::string_view text) {
-  return ValueOf(step.type, LoadBits(text, step.offset, step.type.bits));
-}
-
 bool OnlyReads(const std::vector<FieldStep>& steps) {
   return std::all_of(steps.begin(), steps.end(),
                      [](const FieldStep& step) { return step.kind == FieldStep::Kind::kGet; });
@@ -127,7 +123,7 @@ bool OnlyReads(const std::vector<FieldStep>& steps) {
 
 // Runs the step on `text` and replies with its result. Returns true if it has changed the text.
 bool RunStep(const FieldStep& step, std::string& text, resp::Writer& reply) {
-  const Wide old = LoadField(step, text);
+  const Wide old = ValueOf(step.type, LoadBits(text, step.offset, step.type.bits));
   if (step.kind == FieldStep::Kind::kGet) {
     reply.Integer(static_cast<int64_t>(old));
     return false;
@@ -147,29 +143,56 @@ bool RunStep(const FieldStep& step, std::string& text, resp::Writer& reply) {
   return *value != old;
 }
 
+// Returns the ranges of bytes that the steps use: in order, and without overlaps.
+std::vector<types::ByteRange> BytesOfSteps(const std::vector<FieldStep>& steps) {
+  std::vector<types::ByteRange> all;
+  all.reserve(steps.size());
+  for (const FieldStep& step : steps) {
+    all.push_back({.start = step.offset / 8, .end = BytesForBits(step.offset + step.type.bits)});
+  }
+  std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.start < b.start; });
+  std::vector<types::ByteRange> merged;
+  for (const types::ByteRange& range : all) {
+    if (merged.empty() || range.start > merged.back().end) merged.push_back(range);
+    merged.back().end = std::max(merged.back().end, range.end);
+  }
+  return merged;
+}
+
 absl::Status RunSteps(Call& call, const std::vector<FieldStep>& steps) {
   const std::string_view key = call.arguments[1];
-  ASSIGN_OR_RETURN(const FoundString old, FindString(call, key));
+  ASSIGN_OR_RETURN(const FoundObject old, FindString(call, key));
   if (old.has_other_type) return absl::OkStatus();
-  if (OnlyReads(steps)) {  // Avoids a copy of the string.
-    call.reply.Array(steps.size());
-    for (const FieldStep& step : steps) {
-      call.reply.Integer(static_cast<int64_t>(LoadField(step, old.text())));
-    }
-    return absl::OkStatus();
-  }
-  size_t bytes = old.text().size();
+  types::String text = OpenString(call, key, old.object);
+  uint64_t size = text.size();
   for (const FieldStep& step : steps) {
     if (step.kind == FieldStep::Kind::kGet) continue;
-    bytes = std::max(bytes, BytesForBits(step.offset + step.type.bits));
+    size = std::max<uint64_t>(size, BytesForBits(step.offset + step.type.bits));
   }
-  if (!CheckFitsKeyspace(call, bytes)) return absl::OkStatus();
-  std::string text(old.text());
-  text.resize(bytes);
-  bool has_changed = bytes > old.text().size();
+  if (!OnlyReads(steps) && !CheckFitsKeyspace(call, size)) return absl::OkStatus();
+  const std::vector<types::ByteRange> ranges = BytesOfSteps(steps);
+  ASSIGN_OR_RETURN(std::vector<std::string> bytes, text.ReadPadded(ranges));
+  std::vector<bool> is_changed(ranges.size());
   call.reply.Array(steps.size());
-  for (const FieldStep& step : steps) has_changed |= RunStep(step, text, call.reply);
-  return has_changed ? ReplaceString(call, key, old.object, std::move(text)) : absl::OkStatus();
+  for (FieldStep step : steps) {
+    const auto is_before = [&](const types::ByteRange& range) {
+      return range.end <= step.offset / 8;
+    };
+    const auto i = static_cast<size_t>(
+        std::partition_point(ranges.begin(), ranges.end(), is_before) - ranges.begin());
+    // As in Redis, a step that may write extends the string, even if its value stays the same.
+    const bool extends = step.kind != FieldStep::Kind::kGet &&
+                         BytesForBits(step.offset + step.type.bits) > text.size();
+    step.offset -= 8 * ranges[i].start;
+    if (RunStep(step, bytes[i], call.reply) || extends) is_changed[i] = true;
+  }
+  std::vector<types::StringPart> parts;
+  for (size_t i = 0; i < ranges.size(); ++i) {
+    if (!is_changed[i]) continue;
+    const uint64_t start = ranges[i].start;  // GET may have read bytes after the end.
+    parts.push_back({.offset = start, .bytes = std::string_view(bytes[i]).substr(0, size - start)});
+  }
+  return parts.empty() ? absl::OkStatus() : ChangeString(text, parts);
 }
 
 }  // namespace

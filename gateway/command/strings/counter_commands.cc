@@ -31,16 +31,17 @@ absl::Status AddToCounter(Call& call, int64_t delta) {
   if (!call.is_executed) {
     ASSIGN_OR_RETURN(const std::optional<backend::AddOutcome> outcome,
                      call.keyspace.Add(call.database, key, delta));
-    if (outcome) {
+    // A store takes a string in pieces for another type, so look at the object in that case.
+    if (outcome && *outcome != backend::AddOutcome(backend::AddRefusal::kWrongType)) {
       AnswerSum(call, *outcome);
       return absl::OkStatus();
     }
   }
-  ASSIGN_OR_RETURN(const FoundString old, FindString(call, key));
+  ASSIGN_OR_RETURN(const FoundObject old, FindString(call, key));
   if (old.has_other_type) return absl::OkStatus();
   int64_t value = 0;
   if (old.object != nullptr) {
-    const std::optional<int64_t> stored = ReadInteger(call, old.text());
+    const std::optional<int64_t> stored = ReadInteger(call, NumberText(*old.object));
     if (!stored) return absl::OkStatus();
     value = *stored;
   }
@@ -79,9 +80,10 @@ absl::Status DecrBy(Call& call) {
 
 absl::Status IncrByFloat(Call& call) {
   const std::string_view key = call.arguments[1];
-  ASSIGN_OR_RETURN(const FoundString old, FindString(call, key));
+  ASSIGN_OR_RETURN(const FoundObject old, FindString(call, key));
   if (old.has_other_type) return absl::OkStatus();
-  const std::optional<long double> value = old.object == nullptr ? 0 : ParseFloat(old.text());
+  const std::optional<long double> value =
+      old.object == nullptr ? 0 : ParseFloat(NumberText(*old.object));
   const std::optional<long double> delta = ParseFloat(call.arguments[2]);
   if (!value || !delta) {
     call.reply.Error(kNotAFloat);

@@ -27,10 +27,12 @@ struct FoundHyperLogLog {
 
 // Returns nullopt if the value is no HyperLogLog. Then it has replied with an error.
 absl::StatusOr<std::optional<FoundHyperLogLog>> FindHyperLogLog(Call& call, std::string_view key) {
-  ASSIGN_OR_RETURN(const FoundString found, FindString(call, key));
+  ASSIGN_OR_RETURN(const FoundObject found, FindString(call, key));
   if (found.has_other_type) return std::optional<FoundHyperLogLog>();
   if (found.object == nullptr) return std::optional(FoundHyperLogLog());
-  std::optional<HyperLogLog> value = HyperLogLog::Open(std::string(found.text()));
+  std::string buffer;
+  ASSIGN_OR_RETURN(const std::string_view text, ReadString(call, found.object, &buffer));
+  std::optional<HyperLogLog> value = HyperLogLog::Open(std::string(text));
   if (value) return std::optional(FoundHyperLogLog{found.object, *std::move(value)});
   call.reply.Error("WRONGTYPE Key is not a valid HyperLogLog string value.");
   return std::optional<FoundHyperLogLog>();
@@ -41,7 +43,7 @@ absl::Status Store(Call& call, std::string_view key, FoundHyperLogLog changed) {
 }
 
 size_t SparseBytesMax(const Call& call) {
-  const std::string& setting = call.host.settings.find("hll-sparse-max-bytes")->second;
+  const std::string& setting = call.host.config.settings.find("hll-sparse-max-bytes")->second;
   return static_cast<size_t>(resp::ParseInteger(setting).value_or(0));
 }
 

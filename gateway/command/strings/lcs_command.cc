@@ -1,6 +1,7 @@
 // LCS: the longest common subsequence of two strings.
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
+#include "gateway/command/host.h"
 #include "gateway/command/objects.h"
 #include "gateway/command/strings.h"
 
@@ -60,8 +61,9 @@ class LcsTable {
 
   uint32_t At(size_t i, size_t j) const { return lengths_[i * columns_ + j]; }
 
-  static bool Fits(std::string_view a, std::string_view b) {
-    return (a.size() + 1) <= kStringBytesMax / sizeof(uint32_t) / (b.size() + 1);
+  // True if the table for these strings needs at most `bytes_max`.
+  static bool Fits(const types::String& a, const types::String& b, size_t bytes_max) {
+    return (a.size() + 1) <= bytes_max / sizeof(uint32_t) / (b.size() + 1);
   }
 
  private:
@@ -135,13 +137,17 @@ absl::Status Lcs(Call& call) {
   }
   const std::optional<LcsOptions> options = ReadLcsOptions(call);
   if (!options) return absl::OkStatus();
-  const std::string_view a = first == nullptr ? "" : first->payload;
-  const std::string_view b = second == nullptr ? "" : second->payload;
-  if (!LcsTable::Fits(a, b)) {
+  const types::String first_text = OpenString(call, call.arguments[1], first);
+  const types::String second_text = OpenString(call, call.arguments[2], second);
+  if (!LcsTable::Fits(first_text, second_text, call.host.limits.read_string_bytes_max)) {
     call.reply.Error(
         "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
     return absl::OkStatus();
   }
+  std::string first_buffer;
+  std::string second_buffer;
+  ASSIGN_OR_RETURN(const std::string_view a, first_text.Read({}, &first_buffer));
+  ASSIGN_OR_RETURN(const std::string_view b, second_text.Read({}, &second_buffer));
   const LcsTable table(a, b);
   const uint32_t length = table.At(a.size(), b.size());
   if (options->wants_length) {

@@ -43,15 +43,16 @@ absl::Status SetWithTime(Call& call, ExpiryKind kind) {
   const std::optional<uint64_t> expiry_ms =
       ReadExpiryTime(call, {.kind = kind, .text = call.arguments[2]});
   if (!expiry_ms) return absl::OkStatus();
-  RETURN_IF_ERROR(call.keyspace.Put(call.database, call.arguments[1],
-                                    {.expiry_ms = *expiry_ms, .payload = call.arguments[3]}));
+  RETURN_IF_ERROR(
+      PutString(call, call.arguments[1], {.expiry_ms = *expiry_ms, .payload = call.arguments[3]}));
   call.reply.Ok();
   return absl::OkStatus();
 }
 
-void AnswerOld(Call& call, const FoundString& old) {
-  if (old.has_other_type) return;
-  old.object == nullptr ? call.reply.Null() : call.reply.Bulk(old.text());
+absl::Status AnswerOld(Call& call, const FoundObject& old) {
+  if (old.object != nullptr) return AnswerString(call, *old.object);
+  if (!old.has_other_type) call.reply.Null();
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -80,7 +81,7 @@ absl::Status Set(Call& call) {
       call.reply.Error(kWrongType);
       return absl::OkStatus();
     }
-    call.reply.Bulk(old->payload);
+    RETURN_IF_ERROR(AnswerString(call, *old));
   } else if (options->returns_old || is_refused) {
     call.reply.Null();
   } else {
@@ -90,14 +91,14 @@ absl::Status Set(Call& call) {
 
   Object object{.expiry_ms = *expiry_ms, .payload = call.arguments[2]};
   if (keeps_expiry && old != nullptr) object.expiry_ms = old->expiry_ms;
-  return call.keyspace.Put(call.database, key, object);
+  return PutString(call, key, object);
 }
 
 absl::Status SetNx(Call& call) {
   const std::string_view key = call.arguments[1];
   ASSIGN_OR_RETURN(const Object* old, call.keyspace.Find(call.database, key));
   if (old == nullptr) {
-    RETURN_IF_ERROR(call.keyspace.Put(call.database, key, {.payload = call.arguments[2]}));
+    RETURN_IF_ERROR(PutString(call, key, {.payload = call.arguments[2]}));
   }
   call.reply.Integer(old == nullptr ? 1 : 0);
   return absl::OkStatus();
@@ -109,16 +110,16 @@ absl::Status PSetEx(Call& call) { return SetWithTime(call, ExpiryKind::kMillisec
 
 absl::Status GetSet(Call& call) {
   const std::string_view key = call.arguments[1];
-  ASSIGN_OR_RETURN(const FoundString old, FindString(call, key));
-  AnswerOld(call, old);
+  ASSIGN_OR_RETURN(const FoundObject old, FindString(call, key));
+  RETURN_IF_ERROR(AnswerOld(call, old));
   if (old.has_other_type) return absl::OkStatus();
-  return call.keyspace.Put(call.database, key, {.payload = call.arguments[2]});
+  return PutString(call, key, {.payload = call.arguments[2]});
 }
 
 absl::Status GetDel(Call& call) {
   const std::string_view key = call.arguments[1];
-  ASSIGN_OR_RETURN(const FoundString old, FindString(call, key));
-  AnswerOld(call, old);
+  ASSIGN_OR_RETURN(const FoundObject old, FindString(call, key));
+  RETURN_IF_ERROR(AnswerOld(call, old));
   if (old.object == nullptr) return absl::OkStatus();
   return call.keyspace.Remove(call.database, key).status();
 }
@@ -131,14 +132,11 @@ absl::Status GetEx(Call& call) {
     return absl::OkStatus();
   }
   const std::string_view key = call.arguments[1];
-  ASSIGN_OR_RETURN(const FoundString old, FindString(call, key));
-  if (old.object == nullptr) {
-    AnswerOld(call, old);
-    return absl::OkStatus();
-  }
+  ASSIGN_OR_RETURN(const FoundObject old, FindString(call, key));
+  if (old.object == nullptr) return AnswerOld(call, old);
   const std::optional<uint64_t> expiry_ms = ReadExpiryTime(call, option);
   if (!expiry_ms) return absl::OkStatus();
-  AnswerOld(call, old);
+  RETURN_IF_ERROR(AnswerOld(call, old));
   const bool removes_expiry = option.kind == ExpiryKind::kPersist && old.object->expiry_ms != 0;
   if (!option.has_time() && !removes_expiry) return absl::OkStatus();
   Object changed = *old.object;

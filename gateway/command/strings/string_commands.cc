@@ -3,12 +3,12 @@
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
+#include "gateway/command/memory_budget.h"
 #include "gateway/command/objects.h"
 #include "gateway/command/strings.h"
 
-#include <algorithm>
-#include <string>
-#include <utility>
+#include <cstdint>
+#include <optional>
 
 namespace nokv::command {
 namespace {
@@ -27,7 +27,7 @@ bool HasPairs(Call& call) {
 absl::Status PutPairs(Call& call) {
   const auto& arguments = call.arguments;
   for (size_t i = 1; i < arguments.size(); i += 2) {
-    RETURN_IF_ERROR(call.keyspace.Put(call.database, arguments[i], {.payload = arguments[i + 1]}));
+    RETURN_IF_ERROR(PutString(call, arguments[i], {.payload = arguments[i + 1]}));
   }
   return absl::OkStatus();
 }
@@ -42,12 +42,14 @@ absl::Status Get(Call& call) {
   } else if (object->type != ObjectType::kString) {
     call.reply.Error(kWrongType);
   } else {
-    call.reply.Bulk(object->payload);
+    return AnswerString(call, *object);
   }
   return absl::OkStatus();
 }
 
 absl::Status MGet(Call& call) {
+  const size_t reply_start = call.reply.output_bytes();
+  const MemoryBudget budget(call, "the replies of MGET");
   call.reply.Array(call.arguments.size() - 1);
   for (const std::string_view key : call.arguments.subspan(1)) {
     ASSIGN_OR_RETURN(const Object* object, call.keyspace.Find(call.database, key));
@@ -55,7 +57,8 @@ absl::Status MGet(Call& call) {
     if (object == nullptr || object->type != ObjectType::kString) {
       call.reply.Null();
     } else {
-      call.reply.Bulk(object->payload);
+      RETURN_IF_ERROR(AnswerString(call, *object));
+      RETURN_IF_ERROR(budget.Check(call.reply.output_bytes() - reply_start));
     }
   }
   return absl::OkStatus();
@@ -84,23 +87,21 @@ absl::Status MSetNx(Call& call) {
 absl::Status Append(Call& call) {
   const std::string_view key = call.arguments[1];
   const std::string_view added = call.arguments[2];
-  ASSIGN_OR_RETURN(const FoundString old, FindString(call, key));
+  ASSIGN_OR_RETURN(const FoundObject old, FindString(call, key));
   if (old.has_other_type) return absl::OkStatus();
-  if (old.object != nullptr && !CheckStringSize(call, old.text().size(), added.size())) {
-    return absl::OkStatus();
-  }
-  std::string text;
-  text.reserve(old.text().size() + added.size());
-  text.append(old.text()).append(added);
-  const size_t size = text.size();
-  RETURN_IF_ERROR(ReplaceString(call, key, old.object, std::move(text)));
-  call.reply.Integer(static_cast<int64_t>(size));
+  types::String text = OpenString(call, key, old.object);
+  if (!CheckStringSize(call, text.size(), added.size())) return absl::OkStatus();
+  const types::StringPart part{.offset = text.size(), .bytes = added};
+  RETURN_IF_ERROR(ChangeString(text, {&part, 1}));
+  call.reply.Integer(static_cast<int64_t>(text.size()));
   return absl::OkStatus();
 }
 
 absl::Status StrLen(Call& call) {
-  ASSIGN_OR_RETURN(const FoundString found, FindString(call, call.arguments[1]));
-  if (!found.has_other_type) call.reply.Integer(static_cast<int64_t>(found.text().size()));
+  ASSIGN_OR_RETURN(const FoundObject found, FindString(call, call.arguments[1]));
+  if (found.has_other_type) return absl::OkStatus();
+  const uint64_t size = OpenString(call, call.arguments[1], found.object).size();
+  call.reply.Integer(static_cast<int64_t>(size));
   return absl::OkStatus();
 }
 
@@ -109,17 +110,18 @@ absl::Status GetRange(Call& call) {
   if (!start) return absl::OkStatus();
   const std::optional<int64_t> end = ReadInteger(call, call.arguments[3]);
   if (!end) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const FoundString found, FindString(call, call.arguments[1]));
+  ASSIGN_OR_RETURN(const FoundObject found, FindString(call, call.arguments[1]));
   if (found.has_other_type) return absl::OkStatus();
   const IndexRange wanted{.first = *start, .last = *end};
-  const IndexRange range = ToIndexes(wanted, static_cast<int64_t>(found.text().size()));
+  const uint64_t size = OpenString(call, call.arguments[1], found.object).size();
+  const IndexRange range = ToIndexes(wanted, static_cast<int64_t>(size));
   if (wanted.is_backward() || range.is_empty()) {
     call.reply.Bulk("");
-  } else {
-    call.reply.Bulk(
-        found.text().substr(static_cast<size_t>(range.first), static_cast<size_t>(range.size())));
+    return absl::OkStatus();
   }
-  return absl::OkStatus();
+  const types::ByteRange bytes{.start = static_cast<uint64_t>(range.first),
+                               .end = static_cast<uint64_t>(range.last) + 1};
+  return AnswerStringRange(call, found.object, bytes);
 }
 
 absl::Status SetRange(Call& call) {
@@ -131,20 +133,15 @@ absl::Status SetRange(Call& call) {
     call.reply.Error("ERR offset is out of range");
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(const FoundString old, FindString(call, key));
+  ASSIGN_OR_RETURN(const FoundObject old, FindString(call, key));
   if (old.has_other_type) return absl::OkStatus();
-  if (added.empty()) {
-    call.reply.Integer(static_cast<int64_t>(old.text().size()));
-    return absl::OkStatus();
+  types::String text = OpenString(call, key, old.object);
+  if (!added.empty()) {
+    const types::StringPart part{.offset = static_cast<uint64_t>(*offset), .bytes = added};
+    if (!CheckStringSize(call, part.offset, added.size())) return absl::OkStatus();
+    RETURN_IF_ERROR(ChangeString(text, {&part, 1}));
   }
-  const auto start = static_cast<size_t>(*offset);
-  if (!CheckStringSize(call, start, added.size())) return absl::OkStatus();
-  std::string text(old.text());
-  text.resize(std::max(text.size(), start + added.size()));
-  text.replace(start, added.size(), added);
-  const size_t size = text.size();
-  RETURN_IF_ERROR(ReplaceString(call, key, old.object, std::move(text)));
-  call.reply.Integer(static_cast<int64_t>(size));
+  call.reply.Integer(static_cast<int64_t>(text.size()));
   return absl::OkStatus();
 }
 

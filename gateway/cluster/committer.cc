@@ -1,0 +1,249 @@
+#include "gateway/cluster/committer.h"
+
+#include "gateway/backend/key_encoding.h"
+#include "gateway/cluster/collection_sweep.h"
+#include "gateway/cluster/expired_keys.h"
+#include "gateway/cluster/stored_object.h"
+
+#include <absl/container/flat_hash_set.h>
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+namespace nokv::cluster {
+
+using backend::Collection;
+using client::Mutation;
+
+namespace {
+
+// Sizes as shares of the largest transaction.
+constexpr double kLargeShare = 0.2;
+constexpr double kShareMax = 0.9;
+
+constexpr absl::Duration kLargestCommitTime = absl::Seconds(20);
+
+double ShareOf(size_t changes, size_t bytes) {
+  return std::max(static_cast<double>(changes) / client::kTransactionKeysMax,
+                  static_cast<double>(bytes) / client::kTransactionBytesMax);
+}
+
+struct ChangedCollection {
+  Collection collection;
+  size_t changes = 0;
+  size_t bytes = 0;
+
+  double share() const { return ShareOf(changes, bytes); }
+};
+
+// The collections of changed objects. Changes of other collections have no effect.
+absl::flat_hash_set<Collection> OwnedCollections(const TransactionKeyspace& keyspace) {
+  absl::flat_hash_set<Collection> owned;
+  for (const TransactionKeyspace::Entry& entry : keyspace.entries()) {
+    if (entry.is_changed && entry.object && entry.object->collection) {
+      owned.insert(entry.object->collection);
+    }
+  }
+  return owned;
+}
+
+std::vector<ChangedCollection> ChangedCollections(const TransactionKeyspace& keyspace) {
+  const absl::flat_hash_set<Collection> owned = OwnedCollections(keyspace);
+  std::vector<ChangedCollection> changed;
+  for (const auto& [key, change] : keyspace.record_changes().sorted()) {
+    const Collection collection = backend::CollectionOf(key);
+    if (!owned.contains(collection)) continue;
+    if (changed.empty() || changed.back().collection != collection) {
+      changed.push_back({.collection = collection});
+    }
+    ++changed.back().changes;
+    changed.back().bytes += key.size() + change.value.size();
+  }
+  return changed;
+}
+
+}  // namespace
+
+bool IsClientKey(std::string_view encoded) {
+  return backend::DatabaseOf(encoded) != backend::kSystemDatabase;
+}
+
+bool IsLarge(const TransactionKeyspace& keyspace) {
+  return ShareOf(keyspace.changes(), keyspace.changed_bytes()) > kLargeShare;
+}
+
+absl::Status Committer::Commit(bool notes_expiries) {
+  if (IsLarge(keyspace_)) RETURN_IF_ERROR(BuildLargeCollections());
+  client::CommitRequest request{.mutations = Mutations(notes_expiries), .is_only_call = true};
+  if (request.mutations.size() > 1 || data_.snapshot()) {
+    ASSIGN_OR_RETURN(request.start, ChooseStart());
+  }
+  if (request.mutations.size() == 1) return Write(std::move(request.mutations[0]), request.start);
+  RETURN_IF_ERROR(builder_.EndLeases(request));
+  size_t bytes = 0;
+  for (const Mutation& each : request.mutations) bytes += each.key.size() + each.value.size();
+  const double share = std::min(ShareOf(request.mutations.size(), bytes), 1.0);
+  request.timeout = deadline_.TimeLeft();
+  if (share > kLargeShare && MayTakeLong(request.start)) {
+    request.timeout += share * kLargestCommitTime;
+  }
+  const auto commit = [&](auto done) {
+    context_.client.Commit(std::move(request), std::move(done));
+  };
+  ASSIGN_OR_RETURN(const client::CommitOutcome outcome, task_.Await<client::CommitOutcome>(commit));
+  if (std::holds_alternative<client::Committed>(outcome)) return absl::OkStatus();
+  const auto* const conflict = std::get_if<client::Conflict>(&outcome);
+  return Conflict(conflict == nullptr ? "" : conflict->key);
+}
+
+// Builds new collections first, and the largest ones first, until the other changes are few enough.
+absl::Status Committer::BuildLargeCollections() {
+  std::vector<ChangedCollection> changed = ChangedCollections(keyspace_);
+  std::ranges::stable_sort(changed, std::greater(), [this](const ChangedCollection& each) {
+    return std::pair(keyspace_.IsNew(each.collection), each.share());
+  });
+  ChangedCollection rest{.collection = {}, .changes = keyspace_.entries().size()};
+  for (const Entry& entry : keyspace_.entries()) {
+    if (entry.is_changed && entry.object) rest.bytes += entry.object->payload.size();
+  }
+  if (rest.share() > 1) return absl::OkStatus();  // The commit will be refused anyway.
+  for (const ChangedCollection& each : changed) {
+    rest.changes += each.changes + 2;  // With its owner record and its lease.
+    rest.bytes += each.bytes;
+  }
+  CollectionBuilder::Copies copies;
+  for (const ChangedCollection& each : changed) {
+    const bool is_new = keyspace_.IsNew(each.collection);
+    const bool is_worth_it = is_new && each.share() > kLargeShare / 10;
+    if (rest.share() <= (is_worth_it ? kLargeShare : kShareMax)) break;
+    Collection target = each.collection;
+    if (!is_new) {
+      ASSIGN_OR_RETURN(target, keyspace_.NewCollection(each.collection.database, {}));
+      target.slot = each.collection.slot;
+    }
+    copies.emplace_back(each.collection, target);
+    built_[each.collection] = target;
+    rest.changes -= each.changes;
+    rest.bytes -= each.bytes;
+  }
+  if (copies.empty()) return absl::OkStatus();
+  return builder_.Build(keyspace_, data_.snapshot().value(), copies);
+}
+
+// The sweep waits only a short time for a commit that keeps an expired collection.
+bool Committer::MayTakeLong(mvcc::Timestamp start) const {
+  const uint64_t end_ms = start.millis() + Nanos(2 * kLargestCommitTime) / 1'000'000;
+  return std::ranges::none_of(keyspace_.entries(), [&](const Entry& entry) {
+    const SnapshotData::Row* const row = data_.Find(entry.key);
+    if (row == nullptr || !row->value || !entry.is_read) return false;
+    const client::Value& value = *row->value;
+    return value.expiry_ms != 0 && value.expiry_ms < end_ms && CollectionIn(value).id != 0;
+  });
+}
+
+std::vector<Mutation> Committer::Mutations(bool notes_expiries) const {
+  std::vector<Mutation> mutations;
+  for (const Entry& entry : keyspace_.entries()) {
+    if (entry.is_changed && entry.object) {
+      AddObject(entry, notes_expiries, mutations);
+    } else if (entry.is_changed) {
+      mutations.push_back({.kind = Mutation::Kind::kDelete, .key = entry.key});
+    } else if (entry.is_read && IsClientKey(entry.key)) {
+      mutations.push_back({.kind = Mutation::Kind::kLock, .key = entry.key});
+    }
+  }
+  if (keyspace_.record_changes().size() == 0) return mutations;
+  const absl::flat_hash_set<Collection> owned = OwnedCollections(keyspace_);
+  for (const auto& [key, change] : keyspace_.record_changes().sorted()) {
+    const Collection collection = backend::CollectionOf(key);
+    if (!owned.contains(collection) || built_.contains(collection)) continue;
+    mutations.push_back({.kind = change.is_present ? Mutation::Kind::kPut : Mutation::Kind::kDelete,
+                         .key = std::string(key),
+                         .value = std::string(change.value)});
+  }
+  return mutations;
+}
+
+// Also adds an owner record if the object has a new collection, and a due record for a new expiry.
+void Committer::AddObject(const Entry& entry, bool notes_expiries,
+                          std::vector<Mutation>& to) const {
+  backend::Object object = entry.object.value();
+  if (const auto built = built_.find(object.collection); built != built_.end()) {
+    object.collection = built->second;
+  }
+  client::WriteRequest put = PutRequest(entry.key, object);
+  to.push_back(
+      {.key = std::move(put.key), .value = std::move(put.value), .expiry_ms = put.expiry_ms});
+  const SnapshotData::Row* const row = data_.Find(entry.key);
+  const client::Value* const before = row != nullptr && row->value ? &*row->value : nullptr;
+  if (object.collection && (before == nullptr || CollectionIn(*before) != object.collection)) {
+    to.push_back({.key = backend::CollectionKey(backend::kOwnerSpace, object.collection),
+                  .value = entry.key});
+  }
+  const bool is_known = before != nullptr && before->expiry_ms == put.expiry_ms;
+  if (notes_expiries && put.expiry_ms != 0 && !is_known) {
+    to.push_back(DueRecord(put.expiry_ms, entry.key));
+  }
+}
+
+// Only a write that depends on a read can conflict.
+absl::Status Committer::Write(Mutation mutation, mvcc::Timestamp start) {
+  using Kind = client::WriteRequest::Kind;
+  const auto& entries = keyspace_.entries();
+  const auto entry = std::ranges::find_if(entries, &Entry::is_changed);
+  client::WriteRequest request{
+      .kind = mutation.kind == Mutation::Kind::kPut ? Kind::kPut : Kind::kDelete,
+      .key = std::move(mutation.key),
+      .value = std::move(mutation.value),
+      .expiry_ms = mutation.expiry_ms,
+      .snapshot = entry->is_read ? std::optional(start) : std::nullopt,
+      .timeout = deadline_.TimeLeft()};
+  const auto write = [&](auto done) { context_.client.Write(std::move(request), std::move(done)); };
+  ASSIGN_OR_RETURN(const client::WriteOutcome outcome, task_.Await<client::WriteOutcome>(write));
+  if (std::holds_alternative<client::Committed>(outcome)) return absl::OkStatus();
+  return Conflict(entry->key);
+}
+
+// An old snapshot may have objects that have expired since, and whose records the sweep removes.
+absl::StatusOr<mvcc::Timestamp> Committer::ChooseStart() {
+  const std::optional<mvcc::Timestamp>& snapshot = data_.snapshot();
+  if (snapshot && builder_.empty()) {
+    const uint64_t now_ms = context_.client.DriverMillis(absl::InfiniteDuration()).value_or(0);
+    const uint64_t age_max_ms = Nanos(CollectionSweep::kPatience / 2) / 1'000'000;
+    if (now_ms < snapshot->millis() + age_max_ms) return *snapshot;
+  }
+  const auto ask = [this](auto done) {
+    context_.client.GetTimestamp(deadline_.TimeLeft(), std::move(done));
+  };
+  ASSIGN_OR_RETURN(const mvcc::Timestamp start, task_.Await<mvcc::Timestamp>(ask));
+  if (snapshot) RETURN_IF_ERROR(CheckReadsAt(start));
+  return start;
+}
+
+absl::Status Committer::CheckReadsAt(mvcc::Timestamp snapshot) {
+  SnapshotData later(context_, task_, deadline_, context_.options.read_bytes_max);
+  later.SetSnapshot(snapshot);
+  for (const Entry& entry : keyspace_.entries()) {
+    if (entry.is_read) later.Want(entry.key);
+  }
+  later.Request();
+  while (!later.has_arrived()) task_.Suspend();
+  const auto stamp_of = [](const SnapshotData::Row& row) {
+    return row.value ? row.value->commit.bits() : 0;
+  };
+  for (const Entry& entry : keyspace_.entries()) {
+    if (!entry.is_read) continue;
+    const SnapshotData::Row& row = later.Want(entry.key);
+    RETURN_IF_ERROR(row.status);
+    if (stamp_of(row) != stamp_of(*data_.Find(entry.key))) return Conflict(entry.key);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Committer::Conflict(std::string key) {
+  conflict_key_ = std::move(key);
+  return absl::AbortedError("a conflict with another write");
+}
+
+}  // namespace nokv::cluster

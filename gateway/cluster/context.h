@@ -1,0 +1,79 @@
+// The settings and the state that all transactions of a gateway share.
+//
+// Thread-safety: none, except for `format_max`.
+#pragma once
+
+#include "engine/base/clock.h"
+#include "gateway/backend/format_record.h"
+#include "gateway/cluster/key_census.h"
+#include "gateway/cluster/large_reads.h"
+#include "gateway/cluster/pd_micros.h"
+#include "percolator/client/client.h"
+
+#include <absl/time/time.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+
+namespace nokv::cluster {
+
+struct ClusterOptions {
+  // Time from a command's turn to its reply. A command that takes longer fails, and the outcome of
+  // a write may be unknown. Must be below 3 s, because clients then send the command again.
+  absl::Duration command_timeout = absl::Milliseconds(2400);
+  int conflicts_max = 100;  // Write conflicts after which a command fails.
+  // Maximum age of the PD timestamp from which an expiry is computed.
+  absl::Duration time_age_max = absl::Seconds(10);
+  // Commands that share a transaction wait this long for one of them. Then they go on without it.
+  absl::Duration patience = absl::Milliseconds(300);
+  // If PD has not answered within `patience`, reads share no timestamp for this time.
+  absl::Duration snapshot_pause = absl::Seconds(1);
+  // After this time a batch postpones its other commands, so that the client gets its replies.
+  absl::Duration batch_time = absl::Milliseconds(50);
+  size_t read_bytes_max = 1 << 30;  // The data that one command can keep in memory.
+};
+
+inline uint64_t Nanos(absl::Duration duration) {
+  return static_cast<uint64_t>(absl::ToInt64Nanoseconds(duration));
+}
+
+struct Context {
+  client::Client& client;
+  Clock& clock;
+  const ClusterOptions options;
+  PdMicros micros = {};
+  KeyCensus census = {};
+  LargeReads large_reads = {};
+  std::atomic<int> format_max = backend::kFormatWithJournals;  // See Keyspace::format_max().
+  size_t held_bytes = 0;  // Of the data that running transactions keep; up to 64 MiB of each.
+};
+
+// The time at which the requests of a transaction fail.
+class Deadline {
+ public:
+  Deadline(Context& context, uint64_t end_nanos) : context_(context), end_nanos_(end_nanos) {}
+
+  absl::Duration TimeLeft() const {
+    const uint64_t now_nanos = std::min(context_.clock.MonotonicNanos(), end_nanos_);
+    return absl::Nanoseconds(static_cast<int64_t>(end_nanos_ - now_nanos));
+  }
+
+  bool has_passed() const { return TimeLeft() == absl::ZeroDuration(); }
+
+  // Call this when a command that is large by nature has made progress.
+  void Extend() {
+    was_extended_ = true;
+    end_nanos_ = context_.clock.MonotonicNanos() + Nanos(context_.options.command_timeout);
+  }
+
+  bool was_extended() const { return was_extended_; }
+
+ private:
+  Context& context_;
+  uint64_t end_nanos_;
+  bool was_extended_ = false;
+};
+
+}  // namespace nokv::cluster

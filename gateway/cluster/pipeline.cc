@@ -1,0 +1,110 @@
+#include "gateway/cluster/pipeline.h"
+
+#include "gateway/cluster/committer.h"
+#include "gateway/cluster/stored_object.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace nokv::cluster {
+namespace {
+
+constexpr int kRestartsMax = 3;
+
+absl::Status EarlierFailure() {
+  return UnavailableError("not executed: an earlier command was not finished in time");
+}
+
+void SortUnique(std::vector<std::string>& keys) {
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+}
+
+}  // namespace
+
+// The first command gets a sixth of the timeout, however long it has waited for the event loop.
+Pipeline::Pipeline(Context& context, backend::CommandBatch& batch, bool follows_failure)
+    : context_(context),
+      batch_(batch),
+      begun_nanos_(context.clock.MonotonicNanos()),
+      turn_nanos_(begun_nanos_),
+      refusal_(follows_failure ? EarlierFailure() : absl::OkStatus()) {
+  const uint64_t since_nanos = batch.waiting_since_nanos();
+  if (since_nanos == 0 || since_nanos > begun_nanos_) return;
+  turn_nanos_ -=
+      std::min(begun_nanos_ - since_nanos, Nanos(context.options.command_timeout * 5 / 6));
+}
+
+Run Pipeline::PlanRun(bool are_reads_single) const {
+  Run run{.sharing = sharing_};
+  if (!refusal_.ok()) return {.commands = 1, .may_write = true, .sharing = Sharing::kNone};
+  for (const size_t index : Next(std::min(commands_max_, indices_.size() - next_))) {
+    const backend::Traits traits = batch_.TraitsOf(index);
+    const bool is_alone = traits.company == backend::Company::kNone;
+    if (is_alone && run.commands > 0) break;
+    ++run.commands;
+    run.may_write |= traits.may_write;
+    run.is_addition = run.commands == 1 && traits.is_addition;
+    if (is_alone) run.sharing = Sharing::kNone;
+    if (traits.company != backend::Company::kAny) break;
+  }
+  if (are_reads_single && !run.may_write) run = {.commands = 1, .sharing = Sharing::kNone};
+  std::vector<backend::KeyUse> uses;
+  for (const size_t index : Next(run.commands)) {
+    if (uses.empty()) batch_.NameBlockKeys(index, &uses);  // A block may have begun earlier.
+    batch_.NameKeys(index, &uses);
+  }
+  run.keys = run.wanted = learned_;
+  for (const backend::KeyUse& use : uses) {
+    std::string key = StoredKey(use.database, use.key);
+    if (!use.is_blind) run.wanted.push_back(key);
+    if (IsClientKey(key)) run.keys.push_back(std::move(key));
+  }
+  SortUnique(run.keys);
+  SortUnique(run.wanted);
+  return run;
+}
+
+void Pipeline::NoteDone(size_t commands) {
+  const uint64_t now_nanos = context_.clock.MonotonicNanos();
+  for (const size_t index : Next(commands)) batch_.NoteDone(index, now_nanos - turn_nanos_);
+  next_ += commands;
+  turn_nanos_ = now_nanos;
+  if (conflicts_ == 0) commands_max_ = std::min(2 * commands_max_, kRunCommandsMax);
+  sharing_ = Sharing::kSameRegions;
+  conflicts_ = restarts_ = 0;
+  learned_.clear();
+  has_awaited_regions_ = false;
+  const auto age = absl::Nanoseconds(static_cast<int64_t>(now_nanos - begun_nanos_));
+  if (age > context_.options.batch_time && refusal_.ok()) batch_.EndSoon();
+}
+
+// Clients send a whole pipeline again if a command was not done. So no later one may be done.
+void Pipeline::Fail(size_t commands, const absl::Status& cause) {
+  for (const size_t index : Next(commands)) batch_.Fail(index, cause);
+  if (absl::IsUnavailable(cause) || absl::IsUnknown(cause)) refusal_ = EarlierFailure();
+  NoteDone(commands);
+}
+
+void Pipeline::RestartTurn() {
+  if (++restarts_ <= kRestartsMax) turn_nanos_ = context_.clock.MonotonicNanos();
+}
+
+// Fewer commands have fewer conflicts, and a single addition or blind write has none.
+void Pipeline::NoteConflict(size_t commands) {
+  const bool is_first = ++conflicts_ == 1 && commands_max_ == kRunCommandsMax;
+  Separate(Sharing::kSameKeys, is_first ? kRunCommandsMax : commands / 2);
+  if (conflicts_ <= context_.options.conflicts_max) return;
+  Refuse(
+      UnavailableError("gave up after {} conflicts with other writes to these keys", conflicts_));
+}
+
+void Pipeline::Separate(Sharing sharing, size_t commands_max) {
+  sharing_ = std::max(sharing_, sharing);
+  commands_max = std::max<size_t>(commands_max, 1);
+  if (commands_max >= commands_max_) return;
+  commands_max_ = commands_max;
+  if (commands_max < learned_commands_) learned_.clear();  // Later commands may have used them.
+}
+
+}  // namespace nokv::cluster

@@ -1,0 +1,99 @@
+// The commands of one client in a batch, and what has been learned about running them. They are
+// done in order, in *runs*: the commands of a run share a transaction.
+//
+// Thread-safety: none.
+#pragma once
+
+#include "gateway/backend/backend.h"
+#include "gateway/cluster/context.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace nokv::cluster {
+
+// With which runs of other clients a run may share its transaction.
+enum class Sharing : uint8_t { kSameRegions, kSameKeys, kNone };
+
+struct Run {
+  size_t commands = 0;
+  bool may_write = false;
+  bool is_addition = false;  // A single command that the store can do, without a conflict.
+  Sharing sharing = Sharing::kSameRegions;
+  std::vector<std::string> keys = {};    // Of clients, encoded. The run will probably use them.
+  std::vector<std::string> wanted = {};  // The keys that it will probably read.
+};
+
+class Pipeline {
+ public:
+  static constexpr size_t kRunCommandsMax = 256;
+
+  // The arguments must outlive the pipeline. It has no commands yet.
+  Pipeline(Context& context, backend::CommandBatch& batch, bool follows_failure);
+
+  void Add(size_t index) { indices_.push_back(index); }
+
+  backend::CommandBatch& batch() const { return batch_; }
+
+  bool is_done() const { return next_ == indices_.size(); }
+
+  // The indexes in the batch of the next commands.
+  std::span<const size_t> Next(size_t commands) const {
+    return std::span(indices_).subspan(next_, commands);
+  }
+
+  // The time at which the next command must have its reply.
+  uint64_t deadline_nanos() const { return turn_nanos_ + Nanos(context_.options.command_timeout); }
+
+  // If this is an error, the commands may send no more requests. They fail with it instead.
+  const absl::Status& refusal() const { return refusal_; }
+
+  // With `are_reads_single`, a run that only reads has one command, and shares nothing.
+  Run PlanRun(bool are_reads_single) const;
+
+  // The next commands have their replies, and their changes are committed.
+  void NoteDone(size_t commands);
+
+  // Replaces the replies of the next commands by an error.
+  void Fail(size_t commands, const absl::Status& cause);
+
+  void Refuse(absl::Status refusal) { refusal_.Update(std::move(refusal)); }
+
+  // Gives a large command the time for another attempt, but only a few times.
+  void RestartTurn();
+
+  // These change how the next run is planned.
+  void NoteConflict(size_t commands);
+  void Separate(Sharing sharing, size_t commands_max = kRunCommandsMax);
+
+  // The next commands have used these keys, although they may not name them.
+  void Learn(std::vector<std::string> keys, size_t commands) {
+    learned_ = std::move(keys);
+    learned_commands_ = commands;
+  }
+
+  // True only the first time for each command: it waits once for the regions that have failed.
+  bool TakeWaitForRegions() { return !std::exchange(has_awaited_regions_, true); }
+
+ private:
+  Context& context_;
+  backend::CommandBatch& batch_;
+  const uint64_t begun_nanos_;
+  std::vector<size_t> indices_;
+  size_t next_ = 0;
+  uint64_t turn_nanos_;
+  absl::Status refusal_;
+  size_t commands_max_ = kRunCommandsMax;
+  Sharing sharing_ = Sharing::kSameRegions;
+  int conflicts_ = 0;  // Of the next command.
+  int restarts_ = 0;
+  std::vector<std::string> learned_;
+  size_t learned_commands_ = 0;
+  bool has_awaited_regions_ = false;
+};
+
+}  // namespace nokv::cluster

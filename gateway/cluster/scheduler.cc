@@ -1,0 +1,189 @@
+#include "gateway/cluster/scheduler.h"
+
+#include <algorithm>
+
+namespace nokv::cluster {
+namespace {
+
+constexpr size_t kSharedCommandsMax = 1024;
+constexpr size_t kTransactionsMax = 8192;  // Each has a stack.
+
+// After this time, later runs can't take the keys of a waiting one.
+constexpr uint64_t kOvertakenNanosMax = 50'000'000;
+
+struct Regions {
+  std::vector<uint64_t> ids;
+  std::vector<std::string> failing_keys;  // One of each region whose last request has failed.
+};
+
+Regions RegionsOf(client::Client& client, const std::vector<std::string>& sorted_keys) {
+  const std::vector<std::string_view> keys(sorted_keys.begin(), sorted_keys.end());
+  const std::vector<client::KeyPlace> places = client.Locate(keys);
+  Regions regions;
+  for (size_t i = 0; i < places.size(); ++i) {
+    if (i > 0 && places[i].region == places[i - 1].region) continue;
+    regions.ids.push_back(places[i].region);
+    if (places[i].is_failing) regions.failing_keys.push_back(sorted_keys[i]);
+  }
+  return regions;
+}
+
+}  // namespace
+
+void Scheduler::Add(Pipeline& pipeline) {
+  if (pipeline.is_done()) return on_done_(pipeline);
+  waiting_.push_back({.pipeline = &pipeline, .since_nanos = context_.clock.MonotonicNanos()});
+  has_news_ = true;
+}
+
+bool Scheduler::StartTransactions(bool has_ticked) {
+  if (waiting_.empty() || !(std::exchange(has_news_, false) || has_ticked)) return false;
+  const size_t tasks_before = tasks_.size();
+  Round round{.now_nanos = context_.clock.MonotonicNanos()};
+  // Runs that are tried again keep their places.
+  std::ranges::stable_sort(waiting_, std::less(),
+                           [](const Waiting& each) { return each.pipeline->deadline_nanos(); });
+  for (Waiting& waiting : std::exchange(waiting_, {})) {
+    if (!Place(waiting, round)) waiting_.push_back(std::move(waiting));
+  }
+  for (auto& [id, plan] : round.plans) Start(std::move(plan));
+  return tasks_.size() > tasks_before || has_news_;
+}
+
+// Returns false if the run must go on waiting.
+bool Scheduler::Place(Waiting& waiting, Round& round) {
+  Pipeline& pipeline = *waiting.pipeline;
+  if (round.now_nanos >= pipeline.deadline_nanos() && pipeline.refusal().ok()) {
+    pipeline.Refuse(UnavailableError("not executed: other commands use its keys for too long"));
+    waiting.run = {};
+    waiting.blocker = 0;
+  }
+  const bool is_old = round.now_nanos > waiting.since_nanos + kOvertakenNanosMax;
+  if (!is_old && begun_nanos_.contains(waiting.blocker)) return false;
+  if (pipeline.refusal().ok() && tasks_.size() + round.plans.size() >= kTransactionsMax) {
+    return false;
+  }
+  Run& run = waiting.run;
+  if (run.commands == 0) run = pipeline.PlanRun(round.now_nanos < single_reads_until_nanos_);
+  const std::string* busy = run.may_write ? busy_keys_.FindAny(run.keys, round.now_nanos) : nullptr;
+  const bool is_blind = run.commands == 1 && run.keys.size() == 1 && run.wanted.empty();
+  // Alone, these never conflict. But they must not cause conflicts of this gateway's transactions.
+  const bool skips_turn = busy != nullptr && (run.is_addition || is_blind) &&
+                          owners_.OwnerOf(*busy) == 0 && !round.reserved.contains(*busy);
+  if (skips_turn) {
+    run = {.commands = 1, .may_write = true, .sharing = Sharing::kNone};
+    busy = nullptr;
+  }
+  std::optional<uint64_t> id = run.may_write ? FindPartner(waiting, round) : 0;
+  if (!id) return false;
+  Regions regions = RegionsOf(context_.client, run.keys);
+  const bool would_hold_keys = run.may_write && regions.ids.size() > 1;
+  if (would_hold_keys && !regions.failing_keys.empty() && pipeline.TakeWaitForRegions()) {
+    AwaitRegions(pipeline, std::move(regions.failing_keys));
+    return true;
+  }
+  if (*id == 0 && run.sharing == Sharing::kSameRegions && busy == nullptr && !run.keys.empty()) {
+    uint64_t& open = round.by_regions[{run.may_write, std::move(regions.ids)}];
+    if (open == 0 || !MayJoin(round.plans[open], waiting, round.now_nanos)) open = next_id_++;
+    id = open;
+  }
+  if (*id == 0) id = next_id_++;
+  TransactionPlan& plan = round.plans[*id];
+  plan.id = *id;
+  plan.commands += run.commands;
+  plan.deadline_nanos = std::min(plan.deadline_nanos, pipeline.deadline_nanos());
+  if (busy != nullptr && (plan.busy_key.empty() || *busy < plan.busy_key)) plan.busy_key = *busy;
+  for (const std::string& key : run.keys) {
+    if (run.may_write) owners_.Take(plan.id, key);
+  }
+  plan.members.push_back({.pipeline = &pipeline, .run = std::move(run)});
+  return true;
+}
+
+// Returns the plan that owns keys of the run, or 0 if they are all free. Returns nullopt if the run
+// must wait.
+std::optional<uint64_t> Scheduler::FindPartner(Waiting& waiting, Round& round) {
+  const std::vector<std::string>& keys = waiting.run.keys;
+  uint64_t partner = 0;
+  waiting.blocker = 0;
+  for (const std::string& key : keys) {
+    const uint64_t owner = owners_.OwnerOf(key);
+    if (owner == 0 && round.reserved.contains(key)) return std::nullopt;
+    if (owner == 0 || owner == partner) continue;
+    const auto plan = round.plans.find(owner);
+    const bool may_join = partner == 0 && plan != round.plans.end() &&
+                          MayJoin(plan->second, waiting, round.now_nanos);
+    if (may_join) {
+      partner = owner;
+      continue;
+    }
+    waiting.blocker = owner;
+    // If the owner waits for a region, the other keys of this run must stay free.
+    const auto begun = begun_nanos_.find(owner);
+    const bool is_stuck = begun != begun_nanos_.end() &&
+                          round.now_nanos > begun->second + Nanos(context_.options.patience);
+    if (round.now_nanos > waiting.since_nanos + kOvertakenNanosMax && !is_stuck) {
+      round.reserved.insert(keys.begin(), keys.end());
+    }
+    return std::nullopt;
+  }
+  return partner;
+}
+
+// A transaction ends at the deadline of its oldest run. That may cost the others half of their
+// time.
+bool Scheduler::MayJoin(const TransactionPlan& plan, const Waiting& waiting, uint64_t now_nanos) {
+  const Run& run = waiting.run;
+  return run.sharing != Sharing::kNone && plan.members.front().run.sharing != Sharing::kNone &&
+         plan.commands + run.commands <= kSharedCommandsMax &&
+         2 * (plan.deadline_nanos - now_nanos) >= waiting.pipeline->deadline_nanos() - now_nanos;
+}
+
+void Scheduler::Start(TransactionPlan plan) {
+  const auto shared = std::make_shared<const TransactionPlan>(std::move(plan));
+  begun_nanos_[shared->id] = context_.clock.MonotonicNanos();
+  const absl::Status started = tasks_.Start([this, shared](Task& task) {
+    Transaction transaction(context_, owners_, task, *shared);
+    transaction.Execute();
+    const uint64_t now_nanos = context_.clock.MonotonicNanos();
+    if (!transaction.conflict_key().empty()) {
+      busy_keys_.NoteConflict(transaction.conflict_key(), now_nanos);
+    }
+    if (transaction.has_missed_pd()) {
+      single_reads_until_nanos_ = now_nanos + Nanos(context_.options.snapshot_pause);
+    }
+    End(*shared);
+  });
+  if (started.ok()) return;
+  for (const Member& member : shared->members) {
+    member.pipeline->Fail(1, UnavailableError("not executed: {}", StdView(started.message())));
+  }
+  End(*shared);
+}
+
+// A transaction that waits for a region without a leader must not hold keys of other regions, or
+// their clients would wait too. So a run first reads from the regions that have failed.
+void Scheduler::AwaitRegions(Pipeline& pipeline, std::vector<std::string> keys) {
+  const absl::Status started = tasks_.Start([this, &pipeline, keys = std::move(keys)](Task& task) {
+    const Deadline deadline(context_, pipeline.deadline_nanos());
+    for (const std::string& key : keys) {
+      const auto value = task.Await<std::optional<client::Value>>([&](auto done) {
+        context_.client.Get({.key = key, .timeout = deadline.TimeLeft()}, std::move(done));
+      });
+      if (!absl::IsUnavailable(value.status())) continue;
+      pipeline.Refuse(value.status());
+      break;
+    }
+    Add(pipeline);
+  });
+  if (!started.ok()) Add(pipeline);
+}
+
+void Scheduler::End(const TransactionPlan& plan) {
+  owners_.Release(plan.id);
+  begun_nanos_.erase(plan.id);
+  has_news_ = true;
+  for (const Member& member : plan.members) Add(*member.pipeline);
+}
+
+}  // namespace nokv::cluster

@@ -1,0 +1,80 @@
+// Decides which runs share a transaction, and when it begins.
+//
+// A run that may write waits while a transaction owns one of its keys. Runs that are ready together
+// share a transaction if they have a key in common, or if they use the same regions. So nobody
+// waits for a region only because of a neighbour. Runs that only read own no keys, and share a
+// snapshot only with each other.
+//
+// Thread-safety: none.
+#pragma once
+
+#include "gateway/cluster/busy_keys.h"
+#include "gateway/cluster/context.h"
+#include "gateway/cluster/fibers/tasks.h"
+#include "gateway/cluster/key_owners.h"
+#include "gateway/cluster/pipeline.h"
+#include "gateway/cluster/transaction.h"
+
+#include <absl/container/flat_hash_map.h>
+#include <absl/container/flat_hash_set.h>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace nokv::cluster {
+
+class Scheduler {
+ public:
+  // The arguments must outlive the scheduler. `on_done` gets each pipeline after its last command.
+  Scheduler(Context& context, Tasks& tasks, std::function<void(Pipeline&)> on_done)
+      : context_(context), tasks_(tasks), on_done_(std::move(on_done)) {}
+
+  // The pipeline must stay valid until it is done.
+  void Add(Pipeline& pipeline);
+
+  // Starts tasks for the runs that need not wait. Returns false if there are none. `has_ticked`:
+  // time has passed, so waiting runs may be late.
+  bool StartTransactions(bool has_ticked);
+
+ private:
+  struct Waiting {
+    Pipeline* pipeline = nullptr;
+    Run run = {};  // Has no commands until it is planned.
+    uint64_t since_nanos = 0;
+    uint64_t blocker = 0;  // The transaction for which the run waits.
+  };
+
+  // The transactions that are being put together.
+  struct Round {
+    uint64_t now_nanos = 0;
+    std::map<uint64_t, TransactionPlan> plans = {};  // By ID.
+    // Plans that take more runs: by whether they write, and by their regions.
+    std::map<std::pair<bool, std::vector<uint64_t>>, uint64_t> by_regions = {};
+    absl::flat_hash_set<std::string> reserved = {};  // For runs that have waited for long.
+  };
+
+  bool Place(Waiting& waiting, Round& round);
+  std::optional<uint64_t> FindPartner(Waiting& waiting, Round& round);
+  static bool MayJoin(const TransactionPlan& plan, const Waiting& waiting, uint64_t now_nanos);
+  void Start(TransactionPlan plan);
+  void AwaitRegions(Pipeline& pipeline, std::vector<std::string> keys);
+  void End(const TransactionPlan& plan);
+
+  Context& context_;
+  Tasks& tasks_;
+  const std::function<void(Pipeline&)> on_done_;
+  std::vector<Waiting> waiting_;
+  bool has_news_ = false;
+  uint64_t next_id_ = 1;
+  absl::flat_hash_map<uint64_t, uint64_t> begun_nanos_;  // Of the running transactions, by ID.
+  KeyOwners owners_;
+  BusyKeys busy_keys_;
+  uint64_t single_reads_until_nanos_ = 0;  // Until then, reads ask PD for no timestamp.
+};
+
+}  // namespace nokv::cluster

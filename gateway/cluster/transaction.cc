@@ -1,0 +1,239 @@
+#include "gateway/cluster/transaction.h"
+
+#include "gateway/cluster/committer.h"
+
+#include <absl/container/flat_hash_set.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace nokv::cluster {
+namespace {
+
+// A gateway that dies during its turn delays the others for this time.
+constexpr absl::Duration kStoreTurnLife = absl::Milliseconds(250);
+
+// After this time, a transaction goes on without its turn at the store.
+constexpr absl::Duration kStoreTurnPatience = absl::Milliseconds(600);
+
+constexpr size_t kSharedReadBytesMax = 64 << 20;
+
+// With so many changes, the later commands get a transaction of their own.
+constexpr size_t kEnoughChanges = 8 << 10;
+constexpr size_t kEnoughBytes = 2 << 20;
+
+constexpr size_t kLearnedKeysMax = 4096;
+
+}  // namespace
+
+Transaction::Transaction(Context& context, KeyOwners& owners, Task& task,
+                         const TransactionPlan& plan)
+    : context_(context),
+      owners_(owners),
+      task_(task),
+      plan_(plan),
+      deadline_(context, plan.deadline_nanos),
+      data_(context, task, deadline_,
+            std::min(context.options.read_bytes_max,
+                     plan.commands > 1 ? kSharedReadBytesMax : SIZE_MAX)),
+      refusal_(plan.members.front().pipeline->refusal()),
+      learned_(plan.members.size()) {
+  commands_.reserve(plan.commands);
+  for (size_t i = 0; i < plan.members.size(); ++i) {
+    const Member& member = plan.members[i];
+    for (const size_t index : member.pipeline->Next(member.run.commands)) {
+      commands_.push_back({.member = i, .index = index});
+    }
+  }
+}
+
+void Transaction::Execute() {
+  if (!plan_.busy_key.empty()) TakeStoreTurn();
+  const absl::Status status = RunAndCommit();
+  if (store_turn_ != 0) context_.client.EndTurns({plan_.busy_key}, store_turn_);
+  if (keeps_snapshot_) context_.client.DropSnapshot(data_.snapshot().value());
+  Settle(status);
+}
+
+// The result holds for all of `commands_`.
+absl::Status Transaction::RunAndCommit() {
+  wants_snapshot_ = NeedsSnapshot();
+  while (true) {
+    if (std::exchange(wants_snapshot_, false)) TakeSnapshot();
+    if (has_missed_pd_) return absl::CancelledError("PD does not answer");
+    TransactionKeyspace keyspace(context_, data_, *this, NowMs());
+    keyspace_ = &keyspace;
+    absl::Status status = RunCommands(keyspace);
+    if (wants_snapshot_) continue;
+    if (status.ok()) {
+      status = Commit(keyspace);
+      if (!status.ok()) LearnKeys();
+      return status;
+    }
+    if (current_ == commands_.size()) return status;
+    troubled_ = commands_[current_].member;
+    commands_.resize(std::max<size_t>(current_, 1));
+    if (current_ == 0) return status;
+  }
+}
+
+// Waits until the transactions of other gateways that came earlier have changed the key. The turn
+// only avoids conflicts, so the transaction goes on after a failure too.
+void Transaction::TakeStoreTurn() {
+  store_turn_ = context_.client.RandomNumber() | 1;
+  const auto ask = [this](auto done) {
+    context_.client.TakeTurn({.key = plan_.busy_key,
+                              .owner = store_turn_,
+                              .life = kStoreTurnLife,
+                              .timeout = std::min(deadline_.TimeLeft(), kStoreTurnPatience)},
+                             std::move(done));
+  };
+  task_.Await<client::Turn>(ask).IgnoreError();
+}
+
+// A single command with one key may need none: it reads the newest version, writes blindly, or lets
+// the store add.
+bool Transaction::NeedsSnapshot() const {
+  const Run& first = plan_.members.front().run;
+  if (plan_.commands > 1) return !first.keys.empty() || !first.wanted.empty();
+  const bool must_read = first.may_write && !first.is_addition && !first.wanted.empty();
+  return must_read || first.wanted.size() > 1;
+}
+
+// After a failure the commands run all the same, because some may need no data.
+void Transaction::TakeSnapshot() {
+  if (!refusal_.ok()) return;
+  const bool only_reads = plan_.commands > 1 && !plan_.members.front().run.may_write;
+  const absl::Duration timeout =
+      only_reads ? std::min(deadline_.TimeLeft(), context_.options.patience) : deadline_.TimeLeft();
+  const absl::StatusOr<mvcc::Timestamp> snapshot = task_.Await<mvcc::Timestamp>(
+      [&](auto done) { context_.client.GetTimestamp(timeout, std::move(done)); });
+  refusal_ = snapshot.status();
+  has_missed_pd_ = only_reads && absl::IsUnavailable(refusal_);
+  if (!snapshot.ok()) return;
+  data_.SetSnapshot(*snapshot);
+  for (const Member& member : plan_.members) {
+    for (const std::string& key : member.run.wanted) data_.Want(key);
+  }
+  data_.Request();
+  AwaitMost();
+}
+
+std::optional<uint64_t> Transaction::NowMs() const {
+  if (data_.snapshot()) return data_.snapshot()->millis();
+  // Reads only display times, so an old estimate of PD's time is good enough.
+  const bool may_write = plan_.members.front().run.may_write;
+  return context_.client.DriverMillis(may_write ? context_.options.time_age_max
+                                                : absl::InfiniteDuration());
+}
+
+backend::CommandBatch& Transaction::BatchOf(size_t command) const {
+  const Placed& placed = commands_[std::min(command, commands_.size() - 1)];
+  return plan_.members[placed.member].pipeline->batch();
+}
+
+absl::Status Transaction::RunCommands(TransactionKeyspace& keyspace) {
+  const uint64_t end_nanos = context_.clock.MonotonicNanos() + Nanos(context_.options.patience / 3);
+  steps_ = steps_checked_ = 0;
+  used_.clear();
+  for (current_ = 0; current_ < commands_.size(); ++current_) {
+    current_since_nanos_ = context_.clock.MonotonicNanos();
+    const bool has_enough = keyspace.changes() >= kEnoughChanges ||
+                            keyspace.changed_bytes() >= kEnoughBytes ||
+                            current_since_nanos_ > end_nanos;
+    if (has_enough && current_ > 0) {
+      commands_.resize(current_);
+      break;
+    }
+    const Placed& command = commands_[current_];
+    keyspace.BeginCommand(current_);
+    const absl::Status status = BatchOf(current_).Run(command.index, keyspace);
+    for (const TransactionKeyspace::Entry* const entry : keyspace.TakeUsed()) {
+      used_.emplace_back(command.member, entry);
+    }
+    RETURN_IF_ERROR(status);
+    if (plan_.commands > 1 && IsLarge(keyspace)) return absl::OutOfRangeError("too large to share");
+  }
+  RETURN_IF_ERROR(keyspace.End());
+  // A change must fail if another client has changed what was read.
+  return data_.keys() > 0 && keyspace.has_changes() ? RequireSnapshot() : absl::OkStatus();
+}
+
+// Notes which keys each member has used, for its next attempt.
+void Transaction::LearnKeys() {
+  absl::flat_hash_set<std::pair<size_t, const TransactionKeyspace::Entry*>> seen;
+  for (const auto& use : used_) {
+    std::vector<std::string>& keys = learned_[use.first];
+    const bool is_wanted = keys.size() < kLearnedKeysMax && IsClientKey(use.second->key);
+    if (is_wanted && seen.insert(use).second) keys.push_back(use.second->key);
+  }
+}
+
+// Cancelled if the commands should be planned again with these keys.
+absl::Status Transaction::TakeUnnamedKeys(const TransactionKeyspace& keyspace) {
+  // A command with more keys would not learn them all, and could never wait for its turn.
+  if (keyspace.entries().size() >= kLearnedKeysMax) return absl::OkStatus();
+  std::vector<std::string_view> unnamed;
+  for (const TransactionKeyspace::Entry& entry : keyspace.entries()) {
+    if (!IsClientKey(entry.key) || owners_.OwnerOf(entry.key) == plan_.id) continue;
+    if (!owners_.Take(plan_.id, entry.key)) {
+      return absl::CancelledError("another transaction uses a key that was not named");
+    }
+    if (plan_.members.size() > 1) unnamed.push_back(entry.key);
+  }
+  if (std::ranges::any_of(context_.client.Locate(unnamed), &client::KeyPlace::is_failing)) {
+    return absl::CancelledError(
+        "all clients would wait for the region of a key that was not named");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Transaction::Commit(TransactionKeyspace& keyspace) {
+  if (!keyspace.has_changes()) return absl::OkStatus();
+  RETURN_IF_ERROR(refusal_);
+  if (IsLarge(keyspace)) NoteProgress();
+  if (deadline_.has_passed()) return UnavailableError("not executed: the time is used up");
+  RETURN_IF_ERROR(TakeUnnamedKeys(keyspace));
+  Committer committer(context_, task_, deadline_, data_, keyspace);
+  absl::Status status = committer.Commit(BatchOf(0).wants_expired_keys());
+  conflict_key_ = committer.conflict_key();
+  return status;
+}
+
+void Transaction::Settle(const absl::Status& status) {
+  std::vector<size_t> commands(plan_.members.size());
+  for (const Placed& command : commands_) ++commands[command.member];
+  for (size_t i = 0; i < commands.size(); ++i) {
+    Pipeline& pipeline = *plan_.members[i].pipeline;
+    if (commands[i] > 0) SettleMember(i, commands[i], status);
+    if (troubled_ == i && plan_.commands > 1) {
+      // If the commands before the troubled one were not done, they come first.
+      pipeline.Separate(Sharing::kNone, status.ok() ? 1 : commands[i]);
+    } else if (troubled_ && commands[i] == 0) {
+      pipeline.Separate(Sharing::kSameKeys);
+    } else if (status.ok() && commands[i] > 0 && commands[i] < plan_.members[i].run.commands) {
+      pipeline.Separate(Sharing::kSameRegions, 2 * commands[i]);  // More were too much work.
+    }
+  }
+}
+
+// Cancelled and Aborted mean that nothing was done, and that another attempt may succeed.
+void Transaction::SettleMember(size_t member, size_t commands, const absl::Status& status) {
+  Pipeline& pipeline = *plan_.members[member].pipeline;
+  if (status.ok()) return pipeline.NoteDone(commands);
+  if (absl::IsCancelled(status) || absl::IsAborted(status)) {
+    pipeline.Learn(std::move(learned_[member]), commands);
+    if (deadline_.was_extended()) pipeline.RestartTurn();
+    if (absl::IsAborted(status)) pipeline.NoteConflict(commands);
+    return;
+  }
+  const bool is_final =
+      plan_.commands == 1 || absl::IsUnknown(status) || absl::IsDeadlineExceeded(status);
+  if (is_final) return pipeline.Fail(commands, status);
+  if (absl::IsUnavailable(status) && context_.clock.MonotonicNanos() >= pipeline.deadline_nanos()) {
+    return pipeline.Refuse(status);
+  }
+  pipeline.Separate(Sharing::kNone, plan_.members.size() > 1 ? commands : commands / 2);
+}
+
+}  // namespace nokv::cluster

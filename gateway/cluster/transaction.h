@@ -1,0 +1,127 @@
+// One attempt to do the runs of one or more clients: gets a snapshot, runs the commands one after
+// the other, and commits their changes together. Then tells each pipeline what has happened.
+//
+// If a command fails, is large, or keeps others waiting, only the commands before it are committed.
+// It is then tried again alone. So a command fails only in a transaction of its own, unless the
+// outcome of a commit is unknown.
+//
+// Thread-safety: none.
+#pragma once
+
+#include "gateway/cluster/context.h"
+#include "gateway/cluster/fetcher.h"
+#include "gateway/cluster/fibers/tasks.h"
+#include "gateway/cluster/key_owners.h"
+#include "gateway/cluster/pipeline.h"
+#include "gateway/cluster/snapshot_data.h"
+#include "gateway/cluster/transaction_keyspace.h"
+#include "gateway/cluster/trials.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace nokv::cluster {
+
+struct Member {
+  Pipeline* pipeline = nullptr;
+  Run run = {};
+};
+
+struct TransactionPlan {
+  uint64_t id = 0;  // For KeyOwners.
+  std::vector<Member> members = {};
+  size_t commands = 0;
+  uint64_t deadline_nanos = UINT64_MAX;
+  std::string busy_key = {};  // If set, the transaction first waits for a turn at this key's store.
+};
+
+class Transaction final : private Fetcher {
+ public:
+  // The arguments must outlive the transaction, which must live until the task ends.
+  Transaction(Context& context, KeyOwners& owners, Task& task, const TransactionPlan& plan);
+
+  void Execute();
+
+  // The key of a conflict, if there was one and it is known.
+  const std::string& conflict_key() const { return conflict_key_; }
+
+  // True if PD has not answered within the patience.
+  bool has_missed_pd() const { return has_missed_pd_; }
+
+ private:
+  // A command, and its place in `plan_.members`.
+  struct Placed {
+    size_t member = 0;
+    size_t index = 0;
+  };
+
+  absl::Status RunAndCommit();
+  void TakeStoreTurn();
+  void TakeSnapshot();
+  bool NeedsSnapshot() const;
+  absl::Status RunCommands(TransactionKeyspace& keyspace);
+  absl::Status Commit(TransactionKeyspace& keyspace);
+  absl::Status TakeUnnamedKeys(const TransactionKeyspace& keyspace);
+  void LearnKeys();
+  void Settle(const absl::Status& status);
+  void SettleMember(size_t member, size_t commands, const absl::Status& status);
+
+  void NoteProgress();
+  void RunTrial();
+  void AwaitMost();
+  absl::Status CheckPatience() const;
+  void Pause(void (Task::*pause)());
+  backend::CommandBatch& BatchOf(size_t command) const;
+  std::optional<uint64_t> NowMs() const;
+
+  bool is_trial() const override { return false; }
+
+  absl::Status RequireSnapshot() override;
+
+  bool may_read_newest() const override;
+
+  absl::Status Await(absl::FunctionRef<bool()> has_arrived) override;
+  absl::Status Step(size_t steps) override;
+  absl::StatusOr<std::optional<backend::AddOutcome>> Add(const std::string& key,
+                                                         int64_t delta) override;
+  void RefreshCensus() override;
+
+  uint64_t waited_nanos() const override { return task_.waited_nanos() + trial_nanos_; }
+
+  Context& context_;
+  KeyOwners& owners_;
+  Task& task_;
+  const TransactionPlan& plan_;
+  Deadline deadline_;
+  SnapshotData data_;
+  std::vector<Placed> commands_;  // Those that are still in the transaction.
+  absl::Status refusal_;          // Why there can be no more requests.
+  uint64_t store_turn_ = 0;       // The owner of the turn, if there is one.
+  bool keeps_snapshot_ = false;
+  bool wants_snapshot_ = false;
+  bool has_missed_pd_ = false;
+
+  size_t current_ = 0;  // The running command; after the last one, the size of `commands_`.
+  uint64_t current_since_nanos_ = 0;
+  size_t steps_ = 0;  // Of the present run of the commands.
+  size_t steps_checked_ = 0;
+  uint64_t progress_ = 0;      // Of `data_`, after the last wait.
+  bool is_repeating_ = false;  // That wait has brought nothing new.
+  Trials trials_;
+  uint64_t trial_nanos_ = 0;
+  std::optional<backend::AddOutcome> sum_;  // The store adds once, however often the command runs.
+
+  // These two are valid during a run of the commands, and its commit.
+  const TransactionKeyspace* keyspace_ = nullptr;
+  std::vector<std::pair<size_t, const TransactionKeyspace::Entry*>> used_;  // By which member.
+
+  std::vector<std::vector<std::string>> learned_;  // By member.
+  std::optional<size_t> troubled_;                 // The member whose command was left out.
+  std::string conflict_key_;
+};
+
+}  // namespace nokv::cluster

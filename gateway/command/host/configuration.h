@@ -1,0 +1,31 @@
+// The settings of the gateway, most of which CONFIG reads and changes.
+//
+// Thread-safety: none; the event loop's thread owns it.
+#pragma once
+
+#include "gateway/types/stream_nodes.h"
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+
+namespace nokv::command {
+
+struct Configuration {
+  Configuration();
+
+  // Idle time after which TCP keepalive probes a connection; 0 means never.
+  int keepalive_seconds() const;
+
+  std::map<std::string, std::string, std::less<>> settings;  // For CONFIG; names in lower case.
+  types::NodeLimits node_limits;                             // As in `settings`.
+  uint32_t event_classes = 0;  // As notify-keyspace-events in `settings` (event_classes.h).
+  std::string password;        // If empty, clients need no password.
+  std::string durability = "L1";
+
+  // Turns the sync after each write on or off. Null if that can't be changed.
+  std::function<void(bool)> sync_writes;
+};
+
+}  // namespace nokv::command
