@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Checks that the answers of a cluster of real processes are linearizable for each key, while
-processes are killed and paused, packets lost and disks stalled.
+processes are killed and paused, packets lost and disks stalled. Some clients send pipelines with
+scripts and MULTI blocks, which must be atomic across regions.
 
 usage: cluster_history_test.py FOLDER_OF_PROGRAMS STALLED_DISK_LIBRARY [unittest arguments]
 
@@ -33,6 +34,7 @@ ROUNDS = 4 if IS_LONG else 1
 MIXED_ROUNDS = 40
 ROUND_SECONDS = 30 if IS_LONG else 18
 CLIENTS = 12
+PIPELINE_CLIENTS = 4  # Of these.
 REGISTERS_OF_REGION = 2
 COUNTERS_OF_REGION = 1
 SERVE_SECONDS = 20  # After the last fault is healed.
@@ -52,7 +54,12 @@ class Round:
              for key in cluster.keys(f"{name}-{kind}", region, count)]
             for kind, count in [("register", REGISTERS_OF_REGION), ("counter", COUNTERS_OF_REGION)])
         self.gateways = cluster.gateway_addresses
-        everybody = [clients.Client(n, self.gateways, registers, counters, folder, seed)
+        firsts, seconds = ([cluster.keys(f"{name}-{kind}", region, 1)[0] for region in cluster.regions]
+                           for kind in ("pair", "twin"))
+        pairs = list(zip(firsts, seconds[1:] + seconds[:1]))
+        shared = (self.gateways, registers, counters, folder, seed)
+        everybody = [clients.Client(n, *shared) if n < CLIENTS - PIPELINE_CLIENTS
+                     else clients.PipelineClient(n, *shared, pairs=pairs)
                      for n in range(CLIENTS + len(self.gateways))]
         self.clients, self.readers = everybody[:CLIENTS], everybody[CLIENTS:]
 
