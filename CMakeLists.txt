@@ -25,6 +25,7 @@ if(NOKV_TESTS)
 endif()
 add_subdirectory(engine)
 if(NOKV_TESTS OR NOKV_DAEMONS OR NOKV_CLUSTER)  # Programs that embed the engine need no more.
+  add_subdirectory(hot)
   add_subdirectory(region)
   add_subdirectory(pd)
   add_subdirectory(raftstore)

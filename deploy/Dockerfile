@@ -19,6 +19,7 @@ COPY cmake cmake
 COPY engine engine
 RUN cmake --preset library && cmake --build --preset library
 COPY proto proto
+COPY hot hot
 COPY region region
 COPY raftstore raftstore
 COPY pd pd

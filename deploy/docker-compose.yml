@@ -1,5 +1,5 @@
-# Runs PD, three stores, the Redis gateway and Prometheus in one container each. Their addresses and
-# directories are those for containers in raft_config.example.json.
+# Runs PD, three stores, the Redis gateway and Prometheus in one container each. To add a store,
+# copy the service of one, with another name, volume and ports. Data then spreads to it.
 #
 #   docker compose --file deploy/docker-compose.yml up --build
 #
@@ -13,8 +13,6 @@ x-service: &service
   image: nokv
   restart: unless-stopped
   stop_grace_period: 30s
-
-x-topology: &topology ./raft_config.example.json:/etc/nokv/topology.json:ro
 
 x-store: &store
   <<: *service
@@ -35,44 +33,43 @@ services:
     build:
       context: ..
       dockerfile: deploy/Dockerfile
-    command: [nokv, pd, --config, /etc/nokv/topology.json, --scope, docker,
-      --addr, "0.0.0.0:2379", --metrics-addr, "0.0.0.0:9100"]
+    command: [nokv, pd, --workdir, /var/lib/nokv/pd, --addr, "0.0.0.0:2379",
+      --metrics-addr, "0.0.0.0:9100"]
     healthcheck: *health
-    volumes: [*topology, "pd:/var/lib/nokv"]
+    volumes: ["pd:/var/lib/nokv"]
     ports: ["127.0.0.1:2379:2379", "127.0.0.1:9110:9100"]
 
   nokv-node1:
     <<: *store
-    command: [nokv, serve, --config, /etc/nokv/topology.json, --scope, docker, --store-id, "1",
-      --metrics-addr, "0.0.0.0:9100"]
+    command: [nokv, serve, --pd-addr, "nokv-pd:2379", --workdir, /var/lib/nokv/store-1,
+      --addr, "0.0.0.0:20160", --advertise-addr, "nokv-node1:20160", --metrics-addr, "0.0.0.0:9100"]
     healthcheck: *health
-    volumes: [*topology, "store-1:/var/lib/nokv"]
+    volumes: ["store-1:/var/lib/nokv"]
     ports: ["127.0.0.1:20170:20160", "127.0.0.1:9101:9100"]
 
   nokv-node2:
     <<: *store
-    command: [nokv, serve, --config, /etc/nokv/topology.json, --scope, docker, --store-id, "2",
-      --metrics-addr, "0.0.0.0:9100"]
+    command: [nokv, serve, --pd-addr, "nokv-pd:2379", --workdir, /var/lib/nokv/store-2,
+      --addr, "0.0.0.0:20160", --advertise-addr, "nokv-node2:20160", --metrics-addr, "0.0.0.0:9100"]
     healthcheck: *health
-    volumes: [*topology, "store-2:/var/lib/nokv"]
+    volumes: ["store-2:/var/lib/nokv"]
     ports: ["127.0.0.1:20171:20160", "127.0.0.1:9102:9100"]
 
   nokv-node3:
     <<: *store
-    command: [nokv, serve, --config, /etc/nokv/topology.json, --scope, docker, --store-id, "3",
-      --metrics-addr, "0.0.0.0:9100"]
+    command: [nokv, serve, --pd-addr, "nokv-pd:2379", --workdir, /var/lib/nokv/store-3,
+      --addr, "0.0.0.0:20160", --advertise-addr, "nokv-node3:20160", --metrics-addr, "0.0.0.0:9100"]
     healthcheck: *health
-    volumes: [*topology, "store-3:/var/lib/nokv"]
+    volumes: ["store-3:/var/lib/nokv"]
     ports: ["127.0.0.1:20172:20160", "127.0.0.1:9103:9100"]
 
   # The gateway must listen on all addresses of its container, and therefore needs --insecure. Only
   # the host itself can reach it, because the port is published on the loopback address.
   nokv-redis:
     <<: *store
-    command: [nokv-redis, --config, /etc/nokv/topology.json, --scope, docker,
+    command: [nokv-redis, --pd-addr, "nokv-pd:2379",
       --addr, "0.0.0.0:6380", --insecure, --metrics-addr, "0.0.0.0:9100"]
     healthcheck: *health
-    volumes: [*topology]
     ports: ["127.0.0.1:6380:6380", "127.0.0.1:9100:9100"]
 
   # Shows the metrics of all daemons, and the alerts, at http://127.0.0.1:9090.

@@ -22,7 +22,7 @@ endforeach()
 # builds that compile each source file alone (dev, tidy); for each other there is a source file here that
 # includes nothing else, and includes it twice. `tests/run.sh headers` builds this target.
 if(NOT NOKV_SANITIZE AND (NOKV_GRPC OR NOT NOKV_CLUSTER))
-  set(header_folders engine raftstore percolator pd)
+  set(header_folders engine hot raftstore percolator pd)
   if(NOKV_DAEMONS)
     list(APPEND header_folders gateway cmd)
   endif()

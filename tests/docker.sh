@@ -99,6 +99,14 @@ nokv=${NOKV_PROGRAM:-build/cluster/bin/nokv}
 printf 'put alice 70\nput zoe 130\n' | "$nokv" txn || fail "$nokv txn ends with $?"
 [[ $("$nokv" kv get zoe) == 130 ]] || fail "the transaction has not written zoe"
 
+# A cluster without a topology begins with one replica.
+has_three_replicas() {
+  local regions
+  regions=$("$nokv" region list | tail -n +2) || return
+  [[ -n $regions ]] && ! grep --quiet --invert-match --extended-regexp ' [0-9]+, [0-9]+, [0-9]+$' <<<"$regions"
+}
+wait_for "each region has three replicas" has_three_replicas
+
 say "a store is killed"
 "${project[@]}" kill nokv-node2
 expect "hello, all" GET greeting

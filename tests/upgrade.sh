@@ -4,7 +4,7 @@ set -euo pipefail
 
 usage="usage: tests/upgrade.sh FOLDER_OF_NEW_PROGRAMS [unittest arguments for the cluster's test]"
 old_commit=a86d210  # The first whose clusters can be upgraded.
-old_gateway_commit=a9b168c  # Its gateway has all Redis types, and reads up to format 3 of Redis data.
+later_commit=a9b168c  # It supports cluster version 3. Its gateway reads up to format 3 of Redis data.
 
 (($# > 0)) || { echo "$usage" >&2; exit 2; }
 programs=$(realpath "$1")
@@ -36,7 +36,8 @@ build() {
 
 build "$old_commit"
 python3 tests/integration/engine_upgrade_test.py "$programs" "$root/build/$old_commit/build/cluster/bin"
-python3 tests/integration/cluster_upgrade_test.py "$programs" "$root/build/$old_commit/build/cluster/bin" "$@"
+python3 tests/integration/cluster_upgrade_test.py "$programs" "$root/build/$old_commit/build/cluster/bin" 1 "$@"
 
-build "$old_gateway_commit" --target nokv-redis
-python3 tests/integration/gateway_upgrade_test.py "$programs" "$root/build/$old_gateway_commit/build/cluster/bin"
+build "$later_commit" --target nokv nokv-config nokv-redis
+python3 tests/integration/cluster_upgrade_test.py "$programs" "$root/build/$later_commit/build/cluster/bin" 3 "$@"
+python3 tests/integration/gateway_upgrade_test.py "$programs" "$root/build/$later_commit/build/cluster/bin"

@@ -39,4 +39,9 @@ if(NOKV_TESTS AND TARGET nokv)
       --regions 30 --seconds 1 --settle 1)
   set_tests_properties(idle_regions_smoke PROPERTIES
     LABELS bench-smoke TIMEOUT 300 RESOURCE_LOCK cluster)
+  add_test(NAME growth_benchmark
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/growth.py
+      --bin $<TARGET_FILE_DIR:nokv> --dir ${CMAKE_CURRENT_BINARY_DIR}
+      --mib 128 --region-size 8MiB --rate 100 --splits 4 --seconds 2)
+  set_tests_properties(growth_benchmark PROPERTIES LABELS long TIMEOUT 900 RESOURCE_LOCK cluster)
 endif()

@@ -1,18 +1,20 @@
 #!/usr/bin/env python3
 """What many regions cost that nobody uses: three stores and a placement driver on this machine,
 every region with a peer on each store. Prints processor time, memory and Raft messages while
-nothing happens, and how long all regions take to have leaders after a start, after kill -9 of one
-store, and after kill -9 of everything.
+nothing happens, how long writes wait after kill -9 of the store that leads their regions, and how
+long all regions take to have leaders after a start and after kill -9.
 
-Stores tell about themselves once a second, so times are known to a second. Data goes to an empty
-directory of this run below --dir, and is deleted after it.
+The stores count their leaders every 1 to 5 seconds, so the last times are not more accurate. Data
+goes to an empty directory of this run below --dir, and is deleted after it.
 """
 
 from __future__ import annotations
 
 import argparse
+import concurrent.futures
 import json
 import os
+import random
 import shutil
 import signal
 import subprocess
@@ -28,12 +30,26 @@ from processes import Processes, free_ports
 STORES = (1, 2, 3)
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
-PATIENCE_SECONDS = 300
+PATIENCE_SECONDS = 900
+FILE_REGIONS_MAX = 1000  # A topology has no more. The others are made by splits.
+REGIONS_MAX = 100_000
+SPLITS_VERSION = 4
+WRITES_AFTER_KILL = 8  # Each is a process, so more of them would mostly wait for a processor.
 
 
-def topology(pd_port: int, store_ports: list[int], regions: int) -> dict[str, Any]:
+def all_borders(regions: int) -> list[str]:
     """Raw keys below byte FF in equal ranges; all else belongs to the last region."""
-    bounds = ["-", *(f"hex:{0xff0000 * i // regions:06x}" for i in range(1, regions)), "-"]
+    return [f"hex:{0xff0000 * i // regions:06x}" for i in range(1, regions)]
+
+
+def first_borders(regions: int) -> list[str]:
+    """The borders in the topology file."""
+    step = -(-regions // FILE_REGIONS_MAX)
+    return all_borders(regions)[step - 1::step]
+
+
+def topology(pd_port: int, store_ports: list[int], borders: list[str]) -> dict[str, Any]:
+    bounds = ["-", *borders, "-"]
     return {
         "pd": {"addr": f"127.0.0.1:{pd_port}"},
         "stores": [{"store_id": i, "addr": f"127.0.0.1:{port}"}
@@ -41,7 +57,7 @@ def topology(pd_port: int, store_ports: list[int], regions: int) -> dict[str, An
         "regions": [{"id": region, "start_key": bounds[region - 1], "end_key": bounds[region],
                      "peers": [{"store_id": i, "peer_id": 1_000_000 * i + region} for i in STORES],
                      "leader_store_id": STORES[region % len(STORES)]}
-                    for region in range(1, regions + 1)],
+                    for region in range(1, len(bounds))],
     }
 
 
@@ -53,13 +69,15 @@ class Cluster(Processes):
         metrics = ports[len(STORES) + 1:]
         self.config = os.path.join(folder, "topology.json")
         with open(self.config, "w", encoding="utf-8") as file:
-            json.dump(topology(ports[0], ports[1:1 + len(STORES)], self.regions), file)
-        nokv = os.path.join(options.bin, "nokv")
+            json.dump(topology(ports[0], ports[1:1 + len(STORES)], first_borders(self.regions)), file)
+        self.program = os.path.join(options.bin, "nokv")
+        self.pd = f"127.0.0.1:{ports[0]}"
         names = ["pd", *(f"store-{i}" for i in STORES)]
         verbs = [["pd"], *(["serve", "--store-id", str(i)] for i in STORES)]
         self.metrics = dict(zip(names, metrics))
         self.commands = {
-            name: [nokv, *verb, "--config", self.config, "--workdir", os.path.join(folder, name),
+            name: [self.program, *verb, "--config", self.config,
+                   "--workdir", os.path.join(folder, name),
                    "--metrics-addr", f"127.0.0.1:{self.metrics[name]}"]
             for name, verb in zip(names, verbs)}
 
@@ -90,17 +108,51 @@ class Cluster(Processes):
         except OSError:
             return {}
 
-    def led(self) -> set[int]:
-        """The regions that have a leader, according to the stores that lead them."""
-        return {region["id"] for name in self.stores() if name in self.children()
-                for region in self.variables(name).get("NoKV.Regions", [])
-                if region["leader"] == region["peer"]}
+    def figures(self, name: str) -> dict[str, int]:
+        return self.variables(name).get("NoKV.Store", {})
+
+    def led(self) -> int:
+        """The number of regions with a leader, according to the stores that lead them."""
+        return sum(self.figures(name).get("regions_led", 0)
+                   for name in self.stores() if name in self.children())
 
     def caught_up(self, name: str) -> bool:
-        """Whether each region of a store knows a leader and has applied what is committed."""
-        regions = self.variables(name).get("NoKV.Regions", [])
-        return len(regions) == self.regions and all(
-            region["leader"] and region["applied"] == region["committed"] for region in regions)
+        """Whether each region of a store knows a leader and has what is committed. A store lists the
+        regions with the largest lags."""
+        variables = self.variables(name)
+        figures = variables.get("NoKV.Store", {})
+        return (figures.get("regions") == self.regions and not figures["regions_without_leader"] and
+                not any(region["lag"] for region in variables["NoKV.Regions"]))
+
+    def nokv(self, *words: str) -> str:
+        done = subprocess.run([self.program, *words, "--pd-addr", self.pd, "--timeout", "60s"],
+                              capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            sys.exit(f"idle_regions.py: nokv {' '.join(words)}: {done.stderr}")
+        return done.stdout
+
+    def split(self) -> None:
+        """Makes the regions that the topology file lacks."""
+        self.seconds_until("regions can split", lambda: all(
+            self.figures(name).get("cluster_version", 0) >= SPLITS_VERSION for name in self.stores()))
+        missing = sorted(set(all_borders(self.regions)) - set(first_borders(self.regions)))
+        with concurrent.futures.ThreadPoolExecutor(2) as threads:
+            list(threads.map(lambda key: self.nokv("region", "split", key, "--no-wait"), missing))
+
+    def keys_led_by(self, store: int) -> list[str]:
+        """For some regions that the store leads: a key as hex digits."""
+        regions = json.loads(self.nokv("region", "list", "--limit", "0", "--json"))["regions"]
+        keys = [border.removeprefix("hex:")
+                for border, region in zip(all_borders(self.regions), regions[1:])
+                if region["leader_store_id"] == store]
+        return random.Random(1).sample(keys, min(len(keys), WRITES_AFTER_KILL))
+
+    def seconds_of_writes(self, keys: list[str]) -> float:
+        """Writes all keys at the same time. Returns how long the slowest write took."""
+        begin = time.monotonic()
+        with concurrent.futures.ThreadPoolExecutor(WRITES_AFTER_KILL) as threads:
+            list(threads.map(lambda key: self.nokv("kv", "put", "--hex", key, "00"), keys))
+        return time.monotonic() - begin
 
     def seconds_until(self, what: str, condition: Callable[[], bool]) -> float:
         begin = time.monotonic()
@@ -108,15 +160,16 @@ class Cluster(Processes):
             self.check()
             if time.monotonic() - begin > PATIENCE_SECONDS:
                 sys.exit(f"idle_regions.py: not within {PATIENCE_SECONDS} s: {what}; "
-                         f"{len(self.led())} of {self.regions} regions have a leader")
+                         f"{self.led()} of {self.regions} regions have a leader")
             time.sleep(0.1)
         seconds = time.monotonic() - begin
         print(f"{seconds:8.1f} s  {what}", file=sys.stderr)
         return seconds
 
-    def seconds_until_led(self, after: str) -> float:
-        return self.seconds_until(f"all regions have leaders after {after}",
-                                  lambda: len(self.led()) == self.regions)
+    def seconds_until_led(self, after: str, begin: float) -> float:
+        self.seconds_until(f"all regions have leaders after {after}",
+                           lambda: self.led() == self.regions)
+        return time.monotonic() - begin
 
     def usage(self) -> dict[str, tuple[float, int]]:
         """By process: processor seconds since its start, and bytes of memory now."""
@@ -160,22 +213,29 @@ def measure(options: argparse.Namespace, folder: str) -> dict[str, Any]:
     cluster = Cluster(options, folder)
     try:
         everything, stores = list(cluster.commands), cluster.stores()
+        begin = time.monotonic()
         cluster.start_all(everything)
+        cluster.split()
         found: dict[str, Any] = {
             "regions": options.regions,
-            "first_start_seconds": cluster.seconds_until_led("the first start")}
+            "first_start_seconds": cluster.seconds_until_led("the first start", begin)}
         time.sleep(options.settle)
         found["idle"] = measure_idle(cluster, options.seconds)
 
+        keys = cluster.keys_led_by(STORES[0])
         cluster.kill(stores[:1])
-        found["one_store_lost_seconds"] = cluster.seconds_until_led("kill -9 of one store")
+        begin = time.monotonic()
+        found["writes_after_kill"] = len(keys)
+        found["write_after_kill_seconds"] = cluster.seconds_of_writes(keys)
+        found["one_store_lost_seconds"] = cluster.seconds_until_led("kill -9 of one store", begin)
         cluster.start_all(stores[:1])
         found["one_store_back_seconds"] = cluster.seconds_until(
             "the killed store has caught up", lambda: cluster.caught_up(stores[0]))
 
         cluster.kill(everything)
+        begin = time.monotonic()
         cluster.start_all(everything)
-        found["all_killed_seconds"] = cluster.seconds_until_led("kill -9 of everything")
+        found["all_killed_seconds"] = cluster.seconds_until_led("kill -9 of everything", begin)
         time.sleep(options.settle)
         found["idle_after_restart"] = measure_idle(cluster, options.seconds)
         return found
@@ -199,14 +259,15 @@ def main() -> None:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", required=True, help="folder of the programs")
     parser.add_argument("--dir", required=True, help="scratch folder; it chooses the disk")
-    parser.add_argument("--regions", type=int, default=1000, help="1 to 1000 (default: 1000)")
+    parser.add_argument("--regions", type=int, default=10_000,
+                        help=f"1 to {REGIONS_MAX} (default: 10000)")
     parser.add_argument("--seconds", type=float, default=30, help="to measure (default: 30)")
-    parser.add_argument("--settle", type=float, default=5,
-                        help="seconds between the last election and measuring (default: 5)")
+    parser.add_argument("--settle", type=float, default=30,
+                        help="seconds between the last election and measuring (default: 30)")
     parser.add_argument("--json", help="also write everything to this file")
     options = parser.parse_args()
-    if not 1 <= options.regions <= 1000:
-        parser.error("--regions must be from 1 to 1000: a topology has no more")
+    if not 1 <= options.regions <= REGIONS_MAX:
+        parser.error(f"--regions must be from 1 to {REGIONS_MAX}")
     version = subprocess.run([os.path.join(options.bin, "nokv"), "--version"], check=True,
                              capture_output=True, text=True).stdout.strip()
 
@@ -224,6 +285,8 @@ def main() -> None:
           f"{found['one_store_lost_seconds']:.1f} s (back and caught up "
           f"{found['one_store_back_seconds']:.1f} s after its start), kill -9 of everything "
           f"{found['all_killed_seconds']:.1f} s.")
+    print(f"The slowest of {found['writes_after_kill']} writes to regions of the killed store took "
+          f"{found['write_after_kill_seconds']:.1f} s.")
     print_rows("Idle", found["idle"])
     print_rows("Idle, after the restart", found["idle_after_restart"])
 

@@ -210,7 +210,7 @@ void CheckRegions(const Value& root, const Topology& topology, ProblemList& prob
 
 void CheckCoverage(const Value& root, const Topology& topology, ProblemList& problems) {
   const std::vector<FirstRegion>& regions = topology.regions;
-  if (regions.empty()) return;  // ReadDraft() has already reported this.
+  if (regions.empty()) return;  // PD creates the first regions.
   std::vector<size_t> order(regions.size());
   std::iota(order.begin(), order.end(), size_t{0});
   std::stable_sort(order.begin(), order.end(),

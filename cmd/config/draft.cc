@@ -201,7 +201,7 @@ Draft ReadDraft(const Value& root, ProblemList& problems) {
   for (const Value* store : fields.Array({"stores"}, kStores)) {
     topology.stores.push_back(ReadStore(*store, templates, problems));
   }
-  for (const Value* region : fields.Array({"regions"}, kRegions)) {
+  for (const Value* region : fields.Array({"regions", Need::kOptional}, kRegions)) {
     topology.regions.push_back(ReadRegion(*region, draft.has_all_bounds, problems));
   }
   EndRawKeysBeforeSlots(topology.regions);

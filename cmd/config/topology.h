@@ -1,9 +1,9 @@
 // The topology of a cluster: the one JSON file that every tool, script and daemon reads.
 //
 // A Topology is complete and consistent: defaults are filled in, IDs and addresses are unique,
-// peers are on known stores, and every key is in exactly one region. For a file with errors there
-// is no Topology, but a list of problems. Each has its position in the file and says what is
-// expected there. README.md describes the format.
+// peers are on known stores, and if there are regions, every key is in exactly one. For a file with
+// errors there is no Topology, but a list of problems. Each has its position in the file and says
+// what is expected there. README.md describes the format.
 //
 // Thread-safety: values and pure functions. LoadFile() reads from the given file system.
 #pragma once
@@ -96,7 +96,7 @@ struct Topology {
   Pd pd;
   std::optional<Tls> tls;
   std::vector<Store> stores;         // In the order of the file.
-  std::vector<FirstRegion> regions;  // In the order of the file.
+  std::vector<FirstRegion> regions;  // In the order of the file. If empty, PD creates them.
 
   bool operator==(const Topology&) const = default;
 };

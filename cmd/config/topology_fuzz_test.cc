@@ -97,7 +97,7 @@ void CheckIsWhole(const Topology& topology) {
   }
   REQUIRE(starts == ends);
   REQUIRE(std::set<std::string>(starts.begin(), starts.end()).size() == starts.size());
-  REQUIRE(starts.contains(""));
+  REQUIRE(starts.contains("") == !topology.regions.empty());
 }
 
 void CheckArePlaced(const Problems& problems, const std::string& text) {

@@ -79,6 +79,13 @@ TEST_CASE("what the file leaves out has its default, or is as on the host", "[co
   CHECK_FALSE(region.leader_store_id);
 }
 
+TEST_CASE("a file needs no regions", "[config]") {
+  const Topology topology =
+      ValidOrDie(R"({"pd": {"addr": "p:1"}, "stores": [{"store_id": 1, "addr": "a:1"}]})");
+  CHECK(topology.stores.size() == 1);
+  CHECK(topology.regions.empty());
+}
+
 TEST_CASE("each member that the file has is taken", "[config]") {
   const Topology topology = ValidOrDie(R"({
     "$schema": "anything", "max_retries": 0,
@@ -124,15 +131,14 @@ TEST_CASE("a file on disk is read whole, and its problems name it", "[config]") 
   const absl::Status status = LoadFile(files, "etc/a.json", &problems).status();
   CHECK(status.code() == absl::StatusCode::kInvalidArgument);
   CHECK(StdView(status.message()) ==
-        "etc/a.json: 3 problems\n"
+        "etc/a.json: 2 problems\n"
         "etc/a.json:1:1: (root): \"stores\" is missing; expected an array of 1 to 1000 elements\n"
-        "etc/a.json:1:1: (root): \"regions\" is missing; expected an array of 1 to 1000 elements\n"
         "etc/a.json:2:9: /pd: expected an object, found the number 1");
-  REQUIRE(problems.listed.size() == 3);
-  CHECK(problems.count == 3);
-  CHECK(problems.listed[2].pointer == "/pd");
-  CHECK(problems.listed[2].line == 2);
-  CHECK(problems.listed[2].column == 9);
+  REQUIRE(problems.listed.size() == 2);
+  CHECK(problems.count == 2);
+  CHECK(problems.listed[1].pointer == "/pd");
+  CHECK(problems.listed[1].line == 2);
+  CHECK(problems.listed[1].column == 9);
 
   write("etc/large.json", std::string(kFileBytesMax + 1, ' '));
   CHECK(StdView(LoadFile(files, "etc/large.json", &problems).status().message()) ==

@@ -38,7 +38,8 @@ absl::Status ServeCluster(const Settings& settings) {
               kRegionWatchPeriod);
   cluster::CollectionSweep sweep(connection->client(), connection->executor());
   const Watch sweeper(
-      [&sweep](const auto& is_stopping) {
+      [&sweep, &backend](const auto& is_stopping) {
+        sweep.NoteWrites(backend.writes());
         if (const absl::Status swept = sweep.Run(is_stopping); !swept.ok()) {
           spdlog::warn("deleted large values keep their space until the next sweep: {}",
                        StdView(swept.message()));

@@ -5,6 +5,7 @@
 #include "cmd/daemon/memory_limit.h"
 #include "cmd/nokv-redis/modes.h"
 #include "engine/base/machine_memory.h"
+#include "hot/write_limit.h"
 
 #include <CLI/CLI.hpp>
 
@@ -29,6 +30,7 @@ struct Words {
   std::string password;
   std::string log_level = "info";
   size_t clients_max = 10'000;
+  uint64_t key_writes_max = 0;
   bool is_insecure = false;
   bool avoids_io_uring = false;
 
@@ -39,7 +41,7 @@ struct Words {
   std::string timeout = "2.4s";
 };
 
-constexpr std::array kEmbeddedFlags = {"--workdir", "--durability", "--memory"};
+constexpr std::array kEmbeddedFlags = {"--workdir", "--durability", "--memory", "--key-writes-max"};
 constexpr std::array kClusterFlags = {"--scope", "--timeout"};
 
 // Adds the flags for a cluster. The second name of a flag is the one that it had in an earlier
@@ -84,6 +86,10 @@ void Describe(CLI::App& app, Words& words) {
   app.add_option("--maxclients", words.clients_max, "Largest number of clients at the same time")
       ->type_name("N")
       ->check(CLI::Range(1, 1'000'000));
+  app.add_option("--key-writes-max", words.key_writes_max,
+                 "Refuse the writes to a key that exceed so many a second. 0 for no limit")
+      ->type_name("N")
+      ->check(CLI::Range(0, static_cast<int>(hot::WriteLimit::kWritesPerSecondMax)));
   app.add_option("--metrics-addr", words.metrics_address,
                  "Address for /metrics, /debug/vars, /healthz and /readyz. Without this flag they "
                  "are not served")
@@ -176,7 +182,8 @@ absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
       .metrics_address = std::nullopt,
       .password = words.password,
       .server = {.clients_max = words.clients_max, .uses_io_uring = !words.avoids_io_uring},
-      .log_level = words.log_level};
+      .log_level = words.log_level,
+      .key_writes_max = words.key_writes_max};
   if (words.workdir.empty()) {
     return InvalidArgumentError("--workdir is empty: add the directory of the database");
   }

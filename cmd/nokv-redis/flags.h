@@ -33,6 +33,7 @@ struct Settings {
   std::string password;
   server::ServerOptions server;
   std::string log_level = "info";
+  uint64_t key_writes_max = 0;  // A second, for one key. 0: no limit.
 };
 
 struct CommandLine {

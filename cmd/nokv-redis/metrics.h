@@ -7,6 +7,7 @@
 #include "engine/db.h"
 #include "gateway/backend/backend.h"
 #include "gateway/clients/statistics.h"
+#include "gateway/command/key_traffic.h"
 
 #include <prometheus/collectable.h>
 
@@ -20,7 +21,8 @@ struct Sources {
   const command::Statistics& statistics;
   const backend::Backend& backend;
   Watch& watch;
-  DB* db;  // Null if the data is in a cluster.
+  DB* db;  // These two are null if the data is in a cluster.
+  const command::KeyTraffic* key_traffic;
 };
 
 class Metrics final : public prometheus::Collectable {
@@ -29,7 +31,8 @@ class Metrics final : public prometheus::Collectable {
 
   std::vector<prometheus::MetricFamily> Collect() const override;
 
-  // Returns the JSON for /debug/vars: {"NoKV.Stats": {...}}.
+  // Returns the JSON for /debug/vars: {"NoKV.Stats": {...}}, and "NoKV.HotKeys" for an embedded
+  // database.
   std::string ToJson() const;
 
  private:

@@ -5,6 +5,8 @@
 #include "cmd/daemon/signals.h"
 #include "cmd/nokv-redis/modes.h"
 #include "cmd/nokv-redis/process_figures.h"
+#include "engine/base/random.h"
+#include "gateway/command/key_traffic.h"
 #include "gateway/server/server.h"
 
 #include <spdlog/spdlog.h>
@@ -60,7 +62,10 @@ void AnnounceReady(const server::HostAndPort& address, const Service& service) {
 }  // namespace
 
 absl::Status ServeClients(const Settings& settings, const Service& service) {
+  command::KeyTraffic key_traffic(
+      SystemClock(), {.seed = EntropySeed(), .writes_per_second_max = settings.key_writes_max});
   command::Host host(SystemClock(), service.backend);
+  if (service.db != nullptr) host.key_traffic = &key_traffic;
   DescribeTo(host, settings, service);
   ASSIGN_OR_RETURN(
       const std::unique_ptr<server::Server> server,
@@ -71,7 +76,8 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
   const Metrics metrics({.statistics = host.statistics,
                          .backend = service.backend,
                          .watch = service.watch,
-                         .db = service.db});
+                         .db = service.db,
+                         .key_traffic = host.key_traffic});
   std::unique_ptr<daemon::AdminServer> admin;
   if (settings.metrics_address) {
     ASSIGN_OR_RETURN(admin, StartAdmin(*settings.metrics_address, metrics, service));

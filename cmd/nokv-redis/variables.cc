@@ -1,7 +1,10 @@
 // Implements Metrics::ToJson(), which returns the values with the names of /debug/vars.
+#include "cmd/config/key_text.h"
 #include "cmd/nokv-redis/metrics.h"
 
 #include <nlohmann/json.hpp>
+
+#include <cmath>
 
 namespace nokv::redis {
 namespace {
@@ -71,6 +74,19 @@ Json EngineJson(const Stats& stats, uint64_t keys) {
       {"read_only", stats.read_only}};
 }
 
+Json HotKeysJson(const std::vector<hot::KeyRates>& keys) {
+  const auto rounded = [](double rate) { return std::round(rate * 100) / 100; };
+  Json list = Json::array();
+  for (const hot::KeyRates& key : keys) {
+    Json item = {{"key", config::KeyToText(key.key)},
+                 {"reads_per_second", rounded(key.reads_per_second)},
+                 {"writes_per_second", rounded(key.writes_per_second)}};
+    if (key.space != 0) item["database"] = key.space;
+    list.push_back(std::move(item));
+  }
+  return list;
+}
+
 }  // namespace
 
 std::string Metrics::ToJson() const {
@@ -81,7 +97,15 @@ std::string Metrics::ToJson() const {
     json = EngineJson(sources_.db->GetStats(), keys);
   }
   json["redis"] = RedisJson(sources_.statistics);
-  return Json{{"NoKV.Stats", json}}.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
+  Json all = Json::object();
+  all["NoKV.Stats"] = std::move(json);
+  if (sources_.key_traffic != nullptr) {
+    constexpr size_t kHotKeysShown = 32;
+    const hot::Hottest hottest = sources_.key_traffic->List(kHotKeysShown);
+    all["NoKV.HotKeys"]["most_read"] = HotKeysJson(hottest.most_read);
+    all["NoKV.HotKeys"]["most_written"] = HotKeysJson(hottest.most_written);
+  }
+  return all.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
 }  // namespace nokv::redis

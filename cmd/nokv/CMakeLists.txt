@@ -16,21 +16,22 @@ if(NOT TARGET nokv::engine)
 endif()
 
 nokv_binary(nokv
-  SOURCES backup.cc checkpoint.cc command.cc compact.cc del.cc get.cc main.cc manifest.cc
-    redis_keys.cc scan.cc set.cc stats.cc verify.cc vlog.cc
+  SOURCES backup.cc checkpoint.cc command.cc compact.cc del.cc get.cc hot.cc hot_text.cc main.cc
+    manifest.cc redis_keys.cc scan.cc set.cc stats.cc verify.cc vlog.cc
   DEPS nokv::daemon nokv::directory_owner nokv::engine nokv::gateway_backend nokv::vfs
        nokv::cli_text CLI11::CLI11 absl::strings absl::synchronization)
 if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
-  target_sources(nokv PRIVATE cluster.cc cluster_flags.cc kv.cc mvcc.cc pd.cc pd_call.cc region.cc
+  target_sources(nokv PRIVATE balance_text.cc cluster.cc cluster_flags.cc hot_cluster.cc kv.cc
+    mvcc.cc pd.cc pd_call.cc region.cc region_balance.cc region_borders.cc
     region_compare.cc region_recover.cc region_routes.cc region_text.cc regions.cc serve.cc
     status.cc status_text.cc store.cc store_text.cc txn.cc)
   target_link_libraries(nokv PRIVATE
     nokv::client_grpc nokv::config nokv::placement nokv::serve nokv::store
     nokv::store_rpc spdlog::spdlog)
   nokv_test(nokv_status_test
-    SOURCES region_text.cc region_text_test.cc status_text.cc status_text_test.cc store_text.cc
-            store_text_test.cc
-    DEPS nokv::cli_text nokv::config nokv::proto)
+    SOURCES balance_text.cc balance_text_test.cc hot_text.cc hot_text_test.cc region_text.cc
+            region_text_test.cc status_text.cc status_text_test.cc store_text.cc store_text_test.cc
+    DEPS nokv::cli_text nokv::config nokv::gateway_backend nokv::proto)
   nokv_test(nokv_pd_test
     SOURCES pd_test.cc ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
     DEPS nokv::pd_rpc nokv::pd_client_grpc nokv::vfs LABELS integration)

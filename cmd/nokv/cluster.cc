@@ -12,6 +12,7 @@ void AddClusterCommands(CLI::App& app, Action& chosen) {
   AddPd(app, chosen);
   AddServe(app, chosen);
   AddStatus(app, chosen);
+  AddHot(app, chosen);
 }
 
 }  // namespace nokv::cli

@@ -42,11 +42,13 @@ void AddCheckpoint(CLI::App& app, Action& chosen);
 void AddBackup(CLI::App& app, Action& chosen);
 void AddCompact(CLI::App& app, Action& chosen);
 
-// Adds all commands for clusters. Adds none in a build without cluster support.
+// Adds all commands for clusters. A build without cluster support gets only `hot`, for one process.
 void AddClusterCommands(CLI::App& app, Action& chosen);
 
 void AddRegions(CLI::App& app, Action& chosen);
 void AddRegion(CLI::App& app, Action& chosen);
+void AddRegionBalance(CLI::App& region, Action& chosen);
+void AddRegionBorders(CLI::App& region, Action& chosen);
 void AddRegionCompare(CLI::App& region, Action& chosen);
 void AddRegionRecover(CLI::App& region, Action& chosen);
 void AddStore(CLI::App& app, Action& chosen);
@@ -56,6 +58,7 @@ void AddMvcc(CLI::App& app, Action& chosen);
 void AddPd(CLI::App& app, Action& chosen);
 void AddServe(CLI::App& app, Action& chosen);
 void AddStatus(CLI::App& app, Action& chosen);
+void AddHot(CLI::App& app, Action& chosen);
 
 // Flags that several commands have. Each command declares the ones that it uses.
 struct CommonFlags {

@@ -9,7 +9,6 @@ namespace nokv::cli {
 namespace {
 
 constexpr std::string_view kScheme = "http://";
-constexpr const char* kStatsKey = "NoKV.Stats";
 constexpr int kTimeoutSeconds = 5;
 constexpr size_t kBodyBytesMax = 16 << 20;
 
@@ -58,16 +57,16 @@ absl::StatusOr<HttpAddress> ParseExpvarUrl(const std::string& url) {
   return address;
 }
 
-absl::StatusOr<nlohmann::ordered_json> FetchStats(const std::string& url) {
+absl::StatusOr<nlohmann::ordered_json> FetchVariables(const std::string& url) {
   ASSIGN_OR_RETURN(const HttpAddress address, ParseExpvarUrl(url));
   ASSIGN_OR_RETURN(const std::string body, Fetch(address));
-  const auto vars = nlohmann::ordered_json::parse(body, nullptr, /*allow_exceptions=*/false);
-  if (!vars.is_object() || !vars.contains(kStatsKey) || !vars[kStatsKey].is_object()) {
+  auto vars = nlohmann::ordered_json::parse(body, nullptr, /*allow_exceptions=*/false);
+  if (!vars.is_object() || !vars.contains(kStatsVariable) || !vars[kStatsVariable].is_object()) {
     return UnavailableError(
         "{}{}: there is no \"{}\" in the answer, so this is probably not a NoKV process",
-        address.origin, address.path, kStatsKey);
+        address.origin, address.path, kStatsVariable);
   }
-  return vars[kStatsKey];
+  return vars;
 }
 
 }  // namespace nokv::cli

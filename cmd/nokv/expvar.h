@@ -11,6 +11,9 @@
 
 namespace nokv::cli {
 
+inline constexpr const char* kStatsVariable = "NoKV.Stats";
+inline constexpr const char* kHotKeysVariable = "NoKV.HotKeys";
+
 struct HttpAddress {
   std::string origin;  // "http://127.0.0.1:9100"
   std::string path;    // "/debug/vars"
@@ -20,8 +23,8 @@ struct HttpAddress {
 // mean the same. Returns InvalidArgument for another scheme, or if there is no host.
 absl::StatusOr<HttpAddress> ParseExpvarUrl(const std::string& url);
 
-// Fetches the JSON at `url`, and returns the value of its key "NoKV.Stats". Returns Unavailable if
-// there is no answer within 5 s.
-absl::StatusOr<nlohmann::ordered_json> FetchStats(const std::string& url);
+// Fetches the JSON at `url`. It is an object, and so is its value of kStatsVariable. Returns
+// Unavailable if there is no answer within 5 s.
+absl::StatusOr<nlohmann::ordered_json> FetchVariables(const std::string& url);
 
 }  // namespace nokv::cli

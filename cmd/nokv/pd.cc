@@ -57,8 +57,9 @@ absl::Status RunDriver(const placement::Words& words) {
 void AddFlags(CLI::App& command, placement::Words& words) {
   command.option_defaults()->always_capture_default();
   command
-      .add_option("--config", words.config,
-                  "Topology file of the cluster: it has the address of PD, and the first regions")
+      .add_option(
+          "--config", words.config,
+          "Topology file of the cluster: it has the address of PD, and may have the first regions")
       ->type_name("FILE");
   command
       .add_option("--scope", words.scope,
@@ -97,6 +98,14 @@ void AddFlags(CLI::App& command, placement::Words& words) {
                   "720h")
       ->type_name("TIME");
   command
+      .add_option("--region-size", words.region_size,
+                  "Split regions that are larger than this, from 1MiB to 1TiB")
+      ->type_name("BYTES");
+  command
+      .add_option("--merge-after", words.merge_after,
+                  "Merge small regions only this long after a split, from 1s to 720h; off: never")
+      ->type_name("TIME");
+  command
       .add_option("--log-level", words.log_level,
                   "Log level: trace, debug, info, warning, error or off")
       ->type_name("LEVEL");
@@ -111,7 +120,8 @@ void AddPd(CLI::App& app, Action& chosen) {
                      {.name = "pd",
                       .description = "Run the placement driver (PD) of a cluster, which knows the "
                                      "regions and gives out timestamps",
-                      .example = "nokv pd --config deploy/raft_config.example.json"},
+                      .example = "nokv pd --workdir pd --addr 127.0.0.1:2379\n"
+                                 "  nokv pd --config deploy/raft_config.example.json"},
                      [words, &chosen] { chosen = [words] { return RunDriver(*words); }; });
   AddFlags(command, *words);
 }

@@ -1,6 +1,6 @@
-// The commands `nokv region`, which show and change the replicas of regions in a running cluster.
-// Two of them have their own files: region_compare.cc, and region_recover.cc, which changes the
-// directory of a stopped store.
+// The commands `nokv region` that show and change the replicas of regions in a running cluster. The
+// others are in region_balance.cc, region_borders.cc, region_compare.cc and region_recover.cc.
+#include "cmd/config/key_text.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
@@ -29,18 +29,33 @@ constexpr absl::Duration kOrderTimeMax = absl::Seconds(45);
 struct RegionFlags : PdFlags {
   uint64_t region = 0;
   uint64_t store = 0;
+  uint64_t limit = 1'000;
   bool no_wait = false;
   bool is_for_good = false;
 };
 
 absl::Status List(const RegionFlags& flags) {
+  ASSIGN_OR_RETURN(const std::string start, BoundFromText(flags.key));
   ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> pd, ConnectToPd(flags));
-  const absl::StatusOr<std::vector<Route>> routes = ListRoutes(*pd);
+  const absl::StatusOr<std::vector<Route>> routes = ListRoutes(*pd, start, flags.limit);
   if (!routes.ok()) return WithPdHint(routes.status());
+  const bool has_more = !routes->empty() && routes->size() == flags.limit &&
+                        !routes->back().region().end_key().empty();
+  const std::string next =
+      has_more ? config::KeyToText(routes->back().region().end_key()) : std::string();
   if (flags.json) {
-    PrintLine(JsonText(RegionsJson(*routes)));
-  } else {
-    Print(RegionsText(*routes));
+    nlohmann::ordered_json out = RegionsJson(*routes);
+    out["more"] = has_more;
+    if (has_more) out["next_start"] = next;
+    PrintLine(JsonText(out));
+    return absl::OkStatus();
+  }
+  Print(RegionsText(*routes));
+  if (has_more) {
+    std::fflush(stdout);
+    const std::string advice = fmt::format(
+        "nokv: there are more regions: continue with --start '{}', or use --limit 0\n", next);
+    std::fputs(advice.c_str(), stderr);
   }
   return absl::OkStatus();
 }
@@ -170,14 +185,22 @@ void AddChangeFlags(CLI::App& command, RegionFlags& flags) {
 
 void AddRegion(CLI::App& app, Action& chosen) {
   CLI::App& region = *app.add_subcommand(
-      "region", "Show, change, compare and recover the replicas of a cluster's regions");
+      "region", "Show, split, balance, compare and recover the regions of a cluster");
   region.require_subcommand(1);
   const auto flags = std::make_shared<RegionFlags>();
-  AddPdCommand(region, chosen, flags,
-               {.name = "list",
-                .description = "Show each region's keys, leader and replicas",
-                .example = "nokv region list --config deploy/raft_config.example.json"},
-               List);
+  CLI::App& list =
+      AddPdCommand(region, chosen, flags,
+                   {.name = "list",
+                    .description = "Show each region's keys, size, leader and replicas",
+                    .example = "nokv region list --pd-addr 127.0.0.1:2379"},
+                   List);
+  list.add_option("--start", flags->key, "Begin with the region of this key")->type_name("KEY");
+  list.add_option("--limit", flags->limit, "Largest number of regions to show; 0 for all")
+      ->capture_default_str()
+      ->check(CheckWhole)
+      ->type_name("N");
+  AddRegionBorders(region, chosen);
+  AddRegionBalance(region, chosen);
   AddChangeFlags(AddPdCommand(region, chosen, flags,
                               {.name = "add-peer",
                                .description = "Copy a region to another store, which then has "

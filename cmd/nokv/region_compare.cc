@@ -48,8 +48,9 @@ class Comparer {
  public:
   Comparer(PdCaller& pd, uint64_t cluster_id) : pd_(pd), cluster_id_(cluster_id) {}
 
-  // Returns an error only if PD doesn't answer or doesn't know the region.
-  absl::StatusOr<raft::v1::ComparisonResult> Compare(uint64_t region);
+  // Returns an error only if PD doesn't answer or doesn't know the region. `start_key` is
+  // as in FindRoute().
+  absl::StatusOr<raft::v1::ComparisonResult> Compare(uint64_t region, std::string start_key);
 
  private:
   absl::StatusOr<raft::v1::Comparison> Ask(const Route& route, uint64_t index_min);
@@ -91,9 +92,9 @@ absl::StatusOr<raft::v1::Comparison> Comparer::Ask(const Route& route, uint64_t 
   return std::move(*response.mutable_comparison());
 }
 
-absl::StatusOr<raft::v1::ComparisonResult> Comparer::Compare(uint64_t region) {
+absl::StatusOr<raft::v1::ComparisonResult> Comparer::Compare(uint64_t region,
+                                                             std::string start_key) {
   Clock& clock = SystemClock();
-  std::string start_key;
   std::string reason;  // Why the comparison has not begun. Empty if it has.
   uint64_t index_min = 0;
   std::optional<Route> route;
@@ -133,19 +134,24 @@ absl::Status RunCompare(const CompareFlags& flags) {
   const absl::StatusOr<pd::v1::GetRegionByKeyResponse> any =
       pd->Call(&pd::PdClient::GetRegionByKey, pd::v1::GetRegionByKeyRequest());
   if (!any.ok()) return WithPdHint(any.status());
-  std::vector<ComparedRegion> regions;
+  std::vector<std::pair<uint64_t, std::string>> wanted;  // IDs and start keys.
   if (flags.region.has_value()) {
-    regions.push_back({.region = *flags.region});
+    wanted.emplace_back(*flags.region, "");
   } else {
-    const absl::StatusOr<std::vector<Route>> routes = ListRoutes(*pd);
+    const absl::StatusOr<std::vector<Route>> routes = ListRoutes(*pd, "", /*limit=*/0);
     if (!routes.ok()) return WithPdHint(routes.status());
-    for (const Route& route : *routes) regions.push_back({.region = route.region().id()});
+    for (const Route& route : *routes) {
+      wanted.emplace_back(route.region().id(), route.region().start_key());
+    }
   }
   Comparer comparer(*pd, any->cluster_id());
-  for (ComparedRegion& region : regions) {
-    absl::StatusOr<raft::v1::ComparisonResult> result = comparer.Compare(region.region);
+  std::vector<ComparedRegion> regions;
+  for (const auto& [id, start_key] : wanted) {
+    absl::StatusOr<raft::v1::ComparisonResult> result = comparer.Compare(id, start_key);
+    const bool has_merged = !flags.region.has_value() && absl::IsNotFound(result.status());
+    if (has_merged) continue;
     if (!result.ok()) return WithPdHint(result.status());
-    region.result = *std::move(result);
+    regions.push_back({.region = id, .result = *std::move(result)});
   }
   if (flags.json) {
     PrintLine(JsonText(ComparisonsJson(regions)));

@@ -74,6 +74,16 @@ std::string ResultText(const raft::v1::ComparisonResult& result) {
 
 }  // namespace
 
+absl::StatusOr<std::string> BoundFromText(const std::string& text) {
+  // KeyToText() prints a key with a backslash as hex digits, so the two forms never disagree.
+  if (text.find('\\') != std::string::npos) return Unescape(text);
+  absl::StatusOr<std::string> key = config::KeyFromText(text);
+  if (key.ok()) return key;
+  return InvalidArgumentError(
+      "the key is not valid: {}\nwrite text, or hex: and two digits for each of at most {} bytes",
+      StdView(key.status().message()), config::kKeyBytesMax);
+}
+
 std::string_view ReplicaState(const Route& route, int index) {
   const meta::v1::Peer& peer = route.region().peers(index);
   if (!IsStoreUp(route, index)) return "missing";
@@ -100,6 +110,7 @@ std::string RegionsText(const std::vector<Route>& routes) {
   TextTable table({{"REGION"},
                    {"START", Align::kLeft},
                    {"END", Align::kLeft},
+                   {"START KEPT", Align::kLeft},
                    {"SIZE"},
                    {"LEADER"},
                    {"REPLICAS ON STORES", Align::kLeft}});
@@ -109,8 +120,8 @@ std::string RegionsText(const std::vector<Route>& routes) {
     const uint64_t leader = LeaderStore(route);
     table.AddRow({std::to_string(route.region().id()),
                   config::KeyToText(route.region().start_key()),
-                  config::KeyToText(route.region().end_key()), HumanBytes(route.size_bytes()),
-                  leader == 0 ? "none" : std::to_string(leader),
+                  config::KeyToText(route.region().end_key()), route.is_start_kept() ? "yes" : "",
+                  HumanBytes(route.size_bytes()), leader == 0 ? "none" : std::to_string(leader),
                   fmt::format("{}", fmt::join(replicas, ", "))});
   }
   return table.ToString();
@@ -133,7 +144,10 @@ nlohmann::ordered_json RegionsJson(const std::vector<Route>& routes) {
          {"end_key", config::KeyToText(region.end_key())},
          {"epoch",
           {{"version", region.epoch().version()}, {"conf_version", region.epoch().conf_version()}}},
+         {"is_start_kept", route.is_start_kept()},
          {"size_bytes", route.size_bytes()},
+         {"reads_per_second", route.reads_per_second()},
+         {"writes_per_second", route.writes_per_second()},
          {"leader_store_id", LeaderStore(route)},
          {"replicas_wanted", route.replicas_wanted()},
          {"replicas", std::move(replicas)}});

@@ -3,6 +3,7 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include "engine/base/status.h"
 #include "proto/pd.pb.h"
 #include "proto/raft.pb.h"
 #include "region/region.h"
@@ -16,6 +17,10 @@
 
 namespace nokv::cli {
 
+// Decodes a key from the command line. It accepts bounds as RegionsText() prints them, and escaped
+// keys as the other commands print them.
+absl::StatusOr<std::string> BoundFromText(const std::string& text);
+
 // Returns the state of a replica: "voter", "learner", "catching up", "left behind", "quarantined",
 // or "missing" if its store doesn't answer. During a change it can be "joining" or "leaving".
 // `index` is the position among the region's peers.
@@ -24,7 +29,7 @@ std::string_view ReplicaState(const pd::v1::Route& route, int index);
 // Returns the store that leads the region, or 0 if PD knows no leader.
 uint64_t LeaderStore(const pd::v1::Route& route);
 
-// Returns one row for each region: "3  a  b  1.2 GiB  1  1, 2, 4 (learner, catching up)".
+// Returns one row for each region: "3  a  b  yes  1.2 GiB  1  1, 2, 4 (learner, catching up)".
 std::string RegionsText(const std::vector<pd::v1::Route>& routes);
 
 nlohmann::ordered_json RegionsJson(const std::vector<pd::v1::Route>& routes);

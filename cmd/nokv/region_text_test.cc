@@ -34,9 +34,12 @@ TEST_CASE("a region's row shows its leader and the state of each replica", "[cli
   route.add_left_behind_peer_ids(77);
   route.add_quarantined_peer_ids(77);
   route.set_size_bytes(3 << 20);
+  route.mutable_region()->set_start_key("c");
+  route.set_is_start_kept(true);
   REQUIRE(RegionsText({route}) ==
-          "REGION  START  END     SIZE  LEADER  REPLICAS ON STORES\n"
-          "     7  -      m    3.0 MiB       1  1, 2 (missing), 3 (left behind), 4 (learner, "
+          "REGION  START  END  START KEPT     SIZE  LEADER  REPLICAS ON STORES\n"
+          "     7  c      m    yes         3.0 MiB       1  1, 2 (missing), 3 (left behind), 4 "
+          "(learner, "
           "catching up), 5 (learner, catching up), 6 (missing), 7 (quarantined)\n");
   const nlohmann::ordered_json json = RegionsJson({route});
   REQUIRE(json["regions"][0]["size_bytes"] == 3 << 20);
@@ -51,8 +54,19 @@ TEST_CASE("a region without a leader, in a joint configuration, is shown as it i
   route.mutable_region()->mutable_peers(0)->set_role(meta::v1::PEER_ROLE_DEMOTING_VOTER);
   route.mutable_region()->mutable_peers(1)->set_role(meta::v1::PEER_ROLE_INCOMING_VOTER);
   REQUIRE(RegionsText({route}) ==
-          "REGION  START  END  SIZE  LEADER  REPLICAS ON STORES\n"
-          "     7  -      m     0 B    none  1 (leaving), 2 (joining)\n");
+          "REGION  START  END  START KEPT  SIZE  LEADER  REPLICAS ON STORES\n"
+          "     7  -      m                 0 B    none  1 (leaving), 2 (joining)\n");
+}
+
+TEST_CASE("a border may be typed as any command prints it", "[cli]") {
+  CHECK(BoundFromText("user:1").value() == "user:1");
+  CHECK(BoundFromText("hex:ff72").value() == "\xffr");
+  CHECK(BoundFromText("\\xffr").value() == "\xffr");
+  CHECK(BoundFromText("-").value().empty());
+  for (const char* text : {"hex:", "hex:f", "hex:zz", "a\\b"}) {
+    CAPTURE(text);
+    CHECK(absl::IsInvalidArgument(BoundFromText(text).status()));
+  }
 }
 
 TEST_CASE("the row of a comparison says which replicas differ, and what happens", "[cli]") {

@@ -67,16 +67,22 @@ void AddFlags(CLI::App& command, serve::Words& words) {
   command
       .add_option("--config", words.config,
                   "Topology file of the cluster: it has the addresses of the placement driver (PD) "
-                  "and the stores, and the first regions")
+                  "and the stores, and may have the first regions")
       ->type_name("FILE");
   command
       .add_option("--scope", words.scope,
                   "Which addresses of the topology file to use: host or docker")
       ->type_name("SCOPE");
-  command.add_option("--store-id", words.store_id, "ID of this store; it must never change")
+  command
+      .add_option("--store-id", words.store_id,
+                  "ID of this store, needed with --config. It must never change. Default: the ID "
+                  "in the directory, or a new one from PD")
       ->default_str("")
-      ->required()
       ->check(CheckWhole)
+      ->check([](const std::string& text) {
+        const bool is_zero = text.find_first_not_of('0') == std::string::npos;
+        return is_zero ? fmt::format("\"{}\" is no ID: IDs begin at 1", text) : std::string();
+      })
       ->type_name("ID");
   command
       .add_option("--workdir", words.workdir,
@@ -157,7 +163,8 @@ void AddServe(CLI::App& app, Action& chosen) {
       app,
       {.name = "serve",
        .description = "Run a store of a cluster",
-       .example = "nokv serve --config deploy/raft_config.example.json --store-id 1"},
+       .example = "nokv serve --pd-addr 127.0.0.1:2379 --addr 127.0.0.1:20170 --workdir store-1\n"
+                  "  nokv serve --config deploy/raft_config.example.json --store-id 1"},
       [words, &chosen] { chosen = [words] { return Serve(*words); }; });
   AddFlags(command, *words);
 }

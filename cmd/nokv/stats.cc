@@ -1,5 +1,6 @@
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/expvar.h"
+#include "cmd/nokv/hot_text.h"
 #include "cmd/nokv/layout.h"
 
 #include <CLI/CLI.hpp>
@@ -9,6 +10,8 @@ namespace nokv::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
+
+constexpr size_t kHotRowsInStats = 3;  // `nokv hot` shows more.
 
 struct StatsFlags : CommonFlags {
   std::string expvar;
@@ -57,7 +60,11 @@ absl::StatusOr<Json> Collect(const StatsFlags& flags) {
     return InvalidArgumentError("add a directory with --workdir, or an address with --expvar");
   }
   if (!flags.expvar.empty()) {
-    ASSIGN_OR_RETURN(Json stats, FetchStats(flags.expvar));
+    ASSIGN_OR_RETURN(const Json variables, FetchVariables(flags.expvar));
+    Json stats = variables[kStatsVariable];
+    if (variables.contains(kHotKeysVariable)) {
+      stats["hot_keys"] = FirstHotRows(variables[kHotKeysVariable], kHotRowsInStats);
+    }
     if (flags.no_region_metrics) {
       stats.erase("region");
       stats.erase("raft");

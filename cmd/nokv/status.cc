@@ -119,8 +119,9 @@ void AddStatus(CLI::App& app, Action& chosen) {
       app, chosen, flags,
       {.name = "status",
        .description = "Show the problems of a cluster, such as silent stores, full disks and "
-                      "regions without a leader. The exit code is 1 if there are any",
-       .example = "nokv status --config deploy/raft_config.example.json"},
+                      "regions without a leader, and the progress of balancing. The exit code is 1 "
+                      "if there are problems",
+       .example = "nokv status --pd-addr 127.0.0.1:2379"},
       ShowStatus);
 }
 

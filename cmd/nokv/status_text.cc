@@ -1,5 +1,6 @@
 #include "cmd/nokv/status_text.h"
 
+#include "cmd/nokv/balance_text.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/text.h"
 
@@ -20,8 +21,9 @@ using Json = nlohmann::ordered_json;
 using pd::v1::StatusResponse;
 using pd::v1::StoreStatus;
 
-constexpr size_t kIdsShownMax = 10;  // Maximum number of IDs in one line.
-constexpr int kRowsShownMax = 10;    // Maximum number of rows in a table of regions.
+constexpr size_t kIdsShownMax = 10;           // Maximum number of IDs in one line.
+constexpr int kRowsShownMax = 10;             // Maximum number of rows in a table of regions.
+constexpr uint64_t kRowsReportedMax = 1'000;  // As in pd.proto.
 // A disk is nearly full if less than one tenth of it is free, or less than twice the reserve.
 constexpr uint64_t kNearlyFullPart = 10;
 // A restart of PD puts timestamps a few seconds ahead.
@@ -87,13 +89,15 @@ std::string StoresText(const StatusResponse& status) {
                    {"OF"},
                    {"DISK", Align::kLeft},
                    {"LEADERS"},
-                   {"REPLICAS"}});
+                   {"REPLICAS"},
+                   {"DATA"}});
   for (const StoreStatus& store : status.stores()) {
     table.AddRow({std::to_string(store.store().id()), store.store().address(), StateText(store),
                   store.is_silent() ? AgeText(store.silent_ms()) : "",
                   BytesText(store, store.stats().available_bytes()),
                   BytesText(store, store.stats().capacity_bytes()), DiskText(store),
-                  std::to_string(store.leaders()), std::to_string(store.peers())});
+                  std::to_string(store.leaders()), std::to_string(store.peers()),
+                  HumanBytes(store.region_bytes())});
   }
   return table.ToString();
 }
@@ -121,7 +125,8 @@ std::string ReplicasBehindText(const StatusResponse& status) {
 // Returns a line with the number of rows that the table doesn't show. Empty if it shows all.
 std::string MoreText(uint64_t count) {
   if (count <= kRowsShownMax) return "";
-  return fmt::format("and {} more; --json lists all\n", count - kRowsShownMax);
+  return fmt::format("and {} more; --json lists {}\n", count - kRowsShownMax,
+                     count < kRowsReportedMax ? "all" : "1,000");
 }
 
 void AddTimeProblems(const StatusResponse& status, std::vector<std::string>& problems) {
@@ -197,6 +202,7 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
     text += fmt::format("PD repairs {}; `nokv region list` shows their replicas\n",
                         Counted(status.regions_in_repair(), "region", "regions"));
   }
+  text += BalanceText(status.balance());
   text += "\n" + StoresText(status);
   if (status.regions_without_leader() > 0) {
     text += "\n" + WithoutLeaderText(status) + MoreText(status.regions_without_leader());
@@ -223,6 +229,7 @@ Json StatusJson(const StatusResponse& status, const std::string& pd_address) {
               {"regions_without_leader", status.regions_without_leader()},
               {"regions_not_heard", status.regions_not_heard()},
               {"regions_in_repair", status.regions_in_repair()},
+              {"balance", BalanceJson(status.balance())},
               {"stores", Json::array()},
               {"without_leader", Json::array()},
               {"replicas_behind", Json::array()}};
@@ -233,6 +240,7 @@ Json StatusJson(const StatusResponse& status, const std::string& pd_address) {
                 {"silent_seconds", store.silent_ms() / 1'000},
                 {"leaders", store.leaders()},
                 {"replicas", store.peers()},
+                {"region_bytes", store.region_bytes()},
                 {"disk", nullptr}};
     if (store.has_stats()) {
       row["disk"] = {{"capacity_bytes", store.stats().capacity_bytes()},

@@ -90,6 +90,17 @@ TEST_CASE("regions in repair are shown, and no problem", "[cli]") {
   CHECK(StatusJson(status, "pd:2379")["regions_in_repair"] == 2);
 }
 
+TEST_CASE("balancing is shown, and no problem", "[cli]") {
+  pd::v1::StatusResponse status = MakeStatus();
+  status.mutable_balance()->set_bytes_to_move(3ull << 30);
+  status.mutable_balance()->mutable_scheduling()->set_is_paused(true);
+  status.mutable_stores(0)->set_region_bytes(7 << 20);
+  CHECK(StatusProblems(status).empty());
+  CHECK_THAT(StatusText(status, "pd:2379"),
+             Contains("is paused") && Contains("3.0 GiB left to move") && Contains("7.0 MiB"));
+  CHECK(StatusJson(status, "pd:2379")["balance"]["is_paused"] == true);
+}
+
 TEST_CASE("a PD that has just started does not say that all is well", "[cli]") {
   pd::v1::StatusResponse status = MakeStatus();
   status.set_regions_not_heard(2);

@@ -159,7 +159,7 @@ void AddStore(CLI::App& app, Action& chosen) {
   AddPdCommand(store, chosen, flags,
                {.name = "list",
                 .description = "Show each store's state, place and number of replicas",
-                .example = "nokv store list --config deploy/raft_config.example.json"},
+                .example = "nokv store list --pd-addr 127.0.0.1:2379"},
                ListStores);
   CLI::App& decommission =
       AddPdCommand(store, chosen, flags,

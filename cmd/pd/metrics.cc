@@ -37,6 +37,11 @@ std::vector<Figure> Counters(const pd::PlacementStats& from, uint64_t clock_step
       {"operators_done", "Orders that were carried out", from.operators_done},
       {"operators_failed", "Orders that failed", from.operators_failed},
       {"replicas_replaced", "New replicas that were completed", from.replicas_replaced},
+      {"splits", "Regions that were split", from.done.splits},
+      {"merges", "Regions that took over their neighbour", from.done.merges},
+      {"leader_transfers", "Leaders that moved to another store", from.done.leader_transfers},
+      {"moves", "Replicas that moved for the balance or a merge", from.growth.completed.moves},
+      {"moved_bytes", "Size of the replicas that moved", from.growth.completed.bytes},
       {"clock_steps_back", "Times that the wall clock went back", clock_steps_back},
   };
 }
@@ -52,7 +57,13 @@ std::vector<Figure> Gauges(const pd::PlacementStats& from) {
        "Replicas on stores that are down or draining, and regions with too few replicas",
        from.replicas_to_replace},
       {"operators_running", "Orders in progress", from.operators_running},
-      {"scheduling_paused", "Whether scheduling is paused", from.is_paused ? 1u : 0u},
+      {"scheduling_paused", "Whether the balance and merges are paused",
+       from.scheduling.settings.is_paused ? 1u : 0u},
+      {"moves_running", "Replicas that are moving", from.growth.running_moves},
+      {"bytes_to_move", "Estimate of the data that the balance still has to move",
+       from.growth.bytes_to_move},
+      {"regions_asleep", "Regions that are idle and send no heartbeats", from.regions_asleep},
+      {"borders_kept", "Borders of regions that no merge removes", from.kept_borders},
       {"cluster_version", "Which log entries and record formats stores may use",
        from.version.version},
       {"gc_lag_seconds", "How long old versions are kept at least", from.gc.lag_ms / 1000},
@@ -139,6 +150,10 @@ void AddStores(const pd::Health& health, Families& out) {
              [](const pd::StoreHealth& store) { return Number(store.leaders); }, false},
       Column{"replicas", "Regions with a replica on the store",
              [](const pd::StoreHealth& store) { return Number(store.peers); }, false},
+      Column{"region_bytes", "Size of the regions with a replica on the store",
+             [](const pd::StoreHealth& store) { return Number(store.region_bytes); }, false},
+      Column{"keys_per_second", "Keys that are read or written in the regions that the store leads",
+             [](const pd::StoreHealth& store) { return Number(store.requests); }, true},
       Column{"replicas_catching_up", "Replicas that lack more than 1,024 entries",
              [](const pd::StoreHealth& store) { return Number(store.peers_catching_up); }, false},
       Column{"replicas_left_behind", "Replicas that lack truncated log entries and need a new copy",
@@ -220,7 +235,9 @@ std::string Metrics::ToJson() const {
   out["stores"] = std::move(stores);
   out["cluster_version_explanation"] = stats.version.Explain();
   out["gc_explanation"] = stats.gc.Explain();
-  out["repair_explanation"] = sources_.pd.Diagnose().repair;
+  const pd::Diagnosis diagnosis = sources_.pd.Diagnose();
+  out["repair_explanation"] = diagnosis.repair;
+  out["balance_explanation"] = diagnosis.growth;
   return Json{{"NoKV.Pd", std::move(out)}}.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 

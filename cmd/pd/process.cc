@@ -45,6 +45,21 @@ pd::GcOptions GcOptionsOf(const Settings& settings) {
   return options;
 }
 
+pd::PlacementOptions PlacementOptionsOf(const Settings& settings) {
+  pd::LivenessOptions liveness{.down_after_ms = settings.store_down_after_ms};
+  liveness.disconnected_after_ms = std::min(liveness.disconnected_after_ms, liveness.down_after_ms);
+  return {.directory = settings.workdir,
+          .cluster_id = settings.cluster_id,
+          .id_start = settings.id_start,
+          .timestamp_start = settings.timestamp_start,
+          .liveness = liveness,
+          .gc = GcOptionsOf(settings),
+          .region_bytes = settings.region_bytes,
+          .merge_after = settings.merge_after,
+          // With --cluster-id, stores with regions may belong to this PD before it knows them.
+          .creates_first_region = settings.cluster_id == 0};
+}
+
 class PdProcess final : public Process {
  public:
   explicit PdProcess(const Settings& settings)
@@ -54,15 +69,7 @@ class PdProcess final : public Process {
         executor_(NewThreadPool(kServiceThreads)) {}
 
   absl::Status Open() {
-    pd::LivenessOptions liveness{.down_after_ms = settings_.store_down_after_ms};
-    liveness.disconnected_after_ms =
-        std::min(liveness.disconnected_after_ms, liveness.down_after_ms);
-    ASSIGN_OR_RETURN(pd_, pd::PlacementDriver::Open({.directory = settings_.workdir,
-                                                     .cluster_id = settings_.cluster_id,
-                                                     .id_start = settings_.id_start,
-                                                     .timestamp_start = settings_.timestamp_start,
-                                                     .liveness = liveness,
-                                                     .gc = GcOptionsOf(settings_)},
+    ASSIGN_OR_RETURN(pd_, pd::PlacementDriver::Open(PlacementOptionsOf(settings_),
                                                     {.files = vfs::PosixFileSystem(),
                                                      .clock = clock_,
                                                      .random = random_,
@@ -113,6 +120,7 @@ class PdProcess final : public Process {
       WatchVersion();
       WatchGc();
       WatchRepairs();
+      WatchGrowth();
     }
     relay_->Stop();
     server_->Drain(kDrainTime);
@@ -160,6 +168,17 @@ class PdProcess final : public Process {
     }
   }
 
+  // Logs what a cluster without regions waits for, and when replicas begin and cease to move.
+  void WatchGrowth() {
+    const pd::PlacementStats stats = pd_->GetStats();
+    const bool is_moving = stats.growth.running_moves > 0;
+    if (stats.regions > 0 && is_moving == std::exchange(is_moving_, is_moving)) return;
+    std::string text = pd_->Diagnose().growth;
+    if (text == growth_text_) return;
+    growth_text_ = std::move(text);
+    spdlog::info("{}", growth_text_);
+  }
+
   void WatchClock() {
     const uint64_t held_back_ms = pd_->GetStats().clock_held_back_ms;
     if (held_back_ms != 0 && !std::exchange(is_held_back_, true)) {
@@ -185,6 +204,8 @@ class PdProcess final : public Process {
   std::string version_text_;
   bool is_gc_stalled_ = false;
   bool is_repairing_ = false;
+  bool is_moving_ = false;
+  std::string growth_text_;
   std::atomic<uint64_t> clock_steps_back_{0};
   daemon::Problems problems_{clock_, [](const std::string& line) { spdlog::warn("{}", line); }};
 

@@ -1,5 +1,6 @@
 #include "cmd/pd/settings.h"
 
+#include "cmd/daemon/flags.h"
 #include "pd/gc/gc_state.h"
 
 #include <absl/time/time.h>
@@ -14,6 +15,10 @@ constexpr const char* kDefaultAddress = "127.0.0.1:2379";
 constexpr int kHexDigits = 16;
 constexpr absl::Duration kDownAfterMin = absl::Seconds(5);  // Stores report every second.
 constexpr absl::Duration kDownAfterMax = absl::Hours(720);
+constexpr uint64_t kRegionSizeMin = uint64_t{1} << 20;
+constexpr uint64_t kRegionSizeMax = uint64_t{1} << 40;
+constexpr absl::Duration kMergeAfterMin = absl::Seconds(1);
+constexpr absl::Duration kMergeAfterMax = absl::Hours(720);
 
 absl::StatusOr<config::Address> AddressOf(std::string_view flag, const std::string& text) {
   absl::StatusOr<config::Address> address = config::ParseAddress(text);
@@ -47,6 +52,24 @@ absl::StatusOr<uint64_t> DownAfterOf(const std::string& text) {
   }
   return InvalidArgumentError("--store-down-after {} is not a time from 5s to 720h, such as 30m",
                               text);
+}
+
+absl::StatusOr<uint64_t> RegionSizeOf(const std::string& text) {
+  const absl::StatusOr<uint64_t> bytes = daemon::ParseBytes(text);
+  if (bytes.ok() && *bytes >= kRegionSizeMin && *bytes <= kRegionSizeMax) return *bytes;
+  return InvalidArgumentError("--region-size {} is not a size from 1MiB to 1TiB, such as 256MiB",
+                              text);
+}
+
+absl::StatusOr<absl::Duration> MergeAfterOf(const std::string& text) {
+  if (text == "off") return absl::InfiniteDuration();
+  absl::Duration time;
+  if (absl::ParseDuration(AbslView(text), &time) && time >= kMergeAfterMin &&
+      time <= kMergeAfterMax) {
+    return time;
+  }
+  return InvalidArgumentError(
+      "--merge-after {} is neither off nor a time from 1s to 720h, such as 1h", text);
 }
 
 // Takes settings that are missing in the command line from the topology.
@@ -88,6 +111,8 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   ASSIGN_OR_RETURN(settings.gc_lag_ms, GcLagOf(words.gc_lag.value_or("10m")));
   settings.is_gc_lag_fixed = words.gc_lag.has_value();
   ASSIGN_OR_RETURN(settings.store_down_after_ms, DownAfterOf(words.store_down_after));
+  ASSIGN_OR_RETURN(settings.region_bytes, RegionSizeOf(words.region_size));
+  ASSIGN_OR_RETURN(settings.merge_after, MergeAfterOf(words.merge_after));
   ASSIGN_OR_RETURN(settings.cluster_id, ClusterIdOf(words.cluster_id));
   return settings;
 }

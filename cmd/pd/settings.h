@@ -8,6 +8,8 @@
 #include "engine/base/status.h"
 #include "region/region.h"
 
+#include <absl/time/time.h>
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -27,6 +29,8 @@ struct Words {
   uint64_t ts_start = 1;
   std::optional<std::string> gc_lag = {};
   std::string store_down_after = "30m";
+  std::string region_size = "256MiB";
+  std::string merge_after = "1h";
   std::string log_level = "info";
 };
 
@@ -40,7 +44,9 @@ struct Settings {
   uint64_t gc_lag_ms = 0;
   bool is_gc_lag_fixed = false;  // It was given, so a full disk doesn't shorten it.
   uint64_t store_down_after_ms = 0;
-  std::vector<Region> regions = {};  // The regions with which the cluster begins.
+  uint64_t region_bytes = 0;
+  absl::Duration merge_after = absl::InfiniteDuration();  // Infinite if regions never merge.
+  std::vector<Region> regions = {};  // The regions of the topology. Without any, PD creates one.
 };
 
 // Checks the flags. If one is wrong, returns InvalidArgument with its name. `topology` is null

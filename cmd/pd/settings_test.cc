@@ -73,6 +73,24 @@ TEST_CASE("a store counts as down after 5 seconds to 30 days", "[placement]") {
   }
 }
 
+TEST_CASE("regions have at least 1 MiB, and merge after a time or never", "[placement]") {
+  const auto defaults = Interpret({.workdir = "w"}, nullptr);
+  REQUIRE(defaults->region_bytes == 256 << 20);
+  REQUIRE(absl::ToInt64Seconds(defaults->merge_after) == 3'600);
+  const auto given =
+      Interpret({.workdir = "w", .region_size = "1MiB", .merge_after = "off"}, nullptr);
+  REQUIRE(given->region_bytes == 1 << 20);
+  REQUIRE((given->merge_after == absl::InfiniteDuration()));
+  for (const char* wrong : {"", "0", "1023KiB", "2TiB", "-1MiB", "large"}) {
+    REQUIRE(absl::IsInvalidArgument(
+        Interpret({.workdir = "w", .region_size = wrong}, nullptr).status()));
+  }
+  for (const char* wrong : {"", "0", "60", "999ms", "721h", "inf", "never"}) {
+    REQUIRE(absl::IsInvalidArgument(
+        Interpret({.workdir = "w", .merge_after = wrong}, nullptr).status()));
+  }
+}
+
 TEST_CASE("what makes no sense names its flag", "[placement]") {
   const auto says = [](const Words& words, std::string_view flag) {
     const absl::Status status = Interpret(words, nullptr).status();

@@ -1,5 +1,7 @@
 #include "cmd/serve/addresses.h"
 
+#include "cmd/serve/test_pd.h"
+
 #include <catch2/catch.hpp>
 
 #include <deque>
@@ -7,48 +9,32 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace nokv::serve {
 namespace {
 
 // A PD client that replies only when the test asks it to.
-class FakePd final : public pd::PdClient {
+class FakePd final : public SilentPd {
  public:
-  void ScanRegions(pd::v1::ScanRegionsRequest request,
-                   pd::Done<pd::v1::ScanRegionsResponse> done) override {
+  void GetStatus(pd::v1::StatusRequest request, pd::Done<pd::v1::StatusResponse> done) override {
     asked.emplace_back(std::move(request), std::move(done));
   }
 
-  void Tso(pd::v1::TsoRequest, pd::Done<pd::v1::TsoResponse>) override {}
-
-  void StoreHeartbeat(pd::v1::StoreHeartbeatRequest,
-                      pd::Done<pd::v1::StoreHeartbeatResponse>) override {}
-
-  void RegionHeartbeat(pd::v1::RegionHeartbeatRequest,
-                       pd::Done<pd::v1::RegionHeartbeatResponse>) override {}
-
-  void GetRegionByKey(pd::v1::GetRegionByKeyRequest,
-                      pd::Done<pd::v1::GetRegionByKeyResponse>) override {}
-
-  void AllocId(pd::v1::AllocIdRequest, pd::Done<pd::v1::AllocIdResponse>) override {}
-
-  void Answer(const absl::StatusOr<pd::v1::ScanRegionsResponse>& answer) {
+  void Answer(const absl::StatusOr<pd::v1::StatusResponse>& answer) {
     REQUIRE_FALSE(asked.empty());
     const auto done = std::move(asked.front().second);
     asked.pop_front();
     done(answer);
   }
 
-  std::deque<std::pair<pd::v1::ScanRegionsRequest, pd::Done<pd::v1::ScanRegionsResponse>>> asked;
+  std::deque<std::pair<pd::v1::StatusRequest, pd::Done<pd::v1::StatusResponse>>> asked;
 };
 
-// Returns a page with one route. Its region ends at `end_key` and has one store.
-pd::v1::ScanRegionsResponse Routes(const std::string& end_key, uint64_t store,
-                                   const std::string& address) {
-  pd::v1::ScanRegionsResponse response;
-  pd::v1::Route& route = *response.add_routes();
-  route.mutable_region()->set_end_key(end_key);
-  meta::v1::Store& where = *route.add_stores();
+// Returns the status of a cluster with one store.
+pd::v1::StatusResponse OneStore(uint64_t store, const std::string& address) {
+  pd::v1::StatusResponse response;
+  meta::v1::Store& where = *response.add_stores()->mutable_store();
   where.set_id(store);
   where.set_address(address);
   return response;
@@ -63,8 +49,10 @@ struct World {
 
   FakePd pd;
   ManualClock clock;
-  std::shared_ptr<Addresses> addresses =
-      std::make_shared<Addresses>(7, pd, clock, Addresses::Known{{2, "old:1"}});
+  std::vector<Addresses::Known> saved;
+  std::shared_ptr<Addresses> addresses = std::make_shared<Addresses>(
+      7, pd, clock, Addresses::Known{{2, "old:1"}},
+      [this](const Addresses::Known& known) { saved.push_back(known); });
   std::optional<absl::StatusOr<std::string>> answer;
 };
 
@@ -75,7 +63,7 @@ TEST_CASE("a known address is told at once, and a newer one at the next attempt"
   CHECK(**world.answer == "old:1");
   REQUIRE(world.pd.asked.size() == 1);
   CHECK(world.pd.asked[0].first.cluster_id() == 7);
-  world.pd.Answer(Routes("", 2, "new:1"));
+  world.pd.Answer(OneStore(2, "new:1"));
   world.Ask(2);
   CHECK(**world.answer == "new:1");
 }
@@ -85,19 +73,11 @@ TEST_CASE("an unknown store waits for PD's answer", "[serve]") {
   world.Ask(3);
   CHECK_FALSE(world.answer);
   SECTION("which knows it") {
-    world.pd.Answer(Routes("", 3, "three:1"));
-    CHECK(**world.answer == "three:1");
-  }
-  SECTION("which knows it on a later page") {
-    world.pd.Answer(Routes("m", 2, "two:1"));
-    CHECK_FALSE(world.answer);
-    REQUIRE(world.pd.asked.size() == 1);
-    CHECK(world.pd.asked[0].first.start_key() == "m");
-    world.pd.Answer(Routes("", 3, "three:1"));
+    world.pd.Answer(OneStore(3, "three:1"));
     CHECK(**world.answer == "three:1");
   }
   SECTION("which does not know it") {
-    world.pd.Answer(Routes("", 2, "two:1"));
+    world.pd.Answer(OneStore(2, "two:1"));
     CHECK(absl::IsUnavailable(world.answer->status()));
   }
   SECTION("which is away") {
@@ -122,13 +102,23 @@ TEST_CASE("PD is asked once for many, and not again at once", "[serve]") {
   CHECK(world.pd.asked.size() == 1);
 }
 
-TEST_CASE("routes that lead in a circle are followed once", "[serve]") {
+TEST_CASE("the addresses of stores that share a region are learnt before they are needed",
+          "[serve]") {
   World world;
-  world.Ask(3);
-  world.pd.Answer(Routes("m", 2, "two:1"));
-  world.pd.Answer(Routes("m", 2, "two:1"));
+  world.addresses->Learn({2});
   CHECK(world.pd.asked.empty());
-  CHECK(absl::IsUnavailable(world.answer->status()));
+  world.addresses->Learn({2, 3});
+  world.pd.Answer(OneStore(3, "three:1"));
+  REQUIRE(world.saved.size() == 1);
+  CHECK(world.saved[0].at(2) == "old:1");
+  CHECK(world.saved[0].at(3) == "three:1");
+}
+
+TEST_CASE("addresses that have not changed are not saved again", "[serve]") {
+  World world;
+  world.Ask(2);
+  world.pd.Answer(OneStore(2, "old:1"));
+  CHECK(world.saved.empty());
 }
 
 TEST_CASE("an answer after the end changes nothing", "[serve]") {
@@ -137,9 +127,9 @@ TEST_CASE("an answer after the end changes nothing", "[serve]") {
   const std::weak_ptr<Addresses> ended = world.addresses;
   world.addresses.reset();
   CHECK(ended.expired());  // The request to PD doesn't keep it alive.
-  world.pd.Answer(Routes("m", 3, "three:1"));
+  world.pd.Answer(OneStore(3, "three:1"));
   CHECK_FALSE(world.answer);
-  CHECK(world.pd.asked.empty());  // Nobody asks for the next page.
+  CHECK(world.saved.empty());
 }
 
 }  // namespace

@@ -22,6 +22,12 @@ absl::Status CheckBeside(const Region& known) {
   return CheckNew(Wanted(), neighbours);
 }
 
+bool HasChangedTo(const Region& known) {
+  pd::v1::ScanRegionsResponse neighbours;
+  *neighbours.add_routes()->mutable_region() = ToProto(known);
+  return HasChanged(Wanted(), neighbours);
+}
+
 }  // namespace
 
 TEST_CASE("a new region is asked for by its keys", "[serve]") {
@@ -45,7 +51,6 @@ TEST_CASE("a new region that is another one to PD is refused with both", "[serve
     known.peers[1].role = PeerRole::kLearner, words = "learner 32 on store 2";
   }
   SECTION("another id") { known.id = 4, words = "region 4 [6b, 70)"; }
-  SECTION("it has changed since") { known.epoch.version = 2, words = "epoch 2/1"; }
   const absl::Status refused = CheckBeside(known);
   REQUIRE(absl::IsFailedPrecondition(refused));
   const std::string text(StdView(refused.message()));
@@ -55,19 +60,46 @@ TEST_CASE("a new region that is another one to PD is refused with both", "[serve
 }
 
 TEST_CASE("a region whose peers have changed since is not made again", "[serve]") {
-  const auto has_other_peers = [](const Region& known) {
-    pd::v1::ScanRegionsResponse neighbours;
-    *neighbours.add_routes()->mutable_region() = ToProto(known);
-    return HasOtherPeers(Wanted(), neighbours);
-  };
-  REQUIRE_FALSE(HasOtherPeers(Wanted(), {}));
-  REQUIRE_FALSE(has_other_peers(Wanted()));
+  REQUIRE_FALSE(HasChanged(Wanted(), {}));
+  REQUIRE_FALSE(HasChangedTo(Wanted()));
   Region known = Wanted();
   known.epoch.conf_version = 2;
   known.peers[1] = {33, 3, PeerRole::kVoter};
-  REQUIRE(has_other_peers(known));
+  REQUIRE(HasChangedTo(known));
   known.end_key = "q";  // As with another topology file.
-  REQUIRE_FALSE(has_other_peers(known));
+  REQUIRE_FALSE(HasChangedTo(known));
+}
+
+TEST_CASE("a late store does not make a region that has split or merged", "[serve]") {
+  Region known = Wanted();
+  known.epoch.version = 2;
+  SECTION("split") { known.end_key = "m"; }
+  SECTION("merged into its left neighbour") { known.id = 2, known.start_key = "a"; }
+  REQUIRE(HasChangedTo(known));
+}
+
+TEST_CASE("a store asks PD about regions that it lacks only at its first start", "[serve]") {
+  OwnRegions own;
+  CHECK(StepFor(Wanted(), own) == FirstStep::kAskPd);
+  own.present = {{.id = 2, .end_key = "k"}};  // A crash has interrupted the first start.
+  CHECK(StepFor(Wanted(), own) == FirstStep::kAskPd);
+  own.is_admitted = true;
+  CHECK(StepFor(Wanted(), own) == FirstStep::kSkip);
+  own.present[0].end_key = "p";  // As with another topology file.
+  CHECK(StepFor(Wanted(), own) == FirstStep::kAskPd);
+  own.present[0].epoch.version = 2;  // After a merge.
+  CHECK(StepFor(Wanted(), own) == FirstStep::kSkip);
+}
+
+TEST_CASE("a region of the store is compared with the file unless it has changed", "[serve]") {
+  OwnRegions own{.present = {Wanted()}};
+  CHECK(StepFor(Wanted(), own) == FirstStep::kCompare);
+  own.present[0].end_key = "m";
+  own.present[0].epoch.version = 2;
+  CHECK(StepFor(Wanted(), own) == FirstStep::kSkip);
+  own.present.clear();
+  own.moved.insert(Wanted().id);
+  CHECK(StepFor(Wanted(), own) == FirstStep::kSkip);
 }
 
 TEST_CASE("an answer of PD that is no region is an error", "[serve][hostile]") {

@@ -28,24 +28,6 @@ struct Figure {
   uint64_t value;
 };
 
-uint64_t CountLeaderless(const store::Report& report) {
-  uint64_t count = 0;
-  for (const store::PeerStatus& peer : report.peers) count += peer.leader == 0 ? 1 : 0;
-  return count;
-}
-
-uint64_t CountQuarantined(const store::Report& report) {
-  uint64_t count = 0;
-  for (const store::PeerStatus& peer : report.peers) count += peer.is_quarantined ? 1 : 0;
-  return count;
-}
-
-uint64_t CountLeaders(const store::Report& report) {
-  uint64_t leaders = 0;
-  for (const store::PeerStatus& peer : report.peers) leaders += peer.is_leader ? 1 : 0;
-  return leaders;
-}
-
 std::vector<Figure> StoreCounters(const store::Statistics& from) {
   return {
       {"rounds", "Rounds of the store's loop", from.rounds},
@@ -80,18 +62,18 @@ std::vector<Figure> StoreCounters(const store::Statistics& from) {
   };
 }
 
-std::vector<Figure> StoreGauges(const store::Report& report) {
+std::vector<Figure> StoreGauges(const Overview& overview) {
   return {
-      {"regions", "Regions with a peer here", report.peers.size()},
-      {"regions_led", "Regions led from here", CountLeaders(report)},
+      {"regions", "Regions with a peer here", overview.regions},
+      {"regions_led", "Regions led from here", overview.regions_led},
       {"regions_without_leader", "Regions with a peer here that have no leader, as far as it knows",
-       CountLeaderless(report)},
+       overview.regions_without_leader},
       {"regions_quarantined", "Replicas here that differ from the others and are copied again",
-       CountQuarantined(report)},
+       overview.regions_quarantined},
       {"commands_waiting", "Commands that are not answered yet",
-       report.statistics.commands_waiting},
+       overview.statistics.commands_waiting},
       {"cluster_version", "Which log entries and record formats the store may use",
-       report.cluster_version},
+       overview.cluster_version},
   };
 }
 
@@ -124,14 +106,14 @@ void AddDisk(const store::DiskReport& disk, Families& out) {
 }
 
 // Adds the lags of the peers with the largest lags. A peer without a lag gets no time series.
-void AddLags(const store::Report& report, Families& out) {
+void AddLags(const Overview& overview, Families& out) {
   std::vector<std::pair<uint64_t, RegionId>> lags;
-  for (const store::PeerStatus& peer : report.peers) {
+  for (const store::PeerStatus& peer : overview.peers) {
     if (peer.lag > 0) lags.emplace_back(peer.lag, peer.region.id);
   }
   std::sort(lags.rbegin(), lags.rend());
   out.push_back(Gauge({"nokv_store_lag_max_entries", "Committed entries that a peer here lacks"},
-                      lags.empty() ? 0 : Number(lags.front().first)));
+                      Number(overview.lag_max)));
   auto family = GaugeFamily(
       {"nokv_store_region_lag_entries", "The same by region, of the 100 that lack most"});
   for (size_t i = 0; i < std::min(lags.size(), kRegionsLabelledMax); ++i) {
@@ -192,16 +174,16 @@ void AddLanes(transport::Transport& transport, Families& out) {
 }  // namespace
 
 Families Metrics::Collect() const {
-  const store::Report report = sources_.report();
+  const Overview overview = sources_.overview();
   const Stats stats = sources_.db.GetStats();
   Families out;
-  for (const auto& figures : {StoreCounters(report.statistics), EngineCounters(stats)}) {
+  for (const auto& figures : {StoreCounters(overview.statistics), EngineCounters(stats)}) {
     for (const Figure& figure : figures) {
       out.push_back(Counter({fmt::format("nokv_store_{}_total", figure.name), figure.help},
                             Number(figure.value)));
     }
   }
-  for (const Figure& figure : StoreGauges(report)) {
+  for (const Figure& figure : StoreGauges(overview)) {
     out.push_back(
         Gauge({fmt::format("nokv_store_{}", figure.name), figure.help}, Number(figure.value)));
   }
@@ -216,15 +198,15 @@ Families Metrics::Collect() const {
   auto left = GaugeFamily({"nokv_store_regions_left_behind",
                            "Regions in which a store lacks truncated entries and needs a new copy, "
                            "as far as this store knows"});
-  for (const auto& [store, regions] : report.left_behind) {
-    AddValue(left, Number(regions.size()), {{"store", std::to_string(store)}});
+  for (const auto& [store, regions] : overview.left_behind) {
+    AddValue(left, Number(regions), {{"store", std::to_string(store)}});
   }
   out.push_back(std::move(left));
-  AddDisk(report.disk, out);
+  AddDisk(overview.disk, out);
   out.push_back(Gauge({"nokv_store_pd_silent_seconds", "Time since PD's last answer"},
-                      Number(report.pd_silent_ms) * 1e-3));
-  AddLags(report, out);
-  AddCommands(sources_.commands.Get(), report.statistics, out);
+                      Number(overview.pd_silent_ms) * 1e-3));
+  AddLags(overview, out);
+  AddCommands(sources_.commands.Get(), overview.statistics, out);
   AddLanes(sources_.transport, out);
   out.push_back(daemon::BuildInfo());
   for (auto& family : daemon::ProcessMetrics()) out.push_back(std::move(family));
@@ -232,16 +214,16 @@ Families Metrics::Collect() const {
 }
 
 std::string Metrics::ToJson() const {
-  const store::Report report = sources_.report();
+  const Overview overview = sources_.overview();
   Json store = Json::object();
-  for (const Figure& figure : StoreCounters(report.statistics)) store[figure.name] = figure.value;
-  for (const Figure& figure : StoreGauges(report)) store[figure.name] = figure.value;
+  for (const Figure& figure : StoreCounters(overview.statistics)) store[figure.name] = figure.value;
+  for (const Figure& figure : StoreGauges(overview)) store[figure.name] = figure.value;
   Json engine = Json::object();
   for (const Figure& figure : EngineCounters(sources_.db.GetStats())) {
     engine[figure.name] = figure.value;
   }
   Json regions = Json::array();
-  for (const store::PeerStatus& peer : report.peers) {
+  for (const store::PeerStatus& peer : overview.peers) {
     regions.push_back({{"id", peer.region.id.number},
                        {"peer", peer.peer},
                        {"term", peer.term},

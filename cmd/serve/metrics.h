@@ -4,8 +4,8 @@
 #pragma once
 
 #include "cmd/serve/command_watch.h"
+#include "cmd/serve/overview.h"
 #include "engine/db.h"
-#include "raftstore/store/peer/report.h"
 #include "raftstore/transport/transport.h"
 
 #include <prometheus/collectable.h>
@@ -18,7 +18,7 @@ namespace nokv::serve {
 
 // All references must outlive the Metrics.
 struct Sources {
-  std::function<store::Report()> report;  // Returns the store's latest report.
+  std::function<Overview()> overview;  // Returns the latest one.
   const CommandWatch& commands;
   transport::Transport& transport;
   DB& db;

@@ -3,51 +3,45 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
-#include <utility>
 
 namespace nokv::serve {
-namespace {
 
-// Returns the next region after `last` with old locks, or the first one if there is none after
-// `last`. So a region whose locks can't be resolved doesn't block the others.
-const store::PeerStatus* NextWithOldLocks(const store::Report& report, RegionId last) {
-  const store::PeerStatus* first = nullptr;
-  for (const store::PeerStatus& peer : report.peers) {
-    if (!peer.has_old_locks) continue;
-    if (peer.region.id > last) return &peer;
-    if (first == nullptr) first = &peer;
-  }
-  return first;
+void OldLocks::Offer(const std::vector<OldLockRegion>& regions) {
+  MutexLock lock(calls_->mutex);
+  if (!waiting_.empty() || calls_->running > 0) return;
+  calls_->has_warned = false;
+  waiting_ = regions;
 }
 
-}  // namespace
-
-void OldLocks::Run(const store::Report& report) {
-  const store::PeerStatus* const peer = NextWithOldLocks(report, last_region_);
-  if (peer == nullptr) return;
+void OldLocks::Tick() {
+  if (waiting_.empty()) return;
+  size_t count = 0;
   {
-    MutexLock lock(state_->mutex);
-    if (std::exchange(state_->is_under_way, true)) return;
+    MutexLock lock(calls_->mutex);
+    count = std::min(waiting_.size(), kOldLockCallsMax - calls_->running);
+    calls_->running += count;
   }
-  last_region_ = peer->region.id;
-  client_.ResolveOldLocks(
-      {.start = peer->region.start_key,
-       .end = peer->region.end_key,
-       .started_before = mvcc::Timestamp(peer->region.gc_limit_ts)},
-      [state = state_, region = last_region_](const absl::StatusOr<size_t>& resolved) {
-        if (!resolved.ok()) {
-          spdlog::warn("region {}: old versions stay until its old locks are resolved: {}", region,
-                       StdView(resolved.status().message()));
-        }
-        MutexLock lock(state->mutex);
-        state->is_under_way = false;
-        state->resolved += resolved.value_or(0);
-      });
+  for (; count > 0; --count) {
+    Start(waiting_.back());
+    waiting_.pop_back();
+  }
 }
 
-uint64_t OldLocks::resolved() const {
-  MutexLock lock(state_->mutex);
-  return state_->resolved;
+void OldLocks::Start(const OldLockRegion& region) {
+  resolve_({.start = region.start_key,
+            .end = region.end_key,
+            .started_before = mvcc::Timestamp(region.gc_limit_ts)},
+           [calls = calls_, id = region.id](const absl::StatusOr<size_t>& resolved) {
+             bool should_warn = false;
+             {
+               MutexLock lock(calls->mutex);
+               --calls->running;
+               should_warn = !resolved.ok() && !std::exchange(calls->has_warned, true);
+             }
+             if (!should_warn) return;
+             spdlog::warn("region {}: old versions stay until its old locks are resolved: {}", id,
+                          StdView(resolved.status().message()));
+           });
 }
 
 }  // namespace nokv::serve

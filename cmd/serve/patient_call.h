@@ -1,6 +1,6 @@
-// Repeats a call to PD until PD has replied or the process is asked to stop. A store uses it when
-// it starts, for information without which it can't serve. Every 5 s, it logs what it is waiting
-// for.
+// Repeats a call to PD until PD has answered or refused it, or the process is asked to stop. A
+// store uses it when it starts, for information without which it can't serve. Every 5 s, it logs
+// what it is waiting for.
 //
 // Thread-safety: the caller waits. Replies may arrive on any thread.
 #pragma once
@@ -20,6 +20,14 @@
 #include <utility>
 
 namespace nokv::serve {
+
+// PD, as a store that starts uses it.
+struct PatientPd {
+  pd::PdClient& client;
+  std::string address;  // For messages.
+  Clock& clock;
+  std::function<bool()> should_stop;
+};
 
 // Stores the latest reply. May be used by several threads.
 template <typename Response>
@@ -48,12 +56,18 @@ class LatestAnswer {
   absl::StatusOr<Response> answer_ ABSL_GUARDED_BY(mutex_) = UnavailableError("no answer");
 };
 
-// Repeats `call` until it succeeds. Returns Cancelled if `should_stop` returns true first. `what`
-// completes the log message "waiting for PD at ADDRESS, to learn WHAT: ERROR".
-template <typename Response>
-absl::StatusOr<Response> CallPatiently(const std::string& address, const std::string& what,
-                                       Clock& clock, const std::function<bool()>& should_stop,
-                                       const std::function<void(pd::Done<Response>)>& call) {
+// True if PD would give the same answer to a further call.
+inline bool IsFinalRefusal(const absl::Status& status) {
+  return absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status) ||
+         absl::IsUnimplemented(status);
+}
+
+// Repeats `call` until it succeeds or is refused. Returns Cancelled if the process should stop
+// first. `what` completes the log message "waiting for PD at ADDRESS, to learn WHAT: ERROR".
+template <typename Request, typename Response>
+absl::StatusOr<Response> CallPatiently(const PatientPd& driver,
+                                       void (pd::PdClient::*call)(Request, pd::Done<Response>),
+                                       const Request& request, const std::string& what) {
   constexpr absl::Duration kFirstPause = absl::Milliseconds(1);  // PD usually answers at once.
   constexpr absl::Duration kPauseMax = absl::Milliseconds(100);
   constexpr absl::Duration kPatience = absl::Seconds(5);
@@ -61,16 +75,19 @@ absl::StatusOr<Response> CallPatiently(const std::string& address, const std::st
   absl::Duration waited = absl::ZeroDuration();
   absl::Duration pause = kFirstPause;
   absl::Duration complain_at = kPatience;
-  while (!should_stop()) {
-    if (!last->Take()) call([last](const auto& answer) { last->Set(answer); });
-    clock.SleepFor(pause);
+  while (!driver.should_stop()) {
+    if (!last->Take()) {
+      (driver.client.*call)(request,
+                            [last](const absl::StatusOr<Response>& reply) { last->Set(reply); });
+    }
+    driver.clock.SleepFor(pause);
     absl::StatusOr<Response> answer = last->Get();
-    if (answer.ok()) return answer;
+    if (answer.ok() || IsFinalRefusal(answer.status())) return answer;
     waited += pause;
     pause = std::min(2 * pause, kPauseMax);
     if (waited < complain_at) continue;
     complain_at += kPatience;
-    spdlog::warn("waiting for PD at {}, to learn {}: {}", address, what,
+    spdlog::warn("waiting for PD at {}, to learn {}: {}", driver.address, what,
                  StdView(answer.status().message()));
   }
   return absl::CancelledError("stopped while waiting for PD");

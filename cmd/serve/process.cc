@@ -3,6 +3,7 @@
 #include "cmd/daemon/admin_server.h"
 #include "cmd/daemon/metrics.h"
 #include "cmd/daemon/problems.h"
+#include "cmd/serve/address_file.h"
 #include "cmd/serve/addresses.h"
 #include "cmd/serve/cluster_client.h"
 #include "cmd/serve/command_watch.h"
@@ -11,7 +12,9 @@
 #include "cmd/serve/disk_watch.h"
 #include "cmd/serve/first_regions.h"
 #include "cmd/serve/metrics.h"
+#include "cmd/serve/new_store.h"
 #include "cmd/serve/old_locks.h"
+#include "cmd/serve/overview.h"
 #include "cmd/serve/patient_call.h"
 #include "cmd/serve/readiness.h"
 #include "cmd/serve/thread_priority.h"
@@ -36,19 +39,21 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdlib>
-#include <map>
 #include <optional>
-#include <set>
 #include <utility>
+#include <vector>
 
 namespace nokv::serve {
 namespace {
 
 constexpr absl::Duration kTick = absl::Milliseconds(10);
 constexpr int kTransportTicks = 10;  // Interval of the transport's ticks.
-constexpr int kReportTicks = 100;    // Interval of reports.
-constexpr int kHandOverTicks = 5;    // Interval of attempts to transfer leaderships.
+constexpr int kSecondTicks = 100;
+constexpr int kHandOverTicks = 5;  // Interval of attempts to transfer leaderships.
 constexpr absl::Duration kHandOverTime = absl::Seconds(3);
+// A report visits all replicas on the store's loop. So a store with more replicas than this makes
+// one less often than once a second.
+constexpr uint64_t kReportedReplicasPerSecond = 2'500;
 constexpr int kReaderThreads = 4;
 constexpr absl::Duration kDrainTime = absl::Milliseconds(200);
 // Maximum time for which the shutdown waits for the disk.
@@ -116,14 +121,16 @@ class StoreProcess final : public Process {
                           .timeout = settings_.pd_timeout},
         *edge_, clock_, poller_);
     settings_.store.cluster_id = ident ? ident->cluster_id : 0;
-    if (!ident) {
-      ASSIGN_OR_RETURN(settings_.store.cluster_id, LearnCluster(should_stop));
-    }
+    const PatientPd driver{.client = *pd_,
+                           .address = settings_.pd_address,
+                           .clock = clock_,
+                           .should_stop = should_stop};
+    if (!ident) RETURN_IF_ERROR(LearnIds(driver, *db_, random_, settings_.store));
     absl::StatusOr<std::unique_ptr<store::Store>> store =
         store::Store::Open(settings_.store, StoreDependencies());
     if (!store.ok()) return NamedAfter(settings_.workdir, store.status());
     store_ = *std::move(store);
-    RETURN_IF_ERROR(Bootstrap(should_stop));
+    RETURN_IF_ERROR(NamedAfter(settings_.workdir, Bootstrap(driver)));
     summary_.cluster_id = store_->ident().cluster_id;
     summary_.store_id = store_->ident().store_id;
     return absl::OkStatus();
@@ -133,7 +140,9 @@ class StoreProcess final : public Process {
 
   absl::Status Start() override {
     const store::Ident& ident = store_->ident();
-    addresses_ = std::make_shared<Addresses>(ident.cluster_id, *pd_, clock_, settings_.addresses);
+    addresses_ = std::make_shared<Addresses>(
+        ident.cluster_id, *pd_, clock_, FirstAddresses(),
+        [this](const Addresses::Known& known) { SaveAddresses(known); });
     ASSIGN_OR_RETURN(transport_, transport::Transport::Create({.cluster = ident.cluster_id,
                                                                .store = ident.store_id,
                                                                .incarnation = ident.incarnation},
@@ -144,7 +153,9 @@ class StoreProcess final : public Process {
                                                              .cluster_id = ident.cluster_id,
                                                              .seed = EntropySeed()},
                                         clock_, poller_);
-    old_locks_.emplace(cluster_client_->client());
+    old_locks_.emplace([this](client::OldLocksRequest request, client::Done<size_t> done) {
+      cluster_client_->client().ResolveOldLocks(std::move(request), std::move(done));
+    });
     transactions_.emplace(txn::Dependencies{
         .client = cluster_client_->client(), .clock = clock_, .executor = *request_thread_});
     copies_.emplace(
@@ -178,15 +189,23 @@ class StoreProcess final : public Process {
     store_->Tick();
     cluster_client_->Tick();
     if (tick_ % kTransportTicks == 0) transport_->Tick();
-    if (tick_ % kReportTicks == 0) {
-      old_locks_->Run(LatestReport());
-      AskForReport();
-      WatchDisk();
-      WatchProblems();
-    }
+    if (tick_ % kSecondTicks == 0) RunPeriodicTasks();
+    old_locks_->Tick();
     ++tick_;
     MutexLock lock(mutex_);
     return failure_;
+  }
+
+  void RunPeriodicTasks() {
+    const std::shared_ptr<const Overview> overview = LatestOverview();
+    const uint64_t report_seconds = 1 + overview->regions / kReportedReplicasPerSecond;
+    if (tick_ / kSecondTicks % report_seconds == 0) {
+      old_locks_->Offer(overview->old_locks);
+      addresses_->Learn(overview->stores);
+      AskForReport();
+    }
+    WatchDisk();
+    WatchProblems();
   }
 
   // Transfers leaderships to other stores, so that clients don't have to wait for an election.
@@ -237,55 +256,55 @@ class StoreProcess final : public Process {
             .random = random_};
   }
 
-  // Asks PD for the cluster ID. A directory always belongs to the same cluster. So the store writes
-  // nothing to its new database before it knows the ID.
-  absl::StatusOr<uint64_t> LearnCluster(const ShouldStop& should_stop) {
-    pd::v1::GetRegionByKeyRequest request;
-    request.set_key("0");  // Any key will do, because each answer contains the cluster ID.
-    ASSIGN_OR_RETURN(const pd::v1::GetRegionByKeyResponse answer,
-                     CallPatiently<pd::v1::GetRegionByKeyResponse>(
-                         settings_.pd_address, "which cluster this is", clock_, should_stop,
-                         [&](auto done) { pd_->GetRegionByKey(request, std::move(done)); }));
-    return answer.cluster_id();
-  }
-
   // Creates the regions of the topology that this store doesn't have yet, and compares the others
-  // with the topology. First asks PD about all regions to create. A region that has changed since
-  // the cluster began isn't created.
-  absl::Status Bootstrap(const ShouldStop& should_stop) {
+  // with the topology. Creates nothing before PD has answered for all of them.
+  absl::Status Bootstrap(const PatientPd& driver) {
     ASSIGN_OR_RETURN(const std::vector<store::RegionMeta> present, store::ListRegions(*db_));
     ASSIGN_OR_RETURN(const std::vector<RegionId> moved, store::ListMovedRegions(*db_));
-    std::map<RegionId, Epoch> epochs;
-    for (const Region& region : present) epochs[region.id] = region.epoch;
-    std::set<RegionId> elsewhere(moved.begin(), moved.end());
+    OwnRegions own{.is_admitted = store_->ident().is_admitted};
+    own.present.assign(present.begin(), present.end());
+    own.moved.insert(moved.begin(), moved.end());
+    summary_.regions = present.size();
+    std::vector<const Region*> wanted;
     for (const Region& region : settings_.regions) {
-      if (epochs.contains(region.id) || elsewhere.contains(region.id)) continue;
-      ASSIGN_OR_RETURN(const bool has_other_peers, AskAbout(region, should_stop));
-      if (has_other_peers) elsewhere.insert(region.id);
+      const FirstStep step = StepFor(region, own);
+      if (step == FirstStep::kSkip) continue;
+      if (step == FirstStep::kAskPd) {
+        ASSIGN_OR_RETURN(
+            const pd::v1::ScanRegionsResponse neighbours,
+            CallPatiently(driver, &pd::PdClient::ScanRegions,
+                          NeighboursOf(region, store_->ident().cluster_id),
+                          fmt::format("whether it knows another region {}", region.id)));
+        if (HasChanged(region, neighbours)) continue;
+        RETURN_IF_ERROR(CheckNew(region, neighbours));
+        ++summary_.regions;
+      }
+      wanted.push_back(&region);
     }
-    for (const Region& region : settings_.regions) {
-      const auto found = epochs.find(region.id);
-      if (found != epochs.end() && IsOlder(region.epoch, found->second)) continue;
-      if (found == epochs.end() && elsewhere.contains(region.id)) continue;
-      RETURN_IF_ERROR(NamedAfter(settings_.workdir, ExplainChange(store_->Bootstrap(region))));
-      epochs[region.id] = region.epoch;
-    }
-    summary_.regions = epochs.size();
+    for (const Region* region : wanted) RETURN_IF_ERROR(ExplainChange(store_->Bootstrap(*region)));
     return absl::OkStatus();
   }
 
-  // Asks PD about a region of the topology, and returns HasOtherPeers(). Returns an error if PD
-  // knows another region for some of the keys.
-  absl::StatusOr<bool> AskAbout(const Region& region, const ShouldStop& should_stop) {
-    const pd::v1::ScanRegionsRequest request = NeighboursOf(region, store_->ident().cluster_id);
-    ASSIGN_OR_RETURN(
-        const pd::v1::ScanRegionsResponse neighbours,
-        CallPatiently<pd::v1::ScanRegionsResponse>(
-            settings_.pd_address, fmt::format("whether it knows another region {}", region.id),
-            clock_, should_stop, [&](auto done) { pd_->ScanRegions(request, std::move(done)); }));
-    if (HasOtherPeers(region, neighbours)) return true;
-    RETURN_IF_ERROR(NamedAfter(settings_.workdir, CheckNew(region, neighbours)));
-    return false;
+  // The settings win over the saved addresses, so that stores can be moved while PD is down.
+  Addresses::Known FirstAddresses() const {
+    Addresses::Known known = settings_.addresses;
+    const absl::StatusOr<Addresses::Known> saved =
+        ReadAddresses(vfs::PosixFileSystem(), settings_.workdir);
+    if (saved.ok()) {
+      known.insert(saved->begin(), saved->end());
+    } else {
+      spdlog::warn("this store needs PD to find the others: {}", StdView(saved.status().message()));
+    }
+    return known;
+  }
+
+  void SaveAddresses(const Addresses::Known& known) {
+    disk_thread_->Submit(Priority::kLow, [directory = settings_.workdir, known] {
+      const absl::Status saved = WriteAddresses(vfs::PosixFileSystem(), directory, known);
+      if (saved.ok()) return;
+      spdlog::warn("after a restart this store may need PD to find the others: {}",
+                   StdView(saved.message()));
+    });
   }
 
   absl::StatusOr<store::DiskSpace> LookAtDisk() {
@@ -306,18 +325,19 @@ class StoreProcess final : public Process {
 
   void AskForReport() {
     store_->Inspect([this](const store::Report& report) {
+      auto overview = std::make_shared<const Overview>(OverviewOf(report));
       MutexLock lock(mutex_);
-      report_ = report;
+      overview_ = std::move(overview);
     });
   }
 
-  store::Report LatestReport() {
+  std::shared_ptr<const Overview> LatestOverview() {
     MutexLock lock(mutex_);
-    return report_;
+    return overview_;
   }
 
   absl::Status StartAdmin() {
-    metrics_.emplace(Sources{.report = [this] { return LatestReport(); },
+    metrics_.emplace(Sources{.overview = [this] { return *LatestOverview(); },
                              .commands = *commands_,
                              .transport = *transport_,
                              .db = *db_});
@@ -332,18 +352,20 @@ class StoreProcess final : public Process {
   }
 
   std::string Details() {
-    return fmt::format("{}cluster version {}\n", notices_.ToText(), LatestReport().cluster_version);
+    return fmt::format("{}cluster version {}\n", notices_.ToText(),
+                       LatestOverview()->cluster_version);
   }
 
   void WatchProblems() {
-    const store::Report report = LatestReport();
-    problems_.Observe(ProblemsOf(report, settings_.pd_address));
-    notices_.Observe(NoticesOf(report, settings_.pd_address));
+    const std::shared_ptr<const Overview> overview = LatestOverview();
+    problems_.Observe(ProblemsOf(*overview, settings_.pd_address));
+    notices_.Observe(NoticesOf(*overview, settings_.pd_address));
   }
 
   absl::Status CheckReady() {
     WatchProblems();
-    std::string text = fmt::format("{}\n", fmt::join(LatestReport().why_not_ready, "\n"));
+    const std::shared_ptr<const Overview> overview = LatestOverview();
+    std::string text = fmt::format("{}\n", fmt::join(overview->why_not_ready, "\n"));
     text += problems_.ToText();
     const size_t begin = text.find_first_not_of('\n');
     if (begin == std::string::npos) return absl::OkStatus();
@@ -400,7 +422,7 @@ class StoreProcess final : public Process {
   std::unique_ptr<Executor> loop_;  // Runs the store.
   // Runs the callbacks of calls to PD, and the work of the transport.
   std::unique_ptr<Executor> edge_;
-  std::unique_ptr<Executor> disk_thread_;
+  std::unique_ptr<Executor> disk_thread_;     // Checks the free space, and saves addresses.
   std::unique_ptr<Executor> search_thread_;   // Finds old versions, and copies regions.
   std::unique_ptr<Executor> reader_threads_;  // Run reads that may wait for the disk.
   std::unique_ptr<Executor> request_thread_;  // Decodes large requests of transactions.
@@ -428,7 +450,7 @@ class StoreProcess final : public Process {
   daemon::Problems notices_{clock_, [](const std::string& line) { spdlog::warn("{}", line); }};
 
   Mutex mutex_;
-  store::Report report_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<const Overview> overview_ ABSL_GUARDED_BY(mutex_) = std::make_shared<Overview>();
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
 };
 

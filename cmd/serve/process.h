@@ -29,8 +29,8 @@ class Process {
   virtual ~Process() = default;
 
   // Opens the directory, and creates the regions of the topology that are missing. If the directory
-  // is new, first asks PD for the cluster ID. Returns Cancelled if `should_stop` returns true
-  // before this is done.
+  // is new, first asks PD for the IDs that are not known. Returns Cancelled if `should_stop`
+  // returns true before this is done.
   static absl::StatusOr<std::unique_ptr<Process>> Open(const Settings& settings,
                                                        const ShouldStop& should_stop);
 

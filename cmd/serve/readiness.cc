@@ -24,19 +24,23 @@ std::string DiskText(const store::DiskReport& disk) {
 
 // The texts must not contain numbers that change, because daemon::Problems identifies a problem by
 // its text.
-std::vector<daemon::Problem> ProblemsOf(const store::Report& report,
-                                        const std::string& pd_address) {
-  if (!report.is_admitted) {
+std::vector<daemon::Problem> ProblemsOf(const Overview& overview, const std::string& pd_address) {
+  if (!overview.is_admitted) {
     return {{.text = fmt::format("PD at {} has not admitted this store yet", pd_address)}};
   }
   std::vector<daemon::Problem> problems;
-  if (report.disk.is_full) problems.push_back({.text = DiskText(report.disk)});
-  if (report.disk.wait_ms > kDiskWaitMsMax) {
+  if (overview.disk.is_full) problems.push_back({.text = DiskText(overview.disk)});
+  if (overview.disk.wait_ms > kDiskWaitMsMax) {
     problems.push_back(
         {.text = "the disk hangs: a write to the log has waited for more than 5 seconds",
-         .age = Millis(report.disk.wait_ms)});
+         .age = Millis(overview.disk.wait_ms)});
   }
-  for (const store::PeerStatus& peer : report.peers) {
+  if (overview.regions_without_leader > kPeersShownMax) {
+    problems.push_back({.text = fmt::format("more than {} regions have no leader that this store "
+                                            "knows of",
+                                            kPeersShownMax)});
+  }
+  for (const store::PeerStatus& peer : overview.peers) {
     if (peer.leader == 0) {
       problems.push_back({.text = fmt::format("region {} has no leader that this store knows of",
                                               peer.region.id)});
@@ -53,10 +57,10 @@ std::vector<daemon::Problem> ProblemsOf(const store::Report& report,
   return problems;
 }
 
-std::vector<daemon::Problem> NoticesOf(const store::Report& report, const std::string& pd_address) {
-  if (report.pd_silent_ms <= kPdSilentMsMax) return {};
+std::vector<daemon::Problem> NoticesOf(const Overview& overview, const std::string& pd_address) {
+  if (overview.pd_silent_ms <= kPdSilentMsMax) return {};
   return {{.text = fmt::format("PD at {} does not answer, so nothing can be written", pd_address),
-           .age = Millis(report.pd_silent_ms)}};
+           .age = Millis(overview.pd_silent_ms)}};
 }
 
 }  // namespace nokv::serve

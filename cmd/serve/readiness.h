@@ -4,19 +4,19 @@
 #pragma once
 
 #include "cmd/daemon/problems.h"
-#include "raftstore/store/peer/report.h"
+#include "cmd/serve/overview.h"
 
 #include <string>
 #include <vector>
 
 namespace nokv::serve {
 
-// Returns the problems that make the store unready. Leaves out `report.why_not_ready`, because the
-// store itself logs these reasons.
-std::vector<daemon::Problem> ProblemsOf(const store::Report& report, const std::string& pd_address);
+// Returns the problems that make the store unready. Leaves out `overview.why_not_ready`, because
+// the store itself logs these reasons.
+std::vector<daemon::Problem> ProblemsOf(const Overview& overview, const std::string& pd_address);
 
 // Returns problems that an administrator should know, but that affect all stores. They don't make
 // this store unready.
-std::vector<daemon::Problem> NoticesOf(const store::Report& report, const std::string& pd_address);
+std::vector<daemon::Problem> NoticesOf(const Overview& overview, const std::string& pd_address);
 
 }  // namespace nokv::serve

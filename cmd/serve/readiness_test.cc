@@ -22,7 +22,7 @@ store::Report MakeReport() {
 
 std::vector<std::string> TextsOf(const store::Report& report) {
   std::vector<std::string> texts;
-  for (const daemon::Problem& problem : ProblemsOf(report, "pd:2379"))
+  for (const daemon::Problem& problem : ProblemsOf(OverviewOf(report), "pd:2379"))
     texts.push_back(problem.text);
   return texts;
 }
@@ -50,11 +50,11 @@ TEST_CASE("a store whose disk hangs is not ready", "[serve]") {
 
 TEST_CASE("a store says that PD does not answer, and stays ready", "[serve]") {
   store::Report report = MakeReport();
-  REQUIRE(NoticesOf(report, "pd:2379").empty());
+  REQUIRE(NoticesOf(OverviewOf(report), "pd:2379").empty());
   report.pd_silent_ms = 6'000;
   REQUIRE(TextsOf(report).empty());
-  REQUIRE(NoticesOf(report, "pd:2379").size() == 1);
-  CHECK(NoticesOf(report, "pd:2379")[0].age == absl::Seconds(6));
+  REQUIRE(NoticesOf(OverviewOf(report), "pd:2379").size() == 1);
+  CHECK(NoticesOf(OverviewOf(report), "pd:2379")[0].age == absl::Seconds(6));
 }
 
 TEST_CASE("every region without a leader is named", "[serve]") {

@@ -73,6 +73,12 @@ absl::Status TakeFrom(const config::Topology& topology, Words& words, Settings& 
   if (topology.tls) {
     return UnimplementedError("{}: \"tls\" is not supported by stores yet", words.config);
   }
+  if (words.store_id == 0) {
+    return InvalidArgumentError(
+        "--store-id is missing: choose a store of {}\nto add a store that is not in this file, use "
+        "--pd-addr instead of --config",
+        words.config);
+  }
   const config::Store* const store = FindStore(topology, words.store_id);
   if (store == nullptr) {
     return InvalidArgumentError("--store-id {}: there is no such store in {}", words.store_id,
@@ -91,7 +97,6 @@ absl::Status TakeFrom(const config::Topology& topology, Words& words, Settings& 
 }
 
 absl::Status CheckGiven(const Words& words) {
-  if (words.store_id == 0) return InvalidArgumentError("--store-id is missing: from 1");
   if (words.workdir.empty()) return InvalidArgumentError("--workdir is missing: a directory");
   if (words.pd_addr.empty()) return InvalidArgumentError("--pd-addr is missing: HOST:PORT");
   if (words.scope != "host" && words.scope != "docker") {

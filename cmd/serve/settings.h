@@ -23,7 +23,7 @@ namespace nokv::serve {
 struct Words {
   std::string config = {};
   std::string scope = "host";
-  uint64_t store_id = 0;
+  uint64_t store_id = 0;  // 0 uses the ID stored in the directory, or gets one from PD.
   std::string workdir = {};
   std::string addr = {};
   std::string advertise_addr = {};

@@ -83,6 +83,12 @@ TEST_CASE("a store without a topology is told everything by its flags", "[serve]
   CHECK(settings->regions.empty());
 }
 
+TEST_CASE("a store without a topology needs no ID", "[serve]") {
+  const auto settings = Interpret({.workdir = "/d", .pd_addr = "127.0.0.1:2"}, nullptr);
+  REQUIRE(settings.ok());
+  CHECK(settings->store.store_id == 0);
+}
+
 TEST_CASE("a store can be told where it runs", "[serve]") {
   const Words words{.store_id = 4,
                     .workdir = "/d",
@@ -119,7 +125,7 @@ TEST_CASE("what is missing or wrong on the command line is named", "[serve]") {
   };
   Words words = good;
   words.store_id = 0;
-  CHECK(refusal(words).find("--store-id") != std::string::npos);
+  CHECK(refusal(words, &topology).find("--store-id is missing") != std::string::npos);
   words = good;
   words.workdir.clear();
   CHECK(refusal(words).find("--workdir") != std::string::npos);

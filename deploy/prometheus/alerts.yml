@@ -115,6 +115,35 @@ groups:
             Usually there are too few stores, or their disks are full. `repair_explanation` in PD's
             /debug/vars says what PD waits for.
 
+      - alert: NokvBalanceStuck
+        expr: >-
+          nokv_pd_bytes_to_move > 0 and increase(nokv_pd_moves_total[1h]) == 0
+          and nokv_pd_scheduling_paused == 0
+        for: 1h
+        labels:
+          severity: ticket
+        annotations:
+          summary: PD has {{ $value | humanize1024 }}B to move, but has moved nothing for an hour
+          description: The command `nokv region balance` says what PD waits for.
+
+      - alert: NokvBalancePaused
+        expr: nokv_pd_scheduling_paused == 1
+        for: 1d
+        labels:
+          severity: ticket
+        annotations:
+          summary: Balancing has been paused for a day
+          description: New stores get no data, and small regions don't merge. Run `nokv region resume`.
+
+      - alert: NokvKeyTooHot
+        expr: increase(nokv_store_errors_total{cause="key_too_hot"}[5m]) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The store at {{ $labels.instance }} refuses writes to a hot key
+          description: The command `nokv hot` names the key. Spread its writes over several keys, or raise --key-writes-max.
+
       - alert: NokvPdDown
         expr: up{job="nokv-pd"} == 0
         for: 10s

@@ -11,6 +11,7 @@
 //   3  changes of a region's peers, copies of regions between stores, comparisons of replicas, PD's
 //      records of stores with an incarnation and of regions with the number of replicas that they
 //      should have
+//   4  regions that split, merge and sleep; PD's records of borders and of its settings
 //
 // To add a version, raise kClusterVersionMax, add a line here, and add a constant below for each
 // feature that the version allows. The leader checks the constant before it proposes.
@@ -26,7 +27,7 @@ namespace nokv {
 inline constexpr uint32_t kClusterVersionMin = 1;
 
 // The highest version that this program supports.
-inline constexpr uint32_t kClusterVersionMax = 3;
+inline constexpr uint32_t kClusterVersionMax = 4;
 
 // The lowest cluster version at which each of these may be used.
 inline constexpr uint32_t kTransactionsVersion = 2;  // Entries of transactions and of their GC.
@@ -35,5 +36,8 @@ inline constexpr uint32_t kPeerChangesVersion = 3;
 inline constexpr uint32_t kRegionCopiesVersion = 3;
 inline constexpr uint32_t kComparisonsVersion = 3;   // Of a region's replicas.
 inline constexpr uint32_t kStoreRecord2Version = 3;  // PD's records of stores.
+inline constexpr uint32_t kSplitsVersion = 4;
+inline constexpr uint32_t kMergesVersion = 4;
+inline constexpr uint32_t kSleepVersion = 4;
 
 }  // namespace nokv

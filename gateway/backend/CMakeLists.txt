@@ -1,7 +1,7 @@
 # The keyspace interface that commands use, and its implementation over the embedded engine.
 nokv_library(gateway_keys
-  SOURCES collection_caches.cc format_record.cc key_encoding.cc key_index.cc key_page.cc
-    object_encoding.cc record_changes.cc string_pieces.cc
+  SOURCES collection_caches.cc format_record.cc hot_key_error.cc key_encoding.cc key_index.cc
+    key_page.cc object_encoding.cc record_changes.cc string_pieces.cc
   DEPS nokv::base absl::btree absl::flat_hash_map absl::function_ref
   PRIVATE_DEPS PkgConfig::XXHASH)
 # For short keys, a call into the shared library takes longer than the hash.

@@ -25,8 +25,8 @@
 //
 // The records of large collections (collection.h) follow the objects of their slot, because the
 // first byte of a hash is at most 3F. So an object and its records are in the same region of a
-// cluster, and a scan of the objects passes all records of a slot with one seek. The keys don't
-// contain the name of the object, which can therefore change.
+// cluster unless their slot is split, and a scan of the objects passes all records of a slot with
+// one seek. The keys don't contain the name of the object, which can therefore change.
 //
 // Only an embedded database has records of expiries, dropped collections, counts and the format.
 // Only a cluster has records of owners, of gateways and of due keys.

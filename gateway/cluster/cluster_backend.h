@@ -54,6 +54,9 @@ class ClusterBackend final : public backend::Backend {
   // See Keyspace::format_max(). Safe.
   void set_format_max(int format) { context_.format_max.store(format, std::memory_order_relaxed); }
 
+  // Grows after each transaction that may have written. Safe.
+  uint64_t writes() const { return context_.writes.load(); }
+
   // The regions have no counters of keys.
   backend::KeyCounts Counts(int /*database*/) const override { return {}; }
 

@@ -2,11 +2,15 @@
 
 #include "engine/base/codec.h"
 #include "gateway/backend/key_encoding.h"
+#include "gateway/cluster/context.h"
 #include "gateway/cluster/stored_object.h"
 
 #include <absl/cleanup/cleanup.h>
 
+#include <algorithm>
+#include <array>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -22,21 +26,41 @@ constexpr int kPauses = 100;
 // The key of the record with the time of the last sweep. It is after the keys of all owner records.
 std::string PeriodKey() { return {backend::kSystemByte, backend::kOwnerSpace, '\xff'}; }
 
+uint64_t SweepMillis(absl::Duration duration) {
+  return static_cast<uint64_t>(absl::ToInt64Milliseconds(duration));
+}
+
 }  // namespace
 
 absl::Status CollectionSweep::Run(const std::function<bool()>& is_stopping) {
   ASSIGN_OR_RETURN(const mvcc::Timestamp now, client_.GetTimestamp(kTimeout));
+  if (now.millis() < due_ms_) return absl::OkStatus();
   ASSIGN_OR_RETURN(const bool is_time, TakePeriod(now));
-  std::optional<std::string> next = backend::SpaceStart(backend::kOwnerSpace, 0);
-  while (is_time && next && !is_stopping()) {
-    ASSIGN_OR_RETURN(const std::vector<std::string> unowned, FindUnowned(next, is_stopping));
-    for (const std::string& owner : unowned) RETURN_IF_ERROR(Remove(owner, is_stopping));
+  if (!is_time) return absl::OkStatus();
+  Progress progress{.next = backend::SpaceStart(backend::kOwnerSpace, 0)};
+  while (progress.next && !is_stopping()) {
+    const absl::StatusOr<std::vector<std::string>> unowned = FindUnowned(progress, is_stopping);
+    Postpone(now, progress);
+    RETURN_IF_ERROR(unowned.status());
+    for (const std::string& owner : *unowned) RETURN_IF_ERROR(Remove(owner, is_stopping));
   }
+  if (is_stopping()) return absl::OkStatus();
+  due_ms_ = std::min(progress.expiry_ms, now.millis() + SweepMillis(kIdlePeriod));
   return absl::OkStatus();
 }
 
+// If the write fails, the next sweep only comes earlier.
+void CollectionSweep::Postpone(mvcc::Timestamp begun, const Progress& progress) {
+  const absl::Duration delay = static_cast<int64_t>(progress.regions) * kTimePerRegion - kPeriod;
+  if (delay <= absl::ZeroDuration()) return;
+  client::WriteRequest request{.key = PeriodKey(), .timeout = kTimeout};
+  PutFixed<uint64_t>(request.value, begun.millis() + SweepMillis(delay));
+  client_.Write(std::move(request)).IgnoreError();
+}
+
 absl::StatusOr<std::vector<std::string>> CollectionSweep::FindUnowned(
-    std::optional<std::string>& next, const std::function<bool()>& is_stopping) {
+    Progress& progress, const std::function<bool()>& is_stopping) {
+  std::optional<std::string>& next = progress.next;
   // The GC lag may be shorter than the patience, as on a full disk. So keep a snapshot, and wait.
   ASSIGN_OR_RETURN(const mvcc::Timestamp past, client_.GetTimestamp(kTimeout));
   cluster_.KeepSnapshot(past);
@@ -50,12 +74,13 @@ absl::StatusOr<std::vector<std::string>> CollectionSweep::FindUnowned(
                                                           .end = PeriodKey(),
                                                           .at = past,
                                                           .rows_max = kOwnersPerPage,
-                                                          .timeout = kTimeout}));
+                                                          .timeout = kTimeout,
+                                                          .page_time = kPageTime}));
     for (client::Row& owner : page.rows) {
       if (is_stopping()) break;
-      ASSIGN_OR_RETURN(bool is_owned, IsOwned(owner, past));
+      ASSIGN_OR_RETURN(bool is_owned, IsOwned(owner, past, progress));
       if (!is_owned) {
-        ASSIGN_OR_RETURN(is_owned, IsOwned(owner, mvcc::Timestamp::Max()));
+        ASSIGN_OR_RETURN(is_owned, IsOwned(owner, mvcc::Timestamp::Max(), progress));
       }
       if (!is_owned) unowned.push_back(std::move(owner.key));
     }
@@ -68,9 +93,8 @@ absl::StatusOr<std::vector<std::string>> CollectionSweep::FindUnowned(
 absl::StatusOr<bool> CollectionSweep::TakePeriod(mvcc::Timestamp now) {
   ASSIGN_OR_RETURN(const std::optional<client::Value> last,
                    client_.Get({.key = PeriodKey(), .at = now, .timeout = kTimeout}));
-  const auto period_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(kPeriod));
   if (last && last->bytes.size() == sizeof(uint64_t) &&
-      now.millis() < LoadFixed<uint64_t>(last->bytes.data()) + period_ms) {
+      now.millis() < LoadFixed<uint64_t>(last->bytes.data()) + SweepMillis(kPeriod)) {
     return false;
   }
   client::WriteRequest request{.key = PeriodKey(), .snapshot = now, .timeout = kTimeout};
@@ -82,35 +106,46 @@ absl::StatusOr<bool> CollectionSweep::TakePeriod(mvcc::Timestamp now) {
   return std::holds_alternative<client::Committed>(*outcome);
 }
 
-absl::StatusOr<bool> CollectionSweep::IsOwned(const client::Row& owner, mvcc::Timestamp at) {
+absl::StatusOr<bool> CollectionSweep::IsOwned(const client::Row& owner, mvcc::Timestamp at,
+                                              Progress& progress) {
   ASSIGN_OR_RETURN(const std::optional<client::Value> value,
                    client_.Get({.key = owner.value.bytes, .at = at, .timeout = kTimeout}));
+  // Owner records are in the order of the slots, and so are most of their objects.
+  const std::array<std::string_view, 1> keys = {owner.value.bytes};
+  const uint64_t region = cluster_.Locate(keys).front().region;
+  if (std::exchange(progress.last_region, region) != region) ++progress.regions;
   if (!value) return false;
   const absl::StatusOr<backend::Object> object = ToObject(*value);
   // If this program can't read the object, keep its records.
-  return !object.ok() || object->collection == backend::CollectionOf(owner.key);
+  if (object.ok() && object->collection != backend::CollectionOf(owner.key)) return false;
+  if (value->expiry_ms != 0) progress.expiry_ms = std::min(progress.expiry_ms, value->expiry_ms);
+  return true;
 }
 
 absl::Status CollectionSweep::Remove(const std::string& owner,
                                      const std::function<bool()>& is_stopping) {
   const backend::Collection collection = backend::CollectionOf(owner);
-  while (true) {
+  std::optional<std::string> next = backend::RecordKey(collection, {});
+  while (next) {
     if (is_stopping()) return absl::OkStatus();
     ASSIGN_OR_RETURN(const mvcc::Timestamp now, client_.GetTimestamp(kTimeout));
-    ASSIGN_OR_RETURN(client::ScanPage page,
-                     client_.Scan({.start = backend::RecordKey(collection, {}),
-                                   .end = backend::RecordsEnd(collection),
-                                   .is_keys_only = true,
-                                   .at = now,
-                                   .rows_max = kRecordsPerStep,
-                                   .timeout = kTimeout}));
-    if (page.rows.empty()) break;
+    ASSIGN_OR_RETURN(client::ScanPage page, client_.Scan({.start = *next,
+                                                          .end = backend::RecordsEnd(collection),
+                                                          .is_keys_only = true,
+                                                          .at = now,
+                                                          .rows_max = kRecordsPerStep,
+                                                          .timeout = kTimeout,
+                                                          .page_time = kPageTime}));
     client::CommitRequest request{.start = now, .timeout = kTimeout};
     for (client::Row& row : page.rows) {
       request.mutations.push_back(
           {.kind = client::Mutation::Kind::kDelete, .key = std::move(row.key)});
     }
-    RETURN_IF_ERROR(client_.Commit(std::move(request)).status());
+    if (!request.mutations.empty()) {
+      ASSIGN_OR_RETURN(const client::CommitOutcome outcome, client_.Commit(std::move(request)));
+      if (!std::holds_alternative<client::Committed>(outcome)) continue;
+    }
+    next = std::move(page.resume);
   }
   return client_
       .Write({.kind = client::WriteRequest::Kind::kDelete, .key = owner, .timeout = kTimeout})

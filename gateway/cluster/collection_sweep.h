@@ -13,6 +13,11 @@
 // Every gateway calls Run() regularly, but only one sweeps in each kPeriod. It stores the time of
 // its sweep in the cluster.
 //
+// A sweep wakes the regions of all large collections. So a gateway sweeps only if it has written
+// since its last sweep, if an object that it saw then has expired, or after kIdlePeriod, in case
+// another gateway has ended before its sweep. A sweep of many regions stores a later time, so that
+// all sweeps together visit one region in each kTimePerRegion.
+//
 // Thread-safety: none; the caller waits.
 #pragma once
 
@@ -22,9 +27,11 @@
 
 #include <absl/time/time.h>
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace nokv::cluster {
@@ -33,30 +40,49 @@ class CollectionSweep {
  public:
   static constexpr absl::Duration kPeriod = absl::Minutes(1);
   static constexpr absl::Duration kPatience = absl::Seconds(10);
+  static constexpr absl::Duration kIdlePeriod = absl::Hours(6);
+  static constexpr absl::Duration kTimePerRegion = absl::Milliseconds(100);
 
   // `client` and `executor` must outlive this object. `client` must be for system keys
   // (mvcc::KeyOwner::kSystem). `executor` must be the one that runs the client's callbacks.
   CollectionSweep(client::Client& client, Executor& executor)
       : cluster_(client), client_(client, executor) {}
 
-  // Sweeps unless a gateway has already done so in this period. Returns early once `is_stopping`
-  // returns true. After a failure, the next sweep does the rest.
+  // Call this before Run(), with ClusterBackend::writes().
+  void NoteWrites(uint64_t writes) {
+    if (std::exchange(writes_, writes) != writes) due_ms_ = 0;
+  }
+
+  // Sweeps if that is due, unless a gateway has already done so in this period. Returns early once
+  // `is_stopping` returns true. After a failure, the next sweep does the rest.
   absl::Status Run(const std::function<bool()>& is_stopping);
 
  private:
+  // What one sweep has seen so far.
+  struct Progress {
+    std::optional<std::string> next = {};  // The first owner record that is left.
+    uint64_t expiry_ms = UINT64_MAX;       // The earliest one of the objects.
+    uint64_t regions = 0;                  // In which it has read objects.
+    uint64_t last_region = 0;
+  };
+
   // Starts a new period. Returns false if another gateway has swept recently or is just beginning
   // to.
   absl::StatusOr<bool> TakePeriod(mvcc::Timestamp now);
-  // Reads owner records from `next` on, and advances it. Returns the keys of those whose objects
-  // have been gone for kPatience.
-  absl::StatusOr<std::vector<std::string>> FindUnowned(std::optional<std::string>& next,
+  // Delays the next sweep of any gateway by the time for the regions of this one.
+  void Postpone(mvcc::Timestamp begun, const Progress& progress);
+  // Reads the next owner records. Returns the keys of those whose objects have been gone for
+  // kPatience.
+  absl::StatusOr<std::vector<std::string>> FindUnowned(Progress& progress,
                                                        const std::function<bool()>& is_stopping);
   // Returns true if the object in the owner record had the collection at time `at`.
-  absl::StatusOr<bool> IsOwned(const client::Row& owner, mvcc::Timestamp at);
+  absl::StatusOr<bool> IsOwned(const client::Row& owner, mvcc::Timestamp at, Progress& progress);
   absl::Status Remove(const std::string& owner, const std::function<bool()>& is_stopping);
 
   client::Client& cluster_;
   client::BlockingClient client_;
+  uint64_t writes_ = 0;
+  uint64_t due_ms_ = 0;  // By PD's clock. No sweep is needed before.
 };
 
 }  // namespace nokv::cluster

@@ -24,6 +24,9 @@ constexpr double kShareMax = 0.9;
 
 constexpr absl::Duration kLargestCommitTime = absl::Seconds(20);
 
+// A commit in so many regions gets as much time as the largest one.
+constexpr double kLargestCommitRegions = 2500;
+
 double ShareOf(size_t changes, size_t bytes) {
   return std::max(static_cast<double>(changes) / client::kTransactionKeysMax,
                   static_cast<double>(bytes) / client::kTransactionBytesMax);
@@ -81,9 +84,7 @@ absl::Status Committer::Commit(bool notes_expiries) {
   }
   if (request.mutations.size() == 1) return Write(std::move(request.mutations[0]), request.start);
   RETURN_IF_ERROR(builder_.EndLeases(request));
-  size_t bytes = 0;
-  for (const Mutation& each : request.mutations) bytes += each.key.size() + each.value.size();
-  const double share = std::min(ShareOf(request.mutations.size(), bytes), 1.0);
+  const double share = std::min(WorkOf(request.mutations), 1.0);
   request.timeout = deadline_.TimeLeft();
   if (share > kLargeShare && MayTakeLong(request.start)) {
     request.timeout += share * kLargestCommitTime;
@@ -95,6 +96,20 @@ absl::Status Committer::Commit(bool notes_expiries) {
   if (std::holds_alternative<client::Committed>(outcome)) return absl::OkStatus();
   const auto* const conflict = std::get_if<client::Conflict>(&outcome);
   return Conflict(conflict == nullptr ? "" : conflict->key);
+}
+
+// Returns the work of a commit, as a share of the largest one. Its regions count only if the
+// command is large by nature, because the clients of other commands expect a reply in time.
+double Committer::WorkOf(const std::vector<Mutation>& mutations) const {
+  size_t bytes = 0;
+  for (const Mutation& each : mutations) bytes += each.key.size() + each.value.size();
+  const double share = ShareOf(mutations.size(), bytes);
+  if (!deadline_.was_extended()) return share;
+  std::vector<std::string_view> keys;
+  for (const Mutation& each : mutations) keys.emplace_back(each.key);
+  absl::flat_hash_set<uint64_t> regions;
+  for (const client::KeyPlace& place : context_.client.Locate(keys)) regions.insert(place.region);
+  return std::max(share, static_cast<double>(regions.size()) / kLargestCommitRegions);
 }
 
 // Builds new collections first, and the largest ones first, until the other changes are few enough.

@@ -52,6 +52,7 @@ class Committer {
  private:
   using Entry = TransactionKeyspace::Entry;
 
+  double WorkOf(const std::vector<client::Mutation>& mutations) const;
   absl::Status BuildLargeCollections();
   bool MayTakeLong(mvcc::Timestamp start) const;
   std::vector<client::Mutation> Mutations(bool notes_expiries) const;

@@ -1,6 +1,6 @@
 // The settings and the state that all transactions of a gateway share.
 //
-// Thread-safety: none, except for `format_max`.
+// Thread-safety: none, except for `format_max` and `writes`.
 #pragma once
 
 #include "engine/base/clock.h"
@@ -35,6 +35,9 @@ struct ClusterOptions {
   size_t read_bytes_max = 1 << 30;  // The data that one command can keep in memory.
 };
 
+// A page of a scan ends after this time, however many empty regions follow.
+inline constexpr absl::Duration kPageTime = absl::Milliseconds(250);
+
 inline uint64_t Nanos(absl::Duration duration) {
   return static_cast<uint64_t>(absl::ToInt64Nanoseconds(duration));
 }
@@ -47,6 +50,7 @@ struct Context {
   KeyCensus census = {};
   LargeReads large_reads = {};
   std::atomic<int> format_max = backend::kFormatWithJournals;  // See Keyspace::format_max().
+  std::atomic<uint64_t> writes = 0;                            // See ClusterBackend::writes().
   size_t held_bytes = 0;  // Of the data that running transactions keep; up to 64 MiB of each.
 };
 

@@ -1,6 +1,7 @@
 #include "gateway/cluster/expired_keys.h"
 
 #include "gateway/backend/big_endian.h"
+#include "gateway/cluster/context.h"
 
 #include <algorithm>
 #include <atomic>
@@ -16,8 +17,11 @@ constexpr absl::Duration kStepTimeout = absl::Seconds(2);  // Also limits how lo
 constexpr uint64_t kRetryMs = 10'000;  // Each failed retry delays other keys by kStepTimeout.
 constexpr size_t kPrefixBytes = 2 + sizeof(uint64_t);
 
+// The key may also be the border of a region, which can end within the time.
 uint64_t ExpiryIn(std::string_view due_key) {
-  return backend::LoadBigEndian(due_key.substr(2, sizeof(uint64_t)));
+  std::string time(due_key.substr(2, sizeof(uint64_t)));
+  time.resize(sizeof(uint64_t));
+  return backend::LoadBigEndian(time);
 }
 
 // Returns the end of the time to search next. Other gateways may have removed many records since
@@ -59,7 +63,8 @@ absl::StatusOr<ExpiredPage> ExpiredKeys::Take() {
                                                                       .is_keys_only = true,
                                                                       .at = now,
                                                                       .rows_max = kKeysPerCall,
-                                                                      .timeout = kStepTimeout}));
+                                                                      .timeout = kStepTimeout,
+                                                                      .page_time = kPageTime}));
   Removal removal{.start = now, .due_keys = {}};
   for (const client::Row& row : page.rows) removal.due_keys.push_back(row.key);
   if (!removal.due_keys.empty()) {

@@ -60,6 +60,10 @@ class ScanPart {
     }
     ++pages_;
     page_rows_ = skip_to.empty() ? std::min(4 * page_rows_, kKeyPageRowsMax) : kKeyPageRowsMin;
+    // The records of one slot can fill many regions.
+    if (page.resume && backend::IsRecordKey(*page.resume)) {
+      skip_to = backend::NextSlotStart(*page.resume);
+    }
     found.has_more = page.resume.has_value() && std::max(*page.resume, skip_to) < end_;
     if (found.has_more) found.next = std::max(*page.resume, skip_to);
     return fetcher.Step(page.rows.size());

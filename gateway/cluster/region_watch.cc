@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
 namespace nokv::cluster {
@@ -16,108 +17,125 @@ constexpr absl::Duration kPdTimeout = absl::Seconds(1);
 constexpr absl::Duration kRegionTimeout = absl::Seconds(2);  // Longer than an election.
 constexpr absl::Duration kPauseMin = absl::Microseconds(100);
 constexpr absl::Duration kPauseMax = absl::Milliseconds(10);
-constexpr size_t kReadsAtOnce = 256;
-constexpr size_t kRegionsMax = 100'000;
-constexpr int kLooksPerSearch = 10;
-
-// Collects the statuses of concurrent calls. Some may arrive after Wait() has returned early.
-class Answers {
- public:
-  explicit Answers(size_t count) : statuses_(count), missing_(count) {}
-
-  void Set(size_t index, const absl::Status& status) {
-    MutexLock lock(mutex_);
-    statuses_[index] = status;
-    --missing_;
-  }
-
-  // Returns false if `is_stopping` ended the wait.
-  bool Wait(Clock& clock, const std::function<bool()>& is_stopping) {
-    for (absl::Duration pause = kPauseMin; !AreThere(); pause = std::min(2 * pause, kPauseMax)) {
-      if (is_stopping()) return false;
-      clock.SleepFor(pause);
-    }
-    return true;
-  }
-
-  absl::Status status(size_t index) {
-    MutexLock lock(mutex_);
-    return statuses_[index];
-  }
-
- private:
-  bool AreThere() {
-    MutexLock lock(mutex_);
-    return missing_ == 0;
-  }
-
-  Mutex mutex_;
-  std::vector<absl::Status> statuses_ ABSL_GUARDED_BY(mutex_);
-  size_t missing_ ABSL_GUARDED_BY(mutex_);
-};
-
-absl::Status Stopped() { return absl::CancelledError("the process is stopping"); }
 
 }  // namespace
 
-ClusterState RegionWatch::Look(const std::function<bool()>& is_stopping) {
-  const auto timestamp = std::make_shared<Answers>(1);
-  client_.GetTimestamp(kPdTimeout,
-                       [timestamp](const auto& result) { timestamp->Set(0, result.status()); });
-  ClusterState state;
-  if (!timestamp->Wait(clock_, is_stopping)) return state;
-  state.has_pd = timestamp->status(0).ok();
-  if (state.has_pd && (regions_.empty() || ++looks_ >= kLooksPerSearch)) {
-    state.has_pd = FindRegions(is_stopping).ok();
-  }
-  for (size_t first = 0; first < regions_.size(); first += kReadsAtOnce) {
-    const size_t count = std::min(kReadsAtOnce, regions_.size() - first);
-    const auto read = std::make_shared<Answers>(count);
-    for (size_t i = 0; i < count; ++i) {
-      client_.Get({.key = regions_[first + i].key, .timeout = kRegionTimeout},
-                  [read, i](const auto& result) { read->Set(i, result.status()); });
-    }
-    if (!read->Wait(clock_, is_stopping)) return state;
-    for (size_t i = 0; i < count; ++i) {
-      if (!read->status(i).ok()) state.lost_regions.push_back(regions_[first + i].id);
-    }
-  }
-  return state;
-}
+// Makes calls and waits for their answers, but only until the process stops.
+class RegionWatch::Calls {
+ public:
+  Calls(pd::PdClient& driver, Clock& clock, const std::function<bool()>& is_stopping)
+      : pd_(driver), clock_(clock), is_stopping_(is_stopping) {}
 
-absl::Status RegionWatch::FindRegions(const std::function<bool()>& is_stopping) {
-  struct Found {
-    explicit Found() : answer(1) {}
+  // Calls `send` with the callback for the answer.
+  template <typename T, typename Send>
+  absl::StatusOr<T> Await(const Send& send) {
+    const auto mailbox = std::make_shared<Mailbox<T>>();
+    send([mailbox](absl::StatusOr<T> answer) {
+      MutexLock lock(mailbox->mutex);
+      mailbox->answer = std::move(answer);
+    });
+    for (absl::Duration pause = kPauseMin;; pause = std::min(2 * pause, kPauseMax)) {
+      {
+        MutexLock lock(mailbox->mutex);
+        if (mailbox->answer.has_value()) return *std::move(mailbox->answer);
+      }
+      if (is_stopping_()) return absl::CancelledError("the process is stopping");
+      clock_.SleepFor(pause);
+    }
+  }
 
-    Answers answer;
-    pd::v1::GetRegionByKeyResponse response;  // Set before `answer`.
+  // Returns the first page of the routes of the range.
+  absl::StatusOr<pd::v1::ScanRegionsResponse> Routes(uint64_t cluster_id,
+                                                     const client::KeyRange& range) {
+    pd::v1::ScanRegionsRequest request;
+    request.set_cluster_id(cluster_id);
+    request.set_start_key(range.start);
+    request.set_end_key(range.end);
+    return Await<pd::v1::ScanRegionsResponse>(
+        [&](auto done) { pd_.ScanRegions(request, std::move(done)); });
+  }
+
+ private:
+  template <typename T>
+  struct Mailbox {
+    Mutex mutex;
+    std::optional<absl::StatusOr<T>> answer ABSL_GUARDED_BY(mutex);
   };
 
-  std::vector<Region> regions;
-  std::string key = backend::SpaceStart(backend::kObjectSpace, 0);
-  const std::string end = backend::SpaceEnd(backend::kObjectSpace, backend::kDatabases - 1);
-  while (key < end && regions.size() < kRegionsMax) {
-    const auto found = std::make_shared<Found>();
-    pd::v1::GetRegionByKeyRequest request;
-    request.set_cluster_id(cluster_id_);
-    request.set_key(key);
-    pd_.GetRegionByKey(std::move(request), [found](const auto& response) {
-      if (response.ok()) found->response = *response;
-      found->answer.Set(0, response.status());
-    });
-    if (!found->answer.Wait(clock_, is_stopping)) return Stopped();
-    RETURN_IF_ERROR(found->answer.status(0));
-    cluster_id_ = found->response.cluster_id();
-    if (!found->response.has_route()) {
-      return UnavailableError("no store has reported a region with Redis keys yet");
-    }
-    const meta::v1::Region& region = found->response.route().region();
-    regions.push_back({.id = region.id(), .key = key});
-    if (region.end_key() <= key) break;  // The last region has no end key.
-    key = region.end_key();
+  pd::PdClient& pd_;
+  Clock& clock_;
+  const std::function<bool()>& is_stopping_;
+};
+
+ClusterState RegionWatch::Look(const std::function<bool()>& is_stopping) {
+  Calls calls(pd_, clock_, is_stopping);
+  const auto get_timestamp = [this](auto done) {
+    client_.GetTimestamp(kPdTimeout, std::move(done));
+  };
+  std::set<uint64_t> lost;
+  absl::Status status = calls.Await<mvcc::Timestamp>(get_timestamp).status();
+  if (status.ok() && !was_well_) status = CheckStart(calls, lost);
+  if (status.ok()) status = CheckLeaders(calls, lost);
+  if (!status.ok()) return {.has_pd = false};
+  was_well_ |= lost.empty();
+  return {.lost_regions = std::vector<uint64_t>(lost.begin(), lost.end())};
+}
+
+absl::Status RegionWatch::CheckStart(Calls& calls, std::set<uint64_t>& lost) {
+  const client::KeyRange keys{
+      .start = backend::SpaceStart(backend::kObjectSpace, 0),
+      .end = backend::SpaceEnd(backend::kObjectSpace, backend::kDatabases - 1)};
+  pd::v1::GetRegionByKeyRequest request;
+  request.set_key(keys.start);
+  const auto get_route = [&](auto done) { pd_.GetRegionByKey(request, std::move(done)); };
+  ASSIGN_OR_RETURN(const pd::v1::GetRegionByKeyResponse first,
+                   calls.Await<pd::v1::GetRegionByKeyResponse>(get_route));
+  cluster_id_ = first.cluster_id();
+  ASSIGN_OR_RETURN(const pd::v1::ScanRegionsResponse page, calls.Routes(cluster_id_, keys));
+  std::string next = keys.start;
+  bool has_gap = !first.has_route();
+  for (const pd::v1::Route& route : page.routes()) {
+    has_gap |= route.region().start_key() > next;
+    next = route.region().end_key();
+    if (route.leader_peer_id() == 0) lost.insert(route.region().id());
   }
-  regions_ = std::move(regions);
-  looks_ = 0;
+  // A page may end early. Then the next key has a region.
+  if (!has_gap && !next.empty() && next < keys.end) {
+    request.set_key(next);
+    ASSIGN_OR_RETURN(const pd::v1::GetRegionByKeyResponse after,
+                     calls.Await<pd::v1::GetRegionByKeyResponse>(get_route));
+    has_gap = !after.has_route();
+  }
+  if (has_gap) return UnavailableError("the stores have not reported all regions yet");
+  const auto read = [&](auto done) {
+    client_.Get({.key = keys.start, .timeout = kRegionTimeout}, std::move(done));
+  };
+  if (!calls.Await<std::optional<client::Value>>(read).ok()) {
+    lost.insert(first.route().region().id());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RegionWatch::CheckLeaders(Calls& calls, std::set<uint64_t>& lost) {
+  pd::v1::StatusRequest request;
+  request.set_cluster_id(cluster_id_);
+  const absl::StatusOr<pd::v1::StatusResponse> status = calls.Await<pd::v1::StatusResponse>(
+      [&](auto done) { pd_.GetStatus(request, std::move(done)); });
+  if (absl::IsUnimplemented(status.status())) return absl::OkStatus();  // An older PD.
+  RETURN_IF_ERROR(status.status());
+  if (status->without_leader().empty()) return absl::OkStatus();
+  for (const pd::v1::RegionWithoutLeader& region : status->without_leader()) {
+    lost.insert(region.region_id());
+  }
+  // The gateway uses no keys before the system's. PD's list has no keys, so look up the first
+  // page of these regions. Any further ones count as the gateway's.
+  const std::string system_start(1, backend::kSystemByte);
+  ASSIGN_OR_RETURN(const pd::v1::ScanRegionsResponse page,
+                   calls.Routes(cluster_id_, {.end = system_start}));
+  for (const pd::v1::Route& route : page.routes()) {
+    const std::string& end = route.region().end_key();
+    if (!end.empty() && end <= system_start) lost.erase(route.region().id());
+  }
   return absl::OkStatus();
 }
 

@@ -1,4 +1,9 @@
-// Finds out which regions of Redis keys can't be reached, by reading a key of each.
+// Finds out from PD whether regions of the gateway's keys have no leader. It sends nothing to the
+// regions, so they can sleep.
+//
+// PD reports a region only after some seconds without a leader, and can't know whether this gateway
+// reaches the stores. So until all has been well once, the watch also checks the routes of the
+// first Redis keys, and reads one key.
 //
 // Thread-safety: none; the caller waits.
 #pragma once
@@ -9,14 +14,14 @@
 
 #include <cstdint>
 #include <functional>
-#include <string>
+#include <set>
 #include <vector>
 
 namespace nokv::cluster {
 
 struct ClusterState {
-  bool has_pd = true;  // PD gives timestamps and knows all regions.
-  std::vector<uint64_t> lost_regions;
+  bool has_pd = true;                       // PD gives timestamps and knows the regions.
+  std::vector<uint64_t> lost_regions = {};  // Ascending. Empty without PD.
 };
 
 class RegionWatch {
@@ -26,24 +31,21 @@ class RegionWatch {
   RegionWatch(client::Client& client, pd::PdClient& pd, Clock& clock)
       : client_(client), pd_(pd), clock_(clock) {}
 
-  // Reads a key of each region. Waits up to 2 s for a region without a leader. Returns early once
-  // `is_stopping` returns true.
+  // Returns early once `is_stopping` returns true.
   ClusterState Look(const std::function<bool()>& is_stopping);
 
  private:
-  struct Region {
-    uint64_t id = 0;
-    std::string key;  // The first key in the region that Redis can use.
-  };
+  class Calls;
 
-  absl::Status FindRegions(const std::function<bool()>& is_stopping);
+  // These add the IDs of regions to `lost`.
+  absl::Status CheckStart(Calls& calls, std::set<uint64_t>& lost);
+  absl::Status CheckLeaders(Calls& calls, std::set<uint64_t>& lost);
 
   client::Client& client_;
   pd::PdClient& pd_;
   Clock& clock_;
   uint64_t cluster_id_ = 0;
-  std::vector<Region> regions_;  // From the last FindRegions().
-  int looks_ = 0;                // Calls of Look() since the last FindRegions().
+  bool was_well_ = false;
 };
 
 }  // namespace nokv::cluster

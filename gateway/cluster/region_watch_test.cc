@@ -41,16 +41,34 @@ TEST_CASE("regions without a leader are found, and found again", "[cluster]") {
   CHECK(f.Look().lost_regions.empty());
 }
 
-TEST_CASE("regions are looked at while the placement driver is away", "[cluster]") {
+TEST_CASE("the watch lets regions sleep once all has been well", "[cluster]") {
   Fixture f;
-  f.Look();
-  f.world.is_pd_down = true;
-  ClusterState state = f.Look();
-  CHECK_FALSE(state.has_pd);
-  CHECK(state.lost_regions.empty());
+  CHECK(f.Look().lost_regions.empty());
+  const int commands = f.world.commands;
+  const int routes = f.world.route_calls;
+  for (int i = 0; i < 20; ++i) CHECK(f.Look().has_pd);
+  CHECK(f.world.route_calls == routes);
   f.world.regions[2].leader_store = 0;
-  state = f.Look();
-  CHECK(state.lost_regions == std::vector<uint64_t>{3});
+  CHECK(f.Look().lost_regions == std::vector<uint64_t>{3});
+  CHECK(f.world.commands == commands);
+  f.world.is_pd_down = true;
+  CHECK_FALSE(f.Look().has_pd);
+}
+
+TEST_CASE("a new gateway is not ready before it has routes and reaches a store", "[cluster]") {
+  Fixture f;
+  const auto first = f.world.regions.begin();
+  for (const int known : {1, 2, 3}) {
+    f.world.stale_routes.emplace(first, first + known);
+    CHECK_FALSE(f.Look().has_pd);
+  }
+  f.world.stale_routes.reset();
+  for (const uint64_t store : {1, 2, 3}) f.world.is_down[store] = true;
+  CHECK(f.Look().lost_regions == std::vector<uint64_t>{2});
+  f.world.is_down.clear();
+  const ClusterState state = f.Look();
+  CHECK(state.has_pd);
+  CHECK(state.lost_regions.empty());
 }
 
 TEST_CASE("a look ends when the process does", "[cluster]") {

@@ -108,14 +108,22 @@ Future<client::ScanPage> SnapshotData::Scan(client::ScanRequest request) {
   latest_requests_ = 0;
   request.at = snapshot_.value();
   request.timeout = deadline_.TimeLeft();
+  request.page_time = std::min(kPageTime, request.timeout / 4);
   const size_t range =
       absl::Hash<std::tuple<std::string_view, std::string_view>>()({request.start, request.end});
   const bool is_new = ++scans_[range] <= kScanRepeatsMax;
   auto future = std::make_shared<std::optional<absl::StatusOr<client::ScanPage>>>();
-  const auto take = [this, future, is_new](absl::StatusOr<client::ScanPage> page) {
+  const auto take = [this, future, is_new, rows_max = request.rows_max,
+                     bytes_max = request.bytes_max](absl::StatusOr<client::ScanPage> page) {
     if (page.ok()) {
-      for (const client::Row& row : page->rows) unkept_bytes_ += row.value.bytes.size();
+      size_t bytes = 0;
+      for (const client::Row& row : page->rows) {
+        unkept_bytes_ += row.value.bytes.size();
+        bytes += row.key.size() + row.value.bytes.size();
+      }
       SetBytes(bytes_);
+      rows_read_ += page->rows.size();
+      has_long_scan_ |= page->resume && page->rows.size() < rows_max && bytes < bytes_max;
     }
     progress_ += is_new ? 1 : 0;
     future->emplace(std::move(page));
@@ -233,7 +241,8 @@ void SnapshotData::SetBytes(size_t bytes) {
 }
 
 bool SnapshotData::is_much() const {
-  return rows_read_ >= kMuchRows || bytes_ + unkept_bytes_ >= kMuchBytes || rounds_ >= kMuchRounds;
+  return rows_read_ >= kMuchRows || bytes_ + unkept_bytes_ >= kMuchBytes ||
+         rounds_ >= kMuchRounds || has_long_scan_;
 }
 
 }  // namespace nokv::cluster

@@ -78,7 +78,7 @@ class SnapshotData {
   // False if the pages that are kept need so much memory that no more should be wanted.
   bool keeps_pages() const { return page_bytes_ < kPageBytesMax; }
 
-  // Reads a page that is not kept.
+  // Reads a page that is not kept. It may end below its limits, even without rows.
   Future<client::ScanPage> Scan(client::ScanRequest request);
 
   // The number of keys and pages that are wanted, but not requested yet.
@@ -137,8 +137,9 @@ class SnapshotData {
   size_t latest_requests_ = 0;  // Of the last round, without an answer.
   size_t rows_read_ = 0;
   size_t bytes_ = 0;
-  size_t page_bytes_ = 0;    // Of these.
-  size_t unkept_bytes_ = 0;  // Of the pages of Scan(). The command may keep them itself.
+  size_t page_bytes_ = 0;       // Of these.
+  size_t unkept_bytes_ = 0;     // Of the pages of Scan(). The command may keep them itself.
+  bool has_long_scan_ = false;  // A page of Scan() has ended because of its time.
   uint64_t progress_ = 0;
   absl::flat_hash_map<size_t, int> scans_;  // How often Scan() has read a range, by its hash.
 };

@@ -1,6 +1,9 @@
 #include "gateway/cluster/transaction.h"
 
+#include "gateway/backend/hot_key_error.h"
+#include "gateway/backend/key_encoding.h"
 #include "gateway/cluster/committer.h"
+#include "percolator/client/cause.h"
 
 #include <absl/container/flat_hash_set.h>
 
@@ -23,6 +26,27 @@ constexpr size_t kEnoughChanges = 8 << 10;
 constexpr size_t kEnoughBytes = 2 << 20;
 
 constexpr size_t kLearnedKeysMax = 4096;
+
+// Returns the key of the object to which a stored key belongs. That is the key itself, unless it is
+// the key of a record.
+std::string_view ObjectKeyOf(std::string_view stored, const TransactionKeyspace& keyspace) {
+  for (const TransactionKeyspace::Entry& entry : keyspace.entries()) {
+    if (!entry.object || !entry.object->collection) continue;
+    if (stored.starts_with(backend::RecordKey(entry.object->collection, {}))) return entry.key;
+  }
+  return stored;
+}
+
+// If a store has refused a write because its key is too hot, names the Redis key instead of the
+// stored one.
+absl::Status NameHotKey(const absl::Status& status, const TransactionKeyspace& keyspace) {
+  const std::optional<client::TooHotKey> refused = client::TooHotKeyOf(status);
+  if (!refused) return status;
+  const std::optional<backend::DecodedKey> decoded =
+      backend::DecodeObjectKey(ObjectKeyOf(refused->key, keyspace));
+  return backend::HotKeyError(decoded ? decoded->key : refused->key,
+                              refused->writes_per_second_max);
+}
 
 }  // namespace
 
@@ -50,6 +74,7 @@ Transaction::Transaction(Context& context, KeyOwners& owners, Task& task,
 void Transaction::Execute() {
   if (!plan_.busy_key.empty()) TakeStoreTurn();
   const absl::Status status = RunAndCommit();
+  if (plan_.members.front().run.may_write) ++context_.writes;
   if (store_turn_ != 0) context_.client.EndTurns({plan_.busy_key}, store_turn_);
   if (keeps_snapshot_) context_.client.DropSnapshot(data_.snapshot().value());
   Settle(status);
@@ -68,12 +93,12 @@ absl::Status Transaction::RunAndCommit() {
     if (status.ok()) {
       status = Commit(keyspace);
       if (!status.ok()) LearnKeys();
-      return status;
+      return NameHotKey(status, keyspace);
     }
     if (current_ == commands_.size()) return status;
     troubled_ = commands_[current_].member;
     commands_.resize(std::max<size_t>(current_, 1));
-    if (current_ == 0) return status;
+    if (current_ == 0) return NameHotKey(status, keyspace);
   }
 }
 
@@ -188,12 +213,25 @@ absl::Status Transaction::TakeUnnamedKeys(const TransactionKeyspace& keyspace) {
   return absl::OkStatus();
 }
 
+// The records of a collection can be in other regions than its object. Fails if several clients
+// would wait for such a region because of one of them. They are then tried alone.
+absl::Status Transaction::CheckRegionsOfRecords(const TransactionKeyspace& keyspace) const {
+  if (plan_.members.size() == 1 || keyspace.record_changes().size() == 0) return absl::OkStatus();
+  std::vector<std::string_view> keys;
+  for (const auto& change : keyspace.record_changes().sorted()) keys.push_back(change.first);
+  if (std::ranges::none_of(context_.client.Locate(keys), &client::KeyPlace::is_failing)) {
+    return absl::OkStatus();
+  }
+  return absl::OutOfRangeError("a region of records may have no leader");
+}
+
 absl::Status Transaction::Commit(TransactionKeyspace& keyspace) {
   if (!keyspace.has_changes()) return absl::OkStatus();
   RETURN_IF_ERROR(refusal_);
   if (IsLarge(keyspace)) NoteProgress();
   if (deadline_.has_passed()) return UnavailableError("not executed: the time is used up");
   RETURN_IF_ERROR(TakeUnnamedKeys(keyspace));
+  RETURN_IF_ERROR(CheckRegionsOfRecords(keyspace));
   Committer committer(context_, task_, deadline_, data_, keyspace);
   absl::Status status = committer.Commit(BatchOf(0).wants_expired_keys());
   conflict_key_ = committer.conflict_key();

@@ -66,6 +66,7 @@ class Transaction final : private Fetcher {
   absl::Status RunCommands(TransactionKeyspace& keyspace);
   absl::Status Commit(TransactionKeyspace& keyspace);
   absl::Status TakeUnnamedKeys(const TransactionKeyspace& keyspace);
+  absl::Status CheckRegionsOfRecords(const TransactionKeyspace& keyspace) const;
   void LearnKeys();
   void Settle(const absl::Status& status);
   void SettleMember(size_t member, size_t commands, const absl::Status& status);

@@ -1,9 +1,11 @@
 // Finds the command that a client's words name, checks the call, and runs the handler.
+#include "gateway/backend/hot_key_error.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
 #include "gateway/command/key_events.h"
+#include "gateway/command/key_traffic.h"
 #include "gateway/command/trace.h"
 #include "gateway/resp/integer.h"
 
@@ -89,6 +91,18 @@ const Command* Resolve(Call& call) {
     return nullptr;
   }
   return command;
+}
+
+// Replies with an error and returns false if a key of the command gets too many writes. A command
+// that runs again was already admitted.
+bool AdmitWrites(Call& call, const Command& command) {
+  const KeyTraffic* const traffic = call.host.key_traffic;
+  if (traffic == nullptr || !traffic->has_limit() || call.is_repeated) return true;
+  const absl::Status status = traffic->Check(call, command);
+  if (status.ok()) return true;
+  Reject(call, command,
+         fmt::format("{} NoKV: {}", backend::kHotKeyCode, StdView(status.message())));
+  return false;
 }
 
 void Enqueue(Call& call, const Command& command) {
@@ -179,6 +193,7 @@ absl::Status Dispatch(Call& call) {
     Enqueue(call, *command);
     return absl::OkStatus();
   }
+  if (!AdmitWrites(call, *command)) return absl::OkStatus();
   call.command = command;
   return RunHandler(call);
 }
@@ -187,6 +202,7 @@ absl::Status RunHandler(Call& call) {
   if (!call.is_repeated) {
     call.host.statistics.commands.Add();
     FiguresOf(call, *call.command).calls.Add();
+    if (call.host.key_traffic != nullptr) call.host.key_traffic->Note(call);
   }
   if (call.trace != nullptr) return RunTraced(call);
   return RunCommand(call);

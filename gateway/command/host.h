@@ -20,6 +20,8 @@
 
 namespace nokv::command {
 
+class KeyTraffic;
+
 struct Host {
   Host(Clock& host_clock, const backend::Backend& host_backend);
 
@@ -45,6 +47,7 @@ struct Host {
   PeerState peers;
   ScriptState scripting;
   CommandTimes times;
+  KeyTraffic* key_traffic = nullptr;  // Null if the uses of keys are not counted.
 
   // The keyspace events that are sent: those of `config` and `peers` together (event_classes.h).
   uint32_t event_classes = 0;

@@ -1,5 +1,6 @@
 #include "gateway/server/client_batch.h"
 
+#include "gateway/backend/hot_key_error.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/clients/transfer.h"
 #include "gateway/command/arguments.h"
@@ -413,6 +414,7 @@ void EndTransfer(command::Session& session) {
 std::string DescribeFailure(const absl::Status& cause) {
   std::string_view code = "ERR";
   if (absl::IsResourceExhausted(cause)) code = "OOM";
+  if (backend::IsHotKeyError(cause)) code = backend::kHotKeyCode;
   if (absl::IsFailedPrecondition(cause)) code = "MISCONF";
   if (absl::IsUnavailable(cause)) code = "TRYAGAIN";
   if (absl::IsUnknown(cause)) code = "UNKNOWN";

@@ -48,6 +48,12 @@ class PdClient {
     done(UnimplementedError("this client does not support the cluster's status"));
   }
 
+  // Gives a new store its ID. An older PD answers Unimplemented, and so does this default for fake
+  // clients.
+  virtual void JoinStore(v1::JoinStoreRequest /*request*/, Done<v1::JoinStoreResponse> done) {
+    done(UnimplementedError("this client does not add stores"));
+  }
+
   // --- Administration. The defaults are for fake clients.
   virtual void SetStoreIntent(v1::SetStoreIntentRequest /*request*/,
                               Done<v1::SetStoreIntentResponse> done) {
@@ -61,6 +67,18 @@ class PdClient {
 
   virtual void Diagnose(v1::DiagnoseRequest /*request*/, Done<v1::DiagnoseResponse> done) {
     done(UnimplementedError("this client does not support diagnoses"));
+  }
+
+  virtual void SetBorder(v1::SetBorderRequest /*request*/, Done<v1::SetBorderResponse> done) {
+    done(UnimplementedError("this client does not change borders"));
+  }
+
+  virtual void SetScheduling(v1::SetSchedulingRequest /*request*/, Done<v1::Scheduling> done) {
+    done(UnimplementedError("this client does not change the scheduling"));
+  }
+
+  virtual void GetHot(v1::HotRequest /*request*/, Done<v1::HotResponse> done) {
+    done(UnimplementedError("this client does not support hot keys"));
   }
 };
 

@@ -1,9 +1,11 @@
 # The state of stores and regions: values and pure decisions.
 nokv_library(pd_model
-  SOURCES admission.cc cluster.cc health.cc region_tree.cc store.cc store_comparison.cc
+  SOURCES admission.cc borders.cc cluster.cc health.cc hot_keys.cc joining.cc region_index.cc
+          region_report.cc region_tree.cc scheduling.cc store.cc store_comparison.cc
   DEPS nokv::region)
 
 nokv_test(pd_model_test
-  SOURCES admission_test.cc cluster_test.cc cluster_version_test.cc health_test.cc
-          known_faults_test.cc lost_store_test.cc model_test.cc store_comparison_test.cc
+  SOURCES admission_test.cc cluster_test.cc cluster_version_test.cc health_test.cc joining_test.cc
+          known_faults_test.cc lost_store_test.cc model_test.cc splits_test.cc
+          store_comparison_test.cc
   DEPS nokv::pd_model)

@@ -105,6 +105,23 @@ std::optional<StoreRefused> CheckKnownStore(const StoreReport& report, const Sto
 
 }  // namespace
 
+absl::Status CheckAddress(std::string_view owner, std::string_view address) {
+  if (address.empty() || address.size() > kAddressBytesMax) {
+    return InvalidArgumentError("{}: its address has {} bytes; 1 to {} are allowed", owner,
+                                address.size(), kAddressBytesMax);
+  }
+  const bool is_printable =
+      std::all_of(address.begin(), address.end(), [](char c) { return c > ' ' && c <= '~'; });
+  if (is_printable) return absl::OkStatus();
+  return InvalidArgumentError("{}: its address has characters that HOST:PORT does not allow",
+                              owner);
+}
+
+bool HasAddress(const Store& store, std::string_view address, uint64_t now_ms) {
+  return store.record.intent != StoreIntent::kTombstone && store.record.address == address &&
+         now_ms - store.last_report_ms < kTakeoverMs;
+}
+
 absl::Status CheckReport(const StoreReport& report) {
   if (report.id == 0 || report.id > kIdMax) {
     return InvalidArgumentError("a store has the ID {}; IDs must be 1 to 2^62", report.id);
@@ -112,16 +129,7 @@ absl::Status CheckReport(const StoreReport& report) {
   if (report.identity == 0) {
     return InvalidArgumentError("store {} has no identity", report.id);
   }
-  if (report.address.empty() || report.address.size() > kAddressBytesMax) {
-    return InvalidArgumentError("store {}: its address has {} bytes; 1 to {} are allowed",
-                                report.id, report.address.size(), kAddressBytesMax);
-  }
-  const bool is_printable = std::all_of(report.address.begin(), report.address.end(),
-                                        [](char c) { return c > ' ' && c <= '~'; });
-  if (!is_printable) {
-    return InvalidArgumentError(
-        "store {}: its address has characters that HOST:PORT does not allow", report.id);
-  }
+  RETURN_IF_ERROR(CheckAddress(fmt::format("store {}", report.id), report.address));
   const StoreLocation& location = report.location;
   const size_t longest =
       std::max({location.zone.size(), location.rack.size(), location.host.size()});
@@ -158,8 +166,7 @@ std::optional<StoreRefused> RefusalOf(const StoreReport& report,
                                report.id, SupportedBy(report), version)};
   }
   for (const auto& [id, other] : stores) {
-    if (id != report.id && other.record.intent != StoreIntent::kTombstone &&
-        other.record.address == report.address && now_ms - other.last_report_ms < kTakeoverMs) {
+    if (id != report.id && HasAddress(other, report.address, now_ms)) {
       return StoreRefused{
           .reason = StoreRefused::AddressTaken{.by = id},
           .message = fmt::format("store {}: its address {} belongs to store {}, which is alive",

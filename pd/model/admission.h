@@ -26,6 +26,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -53,6 +54,8 @@ struct StoreReport {
   uint64_t process = 0;          // Random number of the process. 0 for an old program.
   uint64_t accepted_for_ms = 0;  // Time since PD first accepted the process. 0 if not yet.
   bool is_leaving = false;       // The process is about to end.
+  bool has_regions = false;      // See Store::has_regions.
+  std::vector<HotKey> hot_keys = {};
 };
 
 // Why PD has refused a store's report. The report had no effect.
@@ -95,6 +98,12 @@ struct StoreRefused {
 
 // Returns InvalidArgument for a malformed report.
 absl::Status CheckReport(const StoreReport& report);
+
+// Returns InvalidArgument for a malformed address. The message begins with `owner`.
+absl::Status CheckAddress(std::string_view owner, std::string_view address);
+
+// True if no other store may take `address` because of this one.
+bool HasAddress(const Store& store, std::string_view address, uint64_t now_ms);
 
 // The highest cluster version that the store's program supports.
 uint32_t SupportedBy(const StoreReport& report);

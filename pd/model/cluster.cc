@@ -9,53 +9,57 @@
 namespace nokv::pd {
 namespace {
 
-absl::Status CheckReport(const RegionReport& report) {
-  RETURN_IF_ERROR(CheckRegion(report.region));
-  if (std::max({report.pending_peers.size(), report.down_peers.size(),
-                report.left_behind_peers.size(), report.quarantined_peers.size()}) > kPeersMax) {
-    return InvalidArgumentError(
-        "{}: {} pending, {} down, {} left-behind and {} quarantined peers; at most {} are allowed",
-        ToString(report.region), report.pending_peers.size(), report.down_peers.size(),
-        report.left_behind_peers.size(), report.quarantined_peers.size(), kPeersMax);
-  }
-  const Peer* const leader = report.region.FindPeer(report.leader);
-  if (leader == nullptr || leader->role == PeerRole::kLearner) {
-    return InvalidArgumentError("{}: its leader {} is not a voter", ToString(report.region),
-                                report.leader);
-  }
-  return absl::OkStatus();
-}
-
-// Returns the number of voters that PD wants for a region. `before` is the previous number, or 0 if
-// it is not known yet.
-size_t ReplicasWanted(size_t before, const Region& region) {
-  const size_t voters = CountVoters(region);
-  if (before == 0) return voters;
-  return voters >= kReplicasUsual ? std::max(before, kReplicasUsual) : before;
-}
-
 Refused Contradiction(const Region& region, const Region& known) {
   return {FailedPreconditionError(
       "{}: contradicts {}: PD knows the same version with another range or other peers",
       ToString(region), ToString(known))};
 }
 
+absl::Status CheckBorder(const std::string& key) {
+  if (!key.empty() && key.size() <= kBorderBytesMax) return absl::OkStatus();
+  return InvalidArgumentError("a border of {} bytes; 1 to {} are allowed", key.size(),
+                              kBorderBytesMax);
+}
+
 }  // namespace
 
 RegionOutcome Cluster::Apply(RegionReport report) {
   report.region = WithSortedPeers(std::move(report.region));
-  if (absl::Status status = CheckReport(report); !status.ok()) return Refused{std::move(status)};
-  return Place(std::move(report), 0);
+  for (Region& child : report.children) child = WithSortedPeers(std::move(child));
+  if (absl::Status status = CheckRegionReport(report); !status.ok()) {
+    return Refused{std::move(status)};
+  }
+  const KnownRegion* const known = regions_.Find(report.region.id);
+  const bool is_new = known == nullptr;
+  const RegionStats before = is_new ? RegionStats() : known->stats;
+  Applied implied;
+  // This frees exactly the keys of the reported region, so its report can't fail afterwards.
+  if (const std::optional<RegionReport> parent = ImpliedParent(report, regions_)) {
+    PlaceRelative(*parent, 0, implied);
+  }
+  RegionOutcome outcome = Place(report, is_new ? InheritedReplicas(report.region) : 0);
+  auto* const applied = std::get_if<Applied>(&outcome);
+  if (applied == nullptr) return outcome;
+  applied->dirty.insert(applied->dirty.end(), implied.dirty.begin(), implied.dirty.end());
+  PlaceChildren(report, before, *applied);
+  // A region that was never split comes from a topology. So do all regions before kSplitsVersion,
+  // unless the version is low only because PD's directory was lost.
+  const bool is_of_topology =
+      report.region.epoch.version == 1 || (version_ < kSplitsVersion && !has_predecessor_);
+  if (is_new && is_of_topology) KeepBorders(report.region, *applied);
+  return outcome;
 }
 
 RegionOutcome Cluster::Load(Region region, size_t replicas_wanted) {
   region = WithSortedPeers(std::move(region));
   if (absl::Status status = CheckRegion(region); !status.ok()) return Refused{std::move(status)};
   const RegionId id = region.id;
-  RegionOutcome outcome = Place({.region = std::move(region)}, replicas_wanted);
-  if (!std::holds_alternative<Applied>(outcome)) return outcome;
+  RegionOutcome outcome = Place({.region = std::move(region), .has_stats = false}, replicas_wanted);
+  auto* const applied = std::get_if<Applied>(&outcome);
+  if (applied == nullptr) return outcome;
   KnownRegion& known = *regions_.Find(id);
   if (replicas_wanted < known.replicas_wanted) known.replicas_after_removal = replicas_wanted;
+  if (version_ < kSplitsVersion) KeepBorders(known.region, *applied);
   return outcome;
 }
 
@@ -63,7 +67,7 @@ RegionOutcome Cluster::Load(Region region, size_t replicas_wanted) {
 //    changes only what the leader reports about the region, not the region itself.
 // 2. Compare with every other region that shares keys: all must have an older version.
 // 3. Only then replace all of these regions.
-RegionOutcome Cluster::Place(RegionReport report, size_t replicas_wanted) {
+RegionOutcome Cluster::Place(const RegionReport& report, size_t replicas_wanted) {
   const Region& region = report.region;
   KnownRegion* const known = regions_.Find(region.id);
   if (known != nullptr) {
@@ -71,13 +75,9 @@ RegionOutcome Cluster::Place(RegionReport report, size_t replicas_wanted) {
     if (region.epoch == known->region.epoch) {
       if (region != known->region) return Contradiction(region, known->region);
       if (report.term < known->term) return Stale{{known->region}};
-      SetLeader(*known, report.leader, report.term);
-      if (report.has_stats) known->stats = report.stats;
-      SetPeersBehind(*known, report);
-      // Keep the larger limit. It is still valid: the region has the same keys, and there are no
-      // new locks below it. A new leader may report a smaller limit until it has searched for locks
-      // itself.
-      known->gc_limit_ts = std::max(known->gc_limit_ts, report.gc_limit_ts);
+      index_.RemoveState(*known);
+      TakeState(report, *known);
+      index_.AddState(*known);
       return Applied{};
     }
   }
@@ -98,54 +98,69 @@ RegionOutcome Cluster::Place(RegionReport report, size_t replicas_wanted) {
     }
   }
 
-  KnownRegion next{.region = std::move(report.region),
-                   .leader = report.leader,
-                   .term = report.term,
-                   .stats = report.stats,
-                   .gc_limit_ts = report.gc_limit_ts};
-  Applied applied{{next.region.id}};
-  if (known != nullptr) {
-    const size_t after_removal = known->replicas_after_removal;
-    const bool is_removed = after_removal != 0 && CountVoters(next.region) == after_removal;
-    replicas_wanted = is_removed ? after_removal : known->replicas_wanted;
-    if (!is_removed) next.replicas_after_removal = after_removal;
-    if (!report.has_stats) next.stats = known->stats;
-    if (report.term < known->term) {  // The report is from a deposed leader, so keep the known one.
-      next.term = known->term;
-      next.leader = next.region.FindPeer(known->leader) != nullptr ? known->leader : kNoPeer;
-    }
-    Erase(next.region.id);
-  }
-  for (const KnownRegion* other : overlaps) {
-    // The region was split or merged.
-    replicas_wanted = std::max(replicas_wanted, other->replicas_wanted);
+  KnownRegion next = Successor(report, known, overlaps, replicas_wanted);
+  Applied applied{.dirty = {region.id}};
+  if (known != nullptr) Erase(region.id);
+  for (const KnownRegion* other : overlaps) {  // The region was split or merged.
     applied.dirty.push_back(other->region.id);
     Erase(applied.dirty.back());
   }
-  next.replicas_wanted = ReplicasWanted(replicas_wanted, next.region);
-  Insert(std::move(next));
-  SetPeersBehind(*regions_.Find(applied.dirty.front()), report);
+  const KnownRegion& placed = regions_.Insert(std::move(next));
+  index_.Add(placed);
+  borders_.Observe(placed.region);
+  NoteRepair(placed);
   return applied;
 }
 
-void Cluster::Insert(KnownRegion region) {
-  for (const Peer& peer : region.region.peers) {
-    loads_[peer.store].regions.insert(region.region.id);
-    if (peer.role != PeerRole::kVoter) with_changes_.insert(region.region.id);
+// Places a region of which PD knows only through another one's report, unless it knows better.
+void Cluster::PlaceRelative(const RegionReport& report, size_t replicas_wanted, Applied& applied) {
+  const RegionOutcome outcome = Place(report, replicas_wanted);
+  if (const auto* const placed = std::get_if<Applied>(&outcome)) {
+    applied.dirty.insert(applied.dirty.end(), placed->dirty.begin(), placed->dirty.end());
   }
-  if (const Peer* leader = region.region.FindPeer(region.leader); leader != nullptr) {
-    loads_[leader->store].leaders.insert(region.region.id);
-  } else {
-    without_leader_.insert(region.region.id);
+}
+
+// Adds the children that have not reported yet, without leaders. `before` are the statistics of the
+// parent before this report.
+void Cluster::PlaceChildren(const RegionReport& report, const RegionStats& before,
+                            Applied& applied) {
+  if (report.children.empty()) return;
+  const KnownRegion& parent = *regions_.Find(report.region.id);
+  const size_t replicas_wanted = parent.replicas_wanted;
+  RegionStats stats = PartOf(before, report.children.size() + 1);
+  const uint64_t lost_bytes =
+      before.size_bytes - std::min(before.size_bytes, parent.stats.size_bytes);
+  stats.size_bytes = lost_bytes / report.children.size();
+  for (const Region& child : report.children) {
+    if (regions_.Find(child.id) != nullptr) continue;
+    PlaceRelative(
+        {.region = child, .stats = stats, .has_stats = false, .received_ms = report.received_ms},
+        replicas_wanted, applied);
   }
-  NoteRepair(regions_.Insert(std::move(region)));
+}
+
+// Returns the number of voters for a region that PD does not know yet, or 0 for those that it has.
+// The region from which it was split may have been replaced by the other half already.
+size_t Cluster::InheritedReplicas(const Region& region) const {
+  for (const KnownRegion* const other :
+       {regions_.FindByKey(region.start_key), regions_.FindBefore(region.start_key),
+        regions_.FindByKey(region.end_key)}) {
+    if (other != nullptr && AreRelated(other->region, region)) return other->replicas_wanted;
+  }
+  return founder_ == StoreId{} ? 0 : kReplicasUsual;
+}
+
+void Cluster::KeepBorders(const Region& region, Applied& applied) {
+  for (const std::string* const key : {&region.start_key, &region.end_key}) {
+    if (borders_.Keep(*key, regions_)) applied.kept_borders.push_back(*key);
+  }
 }
 
 // Updates the lists of regions that need a repair.
 void Cluster::NoteRepair(const KnownRegion& known) {
   const RegionId id = known.region.id;
   const std::vector<Peer>& peers = known.region.peers;
-  if (CountVoters(known.region) < known.replicas_wanted) {
+  if (CountVoters(known.region) < std::min(known.replicas_wanted, voters_possible_)) {
     with_few_voters_.insert(id);
   } else {
     with_few_voters_.erase(id);
@@ -153,7 +168,8 @@ void Cluster::NoteRepair(const KnownRegion& known) {
   const bool has_leaving = std::any_of(peers.begin(), peers.end(), [this](const Peer& peer) {
     return leaving_.contains(peer.store);
   });
-  if (has_leaving || with_changes_.contains(id) || with_few_voters_.contains(id)) {
+  const bool is_changing = index_.with_changes().contains(id) && !moves_.contains(id);
+  if (has_leaving || is_changing || with_few_voters_.contains(id)) {
     in_repair_.insert(id);
   } else {
     in_repair_.erase(id);
@@ -163,45 +179,10 @@ void Cluster::NoteRepair(const KnownRegion& known) {
 void Cluster::Erase(RegionId id) {
   const KnownRegion* const known = regions_.Find(id);
   NOKV_CHECK(known != nullptr);
-  for (const Peer& peer : known->region.peers) {
-    const auto load = loads_.find(peer.store);
-    load->second.regions.erase(id);
-    load->second.leaders.erase(id);
-    if (load->second.regions.empty()) loads_.erase(load);
-  }
-  with_changes_.erase(id);
+  index_.Remove(*known);
   with_few_voters_.erase(id);
   in_repair_.erase(id);
-  without_leader_.erase(id);
-  with_peers_behind_.erase(id);
   regions_.Erase(id);
-}
-
-void Cluster::SetPeersBehind(KnownRegion& known, RegionReport& report) {
-  known.pending_peers = std::move(report.pending_peers);
-  known.down_peers = std::move(report.down_peers);
-  known.left_behind_peers = std::move(report.left_behind_peers);
-  known.quarantined_peers = std::move(report.quarantined_peers);
-  if (known.pending_peers.empty() && known.left_behind_peers.empty()) {
-    with_peers_behind_.erase(known.region.id);
-  } else {
-    with_peers_behind_.insert(known.region.id);
-  }
-}
-
-void Cluster::SetLeader(KnownRegion& known, PeerId leader, uint64_t term) {
-  known.term = term;
-  if (leader == known.leader) return;
-  const Peer* const before = known.region.FindPeer(known.leader);
-  if (before != nullptr) loads_[before->store].leaders.erase(known.region.id);
-  known.leader = leader;
-  const Peer* const after = known.region.FindPeer(leader);
-  if (after != nullptr) loads_[after->store].leaders.insert(known.region.id);
-  if (after == nullptr) {
-    without_leader_.insert(known.region.id);
-  } else {
-    without_leader_.erase(known.region.id);
-  }
 }
 
 absl::StatusOr<StoreOutcome> Cluster::Apply(const StoreReport& report, uint64_t now_ms) {
@@ -209,7 +190,7 @@ absl::StatusOr<StoreOutcome> Cluster::Apply(const StoreReport& report, uint64_t 
   const Store* const known = FindStore(report.id);
   if (known == nullptr || IsOnlyHost(*known)) {
     has_predecessor_ |= report.incarnation > kIncarnationFirst;
-    if (loads_.contains(report.id)) NoteHost(report.id, now_ms);
+    if (index_.loads().contains(report.id)) NoteHost(report.id, now_ms);
   }
   if (auto refused = RefusalOf(report, stores_, version_, now_ms)) return *std::move(refused);
   Store& store = stores_[report.id];
@@ -224,11 +205,13 @@ absl::StatusOr<StoreOutcome> Cluster::Apply(const StoreReport& report, uint64_t 
   store.cluster_version_max = SupportedBy(report);
   store.leaderless = report.leaderless;
   store.location = report.location;
+  store.has_regions = report.has_regions;
+  store.hot_keys = report.hot_keys;
   return StoreAdmitted{.is_changed = store.record != before};
 }
 
 absl::StatusOr<bool> Cluster::SetIntent(StoreId id, StoreIntent intent, uint64_t now_ms) {
-  if (loads_.contains(id)) NoteHost(id, now_ms);
+  if (index_.loads().contains(id)) NoteHost(id, now_ms);
   const auto found = stores_.find(id);
   if (found == stores_.end()) return NotFoundError("there is no store {}", id);
   Store& store = found->second;
@@ -276,14 +259,14 @@ std::vector<VersionHolder> Cluster::VersionHolders(uint64_t now_ms) const {
   if (version_ >= kClusterVersionMax) return holders;
   const uint64_t gone_after_ms = std::min(liveness_.gone_after_ms, liveness_.down_after_ms);
   for (const auto& [id, store] : stores_) {
-    const bool is_gone = store.record.intent == StoreIntent::kTombstone ||
+    const bool is_gone = store.record.intent == StoreIntent::kTombstone || IsJoining(store) ||
                          (store.record.intent == StoreIntent::kDraining &&
                           (IsOnlyHost(store) || now_ms - store.last_report_ms >= gone_after_ms));
     if (!is_gone && store.cluster_version_max <= version_) {
       holders.push_back({.store = id, .supports = store.cluster_version_max});
     }
   }
-  for (const auto& [id, load] : loads_) {
+  for (const auto& [id, load] : index_.loads()) {
     if (!stores_.contains(id)) holders.push_back({.store = id});
   }
   return holders;
@@ -299,6 +282,56 @@ void Cluster::AwaitRemoval(RegionId id, size_t voters) {
   KnownRegion* const known = regions_.Find(id);
   NOKV_CHECK(known != nullptr);
   known->replicas_after_removal = voters;
+}
+
+absl::Status Cluster::KeepBorder(const std::string& key) {
+  RETURN_IF_ERROR(CheckBorder(key));
+  const KnownRegion* const known = regions_.FindByKey(key);
+  if (known == nullptr) {
+    return FailedPreconditionError(
+        "no region has this key; `nokv region list` shows the keys of all regions");
+  }
+  if (borders_.IsKept(key)) {
+    return FailedPreconditionError(
+        "this key of region {} is a kept border already; choose another key", known->region.id);
+  }
+  if (borders_.kept().size() >= kBordersMax) {
+    return FailedPreconditionError("{} borders are kept, and no more are allowed; release some",
+                                   borders_.kept().size());
+  }
+  if (borders_.unmet().size() >= kUnmetBordersMax) {
+    return ResourceExhaustedError("{} borders wait for their splits; try again in a few seconds",
+                                  borders_.unmet().size());
+  }
+  borders_.Keep(key, regions_);
+  return absl::OkStatus();
+}
+
+absl::Status Cluster::ReleaseBorder(const std::string& key) {
+  RETURN_IF_ERROR(CheckBorder(key));
+  if (borders_.Release(key)) return absl::OkStatus();
+  return FailedPreconditionError(
+      "this key is no kept border; `nokv region list` shows the borders");
+}
+
+void Cluster::SetFounder(StoreId id) {
+  founder_ = id;
+  version_ = std::max(version_, kSplitsVersion);
+}
+
+void Cluster::BeginMove(RegionId id, const ReplicaMove& move) {
+  moves_[id] = move;
+  if (const KnownRegion* const known = regions_.Find(id); known != nullptr) NoteRepair(*known);
+}
+
+void Cluster::EndMove(RegionId id) {
+  moves_.erase(id);
+  if (const KnownRegion* const known = regions_.Find(id); known != nullptr) NoteRepair(*known);
+}
+
+const ReplicaMove* Cluster::FindMove(RegionId id) const {
+  const auto found = moves_.find(id);
+  return found == moves_.end() ? nullptr : &found->second;
 }
 
 void Cluster::ExcuseSilence(uint64_t missed_ms, uint64_t now_ms) {
@@ -318,25 +351,31 @@ void Cluster::NoteHost(StoreId id, uint64_t now_ms) {
 }
 
 std::vector<StoreId> Cluster::FindHosts(uint64_t now_ms) {
-  for (const auto& [id, load] : loads_) NoteHost(id, now_ms);
+  for (const auto& [id, load] : index_.loads()) NoteHost(id, now_ms);
   std::erase_if(stores_, [this](const auto& entry) {
     return IsOnlyHost(entry.second) && entry.second.record.intent == StoreIntent::kServing &&
-           !loads_.contains(entry.first);
+           !index_.loads().contains(entry.first);
   });
   return std::exchange(unsaved_hosts_, {});
 }
 
 void Cluster::FindLeavingStores(uint64_t now_ms) {
   std::set<StoreId> leaving;
+  size_t members = 0;
   for (const auto& [id, store] : stores_) {
     if (store.record.intent != StoreIntent::kServing || IsDown(store, liveness_, now_ms)) {
       leaving.insert(id);
     }
+    if (store.record.intent != StoreIntent::kTombstone && !IsJoining(store)) ++members;
   }
   std::vector<StoreId> changed;
   std::set_symmetric_difference(leaving.begin(), leaving.end(), leaving_.begin(), leaving_.end(),
                                 std::back_inserter(changed));
   leaving_ = std::move(leaving);
+  const size_t possible = founder_ != StoreId{} && members < kReplicasUsual ? members : kPeersMax;
+  if (std::exchange(voters_possible_, possible) != possible) {  // At most two stores have peers.
+    for (const auto& [id, load] : index_.loads()) changed.push_back(id);
+  }
   for (const StoreId store : changed) {
     for (const RegionId region : LoadOf(store).regions) NoteRepair(*regions_.Find(region));
   }
@@ -356,8 +395,8 @@ const Store* Cluster::FindStore(StoreId id) const {
 
 const StoreLoad& Cluster::LoadOf(StoreId id) const {
   static const StoreLoad kNothing;
-  const auto found = loads_.find(id);
-  return found == loads_.end() ? kNothing : found->second;
+  const auto found = index_.loads().find(id);
+  return found == index_.loads().end() ? kNothing : found->second;
 }
 
 }  // namespace nokv::pd

@@ -12,7 +12,11 @@
 #include "engine/base/cluster_version.h"
 #include "engine/base/status.h"
 #include "pd/model/admission.h"
+#include "pd/model/borders.h"
+#include "pd/model/region_index.h"
+#include "pd/model/region_report.h"
 #include "pd/model/region_tree.h"
+#include "pd/model/scheduling.h"
 #include "pd/model/store.h"
 
 #include <cstdint>
@@ -26,25 +30,11 @@
 
 namespace nokv::pd {
 
-// The content of a region's heartbeat, which only the region's leader may send.
-struct RegionReport {
-  Region region = {};
-  PeerId leader{};
-  uint64_t term = 0;
-  RegionStats stats = {};
-  // False if the leader doesn't know its statistics yet. The old ones then stay.
-  bool has_stats = true;
-  std::vector<PeerId> pending_peers = {};
-  std::vector<PeerId> down_peers = {};
-  uint64_t gc_limit_ts = 0;  // See KnownRegion::gc_limit_ts.
-  std::vector<PeerId> left_behind_peers = {};
-  std::vector<PeerId> quarantined_peers = {};
-};
-
 // The report was applied.
 struct Applied {
   // Regions to save. If a region no longer exists, delete its record.
   std::vector<RegionId> dirty = {};
+  std::vector<std::string> kept_borders = {};  // Borders that are kept from now on. Save them too.
 };
 
 inline constexpr size_t kCurrentRegionsMax = 16;
@@ -101,6 +91,26 @@ class Cluster {
   // region must exist, and the caller must save it afterwards.
   void AwaitRemoval(RegionId id, size_t voters);
 
+  // Keep a border, or let merges remove it. Both return the errors of SetBorder in pd.proto.
+  // KeepBorder() also returns ResourceExhausted if too many borders wait for their splits.
+  absl::Status KeepBorder(const std::string& key);
+  absl::Status ReleaseBorder(const std::string& key);
+
+  // Sets the store that creates the first region (joining.h). Such a cluster has at least version
+  // kSplitsVersion. Its regions want three replicas, but are healthy with one on each store.
+  void SetFounder(StoreId id);
+
+  // --- Moves of replicas. A region has at most one. The caller saves them.
+
+  // While a region moves, its learner does not count as a repair.
+  void BeginMove(RegionId id, const ReplicaMove& move);
+  void EndMove(RegionId id);
+
+  // Returns null if the region does not move.
+  const ReplicaMove* FindMove(RegionId id) const;
+
+  const std::map<RegionId, ReplicaMove>& moves() const { return moves_; }
+
   // --- Time.
 
   // Call this if stores could not report for `missed_ms`, because PD was paused or its disk was
@@ -135,9 +145,12 @@ class Cluster {
 
   void Load(StoreRecord record, uint64_t now_ms);
 
+  void LoadBorder(const std::string& key) { borders_.Keep(key, regions_); }
+
   // Adds a saved region, like a report without a leader. If `replicas_wanted` is 0, PD wants as
   // many replicas as the region has voters. With a number that is too low for them, a voter was
-  // being removed for good (see KnownRegion::ReplicasToSave()).
+  // being removed for good (see KnownRegion::ReplicasToSave()). Before version kSplitsVersion its
+  // borders are kept.
   RegionOutcome Load(Region region, size_t replicas_wanted = 0);
 
   // --- Queries.
@@ -148,14 +161,24 @@ class Cluster {
 
   const LivenessOptions& liveness() const { return liveness_; }
 
+  const RegionIndex& index() const { return index_; }
+
+  const Borders& borders() const { return borders_; }
+
+  // 0 if the cluster began with a topology.
+  StoreId founder() const { return founder_; }
+
+  // True if an earlier PD has admitted stores that this one doesn't know: its directory was lost.
+  bool has_predecessor() const { return has_predecessor_; }
+
   // Regions without a reported leader.
-  const std::set<RegionId>& regions_without_leader() const { return without_leader_; }
+  const std::set<RegionId>& regions_without_leader() const { return index_.without_leader(); }
 
   // Regions with peers that are behind: their leaders report them as pending or left behind.
-  const std::set<RegionId>& regions_with_peers_behind() const { return with_peers_behind_; }
+  const std::set<RegionId>& regions_with_peers_behind() const { return index_.with_peers_behind(); }
 
   // Regions whose peers are changing: some peer is a learner, or a part of a joint configuration.
-  const std::set<RegionId>& regions_with_changes() const { return with_changes_; }
+  const std::set<RegionId>& regions_with_changes() const { return index_.with_changes(); }
 
   // Regions with fewer voters than PD wants.
   const std::set<RegionId>& regions_with_few_voters() const { return with_few_voters_; }
@@ -163,8 +186,8 @@ class Cluster {
   // The result of the last FindLeavingStores().
   const std::set<StoreId>& leaving_stores() const { return leaving_; }
 
-  // Regions with a peer on a leaving store, regions whose peers are changing, and regions with too
-  // few voters.
+  // Regions with a peer on a leaving store, regions whose peers are changing for another reason
+  // than a move, and regions with too few voters.
   const std::set<RegionId>& regions_in_repair() const { return in_repair_; }
 
   const Store* FindStore(StoreId id) const;
@@ -176,11 +199,12 @@ class Cluster {
   }
 
  private:
-  RegionOutcome Place(RegionReport report, size_t replicas_wanted);
-  void Insert(KnownRegion region);
+  RegionOutcome Place(const RegionReport& report, size_t replicas_wanted);
+  void PlaceRelative(const RegionReport& report, size_t replicas_wanted, Applied& applied);
+  void PlaceChildren(const RegionReport& report, const RegionStats& before, Applied& applied);
+  size_t InheritedReplicas(const Region& region) const;
+  void KeepBorders(const Region& region, Applied& applied);
   void Erase(RegionId id);
-  void SetLeader(KnownRegion& known, PeerId leader, uint64_t term);
-  void SetPeersBehind(KnownRegion& known, RegionReport& report);
   void NoteRepair(const KnownRegion& known);
   void NoteHost(StoreId id, uint64_t now_ms);
 
@@ -188,13 +212,14 @@ class Cluster {
   uint32_t version_ = kClusterVersionMin;
   RegionTree regions_;
   std::map<StoreId, Store> stores_;
-  std::map<StoreId, StoreLoad> loads_;  // Regions may be known before the stores of their peers.
-  // An earlier PD has admitted stores that this one doesn't know: its directory was lost.
+  RegionIndex index_;
+  Borders borders_;
+  std::map<RegionId, ReplicaMove> moves_;
+  StoreId founder_{};
+  // A region with this many voters is complete, because the cluster has no more stores.
+  size_t voters_possible_ = kPeersMax;
   bool has_predecessor_ = false;
   std::vector<StoreId> unsaved_hosts_;
-  std::set<RegionId> without_leader_;
-  std::set<RegionId> with_peers_behind_;
-  std::set<RegionId> with_changes_;
   std::set<RegionId> with_few_voters_;
   std::set<StoreId> leaving_;
   std::set<RegionId> in_repair_;

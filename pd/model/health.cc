@@ -12,6 +12,11 @@ constexpr size_t kSuspectsMax = 10'000;
 // were silent.
 constexpr uint64_t kPauseMsMax = 4'000;
 
+bool IsCopyOfMove(const Cluster& cluster, RegionId region, const Peer& peer) {
+  const ReplicaMove* const move = cluster.FindMove(region);
+  return move != nullptr && move->to == peer.store && peer.role == PeerRole::kLearner;
+}
+
 }  // namespace
 
 void HealthWatch::Observe(const Cluster& cluster, uint64_t now_ms) {
@@ -24,6 +29,7 @@ void HealthWatch::Observe(const Cluster& cluster, uint64_t now_ms) {
   }
   health_.regions = cluster.regions().size();
   ObserveStores(cluster, now_ms);
+  ExcuseMoves(cluster);
   ListReplicasBehind(cluster);
   SuspectLeaderless(cluster, now_ms);
   health_.regions_without_leader = uncounted_;
@@ -40,7 +46,7 @@ void HealthWatch::Observe(const Cluster& cluster, uint64_t now_ms) {
 void HealthWatch::ObserveStores(const Cluster& cluster, uint64_t now_ms) {
   health_.stores.clear();
   for (const auto& [id, store] : cluster.stores()) {
-    if (store.record.intent == StoreIntent::kTombstone) continue;
+    if (store.record.intent == StoreIntent::kTombstone || IsJoining(store)) continue;
     const bool has_reported = HasReported(store);
     const uint64_t silent_ms = now_ms - store.last_report_ms;
     const uint64_t limit_ms = has_reported ? options_.silent_after_ms : options_.unheard_after_ms;
@@ -59,7 +65,11 @@ void HealthWatch::ObserveStores(const Cluster& cluster, uint64_t now_ms) {
                               .is_silent = is_silent,
                               .silent_ms = silent_ms,
                               .leaders = load.leaders.size(),
-                              .peers = load.regions.size()});
+                              .peers = load.regions.size(),
+                              .peers_catching_up = load.peers_catching_up,
+                              .peers_left_behind = load.peers_left_behind,
+                              .region_bytes = load.bytes,
+                              .requests = load.requests});
   }
 }
 
@@ -67,16 +77,14 @@ void HealthWatch::SuspectLeaderless(const Cluster& cluster, uint64_t now_ms) {
   const uint64_t unheard_until_ms = *started_ms_ + options_.unheard_after_ms;
   const uint64_t election_ms = now_ms + options_.leaderless_after_ms;
   uncounted_ = 0;
-  for (const RegionId region : cluster.regions_without_leader()) {
-    Note(region, {.since_ms = now_ms, .counts_from_ms = std::max(election_ms, unheard_until_ms)});
-  }
+  NoteAll(cluster.regions_without_leader(),
+          {.since_ms = now_ms, .counts_from_ms = std::max(election_ms, unheard_until_ms)});
   for (const StoreHealth& store : health_.stores) {
     const StoreId id = store.record.id;
     if (store.is_silent) {
       const uint64_t since_ms = now_ms - store.silent_ms;
-      for (const RegionId region : cluster.LoadOf(id).leaders) {
-        Note(region, {.since_ms = since_ms, .counts_from_ms = now_ms, .last_store = id});
-      }
+      NoteAll(cluster.LoadOf(id).leaders,
+              {.since_ms = since_ms, .counts_from_ms = now_ms, .last_store = id});
       continue;
     }
     for (const RegionId region : cluster.FindStore(id)->leaderless) {
@@ -110,26 +118,43 @@ void HealthWatch::Note(RegionId region, const Suspect& suspect) {
   }
 }
 
-void HealthWatch::ListReplicasBehind(const Cluster& cluster) {
-  health_.behind.clear();
-  const auto note = [this](const KnownRegion& known, PeerId id, bool is_left_behind) {
-    const Peer* const peer = known.region.FindPeer(id);
-    if (peer == nullptr) return;
+// Only counts the regions beyond kSuspectsMax, because all regions may be without a leader.
+void HealthWatch::NoteAll(const std::set<RegionId>& regions, const Suspect& suspect) {
+  size_t noted = 0;
+  for (const RegionId region : regions) {
+    if (new_suspects_.size() >= kSuspectsMax) break;
+    Note(region, suspect);
+    ++noted;
+  }
+  uncounted_ += regions.size() - noted;
+}
+
+// The new replica of a move is behind until it is copied. That is no problem of the cluster.
+void HealthWatch::ExcuseMoves(const Cluster& cluster) {
+  for (const auto& [region, move] : cluster.moves()) {
+    const KnownRegion* const known = cluster.regions().Find(region);
+    const Peer* const peer = known == nullptr ? nullptr : known->region.PeerOn(move.to);
+    if (peer == nullptr || !IsCopyOfMove(cluster, region, *peer)) continue;
+    const PeerLag lag = LagOf(*known, peer->id);
     const auto store = std::lower_bound(
         health_.stores.begin(), health_.stores.end(), peer->store,
         [](const StoreHealth& left, StoreId right) { return left.record.id < right; });
-    if (store != health_.stores.end() && store->record.id == peer->store) {
-      ++(is_left_behind ? store->peers_left_behind : store->peers_catching_up);
+    if (lag == PeerLag::kNone || store == health_.stores.end() || store->record.id != peer->store) {
+      continue;
     }
-    if (health_.behind.size() == kTroublesShownMax) return;
-    health_.behind.push_back({known.region.id, peer->store, is_left_behind});
-  };
+    --(lag == PeerLag::kLeftBehind ? store->peers_left_behind : store->peers_catching_up);
+  }
+}
+
+void HealthWatch::ListReplicasBehind(const Cluster& cluster) {
+  health_.behind.clear();
   for (const RegionId region : cluster.regions_with_peers_behind()) {
     const KnownRegion& known = *cluster.regions().Find(region);
-    for (const PeerId peer : known.left_behind_peers) note(known, peer, true);
-    for (const PeerId peer : known.pending_peers) {
-      const auto& left = known.left_behind_peers;
-      if (std::find(left.begin(), left.end(), peer) == left.end()) note(known, peer, false);
+    for (const Peer& peer : known.region.peers) {
+      const PeerLag lag = LagOf(known, peer.id);
+      if (lag == PeerLag::kNone || IsCopyOfMove(cluster, region, peer)) continue;
+      if (health_.behind.size() == kTroublesShownMax) return;
+      health_.behind.push_back({region, peer.store, lag == PeerLag::kLeftBehind});
     }
   }
 }

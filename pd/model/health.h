@@ -41,6 +41,8 @@ struct StoreHealth {
   uint64_t peers = 0;
   uint64_t peers_catching_up = 0;
   uint64_t peers_left_behind = 0;
+  uint64_t region_bytes = 0;  // The sizes of the regions that have a peer on the store.
+  uint64_t requests = 0;      // Of the regions that it leads, in a second.
 };
 
 struct RegionWithoutLeader {
@@ -85,6 +87,8 @@ class HealthWatch {
   void ObserveStores(const Cluster& cluster, uint64_t now_ms);
   void SuspectLeaderless(const Cluster& cluster, uint64_t now_ms);
   void Note(RegionId region, const Suspect& suspect);
+  void NoteAll(const std::set<RegionId>& regions, const Suspect& suspect);
+  void ExcuseMoves(const Cluster& cluster);
   void ListReplicasBehind(const Cluster& cluster);
 
   const HealthOptions options_;

@@ -39,6 +39,11 @@ const KnownRegion* RegionTree::FindByKey(std::string_view key) const {
   return found->second.get();
 }
 
+const KnownRegion* RegionTree::FindBefore(std::string_view key) const {
+  const auto next = by_key_.lower_bound(key);
+  return next == by_key_.begin() ? nullptr : std::prev(next)->second.get();
+}
+
 std::vector<const KnownRegion*> RegionTree::Scan(std::string_view start, std::string_view end,
                                                  size_t limit) const {
   std::vector<const KnownRegion*> regions;

@@ -26,6 +26,13 @@ struct RegionStats {
   uint64_t key_count = 0;
   uint64_t written_bytes = 0;  // Since the previous report.
   uint64_t read_bytes = 0;     // Since the previous report.
+  uint64_t reads_per_second = 0;
+  uint64_t writes_per_second = 0;
+  bool has_one_key = false;      // No split can divide the data.
+  bool has_one_hot_key = false;  // No split can divide the requests.
+
+  // Keys that are read or written in a second.
+  uint64_t requests() const { return reads_per_second + writes_per_second; }
 };
 
 // If a region has ever had this many voters, PD restores at least as many.
@@ -50,6 +57,12 @@ struct KnownRegion {
   // No transaction that started below this timestamp has a lock in the region, or will ever have
   // one.
   uint64_t gc_limit_ts = 0;
+  bool has_stats = false;  // False while `stats` are unknown, or estimated after a split or merge.
+  bool is_merging = false;
+  bool is_asleep = false;  // It sends no reports. The last one holds while its store reports.
+  // When PD learned of the region or of its last split, by the monotonic clock. 0 if it was loaded.
+  uint64_t split_ms = 0;
+  uint64_t rates_since_ms = 0;  // When the leader or the range changed. See kRatesSettleMs.
 
   // The number that PD saves, and gets back with Cluster::Load().
   size_t ReplicasToSave() const {
@@ -65,6 +78,9 @@ class RegionTree {
 
   // Returns the region that contains `key`, or null if none is known.
   const KnownRegion* FindByKey(std::string_view key) const;
+
+  // Returns the last region that starts before `key`, or null if there is none.
+  const KnownRegion* FindBefore(std::string_view key) const;
 
   // Returns the regions with keys in [start, end), in order, at most `limit`. An empty `end` means
   // no upper bound.

@@ -20,12 +20,14 @@ std::string_view ToString(StoreState state) {
 
 bool IsOnlyHost(const Store& store) { return store.record.identity == 0; }
 
+bool IsJoining(const Store& store) { return !IsOnlyHost(store) && store.record.address.empty(); }
+
 StoreState StateOf(const Store& store, const LivenessOptions& options, uint64_t now_ms) {
   if (store.record.intent == StoreIntent::kTombstone) return StoreState::kTombstone;
   if (store.record.intent == StoreIntent::kDraining) return StoreState::kDraining;
   const uint64_t silent_ms = now_ms - store.last_report_ms;
   if (silent_ms >= options.down_after_ms) return StoreState::kDown;
-  if (silent_ms >= options.disconnected_after_ms || IsOnlyHost(store)) {
+  if (silent_ms >= options.disconnected_after_ms || IsOnlyHost(store) || IsJoining(store)) {
     return StoreState::kDisconnected;
   }
   return StoreState::kUp;

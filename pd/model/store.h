@@ -43,7 +43,7 @@ std::string_view ToString(StoreState state);
 struct StoreRecord {
   StoreId id{};
   uint64_t identity = 0;     // Random number of the store's directory. 0 if PD knows none.
-  std::string address = {};  // host:port, as others reach it.
+  std::string address = {};  // host:port, as others reach it. Empty before its first report.
   StoreIntent intent = StoreIntent::kServing;
   uint64_t incarnation = 0;  // The highest one that the store has reported, or 0.
 
@@ -69,6 +69,19 @@ struct StoreStats {
   bool is_disk_slow = false;        // The store has given up its leaderships.
   uint64_t clock_ms = 0;            // Its wall clock at the report. 0 for an old program.
   uint64_t oldest_commit_ts = 0;    // No commit in progress has an older start. 0: not known.
+  uint64_t copied_bytes = 0;        // What its process has received in copies of regions.
+};
+
+inline constexpr size_t kHotKeysMax = 64;  // In one report.
+inline constexpr size_t kHotKeyBytesMax = 256;
+
+// One of the keys that a store reads or writes most.
+struct HotKey {
+  std::string key = {};
+  double reads_per_second = 0;
+  double writes_per_second = 0;
+  RegionId region{};
+  StoreId store{};
 };
 
 // The process of a store that PD accepted last.
@@ -89,6 +102,8 @@ struct Store {
   // Only if IsOnlyHost(): a store with this ID may have voted already. So the record is saved, and
   // a new directory can't take the ID.
   bool may_have_voted = false;
+  bool has_regions = false;  // Its directory has a region, or has had one.
+  std::vector<HotKey> hot_keys = {};
 };
 
 // The regions of a store. Known even if the store itself has not reported yet. The sets are
@@ -96,6 +111,10 @@ struct Store {
 struct StoreLoad {
   std::set<RegionId> regions = {};  // Regions with a peer on the store.
   std::set<RegionId> leaders = {};  // Regions that the store leads.
+  uint64_t bytes = 0;               // The sizes of `regions`.
+  uint64_t requests = 0;            // Of `leaders`, in a second.
+  uint64_t peers_catching_up = 0;
+  uint64_t peers_left_behind = 0;
 };
 
 struct LivenessOptions {
@@ -109,6 +128,9 @@ struct LivenessOptions {
 // Whether PD knows the store only because regions have peers on it. The store may be about to start
 // for the first time, or it was lost together with the directory of an earlier PD.
 bool IsOnlyHost(const Store& store);
+
+// Whether the store has got its ID from PD, but has never reported. It has no data.
+bool IsJoining(const Store& store);
 
 StoreState StateOf(const Store& store, const LivenessOptions& options, uint64_t now_ms);
 

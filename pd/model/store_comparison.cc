@@ -36,7 +36,7 @@ bool HasFullDisk(const Cluster& cluster, uint64_t now_ms) {
 uint64_t OldestCommit(const Cluster& cluster, uint64_t now_ms) {
   std::optional<uint64_t> oldest;
   for (const auto& [id, store] : cluster.stores()) {
-    if (store.record.intent == StoreIntent::kTombstone) continue;
+    if (store.record.intent == StoreIntent::kTombstone || IsJoining(store)) continue;
     if (IsSilent(store, cluster.liveness(), now_ms)) continue;
     oldest = std::min(oldest.value_or(UINT64_MAX), store.stats.oldest_commit_ts);
   }
@@ -49,6 +49,7 @@ StoreClocks CompareClocks(const Cluster& cluster, uint64_t now_ms) {
   std::vector<uint64_t> times;
   for (const auto& [id, store] : cluster.stores()) {
     if (store.record.intent == StoreIntent::kTombstone || IsOnlyHost(store)) continue;
+    if (IsJoining(store)) continue;
     ++known;
     if (!IsAlive(store, cluster.liveness(), now_ms)) continue;
     ++alive;

@@ -67,6 +67,13 @@ void AcceptEverything(const std::shared_ptr<Core>& core) {
                                                          &Service::Diagnose);
   AcceptUnary<v1::StatusRequest, v1::StatusResponse>(core, &Calls::RequestGetStatus,
                                                      &Service::GetStatus);
+  AcceptUnary<v1::JoinStoreRequest, v1::JoinStoreResponse>(core, &Calls::RequestJoinStore,
+                                                           &Service::JoinStore);
+  AcceptUnary<v1::SetBorderRequest, v1::SetBorderResponse>(core, &Calls::RequestSetBorder,
+                                                           &Service::SetBorder);
+  AcceptUnary<v1::SetSchedulingRequest, v1::Scheduling>(core, &Calls::RequestSetScheduling,
+                                                        &Service::SetScheduling);
+  AcceptUnary<v1::HotRequest, v1::HotResponse>(core, &Calls::RequestGetHot, &Service::GetHot);
   AcceptStream<v1::TsoRequest, v1::TsoResponse>(core, &Calls::RequestTsoStream, &Service::Tso);
   AcceptStream<v1::RoutesRequest, v1::RoutesResponse>(core, &Calls::RequestRouteStream,
                                                       &Service::Routes);

@@ -180,6 +180,24 @@ TEST_CASE("a hold on garbage collection is answered with the limit", "[pd][rpc][
   REQUIRE(driver.driver->Diagnose().gc_holds.empty());
 }
 
+TEST_CASE("a store joins, and an administrator steers the cluster", "[pd][rpc]") {
+  TestPd driver;
+  Caller caller(driver);
+  v1::StoreHeartbeatRequest store = StoreRequest(1);
+  store.set_cluster_version_max(kClusterVersionMax);
+  v1::JoinStoreRequest join;
+  join.set_identity(store.identity());
+  join.set_address(store.address());
+  REQUIRE(Await(caller.client, &PdClient::JoinStore, join)->store_id() == 1);
+  REQUIRE(Await(caller.client, &PdClient::StoreHeartbeat, store)->first_regions_size() == 1);
+  v1::SetSchedulingRequest change;
+  change.set_is_paused(true);
+  REQUIRE(Await(caller.client, &PdClient::SetScheduling, change)->is_paused());
+  REQUIRE(absl::IsInvalidArgument(
+      Await(caller.client, &PdClient::SetBorder, v1::SetBorderRequest()).status()));
+  REQUIRE(Await(caller.client, &PdClient::GetHot, v1::HotRequest())->most_read_size() == 0);
+}
+
 TEST_CASE("PD that is away costs a call its time, and a client nothing", "[pd][rpc]") {
   TestPd driver;
   driver.Stop();

@@ -1,5 +1,6 @@
-// Decides which leader should move next. Each store should lead about the same number of regions,
-// and draining stores none. If nothing should or can move, returns the reason.
+// Decides which leaders should move next. Each store should lead about the same number of regions,
+// and draining stores none. Busy regions leave stores that get much more requests than others. If
+// nothing should or can move, returns the reason.
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -8,7 +9,6 @@
 #include "pd/schedule/operator.h"
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +18,8 @@ namespace nokv::pd {
 struct BalanceOptions {
   int64_t difference_min = 2;   // With 1, the two stores would only swap their numbers.
   size_t candidates_max = 128;  // Regions examined for each store in one call.
+  size_t examined_max = 8'192;  // For all stores together.
+  size_t moves_max = 1;         // In one call.
 };
 
 // Whether leaders may move to a store or away from it.
@@ -51,7 +53,7 @@ enum class BalanceResult : uint8_t {
 
 struct BalanceDecision {
   BalanceResult result = BalanceResult::kBalanced;
-  std::optional<Operator> move = {};  // Set if the result is kMove.
+  std::vector<Operator> moves = {};  // Not empty if the result is kMove.
   std::vector<StoreVerdict> stores = {};
   size_t regions_examined = 0;
   RegionId last_examined{};  // Pass it as `after` to the next call.

@@ -74,8 +74,8 @@ TEST_CASE("leaders move from the store with most to the one with least", "[pd][s
   Fixture fixture({1, 1, 1, 2});
   const BalanceDecision decision = fixture.Plan();
   REQUIRE(decision.result == BalanceResult::kMove);
-  REQUIRE(std::get<TransferLeader>(decision.move->step).from_store == StoreId{1});
-  REQUIRE(std::get<TransferLeader>(decision.move->step).to_store == StoreId{3});
+  REQUIRE(std::get<TransferLeader>(decision.moves.at(0).step).from_store == StoreId{1});
+  REQUIRE(std::get<TransferLeader>(decision.moves.at(0).step).to_store == StoreId{3});
   REQUIRE(
       decision.Explain().starts_with("region 1: its leader should move from store 1 to store 3"));
 }
@@ -92,7 +92,7 @@ TEST_CASE("a difference of one is left alone, and it says so", "[pd][schedule]")
 TEST_CASE("operators under way count as done", "[pd][schedule]") {
   Fixture fixture({1, 1, 2});
   const BalanceDecision first = fixture.Plan();
-  REQUIRE(fixture.book.Add(*first.move, fixture.now_ms).ok());
+  REQUIRE(fixture.book.Add(first.moves.at(0), fixture.now_ms).ok());
   REQUIRE(fixture.Plan().result == BalanceResult::kBalanced);
 }
 
@@ -100,8 +100,8 @@ TEST_CASE("a draining store gives all its leaders away and gets none", "[pd][sch
   Fixture fixture({1, 2, 2, 3, 3});
   REQUIRE(fixture.cluster.SetIntent(StoreId{1}, StoreIntent::kDraining, 0).ok());
   const BalanceDecision decision = fixture.Plan();
-  REQUIRE(std::get<TransferLeader>(decision.move->step).from_store == StoreId{1});
-  fixture.CarryOut(*decision.move);
+  REQUIRE(std::get<TransferLeader>(decision.moves.at(0).step).from_store == StoreId{1});
+  fixture.CarryOut(decision.moves.at(0));
   REQUIRE(fixture.Plan().result == BalanceResult::kBalanced);
   REQUIRE(fixture.LeadersOn(1) == 0);
 }
@@ -164,13 +164,13 @@ TEST_CASE("a region that can't move does not keep others from moving", "[pd][sch
   RegionReport& stuck = fixture.reports[0];
   stuck.pending_peers = {stuck.region.peers[1].id, stuck.region.peers[2].id};
   fixture.Send(stuck);
-  REQUIRE(fixture.Plan().move->region == RegionId{2});
+  REQUIRE(fixture.Plan().moves.at(0).region == RegionId{2});
 }
 
 TEST_CASE("the balance does not undo what an administrator has just ordered", "[pd][schedule]") {
   Fixture fixture({1, 1, 1, 2, 3});
   fixture.book.Hold(RegionId{1}, Held::kLeader, fixture.now_ms);
-  REQUIRE(fixture.Plan().move->region == RegionId{2});
+  REQUIRE(fixture.Plan().moves.at(0).region == RegionId{2});
   fixture.after = {};
   fixture.book.Hold(RegionId{2}, Held::kLeader, fixture.now_ms);
   fixture.book.Hold(RegionId{3}, Held::kLeader, fixture.now_ms);
@@ -181,6 +181,38 @@ TEST_CASE("the balance does not undo what an administrator has just ordered", "[
   fixture.now_ms += kHeldMs;
   for (uint64_t store = 1; store <= 3; ++store) fixture.Report(store, fixture.now_ms);
   REQUIRE(fixture.Plan().result == BalanceResult::kMove);
+}
+
+TEST_CASE("a new store gets its leaders in batches, and repairs still have room",
+          "[pd][schedule]") {
+  Fixture fixture(std::vector<uint64_t>(300, 1));
+  const BalanceDecision decision =
+      PlanLeaderBalance(fixture.cluster, fixture.book, {.moves_max = 256}, {}, fixture.now_ms);
+  REQUIRE(decision.moves.size() == 64);
+  for (const Operator& move : decision.moves) REQUIRE(fixture.book.Add(move, fixture.now_ms).ok());
+  REQUIRE(fixture.book.InfluenceOn(StoreId{2}) == 32);
+  REQUIRE(fixture.book.RoomOn(StoreId{1}) == OperatorLimits().per_store_max);
+  REQUIRE(fixture.Plan().result == BalanceResult::kTemporary);
+}
+
+TEST_CASE("two busy regions get different leaders, and keep them", "[pd][schedule]") {
+  Fixture fixture({1, 1, 2, 2, 3, 3});
+  for (const size_t busy : {0, 1}) {
+    fixture.reports[busy].stats.reads_per_second = 1'000;
+    fixture.Send(fixture.reports[busy]);
+  }
+  fixture.now_ms += kRatesSettleMs;
+  for (uint64_t store = 1; store <= 3; ++store) fixture.Report(store, fixture.now_ms);
+  size_t moves = 0;
+  for (BalanceDecision decision = fixture.Plan(); !decision.moves.empty();
+       decision = fixture.Plan()) {
+    fixture.CarryOut(decision.moves.front());
+    REQUIRE(++moves <= 2);
+  }
+  for (uint64_t store = 1; store <= 3; ++store) {
+    REQUIRE(fixture.LeadersOn(store) == 2);
+    REQUIRE(fixture.cluster.LoadOf(StoreId{store}).requests <= 1'000);
+  }
 }
 
 TEST_CASE("any distribution of leaders becomes even without going back and forth",
@@ -197,9 +229,9 @@ TEST_CASE("any distribution of leaders becomes even without going back and forth
   size_t moves = 0;
   for (;;) {
     const BalanceDecision decision = fixture.Plan();
-    if (!decision.move.has_value()) break;
-    REQUIRE(fixture.book.Add(*decision.move, fixture.now_ms).ok());
-    fixture.CarryOut(*decision.move);
+    if (decision.moves.empty()) break;
+    REQUIRE(fixture.book.Add(decision.moves.at(0), fixture.now_ms).ok());
+    fixture.CarryOut(decision.moves.at(0));
     REQUIRE(++moves <= 30);
   }
   const auto [low, high] =

@@ -154,6 +154,54 @@ TEST_CASE("a change of peers is done when the region shows it, and follows the l
   REQUIRE(LastEnd(book) == OperatorEnd::kDone);
 }
 
+TEST_CASE("a merge is the operator of both regions", "[pd][schedule]") {
+  OperatorBook book(kLimits);
+  KnownRegion left = RegionLedFrom(7, 1);
+  KnownRegion right = RegionLedFrom(8, 1);
+  left.region.end_key = "m";
+  right.region.start_key = "m";
+  const Operator merge{.region = RegionId{7},
+                       .epoch = {1, 1},
+                       .step = MergeRegions{.right = right.region, .leader_store = StoreId{1}},
+                       .is_routine = true};
+  REQUIRE(book.Add(merge, 0).ok());
+  REQUIRE(absl::IsFailedPrecondition(book.Add(MoveOf(8), 0)));
+  ++right.region.epoch.conf_version;
+  book.Observe(RegionId{8}, &right, 10);
+  REQUIRE(LastEnd(book) == OperatorEnd::kRegionChanged);
+  REQUIRE(book.Find(RegionId{8}) == nullptr);
+
+  REQUIRE(book.Add(merge, 20).ok());
+  ++left.region.epoch.version;  // The region has cancelled the merge.
+  book.Observe(RegionId{7}, &left, 30);
+  REQUIRE(LastEnd(book) == OperatorEnd::kRegionChanged);
+
+  REQUIRE(book.Add(merge, 40).ok());
+  left.region.end_key.clear();
+  book.Observe(RegionId{7}, &left, 50);
+  REQUIRE(book.done().merges == 1);
+  REQUIRE_FALSE(book.Involves(StoreId{1}));
+}
+
+TEST_CASE("a split ends when its leader finds no key, and only one by load ends at a pause",
+          "[pd][schedule]") {
+  OperatorBook book(kLimits);
+  const auto split = [](uint64_t region, SplitGoal goal) {
+    return Operator{.region = RegionId{region},
+                    .epoch = {1, 1},
+                    .step = SplitRegion{.goal = goal, .leader_store = StoreId{1}},
+                    .is_routine = true};
+  };
+  REQUIRE(book.Add(split(7, SplitGoal::kSize), 0).ok());
+  REQUIRE(book.Add(split(8, SplitGoal::kLoad), 0).ok());
+  book.EndBalancing(10);
+  REQUIRE(book.running().size() == 1);
+  KnownRegion known = RegionLedFrom(7, 1);
+  known.stats.has_one_key = true;
+  book.Observe(RegionId{7}, &known, 20);
+  REQUIRE(LastEnd(book) == OperatorEnd::kNoSplitKey);
+}
+
 TEST_CASE("the newest ends are remembered", "[pd][schedule]") {
   OperatorBook book(kLimits);
   for (uint64_t region = 1; region <= 5; ++region) {

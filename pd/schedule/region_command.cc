@@ -24,7 +24,7 @@ struct Target {
   StoreId leader_store() const { return known.region.FindPeer(known.leader)->store; }
 };
 
-Operator OperatorFor(const KnownRegion& known, std::variant<TransferLeader, ChangePeers> step) {
+Operator OperatorFor(const KnownRegion& known, OperatorStep step) {
   return {.region = known.region.id, .epoch = known.region.epoch, .step = std::move(step)};
 }
 
@@ -145,7 +145,7 @@ absl::StatusOr<Operator> PlanCommand(const Cluster& cluster, const OperatorBook&
                     "stores are silent",
                     command.region)));
   }
-  if (operators.Find(command.region) != nullptr || IsJoint(known->region)) {
+  if (operators.Find(command.region) != nullptr || IsChanging(*known)) {
     return ResourceExhaustedError("region {} is being changed already; try again in a few seconds",
                                   command.region);
   }

@@ -36,6 +36,8 @@ bool IsJoint(const Region& region) {
   });
 }
 
+bool IsChanging(const KnownRegion& known) { return known.is_merging || IsJoint(known.region); }
+
 bool IsCaughtUp(const KnownRegion& known, PeerId peer) {
   return !Has(known.pending_peers, peer) && !Has(known.down_peers, peer) &&
          !Has(known.left_behind_peers, peer);

@@ -14,6 +14,9 @@ namespace nokv::pd {
 // True if the region has a joint configuration. Its leader leaves it without an order from PD.
 bool IsJoint(const Region& region);
 
+// True if the region takes no orders at present: it has a joint configuration, or it merges.
+bool IsChanging(const KnownRegion& known);
+
 // True if the leader reports the peer as up to date: neither pending nor down nor left behind.
 bool IsCaughtUp(const KnownRegion& known, PeerId peer);
 

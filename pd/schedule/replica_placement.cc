@@ -5,26 +5,28 @@
 
 #include <algorithm>
 #include <limits>
-#include <tuple>
-#include <vector>
 
 namespace nokv::pd {
 namespace {
 
 constexpr size_t kStoresShownMax = 8;
 
-// Tells whether a store is in another zone, rack or host than all other replicas of a region.
-struct Spread {
-  bool has_new_zone = false;
-  bool has_new_rack = false;
-  bool has_new_host = false;
+}  // namespace
 
-  auto Key() const { return std::tuple(has_new_zone, has_new_rack, has_new_host); }
-};
+Locations LocationsWithout(const Cluster& cluster, const Region& region, PeerId replaced) {
+  Locations locations;
+  for (const Peer& peer : region.peers) {
+    const Store* const store = cluster.FindStore(peer.store);
+    const bool is_late_copy = peer.role == PeerRole::kLearner && IsForRepair(peer.id);
+    if (peer.id == replaced || is_late_copy || store == nullptr) continue;
+    locations.push_back(&store->location);
+  }
+  return locations;
+}
 
 // A zone, rack or host that the store doesn't report never counts as new. Racks in different zones
 // are different, even if they have the same name. The same is true for hosts.
-Spread SpreadOf(const StoreLocation& location, const std::vector<const StoreLocation*>& others) {
+Spread SpreadOf(const StoreLocation& location, const Locations& others) {
   Spread spread{.has_new_zone = !location.zone.empty(),
                 .has_new_rack = !location.rack.empty(),
                 .has_new_host = !location.host.empty()};
@@ -37,8 +39,6 @@ Spread SpreadOf(const StoreLocation& location, const std::vector<const StoreLoca
   }
   return spread;
 }
-
-}  // namespace
 
 std::string_view ToString(StoreFit fit) {
   switch (fit) {
@@ -84,13 +84,7 @@ StoreFit ReplicaPlacement::FitOf(const Store& store, const KnownRegion& known) c
 
 std::optional<StoreId> ReplicaPlacement::FindStore(const KnownRegion& known,
                                                    PeerId replaced) const {
-  std::vector<const StoreLocation*> others;
-  for (const Peer& peer : known.region.peers) {
-    const Store* const store = cluster_.FindStore(peer.store);
-    const bool is_late_copy = peer.role == PeerRole::kLearner && IsForRepair(peer.id);
-    if (peer.id == replaced || is_late_copy || store == nullptr) continue;
-    others.push_back(&store->location);
-  }
+  const Locations others = LocationsWithout(cluster_, known.region, replaced);
   std::optional<StoreId> best;
   Spread best_spread;
   size_t best_regions = 0;
@@ -98,8 +92,8 @@ std::optional<StoreId> ReplicaPlacement::FindStore(const KnownRegion& known,
     if (FitOf(store, known) != StoreFit::kFits) continue;
     const Spread spread = SpreadOf(store.location, others);
     const size_t regions = cluster_.LoadOf(id).regions.size();
-    const bool is_better = spread.Key() > best_spread.Key() ||
-                           (spread.Key() == best_spread.Key() && regions < best_regions);
+    const bool is_better =
+        spread > best_spread || (spread == best_spread && regions < best_regions);
     if (best.has_value() && !is_better) continue;
     best = id;
     best_spread = spread;

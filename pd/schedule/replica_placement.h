@@ -11,12 +11,14 @@
 
 #include "pd/model/cluster.h"
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace nokv::pd {
 
@@ -47,6 +49,23 @@ inline constexpr uint64_t kFreshMsMax = 3'000;
 
 // Returns the free space that the store has for replicas. UINT64_MAX if it is unknown.
 uint64_t SpaceOn(const Store& store);
+
+// Tells whether a store is in another zone, rack or host than all other replicas of a region. A
+// larger value is better.
+struct Spread {
+  bool has_new_zone = false;
+  bool has_new_rack = false;
+  bool has_new_host = false;
+
+  friend auto operator<=>(const Spread&, const Spread&) = default;
+};
+
+using Locations = std::vector<const StoreLocation*>;
+
+// Returns where the replicas of a region are, without `replaced` and without PD's own learners.
+Locations LocationsWithout(const Cluster& cluster, const Region& region, PeerId replaced);
+
+Spread SpreadOf(const StoreLocation& location, const Locations& others);
 
 class ReplicaPlacement {
  public:

@@ -43,7 +43,7 @@ class RepairPlanner {
   RepairAction Promote(const KnownRegion& known, const Peer& learner);
   RepairAction Replace(const KnownRegion& known, const Peer& old, const Peer& learner);
   RepairAction Change(const KnownRegion& known, RepairAction action, ChangePeers change);
-  bool Order(const KnownRegion& known, std::variant<TransferLeader, ChangePeers> step);
+  bool Order(const KnownRegion& known, OperatorStep step);
 
   const Cluster& cluster_;
   const OperatorBook& operators_;
@@ -79,7 +79,8 @@ void RepairPlanner::CountCopy(const KnownRegion& known, const Peer& learner) {
 }
 
 // Counts the learners of all regions, and those that running operators will add. Late copies keep
-// their space, but don't count: they must not keep other regions from being repaired.
+// their space, but don't count: they must not keep other regions from being repaired. The same
+// is true for the copies of moves.
 void RepairPlanner::CountCopies() {
   std::map<PeerId, uint64_t>& copying_since_ms = decision_.last_examined.copying_since_ms;
   const std::map<PeerId, uint64_t> before = std::exchange(copying_since_ms, {});
@@ -96,7 +97,8 @@ void RepairPlanner::CountCopies() {
     }
   }
   for (const auto& [known, learner] : learners) {
-    if (!IsLate(*known, *learner)) CountCopy(*known, *learner);
+    const bool is_moving = cluster_.FindMove(known->region.id) != nullptr;
+    if (!is_moving && !IsLate(*known, *learner)) CountCopy(*known, *learner);
   }
   for (const auto& [id, op] : operators_.running()) {
     const KnownRegion* const known = cluster_.regions().Find(id);
@@ -105,7 +107,7 @@ void RepairPlanner::CountCopies() {
     for (const Peer& peer : change->add) {
       if (peer.role != PeerRole::kLearner) continue;
       ReserveSpace(*known, peer);
-      CountCopy(*known, peer);
+      if (!op.is_routine) CountCopy(*known, peer);
     }
   }
 }
@@ -168,7 +170,7 @@ bool RepairPlanner::IsLate(const KnownRegion& known, const Peer& learner) const 
 std::optional<RepairAction> RepairPlanner::Judge(const KnownRegion& known) {
   if (operators_.Find(known.region.id) != nullptr) return RepairAction::kHasOperator;
   if (!HasLeader(cluster_, known, now_ms_)) return RepairAction::kNoLeader;
-  if (IsJoint(known.region)) return RepairAction::kIsChanging;
+  if (IsChanging(known)) return RepairAction::kIsChanging;
   if (!HasQuorum(cluster_, known, kNoPeer, now_ms_)) return RepairAction::kNoQuorum;
   const Peer* learner = nullptr;  // If possible, one that has caught up, else one that is not late.
   for (const Peer& peer : known.region.peers) {
@@ -273,8 +275,7 @@ RepairAction RepairPlanner::Change(const KnownRegion& known, RepairAction action
   return Order(known, std::move(change)) ? action : RepairAction::kAwaitsTurn;
 }
 
-bool RepairPlanner::Order(const KnownRegion& known,
-                          std::variant<TransferLeader, ChangePeers> step) {
+bool RepairPlanner::Order(const KnownRegion& known, OperatorStep step) {
   Operator op{.region = known.region.id, .epoch = known.region.epoch, .step = std::move(step)};
   const std::vector<StoreId> stores = StoresOf(op);
   const auto has_room = [this](StoreId store) {
@@ -287,7 +288,8 @@ bool RepairPlanner::Order(const KnownRegion& known,
 }
 
 void RepairPlanner::Examine(RegionId id) {
-  if (!examined_.insert(id).second) return;
+  // If the region needs a repair, its move is given up, and the repair takes over the learner.
+  if (cluster_.FindMove(id) != nullptr || !examined_.insert(id).second) return;
   const KnownRegion& known = *cluster_.regions().Find(id);
   const std::optional<RepairAction> action = Judge(known);
   if (!action.has_value()) return;
@@ -345,6 +347,7 @@ RepairDecision RepairPlanner::Plan() {
   Search({&cluster_.regions_with_few_voters()}, decision_.last_examined.few);
   Search(down, decision_.last_examined.down);
   Search(draining, decision_.last_examined.draining);
+  decision_.is_under_way = copies_ > 0 || !decision_.steps.empty();
   return std::move(decision_);
 }
 

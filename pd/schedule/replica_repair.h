@@ -38,8 +38,8 @@ struct RepairOptions {
   uint64_t copy_bytes_per_second_min = 16 << 20;
 };
 
-// True if PD added the learner for a repair. These learners have even IDs, and those requested by
-// an administrator have odd IDs. So PD can distinguish them even after a restart.
+// True if PD added the learner for a repair or a move. These learners have even IDs, and those
+// requested by an administrator have odd IDs. So PD can distinguish them even after a restart.
 //
 // If the old replica comes back before the learner of a repair has caught up, the learner is
 // removed. An administrator's learner always becomes a voter when it has caught up.
@@ -55,7 +55,7 @@ enum class RepairAction : uint8_t {
   kNoLeader,
   kNoQuorum,
   kHasOperator,
-  kIsChanging,  // The region has a joint configuration, which its leader will leave.
+  kIsChanging,  // The region has a joint configuration, or it merges.
   kIsCopying,
   kAwaitsStore,  // Waits until a voter's silent store reports again or counts as down.
   kNoStore,      // No store can get the replica.
@@ -89,6 +89,8 @@ struct RepairDecision {
   std::map<RepairAction, Group> groups = {};  // Counts only examined regions.
   std::string why_no_store = {};              // Explains kNoStore for the first such region.
   RepairCursor last_examined = {};            // Pass it as `after` to the next call.
+  // Some repair makes progress: it has a step, or a copy that is not late. The balance then waits.
+  bool is_under_way = false;
 
   // Returns one line for an administrator.
   std::string Explain() const;

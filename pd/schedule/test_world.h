@@ -1,5 +1,5 @@
-// For tests of repairs: a cluster whose stores live and die, and whose regions carry out PD's
-// orders.
+// For tests of PD's decisions: a cluster whose stores live and die, and whose regions carry out
+// PD's orders. PD only repairs, until Grow() lets it also split, merge and balance.
 //
 // Each Step() is one second. Stores and leaders that are alive report, PD decides, and leaders
 // carry out orders that are still valid.
@@ -8,13 +8,18 @@
 #pragma once
 
 #include "engine/base/random.h"
+#include "pd/schedule/growth.h"
+#include "pd/schedule/leader_balance.h"
 #include "pd/schedule/replica_repair.h"
 
 #include <catch2/catch.hpp>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -35,6 +40,8 @@ class RepairWorld {
     Cluster cluster{{.disconnected_after_ms = 5'000, .down_after_ms = 30'000}};
     OperatorBook book{OperatorLimits{}};
     RepairCursor cursor;
+    RegionId last_leader;
+    std::optional<Growth> growth;
   };
 
   explicit RepairWorld(uint64_t seed = 1) : random(seed) {}
@@ -59,6 +66,29 @@ class RepairWorld {
     return reports.back().region;
   }
 
+  // Lets PD split, merge and balance. Call it before the first Step().
+  void Grow(const GrowthOptions& growth_options) {
+    pd->cluster.LoadVersion(kClusterVersionMax);
+    pd->growth.emplace(growth_options, now_ms);
+  }
+
+  // Keys for regions that split: a leader splits in the middle between two numbers.
+  static std::string KeyAt(uint64_t number) { return fmt::format("{:018}", number); }
+
+  // Adds `count` neighbours after the last ones, as splits have left them.
+  void AddNeighbours(size_t count, const std::vector<uint64_t>& stores, uint64_t size_bytes) {
+    for (size_t i = 0; i < count; ++i) {
+      Region& region = AddRegion(stores);
+      region.epoch.version = 2;
+      region.start_key = KeyAt(next_key_);
+      next_key_ += uint64_t{1} << 40;
+      region.end_key = KeyAt(next_key_);
+      reports.back().stats.size_bytes = size_bytes;
+    }
+  }
+
+  const GrowthStatus& growth_status() const { return pd->growth->status(); }
+
   void Drain(uint64_t store) {
     hosts[StoreId{store}].is_draining = true;
     REQUIRE(pd->cluster.SetIntent(StoreId{store}, StoreIntent::kDraining, now_ms).ok());
@@ -68,6 +98,12 @@ class RepairWorld {
   // reported.
   void RestartPd() {
     auto next = std::make_unique<Pd>();
+    next->cluster.LoadVersion(pd->cluster.version());
+    if (pd->growth.has_value()) next->growth.emplace(pd->growth->options(), now_ms);
+    for (const std::string& key : pd->cluster.borders().kept()) next->cluster.LoadBorder(key);
+    for (const auto& [id, move] : pd->cluster.moves()) {
+      next->cluster.BeginMove(id, {.from = move.from, .to = move.to, .begun_ms = now_ms});
+    }
     for (const auto& [id, store] : pd->cluster.stores()) next->cluster.Load(store.record, now_ms);
     for (const RegionReport& report : reports) {
       const KnownRegion* const known = pd->cluster.regions().Find(report.region.id);
@@ -98,13 +134,8 @@ class RepairWorld {
     pd->cluster.FindLeavingStores(now_ms);
     decision = PlanRepairs(pd->cluster, pd->book, options, pd->cursor, now_ms);
     pd->cursor = decision.last_examined;
-    for (Operator op : decision.steps) {
-      if (NeedsPeerId(op)) {
-        next_id += next_id % 2;
-        std::get<ChangePeers>(op.step).add.front().id = PeerId{next_id++};
-      }
-      REQUIRE(pd->book.Add(op, now_ms).ok());
-    }
+    AddAll(decision.steps);
+    if (pd->growth.has_value()) PlanGrowth();
     for (const auto& [id, host] : hosts) {
       if (!host.is_alive) continue;
       for (const Operator& order : pd->book.OrdersFor(id, now_ms)) CarryOut(id, order);
@@ -145,8 +176,68 @@ class RepairWorld {
   RepairDecision decision;
   std::map<StoreId, Host> hosts;
   std::vector<RegionReport> reports;  // The true state of each region.
+  SchedulingSettings settings;
+  uint64_t copied_bytes = 0;  // The sizes of the regions when they got their learners.
+  // Changes the statistics after a split. Without it, each part has half of the data and requests.
+  std::function<void(RegionStats& left, RegionStats& right)> after_split;
 
  private:
+  void AddAll(std::vector<Operator> steps) {
+    for (Operator& op : steps) {
+      if (NeedsPeerId(op)) {
+        next_id += next_id % 2;
+        std::get<ChangePeers>(op.step).add.front().id = PeerId{next_id++};
+      }
+      if (auto* const split = std::get_if<SplitRegion>(&op.step)) split->new_region = next_id++;
+      REQUIRE(pd->book.Add(op, now_ms).ok());
+    }
+  }
+
+  void PlanGrowth() {
+    AddAll(pd->growth->Plan(pd->cluster, pd->book, settings, decision.is_under_way, now_ms).steps);
+    if (settings.is_paused) return;
+    const BalanceDecision leaders =
+        PlanLeaderBalance(pd->cluster, pd->book, {.moves_max = 256}, pd->last_leader, now_ms);
+    pd->last_leader = leaders.last_examined;
+    AddAll(leaders.moves);
+  }
+
+  std::vector<RegionReport>::iterator FindReport(RegionId id) {
+    return std::find_if(reports.begin(), reports.end(),
+                        [id](const RegionReport& report) { return report.region.id == id; });
+  }
+
+  void Split(RegionReport& left, const SplitRegion& split) {
+    const uint64_t middle =
+        (std::stoull(left.region.start_key) + std::stoull(left.region.end_key)) / 2;
+    ++left.region.epoch.version;
+    left.stats = PartOf(left.stats, 2);
+    RegionReport right = left;
+    right.region.id = split.new_region;
+    right.region.start_key = split.goal == SplitGoal::kKey ? split.key : KeyAt(middle);
+    left.region.end_key = right.region.start_key;
+    left.children = {right.region};
+    if (after_split) after_split(left.stats, right.stats);
+    reports.push_back(std::move(right));
+  }
+
+  void Merge(RegionReport& left, const MergeRegions& merge) {
+    const auto right = FindReport(merge.right.id);
+    REQUIRE(right != reports.end());
+    REQUIRE(right->region == merge.right);
+    REQUIRE(left.region.end_key == merge.right.start_key);
+    REQUIRE(left.region.peers.size() == merge.right.peers.size());
+    for (const Peer& peer : merge.right.peers) {
+      const Peer* const own = left.region.PeerOn(peer.store);
+      REQUIRE((own != nullptr && own->role == PeerRole::kVoter && peer.role == PeerRole::kVoter));
+    }
+    left.region.end_key = merge.right.end_key;
+    left.region.epoch.version = std::max(left.region.epoch.version, merge.right.epoch.version) + 1;
+    left.stats.size_bytes += right->stats.size_bytes;
+    left.stats.reads_per_second += right->stats.reads_per_second;
+    reports.erase(right);
+  }
+
   // Elects a leader if there is none, lets learners catch up, and reports to PD.
   void Report(RegionReport& report) {
     Region& region = report.region;
@@ -171,7 +262,9 @@ class RepairWorld {
         if (hosts[peer.store].gets_copies) ++copied_[peer.id];
       }
     }
+    report.received_ms = now_ms;
     REQUIRE(std::holds_alternative<Applied>(pd->cluster.Apply(report)));
+    report.children.clear();
     pd->book.Observe(region.id, pd->cluster.regions().Find(region.id), now_ms);
   }
 
@@ -190,9 +283,7 @@ class RepairWorld {
   }
 
   void CarryOut(StoreId store, const Operator& order) {
-    const auto found = std::find_if(
-        reports.begin(), reports.end(),
-        [&order](const RegionReport& report) { return report.region.id == order.region; });
+    const auto found = FindReport(order.region);
     REQUIRE(found != reports.end());
     Region& region = found->region;
     if (region.epoch != order.epoch || region.FindPeer(found->leader)->store != store) return;
@@ -201,6 +292,12 @@ class RepairWorld {
       ++found->term;
       return;
     }
+    if (const auto* const split = std::get_if<SplitRegion>(&order.step)) {
+      return Split(*found, *split);
+    }
+    if (const auto* const merge = std::get_if<MergeRegions>(&order.step)) {
+      return Merge(*found, *merge);
+    }
     const ChangePeers& change = std::get<ChangePeers>(order.step);
     const bool is_joint = !change.add.empty() && !change.remove.empty();
     for (const Peer& peer : change.add) {
@@ -208,6 +305,7 @@ class RepairWorld {
         REQUIRE(region.PeerOn(peer.store) == nullptr);
         for (const Peer& other : region.peers) REQUIRE(peer.id > other.id);
         region.peers.push_back(peer);
+        copied_bytes += found->stats.size_bytes;
         continue;
       }
       Peer& learner = const_cast<Peer&>(*region.FindPeer(peer.id));
@@ -226,6 +324,7 @@ class RepairWorld {
   }
 
   std::map<PeerId, uint64_t> copied_;  // For each learner, the seconds since its copy began.
+  uint64_t next_key_ = 0;
 };
 
 }  // namespace nokv::pd

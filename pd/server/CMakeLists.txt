@@ -1,10 +1,11 @@
 # The implementation of PD, with plain structs as its interface. The network service only
 # translates.
 nokv_library(pd
-  SOURCES garbage_collection.cc placement_driver.cc repair.cc saving.cc scheduling.cc task_group.cc
+  SOURCES garbage_collection.cc growth.cc placement_driver.cc repair.cc saving.cc scheduling.cc
+          task_group.cc unsaved_plans.cc
   DEPS nokv::base nokv::pd_gc nokv::pd_model nokv::pd_id nokv::pd_tso nokv::pd_schedule nokv::pd_storage)
 
 nokv_test(pd_server_test
-  SOURCES cluster_version_test.cc garbage_collection_test.cc known_faults_test.cc
+  SOURCES cluster_version_test.cc garbage_collection_test.cc growth_test.cc known_faults_test.cc
           old_directory_test.cc placement_driver_test.cc repair_test.cc task_group_test.cc
   DEPS nokv::pd nokv::vfs SANITIZE thread)

@@ -19,6 +19,17 @@ constexpr size_t kHoldersShownMax = 8;
 // This is longer than one saved window of timestamps lasts.
 constexpr uint64_t kSaveHangsMs = 5'000;
 
+GrowthOptions GrowthOptionsOf(const PlacementOptions& options) {
+  GrowthOptions growth{.region_bytes = options.region_bytes,
+                       .merge_after_ms = std::nullopt,
+                       .balances_replicas = options.balances_replicas,
+                       .load = options.load};
+  if (options.merge_after != absl::InfiniteDuration()) {
+    growth.merge_after_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(options.merge_after));
+  }
+  return growth;
+}
+
 }  // namespace
 
 std::string VersionStatus::Explain() const {
@@ -47,28 +58,34 @@ absl::StatusOr<std::unique_ptr<PlacementDriver>> PlacementDriver::Open(
   if (options.id_start == 0 || options.id_start > kIdMax) {
     return InvalidArgumentError("the first ID is {}; it must be 1 to 2^62", options.id_start);
   }
-  uint64_t new_cluster_id = 0;
-  while (new_cluster_id == 0) new_cluster_id = env.random.Next();
+  if (options.region_bytes == 0) return InvalidArgumentError("the region size must be above 0");
+  if (options.merge_after < absl::ZeroDuration()) {
+    return InvalidArgumentError("the time before a merge must not be negative");
+  }
+  uint64_t process = 0;  // A new directory also uses it as the cluster ID.
+  while (process == 0) process = env.random.Next();
   SavedState saved;
   ASSIGN_OR_RETURN(
       std::unique_ptr<PdStorage> storage,
       PdStorage::Open({.directory = options.directory,
                        .cluster_id = options.cluster_id,
-                       .new_cluster_id = new_cluster_id,
+                       .new_cluster_id = process,
                        .environment = {&env.files, &env.clock, &env.database_executor}},
                       &saved));
   std::unique_ptr<PlacementDriver> driver(
-      new PlacementDriver(options, env, std::move(storage), saved));
+      new PlacementDriver(options, env, std::move(storage), saved, process));
   driver->Load(saved);
   return driver;
 }
 
 PlacementDriver::PlacementDriver(const PlacementOptions& options, const PlacementEnvironment& env,
-                                 std::unique_ptr<PdStorage> storage, const SavedState& saved)
+                                 std::unique_ptr<PdStorage> storage, const SavedState& saved,
+                                 uint64_t process)
     : options_(options),
       env_(env),
       storage_(std::move(storage)),
       cluster_id_(saved.cluster_id),
+      process_(process),
       started_ms_(NowMs()),
       timestamps_(
           options.timestamps,
@@ -85,6 +102,8 @@ PlacementDriver::PlacementDriver(const PlacementOptions& options, const Placemen
       cluster_(options.liveness),
       health_(options.health),
       operators_(options.operators),
+      growth_(GrowthOptionsOf(options), started_ms_),
+      scheduling_(saved.scheduling),
       last_tick_ms_(started_ms_),
       saved_version_(saved.cluster_version),
       gc_(options.gc),
@@ -100,6 +119,11 @@ void PlacementDriver::Load(const SavedState& saved) {
   const uint64_t now_ms = NowMs();
   MutexLock lock(mutex_);
   cluster_.LoadVersion(saved.cluster_version);
+  if (saved.founder != StoreId{}) cluster_.SetFounder(saved.founder);
+  for (const std::string& key : saved.borders) cluster_.LoadBorder(key);
+  for (const auto& [id, move] : saved.moves) {
+    cluster_.BeginMove(id, {.from = move.from, .to = move.to, .begun_ms = now_ms});
+  }
   gc_.Load(saved.gc_limits, saved.gc_holds, now_ms);
   for (const StoreRecord& store : saved.stores) cluster_.Load(store, now_ms);
   for (const Region& region : saved.regions) {
@@ -112,6 +136,7 @@ void PlacementDriver::Load(const SavedState& saved) {
       for (const RegionId id : applied->dirty) {
         if (id != region.id) dirty_regions_.insert(id);
       }
+      for (const std::string& key : applied->kept_borders) unsaved_plans_.NoteBorder(key);
     } else {
       dirty_regions_.insert(region.id);
     }
@@ -167,7 +192,7 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
   if (heartbeat.cluster_id != 0) RETURN_IF_ERROR(CheckClusterId(heartbeat.cluster_id));
   const StoreId id = heartbeat.report.id;
   if (id <= kIdMax) RETURN_IF_ERROR(ids_.Observe(id));
-  StoreHeartbeatReply reply{.cluster_id = cluster_id_};
+  StoreHeartbeatReply reply{.cluster_id = cluster_id_, .process = process_};
   {
     MutexLock lock(mutex_);
     ++store_heartbeats_;
@@ -184,7 +209,10 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
       // Save all stores again, because from some versions on their records have more fields.
       for (const auto& [store, state] : cluster_.stores()) dirty_stores_.insert(store);
     }
+    reply.first_regions = FirstRegionsForLocked(id);
     reply.cluster_version = cluster_.version();
+    if (reply.cluster_version >= kSplitsVersion) reply.region_bytes = options_.region_bytes;
+    reply.scheduling = scheduling_;
     reply.gc_limits = saved_gc_limits_;
     reply.is_disk_slow = IsMuchSlower(cluster_, id, now_ms);
     reply.wants_oldest_commit = gc_.is_lag_short();
@@ -195,6 +223,11 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
   // also not forget a cluster version that a store uses.
   RETURN_IF_ERROR(SaveStore(id));
   return reply;
+}
+
+void PlacementDriver::NoteChangesLocked(const Applied& applied) {
+  dirty_regions_.insert(applied.dirty.begin(), applied.dirty.end());
+  for (const std::string& key : applied.kept_borders) unsaved_plans_.NoteBorder(key);
 }
 
 // Call this before the regions are applied, so that PD never allocates IDs that are in use.
@@ -214,6 +247,7 @@ absl::Status PlacementDriver::ObserveIds(std::span<const Region* const> regions)
 }
 
 absl::StatusOr<bool> PlacementDriver::Bootstrap(const std::vector<Region>& regions) {
+  if (regions.empty()) return false;
   // First add all regions to a separate `Cluster`. If one of them is invalid, none may be added.
   Cluster trial(options_.liveness);
   std::vector<const Region*> pointers;
@@ -229,10 +263,9 @@ absl::StatusOr<bool> PlacementDriver::Bootstrap(const std::vector<Region>& regio
   RETURN_IF_ERROR(ObserveIds(pointers));
   {
     MutexLock lock(mutex_);
-    if (cluster_.regions().size() > 0) return false;
+    if (cluster_.regions().size() > 0 || cluster_.founder() != StoreId{}) return false;
     for (const Region& region : regions) {
-      cluster_.Load(region);
-      dirty_regions_.insert(region.id);
+      NoteChangesLocked(std::get<Applied>(cluster_.Load(region)));
     }
   }
   RETURN_IF_ERROR(SaveNow());
@@ -247,9 +280,10 @@ RegionOutcome PlacementDriver::ApplyLocked(StoreId sender, RegionReport report, 
         InvalidArgumentError("{}: reported by store {}, but its leader {} is on store {}",
                              ToString(report.region), sender, leader->id, leader->store)};
   }
+  report.received_ms = now_ms;
   RegionOutcome outcome = cluster_.Apply(std::move(report));
   if (const auto* applied = std::get_if<Applied>(&outcome)) {
-    dirty_regions_.insert(applied->dirty.begin(), applied->dirty.end());
+    NoteChangesLocked(*applied);
     for (const RegionId changed : applied->dirty) {
       operators_.Observe(changed, cluster_.regions().Find(changed), now_ms);
     }
@@ -266,7 +300,10 @@ absl::StatusOr<std::vector<RegionOutcome>> PlacementDriver::HandleRegionHeartbea
   }
   std::vector<const Region*> regions;
   regions.reserve(reports.size());
-  for (const RegionReport& report : reports) regions.push_back(&report.region);
+  for (const RegionReport& report : reports) {
+    regions.push_back(&report.region);
+    for (const Region& child : report.children) regions.push_back(&child);
+  }
   RETURN_IF_ERROR(ObserveIds(regions));
   std::vector<RegionOutcome> outcomes;
   outcomes.reserve(reports.size());
@@ -277,7 +314,7 @@ absl::StatusOr<std::vector<RegionOutcome>> PlacementDriver::HandleRegionHeartbea
     if (store != nullptr && store->record.intent == StoreIntent::kTombstone) {
       return FailedPreconditionError("store {} reports regions, but was removed", sender);
     }
-    if (store == nullptr || IsOnlyHost(*store)) {
+    if (store == nullptr || IsOnlyHost(*store) || IsJoining(*store)) {
       return FailedPreconditionError("store {} reports regions, but has not reported itself",
                                      sender);
     }
@@ -303,7 +340,10 @@ Route PlacementDriver::RouteOfLocked(const KnownRegion& known, uint64_t now_ms) 
               .left_behind_peers = known.left_behind_peers,
               .quarantined_peers = known.quarantined_peers,
               .size_bytes = known.stats.size_bytes,
-              .replicas_wanted = known.replicas_wanted};
+              .replicas_wanted = known.replicas_wanted,
+              .is_start_kept = cluster_.borders().IsKept(known.region.start_key),
+              .reads_per_second = known.stats.reads_per_second,
+              .writes_per_second = known.stats.writes_per_second};
   for (const Peer& peer : known.region.peers) {
     PeerAddress address{.peer = peer};
     if (const Store* store = cluster_.FindStore(peer.store); store != nullptr) {
@@ -365,8 +405,7 @@ absl::Status PlacementDriver::SetStoreIntent(StoreId id, StoreIntent intent) {
     if (is_drained) RETURN_IF_ERROR(CheckCanDrain(cluster_, id, now_ms));
     // If the store has no peers, it may be getting one now. If it has peers, SetIntent() refuses to
     // remove it.
-    const bool may_get_peer = cluster_.LoadOf(id).regions.empty() &&
-                              operators_.RoomOn(id) < options_.operators.per_store_max;
+    const bool may_get_peer = cluster_.LoadOf(id).regions.empty() && operators_.Involves(id);
     if (intent == StoreIntent::kTombstone && may_get_peer) {
       return FailedPreconditionError("PD still has orders for store {}; try again in a minute", id);
     }
@@ -400,9 +439,13 @@ PlacementStats PlacementDriver::GetStats() {
   stats.regions_in_repair = regions_in_repair_;
   stats.replicas_to_replace = replicas_to_replace_;
   stats.replicas_replaced = operators_.replaced_count();
-  stats.is_paused = is_paused_;
   stats.version = VersionLocked();
   stats.gc = gc_.StatusAt(pd_ms);
+  stats.scheduling = SchedulingLocked();
+  stats.growth = growth_.status();
+  stats.done = operators_.done();
+  stats.regions_asleep = cluster_.index().asleep();
+  stats.kept_borders = cluster_.borders().kept().size();
   return stats;
 }
 

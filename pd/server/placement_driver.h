@@ -4,7 +4,7 @@
 // and the network service only translates. One process owns a directory. PD is not replicated, but
 // replication would not change this interface.
 //
-// Timestamps, IDs, the cluster ID and decisions about stores are durable when a call returns.
+// Timestamps, IDs, the cluster ID and decisions of administrators are durable when a call returns.
 // Reported regions are kept in memory and saved a little later. If a crash loses them, their
 // leaders report them again.
 //
@@ -20,13 +20,18 @@
 #include "pd/id/id_allocator.h"
 #include "pd/model/cluster.h"
 #include "pd/model/health.h"
+#include "pd/model/joining.h"
+#include "pd/schedule/growth.h"
 #include "pd/schedule/leader_balance.h"
 #include "pd/schedule/operator.h"
 #include "pd/schedule/region_command.h"
 #include "pd/schedule/replica_repair.h"
 #include "pd/server/task_group.h"
+#include "pd/server/unsaved_plans.h"
 #include "pd/storage/pd_storage.h"
 #include "pd/tso/timestamp_oracle.h"
+
+#include <absl/time/time.h>
 
 #include <atomic>
 #include <cstdint>
@@ -55,7 +60,15 @@ struct PlacementOptions {
   OperatorLimits operators = {};
   RepairOptions repair = {};
   GcOptions gc = {};
-  size_t moves_per_tick_max = 8;
+  size_t moves_per_tick_max = 256;              // Transfers of leaders.
+  uint64_t region_bytes = kRegionBytesDefault;  // Larger regions are split.
+  // Regions merge only this long after a split. With an infinite time, they never merge.
+  absl::Duration merge_after = absl::Hours(1);
+  bool balances_replicas = true;  // If false, replicas move only for repairs and merges.
+  LoadOptions load = {};
+  // Whether a cluster without regions is new. Must be false if this PD may replace one whose
+  // directory was lost.
+  bool creates_first_region = true;
 };
 
 // All must outlive the PlacementDriver.
@@ -86,6 +99,9 @@ struct Route {
   std::vector<PeerId> quarantined_peers = {};
   uint64_t size_bytes = 0;       // As last reported by the leader. 0: unknown.
   uint64_t replicas_wanted = 0;  // If the region has fewer voters, PD adds replicas.
+  bool is_start_kept = false;    // No merge removes the border at its start.
+  uint64_t reads_per_second = 0;
+  uint64_t writes_per_second = 0;
 };
 
 struct StoreHeartbeat {
@@ -103,6 +119,32 @@ struct StoreHeartbeatReply {
   std::vector<Operator> orders = {};
   bool is_disk_slow = false;         // Compared with the other stores.
   bool wants_oldest_commit = false;  // See StoreStats::oldest_commit_ts.
+  uint64_t region_bytes = 0;         // 0 before cluster version 4.
+  SchedulingSettings scheduling = {};
+  std::vector<Region> first_regions = {};  // Only for the founder, until it has reported them.
+  uint64_t process = 0;                    // A random number, chosen at each start of PD.
+};
+
+// Fields without a value keep theirs.
+struct SchedulingChange {
+  std::optional<bool> is_paused = {};
+  std::optional<uint64_t> copy_bytes_per_second = {};
+  std::optional<uint32_t> copies_max = {};
+
+  friend bool operator==(const SchedulingChange&, const SchedulingChange&) = default;
+};
+
+struct SchedulingStatus {
+  SchedulingSettings settings = {};
+  uint64_t region_bytes = 0;
+  std::optional<uint64_t> merge_after_ms = {};  // nullopt: regions never merge.
+};
+
+// The busiest come first in each list.
+struct HotSpots {
+  std::vector<HotKey> most_read = {};
+  std::vector<HotKey> most_written = {};
+  std::vector<Route> busiest_regions = {};
 };
 
 // The cluster version, and the stores that prevent it from rising.
@@ -130,6 +172,7 @@ struct Diagnosis {
   VersionStatus version = {};
   GcStatus gc = {};
   std::vector<GcHold> gc_holds = {};
+  std::string growth = {};  // What PD splits, moves and merges, or why not.
 };
 
 // Values for monitoring.
@@ -149,10 +192,14 @@ struct PlacementStats {
   uint64_t regions_in_repair = 0;  // As of the last Tick(). The same for `replicas_to_replace`.
   uint64_t replicas_to_replace = 0;
   uint64_t replicas_replaced = 0;  // New replicas that got their votes since the start.
-  bool is_paused = false;
   std::map<StoreState, uint64_t> stores = {};
   VersionStatus version = {};
   GcStatus gc = {};
+  SchedulingStatus scheduling = {};
+  GrowthStatus growth = {};
+  DoneOperators done = {};
+  uint64_t regions_asleep = 0;
+  uint64_t kept_borders = 0;
 };
 
 class PlacementDriver {
@@ -171,8 +218,8 @@ class PlacementDriver {
   absl::Status CheckClusterId(uint64_t cluster_id) const;
 
   // Adds the first regions of a cluster, without leaders. The IDs in them will never be allocated.
-  // If PD already knows a region, changes nothing and returns false. Returns InvalidArgument for
-  // regions that are invalid or overlap.
+  // Changes nothing and returns false if there are none, if PD knows a region, or if it has a
+  // founder. Returns InvalidArgument for regions that are invalid or overlap.
   absl::StatusOr<bool> Bootstrap(const std::vector<Region>& regions);
 
   absl::StatusOr<TimestampRange> GetTimestamps(uint64_t count);
@@ -181,6 +228,10 @@ class PlacementDriver {
   absl::StatusOr<std::optional<TimestampRange>> TryGetTimestamps(uint64_t count);
 
   absl::StatusOr<uint64_t> AllocateIds(uint64_t count);
+
+  // Returns the ID of a new store, which is durable by then. Returns the errors of CheckJoin(), and
+  // Unavailable while PD waits for the regions of an existing cluster.
+  absl::StatusOr<StoreId> JoinStore(const JoinRequest& request);
 
   absl::StatusOr<StoreHeartbeatReply> HandleStoreHeartbeat(const StoreHeartbeat& heartbeat);
 
@@ -222,14 +273,22 @@ class PlacementDriver {
   // InvalidArgument for a start_ts that was not issued yet, and the errors of GcState::Hold().
   absl::StatusOr<uint64_t> HoldGc(const GcHold& hold);
 
-  // Call this about once a second. Raises the GC limits, and finds silent stores and regions
-  // without a leader. Ends expired operators, and adds new ones that replace replicas and move
-  // leaders.
-  void Tick();
+  // Like the functions of Cluster, but durable. Also return FailedPrecondition before cluster
+  // version 4. PD splits the region at a kept border soon after.
+  absl::Status KeepBorder(const std::string& key);
+  absl::Status ReleaseBorder(const std::string& key);
 
-  // Ends running operators and starts no new ones until ResumeScheduling() or a restart of PD.
-  void PauseScheduling();
-  void ResumeScheduling();
+  // Changes the settings durably, and returns them. Returns the errors of CheckScheduling(), and
+  // FailedPrecondition for a change before cluster version 4.
+  absl::StatusOr<SchedulingStatus> SetScheduling(const SchedulingChange& change);
+
+  // Each list has at most `limit` entries, and never more than kHotSpotsMax.
+  HotSpots GetHot(size_t limit);
+
+  // Call this about once a second. Raises the GC limits, and finds silent stores and regions
+  // without a leader. Ends expired operators, and adds new ones that repair, split, move and merge
+  // regions and move leaders.
+  void Tick();
 
   // Explains what scheduling is doing, and why it isn't doing more.
   Diagnosis Diagnose();
@@ -249,7 +308,7 @@ class PlacementDriver {
 
  private:
   PlacementDriver(const PlacementOptions& options, const PlacementEnvironment& env,
-                  std::unique_ptr<PdStorage> storage, const SavedState& saved);
+                  std::unique_ptr<PdStorage> storage, const SavedState& saved, uint64_t process);
 
   void Load(const SavedState& saved);
   uint64_t NowMs() const;
@@ -257,6 +316,7 @@ class PlacementDriver {
   Route RouteOfLocked(const KnownRegion& known, uint64_t now_ms)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void CountTimestamps(const TimestampRange& range);
+  void NoteChangesLocked(const Applied& applied) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status ObserveIds(std::span<const Region* const> regions);
   RegionOutcome ApplyLocked(StoreId sender, RegionReport report, uint64_t now_ms)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -279,23 +339,40 @@ class PlacementDriver {
   absl::Status PrepareRemoval(const RegionCommand& command);
   void CancelRemovalLocked(RegionId region) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ExpireRemovalsLocked(uint64_t now_ms) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  absl::Status AddLearnerLocked(Operator op, PeerId id, uint64_t now_ms)
+  std::vector<Operator> AddCompleteLocked(std::vector<Operator> steps, uint64_t now_ms)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void AddWithNewIds(std::vector<Operator> steps);
+  absl::Status AddWithIdLocked(Operator op, uint64_t id, uint64_t now_ms)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
+  // --- New stores, splits, moves and merges (growth.cc).
+  void GrowRegions();
+  absl::Status CheckMayGrowLocked(std::string_view what) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool IsNewClusterLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::vector<Region> FirstRegionsForLocked(StoreId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status MakeWayLocked(RegionId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  SchedulingStatus SchedulingLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::string ExplainGrowthLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // --- Saving changes (saving.cc).
   bool HasDirtyLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void RequestSave();
   void RequestSaveOfRest();
   absl::Status SaveNow();
+  absl::Status SaveNextBatch();
   absl::Status SaveStore(StoreId id);
   absl::Status SaveGc(const std::string& hold_name);
   void SaveInBackground();
+  StateChanges TakeChangesLocked(const std::set<RegionId>& regions)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status SaveBatchLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const PlacementOptions options_;
   const PlacementEnvironment env_;
   const std::unique_ptr<PdStorage> storage_;
   const uint64_t cluster_id_;
+  const uint64_t process_;
   const uint64_t started_ms_;
   // When the running save of timestamps began. 0 if none is running.
   std::atomic<uint64_t> save_begun_ms_{0};
@@ -307,6 +384,8 @@ class PlacementDriver {
   Cluster cluster_ ABSL_GUARDED_BY(mutex_);
   HealthWatch health_ ABSL_GUARDED_BY(mutex_);
   OperatorBook operators_ ABSL_GUARDED_BY(mutex_);
+  Growth growth_ ABSL_GUARDED_BY(mutex_);
+  SchedulingSettings scheduling_ ABSL_GUARDED_BY(mutex_);
   RegionId last_examined_ ABSL_GUARDED_BY(mutex_) = {};
   RepairCursor last_repaired_ ABSL_GUARDED_BY(mutex_) = {};
   // Regions from which an administrator removes a voter for good, and until when that may happen.
@@ -314,7 +393,8 @@ class PlacementDriver {
   uint64_t last_tick_ms_ ABSL_GUARDED_BY(mutex_);
   uint64_t regions_in_repair_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t replicas_to_replace_ ABSL_GUARDED_BY(mutex_) = 0;
-  bool is_paused_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_repairing_ ABSL_GUARDED_BY(mutex_) = false;  // See RepairDecision::is_under_way.
+  UnsavedPlans unsaved_plans_ ABSL_GUARDED_BY(mutex_);
   std::set<RegionId> dirty_regions_ ABSL_GUARDED_BY(mutex_);
   std::set<StoreId> dirty_stores_ ABSL_GUARDED_BY(mutex_);
   // The durable version. Stores never get a higher one.
@@ -329,6 +409,8 @@ class PlacementDriver {
   bool is_saving_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t saving_since_ms_ ABSL_GUARDED_BY(mutex_) = 0;     // When the last save began.
   std::set<StoreId> saving_stores_ ABSL_GUARDED_BY(mutex_);  // Stores that are being saved.
+  uint64_t batches_begun_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t last_saved_batch_ ABSL_GUARDED_BY(mutex_) = 0;  // Batches are numbered from 1.
   uint64_t store_heartbeats_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t region_reports_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t region_reports_refused_ ABSL_GUARDED_BY(mutex_) = 0;
@@ -343,6 +425,7 @@ class PlacementDriver {
 // leader needs less time to carry it out.
 inline constexpr uint64_t kRemovalMsMax = 60'000;
 
+inline constexpr size_t kHotSpotsMax = 100;
 inline constexpr size_t kRoutesPerCallMax = 1024;
 inline constexpr size_t kReportsPerCallMax = 4096;
 

@@ -387,23 +387,6 @@ TEST_CASE("a split ends the operator of its region", "[pd][server]") {
   REQUIRE(driver->Diagnose().ended.back().end == OperatorEnd::kRegionGone);
 }
 
-TEST_CASE("paused scheduling orders nothing, and says so", "[pd][server]") {
-  Machine machine;
-  const auto driver = machine.Open();
-  for (uint64_t store = 1; store <= 3; ++store) Greet(*driver, store);
-  Report(*driver, MakeRegion(1, "", "m"));
-  Report(*driver, MakeRegion(2, "m", ""));
-  driver->Tick();
-  driver->PauseScheduling();
-  driver->Tick();
-  REQUIRE(Greet(*driver, 1).orders.empty());
-  REQUIRE(driver->Diagnose().is_paused);
-  REQUIRE(driver->Diagnose().ended.back().end == OperatorEnd::kPaused);
-  driver->ResumeScheduling();
-  driver->Tick();
-  REQUIRE(Greet(*driver, 1).orders.size() == 1);
-}
-
 TEST_CASE("many threads use one driver", "[pd][server]") {
   vfs::MemFileSystem files;
   ManualClock clock;

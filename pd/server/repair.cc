@@ -1,5 +1,5 @@
 // Replaces replicas, and carries out commands for single regions. The functions in pd/schedule make
-// the decisions. This file allocates the IDs of new peers and adds the operators.
+// the decisions. This file allocates the IDs of new peers and regions, and adds the operators.
 //
 // The ID of a new peer must be higher than every ID that the region ever had. So PD allocates it
 // after the decision. If the region has changed in the meantime, the decision is dropped.
@@ -34,18 +34,52 @@ absl::Status PlacementDriver::CheckPeersMayChangeLocked() const {
                  : "upgrade all stores first");
 }
 
-// Adds the operator if its region has not changed since the decision.
-absl::Status PlacementDriver::AddLearnerLocked(Operator op, PeerId id, uint64_t now_ms) {
+// Gives the new learner or region its ID. Adds the operator if its region has not changed since the
+// decision.
+absl::Status PlacementDriver::AddWithIdLocked(Operator op, uint64_t id, uint64_t now_ms) {
   const KnownRegion* const known = cluster_.regions().Find(op.region);
   if (known == nullptr || known->region.epoch != op.epoch) {
     return FailedPreconditionError("region {} has changed meanwhile; try again", op.region);
   }
-  std::get<ChangePeers>(op.step).add.front().id = id;
+  if (auto* const split = std::get_if<SplitRegion>(&op.step)) {
+    split->new_region = RegionId{id};
+  } else {
+    std::get<ChangePeers>(op.step).add.front().id = PeerId{id};
+  }
   return operators_.Add(std::move(op), now_ms);
 }
 
+// Adds the operators that need no new ID, and returns the others. If an operator can't be added,
+// here or in AddWithNewIds(), the next tick decides again.
+std::vector<Operator> PlacementDriver::AddCompleteLocked(std::vector<Operator> steps,
+                                                         uint64_t now_ms) {
+  std::vector<Operator> without_ids;
+  for (Operator& op : steps) {
+    if (NeedsPeerId(op) || std::holds_alternative<SplitRegion>(op.step)) {
+      without_ids.push_back(std::move(op));
+    } else {
+      operators_.Add(std::move(op), now_ms).IgnoreError();
+    }
+  }
+  return without_ids;
+}
+
+// Each operator takes one of two IDs, because a learner needs an even one.
+void PlacementDriver::AddWithNewIds(std::vector<Operator> steps) {
+  if (steps.empty()) return;
+  const absl::StatusOr<uint64_t> ids = AllocateIds(2 * steps.size());
+  if (!ids.ok()) return;  // health() returns the error.
+  MutexLock lock(mutex_);
+  const uint64_t now_ms = NowMs();
+  uint64_t next = *ids;
+  for (Operator& op : steps) {
+    AddWithIdLocked(std::move(op), LearnerId(next, /*is_for_repair=*/true), now_ms).IgnoreError();
+    next += 2;
+  }
+}
+
 void PlacementDriver::RepairRegions() {
-  std::vector<Operator> learners;
+  std::vector<Operator> without_ids;
   {
     MutexLock lock(mutex_);
     const uint64_t now_ms = NowMs();
@@ -56,28 +90,12 @@ void PlacementDriver::RepairRegions() {
         PlanRepairs(cluster_, operators_, options_.repair, last_repaired_, now_ms);
     regions_in_repair_ = decision.regions_in_repair;
     replicas_to_replace_ = decision.replicas_to_replace;
-    if (is_paused_ || !CheckPeersMayChangeLocked().ok()) return;
+    is_repairing_ = decision.is_under_way;
+    if (!CheckPeersMayChangeLocked().ok()) return;
     last_repaired_ = decision.last_examined;
-    for (Operator& op : decision.steps) {
-      if (NeedsPeerId(op)) {
-        learners.push_back(std::move(op));
-      } else {
-        // If this fails, the next tick decides again.
-        operators_.Add(std::move(op), now_ms).IgnoreError();
-      }
-    }
+    without_ids = AddCompleteLocked(std::move(decision.steps), now_ms);
   }
-  if (learners.empty()) return;
-  const absl::StatusOr<uint64_t> ids = AllocateIds(2 * learners.size());
-  if (!ids.ok()) return;  // health() returns the error.
-  MutexLock lock(mutex_);
-  if (is_paused_) return;
-  const uint64_t now_ms = NowMs();
-  uint64_t next = *ids;
-  for (Operator& op : learners) {
-    AddLearnerLocked(std::move(op), LearnerId(next, /*is_for_repair=*/true), now_ms).IgnoreError();
-    next += 2;
-  }
+  AddWithNewIds(std::move(without_ids));
 }
 
 // True if the command wants to transfer the leader to the store that already leads, and if no
@@ -92,9 +110,8 @@ bool PlacementDriver::IsLedAsWantedLocked(const RegionCommand& command, uint64_t
 
 // Prevents PD's own rules from undoing the command.
 void PlacementDriver::HoldLocked(const RegionCommand& command, uint64_t now_ms) {
-  if (command.kind == RegionCommand::Kind::kTransferLeader) {
-    operators_.Hold(command.region, Held::kLeader, now_ms);
-  }
+  const bool is_transfer = command.kind == RegionCommand::Kind::kTransferLeader;
+  operators_.Hold(command.region, is_transfer ? Held::kLeader : Held::kPlaces, now_ms);
   if (command.kind != RegionCommand::Kind::kRemovePeer) return;
   operators_.Hold(command.region, Held::kReplicas, now_ms);
   if (!command.is_for_good) CancelRemovalLocked(command.region);
@@ -150,22 +167,26 @@ absl::Status PlacementDriver::ChangeRegion(const RegionCommand& command) {
     }
     const uint64_t now_ms = NowMs();
     if (IsLedAsWantedLocked(command, now_ms)) {  // PD may already have moved the leader there.
+      RETURN_IF_ERROR(MakeWayLocked(command.region));
       HoldLocked(command, now_ms);
       return absl::OkStatus();
     }
     ASSIGN_OR_RETURN(op, PlanCommand(cluster_, operators_, command, now_ms));
+    RETURN_IF_ERROR(MakeWayLocked(command.region));
     if (!NeedsPeerId(op)) {
       RETURN_IF_ERROR(operators_.Add(op, now_ms));
       HoldLocked(command, now_ms);
     }
   }
-  if (!NeedsPeerId(op)) {
-    RequestSaveOfRest();
-    return absl::OkStatus();
-  }
+  RequestSaveOfRest();
+  if (!NeedsPeerId(op)) return absl::OkStatus();
   ASSIGN_OR_RETURN(const uint64_t first, AllocateIds(2));
   MutexLock lock(mutex_);
-  return AddLearnerLocked(std::move(op), LearnerId(first, /*is_for_repair=*/false), NowMs());
+  const uint64_t now_ms = NowMs();
+  RETURN_IF_ERROR(
+      AddWithIdLocked(std::move(op), LearnerId(first, /*is_for_repair=*/false), now_ms));
+  HoldLocked(command, now_ms);
+  return absl::OkStatus();
 }
 
 std::string PlacementDriver::ExplainRepairsLocked(uint64_t now_ms) const {

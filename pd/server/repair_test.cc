@@ -267,7 +267,7 @@ TEST_CASE("a region needs fewer replicas only when one was removed for good",
 TEST_CASE("a removal for a while takes back one for good", "[pd][server]") {
   World world;
   REQUIRE(world.driver->ChangeRegion({Kind::kRemovePeer, RegionId{1}, StoreId{3}, true}).ok());
-  world.driver->PauseScheduling();  // Ends the order.
+  for (int i = 0; i < 35; ++i) world.Step();  // The order expires.
   REQUIRE(world.driver->ChangeRegion({Kind::kRemovePeer, RegionId{1}, StoreId{3}}).ok());
   world.CarryOut(world.AwaitChange());
   world.Step();

@@ -14,22 +14,15 @@ constexpr size_t kRegionsPerSave = 1000;
 bool PlacementDriver::HasDirtyLocked() const {
   return !dirty_regions_.empty() || !dirty_stores_.empty() ||
          saved_version_ != cluster_.version() || !dirty_gc_holds_.empty() ||
-         saved_gc_limits_ != gc_.limits();
+         saved_gc_limits_ != gc_.limits() || unsaved_plans_.IsDue(cluster_);
 }
 
 void PlacementDriver::RequestSave() {
   tasks_.Submit(Priority::kLow, [this] { SaveInBackground(); });
 }
 
-// Writes a batch of changed records without holding the lock. If the write fails, the records are
-// marked as changed again.
-absl::Status PlacementDriver::SaveBatchLocked() {
-  is_saving_ = true;
-  saving_since_ms_ = NowMs();
-  std::set<RegionId> regions;
-  while (!dirty_regions_.empty() && regions.size() < kRegionsPerSave) {
-    regions.insert(dirty_regions_.extract(dirty_regions_.begin()));
-  }
+// Returns the next batch. It has `regions`, and all other changed records.
+StateChanges PlacementDriver::TakeChangesLocked(const std::set<RegionId>& regions) {
   saving_stores_ = std::exchange(dirty_stores_, {});
   const uint32_t version = cluster_.version();
   StateChanges changes;
@@ -55,8 +48,7 @@ absl::Status PlacementDriver::SaveBatchLocked() {
     if (version < kStoreRecord2Version) record.incarnation = 0;
   }
   if (version != saved_version_) changes.cluster_version = version;
-  const GcLimits gc_limits = gc_.limits();
-  if (gc_limits != saved_gc_limits_) changes.gc_limits = gc_limits;
+  if (gc_.limits() != saved_gc_limits_) changes.gc_limits = gc_.limits();
   saving_gc_holds_ = std::exchange(dirty_gc_holds_, {});
   for (const std::string& name : saving_gc_holds_) {
     if (std::optional<GcHold> hold = gc_.FindHold(name)) {
@@ -65,18 +57,35 @@ absl::Status PlacementDriver::SaveBatchLocked() {
       changes.removed_gc_holds.push_back(name);
     }
   }
+  unsaved_plans_.TakeDue(cluster_, scheduling_, changes);
+  return changes;
+}
+
+// Writes a batch of changed records without holding the lock. If the write fails, the records are
+// marked as changed again.
+absl::Status PlacementDriver::SaveBatchLocked() {
+  is_saving_ = true;
+  saving_since_ms_ = NowMs();
+  ++batches_begun_;
+  std::set<RegionId> regions;
+  while (!dirty_regions_.empty() && regions.size() < kRegionsPerSave) {
+    regions.insert(dirty_regions_.extract(dirty_regions_.begin()));
+  }
+  const StateChanges changes = TakeChangesLocked(regions);
 
   mutex_.Unlock();
   absl::Status status = storage_->Save(changes);
   mutex_.Lock();
   is_saving_ = false;
   if (status.ok()) {
-    saved_version_ = version;
-    saved_gc_limits_ = gc_limits;
+    saved_version_ = changes.cluster_version.value_or(saved_version_);
+    saved_gc_limits_ = changes.gc_limits.value_or(saved_gc_limits_);
+    last_saved_batch_ = batches_begun_;
   } else {
     dirty_regions_.insert(regions.begin(), regions.end());
     dirty_stores_.merge(saving_stores_);
     dirty_gc_holds_.merge(saving_gc_holds_);
+    unsaved_plans_.Restore(changes);
   }
   saving_stores_.clear();
   saving_gc_holds_.clear();
@@ -92,6 +101,23 @@ absl::Status PlacementDriver::SaveNow() {
     if (!HasDirtyLocked()) return absl::OkStatus();
     RETURN_IF_ERROR(SaveBatchLocked());
   }
+}
+
+// Waits until all changes made before the call are durable, except those of regions.
+absl::Status PlacementDriver::SaveNextBatch() {
+  {
+    MutexLock lock(mutex_);
+    const uint64_t next = batches_begun_ + 1;
+    while (last_saved_batch_ < next) {
+      if (is_saving_) {
+        saved_.Wait(mutex_);
+      } else {
+        RETURN_IF_ERROR(SaveBatchLocked());
+      }
+    }
+  }
+  RequestSaveOfRest();
+  return absl::OkStatus();
 }
 
 // Waits until the store's present record and cluster version are durable. This needs only the next

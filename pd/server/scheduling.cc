@@ -38,30 +38,21 @@ void PlacementDriver::Tick() {
     operators_.Expire(now_ms);
   }
   RepairRegions();
+  GrowRegions();
   BalanceLeaders();
 }
 
 void PlacementDriver::BalanceLeaders() {
   MutexLock lock(mutex_);
-  if (is_paused_) return;
+  if (scheduling_.is_paused) return;
   const uint64_t now_ms = NowMs();
-  for (size_t i = 0; i < options_.moves_per_tick_max; ++i) {
-    const BalanceDecision decision =
-        PlanLeaderBalance(cluster_, operators_, options_.balance, last_examined_, now_ms);
-    last_examined_ = decision.last_examined;
-    if (!decision.move.has_value() || !operators_.Add(*decision.move, now_ms).ok()) return;
-  }
-}
-
-void PlacementDriver::PauseScheduling() {
-  MutexLock lock(mutex_);
-  is_paused_ = true;
-  operators_.EndAll(OperatorEnd::kPaused, NowMs());
-}
-
-void PlacementDriver::ResumeScheduling() {
-  MutexLock lock(mutex_);
-  is_paused_ = false;
+  BalanceOptions options = options_.balance;
+  options.moves_max = options_.moves_per_tick_max;
+  BalanceDecision decision =
+      PlanLeaderBalance(cluster_, operators_, options, last_examined_, now_ms);
+  last_examined_ = decision.last_examined;
+  // If this fails, the next tick decides again.
+  for (Operator& op : decision.moves) operators_.Add(std::move(op), now_ms).IgnoreError();
 }
 
 Diagnosis PlacementDriver::Diagnose() {
@@ -69,7 +60,7 @@ Diagnosis PlacementDriver::Diagnose() {
   MutexLock lock(mutex_);
   const uint64_t now_ms = NowMs();
   Diagnosis diagnosis{
-      .is_paused = is_paused_,
+      .is_paused = scheduling_.is_paused,
       .balance = PlanLeaderBalance(cluster_, operators_, options_.balance, last_examined_, now_ms),
       .running = {},
       .ended = {operators_.ended().begin(), operators_.ended().end()},
@@ -77,7 +68,8 @@ Diagnosis PlacementDriver::Diagnose() {
       .repair = ExplainRepairsLocked(now_ms),
       .version = VersionLocked(),
       .gc = gc_.StatusAt(pd_ms),
-      .gc_holds = gc_.holds()};
+      .gc_holds = gc_.holds(),
+      .growth = ExplainGrowthLocked()};
   for (const auto& [region, op] : operators_.running()) diagnosis.running.push_back(op);
   for (const auto& [id, store] : cluster_.stores()) {
     diagnosis.addresses.emplace(id, store.record.address);

@@ -3,12 +3,15 @@
 #include "pd/service/translate.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <utility>
 
 namespace nokv::pd {
 namespace {
+
+constexpr size_t kHotSpotsDefault = 10;
 
 absl::Status CheckKey(std::string_view what, std::string_view key) {
   if (key.size() <= kRegionKeyBytesMax) return absl::OkStatus();
@@ -104,6 +107,27 @@ absl::StatusOr<v1::ScanRegionsResponse> Scan(PlacementDriver& driver,
   return response;
 }
 
+using RoutesByStart = std::map<std::string, Route>;
+
+// Adds up to `following` regions after each of `routes`, as long as the answer has room.
+void AddFollowing(PlacementDriver& driver, size_t following, RegionBudget& budget,
+                  RoutesByStart& routes) {
+  RoutesByStart added;
+  for (auto it = routes.begin(); it != routes.end(); ++it) {
+    const size_t room = kRoutesPerCallMax - routes.size() - added.size();
+    const std::string& start = it->second.region.end_key;
+    if (room == 0 || start.empty()) break;
+    const auto next = std::next(it);
+    const std::string end = next == routes.end() ? std::string() : next->first;
+    for (Route& route : driver.ScanRegions(start, end, std::min(following, room))) {
+      if (!budget.Take(SizeOf(route))) return routes.merge(added);
+      std::string start_key = route.region.start_key;
+      added.emplace(std::move(start_key), std::move(route));
+    }
+  }
+  routes.merge(added);
+}
+
 absl::StatusOr<v1::RoutesResponse> FindRegions(PlacementDriver& driver,
                                                const v1::RoutesRequest& request) {
   RETURN_IF_ERROR(driver.CheckClusterId(request.cluster_id()));
@@ -113,7 +137,7 @@ absl::StatusOr<v1::RoutesResponse> FindRegions(PlacementDriver& driver,
   }
   v1::RoutesResponse response;
   response.set_id(request.id());
-  std::map<std::string, Route> routes;  // Ordered by start key, without duplicates.
+  RoutesByStart routes;
   RegionBudget budget;
   for (int i = 0; i < request.keys_size(); ++i) {
     RETURN_IF_ERROR(CheckKey("a key", request.keys(i)));
@@ -126,7 +150,26 @@ absl::StatusOr<v1::RoutesResponse> FindRegions(PlacementDriver& driver,
       routes.emplace(std::move(start_key), *std::move(route));
     }
   }
+  if (request.following() > 0) AddFollowing(driver, request.following(), budget, routes);
   for (const auto& [start_key, route] : routes) Fill(route, response.add_routes());
+  return response;
+}
+
+absl::StatusOr<v1::HotResponse> FindHot(PlacementDriver& driver, const v1::HotRequest& request) {
+  if (request.cluster_id() != 0) RETURN_IF_ERROR(driver.CheckClusterId(request.cluster_id()));
+  if (request.limit() > kHotSpotsMax) {
+    return InvalidArgumentError("{} hot keys at once; at most {} are allowed", request.limit(),
+                                kHotSpotsMax);
+  }
+  const HotSpots hot = driver.GetHot(request.limit() == 0 ? kHotSpotsDefault : request.limit());
+  v1::HotResponse response;
+  for (const HotKey& key : hot.most_read) Fill(key, response.add_most_read());
+  for (const HotKey& key : hot.most_written) Fill(key, response.add_most_written());
+  RegionBudget budget;
+  for (const Route& route : hot.busiest_regions) {
+    if (!budget.Take(SizeOf(route))) break;
+    Fill(route, response.add_busiest_regions());
+  }
   return response;
 }
 
@@ -203,6 +246,51 @@ void Service::ChangeRegion(v1::ChangeRegionRequest request, Reply<v1::ChangeRegi
         RETURN_IF_ERROR(driver_.ChangeRegion(command));
         return v1::ChangeRegionResponse();
       });
+}
+
+void Service::JoinStore(v1::JoinStoreRequest request, Reply<v1::JoinStoreResponse> reply) {
+  OnExecutor<v1::JoinStoreResponse>(
+      std::move(reply),
+      [this, request = std::move(request)]() -> absl::StatusOr<v1::JoinStoreResponse> {
+        if (request.cluster_id() != 0)
+          RETURN_IF_ERROR(driver_.CheckClusterId(request.cluster_id()));
+        const JoinRequest join{.identity = request.identity(), .address = request.address()};
+        ASSIGN_OR_RETURN(const StoreId id, driver_.JoinStore(join));
+        v1::JoinStoreResponse response;
+        response.set_cluster_id(driver_.cluster_id());
+        response.set_store_id(id);
+        return response;
+      });
+}
+
+void Service::SetBorder(v1::SetBorderRequest request, Reply<v1::SetBorderResponse> reply) {
+  OnExecutor<v1::SetBorderResponse>(
+      std::move(reply),
+      [this, request = std::move(request)]() -> absl::StatusOr<v1::SetBorderResponse> {
+        RETURN_IF_ERROR(driver_.CheckClusterId(request.cluster_id()));
+        RETURN_IF_ERROR(request.is_released() ? driver_.ReleaseBorder(request.key())
+                                              : driver_.KeepBorder(request.key()));
+        return v1::SetBorderResponse();
+      });
+}
+
+void Service::SetScheduling(v1::SetSchedulingRequest request, Reply<v1::Scheduling> reply) {
+  OnExecutor<v1::Scheduling>(
+      std::move(reply), [this, request = std::move(request)]() -> absl::StatusOr<v1::Scheduling> {
+        RETURN_IF_ERROR(driver_.CheckClusterId(request.cluster_id()));
+        ASSIGN_OR_RETURN(const SchedulingStatus scheduling,
+                         driver_.SetScheduling(SchedulingChangeFrom(request)));
+        v1::Scheduling response;
+        Fill(scheduling, &response);
+        return response;
+      });
+}
+
+// This runs on the executor, because it visits the hot keys of all stores. Timestamps must not wait
+// for that.
+void Service::GetHot(v1::HotRequest request, Reply<v1::HotResponse> reply) {
+  OnExecutor<v1::HotResponse>(
+      std::move(reply), [this, request = std::move(request)] { return FindHot(driver_, request); });
 }
 
 void Service::HoldGc(v1::HoldGcRequest request, Reply<v1::HoldGcResponse> reply) {
@@ -293,6 +381,7 @@ void Service::GetStatus(v1::StatusRequest request, Reply<v1::StatusResponse> rep
   response.set_clock_ahead_ms(stats.clock_held_back_ms);
   response.set_short_gc_lag_ms(stats.gc.short_lag_ms);
   response.set_regions_in_repair(stats.regions_in_repair);
+  Fill(stats, response.mutable_balance());
   Fill(driver_.GetHealth(), &response);
   reply(std::move(response));
 }

@@ -3,10 +3,11 @@
 // The service checks each request, calls `PlacementDriver`, and translates the result. It doesn't
 // use the network. The gRPC server or a simulation calls it.
 //
-// Every call is answered exactly once, unless the service is destroyed first. A call that needs no
-// disk is answered before it returns. All other calls run on the executor. If `waiting_calls_max`
-// of them are already waiting, a new one gets Unavailable. Clients may repeat a call after
-// Unavailable. Any other error means that the request is wrong, or not possible at present.
+// Every call is answered exactly once, unless the service is destroyed first. A short call that
+// needs no disk is answered before it returns. All other calls run on the executor. If
+// `waiting_calls_max` of them are already waiting, a new one gets Unavailable. Clients may repeat a
+// call after Unavailable. Any other error means that the request is wrong, or not possible at
+// present.
 //
 // Thread-safety: safe, except that the destructor must run alone.
 #pragma once
@@ -57,6 +58,10 @@ class Service {
   void HoldGc(v1::HoldGcRequest request, Reply<v1::HoldGcResponse> reply);
   void Diagnose(v1::DiagnoseRequest request, Reply<v1::DiagnoseResponse> reply);
   void GetStatus(v1::StatusRequest request, Reply<v1::StatusResponse> reply);
+  void JoinStore(v1::JoinStoreRequest request, Reply<v1::JoinStoreResponse> reply);
+  void SetBorder(v1::SetBorderRequest request, Reply<v1::SetBorderResponse> reply);
+  void SetScheduling(v1::SetSchedulingRequest request, Reply<v1::Scheduling> reply);
+  void GetHot(v1::HotRequest request, Reply<v1::HotResponse> reply);
 
   // Handles one message of a RouteStream.
   void Routes(v1::RoutesRequest request, Reply<v1::RoutesResponse> reply);

@@ -126,7 +126,11 @@ TEST_CASE("every call refuses another cluster's, and most refuse who names none"
     RequireRefused(machine, &Service::Diagnose, wrong);
     RequireRefused(machine, &Service::HoldGc, wrong);
     RequireRefused(machine, &Service::Routes, wrong);
+    RequireRefused(machine, &Service::SetBorder, wrong);
+    RequireRefused(machine, &Service::SetScheduling, wrong);
   }
+  RequireRefused(machine, &Service::JoinStore, machine.cluster_id + 1);
+  RequireRefused(machine, &Service::GetHot, machine.cluster_id + 1);
   RequireRefused(machine, &Service::GetRegionByKey, machine.cluster_id + 1);
   const auto store =
       machine.Call(&Service::StoreHeartbeat, StoreRequest(machine.cluster_id + 1, 1));
@@ -303,7 +307,6 @@ TEST_CASE("a region's change becomes an order, and a store's place is shown", "[
   ReportTo(machine, ReportOf(1, "", ""));
   v1::StoreHeartbeatRequest leader = StoreRequest(machine.cluster_id, 1);
   leader.set_cluster_version_max(kClusterVersionMax);
-  // A region is known now, so this heartbeat raises the cluster version.
   REQUIRE(machine.Call(&Service::StoreHeartbeat, leader).ok());
 
   v1::ChangeRegionRequest change;

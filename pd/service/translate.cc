@@ -2,6 +2,8 @@
 
 #include "region/region_proto.h"
 
+#include <algorithm>
+#include <cmath>
 #include <string>
 #include <utility>
 #include <variant>
@@ -11,6 +13,44 @@ namespace {
 
 // Approximate size of the numbers of a peer and its store in a route.
 constexpr size_t kFixedBytesOfPeer = 64;
+
+// With these limits, the sums of all regions don't overflow.
+constexpr double kRateMax = 1e9;
+constexpr uint64_t kReportedBytesMax = uint64_t{1} << 48;
+
+// Also returns 0 for a value that is not a number.
+double RateFrom(double rate) { return rate > 0 ? std::min(rate, kRateMax) : 0; }
+
+RegionStats StatsFrom(const v1::RegionStats& proto) {
+  const auto whole = [](double rate) { return static_cast<uint64_t>(std::round(RateFrom(rate))); };
+  return {.size_bytes = std::min<uint64_t>(proto.size_bytes(), kReportedBytesMax),
+          .key_count = proto.key_count(),
+          .written_bytes = proto.written_bytes(),
+          .read_bytes = proto.read_bytes(),
+          .reads_per_second = whole(proto.reads_per_second()),
+          .writes_per_second = whole(proto.writes_per_second()),
+          .has_one_key = proto.has_one_key(),
+          .has_one_hot_key = proto.has_one_hot_key()};
+}
+
+std::vector<HotKey> HotKeysFrom(const v1::StoreHeartbeatRequest& proto) {
+  std::vector<HotKey> keys;
+  for (const v1::HotKey& key : proto.stats().hot_keys()) {
+    if (keys.size() == kHotKeysMax) break;
+    keys.push_back({.key = key.key().substr(0, kHotKeyBytesMax),
+                    .reads_per_second = RateFrom(key.reads_per_second()),
+                    .writes_per_second = RateFrom(key.writes_per_second()),
+                    .region = RegionId{key.region_id()},
+                    .store = StoreId{proto.store_id()}});
+  }
+  return keys;
+}
+
+std::vector<Region> ChildrenFrom(const v1::RegionReport& proto) {
+  std::vector<Region> children;
+  for (const meta::v1::Region& child : proto.children()) children.push_back(FromProto(child));
+  return children;
+}
 
 meta::v1::StoreState ProtoOf(StoreState state) {
   switch (state) {
@@ -63,6 +103,15 @@ void Fill(const ChangePeers& change, v1::ChangePeers* proto) {
   for (const PeerId peer : change.remove) proto->add_remove_peer_ids(peer);
 }
 
+void Fill(const SplitRegion& split, v1::SplitRegion* proto) {
+  proto->set_new_region_id(split.new_region);
+  if (split.goal == SplitGoal::kKey) {
+    proto->set_key(split.key);
+  } else {
+    proto->set_goal(split.goal == SplitGoal::kSize ? v1::SPLIT_GOAL_SIZE : v1::SPLIT_GOAL_LOAD);
+  }
+}
+
 uint64_t AgeMs(const Operator& op, uint64_t now_ms) {
   return now_ms > op.created_ms ? now_ms - op.created_ms : 0;
 }
@@ -81,7 +130,8 @@ StoreReport StoreReportFrom(const v1::StoreHeartbeatRequest& proto) {
                     .sync_ms = proto.stats().sync_ms(),
                     .is_disk_slow = proto.stats().is_disk_slow(),
                     .clock_ms = proto.stats().clock_ms(),
-                    .oldest_commit_ts = proto.stats().oldest_commit_ts()},
+                    .oldest_commit_ts = proto.stats().oldest_commit_ts(),
+                    .copied_bytes = proto.stats().copied_bytes()},
           .cluster_version_max = proto.cluster_version_max(),
           .leaderless = IdsFrom<RegionId>(proto.leaderless_region_ids()),
           .location = {.zone = proto.location().zone(),
@@ -90,23 +140,25 @@ StoreReport StoreReportFrom(const v1::StoreHeartbeatRequest& proto) {
           .incarnation = proto.incarnation(),
           .process = proto.process(),
           .accepted_for_ms = proto.accepted_for_ms(),
-          .is_leaving = proto.is_leaving()};
+          .is_leaving = proto.is_leaving(),
+          .has_regions = proto.has_regions(),
+          .hot_keys = HotKeysFrom(proto)};
 }
 
 RegionReport RegionReportFrom(const v1::RegionReport& proto) {
   return {.region = FromProto(proto.region()),
           .leader = PeerId{proto.leader_peer_id()},
           .term = proto.term(),
-          .stats = {.size_bytes = proto.stats().size_bytes(),
-                    .key_count = proto.stats().key_count(),
-                    .written_bytes = proto.stats().written_bytes(),
-                    .read_bytes = proto.stats().read_bytes()},
+          .stats = StatsFrom(proto.stats()),
           .has_stats = proto.has_stats(),
           .pending_peers = IdsFrom<PeerId>(proto.pending_peer_ids()),
           .down_peers = IdsFrom<PeerId>(proto.down_peer_ids()),
           .gc_limit_ts = proto.gc_limit_ts(),
           .left_behind_peers = IdsFrom<PeerId>(proto.left_behind_peer_ids()),
-          .quarantined_peers = IdsFrom<PeerId>(proto.quarantined_peer_ids())};
+          .quarantined_peers = IdsFrom<PeerId>(proto.quarantined_peer_ids()),
+          .children = ChildrenFrom(proto),
+          .is_merging = proto.is_merging(),
+          .is_asleep = proto.is_asleep()};
 }
 
 absl::StatusOr<StoreIntent> IntentFrom(v1::StoreIntent proto) {
@@ -140,6 +192,16 @@ absl::StatusOr<RegionCommand> CommandFrom(const v1::ChangeRegionRequest& proto) 
   return InvalidArgumentError("the request says no change of region {}", region);
 }
 
+SchedulingChange SchedulingChangeFrom(const v1::SetSchedulingRequest& proto) {
+  SchedulingChange change;
+  if (proto.has_is_paused()) change.is_paused = proto.is_paused();
+  if (proto.has_copy_bytes_per_second()) {
+    change.copy_bytes_per_second = proto.copy_bytes_per_second();
+  }
+  if (proto.has_copies_max()) change.copies_max = proto.copies_max();
+  return change;
+}
+
 void Fill(const Route& route, v1::Route* proto) {
   *proto->mutable_region() = ToProto(route.region);
   proto->set_leader_peer_id(route.leader);
@@ -156,6 +218,9 @@ void Fill(const Route& route, v1::Route* proto) {
   for (const PeerId peer : route.quarantined_peers) proto->add_quarantined_peer_ids(peer);
   proto->set_size_bytes(route.size_bytes);
   proto->set_replicas_wanted(static_cast<uint32_t>(route.replicas_wanted));
+  proto->set_is_start_kept(route.is_start_kept);
+  proto->set_reads_per_second(static_cast<double>(route.reads_per_second));
+  proto->set_writes_per_second(static_cast<double>(route.writes_per_second));
 }
 
 void Fill(const Operator& op, v1::Order* proto) {
@@ -164,6 +229,14 @@ void Fill(const Operator& op, v1::Order* proto) {
   *proto->mutable_epoch() = ToProto(op.epoch);
   if (const auto* const change = std::get_if<ChangePeers>(&op.step)) {
     Fill(*change, proto->mutable_change_peers());
+    return;
+  }
+  if (const auto* const split = std::get_if<SplitRegion>(&op.step)) {
+    Fill(*split, proto->mutable_split());
+    return;
+  }
+  if (const auto* const merge = std::get_if<MergeRegions>(&op.step)) {
+    *proto->mutable_merge()->mutable_right() = ToProto(merge->right);
     return;
   }
   const TransferLeader& transfer = std::get<TransferLeader>(op.step);
@@ -184,6 +257,11 @@ void Fill(const StoreHeartbeatReply& reply, v1::StoreHeartbeatResponse* proto) {
   proto->set_is_disk_slow(reply.is_disk_slow);
   proto->set_wants_oldest_commit(reply.wants_oldest_commit);
   for (const Operator& order : reply.orders) Fill(order, proto->add_orders());
+  proto->set_region_bytes(reply.region_bytes);
+  proto->set_copy_bytes_per_second(reply.scheduling.copy_bytes_per_second);
+  proto->set_copies_max(reply.scheduling.copies_max);
+  for (const Region& region : reply.first_regions) *proto->add_first_regions() = ToProto(region);
+  proto->set_pd_process(reply.process);
 }
 
 void Fill(RegionId id, const RegionOutcome& outcome, v1::RegionOutcome* proto) {
@@ -202,6 +280,7 @@ void Fill(const Diagnosis& diagnosis, v1::DiagnoseResponse* proto) {
   proto->set_is_paused(diagnosis.is_paused);
   proto->set_explanation(diagnosis.balance.Explain());
   proto->set_repair_explanation(diagnosis.repair);
+  proto->set_balance_explanation(diagnosis.growth);
   proto->set_cluster_version(diagnosis.version.version);
   proto->set_cluster_version_explanation(diagnosis.version.Explain());
   proto->set_gc_limit_ts(diagnosis.gc.limits.limit_ts);
@@ -253,6 +332,7 @@ void Fill(const Health& health, v1::StatusResponse* proto) {
     status->set_silent_ms(store.silent_ms);
     status->set_leaders(store.leaders);
     status->set_peers(store.peers);
+    status->set_region_bytes(store.region_bytes);
     Fill(store.location, status->mutable_location());
     if (!store.has_reported) continue;
     v1::StoreStats* const stats = status->mutable_stats();
@@ -263,6 +343,7 @@ void Fill(const Health& health, v1::StatusResponse* proto) {
     stats->set_disk_reserve_bytes(store.stats.disk_reserve_bytes);
     stats->set_sync_ms(store.stats.sync_ms);
     stats->set_is_disk_slow(store.stats.is_disk_slow);
+    stats->set_copied_bytes(store.stats.copied_bytes);
   }
   for (const RegionWithoutLeader& region : health.without_leader) {
     v1::RegionWithoutLeader* const shown = proto->add_without_leader();
@@ -276,6 +357,35 @@ void Fill(const Health& health, v1::StatusResponse* proto) {
     shown->set_store_id(replica.store);
     shown->set_is_left_behind(replica.is_left_behind);
   }
+}
+
+void Fill(const SchedulingStatus& scheduling, v1::Scheduling* proto) {
+  proto->set_is_paused(scheduling.settings.is_paused);
+  proto->set_copy_bytes_per_second(scheduling.settings.copy_bytes_per_second);
+  proto->set_copies_max(scheduling.settings.copies_max);
+  proto->set_region_bytes(scheduling.region_bytes);
+  if (scheduling.merge_after_ms.has_value()) {  // In the message, 0 means never.
+    proto->set_merge_after_ms(std::max<uint64_t>(*scheduling.merge_after_ms, 1));
+  }
+}
+
+void Fill(const PlacementStats& stats, v1::BalanceStatus* proto) {
+  Fill(stats.scheduling, proto->mutable_scheduling());
+  proto->set_running_moves(stats.growth.running_moves);
+  proto->set_bytes_to_move(stats.growth.bytes_to_move);
+  proto->set_moved_bytes(stats.growth.completed.bytes);
+  proto->set_moves(stats.growth.completed.moves);
+  proto->set_leader_transfers(stats.done.leader_transfers);
+  proto->set_splits(stats.done.splits);
+  proto->set_merges(stats.done.merges);
+}
+
+void Fill(const HotKey& key, v1::HotKey* proto) {
+  proto->set_key(key.key);
+  proto->set_reads_per_second(key.reads_per_second);
+  proto->set_writes_per_second(key.writes_per_second);
+  proto->set_region_id(key.region);
+  proto->set_store_id(key.store);
 }
 
 size_t SizeOf(const Route& route) {

@@ -99,6 +99,17 @@ absl::Status PdStorage::LoadRecords(SavedState* found) {
       ASSIGN_OR_RETURN(found->cluster_version, DecodeClusterVersion(value));
     } else if (key == kGcLimitsKey) {
       ASSIGN_OR_RETURN(found->gc_limits, DecodeGcLimits(value));
+    } else if (key == kFounderKey) {
+      ASSIGN_OR_RETURN(found->founder, DecodeFounder(value));
+    } else if (key == kSchedulingKey) {
+      ASSIGN_OR_RETURN(found->scheduling, DecodeScheduling(value));
+    } else if (key.front() == kBorderPrefix) {
+      ASSIGN_OR_RETURN(std::string border, DecodeBorder(key, value));
+      found->borders.push_back(std::move(border));
+    } else if (key.front() == kMovePrefix) {
+      RegionId id;
+      ASSIGN_OR_RETURN(const ReplicaMove move, DecodeMove(key, value, &id));
+      found->moves[id] = move;
     } else if (key.front() == kGcHoldPrefix) {
       ASSIGN_OR_RETURN(GcHold hold, DecodeGcHold(key, value));
       found->gc_holds.push_back(std::move(hold));
@@ -163,6 +174,14 @@ absl::Status PdStorage::Save(const StateChanges& changes) {
   }
   for (const std::string& name : changes.removed_gc_holds) batch.Delete(KeyOfGcHold(name));
   for (const GcHold& hold : changes.gc_holds) batch.Set(KeyOfGcHold(hold.name), EncodeGcHold(hold));
+  if (changes.founder.has_value()) batch.Set(kFounderKey, EncodeFounder(*changes.founder));
+  if (changes.scheduling.has_value()) {
+    batch.Set(kSchedulingKey, EncodeScheduling(*changes.scheduling));
+  }
+  for (const std::string& key : changes.released_borders) batch.Delete(KeyOfBorder(key));
+  for (const std::string& key : changes.kept_borders) batch.Set(KeyOfBorder(key), EncodeBorder());
+  for (const RegionId id : changes.ended_moves) batch.Delete(KeyOfMove(id));
+  for (const auto& [id, move] : changes.moves) batch.Set(KeyOfMove(id), EncodeMove(move));
   return batch.empty() ? absl::OkStatus() : Write(batch);
 }
 

@@ -11,6 +11,7 @@
 #include "engine/base/status.h"
 #include "engine/db.h"
 #include "pd/gc/gc_state.h"
+#include "pd/model/scheduling.h"
 #include "pd/model/store.h"
 #include "region/region.h"
 
@@ -43,6 +44,10 @@ struct SavedState {
   std::vector<StoreRecord> stores;
   std::vector<Region> regions;                   // Ordered by ID. After a crash, some may overlap.
   std::map<RegionId, uint64_t> replicas_wanted;  // See StateChanges.
+  StoreId founder{};
+  SchedulingSettings scheduling = {};
+  std::vector<std::string> borders;
+  std::map<RegionId, ReplicaMove> moves;
 };
 
 // Changes that are written as one batch.
@@ -58,6 +63,13 @@ struct StateChanges {
   std::optional<GcLimits> gc_limits = {};
   std::vector<GcHold> gc_holds = {};
   std::vector<std::string> removed_gc_holds = {};  // Names.
+  // All others only from cluster version 4 on.
+  std::optional<StoreId> founder = {};
+  std::optional<SchedulingSettings> scheduling = {};
+  std::vector<std::string> kept_borders = {};
+  std::vector<std::string> released_borders = {};
+  std::map<RegionId, ReplicaMove> moves = {};
+  std::vector<RegionId> ended_moves = {};
 };
 
 class PdStorage {

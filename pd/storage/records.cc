@@ -58,6 +58,8 @@ absl::StatusOr<uint64_t> IdOf(std::string_view key) {
   return id;
 }
 
+bool IsValidId(uint64_t id) { return id != 0 && id <= kIdMax; }
+
 }  // namespace
 
 std::string KeyOf(RegionId id) { return KeyWithId(kRegionPrefix, id); }
@@ -67,6 +69,12 @@ std::string KeyOf(StoreId id) { return KeyWithId(kStorePrefix, id); }
 std::string KeyOfGcHold(std::string_view name) {
   return std::string(1, kGcHoldPrefix).append(name);
 }
+
+std::string KeyOfBorder(std::string_view border) {
+  return std::string(1, kBorderPrefix).append(border);
+}
+
+std::string KeyOfMove(RegionId id) { return KeyWithId(kMovePrefix, id); }
 
 std::string EncodeClusterId(uint64_t cluster_id) {
   std::string value(kMagic);
@@ -191,7 +199,7 @@ absl::StatusOr<StoreRecord> DecodeStore(std::string_view key, std::string_view v
   from.Varint(&intent);
   from.LengthPrefixed(&address);
   if (version >= kIncarnationVersion) from.Varint(&store.incarnation);
-  if (!from.done() || id == 0 || id > kIdMax) return Unreadable(key, "is not a valid store");
+  if (!from.done() || !IsValidId(id)) return Unreadable(key, "is not a valid store");
   if (intent < static_cast<uint64_t>(StoreIntent::kServing) ||
       intent > static_cast<uint64_t>(StoreIntent::kTombstone)) {
     return Unreadable(key, "has an unknown intent");
@@ -237,6 +245,77 @@ absl::StatusOr<GcHold> DecodeGcHold(std::string_view key, std::string_view value
   const absl::Status status = CheckGcHold(hold);
   if (!status.ok()) return Unreadable(key, StdView(status.message()));
   return hold;
+}
+
+std::string EncodeFounder(StoreId founder) {
+  std::string value = WithVersion();
+  PutVarint(value, founder);
+  return value;
+}
+
+absl::StatusOr<StoreId> DecodeFounder(std::string_view value) {
+  Decoder from(value);
+  RETURN_IF_ERROR(CheckVersion(kFounderKey, from));
+  uint64_t id = 0;
+  from.Varint(&id);
+  if (!from.done() || !IsValidId(id)) return Unreadable(kFounderKey, "names no store");
+  return StoreId{id};
+}
+
+std::string EncodeScheduling(const SchedulingSettings& settings) {
+  std::string value = WithVersion();
+  PutVarint(value, settings.is_paused ? 1 : 0);
+  PutVarint(value, settings.copy_bytes_per_second);
+  PutVarint(value, settings.copies_max);
+  return value;
+}
+
+absl::StatusOr<SchedulingSettings> DecodeScheduling(std::string_view value) {
+  Decoder from(value);
+  RETURN_IF_ERROR(CheckVersion(kSchedulingKey, from));
+  SchedulingSettings settings;
+  uint64_t paused = 0;
+  from.Varint(&paused);
+  from.Varint(&settings.copy_bytes_per_second);
+  from.Varint32(&settings.copies_max);
+  if (!from.done() || paused > 1 || !CheckScheduling(settings).ok()) {
+    return Unreadable(kSchedulingKey, "has no valid settings");
+  }
+  settings.is_paused = paused == 1;
+  return settings;
+}
+
+std::string EncodeBorder() { return WithVersion(); }
+
+absl::StatusOr<std::string> DecodeBorder(std::string_view key, std::string_view value) {
+  Decoder from(value);
+  RETURN_IF_ERROR(CheckVersion(key, from));
+  if (!from.done() || key.size() < 2) return Unreadable(key, "is not a valid border");
+  return std::string(key.substr(1));
+}
+
+std::string EncodeMove(const ReplicaMove& move) {
+  std::string value = WithVersion();
+  PutVarint(value, move.from);
+  PutVarint(value, move.to);
+  return value;
+}
+
+absl::StatusOr<ReplicaMove> DecodeMove(std::string_view key, std::string_view value,
+                                       RegionId* region) {
+  ASSIGN_OR_RETURN(const uint64_t id, IdOf(key));
+  Decoder from(value);
+  RETURN_IF_ERROR(CheckVersion(key, from));
+  uint64_t old_store = 0;
+  uint64_t new_store = 0;
+  from.Varint(&old_store);
+  from.Varint(&new_store);
+  if (!from.done() || !IsValidId(id) || !IsValidId(old_store) || !IsValidId(new_store) ||
+      old_store == new_store) {
+    return Unreadable(key, "is not a valid move");
+  }
+  *region = RegionId{id};
+  return ReplicaMove{.from = StoreId{old_store}, .to = StoreId{new_store}};
 }
 
 }  // namespace nokv::pd

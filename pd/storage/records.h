@@ -6,6 +6,10 @@
 //   "v"                 cluster version   version, number; not there while the number is 1
 //   "g"                 GC limits   version, limit, delete limit
 //   "h" name            GC hold     version, start timestamp, time to live in milliseconds
+//   "f"                 founder     version, the store that creates the first region
+//   "p"                 scheduling  version, 1 if paused or else 0, copy rate in bytes, copies
+//   "b" key             kept border   version
+//   "m" id (8 bytes, big-endian)  version, the store that a region's replica leaves, its new store
 //   "r" id (8 bytes, big-endian)  version, region
 //   "s" id (8 bytes, big-endian)  version, store
 //
@@ -13,7 +17,8 @@
 //   region   := version conf_version start end count { peer store role } [ wanted ]
 //   store    := identity intent address [ incarnation ]      (identity 0: unknown)
 //
-// "g" and "h" exist only from cluster version 2 on. `wanted` is the number of voters that PD wants.
+// "g" and "h" exist only from cluster version 2 on, and "f", "p", "b" and "m" from version 4 on.
+// `wanted` is the number of voters that PD wants.
 // Cluster IDs and identities have 8 bytes, little-endian. All other numbers are varints. A varint
 // length precedes each string.
 //
@@ -25,6 +30,7 @@
 
 #include "engine/base/status.h"
 #include "pd/gc/gc_state.h"
+#include "pd/model/scheduling.h"
 #include "pd/model/store.h"
 #include "region/region.h"
 
@@ -39,13 +45,19 @@ inline constexpr std::string_view kIdMarkKey = "i";
 inline constexpr std::string_view kTimeMarkKey = "t";
 inline constexpr std::string_view kClusterVersionKey = "v";
 inline constexpr std::string_view kGcLimitsKey = "g";
+inline constexpr std::string_view kFounderKey = "f";
+inline constexpr std::string_view kSchedulingKey = "p";
+inline constexpr char kBorderPrefix = 'b';
 inline constexpr char kGcHoldPrefix = 'h';
+inline constexpr char kMovePrefix = 'm';
 inline constexpr char kRegionPrefix = 'r';
 inline constexpr char kStorePrefix = 's';
 
 std::string KeyOf(RegionId id);
 std::string KeyOf(StoreId id);
 std::string KeyOfGcHold(std::string_view name);
+std::string KeyOfBorder(std::string_view border);
+std::string KeyOfMove(RegionId id);
 
 std::string EncodeClusterId(uint64_t cluster_id);
 std::string EncodeMark(uint64_t high_water_mark);
@@ -56,6 +68,10 @@ std::string EncodeRegion(const Region& region, uint64_t replicas_wanted = 0);
 std::string EncodeStore(const StoreRecord& store);
 std::string EncodeGcLimits(const GcLimits& limits);
 std::string EncodeGcHold(const GcHold& hold);
+std::string EncodeFounder(StoreId founder);
+std::string EncodeScheduling(const SchedulingSettings& settings);
+std::string EncodeBorder();
+std::string EncodeMove(const ReplicaMove& move);
 
 absl::StatusOr<uint64_t> DecodeClusterId(std::string_view value);
 absl::StatusOr<uint64_t> DecodeMark(std::string_view key, std::string_view value);
@@ -67,5 +83,10 @@ absl::StatusOr<Region> DecodeRegion(std::string_view key, std::string_view value
 absl::StatusOr<StoreRecord> DecodeStore(std::string_view key, std::string_view value);
 absl::StatusOr<GcLimits> DecodeGcLimits(std::string_view value);
 absl::StatusOr<GcHold> DecodeGcHold(std::string_view key, std::string_view value);
+absl::StatusOr<StoreId> DecodeFounder(std::string_view value);
+absl::StatusOr<SchedulingSettings> DecodeScheduling(std::string_view value);
+absl::StatusOr<std::string> DecodeBorder(std::string_view key, std::string_view value);
+absl::StatusOr<ReplicaMove> DecodeMove(std::string_view key, std::string_view value,
+                                       RegionId* region);
 
 }  // namespace nokv::pd

@@ -61,6 +61,42 @@ TEST_CASE("the bytes of version 2 stay", "[pd][storage]") {
           "\x02\x88\x77\x66\x55\x44\x33\x22\x11\x01\x03h:1\xac\x02"s);
 }
 
+TEST_CASE("the bytes of cluster version 4 stay", "[pd][storage]") {
+  using namespace std::string_literals;
+  const SchedulingSettings settings{
+      .is_paused = true, .copy_bytes_per_second = 1 << 21, .copies_max = 3};
+  const ReplicaMove move{.from = StoreId{2}, .to = StoreId{300}};
+  REQUIRE(EncodeFounder(StoreId{300}) == "\x01\xac\x02"s);
+  REQUIRE(EncodeScheduling(settings) == "\x01\x01\x80\x80\x80\x01\x03"s);
+  REQUIRE(KeyOfBorder("key") == "bkey");
+  REQUIRE(EncodeBorder() == "\x01"s);
+  REQUIRE(KeyOfMove(kRegion.id) == "m\x00\x00\x00\x00\x00\x00\x01\x02"s);
+  REQUIRE(EncodeMove(move) == "\x01\x02\xac\x02"s);
+
+  REQUIRE(*DecodeFounder(EncodeFounder(StoreId{300})) == StoreId{300});
+  REQUIRE(*DecodeScheduling(EncodeScheduling(settings)) == settings);
+  REQUIRE(*DecodeBorder("bkey", EncodeBorder()) == "key");
+  RegionId region;
+  REQUIRE(*DecodeMove(KeyOfMove(kRegion.id), EncodeMove(move), &region) == move);
+  REQUIRE(region == kRegion.id);
+}
+
+TEST_CASE("wrong records of cluster version 4 are damage", "[pd][storage]") {
+  RegionId region;
+  const std::string key = KeyOfMove(kRegion.id);
+  const std::string move = EncodeMove({.from = StoreId{2}, .to = StoreId{300}});
+  for (size_t size = 0; size < move.size(); ++size) {
+    REQUIRE(absl::IsDataLoss(DecodeMove(key, move.substr(0, size), &region).status()));
+  }
+  const std::string nowhere = EncodeMove({.from = StoreId{2}, .to = StoreId{2}});
+  REQUIRE(absl::IsDataLoss(DecodeMove(key, nowhere, &region).status()));
+  REQUIRE(absl::IsDataLoss(DecodeFounder(EncodeFounder(StoreId{0})).status()));
+  REQUIRE(absl::IsDataLoss(DecodeScheduling(EncodeScheduling({.copies_max = 0})).status()));
+  REQUIRE(absl::IsDataLoss(DecodeScheduling(EncodeScheduling({}) + "x").status()));
+  REQUIRE(absl::IsDataLoss(DecodeBorder("b", EncodeBorder()).status()));
+  REQUIRE(absl::IsDataLoss(DecodeBorder("bkey", EncodeBorder() + "x").status()));
+}
+
 TEST_CASE("every shortened or lengthened record is damage", "[pd][storage]") {
   const std::string region = EncodeRegion(kRegion);
   const std::string store = EncodeStore(kStoreWithIncarnation);

@@ -48,6 +48,10 @@ struct Told {
   std::set<uint64_t> ids;
   std::map<StoreId, StoreIntent> stores;
   uint32_t cluster_version = 0;
+  std::optional<StoreId> founder;
+  std::map<uint64_t, StoreId> joined;  // By identity.
+  std::set<std::string> borders;
+  uint64_t copy_bytes_per_second = 0;  // It only rises.
 };
 
 uint64_t IdentityOf(StoreId id) { return 0x1000 + id; }
@@ -76,6 +80,9 @@ class Trial {
   void ReportRegion();
   void ChangeIntent();
   void CheckStores();
+  void Join(uint64_t identity);
+  void Administer();
+  void CheckPlans();
   void MoveClock();
 
   void Require(bool holds, std::string_view what) {
@@ -142,6 +149,11 @@ void Trial::ReportStore() {
   told_.cluster_version = reply->cluster_version;
   told_.stores.emplace(id, StoreIntent::kServing);
   told_.ids.insert(id);
+  if (reply->first_regions.empty()) return;
+  // The removal of the founder may be durable although its call has failed.
+  Require(told_.founder.value_or(id) == id || told_.stores[*told_.founder] != StoreIntent::kServing,
+          "two stores create the first region");
+  told_.founder = id;
 }
 
 void Trial::ReportRegion() {
@@ -196,6 +208,49 @@ void Trial::CheckStores() {
   }
 }
 
+void Trial::Join(uint64_t identity) {
+  const absl::StatusOr<StoreId> id =
+      driver_->JoinStore({.identity = identity, .address = fmt::format("new{}:1", identity)});
+  if (!id.ok()) return;
+  for (const auto& [other, other_id] : told_.joined) {
+    Require((other == identity) == (other_id == *id),
+            fmt::format("the ID {} has changed its directory", *id));
+  }
+  told_.joined.emplace(identity, *id);
+}
+
+void Trial::Administer() {
+  switch (random_.Uniform(4)) {
+    case 0:
+      return ChangeIntent();
+    case 1:
+      return Join(1 + random_.Uniform(3));
+    case 2: {
+      const uint64_t rate = told_.copy_bytes_per_second + kCopyBytesPerSecondMin;
+      if (driver_->SetScheduling({.copy_bytes_per_second = rate}).ok()) {
+        told_.copy_bytes_per_second = rate;
+      }
+      return;
+    }
+    default:
+      for (const Route& route : driver_->ScanRegions("", "", 1)) {
+        const std::string key = route.region.start_key + "m";
+        if (driver_->KeepBorder(key).ok()) told_.borders.insert(key);
+      }
+  }
+}
+
+// Checks that PD still knows the new stores, the settings and the kept borders.
+void Trial::CheckPlans() {
+  Require(
+      driver_->GetStats().scheduling.settings.copy_bytes_per_second >= told_.copy_bytes_per_second,
+      "the copy rate is an older one");
+  for (const std::string& key : std::exchange(told_.borders, {})) {
+    Require(!absl::IsFailedPrecondition(driver_->ReleaseBorder(key)), "a kept border is forgotten");
+  }
+  for (const auto& [identity, id] : told_.joined) Join(identity);
+}
+
 void Trial::MoveClock() {
   if (random_.OneIn(5)) {
     clock_.wall_ms -= random_.Uniform(4000);
@@ -220,7 +275,7 @@ void Trial::Step() {
     case 7:
       return MoveClock();
     case 8:
-      return random_.OneIn(3) ? ChangeIntent() : ReportRegion();
+      return random_.OneIn(4) ? ReportRegion() : Administer();
     default:
       executor_->RunOne();
   }
@@ -232,6 +287,7 @@ uint64_t Trial::Live(uint64_t crash_at) {
   executor_ = std::make_unique<ManualExecutor>(&random_);
   Open(files);
   if (driver_ != nullptr) {
+    CheckPlans();
     CheckStores();
     TakeTimestamps();
     TakeIds();

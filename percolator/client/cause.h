@@ -6,6 +6,8 @@
 #include "engine/base/status.h"
 
 #include <cstdint>
+#include <optional>
+#include <string>
 
 namespace nokv::client {
 
@@ -18,11 +20,23 @@ enum class Cause : uint8_t {
   kDiskFull = 5,          // A store refuses writes until there is room on its disk.
   kTooLarge = 6,          // The request or its response exceeds a size limit.
   kFromFuture = 7,        // PD has not given out the timestamp yet.
+  kKeyTooHot = 8,         // A key gets more writes than its store allows: see TooHotKeyOf().
 };
 
 // Attaches the cause to a failure.
 absl::Status WithCause(Cause cause, absl::Status status);
 
 Cause CauseOf(const absl::Status& status);
+
+struct TooHotKey {
+  std::string key = {};
+  uint64_t writes_per_second_max = 0;
+};
+
+// Attaches the key and Cause::kKeyTooHot to a failure.
+absl::Status WithTooHotKey(const TooHotKey& refused, absl::Status status);
+
+// Returns nullopt unless the cause is kKeyTooHot.
+std::optional<TooHotKey> TooHotKeyOf(const absl::Status& status);
 
 }  // namespace nokv::client

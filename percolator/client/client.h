@@ -115,6 +115,9 @@ struct ScanRequest {
   size_t bytes_max = 1 << 20;
   absl::Duration timeout = kDefaultTimeout;
   mvcc::SkippedKeys skipped = {};  // A hint: older stores return these keys too.
+  // After this time, a page that has passed many regions or deleted keys ends below its limits,
+  // even without rows. With a time well below `timeout`, no range is too long for a scan.
+  absl::Duration page_time = absl::InfiniteDuration();
 };
 
 struct Row {
@@ -220,7 +223,8 @@ class Client {
   // All operations can fail with these statuses:
   // - InvalidArgument: the request is invalid.
   // - Unavailable: the timeout has passed.
-  // - ResourceExhausted: too many operations are in flight, or a disk is full.
+  // - ResourceExhausted: too many operations are in flight, a disk is full, or a key gets too many
+  //   writes.
   // - FailedPrecondition: the store or PD belongs to another cluster, or the timestamp is below the
   //   GC limit.
 

@@ -80,10 +80,8 @@ class Chaos {
     if (random_.OneIn(4)) Repeat();
     if (random_.OneIn(12)) KillClient();
     if (random_.OneIn(12)) MoveLeader();
-    if (random_.OneIn(15) && world_.regions.size() < 9) {
-      const std::string border = keys_[random_.Uniform(keys_.size())];
-      if (world_.RegionOf(border).meta.start_key() != border) world_.Split(border);
-    }
+    if (random_.OneIn(6)) world_.Split(keys_[random_.Uniform(keys_.size())]);
+    if (random_.OneIn(7)) world_.Merge(keys_[random_.Uniform(keys_.size())]);
   }
 
   // Leaves a random region without a leader for a while.

@@ -61,6 +61,56 @@ TEST_CASE("failures with the same code tell their causes apart", "[client]") {
   CHECK(CauseOf(StatusOf(error)) == Cause::kOtherMutations);
 }
 
+// Refuses prewrites of key z while `refusals` is above 0.
+void RefuseHotKey(Fixture& f, int& refusals) {
+  f.world.refuse = [&refusals](uint64_t, const kv::v1::Command& command) {
+    std::optional<RegionError> error;
+    for (const kv::v1::Mutation& mutation : command.prewrite().mutations()) {
+      if (mutation.key() != "z" || refusals == 0) continue;
+      --refusals;
+      error.emplace().mutable_key_too_hot()->set_key("z");
+      error->mutable_key_too_hot()->set_writes_per_second_max(50);
+    }
+    return error;
+  };
+}
+
+TEST_CASE("a write to a key that is too hot fails at once, and names the key", "[client]") {
+  Wide f;
+  int refusals = 1;
+  RefuseHotKey(f, refusals);
+  absl::Status status;
+  SECTION("alone") { status = f.blocking.Add({.key = "z", .delta = 1}).status(); }
+  SECTION("in one phase") {
+    status =
+        f.blocking.Commit({.start = f.Now(), .mutations = {{.key = "y"}, {.key = "z"}}}).status();
+  }
+  SECTION("in two phases") {
+    status = f.blocking.Commit({.start = f.Now(), .mutations = kAcross}).status();
+  }
+  REQUIRE(absl::IsResourceExhausted(status));
+  CHECK(CauseOf(status) == Cause::kKeyTooHot);
+  CHECK(TooHotKeyOf(status).value().key == "z");
+  CHECK(TooHotKeyOf(status).value().writes_per_second_max == 50);
+  f.world.time.RunFor(absl::Seconds(1));
+  CHECK(f.world.data.Locked().empty());
+  CHECK(f.All(f.Now()) == "---");
+}
+
+TEST_CASE("a hot key doesn't leave a write undetermined whose reply was lost", "[client]") {
+  Fixture f({}, {.attempt_timeout = absl::Milliseconds(300)});
+  int refusals = 0;
+  RefuseHotKey(f, refusals);
+  int attempts = 0;
+  f.world.fate = [&](const std::string&, const kv::v1::Command&) {
+    if (++attempts == 2) refusals = 3;
+    return attempts == 1 ? TestWorld::Fate::kReplyLost : TestWorld::Fate::kArrives;
+  };
+  REQUIRE(f.blocking.Add({.key = "z", .delta = 1}).ok());
+  CHECK(refusals == 0);
+  CHECK(f.Get("z") == "1");
+}
+
 TEST_CASE("starts are remembered up to a number", "[client]") {
   UsedStarts starts;
   for (uint64_t i = 1; i <= UsedStarts::kStartsMax + 1; ++i) {

@@ -38,6 +38,7 @@ absl::StatusCode CodeOf(v1::ErrorReason reason) {
       return absl::StatusCode::kUnavailable;
     case v1::ERROR_REASON_BUSY:
     case v1::ERROR_REASON_DISK_FULL:
+    case v1::ERROR_REASON_KEY_TOO_HOT:
       return absl::StatusCode::kResourceExhausted;
     default:
       return absl::StatusCode::kInternal;
@@ -60,6 +61,8 @@ v1::ErrorReason ReasonOf(const absl::Status& failure) {
       return v1::ERROR_REASON_TOO_LARGE;
     case client::Cause::kFromFuture:
       return v1::ERROR_REASON_FROM_FUTURE;
+    case client::Cause::kKeyTooHot:
+      return v1::ERROR_REASON_KEY_TOO_HOT;
     case client::Cause::kOther:
       break;
   }
@@ -103,7 +106,8 @@ absl::Status Translate(const absl::Status& failure) {
   // A failure without a reason keeps its own code, which is more precise than kInternal.
   const absl::StatusCode code =
       reason == v1::ERROR_REASON_UNSPECIFIED ? failure.code() : CodeOf(reason);
-  return WithDetail(code, reason, StdView(failure.message()), {});
+  return WithDetail(code, reason, StdView(failure.message()),
+                    client::TooHotKeyOf(failure).value_or(client::TooHotKey()).key);
 }
 
 absl::Status StatusOf(const client::CommitOutcome& outcome) {

@@ -188,6 +188,7 @@ client::ScanRequest PagedScan::NextPage(absl::Duration timeout) const {
   client::ScanRequest page = rest_;
   page.rows_max = static_cast<uint32_t>(std::min<uint64_t>(rows_left_, kRowsPerPage));
   page.timeout = timeout;
+  page.page_time = timeout / 4;  // So empty regions can't use up the time of a page.
   return page;
 }
 

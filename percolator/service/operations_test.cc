@@ -186,6 +186,38 @@ TEST_CASE("pages of a scan have every key once, in both directions, up to the li
   }
 }
 
+TEST_CASE("a scan passes more empty regions than the time of one page allows", "[txn]") {
+  Calls calls;
+  calls.Put("a", "1");
+  calls.Put("z", "1");
+  for (int i = 0; i < 2000; ++i) calls.world.Split(fmt::format("q{:04}", i));
+  v1::ScanRequest request;
+  request.set_read_ts(calls.Start());
+  std::string keys;
+  int pages = 0;
+  for (PagedScan scan(request); scan.has_more(); ++pages) {
+    auto page = calls.blocking.Scan(scan.NextPage(absl::Milliseconds(40)));
+    REQUIRE(page.ok());
+    const v1::ScanResponse response = scan.Take(*std::move(page));
+    for (const v1::KeyValue& pair : response.found()) keys += pair.key();
+  }
+  CHECK(keys == "az");
+  CHECK(pages > 1);
+}
+
+TEST_CASE("a commit with a key that is too hot names the key", "[txn]") {
+  Calls calls;
+  calls.world.refuse = [](uint64_t, const kv::v1::Command&) {
+    errors::v1::RegionError error;
+    error.mutable_key_too_hot()->set_key("b");
+    return error;
+  };
+  const absl::Status failure = calls.Write(calls.Start(), {Put("a", "1"), Put("b", "2")}).status();
+  CHECK(absl::IsResourceExhausted(failure));
+  CHECK(DetailOf(failure).reason() == v1::ERROR_REASON_KEY_TOO_HOT);
+  CHECK(DetailOf(failure).key() == "b");
+}
+
 TEST_CASE("reads that can't be answered as asked are refused", "[txn]") {
   Calls calls;
   const uint64_t start_ts = calls.Start();

@@ -54,7 +54,7 @@ void ScanStream::ReadPage() {
 
 void ScanStream::Write(client::ScanPage page) {
   const v1::ScanResponse response = scan_.Take(std::move(page));
-  if (response.found().empty() && !scan_.has_more()) return Finish(absl::OkStatus());
+  if (response.found().empty()) return scan_.has_more() ? ReadPage() : Finish(absl::OkStatus());
   grpc::ByteBuffer bytes;
   bool is_owned = false;
   if (!grpc::SerializationTraits<v1::ScanResponse>::Serialize(response, &bytes, &is_owned).ok()) {

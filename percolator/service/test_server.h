@@ -56,7 +56,10 @@ class WorldThread final : public client::KvNetwork,
   void RegionHeartbeat(pd::v1::RegionHeartbeatRequest,
                        pd::Done<pd::v1::RegionHeartbeatResponse>) override {}
 
-  void ScanRegions(pd::v1::ScanRegionsRequest, pd::Done<pd::v1::ScanRegionsResponse>) override {}
+  void ScanRegions(pd::v1::ScanRegionsRequest request,
+                   pd::Done<pd::v1::ScanRegionsResponse> done) override {
+    Do([=, this] { world.ScanRegions(request, done); });
+  }
 
   void AllocId(pd::v1::AllocIdRequest, pd::Done<pd::v1::AllocIdResponse>) override {}
 

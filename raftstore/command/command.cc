@@ -61,6 +61,11 @@ absl::Status DecodeCommand(Decoder& decoder, DecodedEntry& entry) {
     case Kind::kCompareRows:
       if (!decoder.Varint(&command.hash_method)) return Malformed("a comparison is cut short");
       break;
+    case Kind::kSplit:
+      if (!decoder.Varint(&command.new_region) || !decoder.LengthPrefixed(&command.split_key)) {
+        return Malformed("a split is cut short");
+      }
+      break;
     default:
       return UnimplementedError(
           "an entry has a command of kind {}, which this program does not know", kind);
@@ -128,6 +133,14 @@ void EntryBuilder::AddCompareRows(uint64_t region_version, uint64_t hash_method)
   body_.push_back(static_cast<char>(Kind::kCompareRows));
   PutVarint(body_, region_version);
   PutVarint(body_, hash_method);
+  ++count_;
+}
+
+void EntryBuilder::AddSplit(uint64_t region_version, std::string_view key, uint64_t new_region) {
+  body_.push_back(static_cast<char>(Kind::kSplit));
+  PutVarint(body_, region_version);
+  PutVarint(body_, new_region);
+  PutLengthPrefixed(body_, key);
   ++count_;
 }
 

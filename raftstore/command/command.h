@@ -7,10 +7,11 @@
 //              compaction (2):   index varint
 //              GC limits (3):    limit u64 | delete limit u64
 //              compare rows (4): method varint
+//              split (5):        new region varint | key size varint | key
 //   change  := what u8 (family in the low four bits; 16: a deletion) | key size varint | key
 //            | if not a deletion: value size varint | value
 //
-// Leaders propose GC limits only at cluster version 2 or higher, and comparisons at 3 or higher.
+// Leaders propose GC limits from cluster version 2 on, comparisons from 3 on, and splits from 4 on.
 //
 // An empty entry has no commands. Each new leader appends one to begin its term.
 //
@@ -42,6 +43,7 @@ enum class Kind : uint8_t {
   kGcLimits = 3,  // Raises the region's GC limits.
   // Changes nothing. The leader compares the rows that the replicas have after this entry.
   kCompareRows = 4,
+  kSplit = 5,  // A new region gets the keys from `split_key` on.
 };
 
 // A decoded change. `key` and `value` point into the entry's bytes.
@@ -60,7 +62,9 @@ struct Command {
   uint64_t compact_index = 0;  // Compaction only.
   uint64_t gc_limit_ts = 0;    // GC limits only; see store::RegionMeta.
   uint64_t gc_delete_ts = 0;
-  uint64_t hash_method = 0;  // Compare rows only; see store::RegionHashes.
+  uint64_t hash_method = 0;         // Compare rows only; see store::RegionHashes.
+  uint64_t new_region = 0;          // Split only.
+  std::string_view split_key = {};  // A user key. It points into the entry's bytes.
   // Write only: the range of its changes in DecodedEntry::changes.
   size_t changes_begin = 0;
   size_t changes_end = 0;
@@ -89,6 +93,7 @@ class EntryBuilder {
   void AddCompact(uint64_t region_version, uint64_t index);
   void AddGcLimits(uint64_t region_version, uint64_t gc_limit_ts, uint64_t gc_delete_ts);
   void AddCompareRows(uint64_t region_version, uint64_t hash_method);
+  void AddSplit(uint64_t region_version, std::string_view key, uint64_t new_region);
 
   bool empty() const { return count_ == 0; }
 

@@ -65,6 +65,23 @@ TEST_CASE("the bytes of a comparison are these", "[command][format]") {
   REQUIRE(absl::IsDataLoss(DecodeEntry(bytes.substr(0, 4), entry)));
 }
 
+TEST_CASE("the bytes of a split are these", "[command][format]") {
+  EntryBuilder builder;
+  builder.AddSplit(3, "key", 300);
+  const std::string bytes = builder.Take();
+  REQUIRE(bytes == "\x01\x01\x05\x03\xac\x02\x03key");
+  DecodedEntry entry;
+  REQUIRE(DecodeEntry(bytes, entry).ok());
+  REQUIRE(entry.commands.size() == 1);
+  REQUIRE(entry.commands[0].kind == Kind::kSplit);
+  REQUIRE(entry.commands[0].region_version == 3);
+  REQUIRE(entry.commands[0].new_region == 300);
+  REQUIRE(entry.commands[0].split_key == "key");
+  for (size_t size = 1; size < bytes.size(); ++size) {
+    REQUIRE(absl::IsDataLoss(DecodeEntry(bytes.substr(0, size), entry)));
+  }
+}
+
 TEST_CASE("an entry without bytes has no commands", "[command]") {
   DecodedEntry entry;
   REQUIRE(DecodeEntry(TwoCommands(), entry).ok());

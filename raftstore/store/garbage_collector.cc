@@ -8,9 +8,6 @@ namespace {
 
 constexpr size_t kDeletionsMax = 8192;  // Approximate limit for one log entry.
 constexpr uint64_t kFailureRestNanos = 60'000'000'000;
-// Each look for a region with garbage visits all regions, so a look without result is followed by a
-// pause.
-constexpr uint64_t kIdleRestNanos = 500'000'000;
 
 // After a search the collector pauses for kRestFactor times the duration of the search. It doesn't
 // pause if it found more than one deletion for every kWorthwhile keys.
@@ -19,16 +16,17 @@ constexpr uint64_t kWorthwhile = 4;
 
 }  // namespace
 
-Peer* GarbageCollector::Run(const Peers& peers) {
+Peer* GarbageCollector::Run(PeerTable& peers) {
   if (is_searching_) return nullptr;
   if (sweep_.region == 0 && shared_.now_nanos >= rests_until_nanos_) Begin(peers);
   if (sweep_.region == 0) return nullptr;
-  const auto found = peers.find(sweep_.region);
-  if (found == peers.end() || !found->second->LeadsIn(sweep_.term)) {
-    sweep_ = {};  // The next leader of the region starts from the beginning.
+  Peer* const found = peers.Find(sweep_.region);
+  if (found == nullptr || !found->LeadsIn(sweep_.term) ||
+      found->region().epoch.version != sweep_.version) {
+    sweep_ = {};  // The next sweep of the region starts from the beginning.
     return nullptr;
   }
-  Peer& peer = *found->second;
+  Peer& peer = *found;
   if (peer.raft().applied() < sweep_.deleted_at) return nullptr;
   if (shared_.has_disk_stalled() || shared_.is_disk_at_floor()) return nullptr;
   if (sweep_.found.has_value()) return Delete(peer) ? &peer : nullptr;
@@ -58,20 +56,21 @@ bool GarbageCollector::Delete(Peer& peer) {
 }
 
 // Starts with the region after the last one, so that all regions are searched in turn.
-void GarbageCollector::Begin(const Peers& peers) {
-  auto peer = peers.upper_bound(last_region_);
-  for (size_t i = 0; i < peers.size(); ++i, ++peer) {
-    if (peer == peers.end()) peer = peers.begin();
-    if (!peer->second->HasGarbage()) continue;
-    last_region_ = peer->first;
-    sweep_ = {.region = peer->first,
-              .term = peer->second->raft().term(),
-              .limit_ts = peer->second->region().gc_delete_ts,
-              .next = peer->second->region().start_key};
-    peer->second->BeginSweep();
-    return;
+void GarbageCollector::Begin(PeerTable& peers) {
+  while (!peers.IdsIn(WorkList::kGarbage).empty()) {
+    Peer& peer = *peers.In(WorkList::kGarbage, last_region_, 1).front();
+    last_region_ = peer.region().id;
+    if (!peer.HasGarbage()) {
+      peers.Relist(peer);
+      continue;
+    }
+    sweep_ = {.region = peer.region().id,
+              .term = peer.raft().term(),
+              .version = peer.region().epoch.version,
+              .limit_ts = peer.region().gc_delete_ts,
+              .next = peer.region().start_key};
+    return peer.BeginSweep();
   }
-  rests_until_nanos_ = shared_.now_nanos + kIdleRestNanos;
 }
 
 void GarbageCollector::Search(const Peer& peer) {

@@ -12,12 +12,11 @@
 
 #include "engine/base/executor.h"
 #include "percolator/mvcc/garbage.h"
-#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/peer/peer_table.h"
 #include "raftstore/store/runtime/mailbox.h"
 #include "raftstore/store/storage/engine_snapshot.h"
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -26,21 +25,20 @@ namespace nokv::store {
 
 class GarbageCollector {
  public:
-  using Peers = std::map<RegionId, std::unique_ptr<Peer>>;
-
   GarbageCollector(Executor& background, const Families& families,
                    const std::shared_ptr<Mailbox>& mailbox, Shared& shared)
       : background_(background), families_(families), mailbox_(mailbox), shared_(shared) {}
 
   // Continues the current search, or starts the next one. Does little if nothing is due. Returns
   // the peer that proposed deletions, or null.
-  Peer* Run(const Peers& peers);
+  Peer* Run(PeerTable& peers);
 
  private:
   // The search of one region.
   struct Sweep {
-    RegionId region = 0;  // 0 if no region is being searched.
-    raft::Term term = 0;  // The term in which this store leads the region.
+    RegionId region = 0;   // 0 if no region is being searched.
+    raft::Term term = 0;   // The term in which this store leads the region.
+    uint64_t version = 0;  // Of the region.
     uint64_t limit_ts = 0;
     std::string next = {};
     std::optional<mvcc::Garbage> found = {};  // Deletions that were found, but not yet proposed.
@@ -48,7 +46,7 @@ class GarbageCollector {
     mvcc::Timestamp next_limit = mvcc::Timestamp::Max();  // Of the pages so far.
   };
 
-  void Begin(const Peers& peers);
+  void Begin(PeerTable& peers);
   void Search(const Peer& peer);
   void Take(absl::StatusOr<mvcc::Garbage> found, uint64_t nanos);
   bool Delete(Peer& peer);

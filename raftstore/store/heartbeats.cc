@@ -1,7 +1,9 @@
 #include "raftstore/store/heartbeats.h"
 
+#include "raftstore/store/split/load_border.h"
 #include "region/region_proto.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace nokv::store {
@@ -11,6 +13,8 @@ namespace {
 constexpr size_t kReportsMax = 4'096;
 // Maximum number of leaderless regions in one store heartbeat, as in pd.proto.
 constexpr int kLeaderlessMax = 4'096;
+// Maximum number of copies to this store at a time, as in pd.proto.
+constexpr size_t kIncomingCopiesMax = 16;
 
 // A peer that lacks more entries than this is reported as unable to lead.
 constexpr raft::Index kPendingEntries = 1'024;
@@ -31,11 +35,26 @@ pd::v1::StoreLocation ToProto(const StoreLocation& location) {
   return proto;
 }
 
-pd::v1::RegionReport ReportOf(Peer& peer, const Shared& shared) {
+// The size must be known.
+pd::v1::RegionStats TakeStats(Peer& peer) {
+  pd::v1::RegionStats stats;
+  stats.set_size_bytes(*peer.size.bytes());
+  stats.set_has_one_key(peer.size.has_one_key());
+  stats.set_reads_per_second(peer.load.reads_per_second());
+  stats.set_writes_per_second(peer.load.writes_per_second());
+  stats.set_has_one_hot_key(BorderByLoad(peer.region(), peer.load.sampled_keys()).has_one_hot_key);
+  peer.size.NoteReported();
+  peer.load.NoteReported();
+  return stats;
+}
+
+pd::v1::RegionReport ReportOf(Peer& peer) {
   pd::v1::RegionReport report;
-  const auto bytes = shared.region_bytes.find(peer.region().id);
-  if (bytes != shared.region_bytes.end()) report.mutable_stats()->set_size_bytes(bytes->second);
+  if (peer.size.bytes().has_value()) *report.mutable_stats() = TakeStats(peer);
   *report.mutable_region() = ToProto(peer.region());
+  for (const Region& child : peer.UnreportedChildren()) {
+    *report.add_children() = nokv::ToProto(child);
+  }
   report.set_leader_peer_id(peer.raft().id());
   report.set_term(peer.raft().term());
   report.set_gc_limit_ts(peer.GcDoneUpTo());
@@ -70,16 +89,15 @@ bool MayPass(const pd::v1::StoreRefusal& refusal, bool has_been_welcome) {
 
 }  // namespace
 
-void Heartbeats::Run(const Peers& peers) {
-  if (shared_.now_nanos >= store_due_nanos_ && !is_store_call_under_way_) ReportStore(peers);
+void Heartbeats::Run() {
+  if (shared_.now_nanos >= store_due_nanos_ && !is_store_call_under_way_) ReportStore();
   if (shared_.now_nanos >= regions_due_nanos_) {
     regions_due_nanos_ =
         shared_.now_nanos + IntervalNanos(shared_.options.region_heartbeat_interval);
-    for (const auto& [region, peer] : peers) {
-      if (peer->raft().is_leader()) soon_.insert(region);
-    }
+    const std::set<RegionId>& leading = peers_.IdsIn(WorkList::kLeading);
+    soon_.insert(leading.begin(), leading.end());
   }
-  if (!soon_.empty() && !is_regions_call_under_way_) ReportRegions(peers);
+  if (!soon_.empty() && !is_regions_call_under_way_) ReportRegions();
 }
 
 pd::v1::StoreStats Heartbeats::MakeStats() {
@@ -92,6 +110,7 @@ pd::v1::StoreStats Heartbeats::MakeStats() {
   stats.set_disk_reserve_bytes(shared_.options.disk_reserve_bytes);
   stats.set_sync_ms(shared_.disk_pace.sync_ms());
   stats.set_is_disk_slow(shared_.disk_pace.is_slow());
+  stats.set_copied_bytes(shared_.statistics.copied_in_bytes);
   stats.set_clock_ms(shared_.clock.WallMillis());
   if (commits_.has_value()) {
     const mvcc::Timestamp now(shared_.last_timestamp);
@@ -100,7 +119,7 @@ pd::v1::StoreStats Heartbeats::MakeStats() {
   return stats;
 }
 
-void Heartbeats::ReportStore(const Peers& peers) {
+void Heartbeats::ReportStore() {
   store_due_nanos_ = shared_.now_nanos + IntervalNanos(shared_.options.store_heartbeat_interval);
   is_store_call_under_way_ = true;
   pd::v1::StoreHeartbeatRequest request;
@@ -113,13 +132,14 @@ void Heartbeats::ReportStore(const Peers& peers) {
     request.set_accepted_for_ms((shared_.now_nanos - *accepted_nanos_) / 1'000'000 + 1);
   }
   request.set_is_leaving(shared_.is_leaving);
+  request.set_has_regions(orders_.has_regions());
   request.set_address(shared_.options.address);
   *request.mutable_location() = ToProto(shared_.options.location);
   request.set_cluster_version_max(kClusterVersionMax);
   *request.mutable_stats() = MakeStats();
-  for (const auto& [region, peer] : peers) {
+  for (const RegionId region : peers_.IdsIn(WorkList::kLeaderless)) {
     if (request.leaderless_region_ids_size() == kLeaderlessMax) break;
-    if (peer->raft().leader() == raft::kNobody) request.add_leaderless_region_ids(region);
+    request.add_leaderless_region_ids(region);
   }
   const Told told{.is_leaving = shared_.is_leaving, .lineage = shared_.lineage};
   pd_.StoreHeartbeat(std::move(request), [this, told, mailbox = mailbox_](
@@ -149,6 +169,7 @@ void Heartbeats::TakeStoreReply(const Told& told,
   if (std::exchange(has_missed_driver_, false)) regions_due_nanos_ = 0;
   shared_.alarms.Clear({.kind = AlarmTopic::Kind::kNotAdmitted});
   orders_.on_admission(reply->cluster_version());
+  TakeSettings(*reply);
   if (reply->is_disk_slow()) shared_.disk_pace.NoteSlow();
   if (!reply->wants_oldest_commit()) {
     commits_.reset();
@@ -159,6 +180,18 @@ void Heartbeats::TakeStoreReply(const Told& told,
     orders_.on_gc_limits(reply->gc_limit_ts(), reply->gc_delete_ts());
   }
   for (const pd::v1::Order& order : reply->orders()) orders_.on_order(order);
+}
+
+void Heartbeats::TakeSettings(const pd::v1::StoreHeartbeatResponse& reply) {
+  shared_.split_bytes = reply.region_bytes();
+  shared_.copies_max = std::clamp<size_t>(reply.copies_max(), 1, kIncomingCopiesMax);
+  shared_.copy_bytes_per_second = reply.copy_bytes_per_second() != 0
+                                      ? reply.copy_bytes_per_second()
+                                      : shared_.options.copy_bytes_per_second;
+  if (reply.first_regions().empty()) return;
+  std::vector<Region> regions;
+  for (const meta::v1::Region& region : reply.first_regions()) regions.push_back(FromProto(region));
+  orders_.on_first_regions(regions);
 }
 
 void Heartbeats::TakeRefusal(const pd::v1::StoreRefusal& refusal) {
@@ -185,18 +218,18 @@ void Heartbeats::RaiseNotAdmitted(std::string_view why) {
   });
 }
 
-void Heartbeats::ReportRegions(const Peers& peers) {
+void Heartbeats::ReportRegions() {
   pd::v1::RegionHeartbeatRequest request;
   request.set_cluster_id(shared_.ident.cluster_id);
   request.set_store_id(shared_.ident.store_id);
-  std::vector<RegionId> told;
+  std::vector<ToldRegion> told;
   while (!soon_.empty() && told.size() < kReportsMax) {
     const RegionId region = *soon_.begin();
     soon_.erase(soon_.begin());
-    const auto peer = peers.find(region);
-    if (peer == peers.end() || !peer->second->raft().is_leader()) continue;
-    *request.add_reports() = ReportOf(*peer->second, shared_);
-    told.push_back(region);
+    Peer* const peer = peers_.Find(region);
+    if (peer == nullptr || !peer->raft().is_leader()) continue;
+    *request.add_reports() = ReportOf(*peer);
+    told.push_back({.id = region, .version = peer->region().epoch.version});
   }
   if (told.empty()) return;
   is_regions_call_under_way_ = true;
@@ -209,11 +242,11 @@ void Heartbeats::ReportRegions(const Peers& peers) {
 
 // PD may refuse some reports, or call them stale. They are repeated only at the normal interval,
 // because nothing has changed.
-void Heartbeats::TakeRegionsReply(const std::vector<RegionId>& told,
+void Heartbeats::TakeRegionsReply(const std::vector<ToldRegion>& told,
                                   const absl::StatusOr<pd::v1::RegionHeartbeatResponse>& reply) {
   is_regions_call_under_way_ = false;
   if (!reply.ok()) {
-    soon_.insert(told.begin(), told.end());
+    for (const ToldRegion& region : told) soon_.insert(region.id);
     return;
   }
   for (size_t i = 0; i < told.size() && i < static_cast<size_t>(reply->outcomes_size()); ++i) {
@@ -221,7 +254,9 @@ void Heartbeats::TakeRegionsReply(const std::vector<RegionId>& told,
     for (const meta::v1::Region& newer : outcome.stale().current_regions()) {
       orders_.on_newer_region(FromProto(newer));
     }
-    const AlarmTopic topic{.kind = AlarmTopic::Kind::kRefused, .region = told[i]};
+    Peer* const peer = peers_.Find(told[i].id);
+    if (peer != nullptr && outcome.has_applied()) peer->NoteReported(told[i].version);
+    const AlarmTopic topic{.kind = AlarmTopic::Kind::kRefused, .region = told[i].id};
     if (!outcome.has_refused()) {
       shared_.alarms.Clear(topic);
       continue;
@@ -230,7 +265,7 @@ void Heartbeats::TakeRegionsReply(const std::vector<RegionId>& told,
       return fmt::format(
           "PD refuses region {}, which is led by store {}: {}. This store and PD began with "
           "different topology files, and PD sends no clients here",
-          told[i], shared_.ident.store_id, outcome.refused().message());
+          told[i].id, shared_.ident.store_id, outcome.refused().message());
     });
   }
 }

@@ -1,19 +1,19 @@
 // Heartbeats to PD: the state of the store, and reports about the regions that it leads.
 //
-// Store heartbeats are sent at a fixed interval. A region is reported when its leader or the state
-// of its peers changes, and at a longer interval. One call reports many regions. At most one call
-// of each kind is in progress. If a call fails, its regions are reported again.
+// Store heartbeats are sent at a fixed interval. A region is reported when its leader, its range,
+// the state of its peers, its size or its load changes, and at a longer interval. One call reports
+// many regions. At most one call of each kind is in progress. If a call fails, its regions are
+// reported again.
 //
 // Thread-safety: used only by the loop.
 #pragma once
 
 #include "pd/client/pd_client.h"
 #include "raftstore/store/commit_watch.h"
-#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/peer/peer_table.h"
 #include "raftstore/store/runtime/mailbox.h"
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -21,8 +21,12 @@
 
 namespace nokv::store {
 
-// Callbacks for the replies of PD.
+// Callbacks for the heartbeats and for the replies of PD.
 struct Orders {
+  // Returns true if the directory has a region, or has had one.
+  std::function<bool()> has_regions;
+  // PD sends the first regions of a cluster without a topology.
+  std::function<void(const std::vector<Region>& regions)> on_first_regions;
   // PD orders a change, for example a transfer of leadership.
   std::function<void(const pd::v1::Order& order)> on_order;
   // PD has accepted the store. Called for each such reply, with the cluster version.
@@ -44,10 +48,11 @@ struct Orders {
 class Heartbeats {
  public:
   Heartbeats(pd::PdClient& pd, const std::shared_ptr<Mailbox>& mailbox, Shared& shared,
-             Orders orders)
+             PeerTable& peers, Orders orders)
       : pd_(pd),
         mailbox_(mailbox),
         shared_(shared),
+        peers_(peers),
         orders_(std::move(orders)),
         answered_nanos_(shared.now_nanos) {}
 
@@ -57,8 +62,6 @@ class Heartbeats {
   // Reports this region in the next Run(). Call this when its leader or the state of its peers has
   // changed.
   void ReportSoon(RegionId region) { soon_.insert(region); }
-
-  using Peers = std::map<RegionId, std::unique_ptr<Peer>>;  // All peers of the store.
 
   // Time of PD's last reply to a store heartbeat, even if PD refused the store. Before the first
   // reply, the time when the store started.
@@ -78,7 +81,7 @@ class Heartbeats {
   }
 
   // Sends the heartbeats that are due.
-  void Run(const Peers& peers);
+  void Run();
 
  private:
   // The state of this store that a heartbeat has reported to PD.
@@ -87,19 +90,26 @@ class Heartbeats {
     uint64_t lineage = 0;
   };
 
+  struct ToldRegion {
+    RegionId id = 0;
+    uint64_t version = 0;
+  };
+
   pd::v1::StoreStats MakeStats();
-  void ReportStore(const Peers& peers);
+  void ReportStore();
   void TakeStoreReply(const Told& told,
                       const absl::StatusOr<pd::v1::StoreHeartbeatResponse>& reply);
+  void TakeSettings(const pd::v1::StoreHeartbeatResponse& reply);
   void TakeRefusal(const pd::v1::StoreRefusal& refusal);
   void RaiseNotAdmitted(std::string_view why);
-  void ReportRegions(const Peers& peers);
-  void TakeRegionsReply(const std::vector<RegionId>& told,
+  void ReportRegions();
+  void TakeRegionsReply(const std::vector<ToldRegion>& told,
                         const absl::StatusOr<pd::v1::RegionHeartbeatResponse>& reply);
 
   pd::PdClient& pd_;
   const std::shared_ptr<Mailbox> mailbox_;
   Shared& shared_;
+  PeerTable& peers_;
   const Orders orders_;
 
   uint64_t answered_nanos_;

@@ -5,6 +5,7 @@
 #include "raftstore/store/runtime/injected_fault.h"
 #include "raftstore/store/test_cluster.h"
 #include "raftstore/store/test_copy_faults.h"
+#include "raftstore/store/test_split_faults.h"
 
 namespace nokv::store::injected_faults_test {
 namespace {
@@ -253,6 +254,12 @@ constexpr Case kCases[] = {
     {Fault::kCopyKeepsOldRows, "a copy with rows that the region has deleted", KeepsDeletedRows},
     {Fault::kRemovedPeersVote, "a message of a removed peer", ElectsWithRemovedPeer},
     {Fault::kCopyDoneTooEarly, "a copy that is used before it is durable", UsesUnsyncedCopy},
+    {Fault::kReadWithOldBounds, "a read served after a split with the old bounds",
+     ScansHalfOfRegion},
+    {Fault::kEntryJudgedTooEarly, "an entry judged before the entries ahead of it",
+     WritesIntoChild},
+    {Fault::kCopyOverwritesNeighbour, "a copy that overwrites a neighbour",
+     MixesCopiesOfParentAndChild},
     {Fault::kReadIgnoresLatches, "a snapshot that misses a write below it", OverlooksLatch},
     {Fault::kWritesShareKeys, "two writes of a key side by side", AddsSideBySide},
     {Fault::kSendBeforeSync, "a promise before its sync", AcknowledgesUnsynced},

@@ -341,10 +341,10 @@ TEST_CASE("reads of the newest draw no timestamp, and share one round of confirm
 }
 
 TEST_CASE("no entry makes a region wider, whatever its kind", "[store][faults][epoch]") {
-  // Use unknown command kinds, as for future commands such as merges or splits, with the region's
+  // Use unknown command kinds, as for future commands such as merges, with the region's
   // version and with another one.
   const Region region = TestCluster::Region(1, "b", "m");
-  for (const char kind : {0, 5, 6, 100}) {
+  for (const char kind : {0, 50, 100}) {
     for (const char version : {1, 2}) {
       TestCluster cluster({region});
       cluster.Isolate(1);

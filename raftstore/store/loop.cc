@@ -11,9 +11,6 @@
 namespace nokv::store {
 namespace {
 
-constexpr absl::Duration kPeriodicTasksInterval = absl::Milliseconds(100);
-constexpr absl::Duration kLookAtDiskInterval = absl::Seconds(1);
-constexpr int kLooksToFlush = 10;
 constexpr absl::Duration kTimeAgeMax = absl::Seconds(1);
 
 // PD repeats an order until it is carried out or expires. A repetition is ignored for this time
@@ -32,20 +29,20 @@ bool Loop::Round(Inputs inputs) {
   ReadClock();
   for (const std::function<void()>& task : inputs.tasks) task();
   if (!failure_.ok()) return false;
-  WakeDue();
+  peers_.TouchDue();
   StepAll(std::move(inputs.received));
   for (const transport::Undelivered& lost : inputs.undelivered) {
-    Peer* const peer = FindPeer(lost.region);
+    Peer* const peer = peers_.Find(lost.region);
     if (peer == nullptr) continue;
-    Touch(*peer);
+    peers_.Touch(*peer);
     peer->Return(lost);
   }
   SubmitAll(std::move(inputs.commands));
-  RunPeriodicTasks();
-  if (shared_.is_admitted) copier_.Run();
+  periodic_.Run();
+  if (shared_.is_admitted) incoming_.Continue();
 
   shared_.budget.Begin();
-  for (size_t i = 0; i < touched_.size(); ++i) touched_[i]->Work();
+  for (Peer* const peer : peers_.touched()) peer->Work();
   RequestTimestamps();
   TakeReadies();
   WriteRound();
@@ -54,25 +51,13 @@ bool Loop::Round(Inputs inputs) {
   return EndRound();
 }
 
-// Ends a round. Peers with more work continue in the next round. Peers that used budget in this
-// round go to the end of the queue, so that no region starves the others.
 bool Loop::EndRound() {
-  std::vector<Peer*> served;
-  for (Peer* const peer : std::exchange(touched_, {})) {
-    peer->is_touched = false;
-    timers_.Set(peer->region().id, shared_.ticks + peer->raft().ticks_until_action());
+  for (Peer* const peer : peers_.touched()) {
     if (peer->TakeReportDue()) heartbeats_.ReportSoon(peer->region().id);
-    const bool had_turn = peer->TakeTurn();
-    if (!peer->has_work()) continue;
-    if (had_turn) {
-      served.push_back(peer);
-    } else {
-      Touch(*peer);
-    }
   }
-  for (Peer* const peer : served) Touch(*peer);
+  peers_.EndRound();
   if (!failure_.ok() || !taken_.empty()) return false;
-  return !touched_.empty() || applier_.has_work();
+  return !peers_.touched().empty() || applier_.has_work();
 }
 
 // Call this after the mailbox was drained. Requests that queued during a pause of the process then
@@ -86,25 +71,6 @@ void Loop::ReadClock() {
   shared_.ticks += std::min<uint64_t>(passed, 2 * shared_.options.election_ticks);
 }
 
-void Loop::WakeDue() {
-  std::vector<RegionId> due;
-  timers_.TakeDue(shared_.ticks, due);
-  for (const RegionId region : due) {
-    if (Peer* const peer = FindPeer(region)) Touch(*peer);
-  }
-}
-
-// Gives the peer all ticks up to the time of the round, and adds it to the round's peers.
-void Loop::Touch(Peer& peer) {
-  peer.AdvanceTicks();
-  if (!std::exchange(peer.is_touched, true)) touched_.push_back(&peer);
-}
-
-Peer* Loop::FindPeer(RegionId region) {
-  const auto peer = peers_.find(region);
-  return peer == peers_.end() ? nullptr : peer->second.get();
-}
-
 void Loop::StepAll(std::vector<Received> received) {
   for (auto& [from, messages] : received) {
     if (!shared_.is_admitted) {
@@ -112,13 +78,13 @@ void Loop::StepAll(std::vector<Received> received) {
       continue;
     }
     for (transport::Envelope& envelope : messages) {
-      Peer* const peer = FindPeer(envelope.region);
+      Peer* const peer = peers_.Find(envelope.region);
       if (peer == nullptr) {
         ++shared_.statistics.messages_dropped;
-        NoteInvitation(from, envelope);
+        replicas_.NoteInvitation(from, envelope);
         continue;
       }
-      Touch(*peer);
+      peers_.Touch(*peer);
       peer->Step(from, std::move(envelope));
     }
   }
@@ -135,7 +101,7 @@ void Loop::SubmitAll(std::vector<std::unique_ptr<Pending>> commands) {
       pending->Answer(Refuse(pending->command, *std::move(refusal)));
       continue;
     }
-    Peer* const peer = FindPeer(context->region_id());
+    Peer* const peer = peers_.Find(context->region_id());
     if (peer == nullptr) {
       pending->Answer(Refuse(pending->command, RegionNotFound(context->region_id())));
       continue;
@@ -145,8 +111,8 @@ void Loop::SubmitAll(std::vector<std::unique_ptr<Pending>> commands) {
             ? shared_.options.timeout_default
             : std::min(absl::Milliseconds(context->timeout_ms()), shared_.options.timeout_max);
     pending->deadline_nanos = shared_.now_nanos + Nanos(timeout);
-    Touch(*peer);
-    if (!std::exchange(peer->is_watched, true)) watched_.push_back(peer);
+    peers_.Touch(*peer);
+    peers_.Watch(*peer);
     peer->Submit(std::move(pending));
   }
 }
@@ -202,14 +168,14 @@ void Loop::Stamp(const std::vector<TimestampRequest>& timestamp_requests,
                  std::optional<uint64_t> first, uint64_t count) {
   uint64_t next = first.value_or(0);
   for (const TimestampRequest& request : timestamp_requests) {
-    Peer* const peer = FindPeer(request.region);
+    Peer* const peer = peers_.Find(request.region);
     if (peer == nullptr) continue;
-    Touch(*peer);
+    peers_.Touch(*peer);
     next = pd::NextExact(next);
     if (!first.has_value()) {
-      peer->Stamp(request.write, UnavailableError("no timestamps"));
+      peer->writes().Stamp(request.write, UnavailableError("no timestamps"));
     } else if (next - *first < count) {
-      peer->Stamp(request.write, mvcc::Timestamp(next++));
+      peer->writes().Stamp(request.write, mvcc::Timestamp(next++));
     } else {
       shared_.timestamp_requests.push_back(request);  // The first call didn't know the step.
     }
@@ -225,61 +191,37 @@ void Loop::LearnTime() {
   AskForTimestamps(1, [this](std::optional<uint64_t>) { is_asking_time_ = false; });
 }
 
-// Runs periodic tasks every kPeriodicTasksInterval.
-void Loop::RunPeriodicTasks() {
-  if (shared_.now_nanos < periodic_tasks_at_nanos_) return;
-  periodic_tasks_at_nanos_ = shared_.now_nanos + Nanos(kPeriodicTasksInterval);
-  for (Peer* const peer : std::exchange(watched_, {})) {
-    peer->Expire();
-    Touch(*peer);  // Expired commands may have released latches, so other writes can continue.
-    peer->is_watched = peer->has_waiting();
-    if (peer->is_watched) watched_.push_back(peer);
-  }
+void Loop::RunEvery100Ms() {
   AwaitPd();
   RaiseLineage();
-  heartbeats_.Run(peers_);
+  sizes_.Run();
+  heartbeats_.Run();
   CollectGarbage();
   LearnTime();
-  RunCopies();
+  replicas_.OpenDelayed();
+  incoming_.Run();
   RunComparisons();
-  if (shared_.now_nanos - looked_at_disk_nanos_ < Nanos(kLookAtDiskInterval)) return;
-  looked_at_disk_nanos_ = shared_.now_nanos;
-  if (dependencies_.disk != nullptr) shared_.disk = dependencies_.disk();
-  WatchDiskPace();
-  CompactUnderPressure();
-  for (const auto& [region, peer] : peers_) {
-    const bool has_cut = peer->CutQuietLog();
-    if (peer->WatchPeers() || has_cut) Touch(*peer);
-  }
-  sizes_.Run(peers_);
-  FindLeftBehind();
-  RemoveLeftRegions();
-  AskAboutSilentRegion();
-  copy_server_.CloseUnused();
-  if (++looks_at_disk_ % kLooksToFlush == 0 || shared_.is_disk_full()) {
-    dependencies_.db.groups().FlushIfQuiet();
-  }
 }
 
-void Loop::RaiseGcLimits(uint64_t limit_ts, uint64_t delete_ts) {
-  if (shared_.cluster_version < kTransactionsVersion) return;
-  for (const auto& [region, peer] : peers_) {
-    if (!peer->raft().may_evaluate()) continue;
-    peer->ProposeGcLimits(limit_ts, delete_ts);
-    Touch(*peer);
-  }
+void Loop::RunEverySecond() {
+  if (dependencies_.disk != nullptr) shared_.disk = dependencies_.disk();
+  WatchDiskPace();
+  replicas_.CleanUp();
+  stale_.Run();
+  copy_server_.CloseUnused();
 }
 
 void Loop::CollectGarbage() {
-  if (Peer* const peer = garbage_.Run(peers_)) Touch(*peer);
+  if (Peer* const peer = garbage_.Run(peers_)) peers_.Touch(*peer);
 }
 
 void Loop::CarryOut(const pd::v1::Order& order) {
-  Peer* const peer = FindPeer(order.region_id());
+  Peer* const peer = peers_.Find(order.region_id());
   if (peer == nullptr) return;
   if (FromProto(order.epoch()) != peer->region().epoch) return;
-  Touch(*peer);
+  peers_.Touch(*peer);
   if (order.has_change_peers()) return peer->ProposePeers(order.change_peers());
+  if (order.has_split()) return splitter_.CarryOut(*peer, order.split());
   if (!order.has_transfer_leader()) return;
   const auto tried = tried_orders_.find(order.region_id());
   if (tried != tried_orders_.end() && tried->second.id == order.id() &&
@@ -292,6 +234,42 @@ void Loop::CarryOut(const pd::v1::Order& order) {
   tried_orders_[order.region_id()] = {.id = order.id(), .nanos = shared_.now_nanos};
 }
 
+void Loop::TakeSplit(Peer& parent, const RegionMeta& child) {
+  Peer* const peer = replicas_.TakeChild(parent, child);
+  parent.load.Narrow(parent.region());  // The child has taken its part.
+  // The rows that differ may be in either half.
+  if (peer != nullptr && parent.is_quarantined()) Quarantine(*peer);
+}
+
+// Drops what refers to a peer that is about to be destroyed.
+void Loop::Forget(Peer& peer) {
+  const auto is_peer = [&peer](const Taken& taken) { return taken.peer == &peer; };
+  std::erase_if(taken_, is_peer);
+  for (Written& round : written_) std::erase_if(round.readies, is_peer);
+  applier_.Forget(peer);
+  tried_orders_.erase(peer.region().id);
+}
+
+void Loop::ServeCopy(const raft::v1::CopyRequest& request, CopyReply done) {
+  if (request.cluster_id() != shared_.ident.cluster_id) {
+    return done(
+        FailedPreconditionError("store {} belongs to another cluster", shared_.ident.store_id));
+  }
+  Peer* const peer = peers_.Find(request.region_id());
+  switch (request.step_case()) {
+    case raft::v1::CopyRequest::kHashReplica:
+    case raft::v1::CopyRequest::kQuarantineReplica:
+    case raft::v1::CopyRequest::kReportQuarantine:
+    case raft::v1::CopyRequest::kCompareReplicas:
+      return done(ServeComparison(peer, request));
+    default:
+      break;
+  }
+  // A copy of a replica that differs from the others would spread the damage.
+  const bool is_right = peer != nullptr && !peer->is_quarantined();
+  copy_server_.Serve(is_right ? peer : nullptr, request, std::move(done));
+}
+
 // Transfers the leadership of each region only once. Otherwise, leaderships could move in circles
 // when all stores stop.
 size_t Loop::HandOver() {
@@ -301,13 +279,14 @@ size_t Loop::HandOver() {
     lineage_due_nanos_ = 0;
   }
   size_t under_way = 0;
-  for (const auto& [region, peer] : peers_) {
+  for (Peer* const peer : peers_.In(WorkList::kLeading)) {
+    const RegionId region = peer->region().id;
     raft::Raft& raft = peer->raft();
     if (!raft.is_leader()) continue;
     if (raft.transferring_to() == raft::kNobody && !handed_over_.contains(region)) {
       const raft::PeerId successor = peer->Successor();
       if (successor == raft::kNobody) continue;
-      Touch(*peer);
+      peers_.Touch(*peer);
       if (raft.TransferLeadership(successor).ok()) handed_over_.insert(region);
     }
     if (raft.transferring_to() != raft::kNobody) ++under_way;
@@ -330,7 +309,7 @@ Report Loop::MakeReport() {
   Report report;
   report.is_admitted = shared_.is_admitted;
   report.cluster_version = shared_.cluster_version;
-  report.left_behind = left_behind_;
+  report.left_behind = periodic_.left_behind();
   report.disk = {.capacity_bytes = shared_.disk.capacity_bytes,
                  .available_bytes = shared_.disk.available_bytes,
                  .reserve_bytes = shared_.options.disk_reserve_bytes,
@@ -344,10 +323,8 @@ Report Loop::MakeReport() {
   report.statistics.records_read += shared_.readers->records_read();
   report.statistics.commands_waiting = mailbox_->admission().count();
   report.statistics.unsynced_bytes = shared_.unsynced_bytes;
-  report.statistics.copies_done = copies_done_;
-  report.statistics.copied_in_bytes = copier_.received_bytes();
   report.statistics.copied_out_bytes = copy_server_.sent_bytes();
-  for (const auto& [region, peer] : peers_) {
+  for (const auto& [region, peer] : peers_.all()) {
     PeerStatus& status = report.peers.emplace_back(peer->status());
     status.has_old_locks = status.may_evaluate && peer->GcDoneUpTo() < status.region.gc_limit_ts;
   }

@@ -20,17 +20,21 @@
 #include "raftstore/log_store/log_store.h"
 #include "raftstore/store/compare/comparisons.h"
 #include "raftstore/store/compare/region_hashes.h"
-#include "raftstore/store/copy/copier.h"
 #include "raftstore/store/copy/copy_server.h"
 #include "raftstore/store/garbage_collector.h"
 #include "raftstore/store/heartbeats.h"
 #include "raftstore/store/peer/applier.h"
-#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/peer/peer_table.h"
 #include "raftstore/store/peer/report.h"
+#include "raftstore/store/peer/store_parts.h"
+#include "raftstore/store/periodic_tasks.h"
+#include "raftstore/store/replicas/incoming_copies.h"
+#include "raftstore/store/replicas/replicas.h"
+#include "raftstore/store/replicas/stale_replicas.h"
 #include "raftstore/store/runtime/dependencies.h"
 #include "raftstore/store/runtime/mailbox.h"
-#include "raftstore/store/runtime/timers.h"
-#include "raftstore/store/size_watch.h"
+#include "raftstore/store/split/size_watch.h"
+#include "raftstore/store/split/splitter.h"
 
 #include <deque>
 #include <map>
@@ -49,7 +53,7 @@ class Loop {
                                                     std::shared_ptr<Mailbox> mailbox);
 
   // See Store::Bootstrap().
-  absl::Status Bootstrap(const Region& region);
+  absl::Status Bootstrap(const Region& region) { return replicas_.Bootstrap(region); }
 
   // Handles `inputs` and everything that is due. Returns true if another round should follow at
   // once.
@@ -66,8 +70,6 @@ class Loop {
   const Ident& ident() const { return shared_.ident; }
 
  private:
-  using Peers = std::map<RegionId, std::unique_ptr<Peer>>;
-
   // A Ready that was taken from a peer and is not completed yet.
   struct Taken {
     Peer* peer = nullptr;
@@ -78,21 +80,6 @@ class Loop {
   struct TriedOrder {
     uint64_t id = 0;
     uint64_t nanos = 0;
-  };
-
-  // Remembers a leader's message to a peer that this store doesn't have yet. The store then copies
-  // the region from the leader's store, `from`.
-  struct Invitation {
-    StoreId from = 0;
-    uint64_t nanos = 0;
-  };
-
-  // A completely copied region that is about to become this store's replica.
-  struct Arrival {
-    RegionCopy copy;
-    std::vector<std::string> locks = {};
-    bool is_recorded = false;
-    bool is_durable = false;
   };
 
   // A replica that differs from the others, so its region is copied again.
@@ -125,15 +112,9 @@ class Loop {
 
   // recovery.cc
   absl::Status Recover();
-  absl::Status OpenPeer(const RegionMeta& region);
-  absl::Status BeginLog(const RegionMeta& region);
-  absl::Status RecoverCopies();
 
   // loop.cc
   void ReadClock();
-  void WakeDue();
-  void Touch(Peer& peer);
-  Peer* FindPeer(RegionId region);
   void StepAll(std::vector<Received> received);
   void SubmitAll(std::vector<std::unique_ptr<Pending>> commands);
   void RequestTimestamps();
@@ -143,8 +124,11 @@ class Loop {
                                     const Asked& asked);
   void Stamp(const std::vector<TimestampRequest>& timestamp_requests, std::optional<uint64_t> first,
              uint64_t count);
-  void RunPeriodicTasks();
+  void RunEvery100Ms();
+  void RunEverySecond();
   void CarryOut(const pd::v1::Order& order);
+  void TakeSplit(Peer& parent, const RegionMeta& child);
+  void Forget(Peer& peer);
   bool EndRound();
   void Fail(const absl::Status& why);
   uint64_t MillisSince(uint64_t nanos) const;
@@ -180,26 +164,7 @@ class Loop {
   void CompleteRounds();
   void Apply();
   void CompactLogs();
-  void CompactUnderPressure();
-  void FindLeftBehind();
-  void RaiseGcLimits(uint64_t limit_ts, uint64_t delete_ts);
   void CollectGarbage();
-
-  // loop_copies.cc
-  void RunCopies();
-  void BeginCopy();
-  void NoteInvitation(StoreId from, const transport::Envelope& envelope);
-  bool MayReplace(const RegionCopy& copy);
-  void TakeCopy(RegionCopy copy, std::vector<std::string> locks);
-  void FinishCopy();
-  absl::Status Install(const RegionCopy& copy);
-  void ClosePeer(RegionId region);
-  void RemoveLeftRegions();
-  void AskAboutSilentRegion();
-  void TakeRegionOf(RegionId region, const absl::StatusOr<pd::v1::ScanRegionsResponse>& reply);
-  void LeaveIfRemoved(const Region& known);
-  void RaiseRecoveredTwice(const Region& region);
-  absl::Status RemoveRegion(const Region& region, PeerId peer);
 
   // loop_comparisons.cc
   void RunComparisons();
@@ -219,29 +184,26 @@ class Loop {
   LockIndex locks_;
   Shared shared_;
   const std::unique_ptr<log_store::LogStore> logs_;
+  PeerTable peers_;
+  const StoreParts parts_;
+  Replicas replicas_;
+  IncomingCopies incoming_;
+  StaleReplicas stale_;
+  PeriodicTasks periodic_;
   Applier applier_;
   Heartbeats heartbeats_;
   GarbageCollector garbage_;
   SizeWatch sizes_;
+  Splitter splitter_;
   CopyServer copy_server_;
-  Copier copier_;
   RegionHashes hashes_;
   Comparisons comparisons_;
   absl::Status failure_;
 
-  Peers peers_;
-  Timers timers_;
-  std::vector<Peer*> touched_;  // Peers to handle in this round, without duplicates.
-  std::vector<Peer*> watched_;  // Peers that may have waiting commands, without duplicates.
-
-  uint64_t ticked_nanos_ = 0;             // Clock time up to which ticks were counted.
-  uint64_t periodic_tasks_at_nanos_ = 0;  // 0: run at once, to be admitted soon.
-  uint64_t looked_at_disk_nanos_ = 0;
-  uint64_t looks_at_disk_ = 0;
+  uint64_t ticked_nanos_ = 0;                // Clock time up to which ticks were counted.
   uint64_t slow_looks_ = 0;                  // Since the disk became slow.
   std::optional<uint64_t> disk_test_nanos_;  // When the running TestDisk() began.
   bool is_asking_time_ = false;
-  std::map<StoreId, std::vector<RegionId>> left_behind_;  // See Report::left_behind.
   Ident written_ident_;  // The ident on disk. `shared_` gets its values when they are durable.
   uint64_t pd_awaited_until_nanos_ = 0;  // 0 until the first round sets it.
   uint64_t lineage_due_nanos_ = 0;
@@ -251,17 +213,6 @@ class Loop {
   std::map<RegionId, TriedOrder> tried_orders_;
   std::set<RegionId> handed_over_;  // HandOver() has started to transfer their leadership.
 
-  // Copies of regions, and peers that left this store.
-  std::map<RegionId, RegionCopy> copies_;  // Copies that were started, but not installed.
-  std::map<RegionId, Invitation> invitations_;
-  std::map<RegionId, PeerId> removed_;  // See RemovedKey().
-  // Regions that the store found when it started, although it has no peer of them, and that it
-  // could not delete at once.
-  std::map<RegionId, RegionMeta> left_;
-  std::optional<Arrival> arrival_;
-  RegionId last_copied_ = 0;
-  RegionId last_asked_about_ = 0;
-  uint64_t copies_done_ = 0;
   std::map<RegionId, InQuarantine> quarantined_;
 
   std::vector<Taken> taken_;     // Readies to write, also those for which the log had no room.

@@ -97,7 +97,7 @@ void Loop::RaiseClusterVersion(uint32_t version) {
 // this write would keep the engine from freeing disk space, which it does only when nobody writes.
 void Loop::RaiseLineage() {
   if (!heartbeats_.has_been_welcome() || shared_.now_nanos < lineage_due_nanos_) return;
-  const uint64_t writes = shared_.statistics.log_writes + copies_done_ + 1;
+  const uint64_t writes = shared_.statistics.log_writes + shared_.statistics.copies_done + 1;
   if (writes == writes_at_raise_ && !shared_.is_leaving) return;
   if (!WriteLineage(written_lineage_ + 1)) return;
   writes_at_raise_ = writes;

@@ -2,7 +2,7 @@
 // others.
 //
 //   quarantine ─► [transfer the leadership] ─► apply all entries ─► record the quarantine
-//     ─► freeze the peer ─► copy the region (loop_copies.cc)
+//     ─► freeze the peer ─► copy the region (replicas/incoming_copies.h)
 #include "raftstore/store/loop.h"
 
 #include <utility>
@@ -24,20 +24,20 @@ raft::v1::CopyResponse RefuseComparison(std::string message) {
 void Loop::RunComparisons() {
   if (!shared_.is_admitted) return;
   hashes_.Run();
-  if (Peer* const peer = comparisons_.Run(peers_)) Touch(*peer);
-  for (const auto& [region, copy] : copies_) {
-    Peer* const peer = FindPeer(region);
+  if (Peer* const peer = comparisons_.Run(peers_)) peers_.Touch(*peer);
+  for (const auto& [region, copy] : replicas_.copies()) {
+    Peer* const peer = peers_.Find(region);
     // The quarantine began before a restart.
     if (copy.is_quarantine && peer != nullptr) Quarantine(*peer);
   }
   std::erase_if(quarantined_, [this](const auto& entry) {
-    const Peer* const peer = FindPeer(entry.first);
+    const Peer* const peer = peers_.Find(entry.first);
     if (peer != nullptr && peer->is_quarantined()) return false;
     shared_.alarms.Clear({.kind = AlarmTopic::Kind::kQuarantined, .region = entry.first});
     return true;
   });
   for (auto& [region, quarantine] : quarantined_) {
-    Peer& peer = *FindPeer(region);
+    Peer& peer = *peers_.Find(region);
     if (!peer.is_frozen()) Isolate(peer);
     ReportQuarantine(peer, quarantine);
   }
@@ -57,21 +57,21 @@ void Loop::KeepRowsToCompare() {
 
 void Loop::Quarantine(Peer& peer) {
   if (peer.is_quarantined()) return;
-  Touch(peer);
+  peers_.Touch(peer);
   peer.Quarantine();
   copy_server_.CloseAll(peer.region().id);
   quarantined_[peer.region().id];
 }
 
 // If a peer in quarantine leads, transfers its leadership. Otherwise freezes the peer as soon as it
-// has applied all committed entries. Then BeginCopy() replaces its rows. The copy must contain all
+// has applied all committed entries. Then a copy replaces its rows. The copy must contain all
 // entries that this peer may have acknowledged, because its log restarts after the copy.
 void Loop::Isolate(Peer& peer) {
   raft::Raft& raft = peer.raft();
   if (raft.is_leader()) {
     const raft::PeerId next = peer.Successor();
     if (next == raft::kNobody || raft.transferring_to() != raft::kNobody) return;
-    Touch(peer);
+    peers_.Touch(peer);
     static_cast<void>(raft.TransferLeadership(next));  // If this fails, the next call tries again.
     return;
   }
@@ -80,12 +80,7 @@ void Loop::Isolate(Peer& peer) {
                         .index = raft.last_index(),
                         .term = raft.log().last_term(),
                         .is_quarantine = true};
-  WriteBatch batch;
-  batch.Set(CopyKey(copy.region.id), Encode(copy), families_.meta);
-  const absl::Status written = dependencies_.db.Write(batch, {.never_wait = true});
-  if (!written.ok()) return;  // The next call tries again.
-  copies_[copy.region.id] = copy;
-  peer.Freeze();
+  replicas_.RecordCopy(copy).IgnoreError();  // If this fails, the next call tries again.
 }
 
 // Raises an alarm, and tells the region's leader about the quarantine, which may have begun under
@@ -101,8 +96,8 @@ void Loop::ReportQuarantine(const Peer& peer, InQuarantine& quarantine) {
             "the replica of region {} on store {} differs from the others, and is copied again. "
             "Keep the other stores running until this store is ready",
             region, self);
-        if (copier_.failure().empty()) return text;
-        return fmt::format("{}. The last attempt failed: {}", text, copier_.failure());
+        if (shared_.copy_failure.empty()) return text;
+        return fmt::format("{}. The last attempt failed: {}", text, shared_.copy_failure);
       });
   const StoreId leader = peer.StoreOf(peer.raft().leader());
   if (leader == 0 || leader == self || quarantine.is_reporting) return;

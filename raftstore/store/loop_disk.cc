@@ -32,11 +32,11 @@ void Loop::WatchDiskPace() {
   }
   if (!DiskWaitMs().has_value()) TestDisk();
   if (slow_looks_++ % kLooksBetweenTransfers != 0) return;
-  for (const auto& [region, peer] : peers_) {
+  for (Peer* const peer : peers_.In(WorkList::kLeading)) {
     if (!peer->raft().is_leader() || peer->raft().transferring_to() != raft::kNobody) continue;
     const raft::PeerId successor = peer->Successor();
     if (successor == raft::kNobody) continue;
-    Touch(*peer);
+    peers_.Touch(*peer);
     peer->raft().TransferLeadership(successor).IgnoreError();
   }
 }

@@ -17,27 +17,28 @@ std::shared_ptr<Readers> Loop::NewReaders(const StoreOptions& options) {
           .on_prefetched = [this](RegionId region, WriteId write) { Resume(region, write); },
           .on_empty =
               [this](const ScanOrigin& scan, std::span<const mvcc::EmptyRange> found) {
-                if (Peer* const peer = FindPeer(scan.region)) peer->LearnEmptyRanges(scan, found);
+                Peer* const peer = peers_.Find(scan.region);
+                if (peer != nullptr) peer->reads().LearnEmptyRanges(scan, found);
               }});
 }
 
 void Loop::TakeBack(ReadJob& job, absl::StatusOr<CommandResult> answer) {
-  Peer* const peer = FindPeer(job.region.id);
+  Peer* const peer = peers_.Find(job.region.id);
   if (peer == nullptr) {
     const Command& command = job.pending->command;
     job.pending->Answer(Refuse(command, RegionNotFound(job.region.id)));
     return;
   }
-  Touch(*peer);
-  if (!std::exchange(peer->is_watched, true)) watched_.push_back(peer);
-  peer->TakeBack(job, std::move(answer));
+  peers_.Touch(*peer);
+  peers_.Watch(*peer);
+  peer->reads().TakeBack(job, std::move(answer));
 }
 
 void Loop::Resume(RegionId region, WriteId write) {
-  Peer* const peer = FindPeer(region);
+  Peer* const peer = peers_.Find(region);
   if (peer == nullptr) return;
-  Touch(*peer);
-  peer->Resume(write);
+  peers_.Touch(*peer);
+  peer->writes().Resume(write);
 }
 
 }  // namespace nokv::store

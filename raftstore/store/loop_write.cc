@@ -3,35 +3,17 @@
 #include "raftstore/store/runtime/injected_fault.h"
 #include "raftstore/store/runtime/shortage.h"
 
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
 #include <utility>
 
 namespace nokv::store {
-namespace {
-
-// Lower limit for a region's share of the log in CompactUnderPressure().
-constexpr uint64_t kRegionLogBytes = 1 << 20;
-constexpr size_t kRegionsShownMax = 20;
-
-// "region 7", or "regions 7, 9 and 11 more".
-std::string RegionsText(const std::vector<RegionId>& regions) {
-  const size_t shown = std::min(regions.size(), kRegionsShownMax);
-  std::string text = fmt::format("region{} {}", regions.size() == 1 ? "" : "s",
-                                 fmt::join(regions.data(), regions.data() + shown, ", "));
-  if (shown < regions.size()) text += fmt::format(" and {} more", regions.size() - shown);
-  return text;
-}
-
-}  // namespace
 
 // Takes the next Ready of each peer of this round. A peer's Readies must be written in order. So if
 // one still waits for space in the log, the next one stays in the peer.
 void Loop::TakeReadies() {
-  for (Peer* const peer : touched_) {
+  for (Peer* const peer : peers_.touched()) {
     if (!peer->raft().status().ok()) return Fail(peer->raft().status());
     if (peer->is_held || !peer->raft().HasReady()) continue;
     raft::Ready ready = peer->TakeReady();
@@ -143,7 +125,7 @@ void Loop::CompleteRounds() {
     written_.pop_front();
     shared_.unsynced_bytes -= round.bytes;
     for (Taken& taken : round.readies) {
-      Touch(*taken.peer);
+      peers_.Touch(*taken.peer);
       Post(*taken.peer, std::move(taken.ready.messages_after_persist));
       taken.peer->raft().Persisted(taken.ready.number);
     }
@@ -160,15 +142,15 @@ void Loop::Apply() {
   if (!applied.empty()) {
     shared_.statistics.apply_latencies.Add(dependencies_.clock.MonotonicNanos() - begun_nanos);
   }
-  for (Peer* const peer : applied) Touch(*peer);
+  for (Peer* const peer : applied) peers_.Touch(*peer);
   if (!applied.empty()) CollectGarbage();
   shared_.budget.Begin();
-  for (size_t i = 0; i < touched_.size(); ++i) touched_[i]->Settle();
+  for (Peer* const peer : peers_.touched()) peer->reads().Settle();
   CompactLogs();
 }
 
 void Loop::CompactLogs() {
-  for (Peer* const peer : touched_) {
+  for (Peer* const peer : peers_.touched()) {
     if (peer->compact_index() == 0) continue;
     const RegionId region = peer->region().id;
     const raft::Index index = std::min(peer->compact_index(), peer->raft().applied());
@@ -176,67 +158,6 @@ void Loop::CompactLogs() {
     const absl::Status status = logs_->Compact(region, index);
     if (!status.ok() && !IsShortage(status)) return Fail(status);
     ++shared_.statistics.compactions;
-  }
-}
-
-// If the log exceeds its limit, makes the regions in `must_compact` truncate their logs, because
-// their entries keep its oldest part from being freed. Also sets the log size at which leaders
-// truncate the log of a region. This size is a share of the limit, so that the logs of all regions
-// together stay well below the limit while every store is up.
-void Loop::CompactUnderPressure() {
-  const GroupPressure pressure = dependencies_.db.groups().Pressure();
-  const uint64_t share = pressure.held_bytes_max / 4 / std::max<size_t>(peers_.size(), 1);
-  shared_.region_log_bytes = std::min(shared_.options.log_bytes, std::max(share, kRegionLogBytes));
-  for (size_t i = 0; i < pressure.must_compact.size(); ++i) {
-    Peer* const peer = FindPeer(pressure.must_compact[i]);
-    if (peer == nullptr) continue;
-    peer->TruncateAlone(pressure.compact_to[i], pressure.held_bytes / 4 > pressure.held_bytes_max);
-    Touch(*peer);
-  }
-}
-
-// Finds the regions for which a store lacks log entries that the others have already truncated.
-// That store needs a copy of the region.
-void Loop::FindLeftBehind() {
-  const auto before = std::exchange(left_behind_, {});
-  const StoreId self = shared_.ident.store_id;
-  for (const auto& [region, peer] : peers_) {
-    const raft::Raft& raft = peer->raft();
-    const bool is_left_behind = raft.needs_snapshot() || peer->is_frozen();
-    if (is_left_behind && !peer->is_quarantined()) left_behind_[self].push_back(region);
-    for (const raft::Progress& member : raft.progress()) {
-      const nokv::Peer* const place = peer->region().FindPeer(member.id);
-      if (place != nullptr && raft.NeedsSnapshot(member) && !peer->IsInQuarantine(member.id)) {
-        left_behind_[place->store].push_back(region);
-      }
-    }
-  }
-  if (!left_behind_.contains(self)) shared_.alarms.Clear({.kind = AlarmTopic::Kind::kLeftBehind});
-  for (const auto& entry : left_behind_) {
-    const auto& store = entry.first;  // clang 14 can't capture structured bindings.
-    const auto& regions = entry.second;
-    const AlarmTopic topic = store == self
-                                 ? AlarmTopic{.kind = AlarmTopic::Kind::kLeftBehind}
-                                 : AlarmTopic{.kind = AlarmTopic::Kind::kLeftOther, .store = store};
-    const auto said = before.find(store);
-    if (said != before.end() && said->second != regions) shared_.alarms.Clear(topic);
-    shared_.alarms.Raise(topic, shared_.now_nanos, [&] {
-      std::string text = fmt::format(
-          "store {} was away for too long to catch up from the log in {}, and copies "
-          "the data from other stores",
-          store, RegionsText(regions));
-      if (store != self) return text;
-      text += ". Keep the other stores running until it is ready";
-      if (shared_.cluster_version < kRegionCopiesVersion) {
-        text += fmt::format(
-            ". This begins at cluster version {}: start all stores, and upgrade those with an "
-            "older program",
-            kRegionCopiesVersion);
-      } else if (!copier_.failure().empty()) {
-        text += fmt::format(". The last attempt failed: {}", copier_.failure());
-      }
-      return text;
-    });
   }
 }
 

@@ -1,10 +1,7 @@
-// Opens a store: checks to which store the database belongs, and completes regions whose creation
-// was interrupted by a crash.
+// Opens a store: checks to which store the database belongs, and puts its parts together.
 #include "raftstore/store/loop.h"
-#include "raftstore/store/runtime/shortage.h"
 #include "raftstore/store/storage/records.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -45,6 +42,7 @@ Shared NewShared(const StoreOptions& options, const Dependencies& dependencies, 
           .budget = Budget(dependencies.clock, options.round_time, options.round_bytes),
           .now_nanos = dependencies.clock.MonotonicNanos(),
           .cluster_version = ident.cluster_version,
+          .copy_bytes_per_second = options.copy_bytes_per_second,
           .region_log_bytes = options.log_bytes};
 }
 
@@ -82,33 +80,47 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
       families_(families),
       shared_(NewShared(options, dependencies, ident, families, locks_, NewReaders(options))),
       logs_(std::move(logs)),
-      applier_(dependencies.db, families, shared_),
+      peers_(shared_),
+      parts_{.dependencies = dependencies_,
+             .families = families,
+             .mailbox = mailbox_,
+             .shared = shared_,
+             .peers = peers_,
+             .fail = [this](const absl::Status& why) { Fail(why); }},
+      replicas_(parts_, *logs_,
+                {.stop_copy = [this](RegionId region) { return incoming_.Stop(region); },
+                 .on_removed = [this](RegionId region) { incoming_.Forget(region); },
+                 .on_closing = [this](Peer& peer) { Forget(peer); }}),
+      incoming_(parts_, replicas_),
+      stale_(parts_, replicas_),
+      periodic_(shared_, peers_,
+                {.every_100_ms = [this] { RunEvery100Ms(); },
+                 .every_second = [this] { RunEverySecond(); }}),
+      applier_(dependencies.db, families, shared_,
+               {.add_child = [this](const RegionMeta& child,
+                                    WriteBatch& batch) { replicas_.AddChild(child, batch); },
+                .on_split = [this](Peer& parent,
+                                   const RegionMeta& child) { TakeSplit(parent, child); }}),
       heartbeats_(
-          dependencies.pd, mailbox_, shared_,
-          {.on_order = [this](const pd::v1::Order& order) { CarryOut(order); },
+          dependencies.pd, mailbox_, shared_, peers_,
+          {.has_regions = [this] { return replicas_.has_regions(); },
+           .on_first_regions =
+               [this](const std::vector<Region>& regions) { replicas_.CreateFirst(regions); },
+           .on_order = [this](const pd::v1::Order& order) { CarryOut(order); },
            .on_admission = [this](uint32_t version) { Admit(version); },
-           .on_gc_limits = [this](uint64_t limit_ts,
-                                  uint64_t delete_ts) { RaiseGcLimits(limit_ts, delete_ts); },
-           .on_newer_region = [this](const Region& region) { LeaveIfRemoved(region); },
+           .on_gc_limits =
+               [this](uint64_t limit_ts, uint64_t delete_ts) {
+                 periodic_.RaiseGcLimits(limit_ts, delete_ts);
+               },
+           .on_newer_region = [this](const Region& region) { stale_.LeaveIfRemoved(region); },
            .on_refusal = [this](const absl::Status& why) { Fail(why); },
            .on_old_directory = [this](const std::string& why) { GiveUpDirectory(why); },
            .on_directory_copied = [this](uint64_t known) { OutrankCopy(known); }}),
-      garbage_(dependencies.background == nullptr ? dependencies.loop : *dependencies.background,
-               families, mailbox_, shared_),
-      sizes_(dependencies.background == nullptr ? dependencies.loop : *dependencies.background,
-             families, mailbox_, shared_),
-      copy_server_(
-          dependencies.background == nullptr ? dependencies.loop : *dependencies.background,
-          families, shared_),
-      copier_(dependencies.background == nullptr ? dependencies.loop : *dependencies.background,
-              families, mailbox_, shared_, dependencies.ask_for_copy,
-              {.on_opened = [this](const RegionCopy& copy) { return MayReplace(copy); },
-               .on_copied =
-                   [this](RegionCopy copy, std::vector<std::string> locks) {
-                     TakeCopy(std::move(copy), std::move(locks));
-                   }}),
-      hashes_(dependencies.background == nullptr ? dependencies.loop : *dependencies.background,
-              families_, mailbox_, shared_),
+      garbage_(parts_.background(), families, mailbox_, shared_),
+      sizes_(parts_),
+      splitter_(parts_),
+      copy_server_(parts_.background(), families, shared_),
+      hashes_(parts_.background(), families_, mailbox_, shared_),
       comparisons_(mailbox_, shared_, hashes_, dependencies.ask_for_copy,
                    [this](Peer& peer) { Quarantine(peer); }),
       ticked_nanos_(shared_.now_nanos),
@@ -116,118 +128,9 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
 
 absl::Status Loop::Recover() {
   RETURN_IF_ERROR(locks_.Load(dependencies_.db, families_.Of(mvcc::Family::kLock)));
-  RETURN_IF_ERROR(RecoverCopies());
-  ASSIGN_OR_RETURN(const std::vector<RegionMeta> regions,
-                   LoadRegions(dependencies_.db, families_.meta));
-  for (const RegionMeta& region : regions) {
-    const bool waits_for_copy = arrival_.has_value() && arrival_->copy.region.id == region.id;
-    if (FindPeer(region.id) != nullptr || waits_for_copy) continue;
-    const nokv::Peer* const own = region.PeerOn(shared_.ident.store_id);
-    if (own == nullptr) {  // This peer was removed, and a crash came before its data was deleted.
-      const absl::Status removed = RemoveRegion(region, region.highest_peer_id);
-      if (!IsShortage(removed)) {
-        RETURN_IF_ERROR(removed);
-        continue;
-      }
-      // RemoveLeftRegions() will try again. Until then, the peer must not be created again.
-      left_[region.id] = region;
-      removed_[region.id] = region.highest_peer_id;
-      continue;
-    }
-    RETURN_IF_ERROR(OpenPeer(region));
-    if (copies_.contains(region.id)) FindPeer(region.id)->Freeze();
-  }
-  for (const RegionId region : logs_->Regions()) {
-    if (FindPeer(region) != nullptr || copies_.contains(region)) continue;
-    if (!removed_.contains(region))
-      return DataLossError("region {} has a log, but no record", region);
-    const absl::Status removed = logs_->Remove(region).status();
-    // If there was no room, RemoveLeftRegions() tries again.
-    if (!IsShortage(removed)) RETURN_IF_ERROR(removed);
-  }
+  RETURN_IF_ERROR(replicas_.Recover());
+  incoming_.Recover();
   return absl::OkStatus();
-}
-
-// Installs copies that are complete. Loads the others, which continue later.
-absl::Status Loop::RecoverCopies() {
-  ASSIGN_OR_RETURN(removed_, LoadRemoved(dependencies_.db, families_.meta));
-  ASSIGN_OR_RETURN(const std::vector<RegionCopy> copies,
-                   LoadCopies(dependencies_.db, families_.meta));
-  for (const RegionCopy& copy : copies) {
-    copies_[copy.region.id] = copy;
-    if (!copy.is_complete) continue;
-    const absl::Status installed = Install(copy);
-    if (IsShortage(installed)) {
-      ASSIGN_OR_RETURN(std::vector<std::string> locks,
-                       ReadKeys(dependencies_.db, {.family = families_.Of(mvcc::Family::kLock),
-                                                   .start = EncodedBound(copy.region.start_key),
-                                                   .end = EncodedBound(copy.region.end_key)}));
-      arrival_ =
-          Arrival{.copy = copy, .locks = std::move(locks), .is_recorded = true, .is_durable = true};
-    } else {
-      RETURN_IF_ERROR(installed);
-    }
-  }
-  return absl::OkStatus();
-}
-
-// Opens the peer of a region. A region is created in three steps: its record, its log, and its
-// applied index. If a crash came in between, this function does the missing steps.
-absl::Status Loop::OpenPeer(const RegionMeta& region) {
-  if (logs_->Find(region.id) == nullptr) RETURN_IF_ERROR(BeginLog(region));
-  const log_store::RegionLog& log = *logs_->Find(region.id);
-  if (const auto pending = log.pending_snapshot(); pending != nullptr) {
-    if (pending->index != raft::kBootstrapIndex) {
-      return DataLossError("region {}: the log begins after entry {}, which the data lacks",
-                           region.id, pending->index);
-    }
-    const GroupMark mark{region.id, pending->index};
-    RETURN_IF_ERROR(dependencies_.db.Write({}, {.marks = std::span(&mark, 1)}));
-  }
-  ASSIGN_OR_RETURN(std::unique_ptr<Peer> peer,
-                   Peer::Open(shared_, region, log, dependencies_.db.groups().MarkOf(region.id),
-                              dependencies_.random.Next()));
-  timers_.Set(region.id, shared_.ticks + peer->raft().ticks_until_action());
-  peers_[region.id] = std::move(peer);
-  return absl::OkStatus();
-}
-
-absl::Status Loop::BeginLog(const RegionMeta& region) {
-  if (const uint64_t mark = dependencies_.db.groups().MarkOf(region.id); mark != 0) {
-    return DataLossError("region {} is applied up to {}, but its log is missing", region.id, mark);
-  }
-  return logs_->Bootstrap(region.id, ConfigurationOf(region)).status();
-}
-
-absl::Status Loop::Bootstrap(const Region& region) {
-  RETURN_IF_ERROR(CheckRegion(region));
-  if (region.PeerOn(shared_.ident.store_id) == nullptr) {
-    return InvalidArgumentError("{} has no peer on store {}", ToString(region),
-                                shared_.ident.store_id);
-  }
-  const auto removed = removed_.find(region.id);
-  const PeerId own = region.PeerOn(shared_.ident.store_id)->id;
-  if (removed != removed_.end() && own <= removed->second) return absl::OkStatus();
-  if (copies_.contains(region.id)) return absl::OkStatus();
-  for (const auto& [id, peer] : peers_) {
-    const bool is_newer = id == region.id && peer->region().start_key == region.start_key &&
-                          peer->region().end_key == region.end_key &&
-                          IsOlder(region.epoch, peer->region().epoch);
-    if (is_newer || peer->region() == region) return absl::OkStatus();
-    if (id == region.id) {
-      return AlreadyExistsError("{} exists here with other bounds, peers or epoch: {}",
-                                ToString(region), ToString(peer->region()));
-    }
-    if (Overlap(peer->region(), region)) {
-      return AlreadyExistsError("{} shares keys with {}", ToString(region),
-                                ToString(peer->region()));
-    }
-  }
-  const RegionMeta meta{region};
-  WriteBatch batch;
-  batch.Set(RegionKey(region.id), Encode(meta, shared_.cluster_version), families_.meta);
-  RETURN_IF_ERROR(dependencies_.db.Write(batch));
-  return OpenPeer(meta);
 }
 
 }  // namespace nokv::store

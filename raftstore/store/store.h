@@ -12,9 +12,9 @@
 //                        malformed, or not supported yet.
 //   a status (never OK)  The outcome is unknown. Retry with the same start_ts to learn it.
 //
-// Lifecycle: Open(), Bootstrap() for new regions, Start(), then everything else. A new store takes
-// part in Raft after PD has admitted it. The owner of the executor runs the loop. Tick() must be
-// called every 10 ms or so.
+// Lifecycle: Open(), Bootstrap() for the regions of a topology, Start(), then everything else. A
+// new store takes part in Raft after PD has admitted it. The owner of the executor runs the loop.
+// Tick() must be called every 10 ms or so.
 //
 // Thread-safety: call Open(), Bootstrap() and Start() on one thread. After that, all functions are
 // safe. The destructor may run on any thread, but not within a callback of the store. It waits for
@@ -52,10 +52,11 @@ class Store final : public transport::Inbox {
   ~Store() override;
 
   // Creates this store's peer of a new region. OK without a change if the same region exists,
-  // perhaps with newer peers, if it is being copied to this store, or if this peer has already left
-  // the store. AlreadyExists if another region has its ID or some of its keys. InvalidArgument for
-  // an invalid region, or one without a peer here. After a crash the region exists completely or
-  // not at all. If it doesn't exist, the caller repeats the call.
+  // perhaps in a newer state, if a newer region has some of its keys, if it is being copied to this
+  // store, or if this peer has already left the store. AlreadyExists if another region has its ID
+  // or some of its keys. InvalidArgument for an invalid region, or one without a peer here. After a
+  // crash the region exists completely or not at all. If it doesn't exist, the caller repeats the
+  // call.
   absl::Status Bootstrap(const Region& region);
 
   // Starts the loop.

@@ -500,6 +500,21 @@ class Expvar(unittest.TestCase):
         self.assertRegex(text, r"(?m)^redis\.commands_total +7$")
         self.assertNotIn("region", text)
 
+    def test_the_hot_keys_of_a_process(self):
+        rows = [{"key": f"k{n}", "reads_per_second": 9.0 - n, "writes_per_second": 0.0}
+                for n in range(5)]
+        variables = {"NoKV.Stats": {}, "NoKV.HotKeys": {"most_read": rows, "most_written": []}}
+        self.server.answers["/debug/vars"] = json.dumps(variables).encode()
+        hot = ["hot", "--expvar", self.address]
+        self.assertEqual(json.loads(run(*hot, "--limit", "2", "--json").stdout),
+                         {"most_read": rows[:2], "most_written": []})
+        self.assertRegex(run(*hot).stdout.decode(), r"MOST READ KEY\n +9 +0  k0\n")
+        self.assertRegex(run("stats", "--expvar", self.address).stdout.decode(),
+                         r"hot_keys\.most_read\[0\]\.key +k0\n")
+        self.assertEqual(run(*hot, "--limit", "0").returncode, USAGE)
+        self.server.answers["/debug/vars"] = b'{"NoKV.Stats": {}}'
+        self.assertIn(b"counts no hot keys", run(*hot).stderr)
+
     def test_answers_that_are_none(self):
         for body in [None, b"", b"{", b"[]", b"{\"NoKV.Stats\": 3}", b"\xff" * 100]:
             self.server.answers["/debug/vars"] = body

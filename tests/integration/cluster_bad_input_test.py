@@ -43,7 +43,8 @@ def without(*path):
 MISTAKES = {
     "no pd": (without("pd"), '(root): "pd" is missing'),
     "no stores": (without("stores"), '(root): "stores" is missing'),
-    "no regions": (without("regions"), '(root): "regions" is missing'),
+    "an empty list of regions": (lambda topology: topology["regions"].clear(),
+                                 "/regions: expected an array of 1 to 1000 elements"),
     "a store without an id": (without("stores", 1, "store_id"), '/stores/1: "store_id" is missing'),
     "a store without an address": (without("stores", 1, "addr"), '/stores/1: "addr" is missing'),
     "a region without peers": (without("regions", 1, "peers"), '/regions/1: "peers" is missing'),

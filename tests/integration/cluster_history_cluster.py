@@ -1,18 +1,21 @@
-"""A cluster for the history tests: PD, three stores and three gateways. Each process has its own
+"""A cluster for the history tests: PD, four stores and three gateways. Each process has its own
 host in the given network, or all use the loopback. Tests can stall the disk of each store.
 """
 
 import json
 import os
+import random
 import time
 import urllib.request
 
 import cluster_history_clients as clients
 import cluster_processes as processes
+import cluster_reshaper
 
-STORES = [1, 2, 3]
+STORES = [1, 2, 3, 4]
+REPLICAS = 3  # The last store has none at first, so replicas can move.
 GATEWAYS = [1, 2, 3]
-SLOT_REGIONS = 3  # Each store is the first leader of one.
+SLOT_REGIONS = 3
 HOSTS = ["pd", *(f"store-{i}" for i in STORES), *(f"gateway-{i}" for i in GATEWAYS)]
 # A region without a leader blocks other clients of the same gateway. With a short timeout many
 # operations fall into the moments around an election.
@@ -28,13 +31,14 @@ class Cluster:
         self.programs, self.folder, self.network = programs, folder, network
         self.host_of = network.host_of if network else dict.fromkeys(HOSTS, "127.0.0.1")
         topology = self.topology(borders)
+        self.pd_address = topology["pd"]["addr"]
         self.store_addresses = [store["addr"] for store in topology["stores"]]
         config = os.path.join(folder, "topology.json")
         with open(config, "w", encoding="utf-8") as file:
             json.dump(topology, file, indent=2)
         self.regions = topology["regions"][1 + len(borders):]  # The regions of slots.
 
-        self.pd = self.daemon("pd", ["nokv", "pd", "--config", config])
+        self.pd = self.daemon("pd", ["nokv", "pd", "--config", config, *cluster_reshaper.PD_FLAGS])
         ports = processes.free_ports(len(STORES) + len(GATEWAYS))
         self.metrics = {i: f"{self.host_of[f'store-{i}']}:{ports.pop()}" for i in STORES}
         self.stall_while = {i: os.path.join(folder, f"stall-{i}") for i in STORES}
@@ -53,7 +57,15 @@ class Cluster:
         topology = processes.topology(self.folder, len(STORES), SLOT_REGIONS, borders)
         for name, place in zip(HOSTS, [topology["pd"], *topology["stores"]]):
             place["addr"] = place["addr"].replace("127.0.0.1", self.host_of[name])
+        for region in topology["regions"]:
+            region["peers"] = region["peers"][:REPLICAS]
+            region["leader_store_id"] = 1 + region["id"] % REPLICAS
         return topology
+
+    def reshaper(self, borders, seed):
+        """A context manager, in whose block regions split at these keys, merge and move."""
+        return cluster_reshaper.Reshaper(self.programs, self.pd_address, borders,
+                                         random.Random(f"{seed}/regions"), drains=True)
 
     def daemon(self, name, command, environment=()):
         program = os.path.join(self.programs, command[0])

@@ -42,6 +42,13 @@ def names(daemons):
     return ", ".join(daemon.name for daemon in daemons)
 
 
+def majority(cluster, rng):
+    """Two of the three stores that have most replicas."""
+    replicas = {store: cluster.figures(store).get("NoKV.Store", {}).get("regions", 0)
+                for store in cluster.stores}
+    return rng.sample(sorted(replicas, key=replicas.get)[-cluster_history_cluster.REPLICAS:], 2)
+
+
 @contextlib.contextmanager
 def killed(daemons):
     for daemon in daemons:
@@ -63,7 +70,7 @@ def kill_leader(cluster, rng):
 
 
 def kill_majority(cluster, rng):
-    return killed(rng.sample(list(cluster.stores.values()), 2))
+    return killed([cluster.stores[store] for store in majority(cluster, rng)])
 
 
 def kill_pd(cluster, _):
@@ -100,7 +107,7 @@ def pause_leader(cluster, rng):
 
 
 def pause_majority(cluster, rng):
-    return paused(rng.sample(list(cluster.stores.values()), 2))
+    return paused([cluster.stores[store] for store in majority(cluster, rng)])
 
 
 def pause_pd(cluster, _):
@@ -202,7 +209,7 @@ def stall_leader(cluster, rng):
 
 
 def stall_majority(cluster, rng):
-    return stalled(cluster, rng.sample(cluster_history_cluster.STORES, 2))
+    return stalled(cluster, majority(cluster, rng))
 
 
 KILLS = [kill_store, kill_leader, kill_majority, kill_pd, kill_gateway, kill_everything]

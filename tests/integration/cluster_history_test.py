@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks that the answers of a cluster of real processes are linearizable for each key, while
-processes are killed and paused, packets lost and disks stalled. Some clients send pipelines with
-scripts and MULTI blocks, which must be atomic across regions.
+processes are killed and paused, packets lost and disks stalled, and while regions split, merge and
+move. Some clients send pipelines with scripts and MULTI blocks, which must be atomic across regions.
 
 usage: cluster_history_test.py FOLDER_OF_PROGRAMS STALLED_DISK_LIBRARY [unittest arguments]
 
@@ -9,6 +9,7 @@ With NOKV_TEST_SCALE=long rounds are longer and more, and there are mixed ones. 
 repeats the choices of a run, though not its timing. A failed test leaves its histories and logs.
 """
 
+import collections
 import os
 import random
 import re
@@ -23,6 +24,7 @@ import cluster_history_clients as clients
 import cluster_history_faults as faults
 import cluster_history_network as networks
 import cluster_processes as processes
+import cluster_reshaper
 import redis_server
 from cluster_history_cluster import HOSTS, Cluster
 
@@ -40,6 +42,7 @@ COUNTERS_OF_REGION = 1
 SERVE_SECONDS = 20  # After the last fault is healed.
 CHECK_SECONDS = 120
 ANSWERS_MIN = 100  # A round with fewer answers proves nothing.
+CHANGES_MIN = 20  # Splits, merges and moves each, in the mixed rounds together.
 
 
 class Round:
@@ -57,6 +60,7 @@ class Round:
         firsts, seconds = ([cluster.keys(f"{name}-{kind}", region, 1)[0] for region in cluster.regions]
                            for kind in ("pair", "twin"))
         pairs = list(zip(firsts, seconds[1:] + seconds[:1]))
+        self.borders = cluster_reshaper.borders_around([*registers, *counters, *firsts])
         shared = (self.gateways, registers, counters, folder, seed)
         everybody = [clients.Client(n, *shared) if n < CLIENTS - PIPELINE_CLIENTS
                      else clients.PipelineClient(n, *shared, pairs=pairs)
@@ -103,6 +107,7 @@ class Case(unittest.TestCase):
         self.folder = tempfile.mkdtemp(prefix="nokv-history-")
         self.rng = random.Random(f"{SEED}/{self.id()}")
         self.begin = time.monotonic()
+        self.changes = collections.Counter()
         self.passed = False
         self.addCleanup(self.clean_up)
 
@@ -123,9 +128,12 @@ class Case(unittest.TestCase):
             for number in range(1, rounds + 1):
                 folder = os.path.join(self.folder, f"round-{number}")
                 with Round(cluster, folder, f"{SEED}/{number}") as clients_of_round:
-                    faults.harass(cluster, kinds, ROUND_SECONDS, self.rng, self.tell, overlapping)
+                    with cluster.reshaper(clients_of_round.borders, f"{SEED}/{number}") as reshaper:
+                        faults.harass(cluster, kinds, ROUND_SECONDS, self.rng, self.tell, overlapping)
                     seconds = cluster.wait_until_it_serves(SERVE_SECONDS)
-                self.tell(f"every region serves {seconds:.2f} s after the last fault")
+                self.changes.update(reshaper.counts)
+                self.tell(f"{dict(reshaper.counts)}; every region serves {seconds:.2f} s after the "
+                          "last fault")
                 self.judge(clients_of_round)
                 shutil.rmtree(folder)
             felt = [path for path in cluster.stall_while.values() if os.path.exists(path + ".felt")]
@@ -163,6 +171,7 @@ class Histories(Case):
         self.need_network()
         kinds = [*faults.KILLS, *faults.PAUSES, *faults.STALLS, *faults.PARTITIONS]
         self.under(kinds, MIXED_ROUNDS, overlapping=True)
+        self.assertGreaterEqual(min(self.changes.values()), CHANGES_MIN, self.changes)
 
     def need_network(self):
         if NETWORK is None:

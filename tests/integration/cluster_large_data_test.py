@@ -41,8 +41,8 @@ COMMANDS_PER_SECOND = 200  # Of each kind. Leaves most of two processors to the 
 class LargeData(cluster_operator.OperatorCase):
     patience_seconds = 3000
 
-    def start_filled(self, has_memory_limit, **options):
-        """Starts a cluster that has all records, in regions of the same size."""
+    def start_filled(self, has_memory_limit, pd_flags=(), **options):
+        """Starts a cluster that has all records, in regions of the same size that don't split."""
         memory = None
         if has_memory_limit:
             reason = memory_group.missing()
@@ -50,8 +50,9 @@ class LargeData(cluster_operator.OperatorCase):
                 self.skipTest(reason)
             memory = {store: self.enter(memory_group.MemoryGroup(f"store-{store}", MEMORY_BYTES))
                       for store in range(1, options.get("stores", 3) + 1)}
-        cluster = self.start(memory=memory, slot_regions=1, **options, borders=[
-            f"user{RECORDS * i // REGIONS:020}" for i in range(1, REGIONS)])
+        cluster = self.start(memory=memory, slot_regions=1, **options,
+                             pd_flags=[*pd_flags, "--region-size", "8GiB"],
+                             borders=[f"user{RECORDS * i // REGIONS:020}" for i in range(1, REGIONS)])
         begin = time.monotonic()
         subprocess.run(self.bench("put", "--clients", 1, "--seconds", 0.01), check=True,
                        stdout=subprocess.DEVNULL, timeout=self.patience_seconds)
@@ -117,6 +118,7 @@ class LargeData(cluster_operator.OperatorCase):
 
     def test_a_scan_of_data_larger_than_memory_changes_no_leader(self):
         self.start_filled(has_memory_limit=True)
+        self.succeeds("region", "pause")  # PD would move leaders because of the scan's load.
         with self.clients("before"):
             time.sleep(ALONE_SECONDS)
         terms = self.terms()

@@ -118,6 +118,9 @@ class Monitoring(unittest.TestCase):
 
     def test_an_outage_is_seen_everywhere(self):
         self.cluster.start()
+        # The replicas must stay where ABSENT has put them.
+        subprocess.run([os.path.join(PROGRAMS, "nokv"), "region", "pause", *self.cluster.pd_flags],
+                       capture_output=True, timeout=processes.PATIENCE_SECONDS, check=True)
         self.wait_for("all is well", self.is_well)
         self.check_metrics()
         prometheus = self.enter(Prometheus(os.path.join(self.scratch, "prometheus"),

@@ -25,8 +25,9 @@ class OperatorCase(unittest.TestCase):
         return value
 
     def start(self, stores=3, pd_flags=(), store_flags=(), memory=None, **regions):
-        """Starts a cluster. Stores 1 to 3 have all replicas, further ones are empty. `memory` is a
-        group for each store, which limits it. `regions` are those of processes.Cluster."""
+        """Starts a cluster. Stores 1 to 3 have all replicas, further ones are empty, and stay so
+        because balancing is paused then. `memory` is a group for each store, which limits it.
+        `regions` are those of processes.Cluster."""
         folder = self.enter(redis_server.scratch())
         self.cluster = self.enter(
             processes.Cluster(cluster_case.PROGRAMS, folder, stores, **regions))
@@ -39,7 +40,34 @@ class OperatorCase(unittest.TestCase):
             store.command += store_flags
             if memory is not None:
                 store.command = memory[number].limited(store.command)
-        return self.cluster.start()
+        spare = {number: self.cluster.stores.pop(number) for number in range(4, stores + 1)}
+        self.cluster.start()
+        if spare:
+            self.succeeds("region", "pause")
+            self.cluster.stores.update(spare)
+            for store in spare.values():
+                store.start()
+            self.cluster.wait_for_version(processes.CLUSTER_VERSION)
+        return self.cluster
+
+    def start_without_topology(self, stores, pd_flags=(), store_flags=()):
+        """Returns when each region has a replica on each of up to three stores."""
+        cluster = self.cluster = self.enter(processes.PlainCluster(
+            cluster_case.PROGRAMS, self.enter(redis_server.scratch()), store_flags))
+        cluster.pd.command += map(str, pd_flags)
+        cluster.pd.start()
+        for _ in range(stores):
+            cluster.join()
+        cluster.gateway.start()
+        cluster.wait_until_it_serves()
+        cluster.wait_for_version(processes.CLUSTER_VERSION)
+        self.wait_for_replicas(stores)
+        return cluster
+
+    def wait_for_replicas(self, count):
+        self.wait_for(f"{count} replicas of each region", lambda: all(
+            [replica["state"] for replica in region["replicas"]] == ["voter"] * count
+            for region in self.regions().values()))
 
     def wait_for(self, what, holds):
         """Waits until `holds` returns true. Returns how many seconds it took."""
@@ -60,7 +88,7 @@ class OperatorCase(unittest.TestCase):
 
     def nokv(self, *words):
         return subprocess.run([os.path.join(self.cluster.programs, "nokv"), *map(str, words),
-                               "--config", self.cluster.config], stdin=subprocess.DEVNULL,
+                               *self.cluster.pd_flags], stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=self.patience_seconds,
                               check=False)
 
@@ -68,6 +96,10 @@ class OperatorCase(unittest.TestCase):
         result = self.nokv(*words)
         self.assertEqual(result.returncode, 0, f"{words}: {result.stderr}\n{self.state()}")
         return result
+
+    def status(self):
+        """What `nokv status` shows, also if there are problems."""
+        return json.loads(self.nokv("status", "--json").stdout)
 
     def regions(self):
         """By ID: the regions as `nokv region list` shows them."""

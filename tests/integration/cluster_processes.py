@@ -17,7 +17,7 @@ import redis_server
 # For recovery and elections, which take moments. A test that waits this long has failed.
 PATIENCE_SECONDS = 90
 STOP_SECONDS = 30
-CLUSTER_VERSION = 3
+CLUSTER_VERSION = 4
 
 
 def free_ports(count):
@@ -158,6 +158,8 @@ class Cluster:
         self.metrics_of_store = dict(enumerate(metrics[1:], start=1))
         self.metrics_of_pd = metrics[0]
         pd = self.topology["pd"]
+        self.pd_address = pd["addr"]
+        self.pd_flags = ["--config", self.config]  # With these flags `nokv` finds PD.
         self.pd = self.daemon("pd", ["nokv", "pd", "--config", self.config, "--addr", pd["addr"],
                                      "--workdir", pd["work_dir"],
                                      "--metrics-addr", f"127.0.0.1:{self.metrics_of_pd}"])
@@ -182,7 +184,7 @@ class Cluster:
         port, metrics = free_ports(2)
         self.metrics_of_store[store] = metrics
         self.stores[store] = self.daemon(f"store-{store}", [
-            "nokv", "serve", "--store-id", str(store), "--pd-addr", self.topology["pd"]["addr"],
+            "nokv", "serve", "--store-id", str(store), "--pd-addr", self.pd_address,
             "--workdir", os.path.join(self.folder, f"store-{store}"),
             "--addr", address or f"127.0.0.1:{port}", "--metrics-addr", f"127.0.0.1:{metrics}"])
         self.stores[store].start()
@@ -254,7 +256,8 @@ class Cluster:
         return ask(self.port, *words)
 
     def leader(self, region):
-        """The store that reports to lead the region, with the highest term if several do."""
+        """The store that reports to lead the region, with the highest term if several do. Stores
+        name only 256 regions."""
         deadline = time.monotonic() + PATIENCE_SECONDS
         while True:
             claims = [(claim["term"], store) for store, port in self.metrics_of_store.items()
@@ -270,6 +273,36 @@ class Cluster:
     def key_in(region):
         return next(key for key in (f"region-{n}" for n in range(1_000_000))
                     if region["start_slot"] <= slot_of(key) < region["end_slot"])
+
+
+class PlainCluster(Cluster):
+    """A cluster without a topology. It has no store until join(). `stores` and `addresses` are
+    numbered in the order of joining. PD may give out other IDs."""
+
+    def __init__(self, programs, folder, store_flags=()):  # pylint: disable=super-init-not-called
+        self.programs, self.folder, self.store_flags = programs, folder, store_flags
+        os.makedirs(folder, exist_ok=True)
+        pd_port, self.port, self.metrics_of_pd = free_ports(3)
+        self.pd_address = f"127.0.0.1:{pd_port}"
+        self.pd_flags = ["--pd-addr", self.pd_address]
+        self.pd = self.daemon("pd", ["nokv", "pd", "--addr", self.pd_address,
+                                     "--workdir", os.path.join(folder, "pd"),
+                                     "--metrics-addr", f"127.0.0.1:{self.metrics_of_pd}"])
+        self.stores, self.addresses, self.metrics_of_store = {}, {}, {}
+        self.gateway = self.daemon("gateway", ["nokv-redis", *self.pd_flags,
+                                               "--addr", f"127.0.0.1:{self.port}"])
+        self.keys = ["served"]
+
+    def join(self):
+        """Starts one more store."""
+        number = len(self.stores) + 1
+        port, self.metrics_of_store[number] = free_ports(2)
+        self.addresses[number] = f"127.0.0.1:{port}"
+        self.stores[number] = self.daemon(f"store-{number}", [
+            "nokv", "serve", *self.pd_flags, "--addr", self.addresses[number],
+            "--workdir", os.path.join(self.folder, f"store-{number}"),
+            "--metrics-addr", f"127.0.0.1:{self.metrics_of_store[number]}", *self.store_flags])
+        self.stores[number].start()
 
 
 def slot_of(key):

@@ -35,8 +35,9 @@ class Repair(cluster_operator.OperatorCase):
     patience_seconds = 900 if IS_LONG else 90
 
     def start(self, stores=3, slot_regions=3, pd_flags=()):
-        return super().start(stores, pd_flags, ["--raft-log-bytes-max", str(LOG_BYTES_MAX)],
-                             slot_regions=slot_regions)
+        """The tests name the regions of the topology, so these must not split."""
+        return super().start(stores, [*pd_flags, "--region-size", "8GiB"],
+                             ["--raft-log-bytes-max", str(LOG_BYTES_MAX)], slot_regions=slot_regions)
 
     def write(self, prefix, total_bytes):
         return load.Values(self.cluster.port, prefix, total_bytes).write()

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Checks that transactions over gRPC are isolated, while processes of the cluster are killed and
-paused, packets lost and disks stalled.
+paused, packets lost and disks stalled, and while regions split, merge and move.
 
 usage: cluster_txn_history_test.py FOLDER_OF_PROGRAMS STALLED_DISK_LIBRARY [unittest arguments]
 
@@ -8,6 +8,7 @@ With NOKV_TEST_SCALE=long rounds are longer and more. NOKV_TEST_SEED repeats the
 though not its timing. A failed test leaves its histories and logs.
 """
 
+import collections
 import os
 import random
 import shutil
@@ -33,6 +34,7 @@ ROUND_SECONDS = 60 if IS_LONG else 15
 CLIENTS = 12
 CHECK_SECONDS = 120
 COMMITS_MIN = 30  # A round with fewer commits proves nothing.
+CHANGES_MIN = 20  # Splits, merges and moves each, in all long rounds together.
 
 
 class Histories(unittest.TestCase):
@@ -42,6 +44,7 @@ class Histories(unittest.TestCase):
         self.folder = tempfile.mkdtemp(prefix="nokv-transactions-")
         self.rng = random.Random(f"{SEED}/{self.id()}")
         self.begin = time.monotonic()
+        self.changes = collections.Counter()
 
     def tell(self, text):
         print(f"  {time.monotonic() - self.begin:6.1f} s  {text}", file=sys.stderr, flush=True)
@@ -64,6 +67,8 @@ class Histories(unittest.TestCase):
             self.judge(everybody, level)
             shutil.rmtree(folder)
         shutil.rmtree(self.folder)
+        if IS_LONG:
+            self.assertGreaterEqual(min(self.changes.values()), CHANGES_MIN, self.changes)
 
     def work(self, cluster, folder, level):
         first, last, *workers = [
@@ -74,8 +79,12 @@ class Histories(unittest.TestCase):
         for worker in workers:
             worker.start()
         kinds = [*faults.KILLS, *faults.PAUSES, *faults.STALLS]
-        faults.harass(cluster, kinds + (faults.PARTITIONS if NETWORK else []), ROUND_SECONDS,
-                      self.rng, self.tell)
+        with cluster.reshaper([*clients.ACCOUNTS, *clients.LISTS, *clients.ROWS],
+                              self.rng.random()) as reshaper:
+            faults.harass(cluster, kinds + (faults.PARTITIONS if NETWORK else []), ROUND_SECONDS,
+                          self.rng, self.tell)
+        self.changes.update(reshaper.counts)
+        self.tell(str(dict(reshaper.counts)))
         for worker in workers:
             worker.stopping.set()
         for worker in workers:

@@ -1,8 +1,11 @@
 #!/usr/bin/env python3
 """Upgrades a running cluster, one process at a time, as docs/upgrade.md says. Clients must see no
-error. The cluster's version must rise when the last store is new, and then replicas can be moved.
+error. The cluster's version must rise when the last store is new. Then regions can split, also while
+old clients use them, and replicas can be moved.
 
-usage: cluster_upgrade_test.py FOLDER_OF_NEW_PROGRAMS FOLDER_OF_OLD_PROGRAMS [unittest arguments]
+usage: cluster_upgrade_test.py FOLDER_OF_NEW_PROGRAMS FOLDER_OF_OLD_PROGRAMS OLD_VERSION [unittest arguments]
+
+OLD_VERSION is the highest cluster version that the old programs support.
 """
 
 import json
@@ -18,9 +21,12 @@ import cluster_processes as processes
 import redis_server
 from cluster_load import StrictWriter
 from cluster_processes import page, variables
+from cluster_reshaper import slot_border
 
-NEW = OLD = None  # Folders of programs. Set below from the command line.
-OLD_VERSION, NEW_VERSION = 1, 3
+NEW = OLD = OLD_VERSION = None  # Set below from the command line.
+NEW_VERSION = processes.CLUSTER_VERSION
+# Between the keys that the clients use, and inside both regions of slots.
+BORDERS = ["b", "new-client", "old-client", "y", *map(slot_border, range(1000, 16384, 2000))]
 GATEWAY_WRITERS = 4
 KEYS_BEFORE = 2000
 LOAD_SECONDS = 2.0  # Between two steps.
@@ -86,7 +92,7 @@ class Case(cluster_operator.OperatorCase):
     def setUp(self):
         self.scratch = self.enter(redis_server.scratch())
         self.cluster = self.enter(processes.Cluster(OLD, self.scratch, borders=("m",)))
-        self.cluster.start(version=0)
+        self.cluster.start(version=OLD_VERSION if OLD_VERSION > 1 else 0)  # Version 1 has no metric.
 
     def restart(self, daemon, programs):
         """Stops the daemon with SIGTERM, and starts it from other programs."""
@@ -112,7 +118,7 @@ class Case(cluster_operator.OperatorCase):
             for region in variables(port)["NoKV.Regions"]:
                 committed[region["id"]] = max(committed.get(region["id"], 0), region["committed"])
         time.sleep(1.1)  # Stores update their metrics once a second.
-        return all(region["applied"] >= committed[region["id"]]
+        return all(region["applied"] >= committed.get(region["id"], 0)
                    for region in variables(ports[store])["NoKV.Regions"])
 
     def version_of_pd(self):
@@ -153,7 +159,7 @@ class Upgrade(Case):
 
         # Transactions work from now on. Restarting new programs works in the same way. The gateway
         # is last: clients move to the new one before the old one ends.
-        clients.append(TxnClient(NEW, pd))
+        clients.append(TxnClient(OLD if OLD_VERSION > 1 else NEW, pd))
         self.addCleanup(clients[-1].stopping.set)
         clients[-1].start()
         for store in cluster.stores:
@@ -161,6 +167,7 @@ class Upgrade(Case):
             self.restart_store(store, NEW)
         self.tell_longest("new stores were restarted", writers)
         cluster.programs = NEW
+        self.split_regions(writers)
         self.move_to_new_gateway(writers)
         time.sleep(LOAD_SECONDS)
         for each in clients:
@@ -189,6 +196,15 @@ class Upgrade(Case):
         print(f"while {when} no command took longer than {longest:.2f} s", file=sys.stderr)
         for writer in writers:
             writer.longest_seconds = 0.0
+
+    def split_regions(self, writers):
+        """The old gateway and the old `nokv` must find the new regions."""
+        for key in BORDERS:
+            self.succeeds("region", "split", key)
+        self.assertLessEqual(set(BORDERS), {each["start_key"] for each in self.regions().values()})
+        time.sleep(LOAD_SECONDS)
+        self.tell_longest("regions were split", writers)
+        self.check_data([])
 
     def move_to_new_gateway(self, writers):
         cluster = self.cluster
@@ -222,6 +238,7 @@ class Upgrade(Case):
         cluster.pd.command = [*command, "--store-down-after", "5s"]
         self.restart_pd(NEW)
         self.wait_for("PD knows all leaders", lambda: self.are_on(1, 2, 3))
+        self.succeeds("region", "pause")  # Otherwise PD fills the new store by itself.
         cluster.add_store(4)
         self.wait_for("store 4 is ready", lambda: self.is_ready(4))
         self.succeeds("region", "add-peer", 2, 4)
@@ -238,21 +255,22 @@ class Upgrade(Case):
         cluster = self.cluster
         store = cluster.stores[2]
         self.assertEqual(store.stop(), 0)
-        self.refused(store.command, "version 3; this program reads up to 2")
+        self.refused(store.command,
+                     f"version 3; this program reads up to 2|supports versions up to {OLD_VERSION}")
         self.refused(["nokv", "serve", "--store-id", "5",
                       "--workdir", os.path.join(cluster.folder, "store-5"),
                       "--pd-addr", cluster.topology["pd"]["addr"],
                       "--addr", f"127.0.0.1:{processes.free_ports(1)[0]}"],
                      "the program of store 5 is too old")
         self.assertEqual(cluster.pd.stop(), 0)
-        self.refused(cluster.pd.command, "a placement record of an unknown kind")
+        self.refused(cluster.pd.command, f"unknown kind|supports versions up to {OLD_VERSION}")
 
-    def refused(self, command, words):
+    def refused(self, command, pattern):
         result = subprocess.run([os.path.join(OLD, os.path.basename(command[0])), *command[1:]],
                                 stdin=subprocess.DEVNULL, capture_output=True, text=True,
                                 timeout=processes.PATIENCE_SECONDS, check=False)
         self.assertEqual(result.returncode, FAILURE, result.stderr)
-        self.assertIn(words, result.stdout + result.stderr)
+        self.assertRegex(result.stdout + result.stderr, pattern)
 
 
 class WayBack(Case):
@@ -268,9 +286,10 @@ class WayBack(Case):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 3:
+    if len(sys.argv) < 4:
         sys.exit(__doc__)
     NEW, OLD = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
+    OLD_VERSION = int(sys.argv.pop(1))
     for folder in (NEW, OLD):
         REASON = processes.missing(folder)
         if REASON:

@@ -156,6 +156,26 @@ void GrpcPdClient::Diagnose(v1::DiagnoseRequest request, Done<v1::DiagnoseRespon
       connection_, std::move(request), &v1::Pd::Stub::PrepareAsyncDiagnose, std::move(done));
 }
 
+void GrpcPdClient::JoinStore(v1::JoinStoreRequest request, Done<v1::JoinStoreResponse> done) {
+  CallNamed<v1::JoinStoreRequest, v1::JoinStoreResponse>(
+      connection_, std::move(request), &v1::Pd::Stub::PrepareAsyncJoinStore, std::move(done));
+}
+
+void GrpcPdClient::SetBorder(v1::SetBorderRequest request, Done<v1::SetBorderResponse> done) {
+  CallNamed<v1::SetBorderRequest, v1::SetBorderResponse>(
+      connection_, std::move(request), &v1::Pd::Stub::PrepareAsyncSetBorder, std::move(done));
+}
+
+void GrpcPdClient::SetScheduling(v1::SetSchedulingRequest request, Done<v1::Scheduling> done) {
+  CallNamed<v1::SetSchedulingRequest, v1::Scheduling>(
+      connection_, std::move(request), &v1::Pd::Stub::PrepareAsyncSetScheduling, std::move(done));
+}
+
+void GrpcPdClient::GetHot(v1::HotRequest request, Done<v1::HotResponse> done) {
+  CallNamed<v1::HotRequest, v1::HotResponse>(connection_, std::move(request),
+                                             &v1::Pd::Stub::PrepareAsyncGetHot, std::move(done));
+}
+
 // This call doesn't wait for the cluster ID, so that it works even when others fail.
 void GrpcPdClient::GetStatus(v1::StatusRequest request, Done<v1::StatusResponse> done) {
   connection_->Call<v1::StatusRequest, v1::StatusResponse>(

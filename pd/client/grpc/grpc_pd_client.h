@@ -53,6 +53,10 @@ class GrpcPdClient final : public PdClient {
                       Done<v1::SetStoreIntentResponse> done) override;
   void ChangeRegion(v1::ChangeRegionRequest request, Done<v1::ChangeRegionResponse> done) override;
   void Diagnose(v1::DiagnoseRequest request, Done<v1::DiagnoseResponse> done) override;
+  void JoinStore(v1::JoinStoreRequest request, Done<v1::JoinStoreResponse> done) override;
+  void SetBorder(v1::SetBorderRequest request, Done<v1::SetBorderResponse> done) override;
+  void SetScheduling(v1::SetSchedulingRequest request, Done<v1::Scheduling> done) override;
+  void GetHot(v1::HotRequest request, Done<v1::HotResponse> done) override;
 
  private:
   const std::shared_ptr<PdConnection> connection_;

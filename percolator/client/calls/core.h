@@ -45,7 +45,8 @@ struct Core {
   LockResolver locks;
   GcHold gc_hold;
   UsedStarts used_starts;
-  size_t operations = 0;  // Operations in flight.
+  size_t operations = 0;    // Operations in flight.
+  size_t pieces_ahead = 0;  // Of all scans: commands whose rows may not be needed (scan.cc).
 };
 
 }  // namespace nokv::client

@@ -1,8 +1,9 @@
 // Splits an operation on many sorted keys into commands. Each command is for one region and has a
 // limited size. Several commands are sent at a time.
 //
-// A region can split at any time. A command contains the keys that the region holds when the
-// command is sent. The remaining keys go into new commands.
+// A region can split or merge at any time. A command contains the keys that the region holds when
+// the command is sent. The remaining keys go into new commands at once. But after an attempt to
+// write that got no reply, they wait for the answer, which tells whether that attempt wrote them.
 //
 // Thread-safety: none; used only under the client's lock (gate.h). A call keeps itself alive until
 // it has ended.
@@ -32,7 +33,9 @@ class PartedCall : public std::enable_shared_from_this<PartedCall> {
   struct Bounds {
     size_t keys = 0;
     uint64_t deadline_nanos = 0;
-    size_t parts_max = 16;  // Commands in flight.
+    // Commands in flight. A command that a border has cut short counts only as a fraction, so that
+    // keys in many small regions don't take longer than the same keys in one.
+    size_t parts_max = 16;
   };
 
   PartedCall(Core& core, const Bounds& bounds) : core_(core), bounds_(bounds) {}
@@ -86,12 +89,15 @@ class PartedCall : public std::enable_shared_from_this<PartedCall> {
   };
 
   size_t EndIn(const meta::v1::Region& region, size_t begin, size_t end) const;
-  void Leave(const Range& rest);
+  void Leave(const Range& rest, size_t shares);
   void Pump();
+  void StartPart();
+  void LoadRoutesAhead(const Range& keys);
 
   const Bounds bounds_;
   std::deque<Range> waiting_;
-  size_t under_way_ = 0;
+  size_t shares_ = 0;      // Of the parts in flight.
+  size_t keys_ahead_ = 0;  // For so many keys, the next missing route also loads the routes.
   bool is_pumping_ = false;
   bool is_stopped_ = false;
   bool has_ended_ = false;
@@ -100,14 +106,14 @@ class PartedCall : public std::enable_shared_from_this<PartedCall> {
 // Keys [begin, end) sent to one region.
 class PartedCall::Part final : public RegionCall {
  public:
-  Part(std::shared_ptr<PartedCall> whole, const Range& range);
+  Part(std::shared_ptr<PartedCall> whole, const Range& range, size_t shares);
 
   size_t begin() const { return range_.begin; }
 
   size_t end() const { return sent_end_; }
 
   // Ends the part. Queues the keys that were not sent, because another region holds them.
-  void Done() { whole_->Leave({sent_end_, range_.end}); }
+  void Done() { whole_->Leave({sent_end_, range_.end}, shares_); }
 
   using RegionCall::GiveUp;
   using RegionCall::has_open_attempt;
@@ -117,6 +123,7 @@ class PartedCall::Part final : public RegionCall {
   friend class PartedCall;
 
   void Build(const meta::v1::Region& region, kv::v1::Command* command) override;
+  void Sent() override;
   std::optional<Wait> Accept(const Answer& answer) override;
   void Fail(const absl::Status& status) override;
 
@@ -129,8 +136,9 @@ class PartedCall::Part final : public RegionCall {
   std::string Describe() const override { return whole_->Describe(); }
 
   const std::shared_ptr<PartedCall> whole_;
-  const Range range_;
+  Range range_;
   size_t sent_end_;
+  size_t shares_;
 };
 
 }  // namespace nokv::client

@@ -79,6 +79,7 @@ void RegionCall::Send(const Target& target) {
           [self = shared_from_this(), target](absl::StatusOr<CommandResult> reply) {
             self->TakeReply(target, std::move(reply));
           }));
+  Sent();
 }
 
 void RegionCall::TakeReply(const Target& target, absl::StatusOr<CommandResult> reply) {
@@ -105,6 +106,9 @@ void RegionCall::TakeReply(const Target& target, absl::StatusOr<CommandResult> r
   if (const errors::v1::RegionError* error = RegionErrorOf(*reply)) {
     last_failure_ = fmt::format("store {} at {}: {}", target.peer.store_id(), target.address,
                                 client::Describe(*error));
+    // Only an attempt that is admitted can tell what has become of the open one.
+    const bool must_find_out = has_open_attempt_ && !settles_open_attempts();
+    if (error->has_key_too_hot() && must_find_out) return Pause(Wait::kBusy);
     const Reaction reaction = ReactTo(*error, target, core_.cache);
     if (!reaction.failure.ok()) return GiveUp(reaction.failure);
     FollowBusy(*error, target);

@@ -55,6 +55,9 @@ class RegionCall : public std::enable_shared_from_this<RegionCall> {
   // Builds the command for the region, without its context. Called for each attempt.
   virtual void Build(const meta::v1::Region& region, kv::v1::Command* command) = 0;
 
+  // Called after each attempt was sent. It may start other calls.
+  virtual void Sent() {}
+
   // Handles the answer. Returns nullopt to end the call, or the kind of wait before a retry.
   virtual std::optional<Wait> Accept(const Answer& answer) = 0;
 

@@ -2,9 +2,10 @@
 
 #include "percolator/client/calls/operation.h"
 #include "percolator/client/calls/parted_call.h"
-#include "percolator/client/calls/region_call.h"
+#include "percolator/client/calls/range_call.h"
 
 #include <algorithm>
+#include <deque>
 #include <memory>
 #include <utility>
 
@@ -12,13 +13,14 @@ namespace nokv::client {
 namespace {
 
 constexpr size_t kKeysPerCheck = 1024;
-constexpr size_t kRangesAtOnce = 16;
+constexpr size_t kRangesAtOnce = 64;
 
-// The whole check. One KeysCheck checks all keys. Each range is checked region by region.
+// The whole check. One KeysCheck checks all keys. Each RangeCheck checks a range in one region.
 struct ReadsCheck {
   ReadCheckRequest request;
   ReadPoint point;
-  size_t next_range = 0;
+  std::deque<KeyRange> waiting_ranges = {};
+  size_t range_calls = 0;
   size_t under_way = 0;  // Calls in flight.
   ReadVerdict verdict = {};
   std::function<void(absl::StatusOr<ReadVerdict>)> done;  // Null after the check has ended.
@@ -113,27 +115,25 @@ class KeysCheck final : public PartedCall {
   const CheckPointer check_;
 };
 
-// Checks the part of `rest` that is in its first region. Then starts a new RangeCheck for the
-// remaining part.
-class RangeCheck final : public RegionCall {
+class RangeCheck final : public RangeCall {
  public:
-  static void Start(Core& core, const CheckPointer& check, KeyRange rest) {
-    Goal goal{.key = rest.start, .deadline_nanos = check->request.deadline_nanos};
-    std::make_shared<RangeCheck>(core, std::move(goal), check, std::move(rest))->Locate();
-  }
-
-  RangeCheck(Core& core, Goal goal, CheckPointer check, KeyRange rest)
-      : RegionCall(core, std::move(goal)), check_(std::move(check)), rest_(std::move(rest)) {}
+  RangeCheck(Core& core, CheckPointer check, KeyRange keys)
+      : RangeCall(core,
+                  {.range = std::move(keys), .deadline_nanos = check->request.deadline_nanos}),
+        check_(std::move(check)) {}
 
  private:
-  void Build(const meta::v1::Region& region, kv::v1::Command* command) override {
+  void BuildForRange(kv::v1::Command* command) override {
     kv::v1::CheckReadsRequest& request = *command->mutable_check_reads();
-    kv::v1::KeyRange& range = *request.add_ranges();
-    range.set_start_key(rest_.start);
-    const bool ends_here =
-        region.end_key().empty() || (!rest_.end.empty() && rest_.end < region.end_key());
-    range.set_end_key(ends_here ? rest_.end : region.end_key());
+    kv::v1::KeyRange& checked = *request.add_ranges();
+    checked.set_start_key(range().start);
+    checked.set_end_key(range().end);
     Fill(*check_, request);
+  }
+
+  void TakeRest(KeyRange rest) override {
+    check_->waiting_ranges.push_front(std::move(rest));
+    StartRanges(core_, check_);
   }
 
   std::optional<Wait> Accept(const Answer& answer) override {
@@ -143,16 +143,13 @@ class RangeCheck final : public RegionCall {
                 [this, self = shared_from_this()](Wait wait) { TryAgain(wait); });
       return std::nullopt;
     }
-    const std::string& next =
-        response.done().next_key().empty() ? answer.region.end_key() : response.done().next_key();
-    if (next.empty() || (!rest_.end.empty() && next >= rest_.end)) {
-      EndOne(core_, check_);
-    } else if (next <= rest_.start) {
-      check_->End(InternalError("{}: the store sent a wrong key to continue from, {}", Describe(),
-                                mvcc::ShowKey(next)));
-    } else {
-      Start(core_, check_, {.start = next, .end = std::move(rest_.end)});
+    const absl::StatusOr<std::optional<KeyRange>> left = LeftAfter(response.done().next_key());
+    if (!left.ok()) {
+      check_->End(left.status());
+      return std::nullopt;
     }
+    if (left->has_value()) check_->waiting_ranges.push_front(**left);
+    EndOne(core_, check_);
     return std::nullopt;
   }
 
@@ -162,18 +159,19 @@ class RangeCheck final : public RegionCall {
 
   std::string Describe() const override {
     return fmt::format("check of a range that transaction {} read, from key {} on",
-                       check_->request.start.bits(), mvcc::ShowKey(rest_.start));
+                       check_->request.start.bits(), mvcc::ShowKey(range().start));
   }
 
   const CheckPointer check_;
-  KeyRange rest_;
 };
 
 void StartRanges(Core& core, const CheckPointer& check) {
-  while (!check->is_over() && check->next_range < check->request.ranges.size() &&
-         check->under_way <= kRangesAtOnce) {
+  while (!check->is_over() && !check->waiting_ranges.empty() && check->under_way < kRangesAtOnce) {
     ++check->under_way;
-    RangeCheck::Start(core, check, check->request.ranges[check->next_range++]);
+    const auto call =
+        std::make_shared<RangeCheck>(core, check, std::move(check->waiting_ranges.front()));
+    check->waiting_ranges.pop_front();
+    call->Start(check->range_calls++);
   }
 }
 
@@ -183,6 +181,8 @@ void CheckReads(Core& core, ReadCheckRequest request,
                 std::function<void(absl::StatusOr<ReadVerdict>)> done) {
   const auto check = std::make_shared<ReadsCheck>();
   check->point.at = request.commit;
+  for (KeyRange& range : request.ranges) check->waiting_ranges.push_back(std::move(range));
+  request.ranges.clear();
   check->request = std::move(request);
   check->done = std::move(done);
   ++check->under_way;

@@ -1,138 +1,257 @@
-// Scan: reads the regions of a range one after the other.
+// Scan: reads the regions of a range in their order, and several at once if they have few rows.
+//
+// The range that is left is a list of pieces. A piece is cut at the border of its region when its
+// command is sent. Only the first piece adds rows to the page. The pieces after it are read ahead,
+// and wait with their rows or their failure until they are the first one.
 #include "percolator/client/calls/operation.h"
-#include "percolator/client/calls/region_call.h"
+#include "percolator/client/calls/range_call.h"
 
 #include <algorithm>
+#include <cmath>
+#include <iterator>
+#include <list>
 #include <memory>
+#include <optional>
 #include <utility>
+#include <vector>
 
 namespace nokv::client {
 namespace {
 
-constexpr uint32_t kRowsPerCommand = 4096;
+constexpr size_t kRowsPerCommand = 4096;
 constexpr size_t kScanBytesPerCommand = 1 << 20;
 constexpr char kSystemKeysByte = '\xff';
 
-// A whole scan: the rest of the request, and the rows found so far.
-struct Progress {
-  ScanRequest rest;
-  ReadPoint point;
-  ScanPage page;
-  size_t bytes = 0;
-  uint64_t deadline_nanos = 0;
-  Done<ScanPage> done;
+constexpr size_t kScanWidthMax = 64;     // Pieces that one scan reads at a time.
+constexpr size_t kPiecesAheadMax = 512;  // Of all scans of a client.
+
+// A page ends at `page_time` only after so many answers. One slow answer doesn't shorten it.
+constexpr size_t kPageAnswersMin = 16;
+
+struct ScanPiece {
+  enum class State : uint8_t { kWaiting, kReading, kRead };
+
+  KeyRange range = {};  // Its call cuts a copy, so only the side at which it begins stays exact.
+  State state = State::kWaiting;
+  bool is_ahead = false;  // It counts in Core::pieces_ahead.
+  absl::Status status = absl::OkStatus();
+  std::vector<Row> rows = {};
+  std::optional<KeyRange> unread = {};  // The store has left these keys for another command.
 };
 
-// One command of a scan, which reads one region or a part of it.
-class ScanCall final : public RegionCall {
+// The scan for one page.
+class PageScan final : public std::enable_shared_from_this<PageScan> {
  public:
-  static void Start(Core& core, std::shared_ptr<Progress> progress) {
-    const ScanRequest& rest = progress->rest;
-    Goal goal{.key = rest.is_reverse ? rest.end : rest.start,
-              .is_before = rest.is_reverse,
-              .deadline_nanos = progress->deadline_nanos};
-    const std::shared_ptr<ScanCall> call(new ScanCall(core, std::move(goal), std::move(progress)));
-    call->Locate();
+  PageScan(Core& core, ScanRequest request)
+      : core_(core),
+        request_(std::move(request)),
+        point_{.at = request_.at, .is_of_many_keys = true},
+        deadline_nanos_(core.environment.DeadlineAfter(request_.timeout)),
+        page_end_nanos_(core.environment.DeadlineAfter(request_.page_time)) {}
+
+  uint64_t deadline_nanos() const { return deadline_nanos_; }
+
+  void Start(Done<ScanPage> done) {
+    done_ = std::move(done);
+    pieces_.push_back({.range = {.start = request_.start, .end = request_.end}});
+    Pump();
   }
 
  private:
-  ScanCall(Core& core, Goal goal, std::shared_ptr<Progress> progress)
-      : RegionCall(core, std::move(goal)), progress_(std::move(progress)) {}
+  class PieceCall;
 
-  void Build(const meta::v1::Region& region, kv::v1::Command* command) override {
-    const ScanRequest& rest = progress_->rest;
+  using Pieces = std::list<ScanPiece>;
+
+  void Pump();
+  bool TakeFirst();
+  bool StartNext();
+  size_t Width() const;
+  void FillRequest(Pieces::iterator piece, kv::v1::ScanRequest& request) const;
+  void Finish(absl::StatusOr<ScanPage> page);
+
+  bool is_full() const {
+    return page_.rows.size() >= request_.rows_max || bytes_ >= request_.bytes_max;
+  }
+
+  Core& core_;
+  const ScanRequest request_;
+  ReadPoint point_;
+  const uint64_t deadline_nanos_;
+  const uint64_t page_end_nanos_;
+  Done<ScanPage> done_;
+
+  Pieces pieces_;  // In the order of the scan.
+  ScanPage page_;
+  size_t bytes_ = 0;  // Of `page_`.
+  size_t calls_ = 0;
+  size_t answers_ = 0;  // Whose rows are in `page_`.
+  size_t passed_ = 0;   // Pieces that are complete.
+  bool is_pumping_ = false;
+  bool is_over_ = false;  // Then there are no pieces any more.
+};
+
+// The command for one piece.
+class PageScan::PieceCall final : public RangeCall {
+ public:
+  PieceCall(std::shared_ptr<PageScan> scan, Pieces::iterator piece)
+      : RangeCall(scan->core_, {.range = piece->range,
+                                .is_reverse = scan->request_.is_reverse,
+                                .deadline_nanos = scan->deadline_nanos_}),
+        scan_(std::move(scan)),
+        piece_(piece) {}
+
+ private:
+  void BuildForRange(kv::v1::Command* command) override {
     kv::v1::ScanRequest& request = *command->mutable_scan();
-    request.set_start_key(std::max(rest.start, region.start_key()));
-    const bool ends_here =
-        region.end_key().empty() || (!rest.end.empty() && rest.end < region.end_key());
-    request.set_end_key(ends_here ? rest.end : region.end_key());
-    request.set_limit(std::min(kRowsPerCommand,
-                               rest.rows_max - static_cast<uint32_t>(progress_->page.rows.size())));
-    request.set_bytes_max(
-        static_cast<uint32_t>(std::min(kScanBytesPerCommand, rest.bytes_max - progress_->bytes)));
-    progress_->point.Fill(request);
-    request.set_reverse(rest.is_reverse);
-    request.set_key_only(rest.is_keys_only);
-    request.set_skip_offset(rest.skipped.offset);
-    request.set_skip_byte_min(rest.skipped.byte_min);
+    request.set_start_key(range().start);
+    request.set_end_key(range().end);
+    scan_->FillRequest(piece_, request);
+  }
+
+  void TakeRest(KeyRange rest) override {
+    scan_->pieces_.insert(std::next(piece_), ScanPiece{.range = std::move(rest)});
+    scan_->Pump();
   }
 
   std::optional<Wait> Accept(const Answer& answer) override {
+    if (scan_->is_over_) return std::nullopt;
     kv::v1::ScanResponse& response = *answer.result.mutable_scan();
     if (response.has_key_error() && response.key_error().has_locked()) {
-      core_.locks.Pass(response.key_error(), progress_->point, progress_->deadline_nanos,
+      core_.locks.Pass(response.key_error(), scan_->point_, goal().deadline_nanos,
                        [this, self = shared_from_this()](const absl::StatusOr<Wait>& wait) {
                          wait.ok() ? TryAgain(*wait) : Fail(wait.status());
                        });
-      return std::nullopt;
-    }
-    if (response.has_key_error()) {
+    } else if (response.has_key_error()) {
       Fail(StatusOf(response.key_error()));
-      return std::nullopt;
+    } else {
+      TakePage(*response.mutable_page());
     }
-    absl::StatusOr<std::optional<std::string>> next =
-        NextKey(response.page().next_key(), answer.region);
-    if (!next.ok()) {
-      Fail(next.status());
-      return std::nullopt;
-    }
-    TakeRows(*response.mutable_page());
-    const ScanRequest& rest = progress_->rest;
-    const bool is_full =
-        progress_->page.rows.size() >= rest.rows_max || progress_->bytes >= rest.bytes_max;
-    if (!*next || is_full) {
-      progress_->page.resume = *std::move(next);
-      Finish(std::move(progress_->page));
-      return std::nullopt;
-    }
-    (rest.is_reverse ? progress_->rest.end : progress_->rest.start) = **std::move(next);
-    Start(core_, std::move(progress_));
     return std::nullopt;
   }
 
-  // Returns the key at which the scan continues, in this region or the next. Unset if the range is
-  // finished. Internal if the store returns a key outside the rest of the range.
-  absl::StatusOr<std::optional<std::string>> NextKey(const std::string& in_region,
-                                                     const meta::v1::Region& region) const {
-    const ScanRequest& rest = progress_->rest;
-    if (in_region.empty()) {
-      const std::string& border = rest.is_reverse ? region.start_key() : region.end_key();
-      const bool is_done =
-          border.empty() ||
-          (rest.is_reverse ? border <= rest.start : !rest.end.empty() && border >= rest.end);
-      return is_done ? std::nullopt : std::optional<std::string>(border);
-    }
-    const bool moves_on = in_region > rest.start && (rest.end.empty() || in_region < rest.end);
-    if (!moves_on) {
-      return InternalError("{}: the store sent a wrong key to continue from, {}", Describe(),
-                           mvcc::ShowKey(in_region));
-    }
-    return std::optional<std::string>(in_region);
-  }
-
-  void TakeRows(kv::v1::ScanPage& page) {
+  void TakePage(kv::v1::ScanPage& page) {
+    absl::StatusOr<std::optional<KeyRange>> unread = LeftAfter(page.next_key());
+    if (!unread.ok()) return Fail(unread.status());
+    piece_->unread = *std::move(unread);
+    piece_->rows.reserve(static_cast<size_t>(page.pairs_size()));
     for (kv::v1::KeyValue& pair : *page.mutable_pairs()) {
-      progress_->bytes += pair.key().size() + pair.value().size();
-      progress_->page.rows.push_back({.key = std::move(*pair.mutable_key()),
-                                      .value = {.bytes = std::move(*pair.mutable_value()),
-                                                .commit = mvcc::Timestamp(pair.commit_ts()),
-                                                .expiry_ms = pair.expiry_ms()}});
+      piece_->rows.push_back({.key = std::move(*pair.mutable_key()),
+                              .value = {.bytes = std::move(*pair.mutable_value()),
+                                        .commit = mvcc::Timestamp(pair.commit_ts()),
+                                        .expiry_ms = pair.expiry_ms()}});
     }
+    piece_->state = ScanPiece::State::kRead;
+    scan_->Pump();
   }
 
-  void Fail(const absl::Status& status) override { Finish(status); }
+  void Fail(const absl::Status& status) override {
+    if (scan_->is_over_) return;
+    piece_->status = status;
+    piece_->state = ScanPiece::State::kRead;
+    scan_->Pump();
+  }
+
+  bool is_wanted() const override { return !scan_->is_over_; }
 
   std::string Describe() const override {
-    return fmt::format("scan of keys from {} to {}", mvcc::ShowKey(progress_->rest.start),
-                       mvcc::ShowKey(progress_->rest.end));
+    return fmt::format("scan of keys from {} to {}", mvcc::ShowKey(range().start),
+                       mvcc::ShowKey(range().end));
   }
 
-  void Finish(absl::StatusOr<ScanPage> page) {
-    End<ScanPage>(core_, std::move(progress_->done), std::move(page));
-  }
-
-  std::shared_ptr<Progress> progress_;
+  const std::shared_ptr<PageScan> scan_;
+  const Pieces::iterator piece_;  // Valid until the scan is over.
 };
+
+// A call that starts can call Pump() again. The inner call returns at once, and this loop goes on.
+void PageScan::Pump() {
+  if (std::exchange(is_pumping_, true)) return;
+  for (bool goes_on = true; goes_on && !is_over_;) goes_on = TakeFirst() || StartNext();
+  is_pumping_ = false;
+}
+
+// Adds the rows of the first piece to the page. Returns false if they have not arrived yet.
+bool PageScan::TakeFirst() {
+  if (pieces_.front().state != ScanPiece::State::kRead) return false;
+  ScanPiece piece = std::move(pieces_.front());
+  pieces_.pop_front();
+  if (piece.is_ahead) --core_.pieces_ahead;
+  if (!piece.status.ok()) {
+    Finish(piece.status);
+    return true;
+  }
+  for (Row& row : piece.rows) {
+    if (is_full()) {
+      // The start of a request is inclusive, its end is exclusive.
+      page_.resume = request_.is_reverse ? page_.rows.back().key : row.key;
+      Finish(std::move(page_));
+      return true;
+    }
+    bytes_ += row.key.size() + row.value.bytes.size();
+    page_.rows.push_back(std::move(row));
+  }
+  ++answers_;
+  if (piece.unread) {
+    pieces_.push_front({.range = *std::move(piece.unread)});
+  } else {
+    ++passed_;
+  }
+  const bool is_late =
+      answers_ >= kPageAnswersMin && core_.environment.now_nanos() >= page_end_nanos_;
+  if (!pieces_.empty() && !is_full() && !is_late) return true;
+  if (!pieces_.empty()) {
+    const KeyRange& next = pieces_.front().range;
+    page_.resume = request_.is_reverse ? next.end : next.start;
+  }
+  Finish(std::move(page_));
+  return true;
+}
+
+// Starts the first piece that waits. Returns false if it is too far ahead.
+bool PageScan::StartNext() {
+  const size_t width = core_.pieces_ahead < kPiecesAheadMax ? Width() : 1;
+  auto piece = pieces_.begin();
+  for (size_t place = 0; place < width && piece != pieces_.end(); ++place, ++piece) {
+    if (piece->state != ScanPiece::State::kWaiting) continue;
+    piece->state = ScanPiece::State::kReading;
+    piece->is_ahead = place > 0;
+    if (piece->is_ahead) ++core_.pieces_ahead;
+    std::make_shared<PieceCall>(shared_from_this(), piece)->Start(calls_++);
+    return true;
+  }
+  return false;
+}
+
+// Returns how many pieces may be read at a time: as many as the page will probably need, but no
+// more than it has passed. So a scan that ends in its first two regions reads nothing in vain.
+size_t PageScan::Width() const {
+  const double filled =
+      std::max(static_cast<double>(page_.rows.size()) / static_cast<double>(request_.rows_max),
+               static_cast<double>(bytes_) / static_cast<double>(request_.bytes_max));
+  const double factor = filled > 0.5 ? (1 - filled) / filled : 1;
+  const auto needed = static_cast<size_t>(std::ceil(static_cast<double>(passed_) * factor));
+  return std::clamp<size_t>(needed, 1, kScanWidthMax);
+}
+
+// The pieces that are read ahead share twice the limits of one command.
+void PageScan::FillRequest(Pieces::iterator piece, kv::v1::ScanRequest& request) const {
+  const size_t sharers = piece == pieces_.begin() ? 1 : (Width() + 1) / 2;
+  const size_t rows = std::min(kRowsPerCommand, request_.rows_max - page_.rows.size());
+  const size_t bytes = std::min(kScanBytesPerCommand, request_.bytes_max - bytes_);
+  request.set_limit(static_cast<uint32_t>((rows + sharers - 1) / sharers));
+  request.set_bytes_max(static_cast<uint32_t>((bytes + sharers - 1) / sharers));
+  point_.Fill(request);
+  request.set_reverse(request_.is_reverse);
+  request.set_key_only(request_.is_keys_only);
+  request.set_skip_offset(request_.skipped.offset);
+  request.set_skip_byte_min(request_.skipped.byte_min);
+}
+
+void PageScan::Finish(absl::StatusOr<ScanPage> page) {
+  is_over_ = true;
+  for (const ScanPiece& piece : pieces_) core_.pieces_ahead -= piece.is_ahead ? 1 : 0;
+  pieces_.clear();
+  End<ScanPage>(core_, std::move(done_), std::move(page));
+}
 
 absl::Status CheckScan(const ScanRequest& request) {
   if (!request.at.is_issued()) {
@@ -164,15 +283,10 @@ void StartScan(Core& core, ScanRequest request, Done<ScanPage> done) {
   if (!request.end.empty() && request.start >= request.end) {
     return End<ScanPage>(core, std::move(done), ScanPage());
   }
-  const auto progress = std::make_shared<Progress>();
-  progress->deadline_nanos = core.environment.DeadlineAfter(request.timeout);
-  progress->point = {.at = request.at, .is_of_many_keys = true};
-  progress->rest = std::move(request);
-  StartAt(core, progress->point.at, progress->deadline_nanos, std::move(done),
-          [&core, progress](Done<ScanPage> then) {
-            progress->done = std::move(then);
-            ScanCall::Start(core, progress);
-          });
+  const mvcc::Timestamp at = request.at;
+  const auto scan = std::make_shared<PageScan>(core, std::move(request));
+  StartAt(core, at, scan->deadline_nanos(), std::move(done),
+          [scan](Done<ScanPage> then) { scan->Start(std::move(then)); });
 }
 
 }  // namespace nokv::client

@@ -39,6 +39,8 @@ class PdQueue {
     uint64_t deadline_nanos;
     std::string key;  // Only used for routes.
     WaiterDone done;
+    uint32_t routes = 1;   // With more, a page of routes from `key` on is wanted.
+    std::string end = {};  // Of that page.
   };
 
   // `what` describes the value in error messages. One call serves at most `asked_max` waiters.

@@ -2,6 +2,7 @@
 
 #include "percolator/client/cause.h"
 #include "percolator/client/routing/commands.h"
+#include "percolator/mvcc/key_codec.h"
 
 #include <algorithm>
 
@@ -22,11 +23,6 @@ Reaction FollowLeader(const errors::v1::NotLeader& error, const Target& target,
   return {.wait = is_known ? Wait::kHint : Wait::kMoved};
 }
 
-bool IsUsable(const meta::v1::Region& region) {
-  return region.id() != 0 && region.peers_size() > 0 &&
-         (region.end_key().empty() || region.start_key() < region.end_key());
-}
-
 // Returns the ID of the region's peer on a store, or 0. Used after a split: the store that refused
 // the command for the old region probably leads the new ones too.
 uint64_t PeerOnStore(const meta::v1::Region& region, uint64_t store_id) {
@@ -36,22 +32,31 @@ uint64_t PeerOnStore(const meta::v1::Region& region, uint64_t store_id) {
   return 0;
 }
 
+// Many commands can be under way when a region changes. The first refusal updates the cache. The
+// others must not make the new route doubtful.
 Reaction TakeRegions(const errors::v1::EpochNotMatch& error, const Target& target,
                      RegionCache& cache) {
-  bool has_news = false;
   for (const meta::v1::Region& region : error.current_regions()) {
-    if (!IsUsable(region)) continue;
-    const uint64_t leader = PeerOnStore(region, target.peer.store_id());
-    has_news |= cache.Insert(region, leader) == RegionCache::News::kNew;
+    if (!IsUsable(region) || cache.Has(region)) continue;
+    cache.Insert(region, PeerOnStore(region, target.peer.store_id()));
   }
-  if (!has_news) cache.Doubt(target.region->id());
-  return {.wait = has_news ? Wait::kHint : Wait::kMoved};
+  if (!cache.Has(*target.region)) return {.wait = Wait::kHint};
+  cache.Doubt(target.region->id());
+  return {.wait = Wait::kMoved};
 }
 
 Reaction Doubt(const Target& target, RegionCache& cache) {
+  if (!cache.Has(*target.region)) return {.wait = Wait::kHint};
   cache.TryNext(target.region->id(), target.peer.id());
   cache.Doubt(target.region->id());
   return {.wait = Wait::kMoved};
+}
+
+absl::Status TooHotError(const errors::v1::KeyTooHot& error) {
+  return WithTooHotKey(
+      {.key = error.key(), .writes_per_second_max = error.writes_per_second_max()},
+      ResourceExhaustedError("key {} gets more than {} writes a second; write it less often",
+                             mvcc::ShowKey(error.key()), error.writes_per_second_max()));
 }
 
 }  // namespace
@@ -81,6 +86,8 @@ Reaction ReactTo(const RegionError& error, const Target& target, RegionCache& ca
                   ResourceExhaustedError(
                       "the disk of store {} is full; writes work again when {} bytes are free",
                       target.peer.store_id(), error.disk_full().wanted_bytes()))};
+    case RegionError::kKeyTooHot:
+      return {.failure = TooHotError(error.key_too_hot())};
     case RegionError::kClusterIdMismatch:
       return {.failure = FailedPreconditionError(
                   "the store at {} belongs to cluster {}, but this client to cluster {}",

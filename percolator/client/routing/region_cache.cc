@@ -2,6 +2,8 @@
 
 #include "engine/base/check.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace nokv::client {
@@ -55,6 +57,11 @@ bool IsNewer(const Region& known, const Region& offered) {
   return known.epoch().version() > offered.epoch().version();
 }
 
+size_t WeightOf(const Region& region) {
+  constexpr size_t kBoundBytesPerWeight = 512;
+  return 1 + (region.start_key().size() + region.end_key().size()) / kBoundBytesPerWeight;
+}
+
 // Returns a key shortly before `end`. From there, KeyToLoadBefore() finds the region before `end`
 // in a few steps.
 std::string RoughlyBefore(std::string_view end) {
@@ -72,6 +79,11 @@ std::string RoughlyBefore(std::string_view end) {
 
 bool Contains(const Region& region, std::string_view key) {
   return std::string_view(region.start_key()) <= key && !EndsAtOrBefore(region, key);
+}
+
+bool IsUsable(const Region& region) {
+  return region.id() != 0 && region.peers_size() > 0 &&
+         (region.end_key().empty() || region.start_key() < region.end_key());
 }
 
 RegionCache::ByStart::iterator RegionCache::FindEntry(std::string_view key) {
@@ -135,12 +147,18 @@ void RegionCache::Turn(Entry& entry) {
 }
 
 std::string RegionCache::KeyToLoadBefore(std::string_view end) const {
-  std::string rough = RoughlyBefore(end);
-  auto found = end.empty() ? by_start_.end() : by_start_.lower_bound(end);
-  if (found == by_start_.begin()) return rough;
-  --found;
-  const std::string& region_end = found->second.region->end_key();
-  return !region_end.empty() && region_end > rough ? region_end : rough;
+  return std::max(RoughlyBefore(end), std::string(CachedEndBefore(end)));
+}
+
+std::string_view RegionCache::CachedEndBefore(std::string_view end) const {
+  const auto found = end.empty() ? by_start_.end() : by_start_.lower_bound(end);
+  if (found == by_start_.begin()) return {};
+  return std::prev(found)->second.region->end_key();
+}
+
+bool RegionCache::Has(const Region& region) const {
+  const auto found = by_id_.find(region.id());
+  return found != by_id_.end() && EpochOf(*found->second->second.region) == EpochOf(region);
 }
 
 RegionCache::News RegionCache::Insert(const Region& region, uint64_t leader_peer_id) {
@@ -172,7 +190,8 @@ void RegionCache::Replace(const Region& region, uint64_t leader_peer_id) {
     if (!region.end_key().empty() && other->first >= region.end_key()) break;
     Erase(other++);
   }
-  MakeRoom();
+  MakeRoom(WeightOf(region));
+  weight_ += WeightOf(region);
   const std::optional<int> leader = FindVoter(region, leader_peer_id);
   const auto [added, is_new] =
       by_start_.emplace(region.start_key(), Entry{.region = std::make_shared<const Region>(region),
@@ -214,7 +233,8 @@ bool RegionCache::SetLeader(uint64_t region_id, uint64_t peer_id) {
   if (found == by_id_.end()) return false;
   Entry& entry = found->second->second;
   const std::optional<int> leader = FindVoter(*entry.region, peer_id);
-  if (!leader || ++entry.strikes > 2 * Voters(*entry.region)) {
+  const bool is_reachable = leader && addresses_.contains(entry.region->peers(*leader).store_id());
+  if (!is_reachable || ++entry.strikes > 2 * Voters(*entry.region)) {
     Doubt(entry);
     return false;
   }
@@ -246,12 +266,13 @@ void RegionCache::Doubt(Entry& entry) {
 }
 
 void RegionCache::Erase(ByStart::iterator entry) {
+  weight_ -= WeightOf(*entry->second.region);
   by_id_.erase(entry->second.region->id());
   by_start_.erase(entry);
 }
 
-void RegionCache::MakeRoom() {
-  while (by_start_.size() >= regions_max_) {
+void RegionCache::MakeRoom(size_t weight) {
+  while (!by_start_.empty() && weight_ + weight > regions_max_) {
     auto entry = by_start_.lower_bound(hand_);
     if (entry == by_start_.end()) entry = by_start_.begin();
     const auto next = std::next(entry);

@@ -3,8 +3,8 @@
 //
 // Invariants: cached regions never overlap, and each region is cached only once. Insert() does not
 // replace a newer route with an older one. It compares the epochs of the same region, and the
-// versions of overlapping regions. There are at most `regions_max` regions; those that were not
-// used recently are dropped first.
+// versions of overlapping regions. There are at most `regions_max` regions, and fewer if their
+// bounds are long. Those that were not used recently are dropped first.
 //
 // Thread-safety: none; used only under the client's lock (gate.h).
 #pragma once
@@ -36,6 +36,9 @@ struct Target {
 
 bool Contains(const meta::v1::Region& region, std::string_view key);
 
+// False for a region that only a damaged reply can contain.
+bool IsUsable(const meta::v1::Region& region);
+
 class RegionCache {
  public:
   explicit RegionCache(size_t regions_max) : regions_max_(regions_max) {}
@@ -49,6 +52,12 @@ class RegionCache {
   // Returns the key to ask PD for when FindBefore() finds nothing. FindBefore() may need several
   // such requests before it succeeds.
   std::string KeyToLoadBefore(std::string_view end) const;
+
+  // Returns the end of the last cached region that begins before `end`. Empty if there is none.
+  std::string_view CachedEndBefore(std::string_view end) const;
+
+  // True if the cache has the region with this epoch.
+  bool Has(const meta::v1::Region& region) const;
 
   enum class News { kNew, kKnown, kOlder };
 
@@ -66,7 +75,8 @@ class RegionCache {
   void Confirm(uint64_t region_id);
 
   // Call this when a store has reported `peer_id` as the leader. Returns false and makes the route
-  // doubtful if `peer_id` is not a voter of the region, or if such hints were wrong too often.
+  // doubtful if `peer_id` is not a voter of the region, if its store has no known address, or if
+  // such hints were wrong too often.
   bool SetLeader(uint64_t region_id, uint64_t peer_id);
 
   // Call this when the store does not answer. Commands for its regions go to other peers, unless
@@ -111,9 +121,10 @@ class RegionCache {
   ByStart::iterator FirstOverlap(const meta::v1::Region& region);
   void Doubt(Entry& entry);
   void Erase(ByStart::iterator entry);
-  void MakeRoom();
+  void MakeRoom(size_t weight);
 
   const size_t regions_max_;
+  size_t weight_ = 0;  // Of all regions. One with short bounds weighs 1.
   ByStart by_start_;
   std::unordered_map<uint64_t, ByStart::iterator> by_id_;
   std::unordered_map<uint64_t, std::string> addresses_;  // By store ID.

@@ -191,6 +191,24 @@ TEST_CASE("routes are bounded, and those in use stay", "[client]") {
   REQUIRE(IdAt(cache, key(19)) == 20);
 }
 
+TEST_CASE("fewer routes are kept if their bounds are long", "[client]") {
+  RegionCache cache = MakeCache(100);
+  const auto key = [](int i) { return std::string(5000, static_cast<char>('a' + i)); };
+  for (int i = 0; i < 20; ++i) {
+    cache.Insert(MakeRegion(static_cast<uint64_t>(i) + 1, key(i), key(i + 1)), 0);
+    REQUIRE(IdAt(cache, key(i)) == static_cast<uint64_t>(i) + 1);
+  }
+  REQUIRE(cache.size() == 5);
+}
+
+TEST_CASE("a hint of a leader on a store without an address makes the route doubtful", "[client]") {
+  RegionCache cache = MakeCache();
+  cache.Insert(MakeRegion(1, "", ""), 11);
+  cache.ForgetAddress(3);
+  REQUIRE_FALSE(cache.SetLeader(1, 13));
+  REQUIRE(cache.Find("a")->is_doubtful);
+}
+
 TEST_CASE("whatever is inserted in whatever order, regions never share a key", "[client]") {
   const uint64_t seed = GENERATE(1u, 2u, 3u, 4u, 5u);
   INFO("seed " << seed);

@@ -3,6 +3,9 @@
 #include "percolator/client/routing/commands.h"
 #include "percolator/client/routing/region_cache.h"
 
+#include <cstddef>
+#include <iterator>
+
 namespace nokv::client {
 namespace {
 
@@ -56,14 +59,53 @@ std::vector<std::string> KeysOf(const Command& command) {
   }
 }
 
+// The ranges of the command, which must all be in the region.
+std::vector<kv::v1::KeyRange> RangesOf(const Command& command) {
+  if (!command.has_scan()) {
+    return {command.check_reads().ranges().begin(), command.check_reads().ranges().end()};
+  }
+  std::vector<kv::v1::KeyRange> ranges(1);
+  ranges[0].set_start_key(command.scan().start_key());
+  ranges[0].set_end_key(command.scan().end_key());
+  return ranges;
+}
+
+// Returns a key of the command that the region does not hold.
+std::optional<std::string> FindOutside(const Command& command, const meta::v1::Region& region) {
+  for (const std::string& key : KeysOf(command)) {
+    if (!Contains(region, key)) return key;
+  }
+  for (const kv::v1::KeyRange& range : RangesOf(command)) {
+    if (!Contains(region, range.start_key())) return range.start_key();
+    if (!region.end_key().empty() && range.end_key() > region.end_key()) return range.end_key();
+  }
+  return std::nullopt;
+}
+
+// Returns the number of regions that end at or before `key`.
+size_t RegionsBefore(const std::vector<TestWorld::Region>& all, std::string_view key) {
+  const auto found = std::partition_point(all.begin(), all.end(), [key](const auto& region) {
+    return !region.meta.end_key().empty() && std::string_view(region.meta.end_key()) <= key;
+  });
+  return static_cast<size_t>(found - all.begin());
+}
+
+const meta::v1::Peer* PeerOn(const meta::v1::Region& region, uint64_t store_id) {
+  for (const meta::v1::Peer& peer : region.peers()) {
+    if (peer.store_id() == store_id) return &peer;
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 TestWorld::TestWorld(const std::vector<std::string>& borders) {
   for (size_t i = 0; i <= borders.size(); ++i) {
     Region region;
-    const uint64_t id = next_region_++;
+    const uint64_t id = i + 1;
     region.meta.set_id(id);
     if (i > 0) region.meta.set_start_key(borders[i - 1]);
+    starts_.push_back(region.meta.start_key());
     if (i < borders.size()) region.meta.set_end_key(borders[i]);
     region.meta.mutable_epoch()->set_version(1);
     region.meta.mutable_epoch()->set_conf_version(1);
@@ -80,26 +122,51 @@ TestWorld::TestWorld(const std::vector<std::string>& borders) {
 }
 
 TestWorld::Region& TestWorld::RegionOf(std::string_view key) {
-  for (Region& region : regions) {
-    if (Contains(region.meta, key)) return region;
-  }
-  return regions.back();
+  return regions[RegionsBefore(regions, key)];
+}
+
+TestWorld::Region* TestWorld::FindRegion(uint64_t id) {
+  if (id == 0 || id > starts_.size()) return nullptr;
+  Region& region = RegionOf(starts_[id - 1]);
+  return region.meta.id() == id ? &region : nullptr;
 }
 
 void TestWorld::Split(const std::string& key) {
-  Region& left = RegionOf(key);
+  const size_t place = RegionsBefore(regions, key);
+  Region& left = regions[place];
+  if (left.meta.start_key() == key) return;
+  left.meta.mutable_epoch()->set_version(left.meta.epoch().version() + 1);
   Region right = left;
   left.meta.set_end_key(key);
-  left.meta.mutable_epoch()->set_version(left.meta.epoch().version() + 1);
-  const uint64_t id = next_region_++;
+  starts_.push_back(key);
+  const uint64_t id = starts_.size();
   right.meta.set_id(id);
   right.meta.set_start_key(key);
-  right.meta.mutable_epoch()->set_version(left.meta.epoch().version());
   for (meta::v1::Peer& peer : *right.meta.mutable_peers()) peer.set_id(100 * id + peer.store_id());
-  const auto place = std::find_if(regions.begin(), regions.end(), [&](const Region& region) {
-    return region.meta.start_key() > key;
-  });
-  regions.insert(place, std::move(right));
+  regions.insert(regions.begin() + static_cast<ptrdiff_t>(place) + 1, std::move(right));
+}
+
+void TestWorld::Merge(const std::string& key) {
+  const size_t place = RegionsBefore(regions, key);
+  if (place + 1 == regions.size()) return;
+  meta::v1::Region& left = regions[place].meta;
+  const meta::v1::Region& right = regions[place + 1].meta;
+  left.set_end_key(right.end_key());
+  left.mutable_epoch()->set_version(std::max(left.epoch().version(), right.epoch().version()) + 1);
+  regions.erase(regions.begin() + static_cast<ptrdiff_t>(place) + 1);
+}
+
+void TestWorld::Move(const std::string& key, uint64_t store_id) {
+  Region& region = RegionOf(key);
+  if (region.leader_store == 0 || PeerOn(region.meta, store_id) != nullptr) return;
+  listeners[AddressOf(store_id)] = store_id;
+  for (meta::v1::Peer& peer : *region.meta.mutable_peers()) {
+    if (peer.store_id() != region.leader_store) continue;
+    peer.set_id(100 * region.meta.id() + store_id);
+    peer.set_store_id(store_id);
+  }
+  region.leader_store = store_id;
+  region.meta.mutable_epoch()->set_conf_version(region.meta.epoch().conf_version() + 1);
 }
 
 void TestWorld::Call(const std::string& address, Command command, absl::Duration timeout,
@@ -136,16 +203,14 @@ void TestWorld::Call(const std::string& address, Command command, absl::Duration
 CommandResult TestWorld::Serve(uint64_t store_id, const Command& command) {
   CommandResult result;
   Command copy = command;
-  const std::vector<std::string> keys = KeysOf(command);
+  const kv::v1::Context& context = ContextOf(copy);
   std::optional<RegionError> error = refuse ? refuse(store_id, command) : std::nullopt;
-  if (!error) error = Check(store_id, ContextOf(copy), keys);
+  if (!error) error = Check(store_id, context, command);
   if (error) {
     Refuse(result, command, *error);
     return result;
   }
-  const auto region = std::find_if(regions.begin(), regions.end(), [&](const Region& candidate) {
-    return candidate.meta.id() == ContextOf(copy).region_id();
-  });
+  const Region* const region = FindRegion(context.region_id());
   return data.Serve(command, {.region_start = region->meta.start_key(),
                               .region_end = region->meta.end_key(),
                               .now_ms = DriverMillis(),
@@ -154,7 +219,7 @@ CommandResult TestWorld::Serve(uint64_t store_id, const Command& command) {
 }
 
 std::optional<RegionError> TestWorld::Check(uint64_t store_id, const kv::v1::Context& context,
-                                            const std::vector<std::string>& keys) {
+                                            const Command& command) {
   RegionError error;
   if (context.cluster_id() != kClusterId) {
     error.mutable_cluster_id_mismatch()->set_actual_cluster_id(kClusterId);
@@ -164,37 +229,31 @@ std::optional<RegionError> TestWorld::Check(uint64_t store_id, const kv::v1::Con
     error.mutable_store_not_match()->set_actual_store_id(store_id);
     return error;
   }
-  const auto region = std::find_if(regions.begin(), regions.end(), [&](const Region& candidate) {
-    return candidate.meta.id() == context.region_id();
-  });
-  if (region == regions.end()) {
+  const Region* const region = FindRegion(context.region_id());
+  if (region == nullptr || PeerOn(region->meta, store_id) == nullptr) {
     error.mutable_region_not_found()->set_region_id(context.region_id());
     return error;
   }
   if (region->leader_store != store_id) {
     error.mutable_not_leader()->set_region_id(context.region_id());
-    for (const meta::v1::Peer& peer : region->meta.peers()) {
-      if (peer.store_id() == region->leader_store) {
-        *error.mutable_not_leader()->mutable_leader() = peer;
-      }
+    if (const meta::v1::Peer* const leader = PeerOn(region->meta, region->leader_store)) {
+      *error.mutable_not_leader()->mutable_leader() = *leader;
     }
     return error;
   }
-  if (region->meta.epoch().version() != context.epoch().version()) {
+  const meta::v1::RegionEpoch& epoch = region->meta.epoch();
+  if (epoch.version() != context.epoch().version() ||
+      epoch.conf_version() != context.epoch().conf_version()) {
     auto* current = error.mutable_epoch_not_match();
     if (!tells_epoch) return error;
     *current->add_current_regions() = region->meta;
-    if (std::next(region) != regions.end()) {
-      *current->add_current_regions() = std::next(region)->meta;
-    }
+    if (region != &regions.back()) *current->add_current_regions() = std::next(region)->meta;
     return error;
   }
-  for (const std::string& key : keys) {
-    if (Contains(region->meta, key)) continue;
-    error.mutable_key_not_in_region()->set_key(key);
-    return error;
-  }
-  return std::nullopt;
+  const std::optional<std::string> outside = FindOutside(command, region->meta);
+  if (!outside) return std::nullopt;
+  error.mutable_key_not_in_region()->set_key(*outside);
+  return error;
 }
 
 uint64_t TestWorld::DriverMillis() {
@@ -230,6 +289,24 @@ void TestWorld::HoldGc(pd::v1::HoldGcRequest request, pd::Done<pd::v1::HoldGcRes
   });
 }
 
+std::span<const TestWorld::Region> TestWorld::RoutesFrom(std::string_view start) const {
+  const std::vector<Region>& known = stale_routes ? *stale_routes : regions;
+  return std::span<const Region>(known).subspan(RegionsBefore(known, start));
+}
+
+void TestWorld::FillRoute(const Region& region, pd::v1::Route& route) {
+  ++routes_sent;
+  *route.mutable_region() = region.meta;
+  for (const meta::v1::Peer& peer : region.meta.peers()) {
+    if (peer.store_id() == region.leader_store) route.set_leader_peer_id(peer.id());
+    meta::v1::Store& store = *route.add_stores();
+    store.set_id(peer.store_id());
+    for (const auto& [address, id] : listeners) {
+      if (id == peer.store_id()) store.set_address(address);
+    }
+  }
+}
+
 void TestWorld::GetRegionByKey(pd::v1::GetRegionByKeyRequest request,
                                pd::Done<pd::v1::GetRegionByKeyResponse> done) {
   ++route_calls;
@@ -238,18 +315,42 @@ void TestWorld::GetRegionByKey(pd::v1::GetRegionByKeyRequest request,
     if (is_pd_down) return done(UnavailableError("PD is away"));
     pd::v1::GetRegionByKeyResponse response;
     response.set_cluster_id(cluster_id);
-    for (const Region& region : stale_routes ? *stale_routes : regions) {
-      if (!Contains(region.meta, request.key())) continue;
-      pd::v1::Route& route = *response.mutable_route();
-      *route.mutable_region() = region.meta;
-      for (const meta::v1::Peer& peer : region.meta.peers()) {
-        if (peer.store_id() == region.leader_store) route.set_leader_peer_id(peer.id());
-        meta::v1::Store& store = *route.add_stores();
-        store.set_id(peer.store_id());
-        for (const auto& [address, id] : listeners) {
-          if (id == peer.store_id()) store.set_address(address);
-        }
-      }
+    const std::span<const Region> known = RoutesFrom(request.key());
+    if (!known.empty() && Contains(known.front().meta, request.key())) {
+      FillRoute(known.front(), *response.mutable_route());
+    }
+    done(response);
+  });
+}
+
+void TestWorld::ScanRegions(pd::v1::ScanRegionsRequest request,
+                            pd::Done<pd::v1::ScanRegionsResponse> done) {
+  constexpr uint32_t kPageRoutesMax = 1024;
+  ++route_calls;
+  if (is_pd_silent) return;
+  time.After(kLatency, [=, this] {
+    if (is_pd_down) return done(UnavailableError("PD is away"));
+    if (request.cluster_id() != cluster_id) return done(FailedPreconditionError("other cluster"));
+    uint32_t left = request.limit();
+    if (left == 0 || left > kPageRoutesMax) left = kPageRoutesMax;
+    pd::v1::ScanRegionsResponse response;
+    for (const Region& region : RoutesFrom(request.start_key())) {
+      if (!request.end_key().empty() && region.meta.start_key() >= request.end_key()) break;
+      FillRoute(region, *response.add_routes());
+      if (--left == 0) break;
+    }
+    done(response);
+  });
+}
+
+void TestWorld::GetStatus(pd::v1::StatusRequest, pd::Done<pd::v1::StatusResponse> done) {
+  if (is_pd_silent) return;
+  time.After(kLatency, [=, this] {
+    if (is_pd_down) return done(UnavailableError("PD is away"));
+    pd::v1::StatusResponse response;
+    response.set_cluster_id(cluster_id);
+    for (const Region& region : RoutesFrom("")) {
+      if (region.leader_store == 0) response.add_without_leader()->set_region_id(region.meta.id());
     }
     done(response);
   });

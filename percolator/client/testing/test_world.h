@@ -21,6 +21,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -99,16 +100,36 @@ class TestWorld final : public KvNetwork, public pd::PdClient {
   void RegionHeartbeat(pd::v1::RegionHeartbeatRequest,
                        pd::Done<pd::v1::RegionHeartbeatResponse>) override {}
 
-  void ScanRegions(pd::v1::ScanRegionsRequest, pd::Done<pd::v1::ScanRegionsResponse>) override {}
+  void ScanRegions(pd::v1::ScanRegionsRequest request,
+                   pd::Done<pd::v1::ScanRegionsResponse> done) override;
+
+  // Lists only the regions without a leader.
+  void GetStatus(pd::v1::StatusRequest request, pd::Done<pd::v1::StatusResponse> done) override;
 
   void HoldGc(pd::v1::HoldGcRequest request, pd::Done<pd::v1::HoldGcResponse> done) override;
 
   void AllocId(pd::v1::AllocIdRequest, pd::Done<pd::v1::AllocIdResponse>) override {}
 
-  // Splits the region at `key`. The right part is a new region, led by the same store.
+  // Splits the region at `key`, unless it is a border. The right part is a new region, led by the
+  // same store.
   void Split(const std::string& key);
 
+  // The region of `key` takes over the keys of its right neighbour, if it has one.
+  void Merge(const std::string& key);
+
+  // Replaces the leader of the region of `key` by a new peer on the store, unless the store has a
+  // peer of the region. The store may be new.
+  void Move(const std::string& key, uint64_t store_id);
+
   Region& RegionOf(std::string_view key);
+
+  // Returns how many round trips to a store fit into the virtual time that `work` takes.
+  uint64_t RoundTrips(const std::function<void()>& work) {
+    const uint64_t before = time.MonotonicNanos();
+    work();
+    return (time.MonotonicNanos() - before) /
+           static_cast<uint64_t>(absl::ToInt64Nanoseconds(2 * kLatency));
+  }
 
   // A new timestamp, as PD gives it out.
   uint64_t NextTimestamp();
@@ -140,7 +161,8 @@ class TestWorld final : public KvNetwork, public pd::PdClient {
 
   int commands = 0;  // Number of commands sent.
   int tso_calls = 0;
-  int route_calls = 0;
+  int route_calls = 0;  // GetRegionByKey and ScanRegions.
+  int routes_sent = 0;
   uint64_t last_timestamp = 0;
 
  private:
@@ -149,10 +171,14 @@ class TestWorld final : public KvNetwork, public pd::PdClient {
 
   kv::v1::CommandResult Serve(uint64_t store_id, const kv::v1::Command& command);
   std::optional<errors::v1::RegionError> Check(uint64_t store_id, const kv::v1::Context& context,
-                                               const std::vector<std::string>& keys);
+                                               const kv::v1::Command& command);
+  Region* FindRegion(uint64_t id);  // Null if it does not exist.
+  // Returns the routes that PD knows, from the first region that ends after `start`.
+  std::span<const Region> RoutesFrom(std::string_view start) const;
+  void FillRoute(const Region& region, pd::v1::Route& route);
   uint64_t DriverMillis();
 
-  uint64_t next_region_ = 1;
+  std::vector<std::string> starts_;  // The first key of each region that was made, by ID - 1.
 };
 
 }  // namespace nokv::client

@@ -1,7 +1,5 @@
 #include "raftstore/store/compare/comparisons.h"
 
-#include "engine/base/random.h"
-
 #include <fmt/ranges.h>
 
 #include <algorithm>
@@ -12,6 +10,7 @@ namespace {
 
 constexpr uint64_t kSecond = 1'000'000'000;
 constexpr uint64_t kLookNanos = kSecond;
+constexpr size_t kCandidatesMax = 64;  // Due regions that one look chooses from.
 // After this time an operator's request is dropped. Operators repeat their requests.
 constexpr uint64_t kRequestNanos = 10 * kSecond;
 constexpr uint64_t kResultNanos = 60 * kSecond;
@@ -40,11 +39,10 @@ std::optional<std::vector<size_t>> FindDifferent(std::span<const RegionHash> rep
   return std::nullopt;
 }
 
-Peer* Comparisons::Run(const Peers& peers) {
+Peer* Comparisons::Run(const PeerTable& peers) {
   if (ask_ == nullptr) return nullptr;
   if (current_.region == 0) return Begin(peers);
-  const auto found = peers.find(current_.region);
-  Peer* const peer = found == peers.end() ? nullptr : found->second.get();
+  Peer* const peer = peers.Find(current_.region);
   const bool must_wait = !requests_.empty() && !requests_.contains(current_.region);
   if (peer == nullptr || !peer->LeadsIn(current_.term) || peer->region().epoch != current_.epoch) {
     End(peer, UnavailableError("the leader or the replicas have changed meanwhile"));
@@ -60,7 +58,7 @@ Peer* Comparisons::Run(const Peers& peers) {
   return nullptr;
 }
 
-Peer* Comparisons::Begin(const Peers& peers) {
+Peer* Comparisons::Begin(const PeerTable& peers) {
   const uint64_t now = shared_.now_nanos;
   std::erase_if(requests_,
                 [now](const auto& entry) { return now - entry.second.nanos > kRequestNanos; });
@@ -72,10 +70,14 @@ Peer* Comparisons::Begin(const Peers& peers) {
   const auto rank_of = [this](const Peer& peer) {
     return std::pair(!requests_.contains(peer.region().id), peer.compared.due_nanos);
   };
+  std::vector<Peer*> due = peers.In(WorkList::kComparison, last_due_, kCandidatesMax);
+  if (!due.empty()) last_due_ = due.back()->region().id;
+  std::erase_if(due, [](const Peer* peer) { return !peer->IsComparisonDue(); });
+  for (const auto& [region, request] : requests_) due.push_back(peers.Find(region));
   Peer* next = nullptr;
-  for (const auto& [region, peer] : peers) {
-    if (!IsDue(*peer) || !WhyNot(*peer).empty()) continue;
-    if (next == nullptr || rank_of(*peer) < rank_of(*next)) next = peer.get();
+  for (Peer* const peer : due) {
+    if (peer == nullptr || !peer->raft().is_leader() || !WhyNot(*peer).empty()) continue;
+    if (next == nullptr || rank_of(*peer) < rank_of(*next)) next = peer;
   }
   if (next == nullptr) return nullptr;
   const std::optional<raft::Index> index = next->ProposeComparison();
@@ -93,21 +95,6 @@ Peer* Comparisons::Begin(const Peers& peers) {
       current_.members.begin(), current_.members.end(),
       [next](const Member& member) { return member.peer.id != next->raft().id(); });
   return next;
-}
-
-// After a start, the first comparison is due at a random time within the interval, so that not all
-// regions of a store are due at once.
-bool Comparisons::IsDue(Peer& peer) {
-  ComparisonTimes& times = peer.compared;
-  if (times.due_nanos == 0) {
-    Random random(shared_.ident.identity ^ shared_.ident.incarnation ^ peer.region().id);
-    const int64_t interval_nanos = absl::ToInt64Nanoseconds(shared_.options.compare_interval);
-    times.due_nanos = shared_.now_nanos + 1 + random.Uniform(static_cast<uint64_t>(interval_nanos));
-  }
-  if (!peer.raft().is_leader()) return false;
-  if (requests_.contains(peer.region().id)) return true;
-  return shared_.now_nanos >= times.due_nanos && times.changed_at > times.compared_at &&
-         peer.region().peers.size() > 1;
 }
 
 // Returns the reason why the region can't be compared now, as a text for operators. Empty if it
@@ -133,10 +120,10 @@ std::string Comparisons::WhyNot(const Peer& peer) const {
   return {};
 }
 
-void Comparisons::RepeatAlarms(const Peers& peers) {
+void Comparisons::RepeatAlarms(const PeerTable& peers) {
   std::erase_if(undecided_, [&peers](const auto& entry) {
-    const auto peer = peers.find(entry.first);
-    return peer == peers.end() || !peer->second->raft().is_leader();
+    const Peer* const peer = peers.Find(entry.first);
+    return peer == nullptr || !peer->raft().is_leader();
   });
   for (const auto& entry : undecided_) {
     const std::string& text = entry.second;

@@ -10,7 +10,7 @@
 #pragma once
 
 #include "raftstore/store/compare/region_hashes.h"
-#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/peer/peer_table.h"
 #include "raftstore/store/runtime/dependencies.h"
 #include "raftstore/store/runtime/mailbox.h"
 
@@ -32,7 +32,6 @@ std::optional<std::vector<size_t>> FindDifferent(std::span<const RegionHash> rep
 
 class Comparisons {
  public:
-  using Peers = std::map<RegionId, std::unique_ptr<Peer>>;
   using Ask = std::function<void(StoreId to, raft::v1::CopyRequest request, CopyReply done)>;
 
   // `quarantine` is called with a peer of this store that differs from the other replicas.
@@ -47,7 +46,7 @@ class Comparisons {
   // Continues the comparison in progress, or begins the next one. Call it about every 100 ms. To
   // begin a comparison, the region's leader proposes a log entry. Returns this leader, or null if
   // no entry was proposed.
-  Peer* Run(const Peers& peers);
+  Peer* Run(const PeerTable& peers);
 
   // Answers an operator who wants the region of `peer` to be compared now. If the peer doesn't
   // lead, returns nullopt. But if there is a result, returns it even then, because it may say that
@@ -90,10 +89,9 @@ class Comparisons {
     uint64_t nanos = 0;
   };
 
-  Peer* Begin(const Peers& peers);
-  bool IsDue(Peer& peer);
+  Peer* Begin(const PeerTable& peers);
   std::string WhyNot(const Peer& peer) const;
-  void RepeatAlarms(const Peers& peers);
+  void RepeatAlarms(const PeerTable& peers);
   void Collect(Peer& peer);
   void Send(size_t member, raft::v1::CopyRequest request);
   void Take(Member& member, const absl::StatusOr<raft::v1::CopyResponse>& reply);
@@ -110,6 +108,7 @@ class Comparisons {
   Comparison current_;
   uint64_t run_ = 0;  // Number of the comparison, to ignore late answers to earlier ones.
   uint64_t looked_nanos_ = 0;
+  RegionId last_due_ = 0;  // The next look begins after this region.
   std::map<RegionId, Request> requests_;
   std::map<RegionId, Result> results_;         // For operators.
   std::map<RegionId, std::string> undecided_;  // Alarm texts for regions without an equal majority.

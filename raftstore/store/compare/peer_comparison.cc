@@ -15,9 +15,9 @@ constexpr int kRetryPart = 24;
 
 std::optional<raft::Index> Peer::ProposeComparison() {
   command::EntryBuilder builder;
-  builder.AddCompareRows(region_.epoch.version, RegionHashes::kMethod);
+  builder.AddCompareRows(core_.region.epoch.version, RegionHashes::kMethod);
   const absl::StatusOr<raft::Index> index =
-      raft_->Propose({raft::Payload(builder.Take())}, raft_->term());
+      core_.raft->Propose({raft::Payload(builder.Take())}, core_.raft->term());
   if (!index.ok()) return std::nullopt;
   return *index;
 }
@@ -26,15 +26,15 @@ void Peer::CompareAgain() {
   const absl::Duration pause = shared_.options.compare_interval / kRetryPart;
   compared = {
       .due_nanos = shared_.now_nanos + static_cast<uint64_t>(absl::ToInt64Nanoseconds(pause)),
-      .changed_at = raft_->applied()};
+      .changed_at = core_.raft->applied()};
 }
 
 void Peer::Quarantine() {
-  is_quarantined_ = true;
-  raft_->StopCampaigning();
+  core_.is_quarantined = true;
+  core_.raft->StopCampaigning();
   // Stop serving. Otherwise waiting commands would use the wrong rows while the leadership is
   // transferred.
-  leading_ != 0 ? LoseLeadership() : RefuseAllReads();
+  leading_ != 0 ? LoseLeadership() : reads_.DismissAll();
 }
 
 void Peer::NoteQuarantined(raft::PeerId member) {
@@ -52,10 +52,10 @@ bool Peer::IsInQuarantine(raft::PeerId member) const {
 bool Peer::CanSpare(raft::PeerId member) const {
   size_t voters = 0;
   size_t others = 0;
-  for (const nokv::Peer& peer : region_.peers) {
+  for (const nokv::Peer& peer : core_.region.peers) {
     if (peer.role != PeerRole::kVoter) continue;
     ++voters;
-    const bool is_there = peer.id == raft_->id() || HasCaughtUp(peer.id);
+    const bool is_there = peer.id == core_.raft->id() || HasCaughtUp(peer.id);
     if (peer.id != member && is_there) ++others;
   }
   return 2 * others > voters;

@@ -60,7 +60,7 @@ absl::Status WriteChanges(DB& db, const WriteBatch& changes) {
 
 void Copier::Begin(RegionId region, StoreId from, raft::Index index_min) {
   Stop();
-  copy_.region.id = region;
+  copy_.region.id = last_region_ = region;
   from_ = from;
   step_ = Step::kOpen;
   family_ = 0;
@@ -83,9 +83,9 @@ void Copier::Stop() {
 }
 
 void Copier::Fail(std::string_view why) {
-  failure_ = why;
-  resume_nanos_ = shared_.now_nanos + kSecondNanos;
+  shared_.copy_failure = why;
   Stop();
+  events_.on_failed(last_region_);
 }
 
 void Copier::Run() {
@@ -136,7 +136,9 @@ void Copier::Continue() {
   }
 }
 
-bool Copier::is_paused() const { return resume_nanos_ > shared_.now_nanos + kBurstNanos; }
+bool Copier::is_paused() const {
+  return std::max(resume_nanos_, shared_.copies_resume_nanos) > shared_.now_nanos + kBurstNanos;
+}
 
 // Sends a request whose response continues the copy.
 void Copier::Send(raft::v1::CopyRequest request) {
@@ -160,6 +162,13 @@ void Copier::Try() {
 // Sends a request that needs no response.
 void Copier::Tell(raft::v1::CopyRequest request) {
   Transmit(std::move(request), [](const absl::StatusOr<raft::v1::CopyResponse>&) {});
+}
+
+// If the request gets lost, the other store closes the copy a little later.
+void Copier::TellToClose() {
+  raft::v1::CopyRequest request;
+  request.mutable_close()->set_copy_id(copy_id_);
+  Tell(std::move(request));
 }
 
 void Copier::Transmit(raft::v1::CopyRequest request, CopyReply done) {
@@ -220,6 +229,7 @@ absl::Status Copier::TakeOpened(const raft::v1::OpenedCopy& opened) {
   copy_ = {.region = std::move(region), .index = opened.index(), .term = opened.term()};
   copy_id_ = opened.copy_id();
   if (!events_.on_opened(copy_)) {
+    TellToClose();
     return FailedPreconditionError("region {} can't be replaced now", copy_.region.id);
   }
   bounds_ = {.start = EncodedBound(copy_.region.start_key),
@@ -235,7 +245,7 @@ absl::Status Copier::TakeRows(raft::v1::Rows& rows) {
     return Malformed();
   }
   const uint64_t bytes = rows.rows().size();
-  received_bytes_ += bytes;
+  shared_.statistics.copied_in_bytes += bytes;
   received_.range = wanted_;
   if (!rows.end_key().empty()) received_.range.end = rows.end_key();
   received_.rows = std::make_shared<const std::string>(std::move(*rows.mutable_rows()));
@@ -334,11 +344,9 @@ void Copier::CollectLocks() {
       if (!locks.ok()) return Fail(StdView(locks.status().message()));
       RegionCopy copy = copy_;
       copy.is_complete = true;
-      raft::v1::CopyRequest close;
-      close.mutable_close()->set_copy_id(copy_id_);
-      Tell(std::move(close));  // If it gets lost, the other store closes the copy a little later.
+      TellToClose();
       Stop();
-      failure_.clear();
+      shared_.copy_failure.clear();
       events_.on_copied(std::move(copy), *locks);
     };
   });
@@ -381,12 +389,13 @@ void Copier::TakeWritten(const absl::Status& status, const std::string& next, si
 // would wait.
 void Copier::FinishRows() {
   const uint64_t bytes = received_.rows->size();
-  const uint64_t rate = std::max<uint64_t>(shared_.options.copy_bytes_per_second, 1);
+  const uint64_t rate = std::max<uint64_t>(shared_.copy_bytes_per_second, 1);
   const uint64_t nanos_min = bytes * kSecondNanos / rate;
   const uint64_t took_nanos = shared_.now_nanos - asked_nanos_;
-  resume_nanos_ = std::max(resume_nanos_, shared_.now_nanos) +
-                  std::clamp(2 * took_nanos, nanos_min, 3 * nanos_min / 2) +
-                  static_cast<uint64_t>(absl::ToInt64Nanoseconds(shared_.db.WriteDelay(bytes)));
+  shared_.copies_resume_nanos =
+      std::max(shared_.copies_resume_nanos, shared_.now_nanos) +
+      std::clamp(2 * took_nanos, nanos_min, 3 * nanos_min / 2) +
+      static_cast<uint64_t>(absl::ToInt64Nanoseconds(shared_.db.WriteDelay(bytes)));
   received_ = {};
 }
 

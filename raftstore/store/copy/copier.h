@@ -12,14 +12,14 @@
 // fails is repeated. The copy begins again if the other store can't be reached for a while, or
 // after a permanent error, for example because the other store has closed the copy.
 //
-// One region is copied at a time. The loop decides which one (loop_copies.cc), and keeps all others
-// from using the region's rows meanwhile.
+// A copier copies one region at a time, and all copiers of a store share one rate. Its owner keeps
+// all others from using the region's rows meanwhile (replicas/incoming_copies.h).
 //
 // Thread-safety: the loop only. Rows are read, hashed and written on `background`.
 #pragma once
 
 #include "engine/base/executor.h"
-#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/peer/store_parts.h"
 #include "raftstore/store/runtime/dependencies.h"
 #include "raftstore/store/runtime/mailbox.h"
 #include "raftstore/store/storage/engine_snapshot.h"
@@ -47,27 +47,25 @@ class Copier {
     std::function<bool(const RegionCopy& copy)> on_opened;
     // All rows are here, but not durable yet. `locks` are the keys in the lock family.
     std::function<void(RegionCopy copy, std::vector<std::string> locks)> on_copied;
+    std::function<void(RegionId region)> on_failed;
   };
 
-  Copier(Executor& background, const Families& families, const std::shared_ptr<Mailbox>& mailbox,
-         Shared& shared, Ask ask, Events events)
-      : background_(background),
-        families_(families),
-        mailbox_(mailbox),
-        shared_(shared),
-        ask_(std::move(ask)),
+  Copier(const StoreParts& parts, Events events)
+      : background_(parts.background()),
+        families_(parts.families),
+        mailbox_(parts.mailbox),
+        shared_(parts.shared),
+        ask_(parts.dependencies.ask_for_copy),
         events_(std::move(events)) {}
-
-  bool can_ask() const { return ask_ != nullptr; }
 
   // The region that is being copied; 0: none.
   RegionId region() const { return copy_.region.id; }
 
-  // Whether Begin() may be called: nothing is copied, and the last failure was about a second ago.
-  bool is_free() const { return region() == 0 && !is_working() && !is_paused(); }
+  // The region of the last Begin().
+  RegionId last_region() const { return last_region_; }
 
-  // Whether a task in the background may still write rows, perhaps after Stop().
-  bool is_working() const { return tasks_ > 0; }
+  // Whether Begin() may be called. After Stop(), a task in the background may still write rows.
+  bool is_free() const { return region() == 0 && tasks_ == 0; }
 
   // Starts to copy `region`, as of `index_min` or later. Requires is_free().
   void Begin(RegionId region, StoreId from, raft::Index index_min);
@@ -80,11 +78,6 @@ class Copier {
   // Gives up the current region. Its rows stay as they are. Those that are received, but not
   // durable yet, are dropped.
   void Stop();
-
-  // Why the last copy failed; empty if it didn't.
-  const std::string& failure() const { return failure_; }
-
-  uint64_t received_bytes() const { return received_bytes_; }
 
  private:
   enum class Step : uint8_t {
@@ -117,6 +110,7 @@ class Copier {
   void Send(raft::v1::CopyRequest request);
   void Try();
   void Tell(raft::v1::CopyRequest request);
+  void TellToClose();
   void Transmit(raft::v1::CopyRequest request, CopyReply done);
   void TakeReply(absl::StatusOr<raft::v1::CopyResponse>& reply);
   void AdaptTo(uint64_t nanos);
@@ -149,6 +143,7 @@ class Copier {
   const Events events_;
 
   RegionCopy copy_;
+  RegionId last_region_ = 0;
   StoreId from_ = 0;
   uint64_t copy_id_ = 0;
   RowRange bounds_;  // Of the region.
@@ -159,8 +154,8 @@ class Copier {
   uint64_t told_nanos_ = 0;            // When the other store was last sent something.
   uint64_t read_bytes_max_ = 1 << 20;  // For the next request for rows.
   uint64_t asked_nanos_ = 0;           // When the last rows were asked for.
-  uint64_t resume_nanos_ = 0;
-  int tasks_ = 0;  // In the background.
+  uint64_t resume_nanos_ = 0;          // After a shortage.
+  int tasks_ = 0;                      // In the background.
 
   uint32_t family_ = 0;
   std::string next_;                       // The first key that is not copied yet.
@@ -171,9 +166,6 @@ class Copier {
   Received received_;
   bool is_new_range_ = false;          // There are no rows here in `wanted_`, or after it.
   std::shared_ptr<RowIngest> ingest_;  // Used in the background. Null: Write() compares the rows.
-
-  std::string failure_;
-  uint64_t received_bytes_ = 0;
 };
 
 }  // namespace nokv::store

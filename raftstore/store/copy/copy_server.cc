@@ -6,7 +6,7 @@
 namespace nokv::store {
 namespace {
 
-constexpr size_t kCopiesMax = 8;
+constexpr size_t kCopiesMax = 32;
 // Copies whose receiver was silent for this long are closed. A receiver sends something every 5 s.
 constexpr uint64_t kSilentNanos = 30'000'000'000;
 constexpr uint64_t kChunkBytes = 1 << 20;

@@ -34,18 +34,14 @@ absl::Status Applier::Run(std::vector<Peer*>& applied) {
   if (waiting_.empty()) return absl::OkStatus();
   WriteBatch batch;
   std::vector<GroupMark> marks;  // For each run of consecutive entries of one region.
-  std::vector<Effects> effects;
+  std::vector<Outcome> outcomes;
   lock_changes_.clear();
-  peer_change_.reset();
   for (const Waiting& waiting : waiting_) {
-    // Entries after a change of the region must see the changed region, so end this write. A
-    // comparison also ends it, because it needs the rows exactly as they are after its entry.
-    const bool must_end = peer_change_.has_value() || comparison_.has_value();
-    if (must_end || batch.size_bytes() >= shared_.options.apply_bytes) break;
-    RETURN_IF_ERROR(Gather(waiting, batch, effects.emplace_back()));
+    RETURN_IF_ERROR(Gather(waiting, batch, outcomes.emplace_back()));
     const RegionId region = waiting.peer->region().id;
     if (marks.empty() || marks.back().group != region) marks.push_back({region, 0});
     marks.back().index = waiting.entry.index;
+    if (MustEndAfter(outcomes.back()) || batch.size_bytes() >= shared_.options.apply_bytes) break;
   }
   const absl::Status written = Write(batch, marks);
   is_held_up_ = IsShortage(written);
@@ -55,81 +51,119 @@ absl::Status Applier::Run(std::vector<Peer*>& applied) {
   }
   RETURN_IF_ERROR(written);
   UpdateLocks();
-  for (const Effects& effect : effects) {
+  for (const Outcome& outcome : outcomes) {
     const auto [peer, entry] = std::move(waiting_.front());
     waiting_.pop_front();
-    ++shared_.statistics.applied_entries;
-    shared_.statistics.applied_commands += effect.size();
-    if (peer_change_.has_value() && &effect == &effects.back()) {
-      RETURN_IF_ERROR(peer->raft().ApplyConfigChange(peer_change_->change).status());
-      peer->SetRegion(peer_change_->region);
-    }
-    peer->raft().Applied(entry.index);
-    peer->Applied(entry.index, entry.term, raft::SizeBytes(entry), effect);
+    RETURN_IF_ERROR(Finish(*peer, entry, outcome));
     applied.push_back(peer);
   }
   return absl::OkStatus();
 }
 
-absl::Status Applier::Gather(const Waiting& waiting, WriteBatch& batch, Effects& effects) {
+// Entries after a change of the region must see the changed region, and memory changes only after
+// the write. A comparison needs the rows exactly as they are after its entry.
+bool Applier::MustEndAfter(const Outcome& outcome) const {
+  const bool is_split = outcome.split != nullptr && !Injected(Fault::kEntryJudgedTooEarly);
+  return is_split || outcome.peer_change != nullptr || comparison_.has_value();
+}
+
+absl::Status Applier::Finish(Peer& peer, const raft::Entry& entry, const Outcome& outcome) {
+  ++shared_.statistics.applied_entries;
+  shared_.statistics.applied_commands += outcome.effects.size();
+  if (outcome.has_changes) {
+    peer.size.NoteWritten(raft::SizeBytes(entry), shared_.split_bytes, shared_.now_nanos);
+  }
+  if (outcome.peer_change != nullptr) {
+    RETURN_IF_ERROR(peer.raft().ApplyConfigChange(outcome.peer_change->change).status());
+    peer.SetRegion(outcome.peer_change->region);
+  }
+  peer.raft().Applied(entry.index);
+  if (outcome.split != nullptr) {
+    ++shared_.statistics.splits;
+    peer.Split(*outcome.split);
+    splits_.on_split(peer, outcome.split->child);
+  }
+  peer.Applied(entry.index, entry.term, raft::SizeBytes(entry), outcome.effects);
+  return absl::OkStatus();
+}
+
+absl::Status Applier::Gather(const Waiting& waiting, WriteBatch& batch, Outcome& outcome) {
   const raft::Entry& entry = waiting.entry;
-  const RegionId region = waiting.peer->region().id;
-  if (entry.kind == raft::EntryKind::kConfigChange) return GatherPeerChange(waiting, batch);
+  if (entry.kind == raft::EntryKind::kConfigChange) {
+    return GatherPeerChange(waiting, batch, outcome);
+  }
   if (const absl::Status status = command::DecodeEntry(entry.data.view(), decoded_); !status.ok()) {
-    return absl::Status(status.code(),
-                        AbslView(fmt::format("region {}: entry {} of term {}: {}", region,
-                                             entry.index, entry.term, StdView(status.message()))));
+    return absl::Status(
+        status.code(),
+        AbslView(fmt::format("region {}: entry {} of term {}: {}", waiting.peer->region().id,
+                             entry.index, entry.term, StdView(status.message()))));
   }
   for (const command::Command& command : decoded_.commands) {
-    if (command.kind == command::Kind::kCompact) {
-      waiting.peer->set_compact_index(std::min(command.compact_index, entry.index));
-      effects.push_back(true);
-      continue;
-    }
-    const bool is_stale = IsStale(*waiting.peer, command);
-    if (command.kind == command::Kind::kGcLimits && !is_stale) {
-      const RegionMeta& raised =
-          waiting.peer->RaiseGcLimits(command.gc_limit_ts, command.gc_delete_ts);
-      batch.Set(RegionKey(region), Encode(raised, kRegionRecord2Version), families_.meta);
-    }
-    if (command.kind == command::Kind::kCompareRows && !is_stale) {
-      comparison_ = {
-          .peer = waiting.peer, .index = entry.index, .hash_method = command.hash_method};
-    }
-    effects.push_back(!is_stale);
-    if (is_stale) {
-      ++shared_.statistics.stale_commands;
-      continue;
-    }
-    for (const command::ChangeView& change : decoded_.ChangesOf(command)) {
-      if (change.family == mvcc::Family::kLock) {
-        lock_changes_.push_back({std::string(change.key), change.is_delete});
-      }
-      if (change.is_delete) {
-        batch.Delete(change.key, families_.Of(change.family));
-      } else {
-        const auto offset = static_cast<uint32_t>(change.value.data() - entry.data.view().data());
-        if (change.family == mvcc::Family::kWrite) {
-          waiting.peer->NoteWritten(change.key, change.value);
-        }
-        batch.SetFromEntry(change.key, change.value,
-                           {region, entry.index, offset, HeadBytes(change)},
-                           families_.Of(change.family));
-      }
-    }
-    if (command.changes_end > command.changes_begin) {
-      waiting.peer->compared.changed_at = entry.index;
-    }
+    const bool has_effect = GatherCommand(waiting, command, batch, outcome);
+    outcome.effects.push_back(has_effect);
+    if (!has_effect) ++shared_.statistics.stale_commands;
   }
   return absl::OkStatus();
 }
 
-absl::Status Applier::GatherPeerChange(const Waiting& waiting, WriteBatch& batch) {
+// Returns false if the command has no effect.
+bool Applier::GatherCommand(const Waiting& waiting, const command::Command& command,
+                            WriteBatch& batch, Outcome& outcome) {
+  Peer& peer = *waiting.peer;
+  const RegionId region = peer.region().id;
+  if (command.kind == command::Kind::kCompact) {
+    peer.set_compact_index(std::min(command.compact_index, waiting.entry.index));
+    return true;
+  }
+  // A command after a split in the same entry was evaluated for the old range.
+  if (outcome.split != nullptr || IsStale(peer, command)) return false;
+  if (command.kind == command::Kind::kGcLimits) {
+    const RegionMeta& raised = peer.RaiseGcLimits(command.gc_limit_ts, command.gc_delete_ts);
+    batch.Set(RegionKey(region), Encode(raised, kRegionRecord2Version), families_.meta);
+  } else if (command.kind == command::Kind::kCompareRows) {
+    comparison_ = {.peer = &peer, .index = waiting.entry.index, .hash_method = command.hash_method};
+  } else if (command.kind == command::Kind::kSplit) {
+    absl::StatusOr<Halves> halves = WithSplit(peer.region(), command.split_key, command.new_region);
+    if (!halves.ok()) return false;
+    batch.Set(RegionKey(region), Encode(halves->parent, kSplitsVersion), families_.meta);
+    splits_.add_child(halves->child, batch);
+    outcome.split = std::make_unique<Halves>(*std::move(halves));
+  } else {
+    GatherChanges(waiting, command, batch);
+    outcome.has_changes = true;
+  }
+  return true;
+}
+
+void Applier::GatherChanges(const Waiting& waiting, const command::Command& command,
+                            WriteBatch& batch) {
+  const raft::Entry& entry = waiting.entry;
+  Peer& peer = *waiting.peer;
+  for (const command::ChangeView& change : decoded_.ChangesOf(command)) {
+    peer.compared.changed_at = entry.index;
+    if (change.family == mvcc::Family::kLock) {
+      lock_changes_.push_back({std::string(change.key), change.is_delete});
+    }
+    if (change.is_delete) {
+      batch.Delete(change.key, families_.Of(change.family));
+      continue;
+    }
+    const auto offset = static_cast<uint32_t>(change.value.data() - entry.data.view().data());
+    if (change.family == mvcc::Family::kWrite) peer.NoteWritten(change.key, change.value);
+    batch.SetFromEntry(change.key, change.value,
+                       {peer.region().id, entry.index, offset, HeadBytes(change)},
+                       families_.Of(change.family));
+  }
+}
+
+absl::Status Applier::GatherPeerChange(const Waiting& waiting, WriteBatch& batch,
+                                       Outcome& outcome) {
   ASSIGN_OR_RETURN(raft::ConfigChange change, raft::DecodeConfigChange(waiting.entry.data.view()));
   absl::StatusOr<RegionMeta> region = WithChange(waiting.peer->region(), change);
   if (!region.ok()) return absl::OkStatus();
   batch.Set(RegionKey(region->id), Encode(*region, kPeerChangesVersion), families_.meta);
-  peer_change_ = PeerChange{std::move(change), *std::move(region)};
+  outcome.peer_change =
+      std::make_unique<PeerChange>(PeerChange{std::move(change), *std::move(region)});
   return absl::OkStatus();
 }
 

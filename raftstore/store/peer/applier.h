@@ -20,16 +20,27 @@
 #include <absl/container/inlined_vector.h>
 
 #include <deque>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace nokv::store {
 
 class Applier {
  public:
-  Applier(DB& db, const Families& families, Shared& shared)
-      : db_(db), families_(families), shared_(shared) {}
+  // The store's part in a split.
+  struct Splits {
+    // Adds the child's record to the write that has the parent's record and mark.
+    std::function<void(const RegionMeta& child, WriteBatch& batch)> add_child;
+    // This write has succeeded, and the parent has its new range. Must not destroy peers.
+    std::function<void(Peer& parent, const RegionMeta& child)> on_split;
+  };
+
+  Applier(DB& db, const Families& families, Shared& shared, Splits splits)
+      : db_(db), families_(families), shared_(shared), splits_(std::move(splits)) {}
 
   // Queues committed entries of `peer`, in the order of its log. `peer` must outlive them.
   void Add(Peer& peer, std::vector<raft::Entry> entries);
@@ -71,8 +82,21 @@ class Applier {
     RegionMeta region;  // After the change.
   };
 
-  absl::Status Gather(const Waiting& waiting, WriteBatch& batch, Effects& effects);
-  absl::Status GatherPeerChange(const Waiting& waiting, WriteBatch& batch);
+  // What an entry does to its peer, once the write has succeeded.
+  struct Outcome {
+    Effects effects;
+    bool has_changes = false;
+    std::unique_ptr<PeerChange> peer_change;
+    std::unique_ptr<Halves> split;
+  };
+
+  bool MustEndAfter(const Outcome& outcome) const;
+  absl::Status Gather(const Waiting& waiting, WriteBatch& batch, Outcome& outcome);
+  absl::Status GatherPeerChange(const Waiting& waiting, WriteBatch& batch, Outcome& outcome);
+  bool GatherCommand(const Waiting& waiting, const command::Command& command, WriteBatch& batch,
+                     Outcome& outcome);
+  void GatherChanges(const Waiting& waiting, const command::Command& command, WriteBatch& batch);
+  absl::Status Finish(Peer& peer, const raft::Entry& entry, const Outcome& outcome);
   bool IsStale(const Peer& peer, const command::Command& command) const;
   void UpdateLocks();
   absl::Status Write(const WriteBatch& batch, const std::vector<GroupMark>& marks);
@@ -80,6 +104,7 @@ class Applier {
   DB& db_;
   const Families families_;
   Shared& shared_;
+  const Splits splits_;
 
   // A change of the lock family that is being applied.
   struct LockChange {
@@ -89,8 +114,7 @@ class Applier {
 
   std::deque<Waiting> waiting_;
   std::vector<LockChange> lock_changes_;
-  std::optional<PeerChange> peer_change_;  // Set by the last entry of the current write.
-  std::optional<Comparison> comparison_;   // Also set by the last entry of the current write.
+  std::optional<Comparison> comparison_;  // Set by the last entry of the current write.
   bool is_held_up_ = false;
   command::DecodedEntry decoded_;
 };

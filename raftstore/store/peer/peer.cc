@@ -1,5 +1,6 @@
 #include "raftstore/store/peer/peer.h"
 
+#include "engine/base/random.h"
 #include "raftstore/store/requests/txn_commands.h"
 #include "raftstore/store/runtime/injected_fault.h"
 
@@ -49,26 +50,34 @@ absl::StatusOr<std::unique_ptr<Peer>> Peer::Open(Shared& shared, const RegionMet
 
 Peer::Peer(Shared& shared, const RegionMeta& region, std::unique_ptr<raft::Raft> raft,
            const log_store::RegionLog& log)
-    : shared_(shared),
-      region_(region),
+    : load(shared.ident.identity ^ region.id),
+      shared_(shared),
+      core_{.shared = shared, .region = region, .raft = std::move(raft)},
+      reads_(core_),
+      writes_(core_, reads_),
       region_hash_(PartedHashOf(region)),
       encoded_start_(EncodedBound(region.start_key)),
       encoded_end_(EncodedBound(region.end_key)),
-      raft_(std::move(raft)),
       log_(log),
       ticks_given_(shared.ticks),
       counted_(shared.peers, 1),
       uncommitted_bytes_(shared.uncommitted_bytes),
       bytes_since_compaction_(LikelyBytes(log)) {
   // Assume that the rows have changed since the last comparison.
-  compared.changed_at = raft_->applied();
+  compared.changed_at = core_.raft->applied();
+  // The first comparison is due at a random time, so that not all regions are due at once.
+  Random random(shared.ident.identity ^ shared.ident.incarnation ^ region.id);
+  const int64_t interval_nanos = absl::ToInt64Nanoseconds(shared.options.compare_interval);
+  compared.due_nanos = shared.now_nanos + 1 + random.Uniform(static_cast<uint64_t>(interval_nanos));
 }
 
 void Peer::AdvanceTicks() {
   if (ticks_given_ == shared_.ticks) return;
   // A store with a slow disk leads only if no other one can.
-  raft_->set_election_delay(shared_.disk_pace.is_slow() ? 2 * shared_.options.election_ticks : 0);
-  raft_->Tick(shared_.ticks - std::exchange(ticks_given_, shared_.ticks));
+  core_.raft->set_election_delay(shared_.disk_pace.is_slow() ? 2 * shared_.options.election_ticks
+                                                             : 0);
+  core_.raft->Tick(shared_.ticks - std::exchange(ticks_given_, shared_.ticks));
+  peer_states_ = PeerStates();
 }
 
 void Peer::Step(StoreId from, transport::Envelope envelope) {
@@ -78,7 +87,7 @@ void Peer::Step(StoreId from, transport::Envelope envelope) {
   }
   others_use_parts_ |= HaveSameOrigin(envelope.region_hash, region_hash_);
   raft::Message& message = envelope.message;
-  const bool is_lost = !MayComeFrom(from, envelope) || message.to != raft_->id() ||
+  const bool is_lost = !MayComeFrom(from, envelope) || message.to != core_.raft->id() ||
                        message.type == raft::MessageType::kSnapshot;
   const bool has_no_room =
       !message.entries.empty() && (shared_.has_disk_stalled() || shared_.is_disk_at_floor());
@@ -87,7 +96,7 @@ void Peer::Step(StoreId from, transport::Envelope envelope) {
     return;
   }
   if (message.type == raft::MessageType::kTimeoutNow && shared_.disk_pace.is_slow()) return;
-  if (is_frozen_ || is_quarantined_) {
+  if (is_frozen_ || core_.is_quarantined) {
     if (message.type == raft::MessageType::kAppend ||
         message.type == raft::MessageType::kTimeoutNow) {
       return;
@@ -96,15 +105,15 @@ void Peer::Step(StoreId from, transport::Envelope envelope) {
   }
   heard_ticks_[message.from] = shared_.ticks;
   // Ignore the error, because it only means that the sender's message is invalid. Local failures
-  // are in raft_->status().
-  static_cast<void>(raft_->Step(std::move(message)));
+  // are in Raft::status().
+  static_cast<void>(core_.raft->Step(std::move(message)));
 }
 
 void Peer::Return(const transport::Undelivered& undelivered) {
   if (undelivered.is_snapshot) {
-    raft_->ReportSnapshot(undelivered.to, raft::SnapshotOutcome::kFailed);
+    core_.raft->ReportSnapshot(undelivered.to, raft::SnapshotOutcome::kFailed);
   } else {
-    raft_->ReportUnreachable(undelivered.to);
+    core_.raft->ReportUnreachable(undelivered.to);
   }
 }
 
@@ -115,7 +124,7 @@ bool Peer::HasHeard(raft::PeerId peer) const {
 }
 
 bool Peer::CanTakeOver(raft::PeerId peer) const {
-  const std::vector<raft::Progress>& all = raft_->progress();
+  const std::vector<raft::Progress>& all = core_.raft->progress();
   const auto found = std::find_if(all.begin(), all.end(), [peer](const raft::Progress& progress) {
     return progress.id == peer;
   });
@@ -126,8 +135,8 @@ bool Peer::CanTakeOver(raft::PeerId peer) const {
 raft::PeerId Peer::Successor() const {
   raft::PeerId best = raft::kNobody;
   raft::Index best_match = 0;
-  for (const raft::Progress& member : raft_->progress()) {
-    if (member.id == raft_->id() || !raft_->configuration().IsVoter(member.id)) continue;
+  for (const raft::Progress& member : core_.raft->progress()) {
+    if (member.id == core_.raft->id() || !core_.raft->configuration().IsVoter(member.id)) continue;
     if (member.match <= best_match || !CanTakeOver(member.id)) continue;
     best = member.id;
     best_match = member.match;
@@ -135,22 +144,15 @@ raft::PeerId Peer::Successor() const {
   return best;
 }
 
-RegionError Peer::Busy(std::string_view what) const {
-  return ServerIsBusy(what, shared_.options.busy_wait);
-}
-
-void Peer::RefuseBusy(Pending& pending, std::string_view what) {
-  ++shared_.statistics.refused_busy;
-  pending.Answer(store::Refuse(pending.command, Busy(what)));
-}
-
 void Peer::Submit(std::unique_ptr<Pending> pending) {
+  if (IsAboutToLead()) return early_.push_back(std::move(pending));
   const Command& command = pending->command;
-  if (!raft_->is_leader() || is_quarantined_) {
-    pending->Answer(store::Refuse(command, NotLeaderNow()));
+  if (!core_.raft->is_leader() || core_.is_quarantined) {
+    pending->Answer(store::Refuse(command, core_.NotLeaderNow()));
     return;
   }
-  if (Refusal refusal = CheckRegion(*ContextOf(command), region_, raft_->id())) {
+  if (Refusal refusal = CheckRegion(*ContextOf(command), core_.region, core_.raft->id())) {
+    if (refusal->has_epoch_not_match()) refusal = core_.OtherVersion(command);
     pending->Answer(store::Refuse(command, *std::move(refusal)));
     return;
   }
@@ -161,6 +163,7 @@ void Peer::Submit(std::unique_ptr<Pending> pending) {
         command, ClusterVersionTooLow(shared_.cluster_version, kTransactionsVersion)));
     return;
   }
+  load.Note(command, shared_.now_nanos);
   switch (command.request_case()) {
     case Command::kGet:
     case Command::kBatchGet:
@@ -168,92 +171,60 @@ void Peer::Submit(std::unique_ptr<Pending> pending) {
     case Command::kCheckReads:
     case Command::kScanLocks:
     case Command::kInspectKey:
-      AddRead(std::move(pending));
-      return;
-    case Command::kTakeTurn:
-    case Command::kEndTurns:
-      AddTurnCommand(std::move(pending));
+      reads_.Add(std::move(pending));
       return;
     default:
-      IsTxnCommand(command) ? AddTxnCommand(std::move(pending)) : AddWrite(std::move(pending));
+      writes_.Add(std::move(pending));
   }
 }
 
 void Peer::Work() {
   UpdateLeadership();
+  if (!early_.empty() && !IsAboutToLead()) {
+    for (std::unique_ptr<Pending>& pending : std::exchange(early_, {})) Submit(std::move(pending));
+  }
   if (leading_ != 0) {
-    if (raft_->may_evaluate() || Injected(Fault::kEvaluateBeforeOwnTerm)) EvaluateRunnable();
-    ProposeStamped();
+    writes_.Work();
     MaybeProposeCompaction();
   }
-  AskToRead();
-  uncommitted_bytes_.Set(raft_->uncommitted_bytes());
+  reads_.AskToRead();
+  uncommitted_bytes_.Set(core_.raft->uncommitted_bytes());
 }
 
 raft::Ready Peer::TakeReady() {
   const uint64_t share = shared_.options.applying_bytes_max / shared_.peers;
-  raft_->set_applying_bytes_max(std::clamp(share, kApplyingBytesMin, kApplyingBytesMax));
-  raft::Ready ready = raft_->TakeReady();
-  uncommitted_bytes_.Set(raft_->uncommitted_bytes());
+  core_.raft->set_applying_bytes_max(std::clamp(share, kApplyingBytesMin, kApplyingBytesMax));
+  raft::Ready ready = core_.raft->TakeReady();
+  uncommitted_bytes_.Set(core_.raft->uncommitted_bytes());
   UpdateLeadership();
-  TakeReads(ready);
+  reads_.TakeReads(ready);
   return ready;
 }
 
 // Compares the terms as well, because the peer may have lost leadership and won it again since the
 // last call.
 void Peer::UpdateLeadership() {
-  const raft::Term leading = raft_->is_leader() ? raft_->term() : 0;
+  const raft::Term leading = core_.raft->is_leader() ? core_.raft->term() : 0;
   if (leading == leading_) return;
   if (leading_ != 0) LoseLeadership();
   leading_ = leading;
   is_report_due_ = leading != 0;
   if (leading != 0) ++shared_.statistics.elections_won;
-  gc_fence_ = raft_->last_index();
+  size = RegionSize();  // It is not measured under other leaders.
+  gc_fence_ = core_.raft->last_index();
 }
 
-// Refuses writes that were not proposed. Proposed writes may be in the log of the next leader, so
-// their outcome is unknown, and their clients are soon told so. The latches can be released,
-// because this peer evaluates nothing until these proposals are resolved.
 void Peer::LoseLeadership() {
-  if (!Injected(Fault::kStaleEvaluationAccepted)) {
-    RefuseUnproposed();
-    latches_.Clear();
-  }
-  const uint64_t known_until =
-      shared_.now_nanos +
-      static_cast<uint64_t>(absl::ToInt64Nanoseconds(shared_.options.unknown_outcome_wait));
-  for (auto& [id, write] : writes_) {
-    Pending& pending = *write.pending;
-    pending.deadline_nanos = std::min(pending.deadline_nanos, known_until);
-    if (Injected(Fault::kUnknownIsRefused))
-      pending.Answer(store::Refuse(pending.command, NotLeaderNow()));
-    if (write.state == WriteState::kProposed) ForgetBody(write);
-  }
-  RefuseAllReads();
-  ForgetEmptyRanges();
-  turns_.Clear(
-      [this](Pending& pending) { pending.Answer(store::Refuse(pending.command, NotLeaderNow())); });
+  writes_.LoseLeadership();
+  reads_.DismissAll();
+  reads_.ForgetEmptyRanges();
 }
 
 void Peer::Applied(raft::Index index, raft::Term term, uint64_t bytes,
                    std::span<const bool> effects) {
   ++entries_since_compaction_;
   bytes_since_compaction_ += bytes;
-  std::vector<Proposal> lost;
-  const std::optional<Proposal> own = proposals_.Resolve(index, term, lost);
-  for (const Proposal& proposal : lost) {
-    for (const WriteId id : proposal.writes) Refuse(id, StaleCommand(region_));
-  }
-  if (!own.has_value()) return;
-  for (size_t i = 0; i < own->writes.size(); ++i) {
-    const bool had_effect = i >= effects.size() || effects[i];
-    if (had_effect) {
-      Succeed(own->writes[i]);
-    } else {
-      Refuse(own->writes[i], EpochNotMatch(region_));
-    }
-  }
+  writes_.Applied(index, term, effects);
 }
 
 void Peer::MaybeProposeCompaction() {
@@ -270,84 +241,58 @@ void Peer::MaybeProposeCompaction() {
 bool Peer::CutQuietLog() {
   const uint64_t looked_at = std::exchange(bytes_looked_at_, bytes_since_compaction_);
   const bool is_quiet = bytes_since_compaction_ < looked_at + kQuietBytes;
-  if (!is_quiet || bytes_since_compaction_ < kQuietLogBytes || leading_ == 0) return false;
+  if (!is_quiet || !HasLongLog() || leading_ == 0) return false;
   ProposeCompaction();
   return true;
 }
 
+bool Peer::HasLongLog() const { return bytes_since_compaction_ >= kQuietLogBytes; }
+
 // Proposes an entry that makes all peers truncate their logs. Only entries that every peer already
 // has are removed, so any peer can become the leader and bring the others up to date.
 void Peer::ProposeCompaction() {
-  if (!raft_->may_evaluate() || shared_.is_disk_at_floor()) return;
+  if (!core_.raft->may_evaluate() || shared_.is_disk_at_floor()) return;
   entries_since_compaction_ = 0;
   bytes_since_compaction_ = 0;
   bytes_looked_at_ = 0;
-  raft::Index index = raft_->applied();
-  for (const raft::Progress& peer : raft_->progress()) {
+  raft::Index index = core_.raft->applied();
+  for (const raft::Progress& peer : core_.raft->progress()) {
     // A peer that needs a copy of the region anyway needs no older entries. The leader counts too:
     // its own disk may be behind the entries that it has applied.
-    if (peer.id != raft_->id() && raft_->NeedsSnapshot(peer)) continue;
+    if (peer.id != core_.raft->id() && core_.raft->NeedsSnapshot(peer)) continue;
     index = std::min(index, peer.match);
   }
   if (shared_.now_nanos < kept_until_nanos_) index = std::min(index, kept_after_);
   // A member or a copy still needs some applied entries. With these counts, CutQuietLog() tries
   // again after a second.
-  if (index < raft_->applied()) bytes_since_compaction_ = bytes_looked_at_ = kQuietLogBytes;
+  if (index < core_.raft->applied()) bytes_since_compaction_ = bytes_looked_at_ = kQuietLogBytes;
   if (index < log_.first_index()) return;
   command::EntryBuilder builder;
-  builder.AddCompact(region_.epoch.version, index);
+  builder.AddCompact(core_.region.epoch.version, index);
   // If this fails, the next attempt follows after the same number of new entries or bytes.
-  static_cast<void>(raft_->Propose({raft::Payload(builder.Take())}, raft_->term()));
+  static_cast<void>(core_.raft->Propose({raft::Payload(builder.Take())}, core_.raft->term()));
 }
 
 void Peer::Expire() {
-  const auto is_late = [this](const Pending& pending) {
-    return pending.deadline_nanos <= shared_.now_nanos;
-  };
-  std::vector<WriteId> refused;
-  for (auto& [id, write] : writes_) {
-    Pending& pending = *write.pending;
-    if (pending.is_answered() || !is_late(pending)) continue;
-    if (write.state == WriteState::kProposed) {
-      pending.Answer(absl::DeadlineExceededError(AbslView(
-          fmt::format("region {}: the write was proposed, but its outcome was not known in time",
-                      region_.id))));
-      ForgetBody(write);
-    } else {
-      refused.push_back(id);
-    }
-  }
-  for (const WriteId id : refused) Refuse(id, Busy("time"));
-  turns_.Expire(shared_.now_nanos);
-
-  const auto end_late = [&](auto& waiters) {
-    for (Waiter& waiter : waiters) {
-      if (is_late(*waiter.pending)) RefuseBusy(*waiter.pending, "time");
-    }
-    std::erase_if(waiters, [](const Waiter& waiter) { return waiter.pending->is_answered(); });
-  };
-  end_late(arrived_);
-  end_late(ready_reads_);
-  end_late(blocked_);
-  for (auto& [context, waiters] : confirming_) end_late(waiters);
-  for (Confirmed& confirmed : confirmed_) end_late(confirmed.waiters);
+  writes_.Expire();
+  reads_.Expire();
 }
 
 PeerStatus Peer::status() const {
-  return {.region = region_,
-          .peer = raft_->id(),
-          .term = raft_->term(),
-          .leader = raft_->leader(),
-          .is_leader = raft_->is_leader(),
-          .may_evaluate = raft_->may_evaluate(),
+  return {.region = core_.region,
+          .peer = core_.raft->id(),
+          .term = core_.raft->term(),
+          .leader = core_.raft->leader(),
+          .is_leader = core_.raft->is_leader(),
+          .may_evaluate = core_.raft->may_evaluate(),
           .first = log_.first_index(),
-          .last = raft_->last_index(),
-          .committed = raft_->committed(),
-          .applied = raft_->applied(),
+          .last = core_.raft->last_index(),
+          .committed = core_.raft->committed(),
+          .applied = core_.raft->applied(),
           .is_frozen = is_frozen_,
-          .is_quarantined = is_quarantined_,
-          .lag = raft_->lag(),
-          .may_need_copy = raft_->may_need_snapshot()};
+          .is_quarantined = core_.is_quarantined,
+          .lag = core_.raft->lag(),
+          .may_need_copy = core_.raft->may_need_snapshot()};
 }
 
 }  // namespace nokv::store

@@ -1,30 +1,19 @@
-// One region on this store: its Raft peer, and the commands that it has not answered yet.
-//
-//   reads:  arrived ─► confirming (read index) ─► confirmed ─► [blocked by latches] ─► answered
-//   writes: latches ─► evaluated ─► timestamp ─► proposed ─► applied ─► answered
-//                          └─ nothing to write ─► joins the reads, with its answer
-//
-// Invariants:
-// - A write is refused only if it is certain that it will never be applied.
-// - A proposed write keeps its latches until it is applied or lost, or this peer loses leadership.
-// - A leader that may evaluate has no unresolved proposals of earlier terms.
+// One region on this store: its Raft peer, its write pipeline and its read queue.
 //
 // Thread-safety: used only by the loop.
 #pragma once
 
-#include "percolator/mvcc/one_phase.h"
 #include "proto/pd.pb.h"
 #include "raftstore/command/command.h"
 #include "raftstore/log_store/region_log.h"
 #include "raftstore/raft/raft.h"
-#include "raftstore/store/peer/proposals.h"
+#include "raftstore/store/peer/peer_core.h"
+#include "raftstore/store/peer/read_queue.h"
+#include "raftstore/store/peer/region_load.h"
+#include "raftstore/store/peer/region_size.h"
 #include "raftstore/store/peer/report.h"
 #include "raftstore/store/peer/shared.h"
-#include "raftstore/store/requests/answers.h"
-#include "raftstore/store/requests/latches.h"
-#include "raftstore/store/requests/readers.h"
-#include "raftstore/store/requests/request.h"
-#include "raftstore/store/requests/turns.h"
+#include "raftstore/store/peer/write_pipeline.h"
 #include "raftstore/store/runtime/part_of_total.h"
 #include "raftstore/store/runtime/pending.h"
 #include "raftstore/store/storage/region_meta.h"
@@ -32,13 +21,12 @@
 #include "raftstore/transport/lane_queue.h"
 
 #include <algorithm>
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
-#include <unordered_map>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -46,7 +34,7 @@ namespace nokv::store {
 
 // When a region's replicas are compared. See comparisons.h.
 struct ComparisonTimes {
-  uint64_t due_nanos = 0;       // 0 if not decided yet.
+  uint64_t due_nanos = 0;
   raft::Index compared_at = 0;  // The last entry that asked for a comparison.
   raft::Index changed_at = 0;   // The last entry that changed rows.
 };
@@ -59,20 +47,21 @@ class Peer {
                                                     const log_store::RegionLog& log,
                                                     raft::Index applied, uint64_t seed);
 
-  const RegionMeta& region() const { return region_; }
+  const RegionMeta& region() const { return core_.region; }
 
   // Identifies the state of the region in messages to other stores.
   uint64_t region_hash() const {
-    const bool is_parted = shared_.cluster_version >= kPeerChangesVersion || others_use_parts_;
-    return is_parted ? region_hash_ : HashOf(region_);
+    const bool is_parted = shared_.cluster_version >= kPeerChangesVersion || others_use_parts_ ||
+                           core_.region.identity.has_value();
+    return is_parted ? region_hash_ : HashOf(core_.region);
   }
 
   // The range of the region's rows, which is the same in every family.
   RowRange rows() const { return {.start = encoded_start_, .end = encoded_end_}; }
 
-  raft::Raft& raft() { return *raft_; }
+  raft::Raft& raft() { return *core_.raft; }
 
-  const raft::Raft& raft() const { return *raft_; }
+  const raft::Raft& raft() const { return *core_.raft; }
 
   // True if an encoded key of a change lies in the region.
   bool ContainsEncoded(std::string_view key) const {
@@ -85,7 +74,10 @@ class Peer {
   void Step(StoreId from, transport::Envelope envelope);
   void Return(const transport::Undelivered& undelivered);
   void Submit(std::unique_ptr<Pending> pending);
-  void Stamp(WriteId id, const absl::StatusOr<mvcc::Timestamp>& commit);
+
+  ReadQueue& reads() { return reads_; }
+
+  WritePipeline& writes() { return writes_; }
 
   // Evaluates writes within the round's budget, proposes them and asks for a read index.
   void Work();
@@ -94,20 +86,8 @@ class Peer {
   raft::Ready TakeReady();
 
   // Call when the entry at `index` and `term` was applied. `bytes` is the size of the entry.
-  // `effects[i]` says whether its command `i` had an effect. Call Settle() afterwards.
+  // `effects[i]` says whether its command `i` had an effect. Call ReadQueue::Settle() afterwards.
   void Applied(raft::Index index, raft::Term term, uint64_t bytes, std::span<const bool> effects);
-
-  // Answers reads that can be served, within the round's budget.
-  void Settle();
-
-  // Continues with a read that a reader thread could not finish. See Readers::Callbacks.
-  void TakeBack(ReadJob& job, absl::StatusOr<CommandResult> answer);
-
-  // Takes the empty ranges that a scan has passed.
-  void LearnEmptyRanges(const ScanOrigin& scan, std::span<const mvcc::EmptyRange> found);
-
-  // Continues with a write whose records were loaded into memory.
-  void Resume(WriteId id);
 
   // Answers commands whose deadline has passed.
   void Expire();
@@ -115,7 +95,12 @@ class Peer {
   // --- Garbage collection: peer_gc.cc.
 
   // If this peer leads, proposes an entry that raises the region's GC limits to those of PD.
-  void ProposeGcLimits(uint64_t limit_ts, uint64_t delete_ts);
+  void ProposeGcLimits();
+
+  bool HasOldGcLimits() const {
+    return core_.region.gc_limit_ts < shared_.gc_limit_ts ||
+           core_.region.gc_delete_ts < shared_.gc_delete_ts;
+  }
 
   // Applies an entry that raises the GC limits. Returns the changed region.
   const RegionMeta& RaiseGcLimits(uint64_t limit_ts, uint64_t delete_ts);
@@ -152,6 +137,11 @@ class Peer {
   // completes a swap of voters. Returns true if there was something to do.
   bool WatchPeers();
 
+  // Only for leaders, as of their last tick: WatchPeers() has something to do, and a member lacks
+  // truncated entries.
+  bool HasMemberNews() const;
+  bool HasMembersLeftBehind() const;
+
   bool HasCaughtUp(raft::PeerId learner) const;
 
   // Returns the store to which messages for this peer are sent, or 0 if it is not known.
@@ -161,7 +151,7 @@ class Peer {
   // no entries. It still votes, but never campaigns. To end this, the peer must be opened again.
   void Freeze() {
     is_frozen_ = true;
-    raft_->StopCampaigning();
+    core_.raft->StopCampaigning();
   }
 
   bool is_frozen() const { return is_frozen_; }
@@ -174,12 +164,36 @@ class Peer {
   // peer needs. If `must_free` is set or the disk is full, truncates all applied entries.
   void TruncateAlone(raft::Index old, bool must_free);
 
+  // --- Splits: peer_splits.cc.
+
+  // If this peer leads, and the split is possible now, proposes it. Otherwise does nothing, because
+  // PD repeats its orders.
+  void ProposeSplit(std::string_view key, RegionId child);
+
+  // Call after the entry of a split was applied. Refuses all commands that are not proposed yet.
+  void Split(const Halves& halves);
+
+  // Call when a split has created this peer. If the parent leads, this peer campaigns at once.
+  void DescendFrom(const Peer& parent);
+
+  // Returns the latest children that PD may not know.
+  std::vector<Region> UnreportedChildren() const;
+
+  // Call when PD has accepted a report with this version of the region.
+  void NoteReported(uint64_t version) { reported_version_ = std::max(reported_version_, version); }
+
   // --- Comparisons of the region's replicas, and replicas that differ from the others:
   // peer_comparison.cc.
 
   // If this peer leads, proposes an entry that makes all replicas compare their rows. Returns its
   // index, or nullopt if it can't be proposed now.
   std::optional<raft::Index> ProposeComparison();
+
+  // True if the time has come, and the rows have changed since the last comparison.
+  bool IsComparisonDue() const {
+    return shared_.now_nanos >= compared.due_nanos && compared.changed_at > compared.compared_at &&
+           core_.region.peers.size() > 1;
+  }
 
   // Schedules another comparison soon. Call this if the last one had no result, or if a replica
   // differed.
@@ -189,7 +203,7 @@ class Peer {
   // accepts no entries and never campaigns. If it leads, the caller must transfer the leadership.
   void Quarantine();
 
-  bool is_quarantined() const { return is_quarantined_; }
+  bool is_quarantined() const { return core_.is_quarantined; }
 
   // Call when the store of another member reports that its peer is in quarantine. The store repeats
   // this every second.
@@ -206,9 +220,7 @@ class Peer {
   // --- State.
 
   // True if this peer leads in `term` and may evaluate commands.
-  bool LeadsIn(raft::Term term) const {
-    return raft_->may_evaluate() && raft_->term() == term && !is_quarantined_;
-  }
+  bool LeadsIn(raft::Term term) const { return core_.LeadsIn(term); }
 
   // True if a message from `peer` has arrived within the last election timeout.
   bool HasHeard(raft::PeerId peer) const;
@@ -221,28 +233,27 @@ class Peer {
   // only cost time, because nothing can be proposed during a transfer.
   bool CanTakeOver(raft::PeerId peer) const;
 
-  // True if there is work to do even without new inputs. Writes count only after this leader has
-  // applied an entry of its own term.
+  // True if there is work to do even without new inputs.
   bool has_work() const {
-    return has_writes_to_evaluate() || !arrived_.empty() || !ready_reads_.empty() ||
-           raft_->HasReady();
+    return writes_.has_work() || reads_.has_work() || core_.raft->HasReady();
   }
 
   bool has_waiting() const {
-    return !writes_.empty() || !arrived_.empty() || !confirming_.empty() || !confirmed_.empty() ||
-           !ready_reads_.empty() || !blocked_.empty() || !turns_.empty();
+    return writes_.has_waiting() || reads_.has_waiting() || !early_.empty();
   }
 
   // Call at the end of a round. Returns false if writes are left although none was evaluated in
   // this round, or if reads are left although none was served.
   bool TakeTurn() {
-    const bool has_written = std::exchange(had_write_turn_, false);
-    const bool has_read = std::exchange(had_read_turn_, false);
-    return (has_written || !has_writes_to_evaluate()) && (has_read || ready_reads_.empty());
+    const bool has_written = writes_.TakeTurn();
+    return reads_.TakeTurn() && has_written;
   }
 
+  // If this peer leads, PD gets a report after the peer's next round.
+  void ReportSoon() { is_report_due_ |= leading_ != 0; }
+
   // Returns true once after a change that PD should know soon: this peer has become the leader, or
-  // the region's peers or their states have changed.
+  // the region, its peers' states, its size or its load have changed.
   bool TakeReportDue() { return std::exchange(is_report_due_, false); }
 
   PeerStatus status() const;
@@ -250,6 +261,7 @@ class Peer {
   // Call every second. If almost nothing was written since the last call, a leader proposes to
   // truncate the log. Returns true if so.
   bool CutQuietLog();
+  bool HasLongLog() const;
 
   // The log may be truncated up to this index. The index rises when a compaction entry is applied,
   // and when the logs of all regions together are too large.
@@ -258,47 +270,18 @@ class Peer {
   void set_compact_index(raft::Index index) { compact_index_ = std::max(compact_index_, index); }
 
   ComparisonTimes compared;
+  RegionSize size;  // Measured only while this peer leads.
+  RegionLoad load;
 
-  // For the loop: true if its lists contain this peer.
+  // For the loop and its PeerTable: the lists that contain this peer.
+  uint32_t work_lists = 0;
   bool is_touched = false;
   bool is_watched = false;
   bool is_held = false;  // Its Ready waits for space in the log.
 
  private:
-  enum class WriteState : uint8_t { kLatching, kRunnable, kAwaitingTimestamp, kStamped, kProposed };
-
-  struct Write {
-    std::unique_ptr<Pending> pending;
-    // The parsed one-phase write. It points into the command. Empty for other commands, and after
-    // the command's body was freed.
-    mvcc::OnePhase request;
-    WriteState state = WriteState::kLatching;
-    bool is_prefetched = false;  // A reader thread is loading its records, or has loaded them.
-    raft::Term term = 0;         // The term in which it was evaluated.
-    mvcc::NoConflict clear = {};
-    mvcc::Timestamp commit = {};
-    std::vector<int64_t> sums = {};
-    // The result of the evaluation of a transaction command. Not used for one-phase writes.
-    std::vector<mvcc::Change> changes = {};
-    std::optional<CommandResult> answer = {};
-  };
-
-  // A command that waits for a read index: a read, or a write command that changes nothing.
-  struct Waiter {
-    std::unique_ptr<Pending> pending;
-    std::optional<CommandResult> answer = {};  // Set if the command is a write.
-    Moment came = 0;
-  };
-
-  struct Confirmed {
-    raft::Index index = 0;
-    std::vector<Waiter> waiters;
-  };
-
   Peer(Shared& shared, const RegionMeta& region, std::unique_ptr<raft::Raft> raft,
        const log_store::RegionLog& log);
-
-  bool has_writes_to_evaluate() const { return !runnable_.empty() && raft_->may_evaluate(); }
 
   // peer.cc
   void UpdateLeadership();
@@ -308,96 +291,30 @@ class Peer {
   bool HasQuorum(const std::vector<nokv::Peer>& peers) const;
   uint64_t PeerStates() const;
   void RaiseOtherRegion(StoreId from, const transport::Envelope& envelope);
-
-  RegionError NotLeaderNow() const {
-    const bool must_not_lead = raft_->is_leader() && is_quarantined_;
-    return NotLeader(region_, must_not_lead ? raft::kNobody : raft_->leader());
-  }
-
-  RegionError Busy(std::string_view what) const;
-  void RefuseBusy(Pending& pending, std::string_view what);
   void MaybeProposeCompaction();
   void ProposeCompaction();
 
-  // peer_reads.cc
-  void AddRead(std::unique_ptr<Pending> pending);
-  void AskToRead();
-  void TakeReads(const raft::Ready& ready);
-  void RefuseRead(const Waiter& waiter);
-  void RefuseReads(std::vector<Waiter>& waiters);
-  void RefuseAllReads();
-  void Serve(Waiter waiter, mvcc::MvccReader& reader, std::shared_ptr<const Snapshot>& state);
-  void HandOff(Waiter waiter, std::shared_ptr<const Snapshot>& state);
-  bool MustWaitForWrite(const CommandResult& answer) const;
-  absl::StatusOr<CommandResult> Read(const Command& command, mvcc::MvccReader& reader);
-  mvcc::ReadView ViewOf(const Command& command);
-  void LimitEmptyRanges();
-  void ForgetEmptyRanges();
-  bool IsBlocked(const Waiter& waiter) const;
-
-  // peer_writes.cc
-  void AddWrite(std::unique_ptr<Pending> pending);
-  void AddTxnCommand(std::unique_ptr<Pending> pending);
-  void Hold(Write write, std::vector<std::string> keys, mvcc::Timestamp visible_from);
-  Refusal CheckWritable(const Command& command) const;
-  Refusal CheckThrottle(const Command& command);
-  void EvaluateRunnable();
-  bool IsTooOld(mvcc::Timestamp start) const;
-  void Evaluate(WriteId id, Write& write);
-  void Prefetch(WriteId id, Write& write);
-
-  // Where the loop may read from to evaluate the write. After a prefetch it may read from
-  // everywhere.
-  MemoryReads::Sources SourcesFor(const Write& write) const {
-    return write.is_prefetched ? MemoryReads::Sources::kAll
-                               : shared_.readers->LoopSources(shared_.now_nanos);
-  }
-
-  void EvaluateOnePhase(WriteId id, Write& write);
-  void EvaluateTxn(WriteId id, Write& write);
-  void AddTurnCommand(std::unique_ptr<Pending> pending);
-  void EndTurns(const Command& command);
-  void ProposeStamped();
-  std::optional<std::vector<mvcc::Change>> Changes(WriteId id, Write& write);
-  void ProposeBatch(command::EntryBuilder& builder, std::vector<WriteId>& batch);
-  void Succeed(WriteId id);
-  void Refuse(WriteId id, RegionError error);
-  void AnswerNothingWritten(WriteId id, CommandResult answer);
-  void Finish(WriteId id);
-  void RefuseUnproposed();
-  void ForgetBody(Write& write);
+  // peer_splits.cc
+  void ChangeRange();
+  bool IsAboutToLead() const;
 
   Shared& shared_;
-  RegionMeta region_;     // Its range never changes.
-  uint64_t region_hash_;  // PartedHashOf(region_).
-  const std::string encoded_start_;
-  const std::string encoded_end_;
-  const std::unique_ptr<raft::Raft> raft_;
+  PeerCore core_;
+  ReadQueue reads_;
+  WritePipeline writes_;
+  uint64_t region_hash_;  // PartedHashOf() of the region.
+  std::string encoded_start_;
+  std::string encoded_end_;
   const log_store::RegionLog& log_;
   uint64_t ticks_given_;
   std::map<raft::PeerId, uint64_t> heard_ticks_;  // When each member was last heard.
-  std::map<raft::PeerId, StoreId> strangers_;     // Stores of senders that are not in `region_`.
+  std::map<raft::PeerId, StoreId> strangers_;     // Stores of senders that are not in the region.
   raft::Term leading_ = 0;                        // The term in which this peer leads, or 0.
   bool is_report_due_ = false;
 
-  Latches latches_;
-  std::unordered_map<WriteId, Write> writes_;
-  std::deque<WriteId> runnable_;  // Writes that hold their latches and wait for their evaluation.
-  std::vector<WriteId> stamped_;  // Writes that have a timestamp and wait to be proposed.
-  Proposals proposals_;
-
-  Turns turns_;
-
-  std::vector<Waiter> arrived_;
-  std::map<uint64_t, std::vector<Waiter>> confirming_;  // Keyed by the context of their read index.
-  std::deque<Confirmed> confirmed_;                     // Ordered by index.
-  std::deque<Waiter> ready_reads_;                      // With a confirmed and applied read index.
-  std::vector<Waiter> blocked_;
-  bool was_released_ = false;  // Latches were released since the blocked reads were last checked.
-
-  // True if this peer has used some of the round's budget for writes or for reads.
-  bool had_write_turn_ = false;
-  bool had_read_turn_ = false;
+  // Commands that wait for the first election of a child. Refusals would make their clients pause.
+  std::vector<std::unique_ptr<Pending>> early_;
+  uint64_t reported_version_ = 0;
 
   // Garbage collection.
   uint64_t gc_done_ts_ = 0;
@@ -406,13 +323,10 @@ class Peer {
   mvcc::Timestamp next_limit_;  // The lowest limit with garbage, without later writes. 0: unknown.
   mvcc::Timestamp written_from_ = mvcc::Timestamp::Max();  // Lowest since the last sweep began.
 
-  EmptyRanges empty_ranges_;  // Only while this peer leads.
-  PartOfTotal empty_range_bytes_{shared_.empty_range_bytes};
-
   bool others_use_parts_ = false;  // Other stores send the hashes of PartedHashOf().
-  uint64_t peer_states_ = 0;       // Result of PeerStates() in the last call of WatchPeers().
+  uint64_t peer_states_ = 0;       // Result of PeerStates() at the last tick.
+  uint64_t watched_states_ = 0;    // The same in the last call of WatchPeers().
   bool is_frozen_ = false;
-  bool is_quarantined_ = false;
   std::map<raft::PeerId, uint64_t> quarantined_nanos_;  // See NoteQuarantined().
   raft::Index kept_after_ = 0;                          // See KeepLogAfter().
   uint64_t kept_until_nanos_ = 0;

@@ -16,8 +16,8 @@
 #include "raftstore/store/storage/ident.h"
 
 #include <cstdint>
-#include <map>
 #include <memory>
+#include <string>
 #include <vector>
 
 namespace nokv::store {
@@ -71,9 +71,18 @@ struct Shared {
   uint64_t uncommitted_bytes = 0;  // Entries of all peers that are not yet committed.
   uint64_t empty_range_bytes = 0;  // Memory for the EmptyRanges of all peers.
 
-  // Approximate disk space of each region on this store. Doesn't contain regions that were not
-  // measured yet.
-  std::map<RegionId, uint64_t> region_bytes = {};
+  uint64_t split_bytes = 0;  // PD splits regions above this size. 0 if it splits none.
+
+  // PD's latest limits for garbage collection.
+  uint64_t gc_limit_ts = 0;
+  uint64_t gc_delete_ts = 0;
+
+  // Copies to this store: how many may run at a time, their rate together, and when this rate
+  // allows more rows.
+  size_t copies_max = 1;
+  uint64_t copy_bytes_per_second = 0;
+  uint64_t copies_resume_nanos = 0;
+  std::string copy_failure = {};  // Why the last copy to this store failed. Empty if it didn't.
 
   // Applied bytes after which a leader truncates its region's log.
   uint64_t region_log_bytes = 0;

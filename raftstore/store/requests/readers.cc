@@ -89,9 +89,12 @@ void Readers::Run(const std::shared_ptr<ReadJob>& job) {
   records_read_.fetch_add(findings.records, std::memory_order_relaxed);
   // This comes before the answer, so that the client's next scan already benefits.
   if (!findings.empty.empty()) {
-    mailbox_->Post([self = shared_from_this(), region = job->region.id, term = job->term,
-                    begun = job->begun, found = std::move(findings.empty)] {
-      self->callbacks_.on_empty({.region = region, .term = term, .begun = begun}, found);
+    const ScanOrigin origin{.region = job->region.id,
+                            .version = job->region.epoch.version,
+                            .term = job->term,
+                            .begun = job->begun};
+    mailbox_->Post([self = shared_from_this(), origin, found = std::move(findings.empty)] {
+      self->callbacks_.on_empty(origin, found);
     });
   }
   const bool is_finished =

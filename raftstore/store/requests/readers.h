@@ -39,6 +39,7 @@ namespace nokv::store {
 // Where and when a scan began.
 struct ScanOrigin {
   RegionId region = 0;
+  uint64_t version = 0;  // Of the region.
   raft::Term term = 0;
   EmptyRanges::Moment begun = 0;
 };

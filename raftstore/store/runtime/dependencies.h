@@ -41,7 +41,7 @@ struct Dependencies {
   DB& db;
   Executor& loop;  // A pool with one thread. In simulations, the executor of the host.
   Clock& clock;
-  Random& random;  // Used in Store::Open() and Bootstrap(), and on the loop for copied regions.
+  Random& random;  // Used in Store::Open() and Bootstrap(), and on the loop for new peers.
   pd::PdClient& pd;
 
   // Runs searches for old versions, copies of regions, comparisons of replicas, and measurements of

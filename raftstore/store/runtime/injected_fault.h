@@ -42,6 +42,11 @@ enum class Fault : uint8_t {
   kRemovedPeersVote,  // Messages of peers that left the region are accepted.
   kCopyDoneTooEarly,  // A copy is used before its rows are durable.
 
+  // Splits.
+  kReadWithOldBounds,        // A read that was admitted before a split is served after it.
+  kEntryJudgedTooEarly,      // An entry is checked before the split ahead of it has taken effect.
+  kCopyOverwritesNeighbour,  // A copy replaces rows that another region of the store owns.
+
   // Latches.
   kReadIgnoresLatches,  // A snapshot read ignores a write that may commit below its timestamp.
   kWritesShareKeys,     // Two writes of a key are evaluated at the same time.

@@ -29,6 +29,7 @@ absl::Status Validate(const StoreOptions& options) {
       {"unknown_outcome_wait", options.unknown_outcome_wait},
       {"busy_wait", options.busy_wait},
       {"start_age_max", options.start_age_max},
+      {"ownerless_rows_wait", options.ownerless_rows_wait},
       {"round_time", options.round_time},
       {"page_time", options.page_time},
   };

@@ -64,6 +64,10 @@ struct StoreOptions {
   // comparison. absl::InfiniteDuration() disables comparisons.
   absl::Duration compare_interval = absl::Hours(24);
 
+  // A store that has missed a split keeps the rows of the new region for this time, so that a copy
+  // of that region needs only the differences.
+  absl::Duration ownerless_rows_wait = absl::Minutes(10);
+
   // --- Limits. Above `commands_max` or `command_bytes_max`, commands are refused with
   // ServerIsBusy, which tells clients to wait for `busy_wait`.
   size_t commands_max = 16'384;             // Commands that are not answered yet.
@@ -104,8 +108,9 @@ struct StoreOptions {
   uint64_t log_write_bytes = 64 << 20;  // Regions are combined in one log write up to this size.
   uint64_t apply_bytes = 4 << 20;       // Entries are combined in one engine write up to this size.
 
-  // How fast this store copies rows from other stores. At 54 MiB/s, with data larger than memory,
-  // clients waited up to half a second for disks that were writing the copies.
+  // How fast this store copies rows from other stores, unless PD sends a rate. At 54 MiB/s, with
+  // data larger than memory, clients waited up to half a second for disks that were writing the
+  // copies.
   uint64_t copy_bytes_per_second = 32 << 20;
 
   // If the store has no rows in the range that is copied, new rows become durable in steps of this

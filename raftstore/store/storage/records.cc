@@ -16,6 +16,8 @@ constexpr char kCopyTag = 3;
 constexpr char kRemovedTag = 4;
 constexpr char kRefusalTag = 5;
 constexpr char kLineageTag = 6;
+constexpr char kOwnerlessTag = 7;
+constexpr char kJoiningTag = 8;
 
 // Flags in the record of a copy.
 constexpr uint8_t kIsComplete = 1;
@@ -104,6 +106,25 @@ std::string CopyKey(RegionId region) { return KeyOf(kCopyTag, region); }
 
 std::string RemovedKey(RegionId region) { return KeyOf(kRemovedTag, region); }
 
+std::string OwnerlessKey(std::string_view start) {
+  return std::string(1, kOwnerlessTag).append(start);
+}
+
+std::string EncodeOwnerless(std::string_view end) { return std::string(1, '\1').append(end); }
+
+absl::StatusOr<std::vector<KeySpan>> LoadOwnerless(DB& db, ColumnFamilyHandle meta) {
+  std::vector<KeySpan> spans;
+  const auto add = [&spans](std::string_view key, std::string_view value) {
+    if (value.empty() || value.front() != '\1' || !EndsBefore(key.substr(1), value.substr(1))) {
+      return DataLossError("the record of rows without an owner is malformed");
+    }
+    spans.push_back({.start = std::string(key.substr(1)), .end = std::string(value.substr(1))});
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(ForEach(db, meta, kOwnerlessTag, add));
+  return spans;
+}
+
 std::string RefusalKey() { return std::string(1, kRefusalTag); }
 
 std::string EncodeRefusal(std::string_view why) { return std::string(1, '\1').append(why); }
@@ -141,6 +162,30 @@ absl::StatusOr<std::optional<uint64_t>> ReadLineage(DB& db, ColumnFamilyHandle m
     return DataLossError("the record of a store's lineage is malformed");
   }
   return lineage;
+}
+
+std::string JoiningKey() { return std::string(1, kJoiningTag); }
+
+std::string EncodeJoiningIdentity(uint64_t identity) {
+  std::string bytes(1, '\1');
+  PutFixed(bytes, identity);
+  return bytes;
+}
+
+absl::StatusOr<std::optional<uint64_t>> ReadJoiningIdentity(DB& db) {
+  ASSIGN_OR_RETURN(const std::optional<ColumnFamilyHandle> meta, FindMeta(db));
+  if (!meta.has_value()) return std::nullopt;
+  std::string bytes;
+  ASSIGN_OR_RETURN(const bool is_found, db.Get({.column_family = *meta}, JoiningKey(), &bytes));
+  if (!is_found) return std::nullopt;
+  Decoder decoder(bytes);
+  uint8_t version = 0;
+  uint64_t identity = 0;
+  if (!decoder.Fixed(&version) || version != 1 || !decoder.Fixed(&identity) || !decoder.done() ||
+      identity == 0) {
+    return DataLossError("the record of a joining store's identity is malformed");
+  }
+  return identity;
 }
 
 std::string Encode(const RegionCopy& copy) {
@@ -256,6 +301,8 @@ absl::Status CheckOwner(DB& db, uint64_t cluster_id, uint64_t store_id) {
 absl::Status CheckBelongsTo(DB& db, uint64_t cluster_id, uint64_t store_id) {
   ASSIGN_OR_RETURN(const std::optional<Ident> known, ReadIdent(db));
   if (!known.has_value()) {
+    ASSIGN_OR_RETURN(const std::optional<uint64_t> identity, ReadJoiningIdentity(db));
+    if (identity.has_value()) return absl::OkStatus();
     ASSIGN_OR_RETURN(const bool has_rows, HasRows(db));
     if (!has_rows && db.groups().List().empty()) return absl::OkStatus();
     return FailedPreconditionError("the database is not empty, and it does not belong to a store");

@@ -1,5 +1,5 @@
 // Records of the column family `meta`: the store's ident and lineage, its regions, the copies of
-// regions that it has begun, and the peers that were removed from it.
+// regions that it has begun, the peers that were removed from it, and its rows without an owner.
 //
 // Thread-safety: the same as that of the database.
 #pragma once
@@ -7,6 +7,7 @@
 #include "engine/db.h"
 #include "raftstore/store/storage/ident.h"
 #include "raftstore/store/storage/region_meta.h"
+#include "raftstore/store/storage/region_ranges.h"
 
 #include <map>
 #include <optional>
@@ -40,6 +41,12 @@ std::string RemovedKey(RegionId region);
 std::string EncodeRemoved(PeerId peer);
 absl::StatusOr<std::map<RegionId, PeerId>> LoadRemoved(DB& db, ColumnFamilyHandle meta);
 
+// Keys that a region of this store has lost. Their rows must be deleted, except those that a region
+// owns again.
+std::string OwnerlessKey(std::string_view start);
+std::string EncodeOwnerless(std::string_view end);
+absl::StatusOr<std::vector<KeySpan>> LoadOwnerless(DB& db, ColumnFamilyHandle meta);
+
 // This record exists if PD has refused the directory as an old copy. Such a directory must not be
 // used again.
 std::string RefusalKey();
@@ -56,6 +63,11 @@ absl::StatusOr<std::optional<std::string>> ReadRefusal(DB& db);
 std::string LineageKey();
 std::string EncodeLineage(uint64_t lineage);
 absl::StatusOr<std::optional<uint64_t>> ReadLineage(DB& db, ColumnFamilyHandle meta);
+
+// The identity of a store that has no ID yet (joining.h). An ident replaces it.
+std::string JoiningKey();
+std::string EncodeJoiningIdentity(uint64_t identity);
+absl::StatusOr<std::optional<uint64_t>> ReadJoiningIdentity(DB& db);
 
 // True if the database has any row, in any column family.
 absl::StatusOr<bool> HasRows(DB& db);

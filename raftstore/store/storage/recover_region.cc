@@ -1,5 +1,6 @@
 #include "raftstore/store/storage/recover_region.h"
 
+#include "raftstore/command/command.h"
 #include "raftstore/log_store/log_store.h"
 #include "raftstore/store/storage/records.h"
 #include "raftstore/store/storage/region_removal.h"
@@ -8,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 namespace nokv::store {
@@ -25,26 +27,47 @@ constexpr uint64_t kLineagesMissedMax = 1'000'000'000;
 // counted more starts, and other stores drop messages with a lower counter.
 constexpr uint64_t kStartsMissedMax = 1'000'000'000;
 
-// Returns the highest peer ID in configuration changes that are in the log, but not applied here.
-absl::StatusOr<PeerId> HighestUnappliedPeer(const Groups& groups, const Survivor& survivor) {
-  PeerId highest = 0;
+absl::Status NoteUnappliedChange(std::string_view entry, Survivor& survivor) {
+  ASSIGN_OR_RETURN(const raft::ConfigChange change, raft::DecodeConfigChange(entry));
+  for (const raft::ConfigChange::Step& step : change.steps) {
+    survivor.highest_peer = std::max(survivor.highest_peer, PeerId(step.peer));
+  }
+  return absl::OkStatus();
+}
+
+// `parent` is the region in the new group, where no joint configuration stops a split.
+absl::Status NoteUnappliedSplits(std::string_view entry, RegionMeta& parent, Survivor& survivor) {
+  command::DecodedEntry decoded;
+  RETURN_IF_ERROR(command::DecodeEntry(entry, decoded));
+  for (const command::Command& split : decoded.commands) {
+    if (split.kind != command::Kind::kSplit || split.region_version != parent.epoch.version) {
+      continue;
+    }
+    const absl::StatusOr<Halves> halves = WithSplit(parent, split.split_key, split.new_region);
+    if (!halves.ok()) continue;
+    parent = halves->parent;
+    survivor.after_splits.push_back(halves->child);
+  }
+  return absl::OkStatus();
+}
+
+// Fills in the fields that come from entries that are in the log, but not applied here.
+absl::Status AddUnapplied(const Groups& groups, Survivor& survivor) {
+  RegionMeta parent = WithOnlyVoter(survivor.region, survivor.peer, 0);
+  parent.epoch = survivor.region.epoch;
   absl::Status status;
   const auto visit = [&](const GroupEntry& entry) {
-    if (entry.tag != static_cast<uint8_t>(raft::EntryKind::kConfigChange)) return true;
-    const absl::StatusOr<raft::ConfigChange> change = raft::DecodeConfigChange(entry.payload);
-    status = change.status();
-    if (!status.ok()) return false;
-    for (const raft::ConfigChange::Step& step : change->steps) {
-      highest = std::max(highest, PeerId(step.peer));
-    }
-    return true;
+    status = entry.tag == static_cast<uint8_t>(raft::EntryKind::kConfigChange)
+                 ? NoteUnappliedChange(entry.payload, survivor)
+                 : NoteUnappliedSplits(entry.payload, parent, survivor);
+    return status.ok();
   };
   if (survivor.applied < survivor.last) {
     RETURN_IF_ERROR(
         groups.Read(survivor.region.id, survivor.applied + 1, survivor.last + 1, visit));
   }
-  RETURN_IF_ERROR(status);
-  return highest;
+  survivor.after_splits.push_back(parent);
+  return status;
 }
 
 // Fills in the fields that come from the log. `log` is null if the region has none.
@@ -62,8 +85,7 @@ absl::Status AddProgress(const Groups& groups, const log_store::RegionLog* log,
   survivor.last = log->last_index();
   survivor.last_term = log->TermAt(survivor.last).value_or(0);
   survivor.applied = groups.MarkOf(survivor.region.id);
-  ASSIGN_OR_RETURN(survivor.highest_peer, HighestUnappliedPeer(groups, survivor));
-  return absl::OkStatus();
+  return AddUnapplied(groups, survivor);
 }
 
 std::string RefusalOf(const RegionCopy& copy) {
@@ -155,10 +177,27 @@ absl::StatusOr<std::vector<Survivor>> ListSurvivors(DB& db) {
   return survivors;
 }
 
+absl::Status CheckNotOutdated(const Survivor& survivor, std::span<const Region> known) {
+  for (const Region& own : survivor.after_splits) {
+    for (const Region& other : known) {
+      const bool has_moved = own.id != survivor.region.id && other.id == own.id &&
+                             other.epoch.conf_version > own.epoch.conf_version;
+      const bool is_newer = Overlap(own, other) && other.epoch.version > own.epoch.version;
+      if (!has_moved && !is_newer) continue;
+      return FailedPreconditionError(
+          "this store's replica of {} is older than {}, which has some of its keys now. Recover "
+          "the lost regions on a store that has applied their split",
+          ToString(survivor.region), ToString(other));
+    }
+  }
+  return absl::OkStatus();
+}
+
 // Raises the terms in a first write. In the old group this does no harm, so a crash between the two
 // writes has no effect. The second write changes the records of all regions. It also makes the
 // first write durable.
-absl::Status FormNewGroups(DB& db, const std::set<RegionId>& regions) {
+absl::Status FormNewGroups(DB& db, const std::set<RegionId>& regions,
+                           std::span<const Region> known) {
   ASSIGN_OR_RETURN(const std::vector<Survivor> survivors, ListSurvivors(db));
   ASSIGN_OR_RETURN(const std::unique_ptr<log_store::LogStore> logs,
                    log_store::LogStore::Open(db.groups(), nullptr));
@@ -174,9 +213,11 @@ absl::Status FormNewGroups(DB& db, const std::set<RegionId>& regions) {
         std::find_if(survivors.begin(), survivors.end(),
                      [id](const Survivor& survivor) { return survivor.region.id == id; });
     if (found == survivors.end()) return NotFoundError("the store has no region {}", id);
-    if (!found->refusal.empty())
+    if (!found->refusal.empty()) {
       return FailedPreconditionError("region {}: {}", id, found->refusal);
+    }
     if (found->is_alone()) continue;
+    RETURN_IF_ERROR(CheckNotOutdated(*found, known));
     const raft::HardState& before = logs->Find(id)->hard_state();
     raft::Ready& state = states.emplace_back();
     state.hard_state =

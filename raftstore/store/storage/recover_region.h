@@ -14,6 +14,7 @@
 #include "raftstore/store/storage/region_meta.h"
 
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,9 @@ struct Survivor {
   bool is_in_refused_directory = false;  // PD has refused the directory as an old copy.
   // A complete copy from another store, which the store has not put to use yet.
   bool has_new_rows = false;
+  // The regions that this replica becomes when it has applied its log: itself, and the children of
+  // splits that are not applied yet.
+  std::vector<Region> after_splits = {};
 
   // True if the region has no other peer, so that nothing has to be recovered.
   bool is_alone() const {
@@ -44,6 +48,11 @@ struct Survivor {
 // used the database.
 absl::StatusOr<std::vector<Survivor>> ListSurvivors(DB& db);
 
+// Returns FailedPrecondition if the survivor has missed a split, or if a child that it would create
+// has changed its peers elsewhere. The new group would then take keys from a region that may be
+// alive. `known` are the regions that PD knows for the survivor's keys, or more.
+absl::Status CheckNotOutdated(const Survivor& survivor, std::span<const Region> known);
+
 // Makes this store's peer the only voter of each of these regions. The peer keeps its whole log,
 // because entries that it has not applied may have been acknowledged. It commits them when the
 // store starts.
@@ -51,6 +60,7 @@ absl::StatusOr<std::vector<Survivor>> ListSurvivors(DB& db);
 // Either all regions change or none, even after a crash. The call may be repeated. When it returns,
 // the change survives a power cut. In these cases nothing changes:
 // - NotFound or FailedPrecondition: the store has no usable replica of one of the regions.
+// - FailedPrecondition: CheckNotOutdated() fails for one of them.
 // - FailedPrecondition: the cluster version is below kPeerChangesVersion, so older programs could
 //   not read the result.
 // - FailedPrecondition: PD has refused the directory, and `regions` doesn't contain all of its
@@ -58,6 +68,7 @@ absl::StatusOr<std::vector<Survivor>> ListSurvivors(DB& db);
 //
 // If PD has refused the directory, this also removes the replicas that can't form a group. They
 // would vote again in their old groups.
-absl::Status FormNewGroups(DB& db, const std::set<RegionId>& regions);
+absl::Status FormNewGroups(DB& db, const std::set<RegionId>& regions,
+                           std::span<const Region> known = {});
 
 }  // namespace nokv::store

@@ -1,6 +1,7 @@
 // Tests that the third of three stores continues alone after the other two were lost permanently.
 #include "raftstore/store/storage/recover_region.h"
 
+#include "raftstore/command/command.h"
 #include "raftstore/log_store/log_store.h"
 #include "raftstore/store/storage/records.h"
 #include "raftstore/store/test_cluster.h"
@@ -196,6 +197,46 @@ TEST_CASE("entries that were not applied are kept, but bring no lost peer back",
   cluster.RequireAllKeys();
   REQUIRE(cluster.StatusOf(1, 1)->applied > last);
   REQUIRE(cluster.RegionNow().peers.size() == 1);
+}
+
+TEST_CASE("a replica that has missed a split does not bring its old bounds back",
+          "[store][recover]") {
+  Lost cluster;
+  const Offline db(cluster, 1);
+  const RegionMeta region = db.Find().region;
+  const Halves halves = WithSplit(region, "k3", 2).value();
+  const std::vector<Region> known = {halves.parent, halves.child};
+  const absl::Status refused = FormNewGroups(*db, {1}, known);
+  REQUIRE(absl::IsFailedPrecondition(refused));
+  REQUIRE_THAT(std::string(refused.message()), Catch::Contains("is older than region 1 [, 6b33)"));
+  REQUIRE(db.Find().region == region);
+}
+
+TEST_CASE("a split that was not applied is recovered, unless its child has moved on",
+          "[store][recover]") {
+  Lost cluster;
+  {
+    const Offline db(cluster, 1);
+    const auto logs = log_store::LogStore::Open(db->groups(), nullptr).value();
+    const log_store::RegionLog& log = *logs->Find(1);
+    command::EntryBuilder builder;
+    builder.AddSplit(1, "k3", 2);
+    raft::Ready ready;
+    ready.entries.push_back({log.last_index() + 1, log.hard_state().term, raft::EntryKind::kData,
+                             raft::Payload(builder.Take())});
+    const log_store::RegionReady round{.region = 1, .ready = &ready};
+    REQUIRE(logs->Write(std::span(&round, 1)).ok());
+    const Halves halves = WithSplit(db.Find().region, "k3", 2).value();
+    std::vector<Region> known = {halves.parent, halves.child};
+    ++known[1].epoch.conf_version;
+    REQUIRE(absl::IsFailedPrecondition(FormNewGroups(*db, {1}, known)));
+    --known[1].epoch.conf_version;
+    REQUIRE(FormNewGroups(*db, {1}, known).ok());
+  }
+  cluster.Open(1);
+  REQUIRE(cluster.Leader(2) == 1);
+  REQUIRE(cluster.StatusOf(1, 1)->region.end_key == "k3");
+  REQUIRE(cluster.StatusOf(1, 2)->region.peers.size() == 1);
 }
 
 TEST_CASE("a recovered region survives a power cut, and recovering it again changes nothing",

@@ -10,7 +10,7 @@
 namespace nokv::store {
 namespace {
 
-constexpr uint8_t kVersion = 3;
+constexpr uint8_t kVersion = 4;
 
 bool IsJoint(const Region& region) {
   return std::any_of(region.peers.begin(), region.peers.end(), [](const nokv::Peer& peer) {
@@ -56,7 +56,13 @@ bool FitsVersion1(const RegionMeta& region) {
   return plain == region && !IsJoint(region);
 }
 
-absl::Status Malformed() { return DataLossError("a region's record is malformed"); }
+int RecordVersionOf(const RegionMeta& region, uint32_t cluster_version) {
+  if (region.identity.has_value()) return 4;
+  if (region.origin != 0) return 3;
+  return cluster_version >= kRegionRecord2Version || !FitsVersion1(region) ? 2 : 1;
+}
+
+absl::Status MalformedRegion() { return DataLossError("a region's record is malformed"); }
 
 bool DecodePeers(Decoder& decoder, Region& region) {
   uint64_t count = 0;
@@ -192,8 +198,8 @@ raft::Configuration ConfigurationOf(const RegionMeta& region) {
 }
 
 std::string Encode(const RegionMeta& region, uint32_t cluster_version) {
-  const bool is_version_2 = cluster_version >= kRegionRecord2Version || !FitsVersion1(region);
-  std::string out(1, region.origin != 0 ? '\3' : is_version_2 ? '\2' : '\1');
+  const int version = RecordVersionOf(region, cluster_version);
+  std::string out(1, static_cast<char>(version));
   PutVarint(out, region.id);
   PutVarint(out, region.epoch.version);
   PutVarint(out, region.epoch.conf_version);
@@ -205,7 +211,7 @@ std::string Encode(const RegionMeta& region, uint32_t cluster_version) {
     PutVarint(out, peer.store);
     out.push_back(static_cast<char>(peer.role));
   }
-  if (!is_version_2) return out;
+  if (version == 1) return out;
   PutVarint(out, region.highest_peer_id);
   out.push_back(static_cast<char>(region.leaves_joint));
   PutVarint(out, region.removed_peers.size());
@@ -215,16 +221,17 @@ std::string Encode(const RegionMeta& region, uint32_t cluster_version) {
   }
   PutFixed(out, region.gc_limit_ts);
   PutFixed(out, region.gc_delete_ts);
-  if (region.origin == 0) return out;
+  if (version == 2) return out;
   PutFixed(out, region.origin);
   PutVarint(out, region.leaving_peer);
+  if (version == 4) PutFixed(out, *region.identity);
   return out;
 }
 
 absl::StatusOr<RegionMeta> DecodeRegionMeta(std::string_view bytes) {
   Decoder decoder(bytes);
   uint8_t version = 0;
-  if (!decoder.Fixed(&version) || version == 0) return Malformed();
+  if (!decoder.Fixed(&version) || version == 0) return MalformedRegion();
   if (version > kVersion) {
     return UnimplementedError("a region's record has version {}; this program reads up to {}",
                               version, kVersion);
@@ -236,10 +243,10 @@ absl::StatusOr<RegionMeta> DecodeRegionMeta(std::string_view bytes) {
       !decoder.Varint(&region.epoch.conf_version) || !decoder.LengthPrefixed(&start) ||
       !decoder.LengthPrefixed(&end) || !DecodePeers(decoder, region) ||
       (version == 1 && IsJoint(region)) || (version >= 2 && !DecodeHistory(decoder, region)) ||
-      (version >= 3 && (!decoder.Fixed(&region.origin) || region.origin == 0 ||
+      (version >= 3 && (!decoder.Fixed(&region.origin) || (version == 3 && region.origin == 0) ||
                         !decoder.Varint(&region.leaving_peer.number))) ||
-      !decoder.done()) {
-    return Malformed();
+      (version >= 4 && !decoder.Fixed(&region.identity.emplace(0))) || !decoder.done()) {
+    return MalformedRegion();
   }
   region.start_key = start;
   region.end_key = end;
@@ -262,6 +269,7 @@ uint64_t HashOf(const Region& region) {
 
 uint64_t PartedHashOf(const RegionMeta& region) {
   const uint32_t peers = HashOfPeers(region);
+  if (region.identity.has_value()) return uint64_t{*region.identity} << 32 | peers;
   std::string origin;
   PutFixed(origin, region.id.number);
   PutFixed(origin, region.epoch.version);
@@ -304,6 +312,31 @@ absl::StatusOr<RegionMeta> WithChange(const RegionMeta& region, const raft::Conf
   }
   RETURN_IF_ERROR(Validate(changed));
   return changed;
+}
+
+absl::StatusOr<Halves> WithSplit(const RegionMeta& region, std::string_view key, RegionId child) {
+  if (!region.Contains(key) || key == region.start_key) {
+    return InvalidArgumentError("{}: the border of a split must be inside it", ToString(region));
+  }
+  if (child == region.id) {
+    return InvalidArgumentError("{}: the new region needs another ID", ToString(region));
+  }
+  if (IsJoint(region)) {
+    return FailedPreconditionError("{}: its peers are being changed", ToString(region));
+  }
+  RegionMeta next = region;
+  ++next.epoch.version;
+  next.identity = static_cast<uint32_t>(PartedHashOf(region) >> 32);
+  Halves halves{.parent = next, .child = next};
+  halves.parent.end_key = key;
+  halves.child.start_key = key;
+  halves.child.id = child;
+  std::string descent;
+  PutFixed(descent, *next.identity);
+  PutFixed(descent, child.number);
+  halves.child.identity = static_cast<uint32_t>(Fnv1a(descent) >> 32);
+  RETURN_IF_ERROR(Validate(halves.child));
+  return halves;
 }
 
 RegionMeta WithOnlyVoter(const RegionMeta& region, PeerId survivor, PeerId highest_peer) {

@@ -9,6 +9,7 @@
 #include "region/region.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,14 +40,25 @@ struct RegionMeta : Region {
   uint64_t gc_limit_ts = 0;
   uint64_t gc_delete_ts = 0;
 
-  // Hash of the peers with which the region began. 0 while it still has them. Stored only in
-  // version 3 of the record.
+  // Hash of the peers with which the region began. 0 while it still has them. Stored from version 3
+  // of the record on.
   uint32_t origin = 0;
 
   // A voter that has become a learner and is about to leave the region. Stored with `origin`.
   PeerId leaving_peer = 0;
 
+  // The upper half of PartedHashOf(), which must stay the same when the range changes. Set from the
+  // first change of the range on, and for regions that a split has created. Stored only in version
+  // 4 of the record.
+  std::optional<uint32_t> identity = {};
+
   friend bool operator==(const RegionMeta&, const RegionMeta&) = default;
+};
+
+// The two regions after a split.
+struct Halves {
+  RegionMeta parent;
+  RegionMeta child;
 };
 
 // Checks the invariants of a region. Returns InvalidArgument with the region's ID and the broken
@@ -65,6 +77,8 @@ raft::Configuration ConfigurationOf(const RegionMeta& region);
 //             | gc_limit_ts u64 | gc_delete_ts u64
 //   record 3 := version u8 (3) | as record 2 | origin u32 | leaving peer varint
 //               Only for regions whose peers have changed.
+//   record 4 := version u8 (4) | as record 3, but origin may be 0 | identity u32
+//               Only for regions with an identity.
 //   region   := id varint | version varint | conf_version varint
 //             | start size varint, start | end size varint, end
 //             | count varint, (peer varint | store varint | role u8)*
@@ -82,9 +96,10 @@ absl::StatusOr<RegionMeta> DecodeRegionMeta(std::string_view bytes);
 uint64_t HashOf(const Region& region);
 
 // Replaces HashOf() in messages from cluster version kPeerChangesVersion on, because the peers of a
-// region may change from then on. The upper half covers the region's ID, version, range and first
-// peers. The lower half covers its present peers and the conf version. This format must never
-// change either.
+// region may change from then on. The upper half never changes: it covers the region's ID, and its
+// first version, range and peers. For a region that a split has created, it covers its ID and the
+// upper half of its parent. The lower half covers the present peers and the conf version. This
+// format must never change either.
 uint64_t PartedHashOf(const RegionMeta& region);
 
 // True if two values of PartedHashOf() are from states of the same region.
@@ -96,6 +111,12 @@ constexpr bool HaveSameOrigin(uint64_t hash_a, uint64_t hash_b) {
 // the change is impossible. The result depends only on the arguments, so all replicas get the same
 // one.
 absl::StatusOr<RegionMeta> WithChange(const RegionMeta& region, const raft::ConfigChange& change);
+
+// Returns the regions after a split. The parent keeps the keys before `key`. The child gets the
+// others, with the same peers and GC limits. Both get the next version. Returns InvalidArgument
+// unless `key` is strictly inside the region and `child` is another valid ID, and
+// FailedPrecondition in a joint configuration. The result depends only on the arguments.
+absl::StatusOr<Halves> WithSplit(const RegionMeta& region, std::string_view key, RegionId child);
 
 // Returns the region after the loss of a majority, with `survivor` as its only peer and voter.
 // `highest_peer` is the highest peer ID in changes that are not applied yet. These changes will

@@ -148,7 +148,7 @@ TEST_CASE("damaged bytes of a region are refused and never crash", "[region][hos
   }
   REQUIRE(absl::IsDataLoss(DecodeRegionMeta(good + "x").status()));
   std::string newer = good;
-  newer[0] = 4;
+  newer[0] = 5;
   REQUIRE(absl::IsUnimplemented(DecodeRegionMeta(newer).status()));
   Random random(1);
   for (int i = 0; i < 20'000; ++i) {
@@ -203,6 +203,54 @@ TEST_CASE("the hash in messages tells other ranges from other peers", "[region][
   REQUIRE_FALSE(HaveSameOrigin(PartedHashOf(twin), PartedHashOf(region)));
   other.end_key = "z";
   REQUIRE_FALSE(HaveSameOrigin(PartedHashOf(other), PartedHashOf(region)));
+}
+
+TEST_CASE("a split divides the keys, and both halves keep the peers and limits", "[region]") {
+  RegionMeta region = ThreePeers();
+  region.gc_limit_ts = 9;
+  region.gc_delete_ts = 8;
+  const Halves halves = WithSplit(region, "k5", 20).value();
+  REQUIRE(ToString(halves.parent) == "region 7 [6b31, 6b35) epoch 3/3");
+  REQUIRE(ToString(halves.child) == "region 20 [6b35, 6b3900) epoch 3/3");
+  for (const RegionMeta& half : {halves.parent, halves.child}) {
+    REQUIRE(half.peers == region.peers);
+    REQUIRE(half.gc_limit_ts == 9);
+    REQUIRE(half.gc_delete_ts == 8);
+    REQUIRE(DecodeRegionMeta(Encode(half, kSplitsVersion)).value() == half);
+  }
+}
+
+TEST_CASE("a split outside the region, or during a swap of voters, is refused", "[region]") {
+  const RegionMeta region = ThreePeers();
+  for (const std::string& key : {std::string(), std::string("a"), region.start_key, region.end_key,
+                                 "k2" + std::string(kRegionKeyBytesMax, 'x')}) {
+    REQUIRE(absl::IsInvalidArgument(WithSplit(region, key, 20).status()));
+  }
+  REQUIRE(absl::IsInvalidArgument(WithSplit(region, "k5", 0).status()));
+  REQUIRE(absl::IsInvalidArgument(WithSplit(region, "k5", region.id).status()));
+  REQUIRE(absl::IsFailedPrecondition(WithSplit(InTransition(), "k5", 20).status()));
+}
+
+TEST_CASE("the hash in messages stays the same when the range changes", "[region][format]") {
+  const RegionMeta region = ThreePeers();
+  const Halves first = WithSplit(region, "k5", 20).value();
+  REQUIRE(PartedHashOf(first.parent) == PartedHashOf(region));
+  REQUIRE(PartedHashOf(first.child) == 0x77a90d48626bb1db);
+  const RegionMeta changed =
+      WithChange(first.parent, {.steps = {{raft::ConfigChange::Op::kRemove, 13}}}).value();
+  const Halves second = WithSplit(changed, "k3", 21).value();
+  REQUIRE(HaveSameOrigin(PartedHashOf(second.parent), PartedHashOf(region)));
+  REQUIRE_FALSE(HaveSameOrigin(PartedHashOf(second.child), PartedHashOf(first.child)));
+}
+
+TEST_CASE("the bytes of a region that was split are these", "[region][format]") {
+  const std::string expected =
+      "\x04\x07\x03\x03\x02k1\x02k5\x03\x0b\x01\x01\x0c\x02\x01\x0d\x03\x02" +
+      std::string(1 + 1 + 1 + 8 + 8 + 4 + 1, '\0') + std::string("\x00\x12\xcb\xab", 4);
+  REQUIRE(Encode(WithSplit(ThreePeers(), "k5", 20).value().parent, kSplitsVersion) == expected);
+  for (size_t size = 0; size < expected.size(); ++size) {
+    REQUIRE(absl::IsDataLoss(DecodeRegionMeta(expected.substr(0, size)).status()));
+  }
 }
 
 }  // namespace nokv::store

@@ -11,18 +11,22 @@ std::string LastKey() { return std::string(mvcc::kUserKeyBytesMax + 1, '\xff'); 
 
 }  // namespace
 
-RowBounds BoundsOf(const Region& region) {
+RowBounds BoundsOf(const KeySpan& span) {
   return {
-      .start = region.start_key.empty() ? std::string(1, '\0') : EncodedBound(region.start_key),
-      .end = region.end_key.empty() ? LastKey() : EncodedBound(region.end_key),
+      .start = span.start.empty() ? std::string(1, '\0') : EncodedBound(span.start),
+      .end = span.end.empty() ? LastKey() : EncodedBound(span.end),
   };
 }
 
-void AddRemoval(const Region& region, PeerId peer, const Families& families, WriteBatch& batch) {
-  const RowBounds bounds = BoundsOf(region);
-  for (int i = 0; i < mvcc::kFamilies; ++i) {
-    batch.DeleteRange(bounds.start, bounds.end, families.data[i]);
+void AddDeletion(const KeySpan& span, const Families& families, WriteBatch& batch) {
+  const RowBounds bounds = BoundsOf(span);
+  for (const ColumnFamilyHandle family : families.data) {
+    batch.DeleteRange(bounds.start, bounds.end, family);
   }
+}
+
+void AddRemoval(const Region& region, PeerId peer, const Families& families, WriteBatch& batch) {
+  AddDeletion(SpanOf(region), families, batch);
   batch.Delete(RegionKey(region.id), families.meta);
   batch.Delete(CopyKey(region.id), families.meta);
   batch.Set(RemovedKey(region.id), EncodeRemoved(peer), families.meta);

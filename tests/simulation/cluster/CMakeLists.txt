@@ -13,8 +13,9 @@ endif()
 
 nokv_library(cluster_simulation
   SOURCES administrator.cc client_host.cc cluster.cc cluster_run.cc cluster_simulation.cc machine.cc
-    nemesis.cc pd_host.cc recorder.cc store_host.cc worker.cc
-  DEPS nokv::simulation_calls nokv::checker nokv::store nokv::transport nokv::db nokv::vfs nokv::pd)
+    nemesis.cc pd_host.cc recorder.cc reshaper.cc store_host.cc worker.cc
+  DEPS nokv::simulation_calls nokv::checker nokv::store nokv::transport nokv::db nokv::vfs nokv::pd
+    nokv::region_proto)
 
 nokv_test(cluster_simulation_test
   SOURCES bad_disk_test.cc cluster_simulation_test.cc cold_scan_test.cc damaged_replica_test.cc

@@ -43,6 +43,17 @@ ClusterOptions WithKeys(ClusterOptions options) {
   return options;
 }
 
+// True if each key is in exactly one of these regions, which are in key order.
+bool CoverEachKeyOnce(const std::vector<Region>& regions) {
+  if (regions.empty() || !regions.front().start_key.empty()) return false;
+  for (size_t i = 1; i < regions.size(); ++i) {
+    if (regions[i].start_key.empty() || regions[i].start_key != regions[i - 1].end_key) {
+      return false;
+    }
+  }
+  return regions.back().end_key.empty();
+}
+
 }  // namespace
 
 Cluster::Cluster(ClusterOptions options)
@@ -179,12 +190,43 @@ void Cluster::Inspect() {
 
 void Cluster::TakeReport(uint64_t number, const store::Report& report) {
   reports_[number] = report;
+  CheckRanges(number, report);
   const store::Statistics& figures = report.statistics;
   world_.oracle.SawDifferences(number, figures.replicas_different + figures.comparisons_undecided);
   comparisons_[number] = std::max(comparisons_[number], figures.comparisons);
   for (const auto& [behind, regions] : report.left_behind) {
     for (const RegionId region : regions) left_behind_.emplace(behind, region);
   }
+}
+
+void Cluster::CheckRanges(uint64_t number, const store::Report& report) {
+  for (const store::PeerStatus& peer : report.peers) {
+    const Region& region = peer.region;
+    if (region.id > regions_.size()) children_.insert(region.id);
+    world_.oracle.SawRange(region.id, region.epoch.version, region.start_key, region.end_key);
+    for (const store::PeerStatus& other : report.peers) {
+      if (&other == &peer || !Overlap(region, other.region)) continue;
+      world_.oracle.Violate(fmt::format("store {} has both {} and {}", store(number).id(),
+                                        ToString(region), ToString(other.region)));
+    }
+  }
+}
+
+// The newest state of each region, in key order.
+std::vector<Region> Cluster::NewestRegions() const {
+  std::map<RegionId, Region> by_id;
+  for (const auto& [number, report] : reports_) {
+    for (const store::PeerStatus& peer : report.peers) {
+      const Region& region = peer.region;
+      Region& known = by_id.try_emplace(region.id, region).first->second;
+      if (IsOlder(known.epoch, region.epoch)) known = region;
+    }
+  }
+  std::vector<Region> newest;
+  for (const auto& [id, region] : by_id) newest.push_back(region);
+  std::sort(newest.begin(), newest.end(),
+            [](const Region& a, const Region& b) { return a.start_key < b.start_key; });
+  return newest;
 }
 
 uint64_t Cluster::RegionOf(std::string_view key) const {
@@ -219,34 +261,37 @@ uint64_t Cluster::comparisons() const {
   return comparisons;
 }
 
+std::string Cluster::WhatIsMissingIn(const Region& region) const {
+  uint64_t leaders = 0;
+  std::map<raft::Index, uint64_t> applied;
+  for (const auto& [number, report] : reports_) {
+    for (const store::PeerStatus& peer : report.peers) {
+      if (peer.region.id != region.id) continue;
+      if (peer.is_leader && peer.may_evaluate) ++leaders;
+      ++applied[peer.applied];
+    }
+  }
+  if (leaders != 1) return fmt::format("a leader of region {}: {} lead", region.id, leaders);
+  const bool all_vote = std::all_of(region.peers.begin(), region.peers.end(),
+                                    [](const Peer& peer) { return peer.role == PeerRole::kVoter; });
+  const size_t replicas = regions_.front().peers.size();
+  if (region.peers.size() != replicas || !all_vote) {
+    return fmt::format("{} replicas of {}", replicas, Describe(region));
+  }
+  if (applied.size() != 1 || applied.begin()->second != replicas) {
+    return fmt::format("equal replicas of region {}", region.id);
+  }
+  return {};
+}
+
 std::string Cluster::WhatIsMissing() {
   if (reports_.size() + turned_off_.size() < stores_.size()) {
     return "a store that does not say how it is";
   }
-  for (const Region& region : regions_) {
-    uint64_t leaders = 0;
-    Region known;  // As its leader knows it.
-    std::map<raft::Index, uint64_t> applied;
-    for (const auto& [number, report] : reports_) {
-      for (const store::PeerStatus& peer : report.peers) {
-        if (peer.region.id != region.id) continue;
-        if (peer.is_leader && peer.may_evaluate) {
-          ++leaders;
-          known = peer.region;
-        }
-        ++applied[peer.applied];
-      }
-    }
-    if (leaders != 1) return fmt::format("a leader of region {}: {} lead", region.id, leaders);
-    const bool all_vote = std::all_of(known.peers.begin(), known.peers.end(), [](const Peer& peer) {
-      return peer.role == PeerRole::kVoter;
-    });
-    if (known.peers.size() != region.peers.size() || !all_vote) {
-      return fmt::format("{} replicas of {}", region.peers.size(), Describe(known));
-    }
-    if (applied.size() != 1 || applied.begin()->second != known.peers.size()) {
-      return fmt::format("equal replicas of region {}", region.id);
-    }
+  const std::vector<Region> newest = NewestRegions();
+  if (!CoverEachKeyOnce(newest)) return "exactly one region for each key";
+  for (const Region& region : newest) {
+    if (std::string missing = WhatIsMissingIn(region); !missing.empty()) return missing;
   }
   for (const auto& [number, report] : reports_) {
     if (store(number).stray_rows() > 0) {

@@ -114,11 +114,14 @@ class Cluster {
   // The regions as they were at the start.
   const std::vector<Region>& regions() const { return regions_; }
 
-  // The region that holds the key.
+  // The region that held the key at the start.
   uint64_t RegionOf(std::string_view key) const;
 
   // True if all stores are up and support transactions, as of the last Inspect().
   bool has_transactions() const;
+
+  // Number of regions that splits have created, as far as Inspect() has seen them.
+  uint64_t splits() const { return children_.size(); }
 
   // Number of old versions deleted, as of the last Inspect().
   uint64_t versions_deleted() const;
@@ -146,6 +149,9 @@ class Cluster {
   void AddMachine();
   void StartStore(uint64_t store);
   void TakeReport(uint64_t store, const store::Report& report);
+  void CheckRanges(uint64_t store, const store::Report& report);
+  std::vector<Region> NewestRegions() const;
+  std::string WhatIsMissingIn(const Region& region) const;
   StoreHost::Doom DoomOf(uint64_t store, uint64_t change, Death death, absl::Duration pause);
 
   World world_;
@@ -158,6 +164,7 @@ class Cluster {
   uint64_t failing_starts_one_in_ = 0;
   std::map<uint64_t, store::Report> reports_;  // By store, from the last Inspect().
   std::set<std::pair<StoreId, RegionId>> left_behind_;
+  std::set<RegionId> children_;
   std::set<uint64_t> turned_off_;
   uint64_t last_store_id_ = 0;
   std::function<void(uint64_t store)> on_refusal_ = {};

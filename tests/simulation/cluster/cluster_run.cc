@@ -29,6 +29,7 @@ void ClusterRun::AwaitTransactions() {
 void ClusterRun::Work(uint64_t seconds) {
   nemesis_.Begin();
   is_started_ ? cluster_.StartClients() : cluster_.Start();
+  reshaper_.Begin(absl::Seconds(seconds));
   absl::Duration left = absl::Seconds(seconds);
   while (left > absl::ZeroDuration() && is_well()) {
     const absl::Duration step = std::min(left, kInspectEvery);
@@ -37,6 +38,7 @@ void ClusterRun::Work(uint64_t seconds) {
     cluster_.Inspect();
   }
   nemesis_.End();
+  reshaper_.End();
   for (uint64_t client = 1; client <= cluster_.clients(); ++client) cluster_.client(client).Rest();
 }
 
@@ -44,7 +46,7 @@ void ClusterRun::Work(uint64_t seconds) {
 // region may lose its leader again. So the cluster must still be healthy after that time.
 void ClusterRun::Heal() {
   const auto keepalive = static_cast<uint64_t>(absl::ToInt64Seconds(NetworkOptions{}.keepalive));
-  const uint64_t seconds_max = has_turnover_ ? kTurnoverHealingSecondsMax : kHealingSecondsMax;
+  const uint64_t seconds_max = moves_replicas_ ? kTurnoverHealingSecondsMax : kHealingSecondsMax;
   std::string missing = "everything";
   for (uint64_t second = 1; second <= seconds_max && is_well(); ++second) {
     cluster_.Inspect();

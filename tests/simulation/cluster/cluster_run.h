@@ -7,6 +7,7 @@
 #include "tests/simulation/cluster/administrator.h"
 #include "tests/simulation/cluster/cluster.h"
 #include "tests/simulation/cluster/nemesis.h"
+#include "tests/simulation/cluster/reshaper.h"
 
 #include <cstdint>
 
@@ -18,7 +19,8 @@ class ClusterRun {
       : cluster_(options),
         administrator_(cluster_),
         nemesis_(cluster_, administrator_, harm),
-        has_turnover_(harm.disks || harm.stores) {}
+        reshaper_(cluster_, harm),
+        moves_replicas_(harm.disks || harm.stores || harm.moves) {}
 
   // Starts the servers and waits until they support transactions. In a new cluster, all stores must
   // know each other first.
@@ -40,6 +42,8 @@ class ClusterRun {
 
   const Administrator& administrator() const { return administrator_; }
 
+  const Reshaper& reshaper() const { return reshaper_; }
+
   double healing_seconds() const { return healing_seconds_; }
 
  private:
@@ -50,7 +54,8 @@ class ClusterRun {
   Cluster cluster_;
   Administrator administrator_;
   Nemesis nemesis_;
-  const bool has_turnover_;  // Disks are lost, or stores are added and removed.
+  Reshaper reshaper_;
+  const bool moves_replicas_;
   bool is_started_ = false;
   double healing_seconds_ = 0;
 };

@@ -71,6 +71,8 @@ SimulationResult ResultOf(ClusterRun& run) {
           .replicas_left_behind = run.cluster().replicas_left_behind(),
           .copies_done = run.cluster().copies_done(),
           .turnover = run.administrator().turnover(),
+          .splits = run.cluster().splits(),
+          .moves = run.reshaper().moves(),
           .comparisons = run.cluster().comparisons(),
           .timestamps = oracle.timestamps(),
           .healing_seconds = run.healing_seconds()};
@@ -89,6 +91,8 @@ void SimulationResult::Add(const SimulationResult& other) {
   replicas_left_behind += other.replicas_left_behind;
   copies_done += other.copies_done;
   turnover.Add(other.turnover);
+  splits += other.splits;
+  moves += other.moves;
   comparisons += other.comparisons;
   timestamps += other.timestamps;
   healing_seconds = std::max(healing_seconds, other.healing_seconds);
@@ -98,10 +102,11 @@ std::string ToString(const SimulationResult& result) {
   return fmt::format(
       "{} events, {} operations, {} unknown, {} dropped, {} acts of harm, {} terms, {} replicas "
       "compared, {} left behind, {} copied regions, {} comparisons by stores, {} timestamps, {}, "
-      "healed within {} s",
+      "{} splits, {} moves, healed within {} s",
       result.events, result.operations, result.unknown, result.dropped, result.acts, result.terms,
       result.replicas_compared, result.replicas_left_behind, result.copies_done, result.comparisons,
-      result.timestamps, ToString(result.turnover), result.healing_seconds);
+      result.timestamps, ToString(result.turnover), result.splits, result.moves,
+      result.healing_seconds);
 }
 
 ClusterOptions DrawCluster(uint64_t seed) {
@@ -132,6 +137,7 @@ ClusterOptions DrawCluster(uint64_t seed) {
   options.store.log_entries = random.OneIn(2) ? 64 : 16'384;
   options.store.commands_max = random.OneIn(4) ? 8 : 1024;
   options.store.copy_load_bytes = 1 << 10;  // Regions are small, but new replicas should use loads.
+  options.store.ownerless_rows_wait = absl::Seconds(5);
   options.store.store_heartbeat_interval = absl::Seconds(1);
   options.store.region_heartbeat_interval = absl::Seconds(1 + random.Uniform(10));
   options.store.compare_interval = absl::Seconds(1 + random.Uniform(10));
@@ -156,8 +162,10 @@ SimulationResult Simulate(const SimulationOptions& options) {
   if (options.has_turnover) cluster = WithTurnover(std::move(cluster));
   if (options.has_small_logs) MakeLogsSmall(cluster.engine);
   Random random(options.seed * 2);
-  const Harm harm =
-      options.harm.value_or(options.has_turnover ? DrawTurnoverHarm(random) : DrawHarm(random));
+  Harm drawn = options.has_turnover ? DrawTurnoverHarm(random) : DrawHarm(random);
+  if (options.has_splits) drawn = WithSplits(drawn, random);
+  const Harm harm = options.harm.value_or(drawn);
+  if (harm.moves) cluster.stores = std::max<uint64_t>(cluster.stores, 4);
   ClusterRun run(cluster, harm);
   run.Run(options.seconds);
   Judge(run).Run();

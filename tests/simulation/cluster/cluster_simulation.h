@@ -23,6 +23,7 @@ struct SimulationOptions {
   bool has_small_logs = false;
   // Disks are lost, and stores are added and removed. Changes what the seed decides.
   bool has_turnover = false;
+  bool has_splits = false;  // See WithSplits(). Has no effect if `harm` is set.
 };
 
 struct SimulationResult {
@@ -39,6 +40,8 @@ struct SimulationResult {
   uint64_t replicas_left_behind = 0;  // Replicas that lacked truncated entries.
   uint64_t copies_done = 0;           // Regions copied between stores, since their last start.
   Turnover turnover = {};
+  uint64_t splits = 0;
+  uint64_t moves = 0;        // Of replicas, on request.
   uint64_t comparisons = 0;  // By the stores themselves.
   uint64_t timestamps = 0;
   double healing_seconds = 0;  // From the last fault until the cluster was healthy.

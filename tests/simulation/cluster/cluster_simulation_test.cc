@@ -23,11 +23,26 @@ TEST_CASE("a cluster that nobody harms serves everybody", "[simulation][cluster]
   REQUIRE(result.replicas_compared > 0);
 }
 
+TEST_CASE("splits alone leave no operation without an outcome", "[simulation][cluster]") {
+  ClusterOptions cluster = DrawCluster(1);
+  cluster.disk_delay_max = absl::Milliseconds(2);
+  cluster.workload.attempt_timeout = absl::Seconds(3);
+  cluster.store.commands_max = 1024;
+  const SimulationResult result =
+      Simulate({.seed = 1, .seconds = 30, .cluster = cluster, .harm = Harm{.splits = true}});
+  INFO(result.violation << "; " << ToString(result));
+  REQUIRE(result.violation.empty());
+  REQUIRE(result.splits > 0);
+  REQUIRE(result.unknown == 0);
+  REQUIRE(result.copies_done == 0);
+}
+
 TEST_CASE("clusters stay correct under harm and recover when it ends", "[simulation][cluster]") {
   const Seeds seeds = ChooseSeeds(200, 2'000);
   SimulationResult total;
   for (uint64_t seed = seeds.first; seed < seeds.first + seeds.count; ++seed) {
-    const SimulationResult result = Simulate({.seed = seed, .has_small_logs = seed % 2 == 0});
+    const SimulationResult result =
+        Simulate({.seed = seed, .has_small_logs = seed % 2 == 0, .has_splits = seed % 4 >= 2});
     INFO("seed " << seed << ": " << result.violation << "\n"
                  << result.setting << "; " << ToString(result));
     REQUIRE(result.violation.empty());
@@ -38,12 +53,14 @@ TEST_CASE("clusters stay correct under harm and recover when it ends", "[simulat
   CHECK(total.terms > 2 * seeds.count);
   CHECK(total.replicas_compared > 10 * seeds.count);
   CHECK(total.comparisons > 5 * seeds.count);
+  CHECK(total.splits >= seeds.count / 2);
+  CHECK(total.moves >= seeds.count / 2);
 }
 
 TEST_CASE("the same seed gives the same history of a cluster", "[simulation][cluster]") {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
-    const SimulationResult once = Simulate({.seed = seed, .seconds = 15});
-    const SimulationResult again = Simulate({.seed = seed, .seconds = 15});
+    const SimulationResult once = Simulate({.seed = seed, .seconds = 15, .has_splits = true});
+    const SimulationResult again = Simulate({.seed = seed, .seconds = 15, .has_splits = true});
     INFO("seed " << seed);
     REQUIRE(once.events == again.events);
     REQUIRE(once.trace == again.trace);

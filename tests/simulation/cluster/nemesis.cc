@@ -56,9 +56,16 @@ Harm DrawTurnoverHarm(Random& random) {
   return harm;
 }
 
+Harm WithSplits(Harm harm, Random& random) {
+  harm.splits = true;
+  harm.moves = !harm.disks && !harm.stores && random.OneIn(2);
+  harm.orders = harm.orders || harm.pd;  // These faults may kill PD.
+  return harm;
+}
+
 std::string Describe(const Harm& harm) {
   std::string text;
-  const std::array<std::pair<bool, const char*>, 16> kinds = {{{harm.kills, "kills"},
+  const std::array<std::pair<bool, const char*>, 18> kinds = {{{harm.kills, "kills"},
                                                                {harm.power_cuts, "power cuts"},
                                                                {harm.within_changes, "within"},
                                                                {harm.pd, "driver"},
@@ -73,7 +80,9 @@ std::string Describe(const Harm& harm) {
                                                                {harm.disks, "disks"},
                                                                {harm.stores, "stores"},
                                                                {harm.copies, "copies"},
-                                                               {harm.orders, "orders"}}};
+                                                               {harm.orders, "orders"},
+                                                               {harm.splits, "splits"},
+                                                               {harm.moves, "moves"}}};
   for (const auto& [is_done, name] : kinds) {
     if (is_done) text += text.empty() ? name : std::string(", ") + name;
   }

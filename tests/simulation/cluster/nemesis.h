@@ -31,7 +31,9 @@ struct Harm {
   bool disks = false;      // Disks are lost, or replaced by old copies.
   bool stores = false;     // Stores are added and removed.
   bool copies = false;     // Stores and PD are hit while a region is copied.
-  bool orders = false;     // The same while PD changes the peers of a region.
+  bool orders = false;     // The same while PD splits a region or changes its peers.
+  bool splits = false;     // Regions split (reshaper.h).
+  bool moves = false;      // Replicas move to other stores. Needs more than three of them.
   absl::Duration interval_max = absl::Seconds(2);  // Between two faults.
 };
 
@@ -42,6 +44,10 @@ Harm DrawTransactionHarm(Random& random);
 
 // Like DrawHarm(), but disks are lost, or stores are added and removed.
 Harm DrawTurnoverHarm(Random& random);
+
+// Adds splits. In half of the runs replicas move too, unless stores come and go, which moves them
+// anyway.
+Harm WithSplits(Harm harm, Random& random);
 
 // The names of the enabled faults.
 std::string Describe(const Harm& harm);

@@ -79,6 +79,24 @@ class Oracle {
                         applied, entry->second.second, store, entry->second.first, hash));
   }
 
+  // A replica has the keys in [start, end); an empty `end` has no bound. All replicas of a region
+  // must have the same keys at the same version, and no key is in two regions of the same version.
+  void SawRange(uint64_t region, uint64_t version, const std::string& start,
+                const std::string& end) {
+    std::map<uint64_t, std::pair<std::string, std::string>>& ranges = ranges_[version];
+    const auto [entry, is_new] = ranges.try_emplace(region, start, end);
+    if (entry->second != std::pair(start, end)) {
+      return Violate(fmt::format("region {} has two ranges in version {}", region, version));
+    }
+    if (!is_new) return;
+    for (const auto& [other, range] : ranges) {
+      const bool is_before = !range.second.empty() && range.second <= start;
+      const bool is_after = !end.empty() && end <= range.first;
+      if (other == region || is_before || is_after) continue;
+      Violate(fmt::format("regions {} and {} share keys in version {}", other, region, version));
+    }
+  }
+
   // The store has compared replicas, and this many differed since its start. Without damage, all
   // replicas are equal.
   void SawDifferences(uint64_t store, uint64_t count) {
@@ -115,6 +133,8 @@ class Oracle {
   // By region and peer, then by term.
   std::map<std::pair<uint64_t, uint64_t>, std::map<uint64_t, uint64_t>> acknowledged_;
   std::map<std::pair<uint64_t, uint64_t>, std::pair<uint64_t, uint64_t>> replicas_;
+  // By version, then by region.
+  std::map<uint64_t, std::map<uint64_t, std::pair<std::string, std::string>>> ranges_;
   uint64_t last_timestamp_ = 0;
   uint64_t timestamps_ = 0;
   uint64_t replicas_compared_ = 0;

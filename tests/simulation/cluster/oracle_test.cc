@@ -69,4 +69,16 @@ TEST_CASE("an oracle keeps the first thing that is wrong", "[simulation]") {
   REQUIRE(oracle.violation() == first);
 }
 
+TEST_CASE("the oracle finds regions of one version that share keys", "[simulation][oracle]") {
+  Oracle oracle;
+  oracle.SawRange(1, 1, "", "");
+  oracle.SawRange(1, 2, "", "m");
+  oracle.SawRange(2, 2, "m", "");
+  oracle.SawRange(2, 2, "m", "");
+  REQUIRE(oracle.violation().empty());
+  SECTION("another region") { oracle.SawRange(3, 2, "x", "y"); }
+  SECTION("other bounds") { oracle.SawRange(1, 2, "", "k"); }
+  REQUIRE_FALSE(oracle.violation().empty());
+}
+
 }  // namespace nokv::simulation

@@ -20,6 +20,9 @@ void PdHost::Start() {
   World& world = machine_.world();
   running_ = std::make_unique<Process>(machine_);
   pd::PlacementOptions options{.directory = "/pd", .cluster_id = cluster_id_};
+  // Regions change only when a test asks for it.
+  options.merge_after = absl::InfiniteDuration();
+  options.balances_replicas = false;
   if (gc_lag_) options.gc.lag_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(*gc_lag_));
   if (down_after_) {
     pd::LivenessOptions& liveness = options.liveness;

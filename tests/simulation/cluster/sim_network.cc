@@ -89,4 +89,14 @@ void SimPdClient::SetStoreIntent(pd::v1::SetStoreIntentRequest request,
   Ask(&pd::Service::SetStoreIntent, std::move(request), std::move(done));
 }
 
+void SimPdClient::ChangeRegion(pd::v1::ChangeRegionRequest request,
+                               pd::Done<pd::v1::ChangeRegionResponse> done) {
+  Ask(&pd::Service::ChangeRegion, std::move(request), std::move(done));
+}
+
+void SimPdClient::SetBorder(pd::v1::SetBorderRequest request,
+                            pd::Done<pd::v1::SetBorderResponse> done) {
+  Ask(&pd::Service::SetBorder, std::move(request), std::move(done));
+}
+
 }  // namespace nokv::simulation

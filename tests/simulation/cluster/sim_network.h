@@ -71,6 +71,10 @@ class SimPdClient : public pd::PdClient {
   void HoldGc(pd::v1::HoldGcRequest request, pd::Done<pd::v1::HoldGcResponse> done) override;
   void SetStoreIntent(pd::v1::SetStoreIntentRequest request,
                       pd::Done<pd::v1::SetStoreIntentResponse> done) override;
+  void ChangeRegion(pd::v1::ChangeRegionRequest request,
+                    pd::Done<pd::v1::ChangeRegionResponse> done) override;
+  void SetBorder(pd::v1::SetBorderRequest request,
+                 pd::Done<pd::v1::SetBorderResponse> done) override;
 
  private:
   // Calls `method` of PD.

@@ -119,6 +119,8 @@ TransactionSimulationResult Run::TakeResult() {
                                      .too_old = counters_.too_old,
                                      .acts = run_.nemesis().acts(),
                                      .turnover = run_.administrator().turnover(),
+                                     .splits = run_.cluster().splits(),
+                                     .moves = run_.reshaper().moves(),
                                      .terms = run_.world().oracle.terms(),
                                      .versions_deleted = run_.cluster().versions_deleted()};
   for (const transactions::Transaction& transaction : recorder_.history()) {
@@ -141,6 +143,8 @@ void TransactionSimulationResult::Add(const TransactionSimulationResult& other) 
   too_old += other.too_old;
   acts += other.acts;
   turnover.Add(other.turnover);
+  splits += other.splits;
+  moves += other.moves;
   terms += other.terms;
   versions_deleted += other.versions_deleted;
 }
@@ -149,22 +153,25 @@ std::string ToString(const TransactionSimulationResult& result) {
   return fmt::format(
       "{} transactions, {} committed, {} of unknown outcome, {} conflicts, {} span regions, {} "
       "read "
-      "old snapshots, {} of them too old, {} acts of harm, {} terms, {} versions deleted, {}",
+      "old snapshots, {} of them too old, {} acts of harm, {} terms, {} versions deleted, {} "
+      "splits, {} moves, {}",
       result.transactions, result.committed, result.unknown, result.conflicts, result.spanning,
       result.old_snapshots, result.too_old, result.acts, result.terms, result.versions_deleted,
-      ToString(result.turnover));
+      result.splits, result.moves, ToString(result.turnover));
 }
 
 TransactionSimulationResult SimulateTransactions(const TransactionSimulationOptions& options) {
   Random random(options.seed * 5);
-  const Harm harm = options.harm.value_or(options.has_turnover ? DrawTurnoverHarm(random)
-                                                               : DrawTransactionHarm(random));
+  Harm drawn = options.has_turnover ? DrawTurnoverHarm(random) : DrawTransactionHarm(random);
+  if (options.has_splits) drawn = WithSplits(drawn, random);
+  const Harm harm = options.harm.value_or(drawn);
   const auto kind =
       options.workload.value_or(static_cast<WorkloadKind>(options.seed % kWorkloadKinds));
   const Level level = options.level.value_or(
       options.seed / kWorkloadKinds % 2 == 0 ? Level::kSnapshot : Level::kSerializable);
   ClusterOptions cluster = DrawTransactionCluster(options.seed);
   if (options.has_turnover) cluster = WithTurnover(std::move(cluster));
+  if (harm.moves) cluster.stores = std::max<uint64_t>(cluster.stores, 4);
   cluster.registers = options.keys.value_or(cluster.registers);
   TransactionUserOptions user = options.user;
   user.level = level;

@@ -26,6 +26,7 @@ struct TransactionSimulationOptions {
   std::optional<uint64_t> keys = {};
   TransactionUserOptions user = {};  // The level and the timeout in it are ignored.
   bool has_turnover = false;         // As in SimulationOptions.
+  bool has_splits = false;           // The same.
 };
 
 struct TransactionSimulationResult {
@@ -38,12 +39,14 @@ struct TransactionSimulationResult {
   uint64_t committed = 0;
   uint64_t unknown = 0;    // Transactions with an unknown outcome.
   uint64_t conflicts = 0;  // Transactions that failed because of others.
-  uint64_t spanning = 0;   // Transactions with keys of several regions.
+  uint64_t spanning = 0;   // Transactions with keys of several of the first regions.
   uint64_t old_snapshots = 0;
   uint64_t too_old = 0;  // Reads of snapshots that garbage collection had deleted.
 
   uint64_t acts = 0;  // Injected faults.
   Turnover turnover = {};
+  uint64_t splits = 0;
+  uint64_t moves = 0;
   uint64_t terms = 0;
   uint64_t versions_deleted = 0;  // Deleted by garbage collection.
 

@@ -38,7 +38,8 @@ TEST_CASE("transactions stay isolated under harm", "[simulation][transactions]")
   uint64_t done = 0;
   while (seeds > 0 ? done < seeds : total.transactions < wanted) {
     const uint64_t seed = first + done++;
-    const TransactionSimulationResult result = SimulateTransactions({.seed = seed});
+    const TransactionSimulationResult result =
+        SimulateTransactions({.seed = seed, .has_splits = seed % 3 != 0});
     INFO("seed " << seed << ": " << result.violation << "\n"
                  << result.setting << "; " << ToString(result));
     REQUIRE(result.violation.empty());
@@ -51,6 +52,7 @@ TEST_CASE("transactions stay isolated under harm", "[simulation][transactions]")
   CHECK(total.conflicts * 10 >= total.transactions);
   CHECK(total.unknown > 0);
   CHECK(total.versions_deleted > 0);
+  CHECK(total.splits >= done);
 }
 
 TEST_CASE("transactions stay isolated while stores lose their disks, come and go",
@@ -59,8 +61,8 @@ TEST_CASE("transactions stay isolated while stores lose their disks, come and go
   const uint64_t seeds = FromEnvironment("NOKV_TRANSACTIONS_SEEDS", TransactionsWanted() / 10'000);
   TransactionSimulationResult total;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
-    const TransactionSimulationResult result =
-        SimulateTransactions({.seed = seed, .seconds = 60, .has_turnover = true});
+    const TransactionSimulationResult result = SimulateTransactions(
+        {.seed = seed, .seconds = 60, .has_turnover = true, .has_splits = seed % 2 == 0});
     INFO("seed " << seed << ": " << result.violation << "\n"
                  << result.setting << "; " << ToString(result));
     REQUIRE(result.violation.empty());

@@ -1,8 +1,11 @@
-// Reads, and write commands that change nothing. Both must wait for a read index before they are
-// answered. This ensures that a deposed leader answers nothing.
-#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/peer/read_queue.h"
+
+#include "engine/base/memory_reads.h"
+#include "percolator/mvcc/key_codec.h"
+#include "percolator/mvcc/record.h"
 #include "raftstore/store/requests/forgotten.h"
 #include "raftstore/store/requests/plain_reads.h"
+#include "raftstore/store/requests/request.h"
 #include "raftstore/store/requests/txn_reads.h"
 #include "raftstore/store/runtime/injected_fault.h"
 
@@ -19,21 +22,24 @@ constexpr uint64_t kEmptyRangeBytesMax = 32 << 20;
 
 }  // namespace
 
-void Peer::AddRead(std::unique_ptr<Pending> pending) {
+void ReadQueue::Add(std::unique_ptr<Pending> pending) {
   const Command& command = pending->command;
   const bool is_plain = command.has_get() || command.has_batch_get() || command.has_scan();
-  if (Refusal refusal = is_plain ? CheckRead(command, region_, shared_.options)
-                                 : CheckTxnRead(command, region_, shared_.options)) {
+  if (Refusal refusal = is_plain ? CheckRead(command, core_.region, shared_.options)
+                                 : CheckTxnRead(command, core_.region, shared_.options)) {
     pending->Answer(store::Refuse(pending->command, *std::move(refusal)));
     return;
   }
-  arrived_.push_back({.pending = std::move(pending), .came = latches_.Now()});
+  arrived_.push_back({.pending = std::move(pending), .came = core_.latches.Now()});
 }
 
-// Requests one read index for all commands that have arrived since the last request. Some of them
-// are write commands that were already evaluated and change nothing. For these, the read index
-// proves that this peer was still the leader when it evaluated them.
-void Peer::AskToRead() {
+void ReadQueue::AddAnswer(std::unique_ptr<Pending> pending, CommandResult answer) {
+  arrived_.push_back({.pending = std::move(pending), .answer = std::move(answer)});
+}
+
+// For write commands that change nothing, the read index proves that this peer was still the leader
+// when it evaluated them.
+void ReadQueue::AskToRead() {
   if (Injected(Fault::kReadWithoutReadIndex) || Injected(Fault::kNoWithoutReadIndex)) {
     std::vector<Waiter> at_once;
     std::vector<Waiter> asked;
@@ -47,18 +53,19 @@ void Peer::AskToRead() {
   }
   if (arrived_.empty()) return;
   const uint64_t context = ++shared_.last_id;
-  const absl::Status asked = raft_->ReadIndex(context);
+  const absl::Status asked = core_.raft->ReadIndex(context);
   if (asked.ok()) {
     ++shared_.statistics.read_rounds;
     confirming_.emplace(context, std::exchange(arrived_, {}));
   } else if (absl::IsResourceExhausted(asked)) {
-    for (Waiter& waiter : std::exchange(arrived_, {})) RefuseBusy(*waiter.pending, "confirmations");
+    for (Waiter& waiter : arrived_) core_.RefuseBusy(*waiter.pending, "confirmations");
+    arrived_.clear();
   } else {
-    RefuseReads(arrived_);
+    Dismiss(arrived_);
   }
 }
 
-void Peer::TakeReads(const raft::Ready& ready) {
+void ReadQueue::TakeReads(const raft::Ready& ready) {
   for (const raft::ReadState& read : ready.reads) {
     const auto waiters = confirming_.find(read.context);
     if (waiters == confirming_.end()) continue;
@@ -68,41 +75,50 @@ void Peer::TakeReads(const raft::Ready& ready) {
   for (const uint64_t context : ready.dropped_reads) {
     const auto waiters = confirming_.find(context);
     if (waiters == confirming_.end()) continue;
-    RefuseReads(waiters->second);
+    Dismiss(waiters->second);
     confirming_.erase(waiters);
   }
 }
 
-void Peer::RefuseRead(const Waiter& waiter) {
-  waiter.pending->Answer(store::Refuse(waiter.pending->command, NotLeaderNow()));
-}
-
-void Peer::RefuseReads(std::vector<Waiter>& waiters) {
-  for (const Waiter& waiter : waiters) RefuseRead(waiter);
+void ReadQueue::Dismiss(std::vector<Waiter>& waiters) {
+  for (const Waiter& waiter : waiters) core_.Dismiss(*waiter.pending);
   waiters.clear();
 }
 
-// Refuses all waiting reads, even confirmed ones. A snapshot read may have to wait for writes that
-// only the next leader knows.
-void Peer::RefuseAllReads() {
-  RefuseReads(arrived_);
-  RefuseReads(blocked_);
-  for (auto& [context, waiters] : confirming_) RefuseReads(waiters);
-  for (Confirmed& confirmed : confirmed_) RefuseReads(confirmed.waiters);
-  for (const Waiter& waiter : ready_reads_) RefuseRead(waiter);
+void ReadQueue::DismissAll() {
+  Dismiss(arrived_);
+  Dismiss(blocked_);
+  for (auto& [context, waiters] : confirming_) Dismiss(waiters);
+  for (Confirmed& confirmed : confirmed_) Dismiss(confirmed.waiters);
+  for (const Waiter& waiter : ready_reads_) core_.Dismiss(*waiter.pending);
   confirming_.clear();
   confirmed_.clear();
   ready_reads_.clear();
 }
 
+void ReadQueue::Expire() {
+  const auto end_late = [this](auto& waiters) {
+    for (Waiter& waiter : waiters) {
+      Pending& pending = *waiter.pending;
+      if (pending.deadline_nanos <= shared_.now_nanos) core_.RefuseBusy(pending, "time");
+    }
+    std::erase_if(waiters, [](const Waiter& waiter) { return waiter.pending->is_answered(); });
+  };
+  end_late(arrived_);
+  end_late(ready_reads_);
+  end_late(blocked_);
+  for (auto& [context, waiters] : confirming_) end_late(waiters);
+  for (Confirmed& confirmed : confirmed_) end_late(confirmed.waiters);
+}
+
 // Answers reads whose read index is applied. A confirmation doesn't expire: if a read is served in
 // a later round, it only sees newer data.
-void Peer::Settle() {
+void ReadQueue::Settle() {
   const auto make_ready = [this](std::vector<Waiter> waiters) {
     std::move(waiters.begin(), waiters.end(), std::back_inserter(ready_reads_));
   };
   if (std::exchange(was_released_, false)) make_ready(std::exchange(blocked_, {}));
-  while (!confirmed_.empty() && confirmed_.front().index <= raft_->applied()) {
+  while (!confirmed_.empty() && confirmed_.front().index <= core_.raft->applied()) {
     make_ready(std::move(confirmed_.front().waiters));
     confirmed_.pop_front();
   }
@@ -113,13 +129,14 @@ void Peer::Settle() {
   while (!ready_reads_.empty() && !shared_.budget.is_spent()) {
     Waiter waiter = std::move(ready_reads_.front());
     ready_reads_.pop_front();
-    had_read_turn_ = true;
+    had_turn_ = true;
     Serve(std::move(waiter), reader, state);
   }
   shared_.statistics.records_read += reader.records();
 }
 
-void Peer::Serve(Waiter waiter, mvcc::MvccReader& reader, std::shared_ptr<const Snapshot>& state) {
+void ReadQueue::Serve(Waiter waiter, mvcc::MvccReader& reader,
+                      std::shared_ptr<const Snapshot>& state) {
   if (waiter.pending->is_answered()) return;
   shared_.budget.Spend(kCommandOverheadBytes);
   if (waiter.answer.has_value()) {
@@ -130,7 +147,7 @@ void Peer::Serve(Waiter waiter, mvcc::MvccReader& reader, std::shared_ptr<const 
     blocked_.push_back(std::move(waiter));
     return;
   }
-  if (std::optional<KeyError> too_old = RefuseForgotten(waiter.pending->command, region_)) {
+  if (std::optional<KeyError> too_old = RefuseForgotten(waiter.pending->command, core_.region)) {
     waiter.pending->Answer(RefuseKey(waiter.pending->command, *std::move(too_old)));
     return;
   }
@@ -141,7 +158,7 @@ void Peer::Serve(Waiter waiter, mvcc::MvccReader& reader, std::shared_ptr<const 
   if (!answer.ok() && memory.has_missed()) return HandOff(std::move(waiter), state);
   // The read needs PD's time, which the store doesn't know yet. The store learns the time soon
   // after PD answers again.
-  if (absl::IsUnavailable(answer.status())) return RefuseBusy(*waiter.pending, "the time");
+  if (absl::IsUnavailable(answer.status())) return core_.RefuseBusy(*waiter.pending, "the time");
   if (answer.ok()) {
     shared_.budget.Spend(answer->ByteSizeLong());
     if (MustWaitForWrite(*answer)) {
@@ -154,31 +171,34 @@ void Peer::Serve(Waiter waiter, mvcc::MvccReader& reader, std::shared_ptr<const 
 
 // Passes the read to a reader thread, which answers the client. All checks were done: the current
 // state contains every write that the read must see.
-void Peer::HandOff(Waiter waiter, std::shared_ptr<const Snapshot>& state) {
+void ReadQueue::HandOff(Waiter waiter, std::shared_ptr<const Snapshot>& state) {
   if (state == nullptr) state = shared_.db.NewSnapshot();
   const mvcc::ReadView view = ViewOf(waiter.pending->command);
   ReadJob job{.pending = std::move(waiter.pending),
               .came = waiter.came,
-              .region = region_,
-              .term = raft_->term(),
+              .region = core_.region,
+              .term = core_.raft->term(),
               .view = view,
               .state = state};
-  job.empty = FindEmptyRanges(empty_ranges_, job.pending->command, view, region_, shared_.options);
+  job.empty =
+      FindEmptyRanges(empty_ranges_, job.pending->command, view, core_.region, shared_.options);
   job.begun = empty_ranges_.Now();
   const absl::Status prepared = PrepareRead(shared_.locks, shared_.options, job);
   if (!prepared.ok()) return job.pending->Answer(prepared);
-  if (!shared_.readers->Submit(job)) return RefuseBusy(*job.pending, "room for reads");
+  if (!shared_.readers->Submit(job)) return core_.RefuseBusy(*job.pending, "room for reads");
   ++shared_.statistics.reads_handed_off;
 }
 
 // Continues with a read that a reader thread could not finish. The state has changed since the read
 // began. If the lock that stopped it is gone, the read starts again.
-void Peer::TakeBack(ReadJob& job, absl::StatusOr<CommandResult> answer) {
+void ReadQueue::TakeBack(ReadJob& job, absl::StatusOr<CommandResult> answer) {
   Waiter waiter{.pending = std::move(job.pending), .came = job.came};
-  if (!LeadsIn(job.term)) return RefuseRead(waiter);
-  if (!answer.ok()) return RefuseBusy(*waiter.pending, "time");
+  if (!core_.LeadsIn(job.term) || job.region.epoch.version != core_.region.epoch.version) {
+    return core_.Dismiss(*waiter.pending);
+  }
+  if (!answer.ok()) return core_.RefuseBusy(*waiter.pending, "time");
   const std::string& key = LockIn(*answer)->key();
-  if (latches_.IsWanted(key)) {
+  if (core_.latches.IsWanted(key)) {
     blocked_.push_back(std::move(waiter));
   } else if (!shared_.locks.Contains(mvcc::KeyPrefix(key))) {
     ready_reads_.push_back(std::move(waiter));
@@ -187,13 +207,25 @@ void Peer::TakeBack(ReadJob& job, absl::StatusOr<CommandResult> answer) {
   }
 }
 
-void Peer::LearnEmptyRanges(const ScanOrigin& scan, std::span<const mvcc::EmptyRange> found) {
-  if (!LeadsIn(scan.term)) return;
+void ReadQueue::LearnEmptyRanges(const ScanOrigin& scan, std::span<const mvcc::EmptyRange> found) {
+  if (!core_.LeadsIn(scan.term) || scan.version != core_.region.epoch.version) return;
   empty_ranges_.Learn(found, scan.begun);
   LimitEmptyRanges();
 }
 
-void Peer::LimitEmptyRanges() {
+void ReadQueue::NoteWritten(std::string_view key, std::string_view record) {
+  if (empty_ranges_.empty()) return;
+  const absl::StatusOr<mvcc::VersionKeyParts> parts = mvcc::SplitVersionKey(key);
+  const absl::StatusOr<mvcc::WriteHead> write = mvcc::DecodeWriteHead(record);
+  if (!parts.ok() || !write.ok()) return ForgetEmptyRanges();
+  if (write->kind != mvcc::WriteKind::kPut) return;
+  const absl::StatusOr<std::string> user_key = mvcc::DecodeUserKey(parts->prefix);
+  if (!user_key.ok()) return ForgetEmptyRanges();
+  empty_ranges_.NotePut(*user_key);
+  LimitEmptyRanges();
+}
+
+void ReadQueue::LimitEmptyRanges() {
   const uint64_t bytes = empty_ranges_.size_bytes();
   empty_range_bytes_.Set(bytes);
   if (shared_.empty_range_bytes > kEmptyRangeBytesMax &&
@@ -202,7 +234,7 @@ void Peer::LimitEmptyRanges() {
   }
 }
 
-void Peer::ForgetEmptyRanges() {
+void ReadQueue::ForgetEmptyRanges() {
   empty_ranges_.Clear();
   empty_range_bytes_.Set(0);
 }
@@ -210,40 +242,40 @@ void Peer::ForgetEmptyRanges() {
 // True if a read has found a lock, and another command for the same key is in progress. The read
 // then waits for that command and starts again. The command is usually the commit, and waiting for
 // it is faster than asking for the transaction's status.
-bool Peer::MustWaitForWrite(const CommandResult& answer) const {
-  if (latches_.empty()) return false;
+bool ReadQueue::MustWaitForWrite(const CommandResult& answer) const {
+  if (core_.latches.empty()) return false;
   const KeyError* const lock = LockIn(answer);
-  return lock != nullptr && latches_.IsWanted(lock->key());
+  return lock != nullptr && core_.latches.IsWanted(lock->key());
 }
 
-bool Peer::IsBlocked(const Waiter& waiter) const {
+bool ReadQueue::IsBlocked(const Waiter& waiter) const {
   const Command& command = waiter.pending->command;
   const ReadPoint read{.at = ReadTimestamp(command), .came = waiter.came};
-  if (latches_.empty()) return false;
-  if (command.has_get()) return latches_.Blocks(command.get().key(), read);
+  if (core_.latches.empty()) return false;
+  if (command.has_get()) return core_.latches.Blocks(command.get().key(), read);
   if (command.has_batch_get()) {
     for (const std::string& key : command.batch_get().keys()) {
-      if (latches_.Blocks(key, read)) return true;
+      if (core_.latches.Blocks(key, read)) return true;
     }
     return false;
   }
   if (command.has_check_reads()) {
     const kv::v1::CheckReadsRequest& request = command.check_reads();
     const auto is_blocked = [&](const auto& range) {
-      return latches_.BlocksAny(range.start_key(), range.end_key(), read);
+      return core_.latches.BlocksAny(range.start_key(), range.end_key(), read);
     };
     return std::any_of(request.keys().begin(), request.keys().end(),
-                       [&](const std::string& key) { return latches_.Blocks(key, read); }) ||
+                       [&](const std::string& key) { return core_.latches.Blocks(key, read); }) ||
            std::any_of(request.ranges().begin(), request.ranges().end(), is_blocked);
   }
   if (!command.has_scan()) return false;  // Other commands always read the newest state.
-  const mvcc::ScanRequest scan = ScanWithin(command.scan(), region_, shared_.options);
-  return latches_.BlocksAny(scan.start, scan.end, read);
+  const mvcc::ScanRequest scan = ScanWithin(command.scan(), core_.region, shared_.options);
+  return core_.latches.BlocksAny(scan.start, scan.end, read);
 }
 
 // Returns the timestamp to read at, and the time that decides which values have expired. This is
 // the timestamp of a snapshot read, or otherwise PD's current time.
-mvcc::ReadView Peer::ViewOf(const Command& command) {
+mvcc::ReadView ReadQueue::ViewOf(const Command& command) {
   const mvcc::Timestamp at = ReadTimestamp(command);
   mvcc::ReadView view = mvcc::ReadView::At(at);
   if (at == mvcc::Timestamp::Max()) {
@@ -255,7 +287,7 @@ mvcc::ReadView Peer::ViewOf(const Command& command) {
   return view;
 }
 
-absl::StatusOr<CommandResult> Peer::Read(const Command& command, mvcc::MvccReader& reader) {
+absl::StatusOr<CommandResult> ReadQueue::Read(const Command& command, mvcc::MvccReader& reader) {
   if (command.has_get()) return ServeGet(command, ViewOf(command), reader);
   if (command.has_batch_get()) {
     return ServeBatchGet(command, ViewOf(command),
@@ -263,14 +295,17 @@ absl::StatusOr<CommandResult> Peer::Read(const Command& command, mvcc::MvccReade
   }
   const mvcc::ReadView view = ViewOf(command);
   const std::vector<mvcc::EmptyRange> empty =
-      FindEmptyRanges(empty_ranges_, command, view, region_, shared_.options);
-  if (!command.has_scan()) return ServeTxnRead(command, region_, shared_.snapshot, empty);
-  mvcc::ScanRequest scan = ScanWithin(command.scan(), region_, shared_.options);
+      FindEmptyRanges(empty_ranges_, command, view, core_.region, shared_.options);
+  if (!command.has_scan()) return ServeTxnRead(command, core_.region, shared_.snapshot, empty);
+  mvcc::ScanRequest scan = ScanWithin(command.scan(), core_.region, shared_.options);
   scan.must_end = [this] { return shared_.budget.is_spent(); };
   scan.empty = empty;
   std::vector<mvcc::EmptyRange> found;
   absl::StatusOr<CommandResult> answer = ServeScan(command, view, scan, reader, found);
-  LearnEmptyRanges({.region = region_.id, .term = raft_->term(), .begun = empty_ranges_.Now()},
+  LearnEmptyRanges({.region = core_.region.id,
+                    .version = core_.region.epoch.version,
+                    .term = core_.raft->term(),
+                    .begun = empty_ranges_.Now()},
                    found);
   return answer;
 }

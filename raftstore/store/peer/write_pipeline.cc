@@ -1,15 +1,22 @@
-// One-phase writes: the leader evaluates them under latches and replicates their changes.
-#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/peer/write_pipeline.h"
+
 #include "raftstore/store/requests/forgotten.h"
 #include "raftstore/store/requests/txn_commands.h"
 #include "raftstore/store/runtime/injected_fault.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
 namespace nokv::store {
 
-void Peer::AddWrite(std::unique_ptr<Pending> pending) {
+void WritePipeline::Add(std::unique_ptr<Pending> pending) {
+  const Command& command = pending->command;
+  if (command.has_take_turn() || command.has_end_turns()) return AddTurnCommand(std::move(pending));
+  IsTxnCommand(command) ? AddTxnCommand(std::move(pending)) : AddOnePhase(std::move(pending));
+}
+
+void WritePipeline::AddOnePhase(std::unique_ptr<Pending> pending) {
   const Command& command = pending->command;
   Refusal refused = CheckWritable(command);
   if (!refused.has_value()) refused = CheckThrottle(command);
@@ -17,7 +24,7 @@ void Peer::AddWrite(std::unique_ptr<Pending> pending) {
     pending->Answer(store::Refuse(command, *std::move(refused)));
     return;
   }
-  auto read = ReadWrite(command.prewrite(), region_, shared_.options);
+  auto read = ReadWrite(command.prewrite(), core_.region, shared_.options);
   if (auto* refusal = std::get_if<RegionError>(&read)) {
     pending->Answer(store::Refuse(command, std::move(*refusal)));
     return;
@@ -32,9 +39,9 @@ void Peer::AddWrite(std::unique_ptr<Pending> pending) {
        mvcc::Timestamp());
 }
 
-void Peer::Hold(Write write, std::vector<std::string> keys, mvcc::Timestamp visible_from) {
+void WritePipeline::Hold(Write write, std::vector<std::string> keys, mvcc::Timestamp visible_from) {
   const WriteId id = ++shared_.last_id;
-  const bool holds = latches_.Acquire(id, std::move(keys), visible_from);
+  const bool holds = core_.latches.Acquire(id, std::move(keys), visible_from);
   write.state = holds ? WriteState::kRunnable : WriteState::kLatching;
   writes_.emplace(id, std::move(write));
   if (holds) runnable_.push_back(id);
@@ -43,10 +50,10 @@ void Peer::Hold(Write write, std::vector<std::string> keys, mvcc::Timestamp visi
 // Checks whether there is space for the command. While the disk is nearly full, deletes are allowed
 // because they free space. Commands that end transactions are also allowed, because the values are
 // already written.
-Refusal Peer::CheckWritable(const Command& command) const {
-  if (shared_.has_disk_stalled()) return Busy("log");
+Refusal WritePipeline::CheckWritable(const Command& command) const {
+  if (shared_.has_disk_stalled()) return core_.Busy("log");
   if (shared_.uncommitted_bytes > shared_.options.uncommitted_bytes_max) {
-    return Busy("memory for replication");
+    return core_.Busy("memory for replication");
   }
   if (!shared_.is_disk_full()) return std::nullopt;
   bool only_deletes = true;
@@ -59,7 +66,7 @@ Refusal Peer::CheckWritable(const Command& command) const {
 
 // Refuses commands while the engine is behind with its compactions. The engine would delay its
 // writers, but the loop must not sleep. So the client gets the time that it should wait.
-Refusal Peer::CheckThrottle(const Command& command) {
+Refusal WritePipeline::CheckThrottle(const Command& command) {
   const absl::Duration delay = shared_.db.WriteDelay(command.ByteSizeLong());
   if (delay <= absl::ZeroDuration()) return std::nullopt;
   const uint64_t begin = std::max(shared_.caught_up_nanos, shared_.now_nanos);
@@ -72,15 +79,20 @@ Refusal Peer::CheckThrottle(const Command& command) {
   return std::nullopt;
 }
 
+void WritePipeline::Work() {
+  if (core_.raft->may_evaluate() || Injected(Fault::kEvaluateBeforeOwnTerm)) EvaluateRunnable();
+  ProposeStamped();
+}
+
 // Evaluates writes that hold their latches. If a write ends here, its latches are released, and
 // other writes that now hold all their latches join the end of `runnable_`.
-void Peer::EvaluateRunnable() {
+void WritePipeline::EvaluateRunnable() {
   while (!runnable_.empty() && !shared_.budget.is_spent()) {
     const WriteId id = runnable_.front();
     runnable_.pop_front();
     const auto write = writes_.find(id);
     if (write == writes_.end()) continue;
-    had_write_turn_ = true;
+    had_turn_ = true;
     shared_.budget.Spend(write->second.pending->ticket.bytes());
     Evaluate(id, write->second);
   }
@@ -88,23 +100,23 @@ void Peer::EvaluateRunnable() {
 
 // True if a write with this start timestamp is too old. Compares it with a timestamp that this
 // store got from PD itself, because the timestamps in commands can't be trusted.
-bool Peer::IsTooOld(mvcc::Timestamp start) const {
+bool WritePipeline::IsTooOld(mvcc::Timestamp start) const {
   const auto age_max =
       static_cast<uint64_t>(absl::ToInt64Milliseconds(shared_.options.start_age_max));
   return start.millis() + age_max < mvcc::Timestamp(shared_.last_timestamp).millis();
 }
 
-void Peer::Evaluate(WriteId id, Write& write) {
-  write.term = raft_->term();
+void WritePipeline::Evaluate(WriteId id, Write& write) {
+  write.term = core_.raft->term();
   const Command& command = write.pending->command;
-  if (std::optional<KeyError> forgotten = RefuseForgotten(command, region_)) {
+  if (std::optional<KeyError> forgotten = RefuseForgotten(command, core_.region)) {
     // The client can't repeat a blind write with a newer snapshot, so report an unknown outcome.
     if (!command.prewrite().is_blind()) {
       return AnswerNothingWritten(id, RefuseKey(command, *std::move(forgotten)));
     }
     write.pending->Answer(FailedPreconditionError(
-        "region {}: the write's start timestamp {} is below the GC limit {}", region_.id,
-        command.prewrite().start_ts(), region_.gc_limit_ts));
+        "region {}: the write's start timestamp {} is below the GC limit {}", core_.region.id,
+        command.prewrite().start_ts(), core_.region.gc_limit_ts));
     return Finish(id);
   }
   IsTxnCommand(write.pending->command) ? EvaluateTxn(id, write) : EvaluateOnePhase(id, write);
@@ -112,12 +124,12 @@ void Peer::Evaluate(WriteId id, Write& write) {
 
 // Lets a reader thread load the newest commit record of each key from disk. The write keeps its
 // latches meanwhile. Then the loop evaluates it, and reads the rest, such as locks, itself.
-void Peer::Prefetch(WriteId id, Write& write) {
+void WritePipeline::Prefetch(WriteId id, Write& write) {
   write.is_prefetched = true;
-  shared_.readers->Prefetch(region_.id, id, latches_.KeysOf(id));
+  shared_.readers->Prefetch(core_.region.id, id, core_.latches.KeysOf(id));
 }
 
-void Peer::Resume(WriteId id) {
+void WritePipeline::Resume(WriteId id) {
   const auto write = writes_.find(id);
   if (write == writes_.end() || write->second.state != WriteState::kRunnable) return;
   runnable_.push_back(id);
@@ -126,13 +138,13 @@ void Peer::Resume(WriteId id) {
 // If a blind write is too old, returns a status and not a refusal, because an earlier attempt may
 // have succeeded. To find out, the store would have to read all versions since the write's start
 // timestamp.
-void Peer::EvaluateOnePhase(WriteId id, Write& write) {
+void WritePipeline::EvaluateOnePhase(WriteId id, Write& write) {
   const Command& command = write.pending->command;
   if (write.request.is_blind && IsTooOld(write.request.start)) {
     write.pending->Answer(FailedPreconditionError(
         "region {}: the write's start timestamp {} is more than {} s behind {}, the newest one",
-        region_.id, write.request.start.bits(), absl::ToInt64Seconds(shared_.options.start_age_max),
-        shared_.last_timestamp));
+        core_.region.id, write.request.start.bits(),
+        absl::ToInt64Seconds(shared_.options.start_age_max), shared_.last_timestamp));
     return Finish(id);
   }
   const MemoryReads memory(SourcesFor(write));
@@ -149,7 +161,7 @@ void Peer::EvaluateOnePhase(WriteId id, Write& write) {
   if (auto* clear = std::get_if<mvcc::NoConflict>(&*answer)) {
     write.clear = std::move(*clear);
     write.state = WriteState::kAwaitingTimestamp;
-    shared_.timestamp_requests.push_back({.region = region_.id, .write = id});
+    shared_.timestamp_requests.push_back({.region = core_.region.id, .write = id});
     return;
   }
   if (const auto* committed = std::get_if<mvcc::Committed>(&*answer)) {
@@ -164,21 +176,21 @@ void Peer::EvaluateOnePhase(WriteId id, Write& write) {
   AnswerNothingWritten(id, RefuseKey(command, std::move(error)));
 }
 
-void Peer::Stamp(WriteId id, const absl::StatusOr<mvcc::Timestamp>& commit) {
+void WritePipeline::Stamp(WriteId id, const absl::StatusOr<mvcc::Timestamp>& commit) {
   const auto found = writes_.find(id);
   if (found == writes_.end() || found->second.state != WriteState::kAwaitingTimestamp) return;
   Write& write = found->second;
   if (!commit.ok()) {
     ++shared_.statistics.refused_busy;
-    return Refuse(id, Busy("timestamps"));
+    return Refuse(id, core_.Busy("timestamps"));
   }
   write.commit = *commit;
   write.state = WriteState::kStamped;
-  latches_.SetCommit(id, *commit);
+  core_.latches.SetCommit(id, *commit);
   stamped_.push_back(id);
 }
 
-void Peer::ProposeStamped() {
+void WritePipeline::ProposeStamped() {
   command::EntryBuilder builder;
   std::vector<WriteId> batch;
   for (const WriteId id : std::exchange(stamped_, {})) {
@@ -190,7 +202,8 @@ void Peer::ProposeStamped() {
     if (!builder.empty() && builder.size_bytes() + bytes > shared_.options.batch_bytes) {
       ProposeBatch(builder, batch);
     }
-    builder.AddWrite(region_.epoch.version, *changes);
+    // Apply checks the version for which the write was admitted.
+    builder.AddWrite(ContextOf(write->second.pending->command)->epoch().version(), *changes);
     batch.push_back(id);
   }
   if (!builder.empty()) ProposeBatch(builder, batch);
@@ -198,7 +211,7 @@ void Peer::ProposeStamped() {
 
 // Returns the changes of a write at its commit timestamp. If the write fails, answers it and
 // returns nullopt.
-std::optional<std::vector<mvcc::Change>> Peer::Changes(WriteId id, Write& write) {
+std::optional<std::vector<mvcc::Change>> WritePipeline::Changes(WriteId id, Write& write) {
   if (write.answer.has_value()) return std::move(write.changes);
   const Command& command = write.pending->command;
   const std::string_view first_key = write.request.mutations.front().key;
@@ -228,7 +241,7 @@ std::optional<std::vector<mvcc::Change>> Peer::Changes(WriteId id, Write& write)
   auto& written = std::get<mvcc::Written>(*answer);
   const size_t bytes = command::SizeBytes(written.changes) + command::kEntryHeaderBytes;
   if (bytes > command::kEntryBytesMax) {
-    Refuse(id, EntryTooLarge(region_.id, bytes, command::kEntryBytesMax));
+    Refuse(id, EntryTooLarge(core_.region.id, bytes, command::kEntryBytesMax));
     return std::nullopt;
   }
   write.sums = std::move(written.sums);
@@ -237,17 +250,18 @@ std::optional<std::vector<mvcc::Change>> Peer::Changes(WriteId id, Write& write)
 
 // Proposes one entry for several writes. Raft accepts the entry only in the term in which the
 // writes were evaluated.
-void Peer::ProposeBatch(command::EntryBuilder& builder, std::vector<WriteId>& batch) {
+void WritePipeline::ProposeBatch(command::EntryBuilder& builder, std::vector<WriteId>& batch) {
   std::vector<WriteId> writes = std::exchange(batch, {});
   raft::Term term = writes_.at(writes.front()).term;
-  if (Injected(Fault::kStaleEvaluationAccepted)) term = raft_->term();
-  const absl::StatusOr<raft::Index> index = raft_->Propose({raft::Payload(builder.Take())}, term);
+  if (Injected(Fault::kStaleEvaluationAccepted)) term = core_.raft->term();
+  const absl::StatusOr<raft::Index> index =
+      core_.raft->Propose({raft::Payload(builder.Take())}, term);
   if (!index.ok()) {
     const bool is_full = absl::IsResourceExhausted(index.status());
     for (const WriteId id : writes) {
-      Refuse(id, is_full              ? Busy("log")
-                 : raft_->is_leader() ? StaleCommand(region_)
-                                      : NotLeaderNow());
+      Refuse(id, is_full                   ? core_.Busy("log")
+                 : core_.raft->is_leader() ? StaleCommand(core_.region)
+                                           : core_.NotLeaderNow());
     }
     return;
   }
@@ -258,7 +272,25 @@ void Peer::ProposeBatch(command::EntryBuilder& builder, std::vector<WriteId>& ba
   proposals_.Add({.index = *index, .term = term, .writes = std::move(writes)});
 }
 
-void Peer::Succeed(WriteId id) {
+void WritePipeline::Applied(raft::Index index, raft::Term term, std::span<const bool> effects) {
+  std::vector<Proposal> lost;
+  const std::optional<Proposal> own = proposals_.Resolve(index, term, lost);
+  for (const Proposal& proposal : lost) {
+    for (const WriteId id : proposal.writes) Refuse(id, StaleCommand(core_.region));
+  }
+  if (!own.has_value()) return;
+  for (size_t i = 0; i < own->writes.size(); ++i) {
+    const WriteId id = own->writes[i];
+    const bool had_effect = i >= effects.size() || effects[i];
+    if (had_effect) {
+      Succeed(id);
+    } else if (const auto found = writes_.find(id); found != writes_.end()) {
+      Refuse(id, core_.OtherVersion(found->second.pending->command));
+    }
+  }
+}
+
+void WritePipeline::Succeed(WriteId id) {
   const auto found = writes_.find(id);
   if (found == writes_.end()) return;
   Write& write = found->second;
@@ -276,7 +308,7 @@ void Peer::Succeed(WriteId id) {
   Finish(id);
 }
 
-void Peer::Refuse(WriteId id, RegionError error) {
+void WritePipeline::Refuse(WriteId id, RegionError error) {
   const auto found = writes_.find(id);
   if (found == writes_.end()) return;
   Pending& pending = *found->second.pending;
@@ -286,17 +318,17 @@ void Peer::Refuse(WriteId id, RegionError error) {
 
 // Answers a write that changes nothing. Like a read, the answer needs a read index to prove that
 // this peer still leads.
-void Peer::AnswerNothingWritten(WriteId id, CommandResult answer) {
+void WritePipeline::AnswerNothingWritten(WriteId id, CommandResult answer) {
   const auto found = writes_.find(id);
-  arrived_.push_back({.pending = std::move(found->second.pending), .answer = std::move(answer)});
+  reads_.AddAnswer(std::move(found->second.pending), std::move(answer));
   Finish(id);
 }
 
-void Peer::Finish(WriteId id) {
+void WritePipeline::Finish(WriteId id) {
   writes_.erase(id);
-  was_released_ = true;
+  reads_.NoteReleased();
   std::vector<WriteId> woken;
-  latches_.Release(id, woken);
+  core_.latches.Release(id, woken);
   for (const WriteId next : woken) {
     writes_.at(next).state = WriteState::kRunnable;
     runnable_.push_back(next);
@@ -306,7 +338,7 @@ void Peer::Finish(WriteId id) {
 // Frees the request body of a write whose outcome is unknown, to make room for other commands. The
 // outcome may stay unknown as long as a partition lasts. For the reply, only the callback and the
 // command type are needed.
-void Peer::ForgetBody(Write& write) {
+void WritePipeline::ForgetBody(Write& write) {
   if (!write.pending->command.has_prewrite()) return;  // Other bodies are small.
   write.request = {};
   write.clear = {};
@@ -314,17 +346,64 @@ void Peer::ForgetBody(Write& write) {
   write.pending->ticket = Ticket();
 }
 
-void Peer::RefuseUnproposed() {
+void WritePipeline::DismissUnproposed() {
+  std::vector<WriteId> unproposed;
+  for (const auto& [id, write] : writes_) {
+    if (write.state != WriteState::kProposed) unproposed.push_back(id);
+  }
+  // Latest first, so that few writes are woken only to be refused.
+  std::sort(unproposed.rbegin(), unproposed.rend());
+  for (const WriteId id : unproposed) {
+    core_.Dismiss(*writes_.at(id).pending);
+    Finish(id);
+  }
   runnable_.clear();
   stamped_.clear();
-  for (auto at = writes_.begin(); at != writes_.end();) {
-    Write& write = at->second;
+  turns_.Clear([this](Pending& pending) { core_.Dismiss(pending); });
+}
+
+// Refuses writes that were not proposed. Proposed writes may be in the log of the next leader, so
+// their outcome is unknown, and their clients are soon told so. The latches can be released,
+// because this peer evaluates nothing until these proposals are resolved.
+void WritePipeline::LoseLeadership() {
+  if (!Injected(Fault::kStaleEvaluationAccepted)) {
+    DismissUnproposed();
+    core_.latches.Clear();
+  }
+  const uint64_t known_until =
+      shared_.now_nanos +
+      static_cast<uint64_t>(absl::ToInt64Nanoseconds(shared_.options.unknown_outcome_wait));
+  for (auto& [id, write] : writes_) {
+    Pending& pending = *write.pending;
+    pending.deadline_nanos = std::min(pending.deadline_nanos, known_until);
+    if (Injected(Fault::kUnknownIsRefused)) core_.Dismiss(pending);
+    if (write.state == WriteState::kProposed) ForgetBody(write);
+  }
+}
+
+void WritePipeline::Expire() {
+  std::vector<WriteId> refused;
+  for (auto& [id, write] : writes_) {
+    Pending& pending = *write.pending;
+    if (pending.is_answered() || pending.deadline_nanos > shared_.now_nanos) continue;
     if (write.state == WriteState::kProposed) {
-      ++at;
-      continue;
+      pending.Answer(absl::DeadlineExceededError(AbslView(
+          fmt::format("region {}: the write was proposed, but its outcome was not known in time",
+                      core_.region.id))));
+      ForgetBody(write);
+    } else {
+      refused.push_back(id);
     }
-    write.pending->Answer(store::Refuse(write.pending->command, NotLeaderNow()));
-    at = writes_.erase(at);
+  }
+  for (const WriteId id : refused) Refuse(id, core_.Busy("time"));
+  turns_.Expire(shared_.now_nanos);
+}
+
+void WritePipeline::Close() {
+  for (auto& [id, write] : writes_) {
+    if (write.pending->is_answered()) continue;
+    write.pending->Answer(UnavailableError(
+        "region {} left this store before the outcome of the write was known", core_.region.id));
   }
 }
 

@@ -1,6 +1,6 @@
 // Evaluates the commands of two-phase transactions, under latches like one-phase writes, and
 // handles turns (turns.h).
-#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/peer/write_pipeline.h"
 #include "raftstore/store/requests/forgotten.h"
 #include "raftstore/store/requests/txn_commands.h"
 
@@ -28,18 +28,18 @@ Refusal CheckTurn(const Command& command, const RegionMeta& region, const StoreO
 
 }  // namespace
 
-void Peer::AddTxnCommand(std::unique_ptr<Pending> pending) {
+void WritePipeline::AddTxnCommand(std::unique_ptr<Pending> pending) {
   Command& command = pending->command;
   Refusal refused = CheckWritable(command);
   if (!refused.has_value()) refused = CheckThrottle(command);
   if (command.has_prewrite() && shared_.locks.size_bytes() > shared_.options.lock_bytes_max) {
-    refused = Busy("memory for locks");
+    refused = core_.Busy("memory for locks");
   }
   if (refused.has_value()) {
     pending->Answer(store::Refuse(command, *std::move(refused)));
     return;
   }
-  auto prepared = PrepareTxnCommand(command, region_, shared_.options, shared_.snapshot);
+  auto prepared = PrepareTxnCommand(command, core_.region, shared_.options, shared_.snapshot);
   if (!prepared.ok()) {
     pending->Answer(prepared.status());
     return;
@@ -52,7 +52,7 @@ void Peer::AddTxnCommand(std::unique_ptr<Pending> pending) {
   Hold({.pending = std::move(pending), .request = {}}, std::move(hold.keys), hold.visible_from);
 }
 
-void Peer::EvaluateTxn(WriteId id, Write& write) {
+void WritePipeline::EvaluateTxn(WriteId id, Write& write) {
   const Command& command = write.pending->command;
   const MemoryReads memory(SourcesFor(write));
   absl::StatusOr<Evaluated> evaluated = EvaluateTxnCommand(command, shared_.snapshot);
@@ -64,11 +64,11 @@ void Peer::EvaluateTxn(WriteId id, Write& write) {
     write.pending->Answer(evaluated.status());
     return Finish(id);
   }
-  TakeBackForgotten(command, region_, *evaluated);
+  TakeBackForgotten(command, core_.region, *evaluated);
   if (evaluated->changes.empty()) return AnswerNothingWritten(id, std::move(evaluated->answer));
   const size_t bytes = command::SizeBytes(evaluated->changes) + command::kEntryHeaderBytes;
   if (bytes > command::kEntryBytesMax) {
-    return Refuse(id, EntryTooLarge(region_.id, bytes, command::kEntryBytesMax));
+    return Refuse(id, EntryTooLarge(core_.region.id, bytes, command::kEntryBytesMax));
   }
   write.changes = std::move(evaluated->changes);
   write.answer = std::move(evaluated->answer);
@@ -76,9 +76,9 @@ void Peer::EvaluateTxn(WriteId id, Write& write) {
   stamped_.push_back(id);
 }
 
-void Peer::AddTurnCommand(std::unique_ptr<Pending> pending) {
+void WritePipeline::AddTurnCommand(std::unique_ptr<Pending> pending) {
   const Command& command = pending->command;
-  if (Refusal refusal = CheckTurn(command, region_, shared_.options)) {
+  if (Refusal refusal = CheckTurn(command, core_.region, shared_.options)) {
     pending->Answer(store::Refuse(command, *std::move(refusal)));
     return;
   }
@@ -91,7 +91,7 @@ void Peer::AddTurnCommand(std::unique_ptr<Pending> pending) {
 
 // Ends the turns that the command's owner has on the command's keys. Call this for an EndTurns
 // request, and for a commit or a one-phase write that has changed the keys.
-void Peer::EndTurns(const Command& command) {
+void WritePipeline::EndTurns(const Command& command) {
   if (turns_.empty()) return;
   const auto end_all = [this](const auto& keys, uint64_t owner) {
     if (owner == 0) return;

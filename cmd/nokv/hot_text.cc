@@ -1,0 +1,122 @@
+#include "cmd/nokv/hot_text.h"
+
+#include "cmd/nokv/layout.h"
+#include "cmd/nokv/text.h"
+#include "gateway/backend/key_encoding.h"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace nokv::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+struct HotColumn {
+  const char* title;
+  const char* field;
+  Align align = Align::kRight;
+};
+
+// The rows may come from another program, so a field may be missing or have any type.
+std::string HotCell(const Json& row, const char* field) {
+  const auto found = row.find(field);
+  if (found == row.end()) return "";
+  if (found->is_number_float()) return fmt::format("{:.0f}", found->get<double>());
+  if (!found->is_string()) return JsonText(*found, -1);
+  const std::string& text = found->get_ref<const std::string&>();
+  const bool is_printable =
+      std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c <= '~'; });
+  return is_printable ? text : Escape(text);
+}
+
+// Leaves out columns that no row has.
+std::string HotTable(const Json& rows, std::vector<HotColumn> columns) {
+  std::erase_if(columns, [&](const HotColumn& column) {
+    return std::none_of(rows.begin(), rows.end(),
+                        [&](const Json& row) { return row.contains(column.field); });
+  });
+  std::vector<TextTable::Column> titles;
+  titles.reserve(columns.size());
+  for (const HotColumn& column : columns) titles.push_back({column.title, column.align});
+  TextTable table(std::move(titles));
+  for (const Json& row : rows) {
+    std::vector<std::string> cells;
+    cells.reserve(columns.size());
+    for (const HotColumn& column : columns) cells.push_back(HotCell(row, column.field));
+    table.AddRow(std::move(cells));
+  }
+  return table.ToString();
+}
+
+std::vector<HotColumn> HotKeyColumns(const char* title) {
+  return {{"READS/S", "reads_per_second"},
+          {"WRITES/S", "writes_per_second"},
+          {"REGION", "region_id"},
+          {"STORE", "store_id"},
+          {"REDIS DB", "redis_database"},
+          {"DATABASE", "database"},
+          {"COLLECTION IN SLOT", "redis_slot"},
+          {title, "key", Align::kLeft}};
+}
+
+}  // namespace
+
+Json StoredKeyJson(std::string_view key) {
+  if (const std::optional<backend::DecodedKey> redis = backend::DecodeObjectKey(key)) {
+    return {{"key", Escape(redis->key)}, {"redis_database", redis->database}};
+  }
+  // Stores report only the beginning of a long key, which lacks the end mark.
+  const std::string completed = std::string(key) + std::string("\0\1", 2);
+  if (const std::optional<backend::DecodedKey> redis = backend::DecodeObjectKey(completed)) {
+    return {{"key", Escape(redis->key) + "..."}, {"redis_database", redis->database}};
+  }
+  Json out = Json::object();
+  out["key"] = Escape(key);
+  if (key.size() >= backend::kRecordPrefixBytes && key[0] == backend::kSystemByte &&
+      key[1] == backend::kObjectSpace && backend::IsRecordKey(key)) {
+    const backend::Collection collection = backend::CollectionOf(key);
+    out["redis_database"] = static_cast<int>(collection.database);
+    out["redis_slot"] = collection.slot;
+  }
+  return out;
+}
+
+Json FirstHotRows(const Json& lists, size_t limit) {
+  Json out = Json::object();
+  if (!lists.is_object()) return out;
+  for (const auto& list : lists.items()) {
+    if (!list.value().is_array()) continue;
+    Json rows = Json::array();
+    for (const Json& row : list.value()) {
+      if (row.is_object() && rows.size() < limit) rows.push_back(row);
+    }
+    out[list.key()] = std::move(rows);
+  }
+  return out;
+}
+
+std::string HotText(const Json& lists) {
+  std::string text;
+  const auto add = [&](const char* name, std::vector<HotColumn> columns) {
+    const auto rows = lists.find(name);
+    if (rows == lists.end() || rows->empty()) return;
+    text += (text.empty() ? "" : "\n") + HotTable(*rows, std::move(columns));
+  };
+  add("most_read", HotKeyColumns("MOST READ KEY"));
+  add("most_written", HotKeyColumns("MOST WRITTEN KEY"));
+  add("busiest_regions", {{"READS/S", "reads_per_second"},
+                          {"WRITES/S", "writes_per_second"},
+                          {"BUSIEST REGION", "id"},
+                          {"LEADER", "leader_store_id"},
+                          {"START", "start_key", Align::kLeft},
+                          {"END", "end_key", Align::kLeft}});
+  return text.empty() ? "no keys were read or written lately\n" : text;
+}
+
+}  // namespace nokv::cli

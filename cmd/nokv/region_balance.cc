@@ -1,0 +1,110 @@
+// `nokv region balance`, `pause` and `resume`: show and change how PD balances the stores.
+#include "cmd/daemon/flags.h"
+#include "cmd/nokv/balance_text.h"
+#include "cmd/nokv/command.h"
+#include "cmd/nokv/layout.h"
+#include "cmd/nokv/pd_call.h"
+
+#include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace nokv::cli {
+namespace {
+
+// As in pd.proto.
+constexpr uint64_t kCopyRateMin = 1 << 20;
+constexpr int kCopiesMax = 16;
+
+struct BalanceFlags : PdFlags {
+  std::optional<std::string> copy_rate = {};
+  std::optional<uint32_t> copies = {};
+};
+
+absl::StatusOr<uint64_t> CopyRateOf(const std::string& text) {
+  if (text == "default") return uint64_t{0};
+  const absl::StatusOr<uint64_t> bytes = daemon::ParseBytes(text);
+  if (bytes.ok() && *bytes >= kCopyRateMin) return *bytes;
+  return WithHint(InvalidArgumentError("--copy-rate {} is not a size of at least 1MiB", text),
+                  "write bytes a second, such as 64MiB, or `default`; `nokv region pause` stops "
+                  "balancing");
+}
+
+absl::Status SetPaused(const BalanceFlags& flags, bool is_paused) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> pd, ConnectToPd(flags));
+  pd::v1::SetSchedulingRequest request;
+  request.set_is_paused(is_paused);
+  const absl::StatusOr<pd::v1::Scheduling> scheduling =
+      pd->Call(&pd::PdClient::SetScheduling, std::move(request));
+  if (!scheduling.ok()) return WithPdHint(scheduling.status());
+  flags.json ? PrintLine(JsonText(SchedulingJson(*scheduling)))
+             : Print(SchedulingText(*scheduling));
+  return absl::OkStatus();
+}
+
+absl::Status PauseBalancing(const BalanceFlags& flags) { return SetPaused(flags, true); }
+
+absl::Status ResumeBalancing(const BalanceFlags& flags) { return SetPaused(flags, false); }
+
+absl::Status ShowBalancing(const BalanceFlags& flags) {
+  pd::v1::SetSchedulingRequest request;
+  if (flags.copy_rate.has_value()) {
+    ASSIGN_OR_RETURN(const uint64_t rate, CopyRateOf(*flags.copy_rate));
+    request.set_copy_bytes_per_second(rate);
+  }
+  if (flags.copies.has_value()) request.set_copies_max(*flags.copies);
+  ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> pd, ConnectToPd(flags));
+  const absl::StatusOr<pd::v1::Scheduling> scheduling =
+      pd->Call(&pd::PdClient::SetScheduling, std::move(request));
+  if (!scheduling.ok()) return WithPdHint(scheduling.status());
+  // The settings may have changed already, so a failure of this call must not fail the command.
+  const absl::StatusOr<pd::v1::DiagnoseResponse> diagnosis =
+      pd->Call(&pd::PdClient::Diagnose, pd::v1::DiagnoseRequest());
+  const std::string explanation = diagnosis.ok() ? diagnosis->balance_explanation() : std::string();
+  if (flags.json) {
+    nlohmann::ordered_json out = SchedulingJson(*scheduling);
+    out["explanation"] = explanation;
+    PrintLine(JsonText(out));
+  } else {
+    Print(SchedulingText(*scheduling));
+    if (!explanation.empty()) PrintLine(explanation);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void AddRegionBalance(CLI::App& region, Action& chosen) {
+  const auto flags = std::make_shared<BalanceFlags>();
+  CLI::App& balance = AddPdCommand(
+      region, chosen, flags,
+      {.name = "balance",
+       .description = "Show what PD splits, moves and merges, and change how fast it copies",
+       .example = "nokv region balance --copy-rate 64MiB --copies 4"},
+      ShowBalancing);
+  balance
+      .add_option("--copy-rate", flags->copy_rate,
+                  "Bytes a second for all copies to one store: at least 1MiB, or `default`")
+      ->type_name("BYTES");
+  balance.add_option("--copies", flags->copies, "Number of copies to one store at a time")
+      ->check(CLI::Range(1, kCopiesMax))
+      ->type_name("N");
+  AddPdCommand(
+      region, chosen, flags,
+      {.name = "pause",
+       .description = "Stop moves, merges and splits by load. Repairs and other splits go on",
+       .example = "nokv region pause"},
+      PauseBalancing);
+  AddPdCommand(region, chosen, flags,
+               {.name = "resume",
+                .description = "Continue moves, merges and splits by load",
+                .example = "nokv region resume"},
+               ResumeBalancing);
+}
+
+}  // namespace nokv::cli

@@ -1,0 +1,65 @@
+#include "hot/top_keys.h"
+
+#include <algorithm>
+#include <cmath>
+
+namespace nokv::hot {
+namespace {
+
+constexpr uint64_t kFadeStepNanos = 100'000'000;
+constexpr double kOccurrencesMin = 0.25;  // A key with less has faded.
+
+}  // namespace
+
+double TopKeys::LeftAt(uint64_t now_nanos) const {
+  const auto nanos = static_cast<double>(std::max(now_nanos, faded_nanos_) - faded_nanos_);
+  return std::exp(-nanos / absl::ToDoubleNanoseconds(kMemory));
+}
+
+void TopKeys::Add(const Key& key, double weight, uint64_t now_nanos) {
+  if (now_nanos >= faded_nanos_ + kFadeStepNanos) {
+    const double left = LeftAt(now_nanos);
+    for (Count& count : counts_) {
+      count.rank *= left;
+      count.own *= left;
+    }
+    faded_nanos_ = now_nanos;
+  }
+  const uint64_t hash = key.Hash();
+  size_t place = 0;  // Of the lowest rank.
+  for (size_t i = 0; i < counts_.size(); ++i) {
+    if (counts_[i].hash == hash) {
+      counts_[i].rank += weight;
+      counts_[i].own += weight;
+      return;
+    }
+    if (counts_[i].rank < counts_[place].rank) place = i;
+  }
+  if (counts_.size() < kKeysMax) {
+    place = counts_.size();
+    counts_.emplace_back();
+    names_.emplace_back();
+  }
+  // Any key can be sampled once. That proves only one occurrence.
+  counts_[place] = {.hash = hash, .rank = counts_[place].rank + weight, .own = 1};
+  names_[place].key = key.bytes.substr(0, kKeyBytesMax);
+  names_[place].space = key.space;
+}
+
+std::vector<TopKeys::Found> TopKeys::List(uint64_t now_nanos) const {
+  const double left = LeftAt(now_nanos);
+  std::vector<Found> found;
+  for (size_t i = 0; i < counts_.size(); ++i) {
+    const double occurrences = counts_[i].own * left;
+    if (occurrences < kOccurrencesMin) continue;
+    found.push_back({.key = names_[i].key,
+                     .space = names_[i].space,
+                     .hash = counts_[i].hash,
+                     .per_second = occurrences / absl::ToDoubleSeconds(kMemory)});
+  }
+  std::stable_sort(found.begin(), found.end(),
+                   [](const Found& a, const Found& b) { return a.per_second > b.per_second; });
+  return found;
+}
+
+}  // namespace nokv::hot

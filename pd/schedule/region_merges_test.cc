@@ -1,0 +1,104 @@
+#include "pd/schedule/region_merges.h"
+
+#include "pd/schedule/test_world.h"
+
+#include <catch2/catch.hpp>
+
+namespace nokv::pd::region_merges_test {
+namespace {
+
+constexpr uint64_t kRegionBytes = 32 << 20;
+
+RepairWorld MakeWorld(uint64_t stores, std::optional<uint64_t> merge_after_ms = 10'000) {
+  RepairWorld world;
+  for (uint64_t id = 1; id <= stores; ++id) world.AddStore(id);
+  world.Grow({.region_bytes = kRegionBytes, .merge_after_ms = merge_after_ms});
+  return world;
+}
+
+TEST_CASE("after 95 % of the data is deleted, a fifth of the regions is left at most",
+          "[pd][schedule]") {
+  RepairWorld world = MakeWorld(5);
+  for (uint64_t i = 0; i < 60; ++i) {
+    world.AddNeighbours(1, {1 + i % 5, 1 + (i + 1) % 5, 1 + (i + 2) % 5}, kRegionBytes);
+  }
+  world.Step(20);
+  REQUIRE(world.reports.size() == 60);
+  const bool is_one_range = GENERATE(true, false);
+  for (size_t i = 0; i < world.reports.size(); ++i) {
+    const uint64_t left_bytes = i < 3 ? kRegionBytes : 0;
+    world.reports[i].stats.size_bytes = is_one_range ? left_bytes : kRegionBytes / 20;
+  }
+  world.Step(300);
+  REQUIRE(world.reports.size() <= 12);
+  REQUIRE(world.pd->book.done().splits == 0);
+  REQUIRE(world.AreAllWell());
+  const uint64_t done = world.pd->book.done_count();
+  world.Step(60);
+  REQUIRE(world.pd->book.done_count() == done);
+}
+
+TEST_CASE("no merge removes a kept border until it is released", "[pd][schedule]") {
+  RepairWorld world = MakeWorld(3);
+  world.AddNeighbours(4, {1, 2, 3}, 0);
+  world.Step();
+  const std::string border = world.reports[2].region.start_key;
+  REQUIRE(world.pd->cluster.KeepBorder(border).ok());
+  world.Step(30);
+  REQUIRE(world.reports.size() == 2);
+  REQUIRE(world.pd->cluster.ReleaseBorder(border).ok());
+  world.Step(5);
+  REQUIRE(world.reports.size() == 1);
+}
+
+TEST_CASE("regions don't merge soon after a split, also if PD restarts", "[pd][schedule]") {
+  RepairWorld world = MakeWorld(3, 60'000);
+  world.AddNeighbours(1, {1, 2, 3}, kRegionBytes);
+  world.Step(100);
+  world.after_split = [](RegionStats& left, RegionStats& right) {
+    left.size_bytes = 0;
+    right.size_bytes = 0;
+  };
+  ++world.reports[0].stats.size_bytes;
+  world.Step(10);
+  if (GENERATE(true, false)) world.RestartPd();
+  world.Step(45);
+  REQUIRE(world.reports.size() == 2);
+  world.Step(20);
+  REQUIRE(world.reports.size() == 1);
+}
+
+TEST_CASE("nothing merges while merges are off or paused, or while a replica is away",
+          "[pd][schedule]") {
+  const int reason = GENERATE(0, 1, 2);
+  RepairWorld world = reason == 0 ? MakeWorld(3, std::nullopt) : MakeWorld(3);
+  world.AddNeighbours(2, {1, 2, 3}, 0);
+  world.Step();
+  world.settings.is_paused = reason == 1;
+  world.hosts[StoreId{3}].is_alive = reason != 2;
+  world.Step(25);
+  REQUIRE(world.reports.size() == 2);
+}
+
+TEST_CASE("a small range with many requests is not split and merged in turns", "[pd][schedule]") {
+  RepairWorld world = MakeWorld(3, 1'000);
+  world.AddNeighbours(1, {1, 2, 3}, 0);
+  world.reports[0].stats.reads_per_second = 300;
+  // The leaders of both halves begin to count at 0.
+  world.after_split = [](RegionStats& left, RegionStats& right) {
+    left.reads_per_second = 0;
+    right.reads_per_second = 0;
+  };
+  for (int i = 0; i < 30 && world.reports.size() == 1; ++i) world.Step();
+  world.Step(10);
+  for (RegionReport& report : world.reports) report.stats.reads_per_second = 150;
+  world.Step(300);
+  REQUIRE(world.pd->book.done().splits == 1);
+  REQUIRE(world.pd->book.done().merges == 0);
+  for (RegionReport& report : world.reports) report.stats.reads_per_second = 10;
+  world.Step(5);
+  REQUIRE(world.reports.size() == 1);
+}
+
+}  // namespace
+}  // namespace nokv::pd::region_merges_test

@@ -1,0 +1,122 @@
+#include "raftstore/store/peer/peer_table.h"
+
+#include <algorithm>
+
+namespace nokv::store {
+
+Peer& PeerTable::Add(std::unique_ptr<Peer> peer) {
+  Peer& added = *peer;
+  timers_.Set(added.region().id, shared_.ticks + added.raft().ticks_until_action());
+  peers_[added.region().id] = std::move(peer);
+  Relist(added);
+  return added;
+}
+
+void PeerTable::Erase(Peer& peer) {
+  const RegionId region = peer.region().id;
+  std::erase(touched_, &peer);
+  std::erase(watched_, &peer);
+  SetLists(peer, 0);
+  peers_.erase(region);
+}
+
+Peer* PeerTable::Find(RegionId region) const {
+  const auto peer = peers_.find(region);
+  return peer == peers_.end() ? nullptr : peer->second.get();
+}
+
+void PeerTable::Touch(Peer& peer) {
+  peer.AdvanceTicks();
+  if (!std::exchange(peer.is_touched, true)) touched_.push_back(&peer);
+}
+
+void PeerTable::TouchDue() {
+  std::vector<RegionId> due;
+  timers_.TakeDue(shared_.ticks, due);
+  for (const RegionId region : due) {
+    if (Peer* const peer = Find(region)) Touch(*peer);
+  }
+}
+
+void PeerTable::EndRound() {
+  std::vector<Peer*> served;
+  for (Peer* const peer : std::exchange(touched_, {})) {
+    peer->is_touched = false;
+    timers_.Set(peer->region().id, shared_.ticks + peer->raft().ticks_until_action());
+    Relist(*peer);
+    const bool had_turn = peer->TakeTurn();
+    if (!peer->has_work()) continue;
+    if (had_turn) {
+      served.push_back(peer);
+    } else {
+      Touch(*peer);
+    }
+  }
+  for (Peer* const peer : served) Touch(*peer);
+}
+
+void PeerTable::Watch(Peer& peer) {
+  if (!std::exchange(peer.is_watched, true)) watched_.push_back(&peer);
+}
+
+void PeerTable::ExpireCommands() {
+  for (Peer* const peer : std::exchange(watched_, {})) {
+    peer->Expire();
+    Touch(*peer);  // Expired commands may have released latches, so other writes can continue.
+    peer->is_watched = peer->has_waiting();
+    if (peer->is_watched) watched_.push_back(peer);
+  }
+}
+
+void PeerTable::Relist(Peer& peer) { SetLists(peer, ListsOf(peer)); }
+
+// Runs for each peer of each round, so all conditions must be cheap.
+uint32_t PeerTable::ListsOf(const Peer& peer) const {
+  uint32_t lists = 0;
+  const auto add_if = [&lists](WorkList list, bool is_met) {
+    if (is_met) lists |= uint32_t{1} << static_cast<int>(list);
+  };
+  const raft::Raft& raft = peer.raft();
+  add_if(WorkList::kRemoved, peer.region().FindPeer(raft.id()) == nullptr);
+  add_if(WorkList::kNeedsCopy, peer.is_frozen() || raft.needs_snapshot());
+  add_if(WorkList::kLoad, !peer.load.empty());
+  if (!raft.is_leader()) {
+    add_if(WorkList::kLeaderless, raft.leader() == raft::kNobody);
+    add_if(WorkList::kSilent, !peer.HasHeard(raft.leader()));
+    return lists;
+  }
+  add_if(WorkList::kLeading, true);
+  add_if(WorkList::kLeftOthers, peer.HasMembersLeftBehind());
+  add_if(WorkList::kMemberNews, peer.HasMemberNews());
+  add_if(WorkList::kLongLog, peer.HasLongLog());
+  add_if(WorkList::kGcLimits, peer.HasOldGcLimits());
+  add_if(WorkList::kGarbage, peer.HasGarbage());
+  add_if(WorkList::kComparison, peer.IsComparisonDue());
+  add_if(WorkList::kSize, peer.size.IsDue(shared_.now_nanos));
+  return lists;
+}
+
+void PeerTable::SetLists(Peer& peer, uint32_t lists) {
+  const uint32_t changed = std::exchange(peer.work_lists, lists) ^ lists;
+  for (size_t i = 0; (changed >> i) != 0; ++i) {
+    if ((changed >> i & 1) == 0) continue;
+    if ((lists >> i & 1) != 0) {
+      lists_[i].insert(peer.region().id);
+    } else {
+      lists_[i].erase(peer.region().id);
+    }
+  }
+}
+
+std::vector<Peer*> PeerTable::In(WorkList list, RegionId after, size_t count_max) const {
+  const std::set<RegionId>& regions = IdsIn(list);
+  std::vector<Peer*> found;
+  auto next = regions.upper_bound(after);
+  while (found.size() < std::min(count_max, regions.size())) {
+    if (next == regions.end()) next = regions.begin();
+    found.push_back(Find(*next++));
+  }
+  return found;
+}
+
+}  // namespace nokv::store

@@ -1,0 +1,103 @@
+// The peers of a store, and the lists that say which of them need attention.
+//
+// A round handles only the peers that were *touched*: by an input, or by their timer. At its end,
+// the table puts each of them on the *work lists* whose condition it meets. Periodic tasks visit
+// these lists, and never all peers. A list is as old as the last round of each peer, so tasks check
+// the condition again. Conditions may depend on the time, because a peer's timer touches it at
+// least once in an election timeout.
+//
+// Thread-safety: used only by the loop.
+#pragma once
+
+#include "raftstore/store/peer/peer.h"
+#include "raftstore/store/runtime/timers.h"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace nokv::store {
+
+enum class WorkList : uint8_t {
+  kLeading,
+  kLeaderless,  // It knows no leader.
+  kSilent,      // It hears no leader, so it may have been removed.
+  kRemoved,     // It has applied its own removal.
+  kNeedsCopy,   // It lacks truncated entries, or its rows are being replaced.
+  kLeftOthers,  // It leads, and another member lacks truncated entries.
+  kMemberNews,  // Peer::WatchPeers() has something to do.
+  kLongLog,     // Peer::CutQuietLog() may have something to do.
+  kGcLimits,    // It leads, and its GC limits are below those of PD.
+  kGarbage,     // See Peer::HasGarbage().
+  kComparison,  // Its replicas are due to be compared.
+  kSize,        // It leads, and is due to be measured.
+  kLoad,        // It has had requests recently.
+  kCount,
+};
+
+class PeerTable {
+ public:
+  using All = std::map<RegionId, std::unique_ptr<Peer>>;
+
+  explicit PeerTable(const Shared& shared) : shared_(shared) {}
+
+  Peer& Add(std::unique_ptr<Peer> peer);
+
+  // Destroys the peer. Must not be called while a function iterates over touched().
+  void Erase(Peer& peer);
+
+  // Returns null if the region has no peer here.
+  Peer* Find(RegionId region) const;
+
+  const All& all() const { return peers_; }
+
+  // --- The peers of a round.
+
+  // Gives the peer all ticks up to the time of the round, and adds it to the round's peers.
+  void Touch(Peer& peer);
+
+  // Touches the peers whose timers are due.
+  void TouchDue();
+
+  // Has no duplicates.
+  const std::vector<Peer*>& touched() const { return touched_; }
+
+  // Ends the round. Peers with more work stay touched. Those that used budget in this round go to
+  // the end of the queue, so that no region starves the others.
+  void EndRound();
+
+  // --- Work lists.
+
+  // Call before the peer gets a command, so that ExpireCommands() finds it.
+  void Watch(Peer& peer);
+
+  // Answers commands whose deadline has passed.
+  void ExpireCommands();
+
+  // Updates the lists after a change of a peer that was not touched.
+  void Relist(Peer& peer);
+
+  const std::set<RegionId>& IdsIn(WorkList list) const { return lists_[static_cast<size_t>(list)]; }
+
+  // Returns up to `count_max` peers of the list. Begins after the region `after`, and continues at
+  // the start of the list.
+  std::vector<Peer*> In(WorkList list, RegionId after = 0, size_t count_max = SIZE_MAX) const;
+
+ private:
+  uint32_t ListsOf(const Peer& peer) const;
+  void SetLists(Peer& peer, uint32_t lists);
+
+  const Shared& shared_;
+  All peers_;
+  Timers timers_;
+  std::vector<Peer*> touched_;
+  std::vector<Peer*> watched_;  // Peers that may have waiting commands, without duplicates.
+  std::array<std::set<RegionId>, static_cast<size_t>(WorkList::kCount)> lists_;
+};
+
+}  // namespace nokv::store

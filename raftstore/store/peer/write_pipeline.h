@@ -1,0 +1,139 @@
+// The write commands of one region, from their arrival at the leader until they are answered.
+//
+//   latches ─► evaluated ─► timestamp ─► proposed ─► applied ─► answered
+//                 └─ nothing to write ─► joins the read queue, with its answer
+//
+// Invariants:
+// - A write is refused only if it is certain that it will never be applied.
+// - A proposed write keeps its latches until it is applied or lost, or this peer loses leadership.
+// - A leader that may evaluate has no unresolved proposals of earlier terms.
+//
+// Thread-safety: used only by the loop.
+#pragma once
+
+#include "engine/base/memory_reads.h"
+#include "percolator/mvcc/one_phase.h"
+#include "raftstore/command/command.h"
+#include "raftstore/store/peer/peer_core.h"
+#include "raftstore/store/peer/proposals.h"
+#include "raftstore/store/peer/read_queue.h"
+#include "raftstore/store/requests/request.h"
+#include "raftstore/store/requests/turns.h"
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+namespace nokv::store {
+
+class WritePipeline {
+ public:
+  // `core` and `reads` must outlive the pipeline.
+  WritePipeline(PeerCore& core, ReadQueue& reads)
+      : core_(core), shared_(core.shared), reads_(reads) {}
+
+  // Checks a one-phase write, a transaction command or a command for turns, and queues it.
+  void Add(std::unique_ptr<Pending> pending);
+
+  // Continues with a write whose records were loaded into memory.
+  void Resume(WriteId id);
+
+  void Stamp(WriteId id, const absl::StatusOr<mvcc::Timestamp>& commit);
+
+  // Evaluates writes within the round's budget, and proposes them. Only for leaders.
+  void Work();
+
+  // Call when the entry at `index` and `term` was applied. `effects[i]` says whether its command
+  // `i` had an effect.
+  void Applied(raft::Index index, raft::Term term, std::span<const bool> effects);
+
+  // Answers commands whose deadline has passed.
+  void Expire();
+
+  // Call when the region's range has changed. Proposed writes keep their latches: their entries
+  // name the old version, so they are refused when they are applied.
+  void DismissUnproposed();
+
+  void LoseLeadership();
+
+  // Answers the proposed writes. Call it after LoseLeadership(), before the peer is destroyed.
+  void Close();
+
+  // Writes count only after this leader has applied an entry of its own term.
+  bool has_work() const { return !runnable_.empty() && core_.raft->may_evaluate(); }
+
+  bool has_waiting() const { return !writes_.empty() || !turns_.empty(); }
+
+  // Call at the end of a round. Returns false if writes are left although none was evaluated.
+  bool TakeTurn() { return std::exchange(had_turn_, false) || !has_work(); }
+
+ private:
+  enum class WriteState : uint8_t { kLatching, kRunnable, kAwaitingTimestamp, kStamped, kProposed };
+
+  struct Write {
+    std::unique_ptr<Pending> pending;
+    // The parsed one-phase write. It points into the command. Empty for other commands, and after
+    // the command's body was freed.
+    mvcc::OnePhase request;
+    WriteState state = WriteState::kLatching;
+    bool is_prefetched = false;  // A reader thread is loading its records, or has loaded them.
+    raft::Term term = 0;         // The term in which it was evaluated.
+    mvcc::NoConflict clear = {};
+    mvcc::Timestamp commit = {};
+    std::vector<int64_t> sums = {};
+    // The result of the evaluation of a transaction command. Not used for one-phase writes.
+    std::vector<mvcc::Change> changes = {};
+    std::optional<CommandResult> answer = {};
+  };
+
+  void AddOnePhase(std::unique_ptr<Pending> pending);
+  void Hold(Write write, std::vector<std::string> keys, mvcc::Timestamp visible_from);
+  Refusal CheckWritable(const Command& command) const;
+  Refusal CheckThrottle(const Command& command);
+  void EvaluateRunnable();
+  bool IsTooOld(mvcc::Timestamp start) const;
+  void Evaluate(WriteId id, Write& write);
+  void Prefetch(WriteId id, Write& write);
+
+  // Where the loop may read from to evaluate the write. After a prefetch it may read from
+  // everywhere.
+  MemoryReads::Sources SourcesFor(const Write& write) const {
+    return write.is_prefetched ? MemoryReads::Sources::kAll
+                               : shared_.readers->LoopSources(shared_.now_nanos);
+  }
+
+  void EvaluateOnePhase(WriteId id, Write& write);
+  void ProposeStamped();
+  std::optional<std::vector<mvcc::Change>> Changes(WriteId id, Write& write);
+  void ProposeBatch(command::EntryBuilder& builder, std::vector<WriteId>& batch);
+  void Succeed(WriteId id);
+  void Refuse(WriteId id, RegionError error);
+  void AnswerNothingWritten(WriteId id, CommandResult answer);
+  void Finish(WriteId id);
+  void ForgetBody(Write& write);
+
+  // write_pipeline_txns.cc
+  void AddTxnCommand(std::unique_ptr<Pending> pending);
+  void EvaluateTxn(WriteId id, Write& write);
+  void AddTurnCommand(std::unique_ptr<Pending> pending);
+  void EndTurns(const Command& command);
+
+  PeerCore& core_;
+  Shared& shared_;
+  ReadQueue& reads_;
+
+  std::unordered_map<WriteId, Write> writes_;
+  std::deque<WriteId> runnable_;  // Writes that hold their latches and wait for their evaluation.
+  std::vector<WriteId> stamped_;  // Writes that have a timestamp and wait to be proposed.
+  Proposals proposals_;
+  Turns turns_;
+  bool had_turn_ = false;  // This pipeline has used some of the round's budget.
+};
+
+}  // namespace nokv::store

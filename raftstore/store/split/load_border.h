@@ -1,0 +1,27 @@
+// Chooses the border of a split from samples of the requested keys (peer/region_load.h).
+//
+// Thread-safety: pure functions.
+#pragma once
+
+#include "region/region.h"
+
+#include <optional>
+#include <span>
+#include <string>
+
+namespace nokv::store {
+
+struct LoadBorder {
+  std::optional<std::string> key = {};  // Strictly inside the region.
+  bool has_one_hot_key = false;         // There are enough samples, but no border.
+};
+
+// Returns the border in the middle of the samples, if it gives each half a quarter of them. A slot
+// of Redis data counts as one key, unless it is cut already. Ascending keys have no border, because
+// one half would get all further requests.
+LoadBorder BorderByLoad(const Region& region, std::span<const std::string> samples);
+
+// If the samples ascend with time, returns one of the latest.
+std::optional<std::string> LatestIfAscending(std::span<const std::string> samples);
+
+}  // namespace nokv::store

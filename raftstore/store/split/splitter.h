@@ -1,0 +1,42 @@
+// Carries out PD's orders to split a region: chooses the border if PD names none, and proposes it.
+//
+// PD repeats an order until the region has split, so one that can't be carried out now is dropped.
+// If there is no border, the next report of the region says why.
+//
+// Thread-safety: used only by the loop. Searches by size run in the background. They use the
+// database, but no other state of the store.
+#pragma once
+
+#include "engine/base/status.h"
+#include "proto/pd.pb.h"
+#include "raftstore/store/peer/store_parts.h"
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace nokv::store {
+
+class Splitter {
+ public:
+  explicit Splitter(const StoreParts& parts) : parts_(parts) {}
+
+  // The caller has checked the order's epoch, and has touched the peer.
+  void CarryOut(Peer& peer, const pd::v1::SplitRegion& order);
+
+ private:
+  struct Search {
+    RegionId region = 0;
+    Epoch epoch = {};
+    RegionId child = 0;
+  };
+
+  void SearchBySize(const Peer& peer, RegionId child);
+  void TakeBorder(const Search& search, const absl::StatusOr<std::optional<std::string>>& border);
+
+  const StoreParts parts_;
+  std::set<RegionId> searching_;
+};
+
+}  // namespace nokv::store
