@@ -31,6 +31,17 @@ absl::Status DecodeChange(Decoder& decoder, std::vector<ChangeView>& changes) {
   return absl::OkStatus();
 }
 
+absl::Status DecodeMerge(Decoder& decoder, Command& command) {
+  uint8_t step = 0;
+  if (!decoder.Fixed(&step) || !decoder.LengthPrefixed(&command.other_region)) {
+    return Malformed("a step of a merge is cut short");
+  }
+  command.merge_step = static_cast<MergeStep>(step);
+  if (step != 0 && command.merge_step <= MergeStep::kClose) return absl::OkStatus();
+  return UnimplementedError("an entry has step {} of a merge, which this program does not know",
+                            step);
+}
+
 absl::Status DecodeCommand(Decoder& decoder, DecodedEntry& entry) {
   uint8_t kind = 0;
   Command command;
@@ -65,6 +76,9 @@ absl::Status DecodeCommand(Decoder& decoder, DecodedEntry& entry) {
       if (!decoder.Varint(&command.new_region) || !decoder.LengthPrefixed(&command.split_key)) {
         return Malformed("a split is cut short");
       }
+      break;
+    case Kind::kMerge:
+      RETURN_IF_ERROR(DecodeMerge(decoder, command));
       break;
     default:
       return UnimplementedError(
@@ -141,6 +155,15 @@ void EntryBuilder::AddSplit(uint64_t region_version, std::string_view key, uint6
   PutVarint(body_, region_version);
   PutVarint(body_, new_region);
   PutLengthPrefixed(body_, key);
+  ++count_;
+}
+
+void EntryBuilder::AddMerge(uint64_t region_version, MergeStep step,
+                            std::string_view other_region) {
+  body_.push_back(static_cast<char>(Kind::kMerge));
+  PutVarint(body_, region_version);
+  body_.push_back(static_cast<char>(step));
+  PutLengthPrefixed(body_, other_region);
   ++count_;
 }
 

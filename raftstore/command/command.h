@@ -8,10 +8,12 @@
 //              GC limits (3):    limit u64 | delete limit u64
 //              compare rows (4): method varint
 //              split (5):        new region varint | key size varint | key
+//              merge (6):        step u8 | size varint | record of the other region
 //   change  := what u8 (family in the low four bits; 16: a deletion) | key size varint | key
 //            | if not a deletion: value size varint | value
 //
-// Leaders propose GC limits from cluster version 2 on, comparisons from 3 on, and splits from 4 on.
+// Leaders propose GC limits from cluster version 2 on, comparisons from 3 on, and splits and merges
+// from 4 on.
 //
 // An empty entry has no commands. Each new leader appends one to begin its term.
 //
@@ -44,6 +46,17 @@ enum class Kind : uint8_t {
   // Changes nothing. The leader compares the rows that the replicas have after this entry.
   kCompareRows = 4,
   kSplit = 5,  // A new region gets the keys from `split_key` on.
+  kMerge = 6,  // One step of a merge.
+};
+
+// The left region takes over the keys of the right one. store/storage/merge_steps.h has the rules.
+enum class MergeStep : uint8_t {
+  kExpect = 1,  // Left: the merge begins.
+  kSeal = 2,    // Right: serves nothing from now on.
+  kAbsorb = 3,  // Left: takes the keys. The right region no longer exists.
+  kCancel = 4,  // Left: will not take them.
+  kResume = 5,  // Right: serves again, and can't be sealed for this merge any more.
+  kClose = 6,   // Left: forgets the cancelled merge.
 };
 
 // A decoded change. `key` and `value` point into the entry's bytes.
@@ -65,6 +78,9 @@ struct Command {
   uint64_t hash_method = 0;         // Compare rows only; see store::RegionHashes.
   uint64_t new_region = 0;          // Split only.
   std::string_view split_key = {};  // A user key. It points into the entry's bytes.
+  // Merge only. The record points into the entry's bytes, and is empty in the last three steps.
+  MergeStep merge_step = MergeStep::kExpect;
+  std::string_view other_region = {};
   // Write only: the range of its changes in DecodedEntry::changes.
   size_t changes_begin = 0;
   size_t changes_end = 0;
@@ -94,6 +110,7 @@ class EntryBuilder {
   void AddGcLimits(uint64_t region_version, uint64_t gc_limit_ts, uint64_t gc_delete_ts);
   void AddCompareRows(uint64_t region_version, uint64_t hash_method);
   void AddSplit(uint64_t region_version, std::string_view key, uint64_t new_region);
+  void AddMerge(uint64_t region_version, MergeStep step, std::string_view other_region);
 
   bool empty() const { return count_ == 0; }
 

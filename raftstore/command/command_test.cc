@@ -82,6 +82,25 @@ TEST_CASE("the bytes of a split are these", "[command][format]") {
   }
 }
 
+TEST_CASE("the bytes of a step of a merge are these", "[command][format]") {
+  EntryBuilder builder;
+  builder.AddMerge(7, MergeStep::kAbsorb, "right");
+  std::string bytes = builder.Take();
+  REQUIRE(bytes == "\x01\x01\x06\x07\x03\x05right");
+  DecodedEntry entry;
+  REQUIRE(DecodeEntry(bytes, entry).ok());
+  REQUIRE(entry.commands.size() == 1);
+  REQUIRE(entry.commands[0].kind == Kind::kMerge);
+  REQUIRE(entry.commands[0].region_version == 7);
+  REQUIRE(entry.commands[0].merge_step == MergeStep::kAbsorb);
+  REQUIRE(entry.commands[0].other_region == "right");
+  for (size_t size = 1; size < bytes.size(); ++size) {
+    REQUIRE(absl::IsDataLoss(DecodeEntry(bytes.substr(0, size), entry)));
+  }
+  bytes[4] = 7;
+  REQUIRE(absl::IsUnimplemented(DecodeEntry(bytes, entry)));
+}
+
 TEST_CASE("an entry without bytes has no commands", "[command]") {
   DecodedEntry entry;
   REQUIRE(DecodeEntry(TwoCommands(), entry).ok());

@@ -8,7 +8,8 @@
 //   - a crash loses neither term nor vote nor acknowledged entries, if the caller keeps the order
 //     of ready.h;
 //   - a leader never changes or removes an entry of its own log;
-//   - the commit index never decreases, and a leader advances it only to an entry of its own term;
+//   - the commit index never decreases, and a leader advances it only to an entry of its own term,
+//     or by NoteCommitted();
 //   - applied ≤ committed, and entries are handed out to apply only when they are durable here
 //     (but see RaftOptions::leader_applies_early);
 //   - at most one configuration change is proposed but not applied yet.
@@ -132,6 +133,10 @@ class Raft {
   // Reports whether a snapshot reached `peer`. The caller must call this for every snapshot message
   // that a Ready contained: until then the leader may send no entries to that peer.
   void ReportSnapshot(PeerId peer, SnapshotOutcome outcome);
+
+  // Tells a leader that an earlier leader has committed the entry at `index` and `term`. The caller
+  // must know this from a peer that has applied the entry. Does nothing if this peer doesn't lead.
+  void NoteCommitted(Index index, Term term);
 
   // Reports that the Ready with this number and all earlier Readies are durable.
   void Persisted(uint64_t ready);

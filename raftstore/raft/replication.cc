@@ -166,6 +166,13 @@ void Raft::MaybeCommit() {
   MaybeStartReadRound();
 }
 
+void Raft::NoteCommitted(Index index, Term term) {
+  if (!failure_.ok() || !is_leader() || term >= term_) return;
+  if (index <= log_.committed() || index > log_.last_index() || !log_.Matches(index, term)) return;
+  log_.CommitTo(index);
+  must_replicate_ = true;
+}
+
 absl::Status Raft::HandleAppendReply(const Message& reply) {
   Progress* const peer = is_leader() ? FindProgress(reply.from) : nullptr;
   if (peer == nullptr) {

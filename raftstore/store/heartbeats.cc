@@ -57,6 +57,7 @@ pd::v1::RegionReport ReportOf(Peer& peer) {
   }
   report.set_leader_peer_id(peer.raft().id());
   report.set_term(peer.raft().term());
+  report.set_is_merging(peer.region().merge.has_value());
   report.set_gc_limit_ts(peer.GcDoneUpTo());
   for (const raft::Progress& progress : peer.raft().progress()) {
     if (progress.id != peer.raft().id() && !peer.HasHeard(progress.id)) {
@@ -166,7 +167,9 @@ void Heartbeats::TakeStoreReply(const Told& told,
   held_since_nanos_.reset();
   if (told.is_leaving) told_end_lineage_ = told.lineage;
   // PD may have restarted. Then it doesn't know the leaders, so report all regions at once.
-  if (std::exchange(has_missed_driver_, false)) regions_due_nanos_ = 0;
+  const bool is_new_process =
+      std::exchange(pd_process_, reply->pd_process()) != reply->pd_process();
+  if (std::exchange(has_missed_driver_, false) || is_new_process) regions_due_nanos_ = 0;
   shared_.alarms.Clear({.kind = AlarmTopic::Kind::kNotAdmitted});
   orders_.on_admission(reply->cluster_version());
   TakeSettings(*reply);

@@ -5,6 +5,7 @@
 #include "raftstore/store/runtime/injected_fault.h"
 #include "raftstore/store/test_cluster.h"
 #include "raftstore/store/test_copy_faults.h"
+#include "raftstore/store/test_merge_cluster.h"
 #include "raftstore/store/test_split_faults.h"
 
 namespace nokv::store::injected_faults_test {
@@ -260,6 +261,7 @@ constexpr Case kCases[] = {
      WritesIntoChild},
     {Fault::kCopyOverwritesNeighbour, "a copy that overwrites a neighbour",
      MixesCopiesOfParentAndChild},
+    {Fault::kSealedAcceptsWrites, "a merge while the source accepts writes", MergesWhileWriting},
     {Fault::kReadIgnoresLatches, "a snapshot that misses a write below it", OverlooksLatch},
     {Fault::kWritesShareKeys, "two writes of a key side by side", AddsSideBySide},
     {Fault::kSendBeforeSync, "a promise before its sync", AcknowledgesUnsynced},

@@ -200,6 +200,7 @@ void Loop::RunEvery100Ms() {
   LearnTime();
   replicas_.OpenDelayed();
   incoming_.Run();
+  merger_.Run();
   RunComparisons();
 }
 
@@ -222,6 +223,7 @@ void Loop::CarryOut(const pd::v1::Order& order) {
   peers_.Touch(*peer);
   if (order.has_change_peers()) return peer->ProposePeers(order.change_peers());
   if (order.has_split()) return splitter_.CarryOut(*peer, order.split());
+  if (order.has_merge()) return merger_.CarryOut(*peer, order.merge());
   if (!order.has_transfer_leader()) return;
   const auto tried = tried_orders_.find(order.region_id());
   if (tried != tried_orders_.end() && tried->second.id == order.id() &&
@@ -239,6 +241,26 @@ void Loop::TakeSplit(Peer& parent, const RegionMeta& child) {
   parent.load.Narrow(parent.region());  // The child has taken its part.
   // The rows that differ may be in either half.
   if (peer != nullptr && parent.is_quarantined()) Quarantine(*peer);
+}
+
+// If the entry that was just applied has absorbed a region, destroys that region's peer.
+void Loop::TakeAbsorption() {
+  if (!applier_.absorption().has_value()) return;
+  Peer& left = *applier_.absorption()->left;
+  const RegionId right = applier_.absorption()->right;
+  const auto copy = replicas_.copies().find(right);
+  bool is_damaged = copy != replicas_.copies().end() && copy->second.is_quarantine;
+  if (const Peer* const peer = peers_.Find(right)) {
+    is_damaged |= peer->is_quarantined();
+    left.deleted_rows += peer->deleted_rows;
+  }
+  replicas_.TakeAbsorption(left, right);
+  if (is_damaged) Quarantine(left);
+}
+
+void Loop::TakeNewerRegion(const Region& known) {
+  merger_.CatchUpWith(known);
+  stale_.LeaveIfRemoved(known);
 }
 
 // Drops what refers to a peer that is about to be destroyed.
@@ -262,8 +284,14 @@ void Loop::ServeCopy(const raft::v1::CopyRequest& request, CopyReply done) {
     case raft::v1::CopyRequest::kReportQuarantine:
     case raft::v1::CopyRequest::kCompareReplicas:
       return done(ServeComparison(peer, request));
+    case raft::v1::CopyRequest::kMerge:
+      return seals_.Serve(request, std::move(done));
     default:
       break;
+  }
+  if (peer != nullptr && request.open().committed_index() != 0) {
+    peers_.Touch(*peer);
+    peer->raft().NoteCommitted(request.open().committed_index(), request.open().committed_term());
   }
   // A copy of a replica that differs from the others would spread the damage.
   const bool is_right = peer != nullptr && !peer->is_quarantined();

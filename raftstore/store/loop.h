@@ -23,6 +23,8 @@
 #include "raftstore/store/copy/copy_server.h"
 #include "raftstore/store/garbage_collector.h"
 #include "raftstore/store/heartbeats.h"
+#include "raftstore/store/merge/merger.h"
+#include "raftstore/store/merge/seals.h"
 #include "raftstore/store/peer/applier.h"
 #include "raftstore/store/peer/peer_table.h"
 #include "raftstore/store/peer/report.h"
@@ -128,6 +130,8 @@ class Loop {
   void RunEverySecond();
   void CarryOut(const pd::v1::Order& order);
   void TakeSplit(Peer& parent, const RegionMeta& child);
+  void TakeAbsorption();
+  void TakeNewerRegion(const Region& known);
   void Forget(Peer& peer);
   bool EndRound();
   void Fail(const absl::Status& why);
@@ -195,6 +199,8 @@ class Loop {
   GarbageCollector garbage_;
   SizeWatch sizes_;
   Splitter splitter_;
+  Seals seals_;
+  Merger merger_;
   CopyServer copy_server_;
   RegionHashes hashes_;
   Comparisons comparisons_;

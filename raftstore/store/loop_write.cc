@@ -143,6 +143,7 @@ void Loop::Apply() {
     shared_.statistics.apply_latencies.Add(dependencies_.clock.MonotonicNanos() - begun_nanos);
   }
   for (Peer* const peer : applied) peers_.Touch(*peer);
+  TakeAbsorption();  // `applied` may name the peer that this destroys.
   if (!applied.empty()) CollectGarbage();
   shared_.budget.Begin();
   for (Peer* const peer : peers_.touched()) peer->reads().Settle();

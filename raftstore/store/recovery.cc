@@ -96,11 +96,15 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
       periodic_(shared_, peers_,
                 {.every_100_ms = [this] { RunEvery100Ms(); },
                  .every_second = [this] { RunEverySecond(); }}),
-      applier_(dependencies.db, families, shared_,
-               {.add_child = [this](const RegionMeta& child,
-                                    WriteBatch& batch) { replicas_.AddChild(child, batch); },
-                .on_split = [this](Peer& parent,
-                                   const RegionMeta& child) { TakeSplit(parent, child); }}),
+      applier_(
+          dependencies.db, families, shared_,
+          {.add_child = [this](const RegionMeta& child,
+                               WriteBatch& batch) { replicas_.AddChild(child, batch); },
+           .on_split = [this](Peer& parent, const RegionMeta& child) { TakeSplit(parent, child); },
+           .add_absorption =
+               [this](const RegionMeta& left, WriteBatch& batch) {
+                 return replicas_.AddAbsorption(left, batch);
+               }}),
       heartbeats_(
           dependencies.pd, mailbox_, shared_, peers_,
           {.has_regions = [this] { return replicas_.has_regions(); },
@@ -112,13 +116,15 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
                [this](uint64_t limit_ts, uint64_t delete_ts) {
                  periodic_.RaiseGcLimits(limit_ts, delete_ts);
                },
-           .on_newer_region = [this](const Region& region) { stale_.LeaveIfRemoved(region); },
+           .on_newer_region = [this](const Region& region) { TakeNewerRegion(region); },
            .on_refusal = [this](const absl::Status& why) { Fail(why); },
            .on_old_directory = [this](const std::string& why) { GiveUpDirectory(why); },
            .on_directory_copied = [this](uint64_t known) { OutrankCopy(known); }}),
       garbage_(parts_.background(), families, mailbox_, shared_),
       sizes_(parts_),
       splitter_(parts_),
+      seals_(parts_, replicas_),
+      merger_(parts_, seals_),
       copy_server_(parts_.background(), families, shared_),
       hashes_(parts_.background(), families_, mailbox_, shared_),
       comparisons_(mailbox_, shared_, hashes_, dependencies.ask_for_copy,

@@ -58,14 +58,14 @@ absl::Status WriteChanges(DB& db, const WriteBatch& changes) {
 
 }  // namespace
 
-void Copier::Begin(RegionId region, StoreId from, raft::Index index_min) {
+void Copier::Begin(RegionId region, StoreId from, const raft::v1::OpenCopy& open) {
   Stop();
   copy_.region.id = last_region_ = region;
   from_ = from;
   step_ = Step::kOpen;
   family_ = 0;
   raft::v1::CopyRequest request;
-  request.mutable_open()->set_index_min(index_min);
+  *request.mutable_open() = open;
   Send(std::move(request));
 }
 

@@ -67,8 +67,8 @@ class Copier {
   // Whether Begin() may be called. After Stop(), a task in the background may still write rows.
   bool is_free() const { return region() == 0 && tasks_ == 0; }
 
-  // Starts to copy `region`, as of `index_min` or later. Requires is_free().
-  void Begin(RegionId region, StoreId from, raft::Index index_min);
+  // Starts to copy `region`, as `open` says. Requires is_free().
+  void Begin(RegionId region, StoreId from, const raft::v1::OpenCopy& open);
 
   // Continues after a pause for the rate limit or for a full engine. Also repeats a failed call,
   // and keeps the copy open at the other store. Call it in each round: the pauses last a few

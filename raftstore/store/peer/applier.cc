@@ -4,6 +4,7 @@
 #include "percolator/mvcc/record.h"
 #include "raftstore/store/runtime/injected_fault.h"
 #include "raftstore/store/runtime/shortage.h"
+#include "raftstore/store/storage/merge_steps.h"
 #include "raftstore/store/storage/records.h"
 
 #include <utility>
@@ -23,6 +24,13 @@ uint8_t HeadBytes(const command::ChangeView& change) {
   return static_cast<uint8_t>(mvcc::WriteHeadBytes(change.value));
 }
 
+// All replicas of a sealed region must stay the same, because each may be absorbed at another
+// index.
+bool IsStoppedBySeal(const RegionMeta& region, command::Kind kind) {
+  if (kind == command::Kind::kWrite && Injected(Fault::kSealedAcceptsWrites)) return false;
+  return region.is_sealed() && kind != command::Kind::kMerge && kind != command::Kind::kCompareRows;
+}
+
 }  // namespace
 
 void Applier::Add(Peer& peer, std::vector<raft::Entry> entries) {
@@ -31,19 +39,13 @@ void Applier::Add(Peer& peer, std::vector<raft::Entry> entries) {
 
 absl::Status Applier::Run(std::vector<Peer*>& applied) {
   comparison_.reset();
+  absorption_.reset();
   if (waiting_.empty()) return absl::OkStatus();
   WriteBatch batch;
   std::vector<GroupMark> marks;  // For each run of consecutive entries of one region.
   std::vector<Outcome> outcomes;
-  lock_changes_.clear();
-  for (const Waiting& waiting : waiting_) {
-    RETURN_IF_ERROR(Gather(waiting, batch, outcomes.emplace_back()));
-    const RegionId region = waiting.peer->region().id;
-    if (marks.empty() || marks.back().group != region) marks.push_back({region, 0});
-    marks.back().index = waiting.entry.index;
-    if (MustEndAfter(outcomes.back()) || batch.size_bytes() >= shared_.options.apply_bytes) break;
-  }
-  const absl::Status written = Write(batch, marks);
+  absl::Status written = GatherSome(batch, marks, outcomes);
+  if (written.ok()) written = Write(batch, marks);
   is_held_up_ = IsShortage(written);
   if (is_held_up_) {
     comparison_.reset();
@@ -60,11 +62,25 @@ absl::Status Applier::Run(std::vector<Peer*>& applied) {
   return absl::OkStatus();
 }
 
+absl::Status Applier::GatherSome(WriteBatch& batch, std::vector<GroupMark>& marks,
+                                 std::vector<Outcome>& outcomes) {
+  lock_changes_.clear();
+  for (const Waiting& waiting : waiting_) {
+    RETURN_IF_ERROR(Gather(waiting, batch, outcomes.emplace_back()));
+    const RegionId region = waiting.peer->region().id;
+    if (marks.empty() || marks.back().group != region) marks.push_back({region, 0});
+    marks.back().index = waiting.entry.index;
+    if (MustEndAfter(outcomes.back()) || batch.size_bytes() >= shared_.options.apply_bytes) break;
+  }
+  return absl::OkStatus();
+}
+
 // Entries after a change of the region must see the changed region, and memory changes only after
 // the write. A comparison needs the rows exactly as they are after its entry.
 bool Applier::MustEndAfter(const Outcome& outcome) const {
   const bool is_split = outcome.split != nullptr && !Injected(Fault::kEntryJudgedTooEarly);
-  return is_split || outcome.peer_change != nullptr || comparison_.has_value();
+  return is_split || outcome.peer_change != nullptr || outcome.after_merge_step != nullptr ||
+         comparison_.has_value();
 }
 
 absl::Status Applier::Finish(Peer& peer, const raft::Entry& entry, const Outcome& outcome) {
@@ -81,7 +97,13 @@ absl::Status Applier::Finish(Peer& peer, const raft::Entry& entry, const Outcome
   if (outcome.split != nullptr) {
     ++shared_.statistics.splits;
     peer.Split(*outcome.split);
-    splits_.on_split(peer, outcome.split->child);
+    events_.on_split(peer, outcome.split->child);
+  }
+  if (outcome.after_merge_step != nullptr) {
+    if (outcome.after_merge_step->end_key != peer.region().end_key) {
+      absorption_ = Absorption{.left = &peer, .right = peer.region().merge->other.id};
+    }
+    peer.TakeMergeStep(*outcome.after_merge_step);
   }
   peer.Applied(entry.index, entry.term, raft::SizeBytes(entry), outcome.effects);
   return absl::OkStatus();
@@ -99,7 +121,7 @@ absl::Status Applier::Gather(const Waiting& waiting, WriteBatch& batch, Outcome&
                              entry.index, entry.term, StdView(status.message()))));
   }
   for (const command::Command& command : decoded_.commands) {
-    const bool has_effect = GatherCommand(waiting, command, batch, outcome);
+    ASSIGN_OR_RETURN(const bool has_effect, GatherCommand(waiting, command, batch, outcome));
     outcome.effects.push_back(has_effect);
     if (!has_effect) ++shared_.statistics.stale_commands;
   }
@@ -107,16 +129,18 @@ absl::Status Applier::Gather(const Waiting& waiting, WriteBatch& batch, Outcome&
 }
 
 // Returns false if the command has no effect.
-bool Applier::GatherCommand(const Waiting& waiting, const command::Command& command,
-                            WriteBatch& batch, Outcome& outcome) {
+absl::StatusOr<bool> Applier::GatherCommand(const Waiting& waiting, const command::Command& command,
+                                            WriteBatch& batch, Outcome& outcome) {
   Peer& peer = *waiting.peer;
   const RegionId region = peer.region().id;
   if (command.kind == command::Kind::kCompact) {
     peer.set_compact_index(std::min(command.compact_index, waiting.entry.index));
     return true;
   }
-  // A command after a split in the same entry was evaluated for the old range.
-  if (outcome.split != nullptr || IsStale(peer, command)) return false;
+  // A command after a change of the region in the same entry was evaluated for its old state.
+  if (outcome.split != nullptr || outcome.after_merge_step != nullptr) return false;
+  if (IsStale(peer, command) || IsStoppedBySeal(peer.region(), command.kind)) return false;
+  if (command.kind == command::Kind::kMerge) return GatherMergeStep(peer, command, batch, outcome);
   if (command.kind == command::Kind::kGcLimits) {
     const RegionMeta& raised = peer.RaiseGcLimits(command.gc_limit_ts, command.gc_delete_ts);
     batch.Set(RegionKey(region), Encode(raised, kRegionRecord2Version), families_.meta);
@@ -126,12 +150,24 @@ bool Applier::GatherCommand(const Waiting& waiting, const command::Command& comm
     absl::StatusOr<Halves> halves = WithSplit(peer.region(), command.split_key, command.new_region);
     if (!halves.ok()) return false;
     batch.Set(RegionKey(region), Encode(halves->parent, kSplitsVersion), families_.meta);
-    splits_.add_child(halves->child, batch);
+    events_.add_child(halves->child, batch);
     outcome.split = std::make_unique<Halves>(*std::move(halves));
   } else {
     GatherChanges(waiting, command, batch);
     outcome.has_changes = true;
   }
+  return true;
+}
+
+absl::StatusOr<bool> Applier::GatherMergeStep(const Peer& peer, const command::Command& command,
+                                              WriteBatch& batch, Outcome& outcome) {
+  ASSIGN_OR_RETURN(std::optional<RegionMeta> next, WithMergeCommand(peer.region(), command));
+  if (!next.has_value()) return false;
+  if (command.merge_step == command::MergeStep::kAbsorb) {
+    RETURN_IF_ERROR(events_.add_absorption(peer.region(), batch));
+  }
+  batch.Set(RegionKey(next->id), Encode(*next, kMergesVersion), families_.meta);
+  outcome.after_merge_step = std::make_unique<RegionMeta>(*std::move(next));
   return true;
 }
 
@@ -145,6 +181,7 @@ void Applier::GatherChanges(const Waiting& waiting, const command::Command& comm
       lock_changes_.push_back({std::string(change.key), change.is_delete});
     }
     if (change.is_delete) {
+      if (change.family == mvcc::Family::kWrite) ++peer.deleted_rows;
       batch.Delete(change.key, families_.Of(change.family));
       continue;
     }

@@ -31,16 +31,19 @@ namespace nokv::store {
 
 class Applier {
  public:
-  // The store's part in a split.
-  struct Splits {
+  // The store's part in splits and merges.
+  struct Events {
     // Adds the child's record to the write that has the parent's record and mark.
     std::function<void(const RegionMeta& child, WriteBatch& batch)> add_child;
     // This write has succeeded, and the parent has its new range. Must not destroy peers.
     std::function<void(Peer& parent, const RegionMeta& child)> on_split;
+    // Adds the removal of the right region's records to the write in which `left` absorbs it.
+    // `left` is the region before that. After a shortage, the entry waits.
+    std::function<absl::Status(const RegionMeta& left, WriteBatch& batch)> add_absorption;
   };
 
-  Applier(DB& db, const Families& families, Shared& shared, Splits splits)
-      : db_(db), families_(families), shared_(shared), splits_(std::move(splits)) {}
+  Applier(DB& db, const Families& families, Shared& shared, Events events)
+      : db_(db), families_(families), shared_(shared), events_(std::move(events)) {}
 
   // Queues committed entries of `peer`, in the order of its log. `peer` must outlive them.
   void Add(Peer& peer, std::vector<raft::Entry> entries);
@@ -61,6 +64,15 @@ class Applier {
   // Set if the last entry that Run() applied asks for a comparison. The database then contains
   // exactly the changes up to this entry of the region's log.
   const std::optional<Comparison>& comparison() const { return comparison_; }
+
+  struct Absorption {
+    Peer* left = nullptr;
+    RegionId right = 0;
+  };
+
+  // Set if the last entry that Run() applied has absorbed a region. The caller must destroy that
+  // region's peer before the next Run().
+  const std::optional<Absorption>& absorption() const { return absorption_; }
 
   // Drops the queued entries of a peer that is about to be destroyed.
   void Forget(const Peer& peer);
@@ -88,13 +100,18 @@ class Applier {
     bool has_changes = false;
     std::unique_ptr<PeerChange> peer_change;
     std::unique_ptr<Halves> split;
+    std::unique_ptr<RegionMeta> after_merge_step;
   };
 
   bool MustEndAfter(const Outcome& outcome) const;
+  absl::Status GatherSome(WriteBatch& batch, std::vector<GroupMark>& marks,
+                          std::vector<Outcome>& outcomes);
   absl::Status Gather(const Waiting& waiting, WriteBatch& batch, Outcome& outcome);
   absl::Status GatherPeerChange(const Waiting& waiting, WriteBatch& batch, Outcome& outcome);
-  bool GatherCommand(const Waiting& waiting, const command::Command& command, WriteBatch& batch,
-                     Outcome& outcome);
+  absl::StatusOr<bool> GatherCommand(const Waiting& waiting, const command::Command& command,
+                                     WriteBatch& batch, Outcome& outcome);
+  absl::StatusOr<bool> GatherMergeStep(const Peer& peer, const command::Command& command,
+                                       WriteBatch& batch, Outcome& outcome);
   void GatherChanges(const Waiting& waiting, const command::Command& command, WriteBatch& batch);
   absl::Status Finish(Peer& peer, const raft::Entry& entry, const Outcome& outcome);
   bool IsStale(const Peer& peer, const command::Command& command) const;
@@ -104,7 +121,7 @@ class Applier {
   DB& db_;
   const Families families_;
   Shared& shared_;
-  const Splits splits_;
+  const Events events_;
 
   // A change of the lock family that is being applied.
   struct LockChange {
@@ -115,6 +132,7 @@ class Applier {
   std::deque<Waiting> waiting_;
   std::vector<LockChange> lock_changes_;
   std::optional<Comparison> comparison_;  // Set by the last entry of the current write.
+  std::optional<Absorption> absorption_;
   bool is_held_up_ = false;
   command::DecodedEntry decoded_;
 };

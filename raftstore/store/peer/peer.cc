@@ -151,6 +151,10 @@ void Peer::Submit(std::unique_ptr<Pending> pending) {
     pending->Answer(store::Refuse(command, core_.NotLeaderNow()));
     return;
   }
+  if (core_.region.is_sealed() && !Injected(Fault::kSealedAcceptsWrites)) {
+    pending->Answer(store::Refuse(command, Sealed(core_.region, shared_.options.busy_wait)));
+    return;
+  }
   if (Refusal refusal = CheckRegion(*ContextOf(command), core_.region, core_.raft->id())) {
     if (refusal->has_epoch_not_match()) refusal = core_.OtherVersion(command);
     pending->Answer(store::Refuse(command, *std::move(refusal)));

@@ -182,6 +182,19 @@ class Peer {
   // Call when PD has accepted a report with this version of the region.
   void NoteReported(uint64_t version) { reported_version_ = std::max(reported_version_, version); }
 
+  // --- Merges: peer_merges.cc.
+
+  // If this peer leads, the step is possible, and its last one is applied, proposes it. Otherwise
+  // does nothing, because the callers try again. See WithMergeStep().
+  void ProposeMergeStep(command::MergeStep step, const RegionMeta& other = {});
+
+  // Call after the entry of a step was applied. `region` is the changed region.
+  void TakeMergeStep(const RegionMeta& region);
+
+  // True if this peer leads, all members vote, and all have caught up. Otherwise a merge would only
+  // pause the right region until its timeout.
+  bool IsFitToMerge() const;
+
   // --- Comparisons of the region's replicas, and replicas that differ from the others:
   // peer_comparison.cc.
 
@@ -272,6 +285,7 @@ class Peer {
   ComparisonTimes compared;
   RegionSize size;  // Measured only while this peer leads.
   RegionLoad load;
+  uint64_t deleted_rows = 0;  // Versions that may still count in the size. See SizeWatch.
 
   // For the loop and its PeerTable: the lists that contain this peer.
   uint32_t work_lists = 0;
@@ -315,6 +329,10 @@ class Peer {
   // Commands that wait for the first election of a child. Refusals would make their clients pause.
   std::vector<std::unique_ptr<Pending>> early_;
   uint64_t reported_version_ = 0;
+
+  // The last step of a merge that this peer has proposed.
+  raft::Term merge_step_term_ = 0;
+  raft::Index merge_step_index_ = 0;
 
   // Garbage collection.
   uint64_t gc_done_ts_ = 0;

@@ -10,7 +10,7 @@
 namespace nokv::store {
 
 void Peer::ProposeGcLimits() {
-  if (!HasOldGcLimits()) return;
+  if (!HasOldGcLimits() || core_.region.is_sealed()) return;
   const uint64_t limit_ts = shared_.gc_limit_ts;
   const uint64_t delete_ts = shared_.gc_delete_ts;
   if (!core_.raft->may_evaluate() || shared_.is_disk_at_floor()) return;
@@ -59,7 +59,8 @@ uint64_t Peer::GcDoneUpTo() {
 }
 
 bool Peer::HasGarbage() const {
-  return LeadsIn(core_.raft->term()) && core_.region.gc_delete_ts > swept_ts_ &&
+  return LeadsIn(core_.raft->term()) && !core_.region.is_sealed() &&
+         core_.region.gc_delete_ts > swept_ts_ &&
          core_.region.gc_delete_ts >= std::min(next_limit_, written_from_).bits();
 }
 

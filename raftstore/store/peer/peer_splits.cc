@@ -44,6 +44,7 @@ void Peer::ChangeRange() {
 }
 
 void Peer::DescendFrom(const Peer& parent) {
+  deleted_rows = parent.deleted_rows;
   load = parent.load;
   load.Narrow(core_.region);
   core_.expected_leader = parent.raft().leader();

@@ -79,6 +79,7 @@ uint32_t PeerTable::ListsOf(const Peer& peer) const {
   const raft::Raft& raft = peer.raft();
   add_if(WorkList::kRemoved, peer.region().FindPeer(raft.id()) == nullptr);
   add_if(WorkList::kNeedsCopy, peer.is_frozen() || raft.needs_snapshot());
+  add_if(WorkList::kMerging, peer.region().merge.has_value());
   add_if(WorkList::kLoad, !peer.load.empty());
   if (!raft.is_leader()) {
     add_if(WorkList::kLeaderless, raft.leader() == raft::kNobody);

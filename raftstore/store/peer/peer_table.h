@@ -37,6 +37,7 @@ enum class WorkList : uint8_t {
   kComparison,  // Its replicas are due to be compared.
   kSize,        // It leads, and is due to be measured.
   kLoad,        // It has had requests recently.
+  kMerging,     // It takes part in a merge.
   kCount,
 };
 

@@ -1,8 +1,8 @@
 // The disk space of a region, and when to measure it again (split/size_watch.h).
 //
 // A region is measured 10 s after a write, or at once if it may have grown by a 16th of the size at
-// which it splits. Deleted rows count until a compaction drops them, which changes the size without
-// any write. So further measurements follow, with pauses that double up to about an hour.
+// which it splits. A compaction drops deleted rows, which may change the size without any write. So
+// further measurements follow, with pauses that double up to about an hour.
 //
 // Thread-safety: a value.
 #pragma once
@@ -13,10 +13,21 @@
 
 namespace nokv::store {
 
+// The disk space of deleted rows in a region. See split/dead_bytes.h.
+struct DeadBytes {
+  uint64_t bytes = 0;
+  uint64_t disk_bytes = 0;    // The engine's estimate at the last measurement.
+  uint64_t deleted_rows = 0;  // Peer::deleted_rows at the last count.
+};
+
 class RegionSize {
  public:
   // Not set before the first measurement.
   const std::optional<uint64_t>& bytes() const { return bytes_; }
+
+  const DeadBytes& dead() const { return dead_; }
+
+  void set_dead(const DeadBytes& dead) { dead_ = dead; }
 
   // True if no split can divide the data. Known only for regions that should split.
   bool has_one_key() const { return has_one_key_; }
@@ -70,6 +81,7 @@ class RegionSize {
   static uint64_t Distance(uint64_t a, uint64_t b) { return std::max(a, b) - std::min(a, b); }
 
   std::optional<uint64_t> bytes_;
+  DeadBytes dead_;
   bool has_one_key_ = false;
   std::optional<uint64_t> reported_bytes_;
   bool had_one_key_ = false;    // In the last report.

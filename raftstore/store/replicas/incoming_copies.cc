@@ -86,14 +86,22 @@ std::map<RegionId, StoreId> IncomingCopies::FindSources() {
 
 void IncomingCopies::Begin(RegionId region, StoreId from) {
   const Peer* const peer = parts_.peers.Find(region);
-  raft::Index index_min = peer == nullptr ? 1 : peer->raft().committed() + 1;
-  // A replica in quarantine may have acknowledged entries up to its record's index. An older copy
-  // would lack some of them.
-  const auto begun = replicas_.copies().find(region);
-  if (begun != replicas_.copies().end() && begun->second.is_quarantine) {
-    index_min = begun->second.index;
+  raft::v1::OpenCopy open;
+  open.set_index_min(peer == nullptr ? 1 : peer->raft().committed() + 1);
+  if (const auto found = replicas_.copies().find(region); found != replicas_.copies().end()) {
+    const RegionCopy& begun = found->second;
+    // A replica in quarantine may have acknowledged entries up to its record's index. An older copy
+    // would lack some of them.
+    if (begun.is_quarantine) open.set_index_min(begun.index);
+    // A copy from before the end of a merge is refused now. A new leader may be unable to commit
+    // that end without this replica, so tell it that the end is committed already.
+    if (peer == nullptr ? !begun.is_quarantine
+                        : begun.region.epoch.version > peer->region().epoch.version) {
+      open.set_committed_index(begun.index);
+      open.set_committed_term(begun.term);
+    }
   }
-  FreeCopier().Begin(region, from, index_min);
+  FreeCopier().Begin(region, from, open);
 }
 
 Copier& IncomingCopies::FreeCopier() {

@@ -2,6 +2,7 @@
 
 #include "raftstore/store/runtime/injected_fault.h"
 #include "raftstore/store/runtime/shortage.h"
+#include "raftstore/store/storage/merge_steps.h"
 #include "raftstore/store/storage/region_removal.h"
 
 #include <algorithm>
@@ -11,6 +12,9 @@
 
 namespace nokv::store {
 namespace {
+
+// Regions that are examined for one newer region. More go in later calls.
+constexpr size_t kMergedOwnersMax = 16;
 
 // Whether a copy may replace the rows of a peer that is not in quarantine. The copy may be older
 // than one that was begun: the next leader can know fewer entries as committed than the lost one.
@@ -181,6 +185,58 @@ Peer* Replicas::TakeChild(const Peer& parent, const RegionMeta& child) {
   return peer;
 }
 
+absl::Status Replicas::AddAbsorption(const RegionMeta& left, WriteBatch& batch) {
+  const RegionId right = left.merge->other.id;
+  const RegionMeta* const known = Find(right);  // Null while a copy of it is being installed.
+  if (ranges_.Find(right) == nullptr || (known != nullptr && !IsSealedFor(*known, left))) {
+    return DataLossError(
+        "{} absorbs region {}, but this store has no sealed replica of it; replace the store by "
+        "one with a new ID and an empty directory",
+        ToString(left), right);
+  }
+  // A copy would undo later writes of the left region. It can't have changed intact rows so far.
+  if (!events_.stop_copy(right)) return UnavailableError("rows are still being written");
+  AddRemovalOfRecords(right, kEveryPeer, parts_.families, batch);
+  return absl::OkStatus();
+}
+
+void Replicas::TakeAbsorption(const Peer& left, RegionId right) {
+  FailUnlessShort(Drop(right, kEveryPeer));
+  ranges_.Set(left.region().id, SpanOf(left.region()));
+}
+
+bool Replicas::IsAwaited(const RegionMeta& right) const {
+  if (!right.is_sealed() || ranges_.Find(right.merge->other.id) == nullptr) return false;
+  const RegionMeta* const left = Find(right.merge->other.id);
+  return left == nullptr || Awaits(*left, right);  // Null while a copy of it is being installed.
+}
+
+std::vector<RegionId> Replicas::MergedInto(const Region& newer) const {
+  std::vector<RegionId> merged = ranges_.OwnersOf(SpanOf(newer), kMergedOwnersMax);
+  std::erase_if(merged, [&](RegionId id) {
+    const RegionMeta* const region = Find(id);
+    return region == nullptr || !ProvesMerged(newer, *region) || IsAwaited(*region);
+  });
+  return merged;
+}
+
+// Returns the other regions that own keys of a copy, or nullopt unless it may replace all of them.
+// A copy of the awaiting neighbour itself may, because its peer then applies nothing more.
+std::optional<std::vector<RegionId>> Replicas::ReplacedBy(const RegionMeta& copied) const {
+  std::vector<RegionId> owners = ranges_.OwnersOf(SpanOf(copied), kMergedOwnersMax);
+  if (owners.size() == kMergedOwnersMax) return std::nullopt;
+  std::erase(owners, copied.id);
+  if (Injected(Fault::kCopyOverwritesNeighbour)) owners.clear();
+  for (const RegionId owner : owners) {
+    const RegionMeta* const region = Find(owner);
+    if (region == nullptr || !region->is_sealed() || !ProvesMerged(copied, *region)) {
+      return std::nullopt;
+    }
+    if (IsAwaited(*region) && region->merge->other.id != copied.id) return std::nullopt;
+  }
+  return owners;
+}
+
 // Opens the peer of a region whose record is written. After a shortage, OpenDelayed() goes on.
 absl::Status Replicas::Create(const RegionMeta& region, const WriteOptions& options) {
   ranges_.Set(region.id, SpanOf(region));
@@ -252,19 +308,24 @@ bool Replicas::AdmitCopy(const RegionCopy& copy) {
   if (left_.contains(region) || unopened_.contains(region)) return false;
   const KeySpan* const owned = ranges_.Find(region);
   if (owned != nullptr && owned->start != copy.region.start_key) return false;
-  for (const RegionId owner : ranges_.OwnersOf(SpanOf(copy.region), 2)) {
-    if (owner != region && !Injected(Fault::kCopyOverwritesNeighbour)) return false;
-  }
+  const std::optional<std::vector<RegionId>> replaced = ReplacedBy(copy.region);
+  if (!replaced.has_value()) return false;
   const auto begun = copies_.find(region);
+  // The copy that was begun may have replaced the rows that this older state is about to absorb.
+  if (begun != copies_.end() && copy.region.merge.has_value() &&
+      copy.region.epoch.version < begun->second.region.epoch.version) {
+    return false;
+  }
   RegionCopy record = copy;
   record.is_quarantine = begun != copies_.end() && begun->second.is_quarantine;
   if (record.is_quarantine && copy.index < begun->second.index) return false;
   const Peer* const peer = peers_.Find(region);
   if (peer != nullptr && !record.is_quarantine && !MayReplaceRows(*peer, copy)) return false;
-  return RecordCopy(record).ok();
+  return std::all_of(replaced->begin(), replaced->end(), events_.stop_copy) &&
+         RecordCopy(record, *replaced).ok();
 }
 
-absl::Status Replicas::RecordCopy(const RegionCopy& copy) {
+absl::Status Replicas::RecordCopy(const RegionCopy& copy, const std::vector<RegionId>& replaced) {
   const RegionId region = copy.region.id;
   Peer* const peer = peers_.Find(region);
   KeySpan span = SpanOf(copy.region);
@@ -273,7 +334,16 @@ absl::Status Replicas::RecordCopy(const RegionCopy& copy) {
   }
   WriteBatch batch;
   batch.Set(CopyKey(region), Encode(copy), parts_.families.meta);
+  std::optional<KeySpan> rest;  // Keys of the last replaced region that the copy doesn't have.
+  for (const RegionId other : replaced) {
+    AddRemovalOfRecords(other, kEveryPeer, parts_.families, batch);
+    const std::string& end = ranges_.Find(other)->end;
+    if (EndsBefore(span.end, end)) rest = KeySpan{.start = span.end, .end = end};
+  }
+  if (rest.has_value()) ownerless_.AddRecord(*rest, batch);
   RETURN_IF_ERROR(WriteAndOwn(region, std::move(span), batch, {.never_wait = true}));
+  if (rest.has_value()) ownerless_.Note(*rest);
+  for (const RegionId other : replaced) FailUnlessShort(Drop(other, kEveryPeer));
   copies_[region] = copy;
   if (peer == nullptr) return absl::OkStatus();
   peer->Freeze();
@@ -318,6 +388,13 @@ absl::Status Replicas::Remove(RegionId region, PeerId peer) {
   AddRemoval({.id = region, .start_key = span.start, .end_key = span.end}, peer, parts_.families,
              batch);
   RETURN_IF_ERROR(shared_.db.Write(batch, {.never_wait = true}));
+  const RowBounds bounds = BoundsOf(span);
+  shared_.locks.DeleteRange(bounds.start, bounds.end);
+  return Drop(region, peer);
+}
+
+// Forgets a region whose records are removed. After a shortage, CleanUp() removes its log.
+absl::Status Replicas::Drop(RegionId region, PeerId peer) {
   removed_[region] = peer;
   ranges_.Erase(region);
   copies_.erase(region);
@@ -326,8 +403,6 @@ absl::Status Replicas::Remove(RegionId region, PeerId peer) {
   invitations_.Take(region);
   events_.on_removed(region);
   Close(region);
-  const RowBounds bounds = BoundsOf(span);
-  shared_.locks.DeleteRange(bounds.start, bounds.end);
   if (logs_.Find(region) == nullptr) return absl::OkStatus();
   absl::Status status = logs_.Remove(region).status();
   if (!status.ok()) stray_logs_.insert(region);

@@ -1,7 +1,7 @@
 // Creates and removes the replicas of a store, and keeps their records.
 //
 //   first start ─┐
-//   split ───────┼─► record ─► log ─► applied index ─► peer ─► removed
+//   split ───────┼─► record ─► log ─► applied index ─► peer ─► removed, or absorbed
 //   copy ────────┘
 //
 // Invariants:
@@ -9,9 +9,10 @@
 //   While a peer's rows are replaced by a copy, the region owns the keys of both.
 // - The start key of a region never changes.
 // - A peer that was removed is never created again, because it would have forgotten its votes.
+// - A sealed region keeps its rows while its left neighbour here may still apply Absorb.
 //
-// Thread-safety: used only by the loop. Install() and Remove() destroy peers, so they must not be
-// called while a function iterates over the peers of the round.
+// Thread-safety: used only by the loop. Install(), Remove(), AdmitCopy() and TakeAbsorption()
+// destroy peers, so they must not be called while a function iterates over the peers of the round.
 #pragma once
 
 #include "engine/base/status.h"
@@ -25,6 +26,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -54,8 +56,10 @@ class Replicas {
   // See Store::Bootstrap().
   absl::Status Bootstrap(const Region& region);
 
-  // True if the directory has a region, or has had one.
-  bool has_regions() const { return !ranges_.empty() || !removed_.empty(); }
+  // True if the directory has a region, or has had one, or if the store's topology names regions.
+  bool has_regions() const {
+    return !ranges_.empty() || !removed_.empty() || shared_.options.has_topology_regions;
+  }
 
   // Creates the first regions of a cluster without a topology, all or none. Does nothing if
   // has_regions(), or if a region is invalid. After a shortage, PD sends them again.
@@ -70,7 +74,22 @@ class Replicas {
   // Returns the region as its peer knows it, or else its record. Null if it has none.
   const RegionMeta* Find(RegionId region) const;
 
-  // --- Splits. See Applier::Splits.
+  // True if this peer, or a later one of the region, was removed from this store.
+  bool WasRemoved(RegionId region, PeerId peer) const;
+
+  // --- Merges. See Applier::Events.
+
+  // Unavailable while a copy may still write rows of the right region. DataLoss if the store has no
+  // sealed replica of it, although it has confirmed this.
+  absl::Status AddAbsorption(const RegionMeta& left, WriteBatch& batch);
+
+  // Call when that write has succeeded. Destroys the peer of `right`.
+  void TakeAbsorption(const Peer& left, RegionId right);
+
+  // Returns some regions here that no longer exist, as `newer` proves, and that nothing awaits.
+  std::vector<RegionId> MergedInto(const Region& newer) const;
+
+  // --- Splits. See Applier::Events.
 
   void AddChild(const RegionMeta& child, WriteBatch& batch) const;
 
@@ -92,8 +111,9 @@ class Replicas {
   // may still write rows.
   bool AdmitCopy(const RegionCopy& copy);
 
-  // Writes the record of a copy, without further checks, and freezes the peer.
-  absl::Status RecordCopy(const RegionCopy& copy);
+  // Writes the record of a copy, without further checks, and freezes the peer. The same write
+  // removes the regions in `replaced`, whose rows the copy takes over.
+  absl::Status RecordCopy(const RegionCopy& copy, const std::vector<RegionId>& replaced = {});
 
   // Turns a complete copy into this store's replica. May be repeated after a crash or an error.
   absl::Status Install(const RegionCopy& copy);
@@ -106,7 +126,9 @@ class Replicas {
   absl::Status RecoverRegion(const RegionMeta& region);
   absl::Status FindStrayLogs();
   absl::Status RemoveLeftovers();
-  bool WasRemoved(RegionId region, PeerId peer) const;
+  bool IsAwaited(const RegionMeta& right) const;
+  std::optional<std::vector<RegionId>> ReplacedBy(const RegionMeta& copied) const;
+  absl::Status Drop(RegionId region, PeerId peer);
   bool MayCreate(const RegionMeta& child) const;
   absl::Status Create(const RegionMeta& region, const WriteOptions& options);
   absl::Status Open(const RegionMeta& region, WriteOptions options);

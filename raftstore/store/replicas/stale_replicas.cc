@@ -34,22 +34,23 @@ void StaleReplicas::Run() {
   }
 }
 
-// A region keeps its start key when it splits.
+// A region keeps its start key as long as it exists.
 void StaleReplicas::AskAbout(const Region& region) {
   pd::v1::ScanRegionsRequest request;
   request.set_cluster_id(parts_.shared.ident.cluster_id);
   request.set_start_key(region.start_key);
   request.set_limit(1);
   parts_.dependencies.pd.ScanRegions(
-      std::move(request), [this, mailbox = parts_.mailbox,
-                           id = region.id](absl::StatusOr<pd::v1::ScanRegionsResponse> reply) {
+      std::move(request),
+      [this, mailbox = parts_.mailbox](absl::StatusOr<pd::v1::ScanRegionsResponse> reply) {
         if (!reply.ok() || reply->routes().empty()) return;
         const Region known = FromProto(reply->routes(0).region());
-        if (known.id == id) mailbox->Post([this, known] { LeaveIfRemoved(known); });
+        mailbox->Post([this, known] { LeaveIfRemoved(known); });
       });
 }
 
 void StaleReplicas::LeaveIfRemoved(const Region& known) {
+  RemoveMerged(known);
   const Region* const region = replicas_.Find(known.id);
   if (region == nullptr) return;
   const nokv::Peer* const own = region->PeerOn(parts_.shared.ident.store_id);
@@ -58,6 +59,14 @@ void StaleReplicas::LeaveIfRemoved(const Region& known) {
   if (own == nullptr || !is_newer || known.FindPeer(own->id) != nullptr) return;
   if (region->peers.size() == 1) return RaiseRecoveredTwice(known.id);
   Remove(known.id, own->id);
+}
+
+void StaleReplicas::RemoveMerged(const Region& known) {
+  if (parts_.shared.cluster_version < kMergesVersion) return;
+  for (const RegionId id : replicas_.MergedInto(known)) {
+    const bool is_alone = replicas_.Find(id)->peers.size() == 1;
+    is_alone ? RaiseRecoveredTwice(id) : Remove(id, kEveryPeer);
+  }
 }
 
 // After a shortage, the next Run() finds the replica again.

@@ -4,6 +4,8 @@
 // it messages, so it can learn this only from PD. Such a replica may have missed splits too. It
 // then blocks the copies of all regions that have some of its keys now.
 //
+// The same holds for a replica whose region was merged into another one without it.
+//
 // Thread-safety: used only by the loop.
 #pragma once
 
@@ -23,11 +25,13 @@ class StaleReplicas {
 
   // Removes this store's replica if PD knows a newer state of the region without it. That state is
   // committed, so the region's group doesn't need this replica any more. If the replica is the only
-  // one of its group, keeps it and raises an alarm.
+  // one of its group, keeps it and raises an alarm. Also removes replicas of regions that `known`
+  // has absorbed.
   void LeaveIfRemoved(const Region& known);
 
  private:
   void Remove(RegionId region, PeerId peer);
+  void RemoveMerged(const Region& known);
   void AskAbout(const Region& region);
   void RaiseRecoveredTwice(RegionId region);
 

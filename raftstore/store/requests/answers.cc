@@ -151,6 +151,12 @@ RegionError ServerIsBusy(std::string_view what, absl::Duration wait) {
   return error;
 }
 
+RegionError Sealed(const Region& region, absl::Duration wait) {
+  RegionError error = ServerIsBusy("a merge", wait);
+  error.set_message(fmt::format("region {} is being merged into its neighbour", region.id));
+  return error;
+}
+
 RegionError StaleCommand(const Region& region) {
   RegionError error =
       WithMessage(fmt::format("region {}: leadership changed meanwhile", region.id));

@@ -37,6 +37,7 @@ RegionError NotLeader(const Region& region, PeerId leader);
 RegionError EpochNotMatch(const Region& region);
 RegionError KeyNotInRegion(const Region& region, std::string_view key);
 RegionError ServerIsBusy(std::string_view what, absl::Duration wait);
+RegionError Sealed(const Region& region, absl::Duration wait);  // Clients see ServerIsBusy.
 RegionError StaleCommand(const Region& region);
 RegionError DiskFull(uint64_t available_bytes, uint64_t wanted_bytes);
 RegionError EntryTooLarge(RegionId region, uint64_t bytes, uint64_t bytes_max);

@@ -47,6 +47,9 @@ enum class Fault : uint8_t {
   kEntryJudgedTooEarly,      // An entry is checked before the split ahead of it has taken effect.
   kCopyOverwritesNeighbour,  // A copy replaces rows that another region of the store owns.
 
+  // Merges.
+  kSealedAcceptsWrites,  // The right region of a merge accepts writes after its seal.
+
   // Latches.
   kReadIgnoresLatches,  // A snapshot read ignores a write that may commit below its timestamp.
   kWritesShareKeys,     // Two writes of a key are evaluated at the same time.

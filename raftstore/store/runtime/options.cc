@@ -30,6 +30,7 @@ absl::Status Validate(const StoreOptions& options) {
       {"busy_wait", options.busy_wait},
       {"start_age_max", options.start_age_max},
       {"ownerless_rows_wait", options.ownerless_rows_wait},
+      {"merge_timeout", options.merge_timeout},
       {"round_time", options.round_time},
       {"page_time", options.page_time},
   };

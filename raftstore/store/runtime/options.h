@@ -28,6 +28,10 @@ struct StoreOptions {
   std::string address = {};     // HOST:PORT at which others reach the store. PD gets it.
   StoreLocation location = {};  // Reported to PD.
 
+  // The store's topology file names regions, even if none of them is here. So the cluster must not
+  // begin with the first regions of PD.
+  bool has_topology_regions = false;
+
   // --- Time.
   absl::Duration tick = absl::Milliseconds(100);  // One tick of Raft.
   uint32_t election_ticks = 10;
@@ -67,6 +71,10 @@ struct StoreOptions {
   // A store that has missed a split keeps the rows of the new region for this time, so that a copy
   // of that region needs only the differences.
   absl::Duration ownerless_rows_wait = absl::Minutes(10);
+
+  // A merge is cancelled if not all stores are ready for it after this time. The right region
+  // serves nothing meanwhile.
+  absl::Duration merge_timeout = absl::Seconds(3);
 
   // --- Limits. Above `commands_max` or `command_bytes_max`, commands are refused with
   // ServerIsBusy, which tells clients to wait for `busy_wait`.

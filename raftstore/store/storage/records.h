@@ -36,7 +36,8 @@ absl::StatusOr<std::vector<RegionCopy>> LoadCopies(DB& db, ColumnFamilyHandle me
 
 // The highest ID among the peers of a region that were removed from this store. A message to this
 // peer, or to an older one, must not create the peer again, because it would have forgotten its
-// votes.
+// votes. A region that was merged into another one has kEveryPeer.
+inline constexpr PeerId kEveryPeer = kIdMax;
 std::string RemovedKey(RegionId region);
 std::string EncodeRemoved(PeerId peer);
 absl::StatusOr<std::map<RegionId, PeerId>> LoadRemoved(DB& db, ColumnFamilyHandle meta);

@@ -2,6 +2,7 @@
 
 #include "raftstore/command/command.h"
 #include "raftstore/log_store/log_store.h"
+#include "raftstore/store/storage/merge_steps.h"
 #include "raftstore/store/storage/records.h"
 #include "raftstore/store/storage/region_removal.h"
 
@@ -36,14 +37,17 @@ absl::Status NoteUnappliedChange(std::string_view entry, Survivor& survivor) {
 }
 
 // `parent` is the region in the new group, where no joint configuration stops a split.
-absl::Status NoteUnappliedSplits(std::string_view entry, RegionMeta& parent, Survivor& survivor) {
+absl::Status NoteUnappliedRanges(std::string_view entry, RegionMeta& parent, Survivor& survivor) {
   command::DecodedEntry decoded;
   RETURN_IF_ERROR(command::DecodeEntry(entry, decoded));
-  for (const command::Command& split : decoded.commands) {
-    if (split.kind != command::Kind::kSplit || split.region_version != parent.epoch.version) {
-      continue;
+  for (const command::Command& step : decoded.commands) {
+    if (step.region_version != parent.epoch.version) continue;
+    if (step.kind == command::Kind::kMerge) {
+      ASSIGN_OR_RETURN(const std::optional<RegionMeta> next, WithMergeCommand(parent, step));
+      if (next.has_value()) parent = *next;
     }
-    const absl::StatusOr<Halves> halves = WithSplit(parent, split.split_key, split.new_region);
+    if (step.kind != command::Kind::kSplit) continue;
+    const absl::StatusOr<Halves> halves = WithSplit(parent, step.split_key, step.new_region);
     if (!halves.ok()) continue;
     parent = halves->parent;
     survivor.after_splits.push_back(halves->child);
@@ -59,7 +63,7 @@ absl::Status AddUnapplied(const Groups& groups, Survivor& survivor) {
   const auto visit = [&](const GroupEntry& entry) {
     status = entry.tag == static_cast<uint8_t>(raft::EntryKind::kConfigChange)
                  ? NoteUnappliedChange(entry.payload, survivor)
-                 : NoteUnappliedSplits(entry.payload, parent, survivor);
+                 : NoteUnappliedRanges(entry.payload, parent, survivor);
     return status.ok();
   };
   if (survivor.applied < survivor.last) {
@@ -86,6 +90,45 @@ absl::Status AddProgress(const Groups& groups, const log_store::RegionLog* log,
   survivor.last_term = log->TermAt(survivor.last).value_or(0);
   survivor.applied = groups.MarkOf(survivor.region.id);
   return AddUnapplied(groups, survivor);
+}
+
+// Finds the usable replicas that are ready to merge. `survivors` are ordered by ID.
+void PairMerges(std::vector<Survivor>& survivors) {
+  for (Survivor& left : survivors) {
+    if (!left.region.merge.has_value() || !left.refusal.empty()) continue;
+    const auto right = std::lower_bound(
+        survivors.begin(), survivors.end(), left.region.merge->other.id,
+        [](const Survivor& survivor, RegionId id) { return survivor.region.id < id; });
+    if (right == survivors.end() || !right->refusal.empty()) continue;
+    if (!Awaits(left.region, right->region)) continue;
+    left.merges_with = right->region.id;
+    right->merges_with = left.region.id;
+    left.merged = right->merged = Region{
+        .id = left.region.id, .start_key = left.region.start_key, .end_key = right->region.end_key};
+    for (const Region& later : left.after_splits) {
+      if (later.Contains(right->region.start_key)) right->after_splits.clear();
+    }
+  }
+}
+
+// True if the new group of `own` replaces `known`, although `known` has a higher version: the
+// survivor has missed only the last steps of a merge.
+bool CanCatchUp(const Survivor& survivor, const Region& own, const Region& known) {
+  const auto is_known = [&known](const Region& region) {
+    return region.id == known.id && SpanOf(region) == SpanOf(known);
+  };
+  if (!survivor.merged.has_value()) return is_known(own);
+  // A neighbour that has resumed and changed its peers may be alive, and must not be absorbed.
+  return is_known(*survivor.merged) ||
+         (is_known(own) && own.epoch.conf_version == known.epoch.conf_version);
+}
+
+absl::Status CheckPartnerRecovers(const Survivor& survivor, const std::set<RegionId>& regions) {
+  if (survivor.merges_with == 0 || regions.contains(survivor.merges_with)) return absl::OkStatus();
+  return FailedPreconditionError(
+      "regions {0} and {1} were being merged, so recover them together. If region {1} works on "
+      "other stores, start this store once, so that it deletes its old replica",
+      survivor.region.id, survivor.merges_with);
 }
 
 std::string RefusalOf(const RegionCopy& copy) {
@@ -174,6 +217,7 @@ absl::StatusOr<std::vector<Survivor>> ListSurvivors(DB& db) {
     RETURN_IF_ERROR(AddProgress(db.groups(), logs->Find(id), survivor));
     survivors.push_back(std::move(survivor));
   }
+  PairMerges(survivors);
   return survivors;
 }
 
@@ -182,11 +226,12 @@ absl::Status CheckNotOutdated(const Survivor& survivor, std::span<const Region> 
     for (const Region& other : known) {
       const bool has_moved = own.id != survivor.region.id && other.id == own.id &&
                              other.epoch.conf_version > own.epoch.conf_version;
-      const bool is_newer = Overlap(own, other) && other.epoch.version > own.epoch.version;
+      const bool is_newer = Overlap(own, other) && other.epoch.version > own.epoch.version &&
+                            !CanCatchUp(survivor, own, other);
       if (!has_moved && !is_newer) continue;
       return FailedPreconditionError(
           "this store's replica of {} is older than {}, which has some of its keys now. Recover "
-          "the lost regions on a store that has applied their split",
+          "the lost regions on a store that has applied their split or merge",
           ToString(survivor.region), ToString(other));
     }
   }
@@ -218,6 +263,7 @@ absl::Status FormNewGroups(DB& db, const std::set<RegionId>& regions,
     }
     if (found->is_alone()) continue;
     RETURN_IF_ERROR(CheckNotOutdated(*found, known));
+    RETURN_IF_ERROR(CheckPartnerRecovers(*found, regions));
     const raft::HardState& before = logs->Find(id)->hard_state();
     raft::Ready& state = states.emplace_back();
     state.hard_state =

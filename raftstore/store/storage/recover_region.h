@@ -13,6 +13,7 @@
 #include "raftstore/raft/entry.h"
 #include "raftstore/store/storage/region_meta.h"
 
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -37,6 +38,10 @@ struct Survivor {
   // The regions that this replica becomes when it has applied its log: itself, and the children of
   // splits that are not applied yet.
   std::vector<Region> after_splits = {};
+  // Set if this replica and that of a neighbour are ready to merge. The lost stores may have merged
+  // them, so they are recovered together, and complete the merge when the store starts.
+  RegionId merges_with = 0;
+  std::optional<Region> merged = {};  // The ID and the range of the result.
 
   // True if the region has no other peer, so that nothing has to be recovered.
   bool is_alone() const {
@@ -61,6 +66,7 @@ absl::Status CheckNotOutdated(const Survivor& survivor, std::span<const Region> 
 // the change survives a power cut. In these cases nothing changes:
 // - NotFound or FailedPrecondition: the store has no usable replica of one of the regions.
 // - FailedPrecondition: CheckNotOutdated() fails for one of them.
+// - FailedPrecondition: `regions` contains only one of two regions that are ready to merge.
 // - FailedPrecondition: the cluster version is below kPeerChangesVersion, so older programs could
 //   not read the result.
 // - FailedPrecondition: PD has refused the directory, and `regions` doesn't contain all of its

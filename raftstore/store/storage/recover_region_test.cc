@@ -5,6 +5,7 @@
 #include "raftstore/log_store/log_store.h"
 #include "raftstore/store/storage/records.h"
 #include "raftstore/store/test_cluster.h"
+#include "raftstore/store/test_merge_cluster.h"
 #include "region/region_proto.h"
 
 namespace nokv::store::recover_region_test {
@@ -237,6 +238,59 @@ TEST_CASE("a split that was not applied is recovered, unless its child has moved
   REQUIRE(cluster.Leader(2) == 1);
   REQUIRE(cluster.StatusOf(1, 1)->region.end_key == "k3");
   REQUIRE(cluster.StatusOf(1, 2)->region.peers.size() == 1);
+}
+
+TEST_CASE("regions that were ready to merge are recovered together, and then merge",
+          "[store][recover]") {
+  MergeCluster cluster;
+  cluster.MissAbsorb();
+  const std::vector<Region> known = {cluster.RegionNow(1)};
+  for (const StoreId id : {1, 2, 3}) cluster.Stop(id);
+  {
+    const Offline db(cluster, cluster.away);
+    REQUIRE(absl::IsFailedPrecondition(FormNewGroups(*db, {1}, known)));
+    REQUIRE(absl::IsFailedPrecondition(FormNewGroups(*db, {2}, known)));
+    REQUIRE(FormNewGroups(*db, {1, 2}, known).ok());
+  }
+  cluster.Rejoin(cluster.away);
+  cluster.Open(cluster.away);
+  cluster.Pass(absl::Seconds(4));
+  REQUIRE(cluster.RegionNow(1).epoch.version == known[0].epoch.version);
+  REQUIRE(cluster.GetIn(1, "x").found().value() == "old");
+}
+
+TEST_CASE("a sealed region that is recovered without its merge resumes", "[store][recover]") {
+  MergeCluster cluster;
+  // This store's replica of region 1 never learns of the merge.
+  cluster.Lose([&cluster](StoreId, StoreId, const raft::Message& message) {
+    return message.to == 10 + cluster.away && message.type == raft::MessageType::kAppend;
+  });
+  cluster.OrderMerge();
+  cluster.Pass(absl::Seconds(1));
+  REQUIRE(cluster.StatusOf(cluster.away, 2)->region.is_sealed());
+  for (const StoreId id : {1, 2, 3}) cluster.Stop(id);
+  {
+    const Offline db(cluster, cluster.away);
+    REQUIRE(FormNewGroups(*db, {2}).ok());
+  }
+  cluster.Open(cluster.away);
+  cluster.Pass(absl::Seconds(4));
+  REQUIRE(cluster.GetIn(2, "x").found().value() == "old");
+}
+
+TEST_CASE("a recovered region that has missed a cancelled merge reaches PD's version",
+          "[store][recover]") {
+  Lost cluster;
+  std::vector<Region> known = {TestCluster::Region(1, "", "")};
+  known[0].epoch.version = 3;
+  {
+    const Offline db(cluster, 1);
+    REQUIRE(FormNewGroups(*db, {1}, known).ok());
+  }
+  cluster.Open(1);
+  *cluster.pd(1).newer_regions.add_current_regions() = ToProto(known[0]);
+  cluster.Pass(absl::Seconds(4));
+  REQUIRE(cluster.RegionNow().epoch.version == 3);
 }
 
 TEST_CASE("a recovered region survives a power cut, and recovering it again changes nothing",

@@ -10,7 +10,7 @@
 namespace nokv::store {
 namespace {
 
-constexpr uint8_t kVersion = 4;
+constexpr uint8_t kVersion = 5;
 
 bool IsJoint(const Region& region) {
   return std::any_of(region.peers.begin(), region.peers.end(), [](const nokv::Peer& peer) {
@@ -57,6 +57,7 @@ bool FitsVersion1(const RegionMeta& region) {
 }
 
 int RecordVersionOf(const RegionMeta& region, uint32_t cluster_version) {
+  if (region.merge.has_value()) return 5;
   if (region.identity.has_value()) return 4;
   if (region.origin != 0) return 3;
   return cluster_version >= kRegionRecord2Version || !FitsVersion1(region) ? 2 : 1;
@@ -77,6 +78,61 @@ bool DecodePeers(Decoder& decoder, Region& region) {
     peer.role = static_cast<PeerRole>(role);
   }
   return true;
+}
+
+void EncodeRegionFields(std::string& out, const Region& region) {
+  PutVarint(out, region.id);
+  PutVarint(out, region.epoch.version);
+  PutVarint(out, region.epoch.conf_version);
+  PutLengthPrefixed(out, region.start_key);
+  PutLengthPrefixed(out, region.end_key);
+  PutVarint(out, region.peers.size());
+  for (const nokv::Peer& peer : region.peers) {
+    PutVarint(out, peer.id);
+    PutVarint(out, peer.store);
+    out.push_back(static_cast<char>(peer.role));
+  }
+}
+
+bool DecodeRegionFields(Decoder& decoder, Region& region) {
+  std::string_view start;
+  std::string_view end;
+  if (!decoder.Varint(&region.id.number) || !decoder.Varint(&region.epoch.version) ||
+      !decoder.Varint(&region.epoch.conf_version) || !decoder.LengthPrefixed(&start) ||
+      !decoder.LengthPrefixed(&end)) {
+    return false;
+  }
+  region.start_key = start;
+  region.end_key = end;
+  return DecodePeers(decoder, region);
+}
+
+bool DecodeMergeState(Decoder& decoder, RegionMeta& region) {
+  uint8_t stage = 0;
+  MergeState merge;
+  if (!decoder.Fixed(&stage) || !DecodeRegionFields(decoder, merge.other)) return false;
+  merge.stage = static_cast<MergeStage>(stage);
+  region.merge = std::move(merge);
+  return true;
+}
+
+absl::Status CheckMergeState(const RegionMeta& region) {
+  const Region& own = region;
+  const Region& other = region.merge->other;
+  RETURN_IF_ERROR(CheckRegion(other));
+  const Region& left = region.is_sealed() ? other : own;
+  const Region& right = region.is_sealed() ? own : other;
+  const MergeStage stage = region.merge->stage;
+  if (stage < MergeStage::kExpecting || stage > MergeStage::kSealed || left.id == right.id ||
+      left.end_key.empty() || left.end_key != right.start_key || !region.identity.has_value()) {
+    return InvalidArgumentError("{} can't be at stage {} of a merge with {}", ToString(region),
+                                static_cast<int>(stage), ToString(other));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RefuseInMerge(const RegionMeta& region) {
+  return FailedPreconditionError("{} takes part in a merge", ToString(region));
 }
 
 // Decodes the fields that version 2 of the record adds.
@@ -173,6 +229,7 @@ void AddRemoved(RegionMeta& region, const RemovedPeer& removed) {
 
 absl::Status Validate(const RegionMeta& region) {
   RETURN_IF_ERROR(CheckRegion(region));
+  if (region.merge.has_value()) RETURN_IF_ERROR(CheckMergeState(region));
   return CheckHistory(region);
 }
 
@@ -200,17 +257,7 @@ raft::Configuration ConfigurationOf(const RegionMeta& region) {
 std::string Encode(const RegionMeta& region, uint32_t cluster_version) {
   const int version = RecordVersionOf(region, cluster_version);
   std::string out(1, static_cast<char>(version));
-  PutVarint(out, region.id);
-  PutVarint(out, region.epoch.version);
-  PutVarint(out, region.epoch.conf_version);
-  PutLengthPrefixed(out, region.start_key);
-  PutLengthPrefixed(out, region.end_key);
-  PutVarint(out, region.peers.size());
-  for (const nokv::Peer& peer : region.peers) {
-    PutVarint(out, peer.id);
-    PutVarint(out, peer.store);
-    out.push_back(static_cast<char>(peer.role));
-  }
+  EncodeRegionFields(out, region);
   if (version == 1) return out;
   PutVarint(out, region.highest_peer_id);
   out.push_back(static_cast<char>(region.leaves_joint));
@@ -224,7 +271,11 @@ std::string Encode(const RegionMeta& region, uint32_t cluster_version) {
   if (version == 2) return out;
   PutFixed(out, region.origin);
   PutVarint(out, region.leaving_peer);
-  if (version == 4) PutFixed(out, *region.identity);
+  if (version == 3) return out;
+  PutFixed(out, *region.identity);
+  if (version == 4) return out;
+  out.push_back(static_cast<char>(region.merge->stage));
+  EncodeRegionFields(out, region.merge->other);
   return out;
 }
 
@@ -237,19 +288,14 @@ absl::StatusOr<RegionMeta> DecodeRegionMeta(std::string_view bytes) {
                               version, kVersion);
   }
   RegionMeta region;
-  std::string_view start;
-  std::string_view end;
-  if (!decoder.Varint(&region.id.number) || !decoder.Varint(&region.epoch.version) ||
-      !decoder.Varint(&region.epoch.conf_version) || !decoder.LengthPrefixed(&start) ||
-      !decoder.LengthPrefixed(&end) || !DecodePeers(decoder, region) ||
-      (version == 1 && IsJoint(region)) || (version >= 2 && !DecodeHistory(decoder, region)) ||
+  if (!DecodeRegionFields(decoder, region) || (version == 1 && IsJoint(region)) ||
+      (version >= 2 && !DecodeHistory(decoder, region)) ||
       (version >= 3 && (!decoder.Fixed(&region.origin) || (version == 3 && region.origin == 0) ||
                         !decoder.Varint(&region.leaving_peer.number))) ||
-      (version >= 4 && !decoder.Fixed(&region.identity.emplace(0))) || !decoder.done()) {
+      (version >= 4 && !decoder.Fixed(&region.identity.emplace(0))) ||
+      (version >= 5 && !DecodeMergeState(decoder, region)) || !decoder.done()) {
     return MalformedRegion();
   }
-  region.start_key = start;
-  region.end_key = end;
   if (const absl::Status status = Validate(region); !status.ok()) {
     return DataLossError("a region's record is invalid: {}", StdView(status.message()));
   }
@@ -279,6 +325,7 @@ uint64_t PartedHashOf(const RegionMeta& region) {
 }
 
 absl::StatusOr<RegionMeta> WithChange(const RegionMeta& region, const raft::ConfigChange& change) {
+  if (region.merge.has_value()) return RefuseInMerge(region);
   ASSIGN_OR_RETURN(const raft::Configuration after, raft::Apply(ConfigurationOf(region), change));
   ASSIGN_OR_RETURN(const std::vector<nokv::Peer> new_peers, DecodeNewPeers(change.context));
   std::set<PeerId> ids;
@@ -324,6 +371,7 @@ absl::StatusOr<Halves> WithSplit(const RegionMeta& region, std::string_view key,
   if (IsJoint(region)) {
     return FailedPreconditionError("{}: its peers are being changed", ToString(region));
   }
+  if (region.merge.has_value()) return RefuseInMerge(region);
   RegionMeta next = region;
   ++next.epoch.version;
   next.identity = static_cast<uint32_t>(PartedHashOf(region) >> 32);

@@ -27,6 +27,20 @@ struct RemovedPeer {
   friend bool operator==(const RemovedPeer&, const RemovedPeer&) = default;
 };
 
+// The numbers are stored. merge_steps.h has the transitions.
+enum class MergeStage : uint8_t {
+  kExpecting = 1,  // The left region may absorb the right one.
+  kCancelled = 2,  // The left region won't, and waits until the right one knows this.
+  kSealed = 3,     // The right region serves nothing.
+};
+
+struct MergeState {
+  MergeStage stage = MergeStage::kExpecting;
+  Region other = {};  // The neighbour, as it was when the merge began.
+
+  friend bool operator==(const MergeState&, const MergeState&) = default;
+};
+
 // A region with the additional fields of its record. Records of version 1 don't contain them.
 struct RegionMeta : Region {
   // The highest ID that any peer of the region ever had. New peers get higher IDs. 0 means the
@@ -48,9 +62,16 @@ struct RegionMeta : Region {
   PeerId leaving_peer = 0;
 
   // The upper half of PartedHashOf(), which must stay the same when the range changes. Set from the
-  // first change of the range on, and for regions that a split has created. Stored only in version
-  // 4 of the record.
+  // first change of the range on, and for regions that a split has created. Stored from version
+  // 4 of the record on.
   std::optional<uint32_t> identity = {};
+
+  // Set while the region takes part in a merge. It then neither splits nor changes its peers.
+  std::optional<MergeState> merge = {};
+
+  bool IsAt(MergeStage stage) const { return merge.has_value() && merge->stage == stage; }
+
+  bool is_sealed() const { return IsAt(MergeStage::kSealed); }
 
   friend bool operator==(const RegionMeta&, const RegionMeta&) = default;
 };
@@ -79,6 +100,8 @@ raft::Configuration ConfigurationOf(const RegionMeta& region);
 //               Only for regions whose peers have changed.
 //   record 4 := version u8 (4) | as record 3, but origin may be 0 | identity u32
 //               Only for regions with an identity.
+//   record 5 := version u8 (5) | as record 4 | stage u8 | the other region
+//               Only during a merge.
 //   region   := id varint | version varint | conf_version varint
 //             | start size varint, start | end size varint, end
 //             | count varint, (peer varint | store varint | role u8)*
@@ -115,7 +138,7 @@ absl::StatusOr<RegionMeta> WithChange(const RegionMeta& region, const raft::Conf
 // Returns the regions after a split. The parent keeps the keys before `key`. The child gets the
 // others, with the same peers and GC limits. Both get the next version. Returns InvalidArgument
 // unless `key` is strictly inside the region and `child` is another valid ID, and
-// FailedPrecondition in a joint configuration. The result depends only on the arguments.
+// FailedPrecondition in a joint configuration or a merge. The result depends only on the arguments.
 absl::StatusOr<Halves> WithSplit(const RegionMeta& region, std::string_view key, RegionId child);
 
 // Returns the region after the loss of a majority, with `survivor` as its only peer and voter.

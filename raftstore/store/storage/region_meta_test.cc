@@ -148,7 +148,7 @@ TEST_CASE("damaged bytes of a region are refused and never crash", "[region][hos
   }
   REQUIRE(absl::IsDataLoss(DecodeRegionMeta(good + "x").status()));
   std::string newer = good;
-  newer[0] = 5;
+  newer[0] = 6;
   REQUIRE(absl::IsUnimplemented(DecodeRegionMeta(newer).status()));
   Random random(1);
   for (int i = 0; i < 20'000; ++i) {

@@ -27,9 +27,14 @@ void AddDeletion(const KeySpan& span, const Families& families, WriteBatch& batc
 
 void AddRemoval(const Region& region, PeerId peer, const Families& families, WriteBatch& batch) {
   AddDeletion(SpanOf(region), families, batch);
-  batch.Delete(RegionKey(region.id), families.meta);
-  batch.Delete(CopyKey(region.id), families.meta);
-  batch.Set(RemovedKey(region.id), EncodeRemoved(peer), families.meta);
+  AddRemovalOfRecords(region.id, peer, families, batch);
+}
+
+void AddRemovalOfRecords(RegionId region, PeerId peer, const Families& families,
+                         WriteBatch& batch) {
+  batch.Delete(RegionKey(region), families.meta);
+  batch.Delete(CopyKey(region), families.meta);
+  batch.Set(RemovedKey(region), EncodeRemoved(peer), families.meta);
 }
 
 }  // namespace nokv::store

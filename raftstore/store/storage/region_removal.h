@@ -27,4 +27,7 @@ void AddDeletion(const KeySpan& span, const Families& families, WriteBatch& batc
 // never returns to this store. With this record, a start of the store also removes the log.
 void AddRemoval(const Region& region, PeerId peer, const Families& families, WriteBatch& batch);
 
+// The same, but the rows stay: another region takes them over.
+void AddRemovalOfRecords(RegionId region, PeerId peer, const Families& families, WriteBatch& batch);
+
 }  // namespace nokv::store
