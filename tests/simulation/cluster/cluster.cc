@@ -61,7 +61,7 @@ Cluster::Cluster(ClusterOptions options)
       recorder_(world_.queue),
       options_(WithKeys(std::move(options))),
       regions_(RegionsOf(options_)),
-      pd_(world_, regions_, options_.gc_lag, options_.down_after) {
+      pd_(world_, regions_, options_.gc_lag, options_.down_after, options_.merge_after) {
   world_.disk_delay_max = options_.disk_delay_max;
   world_.table_read_time = options_.table_read_time;
   while (stores() < options_.stores) AddMachine();
@@ -243,6 +243,11 @@ bool Cluster::has_transactions() const {
          });
 }
 
+uint64_t Cluster::merges() const {
+  const std::vector<Region> newest = NewestRegions();
+  return CoverEachKeyOnce(newest) ? regions_.size() + children_.size() - newest.size() : 0;
+}
+
 uint64_t Cluster::versions_deleted() const {
   uint64_t versions = 0;
   for (const auto& [number, report] : reports_) versions += report.statistics.versions_deleted;
@@ -267,6 +272,8 @@ std::string Cluster::WhatIsMissingIn(const Region& region) const {
   for (const auto& [number, report] : reports_) {
     for (const store::PeerStatus& peer : report.peers) {
       if (peer.region.id != region.id) continue;
+      if (peer.region.merge.has_value())
+        return fmt::format("an end of the merge of region {}", region.id);
       if (peer.is_leader && peer.may_evaluate) ++leaders;
       ++applied[peer.applied];
     }

@@ -41,6 +41,7 @@ struct ClusterOptions {
   std::optional<absl::Duration> gc_lag = {};
   // PD replaces the replicas of a store that has been silent for this long.
   std::optional<absl::Duration> down_after = {};
+  absl::Duration merge_after = absl::InfiniteDuration();  // See PlacementOptions.
   absl::Duration disk_delay_max = absl::Milliseconds(2);
   absl::Duration table_read_time = absl::Microseconds(100);  // See World.
   bool has_readers = true;                                   // See StoreHostOptions.
@@ -122,6 +123,9 @@ class Cluster {
 
   // Number of regions that splits have created, as far as Inspect() has seen them.
   uint64_t splits() const { return children_.size(); }
+
+  // Number of regions that Inspect() has seen, and that were gone at the last one.
+  uint64_t merges() const;
 
   // Number of old versions deleted, as of the last Inspect().
   uint64_t versions_deleted() const;

@@ -75,6 +75,14 @@ const std::vector<FaultCase>& FaultCases() {
                                  .copies = true,
                                  .orders = true,
                                  .interval_max = kOften};
+  static const Harm kMerges = {.partitions = true,
+                               .streams = true,
+                               .calls = true,
+                               .pauses = true,
+                               .stalls = true,
+                               .splits = true,
+                               .merges = true,
+                               .interval_max = kOften};
   static const std::vector<FaultCase> all = {
       Of(store::Fault::kReadWithoutReadIndex, "a read is answered without read-index", kElections),
       Of(store::Fault::kEvaluateBeforeOwnTerm, "evaluation before an entry of the own term",
@@ -88,6 +96,7 @@ const std::vector<FaultCase>& FaultCases() {
       Of(store::Fault::kVoteWithoutAskingPd, "a vote from a restored directory", kTurnover),
       Of(store::Fault::kCopyKeepsOldRows, "a copy keeps rows that the region has deleted",
          kTurnover),
+      Of(store::Fault::kSealedAcceptsWrites, "a merge while the source accepts writes", kMerges),
       Of(raft::Fault::kVoteBeforeSync, "a vote leaves before its sync", kDeaths),
       Of(raft::Fault::kAckBeforeSync, "an acknowledgement leaves before its sync", kDeaths),
       Of(pd::Fault::kTimestampWindowNotSaved, "timestamps without a saved window", kDriver),

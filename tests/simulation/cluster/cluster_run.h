@@ -16,11 +16,11 @@ namespace nokv::simulation {
 class ClusterRun {
  public:
   ClusterRun(const ClusterOptions& options, const Harm& harm)
-      : cluster_(options),
+      : cluster_(OptionsFor(options, harm)),
         administrator_(cluster_),
         nemesis_(cluster_, administrator_, harm),
         reshaper_(cluster_, harm),
-        moves_replicas_(harm.disks || harm.stores || harm.moves) {}
+        moves_replicas_(harm.disks || harm.stores || harm.moves || harm.merges) {}
 
   // Starts the servers and waits until they support transactions. In a new cluster, all stores must
   // know each other first.
@@ -47,6 +47,11 @@ class ClusterRun {
   double healing_seconds() const { return healing_seconds_; }
 
  private:
+  static ClusterOptions OptionsFor(ClusterOptions options, const Harm& harm) {
+    if (harm.merges) options.merge_after = absl::Seconds(1);
+    return options;
+  }
+
   void Work(uint64_t seconds);
   void Heal();
   void Read();

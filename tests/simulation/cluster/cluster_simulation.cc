@@ -72,6 +72,7 @@ SimulationResult ResultOf(ClusterRun& run) {
           .copies_done = run.cluster().copies_done(),
           .turnover = run.administrator().turnover(),
           .splits = run.cluster().splits(),
+          .merges = run.cluster().merges(),
           .moves = run.reshaper().moves(),
           .comparisons = run.cluster().comparisons(),
           .timestamps = oracle.timestamps(),
@@ -92,6 +93,7 @@ void SimulationResult::Add(const SimulationResult& other) {
   copies_done += other.copies_done;
   turnover.Add(other.turnover);
   splits += other.splits;
+  merges += other.merges;
   moves += other.moves;
   comparisons += other.comparisons;
   timestamps += other.timestamps;
@@ -102,10 +104,10 @@ std::string ToString(const SimulationResult& result) {
   return fmt::format(
       "{} events, {} operations, {} unknown, {} dropped, {} acts of harm, {} terms, {} replicas "
       "compared, {} left behind, {} copied regions, {} comparisons by stores, {} timestamps, {}, "
-      "{} splits, {} moves, healed within {} s",
+      "{} splits, {} merges, {} moves, healed within {} s",
       result.events, result.operations, result.unknown, result.dropped, result.acts, result.terms,
       result.replicas_compared, result.replicas_left_behind, result.copies_done, result.comparisons,
-      result.timestamps, ToString(result.turnover), result.splits, result.moves,
+      result.timestamps, ToString(result.turnover), result.splits, result.merges, result.moves,
       result.healing_seconds);
 }
 

@@ -41,6 +41,7 @@ struct SimulationResult {
   uint64_t copies_done = 0;           // Regions copied between stores, since their last start.
   Turnover turnover = {};
   uint64_t splits = 0;
+  uint64_t merges = 0;
   uint64_t moves = 0;        // Of replicas, on request.
   uint64_t comparisons = 0;  // By the stores themselves.
   uint64_t timestamps = 0;

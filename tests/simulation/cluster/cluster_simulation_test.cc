@@ -37,6 +37,22 @@ TEST_CASE("splits alone leave no operation without an outcome", "[simulation][cl
   REQUIRE(result.copies_done == 0);
 }
 
+TEST_CASE("merges alone leave no operation without an outcome", "[simulation][cluster]") {
+  ClusterOptions cluster = DrawCluster(1);
+  cluster.stores = 3;
+  cluster.regions = 3;
+  cluster.disk_delay_max = absl::Milliseconds(2);
+  cluster.workload.attempt_timeout = absl::Seconds(3);
+  cluster.store.commands_max = 1024;
+  const SimulationResult result = Simulate(
+      {.seed = 1, .seconds = 30, .cluster = cluster, .harm = Harm{.splits = true, .merges = true}});
+  INFO(result.violation << "; " << ToString(result));
+  REQUIRE(result.violation.empty());
+  REQUIRE(result.merges > 0);
+  REQUIRE(result.unknown == 0);
+  REQUIRE(result.copies_done == 0);
+}
+
 TEST_CASE("clusters stay correct under harm and recover when it ends", "[simulation][cluster]") {
   const Seeds seeds = ChooseSeeds(200, 2'000);
   SimulationResult total;
@@ -53,6 +69,8 @@ TEST_CASE("clusters stay correct under harm and recover when it ends", "[simulat
   CHECK(total.terms > 2 * seeds.count);
   CHECK(total.replicas_compared > 10 * seeds.count);
   CHECK(total.comparisons > 5 * seeds.count);
+  // With NOKV_TEST_SCALE=long, these are at least 500 of each.
+  CHECK(total.merges >= seeds.count / 4);
   CHECK(total.splits >= seeds.count / 2);
   CHECK(total.moves >= seeds.count / 2);
 }

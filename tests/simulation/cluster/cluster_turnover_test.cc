@@ -24,6 +24,7 @@ TEST_CASE("clusters stay correct while stores lose their disks, come and go",
   CHECK(total.operations > 100 * seeds.count);
   CHECK(total.copies_done > seeds.count);
   CHECK(total.splits >= seeds.count / 2);
+  CHECK(total.merges >= seeds.count / 8);
   CHECK(total.turnover.stores_removed > seeds.count);
   CHECK(total.turnover.disks_lost + total.turnover.disks_restored > seeds.count / 2);
 }

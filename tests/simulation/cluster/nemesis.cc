@@ -59,13 +59,14 @@ Harm DrawTurnoverHarm(Random& random) {
 Harm WithSplits(Harm harm, Random& random) {
   harm.splits = true;
   harm.moves = !harm.disks && !harm.stores && random.OneIn(2);
+  harm.merges = !random.OneIn(4);
   harm.orders = harm.orders || harm.pd;  // These faults may kill PD.
   return harm;
 }
 
 std::string Describe(const Harm& harm) {
   std::string text;
-  const std::array<std::pair<bool, const char*>, 18> kinds = {{{harm.kills, "kills"},
+  const std::array<std::pair<bool, const char*>, 19> kinds = {{{harm.kills, "kills"},
                                                                {harm.power_cuts, "power cuts"},
                                                                {harm.within_changes, "within"},
                                                                {harm.pd, "driver"},
@@ -82,7 +83,8 @@ std::string Describe(const Harm& harm) {
                                                                {harm.copies, "copies"},
                                                                {harm.orders, "orders"},
                                                                {harm.splits, "splits"},
-                                                               {harm.moves, "moves"}}};
+                                                               {harm.moves, "moves"},
+                                                               {harm.merges, "merges"}}};
   for (const auto& [is_done, name] : kinds) {
     if (is_done) text += text.empty() ? name : std::string(", ") + name;
   }

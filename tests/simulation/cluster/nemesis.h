@@ -31,9 +31,10 @@ struct Harm {
   bool disks = false;      // Disks are lost, or replaced by old copies.
   bool stores = false;     // Stores are added and removed.
   bool copies = false;     // Stores and PD are hit while a region is copied.
-  bool orders = false;     // The same while PD splits a region or changes its peers.
+  bool orders = false;     // The same while PD splits, merges or changes peers.
   bool splits = false;     // Regions split (reshaper.h).
   bool moves = false;      // Replicas move to other stores. Needs more than three of them.
+  bool merges = false;     // Borders are released, and PD merges the regions beside them.
   absl::Duration interval_max = absl::Seconds(2);  // Between two faults.
 };
 
@@ -45,8 +46,8 @@ Harm DrawTransactionHarm(Random& random);
 // Like DrawHarm(), but disks are lost, or stores are added and removed.
 Harm DrawTurnoverHarm(Random& random);
 
-// Adds splits. In half of the runs replicas move too, unless stores come and go, which moves them
-// anyway.
+// Adds splits, and merges in three of four runs. In half of the runs replicas move too, unless
+// stores come and go, which moves them anyway.
 Harm WithSplits(Harm harm, Random& random);
 
 // The names of the enabled faults.

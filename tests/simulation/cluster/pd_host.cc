@@ -6,11 +6,12 @@
 namespace nokv::simulation {
 
 PdHost::PdHost(World& world, std::vector<Region> regions, std::optional<absl::Duration> gc_lag,
-               std::optional<absl::Duration> down_after)
+               std::optional<absl::Duration> down_after, absl::Duration merge_after)
     : machine_(world, kDriverHost),
       regions_(std::move(regions)),
       gc_lag_(gc_lag),
-      down_after_(down_after) {}
+      down_after_(down_after),
+      merge_after_(merge_after) {}
 
 PdHost::~PdHost() {
   if (is_up()) Stop(Death::kProcess);
@@ -21,7 +22,7 @@ void PdHost::Start() {
   running_ = std::make_unique<Process>(machine_);
   pd::PlacementOptions options{.directory = "/pd", .cluster_id = cluster_id_};
   // Regions change only when a test asks for it.
-  options.merge_after = absl::InfiniteDuration();
+  options.merge_after = merge_after_;
   options.balances_replicas = false;
   if (gc_lag_) options.gc.lag_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(*gc_lag_));
   if (down_after_) {

@@ -20,8 +20,9 @@ class PdHost {
  public:
   // `regions` are those of a new cluster. Old versions are kept for `gc_lag`, and replicas of
   // silent stores are replaced after `down_after`; if not set, PD's defaults apply.
+  // Regions merge `merge_after` a split.
   PdHost(World& world, std::vector<Region> regions, std::optional<absl::Duration> gc_lag,
-         std::optional<absl::Duration> down_after);
+         std::optional<absl::Duration> down_after, absl::Duration merge_after);
   ~PdHost();
 
   void Start();
@@ -54,6 +55,7 @@ class PdHost {
   const std::vector<Region> regions_;
   const std::optional<absl::Duration> gc_lag_;
   const std::optional<absl::Duration> down_after_;
+  const absl::Duration merge_after_;
   uint64_t cluster_id_ = 0;
   std::unique_ptr<Process> running_;
 };

@@ -22,13 +22,17 @@ Reshaper::Reshaper(Cluster& cluster, const Harm& harm)
 
 void Reshaper::Begin(absl::Duration time) {
   pause_max_ = time / 4;
-  if (harm_.splits || harm_.moves) ActLater();
+  for (const Region& region : cluster_.regions()) {
+    if (!region.start_key.empty()) borders_.push_back(region.start_key);
+  }
+  if (harm_.splits || harm_.merges || harm_.moves) ActLater();
   if (harm_.moves) LookLater();
 }
 
 void Reshaper::ActLater() {
   queue().After(kWorld, queue().Between(absl::ZeroDuration(), pause_max_), [this] {
     if (is_over_) return;
+    if (harm_.merges) ReleaseBorder();
     if (harm_.splits) Split();
     wants_move_ = true;
     ActLater();
@@ -46,6 +50,18 @@ void Reshaper::Split() {
   pd::v1::SetBorderRequest request;
   request.set_cluster_id(cluster_.pd().cluster_id());
   request.set_key(key);
+  pd_.SetBorder(std::move(request), [](const auto&) {});
+  if (std::find(borders_.begin(), borders_.end(), key) == borders_.end()) borders_.push_back(key);
+}
+
+void Reshaper::ReleaseBorder() {
+  if (borders_.empty()) return;
+  std::swap(borders_[queue().random().Uniform(borders_.size())], borders_.back());
+  pd::v1::SetBorderRequest request;
+  request.set_cluster_id(cluster_.pd().cluster_id());
+  request.set_key(borders_.back());
+  request.set_is_released(true);
+  borders_.pop_back();
   pd_.SetBorder(std::move(request), [](const auto&) {});
 }
 

@@ -1,4 +1,5 @@
-// Asks PD to split regions and to move their replicas, while clients work and faults happen.
+// Asks PD to split regions, to merge them and to move their replicas, while clients work and faults
+// happen. All regions are small, so PD merges two as soon as their border is released.
 //
 // A move is two commands: add a replica, and remove the oldest one. Calls may be lost or late, and
 // a region may split in between. So the reshaper remembers no moves. It looks at PD's routes again
@@ -16,18 +17,20 @@
 #include <absl/time/time.h>
 
 #include <cstdint>
+#include <string>
+#include <vector>
 
 namespace nokv::simulation {
 
 class Reshaper {
  public:
-  // Does what `harm.splits` and `harm.moves` say.
+  // Does what `harm.splits`, `harm.merges` and `harm.moves` say.
   Reshaper(Cluster& cluster, const Harm& harm);
 
   Reshaper(const Reshaper&) = delete;
   Reshaper& operator=(const Reshaper&) = delete;
 
-  // Asks for about eight splits, and as many moves, within `time`.
+  // Asks for about eight splits, and as many merges and moves, within `time`.
   void Begin(absl::Duration time);
 
   // Begins nothing more, but completes the moves.
@@ -39,6 +42,7 @@ class Reshaper {
  private:
   void ActLater();
   void Split();
+  void ReleaseBorder();
   void LookLater();
   void TakeRoutes(const pd::v1::ScanRegionsResponse& known);
   void AddReplica(const Region& region);
@@ -50,6 +54,7 @@ class Reshaper {
   const Harm harm_;
   SimPdClient pd_;
   absl::Duration pause_max_;
+  std::vector<std::string> borders_;  // Those that PD probably keeps.
   bool is_over_ = false;
   bool wants_move_ = false;
   uint64_t moves_ = 0;

@@ -237,9 +237,10 @@ void StoreHost::NoteReply(uint64_t lineage, const pd::v1::StoreHeartbeatResponse
   if (reply.cluster_version() >= kStoreRecord2Version) {
     known_lineage_ = std::max(known_lineage_, lineage);
   }
-  const bool changes_region = std::any_of(
-      reply.orders().begin(), reply.orders().end(),
-      [](const pd::v1::Order& order) { return order.has_change_peers() || order.has_split(); });
+  const bool changes_region =
+      std::any_of(reply.orders().begin(), reply.orders().end(), [](const pd::v1::Order& order) {
+        return order.has_change_peers() || order.has_split() || order.has_merge();
+      });
   if (changes_region && machine_.world().on_order) machine_.world().on_order(id_);
 }
 

@@ -47,7 +47,7 @@ struct World {
   // Called when a store begins or continues to copy a region from another one.
   std::function<void(StoreId receiver, StoreId sender)> on_copy = {};
 
-  // Called when a store gets an order of PD that splits a region or changes its peers.
+  // Called when a store gets an order of PD that splits or merges a region, or changes its peers.
   std::function<void(StoreId leader)> on_order = {};
 
   std::map<StoreId, std::string> addresses = {};  // Of all stores that have ever started.

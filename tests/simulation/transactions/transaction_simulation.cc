@@ -120,6 +120,7 @@ TransactionSimulationResult Run::TakeResult() {
                                      .acts = run_.nemesis().acts(),
                                      .turnover = run_.administrator().turnover(),
                                      .splits = run_.cluster().splits(),
+                                     .merges = run_.cluster().merges(),
                                      .moves = run_.reshaper().moves(),
                                      .terms = run_.world().oracle.terms(),
                                      .versions_deleted = run_.cluster().versions_deleted()};
@@ -144,6 +145,7 @@ void TransactionSimulationResult::Add(const TransactionSimulationResult& other) 
   acts += other.acts;
   turnover.Add(other.turnover);
   splits += other.splits;
+  merges += other.merges;
   moves += other.moves;
   terms += other.terms;
   versions_deleted += other.versions_deleted;
@@ -154,10 +156,10 @@ std::string ToString(const TransactionSimulationResult& result) {
       "{} transactions, {} committed, {} of unknown outcome, {} conflicts, {} span regions, {} "
       "read "
       "old snapshots, {} of them too old, {} acts of harm, {} terms, {} versions deleted, {} "
-      "splits, {} moves, {}",
+      "splits, {} merges, {} moves, {}",
       result.transactions, result.committed, result.unknown, result.conflicts, result.spanning,
       result.old_snapshots, result.too_old, result.acts, result.terms, result.versions_deleted,
-      result.splits, result.moves, ToString(result.turnover));
+      result.splits, result.merges, result.moves, ToString(result.turnover));
 }
 
 TransactionSimulationResult SimulateTransactions(const TransactionSimulationOptions& options) {

@@ -46,6 +46,7 @@ struct TransactionSimulationResult {
   uint64_t acts = 0;  // Injected faults.
   Turnover turnover = {};
   uint64_t splits = 0;
+  uint64_t merges = 0;
   uint64_t moves = 0;
   uint64_t terms = 0;
   uint64_t versions_deleted = 0;  // Deleted by garbage collection.

@@ -16,9 +16,11 @@ uint64_t FromEnvironment(const char* name, uint64_t otherwise) {
   return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
 }
 
+constexpr uint64_t kTransactionsOfLongRun = 5'000'000;
+
 uint64_t TransactionsWanted() {
   const char* const scale = std::getenv("NOKV_TEST_SCALE");
-  if (scale != nullptr && std::string_view(scale) == "long") return 5'000'000;
+  if (scale != nullptr && std::string_view(scale) == "long") return kTransactionsOfLongRun;
 #ifdef __SANITIZE_ADDRESS__
   return 10'000;
 #else
@@ -53,6 +55,9 @@ TEST_CASE("transactions stay isolated under harm", "[simulation][transactions]")
   CHECK(total.unknown > 0);
   CHECK(total.versions_deleted > 0);
   CHECK(total.splits >= done);
+  CHECK(total.merges >= done / 4);
+  if (wanted < kTransactionsOfLongRun) return;
+  for (const uint64_t count : {total.splits, total.merges, total.moves}) CHECK(count >= 100);
 }
 
 TEST_CASE("transactions stay isolated while stores lose their disks, come and go",
