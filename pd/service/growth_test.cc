@@ -127,17 +127,6 @@ TEST_CASE("settings that are not given keep their values, and stores learn them"
   REQUIRE(machine.Step().copy_bytes_per_second() == 0);
 }
 
-TEST_CASE("routes come with the regions that follow them, each once", "[pd][service]") {
-  Machine machine;
-  v1::RoutesRequest request;
-  for (const char* key : {"8", "0", "2"}) request.add_keys(key);
-  request.set_following(3);
-  const auto response = machine.Call(&Service::Routes, request);
-  std::vector<uint64_t> ids;
-  for (const v1::Route& route : response->routes()) ids.push_back(route.region().id());
-  REQUIRE(ids == std::vector<uint64_t>{100, 101, 102, 103, 104, 105, 108, 109});
-}
-
 TEST_CASE("the hottest keys and regions come first, and absurd rates do no harm", "[pd][service]") {
   Machine machine;
   const auto add_key = [&machine](const std::string& name, double reads, double writes) {

@@ -3,7 +3,6 @@
 #include "pd/service/translate.h"
 
 #include <algorithm>
-#include <iterator>
 #include <map>
 #include <optional>
 #include <utility>
@@ -107,27 +106,6 @@ absl::StatusOr<v1::ScanRegionsResponse> Scan(PlacementDriver& driver,
   return response;
 }
 
-using RoutesByStart = std::map<std::string, Route>;
-
-// Adds up to `following` regions after each of `routes`, as long as the answer has room.
-void AddFollowing(PlacementDriver& driver, size_t following, RegionBudget& budget,
-                  RoutesByStart& routes) {
-  RoutesByStart added;
-  for (auto it = routes.begin(); it != routes.end(); ++it) {
-    const size_t room = kRoutesPerCallMax - routes.size() - added.size();
-    const std::string& start = it->second.region.end_key;
-    if (room == 0 || start.empty()) break;
-    const auto next = std::next(it);
-    const std::string end = next == routes.end() ? std::string() : next->first;
-    for (Route& route : driver.ScanRegions(start, end, std::min(following, room))) {
-      if (!budget.Take(SizeOf(route))) return routes.merge(added);
-      std::string start_key = route.region.start_key;
-      added.emplace(std::move(start_key), std::move(route));
-    }
-  }
-  routes.merge(added);
-}
-
 absl::StatusOr<v1::RoutesResponse> FindRegions(PlacementDriver& driver,
                                                const v1::RoutesRequest& request) {
   RETURN_IF_ERROR(driver.CheckClusterId(request.cluster_id()));
@@ -137,7 +115,7 @@ absl::StatusOr<v1::RoutesResponse> FindRegions(PlacementDriver& driver,
   }
   v1::RoutesResponse response;
   response.set_id(request.id());
-  RoutesByStart routes;
+  std::map<std::string, Route> routes;  // Ordered by start key, without duplicates.
   RegionBudget budget;
   for (int i = 0; i < request.keys_size(); ++i) {
     RETURN_IF_ERROR(CheckKey("a key", request.keys(i)));
@@ -150,7 +128,6 @@ absl::StatusOr<v1::RoutesResponse> FindRegions(PlacementDriver& driver,
       routes.emplace(std::move(start_key), *std::move(route));
     }
   }
-  if (request.following() > 0) AddFollowing(driver, request.following(), budget, routes);
   for (const auto& [start_key, route] : routes) Fill(route, response.add_routes());
   return response;
 }
