@@ -8,14 +8,12 @@
 namespace nokv::pd {
 namespace {
 
-// Each increase of the limit costs every region a log entry. So the limit rises in steps of lag_ms
-// / kStepsPerLag.
+// Each increase of the limit costs each awake region a log entry. So the limit rises in steps of
+// lag_ms / kStepsPerLag.
 constexpr uint64_t kStepsPerLag = 10;
 constexpr uint64_t kStepMsMin = 1000;
 
 constexpr uint64_t kStalledMarginMs = 60 * 1000;
-
-constexpr size_t kRegionsPerStep = 4'000;
 
 uint64_t BehindMs(uint64_t timestamp, uint64_t pd_ms) {
   return pd_ms - std::min(pd_ms, PhysicalMs(timestamp));
@@ -42,26 +40,15 @@ absl::Status CheckGcHold(const GcHold& hold) {
   return absl::OkStatus();
 }
 
-std::optional<GcProgress> GcWalk::End(GcProgress result) {
-  *this = {};
-  return result;
-}
-
-std::optional<GcProgress> GcWalk::Step(const RegionTree& regions, size_t regions_max) {
-  const std::vector<const KnownRegion*> some = regions.Scan(next_, "", regions_max);
-  for (const KnownRegion* known : some) {
-    const Region& region = known->region;
-    if (region.start_key > next_) return End({.has_hole = true, .region = last_});
-    if (known->gc_limit_ts < done_ts_) {
-      done_ts_ = known->gc_limit_ts;
-      lowest_ = region.id;
-    }
-    if (region.end_key.empty()) return End({.done_ts = done_ts_, .region = lowest_});
-    next_ = region.end_key;
-    last_ = region.id;
+GcProgress GcProgressOf(const Cluster& cluster, uint64_t told_limit_ts) {
+  if (const std::optional<RegionId> before = cluster.regions().FindHole(); before.has_value()) {
+    return {.has_hole = true, .region = *before};
   }
-  if (some.size() == regions_max) return std::nullopt;
-  return End({.has_hole = true, .region = last_});
+  const RegionRanking& awake = cluster.index().by_gc_limit();
+  if (awake.empty() || (cluster.index().asleep() > 0 && told_limit_ts < awake.begin()->first)) {
+    return {.done_ts = told_limit_ts};
+  }
+  return {.done_ts = awake.begin()->first, .region = awake.begin()->second};
 }
 
 bool GcStatus::is_stalled() const { return delete_behind_ms > 2 * lag_ms + kStalledMarginMs; }
@@ -155,14 +142,12 @@ void GcState::RaiseLimit(uint64_t pd_ms) {
   if (first_limit_ts_ == 0) first_limit_ts_ = wanted;
 }
 
-void GcState::Advance(uint64_t pd_ms, const RegionTree& regions) {
+void GcState::Advance(uint64_t pd_ms, const GcProgress& progress) {
   RaiseLimit(pd_ms);
-  if (limits_.delete_ts == limits_.limit_ts) return waits_for_.reset();
-  const std::optional<GcProgress> progress = walk_.Step(regions, kRegionsPerStep);
-  if (!progress.has_value()) return;
-  limits_.delete_ts = std::clamp(progress->done_ts, limits_.delete_ts, limits_.limit_ts);
+  limits_.delete_ts = std::clamp(progress.done_ts, limits_.delete_ts, limits_.limit_ts);
   waits_for_.reset();
-  if (limits_.delete_ts < limits_.limit_ts) waits_for_ = progress;
+  const bool has_cause = progress.has_hole || progress.region != RegionId{};
+  if (limits_.delete_ts < limits_.limit_ts && has_cause) waits_for_ = progress;
 }
 
 GcStatus GcState::StatusAt(uint64_t pd_ms) const {

@@ -9,6 +9,9 @@
 //   3. PD raises the delete limit to the smallest reported limit, if the reporting regions hold all
 //      keys. Stores delete old versions below the delete limit.
 //
+// A sleeping region skips step 2. It has no locks, and its leader learns the GC limit from PD
+// before it accepts one.
+//
 // A snapshot that is older than the lag needs a hold. Without one, its reads fail.
 //
 // Holds expire by the monotonic clock, so a jump of the wall clock doesn't end them early.
@@ -17,7 +20,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "pd/model/region_tree.h"
+#include "pd/model/cluster.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -65,28 +68,13 @@ absl::Status CheckGcHold(const GcHold& hold);
 struct GcProgress {
   uint64_t done_ts = 0;   // Older locks are resolved. 0 if some keys are in no known region.
   bool has_hole = false;  // True if some keys are in no known region.
-  // The region with the smallest limit. If has_hole is true, the region before the hole, or 0 if
-  // the first keys are missing.
+  // The region with the smallest limit, or 0 if that region sleeps. If has_hole is true, the region
+  // before the hole, or 0 if the first keys are missing.
   RegionId region{};
 };
 
-// Goes through all regions in steps, because there may be hundreds of thousands of them. Regions
-// may change between two steps. This does no harm: after the locks of a key below a limit are
-// resolved, there are never new ones.
-class GcWalk {
- public:
-  // Examines up to `regions_max` further regions. After the last region, returns the result, and
-  // the next call starts again. Before that, returns nullopt.
-  std::optional<GcProgress> Step(const RegionTree& regions, size_t regions_max);
-
- private:
-  std::optional<GcProgress> End(GcProgress result);
-
-  std::string next_;  // End key of the regions that were already examined.
-  RegionId last_{};
-  uint64_t done_ts_ = UINT64_MAX;
-  RegionId lowest_{};  // The region with the smallest limit found so far.
-};
+// Visits no region. `told_limit_ts` is the GC limit that a region gets when it wakes, now or later.
+GcProgress GcProgressOf(const Cluster& cluster, uint64_t told_limit_ts);
 
 // The limits, and what prevents them from rising.
 struct GcStatus {
@@ -140,9 +128,8 @@ class GcState {
 
   bool is_lag_short() const { return is_lag_short_; }
 
-  // Raises both limits as far as possible. `pd_ms` is PD's time in milliseconds since 1970. With
-  // many regions, the delete limit rises only after several calls.
-  void Advance(uint64_t pd_ms, const RegionTree& regions);
+  // Raises both limits as far as possible. `pd_ms` is PD's time in milliseconds since 1970.
+  void Advance(uint64_t pd_ms, const GcProgress& progress);
 
   GcStatus StatusAt(uint64_t pd_ms) const;
 
@@ -165,7 +152,6 @@ class GcState {
   uint64_t first_limit_ts_ = 0;
   bool is_lag_short_ = false;
   uint64_t oldest_commit_ts_ = 0;
-  GcWalk walk_;
   std::optional<GcProgress> waits_for_;
   std::map<std::string, Held> holds_;
 };

@@ -18,15 +18,27 @@ struct Span {
   const char* start = "";
   const char* end = "";
   uint64_t gc_limit_ts = 0;
+  bool is_asleep = false;
 };
 
-RegionTree TreeOf(const std::vector<Span>& spans) {
-  RegionTree tree;
+RegionReport ReportOf(const Span& span) {
+  return {.region = {.id = RegionId{span.id},
+                     .start_key = span.start,
+                     .end_key = span.end,
+                     .epoch = {1, 1},
+                     .peers = {{PeerId{10 + span.id}, StoreId{1}}}},
+          .leader = PeerId{10 + span.id},
+          .term = 1,
+          .gc_limit_ts = span.gc_limit_ts,
+          .is_asleep = span.is_asleep};
+}
+
+GcProgress ProgressOf(const std::vector<Span>& spans, uint64_t told_limit_ts = 0) {
+  Cluster cluster{LivenessOptions()};
   for (const Span& span : spans) {
-    tree.Insert({.region = {.id = RegionId{span.id}, .start_key = span.start, .end_key = span.end},
-                 .gc_limit_ts = span.gc_limit_ts});
+    REQUIRE(std::holds_alternative<Applied>(cluster.Apply(ReportOf(span))));
   }
-  return tree;
+  return GcProgressOf(cluster, told_limit_ts);
 }
 
 GcHold HoldAt(std::string name, uint64_t start_ts, uint64_t ttl_ms = kMinute) {
@@ -130,21 +142,21 @@ TEST_CASE("a loaded hold lives for its whole time again", "[pd][gc]") {
 
 TEST_CASE("old versions are deleted below what all regions have done", "[pd][gc]") {
   GcState gc({.lag_ms = 10 * kSecond});
-  gc.Advance(kNowMs, TreeOf({{1, "", "m"}, {2, "m", ""}}));
+  gc.Advance(kNowMs, ProgressOf({{1, "", "m"}, {2, "m", ""}}));
   const uint64_t limit_ts = gc.limits().limit_ts;
   REQUIRE(gc.limits().delete_ts == 0);
 
-  gc.Advance(kNowMs, TreeOf({{1, "", "m", limit_ts}, {2, "m", "", limit_ts - 5}}));
+  gc.Advance(kNowMs, ProgressOf({{1, "", "m", limit_ts}, {2, "m", "", limit_ts - 5}}));
   REQUIRE(gc.limits().delete_ts == limit_ts - 5);
   REQUIRE(gc.StatusAt(kNowMs).waits_for->region == RegionId{2});
 
   // After a restart of PD no region has reported yet. The delete limit doesn't fall, because stores
   // use it already.
-  gc.Advance(kNowMs, TreeOf({{1, "", "m"}, {2, "m", ""}}));
+  gc.Advance(kNowMs, ProgressOf({{1, "", "m"}, {2, "m", ""}}));
   REQUIRE(gc.limits().delete_ts == limit_ts - 5);
 
   // After PD's directory was lost, regions may report more than the limit.
-  gc.Advance(kNowMs, TreeOf({{1, "", "m", limit_ts + 9}, {2, "m", "", limit_ts + 9}}));
+  gc.Advance(kNowMs, ProgressOf({{1, "", "m", limit_ts + 9}, {2, "m", "", limit_ts + 9}}));
   REQUIRE(gc.limits() == GcLimits{.limit_ts = limit_ts, .delete_ts = limit_ts});
   REQUIRE_FALSE(gc.StatusAt(kNowMs).waits_for.has_value());
 }
@@ -152,13 +164,10 @@ TEST_CASE("old versions are deleted below what all regions have done", "[pd][gc]
 TEST_CASE("nothing is deleted while the region of some keys is unknown", "[pd][gc]") {
   const uint64_t done = At(kNowMs);
   const auto hole_behind = [](const std::vector<Span>& spans) -> std::optional<uint64_t> {
-    const RegionTree regions = TreeOf(spans);
-    GcWalk walk;
-    std::optional<GcProgress> progress;
-    while (!progress.has_value()) progress = walk.Step(regions, 1);
-    if (!progress->has_hole) return std::nullopt;
-    REQUIRE(progress->done_ts == 0);
-    return progress->region;
+    const GcProgress progress = ProgressOf(spans);
+    if (!progress.has_hole) return std::nullopt;
+    REQUIRE(progress.done_ts == 0);
+    return progress.region;
   };
   REQUIRE(hole_behind({}) == 0);
   REQUIRE(hole_behind({{1, "a", "", done}}) == 0);
@@ -168,21 +177,47 @@ TEST_CASE("nothing is deleted while the region of some keys is unknown", "[pd][g
   REQUIRE_FALSE(hole_behind({{1, "", "", done}}).has_value());
 }
 
-TEST_CASE("many regions are examined in steps, and may change meanwhile", "[pd][gc]") {
-  GcWalk walk;
-  REQUIRE_FALSE(
-      walk.Step(TreeOf({{1, "", "d", 7}, {2, "d", "m", 5}, {3, "m", "", 9}}), 2).has_value());
-  // Region 2 was split inside the part that was already examined.
-  const std::optional<GcProgress> progress =
-      walk.Step(TreeOf({{1, "", "d", 7}, {2, "d", "f", 8}, {4, "f", "p", 6}, {3, "p", "", 9}}), 2);
-  REQUIRE(progress->done_ts == 5);
-  REQUIRE(progress->region == RegionId{2});
+TEST_CASE("a hole appears and closes with the region that fills it", "[pd][gc]") {
+  Cluster cluster{LivenessOptions()};
+  const std::vector<Span> spans = {{1, "", "d", 7}, {2, "d", "m", 5}, {3, "m", "", 9}};
+  for (const Span& span : spans) cluster.Apply(ReportOf(span));
+  for (const Span& span : spans) {
+    REQUIRE(cluster.RemoveRegion(RegionId{span.id}));
+    REQUIRE(GcProgressOf(cluster, 0).has_hole);
+    REQUIRE(GcProgressOf(cluster, 0).region == RegionId{span.id - 1});
+    cluster.Apply(ReportOf(span));
+    REQUIRE(GcProgressOf(cluster, 0).done_ts == 5);
+    REQUIRE(GcProgressOf(cluster, 0).region == RegionId{2});
+  }
+}
+
+TEST_CASE("a sleeping region counts with the limit that it gets when it wakes", "[pd][gc]") {
+  REQUIRE(ProgressOf({{1, "", "", 5, true}}, 80).done_ts == 80);
+  REQUIRE(ProgressOf({{1, "", "m", 5, true}, {2, "m", "", 70}}, 80).done_ts == 70);
+  REQUIRE(ProgressOf({{1, "", "m", 5, true}, {2, "m", "", 90}}, 80).done_ts == 80);
+  REQUIRE(ProgressOf({{1, "", "m", 5, true}}, 80).has_hole);
+}
+
+TEST_CASE("no late report lets a region sleep that may have locks", "[pd][gc]") {
+  Cluster cluster{LivenessOptions()};
+  RegionReport asleep = ReportOf({1, "", "", 5, true});
+  asleep.sequence = 1;
+  cluster.Apply(asleep);
+  RegionReport awake = ReportOf({1, "", "", 5});
+  awake.told_gc_limit_ts = 80;
+  SECTION("of the same leader") { awake.sequence = 2; }
+  SECTION("of a deposed leader") { awake.term = 2; }
+  REQUIRE(std::get<Applied>(cluster.Apply(awake)).gc_limit_ts == 80);
+  REQUIRE(std::holds_alternative<Stale>(cluster.Apply(asleep)));
+  awake.told_gc_limit_ts = 90;
+  cluster.Apply(awake);
+  REQUIRE(GcProgressOf(cluster, 90).done_ts == 80);
 }
 
 TEST_CASE("a delete limit that does not move is noticed and explained", "[pd][gc]") {
   GcState gc({.lag_ms = 10 * kSecond});
   REQUIRE(gc.StatusAt(kNowMs).Explain() == "old versions are kept until the cluster has version 2");
-  const RegionTree silent = TreeOf({{1, "", "m", At(kNowMs)}, {2, "m", ""}});
+  const GcProgress silent = ProgressOf({{1, "", "m", At(kNowMs)}, {2, "m", ""}});
   gc.Advance(kNowMs, silent);
   REQUIRE_FALSE(gc.StatusAt(kNowMs + 70 * kSecond).is_stalled());
   REQUIRE(gc.StatusAt(kNowMs + 71 * kSecond).is_stalled());
@@ -191,7 +226,7 @@ TEST_CASE("a delete limit that does not move is noticed and explained", "[pd][gc
           "locks below the limit");
 
   const uint64_t limit_ts = gc.limits().limit_ts;
-  gc.Advance(kNowMs, TreeOf({{1, "", "", limit_ts}}));
+  gc.Advance(kNowMs, ProgressOf({{1, "", "", limit_ts}}));
   REQUIRE(gc.StatusAt(kNowMs).Explain() == "the GC limit is 10 s behind");
   REQUIRE(gc.Hold(HoldAt("backup", limit_ts), 0).ok());
   gc.Advance(kNowMs + 5 * kMinute, {});

@@ -41,6 +41,7 @@ RegionOutcome Cluster::Apply(RegionReport report) {
   auto* const applied = std::get_if<Applied>(&outcome);
   if (applied == nullptr) return outcome;
   applied->dirty.insert(applied->dirty.end(), implied.dirty.begin(), implied.dirty.end());
+  applied->gc_limit_ts = report.told_gc_limit_ts;
   PlaceChildren(report, before, *applied);
   // A region that was never split comes from a topology. So do all regions before kSplitsVersion,
   // unless the version is low only because PD's directory was lost.
@@ -74,7 +75,9 @@ RegionOutcome Cluster::Place(const RegionReport& report, size_t replicas_wanted)
     if (IsOlder(region.epoch, known->region.epoch)) return Stale{{known->region}};
     if (region.epoch == known->region.epoch) {
       if (region != known->region) return Contradiction(region, known->region);
-      if (report.term < known->term) return Stale{{known->region}};
+      if (std::pair(report.term, report.sequence) < std::pair(known->term, known->sequence)) {
+        return Stale{{known->region}};
+      }
       index_.RemoveState(*known);
       TakeState(report, *known);
       index_.AddState(*known);

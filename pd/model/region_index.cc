@@ -63,7 +63,11 @@ void RegionIndex::Count(const KnownRegion& known, Change change) {
   if (known.has_stats) list(by_size_, RankedRegion(known.stats.size_bytes, id));
   if (rate != 0) list(by_requests_, RankedRegion(rate, id));
   sum(requests_, rate);
-  if (known.is_asleep) sum(asleep_, 1);
+  if (known.is_asleep) {
+    sum(asleep_, 1);
+  } else {
+    list(by_gc_limit_, RankedRegion(known.gc_limit_ts, id));
+  }
 }
 
 }  // namespace nokv::pd

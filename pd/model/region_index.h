@@ -50,6 +50,9 @@ class RegionIndex {
   // Regions that get requests.
   const RegionRanking& by_requests() const { return by_requests_; }
 
+  // Regions that don't sleep.
+  const RegionRanking& by_gc_limit() const { return by_gc_limit_; }
+
   // The requests a second of all regions together.
   uint64_t requests() const { return requests_; }
 
@@ -66,6 +69,7 @@ class RegionIndex {
   std::set<RegionId> with_changes_;
   RegionRanking by_size_;
   RegionRanking by_requests_;
+  RegionRanking by_gc_limit_;
   uint64_t requests_ = 0;
   uint64_t asleep_ = 0;
 };

@@ -63,10 +63,12 @@ absl::Status CheckRegionReport(const RegionReport& report) {
 }
 
 void TakeState(const RegionReport& report, KnownRegion& known) {
-  if (report.term >= known.term) {
+  const bool is_of_leader = report.term >= known.term;
+  if (is_of_leader) {
     if (report.leader != known.leader) known.rates_since_ms = report.received_ms;
     known.leader = report.leader;
     known.term = report.term;
+    known.sequence = report.sequence;
   } else if (known.region.FindPeer(known.leader) == nullptr) {
     // The report is from a deposed leader, and the known one is no peer any more.
     known.leader = kNoPeer;
@@ -91,8 +93,10 @@ void TakeState(const RegionReport& report, KnownRegion& known) {
   // Keep the larger limit. It is still valid: the region has the same keys, and there are no new
   // locks below it. A new leader may report a smaller limit until it has searched for locks itself.
   known.gc_limit_ts = std::max(known.gc_limit_ts, report.gc_limit_ts);
+  // A region that has slept has no locks, and gets none before its leader has PD's answer.
+  if (known.is_asleep) known.gc_limit_ts = std::max(known.gc_limit_ts, report.told_gc_limit_ts);
   known.is_merging = report.is_merging;
-  known.is_asleep = report.is_asleep;
+  known.is_asleep = report.is_asleep && is_of_leader;
 }
 
 KnownRegion Successor(const RegionReport& report, const KnownRegion* known,
@@ -106,6 +110,7 @@ KnownRegion Successor(const RegionReport& report, const KnownRegion* known,
     next = *known;
     next.region = report.region;
     next.gc_limit_ts = 0;
+    next.is_asleep = false;  // It may have taken over the locks of a neighbour.
     const size_t after_removal = known->replicas_after_removal;
     if (after_removal != 0 && CountVoters(next.region) == after_removal) {
       next.replicas_wanted = after_removal;

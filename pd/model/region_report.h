@@ -32,11 +32,14 @@ struct RegionReport {
   uint64_t gc_limit_ts = 0;  // See KnownRegion::gc_limit_ts.
   std::vector<PeerId> left_behind_peers = {};
   std::vector<PeerId> quarantined_peers = {};
-  std::vector<Region> children =
-      {};  // Regions that were split from this one, as they were created.
+  // Regions that were split from this one, as they were created.
+  std::vector<Region> children = {};
   bool is_merging = false;
   bool is_asleep = false;
+  uint64_t sequence = 0;     // Orders the reports of one term.
   uint64_t received_ms = 0;  // Set by PD, from its monotonic clock.
+  // Set by PD: the GC limit in its answer. The leader accepts no older locks afterwards.
+  uint64_t told_gc_limit_ts = 0;
 };
 
 // Returns InvalidArgument for a malformed report. Its peers must be sorted.

@@ -61,6 +61,22 @@ std::vector<const KnownRegion*> RegionTree::Overlaps(const Region& region) const
   return regions;
 }
 
+std::optional<RegionId> RegionTree::FindHole() const {
+  if (by_key_.empty() || !by_key_.begin()->first.empty()) return RegionId{};
+  if (before_holes_.empty()) return std::nullopt;
+  return by_key_.at(*before_holes_.begin())->region.id;
+}
+
+void RegionTree::NoteHoleAfter(ByKey::const_iterator region) {
+  const std::string_view end = region->second->region.end_key;
+  const auto next = std::next(region);
+  if (end.empty() || (next != by_key_.cend() && next->first == end)) {
+    before_holes_.erase(region->first);
+  } else {
+    before_holes_.insert(region->first);
+  }
+}
+
 const KnownRegion& RegionTree::Insert(KnownRegion region) {
   NOKV_DCHECK(Overlaps(region.region).empty());
   auto owned = std::make_unique<KnownRegion>(std::move(region));
@@ -69,14 +85,18 @@ const KnownRegion& RegionTree::Insert(KnownRegion region) {
   const auto [place, is_new_key] = by_key_.emplace(start, std::move(owned));
   const bool is_new_id = by_id_.emplace(id, place).second;
   NOKV_CHECK(is_new_key && is_new_id);
+  NoteHoleAfter(place);
+  if (place != by_key_.begin()) NoteHoleAfter(std::prev(place));
   return *place->second;
 }
 
 void RegionTree::Erase(RegionId id) {
   const auto found = by_id_.find(id);
   NOKV_CHECK(found != by_id_.end());
-  by_key_.erase(found->second);
+  before_holes_.erase(found->second->first);
+  const auto next = by_key_.erase(found->second);
   by_id_.erase(found);
+  if (next != by_key_.begin()) NoteHoleAfter(std::prev(next));
 }
 
 }  // namespace nokv::pd

@@ -12,6 +12,8 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -59,7 +61,9 @@ struct KnownRegion {
   uint64_t gc_limit_ts = 0;
   bool has_stats = false;  // False while `stats` are unknown, or estimated after a split or merge.
   bool is_merging = false;
-  bool is_asleep = false;  // It sends no reports. The last one holds while its store reports.
+  // It has no locks and sends no reports. The last one holds while its store reports.
+  bool is_asleep = false;
+  uint64_t sequence = 0;  // Of the last report in `term`.
   // When PD learned of the region or of its last split, by the monotonic clock. 0 if it was loaded.
   uint64_t split_ms = 0;
   uint64_t rates_since_ms = 0;  // When the leader or the range changed. See kRatesSettleMs.
@@ -90,6 +94,10 @@ class RegionTree {
   // Returns the regions that share keys with `region`, except the one with the same ID.
   std::vector<const KnownRegion*> Overlaps(const Region& region) const;
 
+  // Returns nullopt if each key is in a region. Otherwise returns the region before the first keys
+  // that are in none, or 0 if no region is before them.
+  std::optional<RegionId> FindHole() const;
+
   // Adds a region. No region in the tree may overlap it or have its ID.
   const KnownRegion& Insert(KnownRegion region);
 
@@ -104,8 +112,11 @@ class RegionTree {
   // Returns the first region that ends after `key`.
   ByKey::const_iterator FirstEndingBehind(std::string_view key) const;
 
+  void NoteHoleAfter(ByKey::const_iterator region);
+
   ByKey by_key_;
   std::unordered_map<RegionId, ByKey::iterator> by_id_;
+  std::set<std::string_view> before_holes_;  // The starts of the regions that a hole follows.
 };
 
 }  // namespace nokv::pd

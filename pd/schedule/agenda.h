@@ -38,8 +38,8 @@ struct GrowthDecision {
   // Add these operators in this order. New learners and new regions have no IDs yet: the caller
   // must allocate them.
   std::vector<Operator> steps = {};
-  std::vector<RegionId> changed_moves =
-      {};  // Moves that began or ended. The caller must save them.
+  // Moves that began or ended. The caller must save them.
+  std::vector<RegionId> changed_moves = {};
 };
 
 class Agenda {

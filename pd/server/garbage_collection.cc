@@ -17,7 +17,7 @@ void PlacementDriver::RaiseGcLimits() {
     for (std::string& name : gc_.Expire(NowMs())) dirty_gc_holds_.insert(std::move(name));
     const absl::StatusOr<uint64_t> pd_ms = timestamps_.TrustedMs();
     gc_.SetFullDisk(HasFullDisk(cluster_, NowMs()), OldestCommit(cluster_, NowMs()));
-    if (pd_ms.ok()) gc_.Advance(*pd_ms, cluster_.regions());
+    if (pd_ms.ok()) gc_.Advance(*pd_ms, GcProgressOf(cluster_, saved_gc_limits_.limit_ts));
     wants_save = HasDirtyLocked() && !is_saving_;
   }
   if (wants_save) RequestSave();

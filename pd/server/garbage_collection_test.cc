@@ -84,6 +84,26 @@ TEST_CASE("stores are told limits that survive a power cut", "[pd][server][gc][c
   REQUIRE(machine.Greet().gc_limits == done);
 }
 
+TEST_CASE("old versions are deleted while a region sleeps", "[pd][server][gc]") {
+  Machine machine;
+  machine.Greet();
+  RegionReport report{.region = kRegion, .leader = PeerId{11}, .term = 1, .is_asleep = true};
+  REQUIRE(machine.driver->HandleRegionHeartbeats(StoreId{1}, {report}).ok());
+  for (int i = 0; i < 5; ++i) {
+    const uint64_t told_ts = machine.Greet().gc_limits.limit_ts;
+    machine.TickAfter(absl::Seconds(1));
+    REQUIRE(machine.Greet().gc_limits.delete_ts == told_ts);
+  }
+
+  const uint64_t limit_ts = machine.Greet().gc_limits.limit_ts;
+  REQUIRE(limit_ts > 0);
+  report.is_asleep = false;
+  const auto outcomes = machine.driver->HandleRegionHeartbeats(StoreId{1}, {report});
+  REQUIRE(std::get<Applied>(outcomes->front()).gc_limit_ts == limit_ts);
+  for (int i = 0; i < 3; ++i) machine.TickAfter(absl::Seconds(1));
+  REQUIRE(machine.Greet().gc_limits.delete_ts == limit_ts);
+}
+
 TEST_CASE("a limit that is not durable yet is told to nobody", "[pd][server][gc]") {
   Machine machine;
   machine.Greet();

@@ -281,6 +281,7 @@ RegionOutcome PlacementDriver::ApplyLocked(StoreId sender, RegionReport report, 
                              ToString(report.region), sender, leader->id, leader->store)};
   }
   report.received_ms = now_ms;
+  report.told_gc_limit_ts = saved_gc_limits_.limit_ts;
   RegionOutcome outcome = cluster_.Apply(std::move(report));
   if (const auto* applied = std::get_if<Applied>(&outcome)) {
     NoteChangesLocked(*applied);

@@ -158,7 +158,8 @@ RegionReport RegionReportFrom(const v1::RegionReport& proto) {
           .quarantined_peers = IdsFrom<PeerId>(proto.quarantined_peer_ids()),
           .children = ChildrenFrom(proto),
           .is_merging = proto.is_merging(),
-          .is_asleep = proto.is_asleep()};
+          .is_asleep = proto.is_asleep(),
+          .sequence = proto.sequence()};
 }
 
 absl::StatusOr<StoreIntent> IntentFrom(v1::StoreIntent proto) {
@@ -272,7 +273,7 @@ void Fill(RegionId id, const RegionOutcome& outcome, v1::RegionOutcome* proto) {
   } else if (const auto* refused = std::get_if<Refused>(&outcome)) {
     proto->mutable_refused()->set_message(std::string(StdView(refused->reason.message())));
   } else {
-    proto->mutable_applied();
+    proto->mutable_applied()->set_gc_limit_ts(std::get<Applied>(outcome).gc_limit_ts);
   }
 }
 
