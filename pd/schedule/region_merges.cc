@@ -8,6 +8,9 @@ namespace {
 constexpr size_t kPairsMax = 256;
 constexpr uint64_t kPairMsMax = 10 * 60'000;
 
+// After a long search without a result, the next one waits for up to this time.
+constexpr uint64_t kSearchRestMsMax = 5 * 60'000;
+
 // A merge pauses the right region. So one that was cancelled is not repeated at once.
 constexpr uint64_t kMergeRetryMs = 10'000;
 
@@ -79,12 +82,17 @@ bool RegionMerges::IsWanted(const Agenda& agenda, const KnownRegion& left,
 // Begins with the smallest region. If there are too many, the next call continues, so regions that
 // can't be merged don't keep the others waiting.
 void RegionMerges::FindPairs(const Agenda& agenda) {
+  if (agenda.now_ms() < rests_until_ms_) return;
+  const bool is_long = last_examined_.second != RegionId{};
+  if (!is_long) has_found_ = !pairs_.empty();
   const RegionTree& regions = agenda.cluster().regions();
   const RegionRanking& ranking = agenda.cluster().index().by_size();
   auto next = ranking.upper_bound(last_examined_);
   for (size_t i = 0; i < agenda.options().examined_max && pairs_.size() < kPairsMax; ++i, ++next) {
     if (next == ranking.end() || next->first > agenda.options().region_bytes / 4) {
       last_examined_ = RankedRegion();
+      const uint64_t rest_ms = std::min(*agenda.options().merge_after_ms, kSearchRestMsMax);
+      if (is_long && !has_found_) rests_until_ms_ = agenda.now_ms() + rest_ms;
       return;
     }
     last_examined_ = *next;
@@ -104,6 +112,7 @@ void RegionMerges::TryPair(const Agenda& agenda, const KnownRegion* left,
   pairs_[left->region.id] = {.right = right->region.id,
                              .moves_right = right->stats.size_bytes <= left->stats.size_bytes,
                              .until_ms = agenda.now_ms() + kPairMsMax};
+  has_found_ = true;
   reserved_.insert(left->region.id);
   reserved_.insert(right->region.id);
 }

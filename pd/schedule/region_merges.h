@@ -45,6 +45,8 @@ class RegionMerges {
   std::map<RegionId, Pair> pairs_;  // By the left region.
   std::set<RegionId> reserved_;
   RankedRegion last_examined_;  // The search continues with larger regions.
+  bool has_found_ = false;      // There were pairs during this search.
+  uint64_t rests_until_ms_ = 0;
 };
 
 }  // namespace nokv::pd

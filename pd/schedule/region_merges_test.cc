@@ -51,6 +51,23 @@ TEST_CASE("no merge removes a kept border until it is released", "[pd][schedule]
   REQUIRE(world.reports.size() == 1);
 }
 
+TEST_CASE("the search rests while many small regions can't merge", "[pd][schedule]") {
+  RepairWorld world;
+  world.AddStore(1);
+  world.Grow({.region_bytes = kRegionBytes, .merge_after_ms = 100'000, .examined_max = 2});
+  world.AddNeighbours(6, {1}, 0);
+  world.Step();
+  for (size_t i = 1; i < 6; ++i) {
+    REQUIRE(world.pd->cluster.KeepBorder(world.reports[i].region.start_key).ok());
+  }
+  world.Step(110);
+  REQUIRE(world.pd->cluster.ReleaseBorder(world.reports[3].region.start_key).ok());
+  world.Step(30);
+  REQUIRE(world.reports.size() == 6);
+  world.Step(80);
+  REQUIRE(world.reports.size() == 5);
+}
+
 TEST_CASE("regions don't merge soon after a split, also if PD restarts", "[pd][schedule]") {
   RepairWorld world = MakeWorld(3, 60'000);
   world.AddNeighbours(1, {1, 2, 3}, kRegionBytes);
