@@ -15,6 +15,8 @@ from typing import Any
 MEMBERS = (1, 2, 3)
 RECORDS = 100_000  # The default of nokv-cluster-bench.
 READY_SECONDS = 30
+# With these flags of PD, the regions of a topology stay as they are.
+NO_SPLITS = ["--region-size", "1TiB", "--split-requests", "off"]
 
 
 def free_ports(count: int) -> list[int]:

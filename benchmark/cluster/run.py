@@ -21,7 +21,7 @@ import subprocess
 from collections.abc import Callable
 from typing import Any
 
-from processes import MEMBERS, Processes, await_true, free_ports, nokv_topology
+from processes import MEMBERS, NO_SPLITS, Processes, await_true, free_ports, nokv_topology
 
 
 def start_nokv(options: argparse.Namespace, folder: str, processes: Processes) -> list[str]:
@@ -31,8 +31,8 @@ def start_nokv(options: argparse.Namespace, folder: str, processes: Processes) -
         json.dump(nokv_topology(ports[0], ports[1:], options.regions), file)
     nokv = os.path.join(options.bin, "nokv")
     pd = f"127.0.0.1:{ports[0]}"
-    processes.start("pd", [nokv, "pd", "--config", topology, "--workdir",
-                           os.path.join(folder, "pd")])
+    processes.start("pd", [nokv, "pd", "--config", topology, *NO_SPLITS,
+                           "--workdir", os.path.join(folder, "pd")])
     for i in MEMBERS:
         processes.start(f"store-{i}", [nokv, "serve", "--config", topology, "--store-id", str(i),
                                        "--workdir", os.path.join(folder, f"store-{i}")])

@@ -102,6 +102,11 @@ void AddFlags(CLI::App& command, placement::Words& words) {
                   "Split regions that are larger than this, from 1MiB to 1TiB")
       ->type_name("BYTES");
   command
+      .add_option("--split-requests", words.split_requests,
+                  "Split a region for its load only above so many keys a second, from 100 on; "
+                  "off: never")
+      ->type_name("N");
+  command
       .add_option("--merge-after", words.merge_after,
                   "Merge small regions only this long after a split, from 1s to 720h; off: never")
       ->type_name("TIME");

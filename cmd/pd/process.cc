@@ -56,6 +56,7 @@ pd::PlacementOptions PlacementOptionsOf(const Settings& settings) {
           .gc = GcOptionsOf(settings),
           .region_bytes = settings.region_bytes,
           .merge_after = settings.merge_after,
+          .load = {.split_requests_min = settings.split_requests},
           // With --cluster-id, stores with regions may belong to this PD before it knows them.
           .creates_first_region = settings.cluster_id == 0};
 }

@@ -17,6 +17,7 @@ constexpr absl::Duration kDownAfterMin = absl::Seconds(5);  // Stores report eve
 constexpr absl::Duration kDownAfterMax = absl::Hours(720);
 constexpr uint64_t kRegionSizeMin = uint64_t{1} << 20;
 constexpr uint64_t kRegionSizeMax = uint64_t{1} << 40;
+constexpr uint64_t kSplitRequestsMin = 100;  // Leaders don't report changes of lower rates at once.
 constexpr absl::Duration kMergeAfterMin = absl::Seconds(1);
 constexpr absl::Duration kMergeAfterMax = absl::Hours(720);
 
@@ -59,6 +60,16 @@ absl::StatusOr<uint64_t> RegionSizeOf(const std::string& text) {
   if (bytes.ok() && *bytes >= kRegionSizeMin && *bytes <= kRegionSizeMax) return *bytes;
   return InvalidArgumentError("--region-size {} is not a size from 1MiB to 1TiB, such as 256MiB",
                               text);
+}
+
+absl::StatusOr<uint64_t> SplitRequestsOf(const std::string& text) {
+  if (text == "off") return uint64_t{UINT64_MAX};
+  const char* const end = text.data() + text.size();
+  uint64_t requests = 0;
+  const auto [rest, error] = std::from_chars(text.data(), end, requests);
+  if (error == std::errc() && rest == end && requests >= kSplitRequestsMin) return requests;
+  return InvalidArgumentError("--split-requests {} is neither off nor a number from {} on", text,
+                              kSplitRequestsMin);
 }
 
 absl::StatusOr<absl::Duration> MergeAfterOf(const std::string& text) {
@@ -112,6 +123,7 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   settings.is_gc_lag_fixed = words.gc_lag.has_value();
   ASSIGN_OR_RETURN(settings.store_down_after_ms, DownAfterOf(words.store_down_after));
   ASSIGN_OR_RETURN(settings.region_bytes, RegionSizeOf(words.region_size));
+  ASSIGN_OR_RETURN(settings.split_requests, SplitRequestsOf(words.split_requests));
   ASSIGN_OR_RETURN(settings.merge_after, MergeAfterOf(words.merge_after));
   ASSIGN_OR_RETURN(settings.cluster_id, ClusterIdOf(words.cluster_id));
   return settings;

@@ -30,6 +30,7 @@ struct Words {
   std::optional<std::string> gc_lag = {};
   std::string store_down_after = "30m";
   std::string region_size = "256MiB";
+  std::string split_requests = "200";
   std::string merge_after = "1h";
   std::string log_level = "info";
 };
@@ -45,6 +46,7 @@ struct Settings {
   bool is_gc_lag_fixed = false;  // It was given, so a full disk doesn't shorten it.
   uint64_t store_down_after_ms = 0;
   uint64_t region_bytes = 0;
+  uint64_t split_requests = UINT64_MAX;  // In a second. UINT64_MAX if load splits no region.
   absl::Duration merge_after = absl::InfiniteDuration();  // Infinite if regions never merge.
   std::vector<Region> regions = {};  // The regions of the topology. Without any, PD creates one.
 };

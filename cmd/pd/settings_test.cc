@@ -91,6 +91,16 @@ TEST_CASE("regions have at least 1 MiB, and merge after a time or never", "[plac
   }
 }
 
+TEST_CASE("splits by load can be turned off", "[placement]") {
+  REQUIRE(Interpret({.workdir = "w"}, nullptr)->split_requests == 200);
+  REQUIRE(Interpret({.workdir = "w", .split_requests = "off"}, nullptr)->split_requests ==
+          UINT64_MAX);
+  for (const char* wrong : {"", "99", "-200", "200.5", "1e3", "99999999999999999999"}) {
+    REQUIRE(absl::IsInvalidArgument(
+        Interpret({.workdir = "w", .split_requests = wrong}, nullptr).status()));
+  }
+}
+
 TEST_CASE("what makes no sense names its flag", "[placement]") {
   const auto says = [](const Words& words, std::string_view flag) {
     const absl::Status status = Interpret(words, nullptr).status();

@@ -51,7 +51,7 @@ class LargeData(cluster_operator.OperatorCase):
             memory = {store: self.enter(memory_group.MemoryGroup(f"store-{store}", MEMORY_BYTES))
                       for store in range(1, options.get("stores", 3) + 1)}
         cluster = self.start(memory=memory, slot_regions=1, **options,
-                             pd_flags=[*pd_flags, "--region-size", "8GiB"],
+                             pd_flags=[*pd_flags, *processes.NO_SPLITS],
                              borders=[f"user{RECORDS * i // REGIONS:020}" for i in range(1, REGIONS)])
         begin = time.monotonic()
         subprocess.run(self.bench("put", "--clients", 1, "--seconds", 0.01), check=True,

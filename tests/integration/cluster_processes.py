@@ -18,6 +18,7 @@ import redis_server
 PATIENCE_SECONDS = 90
 STOP_SECONDS = 30
 CLUSTER_VERSION = 4
+NO_SPLITS = ["--region-size", "1TiB", "--split-requests", "off"]  # Flags of PD.
 
 
 def free_ports(count):

@@ -154,7 +154,8 @@ class Commands(Case):
         cluster = self.cluster
         new = os.path.join(cluster.folder, "new")
         address = f"127.0.0.1:{redis_server.free_port()}"
-        for flag, text in (("--region-size", "1KiB"), ("--merge-after", "soon")):
+        for flag, text in (("--region-size", "1KiB"), ("--split-requests", "0"),
+                           ("--merge-after", "soon")):
             self.refused(USAGE, flag, "pd", "--workdir", new, "--addr", address, flag, text)
         self.assertFalse(os.path.exists(new))
         self.refused(FAILURE, "does not let this store join", "serve", *cluster.pd_flags,

@@ -36,7 +36,7 @@ class Repair(cluster_operator.OperatorCase):
 
     def start(self, stores=3, slot_regions=3, pd_flags=()):
         """The tests name the regions of the topology, so these must not split."""
-        return super().start(stores, [*pd_flags, "--region-size", "8GiB"],
+        return super().start(stores, [*pd_flags, *processes.NO_SPLITS],
                              ["--raft-log-bytes-max", str(LOG_BYTES_MAX)], slot_regions=slot_regions)
 
     def write(self, prefix, total_bytes):
