@@ -3,9 +3,12 @@
 #include "cmd/config/key_text.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
+#include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/region_text.h"
 #include "cmd/nokv/text.h"
+#include "raftstore/store/storage/ident.h"
 #include "raftstore/store/storage/recover_region.h"
+#include "region/region_proto.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -14,6 +17,8 @@
 #include <algorithm>
 #include <cstdio>
 #include <iostream>
+#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <unistd.h>
@@ -27,10 +32,17 @@ constexpr const char* kRecoverRules =
     "Recover a region only if the majority of its stores is lost for good, and on one store only:\n"
     "two stores that recover the same region continue with different data.\n";
 
-struct RecoverFlags : CommonFlags {
+constexpr const char* kRecoverWithoutPd =
+    "nokv: add --pd-addr if PD runs. Only PD knows whether a replica has missed a split or a "
+    "merge.\n";
+
+struct RecoverFlags : PdFlags {
   std::vector<uint64_t> regions;
   bool takes_all = false;
   bool is_confirmed = false;
+
+  // PD may be lost too, so the command asks it only on request.
+  bool names_pd() const { return !pd_address.empty() || !config.empty(); }
 };
 
 bool MayRecover(const store::Survivor& survivor) {
@@ -38,9 +50,12 @@ bool MayRecover(const store::Survivor& survivor) {
 }
 
 // Returns the regions chosen with --region, or all regions. Changes nothing in the directory.
-absl::StatusOr<std::vector<store::Survivor>> ReadSurvivors(const RecoverFlags& flags) {
+absl::StatusOr<std::vector<store::Survivor>> ReadSurvivors(const RecoverFlags& flags,
+                                                           uint64_t& cluster_id) {
   ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, OpenReadOnly(flags.workdir));
   ASSIGN_OR_RETURN(std::vector<store::Survivor> all, store::ListSurvivors(*db));
+  ASSIGN_OR_RETURN(const std::optional<store::Ident> ident, store::ReadIdent(*db));
+  cluster_id = ident.has_value() ? ident->cluster_id : 0;
   if (flags.regions.empty()) return all;
   std::vector<store::Survivor> chosen;
   for (const uint64_t id : std::set<uint64_t>(flags.regions.begin(), flags.regions.end())) {
@@ -54,6 +69,35 @@ absl::StatusOr<std::vector<store::Survivor>> ReadSurvivors(const RecoverFlags& f
     chosen.push_back(*found);
   }
   return chosen;
+}
+
+// Gives a refusal to the survivors that PD knows to be outdated. Returns PD's regions for the keys
+// of the others.
+absl::StatusOr<std::vector<Region>> RefuseOutdated(const RecoverFlags& flags, uint64_t cluster_id,
+                                                   std::vector<store::Survivor>& survivors) {
+  std::vector<Region> all_known;
+  if (!flags.names_pd()) return all_known;
+  ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> driver, ConnectToPd(flags));
+  for (store::Survivor& survivor : survivors) {
+    if (!MayRecover(survivor)) continue;
+    pd::v1::ScanRegionsRequest request;
+    request.set_cluster_id(cluster_id);
+    request.set_start_key(survivor.region.start_key);
+    request.set_end_key(survivor.region.end_key);
+    const absl::StatusOr<pd::v1::ScanRegionsResponse> page =
+        driver->Call(&pd::PdClient::ScanRegions, request);
+    if (!page.ok()) return WithPdHint(page.status());
+    std::vector<Region> known;
+    for (const pd::v1::Route& route : page->routes()) known.push_back(FromProto(route.region()));
+    const absl::Status status = store::CheckNotOutdated(survivor, known);
+    if (status.ok()) {
+      all_known.insert(all_known.end(), known.begin(), known.end());
+      continue;
+    }
+    if (survivor.is_in_refused_directory) return status;  // It is recovered only as a whole.
+    survivor.refusal = std::string(StdView(status.message()));
+  }
+  return all_known;
 }
 
 std::string SurvivorsText(const std::vector<store::Survivor>& survivors) {
@@ -109,10 +153,11 @@ absl::Status ConfirmRecovery(size_t count) {
   return answer == "yes" ? absl::OkStatus() : FailedPreconditionError("nothing was changed");
 }
 
-absl::Status WriteRecovery(const RecoverFlags& flags, const std::set<RegionId>& regions) {
+absl::Status WriteRecovery(const RecoverFlags& flags, const std::set<RegionId>& regions,
+                           const std::vector<Region>& known) {
   if (!flags.is_confirmed) RETURN_IF_ERROR(ConfirmRecovery(regions.size()));
   ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, OpenWritable(flags.workdir, IfMissing::kFail));
-  return store::FormNewGroups(*db, regions);
+  return store::FormNewGroups(*db, regions, known);
 }
 
 nlohmann::ordered_json SurvivorsJson(const std::vector<store::Survivor>& survivors,
@@ -132,7 +177,9 @@ nlohmann::ordered_json SurvivorsJson(const std::vector<store::Survivor>& survivo
 }
 
 absl::Status RecoverRegions(const RecoverFlags& flags) {
-  ASSIGN_OR_RETURN(const std::vector<store::Survivor> survivors, ReadSurvivors(flags));
+  uint64_t cluster_id = 0;
+  ASSIGN_OR_RETURN(std::vector<store::Survivor> survivors, ReadSurvivors(flags, cluster_id));
+  ASSIGN_OR_RETURN(const std::vector<Region> known, RefuseOutdated(flags, cluster_id, survivors));
   std::set<RegionId> regions;
   size_t refused = 0;
   for (const store::Survivor& survivor : survivors) {
@@ -147,12 +194,14 @@ absl::Status RecoverRegions(const RecoverFlags& flags) {
   } else if (!flags.is_confirmed) {
     std::fputs(SurvivorsText(survivors).c_str(), stderr);
   }
+  if (!flags.names_pd() && !regions.empty()) std::fputs(kRecoverWithoutPd, stderr);
   if (flags.regions.empty() && !flags.takes_all) {
     if (flags.json) PrintLine(JsonText(SurvivorsJson(survivors, false)));
     std::fputs("nothing was changed: choose regions with --region ID, or all with --all\n", stderr);
     return absl::OkStatus();
   }
-  const absl::Status written = regions.empty() ? absl::OkStatus() : WriteRecovery(flags, regions);
+  const absl::Status written =
+      regions.empty() ? absl::OkStatus() : WriteRecovery(flags, regions, known);
   if (flags.json) {
     PrintLine(JsonText(SurvivorsJson(survivors, written.ok())));
   } else if (written.ok() && !regions.empty()) {
@@ -169,19 +218,25 @@ absl::Status RecoverRegions(const RecoverFlags& flags) {
 }  // namespace
 
 void AddRegionRecover(CLI::App& region, Action& chosen) {
-  const auto [command, flags] = AddCommand(
-      region, chosen,
+  const auto flags = std::make_shared<RecoverFlags>();
+  CLI::App& command = AddPdCommand(
+      region, chosen, flags,
       {.name = "recover",
        .description = "Let regions continue with only the replicas of one stopped store, after "
                       "the majority of their stores was lost for good",
-       .example = "nokv region recover --workdir artifacts/cluster/store-1 --region 3"},
+       .example = "nokv region recover --workdir store-1 --pd-addr 127.0.0.1:2379 --region 3"},
       RecoverRegions);
-  command.add_option("--region", flags.regions, "Only this region; can be repeated")
+  command.get_option("--pd-addr")
+      ->description(
+          "Address of PD, which knows whether a replica is outdated. Default: from the topology "
+          "file, else PD is not asked");
+  AddWorkdirFlag(command, *flags);
+  command.add_option("--region", flags->regions, "Only this region; can be repeated")
       ->check(CheckWhole)
       ->allow_extra_args(false)
       ->type_name("ID");
-  command.add_flag("--all", flags.takes_all, "All regions of the store");
-  command.add_flag("--yes", flags.is_confirmed, "Don't ask for confirmation");
+  command.add_flag("--all", flags->takes_all, "All regions of the store");
+  command.add_flag("--yes", flags->is_confirmed, "Don't ask for confirmation");
 }
 
 }  // namespace nokv::cli

@@ -105,6 +105,18 @@ class Stores(Case):
         self.assertEqual([key for key, is_kept in self.starts().items() if is_kept and key != "-"],
                          ["m", "hex:ff", slot_border(100)])
 
+    def test_a_replica_that_has_missed_a_split_is_not_recovered(self):
+        cluster = self.start()
+        self.assertEqual(cluster.stores[3].stop(), 0)
+        self.succeeds("region", "split", "m")
+        first = next(each["id"] for each in self.regions().values() if each["start_key"] == "-")
+        recover = ["region", "recover", "--workdir", self.directory(3), "--region", first, "--yes"]
+        result = self.nokv(*recover)
+        self.assertEqual(result.returncode, FAILURE, result.stderr)
+        self.assertIn("is older than", result.stdout)
+        cluster.stores[3].start()
+        self.wait_for("store 3 is still a member", lambda: self.are_on(1, 2, 3))
+
 
 class Commands(Case):
     def test_borders_and_settings_change_only_with_good_input(self):

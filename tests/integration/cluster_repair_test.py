@@ -215,8 +215,9 @@ class Repair(cluster_operator.OperatorCase):
             cluster.stores[store].kill()
         self.assertEqual(cluster.stores[3].stop(), 0)
         subprocess.run([os.path.join(cluster_case.PROGRAMS, "nokv"), "region", "recover", "--all",
-                        "--yes", "--workdir", self.directory(3)], stdin=subprocess.DEVNULL,
-                       capture_output=True, timeout=processes.PATIENCE_SECONDS, check=True)
+                        "--yes", "--workdir", self.directory(3), *cluster.pd_flags],
+                       stdin=subprocess.DEVNULL, capture_output=True,
+                       timeout=processes.PATIENCE_SECONDS, check=True)
         cluster.stores[3].start()
         seconds = self.wait_for("three replicas again", lambda: self.are_on(3, 4, 5))
         print(f"three replicas again {seconds:.1f} s after the recovery")
