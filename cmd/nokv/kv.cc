@@ -171,6 +171,7 @@ absl::Status Scan(const KvFlags& flags) {
   return WithClient(flags, [&](BlockingClient& client, absl::Duration timeout) -> absl::Status {
     ASSIGN_OR_RETURN(request.at, client.GetTimestamp(timeout));
     request.timeout = timeout;
+    request.page_time = timeout / 4;  // So empty regions can't use up the time of a page.
     uint64_t left = flags.limit == 0 ? std::numeric_limits<uint64_t>::max() : flags.limit;
     std::optional<std::string> resume;
     do {
