@@ -25,6 +25,7 @@ from processes import Processes, await_true, free_ports
 VALUE_BYTES = 4000
 FIRST_STORES, ALL_STORES = 3, 5
 CLIENTS = 64
+SPLIT_RECORDS = 1000  # While regions split, the clients use only so many records.
 START_SECONDS = 2  # For clients to connect and warm up.
 QUIET_SECONDS = 10  # PD has done its work if it does nothing for so long.
 PATIENCE_SECONDS = 3000
@@ -40,8 +41,9 @@ class Cluster(Processes):
         self.pd = self.free_addresses.pop()
 
     def start_pd(self) -> None:
-        self.start("pd", [self.program, "pd", "--addr", self.pd, "--region-size",
-                          self.options.region_size, "--workdir", os.path.join(self.folder, "pd")])
+        self.start("pd", [self.program, "pd", "--addr", self.pd, "--split-requests", "off",
+                          "--region-size", self.options.region_size,
+                          "--workdir", os.path.join(self.folder, "pd")])
 
     def add_stores(self, count: int) -> None:
         for _ in range(count):
@@ -81,12 +83,13 @@ class Cluster(Processes):
         return (sum(1 for store in status["stores"] if store["replicas"]) == ALL_STORES and
                 not status["balance"]["bytes_to_move"] and not status["balance"]["running_moves"])
 
-    def bench(self, operation: str, *flags: object) -> list[str]:
+    def bench(self, operation: str, records: int, *flags: object) -> list[str]:
         return [os.path.join(self.options.bin, "nokv-cluster-bench"), "--pd-addr", self.pd,
-                "--operations", operation, "--records", str(self.records),
+                "--operations", operation, "--records", str(records),
                 "--value-bytes", str(VALUE_BYTES), *map(str, flags)]
 
-    def measure_during(self, when: str, work: Callable[[], None]) -> list[dict[str, Any]]:
+    def measure_during(self, when: str, records: int,
+                       work: Callable[[], None]) -> list[dict[str, Any]]:
         """Returns the rows of nokv-cluster-bench for gets and for puts."""
         print(when, file=sys.stderr)
         loads: dict[str, subprocess.Popen[bytes]] = {}
@@ -94,7 +97,7 @@ class Cluster(Processes):
             for operation in ("get", "put"):
                 result = os.path.join(self.folder, f"{operation}.json")
                 loads[result] = subprocess.Popen(
-                    self.bench(operation, "--filled", "--clients", CLIENTS, "--rate",
+                    self.bench(operation, records, "--filled", "--clients", CLIENTS, "--rate",
                                self.options.rate, "--seconds", 3600, "--json", result),
                     stdout=subprocess.DEVNULL)
             time.sleep(START_SECONDS)
@@ -114,11 +117,13 @@ class Cluster(Processes):
         return rows
 
     def split(self) -> None:
-        """Splits for as long as the first measurement took, so that the longest times compare."""
+        """Cuts off one record at a time, at the lower and the upper end in turn. So nearly all
+        requests go to the region that splits, and afterwards to the new region or to the old one.
+        Takes as long as the first measurement, so that the longest times compare."""
         count = self.options.splits
         for i in range(count):
-            self.nokv("region", "split", f"user{self.records * (2 * i + 1) // (2 * count):020}",
-                      "--keep")
+            record = 1 + i // 2 if i % 2 == 0 else SPLIT_RECORDS - 1 - i // 2
+            self.nokv("region", "split", f"user{record:020}", "--keep")
             time.sleep(self.options.seconds / count)
 
     def grow(self) -> None:
@@ -132,12 +137,13 @@ def measure(options: argparse.Namespace, folder: str) -> dict[str, Any]:
         cluster.start_pd()
         cluster.add_stores(FIRST_STORES)
         await_true("three replicas", lambda: cluster.stores_with_replicas() == FIRST_STORES, cluster)
-        subprocess.run(cluster.bench("put", "--clients", 1, "--seconds", 0.01), check=True,
-                       stdout=subprocess.DEVNULL)
+        subprocess.run(cluster.bench("put", cluster.records, "--clients", 1, "--seconds", 0.01),
+                       check=True, stdout=subprocess.DEVNULL)
         cluster.wait_until("PD comes to rest", cluster.is_quiet)
-        rows = cluster.measure_during("nothing else happens", lambda: time.sleep(options.seconds))
-        rows += cluster.measure_during("regions split", cluster.split)
-        rows += cluster.measure_during("data moves", cluster.grow)
+        rows = cluster.measure_during("nothing else happens", cluster.records,
+                                      lambda: time.sleep(options.seconds))
+        rows += cluster.measure_during("regions split", SPLIT_RECORDS, cluster.split)
+        rows += cluster.measure_during("data moves", cluster.records, cluster.grow)
         status = cluster.status()
         return {"regions": status["regions"], "moved_bytes": status["balance"]["moved_bytes"],
                 "rows": rows}
@@ -173,6 +179,8 @@ def main() -> None:
     options = parser.parse_args()
     if min(options.mib, options.rate, options.splits, options.seconds) <= 0:
         parser.error("--mib, --rate, --splits and --seconds must be above 0")
+    if options.mib << 20 < SPLIT_RECORDS * VALUE_BYTES or options.splits > SPLIT_RECORDS // 2:
+        parser.error(f"--mib must be at least 4, and --splits at most {SPLIT_RECORDS // 2}")
 
     os.makedirs(options.dir, exist_ok=True)
     folder = tempfile.mkdtemp(prefix="growth-", dir=options.dir)

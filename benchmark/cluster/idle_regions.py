@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What many regions cost that nobody uses: three stores and a placement driver on this machine,
+"""What many regions cost that nobody uses: three stores, PD and a gateway on this machine,
 every region with a peer on each store. Prints processor time, memory and Raft messages while
 nothing happens, how long writes wait after kill -9 of the store that leads their regions, and how
 long all regions take to have leaders after a start and after kill -9.
@@ -34,6 +34,7 @@ PATIENCE_SECONDS = 900
 FILE_REGIONS_MAX = 1000  # A topology has no more. The others are made by splits.
 REGIONS_MAX = 100_000
 SPLITS_VERSION = 4
+RATES = ("messages_per_second", "rounds_per_second", "log_entries_per_second")
 WRITES_AFTER_KILL = 8  # Each is a process, so more of them would mostly wait for a processor.
 
 
@@ -65,7 +66,7 @@ class Cluster(Processes):
     def __init__(self, options: argparse.Namespace, folder: str) -> None:
         super().__init__(folder)
         self.regions: int = options.regions
-        ports = free_ports(2 * (1 + len(STORES)))
+        gateway_port, *ports = free_ports(1 + 2 * (1 + len(STORES)))
         metrics = ports[len(STORES) + 1:]
         self.config = os.path.join(folder, "topology.json")
         with open(self.config, "w", encoding="utf-8") as file:
@@ -80,12 +81,16 @@ class Cluster(Processes):
                    "--workdir", os.path.join(folder, name),
                    "--metrics-addr", f"127.0.0.1:{self.metrics[name]}"]
             for name, verb in zip(names, verbs)}
+        gateway = os.path.join(options.bin, "nokv-redis")
+        if os.path.exists(gateway):  # It must not keep the regions awake.
+            self.commands["gateway"] = [gateway, "--pd-addr", self.pd,
+                                        "--addr", f"127.0.0.1:{gateway_port}"]
 
     def children(self) -> dict[str, subprocess.Popen[bytes]]:
         return dict(self.started)
 
     def stores(self) -> list[str]:
-        return [name for name in self.commands if name != "pd"]
+        return [name for name in self.commands if name.startswith("store")]
 
     def start_all(self, names: Iterable[str]) -> None:
         for name in names:
@@ -125,11 +130,16 @@ class Cluster(Processes):
                 not any(region["lag"] for region in variables["NoKV.Regions"]))
 
     def nokv(self, *words: str) -> str:
-        done = subprocess.run([self.program, *words, "--pd-addr", self.pd, "--timeout", "60s"],
-                              capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            sys.exit(f"idle_regions.py: nokv {' '.join(words)}: {done.stderr}")
-        return done.stdout
+        """Repeats the command while PD has too many splits to do."""
+        until = time.monotonic() + PATIENCE_SECONDS
+        while True:
+            done = subprocess.run([self.program, *words, "--pd-addr", self.pd, "--timeout", "60s"],
+                                  capture_output=True, text=True, check=False)
+            if done.returncode == 0:
+                return done.stdout
+            if "wait for their splits" not in done.stderr or time.monotonic() > until:
+                sys.exit(f"idle_regions.py: nokv {' '.join(words)}: {done.stderr}")
+            time.sleep(1)
 
     def split(self) -> None:
         """Makes the regions that the topology file lacks."""
@@ -175,13 +185,13 @@ class Cluster(Processes):
         """By process: processor seconds since its start, and bytes of memory now."""
         return {name: process_usage(child.pid) for name, child in self.started}
 
-    def messages(self) -> dict[str, tuple[int, int]]:
-        """By store: Raft messages that were sent since its start, and rounds of its loop."""
+    def messages(self) -> dict[str, tuple[int, int, int]]:
+        """By store, since its start: Raft messages that it sent, rounds of its loop, log entries."""
         found = {}
         for name in self.stores():
             variables = self.variables(name)
             found[name] = (sum(lane["messages"] for lane in variables["NoKV.Lanes"]),
-                           variables["NoKV.Store"]["rounds"])
+                           variables["NoKV.Store"]["rounds"], variables["NoKV.Store"]["log_entries"])
         return found
 
 
@@ -202,9 +212,8 @@ def measure_idle(cluster: Cluster, seconds: float) -> list[dict[str, Any]]:
         row = {"process": name, "memory_bytes": memory_bytes,
                "cpu_percent": 100 * (cpu_seconds - before[name][0]) / seconds}
         if name in messages_after:
-            sent, rounds = (now - then for now, then in
-                            zip(messages_after[name], messages_before[name]))
-            row |= {"messages_per_second": sent / seconds, "rounds_per_second": rounds / seconds}
+            row |= {key: (now - then) / seconds
+                    for key, now, then in zip(RATES, messages_after[name], messages_before[name])}
         rows.append(row)
     return rows
 
@@ -245,13 +254,12 @@ def measure(options: argparse.Namespace, folder: str) -> dict[str, Any]:
 
 def print_rows(title: str, rows: list[dict[str, Any]]) -> None:
     print(f"\n{title}:\n")
-    print("| process | CPU of one core | memory MiB | Raft messages/s | rounds/s |")
-    print("|---|---:|---:|---:|---:|")
+    print("| process | CPU of one core | memory MiB | Raft messages/s | rounds/s | log entries/s |")
+    print("|---|---:|---:|---:|---:|---:|")
     for row in rows:
-        counts = [f"{row[key]:,.0f}" if key in row else ""
-                  for key in ("messages_per_second", "rounds_per_second")]
+        counts = " | ".join(f"{row[key]:,.1f}" if key in row else "" for key in RATES)
         print(f"| {row['process']} | {row['cpu_percent']:.1f} % | "
-              f"{row['memory_bytes'] / 2**20:.0f} | {counts[0]} | {counts[1]} |")
+              f"{row['memory_bytes'] / 2**20:.0f} | {counts} |")
 
 
 def main() -> None:
@@ -261,7 +269,8 @@ def main() -> None:
     parser.add_argument("--dir", required=True, help="scratch folder; it chooses the disk")
     parser.add_argument("--regions", type=int, default=10_000,
                         help=f"1 to {REGIONS_MAX} (default: 10000)")
-    parser.add_argument("--seconds", type=float, default=30, help="to measure (default: 30)")
+    parser.add_argument("--seconds", type=float, default=120,
+                        help="to measure; the GC limit rises once a minute (default: 120)")
     parser.add_argument("--settle", type=float, default=30,
                         help="seconds between the last election and measuring (default: 30)")
     parser.add_argument("--json", help="also write everything to this file")

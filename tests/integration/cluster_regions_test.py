@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Clusters with and without a topology while their regions change: stores that join and restart, the
-commands of `nokv region`, wrong input, and scans during splits and merges.
+commands of `nokv region`, wrong input, sleep, and scans during splits and merges.
 
 usage: cluster_regions_test.py FOLDER_OF_PROGRAMS [unittest arguments]
 
@@ -28,6 +28,9 @@ CHANGES = 100 if os.environ.get("NOKV_TEST_SCALE") == "long" else 4
 # PD merges only regions that have few requests.
 SCANNED_KEYS = 300
 WRITER_PAUSE_SECONDS = 0.1
+IDLE_KEYS = ("b", "c", "d", "e", "f", "g")  # Each begins a region.
+IDLE_SECONDS = 4
+GC_LAG_SECONDS = 2
 OK = b"+OK\r\n"
 
 
@@ -43,6 +46,13 @@ class Case(cluster_operator.OperatorCase):
                                 timeout=self.patience_seconds, check=False)
         self.assertEqual(result.returncode, code, f"{words}: {result.stderr}"[-1000:])
         self.assertIn(why, result.stderr)
+
+    def run_on_keys(self, *words, lines=""):
+        done = subprocess.run([os.path.join(self.cluster.programs, "nokv"), *words,
+                               "--pd-addr", self.cluster.pd_address], input=lines, text=True,
+                              capture_output=True, timeout=self.patience_seconds, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
 
     def have_leaders(self, *stores):
         """Whether these stores know a leader for each of their regions. Doesn't need PD."""
@@ -182,6 +192,38 @@ class Commands(Case):
                      "--workdir", os.path.join(other.folder, "store-1"))
 
 
+class Sleep(Case):
+    def test_idle_regions_sleep_and_wake_when_their_leader_is_lost(self):
+        cluster = self.start(borders=IDLE_KEYS, pd_flags=["--gc-lag", f"{GC_LAG_SECONDS}s"])
+        for key in IDLE_KEYS:
+            self.run_on_keys("kv", "put", key, "before")
+        idle = {region["id"] for region in self.regions().values() if region["start_key"] in IDLE_KEYS}
+        self.assertEqual(len(idle), len(IDLE_KEYS))
+
+        def commits():
+            return {(store, region["id"]): region["committed"]
+                    for store, port in cluster.metrics_of_store.items()
+                    for region in processes.variables(port)["NoKV.Regions"] if region["id"] in idle}
+
+        def are_left_alone():
+            """By the gateway, the steps of the GC limit, `nokv status` and scrapes."""
+            before = commits()
+            for _ in range(IDLE_SECONDS):
+                self.nokv("status")
+                if self.metric_of_pd("regions_asleep") < len(idle):
+                    return False
+                time.sleep(1)
+            return commits() == before
+
+        self.wait_for("the regions sleep and write nothing", are_left_alone)
+        self.wait_for("old versions are deleted nevertheless", lambda: (
+            0 < self.metric_of_pd("gc_delete_seconds_behind") < GC_LAG_SECONDS + IDLE_SECONDS))
+        cluster.stores[self.regions()[min(idle)]["leader_store_id"]].kill()
+        self.run_on_keys("txn", lines="".join(f"put {key} after\n" for key in IDLE_KEYS))
+        self.assertEqual(self.run_on_keys("kv", "scan").split(),
+                         [word for key in IDLE_KEYS for word in (key, "after")])
+
+
 class SlowWriter(cluster_load.StrictWriter):
     def step(self):
         super().step()
@@ -216,13 +258,6 @@ class Scans(Case):
             self.wait_for("splits and merges", scan_until_regions_have_changed)
         writer.stop()
         self.assertEqual(writer.errors + writer.check(client), [])
-
-    def run_on_keys(self, *words, lines=""):
-        done = subprocess.run([os.path.join(self.cluster.programs, "nokv"), *words,
-                               "--pd-addr", self.cluster.pd_address], input=lines, text=True,
-                              capture_output=True, timeout=self.patience_seconds, check=False)
-        self.assertEqual(done.returncode, 0, done.stderr)
-        return done.stdout
 
     def redis_scan(self, client):
         """How often a whole SCAN has returned each of the unchanged keys."""
