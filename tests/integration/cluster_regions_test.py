@@ -120,8 +120,8 @@ class Stores(Case):
         self.assertEqual(cluster.stores[3].stop(), 0)
         self.succeeds("region", "split", "m")
         first = next(each["id"] for each in self.regions().values() if each["start_key"] == "-")
-        recover = ["region", "recover", "--workdir", self.directory(3), "--region", first, "--yes"]
-        result = self.nokv(*recover)
+        result = self.nokv("region", "recover", "--region", first, "--yes",
+                           "--workdir", os.path.join(cluster.folder, "store-3"))
         self.assertEqual(result.returncode, FAILURE, result.stderr)
         self.assertIn("is older than", result.stdout)
         cluster.stores[3].start()
