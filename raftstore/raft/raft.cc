@@ -124,6 +124,22 @@ void Raft::Tick(uint64_t ticks) {
   }
 }
 
+void Raft::SkipTicks(uint64_t ticks, absl::FunctionRef<uint64_t(PeerId)> silent_ticks_of) {
+  now_ += ticks;
+  if (!failure_.ok()) return;
+  const auto alive_tick = [&](PeerId peer) { return now_ - std::min(now_, silent_ticks_of(peer)); };
+  if (is_leader()) {
+    for (Progress& peer : progress_) {
+      peer.contact_tick = std::max(peer.contact_tick, alive_tick(peer.id));
+    }
+    heartbeat_due_ = now_;
+    return TickLeader();
+  }
+  if (leader_ != kNobody) contact_tick_ = std::max(contact_tick_, alive_tick(leader_));
+  election_due_ = std::max(contact_tick_ + options_.election_ticks, now_ + 1) +
+                  random_.Uniform(options_.election_ticks);
+}
+
 uint64_t Raft::ticks_until_action() const {
   uint64_t due = is_leader() ? heartbeat_due_ : election_due_ + election_delay_;
   if (transferee_ != kNobody) due = std::min(due, transfer_due_);

@@ -87,6 +87,13 @@ class Raft {
   // Advances the clock.
   void Tick(uint64_t ticks = 1);
 
+  // Advances the clock over a time in which the group sent no heartbeats, because the caller
+  // watched the other peers itself. `silent_ticks_of` says how long ago a peer was last known to be
+  // alive, which counts like a message from it. It never counts for a lease. A leader checks its
+  // quorum and sends heartbeats. A follower whose leader is silent campaigns within an election
+  // timeout.
+  void SkipTicks(uint64_t ticks, absl::FunctionRef<uint64_t(PeerId)> silent_ticks_of);
+
   // Number of ticks until the next timeout. Before it, Tick() only counts, so the caller may report
   // several ticks in one call.
   uint64_t ticks_until_action() const;

@@ -57,6 +57,29 @@ struct Trio {
   std::vector<ReadState> reads;
 };
 
+TEST_CASE("peers that were alive during skipped ticks keep their leader, but not its lease",
+          "[raft]") {
+  Trio trio({.lease_reads = true});
+  for (PeerId id = 1; id <= 3; ++id) trio.raft(id).SkipTicks(100, [](PeerId) { return 100u; });
+  trio.Elect(1);
+  trio.raft(1).Tick(3);
+  trio.Settle();
+  REQUIRE(trio.raft(1).has_lease());
+  for (PeerId id = 1; id <= 3; ++id) trio.raft(id).SkipTicks(100, [](PeerId) { return 2u; });
+  REQUIRE(trio.raft(1).is_leader());
+  REQUIRE_FALSE(trio.raft(1).has_lease());
+  REQUIRE_FALSE(trio.raft(2).Campaign().ok());
+}
+
+TEST_CASE("a leader that was silent during skipped ticks is replaced at once", "[raft]") {
+  Trio trio;
+  trio.Elect(1);
+  for (PeerId id = 1; id <= 3; ++id) trio.raft(id).SkipTicks(100, [](PeerId) { return 11u; });
+  REQUIRE_FALSE(trio.raft(1).is_leader());
+  trio.cut = 1;
+  trio.Elect(2);
+}
+
 TEST_CASE("a leader is elected and what it proposes is applied everywhere", "[raft]") {
   Trio trio;
   trio.Elect(1);

@@ -22,7 +22,8 @@ using raft::Snapshot;
 constexpr uint8_t kReject = 1;
 constexpr uint8_t kForce = 2;
 constexpr uint8_t kHasSnapshot = 4;
-constexpr uint8_t kFlags = kReject | kForce | kHasSnapshot;
+constexpr int kSignalShift = 4;
+constexpr uint8_t kFlags = kReject | kForce | kHasSnapshot | 3 << kSignalShift;
 
 constexpr size_t kMessageBytesMin = 24;  // 10 fixed bytes and 14 varints.
 constexpr size_t kEntryBytesMin = 3;
@@ -33,6 +34,12 @@ static_assert(kBatchEntriesMax * kEntryMetadataBytesMax + kBatchMessagesMax * 20
               kMetadataBytesMax);
 // Only a batch with a single message may be larger than kBatchBytesMax.
 constexpr uint64_t kMessageBytesMax = kFrameBytesMax - kMetadataBytesMax - kHeaderBytes;
+
+bool LacksAddress(const Envelope& envelope) {
+  const Message& m = envelope.message;
+  return envelope.signal == Signal::kNone &&
+         (envelope.region == 0 || m.from == raft::kNobody || m.to == raft::kNobody);
+}
 
 void PutPayload(const Payload& payload, FrameBody& body) {
   PutVarint(body.metadata, payload.size());
@@ -63,7 +70,8 @@ void PutEnvelope(const Envelope& envelope, FrameBody& body) {
   std::string& out = body.metadata;
   out.push_back(static_cast<char>(m.type));
   out.push_back(static_cast<char>((m.reject ? kReject : 0) | (m.force ? kForce : 0) |
-                                  (m.snapshot != nullptr ? kHasSnapshot : 0)));
+                                  (m.snapshot != nullptr ? kHasSnapshot : 0) |
+                                  static_cast<int>(envelope.signal) << kSignalShift));
   PutFixed(out, envelope.region_hash);
   for (const uint64_t number :
        {envelope.region.number, envelope.epoch.conf_version, envelope.epoch.version, m.from, m.to,
@@ -118,6 +126,7 @@ class BatchReader {
     m.type = static_cast<MessageType>(type);
     m.reject = (flags & kReject) != 0;
     m.force = (flags & kForce) != 0;
+    envelope.signal = static_cast<Signal>(flags >> kSignalShift);
     for (uint64_t* number :
          {&envelope.region.number, &envelope.epoch.conf_version, &envelope.epoch.version, &m.from,
           &m.to, &m.term, &m.log_index, &m.log_term, &m.commit, &m.hint, &m.hint_term, &m.round,
@@ -125,7 +134,7 @@ class BatchReader {
       in_.Varint(number);
     }
     if (in_.failed()) return CutShort();
-    if (envelope.region == 0 || m.from == raft::kNobody || m.to == raft::kNobody) {
+    if (LacksAddress(envelope)) {
       return DataLossError("region {}, from {}, to {}", envelope.region, m.from, m.to);
     }
     if (m.log_index >= raft::kCountMax) return DataLossError("log index {}", m.log_index);
@@ -205,8 +214,8 @@ class BatchReader {
 
 absl::Status CheckSendable(const Envelope& envelope) {
   const Message& m = envelope.message;
-  if (envelope.region == 0 || m.from == raft::kNobody || m.to == raft::kNobody ||
-      m.type > MessageType::kTimeoutNow || m.log_index >= raft::kCountMax) {
+  if (LacksAddress(envelope) || m.type > MessageType::kTimeoutNow ||
+      m.log_index >= raft::kCountMax) {
     return InvalidArgumentError("region {}: no peer would accept the message: {}", envelope.region,
                                 raft::ToString(m));
   }

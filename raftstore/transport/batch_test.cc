@@ -53,7 +53,7 @@ bool Same(const Envelope& a, const Envelope& b) {
        (m.snapshot->index == n.snapshot->index && m.snapshot->term == n.snapshot->term &&
         m.snapshot->configuration == n.snapshot->configuration &&
         m.snapshot->data == n.snapshot->data));
-  return same_snapshot && a.region == b.region && a.epoch == b.epoch &&
+  return same_snapshot && a.signal == b.signal && a.region == b.region && a.epoch == b.epoch &&
          a.region_hash == b.region_hash && m.type == n.type && m.reject == n.reject &&
          m.force == n.force && m.from == n.from && m.to == n.to && m.term == n.term &&
          m.log_index == n.log_index && m.log_term == n.log_term && m.commit == n.commit &&
@@ -140,6 +140,15 @@ TEST_CASE("a batch's bytes are these", "[transport][golden]") {
           "00");  // The snapshot.
   REQUIRE(body.payloads.size() == 3);
   REQUIRE(body.payloads[2].view() == "e");
+}
+
+TEST_CASE("a signal needs no region and no peers", "[transport][golden]") {
+  const std::vector<Envelope> beat = {{.message = {.round = 7}, .signal = Signal::kBeat}};
+  REQUIRE(CheckSendable(beat[0]).ok());
+  REQUIRE(Hex(EncodeBatch(beat).metadata).starts_with("010610"));
+  const auto decoded = Decode(FrameOf(beat));
+  REQUIRE(decoded.ok());
+  REQUIRE(Same(decoded->front(), beat[0]));
 }
 
 TEST_CASE("messages come back as they were", "[transport]") {

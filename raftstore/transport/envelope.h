@@ -11,6 +11,16 @@
 
 namespace nokv::transport {
 
+// A message of the store itself, about regions that sleep. It is sent as a heartbeat, but Raft
+// never gets it. raftstore/store/sleep/sleepers.h explains the fields. Programs before cluster
+// version 4 can't decode it.
+enum class Signal : uint8_t {
+  kNone = 0,
+  kBeat = 1,   // The store is alive. It names no region.
+  kSleep = 2,  // The region's leader has fallen asleep.
+  kWake = 3,   // The sender's peer is awake.
+};
+
 // `epoch` and `region_hash` describe the region as the sender knows it. The hash covers the whole
 // region, because two stores may have different regions with the same ID and epoch.
 struct Envelope {
@@ -18,6 +28,7 @@ struct Envelope {
   Epoch epoch = {};
   uint64_t region_hash = 0;
   raft::Message message = {};
+  Signal signal = Signal::kNone;
 };
 
 // Each lane between two stores has its own stream, so that lanes don't wait for each other.
