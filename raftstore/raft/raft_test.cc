@@ -59,7 +59,7 @@ struct Trio {
 
 TEST_CASE("peers that were alive during skipped ticks keep their leader, but not its lease",
           "[raft]") {
-  Trio trio({.lease_reads = true});
+  Trio trio(RaftOptions{.lease_reads = true});
   for (PeerId id = 1; id <= 3; ++id) trio.raft(id).SkipTicks(100, [](PeerId) { return 100u; });
   trio.Elect(1);
   trio.raft(1).Tick(3);

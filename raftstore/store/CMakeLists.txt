@@ -7,16 +7,17 @@ set(sources
     copy/copier.cc copy/copy_server.cc
     merge/merger.cc merge/seals.cc
     peer/applier.cc peer/peer.cc peer/peer_core.cc peer/peer_gc.cc peer/peer_members.cc
-    peer/peer_merges.cc peer/peer_splits.cc peer/peer_table.cc
+    peer/peer_merges.cc peer/peer_sleep.cc peer/peer_splits.cc peer/peer_table.cc
     peer/proposals.cc peer/read_queue.cc
     peer/region_load.cc peer/write_pipeline.cc peer/write_pipeline_txns.cc
     replicas/incoming_copies.cc replicas/invitations.cc replicas/ownerless_rows.cc
     replicas/replicas.cc replicas/stale_replicas.cc
     requests/answers.cc requests/empty_ranges.cc requests/forgotten.cc
-    requests/latches.cc requests/plain_reads.cc
+    requests/key_traffic.cc requests/latches.cc requests/plain_reads.cc
     requests/read_job.cc requests/readers.cc requests/request.cc requests/turns.cc
     requests/txn_commands.cc requests/txn_reads.cc
     runtime/alarms.cc runtime/mailbox.cc runtime/options.cc
+    sleep/sleepers.cc
     split/dead_bytes.cc split/load_border.cc split/size_border.cc split/size_watch.cc
     split/splitter.cc
     storage/engine_snapshot.cc storage/joining.cc storage/lock_index.cc storage/records.cc
@@ -24,7 +25,7 @@ set(sources
     storage/region_ranges.cc
     storage/region_removal.cc storage/row_ingest.cc storage/rows.cc storage/version_gap_cache.cc)
 set(uses nokv::base nokv::db nokv::raft nokv::log_store nokv::transport nokv::mvcc nokv::proto
-    nokv::region_proto nokv::command absl::inlined_vector PkgConfig::XXHASH)
+    nokv::region_proto nokv::command nokv::hot absl::inlined_vector PkgConfig::XXHASH)
 nokv_library(store SOURCES ${sources} DEPS ${uses})
 
 nokv_test(store_test
@@ -38,6 +39,7 @@ nokv_test(store_test
     store_reports_test.cc store_test.cc store_txn_test.cc store_version_test.cc
     store_growth_test.cc store_missed_splits_test.cc store_splits_test.cc
     store_merges_test.cc store_missed_merges_test.cc storage/merge_steps_test.cc
+    requests/key_traffic_test.cc sleep/sleepers_test.cc
     split/borders_test.cc split/splitter_test.cc storage/region_ranges_test.cc
     storage/recover_region_test.cc storage/region_meta_test.cc storage/row_ingest_test.cc
     storage/rows_test.cc

@@ -29,7 +29,11 @@ Peer* GarbageCollector::Run(PeerTable& peers) {
   Peer& peer = *found;
   if (peer.raft().applied() < sweep_.deleted_at) return nullptr;
   if (shared_.has_disk_stalled() || shared_.is_disk_at_floor()) return nullptr;
-  if (sweep_.found.has_value()) return Delete(peer) ? &peer : nullptr;
+  if (sweep_.found.has_value()) {
+    if (Delete(peer)) return &peer;
+    peers.Relist(peer);  // The sweep may have ended, and a sleeping peer has no next round.
+    return nullptr;
+  }
   if (shared_.now_nanos >= rests_until_nanos_) Search(peer);
   return nullptr;
 }

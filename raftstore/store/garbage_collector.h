@@ -4,7 +4,7 @@
 //
 // One region is searched at a time, in pages. The search continues when the deletions of the last
 // page have been applied. After a page with few deletions it pauses, so that searches use only
-// about a tenth of a processor.
+// about a tenth of a processor. A sleeping region wakes only if there is something to delete.
 //
 // Thread-safety: used only by the loop. Searches run on `background`. They use the database, but no
 // other state of the store.

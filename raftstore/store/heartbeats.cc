@@ -4,6 +4,7 @@
 #include "region/region_proto.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 namespace nokv::store {
@@ -58,6 +59,7 @@ pd::v1::RegionReport ReportOf(Peer& peer) {
   report.set_leader_peer_id(peer.raft().id());
   report.set_term(peer.raft().term());
   report.set_is_merging(peer.region().merge.has_value());
+  report.set_is_asleep(peer.IsSoundAsleep());
   report.set_gc_limit_ts(peer.GcDoneUpTo());
   for (const raft::Progress& progress : peer.raft().progress()) {
     if (progress.id != peer.raft().id() && !peer.HasHeard(progress.id)) {
@@ -95,10 +97,30 @@ void Heartbeats::Run() {
   if (shared_.now_nanos >= regions_due_nanos_) {
     regions_due_nanos_ =
         shared_.now_nanos + IntervalNanos(shared_.options.region_heartbeat_interval);
-    const std::set<RegionId>& leading = peers_.IdsIn(WorkList::kLeading);
+    const std::set<RegionId>& leading = peers_.IdsIn(
+        std::exchange(must_report_sleepers_, false) ? WorkList::kLeading : WorkList::kLeadingAwake);
     soon_.insert(leading.begin(), leading.end());
   }
-  if (!soon_.empty() && !is_regions_call_under_way_) ReportRegions();
+  if (!(soon_.empty() && urgent_.empty()) && !is_regions_call_under_way_) ReportRegions();
+}
+
+void Heartbeats::SendUrgent() {
+  if (!urgent_.empty() && !is_regions_call_under_way_ && !has_regions_call_failed_) ReportRegions();
+}
+
+void Heartbeats::AddHotKeys(pd::v1::StoreStats& stats) {
+  const hot::Hottest hottest = shared_.traffic->List();
+  std::set<std::string_view> added;
+  for (const std::vector<hot::KeyRates>* const keys : {&hottest.most_read, &hottest.most_written}) {
+    for (const hot::KeyRates& rates : *keys) {
+      if (!added.insert(rates.key).second) continue;
+      pd::v1::HotKey& key = *stats.add_hot_keys();
+      key.set_key(rates.key);
+      key.set_reads_per_second(rates.reads_per_second);
+      key.set_writes_per_second(rates.writes_per_second);
+      key.set_region_id(orders_.region_of(rates.key));
+    }
+  }
 }
 
 pd::v1::StoreStats Heartbeats::MakeStats() {
@@ -113,6 +135,7 @@ pd::v1::StoreStats Heartbeats::MakeStats() {
   stats.set_is_disk_slow(shared_.disk_pace.is_slow());
   stats.set_copied_bytes(shared_.statistics.copied_in_bytes);
   stats.set_clock_ms(shared_.clock.WallMillis());
+  AddHotKeys(stats);
   if (commits_.has_value()) {
     const mvcc::Timestamp now(shared_.last_timestamp);
     stats.set_oldest_commit_ts(commits_->Continue(shared_.snapshot, now).bits());
@@ -170,6 +193,7 @@ void Heartbeats::TakeStoreReply(const Told& told,
   const bool is_new_process =
       std::exchange(pd_process_, reply->pd_process()) != reply->pd_process();
   if (std::exchange(has_missed_driver_, false) || is_new_process) regions_due_nanos_ = 0;
+  must_report_sleepers_ |= is_new_process;
   shared_.alarms.Clear({.kind = AlarmTopic::Kind::kNotAdmitted});
   orders_.on_admission(reply->cluster_version());
   TakeSettings(*reply);
@@ -226,13 +250,20 @@ void Heartbeats::ReportRegions() {
   request.set_cluster_id(shared_.ident.cluster_id);
   request.set_store_id(shared_.ident.store_id);
   std::vector<ToldRegion> told;
-  while (!soon_.empty() && told.size() < kReportsMax) {
-    const RegionId region = *soon_.begin();
-    soon_.erase(soon_.begin());
+  while (!(soon_.empty() && urgent_.empty()) && told.size() < kReportsMax) {
+    const RegionId region = urgent_.empty() ? *soon_.begin() : *urgent_.begin();
+    urgent_.erase(region);
+    soon_.erase(region);
     Peer* const peer = peers_.Find(region);
     if (peer == nullptr || !peer->raft().is_leader()) continue;
-    *request.add_reports() = ReportOf(*peer);
-    told.push_back({.id = region, .version = peer->region().epoch.version});
+    pd::v1::RegionReport& report = *request.add_reports();
+    report = ReportOf(*peer);
+    report.set_sequence(++last_sequence_);
+    if (report.is_asleep()) peer->ForbidLocks();
+    told.push_back({.id = region,
+                    .version = peer->region().epoch.version,
+                    .term = report.term(),
+                    .is_asleep = report.is_asleep()});
   }
   if (told.empty()) return;
   is_regions_call_under_way_ = true;
@@ -243,11 +274,26 @@ void Heartbeats::ReportRegions() {
       });
 }
 
+// Only one call is in progress, so the peer has sent no later report than this one.
+void Heartbeats::TakeOutcome(const ToldRegion& told, const pd::v1::RegionOutcome& outcome) {
+  Peer* const peer = peers_.Find(told.id);
+  if (peer == nullptr) return;
+  if (!outcome.has_applied()) {
+    if (peer->is_asleep()) peers_.Touch(*peer);  // It may be deposed, and must report again.
+    return;
+  }
+  peer->NoteReported(told.version);
+  if (told.is_asleep) return;
+  peer->PermitLocks(told.term, outcome.applied().gc_limit_ts());
+  if (peer->has_waiting()) peers_.Touch(*peer);
+}
+
 // PD may refuse some reports, or call them stale. They are repeated only at the normal interval,
 // because nothing has changed.
 void Heartbeats::TakeRegionsReply(const std::vector<ToldRegion>& told,
                                   const absl::StatusOr<pd::v1::RegionHeartbeatResponse>& reply) {
   is_regions_call_under_way_ = false;
+  has_regions_call_failed_ = !reply.ok();
   if (!reply.ok()) {
     for (const ToldRegion& region : told) soon_.insert(region.id);
     return;
@@ -257,8 +303,7 @@ void Heartbeats::TakeRegionsReply(const std::vector<ToldRegion>& told,
     for (const meta::v1::Region& newer : outcome.stale().current_regions()) {
       orders_.on_newer_region(FromProto(newer));
     }
-    Peer* const peer = peers_.Find(told[i].id);
-    if (peer != nullptr && outcome.has_applied()) peer->NoteReported(told[i].version);
+    TakeOutcome(told[i], outcome);
     const AlarmTopic topic{.kind = AlarmTopic::Kind::kRefused, .region = told[i].id};
     if (!outcome.has_refused()) {
       shared_.alarms.Clear(topic);

@@ -5,6 +5,8 @@
 // many regions. At most one call of each kind is in progress. If a call fails, its regions are
 // reported again.
 //
+// A region also reports when it falls asleep and when it wakes. In between it skips the interval.
+//
 // Thread-safety: used only by the loop.
 #pragma once
 
@@ -17,6 +19,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 namespace nokv::store {
@@ -25,6 +28,8 @@ namespace nokv::store {
 struct Orders {
   // Returns true if the directory has a region, or has had one.
   std::function<bool()> has_regions;
+  // Returns the region that has the key on this store, or 0.
+  std::function<RegionId(const std::string& key)> region_of;
   // PD sends the first regions of a cluster without a topology.
   std::function<void(const std::vector<Region>& regions)> on_first_regions;
   // PD orders a change, for example a transfer of leadership.
@@ -63,6 +68,12 @@ class Heartbeats {
   // changed.
   void ReportSoon(RegionId region) { soon_.insert(region); }
 
+  // Reports this region before all others, because a client waits for PD's answer.
+  void ReportFirst(RegionId region) { urgent_.insert(region); }
+
+  // Sends these reports now, unless a call is in progress or the last one has failed.
+  void SendUrgent();
+
   // Time of PD's last reply to a store heartbeat, even if PD refused the store. Before the first
   // reply, the time when the store started.
   uint64_t answered_nanos() const { return answered_nanos_; }
@@ -93,9 +104,12 @@ class Heartbeats {
   struct ToldRegion {
     RegionId id = 0;
     uint64_t version = 0;
+    raft::Term term = 0;
+    bool is_asleep = false;
   };
 
   pd::v1::StoreStats MakeStats();
+  void AddHotKeys(pd::v1::StoreStats& stats);
   void ReportStore();
   void TakeStoreReply(const Told& told,
                       const absl::StatusOr<pd::v1::StoreHeartbeatResponse>& reply);
@@ -103,6 +117,7 @@ class Heartbeats {
   void TakeRefusal(const pd::v1::StoreRefusal& refusal);
   void RaiseNotAdmitted(std::string_view why);
   void ReportRegions();
+  void TakeOutcome(const ToldRegion& told, const pd::v1::RegionOutcome& outcome);
   void TakeRegionsReply(const std::vector<ToldRegion>& told,
                         const absl::StatusOr<pd::v1::RegionHeartbeatResponse>& reply);
 
@@ -123,6 +138,10 @@ class Heartbeats {
   uint64_t regions_due_nanos_ = 0;
   bool is_regions_call_under_way_ = false;
   std::set<RegionId> soon_;
+  std::set<RegionId> urgent_;
+  bool has_regions_call_failed_ = false;
+  bool must_report_sleepers_ = false;   // PD may have forgotten them.
+  uint64_t last_sequence_ = 0;          // Of all reports of this process.
   std::optional<CommitWatch> commits_;  // While PD asks for the oldest commit.
 };
 

@@ -233,6 +233,17 @@ bool AcknowledgesUnsynced() {
   return IsDone(write);
 }
 
+bool SleepsWithoutLeader() {
+  TestCluster cluster({TestCluster::Region(1, "", "")}, {.sleep_after = absl::Seconds(1)});
+  const StoreId leader = cluster.Leader();
+  cluster.Pass(absl::Seconds(4));
+  REQUIRE(cluster.StatusOf(NextOf(leader), 1)->is_asleep);
+  cluster.Kill(leader, /*is_power_cut=*/false);
+  cluster.Pass(absl::Seconds(10));
+  return !cluster.StatusOf(NextOf(leader), 1)->is_leader &&
+         !cluster.StatusOf(NextOf(NextOf(leader)), 1)->is_leader;
+}
+
 struct Case {
   Fault fault;
   const char* name;
@@ -262,6 +273,8 @@ constexpr Case kCases[] = {
     {Fault::kCopyOverwritesNeighbour, "a copy that overwrites a neighbour",
      MixesCopiesOfParentAndChild},
     {Fault::kSealedAcceptsWrites, "a merge while the source accepts writes", MergesWhileWriting},
+    {Fault::kSleepsWithoutLeader, "a sleeping region that never elects a new leader",
+     SleepsWithoutLeader},
     {Fault::kReadIgnoresLatches, "a snapshot that misses a write below it", OverlooksLatch},
     {Fault::kWritesShareKeys, "two writes of a key side by side", AddsSideBySide},
     {Fault::kSendBeforeSync, "a promise before its sync", AcknowledgesUnsynced},

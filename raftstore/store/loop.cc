@@ -33,10 +33,12 @@ bool Loop::Round(Inputs inputs) {
   StepAll(std::move(inputs.received));
   for (const transport::Undelivered& lost : inputs.undelivered) {
     Peer* const peer = peers_.Find(lost.region);
-    if (peer == nullptr) continue;
+    // A sleeping peer expects nothing. The other store notices a lost signal by itself.
+    if (peer == nullptr || peer->is_asleep()) continue;
     peers_.Touch(*peer);
     peer->Return(lost);
   }
+  sleepers_.Run();
   SubmitAll(std::move(inputs.commands));
   periodic_.Run();
   if (shared_.is_admitted) incoming_.Continue();
@@ -47,6 +49,7 @@ bool Loop::Round(Inputs inputs) {
   TakeReadies();
   WriteRound();
   Apply();
+  if (failure_.ok()) sleepers_.EndRound();
   SendAll();
   return EndRound();
 }
@@ -54,7 +57,9 @@ bool Loop::Round(Inputs inputs) {
 bool Loop::EndRound() {
   for (Peer* const peer : peers_.touched()) {
     if (peer->TakeReportDue()) heartbeats_.ReportSoon(peer->region().id);
+    if (peer->writes().TakePermitWanted()) heartbeats_.ReportFirst(peer->region().id);
   }
+  if (failure_.ok()) heartbeats_.SendUrgent();
   peers_.EndRound();
   if (!failure_.ok() || !taken_.empty()) return false;
   return !peers_.touched().empty() || applier_.has_work();
@@ -78,14 +83,17 @@ void Loop::StepAll(std::vector<Received> received) {
       continue;
     }
     for (transport::Envelope& envelope : messages) {
+      if (envelope.signal != transport::Signal::kNone) {
+        sleepers_.Receive(from, envelope);
+        continue;
+      }
       Peer* const peer = peers_.Find(envelope.region);
       if (peer == nullptr) {
         ++shared_.statistics.messages_dropped;
         replicas_.NoteInvitation(from, envelope);
         continue;
       }
-      peers_.Touch(*peer);
-      peer->Step(from, std::move(envelope));
+      if (sleepers_.TouchForMessage(*peer, envelope.message)) peer->Step(from, std::move(envelope));
     }
   }
 }
@@ -111,7 +119,7 @@ void Loop::SubmitAll(std::vector<std::unique_ptr<Pending>> commands) {
             ? shared_.options.timeout_default
             : std::min(absl::Milliseconds(context->timeout_ms()), shared_.options.timeout_max);
     pending->deadline_nanos = shared_.now_nanos + Nanos(timeout);
-    peers_.Touch(*peer);
+    sleepers_.TouchForCommand(*peer);
     peers_.Watch(*peer);
     peer->Submit(std::move(pending));
   }
@@ -221,6 +229,7 @@ void Loop::CarryOut(const pd::v1::Order& order) {
   if (peer == nullptr) return;
   if (FromProto(order.epoch()) != peer->region().epoch) return;
   peers_.Touch(*peer);
+  peer->NoteUsed();
   if (order.has_change_peers()) return peer->ProposePeers(order.change_peers());
   if (order.has_split()) return splitter_.CarryOut(*peer, order.split());
   if (order.has_merge()) return merger_.CarryOut(*peer, order.merge());
@@ -269,6 +278,7 @@ void Loop::Forget(Peer& peer) {
   std::erase_if(taken_, is_peer);
   for (Written& round : written_) std::erase_if(round.readies, is_peer);
   applier_.Forget(peer);
+  sleepers_.Forget(peer);
   tried_orders_.erase(peer.region().id);
 }
 
@@ -333,7 +343,7 @@ uint64_t Loop::MillisSince(uint64_t nanos) const {
   return (shared_.now_nanos - std::min(nanos, shared_.now_nanos)) / 1'000'000;
 }
 
-Report Loop::MakeReport() {
+Report Loop::MakeReport(size_t asleep_max) {
   Report report;
   report.is_admitted = shared_.is_admitted;
   report.cluster_version = shared_.cluster_version;
@@ -352,7 +362,18 @@ Report Loop::MakeReport() {
   report.statistics.commands_waiting = mailbox_->admission().count();
   report.statistics.unsynced_bytes = shared_.unsynced_bytes;
   report.statistics.copied_out_bytes = copy_server_.sent_bytes();
-  for (const auto& [region, peer] : peers_.all()) {
+  report.hot_keys = shared_.traffic->List();
+  for (const auto& [store, peers] : peers_.stores()) report.stores.insert(store);
+  std::vector<Peer*> listed = peers_.In(WorkList::kAsleep, 0, asleep_max);
+  const std::set<RegionId>& leading = peers_.IdsIn(WorkList::kLeading);
+  const size_t asleep = peers_.IdsIn(WorkList::kAsleep).size();
+  report.asleep = {
+      .peers = asleep, .omitted_peers = asleep - listed.size(), .omitted_leaders = leading.size()};
+  for (Peer* const peer : peers_.In(WorkList::kAwake)) listed.push_back(peer);
+  std::sort(listed.begin(), listed.end(),
+            [](const Peer* a, const Peer* b) { return a->region().id < b->region().id; });
+  for (Peer* const peer : listed) {
+    report.asleep.omitted_leaders -= leading.count(peer->region().id);
     PeerStatus& status = report.peers.emplace_back(peer->status());
     status.has_old_locks = status.may_evaluate && peer->GcDoneUpTo() < status.region.gc_limit_ts;
   }

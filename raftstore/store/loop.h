@@ -7,6 +7,7 @@
 //   4. Handle the Readies of Raft: send messages that need no sync, write to the log, and start a
 //      sync.
 //   5. Apply committed entries, and answer the commands that waited for them.
+//   6. Let idle regions fall asleep.
 //
 // Invariant: rounds are completed in the order in which they were written. The votes and
 // acknowledgements of a round are sent only after this round and all earlier ones are durable.
@@ -35,6 +36,7 @@
 #include "raftstore/store/replicas/stale_replicas.h"
 #include "raftstore/store/runtime/dependencies.h"
 #include "raftstore/store/runtime/mailbox.h"
+#include "raftstore/store/sleep/sleepers.h"
 #include "raftstore/store/split/size_watch.h"
 #include "raftstore/store/split/splitter.h"
 
@@ -67,7 +69,8 @@ class Loop {
   // See Store::Copy().
   void ServeCopy(const raft::v1::CopyRequest& request, CopyReply done);
 
-  Report MakeReport();
+  // See Store::Inspect().
+  Report MakeReport(size_t asleep_max);
 
   const Ident& ident() const { return shared_.ident; }
 
@@ -194,6 +197,7 @@ class Loop {
   IncomingCopies incoming_;
   StaleReplicas stale_;
   PeriodicTasks periodic_;
+  Sleepers sleepers_;
   Applier applier_;
   Heartbeats heartbeats_;
   GarbageCollector garbage_;

@@ -138,6 +138,7 @@ raft::v1::CopyResponse Loop::ServeComparison(Peer* peer, const raft::v1::CopyReq
     return response;
   }
   if (request.has_report_quarantine()) {
+    peers_.Touch(*peer);
     if (sender != nullptr) peer->NoteQuarantined(sender->id);
   } else {
     const bool is_from_leader = sender != nullptr && sender->id == raft.leader() &&

@@ -125,7 +125,7 @@ void Loop::CompleteRounds() {
     written_.pop_front();
     shared_.unsynced_bytes -= round.bytes;
     for (Taken& taken : round.readies) {
-      peers_.Touch(*taken.peer);
+      peers_.Visit(*taken.peer);
       Post(*taken.peer, std::move(taken.ready.messages_after_persist));
       taken.peer->raft().Persisted(taken.ready.number);
     }

@@ -58,13 +58,14 @@ void PeriodicTasks::RunEverySecond() {
   }
 }
 
-// New limits concern all leaders. Later replies repeat the proposals that have failed.
+// New limits concern all leaders that are awake. Later replies repeat the proposals that have
+// failed.
 void PeriodicTasks::RaiseGcLimits(uint64_t limit_ts, uint64_t delete_ts) {
   if (shared_.cluster_version < kTransactionsVersion) return;
   const bool are_new = limit_ts != shared_.gc_limit_ts || delete_ts != shared_.gc_delete_ts;
   shared_.gc_limit_ts = limit_ts;
   shared_.gc_delete_ts = delete_ts;
-  for (Peer* const peer : peers_.In(are_new ? WorkList::kLeading : WorkList::kGcLimits)) {
+  for (Peer* const peer : peers_.In(are_new ? WorkList::kLeadingAwake : WorkList::kGcLimits)) {
     peer->ProposeGcLimits();
     peers_.Touch(*peer);
   }
@@ -82,7 +83,7 @@ void PeriodicTasks::CompactUnderPressure() {
     Peer* const peer = peers_.Find(pressure.must_compact[i]);
     if (peer == nullptr) continue;
     peer->TruncateAlone(pressure.compact_to[i], pressure.held_bytes / 4 > pressure.held_bytes_max);
-    peers_.Touch(*peer);
+    peers_.Visit(*peer);
   }
 }
 

@@ -2,6 +2,7 @@
 #include "raftstore/store/loop.h"
 #include "raftstore/store/storage/records.h"
 
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -39,6 +40,8 @@ Shared NewShared(const StoreOptions& options, const Dependencies& dependencies, 
           .snapshot =
               EngineSnapshot(dependencies.db, families, locks, /*state=*/nullptr, &readers->gaps()),
           .alarms = Alarms(dependencies.on_alarm),
+          .traffic = std::make_unique<KeyTraffic>(dependencies.clock, ident.identity,
+                                                  options.key_writes_max),
           .budget = Budget(dependencies.clock, options.round_time, options.round_bytes),
           .now_nanos = dependencies.clock.MonotonicNanos(),
           .cluster_version = ident.cluster_version,
@@ -96,6 +99,10 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
       periodic_(shared_, peers_,
                 {.every_100_ms = [this] { RunEvery100Ms(); },
                  .every_second = [this] { RunEverySecond(); }}),
+      sleepers_(shared_, peers_,
+                [this](StoreId to, transport::Envelope signal) {
+                  outbox_[to].push_back(std::move(signal));
+                }),
       applier_(
           dependencies.db, families, shared_,
           {.add_child = [this](const RegionMeta& child,
@@ -108,6 +115,7 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
       heartbeats_(
           dependencies.pd, mailbox_, shared_, peers_,
           {.has_regions = [this] { return replicas_.has_regions(); },
+           .region_of = [this](const std::string& key) { return replicas_.OwnerOf(key); },
            .on_first_regions =
                [this](const std::vector<Region>& regions) { replicas_.CreateFirst(regions); },
            .on_order = [this](const pd::v1::Order& order) { CarryOut(order); },

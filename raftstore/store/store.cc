@@ -62,8 +62,9 @@ void Store::HandOver(std::function<void(size_t left)> done) {
   mailbox_->Post([this, done = std::move(done)] { done(loop_->HandOver()); });
 }
 
-void Store::Inspect(std::function<void(const Report&)> done) {
-  mailbox_->Post([this, done = std::move(done)] { done(loop_->MakeReport()); });
+void Store::Inspect(std::function<void(const Report&)> done, size_t asleep_max) {
+  mailbox_->Post(
+      [this, asleep_max, done = std::move(done)] { done(loop_->MakeReport(asleep_max)); });
 }
 
 const Ident& Store::ident() const { return loop_->ident(); }

@@ -31,6 +31,8 @@
 #include "raftstore/store/storage/region_meta.h"
 #include "raftstore/transport/dependencies.h"
 
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -81,8 +83,9 @@ class Store final : public transport::Inbox {
   // that no other store can take stay here.
   void HandOver(std::function<void(size_t left)> done);
 
-  // Calls `done` on the loop, with the current report.
-  void Inspect(std::function<void(const Report&)> done);
+  // Calls `done` on the loop, with the current report. It lists all peers that are awake, and the
+  // first `asleep_max` of the others. A caller that asks regularly should set this limit.
+  void Inspect(std::function<void(const Report&)> done, size_t asleep_max = SIZE_MAX);
 
   // Identity of this run, for the transport's handshake. Each Open() has a new `incarnation`.
   const Ident& ident() const;

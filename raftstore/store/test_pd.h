@@ -70,7 +70,7 @@ class FakePd final : public pd::PdClient {
       if (newer_regions.current_regions_size() > 0) {
         *outcome.mutable_stale() = newer_regions;
       } else if (region_refusal.empty()) {
-        outcome.mutable_applied();
+        outcome.mutable_applied()->set_gc_limit_ts(store_reply.gc_limit_ts());
       } else {
         outcome.mutable_refused()->set_message(region_refusal);
       }

@@ -55,7 +55,7 @@ Peer* Comparisons::Run(const PeerTable& peers) {
   } else {
     Collect(*peer);
   }
-  return nullptr;
+  return peer;
 }
 
 Peer* Comparisons::Begin(const PeerTable& peers) {

@@ -44,8 +44,8 @@ class Comparisons {
         quarantine_(std::move(quarantine)) {}
 
   // Continues the comparison in progress, or begins the next one. Call it about every 100 ms. To
-  // begin a comparison, the region's leader proposes a log entry. Returns this leader, or null if
-  // no entry was proposed.
+  // begin a comparison, the region's leader proposes a log entry. Returns the peer whose region is
+  // compared, which the caller must touch, or null.
   Peer* Run(const PeerTable& peers);
 
   // Answers an operator who wants the region of `peer` to be compared now. If the peer doesn't

@@ -72,7 +72,7 @@ Peer::Peer(Shared& shared, const RegionMeta& region, std::unique_ptr<raft::Raft>
 }
 
 void Peer::AdvanceTicks() {
-  if (ticks_given_ == shared_.ticks) return;
+  if (ticks_given_ == shared_.ticks || sleep_.is_asleep) return;
   // A store with a slow disk leads only if no other one can.
   core_.raft->set_election_delay(shared_.disk_pace.is_slow() ? 2 * shared_.options.election_ticks
                                                              : 0);
@@ -104,6 +104,8 @@ void Peer::Step(StoreId from, transport::Envelope envelope) {
     message.commit = 0;  // The peer must not apply anything.
   }
   heard_ticks_[message.from] = shared_.ticks;
+  sleep_.has_lost_leader = false;
+  NoteAwake(from);
   // Ignore the error, because it only means that the sender's message is invalid. Local failures
   // are in Raft::status().
   static_cast<void>(core_.raft->Step(std::move(message)));
@@ -118,6 +120,7 @@ void Peer::Return(const transport::Undelivered& undelivered) {
 }
 
 bool Peer::HasHeard(raft::PeerId peer) const {
+  if (sleep_.is_asleep) return SilentTicksAsleep(peer) <= shared_.options.election_ticks;
   const auto heard = heard_ticks_.find(peer);
   return heard != heard_ticks_.end() &&
          shared_.ticks - heard->second <= shared_.options.election_ticks;
@@ -145,6 +148,11 @@ raft::PeerId Peer::Successor() const {
 }
 
 void Peer::Submit(std::unique_ptr<Pending> pending) {
+  NoteUsed();
+  // Many regions may have lost their leaders together. Those with clients go first.
+  if (std::exchange(sleep_.has_lost_leader, false) && !shared_.disk_pace.is_slow()) {
+    core_.raft->Campaign().IgnoreError();
+  }
   if (IsAboutToLead()) return early_.push_back(std::move(pending));
   const Command& command = pending->command;
   if (!core_.raft->is_leader() || core_.is_quarantined) {
@@ -168,6 +176,10 @@ void Peer::Submit(std::unique_ptr<Pending> pending) {
     return;
   }
   load.Note(command, shared_.now_nanos);
+  if (Refusal refusal = shared_.traffic->Admit(command, shared_.now_nanos)) {
+    pending->Answer(store::Refuse(command, *std::move(refusal)));
+    return;
+  }
   switch (command.request_case()) {
     case Command::kGet:
     case Command::kBatchGet:
@@ -187,7 +199,7 @@ void Peer::Work() {
   if (!early_.empty() && !IsAboutToLead()) {
     for (std::unique_ptr<Pending>& pending : std::exchange(early_, {})) Submit(std::move(pending));
   }
-  if (leading_ != 0) {
+  if (leading_ != 0 && !sleep_.is_asleep) {
     writes_.Work();
     MaybeProposeCompaction();
   }
@@ -214,6 +226,7 @@ void Peer::UpdateLeadership() {
   leading_ = leading;
   is_report_due_ = leading != 0;
   if (leading != 0) ++shared_.statistics.elections_won;
+  NoteUsed();
   size = RegionSize();  // It is not measured under other leaders.
   gc_fence_ = core_.raft->last_index();
 }
@@ -227,6 +240,7 @@ void Peer::LoseLeadership() {
 void Peer::Applied(raft::Index index, raft::Term term, uint64_t bytes,
                    std::span<const bool> effects) {
   ++entries_since_compaction_;
+  sleep_.applied_tick = shared_.ticks;
   bytes_since_compaction_ += bytes;
   writes_.Applied(index, term, effects);
 }
@@ -296,7 +310,8 @@ PeerStatus Peer::status() const {
           .is_frozen = is_frozen_,
           .is_quarantined = core_.is_quarantined,
           .lag = core_.raft->lag(),
-          .may_need_copy = core_.raft->may_need_snapshot()};
+          .may_need_copy = core_.raft->may_need_snapshot(),
+          .is_asleep = sleep_.is_asleep};
 }
 
 }  // namespace nokv::store

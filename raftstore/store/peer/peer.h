@@ -39,6 +39,15 @@ struct ComparisonTimes {
   raft::Index changed_at = 0;   // The last entry that changed rows.
 };
 
+// Where PeerTable has noted a peer.
+struct Listing {
+  uint32_t work_lists = 0;
+  uint64_t alarm_nanos = 0;  // 0 for none, like `garbage_ts`.
+  uint64_t garbage_ts = 0;
+  uint64_t conf_version = 0;  // Of `stores`.
+  std::vector<StoreId> stores = {};
+};
+
 class Peer {
  public:
   // Creates the peer. `log` and `shared` must outlive it. Returns the errors of
@@ -114,6 +123,18 @@ class Peer {
 
   // True if a sweep at the present delete limit may find something.
   bool HasGarbage() const;
+
+  // Returns PD's lowest delete limit for which this leader must raise the region's limits, because
+  // a sweep may then find something. 0 if there is none, or if a sweep is due already.
+  uint64_t NextGarbageTs() const;
+
+  // PD deletes old versions without waiting for a region that it believes asleep. So a leader takes
+  // no lock until PD has applied a report of its term that says that it is awake. Call this with
+  // the answer: PD may have passed all transactions below `gc_limit_ts`.
+  void PermitLocks(raft::Term term, uint64_t gc_limit_ts);
+
+  // Call before a report says that the region sleeps.
+  void ForbidLocks() { core_.locking_term = 0; }
 
   void BeginSweep();
 
@@ -195,6 +216,42 @@ class Peer {
   // pause the right region until its timeout.
   bool IsFitToMerge() const;
 
+  // --- Sleep: peer_sleep.cc. A sleeping peer gets no ticks. sleep/sleepers.h has the protocol.
+
+  bool is_asleep() const { return sleep_.is_asleep; }
+
+  // True if it sleeps, and has no reason to doubt that the other peers do: it is not disturbed, and
+  // hears the store of its leader, or as a leader those of a quorum.
+  bool IsSoundAsleep() const;
+
+  // Keeps a leader awake for `sleep_after`.
+  void NoteUsed() { sleep_.used_nanos = shared_.now_nanos; }
+
+  // True if this peer leads, and neither it nor another member has anything to do.
+  bool MayLeadAsleep() const;
+
+  // True if the signal is from this peer's leader, and this peer has applied the same log.
+  bool MayFollowAsleep(StoreId from, const transport::Envelope& signal) const;
+
+  void FallAsleep();
+
+  // Does nothing if the peer is awake. PeerTable::Touch() calls it.
+  void Wake();
+
+  // True for a leader and the stores of the other members, and for a follower and its leader's.
+  bool DependsOn(StoreId store) const;
+
+  // Call when such a store has changed, and this peer must wait for its turn to wake.
+  void Disturb() { sleep_.is_disturbed = true; }
+
+  bool is_disturbed() const { return sleep_.is_disturbed; }
+
+  // Call when the region's peer on `store` has sent something, and so is awake.
+  void NoteAwake(StoreId store);
+
+  // Returns the stores that must learn that this peer has woken, once.
+  std::vector<StoreId> TakeUntold() { return std::exchange(sleep_.untold, {}); }
+
   // --- Comparisons of the region's replicas, and replicas that differ from the others:
   // peer_comparison.cc.
 
@@ -235,7 +292,8 @@ class Peer {
   // True if this peer leads in `term` and may evaluate commands.
   bool LeadsIn(raft::Term term) const { return core_.LeadsIn(term); }
 
-  // True if a message from `peer` has arrived within the last election timeout.
+  // True if a message from `peer` has arrived within the last election timeout. During sleep, the
+  // signals of its store count instead.
   bool HasHeard(raft::PeerId peer) const;
 
   // Returns the voter with the longest log among those that can take over at once, or kNobody.
@@ -288,12 +346,22 @@ class Peer {
   uint64_t deleted_rows = 0;  // Versions that may still count in the size. See SizeWatch.
 
   // For the loop and its PeerTable: the lists that contain this peer.
-  uint32_t work_lists = 0;
+  Listing listing;
   bool is_touched = false;
   bool is_watched = false;
   bool is_held = false;  // Its Ready waits for space in the log.
 
  private:
+  struct Sleep {
+    bool is_asleep = false;
+    bool is_disturbed = false;
+    bool has_lost_leader = false;  // It woke without one, and no message has arrived since.
+    uint64_t leader_process = 0;   // Of the leader's store, when this peer fell asleep.
+    uint64_t used_nanos = 0;
+    uint64_t applied_tick = 0;  // When the last entry was applied.
+    std::vector<StoreId> untold = {};
+  };
+
   Peer(Shared& shared, const RegionMeta& region, std::unique_ptr<raft::Raft> raft,
        const log_store::RegionLog& log);
 
@@ -312,6 +380,12 @@ class Peer {
   void ChangeRange();
   bool IsAboutToLead() const;
 
+  // peer_sleep.cc
+  bool IsAtRest() const;
+  bool AreMembersAtRest() const;
+  bool HasLocks() const;
+  uint64_t SilentTicksAsleep(raft::PeerId member) const;
+
   Shared& shared_;
   PeerCore core_;
   ReadQueue reads_;
@@ -325,6 +399,7 @@ class Peer {
   std::map<raft::PeerId, StoreId> strangers_;     // Stores of senders that are not in the region.
   raft::Term leading_ = 0;                        // The term in which this peer leads, or 0.
   bool is_report_due_ = false;
+  Sleep sleep_;
 
   // Commands that wait for the first election of a child. Refusals would make their clients pause.
   std::vector<std::unique_ptr<Pending>> early_;

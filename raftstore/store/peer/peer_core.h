@@ -30,6 +30,12 @@ struct PeerCore {
   raft::PeerId expected_leader = raft::kNobody;
   uint64_t expected_until_tick = 0;
 
+  // See Peer::PermitLocks().
+  raft::Term locking_term = 0;
+  uint64_t lock_start_min = 0;
+
+  bool may_lock() const { return locking_term == raft->term(); }
+
   raft::PeerId ExpectedLeader() const {
     return shared.ticks < expected_until_tick ? expected_leader : raft::kNobody;
   }

@@ -64,6 +64,19 @@ bool Peer::HasGarbage() const {
          core_.region.gc_delete_ts >= std::min(next_limit_, written_from_).bits();
 }
 
+uint64_t Peer::NextGarbageTs() const {
+  const mvcc::Timestamp from = std::min(next_limit_, written_from_);
+  if (from == mvcc::Timestamp::Max() || HasGarbage()) return 0;
+  return std::max(from.bits(), core_.region.gc_delete_ts + 1);
+}
+
+// Later answers don't raise the minimum. PD then waits for the region's own reports again.
+void Peer::PermitLocks(raft::Term term, uint64_t gc_limit_ts) {
+  if (core_.locking_term == term) return;
+  core_.locking_term = term;
+  core_.lock_start_min = std::max(core_.lock_start_min, gc_limit_ts);
+}
+
 // The sweep may be given up, so the writes before it must still count.
 void Peer::BeginSweep() {
   next_limit_ = std::min(next_limit_, std::exchange(written_from_, mvcc::Timestamp::Max()));

@@ -17,6 +17,8 @@ void PeerTable::Erase(Peer& peer) {
   std::erase(touched_, &peer);
   std::erase(watched_, &peer);
   SetLists(peer, 0);
+  Reschedule(peer, 0, 0);
+  SetStores(peer, {});
   peers_.erase(region);
 }
 
@@ -26,6 +28,11 @@ Peer* PeerTable::Find(RegionId region) const {
 }
 
 void PeerTable::Touch(Peer& peer) {
+  peer.Wake();
+  Visit(peer);
+}
+
+void PeerTable::Visit(Peer& peer) {
   peer.AdvanceTicks();
   if (!std::exchange(peer.is_touched, true)) touched_.push_back(&peer);
 }
@@ -33,8 +40,12 @@ void PeerTable::Touch(Peer& peer) {
 void PeerTable::TouchDue() {
   std::vector<RegionId> due;
   timers_.TakeDue(shared_.ticks, due);
+  for (const auto& [nanos, region] : alarms_) {
+    if (nanos > shared_.now_nanos) break;
+    due.emplace_back(region);
+  }
   for (const RegionId region : due) {
-    if (Peer* const peer = Find(region)) Touch(*peer);
+    if (Peer* const peer = Find(region)) Visit(*peer);
   }
 }
 
@@ -42,7 +53,9 @@ void PeerTable::EndRound() {
   std::vector<Peer*> served;
   for (Peer* const peer : std::exchange(touched_, {})) {
     peer->is_touched = false;
-    timers_.Set(peer->region().id, shared_.ticks + peer->raft().ticks_until_action());
+    if (!peer->is_asleep()) {
+      timers_.Set(peer->region().id, shared_.ticks + peer->raft().ticks_until_action());
+    }
     Relist(*peer);
     const bool had_turn = peer->TakeTurn();
     if (!peer->has_work()) continue;
@@ -62,13 +75,56 @@ void PeerTable::Watch(Peer& peer) {
 void PeerTable::ExpireCommands() {
   for (Peer* const peer : std::exchange(watched_, {})) {
     peer->Expire();
-    Touch(*peer);  // Expired commands may have released latches, so other writes can continue.
+    Visit(*peer);  // Expired commands may have released latches, so other writes can continue.
     peer->is_watched = peer->has_waiting();
     if (peer->is_watched) watched_.push_back(peer);
   }
 }
 
-void PeerTable::Relist(Peer& peer) { SetLists(peer, ListsOf(peer)); }
+void PeerTable::Relist(Peer& peer) {
+  SetLists(peer, ListsOf(peer));
+  const bool leads_asleep = peer.is_asleep() && peer.raft().is_leader();
+  Reschedule(peer, leads_asleep ? AlarmOf(peer) : 0, leads_asleep ? peer.NextGarbageTs() : 0);
+  const RegionMeta& region = peer.region();
+  if (peer.listing.stores.empty() || peer.listing.conf_version != region.epoch.conf_version) {
+    peer.listing.conf_version = region.epoch.conf_version;
+    SetStores(peer, region.peers);
+  }
+}
+
+// Returns the next time at which the peer must join kSize or kComparison, or 0.
+uint64_t PeerTable::AlarmOf(const Peer& peer) const {
+  uint64_t alarm_nanos = UINT64_MAX;
+  const bool has_changed = peer.compared.changed_at > peer.compared.compared_at;
+  if (has_changed && peer.compared.due_nanos > shared_.now_nanos) {
+    alarm_nanos = peer.compared.due_nanos;
+  }
+  if (!peer.size.IsDue(shared_.now_nanos)) {
+    alarm_nanos = std::min(alarm_nanos, peer.size.due_nanos());
+  }
+  return alarm_nanos == UINT64_MAX ? 0 : alarm_nanos;
+}
+
+void PeerTable::Reschedule(Peer& peer, uint64_t alarm_nanos, uint64_t garbage_ts) {
+  const uint64_t region = peer.region().id;
+  const auto set = [region](Schedule& schedule, uint64_t& listed, uint64_t time) {
+    if (listed == time) return;
+    schedule.erase(std::make_pair(std::exchange(listed, time), region));
+    if (time != 0) schedule.emplace(time, region);
+  };
+  set(alarms_, peer.listing.alarm_nanos, alarm_nanos);
+  set(garbage_, peer.listing.garbage_ts, garbage_ts);
+}
+
+void PeerTable::SetStores(Peer& peer, const std::vector<nokv::Peer>& members) {
+  for (const StoreId store : std::exchange(peer.listing.stores, {})) {
+    if (--stores_[store] == 0) stores_.erase(store);
+  }
+  for (const nokv::Peer& member : members) {
+    peer.listing.stores.push_back(member.store);
+    ++stores_[member.store];
+  }
+}
 
 // Runs for each peer of each round, so all conditions must be cheap.
 uint32_t PeerTable::ListsOf(const Peer& peer) const {
@@ -77,20 +133,23 @@ uint32_t PeerTable::ListsOf(const Peer& peer) const {
     if (is_met) lists |= uint32_t{1} << static_cast<int>(list);
   };
   const raft::Raft& raft = peer.raft();
+  const bool is_awake = !peer.is_asleep();
+  add_if(is_awake ? WorkList::kAwake : WorkList::kAsleep, true);
   add_if(WorkList::kRemoved, peer.region().FindPeer(raft.id()) == nullptr);
   add_if(WorkList::kNeedsCopy, peer.is_frozen() || raft.needs_snapshot());
   add_if(WorkList::kMerging, peer.region().merge.has_value());
   add_if(WorkList::kLoad, !peer.load.empty());
   if (!raft.is_leader()) {
     add_if(WorkList::kLeaderless, raft.leader() == raft::kNobody);
-    add_if(WorkList::kSilent, !peer.HasHeard(raft.leader()));
+    add_if(WorkList::kSilent, is_awake && !peer.HasHeard(raft.leader()));
     return lists;
   }
   add_if(WorkList::kLeading, true);
+  add_if(WorkList::kLeadingAwake, is_awake);
   add_if(WorkList::kLeftOthers, peer.HasMembersLeftBehind());
-  add_if(WorkList::kMemberNews, peer.HasMemberNews());
-  add_if(WorkList::kLongLog, peer.HasLongLog());
-  add_if(WorkList::kGcLimits, peer.HasOldGcLimits());
+  add_if(WorkList::kMemberNews, is_awake && peer.HasMemberNews());
+  add_if(WorkList::kLongLog, is_awake && peer.HasLongLog());
+  add_if(WorkList::kGcLimits, is_awake && peer.HasOldGcLimits());
   add_if(WorkList::kGarbage, peer.HasGarbage());
   add_if(WorkList::kComparison, peer.IsComparisonDue());
   add_if(WorkList::kSize, peer.size.IsDue(shared_.now_nanos));
@@ -98,7 +157,7 @@ uint32_t PeerTable::ListsOf(const Peer& peer) const {
 }
 
 void PeerTable::SetLists(Peer& peer, uint32_t lists) {
-  const uint32_t changed = std::exchange(peer.work_lists, lists) ^ lists;
+  const uint32_t changed = std::exchange(peer.listing.work_lists, lists) ^ lists;
   for (size_t i = 0; (changed >> i) != 0; ++i) {
     if ((changed >> i & 1) == 0) continue;
     if ((lists >> i & 1) != 0) {
@@ -116,6 +175,15 @@ std::vector<Peer*> PeerTable::In(WorkList list, RegionId after, size_t count_max
   while (found.size() < std::min(count_max, regions.size())) {
     if (next == regions.end()) next = regions.begin();
     found.push_back(Find(*next++));
+  }
+  return found;
+}
+
+std::vector<Peer*> PeerTable::SleepingWithGarbage(uint64_t delete_ts, size_t count_max) const {
+  std::vector<Peer*> found;
+  for (const auto& [garbage_ts, region] : garbage_) {
+    if (garbage_ts > delete_ts || found.size() == count_max) break;
+    found.push_back(Find(region));
   }
   return found;
 }

@@ -6,6 +6,9 @@
 // the condition again. Conditions may depend on the time, because a peer's timer touches it at
 // least once in an election timeout.
 //
+// A sleeping peer has no such timer. It is on few lists, and an alarm brings it onto those that
+// depend on the time.
+//
 // Thread-safety: used only by the loop.
 #pragma once
 
@@ -24,7 +27,10 @@
 namespace nokv::store {
 
 enum class WorkList : uint8_t {
-  kLeading,
+  kAwake,
+  kAsleep,
+  kLeading,  // Awake or asleep.
+  kLeadingAwake,
   kLeaderless,  // It knows no leader.
   kSilent,      // It hears no leader, so it may have been removed.
   kRemoved,     // It has applied its own removal.
@@ -57,12 +63,19 @@ class PeerTable {
 
   const All& all() const { return peers_; }
 
+  // All stores that have a peer of these regions, with the number of such peers.
+  const std::map<StoreId, size_t>& stores() const { return stores_; }
+
   // --- The peers of a round.
 
-  // Gives the peer all ticks up to the time of the round, and adds it to the round's peers.
+  // Wakes the peer, gives it all ticks up to the time of the round, and adds it to the round's
+  // peers.
   void Touch(Peer& peer);
 
-  // Touches the peers whose timers are due.
+  // Like Touch(), but a sleeping peer sleeps on. For work that needs no other peer.
+  void Visit(Peer& peer);
+
+  // Visits the peers whose timers or alarms are due.
   void TouchDue();
 
   // Has no duplicates.
@@ -89,13 +102,24 @@ class PeerTable {
   // the start of the list.
   std::vector<Peer*> In(WorkList list, RegionId after = 0, size_t count_max = SIZE_MAX) const;
 
+  // Returns up to `count_max` sleeping leaders whose Peer::NextGarbageTs() is at most `delete_ts`.
+  std::vector<Peer*> SleepingWithGarbage(uint64_t delete_ts, size_t count_max) const;
+
  private:
+  using Schedule = std::set<std::pair<uint64_t, uint64_t>>;  // Times, and the IDs of regions.
+
+  uint64_t AlarmOf(const Peer& peer) const;
+  void Reschedule(Peer& peer, uint64_t alarm_nanos, uint64_t garbage_ts);
+  void SetStores(Peer& peer, const std::vector<nokv::Peer>& members);
   uint32_t ListsOf(const Peer& peer) const;
   void SetLists(Peer& peer, uint32_t lists);
 
   const Shared& shared_;
   All peers_;
   Timers timers_;
+  Schedule alarms_;  // Of sleeping leaders, like `garbage_`.
+  Schedule garbage_;
+  std::map<StoreId, size_t> stores_;
   std::vector<Peer*> touched_;
   std::vector<Peer*> watched_;  // Peers that may have waiting commands, without duplicates.
   std::array<std::set<RegionId>, static_cast<size_t>(WorkList::kCount)> lists_;

@@ -30,6 +30,9 @@ class RegionLoad {
   // Lets the rates decay. Call it about once a second unless empty().
   void Age(uint64_t now_nanos);
 
+  // Forgets all requests.
+  void Clear() { *this = RegionLoad(random_.Next()); }
+
   // Keeps only the part that the samples show for this region. Call it after a split.
   void Narrow(const Region& region);
 

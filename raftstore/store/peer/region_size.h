@@ -43,6 +43,9 @@ class RegionSize {
 
   bool IsDue(uint64_t now_nanos) const { return now_nanos >= due_nanos_; }
 
+  // UINT64_MAX if no measurement is planned.
+  uint64_t due_nanos() const { return due_nanos_; }
+
   void BeginMeasurement() {
     if (written_bytes_ > 0) pause_nanos_ = 0;
     written_bytes_ = 0;
@@ -68,6 +71,8 @@ class RegionSize {
     return Distance(*bytes_, *reported_bytes_) >= split_bytes / 8 ||
            (*bytes_ > split_bytes && *reported_bytes_ <= split_bytes);
   }
+
+  bool HasChanged() const { return bytes_ != reported_bytes_; }  // Since the last report.
 
   void NoteReported() {
     reported_bytes_ = bytes_;

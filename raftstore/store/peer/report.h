@@ -3,12 +3,14 @@
 // Thread-safety: values.
 #pragma once
 
+#include "hot/hot_keys.h"
 #include "raftstore/raft/entry.h"
 #include "raftstore/store/runtime/latencies.h"
 #include "raftstore/store/storage/region_meta.h"
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +32,7 @@ struct PeerStatus {
   bool is_quarantined = false;  // Its rows differ from those of the other replicas.
   raft::Index lag = 0;          // Number of committed entries that this peer lacks.
   bool may_need_copy = false;   // It lags, and the leader's log may no longer have what it lacks.
+  bool is_asleep = false;
 };
 
 struct Statistics {
@@ -51,6 +54,7 @@ struct Statistics {
   uint64_t elections_won = 0;
   uint64_t splits = 0;  // Splits that peers of this store have applied.
   uint64_t merges = 0;  // Regions that peers of this store have absorbed.
+  uint64_t sleeps = 0;  // Times that a region fell asleep while this store led it.
   uint64_t compactions = 0;
   uint64_t refused_busy = 0;
   uint64_t commands_waiting = 0;
@@ -82,12 +86,22 @@ struct DiskReport {
   bool is_slow = false;  // The store leads no regions if it can avoid that.
 };
 
+// Counts sleeping peers. They all know a leader, and have applied their whole log.
+struct SleepReport {
+  uint64_t peers = 0;
+  uint64_t omitted_peers = 0;    // Those that are not in Report::peers.
+  uint64_t omitted_leaders = 0;  // The leaders among these.
+};
+
 struct Report {
   bool is_admitted = false;                // By PD. Before that the store takes no part in Raft.
   uint32_t cluster_version = 0;            // The version that is durable in this store.
   std::vector<std::string> why_not_ready;  // Empty if the store is ready.
   Statistics statistics;
   std::vector<PeerStatus> peers;  // Ordered by region.
+  SleepReport asleep;
+  std::set<StoreId> stores;  // All stores that have a peer of this store's regions.
+  hot::Hottest hot_keys;
   DiskReport disk;
   // Time since PD's last reply to a store heartbeat, or since the store started.
   uint64_t pd_silent_ms = 0;

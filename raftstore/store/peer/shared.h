@@ -6,6 +6,7 @@
 #include "engine/base/cluster_version.h"
 #include "pd/client/pd_clock.h"
 #include "raftstore/store/peer/report.h"
+#include "raftstore/store/requests/key_traffic.h"
 #include "raftstore/store/requests/latches.h"
 #include "raftstore/store/requests/readers.h"
 #include "raftstore/store/runtime/alarms.h"
@@ -16,6 +17,7 @@
 #include "raftstore/store/storage/ident.h"
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -28,6 +30,12 @@ struct TimestampRequest {
   WriteId write = 0;
 };
 
+// The last signal of another store (sleep/sleepers.h).
+struct HeardStore {
+  uint64_t process = 0;  // Its Shared::process.
+  uint64_t tick = 0;
+};
+
 struct Shared {
   const StoreOptions options;
   const Ident ident;
@@ -38,6 +46,7 @@ struct Shared {
   EngineSnapshot snapshot;
 
   Alarms alarms;
+  std::unique_ptr<KeyTraffic> traffic;
 
   // State of the current round.
   Budget budget;
@@ -73,6 +82,8 @@ struct Shared {
 
   uint64_t split_bytes = 0;  // PD splits regions above this size. 0 if it splits none.
 
+  std::map<StoreId, HeardStore> heard_stores = {};
+
   // PD's latest limits for garbage collection.
   uint64_t gc_limit_ts = 0;
   uint64_t gc_delete_ts = 0;
@@ -95,6 +106,14 @@ struct Shared {
   pd::PdClock pd_clock = {};
   std::vector<TimestampRequest> timestamp_requests = {};
   Statistics statistics = {};
+
+  // Ticks since the store's last signal. UINT64_MAX if it has sent none.
+  uint64_t SilentTicksOf(StoreId store) const {
+    const auto heard = heard_stores.find(store);
+    return heard == heard_stores.end() ? UINT64_MAX : ticks - heard->second.tick;
+  }
+
+  bool Hears(StoreId store) const { return SilentTicksOf(store) <= options.election_ticks; }
 
   bool has_disk_stalled() const { return unsynced_bytes > options.unsynced_bytes_max; }
 

@@ -80,6 +80,7 @@ Refusal WritePipeline::CheckThrottle(const Command& command) {
 }
 
 void WritePipeline::Work() {
+  AddPermitted();
   if (core_.raft->may_evaluate() || Injected(Fault::kEvaluateBeforeOwnTerm)) EvaluateRunnable();
   ProposeStamped();
 }
@@ -359,6 +360,7 @@ void WritePipeline::DismissUnproposed() {
   }
   runnable_.clear();
   stamped_.clear();
+  DismissUnpermitted();
   turns_.Clear([this](Pending& pending) { core_.Dismiss(pending); });
 }
 
@@ -397,9 +399,11 @@ void WritePipeline::Expire() {
   }
   for (const WriteId id : refused) Refuse(id, core_.Busy("time"));
   turns_.Expire(shared_.now_nanos);
+  ExpireUnpermitted();
 }
 
 void WritePipeline::Close() {
+  DismissUnpermitted();
   for (auto& [id, write] : writes_) {
     if (write.pending->is_answered()) continue;
     write.pending->Answer(UnavailableError(

@@ -7,6 +7,7 @@
 // - A write is refused only if it is certain that it will never be applied.
 // - A proposed write keeps its latches until it is applied or lost, or this peer loses leadership.
 // - A leader that may evaluate has no unresolved proposals of earlier terms.
+// - A prewrite of a two-phase transaction asks for its latches only while the peer may lock.
 //
 // Thread-safety: used only by the loop.
 #pragma once
@@ -68,7 +69,11 @@ class WritePipeline {
   // Writes count only after this leader has applied an entry of its own term.
   bool has_work() const { return !runnable_.empty() && core_.raft->may_evaluate(); }
 
-  bool has_waiting() const { return !writes_.empty() || !turns_.empty(); }
+  bool has_waiting() const { return !writes_.empty() || !turns_.empty() || !unpermitted_.empty(); }
+
+  // Returns true if prewrites wait for Peer::PermitLocks(): once after each has arrived, and once
+  // after each Expire().
+  bool TakePermitWanted() { return std::exchange(wants_permit_, false); }
 
   // Call at the end of a round. Returns false if writes are left although none was evaluated.
   bool TakeTurn() { return std::exchange(had_turn_, false) || !has_work(); }
@@ -120,6 +125,9 @@ class WritePipeline {
 
   // write_pipeline_txns.cc
   void AddTxnCommand(std::unique_ptr<Pending> pending);
+  void AddPermitted();
+  void ExpireUnpermitted();
+  void DismissUnpermitted();
   void EvaluateTxn(WriteId id, Write& write);
   void AddTurnCommand(std::unique_ptr<Pending> pending);
   void EndTurns(const Command& command);
@@ -133,6 +141,8 @@ class WritePipeline {
   std::vector<WriteId> stamped_;  // Writes that have a timestamp and wait to be proposed.
   Proposals proposals_;
   Turns turns_;
+  std::vector<std::unique_ptr<Pending>> unpermitted_;  // Prewrites, until the peer may lock.
+  bool wants_permit_ = false;
   bool had_turn_ = false;  // This pipeline has used some of the round's budget.
 };
 

@@ -30,6 +30,10 @@ Refusal CheckTurn(const Command& command, const RegionMeta& region, const StoreO
 
 void WritePipeline::AddTxnCommand(std::unique_ptr<Pending> pending) {
   Command& command = pending->command;
+  if (command.has_prewrite() && !core_.may_lock()) {
+    wants_permit_ = true;
+    return unpermitted_.push_back(std::move(pending));
+  }
   Refusal refused = CheckWritable(command);
   if (!refused.has_value()) refused = CheckThrottle(command);
   if (command.has_prewrite() && shared_.locks.size_bytes() > shared_.options.lock_bytes_max) {
@@ -52,8 +56,34 @@ void WritePipeline::AddTxnCommand(std::unique_ptr<Pending> pending) {
   Hold({.pending = std::move(pending), .request = {}}, std::move(hold.keys), hold.visible_from);
 }
 
+void WritePipeline::AddPermitted() {
+  if (unpermitted_.empty() || !core_.may_lock()) return;
+  for (std::unique_ptr<Pending>& pending : std::exchange(unpermitted_, {})) {
+    AddTxnCommand(std::move(pending));
+  }
+}
+
+void WritePipeline::ExpireUnpermitted() {
+  for (const std::unique_ptr<Pending>& pending : unpermitted_) {
+    if (pending->deadline_nanos <= shared_.now_nanos) core_.RefuseBusy(*pending, "answers of PD");
+  }
+  std::erase_if(unpermitted_, [](const auto& pending) { return pending->is_answered(); });
+  wants_permit_ = !unpermitted_.empty() && !core_.may_lock();
+}
+
+void WritePipeline::DismissUnpermitted() {
+  for (const std::unique_ptr<Pending>& pending : std::exchange(unpermitted_, {})) {
+    core_.Dismiss(*pending);
+  }
+}
+
 void WritePipeline::EvaluateTxn(WriteId id, Write& write) {
   const Command& command = write.pending->command;
+  if (command.has_prewrite()) {
+    if (std::optional<KeyError> old = RefuseOldStart(command.prewrite(), core_.lock_start_min)) {
+      return AnswerNothingWritten(id, RefuseKey(command, *std::move(old)));
+    }
+  }
   const MemoryReads memory(SourcesFor(write));
   absl::StatusOr<Evaluated> evaluated = EvaluateTxnCommand(command, shared_.snapshot);
   if (!evaluated.ok() && memory.has_missed()) return Prefetch(id, write);

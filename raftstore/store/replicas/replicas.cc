@@ -154,6 +154,11 @@ const RegionMeta* Replicas::Find(RegionId region) const {
   return nullptr;
 }
 
+RegionId Replicas::OwnerOf(const std::string& key) const {
+  const std::vector<RegionId> owners = ranges_.OwnersOf({.start = key, .end = key + '\0'}, 1);
+  return owners.empty() ? RegionId() : owners.front();
+}
+
 bool Replicas::WasRemoved(RegionId region, PeerId peer) const {
   const auto removed = removed_.find(region);
   return removed != removed_.end() && peer <= removed->second;

@@ -28,6 +28,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -60,6 +61,9 @@ class Replicas {
   bool has_regions() const {
     return !ranges_.empty() || !removed_.empty() || shared_.options.has_topology_regions;
   }
+
+  // Returns the region that has this key here, or 0.
+  RegionId OwnerOf(const std::string& key) const;
 
   // Creates the first regions of a cluster without a topology, all or none. Does nothing if
   // has_regions(), or if a region is invalid. After a shortage, PD sends them again.

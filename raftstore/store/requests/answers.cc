@@ -172,6 +172,14 @@ RegionError DiskFull(uint64_t available_bytes, uint64_t wanted_bytes) {
   return error;
 }
 
+RegionError KeyTooHot(std::string_view key, uint64_t writes_per_second_max) {
+  RegionError error = WithMessage(fmt::format(
+      "a key gets more than {} writes a second; write it less often", writes_per_second_max));
+  error.mutable_key_too_hot()->set_key(key.data(), key.size());
+  error.mutable_key_too_hot()->set_writes_per_second_max(writes_per_second_max);
+  return error;
+}
+
 RegionError EntryTooLarge(RegionId region, uint64_t bytes, uint64_t bytes_max) {
   RegionError error = WithMessage(fmt::format(
       "region {}: the write has {} bytes; at most {} are allowed", region, bytes, bytes_max));

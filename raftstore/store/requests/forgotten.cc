@@ -44,14 +44,16 @@ std::optional<KeyError> RefuseForgotten(const Command& command, const RegionMeta
       return too_old(command.scan().start_key(), command.scan().read_ts());
     case Command::kCheckReads:
       return too_old({}, command.check_reads().start_ts());
-    case Command::kPrewrite: {
-      const kv::v1::PrewriteRequest& request = command.prewrite();
-      if (request.start_ts() >= limit_ts) return std::nullopt;
-      return Forgotten(request.mutations(0).key(), request.start_ts(), limit_ts);
-    }
+    case Command::kPrewrite:
+      return RefuseOldStart(command.prewrite(), limit_ts);
     default:
       return std::nullopt;
   }
+}
+
+std::optional<KeyError> RefuseOldStart(const kv::v1::PrewriteRequest& request, uint64_t limit_ts) {
+  if (request.start_ts() >= limit_ts) return std::nullopt;
+  return Forgotten(request.mutations(0).key(), request.start_ts(), limit_ts);
 }
 
 // If a transaction started at or above `gc_delete_ts`, its records still exist. So if a command

@@ -16,6 +16,9 @@ namespace nokv::store {
 // below it. So no transaction that old can create new locks.
 std::optional<KeyError> RefuseForgotten(const Command& command, const RegionMeta& region);
 
+// Returns the same error for a prewrite of a transaction that started below `limit_ts`.
+std::optional<KeyError> RefuseOldStart(const kv::v1::PrewriteRequest& request, uint64_t limit_ts);
+
 // Call after the evaluation of a command. If a command finds no records of a transaction, it
 // assumes that the transaction never committed. But if the transaction started below the GC limits,
 // its records may have been deleted. In this case, replaces the answer by an error and drops the

@@ -50,6 +50,9 @@ enum class Fault : uint8_t {
   // Merges.
   kSealedAcceptsWrites,  // The right region of a merge accepts writes after its seal.
 
+  // Sleep.
+  kSleepsWithoutLeader,  // Only its leader can wake a follower, so no new leader is elected.
+
   // Latches.
   kReadIgnoresLatches,  // A snapshot read ignores a write that may commit below its timestamp.
   kWritesShareKeys,     // Two writes of a key are evaluated at the same time.

@@ -1,5 +1,6 @@
 #include "raftstore/store/runtime/options.h"
 
+#include "hot/write_limit.h"
 #include "raftstore/command/command.h"
 
 #include <string_view>
@@ -15,9 +16,22 @@ constexpr size_t kAddressBytesMax = 256;
 // after the evaluation.
 constexpr uint64_t kEntryRoomBytes = 2 << 20;
 
+absl::Status CheckSleepAndHotKeys(const StoreOptions& options) {
+  if (options.sleep_after < absl::Milliseconds(1)) {
+    return InvalidArgumentError("options.sleep_after is {} ms; it must be at least 1 ms",
+                                absl::ToInt64Milliseconds(options.sleep_after));
+  }
+  if (options.key_writes_max > hot::WriteLimit::kWritesPerSecondMax) {
+    return InvalidArgumentError("options.key_writes_max is {}; at most {} are allowed",
+                                options.key_writes_max, hot::WriteLimit::kWritesPerSecondMax);
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status Validate(const StoreOptions& options) {
+  RETURN_IF_ERROR(CheckSleepAndHotKeys(options));
   const std::pair<std::string_view, absl::Duration> times[] = {
       {"tick", options.tick},
       {"store_heartbeat_interval", options.store_heartbeat_interval},

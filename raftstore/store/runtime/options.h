@@ -76,6 +76,10 @@ struct StoreOptions {
   // serves nothing meanwhile.
   absl::Duration merge_timeout = absl::Seconds(3);
 
+  // A region that this store leads falls asleep after this time without a command. With
+  // absl::InfiniteDuration() none does.
+  absl::Duration sleep_after = absl::InfiniteDuration();
+
   // --- Limits. Above `commands_max` or `command_bytes_max`, commands are refused with
   // ServerIsBusy, which tells clients to wait for `busy_wait`.
   size_t commands_max = 16'384;             // Commands that are not answered yet.
@@ -84,6 +88,9 @@ struct StoreOptions {
   uint64_t message_bytes_max = 128 << 20;   // Total size of these messages.
   uint64_t unsynced_bytes_max = 256 << 20;  // Unsynced log bytes. Above this, the disk has stalled.
   absl::Duration busy_wait = absl::Milliseconds(20);
+
+  // Writes of one key in a second. More are refused with KeyTooHot. 0 for no limit.
+  uint64_t key_writes_max = 0;
 
   uint64_t write_bytes_max = 6 << 20;   // All keys and values of one prewrite.
   uint64_t answer_bytes_max = 8 << 20;  // Response to one batch get.

@@ -77,9 +77,12 @@ void SizeWatch::Take(const std::vector<Measurement>& done) {
       peer->deleted_rows -= std::min(peer->deleted_rows, measurement.deleted_rows);
     }
     peer->size.set_has_one_key(measurement.has_one_key);
-    if (!peer->size.HasNews(parts_.shared.split_bytes)) continue;
-    peer->ReportSoon();
-    parts_.peers.Touch(*peer);
+    // A sleeping region has no later report that would bring PD a small change.
+    if (peer->size.HasNews(parts_.shared.split_bytes) ||
+        (peer->is_asleep() && peer->size.HasChanged())) {
+      peer->ReportSoon();
+    }
+    parts_.peers.Visit(*peer);
   }
 }
 

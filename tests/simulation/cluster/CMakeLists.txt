@@ -35,8 +35,8 @@ if(NOT NOKV_SANITIZE)
     MODULES cluster_simulation raft transport log_store store simulation simulation_calls
       pd_id pd_tso pd_storage pd pd_service
     DEPS nokv::base nokv::vfs nokv::db nokv::mvcc nokv::command nokv::client nokv::checker
-         nokv::pd_gc nokv::pd_schedule nokv::region_proto absl::core_headers absl::function_ref absl::inlined_vector
-         absl::time)
+         nokv::hot nokv::pd_gc nokv::pd_schedule nokv::region_proto absl::core_headers absl::function_ref
+         absl::inlined_vector absl::time)
 
   nokv_test(cluster_injected_faults_test
     SOURCES cluster_injected_faults_test.cc
