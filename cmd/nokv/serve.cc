@@ -62,6 +62,40 @@ absl::Status Serve(const serve::Words& words) {
   return status;
 }
 
+void AddTimesAndLimits(CLI::App& command, serve::Words& words) {
+  command
+      .add_option("--raft-tick-interval", words.tick_interval,
+                  "Length of a tick, Raft's unit of time")
+      ->type_name("TIME");
+  command.add_option("--election-tick", words.election_ticks,
+                     "Ticks without a leader before an election");
+  command.add_option("--heartbeat-tick", words.heartbeat_ticks,
+                     "Ticks between the heartbeats of a leader");
+  command
+      .add_option("--memory", words.memory,
+                  "Memory for write buffers and caches. Default: 512MiB, or half of the machine's "
+                  "memory if that is less")
+      ->type_name("BYTES");
+  command
+      .add_option("--raft-log-bytes-max", words.raft_log_bytes_max,
+                  "Size of the Raft log to keep for stores that are down. A store that misses more "
+                  "copies its regions. Default: 10 % of the free space, from 1GiB to 16GiB")
+      ->type_name("BYTES");
+  command
+      .add_option("--compare-interval", words.compare_interval,
+                  "How often to compare the replicas of a region that was written to; inf: never")
+      ->type_name("TIME");
+  command
+      .add_option("--sleep-after", words.sleep_after,
+                  "Time without requests after which a region stops its heartbeats; inf: never")
+      ->type_name("TIME");
+  command
+      .add_option("--key-writes-max", words.key_writes_max,
+                  "Refuse the writes to a key that exceed so many a second. 0 for no limit")
+      ->check(CheckWhole)
+      ->type_name("N");
+}
+
 void AddFlags(CLI::App& command, serve::Words& words) {
   command.option_defaults()->always_capture_default();
   command
@@ -120,28 +154,7 @@ void AddFlags(CLI::App& command, serve::Words& words) {
                   "Address of another store, used until PD sends a newer one. Can be repeated")
       ->default_str("")
       ->type_name("ID=HOST:PORT");
-  command
-      .add_option("--raft-tick-interval", words.tick_interval,
-                  "Length of a tick, Raft's unit of time")
-      ->type_name("TIME");
-  command.add_option("--election-tick", words.election_ticks,
-                     "Ticks without a leader before an election");
-  command.add_option("--heartbeat-tick", words.heartbeat_ticks,
-                     "Ticks between the heartbeats of a leader");
-  command
-      .add_option("--memory", words.memory,
-                  "Memory for write buffers and caches. Default: 512MiB, or half of the machine's "
-                  "memory if that is less")
-      ->type_name("BYTES");
-  command
-      .add_option("--raft-log-bytes-max", words.raft_log_bytes_max,
-                  "Size of the Raft log to keep for stores that are down. A store that misses more "
-                  "copies its regions. Default: 10 % of the free space, from 1GiB to 16GiB")
-      ->type_name("BYTES");
-  command
-      .add_option("--compare-interval", words.compare_interval,
-                  "How often to compare the replicas of a region that was written to; inf: never")
-      ->type_name("TIME");
+  AddTimesAndLimits(command, words);
   command
       .add_option("--metrics-addr", words.metrics_addr,
                   "Address for /metrics, /debug/vars, /healthz and /readyz. Without this flag they "

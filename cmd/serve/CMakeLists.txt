@@ -4,7 +4,7 @@ nokv_library(serve
           disk_watch.cc first_regions.cc metrics.cc new_store.cc old_locks.cc overview.cc process.cc
           readiness.cc settings.cc thread_priority.cc
   DEPS nokv::config nokv::daemon nokv::store nokv::store_rpc nokv::pd_client_grpc nokv::client_grpc
-       nokv::txn_service nokv::engine nokv::vfs nlohmann_json::nlohmann_json
+       nokv::txn_service nokv::engine nokv::hot nokv::vfs nlohmann_json::nlohmann_json
   PRIVATE_DEPS spdlog::spdlog)
 
 nokv_test(serve_test

@@ -1,10 +1,12 @@
 #include "cmd/serve/metrics.h"
 
+#include "cmd/config/key_text.h"
 #include "cmd/daemon/metrics.h"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace nokv::serve {
@@ -47,6 +49,9 @@ std::vector<Figure> StoreCounters(const store::Statistics& from) {
       {"messages_of_other_regions", "Messages whose sender has a different region with the same ID",
        from.messages_of_other_regions},
       {"elections_won", "Times that a peer here became the leader", from.elections_won},
+      {"splits", "Splits that peers here have applied", from.splits},
+      {"merges", "Regions that peers here have absorbed", from.merges},
+      {"sleeps", "Times that a region led from here fell asleep", from.sleeps},
       {"compactions", "Times that a region's log was truncated", from.compactions},
       {"versions_deleted", "Old versions of keys that garbage collection deleted from here",
        from.versions_deleted},
@@ -66,6 +71,8 @@ std::vector<Figure> StoreGauges(const Overview& overview) {
   return {
       {"regions", "Regions with a peer here", overview.regions},
       {"regions_led", "Regions led from here", overview.regions_led},
+      {"regions_asleep", "Replicas here that are idle and send no heartbeats",
+       overview.regions_asleep},
       {"regions_without_leader", "Regions with a peer here that have no leader, as far as it knows",
        overview.regions_without_leader},
       {"regions_quarantined", "Replicas here that differ from the others and are copied again",
@@ -171,6 +178,17 @@ void AddLanes(transport::Transport& transport, Families& out) {
   }
 }
 
+Json HotKeyRows(const std::vector<hot::KeyRates>& keys) {
+  const auto rounded = [](double rate) { return std::round(rate * 100) / 100; };
+  Json rows = Json::array();
+  for (const hot::KeyRates& key : keys) {
+    rows.push_back({{"key", config::KeyToText(key.key)},
+                    {"reads_per_second", rounded(key.reads_per_second)},
+                    {"writes_per_second", rounded(key.writes_per_second)}});
+  }
+  return rows;
+}
+
 }  // namespace
 
 Families Metrics::Collect() const {
@@ -230,7 +248,8 @@ std::string Metrics::ToJson() const {
                        {"leader", peer.leader},
                        {"committed", peer.committed},
                        {"applied", peer.applied},
-                       {"lag", peer.lag}});
+                       {"lag", peer.lag},
+                       {"asleep", peer.is_asleep}});
   }
   Json lanes = Json::array();
   for (const transport::LaneStatus& lane : sources_.transport.lanes()) {
@@ -240,8 +259,12 @@ std::string Metrics::ToJson() const {
                      {"messages", lane.messages},
                      {"last_error", lane.last_error}});
   }
+  Json hot_keys = Json::object();
+  hot_keys["most_read"] = HotKeyRows(overview.hot_keys.most_read);
+  hot_keys["most_written"] = HotKeyRows(overview.hot_keys.most_written);
   return Json{{"NoKV.Store", store},
               {"NoKV.Stats", engine},
+              {"NoKV.HotKeys", hot_keys},
               {"NoKV.Regions", regions},
               {"NoKV.Lanes", lanes}}
       .dump(-1, ' ', false, Json::error_handler_t::replace);

@@ -38,7 +38,11 @@ Overview OverviewOf(const store::Report& report) {
                     .statistics = report.statistics,
                     .disk = report.disk,
                     .pd_silent_ms = report.pd_silent_ms,
-                    .regions = report.peers.size(),
+                    .hot_keys = report.hot_keys,
+                    .regions = report.peers.size() + report.asleep.omitted_peers,
+                    .regions_led = report.asleep.omitted_leaders,
+                    .regions_asleep = report.asleep.peers,
+                    .stores = report.stores,
                     .peers = PeersToShow(report.peers)};
   for (const auto& [id, regions] : report.left_behind) overview.left_behind[id] = regions.size();
   for (const store::PeerStatus& peer : report.peers) {
@@ -46,7 +50,6 @@ Overview OverviewOf(const store::Report& report) {
     overview.regions_without_leader += peer.leader == 0 ? 1 : 0;
     overview.regions_quarantined += peer.is_quarantined ? 1 : 0;
     overview.lag_max = std::max<uint64_t>(overview.lag_max, peer.lag);
-    for (const nokv::Peer& member : peer.region.peers) overview.stores.insert(member.store);
     if (peer.has_old_locks && overview.old_locks.size() < kOldLockRegionsMax) {
       overview.old_locks.push_back({.id = peer.region.id,
                                     .start_key = peer.region.start_key,

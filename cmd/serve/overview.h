@@ -4,6 +4,7 @@
 // Thread-safety: values and pure functions.
 #pragma once
 
+#include "hot/hot_keys.h"
 #include "raftstore/store/peer/report.h"
 
 #include <cstddef>
@@ -34,10 +35,12 @@ struct Overview {
   store::Statistics statistics = {};
   store::DiskReport disk = {};
   uint64_t pd_silent_ms = 0;
+  hot::Hottest hot_keys = {};
 
   // These count all peers.
   uint64_t regions = 0;
   uint64_t regions_led = 0;
+  uint64_t regions_asleep = 0;
   uint64_t regions_without_leader = 0;
   uint64_t regions_quarantined = 0;
   uint64_t lag_max = 0;

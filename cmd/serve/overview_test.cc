@@ -12,7 +12,6 @@ store::Report ReportWith(uint64_t count) {
   for (uint64_t i = 0; i < count; ++i) {
     store::PeerStatus& peer = report.peers[i];
     peer.region.id = i + 1;
-    peer.region.peers = {{.id = 1, .store = 1}, {.id = 2, .store = 2 + i % 3}};
     peer.leader = 1;
     peer.is_leader = i % 2 == 0;
   }
@@ -29,12 +28,22 @@ TEST_CASE("an overview counts all replicas, and names only those that matter mos
   CHECK(overview.regions_led == 5'000);
   CHECK(overview.regions_without_leader == 1);
   CHECK(overview.lag_max == 5);
-  CHECK(overview.stores.size() == 4);
   REQUIRE(overview.peers.size() == kPeersShownMax);
   CHECK(overview.peers[0].region.id.number == 1);
   CHECK(overview.peers[kPeersShownMax - 3].region.id.number == 8'001);
   CHECK(overview.peers[kPeersShownMax - 2].region.id.number == 9'001);
   CHECK(overview.peers[kPeersShownMax - 1].region.id.number == 10'000);
+}
+
+TEST_CASE("an overview counts the sleeping replicas that the report leaves out", "[serve]") {
+  store::Report report = ReportWith(10);
+  report.asleep = {.peers = 94, .omitted_peers = 90, .omitted_leaders = 30};
+  report.stores.insert(7);
+  const Overview overview = OverviewOf(report);
+  CHECK(overview.regions == 100);
+  CHECK(overview.regions_led == 35);
+  CHECK(overview.regions_asleep == 94);
+  CHECK(overview.stores.contains(7));
 }
 
 TEST_CASE("an overview has a limited number of regions with old locks", "[serve]") {

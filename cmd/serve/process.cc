@@ -51,8 +51,8 @@ constexpr int kTransportTicks = 10;  // Interval of the transport's ticks.
 constexpr int kSecondTicks = 100;
 constexpr int kHandOverTicks = 5;  // Interval of attempts to transfer leaderships.
 constexpr absl::Duration kHandOverTime = absl::Seconds(3);
-// A report visits all replicas on the store's loop. So a store with more replicas than this makes
-// one less often than once a second.
+// A report visits the replicas that are awake, on the store's loop. So a store with more of them
+// than this makes one less often than once a second.
 constexpr uint64_t kReportedReplicasPerSecond = 2'500;
 constexpr int kReaderThreads = 4;
 constexpr absl::Duration kDrainTime = absl::Milliseconds(200);
@@ -198,7 +198,8 @@ class StoreProcess final : public Process {
 
   void RunPeriodicTasks() {
     const std::shared_ptr<const Overview> overview = LatestOverview();
-    const uint64_t report_seconds = 1 + overview->regions / kReportedReplicasPerSecond;
+    const uint64_t awake = overview->regions - overview->regions_asleep;
+    const uint64_t report_seconds = 1 + awake / kReportedReplicasPerSecond;
     if (tick_ / kSecondTicks % report_seconds == 0) {
       old_locks_->Offer(overview->old_locks);
       addresses_->Learn(overview->stores);
@@ -324,11 +325,12 @@ class StoreProcess final : public Process {
   }
 
   void AskForReport() {
-    store_->Inspect([this](const store::Report& report) {
+    const auto take = [this](const store::Report& report) {
       auto overview = std::make_shared<const Overview>(OverviewOf(report));
       MutexLock lock(mutex_);
       overview_ = std::move(overview);
-    });
+    };
+    store_->Inspect(take, kPeersShownMax);
   }
 
   std::shared_ptr<const Overview> LatestOverview() {

@@ -3,6 +3,7 @@
 #include "cmd/daemon/flags.h"
 #include "cmd/daemon/memory_limit.h"
 #include "engine/base/machine_memory.h"
+#include "hot/write_limit.h"
 
 #include <algorithm>
 #include <charconv>
@@ -93,6 +94,7 @@ absl::Status TakeFrom(const config::Topology& topology, Words& words, Settings& 
     settings.addresses[other.id] = other.At(scope).addr;
   }
   ASSIGN_OR_RETURN(settings.regions, RegionsOf(topology, words.store_id));
+  settings.store.has_topology_regions = !topology.regions.empty();
   return absl::OkStatus();
 }
 
@@ -102,6 +104,25 @@ absl::Status CheckGiven(const Words& words) {
   if (words.scope != "host" && words.scope != "docker") {
     return InvalidArgumentError("--scope {} is neither host nor docker", words.scope);
   }
+  return absl::OkStatus();
+}
+
+absl::Status TakeTimesAndLimits(const Words& words, store::StoreOptions& options) {
+  ASSIGN_OR_RETURN(options.tick, DurationOf("--raft-tick-interval", words.tick_interval));
+  if (options.tick > absl::Hours(1)) {
+    return InvalidArgumentError("--raft-tick-interval {}: at most 1h is allowed",
+                                words.tick_interval);
+  }
+  ASSIGN_OR_RETURN(options.compare_interval,
+                   DurationOf("--compare-interval", words.compare_interval));
+  options.election_ticks = words.election_ticks;
+  options.heartbeat_ticks = words.heartbeat_ticks;
+  ASSIGN_OR_RETURN(options.sleep_after, DurationOf("--sleep-after", words.sleep_after));
+  if (words.key_writes_max > hot::WriteLimit::kWritesPerSecondMax) {
+    return InvalidArgumentError("--key-writes-max {}: at most {} are allowed, or 0 for no limit",
+                                words.key_writes_max, hot::WriteLimit::kWritesPerSecondMax);
+  }
+  options.key_writes_max = words.key_writes_max;
   return absl::OkStatus();
 }
 
@@ -166,15 +187,7 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
         settings.store.address);
   }
   ASSIGN_OR_RETURN(settings.store.location, LocationOf(words));
-  ASSIGN_OR_RETURN(settings.store.tick, DurationOf("--raft-tick-interval", words.tick_interval));
-  if (settings.store.tick > absl::Hours(1)) {
-    return InvalidArgumentError("--raft-tick-interval {}: at most 1h is allowed",
-                                words.tick_interval);
-  }
-  ASSIGN_OR_RETURN(settings.store.compare_interval,
-                   DurationOf("--compare-interval", words.compare_interval));
-  settings.store.election_ticks = words.election_ticks;
-  settings.store.heartbeat_ticks = words.heartbeat_ticks;
+  RETURN_IF_ERROR(TakeTimesAndLimits(words, settings.store));
   RETURN_IF_ERROR(store::Validate(settings.store));
   return settings;
 }

@@ -40,6 +40,8 @@ struct Words {
   std::string memory = {};  // If empty: 512 MiB, or half of the machine's memory if that is less.
   std::string raft_log_bytes_max = {};
   std::string compare_interval = "24h";
+  std::string sleep_after = "5s";
+  uint64_t key_writes_max = 0;
   std::string log_level = "info";
   bool is_bootstrap_only = false;
 };

@@ -44,6 +44,7 @@ TEST_CASE("a topology says everything but which store this is", "[serve]") {
   REQUIRE(settings->regions.size() == 2);
   CHECK(settings->regions[0].peers[0].id == 11);
   CHECK(settings->regions[0].peers[1].store == 2);
+  CHECK(settings->store.has_topology_regions);
 }
 
 TEST_CASE("a container listens everywhere and is reached by its name", "[serve]") {
@@ -153,7 +154,13 @@ TEST_CASE("what is missing or wrong on the command line is named", "[serve]") {
     words = good;
     words.compare_interval = time;
     CHECK(refusal(words).find("--compare-interval") != std::string::npos);
+    words = good;
+    words.sleep_after = time;
+    CHECK(refusal(words).find("--sleep-after") != std::string::npos);
   }
+  words = good;
+  words.key_writes_max = 10'000'001;
+  CHECK(refusal(words).find("--key-writes-max") != std::string::npos);
   words = good;
   words.compare_interval = "inf";
   CHECK(Interpret(words, nullptr).ok());
