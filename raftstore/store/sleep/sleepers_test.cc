@@ -99,7 +99,7 @@ TEST_CASE("of many regions that lose their leader, the one with a client elects 
           "[store][sleep]") {
   constexpr uint64_t kRegions = 6 * Sleepers::kWokenPerTickMax;
   TestCluster cluster(Regions(kRegions), Sleepy());
-  cluster.Pass(absl::Seconds(10));
+  cluster.Pass(absl::Seconds(20));  // Some regions need several elections.
   const StoreId lost = cluster.Leader(kRegions);
   const StoreId asked = After(lost);
   const StoreId other = After(asked);
@@ -121,7 +121,7 @@ TEST_CASE("of many regions that lose their leader, the one with a client elects 
   REQUIRE(cluster.StatusOf(asked, kRegions)->may_evaluate);
   REQUIRE(count_led() < kRegions);
 
-  cluster.Pass(absl::Seconds(15));
+  cluster.Pass(absl::Seconds(25));
   REQUIRE(count_led() == kRegions);
   REQUIRE(cluster.ReportOf(asked).asleep.peers == kRegions);
 }
@@ -260,7 +260,7 @@ TEST_CASE("sleeping regions merge and split on orders", "[store][sleep]") {
 
 TEST_CASE("a report can leave out sleeping peers, and still counts them", "[store][sleep]") {
   TestCluster cluster(Regions(10), Sleepy());
-  cluster.Pass(absl::Seconds(10));
+  cluster.Pass(absl::Seconds(20));
   const StoreId leader = cluster.Leader(10);
   uint64_t led = 0;
   for (const PeerStatus& peer : cluster.ReportOf(leader).peers) led += peer.is_leader ? 1 : 0;

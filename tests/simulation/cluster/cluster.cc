@@ -194,6 +194,7 @@ void Cluster::TakeReport(uint64_t number, const store::Report& report) {
   const store::Statistics& figures = report.statistics;
   world_.oracle.SawDifferences(number, figures.replicas_different + figures.comparisons_undecided);
   comparisons_[number] = std::max(comparisons_[number], figures.comparisons);
+  sleeps_[number] = std::max(sleeps_[number], figures.sleeps);
   for (const auto& [behind, regions] : report.left_behind) {
     for (const RegionId region : regions) left_behind_.emplace(behind, region);
   }
@@ -264,6 +265,12 @@ uint64_t Cluster::comparisons() const {
   uint64_t comparisons = 0;
   for (const auto& [number, count] : comparisons_) comparisons += count;
   return comparisons;
+}
+
+uint64_t Cluster::sleeps() const {
+  uint64_t total = 0;
+  for (const auto& [number, count] : sleeps_) total += count;
+  return total;
 }
 
 std::string Cluster::WhatIsMissingIn(const Region& region) const {

@@ -140,6 +140,9 @@ class Cluster {
   // that died.
   uint64_t comparisons() const;
 
+  // Number of times that a region fell asleep. Leaves out some of the stores that died.
+  uint64_t sleeps() const;
+
   Recorder& recorder() { return recorder_; }
 
   const ClusterOptions& options() const { return options_; }
@@ -173,6 +176,7 @@ class Cluster {
   uint64_t last_store_id_ = 0;
   std::function<void(uint64_t store)> on_refusal_ = {};
   std::map<uint64_t, uint64_t> comparisons_;  // By store: the most since one of its starts.
+  std::map<uint64_t, uint64_t> sleeps_;       // The same.
 };
 
 }  // namespace nokv::simulation

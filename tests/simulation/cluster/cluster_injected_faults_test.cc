@@ -83,6 +83,8 @@ const std::vector<FaultCase>& FaultCases() {
                                .splits = true,
                                .merges = true,
                                .interval_max = kOften};
+  static const Harm kSleep = {
+      .kills = true, .partitions = true, .sleep = true, .interval_max = absl::Seconds(8)};
   static const std::vector<FaultCase> all = {
       Of(store::Fault::kReadWithoutReadIndex, "a read is answered without read-index", kElections),
       Of(store::Fault::kEvaluateBeforeOwnTerm, "evaluation before an entry of the own term",
@@ -97,6 +99,8 @@ const std::vector<FaultCase>& FaultCases() {
       Of(store::Fault::kCopyKeepsOldRows, "a copy keeps rows that the region has deleted",
          kTurnover),
       Of(store::Fault::kSealedAcceptsWrites, "a merge while the source accepts writes", kMerges),
+      Of(store::Fault::kSleepsWithoutLeader, "a sleeping region that never elects a new leader",
+         kSleep),
       Of(raft::Fault::kVoteBeforeSync, "a vote leaves before its sync", kDeaths),
       Of(raft::Fault::kAckBeforeSync, "an acknowledgement leaves before its sync", kDeaths),
       Of(pd::Fault::kTimestampWindowNotSaved, "timestamps without a saved window", kDriver),

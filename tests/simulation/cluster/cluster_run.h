@@ -20,7 +20,9 @@ class ClusterRun {
         administrator_(cluster_),
         nemesis_(cluster_, administrator_, harm),
         reshaper_(cluster_, harm),
-        moves_replicas_(harm.disks || harm.stores || harm.moves || harm.merges) {}
+        moves_replicas_(harm.disks || harm.stores || harm.moves || harm.merges) {
+    world().has_idle_phases = harm.sleep;
+  }
 
   // Starts the servers and waits until they support transactions. In a new cluster, all stores must
   // know each other first.
@@ -49,6 +51,7 @@ class ClusterRun {
  private:
   static ClusterOptions OptionsFor(ClusterOptions options, const Harm& harm) {
     if (harm.merges) options.merge_after = absl::Seconds(1);
+    if (harm.sleep) options.store.sleep_after = absl::Milliseconds(100 << (options.seed % 5));
     return options;
   }
 

@@ -74,6 +74,7 @@ SimulationResult ResultOf(ClusterRun& run) {
           .splits = run.cluster().splits(),
           .merges = run.cluster().merges(),
           .moves = run.reshaper().moves(),
+          .sleeps = run.cluster().sleeps(),
           .comparisons = run.cluster().comparisons(),
           .timestamps = oracle.timestamps(),
           .healing_seconds = run.healing_seconds()};
@@ -95,6 +96,7 @@ void SimulationResult::Add(const SimulationResult& other) {
   splits += other.splits;
   merges += other.merges;
   moves += other.moves;
+  sleeps += other.sleeps;
   comparisons += other.comparisons;
   timestamps += other.timestamps;
   healing_seconds = std::max(healing_seconds, other.healing_seconds);
@@ -104,11 +106,11 @@ std::string ToString(const SimulationResult& result) {
   return fmt::format(
       "{} events, {} operations, {} unknown, {} dropped, {} acts of harm, {} terms, {} replicas "
       "compared, {} left behind, {} copied regions, {} comparisons by stores, {} timestamps, {}, "
-      "{} splits, {} merges, {} moves, healed within {} s",
+      "{} splits, {} merges, {} moves, {} sleeps, healed within {} s",
       result.events, result.operations, result.unknown, result.dropped, result.acts, result.terms,
       result.replicas_compared, result.replicas_left_behind, result.copies_done, result.comparisons,
       result.timestamps, ToString(result.turnover), result.splits, result.merges, result.moves,
-      result.healing_seconds);
+      result.sleeps, result.healing_seconds);
 }
 
 ClusterOptions DrawCluster(uint64_t seed) {
@@ -166,6 +168,7 @@ SimulationResult Simulate(const SimulationOptions& options) {
   Random random(options.seed * 2);
   Harm drawn = options.has_turnover ? DrawTurnoverHarm(random) : DrawHarm(random);
   if (options.has_splits) drawn = WithSplits(drawn, random);
+  drawn.sleep = options.has_sleep;
   const Harm harm = options.harm.value_or(drawn);
   if (harm.moves) cluster.stores = std::max<uint64_t>(cluster.stores, 4);
   ClusterRun run(cluster, harm);

@@ -24,6 +24,7 @@ struct SimulationOptions {
   // Disks are lost, and stores are added and removed. Changes what the seed decides.
   bool has_turnover = false;
   bool has_splits = false;  // See WithSplits(). Has no effect if `harm` is set.
+  bool has_sleep = false;   // Sets Harm::sleep. The same.
 };
 
 struct SimulationResult {
@@ -42,7 +43,8 @@ struct SimulationResult {
   Turnover turnover = {};
   uint64_t splits = 0;
   uint64_t merges = 0;
-  uint64_t moves = 0;        // Of replicas, on request.
+  uint64_t moves = 0;  // Of replicas, on request.
+  uint64_t sleeps = 0;
   uint64_t comparisons = 0;  // By the stores themselves.
   uint64_t timestamps = 0;
   double healing_seconds = 0;  // From the last fault until the cluster was healthy.

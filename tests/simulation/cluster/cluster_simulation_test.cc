@@ -53,12 +53,28 @@ TEST_CASE("merges alone leave no operation without an outcome", "[simulation][cl
   REQUIRE(result.copies_done == 0);
 }
 
+TEST_CASE("sleep alone causes no election", "[simulation][cluster]") {
+  ClusterOptions cluster = DrawCluster(1);
+  cluster.stores = 3;
+  cluster.regions = 1;
+  cluster.store.commands_max = 1024;
+  const SimulationResult result =
+      Simulate({.seed = 1, .seconds = 40, .cluster = cluster, .harm = Harm{.sleep = true}});
+  INFO(result.violation << "; " << ToString(result));
+  REQUIRE(result.violation.empty());
+  REQUIRE(result.sleeps >= 3);
+  REQUIRE(result.unknown == 0);
+  REQUIRE(result.terms == 1);
+}
+
 TEST_CASE("clusters stay correct under harm and recover when it ends", "[simulation][cluster]") {
   const Seeds seeds = ChooseSeeds(200, 2'000);
   SimulationResult total;
   for (uint64_t seed = seeds.first; seed < seeds.first + seeds.count; ++seed) {
-    const SimulationResult result =
-        Simulate({.seed = seed, .has_small_logs = seed % 2 == 0, .has_splits = seed % 4 >= 2});
+    const SimulationResult result = Simulate({.seed = seed,
+                                              .has_small_logs = seed % 2 == 0,
+                                              .has_splits = seed % 4 >= 2,
+                                              .has_sleep = seed % 3 == 0});
     INFO("seed " << seed << ": " << result.violation << "\n"
                  << result.setting << "; " << ToString(result));
     REQUIRE(result.violation.empty());
@@ -73,6 +89,7 @@ TEST_CASE("clusters stay correct under harm and recover when it ends", "[simulat
   CHECK(total.merges >= seeds.count / 4);
   CHECK(total.splits >= seeds.count / 2);
   CHECK(total.moves >= seeds.count / 2);
+  CHECK(total.sleeps >= seeds.count / 2);
 }
 
 TEST_CASE("the same seed gives the same history of a cluster", "[simulation][cluster]") {

@@ -13,8 +13,11 @@ TEST_CASE("clusters stay correct while stores lose their disks, come and go",
   const Seeds seeds = ChooseSeeds(60, 2'000);
   SimulationResult total;
   for (uint64_t seed = seeds.first; seed < seeds.first + seeds.count; ++seed) {
-    const SimulationResult result =
-        Simulate({.seed = seed, .seconds = 90, .has_turnover = true, .has_splits = seed % 2 == 0});
+    const SimulationResult result = Simulate({.seed = seed,
+                                              .seconds = 90,
+                                              .has_turnover = true,
+                                              .has_splits = seed % 2 == 0,
+                                              .has_sleep = seed % 3 == 0});
     INFO("seed " << seed << ": " << result.violation << "\n"
                  << result.setting << "; " << ToString(result));
     REQUIRE(result.violation.empty());
@@ -25,6 +28,7 @@ TEST_CASE("clusters stay correct while stores lose their disks, come and go",
   CHECK(total.copies_done > seeds.count);
   CHECK(total.splits >= seeds.count / 2);
   CHECK(total.merges >= seeds.count / 8);
+  CHECK(total.sleeps >= seeds.count / 2);
   CHECK(total.turnover.stores_removed > seeds.count);
   CHECK(total.turnover.disks_lost + total.turnover.disks_restored > seeds.count / 2);
 }

@@ -66,25 +66,17 @@ Harm WithSplits(Harm harm, Random& random) {
 
 std::string Describe(const Harm& harm) {
   std::string text;
-  const std::array<std::pair<bool, const char*>, 19> kinds = {{{harm.kills, "kills"},
-                                                               {harm.power_cuts, "power cuts"},
-                                                               {harm.within_changes, "within"},
-                                                               {harm.pd, "driver"},
-                                                               {harm.partitions, "partitions"},
-                                                               {harm.streams, "streams"},
-                                                               {harm.calls, "calls"},
-                                                               {harm.pauses, "pauses"},
-                                                               {harm.stalls, "stalls"},
-                                                               {harm.clocks, "clocks"},
-                                                               {harm.handovers, "handovers"},
-                                                               {harm.commits, "commits"},
-                                                               {harm.disks, "disks"},
-                                                               {harm.stores, "stores"},
-                                                               {harm.copies, "copies"},
-                                                               {harm.orders, "orders"},
-                                                               {harm.splits, "splits"},
-                                                               {harm.moves, "moves"},
-                                                               {harm.merges, "merges"}}};
+  const std::array<std::pair<bool, const char*>, 20> kinds = {
+      {{harm.kills, "kills"},           {harm.power_cuts, "power cuts"},
+       {harm.within_changes, "within"}, {harm.pd, "driver"},
+       {harm.partitions, "partitions"}, {harm.streams, "streams"},
+       {harm.calls, "calls"},           {harm.pauses, "pauses"},
+       {harm.stalls, "stalls"},         {harm.clocks, "clocks"},
+       {harm.handovers, "handovers"},   {harm.commits, "commits"},
+       {harm.disks, "disks"},           {harm.stores, "stores"},
+       {harm.copies, "copies"},         {harm.orders, "orders"},
+       {harm.splits, "splits"},         {harm.moves, "moves"},
+       {harm.merges, "merges"},         {harm.sleep, "sleep"}}};
   for (const auto& [is_done, name] : kinds) {
     if (is_done) text += text.empty() ? name : std::string(", ") + name;
   }

@@ -35,6 +35,7 @@ struct Harm {
   bool splits = false;     // Regions split (reshaper.h).
   bool moves = false;      // Replicas move to other stores. Needs more than three of them.
   bool merges = false;     // Borders are released, and PD merges the regions beside them.
+  bool sleep = false;      // All clients pause again and again, so that regions fall asleep.
   absl::Duration interval_max = absl::Seconds(2);  // Between two faults.
 };
 

@@ -97,6 +97,19 @@ class Oracle {
     }
   }
 
+  // PD has allowed a store to delete old versions below this timestamp.
+  void SawDeleteLimit(uint64_t delete_ts) { delete_ts_ = std::max(delete_ts_, delete_ts); }
+
+  uint64_t delete_ts() const { return delete_ts_; }
+
+  // A store has granted a lock. `delete_ts` is the limit from before the request arrived. Below it,
+  // the records that decide the transaction may be gone.
+  void SawLock(uint64_t region, uint64_t start_ts, uint64_t delete_ts) {
+    if (start_ts >= delete_ts) return;
+    Violate(fmt::format("region {} takes a lock of transaction {}, below the delete limit {}",
+                        region, start_ts, delete_ts));
+  }
+
   // The store has compared replicas, and this many differed since its start. Without damage, all
   // replicas are equal.
   void SawDifferences(uint64_t store, uint64_t count) {
@@ -136,6 +149,7 @@ class Oracle {
   // By version, then by region.
   std::map<uint64_t, std::map<uint64_t, std::pair<std::string, std::string>>> ranges_;
   uint64_t last_timestamp_ = 0;
+  uint64_t delete_ts_ = 0;
   uint64_t timestamps_ = 0;
   uint64_t replicas_compared_ = 0;
   bool has_damage_ = false;

@@ -122,12 +122,25 @@ void StoreHost::Start(uint64_t cluster_id, std::optional<Doom> doom) {
   world.network.Listen(machine_.host(), address(), running_->transport->acceptor());
   world.calls.Listen(machine_.host(), address());
   world.services.stores[address()] = [this](kv::v1::Command command, store::Done done) {
-    running_->store->Submit(std::move(command), std::move(done));
+    Submit(std::move(command), std::move(done));
   };
   world.services.copies[address()] = [this](raft::v1::CopyRequest request, store::CopyReply done) {
     running_->store->Copy(std::move(request), std::move(done));
   };
   Tick();
+}
+
+void StoreHost::Submit(kv::v1::Command command, store::Done done) {
+  if (command.has_prewrite() && !command.prewrite().is_one_phase()) {
+    Oracle& oracle = machine_.world().oracle;
+    done = [&oracle, region = command.prewrite().context().region_id(),
+            start_ts = command.prewrite().start_ts(), delete_ts = oracle.delete_ts(),
+            answer = std::move(done)](absl::StatusOr<kv::v1::CommandResult> result) {
+      if (result.ok() && result->prewrite().has_done()) oracle.SawLock(region, start_ts, delete_ts);
+      answer(std::move(result));
+    };
+  }
+  running_->store->Submit(std::move(command), std::move(done));
 }
 
 absl::Status StoreHost::Make(uint64_t cluster_id) {
@@ -229,6 +242,7 @@ void StoreHost::NoteReport(uint64_t lineage) {
 
 void StoreHost::NoteReply(uint64_t lineage, const pd::v1::StoreHeartbeatResponse& reply) {
   if (reply.has_refusal()) return;
+  machine_.world().oracle.SawDeleteLimit(reply.gc_delete_ts());
   if (standing_ == Standing::kOutdated) {
     machine_.world().oracle.Violate(
         fmt::format("PD admits store {}, although its disk lacks promises", id_));
@@ -298,6 +312,7 @@ void StoreHost::Send(StoreId to, std::vector<transport::Envelope> envelopes) {
         fmt::format("store {} takes part in Raft, although its disk lacks promises", id_));
   }
   for (const transport::Envelope& envelope : envelopes) {
+    if (envelope.signal != transport::Signal::kNone) continue;
     ShowOracle(envelope.region, envelope.message);
   }
   running_->transport->Send(to, std::move(envelopes));
@@ -345,6 +360,10 @@ void StoreHost::Inspect(std::function<void(const store::Report&)> done) {
       if (standing_ != Standing::kOutdated) {
         machine_.world().oracle.SawLog(peer.region.id, peer.peer, peer.last);
       }
+      if (peer.is_asleep && rows.locks > 0) {
+        machine_.world().oracle.Violate(
+            fmt::format("region {} sleeps with locks on store {}", peer.region.id, id_));
+      }
       if (peer.is_frozen) continue;
       machine_.world().oracle.SawReplica(peer.region.id, peer.applied, rows.hash, id_);
     }
@@ -385,6 +404,7 @@ StoreHost::Rows StoreHost::ReadRows(const Region& region) {
          .upper_bound = region.end_key.empty() ? "" : mvcc::KeyPrefix(region.end_key)});
     for (records->SeekToFirst(); records->Valid(); records->Next()) {
       ++rows.count;
+      if (name == "lock") ++rows.locks;
       rows.hash = Mix(Mix(rows.hash, records->key()), records->value());
     }
     if (!records->status().ok()) Violate("cannot read what it applied", records->status());

@@ -133,9 +133,11 @@ class StoreHost {
 
   struct Rows {
     uint64_t count = 0;
+    uint64_t locks = 0;
     uint64_t hash = 0xcbf29ce484222325;
   };
 
+  void Submit(kv::v1::Command command, store::Done done);
   Rows ReadRows(const Region& region);
 
   Machine machine_;

@@ -29,8 +29,7 @@ bool IsUndetermined(const absl::Status& status) {
 void Worker::Later() {
   is_busy_ = false;
   if (rests_) return;
-  world_.queue.After(host_, world_.queue.Between(absl::ZeroDuration(), options_.think_max),
-                     [this] { Work(); });
+  world_.queue.After(host_, world_.ThinkTime(options_.think_max), [this] { Work(); });
 }
 
 void Worker::Work() {

@@ -29,11 +29,22 @@ struct World {
   World(const World&) = delete;
   World& operator=(const World&) = delete;
 
+  // Draws the time until a user's next operation. With idle phases, all users wait in the last 4 s
+  // of every 12.
+  absl::Duration ThinkTime(absl::Duration think_max) {
+    const absl::Duration think = queue.Between(absl::ZeroDuration(), think_max);
+    if (!has_idle_phases) return think;
+    const absl::Duration cycle = absl::Seconds(12);
+    const absl::Duration left = cycle - absl::Nanoseconds(queue.now_nanos()) % cycle;
+    return left <= absl::Seconds(4) ? left + think : think;
+  }
+
   EventQueue queue;
   SimNetwork network;
   CallNetwork calls;
   Services services;
   Oracle oracle;
+  bool has_idle_phases = false;
   absl::Duration disk_delay_max = absl::Milliseconds(2);  // Per disk task, unless the disk stalls.
 
   // How long a store stands still when it reads a table block on its main thread. Reads of

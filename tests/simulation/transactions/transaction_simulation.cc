@@ -122,6 +122,7 @@ TransactionSimulationResult Run::TakeResult() {
                                      .splits = run_.cluster().splits(),
                                      .merges = run_.cluster().merges(),
                                      .moves = run_.reshaper().moves(),
+                                     .sleeps = run_.cluster().sleeps(),
                                      .terms = run_.world().oracle.terms(),
                                      .versions_deleted = run_.cluster().versions_deleted()};
   for (const transactions::Transaction& transaction : recorder_.history()) {
@@ -147,6 +148,7 @@ void TransactionSimulationResult::Add(const TransactionSimulationResult& other) 
   splits += other.splits;
   merges += other.merges;
   moves += other.moves;
+  sleeps += other.sleeps;
   terms += other.terms;
   versions_deleted += other.versions_deleted;
 }
@@ -156,16 +158,17 @@ std::string ToString(const TransactionSimulationResult& result) {
       "{} transactions, {} committed, {} of unknown outcome, {} conflicts, {} span regions, {} "
       "read "
       "old snapshots, {} of them too old, {} acts of harm, {} terms, {} versions deleted, {} "
-      "splits, {} merges, {} moves, {}",
+      "splits, {} merges, {} moves, {} sleeps, {}",
       result.transactions, result.committed, result.unknown, result.conflicts, result.spanning,
       result.old_snapshots, result.too_old, result.acts, result.terms, result.versions_deleted,
-      result.splits, result.merges, result.moves, ToString(result.turnover));
+      result.splits, result.merges, result.moves, result.sleeps, ToString(result.turnover));
 }
 
 TransactionSimulationResult SimulateTransactions(const TransactionSimulationOptions& options) {
   Random random(options.seed * 5);
   Harm drawn = options.has_turnover ? DrawTurnoverHarm(random) : DrawTransactionHarm(random);
   if (options.has_splits) drawn = WithSplits(drawn, random);
+  drawn.sleep = options.has_sleep;
   const Harm harm = options.harm.value_or(drawn);
   const auto kind =
       options.workload.value_or(static_cast<WorkloadKind>(options.seed % kWorkloadKinds));

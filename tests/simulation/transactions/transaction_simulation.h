@@ -27,6 +27,7 @@ struct TransactionSimulationOptions {
   TransactionUserOptions user = {};  // The level and the timeout in it are ignored.
   bool has_turnover = false;         // As in SimulationOptions.
   bool has_splits = false;           // The same.
+  bool has_sleep = false;            // The same.
 };
 
 struct TransactionSimulationResult {
@@ -48,6 +49,7 @@ struct TransactionSimulationResult {
   uint64_t splits = 0;
   uint64_t merges = 0;
   uint64_t moves = 0;
+  uint64_t sleeps = 0;
   uint64_t terms = 0;
   uint64_t versions_deleted = 0;  // Deleted by garbage collection.
 

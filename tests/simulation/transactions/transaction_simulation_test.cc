@@ -40,8 +40,8 @@ TEST_CASE("transactions stay isolated under harm", "[simulation][transactions]")
   uint64_t done = 0;
   while (seeds > 0 ? done < seeds : total.transactions < wanted) {
     const uint64_t seed = first + done++;
-    const TransactionSimulationResult result =
-        SimulateTransactions({.seed = seed, .has_splits = seed % 3 != 0});
+    const TransactionSimulationResult result = SimulateTransactions(
+        {.seed = seed, .has_splits = seed % 3 != 0, .has_sleep = seed % 7 < 3});
     INFO("seed " << seed << ": " << result.violation << "\n"
                  << result.setting << "; " << ToString(result));
     REQUIRE(result.violation.empty());
@@ -56,6 +56,7 @@ TEST_CASE("transactions stay isolated under harm", "[simulation][transactions]")
   CHECK(total.versions_deleted > 0);
   CHECK(total.splits >= done);
   CHECK(total.merges >= done / 4);
+  CHECK(total.sleeps >= done / 4);
   if (wanted < kTransactionsOfLongRun) return;
   for (const uint64_t count : {total.splits, total.merges, total.moves}) CHECK(count >= 100);
 }
@@ -66,8 +67,11 @@ TEST_CASE("transactions stay isolated while stores lose their disks, come and go
   const uint64_t seeds = FromEnvironment("NOKV_TRANSACTIONS_SEEDS", TransactionsWanted() / 10'000);
   TransactionSimulationResult total;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
-    const TransactionSimulationResult result = SimulateTransactions(
-        {.seed = seed, .seconds = 60, .has_turnover = true, .has_splits = seed % 2 == 0});
+    const TransactionSimulationResult result = SimulateTransactions({.seed = seed,
+                                                                     .seconds = 60,
+                                                                     .has_turnover = true,
+                                                                     .has_splits = seed % 2 == 0,
+                                                                     .has_sleep = seed % 3 == 0});
     INFO("seed " << seed << ": " << result.violation << "\n"
                  << result.setting << "; " << ToString(result));
     REQUIRE(result.violation.empty());

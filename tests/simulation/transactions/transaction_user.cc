@@ -34,8 +34,7 @@ bool IsUnexpected(const absl::Status& status) {
 void TransactionUser::Later() {
   is_busy_ = false;
   if (rests_) return;
-  world_.queue.After(host_, world_.queue.Between(absl::ZeroDuration(), options_.think_max),
-                     [this] { Draw(); });
+  world_.queue.After(host_, world_.ThinkTime(options_.think_max), [this] { Draw(); });
 }
 
 void TransactionUser::Draw() {
@@ -194,8 +193,7 @@ void TransactionUser::RunAgain() {
     return operation.kind != Operation::Kind::kRead && operation.kind != Operation::Kind::kScan;
   });
   Close(Outcome::kAborted);
-  world_.queue.After(host_, world_.queue.Between(absl::ZeroDuration(), options_.think_max),
-                     [this] { Run(); });
+  world_.queue.After(host_, world_.ThinkTime(options_.think_max), [this] { Run(); });
 }
 
 void TransactionUser::End(Outcome outcome) {
