@@ -166,6 +166,9 @@ void FitLimitsTo(uint64_t memory_limit, Settings& settings) {
   commands.command_bytes_max = value_bytes;
   commands.read_string_bytes_max = std::min(value_bytes, commands.read_string_bytes_max);
   limits.argument_bytes_max = static_cast<int64_t>(commands.read_string_bytes_max);
+  // The longest argument must get in, also while other clients hold some memory.
+  limits.clients_bytes_max =
+      std::max(limits.clients_bytes_max, commands.read_string_bytes_max / 8 * 9);
 }
 
 absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {

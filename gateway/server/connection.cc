@@ -87,9 +87,10 @@ void Connection::ReadIntoArena(backend::Arena& arena) {
 void Connection::ReadIntoOwnBuffer() {
   const size_t missing =
       std::clamp(parser_.missing_bytes_hint(), kReadBytes, options_.read_bytes_per_batch);
-  // The buffer grows with the bytes received, not to the length that the client announces.
+  // The buffer grows with the bytes received, not to the length that the client announces. Only
+  // its capacity doubles, which is neither touched nor counted in held_bytes().
   if (buffer_.size() - end_ < missing) {
-    buffer_.resize(std::max(buffer_.size() * 2, end_ + missing));
+    buffer_.resize(end_ + std::max(missing, std::min(end_, options_.read_bytes_per_batch)));
   }
   end_ += ReadInto(buffer_.data() + end_, buffer_.size() - end_);
   input_ = {buffer_.data() + begin_, end_ - begin_};

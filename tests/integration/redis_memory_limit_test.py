@@ -71,9 +71,9 @@ class Limits:
         self.assertRegex(self.connect().ask("EVAL", script, 1, "refused"), b"^-(OOM|ERR) .*memory")
 
     def check_largest_values(self):
-        client, part = self.connect(), b"x" * (100 * MIB)
+        client, part = self.connect(), b"x" * (MEMORY_BYTES // 4)
         self.assertEqual(client.ask("SET", "large", part), b"+OK\r\n")
-        self.assertEqual(len(client.ask("GET", "large")), len(part) + len(b"$104857600\r\n\r\n"))
+        self.assertEqual(len(client.ask("GET", "large")), len(part) + len(b"$%d\r\n\r\n" % len(part)))
         self.assertEqual(client.ask("APPEND", "large", part), b":%d\r\n" % (2 * len(part)))
         for words in (["GET", "large"], ["COPY", "large", "refused"]):
             self.assertRegex(client.ask(*words), b"^-OOM ")

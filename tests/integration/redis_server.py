@@ -49,7 +49,7 @@ class Raw:
 
     def __init__(self, port):
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=REPLY_SECONDS)
-        self.buffer = b""
+        self.buffer = bytearray()  # Grows in place, so that a large reply takes linear time.
 
     def send(self, data):
         self.socket.sendall(data)
@@ -72,8 +72,7 @@ class Raw:
         """Everything until the other side closes."""
         while self._fill():
             pass
-        data, self.buffer = self.buffer, b""
-        return data
+        return self._take(len(self.buffer))
 
     def close(self):
         self.socket.close()
@@ -96,7 +95,8 @@ class Raw:
         while len(self.buffer) < size:
             if not self._fill():
                 raise EOFError("closed in the middle of a reply")
-        data, self.buffer = self.buffer[:size], self.buffer[size:]
+        data = bytes(self.buffer[:size])
+        del self.buffer[:size]
         return data
 
 
