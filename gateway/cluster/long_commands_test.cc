@@ -11,9 +11,9 @@ namespace {
 std::string Integer(int64_t number) { return ":" + std::to_string(number) + "\r\n"; }
 
 struct ThreeRegions : Fixture {
-  ThreeRegions()
-      : Fixture({}, {"\xff", backend::PlaceStart(0, backend::kPlaces / 4),
-                     backend::PlaceStart(0, backend::kPlaces / 2), "\xffs"}) {}
+  explicit ThreeRegions(const ClusterOptions& options = {})
+      : Fixture(options, {"\xff", backend::PlaceStart(0, backend::kPlaces / 4),
+                          backend::PlaceStart(0, backend::kPlaces / 2), "\xffs"}) {}
 
   // Returns the number of requests to stores.
   int Expect(const Words& words, std::string_view reply) {
@@ -166,11 +166,12 @@ TEST_CASE("many changes of one piece of a string need little memory", "[cluster]
 }
 
 TEST_CASE("large reads that don't fit into the memory together take turns", "[cluster]") {
-  Fixture f({.read_bytes_max = 12 << 20});
+  ThreeRegions f({.read_bytes_max = 6 << 20});
   f.backend.set_format_max(backend::kNewestFormat);
   const std::string value(10 << 20, 'v');
-  REQUIRE(f({"SET", "k", value}) == kOk);
-  for (uint64_t id = 1; id <= 4; ++id) f.Add(id, {"GET", "k"});
+  const Words keys = {"b", "c", "a"};  // One in each region, so the reads share no transaction.
+  for (const std::string& key : keys) REQUIRE(f({"SET", key, value}) == kOk);
+  for (uint64_t id = 1; id <= 3; ++id) f.Add(id, {"GET", keys[id - 1]});
   size_t read_mib = 0;
   size_t mib_before_reply = 0;
   f.world.fate = [&](const std::string&, const kv::v1::Command& command) {
@@ -179,8 +180,9 @@ TEST_CASE("large reads that don't fit into the memory together take turns", "[cl
     return Fate::kArrives;
   };
   f.Run();
-  for (uint64_t id = 1; id <= 4; ++id) CHECK((f.TakeReplies(id) == Bulk(value)));
-  CHECK(mib_before_reply < 30);
+  for (uint64_t id = 1; id <= 3; ++id) CHECK((f.TakeReplies(id) == Bulk(value)));
+  CHECK(read_mib >= 30);
+  CHECK(mib_before_reply < 22);
 }
 
 TEST_CASE("a script that follows a chain of keys is suspended where it is", "[cluster]") {

@@ -34,7 +34,7 @@ RUN_ON_PAIR = "return {redis.call(ARGV[1], KEYS[1]), redis.call(ARGV[1], KEYS[2]
 class Connection(redis_server.Raw):
     def __init__(self, address):
         self.socket = socket.create_connection(address, timeout=REPLY_SECONDS)
-        self.buffer = b""
+        self.buffer = bytearray()
 
 
 class Client(threading.Thread):

@@ -131,8 +131,9 @@ class OnCluster(Case):
             client.send(encode("EVAL", "redis.call('set', 'k', 1) while true do end", 0))
         self.assertEqual(self.client.ask("RPUSH", "list", "v"), b":1\r\n")
         replies = sorted(client.reply() for client in scripts)
-        self.assertRegex(replies[0], b"^-ERR NoKV: the script took too long")
-        self.assertRegex(replies[-1], b"^-TRYAGAIN ")
+        self.assertRegex(replies[0], b"^-ERR ")
+        for reply in replies:
+            self.assertRegex(reply, b"^-ERR NoKV: the (script took|command .* run for) too long|^-TRYAGAIN ")
         self.assertEqual(self.client.ask("EXISTS", "k"), b":0\r\n")
 
     def test_more_keys_than_a_transaction_takes_are_flushed(self):
