@@ -63,6 +63,7 @@ class CountedBatch final : public backend::CommandBatch {
 
   absl::Status Run(size_t index, backend::Keyspace& keyspace) override {
     ++runs;
+    if (before_run) before_run();
     return batch_.Run(index, keyspace);
   }
 
@@ -73,6 +74,7 @@ class CountedBatch final : public backend::CommandBatch {
 
   void Fail(size_t index, const absl::Status& cause) override { batch_.Fail(index, cause); }
 
+  std::function<void()> before_run;
   int runs = 0;
   int trials = 0;
 
@@ -204,6 +206,19 @@ TEST_CASE("a script that follows a chain of keys is suspended where it is", "[cl
   CHECK(f.world.commands - before < keys + 10);
   CHECK(counted.runs <= 2);
   CHECK(counted.trials < 500);
+}
+
+TEST_CASE("a command may take longer than the timeout to parse its arguments", "[cluster]") {
+  ThreeRegions f;
+  const int members = GENERATE(1, 5000);
+  Words words = {"SADD", "set"};
+  for (int i = 0; i < members; ++i) words.push_back(std::to_string(i));
+  f.Add(1, words);
+  CountedBatch counted(f.commands);
+  counted.before_run = [&] { f.world.time.Pass(2 * ClusterOptions().command_timeout); };
+  f.backend.Execute(counted, [] {});
+  f.backend.Finish();
+  CHECK(f.TakeReplies(1) == Integer(members));
 }
 
 TEST_CASE("scripts, blocks and plain commands of a long pipeline share transactions", "[cluster]") {

@@ -191,7 +191,7 @@ absl::Status Transaction::TakeUnnamedKeys(const TransactionKeyspace& keyspace) {
 absl::Status Transaction::Commit(TransactionKeyspace& keyspace) {
   if (!keyspace.has_changes()) return absl::OkStatus();
   RETURN_IF_ERROR(refusal_);
-  if (IsLarge(keyspace)) NoteProgress();
+  NoteProgress();
   if (deadline_.has_passed()) return UnavailableError("not executed: the time is used up");
   RETURN_IF_ERROR(TakeUnnamedKeys(keyspace));
   Committer committer(context_, task_, deadline_, data_, keyspace);

@@ -25,9 +25,16 @@ backend::AddOutcome ToOutcome(const client::AddOutcome& outcome) {
   return backend::AddRefusal::kOverflow;
 }
 
+// Loops let others run after a short slice. So only a large argument, such as a dump that is
+// checked and parsed, takes this long in one piece.
+bool HasComputedLong(const Context& context, const Task& task) {
+  return task.running_nanos() > Nanos(context.options.command_timeout / 4);
+}
+
 }  // namespace
 
 absl::Status Transaction::RequireSnapshot() {
+  if (HasComputedLong(context_, task_)) NoteProgress();
   RETURN_IF_ERROR(refusal_);
   if (data_.snapshot()) return absl::OkStatus();
   wants_snapshot_ = true;
@@ -39,6 +46,7 @@ bool Transaction::may_read_newest() const {
 }
 
 absl::Status Transaction::Await(absl::FunctionRef<bool()> has_arrived) {
+  if (HasComputedLong(context_, task_)) NoteProgress();
   if (data_.wanted() > 0) {
     if (data_.snapshot() && trials_.IsWorthIt(steps_)) RunTrial();
     data_.Request();
@@ -59,7 +67,8 @@ absl::Status Transaction::Await(absl::FunctionRef<bool()> has_arrived) {
 
 // A command that is large by nature gets its timeout anew, unless it only reads the same again.
 void Transaction::NoteProgress() {
-  if (plan_.commands > 1 || is_repeating_ || !(data_.is_much() || IsLarge(*keyspace_))) return;
+  if (plan_.commands > 1 || is_repeating_) return;
+  if (!data_.is_much() && !IsLarge(*keyspace_) && !HasComputedLong(context_, task_)) return;
   deadline_.Extend();
   if (data_.snapshot() && !std::exchange(keeps_snapshot_, true)) {
     context_.client.KeepSnapshot(*data_.snapshot());
@@ -93,9 +102,9 @@ absl::Status Transaction::Step(size_t steps) {
   steps_ += steps;
   if (steps_ < steps_checked_ + TrialFetcher::kStepsPerCheck) return absl::OkStatus();
   steps_checked_ = steps_;
+  NoteProgress();
   if (task_.running_nanos() > kSliceNanos) Pause(&Task::Yield);
   RETURN_IF_ERROR(CheckPatience());
-  NoteProgress();
   if (!deadline_.has_passed()) return absl::OkStatus();
   // A command that has had most of its time would take too long at any other time too.
   const uint64_t nanos = context_.clock.MonotonicNanos() - current_since_nanos_;

@@ -61,6 +61,11 @@ class TestTime final : public Clock, public Timer, public Executor {
     now_nanos_ = std::max(now_nanos_, end);
   }
 
+  // Advances the time without running anything, like a long computation.
+  void Pass(absl::Duration duration) {
+    now_nanos_ += static_cast<uint64_t>(absl::ToInt64Nanoseconds(duration));
+  }
+
   size_t waiting() const { return events_.size(); }
 
  private:
