@@ -11,6 +11,9 @@ ClusterClient::ClusterClient(const ClusterClientOptions& options, Clock& clock,
           poller),
       client_(
           {.network = network_, .pd = pd_, .timer = timer_, .clock = clock, .executor = *executor_},
-          {.seed = options.seed}) {}
+          {.seed = options.seed}),
+      system_client_(
+          {.network = network_, .pd = pd_, .timer = timer_, .clock = clock, .executor = *executor_},
+          {.seed = options.seed + 1, .key_owner = mvcc::KeyOwner::kSystem}) {}
 
 }  // namespace nokv::serve

@@ -36,6 +36,9 @@ class ClusterClient {
 
   client::Client& client() { return client_; }
 
+  // May also use the keys of the system, where gateways can leave locks.
+  client::Client& system_client() { return system_client_; }
+
  private:
   // Members are destroyed in reverse order, so callers are destroyed before the objects that they
   // call.
@@ -44,6 +47,7 @@ class ClusterClient {
   client::GrpcKvNetwork network_;
   pd::GrpcPdClient pd_;
   client::Client client_;
+  client::Client system_client_;
 };
 
 }  // namespace nokv::serve

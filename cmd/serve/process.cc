@@ -144,7 +144,7 @@ class StoreProcess final : public Process {
                                                              .cluster_id = ident.cluster_id,
                                                              .seed = EntropySeed()},
                                         clock_, poller_);
-    old_locks_.emplace(cluster_client_->client());
+    old_locks_.emplace(cluster_client_->system_client());
     transactions_.emplace(txn::Dependencies{
         .client = cluster_client_->client(), .clock = clock_, .executor = *request_thread_});
     copies_.emplace(
