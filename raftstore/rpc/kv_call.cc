@@ -179,6 +179,21 @@ void AcceptKvCalls(const std::shared_ptr<KvCore>& core) {
   Accept<pb::TxnHeartBeatRequest, pb::TxnHeartBeatResponse>(
       core, {&Service::RequestKvTxnHeartBeat, &Command::mutable_txn_heart_beat,
              &CommandResult::has_txn_heart_beat, &CommandResult::mutable_txn_heart_beat});
+  Accept<pb::CheckReadsRequest, pb::CheckReadsResponse>(
+      core, {&Service::RequestKvCheckReads, &Command::mutable_check_reads,
+             &CommandResult::has_check_reads, &CommandResult::mutable_check_reads});
+  Accept<pb::TakeTurnRequest, pb::TakeTurnResponse>(
+      core, {&Service::RequestKvTakeTurn, &Command::mutable_take_turn,
+             &CommandResult::has_take_turn, &CommandResult::mutable_take_turn});
+  Accept<pb::EndTurnsRequest, pb::EndTurnsResponse>(
+      core, {&Service::RequestKvEndTurns, &Command::mutable_end_turns,
+             &CommandResult::has_end_turns, &CommandResult::mutable_end_turns});
+  Accept<pb::ScanLocksRequest, pb::ScanLocksResponse>(
+      core, {&Service::RequestKvScanLocks, &Command::mutable_scan_locks,
+             &CommandResult::has_scan_locks, &CommandResult::mutable_scan_locks});
+  Accept<pb::InspectKeyRequest, pb::InspectKeyResponse>(
+      core, {&Service::RequestKvInspectKey, &Command::mutable_inspect_key,
+             &CommandResult::has_inspect_key, &CommandResult::mutable_inspect_key});
 }
 
 }  // namespace nokv::rpc
