@@ -7,6 +7,7 @@ With NOKV_TEST_SCALE=long, 100,000 keys are overwritten 50 times.
 """
 
 import contextlib
+import importlib
 import json
 import os
 import subprocess
@@ -15,6 +16,7 @@ import time
 import unittest
 
 import cluster_processes as processes
+import grpc_client
 import redis_server
 
 PROGRAMS, CLIENTS = None, None  # Set below from the command line.
@@ -28,7 +30,7 @@ class GarbageCollection(unittest.TestCase):
 
     def setUp(self):
         scratch = redis_server.scratch()
-        folder = scratch.__enter__()
+        self.folder = folder = scratch.__enter__()
         self.addCleanup(scratch.__exit__, None, None, None)
         self.cluster = processes.Cluster(PROGRAMS, folder, borders=("h", "p"))
         self.cluster.pd.command += ["--gc-lag", f"{LAG_SECONDS}s"]
@@ -67,6 +69,44 @@ class GarbageCollection(unittest.TestCase):
         self.assertEqual((counts["wrong"], counts["refused_above_limit"]), (0, 0))
         for count in ("writes", "right", "too_old"):
             self.assertGreater(counts[count], 10)
+
+    def test_a_lock_of_a_dead_gateway_is_resolved(self):
+        """It would stop garbage collection. Gateways use keys that clients must not use."""
+        if grpc_client.missing():
+            self.skipTest(grpc_client.missing())
+        protos = [f"proto/{name}.proto" for name in ("meta", "errors", "kv", "pd")]
+        subprocess.run([sys.executable, "-m", "grpc_tools.protoc", "-I.", f"--python_out={self.folder}",
+                        f"--grpc_python_out={self.folder}", *protos], cwd=grpc_client.SOURCES, check=True)
+        sys.path.insert(0, self.folder)
+        grpc, kv, kv_service, pd, pd_service = map(importlib.import_module, (
+            "grpc", "proto.kv_pb2", "proto.kv_pb2_grpc", "proto.pd_pb2", "proto.pd_pb2_grpc"))
+        driver = pd_service.PdStub(grpc.insecure_channel(self.cluster.topology["pd"]["addr"]))
+        stores = {store["store_id"]: kv_service.KvStub(grpc.insecure_channel(store["addr"]))
+                  for store in self.cluster.topology["stores"]}
+        key = b"\xff\xfflocked"
+
+        def ask_until(is_done, call, make_request):
+            """Asks every replica of the key's region, because only the leader answers."""
+            deadline = time.monotonic() + TIMEOUT_SECONDS / 10
+            while time.monotonic() < deadline:
+                found = driver.GetRegionByKey(pd.GetRegionByKeyRequest(key=key), timeout=20)
+                region = found.route.region
+                now = driver.Tso(pd.TsoRequest(cluster_id=found.cluster_id), timeout=20).first_timestamp
+                for peer in region.peers:
+                    context = kv.Context(cluster_id=found.cluster_id, region_id=region.id, epoch=region.epoch,
+                                         peer=peer, may_use_system_keys=True)
+                    if is_done(getattr(stores[peer.store_id], call)(make_request(context, now), timeout=20)):
+                        return
+                time.sleep(0.2)
+            self.fail(f"{call} never had the wanted result\n{self.cluster.ends_of_logs()}")
+
+        put = kv.Mutation(kind=kv.MUTATION_KIND_PUT, key=key, value=b"v")
+        ask_until(lambda response: response.HasField("done"), "KvPrewrite",
+                  lambda context, now: kv.PrewriteRequest(context=context, mutations=[put], primary_key=key,
+                                                          start_ts=now, lock_ttl_ms=1000, txn_size=1,
+                                                          mutations_hash=1))
+        ask_until(lambda response: response.HasField("page") and not response.page.locks, "KvScanLocks",
+                  lambda context, now: kv.ScanLocksRequest(context=context, start_key=key, start_ts_max=now))
 
     def test_space_comes_back(self):
         # In a small directory the reserve and unfinished segments have a larger share.
