@@ -156,8 +156,8 @@ class KilledGateway(Case):
 
         disk_peak = max(self.of_stores("disk_bytes"))
         self.assertGreater(disk_peak, disk_before + LEFT_BYTES_MAX)
-        seconds = self.wait_for("the records are deleted",
-                                lambda: min(self.of_stores("versions_deleted_total")) > FIELDS / 2)
+        seconds = self.wait_for("the records are deleted",  # Only the leader counts them.
+                                lambda: max(self.of_stores("versions_deleted_total")) > FIELDS / 2)
         seconds += self.wait_for("the space comes back",
                                  lambda: max(self.of_stores("disk_bytes")) < disk_before + LEFT_BYTES_MAX)
         print(f"\na store had {disk_before / 1e6:.0f} MB before, {disk_peak / 1e6:.0f} MB after the kill, "
