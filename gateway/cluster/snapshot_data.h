@@ -52,7 +52,7 @@ class SnapshotData {
   SnapshotData(const SnapshotData&) = delete;
   SnapshotData& operator=(const SnapshotData&) = delete;
 
-  // What was read without a snapshot is wanted again. No request may be under way.
+  // Keys that were read without a snapshot must be fetched again. No request may be under way.
   void SetSnapshot(mvcc::Timestamp snapshot);
 
   const std::optional<mvcc::Timestamp>& snapshot() const { return snapshot_; }

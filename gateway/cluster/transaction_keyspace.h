@@ -155,7 +155,7 @@ class TransactionKeyspace final : public backend::Keyspace {
   static constexpr size_t kStepsPerYield = 16;
   static constexpr size_t kChunkBytes = 4 << 10;  // Most transactions need little memory.
 
-  // What is left of a range that is being visited.
+  // The part of a range that has not been visited yet.
   struct Rest {
     backend::RecordRange range;  // Only its limits and its direction count.
     backend::EncodedRange bounds;

@@ -20,7 +20,7 @@ constexpr size_t kRecordPageBytesMax = 1 << 20;
 
 constexpr size_t kChangesPerStep = 4096;
 
-// Of a range with more bytes, the rest is visited but not kept.
+// A transaction keeps at most this many bytes of a range. It visits the rest without keeping it.
 constexpr size_t kKeptRangeBytesMax = 2 << 20;
 
 }  // namespace

@@ -11,7 +11,7 @@
 namespace nokv::script {
 namespace {
 
-// Of 1,000 bytes, Lua's own hash leaves out the first 39.
+// Lua's own hash ignores the first 39 bytes of a string of 1,000 bytes.
 std::string SimilarJob(int id) { return std::to_string(100'000 + id) + std::string(994, 'x'); }
 
 std::string SimilarJobsReply(int jobs) {

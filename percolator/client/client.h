@@ -197,7 +197,7 @@ struct TurnRequest {
 
 struct Turn {};
 
-// What the client knows about the region of a key.
+// The region of a key, as far as the client knows it.
 struct KeyPlace {
   uint64_t region = 0;      // 0: it is not known.
   bool is_failing = false;  // It may have no leader, because its last command has failed.

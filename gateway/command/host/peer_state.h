@@ -1,4 +1,4 @@
-// What this gateway and the other gateways of its cluster know about each other.
+// The state that this gateway shares with the other gateways of its cluster.
 //
 // Thread-safety: none; the event loop's thread owns it.
 #pragma once

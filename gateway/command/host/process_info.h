@@ -1,4 +1,4 @@
-// What INFO and MEMORY tell about the process. The program sets it at its start.
+// Facts about the process, for INFO and MEMORY. The program sets them when it starts.
 //
 // Thread-safety: none; the event loop's thread owns it.
 #pragma once
