@@ -154,7 +154,7 @@ class StoreProcess final : public Process {
                                                              .seed = EntropySeed()},
                                         clock_, poller_);
     old_locks_.emplace([this](client::OldLocksRequest request, client::Done<size_t> done) {
-      cluster_client_->client().ResolveOldLocks(std::move(request), std::move(done));
+      cluster_client_->system_client().ResolveOldLocks(std::move(request), std::move(done));
     });
     transactions_.emplace(txn::Dependencies{
         .client = cluster_client_->client(), .clock = clock_, .executor = *request_thread_});

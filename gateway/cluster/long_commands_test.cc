@@ -11,9 +11,9 @@ namespace {
 std::string Integer(int64_t number) { return ":" + std::to_string(number) + "\r\n"; }
 
 struct ThreeRegions : Fixture {
-  ThreeRegions()
-      : Fixture({}, {"\xff", backend::PlaceStart(0, backend::kPlaces / 4),
-                     backend::PlaceStart(0, backend::kPlaces / 2), "\xffs"}) {}
+  explicit ThreeRegions(const ClusterOptions& options = {})
+      : Fixture(options, {"\xff", backend::PlaceStart(0, backend::kPlaces / 4),
+                          backend::PlaceStart(0, backend::kPlaces / 2), "\xffs"}) {}
 
   // Returns the number of requests to stores.
   int Expect(const Words& words, std::string_view reply) {
@@ -63,6 +63,7 @@ class CountedBatch final : public backend::CommandBatch {
 
   absl::Status Run(size_t index, backend::Keyspace& keyspace) override {
     ++runs;
+    if (before_run) before_run();
     return batch_.Run(index, keyspace);
   }
 
@@ -73,6 +74,7 @@ class CountedBatch final : public backend::CommandBatch {
 
   void Fail(size_t index, const absl::Status& cause) override { batch_.Fail(index, cause); }
 
+  std::function<void()> before_run;
   int runs = 0;
   int trials = 0;
 
@@ -166,11 +168,12 @@ TEST_CASE("many changes of one piece of a string need little memory", "[cluster]
 }
 
 TEST_CASE("large reads that don't fit into the memory together take turns", "[cluster]") {
-  Fixture f({.read_bytes_max = 12 << 20});
+  ThreeRegions f({.read_bytes_max = 6 << 20});
   f.backend.set_format_max(backend::kNewestFormat);
   const std::string value(10 << 20, 'v');
-  REQUIRE(f({"SET", "k", value}) == kOk);
-  for (uint64_t id = 1; id <= 4; ++id) f.Add(id, {"GET", "k"});
+  const Words keys = {"b", "c", "a"};  // One in each region, so the reads share no transaction.
+  for (const std::string& key : keys) REQUIRE(f({"SET", key, value}) == kOk);
+  for (uint64_t id = 1; id <= 3; ++id) f.Add(id, {"GET", keys[id - 1]});
   size_t read_mib = 0;
   size_t mib_before_reply = 0;
   f.world.fate = [&](const std::string&, const kv::v1::Command& command) {
@@ -179,8 +182,9 @@ TEST_CASE("large reads that don't fit into the memory together take turns", "[cl
     return Fate::kArrives;
   };
   f.Run();
-  for (uint64_t id = 1; id <= 4; ++id) CHECK((f.TakeReplies(id) == Bulk(value)));
-  CHECK(mib_before_reply < 30);
+  for (uint64_t id = 1; id <= 3; ++id) CHECK((f.TakeReplies(id) == Bulk(value)));
+  CHECK(read_mib >= 30);
+  CHECK(mib_before_reply < 22);
 }
 
 TEST_CASE("a script that follows a chain of keys is suspended where it is", "[cluster]") {
@@ -202,6 +206,19 @@ TEST_CASE("a script that follows a chain of keys is suspended where it is", "[cl
   CHECK(f.world.commands - before < keys + 10);
   CHECK(counted.runs <= 2);
   CHECK(counted.trials < 500);
+}
+
+TEST_CASE("a command may take longer than the timeout to parse its arguments", "[cluster]") {
+  ThreeRegions f;
+  const int members = GENERATE(1, 5000);
+  Words words = {"SADD", "set"};
+  for (int i = 0; i < members; ++i) words.push_back(std::to_string(i));
+  f.Add(1, words);
+  CountedBatch counted(f.commands);
+  counted.before_run = [&] { f.world.time.Pass(2 * ClusterOptions().command_timeout); };
+  f.backend.Execute(counted, [] {});
+  f.backend.Finish();
+  CHECK(f.TakeReplies(1) == Integer(members));
 }
 
 TEST_CASE("scripts, blocks and plain commands of a long pipeline share transactions", "[cluster]") {
