@@ -127,6 +127,16 @@ TEST_CASE("a store that joins a topology gets an ID above those of the file", "[
   REQUIRE(machine.Greet(4).first_regions.empty());
 }
 
+TEST_CASE("PD allocates no ID that a region of a store has had", "[pd][server][crash]") {
+  Machine machine;
+  machine.Open();
+  const StoreHeartbeat heartbeat{.report = {.id = StoreId{1}, .identity = 1, .address = "s1:1"},
+                                 .highest_region_id = 900'000};
+  REQUIRE(machine.driver->HandleStoreHeartbeat(heartbeat).ok());
+  machine.CutPower();
+  REQUIRE(*machine.driver->AllocateIds(1) > 900'000u);
+}
+
 TEST_CASE("only one store creates the first region, although it dies and PD restarts",
           "[pd][server][crash]") {
   Machine machine;

@@ -192,6 +192,10 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
   if (heartbeat.cluster_id != 0) RETURN_IF_ERROR(CheckClusterId(heartbeat.cluster_id));
   const StoreId id = heartbeat.report.id;
   if (id <= kIdMax) RETURN_IF_ERROR(ids_.Observe(id));
+  // No report names a region that was merged away. Larger IDs need `id_start` after a loss of PD.
+  if (heartbeat.highest_region_id != 0 && heartbeat.highest_region_id <= kChosenIdMax) {
+    RETURN_IF_ERROR(ids_.Observe(heartbeat.highest_region_id));
+  }
   StoreHeartbeatReply reply{.cluster_id = cluster_id_, .process = process_};
   {
     MutexLock lock(mutex_);

@@ -107,6 +107,7 @@ struct Route {
 struct StoreHeartbeat {
   uint64_t cluster_id = 0;  // 0 in the first heartbeat of a new store. The reply contains the ID.
   StoreReport report = {};
+  uint64_t highest_region_id = 0;  // Among all that the store has had. PD never allocates it.
 };
 
 struct StoreHeartbeatReply {

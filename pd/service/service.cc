@@ -73,8 +73,9 @@ absl::StatusOr<v1::StoreHeartbeatResponse> ReportStore(PlacementDriver& driver,
     }
   }
   ASSIGN_OR_RETURN(const StoreHeartbeatReply reply,
-                   driver.HandleStoreHeartbeat(
-                       {.cluster_id = request.cluster_id(), .report = StoreReportFrom(request)}));
+                   driver.HandleStoreHeartbeat({.cluster_id = request.cluster_id(),
+                                                .report = StoreReportFrom(request),
+                                                .highest_region_id = request.highest_region_id()}));
   Fill(reply, &response);
   return response;
 }

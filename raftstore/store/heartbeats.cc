@@ -157,6 +157,7 @@ void Heartbeats::ReportStore() {
   }
   request.set_is_leaving(shared_.is_leaving);
   request.set_has_regions(orders_.has_regions());
+  request.set_highest_region_id(orders_.highest_region());
   request.set_address(shared_.options.address);
   *request.mutable_location() = ToProto(shared_.options.location);
   request.set_cluster_version_max(kClusterVersionMax);

@@ -28,6 +28,8 @@ namespace nokv::store {
 struct Orders {
   // Returns true if the directory has a region, or has had one.
   std::function<bool()> has_regions;
+  // Returns the highest ID of these regions, or 0.
+  std::function<RegionId()> highest_region;
   // Returns the region that has the key on this store, or 0.
   std::function<RegionId(const std::string& key)> region_of;
   // PD sends the first regions of a cluster without a topology.

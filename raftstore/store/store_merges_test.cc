@@ -197,6 +197,19 @@ TEST_CASE("a range can split and merge again, and a merged child is not reported
   REQUIRE(cluster.DataOf(cluster.away) == cluster.DataOf(cluster.leader));
 }
 
+TEST_CASE("the ID of an absorbed region is reported, and no split uses it again",
+          "[store][merges][splits]") {
+  MergeCluster cluster;
+  cluster.MustMerge();
+  for (const StoreId id : {1, 2, 3}) cluster.Stop(id);
+  for (const StoreId id : {1, 2, 3}) cluster.Open(id);
+  cluster.OrderSplit(1, "m", 2);
+  REQUIRE(cluster.pd(cluster.Leader()).store_heartbeats.back().highest_region_id() == 2);
+  REQUIRE(cluster.RegionNow(1).end_key.empty());
+  cluster.MustSplit(1, "m", 3);
+  REQUIRE(cluster.GetIn(3, "x").found().value() == "old");
+}
+
 // Otherwise PD would split the merged region at once, and merge its halves again.
 TEST_CASE("deleted rows don't count in the size, before and after a merge", "[store][merges][gc]") {
   MergeCluster cluster;

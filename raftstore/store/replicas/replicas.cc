@@ -154,6 +154,11 @@ const RegionMeta* Replicas::Find(RegionId region) const {
   return nullptr;
 }
 
+RegionId Replicas::HighestRegion() const {
+  const RegionId present = ranges_.highest();
+  return removed_.empty() ? present : std::max(present, removed_.rbegin()->first);
+}
+
 RegionId Replicas::OwnerOf(const std::string& key) const {
   const std::vector<RegionId> owners = ranges_.OwnersOf({.start = key, .end = key + '\0'}, 1);
   return owners.empty() ? RegionId() : owners.front();

@@ -62,6 +62,14 @@ class Replicas {
     return !ranges_.empty() || !removed_.empty() || shared_.options.has_topology_regions;
   }
 
+  // True if a region with this ID has a record here, or was removed from this store.
+  bool Knows(RegionId region) const {
+    return ranges_.Find(region) != nullptr || removed_.contains(region);
+  }
+
+  // The highest ID for which Knows() is true, or 0.
+  RegionId HighestRegion() const;
+
   // Returns the region that has this key here, or 0.
   RegionId OwnerOf(const std::string& key) const;
 

@@ -14,7 +14,8 @@ constexpr size_t kBorderSearchesMax = 16;
 
 void Splitter::CarryOut(Peer& peer, const pd::v1::SplitRegion& order) {
   const RegionId child = order.new_region_id();
-  if (!peer.LeadsIn(peer.raft().term()) || parts_.peers.Find(child) != nullptr) return;
+  // With an ID that was used before, the stores would not create the child, and its rows would go.
+  if (!peer.LeadsIn(peer.raft().term()) || replicas_.Knows(child)) return;
   if (order.border_case() == pd::v1::SplitRegion::kKey) {
     return peer.ProposeSplit(order.key(), child);
   }
@@ -46,6 +47,7 @@ void Splitter::TakeBorder(const Search& search,
   Peer* const peer = parts_.peers.Find(search.region);
   // If the rows can't be read, reads report the damage.
   if (peer == nullptr || peer->region().epoch != search.epoch || !border.ok()) return;
+  if (replicas_.Knows(search.child)) return;
   parts_.peers.Touch(*peer);
   if (border->has_value()) return peer->ProposeSplit(**border, search.child);
   peer->size.set_has_one_key(true);

@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "proto/pd.pb.h"
 #include "raftstore/store/peer/store_parts.h"
+#include "raftstore/store/replicas/replicas.h"
 
 #include <cstdint>
 #include <optional>
@@ -20,7 +21,8 @@ namespace nokv::store {
 
 class Splitter {
  public:
-  explicit Splitter(const StoreParts& parts) : parts_(parts) {}
+  Splitter(const StoreParts& parts, const Replicas& replicas)
+      : parts_(parts), replicas_(replicas) {}
 
   // The caller has checked the order's epoch, and has touched the peer.
   void CarryOut(Peer& peer, const pd::v1::SplitRegion& order);
@@ -36,6 +38,7 @@ class Splitter {
   void TakeBorder(const Search& search, const absl::StatusOr<std::optional<std::string>>& border);
 
   const StoreParts parts_;
+  const Replicas& replicas_;
   std::set<RegionId> searching_;
 };
 

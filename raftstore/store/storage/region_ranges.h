@@ -45,6 +45,9 @@ class RegionRanges {
 
   bool empty() const { return spans_.empty(); }
 
+  // The highest ID of a region that owns keys, or 0.
+  RegionId highest() const { return spans_.empty() ? RegionId() : spans_.rbegin()->first; }
+
   // Returns null if the region owns no keys.
   const KeySpan* Find(RegionId region) const;
 
