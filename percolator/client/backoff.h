@@ -19,7 +19,7 @@ enum class Wait : uint8_t {
   kHint,         // New information, such as a region's leader. No wait at first, then like kMoved.
   kMoved,        // The region has no leader yet, or has moved.
   kUnreachable,  // The store does not answer.
-  kStale,        // The leader changed while the command was evaluated.
+  kStale,        // The leader changed while the command was evaluated, or the region merges.
   kBusy,         // The store asked the client to wait.
   kLocked,       // Another transaction has locked the key.
   kDriver,       // PD does not answer.

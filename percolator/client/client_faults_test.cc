@@ -145,6 +145,16 @@ TEST_CASE("a busy store is given the time that it asks for", "[client]") {
   REQUIRE(TimeOf(f, [&] { REQUIRE(f.Get("k") == "v"); }) < absl::Seconds(6));
 }
 
+TEST_CASE("the waits for a region that merges stay short", "[client]") {
+  Fixture f;
+  f.Put("k", "v");
+  RefuseFirst(f, 10, [](RegionError& error) {
+    error.mutable_server_is_busy()->set_wait_ms(20);
+    error.mutable_server_is_busy()->set_is_brief(true);
+  });
+  REQUIRE(TimeOf(f, [&] { REQUIRE(f.Get("k") == "v"); }) < absl::Seconds(1));
+}
+
 TEST_CASE("a stale command is sent again soon", "[client]") {
   Fixture f;
   f.Put("k", "v");

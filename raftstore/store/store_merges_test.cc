@@ -80,13 +80,24 @@ TEST_CASE("a sealed region makes its clients wait, and resumes if a store doesn'
   const ReplyPtr write = cluster.PutAt(cluster.leader, 2, "x", "refused");
   cluster.MustPutIn(1, "b", "new");
   REQUIRE(write->prewrite().region_error().has_server_is_busy());
-  REQUIRE(cluster.GetIn(2, "x").region_error().has_server_is_busy());
+  REQUIRE(cluster.GetIn(2, "x").region_error().server_is_busy().is_brief());
   for (const uint64_t region : {1, 2}) REQUIRE(LastReport(cluster, region).is_merging());
-  cluster.Pass(absl::Seconds(4));
+  cluster.Pass(absl::Seconds(1));
+  REQUIRE(cluster.GetIn(2, "x").has_found());
+  cluster.Pass(absl::Seconds(3));
   REQUIRE(ToString(cluster.RegionNow(1)) == "region 1 [, 6d) epoch 2/1");
   for (const uint64_t region : {1, 2}) REQUIRE_FALSE(LastReport(cluster, region).is_merging());
   RequireEnded(cluster);
   REQUIRE_FALSE(MergesWhileWriting());
+}
+
+TEST_CASE("a merge does not wait for its timeout if a store is silent", "[store][merges]") {
+  MergeCluster cluster({.merge_timeout = absl::Minutes(1)});
+  cluster.BeginUnconfirmedMerge(CopyFate::kLose);
+  cluster.Stop(cluster.away);
+  cluster.Pass(absl::Seconds(2));
+  REQUIRE(cluster.RegionNow(1).end_key == "m");
+  RequireEnded(cluster);
 }
 
 TEST_CASE("a request for a seal that arrives after the cancellation seals nothing",

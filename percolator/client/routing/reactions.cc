@@ -73,7 +73,8 @@ Reaction ReactTo(const RegionError& error, const Target& target, RegionCache& ca
     case RegionError::kServerIsBusy: {
       const auto wait_ms = static_cast<int64_t>(
           std::min<uint64_t>(error.server_is_busy().wait_ms(), uint64_t{kBusyMsMax}));
-      return {.wait = Wait::kBusy, .wait_min = absl::Milliseconds(wait_ms)};
+      const Wait wait = error.server_is_busy().is_brief() ? Wait::kStale : Wait::kBusy;
+      return {.wait = wait, .wait_min = absl::Milliseconds(wait_ms)};
     }
     case RegionError::kStoreNotMatch:
       cache.ForgetAddress(target.peer.store_id());

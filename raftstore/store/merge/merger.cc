@@ -12,7 +12,7 @@ namespace {
 constexpr size_t kDrivenMergesMax = 8;
 
 // A lost call may take a minute to fail, and the right region must not wait that long.
-constexpr uint64_t kMergeCallAgainNanos = 1'000'000'000;
+constexpr uint64_t kMergeCallAgainNanos = 300'000'000;
 
 }  // namespace
 
@@ -61,7 +61,12 @@ void Merger::Decide(Peer& left, const Attempt& attempt) {
     return left.ProposeMergeStep(command::MergeStep::kAbsorb, right->region());
   }
   const absl::Duration waited = absl::Nanoseconds(parts_.shared.now_nanos - attempt.begun_nanos);
-  if (attempt.has_passed || waited >= parts_.shared.options.merge_timeout) {
+  const bool is_one_lost =
+      std::any_of(region.peers.begin(), region.peers.end(), [&](const nokv::Peer& member) {
+        return member.store != parts_.shared.ident.store_id &&
+               !attempt.sealed.contains(member.store) && !left.HasHeard(member.id);
+      });
+  if (attempt.has_passed || is_one_lost || waited >= parts_.shared.options.merge_timeout) {
     left.ProposeMergeStep(command::MergeStep::kCancel);
   }
 }

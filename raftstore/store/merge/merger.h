@@ -1,9 +1,10 @@
 // The left region's side of a merge: carries out PD's orders, and drives each merge to its end.
 //
 // The leader asks the stores of the right region again and again (seals.h). It proposes Absorb when
-// all have confirmed the seal, and otherwise Cancel after `merge_timeout`. It proposes Close when
-// one of them knows that the right region has passed the merge. The region's record has all that a
-// new leader needs to go on. PD takes no part after its order.
+// all have confirmed the seal, and otherwise Cancel after `merge_timeout`, or as soon as a store
+// that has not confirmed is silent. It proposes Close when one of them knows that the right region
+// has passed the merge. The region's record has all that a new leader needs to go on. PD takes no
+// part after its order.
 //
 // Thread-safety: used only by the loop.
 #pragma once

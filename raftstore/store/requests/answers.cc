@@ -153,6 +153,7 @@ RegionError ServerIsBusy(std::string_view what, absl::Duration wait) {
 
 RegionError Sealed(const Region& region, absl::Duration wait) {
   RegionError error = ServerIsBusy("a merge", wait);
+  error.mutable_server_is_busy()->set_is_brief(true);
   error.set_message(fmt::format("region {} is being merged into its neighbour", region.id));
   return error;
 }

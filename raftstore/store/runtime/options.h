@@ -73,8 +73,8 @@ struct StoreOptions {
   absl::Duration ownerless_rows_wait = absl::Minutes(10);
 
   // A merge is cancelled if not all stores are ready for it after this time. The right region
-  // serves nothing meanwhile.
-  absl::Duration merge_timeout = absl::Seconds(3);
+  // serves nothing meanwhile, so this must be well below the timeouts of clients.
+  absl::Duration merge_timeout = absl::Seconds(1);
 
   // A region that this store leads falls asleep after this time without a command. With
   // absl::InfiniteDuration() none does.
