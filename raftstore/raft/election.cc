@@ -185,8 +185,8 @@ void Raft::RecordVote(PeerId from, bool granted) {
     return;
   }
   // StartElection() can't find an unapplied configuration change here: it found none before the
-  // pre-vote, and only a message from a leader can commit a new one. Such a message ends the
-  // pre-vote.
+  // pre-vote, and only a message from a leader or NoteCommitted() can commit a new one. Both end
+  // the pre-vote.
   const absl::Status started = StartElection(CampaignKind::kVote);
   if (!started.ok()) BecomeFollower(term_, kNobody);
 }

@@ -141,8 +141,9 @@ class Raft {
   // that a Ready contained: until then the leader may send no entries to that peer.
   void ReportSnapshot(PeerId peer, SnapshotOutcome outcome);
 
-  // Tells a leader that an earlier leader has committed the entry at `index` and `term`. The caller
-  // must know this from a peer that has applied the entry. Does nothing if this peer doesn't lead.
+  // Tells this peer that the entry at `index` and `term` is committed. The caller must know this
+  // from a peer that has applied the entry. If that is news, it ends this peer's campaign. Does
+  // nothing if the log lacks the entry, or if this peer leads in `term`.
   void NoteCommitted(Index index, Term term);
 
   // Reports that the Ready with this number and all earlier Readies are durable.

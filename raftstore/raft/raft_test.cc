@@ -71,6 +71,28 @@ TEST_CASE("peers that were alive during skipped ticks keep their leader, but not
   REQUIRE_FALSE(trio.raft(2).Campaign().ok());
 }
 
+TEST_CASE("peers without a leader can be told that an entry is committed", "[raft]") {
+  Trio trio;
+  trio.Elect(1);
+  trio.cut = 1;
+  const Term term = trio.raft(1).term();
+  const Index index = trio.raft(1).Propose({Payload(std::string("x"))}, term).value();
+  trio.Settle();
+  for (int i = 0; i < 100 && trio.raft(2).role() == Role::kFollower; ++i) trio.raft(2).Tick(1);
+  REQUIRE(trio.raft(2).role() != Role::kFollower);
+  for (PeerId id = 2; id <= 3; ++id) {
+    Raft& peer = trio.raft(id);
+    peer.NoteCommitted(index, term + 1);
+    peer.NoteCommitted(index + 1, term);
+    REQUIRE(peer.committed() < index);
+    peer.NoteCommitted(index, term);
+    REQUIRE(peer.committed() == index);
+    REQUIRE(peer.role() == Role::kFollower);
+  }
+  trio.Settle();
+  REQUIRE(trio.applied[2].back().index == index);
+}
+
 TEST_CASE("a leader that was silent during skipped ticks is replaced at once", "[raft]") {
   Trio trio;
   trio.Elect(1);

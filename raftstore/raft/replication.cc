@@ -167,10 +167,12 @@ void Raft::MaybeCommit() {
 }
 
 void Raft::NoteCommitted(Index index, Term term) {
-  if (!failure_.ok() || !is_leader() || term >= term_) return;
+  if (!failure_.ok() || (is_leader() && term >= term_)) return;
   if (index <= log_.committed() || index > log_.last_index() || !log_.Matches(index, term)) return;
+  // The entries may change the configuration, with which an election counts its votes.
+  if (role_ == Role::kPreCandidate || role_ == Role::kCandidate) BecomeFollower(term_, kNobody);
   log_.CommitTo(index);
-  must_replicate_ = true;
+  if (is_leader()) must_replicate_ = true;
 }
 
 absl::Status Raft::HandleAppendReply(const Message& reply) {

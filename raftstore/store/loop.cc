@@ -299,7 +299,7 @@ void Loop::ServeCopy(const raft::v1::CopyRequest& request, CopyReply done) {
     default:
       break;
   }
-  if (peer != nullptr && request.open().committed_index() != 0) {
+  if (peer != nullptr && !peer->is_frozen() && request.open().committed_index() != 0) {
     peers_.Touch(*peer);
     peer->raft().NoteCommitted(request.open().committed_index(), request.open().committed_term());
   }

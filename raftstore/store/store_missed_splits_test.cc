@@ -110,6 +110,32 @@ TEST_CASE("a store that has missed a split gets the child from a candidate, and 
   REQUIRE(cluster.GetIn(2, "y").found().value() == "new");
 }
 
+TEST_CASE("an abandoned copy of a child makes room for its parent from before the split",
+          "[store][splits][copies]") {
+  constexpr StoreId kNewStore = 4;
+  SplitCluster cluster;
+  cluster.MustPut("x", "old");
+  cluster.OpenEmpty(kNewStore);
+  nokv::Region child = TestCluster::Region(2, "m", "");
+  child.peers.push_back({50, kNewStore, PeerRole::kLearner});
+  const RegionCopy begun{.region = RegionMeta{child}, .index = 5, .term = 2};
+  WriteBatch batch;
+  batch.Set(CopyKey(2), Encode(begun),
+            cluster.node(kNewStore).db->FindColumnFamily("meta").value());
+  REQUIRE(cluster.node(kNewStore).db->Write(batch).ok());
+  cluster.Stop(kNewStore);
+  cluster.OpenEmpty(kNewStore);
+  cluster.MustAdd(1, {50, kNewStore, PeerRole::kLearner});
+  cluster.Pass(absl::Seconds(5));
+  REQUIRE(cluster.StatusOf(kNewStore, 1).has_value());
+  DB& db = *cluster.node(kNewStore).db;
+  REQUIRE(LoadCopies(db, db.FindColumnFamily("meta").value()).value().empty());
+  cluster.MustSplit(1, "m", 2);
+  cluster.Pass(absl::Seconds(2));
+  REQUIRE(cluster.StatusOf(kNewStore, 2).has_value());
+  REQUIRE(cluster.DataOf(kNewStore) == cluster.DataOf(cluster.Leader()));
+}
+
 TEST_CASE("a late split does not bring back a peer of the child that was removed",
           "[store][splits]") {
   MissedSplit cluster;

@@ -37,6 +37,8 @@ class Invitations {
   // Forgets old messages: a sender that still needs the peer repeats them.
   void Expire(uint64_t now_nanos);
 
+  bool Has(RegionId region) const { return by_region_.contains(region); }
+
   // The stores to copy from.
   std::map<RegionId, StoreId> Sources() const;
 

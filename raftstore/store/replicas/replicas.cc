@@ -247,6 +247,29 @@ std::optional<std::vector<RegionId>> Replicas::ReplacedBy(const RegionMeta& copi
   return owners;
 }
 
+// Gives up the incomplete copies in the way of `copied` that no store invites any more. Their
+// regions may be unable to go on before `copied` has a replica here. Without a peer they have never
+// voted, so they are not recorded as removed, and a split or a copy may create them later.
+void Replicas::DropAbandonedCopies(const RegionMeta& copied) {
+  for (const RegionId id : ranges_.OwnersOf(SpanOf(copied), kMergedOwnersMax)) {
+    const auto begun = copies_.find(id);
+    if (id == copied.id || begun == copies_.end() || invitations_.Has(id)) continue;
+    if (begun->second.is_complete || begun->second.is_quarantine) continue;
+    if (peers_.Find(id) != nullptr || unopened_.contains(id) || left_.contains(id)) continue;
+    if (!events_.stop_copy(id)) continue;
+    const KeySpan span = *ranges_.Find(id);
+    WriteBatch batch;
+    batch.Delete(CopyKey(id), parts_.families.meta);
+    ownerless_.AddRecord(span, batch);
+    const absl::Status written = shared_.db.Write(batch, {.never_wait = true});
+    if (!written.ok()) return FailUnlessShort(written);
+    ownerless_.Note(span);
+    ranges_.Erase(id);
+    copies_.erase(id);
+    events_.on_removed(id);
+  }
+}
+
 // Opens the peer of a region whose record is written. After a shortage, OpenDelayed() goes on.
 absl::Status Replicas::Create(const RegionMeta& region, const WriteOptions& options) {
   ranges_.Set(region.id, SpanOf(region));
@@ -318,6 +341,7 @@ bool Replicas::AdmitCopy(const RegionCopy& copy) {
   if (left_.contains(region) || unopened_.contains(region)) return false;
   const KeySpan* const owned = ranges_.Find(region);
   if (owned != nullptr && owned->start != copy.region.start_key) return false;
+  if (!ReplacedBy(copy.region).has_value()) DropAbandonedCopies(copy.region);
   const std::optional<std::vector<RegionId>> replaced = ReplacedBy(copy.region);
   if (!replaced.has_value()) return false;
   const auto begun = copies_.find(region);

@@ -140,6 +140,7 @@ class Replicas {
   absl::Status RemoveLeftovers();
   bool IsAwaited(const RegionMeta& right) const;
   std::optional<std::vector<RegionId>> ReplacedBy(const RegionMeta& copied) const;
+  void DropAbandonedCopies(const RegionMeta& copied);
   absl::Status Drop(RegionId region, PeerId peer);
   bool MayCreate(const RegionMeta& child) const;
   absl::Status Create(const RegionMeta& region, const WriteOptions& options);
