@@ -43,12 +43,15 @@ RegionOutcome Cluster::Apply(RegionReport report) {
   applied->dirty.insert(applied->dirty.end(), implied.dirty.begin(), implied.dirty.end());
   applied->gc_limit_ts = report.told_gc_limit_ts;
   PlaceChildren(report, before, *applied);
-  // A region that was never split comes from a topology. So do all regions before kSplitsVersion,
-  // unless the version is low only because PD's directory was lost.
-  const bool is_of_topology =
-      report.region.epoch.version == 1 || (version_ < kSplitsVersion && !has_predecessor_);
-  if (is_new && is_of_topology) KeepBorders(report.region, *applied);
+  if (is_new && IsOfTopology(report.region)) KeepBorders(report.region, *applied);
   return outcome;
+}
+
+// A region that was never split comes from a topology. So do all regions before kSplitsVersion,
+// unless the version is low only because PD's directory was lost.
+bool Cluster::IsOfTopology(const Region& region) const {
+  return region.epoch.version == 1 ||
+         (version_ < kSplitsVersion && !has_predecessor_ && !has_loaded_host_);
 }
 
 RegionOutcome Cluster::Load(Region region, size_t replicas_wanted) {
@@ -60,7 +63,7 @@ RegionOutcome Cluster::Load(Region region, size_t replicas_wanted) {
   if (applied == nullptr) return outcome;
   KnownRegion& known = *regions_.Find(id);
   if (replicas_wanted < known.replicas_wanted) known.replicas_after_removal = replicas_wanted;
-  if (version_ < kSplitsVersion) KeepBorders(known.region, *applied);
+  if (version_ < kSplitsVersion && IsOfTopology(known.region)) KeepBorders(known.region, *applied);
   return outcome;
 }
 
@@ -389,6 +392,7 @@ void Cluster::Load(StoreRecord record, uint64_t now_ms) {
   store.record = std::move(record);
   store.last_report_ms = now_ms;
   store.may_have_voted = IsOnlyHost(store);
+  has_loaded_host_ |= IsOnlyHost(store) && store.record.intent == StoreIntent::kServing;
 }
 
 const Store* Cluster::FindStore(StoreId id) const {

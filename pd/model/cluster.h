@@ -151,7 +151,7 @@ class Cluster {
   // Adds a saved region, like a report without a leader. If `replicas_wanted` is 0, PD wants as
   // many replicas as the region has voters. With a number that is too low for them, a voter was
   // being removed for good (see KnownRegion::ReplicasToSave()). Before version kSplitsVersion its
-  // borders are kept.
+  // borders are kept, unless a split may have made them. Load the stores first.
   RegionOutcome Load(Region region, size_t replicas_wanted = 0);
 
   // --- Queries.
@@ -204,6 +204,7 @@ class Cluster {
   void PlaceRelative(const RegionReport& report, size_t replicas_wanted, Applied& applied);
   void PlaceChildren(const RegionReport& report, const RegionStats& before, Applied& applied);
   size_t InheritedReplicas(const Region& region) const;
+  bool IsOfTopology(const Region& region) const;
   void KeepBorders(const Region& region, Applied& applied);
   void Erase(RegionId id);
   void NoteRepair(const KnownRegion& known);
@@ -220,6 +221,9 @@ class Cluster {
   // A region with this many voters is complete, because the cluster has no more stores.
   size_t voters_possible_ = kPeersMax;
   bool has_predecessor_ = false;
+  // `has_predecessor_` is not saved. But a PD with a predecessor saves the hosts that have not
+  // reported, and these are the stores that keep its version low.
+  bool has_loaded_host_ = false;
   std::vector<StoreId> unsaved_hosts_;
   std::set<RegionId> with_few_voters_;
   std::set<StoreId> leaving_;

@@ -233,6 +233,16 @@ TEST_CASE("the borders of a topology are kept, and those of splits are not", "[p
   REQUIRE_FALSE(cluster.borders().IsKept("c"));
 }
 
+TEST_CASE("a PD that has replaced a lost one keeps no borders of splits when it restarts",
+          "[pd][model]") {
+  Cluster cluster{LivenessOptions()};
+  cluster.Load(StoreRecord{.id = StoreId{3}}, 0);  // A host that has not reported yet.
+  cluster.Load(ReportOf(1, "", "c", 5).region);
+  cluster.Apply(ReportOf(2, "c", "f", 5));
+  cluster.Load(ReportOf(3, "m", "", 1).region);
+  REQUIRE(cluster.borders().kept() == std::set<std::string>{"m"});
+}
+
 TEST_CASE("the copy of a move is neither a repair nor a problem", "[pd][model]") {
   Cluster cluster{LivenessOptions()};
   REQUIRE(cluster.Apply({.id = StoreId{3}, .identity = 3, .address = "s3:1"}, 0).ok());
