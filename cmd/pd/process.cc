@@ -58,7 +58,8 @@ pd::PlacementOptions PlacementOptionsOf(const Settings& settings) {
           .merge_after = settings.merge_after,
           .load = {.split_requests_min = settings.split_requests},
           // With --cluster-id, stores with regions may belong to this PD before it knows them.
-          .creates_first_region = settings.cluster_id == 0};
+          .creates_first_region = settings.cluster_id == 0,
+          .highest_store_id = settings.highest_store_id};
 }
 
 class PdProcess final : public Process {

@@ -5,6 +5,7 @@
 
 #include <absl/time/time.h>
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -92,6 +93,9 @@ absl::Status TakeFrom(const config::Topology& topology, Words& words, Settings& 
       topology.pd.At(words.scope == "docker" ? config::Scope::kDocker : config::Scope::kHost);
   if (words.addr.empty()) words.addr = place.addr;
   if (words.workdir.empty()) words.workdir = place.work_dir;
+  for (const config::Store& store : topology.stores) {
+    settings.highest_store_id = std::max<uint64_t>(settings.highest_store_id, store.id);
+  }
   for (const Region& region : topology.regions) {
     settings.regions.push_back(WithSortedPeers(region));
     RETURN_IF_ERROR(CheckRegion(settings.regions.back()));

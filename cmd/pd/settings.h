@@ -49,6 +49,7 @@ struct Settings {
   uint64_t split_requests = UINT64_MAX;  // In a second. UINT64_MAX if load splits no region.
   absl::Duration merge_after = absl::InfiniteDuration();  // Infinite if regions never merge.
   std::vector<Region> regions = {};  // The regions of the topology. Without any, PD creates one.
+  uint64_t highest_store_id = 0;     // Of the topology.
 };
 
 // Checks the flags. If one is wrong, returns InvalidArgument with its name. `topology` is null

@@ -32,6 +32,15 @@ TEST_CASE("the topology says what the command line does not", "[placement]") {
   REQUIRE(docker->workdir == "w");
 }
 
+TEST_CASE("PD learns the highest store ID of a topology without regions", "[placement]") {
+  config::Topology topology = MakeTopology();
+  topology.regions.clear();
+  topology.stores.resize(2);
+  topology.stores[0].id = 9;
+  topology.stores[1].id = 4;
+  REQUIRE(Interpret({}, &topology)->highest_store_id == 9);
+}
+
 TEST_CASE("without a topology there is a place to listen, but no directory", "[placement]") {
   REQUIRE(absl::IsInvalidArgument(Interpret({}, nullptr).status()));
   const auto settings = Interpret({.workdir = "w"}, nullptr);

@@ -18,6 +18,7 @@ absl::Status PlacementDriver::CheckMayGrowLocked(std::string_view what) const {
 
 // A cluster without a topology numbers its stores 1, 2, 3. A topology may name stores that PD has
 // not heard of yet, so there the IDs come from the allocator, above those of the regions and peers.
+// They are also above those of its stores, which it may list without any region.
 absl::StatusOr<StoreId> PlacementDriver::JoinStore(const JoinRequest& request) {
   StoreId id;
   for (uint64_t allocated = 0;;) {
@@ -34,7 +35,8 @@ absl::StatusOr<StoreId> PlacementDriver::JoinStore(const JoinRequest& request) {
       if (!has_regions && !IsNewClusterLocked())
         return UnavailableError("{}", ExplainGrowthLocked());
       if (allocated != 0 || !has_regions || cluster_.founder() != StoreId{}) {
-        id = std::max<uint64_t>({allocated, NextStoreId(cluster_), options_.id_start});
+        id = std::max<uint64_t>(
+            {allocated, NextStoreId(cluster_), options_.id_start, options_.highest_store_id + 1});
         cluster_.Load(StoreRecord{.id = id, .identity = request.identity}, now_ms);
         dirty_stores_.insert(id);
         break;

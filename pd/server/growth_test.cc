@@ -127,6 +127,15 @@ TEST_CASE("a store that joins a topology gets an ID above those of the file", "[
   REQUIRE(machine.Greet(4).first_regions.empty());
 }
 
+TEST_CASE("a store that joins gets no ID of a topology without regions", "[pd][server]") {
+  Machine machine;
+  machine.options.highest_store_id = 3;
+  machine.Open();
+  REQUIRE(*machine.Join(70) == StoreId{4});
+  machine.Greet(1);
+  REQUIRE(*machine.Join(71) == StoreId{5});
+}
+
 TEST_CASE("PD allocates no ID that a region of a store has had", "[pd][server][crash]") {
   Machine machine;
   machine.Open();

@@ -69,6 +69,7 @@ struct PlacementOptions {
   // Whether a cluster without regions is new. Must be false if this PD may replace one whose
   // directory was lost.
   bool creates_first_region = true;
+  uint64_t highest_store_id = 0;  // Of the topology. Stores that join get higher IDs.
 };
 
 // All must outlive the PlacementDriver.
