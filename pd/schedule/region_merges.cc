@@ -19,9 +19,20 @@ bool AreOnSameStores(const Region& a, const Region& b) {
                      [&b](const Peer& peer) { return b.PeerOn(peer.store) != nullptr; });
 }
 
+// True if all stores of `staying` that lack a replica of `moving` have room for one.
+bool HaveRoomToMerge(const StoreWeights& weights, const KnownRegion& moving,
+                     const Region& staying) {
+  return std::all_of(staying.peers.begin(), staying.peers.end(), [&](const Peer& wanted) {
+    if (moving.region.PeerOn(wanted.store) != nullptr) return true;
+    const WeighedStore* const to = weights.Find(wanted.store);
+    return to != nullptr && to->HasRoomFor(moving.stats.size_bytes);
+  });
+}
+
 // Begins to move a replica of `moving` to a store of `staying`. Takes the replica whose loss leaves
 // the region spread best, because the move may be the last one.
-void BringCloser(Agenda& agenda, const KnownRegion& moving, const Region& staying) {
+void BringCloser(Agenda& agenda, StoreWeights& weights, const KnownRegion& moving,
+                 const Region& staying) {
   const Cluster& cluster = agenda.cluster();
   for (const Peer& wanted : staying.peers) {
     const Store& to = *cluster.FindStore(wanted.store);
@@ -36,7 +47,7 @@ void BringCloser(Agenda& agenda, const KnownRegion& moving, const Region& stayin
       from = &peer;
       best = spread;
     }
-    if (from != nullptr && agenda.BeginMove(moving, *from, wanted.store)) return;
+    if (from != nullptr && weights.BeginMove(moving, *from, wanted.store)) return;
   }
 }
 
@@ -51,8 +62,10 @@ void RegionMerges::Plan(Agenda& agenda, bool may_copy) {
     return;
   }
   FindPairs(agenda);
+  if (pairs_.empty()) return;
+  StoreWeights weights(agenda);
   for (auto it = pairs_.begin(); it != pairs_.end();) {
-    if (Continue(agenda, it->first, it->second, may_copy)) {
+    if (Continue(agenda, weights, it->first, it->second, may_copy)) {
       ++it;
       continue;
     }
@@ -118,7 +131,8 @@ void RegionMerges::TryPair(const Agenda& agenda, const KnownRegion* left,
 }
 
 // Returns false if the regions have merged, or if they should not merge any more.
-bool RegionMerges::Continue(Agenda& agenda, RegionId left_id, Pair& pair, bool may_copy) const {
+bool RegionMerges::Continue(Agenda& agenda, StoreWeights& weights, RegionId left_id, Pair& pair,
+                            bool may_copy) const {
   const Cluster& cluster = agenda.cluster();
   const KnownRegion* const left = cluster.regions().Find(left_id);
   const KnownRegion* const right = cluster.regions().Find(pair.right);
@@ -134,7 +148,9 @@ bool RegionMerges::Continue(Agenda& agenda, RegionId left_id, Pair& pair, bool m
   if (!agenda.IsSettled(*left) || !agenda.IsSettled(*right)) return false;
   if (!AreOnSameStores(left->region, right->region)) {
     const KnownRegion& moving = pair.moves_right ? *right : *left;
-    if (may_copy) BringCloser(agenda, moving, pair.moves_right ? left->region : right->region);
+    const Region& staying = pair.moves_right ? left->region : right->region;
+    if (!HaveRoomToMerge(weights, moving, staying)) return false;
+    if (may_copy) BringCloser(agenda, weights, moving, staying);
   } else if (agenda.now_ms() >= pair.next_order_ms &&
              agenda.Order(*left, MergeRegions{.right = right->region})) {
     pair.next_order_ms = agenda.now_ms() + kMergeRetryMs;

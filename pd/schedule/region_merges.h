@@ -11,6 +11,7 @@
 #pragma once
 
 #include "pd/schedule/agenda.h"
+#include "pd/schedule/store_weights.h"
 
 #include <cstdint>
 #include <map>
@@ -39,7 +40,8 @@ class RegionMerges {
   bool IsWanted(const Agenda& agenda, const KnownRegion& left, const KnownRegion& right) const;
   void FindPairs(const Agenda& agenda);
   void TryPair(const Agenda& agenda, const KnownRegion* left, const KnownRegion* right);
-  bool Continue(Agenda& agenda, RegionId left_id, Pair& pair, bool may_copy) const;
+  bool Continue(Agenda& agenda, StoreWeights& weights, RegionId left_id, Pair& pair,
+                bool may_copy) const;
 
   const uint64_t started_ms_;
   std::map<RegionId, Pair> pairs_;  // By the left region.

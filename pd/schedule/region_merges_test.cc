@@ -51,6 +51,23 @@ TEST_CASE("no merge removes a kept border until it is released", "[pd][schedule]
   REQUIRE(world.reports.size() == 1);
 }
 
+TEST_CASE("no replica moves for a merge to a store without room", "[pd][schedule]") {
+  RepairWorld world;
+  for (uint64_t id = 1; id <= 4; ++id) world.AddStore(id);
+  world.Grow({.region_bytes = kRegionBytes, .merge_after_ms = 10'000, .balances_replicas = false});
+  world.AddNeighbours(1, {1, 2, 4}, 2 << 20);
+  world.AddNeighbours(1, {1, 2, 3}, 1 << 20);
+  StoreStats& disk = world.hosts[StoreId{4}].stats;
+  disk.capacity_bytes = uint64_t{100} << 30;
+  disk.available_bytes = uint64_t{18} << 30;
+  world.Step(60);
+  REQUIRE(world.copied_bytes == 0);
+  REQUIRE(world.reports.size() == 2);
+  disk.available_bytes = uint64_t{50} << 30;
+  world.Step(60);
+  REQUIRE(world.reports.size() == 1);
+}
+
 TEST_CASE("the search rests while many small regions can't merge", "[pd][schedule]") {
   RepairWorld world;
   world.AddStore(1);
