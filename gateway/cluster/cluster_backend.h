@@ -54,7 +54,7 @@ class ClusterBackend final : public backend::Backend {
   // See Keyspace::format_max(). Safe.
   void set_format_max(int format) { context_.format_max.store(format, std::memory_order_relaxed); }
 
-  // Grows after each transaction that may have written. Safe.
+  // Grows after each transaction that calls for a sweep (collection_sweep.h). Safe.
   uint64_t writes() const { return context_.writes.load(); }
 
   // The regions have no counters of keys.

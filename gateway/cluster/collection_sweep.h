@@ -13,10 +13,11 @@
 // Every gateway calls Run() regularly, but only one sweeps in each kPeriod. It stores the time of
 // its sweep in the cluster.
 //
-// A sweep wakes the regions of all large collections. So a gateway sweeps only if it has written
-// since its last sweep, if an object that it saw then has expired, or after kIdlePeriod, in case
-// another gateway has ended before its sweep. A sweep of many regions stores a later time, so that
-// all sweeps together visit one region in each kTimePerRegion.
+// A sweep wakes the regions of all large collections. So a gateway sweeps only if it has created
+// or dropped a collection since its last sweep, or has made one expire earlier, or if an object
+// that it saw then has expired. It also sweeps after kIdlePeriod, in case a SET has replaced a
+// collection, or another gateway has ended before its sweep. A sweep of many regions stores a later
+// time, so that all sweeps together visit one region in each kTimePerRegion.
 //
 // Thread-safety: none; the caller waits.
 #pragma once

@@ -126,6 +126,27 @@ TEST_CASE("the sweep rests until something was written or has expired", "[cluste
   CHECK(SweepAfter(f, sweep, CollectionSweep::kIdlePeriod) > 0);
 }
 
+TEST_CASE("only writes that may leave a collection behind cause a sweep", "[cluster]") {
+  Fixture f;
+  CollectionSweep sweep(f.client, f.world.time);
+  for (const char* const key : {"replaced", "kept"}) FillHash(f, key, 600);
+  CHECK(SweepAfter(f, sweep, CollectionSweep::kPeriod) > 0);
+  REQUIRE(f({"SET", "small", "v"}) == kOk);
+  REQUIRE(f({"DEL", "small"}) == ":1\r\n");
+  REQUIRE(f({"HSET", "kept", "field1", "w"}) == ":0\r\n");
+  CHECK(SweepAfter(f, sweep, CollectionSweep::kPeriod) == 0);
+
+  REQUIRE(f({"SET", "replaced", "v"}) == kOk);
+  SweepAfter(f, sweep, CollectionSweep::kIdlePeriod);
+  CHECK(RecordKeys(f).size() == 600);
+
+  REQUIRE(f({"EXPIRE", "kept", "3600"}) == ":1\r\n");
+  CHECK(SweepAfter(f, sweep, CollectionSweep::kPeriod) > 0);
+  REQUIRE(f({"FLUSHALL"}) == kOk);
+  SweepAfter(f, sweep, CollectionSweep::kPeriod);
+  CHECK(RecordKeys(f).empty());
+}
+
 TEST_CASE("a sweep of many regions delays the next one of any gateway", "[cluster]") {
   constexpr int kCollections = 1500;
   Fixture f({}, Borders(kCollections));

@@ -3,6 +3,7 @@
 #include "gateway/backend/hot_key_error.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/cluster/committer.h"
+#include "gateway/cluster/stored_object.h"
 #include "percolator/client/cause.h"
 
 #include <absl/container/flat_hash_set.h>
@@ -35,6 +36,29 @@ std::string_view ObjectKeyOf(std::string_view stored, const TransactionKeyspace&
     if (stored.starts_with(backend::RecordKey(entry.object->collection, {}))) return entry.key;
   }
   return stored;
+}
+
+// True if the change creates or drops a collection, or makes one expire earlier. A small value that
+// is written without a read may replace a collection too, but that waits for a later sweep. Such
+// garbage can't pile up, because each new collection causes a sweep.
+bool ConcernsSweep(const TransactionKeyspace::Entry& entry, const SnapshotData& data) {
+  if (!entry.is_changed) return false;
+  if (!entry.object && !entry.is_read) return true;  // For example FLUSHALL.
+  const SnapshotData::Row* const row = data.Find(entry.key);
+  const client::Value* const before = row != nullptr && row->value ? &*row->value : nullptr;
+  const bool had_collection = before != nullptr && CollectionIn(*before).id != 0;
+  if (!entry.object || !entry.object->collection) return had_collection;
+  if (!had_collection || CollectionIn(*before) != entry.object->collection) return true;
+  return entry.object->expiry_ms != 0 &&
+         (before->expiry_ms == 0 || VersionExpiryOf(*entry.object) < before->expiry_ms);
+}
+
+// A large commit may copy the collections that it changes.
+bool NeedsSweep(const TransactionKeyspace& keyspace, const SnapshotData& data) {
+  const auto concerns = [&data](const TransactionKeyspace::Entry& entry) {
+    return ConcernsSweep(entry, data);
+  };
+  return IsLarge(keyspace) || std::ranges::any_of(keyspace.entries(), concerns);
 }
 
 // If a store has refused a write because its key is too hot, names the Redis key instead of the
@@ -74,7 +98,6 @@ Transaction::Transaction(Context& context, KeyOwners& owners, Task& task,
 void Transaction::Execute() {
   if (!plan_.busy_key.empty()) TakeStoreTurn();
   const absl::Status status = RunAndCommit();
-  if (plan_.members.front().run.may_write) ++context_.writes;
   if (store_turn_ != 0) context_.client.EndTurns({plan_.busy_key}, store_turn_);
   if (keeps_snapshot_) context_.client.DropSnapshot(data_.snapshot().value());
   Settle(status);
@@ -234,6 +257,8 @@ absl::Status Transaction::Commit(TransactionKeyspace& keyspace) {
   RETURN_IF_ERROR(CheckRegionsOfRecords(keyspace));
   Committer committer(context_, task_, deadline_, data_, keyspace);
   absl::Status status = committer.Commit(BatchOf(0).wants_expired_keys());
+  // A commit that has failed may have built collections, or may have happened all the same.
+  if (NeedsSweep(keyspace, data_)) ++context_.writes;
   conflict_key_ = committer.conflict_key();
   return status;
 }
