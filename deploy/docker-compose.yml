@@ -1,5 +1,6 @@
 # Runs PD, three stores, the Redis gateway and Prometheus in one container each. To add a store,
-# copy the service of one, with another name, volume and ports. Data then spreads to it.
+# copy the service of one, with another name, volume and ports, and put the new name into its
+# --advertise-addr. List the volume at the end of this file. Data then spreads to the store.
 #
 #   docker compose --file deploy/docker-compose.yml up --build
 #
