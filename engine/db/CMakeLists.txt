@@ -9,8 +9,8 @@ nokv_library(db
     files/backup_list.cc files/cache_bypass.cc files/disk_space.cc files/file_names.cc
     files/live_files.cc files/new_database.cc files/throttle.cc
     jobs/background_work.cc jobs/collection_task.cc jobs/compaction_task.cc jobs/flush_task.cc
-    jobs/load_files.cc jobs/own_value_files.cc jobs/records_ahead.cc jobs/staging_files.cc
-    jobs/staging_plan.cc jobs/value_sorter.cc jobs/value_staging.cc
+    jobs/load_files.cc jobs/own_value_files.cc jobs/records_ahead.cc jobs/sparse_files.cc
+    jobs/staging_files.cc jobs/staging_plan.cc jobs/value_sorter.cc jobs/value_staging.cc
     point/lookup_prefetch.cc point/point_files.cc point/point_table.cc
     scan/ordered_reads.cc scan/prefix_bounds.cc scan/repeated_scans.cc scan/user_iterator.cc
     scan/user_iterator_disk.cc
@@ -35,8 +35,8 @@ nokv_test(db_parts_test
     backup/backup_test.cc
     files/cache_bypass_test.cc files/disk_space_test.cc files/file_names_test.cc
     files/live_files_test.cc files/sorting_space_test.cc files/throttle_test.cc
-    jobs/collection_pace_test.cc jobs/sorting_pace_test.cc jobs/value_sorter_test.cc
-    jobs/value_staging_test.cc
+    jobs/collection_pace_test.cc jobs/sorting_pace_test.cc jobs/sparse_files_test.cc
+    jobs/value_sorter_test.cc jobs/value_staging_test.cc
     point/point_growth_test.cc point/point_table_test.cc
     state/counters_test.cc state/owed_delay_test.cc state/write_throttle_test.cc
     transaction/merge_test.cc transaction/transaction_test.cc transaction/turns_test.cc

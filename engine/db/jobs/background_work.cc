@@ -40,7 +40,7 @@ void BackgroundWork::ScheduleLocked() {
   }
   if (!context_.options.background_work || pauses_ > 0) return;
   if (compaction_ == nullptr && compactions_.is_open()) {
-    compaction_ = std::make_unique<CompactionTask>(context_, &staging_);
+    compaction_ = std::make_unique<CompactionTask>(context_, &staging_, &sparse_files_);
     Submit(Priority::kLow, &BackgroundWork::StepCompaction);
   }
   if (collection_ == nullptr && collections_.is_open()) {
@@ -196,8 +196,8 @@ void BackgroundWork::StepCompaction() {
   merge_.reset();
   if (done.ok() && !*done) merge_ = compaction_->output();
   sorting_pace_.NoteStep(done.ok() && !*done && compaction_->is_sorting());
-  // After staging, the request stays open: the sorting is still to be done.
-  if (!done.ok() || !compaction_->is_staging()) compactions_.Answer(made, done);
+  // After staging or counting, the request stays open: the compaction is still to be done.
+  if (!done.ok() || !compaction_->is_preparing()) compactions_.Answer(made, done);
   Continue(compaction_, done, Priority::kLow, &BackgroundWork::StepCompaction);
 }
 

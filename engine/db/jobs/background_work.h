@@ -17,6 +17,7 @@
 #include "engine/db/jobs/compaction_task.h"
 #include "engine/db/jobs/flush_task.h"
 #include "engine/db/jobs/sorting_pace.h"
+#include "engine/db/jobs/sparse_files.h"
 #include "engine/db/state/failures.h"
 #include "engine/lsm/placement.h"
 
@@ -149,7 +150,9 @@ class BackgroundWork {
   std::unique_ptr<CompactionTask> compaction_;
   std::unique_ptr<CollectionTask> collection_;
 
-  ValueStaging staging_{context_};  // Used only by the running compaction.
+  // Used only by the running compaction.
+  ValueStaging staging_{context_};
+  SparseFiles sparse_files_{context_};
 
   // Used only by the running collection.
   CollectedFiles collected_;

@@ -103,6 +103,12 @@ absl::StatusOr<bool> CompactionTask::Begin() {
     has_begun_ = is_staging_ = true;
     return true;
   }
+  if (!picked.has_value() && sparse_ != nullptr) {
+    ASSIGN_OR_RETURN(SparseFiles::Choice choice, sparse_->Choose(tables.version));
+    is_counting_ = choice.is_counting;
+    picked = std::move(choice.compaction);
+    sparse_segments_ = std::move(choice.segments);
+  }
   return BeginPicked(std::move(picked), std::move(tables));
 }
 
@@ -133,12 +139,16 @@ absl::StatusOr<bool> CompactionTask::BeginPicked(std::optional<lsm::Compaction> 
   };
   lsm::OutputOptions outputs = OutputFor(context_, compaction_.column_family, output_level);
   if (compaction_.sorted_bytes > 0) {
-    // Only the values of the first new table are sorted. The other new tables get the same size, so
-    // that one later compaction can sort each of them.
-    outputs.value_bytes_target = compaction_.sorted_bytes;
     outputs.table_bytes_target += outputs.table_bytes_target / 4;  // The new handles are longer.
     sorter_ = std::make_unique<ValueSorter>(context_, compaction_.column_family, *tables.version,
                                             *compaction_.inputs.front(), staging_);
+    if (sparse_segments_.empty()) {
+      // Only the values of the first new table are sorted. The other new tables get the same size,
+      // so that one later compaction can sort each of them.
+      outputs.value_bytes_target = compaction_.sorted_bytes;
+    } else {
+      sorter_->LimitTo(sparse_segments_, compaction_.sorted_bytes);
+    }
     if (Injected(Fault::kSortForgetsSnapshots)) tables.snapshots.clear();
   }
   job_ = std::make_unique<lsm::CompactionJob>(
@@ -258,7 +268,8 @@ lsm::VersionEdit CompactionTask::MakeEdit() const {
   }
   if (sorter_ == nullptr) return edit;
   sorter_->files().AddTo(&edit);
-  if (!edit.new_tables.empty()) edit.new_tables.front().scattered_reads = 0;  // Now sorted.
+  const bool is_sorted = sparse_segments_.empty() && !edit.new_tables.empty();
+  if (is_sorted) edit.new_tables.front().scattered_reads = 0;
   return edit;
 }
 
@@ -272,8 +283,10 @@ absl::Status CompactionTask::Install() {
     context_.counters.Add(Counter::kTableBytes, job_->outputs().bytes_written());
   }
   std::vector<MovedValues> moved;
-  if (sorter_ != nullptr) {
-    moved = sorter_->TakeMoved();
+  if (sorter_ != nullptr) moved = sorter_->TakeMoved();
+  if (!sparse_segments_.empty()) {
+    context_.counters.Add(Counter::kCollectedBytes, sorter_->files().size_bytes());
+  } else if (sorter_ != nullptr) {
     context_.counters.Add(Counter::kSortedBytes, sorter_->files().size_bytes());
     context_.space.NoteSorted(sorter_->files().size_bytes());
   }

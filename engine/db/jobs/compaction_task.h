@@ -6,6 +6,7 @@
 #pragma once
 
 #include "engine/db/jobs/background_job.h"
+#include "engine/db/jobs/sparse_files.h"
 #include "engine/db/jobs/value_sorter.h"
 #include "engine/lsm/compaction_picker.h"
 #include "engine/lsm/placement.h"
@@ -13,6 +14,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 
 namespace nokv {
@@ -20,8 +22,10 @@ namespace nokv {
 class CompactionTask {
  public:
   // `staging` may be null. With it, the task may stage some values instead of sorting them.
-  explicit CompactionTask(const JobContext& context, ValueStaging* staging = nullptr)
-      : context_(context), staging_(staging) {}
+  // `sparse` may be null. With it, the task may copy values out of sparse files.
+  explicit CompactionTask(const JobContext& context, ValueStaging* staging = nullptr,
+                          SparseFiles* sparse = nullptr)
+      : context_(context), staging_(staging), sparse_(sparse) {}
 
   bool has_begun() const { return has_begun_; }
 
@@ -29,9 +33,9 @@ class CompactionTask {
   bool is_sorting() const { return sorter_ != nullptr || is_staging_; }
 
   // If true, the task installs no edit, and the next task must follow.
-  bool is_staging() const { return is_staging_; }
+  bool is_preparing() const { return is_staging_ || is_counting_; }
 
-  // Begins the next compaction. False if none is due.
+  // Begins the next compaction. False if none is due, or if that is not known yet.
   absl::StatusOr<bool> Begin();
 
   // Begins the next compaction that moves the range [start, end) towards the last level. False if
@@ -62,9 +66,12 @@ class CompactionTask {
 
   const JobContext context_;
   ValueStaging* const staging_;
+  SparseFiles* const sparse_;
   bool has_begun_ = false;
   bool is_staging_ = false;
+  bool is_counting_ = false;
   size_t staging_steps_ = 0;
+  std::set<uint32_t> sparse_segments_;  // If there are any, only their values are copied.
   lsm::Compaction compaction_;
   std::unique_ptr<lsm::CompactionJob> job_;  // Null for a move or a drop.
   std::unique_ptr<ValueSorter> sorter_;      // Null if all values stay where they are.

@@ -32,6 +32,11 @@ ValueSorter::ValueSorter(const JobContext& context, uint16_t column_family,
   if (context.bypass.is_on() && !context.has_groups) direct_.emplace(*table_, readers_, staging);
 }
 
+void ValueSorter::LimitTo(const std::set<uint32_t>& segments, uint64_t bytes_max) {
+  std::erase_if(readers_, [&](const auto& reader) { return !segments.contains(reader.first); });
+  copied_bytes_max_ = bytes_max;
+}
+
 void ValueSorter::StartReadsAfter(std::string_view key) {
   if (started_ > 0) --started_;
   if (ahead_->Valid() && ahead_->entry().key <= key) {  // Entries were dropped.
@@ -40,7 +45,7 @@ void ValueSorter::StartReadsAfter(std::string_view key) {
   }
   for (; ahead_->Valid() && started_ < kReadsAhead; ahead_->Next()) {
     const table::Entry& next = ahead_->entry();
-    if (!next.has_handle()) continue;
+    if (!next.has_handle() || !readers_.contains(next.handle.segment)) continue;
     ++started_;
     const uint32_t bytes = next.handle.record_bytes;
     table::ValueHandle& handle = next_handles_[seen_++ % kReadsAhead];
@@ -87,7 +92,11 @@ absl::StatusOr<std::string_view> ValueSorter::Read(const table::Entry& entry) {
 }
 
 absl::Status ValueSorter::Move(table::Entry& entry) {
+  if (copied_bytes_ >= copied_bytes_max_ || !readers_.contains(entry.handle.segment)) {
+    return absl::OkStatus();
+  }
   ASSIGN_OR_RETURN(const std::string_view bytes, Read(entry));
+  copied_bytes_ += bytes.size();
   if (staging_ != nullptr) staging_->NoteSorted(entry.handle);
   OwnValueFiles::Value value{.column_family = column_family_, .bytes = bytes};
   if (entry.kind == table::EntryKind::kPart) {

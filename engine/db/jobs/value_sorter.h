@@ -1,5 +1,5 @@
 // Copies values of a table to value files of their own, in key order. engine/lsm/value_order.h says
-// when that is worth it.
+// when that is worth it for scans, and sparse_files.h when it frees space.
 //
 // The old copies stay readable until garbage collection frees them: older versions of the database
 // still refer to them.
@@ -18,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,6 +32,10 @@ class ValueSorter {
   // `staging` may be null.
   ValueSorter(const JobContext& context, uint16_t column_family, const lsm::Version& version,
               const lsm::TableFile& table, ValueStaging* staging);
+
+  // Makes Move() pass over the values in other segments, and over all after about `bytes_max`. Only
+  // for a database with groups. Call it before the first Move().
+  void LimitTo(const std::set<uint32_t>& segments, uint64_t bytes_max);
 
   // Copies the value of `entry`, and makes the entry refer to the copy. Call it in key order.
   absl::Status Move(table::Entry& entry);
@@ -64,7 +69,9 @@ class ValueSorter {
   std::array<table::ValueHandle, kReadsAhead> next_handles_;
   size_t seen_ = 0;
   ReadAhead read_ahead_;
-  ReadersBySegment readers_;
+  ReadersBySegment readers_;  // Of the segments whose values are copied.
+  uint64_t copied_bytes_ = 0;
+  uint64_t copied_bytes_max_ = UINT64_MAX;
   std::optional<RecordsAhead> direct_;  // Replaces StartReadsAfter() if the page cache is bypassed.
   OwnValueFiles files_;
   std::map<std::pair<uint32_t, uint32_t>, MovedValues> moved_;  // By old and new segment.
