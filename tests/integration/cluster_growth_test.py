@@ -84,10 +84,12 @@ class Sizes(Case):
         self.assertLessEqual(max(found), 2 * REGION_BYTES)
         self.assertGreater(statistics.mean(found), REGION_BYTES / 3)
 
-    def test_ascending_keys_leave_no_half_empty_regions(self):
+    def test_ascending_keys_leave_no_half_empty_regions_and_merge_again(self):
         records = self.records(ASCENDING_BYTES)
         records.write_ascending()
         self.check_sizes(records)
+        self.assertEqual(records.wrong(), [])
+        self.check_shrinking(records)
         self.assertEqual(records.wrong(), [])
 
     def test_random_keys_split_spread_to_new_stores_and_merge_again(self):
@@ -96,7 +98,7 @@ class Sizes(Case):
         self.check_sizes(records)
         self.check_joining(records)
         self.assertEqual(records.wrong(), [])
-        self.check_shrinking(records, 0 if IS_LONG else 2)
+        self.check_shrinking(records)
         self.assertEqual(records.wrong(), [])
 
     def check_joining(self, records):
@@ -148,15 +150,17 @@ class Sizes(Case):
 
         return is_close(sizes, SLACK_REGIONS * REGION_BYTES) and is_close(leaders, SLACK_REGIONS)
 
-    def check_shrinking(self, records, slack_regions):
+    def check_shrinking(self, records):
         regions, disk = len(self.regions()), self.disk_bytes()
         records.keep_one_of(20)
         seconds = self.wait_for("a fifth of the regions is left",
-                                lambda: len(self.regions()) <= regions / 5 + slack_regions)
+                                lambda: len(self.regions()) <= regions / 5 + SLACK_REGIONS)
         print(f"{regions} regions have become {len(self.regions())} after {seconds:.0f} s")
-        if IS_LONG:  # Otherwise the stores' logs and reserves are larger than the data.
-            self.wait_for("the disk space comes back", lambda: self.disk_bytes() <= disk / 4)
-            print(f"{disk / MIB:.0f} MiB of disk have become {self.disk_bytes() / MIB:.0f} MiB")
+        # In short runs the stores' logs and reserves are larger than the data.
+        copies = 3 * records.count * cluster_records.VALUE_BYTES
+        disk_max = disk / 4 if IS_LONG else disk - copies / 2
+        self.wait_for("the disk space comes back", lambda: self.disk_bytes() <= disk_max)
+        print(f"{disk / MIB:.0f} MiB of disk have become {self.disk_bytes() / MIB:.0f} MiB")
 
     def disk_bytes(self):
         return sum(self.metric(store, "disk_bytes") for store in self.cluster.stores)
