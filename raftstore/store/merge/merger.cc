@@ -57,8 +57,11 @@ void Merger::Decide(Peer& left, const Attempt& attempt) {
   const bool are_all_sealed = std::all_of(
       region.peers.begin(), region.peers.end(),
       [&attempt](const nokv::Peer& member) { return attempt.sealed.contains(member.store); });
-  if (are_all_sealed && right != nullptr && Awaits(region, right->region())) {
-    return left.ProposeMergeStep(command::MergeStep::kAbsorb, right->region());
+  if (right != nullptr && Awaits(region, right->region())) {
+    if (are_all_sealed) return left.ProposeMergeStep(command::MergeStep::kAbsorb, right->region());
+    // Regions that were recovered together must merge, because PD may know them as merged. They
+    // wait for no other store, so they need no timeout.
+    if (region.peers.size() == 1) return;
   }
   const absl::Duration waited = absl::Nanoseconds(parts_.shared.now_nanos - attempt.begun_nanos);
   const bool is_one_lost =

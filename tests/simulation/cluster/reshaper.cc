@@ -86,7 +86,7 @@ void Reshaper::TakeRoutes(const pd::v1::ScanRegionsResponse& known) {
                     [](const Peer& peer) { return peer.role == PeerRole::kVoter; });
     if (!all_vote) continue;  // PD is at work.
     if (region.peers.size() > kVotersWanted) {
-      RemoveOldest(region);
+      RemoveOldestFollower(region, route.leader_peer_id());
     } else if (region.peers.size() < kVotersWanted) {
       AddReplica(region);
     } else {
@@ -111,11 +111,11 @@ void Reshaper::AddReplica(const Region& region) {
   }
 }
 
-void Reshaper::RemoveOldest(const Region& region) {
+void Reshaper::RemoveOldestFollower(const Region& region, PeerId leader) {
   pd::v1::ChangeRegionRequest request;
   request.set_cluster_id(cluster_.pd().cluster_id());
   request.set_region_id(region.id);
-  request.set_remove_peer_from_store_id(region.peers.front().store);
+  request.set_remove_peer_from_store_id(region.peers[region.peers[0].id == leader ? 1 : 0].store);
   request.set_is_for_good(true);
   pd_.ChangeRegion(std::move(request), [this](const auto& reply) { moves_ += reply.ok() ? 1 : 0; });
 }

@@ -1,10 +1,10 @@
 // Asks PD to split regions, to merge them and to move their replicas, while clients work and faults
 // happen. All regions are small, so PD merges two as soon as their border is released.
 //
-// A move is two commands: add a replica, and remove the oldest one. Calls may be lost or late, and
-// a region may split in between. So the reshaper remembers no moves. It looks at PD's routes again
-// and again, and gives each region three voters. A command that is repeated for the same state of a
-// region names the same store, and does no harm.
+// A move is two commands: add a replica, and remove the oldest follower. Calls may be lost or late,
+// and a region may split in between. So the reshaper remembers no moves. It looks at PD's routes
+// again and again, and gives each region three voters. A command that is repeated for the same
+// state of a region names the same store, and does no harm.
 //
 // Thread-safety: none; a world has one thread.
 #pragma once
@@ -46,7 +46,7 @@ class Reshaper {
   void LookLater();
   void TakeRoutes(const pd::v1::ScanRegionsResponse& known);
   void AddReplica(const Region& region);
-  void RemoveOldest(const Region& region);
+  void RemoveOldestFollower(const Region& region, PeerId leader);
 
   EventQueue& queue() { return cluster_.world().queue; }
 
