@@ -83,7 +83,8 @@ class Stores(Case):
             daemon.start()
         cluster.wait_until_it_serves()
         self.assertEqual(cluster.ask("GET", "kept"), b"$3\r\nyes\r\n")
-        self.assertEqual({store["address"]: store["id"] for store in self.status()["stores"]}, ids)
+        self.wait_for("PD lists the same stores", lambda: ids == {
+            store["address"]: store["id"] for store in self.status()["stores"]})
 
     def saved_addresses(self, store):
         with contextlib.suppress(FileNotFoundError), open(
@@ -148,6 +149,7 @@ class Commands(Case):
         self.check_wrong_daemons()
         self.assertEqual(cluster.pd.stop(), 0)
         cluster.pd.start()
+        self.wait_for("PD has heard the store", lambda: self.status()["stores"])
         self.wait_for("PD knows all leaders", lambda: self.nokv("status").returncode == 0)
         self.assertEqual((self.starts(), self.settings()), before)
         self.assertEqual(len(self.status()["stores"]), 1)
