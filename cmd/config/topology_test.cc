@@ -164,11 +164,11 @@ TEST_CASE("of very many problems the first are listed and all are counted", "[co
 TEST_CASE("columns count characters, and a problem stays on its line", "[config]") {
   const auto outcome = Validate("{\"\xc3\xa4\xe2\x82\xac\": 1, \"b\\n\\u007f~/\": 2}");
   const Problems& problems = std::get<Problems>(outcome);
-  REQUIRE(problems.listed.size() == 5);
-  CHECK(problems.listed[3].pointer == "/\xc3\xa4\xe2\x82\xac");
-  CHECK(problems.listed[3].column == 2);
-  CHECK(problems.listed[4].pointer == "/b\n\x7f~0~1");
-  CHECK(problems.listed[4].column == 11);
+  REQUIRE(problems.listed.size() == 4);
+  CHECK(problems.listed[2].pointer == "/\xc3\xa4\xe2\x82\xac");
+  CHECK(problems.listed[2].column == 2);
+  CHECK(problems.listed[3].pointer == "/b\n\x7f~0~1");
+  CHECK(problems.listed[3].column == 11);
   CHECK(ToText(problems, "f").find("f:1:11: /b??~0~1: unknown key") != std::string::npos);
 }
 

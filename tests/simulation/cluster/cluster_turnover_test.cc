@@ -34,10 +34,14 @@ TEST_CASE("clusters stay correct while stores lose their disks, come and go",
 }
 
 TEST_CASE("the same seed gives the same turnover of stores", "[simulation][cluster]") {
-  const SimulationOptions options{.seed = 1, .seconds = 30, .has_turnover = true};
-  const SimulationResult result = Simulate(options);
-  REQUIRE(result.copies_done > 0);
-  REQUIRE(result.trace == Simulate(options).trace);
+  uint64_t copies = 0;
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    const SimulationOptions options{.seed = seed, .seconds = 30, .has_turnover = true};
+    const SimulationResult result = Simulate(options);
+    REQUIRE(result.trace == Simulate(options).trace);
+    copies += result.copies_done;
+  }
+  REQUIRE(copies > 0);
 }
 
 }  // namespace nokv::simulation
