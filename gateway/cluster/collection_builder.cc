@@ -44,7 +44,7 @@ absl::Status CollectionBuilder::Build(const TransactionKeyspace& keyspace, mvcc:
   for (const auto& [source, target] : copies) {
     RETURN_IF_ERROR(Copy(keyspace, snapshot, source, target));
   }
-  return Flush();
+  return absl::OkStatus();
 }
 
 absl::Status CollectionBuilder::Copy(const TransactionKeyspace& keyspace, mvcc::Timestamp snapshot,
@@ -76,6 +76,7 @@ absl::Status CollectionBuilder::Copy(const TransactionKeyspace& keyspace, mvcc::
           return status.ok();
         });
     RETURN_IF_ERROR(status);
+    RETURN_IF_ERROR(Flush());
     rest.start = part.end;
   }
   return absl::OkStatus();
@@ -87,11 +88,13 @@ absl::Status CollectionBuilder::Add(Mutation mutation) {
   return piece_.size() < kPieceRecords && piece_bytes_ < kPieceBytes ? absl::OkStatus() : Flush();
 }
 
+// Renews the leases also without a piece: all records of many pages in a row may be removed ones.
 absl::Status CollectionBuilder::Flush() {
-  if (piece_.empty()) return absl::OkStatus();
   piece_bytes_ = 0;
-  ASSIGN_OR_RETURN(const mvcc::Timestamp start, GetTimestamp());
-  ASSIGN_OR_RETURN(const mvcc::Timestamp at, Commit(start, std::exchange(piece_, {})));
+  ASSIGN_OR_RETURN(mvcc::Timestamp at, GetTimestamp());
+  if (!piece_.empty()) {
+    ASSIGN_OR_RETURN(at, Commit(at, std::exchange(piece_, {})));
+  }
   return at.millis() + kLeaseLeftMsMin < leases_end_ms_ ? absl::OkStatus() : RenewLeases({});
 }
 

@@ -73,9 +73,12 @@ bool IsLarge(const TransactionKeyspace& keyspace) {
   return ShareOf(keyspace.changes(), keyspace.changed_bytes()) > kLargeShare;
 }
 
+// Sorting or listing millions of changes can take longer than the timeout, and counts as progress.
 absl::Status Committer::Commit(bool notes_expiries) {
-  if (IsLarge(keyspace_)) RETURN_IF_ERROR(BuildLargeCollections());
+  const bool is_large = IsLarge(keyspace_);
+  if (is_large) RETURN_IF_ERROR(BuildLargeCollections());
   client::CommitRequest request{.mutations = Mutations(notes_expiries), .is_only_call = true};
+  if (is_large) deadline_.Extend();
   if (request.mutations.size() > 1 || data_.snapshot()) {
     ASSIGN_OR_RETURN(request.start, ChooseStart());
   }
@@ -128,6 +131,7 @@ absl::Status Committer::BuildLargeCollections() {
     rest.bytes -= each.bytes;
   }
   if (copies.empty()) return absl::OkStatus();
+  deadline_.Extend();
   return builder_.Build(keyspace_, data_.snapshot().value(), copies);
 }
 

@@ -57,6 +57,11 @@ class CountedBatch final : public backend::CommandBatch {
 
   backend::Traits TraitsOf(size_t index) const override { return batch_.TraitsOf(index); }
 
+  bool wants_expired_keys() const override {
+    if (before_commit) before_commit();
+    return batch_.wants_expired_keys();
+  }
+
   void NameKeys(size_t index, std::vector<backend::KeyUse>* keys) const override {
     batch_.NameKeys(index, keys);
   }
@@ -75,6 +80,7 @@ class CountedBatch final : public backend::CommandBatch {
   void Fail(size_t index, const absl::Status& cause) override { batch_.Fail(index, cause); }
 
   std::function<void()> before_run;
+  std::function<void()> before_commit;
   int runs = 0;
   int trials = 0;
 
@@ -219,6 +225,33 @@ TEST_CASE("a command may take longer than the timeout to parse its arguments", "
   f.backend.Execute(counted, [] {});
   f.backend.Finish();
   CHECK(f.TakeReplies(1) == Integer(members));
+}
+
+TEST_CASE("a large command may take longer than the timeout to list its changes", "[cluster]") {
+  ThreeRegions f;
+  f.FillSet("set", 10'000);
+  const int members = GENERATE(30'000, 100'000);  // For one commit, and for a copy.
+  Words words = {"SADD", "set"};
+  for (int i = 1; i <= members; ++i) words.push_back(std::to_string(-i));
+  f.Add(1, words);
+  CountedBatch counted(f.commands);
+  counted.before_commit = [&] { f.world.time.Pass(3 * ClusterOptions().command_timeout); };
+  f.backend.Execute(counted, [] {});
+  f.backend.Finish();
+  CHECK(f.TakeReplies(1) == Integer(members));
+}
+
+TEST_CASE("a copy keeps its lease while it passes only removed records", "[cluster]") {
+  ThreeRegions f;
+  f.FillSet("set", 130'000);
+  f.world.fate = [&f](const std::string&, const kv::v1::Command& command) {
+    if (command.has_scan()) f.world.time.Pass(absl::Milliseconds(500));
+    return Fate::kArrives;
+  };
+  Words words = {"SREM", "set"};
+  for (int i = 1; i < 130'000; ++i) words.push_back(std::to_string(i));
+  f.Expect(words, Integer(129'999));
+  f.Expect({"SISMEMBER", "set", "0"}, Integer(1));
 }
 
 TEST_CASE("scripts, blocks and plain commands of a long pipeline share transactions", "[cluster]") {
