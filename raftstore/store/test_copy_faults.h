@@ -122,9 +122,12 @@ inline bool ElectsWithOldDirectory() {
   cluster.Open(restored);
   cluster.Rejoin(behind);
   cluster.Pass(absl::Milliseconds(2'800));
+  // After PD's refusal, the store has no status, and a leader loses its majority.
+  const bool has_led = cluster.StatusOf(restored, 1).value().is_leader ||
+                       cluster.StatusOf(behind, 1).value().is_leader;
   cluster.pd(restored).is_away = false;
   cluster.Pass(absl::Seconds(5));
-  return cluster.StatusOf(behind, 1)->is_leader || cluster.StatusOf(restored, 1)->is_leader;
+  return has_led || cluster.StatusOf(behind, 1).value().is_leader;
 }
 
 }  // namespace nokv::store
