@@ -56,6 +56,8 @@ def work():
 def clean():
     plan = bulk_jobs.plan()
     in_parallel(forget, plan["due"] + plan["ready"])
+    # A worker acknowledges in its event loop. If it ends first, it puts its last jobs back.
+    bulk_jobs.expect("few jobs are put back", app.control.purge() <= len(plan["due"]) // 4, True)
     in_parallel(send, plan["due"])
     bulk_jobs.expect("purged jobs", app.control.purge(), len(plan["due"]))
 
