@@ -15,6 +15,8 @@ namespace {
 
 constexpr absl::Duration kPdTimeout = absl::Seconds(1);
 constexpr absl::Duration kRegionTimeout = absl::Seconds(2);  // Longer than an election.
+constexpr absl::Duration kProbeTimeout = absl::Milliseconds(100);
+constexpr size_t kProbesMax = 8;
 constexpr absl::Duration kPauseMin = absl::Microseconds(100);
 constexpr absl::Duration kPauseMax = absl::Milliseconds(10);
 
@@ -77,6 +79,7 @@ ClusterState RegionWatch::Look(const std::function<bool()>& is_stopping) {
   if (status.ok() && !was_well_) status = CheckStart(calls, lost);
   if (status.ok()) status = CheckLeaders(calls, lost);
   if (!status.ok()) return {.has_pd = false};
+  if (!lost.empty()) Probe(calls, lost);
   was_well_ |= lost.empty();
   return {.lost_regions = std::vector<uint64_t>(lost.begin(), lost.end())};
 }
@@ -114,6 +117,27 @@ absl::Status RegionWatch::CheckStart(Calls& calls, std::set<uint64_t>& lost) {
     lost.insert(first.route().region().id());
   }
   return absl::OkStatus();
+}
+
+// After a failed read, transactions wait for the region before they hold keys of other regions.
+// Each call looks at one page of routes, and the next call continues.
+void RegionWatch::Probe(Calls& calls, const std::set<uint64_t>& lost) {
+  const std::string start =
+      std::max(std::exchange(probed_end_, {}), backend::SpaceStart(backend::kObjectSpace, 0));
+  const absl::StatusOr<pd::v1::ScanRegionsResponse> page =
+      calls.Routes(cluster_id_, {.start = start});
+  if (!page.ok()) return;
+  size_t probes = 0;
+  for (const pd::v1::Route& route : page->routes()) {
+    probed_end_ = route.region().end_key();
+    if (!lost.contains(route.region().id())) continue;
+    const auto read = [&](auto done) {
+      client_.Get({.key = std::max(route.region().start_key(), start), .timeout = kProbeTimeout},
+                  std::move(done));
+    };
+    calls.Await<std::optional<client::Value>>(read).IgnoreError();
+    if (++probes == kProbesMax) return;
+  }
 }
 
 absl::Status RegionWatch::CheckLeaders(Calls& calls, std::set<uint64_t>& lost) {

@@ -1,5 +1,5 @@
 // Finds out from PD whether regions of the gateway's keys have no leader. It sends nothing to the
-// regions, so they can sleep.
+// other regions, so they can sleep.
 //
 // PD reports a region only after some seconds without a leader, and can't know whether this gateway
 // reaches the stores. So until all has been well once, the watch also checks the routes of the
@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <set>
+#include <string>
 #include <vector>
 
 namespace nokv::cluster {
@@ -41,10 +42,13 @@ class RegionWatch {
   absl::Status CheckStart(Calls& calls, std::set<uint64_t>& lost);
   absl::Status CheckLeaders(Calls& calls, std::set<uint64_t>& lost);
 
+  void Probe(Calls& calls, const std::set<uint64_t>& lost);
+
   client::Client& client_;
   pd::PdClient& pd_;
   Clock& clock_;
   uint64_t cluster_id_ = 0;
+  std::string probed_end_;
   bool was_well_ = false;
 };
 
