@@ -48,9 +48,10 @@ TEST_CASE("the watch lets regions sleep once all has been well", "[cluster]") {
   const int routes = f.world.route_calls;
   for (int i = 0; i < 20; ++i) CHECK(f.Look().has_pd);
   CHECK(f.world.route_calls == routes);
+  CHECK(f.world.commands == commands);
   f.world.regions[2].leader_store = 0;
   CHECK(f.Look().lost_regions == std::vector<uint64_t>{3});
-  CHECK(f.world.commands == commands);
+  CHECK(f.world.commands > commands);  // It reads a key of the lost region.
   f.world.is_pd_down = true;
   CHECK_FALSE(f.Look().has_pd);
 }
