@@ -30,6 +30,7 @@ import sys
 import time
 
 import new_code
+import tidy_together
 
 OLD_COMMIT = "a9b168c9"  # The code of this commit is older than the check, and gets no lint pass.
 KEPT_SECONDS = 30 * 24 * 3600  # An unused result is deleted after this time.
@@ -135,14 +136,38 @@ class Results:
             return place.read_text(encoding="utf-8")
         done = subprocess.run(["clang-tidy", "--quiet", "-p", str(self.sources.database), str(source)],
                               capture_output=True, text=True, errors="replace", check=False)
+        text = self.text_of(done, source)
+        if not any(finding.stops_the_check for finding in findings_in(text)):
+            self.keep(source, text)
+        return text
+
+    def of_group(self, group: list[pathlib.Path]) -> list[str]:
+        """The same for files of one target. Those that can't be checked together are checked alone."""
+        missing = [source for source in group if not self.place(source).exists()]
+        if len(missing) > 1:
+            command = self.sources.commands[missing[0]]
+            done = tidy_together.check(missing, command, self.sources.root / ".clang-tidy")
+            findings = findings_in(self.text_of(done, missing[0]))
+            if not any(finding.stops_the_check for finding in findings):
+                for source in missing:
+                    if tidy_together.compiles_alone(source, command):
+                        own = {path.resolve() for path in self.sources.with_includes(source)}
+                        self.keep(source, "".join(finding.text + "\n" for finding in findings
+                                                  if self.sources.root / finding.path in own))
+        return [self.of(source) for source in group]
+
+    def text_of(self, done: subprocess.CompletedProcess[str], source: pathlib.Path) -> str:
+        """The output of a run, with paths from the root of the project."""
         text = PLACE.sub(lambda path: os.path.relpath(os.path.realpath(path[0]), self.sources.root), done.stdout)
         if done.returncode not in (0, 1) or (done.returncode == 1 and not DIAGNOSTIC.search(text)):
             return f"error: clang-tidy ended with code {done.returncode} on {source}\n{done.stderr}"
-        if not any(finding.stops_the_check for finding in findings_in(text)):
-            unfinished = place.with_suffix(f".{os.getpid()}")
-            unfinished.write_text(text, encoding="utf-8")
-            unfinished.rename(place)
         return text
+
+    def keep(self, source: pathlib.Path, text: str) -> None:
+        """Saves the result of a file."""
+        unfinished = self.place(source).with_suffix(f".{os.getpid()}")
+        unfinished.write_text(text, encoding="utf-8")
+        unfinished.rename(self.place(source))
 
     def delete_old(self) -> None:
         """Deletes results that no run has used for a while."""
@@ -230,10 +255,13 @@ def main() -> int:
     results = Results(sources)
     results.delete_old()
     findings: list[Finding] = []
+    count = 0
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as threads:
-        for count, text in enumerate(threads.map(results.of, sorted(files)), 1):
+        for texts in threads.map(results.of_group, tidy_together.groups_of(sorted(files), sources.commands)):
+            count += len(texts)
             print(f"[{count}/{len(files)}] checked", file=sys.stderr, flush=True)
-            findings += [finding for finding in findings_in(text) if finding not in findings]
+            for text in texts:
+                findings += [finding for finding in findings_in(text) if finding not in findings]
 
     new = [finding for finding in findings if finding.is_new(new_lines)]
     if options.json:

@@ -59,7 +59,7 @@ class TidyTest(unittest.TestCase):
     def run_tidy(self, *arguments):
         self.write("build/tidy/compile_commands.json", json.dumps([
             {"directory": str(self.root), "file": str(path),
-             "command": f"c++ -std=c++20 -I{self.root} -c '{path}'"}
+             "command": f"c++ -std=c++20 -I{self.root} -o CMakeFiles/engine.dir/a.o -c '{path}'"}
             for path in self.root.glob("engine/**/*.cc")]))
         return subprocess.run(
             [sys.executable, "-B", HERE / "tidy.py", "--root", self.root, "--old", self.old, "--json",
@@ -131,6 +131,24 @@ class TidyTest(unittest.TestCase):
         since = self.commit()
         self.write("engine/later.cc", DROPS_A_STATUS)
         self.assertEqual(self.findings("--since", since), ["engine/later.cc:2"])
+
+    def test_files_of_one_target_keep_their_own_findings(self):
+        self.write("engine/a.cc", DROPS_A_STATUS.rstrip())
+        self.write("engine/b.cc", "int Fine() { return 1; }\n")
+        self.write("engine/c.cc", "\n" + DROPS_A_STATUS.replace("New", "Newer"))
+        self.assertEqual(self.findings(), ["engine/a.cc:2", "engine/c.cc:3"])
+        self.write("engine/a.cc", "int Mended() { return 1; }\n")
+        self.assertEqual(self.findings(), ["engine/c.cc:3"])
+
+    def test_a_file_that_needs_the_include_of_another_fails(self):
+        self.write("engine/a.cc", '#include "status.h"\n')
+        self.write("engine/b.cc", "Status Other() { return {}; }\n")
+        self.assertEqual(self.findings(), ["engine/b.cc:1"])
+
+    def test_files_with_the_same_names_inside_are_checked_alone(self):
+        self.write("engine/a.cc", DROPS_A_STATUS)
+        self.write("engine/b.cc", DROPS_A_STATUS)
+        self.assertEqual(self.findings(), ["engine/a.cc:2", "engine/b.cc:2"])
 
     def test_without_the_history_nothing_counts_as_passed(self):
         shutil.rmtree(self.root / ".git")
