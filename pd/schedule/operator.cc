@@ -130,7 +130,8 @@ absl::Status OperatorBook::Add(Operator op, uint64_t now_ms) {
   }
   for (const StoreId store : StoresOf(op)) {
     if ((op.is_routine ? RoutineRoomOn(store) : RoomOn(store)) > 0) continue;
-    const size_t limit = op.is_routine ? limits_.routine_per_store_max : limits_.per_store_max;
+    const size_t limit =
+        op.is_routine ? limits_.routine_per_store_max : std::max(limits_.per_store_max, room_min_);
     return ResourceExhaustedError("store {} already has {} operators", store, limit);
   }
   op.id = ++last_id_;
@@ -303,8 +304,8 @@ int64_t OperatorBook::InfluenceOn(StoreId store) const {
 
 size_t OperatorBook::RoomOn(StoreId store) const {
   const auto found = influence_.find(store);
-  if (found == influence_.end()) return limits_.per_store_max;
-  return limits_.per_store_max - std::min(found->second.operators, limits_.per_store_max);
+  const size_t limit = std::max(limits_.per_store_max, room_min_);
+  return found == influence_.end() ? limit : limit - std::min(found->second.operators, limit);
 }
 
 size_t OperatorBook::RoutineRoomOn(StoreId store) const {

@@ -169,6 +169,9 @@ class OperatorBook {
 
   bool HasRoomOn(StoreId store) const { return RoomOn(store) > 0; }
 
+  // Allows a store at least this many operators that are not routine.
+  void SetRoomMin(size_t operators) { room_min_ = operators; }
+
   // Return how many more operators of each kind may involve the store.
   size_t RoomOn(StoreId store) const;
   size_t RoutineRoomOn(StoreId store) const;
@@ -206,6 +209,7 @@ class OperatorBook {
   Running::iterator End(Running::iterator op, OperatorEnd end, uint64_t now_ms);
 
   const OperatorLimits limits_;
+  size_t room_min_ = 0;
   uint64_t last_id_ = 0;
   uint64_t done_count_ = 0;
   uint64_t failed_count_ = 0;

@@ -107,6 +107,25 @@ struct Machine {
   }
 };
 
+TEST_CASE("more copies at a time speed up repairs too", "[pd][server]") {
+  const uint32_t copies = GENERATE(4u, 16u);
+  Machine machine;
+  machine.Open();
+  std::vector<std::string> borders = {""};
+  for (char key = 'a'; key <= 'z'; ++key) borders.emplace_back(1, key);
+  borders.emplace_back();
+  machine.Bootstrap(borders);
+  REQUIRE(machine.driver->SetScheduling({.is_paused = true, .copies_max = copies}).ok());
+  machine.stores = 4;
+  REQUIRE(machine.Step().empty());
+  REQUIRE(machine.driver->SetStoreIntent(StoreId{3}, StoreIntent::kDraining).ok());
+  const std::vector<Operator> orders = machine.Step();
+  const auto is_copy = [](const Operator& order) {
+    return std::holds_alternative<ChangePeers>(order.step);
+  };
+  REQUIRE(std::count_if(orders.begin(), orders.end(), is_copy) == static_cast<int>(copies));
+}
+
 TEST_CASE("a new store keeps its ID after a power cut, and no other gets it",
           "[pd][server][crash]") {
   Machine machine;

@@ -19,6 +19,13 @@ PeerId LearnerId(uint64_t first, bool is_for_repair) {
   return IsForRepair(PeerId{first}) == is_for_repair ? PeerId{first} : PeerId{first + 1};
 }
 
+// Orders twice as many copies as a store receives at a time, so that the next one is always ready.
+RepairOptions WithCopies(RepairOptions options, const SchedulingSettings& settings) {
+  options.copies_per_store_max =
+      std::max(options.copies_per_store_max, size_t{2} * settings.copies_max);
+  return options;
+}
+
 }  // namespace
 
 absl::Status PlacementDriver::CheckPeersMayChangeLocked() const {
@@ -86,8 +93,9 @@ void PlacementDriver::RepairRegions() {
     ExpireRemovalsLocked(now_ms);
     for (const StoreId host : cluster_.FindHosts(now_ms)) dirty_stores_.insert(host);
     cluster_.FindLeavingStores(now_ms);
-    RepairDecision decision =
-        PlanRepairs(cluster_, operators_, options_.repair, last_repaired_, now_ms);
+    operators_.SetRoomMin(scheduling_.copies_max);
+    RepairDecision decision = PlanRepairs(
+        cluster_, operators_, WithCopies(options_.repair, scheduling_), last_repaired_, now_ms);
     regions_in_repair_ = decision.regions_in_repair;
     replicas_to_replace_ = decision.replicas_to_replace;
     is_repairing_ = decision.is_under_way;
@@ -190,8 +198,8 @@ absl::Status PlacementDriver::ChangeRegion(const RegionCommand& command) {
 }
 
 std::string PlacementDriver::ExplainRepairsLocked(uint64_t now_ms) const {
-  const RepairDecision decision =
-      PlanRepairs(cluster_, operators_, options_.repair, last_repaired_, now_ms);
+  const RepairDecision decision = PlanRepairs(
+      cluster_, operators_, WithCopies(options_.repair, scheduling_), last_repaired_, now_ms);
   const absl::Status status = CheckPeersMayChangeLocked();
   if (status.ok() || decision.regions_in_repair == 0) return decision.Explain();
   return fmt::format("regions in repair: {}; {}", decision.regions_in_repair,
