@@ -198,7 +198,7 @@ void Heartbeats::TakeStoreReply(const Told& told,
   shared_.alarms.Clear({.kind = AlarmTopic::Kind::kNotAdmitted});
   orders_.on_admission(reply->cluster_version());
   TakeSettings(*reply);
-  if (reply->is_disk_slow()) shared_.disk_pace.NoteSlow();
+  shared_.disk_pace.NoteComparison(reply->is_disk_slow());
   if (!reply->wants_oldest_commit()) {
     commits_.reset();
   } else if (!commits_.has_value()) {

@@ -26,11 +26,11 @@ void Loop::WatchDiskPace() {
   const bool was_slow = shared_.disk_pace.is_slow();
   shared_.disk_pace.Look(DiskWaitMs());
   if (shared_.disk_pace.is_slow() != was_slow) heartbeats_.ReportStoreSoon();
+  if (shared_.disk_pace.needs_syncs() && !DiskWaitMs().has_value()) TestDisk();
   if (!shared_.disk_pace.is_slow()) {
     slow_looks_ = 0;
     return;
   }
-  if (!DiskWaitMs().has_value()) TestDisk();
   if (slow_looks_++ % kLooksBetweenTransfers != 0) return;
   for (Peer* const peer : peers_.In(WorkList::kLeading)) {
     if (!peer->raft().is_leader() || peer->raft().transferring_to() != raft::kNobody) continue;

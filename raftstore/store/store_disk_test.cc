@@ -45,11 +45,16 @@ TEST_CASE("a store whose disk hangs leads nothing until it has recovered", "[sto
   CHECK(stats.sync_ms() == 0);
 }
 
-TEST_CASE("a store gives up its leaderships when PD finds it slow", "[store][disk]") {
+TEST_CASE("a store gives up its leaderships when PD finds it slow for long", "[store][disk]") {
   TestCluster cluster;
   const StoreId victim = cluster.Leader();
+  for (int second = 0; second < 12; ++second) {
+    cluster.pd(victim).store_reply.set_is_disk_slow(second % 4 < 2);
+    cluster.Pass(absl::Seconds(1));
+    REQUIRE(cluster.Leader() == victim);
+  }
   cluster.pd(victim).store_reply.set_is_disk_slow(true);
-  cluster.Pass(absl::Seconds(3));
+  cluster.Pass(absl::Seconds(8));
   CHECK(cluster.Leader() != victim);
   CHECK(cluster.pd(victim).store_heartbeats.back().stats().is_busy());
 }
