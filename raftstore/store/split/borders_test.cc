@@ -87,10 +87,13 @@ TEST_CASE("a border by load gives each half a quarter of the requests", "[border
   REQUIRE_FALSE(unknown.key.has_value());
 }
 
-TEST_CASE("a border by load cuts no slot that is whole", "[borders]") {
-  const std::vector<std::string> one = Samples({SlotKey(7, "a"), SlotKey(7, "b")});
-  REQUIRE(BorderByLoad({}, one).has_one_hot_key);
-  REQUIRE(BorderByLoad({.end_key = SlotKey(7, "c")}, one).key.value() == SlotKey(7, "b"));
+TEST_CASE("a border by load cuts a whole slot only between busy objects", "[borders]") {
+  const std::vector<std::string> objects = Samples({SlotKey(7, "a"), SlotKey(7, "b")});
+  REQUIRE(BorderByLoad({}, objects).key.value() == SlotKey(7, "b"));
+  const std::vector<std::string> collection = Samples({SlotKey(7, "a"), SlotKey(7, "\x80")});
+  REQUIRE(BorderByLoad({}, collection).has_one_hot_key);
+  REQUIRE(BorderByLoad({.end_key = SlotKey(7, "\x81")}, collection).key.value() ==
+          SlotKey(7, "\x80"));
   REQUIRE(BorderByLoad({}, Samples({SlotKey(7, "a"), SlotKey(9, "b")})).key.value() == SlotKey(9));
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 #include <vector>
 
 namespace nokv::store {
@@ -18,13 +19,7 @@ std::string RoundedToSlot(const Region& region, const std::string& key) {
   return is_cut ? key : slot->start;
 }
 
-}  // namespace
-
-LoadBorder BorderByLoad(const Region& region, std::span<const std::string> samples) {
-  std::vector<std::string> keys;
-  for (const std::string& key : samples) {
-    if (region.Contains(key)) keys.push_back(RoundedToSlot(region, key));
-  }
+LoadBorder MiddleOf(std::vector<std::string> keys) {
   if (keys.size() < kBorderSamplesMin) return {};
   if (LatestIfAscending(keys).has_value()) return {.has_one_hot_key = true};
   std::sort(keys.begin(), keys.end());
@@ -35,6 +30,21 @@ LoadBorder BorderByLoad(const Region& region, std::span<const std::string> sampl
   }
   if (4 * smaller_half(best) < keys.size()) return {.has_one_hot_key = true};
   return {.key = keys[best]};
+}
+
+}  // namespace
+
+LoadBorder BorderByLoad(const Region& region, std::span<const std::string> samples) {
+  std::vector<std::string> keys;
+  std::vector<std::string> slots;
+  for (const std::string& key : samples) {
+    if (!region.Contains(key)) continue;
+    keys.push_back(key);
+    slots.push_back(RoundedToSlot(region, key));
+  }
+  LoadBorder border = MiddleOf(std::move(slots));
+  if (border.key.has_value() || std::any_of(keys.begin(), keys.end(), IsRedisRecord)) return border;
+  return MiddleOf(std::move(keys));
 }
 
 // Compares samples that are far apart, because many clients write ascending keys only roughly in

@@ -16,9 +16,9 @@ struct LoadBorder {
   bool has_one_hot_key = false;         // There are enough samples, but no border.
 };
 
-// Returns the border in the middle of the samples, if it gives each half a quarter of them. A slot
-// of Redis data counts as one key, unless it is cut already. Ascending keys have no border, because
-// one half would get all further requests.
+// Returns the border in the middle of the samples, if it gives each half a quarter of them. A whole
+// slot of Redis data is cut only if there is no other border, and no sample is a record of a
+// collection. Ascending keys have no border, because one half would get all further requests.
 LoadBorder BorderByLoad(const Region& region, std::span<const std::string> samples);
 
 // If the samples ascend with time, returns one of the latest.

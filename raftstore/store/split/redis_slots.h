@@ -27,4 +27,9 @@ inline std::optional<KeySpan> RedisSlotOf(std::string_view key) {
   return KeySpan{.start = prefix, .end = end};
 }
 
+// Whether the key is that of a collection's record, and not of an object.
+inline bool IsRedisRecord(std::string_view key) {
+  return key.size() > 5 && key.starts_with("\xffr") && key[5] == '\x80';
+}
+
 }  // namespace nokv::store
