@@ -55,7 +55,9 @@ absl::StatusOr<std::unique_ptr<PdCaller>> ConnectToPd(const PdFlags& flags) {
 
 absl::Status WithPdHint(const absl::Status& status) {
   if (absl::IsUnimplemented(status)) {
-    return WithHint(status, "PD has an older version: upgrade it first, see docs/upgrade.md");
+    return WithHint(UnimplementedError("the program at PD's address does not know this call"),
+                    "if it is a store, correct --pd-addr; if PD has an older version, upgrade it "
+                    "first: see docs/upgrade.md");
   }
   if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) {
     return WithHint(UnavailableError("PD does not answer: {}", StdView(status.message())),

@@ -90,8 +90,8 @@ absl::Status ShowStatus(const PdFlags& flags) {
       PdCaller(places.pd_address, timeout).Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest());
   if (absl::IsUnimplemented(status.status())) {
     return UnimplementedError(
-        "PD at {} has an older version, which does not support `nokv status`\nupgrade PD first: "
-        "see docs/upgrade.md",
+        "the program at {} does not support `nokv status`\nif it is a store, correct --pd-addr; if "
+        "PD has an older version, upgrade it first: see docs/upgrade.md",
         places.pd_address);
   }
   if (!status.ok()) {

@@ -129,6 +129,16 @@ std::string MoreText(uint64_t count) {
                      count < kRowsReportedMax ? "all" : "1,000");
 }
 
+// A single store is a valid cluster, so this is no problem. But its operator must know it.
+std::string SingleReplicasText(const StatusResponse& status) {
+  uint64_t replicas = 0;
+  for (const StoreStatus& store : status.stores()) replicas += store.peers();
+  if (replicas == 0 || replicas >= 2 * status.regions()) return "";
+  return fmt::format("at least {} only one replica, so a lost disk loses data\n",
+                     Counted(std::min(2 * status.regions() - replicas, status.regions()),
+                             "region has", "regions have"));
+}
+
 void AddTimeProblems(const StatusResponse& status, std::vector<std::string>& problems) {
   if (status.short_gc_lag_ms() > 0) {
     problems.push_back(
@@ -198,6 +208,7 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
   const std::vector<std::string> problems = StatusProblems(status);
   if (problems.empty()) text += "all is well\n";
   for (const std::string& problem : problems) text += "PROBLEM: " + problem + "\n";
+  text += SingleReplicasText(status);
   if (status.regions_in_repair() > 0) {
     text += fmt::format("PD repairs {}; `nokv region list` shows their replicas\n",
                         Counted(status.regions_in_repair(), "region", "regions"));

@@ -42,6 +42,13 @@ TEST_CASE("a cluster in which all is well says so", "[cli]") {
   CHECK(StatusJson(status, "pd:2379")["is_well"] == true);
 }
 
+TEST_CASE("the status tells of regions that have only one replica", "[cli]") {
+  pd::v1::StatusResponse status = MakeStatus();
+  CHECK_THAT(StatusText(status, "pd:2379"), !Contains("only one replica"));
+  status.set_regions(10);
+  CHECK_THAT(StatusText(status, "pd:2379"), Contains("at least 8 regions have only one replica"));
+}
+
 TEST_CASE("a silent store without replicas is no problem", "[cli]") {
   pd::v1::StatusResponse status = MakeStatus();
   status.mutable_stores(1)->set_is_silent(true);
