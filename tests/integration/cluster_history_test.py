@@ -5,8 +5,9 @@ move. Some clients send pipelines with scripts and MULTI blocks, which must be a
 
 usage: cluster_history_test.py FOLDER_OF_PROGRAMS STALLED_DISK_LIBRARY [unittest arguments]
 
-With NOKV_TEST_SCALE=long rounds are longer and more, and there are mixed ones. NOKV_TEST_SEED
-repeats the choices of a run, though not its timing. A failed test leaves its histories and logs.
+With NOKV_TEST_SCALE=long rounds are longer and more, and there are mixed ones, whose number
+NOKV_TEST_ROUNDS sets. NOKV_TEST_SEED repeats the choices of a run, though not its timing. A failed
+test leaves its histories and logs.
 """
 
 import collections
@@ -33,7 +34,7 @@ NETWORK_REFUSAL = None
 IS_LONG = os.environ.get("NOKV_TEST_SCALE") == "long"
 SEED = int(os.environ.get("NOKV_TEST_SEED") or random.randrange(1 << 32))
 ROUNDS = 4 if IS_LONG else 1
-MIXED_ROUNDS = 40
+MIXED_ROUNDS = int(os.environ.get("NOKV_TEST_ROUNDS") or 40)
 ROUND_SECONDS = 30 if IS_LONG else 18
 CLIENTS = 12
 PIPELINE_CLIENTS = 4  # Of these.

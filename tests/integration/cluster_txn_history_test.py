@@ -4,8 +4,9 @@ paused, packets lost and disks stalled, and while regions split, merge and move.
 
 usage: cluster_txn_history_test.py FOLDER_OF_PROGRAMS STALLED_DISK_LIBRARY [unittest arguments]
 
-With NOKV_TEST_SCALE=long rounds are longer and more. NOKV_TEST_SEED repeats the choices of a run,
-though not its timing. A failed test leaves its histories and logs.
+With NOKV_TEST_SCALE=long rounds are longer and more. NOKV_TEST_ROUNDS sets their number.
+NOKV_TEST_SEED repeats the choices of a run, though not its timing.
+A failed test leaves its histories and logs.
 """
 
 import collections
@@ -29,7 +30,7 @@ from cluster_history_cluster import HOSTS, Cluster
 PROGRAMS = STALLED_DISK = NETWORK = None  # Set below.
 IS_LONG = os.environ.get("NOKV_TEST_SCALE") == "long"
 SEED = int(os.environ.get("NOKV_TEST_SEED") or random.randrange(1 << 32))
-ROUNDS = 20 if IS_LONG else 1
+ROUNDS = int(os.environ.get("NOKV_TEST_ROUNDS") or (20 if IS_LONG else 1))
 ROUND_SECONDS = 60 if IS_LONG else 15
 CLIENTS = 12
 CHECK_SECONDS = 120
