@@ -180,7 +180,8 @@ TEST_CASE("no operation fails while regions split, move and merge", "[client][tx
                           .turn_owner = 7};
     const std::string value = std::to_string(round);
     for (const std::string& key : keys) request.mutations.push_back({.key = key, .value = value});
-    REQUIRE(f.Show(f.blocking.Commit(std::move(request))) == "committed");
+    const auto outcome = f.blocking.Commit(std::move(request));
+    REQUIRE(f.Show(outcome) == "committed");
 
     const auto values = f.blocking.BatchGet({.keys = keys, .at = f.Now()});
     REQUIRE(values.ok());
