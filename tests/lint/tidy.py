@@ -142,18 +142,18 @@ class Results:
         return text
 
     def of_group(self, group: list[pathlib.Path]) -> list[str]:
-        """The same for files of one target. Those that can't be checked together are checked alone."""
+        """The same for files of one target. Only files that don't pass together are checked alone."""
         missing = [source for source in group if not self.place(source).exists()]
         if len(missing) > 1:
             command = self.sources.commands[missing[0]]
             done = tidy_together.check(missing, command, self.sources.root / ".clang-tidy")
             findings = findings_in(self.text_of(done, missing[0]))
             if not any(finding.stops_the_check for finding in findings):
+                places = {self.sources.root / finding.path for finding in findings}
                 for source in missing:
-                    if tidy_together.compiles_alone(source, command):
-                        own = {path.resolve() for path in self.sources.with_includes(source)}
-                        self.keep(source, "".join(finding.text + "\n" for finding in findings
-                                                  if self.sources.root / finding.path in own))
+                    is_clean = places.isdisjoint(path.resolve() for path in self.sources.with_includes(source))
+                    if is_clean and tidy_together.compiles_alone(source, command):
+                        self.keep(source, "")
         return [self.of(source) for source in group]
 
     def text_of(self, done: subprocess.CompletedProcess[str], source: pathlib.Path) -> str:
