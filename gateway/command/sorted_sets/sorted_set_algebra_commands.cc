@@ -23,6 +23,11 @@ enum class ScoredOperation { kUnion, kInter, kDiff };
 enum class Aggregate { kSum, kMin, kMax };
 
 struct Source {
+  // For emplace_back(). GCC 12 warns wrongly about the move of a new variant.
+  explicit Source(types::SortedSet&& set) : value(std::move(set)) {}
+
+  explicit Source(types::Set&& set) : value(std::move(set)) {}
+
   std::variant<types::SortedSet, types::Set> value;
   double weight = 1;
 
@@ -48,11 +53,11 @@ absl::StatusOr<bool> AddSource(Call& call, std::string_view key, std::vector<Sou
   ASSIGN_OR_RETURN(const backend::Object* object, call.keyspace.Find(call.database, key));
   if (object != nullptr && object->type == backend::ObjectType::kSet) {
     CountLookup(call, object);
-    sources->push_back({types::Set(call.keyspace, call.database, key, object)});
+    sources->emplace_back(types::Set(call.keyspace, call.database, key, object));
     return true;
   }
   ASSIGN_OR_RETURN(std::optional<types::SortedSet> set, FindSortedSet(call, key));
-  if (set) sources->push_back({*std::move(set)});
+  if (set) sources->emplace_back(*std::move(set));
   return set.has_value();
 }
 
