@@ -11,6 +11,7 @@
 
 #include "engine/base/status.h"
 #include "proto/pd.pb.h"
+#include "proto/pd_group.pb.h"
 
 #include <functional>
 
@@ -79,6 +80,20 @@ class PdClient {
 
   virtual void GetHot(v1::HotRequest /*request*/, Done<v1::HotResponse> done) {
     done(UnimplementedError("this client does not support hot keys"));
+  }
+
+  // --- PD's members. An older PD answers Unimplemented, and so do the defaults for fake clients.
+  virtual void GetMembers(v1::MembersRequest /*request*/, Done<v1::MembersResponse> done) {
+    done(UnimplementedError("this client does not know PD's members"));
+  }
+
+  virtual void RemoveMember(v1::RemoveMemberRequest /*request*/,
+                            Done<v1::RemoveMemberResponse> done) {
+    done(UnimplementedError("this client does not change PD's members"));
+  }
+
+  virtual void MoveLeader(v1::MoveLeaderRequest /*request*/, Done<v1::MoveLeaderResponse> done) {
+    done(UnimplementedError("this client does not change PD's leader"));
   }
 };
 
