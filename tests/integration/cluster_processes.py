@@ -46,11 +46,34 @@ def missing(programs):
     return None
 
 
-def topology(folder, stores=3, slot_regions=2, borders=()):
+def pd_name(number):
+    """The name of a PD's process and directory. The first keeps that of a single PD."""
+    return "pd" if number == 1 else f"pd-{number}"
+
+
+def pd_places(topology_of_cluster):
+    """The topology's object with `addr` and `work_dir` for each PD."""
+    return topology_of_cluster["pd"].get("members", [topology_of_cluster["pd"]])
+
+
+def pd_members(programs, address):
+    """The answer of the PD at this address to `nokv pd-member list`, or None if it gives none. Each
+    member has at least `id`, `address`, `is_leader`, `is_voter` and `is_current`."""
+    shown = subprocess.run([os.path.join(programs, "nokv"), "pd-member", "list", "--json",
+                            "--pd-addr", address], stdin=subprocess.DEVNULL, capture_output=True,
+                           text=True, timeout=PATIENCE_SECONDS, check=False)
+    if shown.returncode != 0:
+        return None
+    return json.loads(shown.stdout)["members"]
+
+
+def topology(folder, stores=3, slot_regions=2, borders=(), pds=1):
     """A topology with free ports, all data in `folder`, raw regions with these borders, and some
-    regions of slots.
+    regions of slots. Several PDs are listed in `pd.members`.
     """
-    ports = free_ports(stores + 1)
+    members = [{"addr": f"127.0.0.1:{port}", "work_dir": os.path.join(folder, pd_name(number))}
+               for number, port in enumerate(free_ports(pds), start=1)]
+    ports = free_ports(stores)
     ids = range(1, stores + 1)
     bounds = [16384 * i // slot_regions for i in range(slot_regions + 1)]
     raw = [{name: key for name, key in (("start_key", start), ("end_key", end)) if key}
@@ -58,9 +81,9 @@ def topology(folder, stores=3, slot_regions=2, borders=()):
     ranges = raw + [{"start_slot": start, "end_slot": end}
                     for start, end in zip(bounds, bounds[1:])]
     return {
-        "pd": {"addr": f"127.0.0.1:{ports[0]}", "work_dir": os.path.join(folder, "pd")},
+        "pd": members[0] if pds == 1 else {"members": members},
         "store_work_dir_template": os.path.join(folder, "store-{id}"),
-        "stores": [{"store_id": i, "addr": f"127.0.0.1:{ports[i]}"} for i in ids],
+        "stores": [{"store_id": i, "addr": f"127.0.0.1:{ports[i - 1]}"} for i in ids],
         "regions": [{"id": region, **keys, "leader_store_id": 1 + region % stores,
                      "peers": [{"store_id": i, "peer_id": 1000 * i + region} for i in ids]}
                     for region, keys in enumerate(ranges, start=1)],
@@ -147,29 +170,64 @@ class Daemon:
 
 
 class Cluster:
-    """A context manager for all processes. `pd`, `stores` (by ID) and `gateway` are daemons."""
+    """A context manager for all processes. `pds`, `stores` (by ID) and `gateway` are daemons.
 
-    def __init__(self, programs, folder, stores=3, slot_regions=2, borders=()):
+    `pds`, `pd_addresses` and `metrics_of_pds` are numbered from 1, which need not be the members'
+    IDs. `pd` and `metrics_of_pd` belong to the first. `pd_address` lists all, for --pd-addr.
+    """
+
+    def __init__(self, programs, folder, stores=3, slot_regions=2, borders=(), *, pds=1):
         self.programs, self.folder = programs, folder
         os.makedirs(folder, exist_ok=True)
-        self.topology = topology(folder, stores, slot_regions, borders)
+        self.topology = topology(folder, stores, slot_regions, borders, pds)
         self.config = os.path.join(folder, "topology.json")
         self.write_config()
-        self.port, *metrics = free_ports(2 + stores)
-        self.metrics_of_store = dict(enumerate(metrics[1:], start=1))
-        self.metrics_of_pd = metrics[0]
-        pd = self.topology["pd"]
-        self.pd_address = pd["addr"]
+        self.port, *metrics = free_ports(1 + stores)
+        self.metrics_of_store = dict(enumerate(metrics, start=1))
         self.pd_flags = ["--config", self.config]  # With these flags `nokv` finds PD.
-        self.pd = self.daemon("pd", ["nokv", "pd", "--config", self.config, "--addr", pd["addr"],
-                                     "--workdir", pd["work_dir"],
-                                     "--metrics-addr", f"127.0.0.1:{self.metrics_of_pd}"])
+        self.pds, self.pd_addresses, self.metrics_of_pds = {}, {}, {}
+        for number, place in enumerate(pd_places(self.topology), start=1):
+            self.define_pd(place["addr"], "--config", self.config,
+                           *(["--member", str(number)] if pds > 1 else []))
         self.stores = {i: self.daemon(f"store-{i}", self.serve(i) + [
             "--metrics-addr", f"127.0.0.1:{port}"]) for i, port in self.metrics_of_store.items()}
         self.gateway = self.daemon("gateway", ["nokv-redis", "--config", self.config,
                                                "--addr", f"127.0.0.1:{self.port}"])
         # One key for each region of slots.
         self.keys = [self.key_in(region) for region in self.topology["regions"][1 + len(borders):]]
+
+    def define_pd(self, address, *flags):
+        """Adds a PD to `pds` without starting it. Returns its number."""
+        number = len(self.pds) + 1
+        self.pd_addresses[number], self.metrics_of_pds[number] = address, redis_server.free_port()
+        self.pds[number] = self.daemon(pd_name(number), [
+            "nokv", "pd", *flags, "--addr", address,
+            "--workdir", os.path.join(self.folder, pd_name(number)),
+            "--metrics-addr", f"127.0.0.1:{self.metrics_of_pds[number]}"])
+        return number
+
+    def add_pd(self, join=None):
+        """Starts one more PD, which joins those at `join` or the others. Returns its number."""
+        number = self.define_pd(f"127.0.0.1:{redis_server.free_port()}",
+                                "--join", join or self.pd_address)
+        self.pds[number].start()
+        return number
+
+    @property
+    def pd(self):
+        return self.pds[1]
+
+    @pd.setter
+    def pd(self, daemon):
+        self.pds[1] = daemon
+
+    @property
+    def metrics_of_pd(self):
+        return self.metrics_of_pds[1]
+
+    @property
+    def pd_address(self):
+        return ",".join(self.pd_addresses.values())
 
     def write_config(self):
         with open(self.config, "w", encoding="utf-8") as file:
@@ -195,13 +253,15 @@ class Cluster:
                       os.path.join(self.folder, name + ".log"))
 
     def daemons(self):
-        return [self.pd, *self.stores.values(), self.gateway]
+        return [*self.pds.values(), *self.stores.values(), self.gateway]
 
     def start(self, version=CLUSTER_VERSION):
         for daemon in self.daemons():
             daemon.start()
         self.wait_until_it_serves()
         self.wait_for_version(version)
+        if len(self.pds) > 1:
+            self.wait_for_pd_voters(len(self.pds))
         return self
 
     def __enter__(self):
@@ -253,6 +313,30 @@ class Cluster:
                     raise RuntimeError(f"store {store} does not become ready\n{self.ends_of_logs()}")
                 time.sleep(0.05)
 
+    def wait_for_pd_members(self, what, holds):
+        """Waits until the list of members satisfies `holds`, and returns it."""
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while True:
+            running = [self.pd_addresses[number] for number, pd in self.pds.items() if pd.runs()]
+            members = pd_members(self.programs, ",".join(running))
+            if members and holds(members):
+                return members
+            if time.monotonic() > deadline:
+                raise RuntimeError(f"PD has not {what}: {members}\n{self.ends_of_logs()}")
+            time.sleep(0.05)
+
+    def wait_for_pd_voters(self, count):
+        """Waits until so many members vote and have all records. With 3, any one may be killed."""
+        self.wait_for_pd_members(f"{count} voters", lambda members: count == sum(
+            member["is_voter"] and member["is_current"] for member in members))
+
+    def pd_leader(self):
+        """The number of the PD that leads."""
+        members = self.wait_for_pd_members("a leader", lambda members: any(
+            member["is_leader"] and member["is_current"] for member in members))
+        address = next(member["address"] for member in members if member["is_leader"])
+        return max(number for number, own in self.pd_addresses.items() if own == address)
+
     def ask(self, *words):
         return ask(self.port, *words)
 
@@ -280,15 +364,15 @@ class PlainCluster(Cluster):
     """A cluster without a topology. It has no store until join(). `stores` and `addresses` are
     numbered in the order of joining. PD may give out other IDs."""
 
-    def __init__(self, programs, folder, store_flags=()):  # pylint: disable=super-init-not-called
+    def __init__(self, programs, folder, store_flags=(), *, pds=1):  # pylint: disable=super-init-not-called
         self.programs, self.folder, self.store_flags = programs, folder, store_flags
         os.makedirs(folder, exist_ok=True)
-        pd_port, self.port, self.metrics_of_pd = free_ports(3)
-        self.pd_address = f"127.0.0.1:{pd_port}"
+        self.port = redis_server.free_port()
+        addresses = [f"127.0.0.1:{port}" for port in free_ports(pds)]
+        self.pds, self.pd_addresses, self.metrics_of_pds = {}, {}, {}
+        for address in addresses:
+            self.define_pd(address, *(["--join", ",".join(addresses)] if pds > 1 else []))
         self.pd_flags = ["--pd-addr", self.pd_address]
-        self.pd = self.daemon("pd", ["nokv", "pd", "--addr", self.pd_address,
-                                     "--workdir", os.path.join(folder, "pd"),
-                                     "--metrics-addr", f"127.0.0.1:{self.metrics_of_pd}"])
         self.stores, self.addresses, self.metrics_of_store = {}, {}, {}
         self.gateway = self.daemon("gateway", ["nokv-redis", *self.pd_flags,
                                                "--addr", f"127.0.0.1:{self.port}"])
