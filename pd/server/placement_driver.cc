@@ -49,8 +49,7 @@ std::string VersionStatus::Explain() const {
   return text;
 }
 
-absl::StatusOr<std::unique_ptr<PlacementDriver>> PlacementDriver::Open(
-    const PlacementOptions& options, const PlacementEnvironment& env) {
+absl::Status CheckOptions(const PlacementOptions& options) {
   if (options.gc.lag_ms < kGcLagMsMin || options.gc.lag_ms > kGcLagMsMax) {
     return InvalidArgumentError("the GC lag is {} ms; {} to {} ms are allowed", options.gc.lag_ms,
                                 kGcLagMsMin, kGcLagMsMax);
@@ -62,24 +61,41 @@ absl::StatusOr<std::unique_ptr<PlacementDriver>> PlacementDriver::Open(
   if (options.merge_after < absl::ZeroDuration()) {
     return InvalidArgumentError("the time before a merge must not be negative");
   }
-  uint64_t process = 0;  // A new directory also uses it as the cluster ID.
-  while (process == 0) process = env.random.Next();
+  return absl::OkStatus();
+}
+
+uint64_t NewIdentity(Random& random) {
+  uint64_t identity = 0;
+  while (identity == 0) identity = random.Next();
+  return identity;
+}
+
+absl::StatusOr<std::unique_ptr<PlacementDriver>> PlacementDriver::Open(
+    const PlacementOptions& options, const PlacementEnvironment& env) {
+  RETURN_IF_ERROR(CheckOptions(options));
   SavedState saved;
   ASSIGN_OR_RETURN(
       std::unique_ptr<PdStorage> storage,
       PdStorage::Open({.directory = options.directory,
                        .cluster_id = options.cluster_id,
-                       .new_cluster_id = process,
+                       .new_cluster_id = NewIdentity(env.random),
                        .environment = {&env.files, &env.clock, &env.database_executor}},
                       &saved));
+  return Resume(options, env, std::move(storage), saved);
+}
+
+std::unique_ptr<PlacementDriver> PlacementDriver::Resume(const PlacementOptions& options,
+                                                         const PlacementEnvironment& env,
+                                                         std::shared_ptr<StateWriter> writer,
+                                                         const SavedState& saved) {
   std::unique_ptr<PlacementDriver> driver(
-      new PlacementDriver(options, env, std::move(storage), saved, process));
+      new PlacementDriver(options, env, std::move(writer), saved, NewIdentity(env.random)));
   driver->Load(saved);
   return driver;
 }
 
 PlacementDriver::PlacementDriver(const PlacementOptions& options, const PlacementEnvironment& env,
-                                 std::unique_ptr<PdStorage> storage, const SavedState& saved,
+                                 std::shared_ptr<StateWriter> storage, const SavedState& saved,
                                  uint64_t process)
     : options_(options),
       env_(env),

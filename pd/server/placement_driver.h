@@ -1,12 +1,12 @@
 // PD, the placement driver: knows where regions are, and issues timestamps and IDs.
 //
 // Combines the cluster state, timestamps, IDs and their storage. Its interface uses plain structs,
-// and the network service only translates. One process owns a directory. PD is not replicated, but
-// replication would not change this interface.
+// and the network service only translates. In a group of PDs, each leader has a driver of its own,
+// which lives for one term (pd/group).
 //
-// Timestamps, IDs, the cluster ID and decisions of administrators are durable when a call returns.
-// Reported regions are kept in memory and saved a little later. If a crash loses them, their
-// leaders report them again.
+// Timestamps, IDs, the cluster ID and decisions of administrators are saved when a call returns;
+// see `StateWriter` for what that means. Reported regions are kept in memory and saved a little
+// later. If a crash loses them, their leaders report them again.
 //
 // Thread-safety: safe, except that the destructor must run alone. Calls may wait for the disk.
 #pragma once
@@ -76,7 +76,7 @@ struct PlacementOptions {
 struct PlacementEnvironment {
   vfs::FileSystem& files;
   Clock& clock;
-  Random& random;  // Used only by Open().
+  Random& random;  // Used only by Open() and Resume().
   // Runs PD's background tasks, which may wait for tasks of the database. So `database_executor`
   // must have its own threads, unless one thread runs everything (ManualExecutor).
   Executor& executor;
@@ -204,12 +204,25 @@ struct PlacementStats {
   uint64_t kept_borders = 0;
 };
 
+// Returns InvalidArgument for invalid options.
+absl::Status CheckOptions(const PlacementOptions& options);
+
+// A random number that is not 0.
+uint64_t NewIdentity(Random& random);
+
 class PlacementDriver {
  public:
   // Opens PD's directory. Returns the errors of PdStorage::Open(), and InvalidArgument for invalid
   // options.
   static absl::StatusOr<std::unique_ptr<PlacementDriver>> Open(const PlacementOptions& options,
                                                                const PlacementEnvironment& env);
+
+  // Continues from `saved`, and ignores the directory of `options`, `env.files` and
+  // `env.database_executor`. The options must have passed CheckOptions().
+  static std::unique_ptr<PlacementDriver> Resume(const PlacementOptions& options,
+                                                 const PlacementEnvironment& env,
+                                                 std::shared_ptr<StateWriter> writer,
+                                                 const SavedState& saved);
 
   // Saves changed regions. If that fails, their leaders report them again.
   ~PlacementDriver();
@@ -310,7 +323,7 @@ class PlacementDriver {
 
  private:
   PlacementDriver(const PlacementOptions& options, const PlacementEnvironment& env,
-                  std::unique_ptr<PdStorage> storage, const SavedState& saved, uint64_t process);
+                  std::shared_ptr<StateWriter> storage, const SavedState& saved, uint64_t process);
 
   void Load(const SavedState& saved);
   uint64_t NowMs() const;
@@ -372,7 +385,7 @@ class PlacementDriver {
 
   const PlacementOptions options_;
   const PlacementEnvironment env_;
-  const std::unique_ptr<PdStorage> storage_;
+  const std::shared_ptr<StateWriter> storage_;
   const uint64_t cluster_id_;
   const uint64_t process_;
   const uint64_t started_ms_;

@@ -8,6 +8,7 @@ namespace nokv::pd {
 namespace {
 
 constexpr size_t kRegionsPerSave = 1000;
+constexpr size_t kKeyBytesPerSave = 1 << 20;  // In a group, a batch must fit into a log entry.
 
 }  // namespace
 
@@ -68,7 +69,12 @@ absl::Status PlacementDriver::SaveBatchLocked() {
   saving_since_ms_ = NowMs();
   ++batches_begun_;
   std::set<RegionId> regions;
-  while (!dirty_regions_.empty() && regions.size() < kRegionsPerSave) {
+  size_t key_bytes = 0;
+  while (!dirty_regions_.empty() && regions.size() < kRegionsPerSave &&
+         key_bytes < kKeyBytesPerSave) {
+    if (const KnownRegion* const known = cluster_.regions().Find(*dirty_regions_.begin())) {
+      key_bytes += known->region.start_key.size() + known->region.end_key.size();
+    }
     regions.insert(dirty_regions_.extract(dirty_regions_.begin()));
   }
   const StateChanges changes = TakeChangesLocked(regions);
@@ -170,8 +176,9 @@ void PlacementDriver::RequestSaveOfRest() {
 }
 
 // Saves one batch, and requests another task if there are more changes. Does nothing if another
-// save is running.
+// save is running, or if the writer is busy. Then the next heartbeat requests a save again.
 void PlacementDriver::SaveInBackground() {
+  if (storage_->IsBusy()) return;
   bool has_more = false;
   {
     MutexLock lock(mutex_);

@@ -1,6 +1,6 @@
 # Implements the calls of proto/pd.proto, without a network.
 nokv_library(pd_service
-  SOURCES service.cc translate.cc
+  SOURCES heartbeat_session.cc service.cc translate.cc
   DEPS nokv::base nokv::pd nokv::proto nokv::region_proto)
 
 nokv_test(pd_service_test

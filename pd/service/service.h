@@ -78,26 +78,4 @@ class Service {
   TaskGroup tasks_;  // Destroyed first, because its tasks use the other members.
 };
 
-// The state of one Heartbeats stream. It belongs to one store.
-//
-// Thread-safety: none. Pass the next message only after the reply to the previous one.
-class HeartbeatSession {
- public:
-  // `service` must outlive the session. The session must outlive all replies.
-  explicit HeartbeatSession(Service& service) : service_(service) {}
-
-  // Handles one message. Returns FailedPrecondition for regions if the store was not admitted on
-  // this stream, and for a message whose store ID or cluster ID differs from earlier ones. After an
-  // error, the caller should end the stream.
-  void Handle(v1::HeartbeatRequest request, Reply<v1::HeartbeatResponse> reply);
-
- private:
-  void HandleStore(v1::StoreHeartbeatRequest request, Reply<v1::HeartbeatResponse> reply);
-  void HandleRegions(v1::RegionHeartbeatRequest request, Reply<v1::HeartbeatResponse> reply);
-
-  Service& service_;
-  uint64_t cluster_id_ = 0;  // Both IDs are 0 until the store is admitted.
-  uint64_t store_id_ = 0;
-};
-
 }  // namespace nokv::pd

@@ -2,6 +2,7 @@
 
 #include "engine/vfs/fault_file_system.h"
 #include "engine/vfs/mem_file_system.h"
+#include "pd/service/heartbeat_session.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,6 +1,6 @@
 # Stores PD's state in its own embedded database.
 nokv_library(pd_storage
-  SOURCES pd_storage.cc records.cc
+  SOURCES pd_storage.cc records.cc state_writer.cc
   DEPS nokv::base nokv::db nokv::pd_gc nokv::pd_model)
 
 nokv_test(pd_storage_test

@@ -15,8 +15,6 @@ constexpr uint64_t kMemoryBytes = 64 << 20;
 Options DatabaseOptions(const StorageOptions& options) {
   Options database;
   database.directory = options.directory;
-  database.durability =
-      Injected(Fault::kWindowSavedWithoutSync) ? Durability::kProcess : Durability::kPower;
   database.memory_bytes = kMemoryBytes;
   database.environment = options.environment;
   return database;
@@ -66,26 +64,34 @@ absl::Status CheckOwner(const StorageOptions& options) {
 absl::StatusOr<std::unique_ptr<PdStorage>> PdStorage::Open(const StorageOptions& options,
                                                            SavedState* found) {
   NOKV_CHECK(options.new_cluster_id != 0);
-  RETURN_IF_ERROR(CheckOwner(options));
-  ASSIGN_OR_RETURN(std::unique_ptr<DB> db, DB::Open(DatabaseOptions(options)));
-  std::unique_ptr<PdStorage> storage(new PdStorage(std::move(db)));
-  *found = {};
-  RETURN_IF_ERROR(storage->Load(options, found));
+  ASSIGN_OR_RETURN(std::unique_ptr<PdStorage> storage, OpenDirectory(options));
+  if (storage->cluster_id() == 0) {
+    RETURN_IF_ERROR(storage->SetClusterId(options.cluster_id != 0 ? options.cluster_id
+                                                                  : options.new_cluster_id));
+  }
+  RETURN_IF_ERROR(storage->Load(found));
   return storage;
 }
 
-absl::Status PdStorage::Load(const StorageOptions& options, SavedState* found) {
-  ASSIGN_OR_RETURN(found->cluster_id, ClusterOf(*db_, options));
-  if (found->cluster_id != 0) return LoadRecords(found);
-  found->cluster_id = options.cluster_id != 0 ? options.cluster_id : options.new_cluster_id;
-  if (Injected(Fault::kClusterIdToldBeforeSaved)) return absl::OkStatus();
-  WriteBatch batch;
-  batch.Set(kClusterKey, EncodeClusterId(found->cluster_id));
-  return Write(batch);
+absl::StatusOr<std::unique_ptr<PdStorage>> PdStorage::OpenDirectory(const StorageOptions& options) {
+  RETURN_IF_ERROR(CheckOwner(options));
+  ASSIGN_OR_RETURN(std::unique_ptr<DB> db, DB::Open(DatabaseOptions(options)));
+  ASSIGN_OR_RETURN(const uint64_t cluster_id, ClusterOf(*db, options));
+  return std::unique_ptr<PdStorage>(new PdStorage(std::move(db), cluster_id));
 }
 
-absl::Status PdStorage::LoadRecords(SavedState* found) {
-  const std::unique_ptr<Iterator> it = db_->NewIterator();
+absl::Status PdStorage::SetClusterId(uint64_t cluster_id, WriteBatch batch) {
+  NOKV_CHECK(cluster_id != 0 && cluster_id_ == 0);
+  batch.Set(kClusterKey, EncodeClusterId(cluster_id));
+  if (!Injected(Fault::kClusterIdToldBeforeSaved)) RETURN_IF_ERROR(Write(batch));
+  cluster_id_ = cluster_id;
+  return absl::OkStatus();
+}
+
+absl::Status PdStorage::Load(SavedState* found) {
+  *found = {};
+  found->cluster_id = cluster_id_;
+  const std::unique_ptr<Iterator> it = db_->NewIterator({.upper_bound = std::string(kRecordsEnd)});
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     const std::string_view key = it->key();
     const std::string_view value = it->value();
@@ -129,7 +135,16 @@ absl::Status PdStorage::LoadRecords(SavedState* found) {
 }
 
 absl::Status PdStorage::Write(const WriteBatch& batch) {
-  const absl::Status status = db_->Write(batch);
+  if (Injected(Fault::kWindowSavedWithoutSync)) return WriteWithoutSync(batch);
+  return WriteAt(Durability::kPower, batch);
+}
+
+absl::Status PdStorage::WriteWithoutSync(const WriteBatch& batch) {
+  return WriteAt(Durability::kProcess, batch);
+}
+
+absl::Status PdStorage::WriteAt(Durability durability, const WriteBatch& batch) {
+  const absl::Status status = db_->Write(batch, {.durability = durability});
   if (status.ok()) return status;
   if (!absl::IsResourceExhausted(status)) {
     MutexLock lock(mutex_);
@@ -141,48 +156,6 @@ absl::Status PdStorage::Write(const WriteBatch& batch) {
 absl::Status PdStorage::health() {
   MutexLock lock(mutex_);
   return health_;
-}
-
-absl::Status PdStorage::WriteMark(std::string_view key, uint64_t high_water_mark) {
-  WriteBatch batch;
-  batch.Set(key, EncodeMark(high_water_mark));
-  return Write(batch);
-}
-
-absl::Status PdStorage::SaveIdMark(uint64_t high_water_mark) {
-  return WriteMark(kIdMarkKey, high_water_mark);
-}
-
-absl::Status PdStorage::SaveTimeMark(uint64_t high_water_ms) {
-  return WriteMark(kTimeMarkKey, high_water_ms);
-}
-
-absl::Status PdStorage::Save(const StateChanges& changes) {
-  WriteBatch batch;
-  for (const RegionId id : changes.removed_regions) batch.Delete(KeyOf(id));
-  for (const Region& region : changes.regions) {
-    const auto wanted = changes.replicas_wanted.find(region.id);
-    const bool has_wanted = wanted != changes.replicas_wanted.end();
-    batch.Set(KeyOf(region.id), EncodeRegion(region, has_wanted ? wanted->second : 0));
-  }
-  for (const StoreRecord& store : changes.stores) batch.Set(KeyOf(store.id), EncodeStore(store));
-  if (changes.cluster_version.has_value()) {
-    batch.Set(kClusterVersionKey, EncodeClusterVersion(*changes.cluster_version));
-  }
-  if (changes.gc_limits.has_value()) {
-    batch.Set(kGcLimitsKey, EncodeGcLimits(*changes.gc_limits));
-  }
-  for (const std::string& name : changes.removed_gc_holds) batch.Delete(KeyOfGcHold(name));
-  for (const GcHold& hold : changes.gc_holds) batch.Set(KeyOfGcHold(hold.name), EncodeGcHold(hold));
-  if (changes.founder.has_value()) batch.Set(kFounderKey, EncodeFounder(*changes.founder));
-  if (changes.scheduling.has_value()) {
-    batch.Set(kSchedulingKey, EncodeScheduling(*changes.scheduling));
-  }
-  for (const std::string& key : changes.released_borders) batch.Delete(KeyOfBorder(key));
-  for (const std::string& key : changes.kept_borders) batch.Set(KeyOfBorder(key), EncodeBorder());
-  for (const RegionId id : changes.ended_moves) batch.Delete(KeyOfMove(id));
-  for (const auto& [id, move] : changes.moves) batch.Set(KeyOfMove(id), EncodeMove(move));
-  return batch.empty() ? absl::OkStatus() : Write(batch);
 }
 
 }  // namespace nokv::pd

@@ -13,12 +13,13 @@
 #include "pd/gc/gc_state.h"
 #include "pd/model/scheduling.h"
 #include "pd/model/store.h"
+#include "pd/storage/state_writer.h"
 #include "region/region.h"
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -50,29 +51,7 @@ struct SavedState {
   std::map<RegionId, ReplicaMove> moves;
 };
 
-// Changes that are written as one batch.
-struct StateChanges {
-  std::vector<Region> regions = {};
-  // Contains those of `regions` whose wanted number of voters differs from the present one. Only
-  // from cluster version 3 on, because older programs can't read it.
-  std::map<RegionId, uint64_t> replicas_wanted = {};
-  std::vector<RegionId> removed_regions = {};
-  std::vector<StoreRecord> stores = {};  // Contain an incarnation only from cluster version 3 on.
-  std::optional<uint32_t> cluster_version = {};
-  // Only from cluster version 2 on, because older programs refuse a directory with these records.
-  std::optional<GcLimits> gc_limits = {};
-  std::vector<GcHold> gc_holds = {};
-  std::vector<std::string> removed_gc_holds = {};  // Names.
-  // All others only from cluster version 4 on.
-  std::optional<StoreId> founder = {};
-  std::optional<SchedulingSettings> scheduling = {};
-  std::vector<std::string> kept_borders = {};
-  std::vector<std::string> released_borders = {};
-  std::map<RegionId, ReplicaMove> moves = {};
-  std::vector<RegionId> ended_moves = {};
-};
-
-class PdStorage {
+class PdStorage final : public StateWriter {
  public:
   // Opens the directory, or creates it for a new cluster. When this returns, `found->cluster_id` is
   // durable. Returns FailedPrecondition if the directory is in use, belongs to another cluster, or
@@ -81,24 +60,36 @@ class PdStorage {
   static absl::StatusOr<std::unique_ptr<PdStorage>> Open(const StorageOptions& options,
                                                          SavedState* found);
 
-  absl::Status SaveIdMark(uint64_t high_water_mark);
+  // Like Open(), but a new directory belongs to no cluster yet, and nothing is loaded.
+  static absl::StatusOr<std::unique_ptr<PdStorage>> OpenDirectory(const StorageOptions& options);
 
-  absl::Status SaveTimeMark(uint64_t high_water_ms);
+  // 0 until SetClusterId() has succeeded for this directory.
+  uint64_t cluster_id() const { return cluster_id_; }
 
-  absl::Status Save(const StateChanges& changes);
+  // Writes the ID together with `batch`.
+  absl::Status SetClusterId(uint64_t cluster_id, WriteBatch batch = {});
 
-  // Returns the first error of a write. Ignores a full disk, because there may be space again.
-  absl::Status health();
+  absl::Status Load(SavedState* found);
+
+  absl::Status Write(const WriteBatch& batch) override;
+
+  // A power cut may undo this write, unless a later Write() has returned.
+  absl::Status WriteWithoutSync(const WriteBatch& batch);
+
+  // Ignores a full disk, because there may be space again.
+  absl::Status health() override;
+
+  // Only for reading.
+  DB& db() { return *db_; }
 
  private:
-  explicit PdStorage(std::unique_ptr<DB> db) : db_(std::move(db)) {}
+  PdStorage(std::unique_ptr<DB> db, uint64_t cluster_id)
+      : db_(std::move(db)), cluster_id_(cluster_id) {}
 
-  absl::Status Write(const WriteBatch& batch);
-  absl::Status WriteMark(std::string_view key, uint64_t high_water_mark);
-  absl::Status Load(const StorageOptions& options, SavedState* found);
-  absl::Status LoadRecords(SavedState* found);
+  absl::Status WriteAt(Durability durability, const WriteBatch& batch);
 
   const std::unique_ptr<DB> db_;
+  std::atomic<uint64_t> cluster_id_;
 
   Mutex mutex_;
   absl::Status health_ ABSL_GUARDED_BY(mutex_);

@@ -40,6 +40,10 @@
 
 namespace nokv::pd {
 
+// All these records are in this range. A member of a group keeps its Raft log behind it.
+inline constexpr std::string_view kRecordsBegin = "!";
+inline constexpr std::string_view kRecordsEnd = "~";
+
 inline constexpr std::string_view kClusterKey = "c";
 inline constexpr std::string_view kIdMarkKey = "i";
 inline constexpr std::string_view kTimeMarkKey = "t";
