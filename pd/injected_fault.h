@@ -23,6 +23,13 @@ enum class Fault : uint8_t {
   kSeenIdGivenAgain,          // An ID that was reported in a heartbeat is allocated again.
   kClusterIdToldBeforeSaved,  // The cluster ID is returned before it is durable.
 
+  // Faults of a group. The group's simulation must detect these.
+  kDeposedLeaderAnswers,  // A leader answers without a lease or a read index.
+  kWindowNotReplicated,   // A timestamp is returned before its window is committed.
+  kOldMemoryUsed,         // A member that leads again keeps the driver of its earlier term.
+  kSaveFromEarlierTerm,   // The last save of an old driver gets into the log of a later term.
+  kJoinerInventsCluster,  // A joiner that reaches no member founds a cluster.
+
   kCount,
 };
 

@@ -10,12 +10,13 @@ function(nokv_generate name suffix generator plugin)
     COMMAND protobuf::protoc --proto_path=${PROJECT_SOURCE_DIR} --${generator}_out=${generated}
       ${plugin} proto/${name}.proto
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
-    DEPENDS errors.proto health.proto kv.proto meta.proto pd.proto raft.proto relay.proto txn.proto
+    DEPENDS errors.proto health.proto kv.proto meta.proto pd.proto pd_group.proto raft.proto
+      relay.proto txn.proto
     VERBATIM)
 endfunction()
 
 set(message_sources)
-foreach(name IN ITEMS errors health kv meta pd raft relay txn)
+foreach(name IN ITEMS errors health kv meta pd pd_group raft relay txn)
   nokv_generate(${name} .pb cpp "")
   list(APPEND message_sources ${generated}/proto/${name}.pb.cc)
 endforeach()
@@ -30,7 +31,7 @@ if(NOT NOKV_GRPC)
 endif()
 
 set(service_sources)
-foreach(name IN ITEMS health kv pd raft relay txn)
+foreach(name IN ITEMS health kv pd pd_group raft relay txn)
   nokv_generate(${name} .grpc.pb grpc --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN})
   list(APPEND service_sources ${generated}/proto/${name}.grpc.pb.cc)
 endforeach()

@@ -3,6 +3,7 @@
 // that was released must never change.
 #include "proto/kv.pb.h"
 #include "proto/pd.pb.h"
+#include "proto/pd_group.pb.h"
 #include "proto/raft.pb.h"
 #include "proto/relay.pb.h"
 #include "proto/txn.pb.h"
@@ -76,6 +77,7 @@ TEST_CASE("the contracts between processes are those that were written down", "[
   Describe(*raft::v1::Frame::descriptor()->file(), done, now);
   Describe(*txn::v1::Mutation::descriptor()->file(), done, now);
   Describe(*relay::v1::RelayRequest::descriptor()->file(), done, now);
+  Describe(*pd::v1::Parcel::descriptor()->file(), done, now);
   if (std::getenv("NOKV_WRITE_CONTRACTS") != nullptr) std::ofstream(NOKV_CONTRACTS) << now.str();
 
   std::ifstream file(NOKV_CONTRACTS);

@@ -1,0 +1,106 @@
+#include "pd/group/group.h"
+
+#include <utility>
+
+namespace nokv::pd {
+namespace {
+
+constexpr absl::Duration kParcelTimeout = absl::Seconds(1);
+constexpr absl::Duration kPageTimeout = absl::Seconds(5);
+constexpr uint64_t kWriteAgainMs = 200;
+
+Moment MomentOf(Clock& clock) {
+  return {.monotonic_ms = clock.MonotonicNanos() / 1'000'000, .wall_ms = clock.WallMillis()};
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Group>> Group::Open(const MemberOptions& options,
+                                                   const MemberEnvironment& env, PdStorage& storage,
+                                                   const v1::MemberState& state) {
+  const v1::Member* const self = FindMember(state.roster(), state.member_id());
+  if (self != nullptr && self->address() != options.address) {
+    return FailedPreconditionError(
+        "{0}: belongs to PD member {1} at {2}, not at {3}. Start it with --advertise-addr {2}, or "
+        "remove the member and join with an empty directory",
+        options.placement.directory, self->id(), self->address(), options.address);
+  }
+  ASSIGN_OR_RETURN(std::unique_ptr<MemberLog> log, MemberLog::Load(storage.db(), state));
+  ASSIGN_OR_RETURN(std::unique_ptr<Replica> replica,
+                   Replica::Create({.cluster_id = storage.cluster_id(),
+                                    .address = options.address,
+                                    .seed = env.random.Next(),
+                                    .log_entries_kept = options.log_entries_kept},
+                                   std::move(log), MomentOf(env.clock)));
+  return std::unique_ptr<Group>(new Group(options, env, storage, std::move(replica)));
+}
+
+Group::Group(const MemberOptions& options, const MemberEnvironment& env, PdStorage& storage,
+             std::unique_ptr<Replica> replica)
+    : options_(options),
+      env_(env),
+      storage_(storage),
+      clock_(env.clock),
+      replica_(std::move(replica)),
+      writes_(env.log_executor) {}
+
+void Group::Tick() {
+  Drive([this](Replica& replica) {
+    replica.RunPeriodicTasks();
+    clock_.set_offset_ms(replica.clock_offset_ms());
+  });
+  std::optional<LogWrite> write;
+  {
+    MutexLock lock(mutex_);
+    if (MomentOf(env_.clock).monotonic_ms >= write_again_ms_) write.swap(failed_write_);
+  }
+  if (write.has_value()) Write(*std::move(write));
+}
+
+void Group::Drive(absl::FunctionRef<void(Replica&)> input) {
+  Work work;
+  {
+    // Read the clock under the lock. Otherwise a lease could look valid after a pause.
+    MutexLock lock(mutex_);
+    replica_->SetTime(MomentOf(env_.clock));
+    input(*replica_);
+    work = replica_->TakeWork();
+  }
+  for (Work::Call& call : work.calls) Call(std::move(call));
+  if (work.write.has_value()) Write(*std::move(work.write));
+  for (const Release& release : work.released) release(absl::OkStatus());
+  for (const Release& release : work.cancelled) {
+    release(absl::CancelledError("the leader has changed"));
+  }
+}
+
+void Group::Call(Work::Call call) {
+  const bool is_copy = call.request.has_copy();
+  env_.network.Call(
+      call.address, std::move(call.request), is_copy ? kPageTimeout : kParcelTimeout,
+      [this, is_copy, to = call.to](const absl::StatusOr<v1::MemberResponse>& response) {
+        Drive([&](Replica& replica) {
+          if (is_copy) return replica.OnPage(response);
+          replica.OnParcelAnswered(to, response);
+        });
+      });
+}
+
+void Group::Write(LogWrite write) {
+  writes_.Submit(Priority::kHigh, [this, write = std::move(write)]() mutable {
+    const absl::Status status =
+        write.must_sync ? storage_.Write(write.batch) : storage_.WriteWithoutSync(write.batch);
+    if (status.ok()) return Drive([](Replica& replica) { replica.OnWritten(); });
+    MutexLock lock(mutex_);
+    failed_write_ = std::move(write);
+    write_again_ms_ = MomentOf(env_.clock).monotonic_ms + kWriteAgainMs;
+  });
+}
+
+absl::StatusOr<v1::RecordPage> Group::CopyRecords(const v1::CopyRecordsRequest& request) {
+  ASSIGN_OR_RETURN(v1::RecordPage page, Read(&Replica::BeginPage));
+  RETURN_IF_ERROR(ReadPage(storage_.db(), request.start_key(), options_.page_bytes, page));
+  return page;
+}
+
+}  // namespace nokv::pd

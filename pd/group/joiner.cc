@@ -1,0 +1,146 @@
+#include "pd/group/joiner.h"
+
+#include "pd/group/roster.h"
+#include "pd/group/wire.h"
+#include "pd/injected_fault.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace nokv::pd {
+namespace {
+
+constexpr absl::Duration kJoinTimeout = absl::Seconds(2);
+constexpr uint64_t kJoinAgainNanos = 100'000'000;
+
+}  // namespace
+
+Joiner::Joiner(const MemberOptions& options, const MemberEnvironment& env)
+    : options_(options),
+      env_(env),
+      identity_(NewIdentity(env.random)),
+      started_nanos_(env.clock.MonotonicNanos()) {
+  for (const std::string& address : options.join) {
+    if (address != options.address) targets_.try_emplace(address);
+  }
+}
+
+bool Joiner::MayFoundLocked() const {
+  if (targets_.empty()) {
+    return absl::Nanoseconds(env_.clock.MonotonicNanos() - started_nanos_) >=
+           options_.listen_before_founding;
+  }
+  return options_.join.front() == options_.address &&
+         std::all_of(targets_.begin(), targets_.end(),
+                     [](const auto& item) { return item.second.is_empty; });
+}
+
+void Joiner::Tick() {
+  std::vector<std::string> due;
+  {
+    MutexLock lock(mutex_);
+    if (admission_.has_value() || !failure_.ok()) return;
+    if (MayFoundLocked()) {
+      admission_.emplace();
+      return;
+    }
+    for (auto& [address, target] : targets_) {
+      if (target.is_calling || env_.clock.MonotonicNanos() < target.next_call_nanos) continue;
+      target.is_calling = true;
+      due.push_back(address);
+    }
+  }
+  v1::MemberRequest request;
+  request.mutable_join()->set_cluster_id(options_.placement.cluster_id);
+  request.mutable_join()->set_identity(identity_);
+  request.mutable_join()->set_address(options_.address);
+  for (const std::string& address : due) {
+    env_.network.Call(address, request, kJoinTimeout,
+                      std::bind_front(&Joiner::OnAnswer, this, address));
+  }
+}
+
+void Joiner::OnAnswer(const std::string& address,
+                      const absl::StatusOr<v1::MemberResponse>& response) {
+  const absl::Status status = response.ok() ? ErrorOf(*response) : response.status();
+  MutexLock lock(mutex_);
+  if (admission_.has_value() || !failure_.ok()) return;
+  if (status.ok() && response->join().cluster_id() != 0) {
+    admission_ = response->join();
+  } else if (absl::IsUnimplemented(status)) {
+    failure_ = FailedPreconditionError(
+        "can't join {}: it is no PD, or its program is too old for a group; upgrade it first",
+        address);
+  } else if (absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status)) {
+    failure_ = FailedPreconditionError("can't join {}: {}", address, StdView(status.message()));
+  } else if (Injected(Fault::kJoinerInventsCluster) && !response.ok()) {
+    admission_.emplace();
+  }
+  targets_[address] = {
+      .next_call_nanos = env_.clock.MonotonicNanos() + kJoinAgainNanos,
+      .is_empty = status.ok(),
+      .problem = std::string(status.ok() ? "it has no cluster yet" : StdView(status.message()))};
+}
+
+void Joiner::NoteCalled(const v1::Parcel& parcel) {
+  MutexLock lock(mutex_);
+  // With targets, the caller may just have admitted this process. If not, it refuses the join.
+  if (!targets_.empty() || admission_.has_value()) return;
+  failure_.Update(FailedPreconditionError(
+      "{0} is empty, but {1} is the address of PD member {2} of cluster {3:016x}. If its directory "
+      "is lost, run `nokv pd-member remove {2} --pd-addr {4}`, and start this one with --join {4}",
+      options_.placement.directory, options_.address, parcel.to_id(), parcel.cluster_id(),
+      parcel.from_address()));
+}
+
+absl::Status Joiner::CheckTargets(uint64_t cluster_id, const v1::Roster& roster) {
+  const auto refuse = [this, cluster_id](const std::string& address, const std::string& whose) {
+    return FailedPreconditionError(
+        "can't join {}{}: {} belongs to cluster {:016x}; only an empty directory can join", address,
+        whose, options_.placement.directory, cluster_id);
+  };
+  const std::vector<std::string>& join = options_.join;
+  // A single PD has joined nobody. But it may have founded its cluster with this list.
+  if (roster.highest_id() == 1 && !join.empty() &&
+      std::find(join.begin(), join.end(), options_.address) == join.end()) {
+    return refuse(join.front(), "");
+  }
+  v1::MemberRequest request;
+  request.mutable_members();
+  for (const std::string& address : join) {
+    if (FindMemberAt(roster, address) != nullptr) continue;
+    env_.network.Call(
+        address, request, kJoinTimeout,
+        [this, refuse, address, cluster_id](const absl::StatusOr<v1::MemberResponse>& response) {
+          const uint64_t theirs = response.ok() ? response->members().cluster_id() : 0;
+          if (theirs == 0 || theirs == cluster_id) return;
+          MutexLock lock(mutex_);
+          failure_.Update(refuse(address, fmt::format(" of cluster {:016x}", theirs)));
+        });
+  }
+  return absl::OkStatus();
+}
+
+std::optional<v1::JoinGroupResponse> Joiner::admission() {
+  MutexLock lock(mutex_);
+  return admission_;
+}
+
+absl::Status Joiner::Explain() {
+  MutexLock lock(mutex_);
+  if (targets_.empty() || admission_.has_value()) return UnavailableError("PD is starting");
+  std::string text;
+  for (const auto& [address, target] : targets_) {
+    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", address, target.problem);
+  }
+  return UnavailableError("the PD at {} belongs to no cluster yet, and waits for {}",
+                          options_.address, text);
+}
+
+absl::Status Joiner::failure() {
+  MutexLock lock(mutex_);
+  return failure_;
+}
+
+}  // namespace nokv::pd

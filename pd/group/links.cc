@@ -1,0 +1,126 @@
+#include "pd/group/links.h"
+
+#include "pd/group/roster.h"
+#include "pd/group/wire.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+namespace nokv::pd {
+namespace {
+
+// The leader sends a heartbeat every 50 ms. If one is missing, a call finds out whether the leader
+// has died, before its lease ends.
+constexpr uint64_t kLeaderSilenceMs = 70;
+constexpr uint64_t kOtherSilenceMs = 250;
+constexpr uint64_t kCallAgainMs = 50;
+constexpr uint64_t kRunsMs = 1'000;
+// The clock of a dead member still counts, so that the median doesn't jump when a leader dies.
+constexpr uint64_t kClockCountsMs = 60'000;
+
+constexpr size_t kLinksMax = 4 * kMembersMax;
+constexpr size_t kQueuedMessagesMax = 256;
+constexpr uint64_t kQueuedBytesMax = 2 << 20;  // One more message of 12 MiB still fits into a call.
+
+bool IsCallDue(const Link& link, uint64_t silence_ms, uint64_t now_ms) {
+  if (link.is_calling) return false;
+  if (link.has_failed) return now_ms >= link.called_ms + kCallAgainMs;
+  return !link.queue.empty() || !link.clock_offset_ms.has_value() ||
+         now_ms >= link.heard_ms + silence_ms;
+}
+
+}  // namespace
+
+void Links::Follow(const v1::Roster& roster, uint64_t now_ms) {
+  std::erase_if(links_, [&roster](const auto& item) { return WasRemoved(roster, item.first); });
+  for (const v1::Member& member : roster.members()) {
+    if (member.id() == self_) continue;
+    links_.try_emplace(member.id(), Link{.address = member.address(), .heard_ms = now_ms});
+  }
+}
+
+bool Links::Hear(const v1::Parcel& parcel, uint64_t now_ms) {
+  if (!links_.contains(parcel.from_id()) && links_.size() >= kLinksMax) return false;
+  Link& link = links_[parcel.from_id()];
+  if (link.address.empty()) link.address = parcel.from_address();
+  link.heard_ms = now_ms;
+  link.has_failed = false;
+  link.clock_offset_ms = static_cast<int64_t>(parcel.clock_ms() - now_ms);
+  link.applied = parcel.applied();
+  link.write_ms = parcel.write_ms();
+  return true;
+}
+
+bool Links::Queue(raft::Message message) {
+  const auto at = links_.find(message.to);
+  if (at == links_.end()) return false;
+  Link& link = at->second;
+  const bool has_room = message.entries.empty() || link.queue_bytes < kQueuedBytesMax;
+  if (!has_room || link.queue.size() >= kQueuedMessagesMax) return false;
+  for (const raft::Entry& entry : message.entries) link.queue_bytes += raft::SizeBytes(entry);
+  link.queue.push_back(std::move(message));
+  return true;
+}
+
+std::vector<raft::PeerId> Links::BeginCalls(raft::PeerId leader, uint64_t now_ms) {
+  std::vector<raft::PeerId> due;
+  for (auto& [id, link] : links_) {
+    if (!IsCallDue(link, id == leader ? kLeaderSilenceMs : kOtherSilenceMs, now_ms)) continue;
+    link.is_calling = true;
+    link.called_ms = now_ms;
+    due.push_back(id);
+  }
+  return due;
+}
+
+void Links::EndCall(raft::PeerId id, bool has_failed) {
+  const auto at = links_.find(id);
+  if (at == links_.end()) return;
+  Link& link = at->second;
+  link.is_calling = false;
+  if (!has_failed) return;
+  link.has_failed = true;
+  link.queue.clear();
+  link.queue_bytes = 0;
+}
+
+void Links::Pack(v1::Parcel& parcel) {
+  const auto at = links_.find(parcel.to_id());
+  if (at == links_.end()) return;
+  for (const raft::Message& message : at->second.queue) *parcel.add_messages() = ToWire(message);
+  at->second.queue.clear();
+  at->second.queue_bytes = 0;
+}
+
+std::set<raft::PeerId> Links::Running(uint64_t now_ms) const {
+  std::set<raft::PeerId> running = {self_};
+  for (const auto& [id, link] : links_) {
+    if (!link.has_failed && now_ms < link.heard_ms + kRunsMs) running.insert(id);
+  }
+  return running;
+}
+
+int64_t Links::MedianClock(const v1::Roster& roster, int64_t own_ms, std::optional<int64_t> last_ms,
+                           uint64_t now_ms) const {
+  std::vector<int64_t> clocks;
+  for (const v1::Member& member : roster.members()) {
+    if (member.is_learner()) continue;
+    if (member.id() == self_) clocks.push_back(own_ms);
+    const Link* const link = Find(member.id());
+    if (link == nullptr || !link->clock_offset_ms.has_value()) continue;
+    if (now_ms < link->heard_ms + kClockCountsMs) clocks.push_back(*link->clock_offset_ms);
+  }
+  if (clocks.empty()) return own_ms;
+  std::sort(clocks.begin(), clocks.end());
+  const int64_t earlier = clocks[(clocks.size() - 1) / 2];
+  const int64_t later = clocks[clocks.size() / 2];
+  return last_ms && std::abs(later - *last_ms) < std::abs(earlier - *last_ms) ? later : earlier;
+}
+
+const Link* Links::Find(raft::PeerId id) const {
+  const auto at = links_.find(id);
+  return at == links_.end() ? nullptr : &at->second;
+}
+
+}  // namespace nokv::pd

@@ -1,0 +1,120 @@
+// One process of PD. It is a single PD, a member of a group, or on its way to become either.
+//
+// A member that leads has a `Term`, whose `PlacementDriver` answers the calls. The others pass
+// calls on to it. README.md describes the design.
+//
+// Thread-safety: safe, except that the destructor must run alone. Only Open() and the destructor
+// wait for the disk.
+#pragma once
+
+#include "engine/base/mutex.h"
+#include "pd/group/group.h"
+#include "pd/group/joiner.h"
+#include "pd/group/member_options.h"
+#include "pd/group/retired_terms.h"
+#include "pd/group/router.h"
+#include "pd/group/term.h"
+#include "pd/server/task_group.h"
+#include "pd/service/heartbeat_session.h"
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <type_traits>
+#include <utility>
+
+namespace nokv::pd {
+
+class Member {
+ public:
+  // Opens the directory. Returns the errors of PlacementDriver::Open(), and FailedPrecondition if
+  // the directory doesn't fit `options.join` or `options.address`.
+  static absl::StatusOr<std::unique_ptr<Member>> Open(const MemberOptions& options,
+                                                      const MemberEnvironment& env);
+
+  // Closes the network. Calls that still wait are never answered. Destroy all results of driver()
+  // first.
+  ~Member();
+
+  // Runs the timers, and returns the time until the next call. Use one thread for it that does no
+  // long work. It doesn't call PlacementDriver::Tick().
+  absl::Duration Tick();
+
+  // Makes a call of `Service` or `Membership` at the leader, here or elsewhere. For example:
+  // Call(&Service::Tso, request, reply). During an election the call waits. If that takes too long,
+  // or no majority runs, the answer is Unavailable with the cause.
+  template <typename Part, typename Request, typename Response>
+  void Call(void (Part::*method)(Request, Reply<Response>), std::type_identity_t<Request> request,
+            std::type_identity_t<Reply<Response>> reply) {
+    router_.Call(method, std::move(request), std::move(reply));
+  }
+
+  // For a HeartbeatSession.
+  HeartbeatCalls heartbeat_calls();
+
+  // Returns FailedPrecondition for another cluster's ID.
+  absl::StatusOr<v1::MembersResponse> GetMembers(const v1::MembersRequest& request = {});
+
+  // Handles a call of another member. `reply` never gets an error: that is in the response.
+  void Handle(v1::MemberRequest request, Reply<v1::MemberResponse> reply);
+
+  // Null unless this member leads. Keep the result only for a moment. Call its Tick() each second.
+  std::shared_ptr<PlacementDriver> driver();
+
+  // OK once this process has founded a cluster, or has joined one and copied its records. Otherwise
+  // says what it waits for.
+  absl::Status CheckJoined();
+
+  // OK if calls can be answered. Otherwise Unavailable with the cause.
+  absl::Status CheckServes();
+
+  // Call this before the process ends, repeatedly and for a second at most, until it returns true.
+  // Passes the leadership on, and never takes it again.
+  bool Leave();
+
+  // After an error, the process must end. NotFound: the member was removed from its group.
+  absl::Status health();
+
+ private:
+  Member(const MemberOptions& options, const MemberEnvironment& env,
+         std::unique_ptr<PdStorage> storage);
+
+  absl::Status Start();
+  Group* group();
+  Leadership LeadershipLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool FollowLeader();
+
+  // These wait for the disk. One step runs at a time.
+  absl::Status Step();
+  absl::Status Enter(const v1::JoinGroupResponse& admission);
+  absl::Status FormGroup();
+  absl::Status OpenGroup();
+  absl::StatusOr<std::shared_ptr<Term>> OpenTerm(raft::Term number);
+
+  absl::Status CheckCluster(uint64_t cluster_id) const;
+  absl::StatusOr<v1::Parcel> Receive(const v1::Parcel& parcel);
+  void CopyRecords(const v1::CopyRecordsRequest& request, Reply<v1::RecordPage> reply);
+
+  const MemberOptions options_;
+  const MemberEnvironment env_;
+  const std::shared_ptr<PdStorage> storage_;
+  RetiredTerms retired_;
+  Joiner joiner_;
+  std::atomic<bool> is_single_{false};
+  std::atomic<bool> wants_group_{false};  // Somebody wants to join this single PD.
+  std::atomic<bool> is_stepping_{false};
+  std::atomic<size_t> pages_{0};  // Pages of records that are being read for other members.
+
+  Mutex mutex_;
+  absl::Status failure_ ABSL_GUARDED_BY(mutex_);
+  std::unique_ptr<Group> group_ ABSL_GUARDED_BY(mutex_);  // Null for a single PD. Set only once.
+  std::shared_ptr<Term> term_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<Term> kept_term_ ABSL_GUARDED_BY(mutex_);  // Only for injected faults.
+  uint64_t next_mark_nanos_ ABSL_GUARDED_BY(mutex_) = 0;     // See Term::RenewTimeMark().
+
+  Router router_;
+  TaskGroup tasks_;
+};
+
+}  // namespace nokv::pd

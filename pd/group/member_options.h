@@ -1,0 +1,50 @@
+// The options and dependencies of a member of PD.
+//
+// Thread-safety: plain value types.
+#pragma once
+
+#include "pd/group/member_network.h"
+#include "pd/server/placement_driver.h"
+
+#include <absl/time/time.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace nokv::pd {
+
+// A new leader continues at the time mark of the old one. So the cluster's time jumps by at most
+// this much. A single PD uses the longer window of `TimestampOptions`.
+inline constexpr uint64_t kGroupWindowMs = 400;
+
+struct MemberOptions {
+  PlacementOptions placement = {};
+  std::vector<Region> first_regions = {};  // See PlacementDriver::Bootstrap().
+  std::string address = {};                // Where other members and clients reach this one.
+
+  // An empty directory joins the cluster of these PDs. The list may contain `address`, so that all
+  // members get the same one. Then the first founds the cluster, once all others have answered that
+  // they have none.
+  std::vector<std::string> join = {};
+
+  // Without `join`, an empty directory founds a cluster after this time. If a group calls it until
+  // then, it is a member that has lost its directory, and fails. With 0, Open() founds the cluster.
+  absl::Duration listen_before_founding = absl::Milliseconds(300);
+
+  uint64_t log_entries_kept = 4096;  // A member that lacks older entries copies all records.
+  uint64_t page_bytes = 1 << 20;     // Of such a copy.
+};
+
+// All must outlive the member.
+struct MemberEnvironment {
+  vfs::FileSystem& files;
+  Clock& clock;
+  Random& random;      // Nobody else may use it.
+  Executor& executor;  // As in PlacementEnvironment. It needs at least two threads, or none.
+  Executor& database_executor;
+  Executor& log_executor;  // Writes the Raft log. It should have a thread of its own.
+  MemberNetwork& network;
+};
+
+}  // namespace nokv::pd
