@@ -1,7 +1,8 @@
 # The interface to PD, and what its implementations share.
 nokv_library(pd_client
-  SOURCES timestamp_sharing.cc
-  DEPS nokv::base nokv::proto)
+  SOURCES known_members.cc member_choice.cc timestamp_sharing.cc
+  DEPS nokv::base nokv::proto absl::time)
 
-nokv_test(pd_client_test SOURCES driver_clock_test.cc timestamp_sharing_test.cc
+nokv_test(pd_client_test
+  SOURCES driver_clock_test.cc member_choice_test.cc timestamp_sharing_test.cc
   DEPS nokv::pd_client)

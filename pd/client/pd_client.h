@@ -13,6 +13,7 @@
 #include "proto/pd.pb.h"
 #include "proto/pd_group.pb.h"
 
+#include <cstdint>
 #include <functional>
 
 namespace nokv::pd {
@@ -95,6 +96,9 @@ class PdClient {
   virtual void MoveLeader(v1::MoveLeaderRequest /*request*/, Done<v1::MoveLeaderResponse> done) {
     done(UnimplementedError("this client does not change PD's leader"));
   }
+
+  // Changes when the client notices that PD has a new leader. It is only a hint.
+  virtual uint64_t LeaderTerm() { return 0; }
 };
 
 }  // namespace nokv::pd

@@ -28,17 +28,15 @@ absl::StatusOr<v1::RegionHeartbeatResponse> RegionPart(
 // Makes a unary call. Its request needs the cluster ID, so this waits until the ID is known.
 template <typename Request, typename Response>
 void CallNamed(const std::shared_ptr<PdConnection>& connection, Request request,
-               PdConnection::PrepareCall<Request, Response> prepare, Done<Response> done) {
+               PdConnection::PrepareCall<v1::Pd::Stub, Request, Response> prepare,
+               Done<Response> done, Repeat repeat = Repeat::kElsewhere) {
   const uint64_t wanted = request.cluster_id();
   connection->WithCluster(
-      wanted, [connection, request = std::move(request), prepare,
+      wanted, [connection, request = std::move(request), prepare, repeat,
                done = std::move(done)](absl::StatusOr<uint64_t> cluster_id) mutable {
         if (!cluster_id.ok()) return connection->Post<Response>(done, cluster_id.status());
         request.set_cluster_id(*cluster_id);
-        connection->Call<Request, Response>(request, prepare,
-                                            [connection, done](absl::StatusOr<Response> response) {
-                                              connection->Post<Response>(done, std::move(response));
-                                            });
+        connection->Call(std::move(request), prepare, connection->Posting(std::move(done)), repeat);
       });
 }
 
@@ -46,11 +44,17 @@ void CallNamed(const std::shared_ptr<PdConnection>& connection, Request request,
 
 GrpcPdClient::GrpcPdClient(const GrpcPdOptions& options, Executor& executor, Clock& clock,
                            std::shared_ptr<net::Poller> poller)
-    : connection_(std::make_shared<PdConnection>(options, executor, clock, std::move(poller))) {}
+    : connection_(std::make_shared<PdConnection>(options, executor, clock, std::move(poller))) {
+  connection_->Start();
+}
 
 GrpcPdClient::~GrpcPdClient() { connection_->Close(); }
 
 uint64_t GrpcPdClient::cluster_id() const { return connection_->cluster_id(); }
+
+std::string GrpcPdClient::address() const { return connection_->dispatcher().address(); }
+
+uint64_t GrpcPdClient::LeaderTerm() { return connection_->dispatcher().leader_term(); }
 
 void GrpcPdClient::Tso(v1::TsoRequest request, Done<v1::TsoResponse> done) {
   connection_->WithCluster(request.cluster_id(),
@@ -112,8 +116,8 @@ void GrpcPdClient::GetRegionByKey(v1::GetRegionByKeyRequest request,
                                   Done<v1::GetRegionByKeyResponse> done) {
   // A new client doesn't know the cluster ID yet.
   if (request.cluster_id() == 0) request.set_cluster_id(connection_->cluster_id());
-  connection_->Call<v1::GetRegionByKeyRequest, v1::GetRegionByKeyResponse>(
-      request, &v1::Pd::Stub::PrepareAsyncGetRegionByKey,
+  connection_->Call<v1::Pd::Stub, v1::GetRegionByKeyRequest, v1::GetRegionByKeyResponse>(
+      std::move(request), &v1::Pd::Stub::PrepareAsyncGetRegionByKey,
       [connection = connection_,
        done = std::move(done)](absl::StatusOr<v1::GetRegionByKeyResponse> response) {
         if (response.ok()) {
@@ -148,7 +152,8 @@ void GrpcPdClient::SetStoreIntent(v1::SetStoreIntentRequest request,
 void GrpcPdClient::ChangeRegion(v1::ChangeRegionRequest request,
                                 Done<v1::ChangeRegionResponse> done) {
   CallNamed<v1::ChangeRegionRequest, v1::ChangeRegionResponse>(
-      connection_, std::move(request), &v1::Pd::Stub::PrepareAsyncChangeRegion, std::move(done));
+      connection_, std::move(request), &v1::Pd::Stub::PrepareAsyncChangeRegion, std::move(done),
+      Repeat::kNever);
 }
 
 void GrpcPdClient::Diagnose(v1::DiagnoseRequest request, Done<v1::DiagnoseResponse> done) {
@@ -162,8 +167,9 @@ void GrpcPdClient::JoinStore(v1::JoinStoreRequest request, Done<v1::JoinStoreRes
 }
 
 void GrpcPdClient::SetBorder(v1::SetBorderRequest request, Done<v1::SetBorderResponse> done) {
-  CallNamed<v1::SetBorderRequest, v1::SetBorderResponse>(
-      connection_, std::move(request), &v1::Pd::Stub::PrepareAsyncSetBorder, std::move(done));
+  CallNamed<v1::SetBorderRequest, v1::SetBorderResponse>(connection_, std::move(request),
+                                                         &v1::Pd::Stub::PrepareAsyncSetBorder,
+                                                         std::move(done), Repeat::kNever);
 }
 
 void GrpcPdClient::SetScheduling(v1::SetSchedulingRequest request, Done<v1::Scheduling> done) {
@@ -176,14 +182,30 @@ void GrpcPdClient::GetHot(v1::HotRequest request, Done<v1::HotResponse> done) {
                                              &v1::Pd::Stub::PrepareAsyncGetHot, std::move(done));
 }
 
-// This call doesn't wait for the cluster ID, so that it works even when others fail.
+// The following calls don't wait for the cluster ID, so that they work even when others fail.
+
 void GrpcPdClient::GetStatus(v1::StatusRequest request, Done<v1::StatusResponse> done) {
-  connection_->Call<v1::StatusRequest, v1::StatusResponse>(
-      request, &v1::Pd::Stub::PrepareAsyncGetStatus,
-      [connection = connection_,
-       done = std::move(done)](absl::StatusOr<v1::StatusResponse> response) {
-        connection->Post<v1::StatusResponse>(done, std::move(response));
-      });
+  connection_->Call(std::move(request), &v1::Pd::Stub::PrepareAsyncGetStatus,
+                    connection_->Posting(std::move(done)));
+}
+
+void GrpcPdClient::GetMembers(v1::MembersRequest request, Done<v1::MembersResponse> done) {
+  if (request.cluster_id() == 0) request.set_cluster_id(connection_->cluster_id());
+  connection_->Call(std::move(request), &v1::PdGroup::Stub::PrepareAsyncGetMembers,
+                    connection_->Posting(std::move(done)));
+}
+
+void GrpcPdClient::RemoveMember(v1::RemoveMemberRequest request,
+                                Done<v1::RemoveMemberResponse> done) {
+  if (request.cluster_id() == 0) request.set_cluster_id(connection_->cluster_id());
+  connection_->Call(std::move(request), &v1::PdGroup::Stub::PrepareAsyncRemoveMember,
+                    connection_->Posting(std::move(done)));
+}
+
+void GrpcPdClient::MoveLeader(v1::MoveLeaderRequest request, Done<v1::MoveLeaderResponse> done) {
+  if (request.cluster_id() == 0) request.set_cluster_id(connection_->cluster_id());
+  connection_->Call(std::move(request), &v1::PdGroup::Stub::PrepareAsyncMoveLeader,
+                    connection_->Posting(std::move(done)));
 }
 
 }  // namespace nokv::pd

@@ -1,5 +1,6 @@
 // The PD client over gRPC. Timestamps and heartbeats use streams, and all other calls are unary. A
-// client reports at most one store. See README.md for details.
+// client reports at most one store. It finds PD's members and follows their leader. See README.md
+// for details.
 //
 // Thread-safety: safe. After the client is destroyed, waiting calls are never answered.
 #pragma once
@@ -13,16 +14,23 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace nokv::pd {
 
 struct GrpcPdOptions {
-  std::string address = {};  // HOST:PORT of PD.
+  std::string address = {};  // HOST:PORT of one or more members of PD, separated by commas.
   uint64_t cluster_id = 0;   // The cluster that PD must serve. 0 for any.
   absl::Duration timeout = absl::Seconds(2);
   size_t calls_max = 65'536;  // Maximum number of waiting calls. Further calls get Unavailable.
+
+  // Runs on the executor with the addresses of PD's members, whenever they change. A later client
+  // can be given them as `remembered_members`. Unlike `address`, it drops those that were removed.
+  std::function<void(const std::vector<std::string>&)> on_members = nullptr;
+  std::vector<std::string> remembered_members = {};
 };
 
 class PdConnection;
@@ -37,6 +45,9 @@ class GrpcPdClient final : public PdClient {
 
   // 0 until PD has returned the ID.
   uint64_t cluster_id() const;
+
+  // The member that gets the calls at present.
+  std::string address() const;
 
   void Tso(v1::TsoRequest request, Done<v1::TsoResponse> done) override;
   void StoreHeartbeat(v1::StoreHeartbeatRequest request,
@@ -57,6 +68,10 @@ class GrpcPdClient final : public PdClient {
   void SetBorder(v1::SetBorderRequest request, Done<v1::SetBorderResponse> done) override;
   void SetScheduling(v1::SetSchedulingRequest request, Done<v1::Scheduling> done) override;
   void GetHot(v1::HotRequest request, Done<v1::HotResponse> done) override;
+  void GetMembers(v1::MembersRequest request, Done<v1::MembersResponse> done) override;
+  void RemoveMember(v1::RemoveMemberRequest request, Done<v1::RemoveMemberResponse> done) override;
+  void MoveLeader(v1::MoveLeaderRequest request, Done<v1::MoveLeaderResponse> done) override;
+  uint64_t LeaderTerm() override;
 
  private:
   const std::shared_ptr<PdConnection> connection_;

@@ -19,6 +19,7 @@
 #include <grpcpp/completion_queue.h>
 #include <grpcpp/support/async_stream.h>
 #include <memory>
+#include <string>
 #include <utility>
 
 namespace nokv::pd {
@@ -33,9 +34,13 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
   using Prepare =
       std::function<std::unique_ptr<Stream>(grpc::ClientContext*, grpc::CompletionQueue*)>;
 
-  explicit OrderedStream(std::shared_ptr<net::CompletionLoop> loop) : loop_(std::move(loop)) {
-    context_.set_wait_for_ready(true);
+  OrderedStream(std::shared_ptr<net::CompletionLoop> loop, std::string address,
+                bool waits_for_connection)
+      : loop_(std::move(loop)), address_(std::move(address)) {
+    context_.set_wait_for_ready(waits_for_connection);
   }
+
+  const std::string& address() const { return address_; }
 
   void Start(const Prepare& prepare) {
     void* const tag = start_.Begin(loop_, this->shared_from_this());
@@ -68,6 +73,15 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
     context_.TryCancel();
   }
 
+  // Ends the stream. Its waiting requests fail with Unavailable.
+  void Cancel() {
+    {
+      MutexLock lock(mutex_);
+      is_ended_ = true;
+    }
+    context_.TryCancel();
+  }
+
   // Ends the stream. Its waiting requests are never answered.
   void Forget() {
     {
@@ -76,16 +90,6 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
       waiting_.clear();
     }
     context_.TryCancel();
-  }
-
-  bool is_busy() {
-    MutexLock lock(mutex_);
-    return !waiting_.empty();
-  }
-
-  bool is_ended() {
-    MutexLock lock(mutex_);
-    return is_ended_;
   }
 
  private:
@@ -195,6 +199,7 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
   }
 
   const std::shared_ptr<net::CompletionLoop> loop_;
+  const std::string address_;
   grpc::ClientContext context_;
   std::unique_ptr<Stream> stream_;
   Response received_;    // Used only by the loop's thread.

@@ -1,15 +1,17 @@
-// The state that all calls of one PD client share: the connection, the cluster ID and the streams.
+// The state that all calls of one PD client share: the dispatcher, the cluster ID and the streams.
 //
 // Invariant: once the cluster ID is known it never changes. WithCluster() refuses requests for
 // another cluster.
 //
-// Thread-safety: safe. Callbacks run on the loop's thread, unless a comment says otherwise.
+// Thread-safety: safe. Callbacks run on the loop's thread, unless a comment says otherwise. The
+// dispatcher calls this object under its lock, so never call it under `mutex_`.
 #pragma once
 
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "engine/base/mutex.h"
 #include "pd/client/grpc/client_call.h"
+#include "pd/client/grpc/dispatcher.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "pd/client/grpc/ordered_stream.h"
 #include "pd/client/timestamp_sharing.h"
@@ -21,7 +23,7 @@
 #include <grpcpp/alarm.h>
 #include <memory>
 #include <optional>
-#include <unordered_map>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -36,12 +38,17 @@ class PdConnection final : public std::enable_shared_from_this<PdConnection> {
   PdConnection(const GrpcPdOptions& options, Executor& executor, Clock& clock,
                std::shared_ptr<net::Poller> poller);
 
+  // Starts the timer, and asks PD for its members.
+  void Start();
+
   // Ends all calls. Waiting calls are never answered.
   void Close();
 
   bool IsClosed();
 
   uint64_t cluster_id();
+
+  Dispatcher& dispatcher() { return dispatcher_; }
 
   // Calls `done` with the cluster ID. If the ID is known, this happens inside the call, otherwise
   // after a request to PD. `done` gets an error if PD doesn't answer, or if the ID is not `wanted`
@@ -53,12 +60,12 @@ class PdConnection final : public std::enable_shared_from_this<PdConnection> {
   absl::Status Adopt(uint64_t cluster_id);
 
   // Makes a unary call. If too many calls are waiting, `done` runs inside Call().
-  template <typename Request, typename Response>
-  using PrepareCall = std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> (v1::Pd::Stub::*)(
+  template <typename Stub, typename Request, typename Response>
+  using PrepareCall = std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> (Stub::*)(
       grpc::ClientContext*, const Request&, grpc::CompletionQueue*);
-  template <typename Request, typename Response>
-  void Call(const Request& request, PrepareCall<Request, Response> prepare,
-            std::function<void(absl::StatusOr<Response>)> done);
+  template <typename Stub, typename Request, typename Response>
+  void Call(Request request, PrepareCall<Stub, Request, Response> prepare, Done<Response> done,
+            Repeat repeat = Repeat::kElsewhere);
 
   // Requests timestamps. `done` runs on the executor.
   void GetTimestamps(uint32_t count, TimestampsDone done);
@@ -83,6 +90,14 @@ class PdConnection final : public std::enable_shared_from_this<PdConnection> {
                      });
   }
 
+  // Returns a callback that posts its response to `done`.
+  template <typename Response>
+  Done<Response> Posting(Done<Response> done) {
+    return [this, done = std::move(done)](absl::StatusOr<Response> response) {
+      Post<Response>(done, std::move(response));
+    };
+  }
+
  private:
   using TsoStream = OrderedStream<v1::TsoRequest, v1::TsoResponse>;
   using HeartbeatStream = OrderedStream<v1::HeartbeatRequest, v1::HeartbeatResponse>;
@@ -98,66 +113,53 @@ class PdConnection final : public std::enable_shared_from_this<PdConnection> {
   void AskForTimestamps(uint32_t count);
   void OnTimestamps(const absl::StatusOr<v1::TsoResponse>& response);
 
-  bool Register(const std::shared_ptr<CancellableCall>& call);
-  void Unregister(const CancellableCall* call);
-
-  uint64_t Deadline() const;
-  std::shared_ptr<v1::Pd::Stub> StubLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-
-  std::shared_ptr<v1::Pd::Stub> CurrentStub() {
-    MutexLock lock(mutex_);
-    return StubLocked();
-  }
+  void AddTimestampRequest(const Attempt& attempt, uint32_t count, TimestampsDone answer);
+  void AddHeartbeat(const Attempt& attempt, v1::HeartbeatRequest request, HeartbeatDone answer);
 
   void ArmLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void OnTick(bool ok);
 
-  const GrpcPdOptions options_;
+  const size_t calls_max_;
   Executor& executor_;
   Clock& clock_;
   const std::shared_ptr<net::CompletionLoop> loop_;
+  Dispatcher dispatcher_;
   grpc::Alarm alarm_;
 
   Mutex mutex_;
   bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
-  std::shared_ptr<grpc::Channel> channel_ ABSL_GUARDED_BY(mutex_);
-  std::shared_ptr<v1::Pd::Stub> stub_ ABSL_GUARDED_BY(mutex_);
-  uint64_t channel_nanos_ ABSL_GUARDED_BY(mutex_) = 0;  // When `channel_` was created.
   uint64_t cluster_id_ ABSL_GUARDED_BY(mutex_);
   bool is_introducing_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<Nameless> nameless_ ABSL_GUARDED_BY(mutex_);  // Calls that wait for the cluster ID.
-  std::unordered_map<const CancellableCall*, std::shared_ptr<CancellableCall>> calls_
-      ABSL_GUARDED_BY(mutex_);
   TimestampSharing sharing_ ABSL_GUARDED_BY(mutex_);
   std::optional<v1::StoreHeartbeatRequest> store_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<TsoStream> timestamps_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<HeartbeatStream> heartbeats_ ABSL_GUARDED_BY(mutex_);
-  bool is_armed_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t armed_nanos_ ABSL_GUARDED_BY(mutex_) = 0;
   bool is_forbearing_ ABSL_GUARDED_BY(mutex_) = false;  // The last check of deadlines was late.
 
   net::Step<PdConnection> tick_{&PdConnection::OnTick};
 };
 
-template <typename Request, typename Response>
-void PdConnection::Call(const Request& request, PrepareCall<Request, Response> prepare,
-                        std::function<void(absl::StatusOr<Response>)> done) {
-  // The callback needs the address of the call to remove it from `calls_`.
-  const auto self = std::make_shared<const CancellableCall*>(nullptr);
-  const auto call = std::make_shared<ClientCall<Response>>(
-      options_.timeout,
-      [connection = shared_from_this(), self, done](absl::StatusOr<Response> response) {
-        connection->Unregister(*self);
-        done(std::move(response));
-      });
-  *self = call.get();
-  if (!Register(call)) {
-    return done(UnavailableError("{} calls to PD are already in progress", options_.calls_max));
-  }
-  const std::shared_ptr<v1::Pd::Stub> stub = CurrentStub();
-  call->Start(loop_, [&](grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-    return (stub.get()->*prepare)(context, request, queue);
-  });
+template <typename Stub, typename Request, typename Response>
+void PdConnection::Call(Request request, PrepareCall<Stub, Request, Response> prepare,
+                        Done<Response> done, Repeat repeat) {
+  auto send = [this, request = std::move(request), prepare](const Attempt& attempt,
+                                                            Done<Response> answer) {
+    const auto call = std::make_shared<ClientCall<Response>>(
+        CallLimits{.timeout = attempt.deadline - attempt.now,
+                   .waits_for_connection = attempt.waits_for_connection},
+        std::move(answer));
+    call->Start(loop_, [&](grpc::ClientContext* context, grpc::CompletionQueue* queue) {
+      if constexpr (std::is_same_v<Stub, v1::Pd::Stub>) {
+        return (attempt.stubs().pd.get()->*prepare)(context, request, queue);
+      } else {
+        return (attempt.stubs().group.get()->*prepare)(context, request, queue);
+      }
+    });
+    return call;
+  };
+  dispatcher_.Run<Response>(std::move(send), std::move(done), repeat);
 }
 
 }  // namespace nokv::pd

@@ -1,0 +1,49 @@
+#include "pd/client/grpc/member_channels.h"
+
+#include "proto/net/channel.h"
+
+#include <algorithm>
+#include <grpcpp/channel.h>
+
+namespace nokv::pd {
+namespace {
+
+// A channel that could not connect is not replaced before this age.
+constexpr absl::Duration kFailedChannelAgeMin = absl::Milliseconds(250);
+// The same for a channel that gets no answers. It may still wait for a slow name server.
+constexpr absl::Duration kSilentChannelAgeMin = absl::Seconds(6);
+
+}  // namespace
+
+// Replaces a channel that could not connect. If gRPC can't resolve a host name, it waits up to two
+// minutes before it tries again, even if PD is back earlier. A new channel resolves the name and
+// connects at once.
+const MemberChannels::Stubs& MemberChannels::To(const std::string& address, absl::Time now) {
+  Entry& entry = entries_[address];
+  if (entry.channel == nullptr ||
+      (now - entry.created >= kFailedChannelAgeMin &&
+       entry.channel->GetState(false) == GRPC_CHANNEL_TRANSIENT_FAILURE)) {
+    entry.channel = net::NewChannel(address, {});
+    entry.stubs = {.pd = v1::Pd::NewStub(entry.channel),
+                   .group = v1::PdGroup::NewStub(entry.channel)};
+    entry.created = now;
+  }
+  return entry.stubs;
+}
+
+// The member may have a new IP address, and nobody closes the connection to the old one.
+void MemberChannels::NoteSilence(const std::string& address, absl::Time now) {
+  const auto found = entries_.find(address);
+  if (found != entries_.end() && now - found->second.created >= kSilentChannelAgeMin) {
+    entries_.erase(found);
+  }
+}
+
+void MemberChannels::Keep(const KnownMembers& known) {
+  std::erase_if(entries_, [&](const auto& entry) {
+    return std::none_of(known.contacts().begin(), known.contacts().end(),
+                        [&](const Contact& contact) { return contact.address == entry.first; });
+  });
+}
+
+}  // namespace nokv::pd

@@ -1,0 +1,45 @@
+// A client's channels to the members of PD, one for each address.
+//
+// Thread-safety: none.
+#pragma once
+
+#include "pd/client/known_members.h"
+#include "proto/pd.grpc.pb.h"
+#include "proto/pd_group.grpc.pb.h"
+
+#include <absl/time/time.h>
+
+#include <map>
+#include <memory>
+#include <string>
+
+namespace nokv::pd {
+
+class MemberChannels {
+ public:
+  // A call that has begun keeps its channel alive.
+  struct Stubs {
+    std::unique_ptr<v1::Pd::Stub> pd;
+    std::unique_ptr<v1::PdGroup::Stub> group;
+  };
+
+  // The result is valid until the next call of this object.
+  const Stubs& To(const std::string& address, absl::Time now);
+
+  // A question to `address` has timed out.
+  void NoteSilence(const std::string& address, absl::Time now);
+
+  // Drops the channels to other addresses than those of `known`.
+  void Keep(const KnownMembers& known);
+
+ private:
+  struct Entry {
+    std::shared_ptr<grpc::Channel> channel;
+    Stubs stubs;
+    absl::Time created;
+  };
+
+  std::map<std::string, Entry> entries_;
+};
+
+}  // namespace nokv::pd
