@@ -49,7 +49,7 @@ void Group::Tick() {
     replica.RunPeriodicTasks();
     clock_.set_offset_ms(replica.clock_offset_ms());
   });
-  std::optional<LogWrite> write;
+  std::optional<WriteBatch> write;
   {
     MutexLock lock(mutex_);
     if (MomentOf(env_.clock).monotonic_ms >= write_again_ms_) write.swap(failed_write_);
@@ -86,11 +86,9 @@ void Group::Call(Work::Call call) {
       });
 }
 
-void Group::Write(LogWrite write) {
+void Group::Write(WriteBatch write) {
   writes_.Submit(Priority::kHigh, [this, write = std::move(write)]() mutable {
-    const absl::Status status =
-        write.must_sync ? storage_.Write(write.batch) : storage_.WriteWithoutSync(write.batch);
-    if (status.ok()) return Drive([](Replica& replica) { replica.OnWritten(); });
+    if (storage_.Write(write).ok()) return Drive([](Replica& replica) { replica.OnWritten(); });
     MutexLock lock(mutex_);
     failed_write_ = std::move(write);
     write_again_ms_ = MomentOf(env_.clock).monotonic_ms + kWriteAgainMs;

@@ -75,7 +75,7 @@ class Group {
         std::unique_ptr<Replica> replica);
 
   void Call(Work::Call call);
-  void Write(LogWrite write);
+  void Write(WriteBatch write);
 
   const MemberOptions& options_;
   const MemberEnvironment& env_;
@@ -85,7 +85,7 @@ class Group {
   Mutex mutex_;
   const std::unique_ptr<Replica> replica_ ABSL_PT_GUARDED_BY(mutex_);
   // A write that has failed, perhaps because the disk is full, and when to repeat it.
-  std::optional<LogWrite> failed_write_ ABSL_GUARDED_BY(mutex_);
+  std::optional<WriteBatch> failed_write_ ABSL_GUARDED_BY(mutex_);
   uint64_t write_again_ms_ ABSL_GUARDED_BY(mutex_) = 0;
 
   TaskGroup writes_;  // Destroyed first, because its tasks use the other members.

@@ -79,25 +79,22 @@ bool MemberLog::HasPendingChange() const {
 }
 
 absl::Status MemberLog::Stage(const raft::Ready& ready) {
-  staged_.must_sync |= ready.must_sync;
   for (const raft::Entry& entry : ready.committed) {
-    RETURN_IF_ERROR(ApplyEntry(entry, staged_.batch, *state_.mutable_roster()));
+    RETURN_IF_ERROR(ApplyEntry(entry, staged_, *state_.mutable_roster()));
     state_.set_applied(entry.index);
-    // A removed member ends. No power cut may bring back a majority that needs it.
-    staged_.must_sync |= entry.kind == raft::EntryKind::kConfigChange;
   }
   if (const raft::Snapshot* const snapshot = ready.snapshot.get()) {
     if (!state_.mutable_roster()->ParseFromString(std::string(snapshot->data.view()))) {
       return DataLossError("the members at entry {} of PD's log can't be decoded", snapshot->index);
     }
-    staged_.batch.DeleteRange(KeyOfEntry(0), KeyOfEntry(UINT64_MAX));
+    staged_.DeleteRange(KeyOfEntry(0), KeyOfEntry(UINT64_MAX));
     state_.set_truncated_index(snapshot->index);
     state_.set_truncated_term(snapshot->term);
     state_.set_last_index(snapshot->index);
     state_.set_applied(snapshot->index);
   }
   for (const raft::Entry& entry : ready.entries) {
-    staged_.batch.Set(KeyOfEntry(entry.index), ToWire(entry).SerializeAsString());
+    staged_.Set(KeyOfEntry(entry.index), ToWire(entry).SerializeAsString());
     state_.set_last_index(entry.index);
   }
   if (ready.hard_state.has_value()) {
@@ -109,9 +106,9 @@ absl::Status MemberLog::Stage(const raft::Ready& ready) {
 }
 
 void MemberLog::StagePage(std::string_view start_key, const v1::RecordPage& page) {
-  staged_.batch.DeleteRange(start_key.empty() ? kRecordsBegin : start_key,
-                            page.end_key().empty() ? kRecordsEnd : page.end_key());
-  for (const v1::Record& record : page.records()) staged_.batch.Set(record.key(), record.value());
+  staged_.DeleteRange(start_key.empty() ? kRecordsBegin : start_key,
+                      page.end_key().empty() ? kRecordsEnd : page.end_key());
+  for (const v1::Record& record : page.records()) staged_.Set(record.key(), record.value());
 }
 
 void MemberLog::StageTruncation(raft::Index applied, uint64_t entries_kept) {
@@ -127,13 +124,13 @@ void MemberLog::StageTruncation(raft::Index applied, uint64_t entries_kept) {
     truncated_ = {.index = entries_.front().index, .term = entries_.front().term};
     entries_.pop_front();
   }
-  staged_.batch.DeleteRange(KeyOfEntry(0), KeyOfEntry(first_index()));
+  staged_.DeleteRange(KeyOfEntry(0), KeyOfEntry(first_index()));
   state_.set_truncated_index(truncated_.index);
   state_.set_truncated_term(truncated_.term);
 }
 
-LogWrite MemberLog::TakeWrite() {
-  staged_.batch.Set(kMemberStateKey, state_.SerializeAsString());
+WriteBatch MemberLog::TakeWrite() {
+  staged_.Set(kMemberStateKey, state_.SerializeAsString());
   return std::exchange(staged_, {});
 }
 

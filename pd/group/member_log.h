@@ -6,8 +6,8 @@
 //   "~l" index (8 bytes, big-endian)   a v1::LogEntry
 //   "~s"                               a v1::MemberState
 //
-// Each write is atomic and contains the state. Entries outside of the range that the state names
-// are ignored.
+// Each write is atomic, is synced, and contains the state. Entries outside of the range that the
+// state names are ignored.
 //
 // Thread-safety: none.
 #pragma once
@@ -29,11 +29,6 @@
 #include <vector>
 
 namespace nokv::pd {
-
-struct LogWrite {
-  WriteBatch batch = {};
-  bool must_sync = false;
-};
 
 // The state of a member that is its group's only one. `roster` has just this member.
 v1::MemberState FoundingState(const v1::Roster& roster, raft::Term term);
@@ -66,7 +61,7 @@ class MemberLog final : public raft::LogReader {
   // Truncates the log if it has many more than `entries_kept` entries up to `applied`.
   void StageTruncation(raft::Index applied, uint64_t entries_kept);
 
-  LogWrite TakeWrite();
+  WriteBatch TakeWrite();
 
   // Call this when the write with `ready` is done.
   void Complete(const raft::Ready& ready);
@@ -91,7 +86,7 @@ class MemberLog final : public raft::LogReader {
   void KeepFirst(size_t count);
 
   v1::MemberState state_;
-  LogWrite staged_;
+  WriteBatch staged_;
   raft::Entry truncated_;  // The entry before `entries_`, without its data.
   std::deque<raft::Entry> entries_;
   uint64_t size_bytes_ = 0;

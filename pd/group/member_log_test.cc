@@ -37,7 +37,7 @@ struct LogOnDisk {
 
   void Write(const raft::Ready& ready = {}) {
     REQUIRE(log->Stage(ready).ok());
-    REQUIRE(storage->Write(log->TakeWrite().batch).ok());
+    REQUIRE(storage->Write(log->TakeWrite()).ok());
     log->Complete(ready);
   }
 

@@ -52,7 +52,7 @@ struct Work {
   };
 
   std::vector<Call> calls = {};
-  std::optional<LogWrite> write = {};
+  std::optional<WriteBatch> write = {};
   std::vector<Release> released = {};
   std::vector<Release> cancelled = {};
 };

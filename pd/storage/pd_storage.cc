@@ -15,6 +15,8 @@ constexpr uint64_t kMemoryBytes = 64 << 20;
 Options DatabaseOptions(const StorageOptions& options) {
   Options database;
   database.directory = options.directory;
+  database.durability =
+      Injected(Fault::kWindowSavedWithoutSync) ? Durability::kProcess : Durability::kPower;
   database.memory_bytes = kMemoryBytes;
   database.environment = options.environment;
   return database;
@@ -135,16 +137,7 @@ absl::Status PdStorage::Load(SavedState* found) {
 }
 
 absl::Status PdStorage::Write(const WriteBatch& batch) {
-  if (Injected(Fault::kWindowSavedWithoutSync)) return WriteWithoutSync(batch);
-  return WriteAt(Durability::kPower, batch);
-}
-
-absl::Status PdStorage::WriteWithoutSync(const WriteBatch& batch) {
-  return WriteAt(Durability::kProcess, batch);
-}
-
-absl::Status PdStorage::WriteAt(Durability durability, const WriteBatch& batch) {
-  const absl::Status status = db_->Write(batch, {.durability = durability});
+  const absl::Status status = db_->Write(batch);
   if (status.ok()) return status;
   if (!absl::IsResourceExhausted(status)) {
     MutexLock lock(mutex_);

@@ -73,9 +73,6 @@ class PdStorage final : public StateWriter {
 
   absl::Status Write(const WriteBatch& batch) override;
 
-  // A power cut may undo this write, unless a later Write() has returned.
-  absl::Status WriteWithoutSync(const WriteBatch& batch);
-
   // Ignores a full disk, because there may be space again.
   absl::Status health() override;
 
@@ -85,8 +82,6 @@ class PdStorage final : public StateWriter {
  private:
   PdStorage(std::unique_ptr<DB> db, uint64_t cluster_id)
       : db_(std::move(db)), cluster_id_(cluster_id) {}
-
-  absl::Status WriteAt(Durability durability, const WriteBatch& batch);
 
   const std::unique_ptr<DB> db_;
   std::atomic<uint64_t> cluster_id_;
