@@ -1,6 +1,7 @@
-# Runs PD, three stores, the Redis gateway and Prometheus in one container each. To add a store,
-# copy the service of one, with another name, volume and ports, and put the new name into its
-# --advertise-addr. List the volume at the end of this file. Data then spreads to the store.
+# Runs three PDs, three stores, two Redis gateways and Prometheus in one container each. Any one of
+# them may fail. To add a store, copy the service of one, with another name, volume and ports, and put
+# the new name into its --advertise-addr. List the volume at the end of this file. Data then spreads
+# to the store.
 #
 #   docker compose --file deploy/docker-compose.yml up --build
 #
@@ -15,11 +16,14 @@ x-service: &service
   restart: unless-stopped
   stop_grace_period: 30s
 
-x-store: &store
+# The service nokv-pd builds the image, so the others come after it. They must not wait until it is
+# healthy: the first PD founds a cluster only when the other two answer, and after a restart it needs
+# one of them for a majority. Stores and gateways wait for PD by themselves.
+x-after-build: &after-build
   <<: *service
-  depends_on:
-    nokv-pd:
-      condition: service_healthy
+  depends_on: [nokv-pd]
+
+x-pds: &pds nokv-pd:2379,nokv-pd2:2379,nokv-pd3:2379
 
 # Each daemon serves its health and metrics on port 9100 of its container.
 x-health: &health
@@ -29,49 +33,80 @@ x-health: &health
   start_period: 60s
 
 services:
+  # If its volume has the data of a single PD, the other two join that.
   nokv-pd:
     <<: *service
     build:
       context: ..
       dockerfile: deploy/Dockerfile
     command: [nokv, pd, --workdir, /var/lib/nokv/pd, --addr, "0.0.0.0:2379",
-      --metrics-addr, "0.0.0.0:9100"]
+      --advertise-addr, "nokv-pd:2379", --join, *pds, --metrics-addr, "0.0.0.0:9100"]
     healthcheck: *health
     volumes: ["pd:/var/lib/nokv"]
     ports: ["127.0.0.1:2379:2379", "127.0.0.1:9110:9100"]
 
+  nokv-pd2:
+    <<: *after-build
+    command: [nokv, pd, --workdir, /var/lib/nokv/pd, --addr, "0.0.0.0:2379",
+      --advertise-addr, "nokv-pd2:2379", --join, *pds, --metrics-addr, "0.0.0.0:9100"]
+    healthcheck: *health
+    volumes: ["pd-2:/var/lib/nokv"]
+    ports: ["127.0.0.1:2380:2379", "127.0.0.1:9111:9100"]
+
+  nokv-pd3:
+    <<: *after-build
+    command: [nokv, pd, --workdir, /var/lib/nokv/pd, --addr, "0.0.0.0:2379",
+      --advertise-addr, "nokv-pd3:2379", --join, *pds, --metrics-addr, "0.0.0.0:9100"]
+    healthcheck: *health
+    volumes: ["pd-3:/var/lib/nokv"]
+    ports: ["127.0.0.1:2381:2379", "127.0.0.1:9112:9100"]
+
   nokv-node1:
-    <<: *store
-    command: [nokv, serve, --pd-addr, "nokv-pd:2379", --workdir, /var/lib/nokv/store-1,
+    <<: *after-build
+    command: [nokv, serve, --pd-addr, *pds, --workdir, /var/lib/nokv/store-1,
       --addr, "0.0.0.0:20160", --advertise-addr, "nokv-node1:20160", --metrics-addr, "0.0.0.0:9100"]
     healthcheck: *health
     volumes: ["store-1:/var/lib/nokv"]
     ports: ["127.0.0.1:20170:20160", "127.0.0.1:9101:9100"]
 
   nokv-node2:
-    <<: *store
-    command: [nokv, serve, --pd-addr, "nokv-pd:2379", --workdir, /var/lib/nokv/store-2,
+    <<: *after-build
+    command: [nokv, serve, --pd-addr, *pds, --workdir, /var/lib/nokv/store-2,
       --addr, "0.0.0.0:20160", --advertise-addr, "nokv-node2:20160", --metrics-addr, "0.0.0.0:9100"]
     healthcheck: *health
     volumes: ["store-2:/var/lib/nokv"]
     ports: ["127.0.0.1:20171:20160", "127.0.0.1:9102:9100"]
 
   nokv-node3:
-    <<: *store
-    command: [nokv, serve, --pd-addr, "nokv-pd:2379", --workdir, /var/lib/nokv/store-3,
+    <<: *after-build
+    command: [nokv, serve, --pd-addr, *pds, --workdir, /var/lib/nokv/store-3,
       --addr, "0.0.0.0:20160", --advertise-addr, "nokv-node3:20160", --metrics-addr, "0.0.0.0:9100"]
     healthcheck: *health
     volumes: ["store-3:/var/lib/nokv"]
     ports: ["127.0.0.1:20172:20160", "127.0.0.1:9103:9100"]
 
-  # The gateway must listen on all addresses of its container, and therefore needs --insecure. Only
-  # the host itself can reach it, because the port is published on the loopback address.
+  # A gateway must listen on all addresses of its container, and therefore needs --insecure. Only the
+  # host itself can reach it, because the port is published on the loopback address. Replies to
+  # SENTINEL and CLUSTER name the published ports. For clients in containers of this network, advertise
+  # nokv-redis:6380 and nokv-redis2:6380 instead.
+  #
+  # For clients of Redis Cluster, set NOKV_GATEWAY_OPTIONS=--cluster-mode in the environment or in
+  # .env. It is not the default, because other clients then get only half of the keys from SCAN.
   nokv-redis:
-    <<: *store
-    command: [nokv-redis, --pd-addr, "nokv-pd:2379",
-      --addr, "0.0.0.0:6380", --insecure, --metrics-addr, "0.0.0.0:9100"]
+    <<: *after-build
+    command: >
+      nokv-redis --pd-addr nokv-pd:2379,nokv-pd2:2379,nokv-pd3:2379 --addr 0.0.0.0:6380 --insecure
+      --advertise-addr 127.0.0.1:6380 --metrics-addr 0.0.0.0:9100 ${NOKV_GATEWAY_OPTIONS:-}
     healthcheck: *health
     ports: ["127.0.0.1:6380:6380", "127.0.0.1:9100:9100"]
+
+  nokv-redis2:
+    <<: *after-build
+    command: >
+      nokv-redis --pd-addr nokv-pd:2379,nokv-pd2:2379,nokv-pd3:2379 --addr 0.0.0.0:6380 --insecure
+      --advertise-addr 127.0.0.1:6381 --metrics-addr 0.0.0.0:9100 ${NOKV_GATEWAY_OPTIONS:-}
+    healthcheck: *health
+    ports: ["127.0.0.1:6381:6380", "127.0.0.1:9109:9100"]
 
   # Shows the metrics of all daemons, and the alerts, at http://127.0.0.1:9090.
   prometheus:
@@ -89,6 +124,8 @@ services:
 
 volumes:
   pd:
+  pd-2:
+  pd-3:
   store-1:
   store-2:
   store-3:

@@ -11,10 +11,10 @@ rule_files:
 scrape_configs:
   - job_name: nokv-pd
     static_configs:
-      - targets: ["nokv-pd:9100"]
+      - targets: ["nokv-pd:9100", "nokv-pd2:9100", "nokv-pd3:9100"]
   - job_name: nokv-store
     static_configs:
       - targets: ["nokv-node1:9100", "nokv-node2:9100", "nokv-node3:9100"]
   - job_name: nokv-gateway
     static_configs:
-      - targets: ["nokv-redis:9100"]
+      - targets: ["nokv-redis:9100", "nokv-redis2:9100"]

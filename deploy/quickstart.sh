@@ -19,8 +19,9 @@ The data is in ./nokv-data. Ctrl-C stops the database. The next start uses the s
   option...          any option of nokv-redis; build/quickstart/bin/nokv-redis --help lists them
 
 With `cluster`, the script builds in build/cluster and runs deploy/run_local_cluster.sh. This starts
-the cluster of deploy/raft_config.example.json: the placement driver (PD), three stores, and the
-gateway for Redis clients on 127.0.0.1:6380. The data is in ./artifacts/cluster. Ctrl-C stops all.
+the cluster of deploy/raft_config.example.json: three members of the placement driver (PD), three
+stores, and the gateway for Redis clients on 127.0.0.1:6380. The data is in ./artifacts/cluster.
+Ctrl-C stops all.
 
   option...          any option of deploy/run_local_cluster.sh; its --help lists them
 TEXT

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a whole cluster on this machine: PD, the stores and the gateway of a topology.
+# Runs a whole cluster on this machine: the PDs, the stores and the gateway of a topology.
 #
 # All processes are children of this script, which runs until the last one has ended. The script
 # deletes nothing. If the directory of PD or a store is empty, the process initialises it; otherwise
@@ -13,19 +13,22 @@ usage() {
   cat <<'TEXT'
 usage: deploy/run_local_cluster.sh [option...]
 
-Starts a whole cluster on this machine: the placement driver (PD), all stores and the Redis gateway
-of a topology file. Ctrl-C or TERM stops the cluster. The next start uses the same data.
+Starts a whole cluster on this machine: the members of the placement driver (PD), all stores and the
+Redis gateway of a topology file. Ctrl-C or TERM stops the cluster. The next start uses the same data.
 
 If a process is killed, the script starts it again, so you can try `kill -9`. If a process ends by
 itself, the script prints the end of its log and does not start it again.
 
   --config FILE         topology file (default: deploy/raft_config.example.json)
-  --workdir DIR         keep the data in DIR/pd and DIR/store-ID, and the logs in DIR/logs (default:
-                        the directories in the topology file, and ./artifacts/cluster/logs)
+  --pds N               run 1, 3 or 5 PDs for a topology that names one. The others join it. They use
+                        the next ports, and its directory with -2, -3, ... (default: 3 for the default
+                        topology, otherwise as many as the topology names)
+  --workdir DIR         keep the data in DIR/pd, DIR/pd-N and DIR/store-ID, and the logs in DIR/logs
+                        (default: the directories in the topology file, and ./artifacts/cluster/logs)
   --redis-addr HOST:PORT  address of the gateway (default: 127.0.0.1:6380)
   --no-redis            do not start the gateway
   --metrics-port PORT   serve metrics on 127.0.0.1: the gateway on PORT, store ID on PORT + ID, and
-                        PD on PORT + 10 (default: 9100; 0 for no metrics)
+                        the PDs from PORT + 10 on (default: 9100; 0 for no metrics)
   --bin DIR             folder of the programs (default: build/cluster/bin, or build/release/bin)
 TEXT
 }
@@ -34,13 +37,15 @@ ready_seconds=120  # How long to wait until the cluster is ready, including reco
 stop_seconds=30    # How long processes may take to stop. Then they are killed.
 free_seconds=5     # How long to wait for addresses that another cluster still uses.
 
-workdir='' programs='' redis_addr=127.0.0.1:6380 metrics_port=9100
+example=$config
+workdir='' programs='' pd_count='' redis_addr=127.0.0.1:6380 metrics_port=9100
 while (($# > 0)); do
   case $1 in
-    --config | --workdir | --redis-addr | --metrics-port | --bin)
+    --config | --pds | --workdir | --redis-addr | --metrics-port | --bin)
       [[ $# -gt 1 && $2 != --* ]] || refuse "$1 needs a value"
       case $1 in
         --config) config=$2 ;;
+        --pds) pd_count=$2 ;;
         --workdir) workdir=$2 ;;
         --redis-addr) redis_addr=$2 ;;
         --metrics-port) metrics_port=$2 ;;
@@ -60,18 +65,53 @@ while (($# > 0)); do
   esac
 done
 [[ $metrics_port =~ ^[0-9]{1,5}$ ]] || refuse "--metrics-port $metrics_port is not a port number"
+[[ $pd_count =~ ^[135]?$ ]] || refuse "--pds $pd_count is not 1, 3 or 5"
 find_programs "$programs"
 read_stores
-pd_addr=$("$bin/nokv-config" pd --config "$config")
-pd_dir=$("$bin/nokv-config" pd --config "$config" --field workdir)
+
+# read_pds: sets `pds` to the names of the PDs, and for each name `pd_addr`, `pd_dir` and `pd_number`.
+# The first is called pd, like a single PD, so that it takes over the directory of one. Sets `pd_list`
+# to all addresses, and `named_count` to the number of PDs in the topology file.
+read_pds() {
+  local addresses dirs name n
+  declare -gA pd_addr=() pd_dir=() pd_number=()
+  pds=() pd_list=
+  IFS=, read -r -a addresses < <("$bin/nokv-config" pd --config "$config")
+  mapfile -t dirs < <("$bin/nokv-config" pd --config "$config" --field workdir)
+  named_count=${#addresses[@]}
+  [[ -n $pd_count || ! $config -ef $example ]] || pd_count=3
+  pd_count=${pd_count:-$named_count}
+  ((named_count == 1 || named_count == pd_count)) ||
+    fail "$config names $named_count PDs, so --pds can't be $pd_count"
+
+  for ((n = 1; n <= pd_count; n++)); do
+    name=pd
+    ((n == 1)) || name=pd-$n
+    if ((n <= named_count)); then
+      pd_addr[$name]=${addresses[n - 1]} pd_dir[$name]=${dirs[n - 1]}
+    else
+      pd_addr[$name]=${addresses[0]%:*}:$((${addresses[0]##*:} + n - 1))
+      pd_dir[$name]=${dirs[0]%/}-$n
+    fi
+    [[ -z $workdir ]] || pd_dir[$name]=$workdir/$name
+    [[ -n ${pd_dir[$name]} ]] ||
+      fail "$config has no directory for PD: add its work_dir, or use --workdir"
+    pds+=("$name")
+    pd_number[$name]=$n
+    pd_list+=${pd_list:+,}${pd_addr[$name]}
+  done
+  # Without its other members, a group may have no majority, and the cluster would never be ready.
+  [[ $named_count != 1 || ! -d ${pd_dir[pd]%/}-$n ]] ||
+    fail "there is ${pd_dir[pd]%/}-$n, so this cluster has more PDs than $pd_count: use --pds"
+}
+
+read_pds
 if [[ -n $workdir ]]; then
-  pd_dir=$workdir/pd
   for id in "${store_ids[@]}"; do store_dir[$id]=$workdir/store-$id; done
 fi
 logs=${workdir:-./artifacts/cluster}/logs
 
-names=(pd)
-[[ -n $pd_dir ]] || fail "$config has no directory for PD: add pd.work_dir, or use --workdir"
+names=("${pds[@]}")
 for id in "${store_ids[@]}"; do
   names+=("store-$id")
   [[ ${store_dir[$id]} != - ]] ||
@@ -99,17 +139,22 @@ say() { echo "==> $*"; }
 start() {
   local name=$1 command offset dir=
   case $name in
-    pd)
-      offset=10 dir=$pd_dir
-      command=("$bin/nokv" pd --config "$config" --addr "$pd_addr")
+    pd*)
+      offset=$((9 + ${pd_number[$name]})) dir=${pd_dir[$name]}
+      command=("$bin/nokv" pd --config "$config" --addr "${pd_addr[$name]}")
+      if ((named_count > 1)); then
+        command+=(--member "${pd_number[$name]}")
+      elif ((pd_count > 1)); then
+        command+=(--advertise-addr "${pd_addr[$name]}" --join "$pd_list")
+      fi
       ;;
     store-*)
       offset=${name#store-} dir=${store_dir[${name#store-}]}
-      command=("$bin/nokv" serve --config "$config" --store-id "${name#store-}")
+      command=("$bin/nokv" serve --config "$config" --store-id "${name#store-}" --pd-addr "$pd_list")
       ;;
     gateway)
       offset=0
-      command=("$bin/nokv-redis" --config "$config" --addr "$redis_addr")
+      command=("$bin/nokv-redis" --pd-addr "$pd_list" --addr "$redis_addr")
       ;;
   esac
   if [[ -n $dir ]]; then
@@ -172,8 +217,8 @@ stop() {
 stop_all_and_exit() {
   exit_code=$1
   stop gateway
-  stop "${names[@]:1:${#store_ids[@]}}"
-  stop pd
+  stop "${store_ids[@]/#/store-}"
+  stop "${pds[@]}"
   say "all processes have stopped; data and logs are kept"
   exit "$exit_code"
 }
@@ -200,10 +245,10 @@ check_addresses() {
   flock --wait "$free_seconds" "$lock" || (($? != 1)) ||
     fail "the cluster of $config is already running: stop it first, or use another topology file (--config)"
 
-  local id address addresses=("$pd_addr" "${store_addr[@]}") deadline=$((SECONDS + free_seconds))
+  local id n address addresses=("${pd_addr[@]}" "${store_addr[@]}") deadline=$((SECONDS + free_seconds))
   [[ -z $redis_addr ]] || addresses+=("$redis_addr")
   if ((metrics_port != 0)); then
-    addresses+=("127.0.0.1:$((metrics_port + 10))")
+    for n in "${pd_number[@]}"; do addresses+=("127.0.0.1:$((metrics_port + 9 + n))"); done
     [[ -z $redis_addr ]] || addresses+=("127.0.0.1:$metrics_port")
     for id in "${store_ids[@]}"; do addresses+=("127.0.0.1:$((metrics_port + id))"); done
   fi
@@ -216,14 +261,23 @@ check_addresses() {
   done
 }
 
-# Succeeds if the cluster is ready: each process has written this to its log, and the gateway
-# returns a reply from a store or asks for a password. The reply alone is not enough, because it may
-# come from another cluster.
+# Succeeds if all PDs vote and have caught up, so that one may be killed. A PD that joins is a learner
+# at first.
+pds_vote() {
+  local members
+  members=$("$bin/nokv" pd-member list --pd-addr "$pd_list" 2>/dev/null) || return
+  (($(grep -cE ' (leader|follower) +up' <<<"$members") >= pd_count))
+}
+
+# Succeeds if the cluster is ready: each process has written this to its log, the PDs are a group,
+# and the gateway returns a reply from a store or asks for a password. The reply alone is not enough,
+# because it may come from another cluster.
 serves() {
   local name reply
   for name in "${names[@]}"; do
     tail -c "+$((log_from[$name] + 1))" "$logs/$name.log" | grep -q ' ready on ' || return
   done
+  ((pd_count < 3)) || pds_vote || return
   [[ -n $redis_addr ]] || return 0
   reply=$(ask "$redis_addr" GET ready) || return
   [[ $reply == [$]* || $reply == -NOAUTH* ]]
@@ -262,7 +316,7 @@ mkdir -p "$logs"
 for name in "${names[@]}"; do start "$name"; done
 wait_until_it_serves
 for name in "${names[@]}"; do say "$name: process ${pid_of[$name]}, log $logs/$name.log"; done
-say "ready:${redis_addr:+ Redis on $redis_addr,} PD on $pd_addr; Ctrl-C stops it"
+say "ready:${redis_addr:+ Redis on $redis_addr,} PD on $pd_list; Ctrl-C stops it"
 
 while ((signals == 0)); do
   sleep 0.2 || true

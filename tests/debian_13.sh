@@ -8,7 +8,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/new_machine.bash"
 # shellcheck source-path=SCRIPTDIR source=quickstart.bash
 source "$source/tests/quickstart.bash"
 release=trixie
-enter_namespaces "redis-cli git" "6380 2379 20170 20171 20172 9100 9101 9102 9103 9110" "$@"
+enter_namespaces "redis-cli git" "6380 2379 2380 2381 20170 20171 20172 9100 9101 9102 9103 9110 9111 9112" "$@"
 make_machine ca-certificates
 
 for mode in "" cluster; do

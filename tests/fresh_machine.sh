@@ -15,7 +15,7 @@ set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/new_machine.bash"
 # shellcheck source-path=SCRIPTDIR source=quickstart.bash
 source "$source/tests/quickstart.bash"
-enter_namespaces "redis-cli git" "6380 6390 2379 20170 20171 20172 9100 9101 9102 9103 9110" "$@"
+enter_namespaces "redis-cli git" "6380 6390 2379 2380 2381 20170 20171 20172 9100 9101 9102 9103 9110 9111 9112" "$@"
 make_machine sudo
 
 for command in deploy/quickstart.sh tests/run.sh; do

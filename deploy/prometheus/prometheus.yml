@@ -16,7 +16,7 @@ rule_files:
 scrape_configs:
   - job_name: nokv-pd
     static_configs:
-      - targets: ["127.0.0.1:9110"]
+      - targets: ["127.0.0.1:9110", "127.0.0.1:9111", "127.0.0.1:9112"]
   - job_name: nokv-store
     static_configs:
       - targets: ["127.0.0.1:9101", "127.0.0.1:9102", "127.0.0.1:9103"]

@@ -56,15 +56,48 @@ def pd_places(topology_of_cluster):
     return topology_of_cluster["pd"].get("members", [topology_of_cluster["pd"]])
 
 
-def pd_members(programs, address):
-    """The answer of the PD at this address to `nokv pd-member list`, or None if it gives none. Each
-    member has at least `id`, `address`, `is_leader`, `is_voter` and `is_current`."""
+def pd_view(programs, addresses):
+    """The answer of `nokv pd-member list`. Empty if no PD of the list gives one."""
     shown = subprocess.run([os.path.join(programs, "nokv"), "pd-member", "list", "--json",
-                            "--pd-addr", address], stdin=subprocess.DEVNULL, capture_output=True,
+                            "--pd-addr", addresses], stdin=subprocess.DEVNULL, capture_output=True,
                            text=True, timeout=PATIENCE_SECONDS, check=False)
-    if shown.returncode != 0:
-        return None
-    return json.loads(shown.stdout)["members"]
+    return json.loads(shown.stdout) if shown.returncode == 0 else {}
+
+
+def pd_members(programs, addresses):
+    return pd_view(programs, addresses).get("members")
+
+
+class PdGroup:
+    """Questions about the members of PD, for a cluster with `programs`, `pds`, `pd_addresses` and
+    ends_of_logs()."""
+
+    def cluster_id(self):
+        return int(pd_view(self.programs, ",".join(self.pd_addresses.values()))["cluster_id"], 16)
+
+    def wait_for_pd_members(self, what, holds):
+        """Waits until the list of members satisfies `holds`, and returns it."""
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while True:
+            running = [self.pd_addresses[number] for number, pd in self.pds.items() if pd.runs()]
+            members = pd_members(self.programs, ",".join(running))
+            if members and holds(members):
+                return members
+            if time.monotonic() > deadline:
+                raise RuntimeError(f"PD has not {what}: {members}\n{self.ends_of_logs()}")
+            time.sleep(0.05)
+
+    def wait_for_pd_voters(self, count):
+        """Waits until so many members vote and have all records. With 3, any one may be killed."""
+        self.wait_for_pd_members(f"{count} voters", lambda members: count == sum(
+            member["is_voter"] and member["is_current"] for member in members))
+
+    def pd_leader(self):
+        """The number of the PD that leads."""
+        members = self.wait_for_pd_members("a leader", lambda members: any(
+            member["is_leader"] and member["is_current"] for member in members))
+        address = next(member["address"] for member in members if member["is_leader"])
+        return max(number for number, own in self.pd_addresses.items() if own == address)
 
 
 def topology(folder, stores=3, slot_regions=2, borders=(), pds=1):
@@ -169,7 +202,7 @@ class Daemon:
             return f"--- {self.name}\n" + "".join(file.readlines()[-lines:])
 
 
-class Cluster:
+class Cluster(PdGroup):
     """A context manager for all processes. `pds`, `stores` (by ID) and `gateway` are daemons.
 
     `pds`, `pd_addresses` and `metrics_of_pds` are numbered from 1, which need not be the members'
@@ -312,30 +345,6 @@ class Cluster:
                 if time.monotonic() > deadline:
                     raise RuntimeError(f"store {store} does not become ready\n{self.ends_of_logs()}")
                 time.sleep(0.05)
-
-    def wait_for_pd_members(self, what, holds):
-        """Waits until the list of members satisfies `holds`, and returns it."""
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while True:
-            running = [self.pd_addresses[number] for number, pd in self.pds.items() if pd.runs()]
-            members = pd_members(self.programs, ",".join(running))
-            if members and holds(members):
-                return members
-            if time.monotonic() > deadline:
-                raise RuntimeError(f"PD has not {what}: {members}\n{self.ends_of_logs()}")
-            time.sleep(0.05)
-
-    def wait_for_pd_voters(self, count):
-        """Waits until so many members vote and have all records. With 3, any one may be killed."""
-        self.wait_for_pd_members(f"{count} voters", lambda members: count == sum(
-            member["is_voter"] and member["is_current"] for member in members))
-
-    def pd_leader(self):
-        """The number of the PD that leads."""
-        members = self.wait_for_pd_members("a leader", lambda members: any(
-            member["is_leader"] and member["is_current"] for member in members))
-        address = next(member["address"] for member in members if member["is_leader"])
-        return max(number for number, own in self.pd_addresses.items() if own == address)
 
     def ask(self, *words):
         return ask(self.port, *words)

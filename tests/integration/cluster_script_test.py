@@ -79,6 +79,7 @@ class CommandLines(Case):
                             ["run_local_cluster.sh", "--config"],
                             ["run_local_cluster.sh", "--config", "--no-redis"],
                             ["run_local_cluster.sh", "--metrics-port", "x"],
+                            ["run_local_cluster.sh", "--pds", "2"],
                             ["serve_from_config.sh"], ["serve_from_config.sh", "--store-id"],
                             ["serve_from_config.sh", "--store-id", "1", "--scope", "moon"],
                             ["bootstrap_from_config.sh", "--none"]):
@@ -113,14 +114,14 @@ class CommandLines(Case):
 class LocalCluster:
     """deploy/run_local_cluster.sh, from its start to "ready"."""
 
-    def __init__(self, case):
+    def __init__(self, case, *options):
         self.port = redis_server.free_port()
         self.output = case.data("output")
         with open(self.output, "wb") as output:
             self.process = subprocess.Popen(
                 [os.path.join(SCRIPTS, "run_local_cluster.sh"), "--config", case.config, "--bin",
                  PROGRAMS, "--workdir", case.data("run"), "--redis-addr",
-                 f"127.0.0.1:{self.port}", "--metrics-port", "0"],
+                 f"127.0.0.1:{self.port}", "--metrics-port", "0", *options],
                 stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT)
         case.addCleanup(self.end)
         self.wait_for("==> ready")
@@ -229,6 +230,44 @@ class Scripts(Case):
         self.wait_until(lambda: cluster.ask("GET", "kept") == b"$3\r\nyes\r\n",
                         "the data is not there after all were killed")
         self.assertEqual(cluster.stop(), OK)
+
+    def write_topology(self, topology):
+        with open(self.config, "w", encoding="utf-8") as file:
+            json.dump(topology, file)
+
+    def check_that_it_works_without_the_first_pd(self, cluster):
+        self.assertEqual(sorted(cluster.processes),
+                         ["gateway", "pd", "pd-2", "pd-3", "store-1", "store-2", "store-3"])
+        first = cluster.processes["pd"]
+        os.kill(first, signal.SIGSTOP)  # The script would start a killed one again.
+        try:
+            self.wait_until(lambda: cluster.ask("SET", "k", "v") == b"+OK\r\n", "no write succeeds")
+        finally:
+            os.kill(first, signal.SIGKILL)
+        cluster.wait_for("pd was killed by SIGKILL; starting it again")
+        self.assertEqual(cluster.stop(), OK, cluster.text())
+
+    def test_three_pds_take_over_the_directories_of_a_cluster_with_one(self):
+        topology = processes.topology(self.data("topology"))
+        topology["pd"]["addr"] = f"127.0.0.1:{redis_server.free_port(count=3)}"
+        self.write_topology(topology)
+        cluster = LocalCluster(self)
+        self.assertEqual(cluster.ask("SET", "kept", "yes"), b"+OK\r\n")
+        self.assertEqual(cluster.stop(), OK)
+
+        self.check_that_it_works_without_the_first_pd(LocalCluster(self, "--pds", "3"))
+        self.assertIn("this cluster has more PDs than 1", self.second(self.config))
+        cluster = LocalCluster(self, "--pds", "3")
+        self.assertEqual(cluster.ask("GET", "kept"), b"$3\r\nyes\r\n")
+        self.assertEqual(cluster.stop(), OK, cluster.text())
+
+    def test_the_pds_of_a_topology_are_started(self):
+        self.write_topology(processes.topology(self.data("topology"), pds=3))
+        refused = script("run_local_cluster.sh", "--config", self.config, "--bin", PROGRAMS,
+                         "--pds", "1")
+        self.assertEqual(refused.returncode, FAILURE)
+        self.assertIn("names 3 PDs", refused.stderr)
+        self.check_that_it_works_without_the_first_pd(LocalCluster(self))
 
     def test_nothing_is_left_when_the_script_itself_is_killed(self):
         cluster = LocalCluster(self)

@@ -18,21 +18,28 @@ REPLY_SECONDS = 15
 held_ports = []
 
 
-def free_port():
-    """A port that only this test uses until it ends. Linux gives the ports from 32768 on to any
-    program that asks for none in particular, also between this call and the start of a server."""
+def hold_port(port):
+    """Reserves a port until this process ends. Returns False if it is in use."""
+    holder = socket.socket(socket.AF_UNIX)  # Its name is free again when this process ends.
+    try:
+        holder.bind(f"\0nokv-test-port-{port}")
+        with socket.socket() as probe:
+            probe.bind(("127.0.0.1", port))
+    except OSError:
+        holder.close()
+        return False
+    held_ports.append(holder)
+    return True
+
+
+def free_port(count=1):
+    """A port that only this test uses until it ends, or the first of `count` in a row. Linux gives
+    the ports from 32768 on to any program that asks for none in particular, also between this call
+    and the start of a server."""
     while True:
-        port = random.randrange(10_000, 32_768)
-        holder = socket.socket(socket.AF_UNIX)  # Its name is free again when this process ends.
-        try:
-            holder.bind(f"\0nokv-test-port-{port}")
-            with socket.socket() as probe:
-                probe.bind(("127.0.0.1", port))
-        except OSError:
-            holder.close()
-            continue
-        held_ports.append(holder)
-        return port
+        port = random.randrange(10_000, 32_769 - count)
+        if all(hold_port(port + i) for i in range(count)):
+            return port
 
 
 def encode(*words):
