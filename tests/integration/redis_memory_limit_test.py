@@ -13,6 +13,7 @@ import redis_server
 MIB = 1 << 20
 MEMORY_BYTES = 512 * MIB
 STRING_BYTES_MAX = 512 * MIB
+REPLY_SECONDS = 300  # On a cluster, the APPEND writes 256 MiB to each of three stores.
 
 TOO_LONG = b"-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n"
 BAD_OFFSET = b"-ERR bit offset is not an integer or out of range\r\n"
@@ -33,6 +34,7 @@ class Limits:
 
     def connect(self):
         client = redis_server.Raw(self.port)
+        client.socket.settimeout(REPLY_SECONDS)
         self.addCleanup(client.close)
         return client
 
