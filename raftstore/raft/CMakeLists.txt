@@ -1,8 +1,8 @@
 # The consensus core. It depends only on base: no files, threads, clocks, protobuf or network.
 nokv_library(raft
-  SOURCES config_change.cc election.cc follower.cc inflights.cc log.cc membership.cc message.cc
-          options.cc payload.cc progress.cc quorum.cc raft.cc read_index.cc reads.cc replication.cc
-          step.cc
+  SOURCES config_change.cc election.cc follower.cc inflights.cc log.cc lost_leader.cc membership.cc
+          message.cc options.cc payload.cc progress.cc quorum.cc raft.cc read_index.cc reads.cc
+          replication.cc step.cc
   DEPS nokv::base absl::core_headers absl::function_ref absl::inlined_vector)
 
 if(NOT NOKV_TESTS)

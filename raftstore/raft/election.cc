@@ -28,7 +28,7 @@ bool Raft::BacksLeader() const {
   if (!options_.check_quorum) return false;
   if (is_leader()) return true;
   if (leader_ == kNobody && !options_.lease_reads) return false;
-  return now_ - contact_tick_ < options_.election_ticks;
+  return now_ - contact_tick_ < PromiseTicks();
 }
 
 void Raft::BecomeFollower(Term term, PeerId leader) {
@@ -53,6 +53,7 @@ void Raft::BecomeFollower(Term term, PeerId leader) {
 void Raft::BecomeLeader() {
   role_ = Role::kLeader;
   leader_ = options_.id;
+  SetLastLeader(kNobody);
   votes_.clear();
   term_start_ = log_.last_index() + 1;
   pending_change_ = log_.last_index();  // Earlier entries may contain an unapplied change.
@@ -134,11 +135,14 @@ absl::Status Raft::HandleVoteRequest(const Message& request) {
                        (is_pre_vote && request.term > term_) || Injected(Fault::kSecondVote);
   const bool is_current =
       log_.IsAtLeast(request.log_index, request.log_term) || Injected(Fault::kVoteIgnoresLog);
-  const bool is_granted = is_free && is_current;
+  const bool is_contested = is_pre_vote && ContestPreVote(request);
+  const bool is_granted = is_free && is_current && !is_contested;
 
   if (is_granted && !is_pre_vote) {
     vote_ = request.from;
-    ResetElectionTimer();  // Wait a full timeout before campaigning.
+    ResetElectionTimer();    // Wait a full timeout before campaigning.
+    last_leader_ = kNobody;  // Also if the old leader's connection closes only now.
+    hurry_until_ = 0;
   }
   Send({.type = is_pre_vote ? MessageType::kPreVoteReply : MessageType::kVoteReply,
         .reject = !is_granted,
@@ -158,19 +162,25 @@ absl::Status Raft::HandleVoteReply(const Message& reply) {
                                    term_ + 1);
   }
   RecordVote(reply.from, !reply.reject);
+  if (reply.reject && IsVoteSplit()) {
+    BecomeFollower(term_, kNobody);
+    Hurry();
+  }
   return absl::OkStatus();
+}
+
+Ballot Raft::BallotOf(PeerId voter) const {
+  for (const auto& [peer, is_granted] : votes_) {
+    if (peer == voter) return is_granted ? Ballot::kGranted : Ballot::kRefused;
+  }
+  return Ballot::kMissing;
 }
 
 void Raft::RecordVote(PeerId from, bool granted) {
   const auto is_from = [from](const auto& vote) { return vote.first == from; };
   if (std::none_of(votes_.begin(), votes_.end(), is_from)) votes_.emplace_back(from, granted);
 
-  const auto ballot_of = [this](PeerId voter) {
-    for (const auto& [peer, is_granted] : votes_) {
-      if (peer == voter) return is_granted ? Ballot::kGranted : Ballot::kRefused;
-    }
-    return Ballot::kMissing;
-  };
+  const auto ballot_of = [this](PeerId voter) { return BallotOf(voter); };
   switch (CountVotes(configuration_.voters, configuration_.voters_outgoing, ballot_of)) {
     case VoteResult::kPending:
       return;

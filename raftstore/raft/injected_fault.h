@@ -31,11 +31,12 @@ enum class Fault : uint8_t {
   kCommitPastMatch,        // A heartbeat commits entries that may differ from the leader's.
 
   // Reads.
-  kReadWithoutConfirmation,  // A leader serves a read without checking that it still leads.
-  kReadBeforeOwnTerm,        // A new leader serves reads before it commits an entry of its term.
-  kLeaseWithoutCheckQuorum,  // Leases are valid although followers may vote for a new leader.
-  kLeaseKeptInTransfer,      // The lease stays valid after another peer was told to campaign.
-  kLeaseForgottenByRestart,  // A restarted peer votes although a lease may still be valid.
+  kReadWithoutConfirmation,     // A leader serves a read without checking that it still leads.
+  kReadBeforeOwnTerm,           // A new leader serves reads before it commits an entry of its term.
+  kLeaseWithoutCheckQuorum,     // Leases are valid although followers may vote for a new leader.
+  kLeaseKeptInTransfer,         // The lease stays valid after another peer was told to campaign.
+  kLeaseForgottenByRestart,     // A restarted peer votes although a lease may still be valid.
+  kLeaseEndedByLostConnection,  // A peer votes at once when its leader's connection closes.
 
   // Membership.
   kTwoChangesAtOnce,  // A change is proposed while another is not applied.

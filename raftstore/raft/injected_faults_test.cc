@@ -78,6 +78,7 @@ const std::vector<FaultCase>& FaultCases() {
       {Fault::kLeaseWithoutCheckQuorum, "LeaseWithoutCheckQuorum", Hunter::kSimulation},
       {Fault::kLeaseKeptInTransfer, "LeaseKeptInTransfer", Hunter::kSimulation},
       {Fault::kLeaseForgottenByRestart, "LeaseForgottenByRestart", Hunter::kSimulation},
+      {Fault::kLeaseEndedByLostConnection, "LeaseEndedByLostConnection", Hunter::kSimulation},
       {Fault::kTwoChangesAtOnce, "TwoChangesAtOnce", Hunter::kExplorer, changes},
       {Fault::kTwoChangesAtOnce, "TwoChangesAtOnce", Hunter::kSimulation},
       {Fault::kJointIsUnion, "JointIsUnion", Hunter::kExplorer, joint},

@@ -28,7 +28,8 @@ struct RaftOptions {
 
   // Serve reads under a leader lease: while a quorum has promised not to vote for another leader, a
   // read needs no messages. Needs `check_quorum`. The rates of two clocks must not differ by more
-  // than the factor (election_ticks - 1) / lease_ticks.
+  // than the factor (election_ticks - 1) / lease_ticks, and with Raft::NoteConnectionLost() by no
+  // more than a quarter.
   bool lease_reads = false;
   uint32_t lease_ticks = 6;
 

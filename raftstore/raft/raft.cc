@@ -112,6 +112,8 @@ void Raft::Tick(uint64_t ticks) {
   if (!failure_.ok()) return;
   if (is_leader()) {
     TickLeader();
+  } else if (is_hurrying() && now_ >= hurry_due_ && now_ < election_due_ + election_delay_) {
+    Hurry();
   } else if (now_ >= election_due_ + election_delay_) {
     ResetElectionTimer();
     if (can_lead()) {
@@ -142,6 +144,7 @@ void Raft::SkipTicks(uint64_t ticks, absl::FunctionRef<uint64_t(PeerId)> silent_
 
 uint64_t Raft::ticks_until_action() const {
   uint64_t due = is_leader() ? heartbeat_due_ : election_due_ + election_delay_;
+  if (is_hurrying() && hurry_due_ < hurry_until_) due = std::min(due, hurry_due_);
   if (transferee_ != kNobody) due = std::min(due, transfer_due_);
   return due > now_ ? due - now_ : 1;
 }
@@ -230,7 +233,8 @@ std::string Raft::StateText() const {
     PutVarint(out, value);
   }
   out.push_back(static_cast<char>(is_own_vote_new_ | must_replicate_ << 1 |
-                                  is_lease_given_up_ << 2 | may_campaign_ << 3));
+                                  is_lease_given_up_ << 2 | may_campaign_ << 3 |
+                                  is_leader_lost_ << 4 | is_hurrying() << 5));
   for (const HardState& state : {hard_state(), handed_hard_state_}) {
     PutVarint(out, state.term);
     PutVarint(out, state.vote);

@@ -137,6 +137,14 @@ class Raft {
   // again.
   void ReportUnreachable(PeerId peer);
 
+  // Reports that the connection from `peer` has closed, so that its process may have ended. If it
+  // is the last leader that this peer has heard, this peer forgets it and campaigns without a
+  // timeout: at once, or with `lease_reads` when the lease has surely ended. A message of the
+  // leader undoes this. A wrong or repeated report does no harm, because peers that still hear the
+  // leader refuse the pre-vote. Does nothing without `pre_vote` and `check_quorum`.
+  // A leader gives up a transfer of its leadership to `peer`.
+  void NoteConnectionLost(PeerId peer);
+
   // Reports whether a snapshot reached `peer`. The caller must call this for every snapshot message
   // that a Ready contained: until then the leader may send no entries to that peer.
   void ReportSnapshot(PeerId peer, SnapshotOutcome outcome);
@@ -263,7 +271,17 @@ class Raft {
   absl::Status HandleVoteReply(const Message& reply);
   absl::Status HandleTimeoutNow(const Message& message);
   void RecordVote(PeerId from, bool granted);
+  Ballot BallotOf(PeerId voter) const;
   void AskForVotes(MessageType type, Term term, bool force);
+
+  // lost_leader.cc
+  bool is_hurrying() const { return now_ < hurry_until_; }
+
+  uint64_t PromiseTicks() const;
+  void Hurry();
+  bool ContestPreVote(const Message& request);
+  bool IsVoteSplit() const;
+  void SetLastLeader(PeerId leader);
 
   // follower.cc
   absl::Status HandleAppend(const Message& append);
@@ -319,6 +337,13 @@ class Raft {
   uint64_t election_due_ = 0;  // Unused while leading.
   uint64_t heartbeat_due_ = 0;
   uint64_t transfer_due_ = 0;
+
+  // See NoteConnectionLost().
+  PeerId last_leader_ = kNobody;  // Unlike `leader_`, it outlasts a campaign. Never this peer.
+  bool is_leader_lost_ = false;
+  uint32_t hurry_pause_ticks_ = 0;
+  uint64_t hurry_due_ = 0;  // The next request for votes.
+  uint64_t hurry_until_ = 0;
 
   // Candidate only.
   std::vector<std::pair<PeerId, bool>> votes_;

@@ -76,6 +76,7 @@ absl::Status Raft::AcceptLeader(const Message& message) {
   }
   if (role_ != Role::kFollower) BecomeFollower(term_, message.from);
   leader_ = message.from;
+  SetLastLeader(message.from);
   contact_tick_ = now_;
   ResetElectionTimer();
   return absl::OkStatus();

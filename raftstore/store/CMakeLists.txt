@@ -2,7 +2,7 @@
 set(sources
     commit_watch.cc garbage_collector.cc
     heartbeats.cc loop.cc loop_admission.cc loop_comparisons.cc
-    loop_disk.cc loop_reads.cc loop_write.cc periodic_tasks.cc recovery.cc store.cc
+    loop_disk.cc loop_reads.cc loop_write.cc lost_stores.cc periodic_tasks.cc recovery.cc store.cc
     compare/comparisons.cc compare/peer_comparison.cc compare/region_hashes.cc
     copy/copier.cc copy/copy_server.cc
     merge/merger.cc merge/seals.cc
@@ -39,7 +39,7 @@ nokv_test(store_test
     store_reports_test.cc store_test.cc store_txn_test.cc store_version_test.cc
     store_growth_test.cc store_missed_splits_test.cc store_splits_test.cc
     store_merges_test.cc store_missed_merges_test.cc storage/merge_steps_test.cc
-    requests/key_traffic_test.cc sleep/sleepers_test.cc
+    lost_stores_test.cc requests/key_traffic_test.cc sleep/sleepers_test.cc
     split/borders_test.cc split/splitter_test.cc storage/region_ranges_test.cc
     storage/recover_region_test.cc storage/region_meta_test.cc storage/row_ingest_test.cc
     storage/rows_test.cc

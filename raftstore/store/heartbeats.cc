@@ -93,6 +93,10 @@ bool MayPass(const pd::v1::StoreRefusal& refusal, bool has_been_welcome) {
 }  // namespace
 
 void Heartbeats::Run() {
+  // A new leader of PD knows neither this store's state nor the leaders of its regions.
+  if (const uint64_t term = pd_.LeaderTerm(); std::exchange(pd_term_, term) != term) {
+    store_due_nanos_ = 0;
+  }
   if (shared_.now_nanos >= store_due_nanos_ && !is_store_call_under_way_) ReportStore();
   if (shared_.now_nanos >= regions_due_nanos_) {
     regions_due_nanos_ =

@@ -135,6 +135,7 @@ class Heartbeats {
   std::optional<uint64_t> held_since_nanos_;  // See must_await_pd().
   uint64_t told_end_lineage_ = 0;             // See IsEndKnown().
   bool has_missed_driver_ = false;            // The last call failed, so PD may have restarted.
+  uint64_t pd_term_ = 0;                      // Of its leader.
   uint64_t pd_process_ = 0;                   // From its last reply.
   bool is_store_call_under_way_ = false;
   uint64_t regions_due_nanos_ = 0;

@@ -38,6 +38,7 @@ bool Loop::Round(Inputs inputs) {
     peers_.Touch(*peer);
     peer->Return(lost);
   }
+  lost_stores_.Run();
   sleepers_.Run();
   SubmitAll(std::move(inputs.commands));
   periodic_.Run();
@@ -62,7 +63,7 @@ bool Loop::EndRound() {
   if (failure_.ok()) heartbeats_.SendUrgent();
   peers_.EndRound();
   if (!failure_.ok() || !taken_.empty()) return false;
-  return !peers_.touched().empty() || applier_.has_work();
+  return !peers_.touched().empty() || applier_.has_work() || lost_stores_.has_work();
 }
 
 // Call this after the mailbox was drained. Requests that queued during a pause of the process then
@@ -77,7 +78,8 @@ void Loop::ReadClock() {
 }
 
 void Loop::StepAll(std::vector<Received> received) {
-  for (auto& [from, messages] : received) {
+  for (auto& [from, messages, is_end] : received) {
+    is_end ? lost_stores_.NoteLost(from) : lost_stores_.NoteHeard(from);
     if (!shared_.is_admitted) {
       shared_.statistics.messages_dropped += messages.size();
       continue;

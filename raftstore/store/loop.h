@@ -24,6 +24,7 @@
 #include "raftstore/store/copy/copy_server.h"
 #include "raftstore/store/garbage_collector.h"
 #include "raftstore/store/heartbeats.h"
+#include "raftstore/store/lost_stores.h"
 #include "raftstore/store/merge/merger.h"
 #include "raftstore/store/merge/seals.h"
 #include "raftstore/store/peer/applier.h"
@@ -198,6 +199,7 @@ class Loop {
   StaleReplicas stale_;
   PeriodicTasks periodic_;
   Sleepers sleepers_;
+  LostStores lost_stores_{shared_, peers_, sleepers_};
   Applier applier_;
   Heartbeats heartbeats_;
   GarbageCollector garbage_;

@@ -56,6 +56,8 @@ void Store::OnUndelivered(StoreId, std::vector<transport::Undelivered> undeliver
   mailbox_->Return(std::move(undelivered));
 }
 
+void Store::OnDisconnected(StoreId from) { mailbox_->Disconnect(from); }
+
 void Store::Tick() { mailbox_->Wake(); }
 
 void Store::HandOver(std::function<void(size_t left)> done) {

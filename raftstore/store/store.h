@@ -73,6 +73,7 @@ class Store final : public transport::Inbox {
 
   void OnMessages(StoreId from, std::vector<transport::Envelope> messages) override;
   void OnUndelivered(StoreId to, std::vector<transport::Undelivered> undelivered) override;
+  void OnDisconnected(StoreId from) override;
 
   // Schedules a round, which reads the clock. Cheap while nothing is due.
   void Tick();

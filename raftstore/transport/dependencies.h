@@ -44,6 +44,10 @@ class Inbox {
   // Reports messages to store `to` that were dropped, or that may be lost because the connection
   // broke while they were being sent. Called on the executor.
   virtual void OnUndelivered(StoreId to, std::vector<Undelivered> undelivered) = 0;
+
+  // Reports that the last stream from store `from` has ended, after its last messages. Its process
+  // may have ended, but only the connection may have broken.
+  virtual void OnDisconnected(StoreId /*from*/) {}
 };
 
 struct Dependencies {

@@ -102,6 +102,12 @@ void LaneSender::Tick() {
                               lane_ == Lane::kControl ? "control frame" : "append frame"));
 }
 
+void LaneSender::NoteAlive() {
+  MutexLock lock(mutex_);
+  if (state_ == LaneState::kBackingOff) state_ = LaneState::kIdle;
+  skips_backoff_ = state_ != LaneState::kIdle;
+}
+
 uint64_t LaneSender::Close() {
   std::shared_ptr<Connection> connection;
   uint64_t sequence = 0;
@@ -213,6 +219,7 @@ void LaneSender::Fail(uint64_t attempt, const absl::Status& why) {
     ++attempt_;
     state_ = LaneState::kBackingOff;
     retry_at_ = now + Backoff(failures_in_row_, options_, random_);
+    if (std::exchange(skips_backoff_, false)) retry_at_ = now;
     connection = std::exchange(connection_, nullptr);
     is_writable_ = false;
     undelivered = queue_.Clear();

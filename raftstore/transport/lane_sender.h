@@ -67,6 +67,11 @@ class LaneSender final : public std::enable_shared_from_this<LaneSender> {
   // Fails the connection if a handshake or a send takes too long.
   void Tick();
 
+  // Call when the store has connected to this one, and so is alive. Ends the backoff. If the lane
+  // is not backing off, its next failure has none: its connection may be to the store's last
+  // process.
+  void NoteAlive();
+
   // Ends the lane permanently. Returns the sequence number of the last frame.
   uint64_t Close();
 
@@ -112,6 +117,7 @@ class LaneSender final : public std::enable_shared_from_this<LaneSender> {
   absl::Time up_since_ ABSL_GUARDED_BY(mutex_);
   absl::Time retry_at_ ABSL_GUARDED_BY(mutex_);
   uint32_t failures_in_row_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool skips_backoff_ ABSL_GUARDED_BY(mutex_) = false;
   std::string known_address_ ABSL_GUARDED_BY(mutex_);
   LaneStatus status_ ABSL_GUARDED_BY(mutex_);  // Only the counters and the last error.
 };

@@ -225,6 +225,7 @@ absl::Status Receiver::LetIn(const std::shared_ptr<Stream>& stream, const FrameH
     place = stream;
   }
   for (const auto& other : older) other->End();
+  on_hello_(header.store);
   return absl::OkStatus();
 }
 
@@ -256,18 +257,24 @@ void Receiver::Refuse(const absl::Status& why) {
 
 void Receiver::Leave(Stream& stream, const absl::Status& why) {
   std::shared_ptr<Stream> held;  // Destroyed after the mutex is unlocked.
-  MutexLock lock(mutex_);
-  const auto stranger = strangers_.find(stream.number_);
-  const auto known = streams_.find({stream.store_, stream.lane_});
-  if (stranger != strangers_.end()) {
-    held = stranger->second;
-    strangers_.erase(stranger);
-  } else if (known != streams_.end() && known->second.get() == &stream) {
+  {
+    MutexLock lock(mutex_);
+    if (const auto stranger = strangers_.find(stream.number_); stranger != strangers_.end()) {
+      held = stranger->second;
+      strangers_.erase(stranger);
+      return;
+    }
+    const auto known = streams_.find({stream.store_, stream.lane_});
+    if (known == streams_.end() || known->second.get() != &stream) return;
     held = known->second;
     streams_.erase(known);
     ++status_.ended;
     status_.last_error = why.ToString();
+    // The store's other lane may still deliver messages, which would undo an earlier report.
+    const auto other = streams_.lower_bound({stream.store_, Lane::kControl});
+    if (other != streams_.end() && other->first.first == stream.store_) return;
   }
+  dependencies_.inbox.OnDisconnected(stream.store_);
 }
 
 absl::Time Receiver::Now() {

@@ -14,6 +14,7 @@
 #include "raftstore/transport/network.h"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -33,10 +34,15 @@ struct ReceiverStatus {
 
 class Receiver final : public Acceptor, public std::enable_shared_from_this<Receiver> {
  public:
-  Receiver(const Identity& self, const TransportOptions& options, const Dependencies& dependencies)
+  // Called after a store's hello was accepted.
+  using OnHello = std::function<void(StoreId from)>;
+
+  Receiver(const Identity& self, const TransportOptions& options, const Dependencies& dependencies,
+           OnHello on_hello)
       : self_(self),
         options_(options),
         dependencies_(dependencies),
+        on_hello_(std::move(on_hello)),
         admission_(self, options.stores_max) {}
 
   std::shared_ptr<ConnectionEvents> Accept(std::shared_ptr<Connection> connection) override;
@@ -64,6 +70,7 @@ class Receiver final : public Acceptor, public std::enable_shared_from_this<Rece
   const Identity self_;
   const TransportOptions options_;
   const Dependencies dependencies_;
+  const OnHello on_hello_;
 
   Mutex mutex_;
   bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;

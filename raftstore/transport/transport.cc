@@ -21,7 +21,20 @@ Transport::Transport(const Identity& self, const TransportOptions& options,
     : self_(self),
       options_(options),
       dependencies_(dependencies),
-      receiver_(std::make_shared<Receiver>(self, options, dependencies)) {}
+      receiver_(std::make_shared<Receiver>(
+          self, options, dependencies,
+          [senders = senders_](StoreId from) { senders->NoteAlive(from); })) {}
+
+void Transport::Senders::NoteAlive(StoreId store) {
+  Lanes lanes;
+  {
+    MutexLock lock(mutex);
+    const auto found = stores.find(store);
+    if (found == stores.end()) return;
+    lanes = found->second;
+  }
+  for (const auto& lane : lanes) lane->NoteAlive();
+}
 
 Transport::~Transport() { Close(); }
 
@@ -47,26 +60,26 @@ void Transport::Tick() {
 void Transport::Forget(StoreId store) {
   Lanes gone;
   {
-    MutexLock lock(mutex_);
-    const auto found = stores_.find(store);
-    if (found != stores_.end()) {
+    MutexLock lock(senders_->mutex);
+    const auto found = senders_->stores.find(store);
+    if (found != senders_->stores.end()) {
       gone = found->second;
-      stores_.erase(found);
+      senders_->stores.erase(found);
     }
   }
   for (const auto& lane : gone) {
     if (lane == nullptr) continue;
     const uint64_t sequence = lane->Close();
-    MutexLock lock(mutex_);
-    forgotten_sequence_ = std::max(forgotten_sequence_, sequence);
+    MutexLock lock(senders_->mutex);
+    senders_->forgotten_sequence = std::max(senders_->forgotten_sequence, sequence);
   }
   receiver_->Forget(store);
 }
 
 void Transport::Close() {
   {
-    MutexLock lock(mutex_);
-    is_closed_ = true;
+    MutexLock lock(senders_->mutex);
+    senders_->is_closed = true;
   }
   for (const auto& lane : AllLanes()) lane->Close();
   receiver_->Close();
@@ -79,14 +92,14 @@ std::vector<LaneStatus> Transport::lanes() {
 }
 
 Transport::Lanes Transport::LanesTo(StoreId store) {
-  MutexLock lock(mutex_);
-  if (is_closed_) return {};
-  Lanes& lanes = stores_[store];
+  MutexLock lock(senders_->mutex);
+  if (senders_->is_closed) return {};
+  Lanes& lanes = senders_->stores[store];
   for (size_t lane = 0; lane < kLanes; ++lane) {
     if (lanes[lane] != nullptr) continue;
     const LaneSender::Route route{.to = store,
                                   .lane = static_cast<Lane>(lane),
-                                  .sequence = forgotten_sequence_,
+                                  .sequence = senders_->forgotten_sequence,
                                   .seed = dependencies_.random.Next()};
     lanes[lane] = std::make_shared<LaneSender>(self_, route, options_, dependencies_);
   }
@@ -94,9 +107,10 @@ Transport::Lanes Transport::LanesTo(StoreId store) {
 }
 
 std::vector<std::shared_ptr<LaneSender>> Transport::AllLanes() {
-  MutexLock lock(mutex_);
+  MutexLock lock(senders_->mutex);
   std::vector<std::shared_ptr<LaneSender>> all;
-  for (const auto& [store, lanes] : stores_) all.insert(all.end(), lanes.begin(), lanes.end());
+  for (const auto& [store, lanes] : senders_->stores)
+    all.insert(all.end(), lanes.begin(), lanes.end());
   return all;
 }
 

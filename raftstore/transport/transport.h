@@ -56,6 +56,20 @@ class Transport {
  private:
   using Lanes = std::array<std::shared_ptr<LaneSender>, kLanes>;
 
+  // The lanes to all stores. The receiver shares them, because the network may keep it longer than
+  // the transport lives.
+  struct Senders {
+    void NoteAlive(StoreId store);
+
+    Mutex mutex;
+    bool is_closed ABSL_GUARDED_BY(mutex) = false;
+    std::map<StoreId, Lanes> stores ABSL_GUARDED_BY(mutex);
+
+    // New lanes start with higher sequence numbers than this. If a forgotten store comes back, it
+    // may still remember the old numbers, and refuses lower ones.
+    uint64_t forgotten_sequence ABSL_GUARDED_BY(mutex) = 0;
+  };
+
   Transport(const Identity& self, const TransportOptions& options,
             const Dependencies& dependencies);
 
@@ -65,15 +79,8 @@ class Transport {
   const Identity self_;
   const TransportOptions options_;
   const Dependencies dependencies_;
+  const std::shared_ptr<Senders> senders_ = std::make_shared<Senders>();
   const std::shared_ptr<Receiver> receiver_;
-
-  Mutex mutex_;
-  bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
-  std::map<StoreId, Lanes> stores_ ABSL_GUARDED_BY(mutex_);
-
-  // New lanes start with higher sequence numbers than this. If a forgotten store comes back, it may
-  // still remember the old numbers, and refuses lower ones.
-  uint64_t forgotten_sequence_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace nokv::transport

@@ -48,8 +48,11 @@ class FakeInbox final : public Inbox {
     undelivered.insert(undelivered.end(), lost.begin(), lost.end());
   }
 
+  void OnDisconnected(StoreId from) override { disconnected.push_back(from); }
+
   std::vector<Envelope> messages;
   std::vector<Undelivered> undelivered;
+  std::vector<StoreId> disconnected;
 };
 
 Envelope Heartbeat(uint64_t number) {
@@ -420,6 +423,36 @@ TEST_CASE("a store that was forgotten and comes back is not taken for its past",
   f.Send(Heartbeats(0, 1));
   f.last().events->OnWritable();
   REQUIRE(HeaderOf(f.last().sent.at(0)).sequence == 3);
+}
+
+TEST_CASE("the end of a store's last stream is reported", "[transport]") {
+  Fixture f;
+  Call(f)->Receive(HelloOf2(1));
+  const auto control = Call(f);  // Replaces the first stream.
+  control->Receive(HelloOf2(2));
+  const auto append = Call(f);
+  append->Receive(FrameFrom(2, FrameKind::kHello, 1,
+                            {.metadata = EncodeHello({.to = 1, .lane = Lane::kAppend})}));
+  Call(f)->events->OnClosed(UnavailableError("a stranger leaves"));
+  control->events->OnClosed(UnavailableError("reset"));
+  REQUIRE(f.inbox.disconnected.empty());
+  append->events->OnClosed(UnavailableError("reset"));
+  REQUIRE(f.inbox.disconnected == std::vector<StoreId>{2});
+}
+
+TEST_CASE("a hello of a store ends the backoff towards it", "[transport]") {
+  Fixture f;
+  f.Send(Heartbeats(0, 1));
+  const bool fails_first = GENERATE(true, false);
+  if (fails_first) f.last().events->OnClosed(UnavailableError("refused"));
+  Call(f)->Receive(HelloOf2(1));
+  if (!fails_first) f.last().events->OnClosed(UnavailableError("no answer"));
+  f.Send(Heartbeats(0, 1));
+  REQUIRE(f.network.opened.size() == 2);
+
+  f.last().events->OnClosed(UnavailableError("refused"));
+  f.Send(Heartbeats(0, 1));
+  REQUIRE(f.network.opened.size() == 2);
 }
 
 TEST_CASE("a closed transport has ended all streams and opens none", "[transport]") {

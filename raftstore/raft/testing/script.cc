@@ -189,6 +189,13 @@ const std::map<std::string_view, Runner::Action> Runner::kCommands = {
          return absl::OkStatus();
        });
      }},
+    {"lost",
+     [](ScriptGroup& g, const Command& c) {
+       g.Do(c.peer(0), [&](Raft& raft) {
+         raft.NoteConnectionLost(c.peer(1));
+         return absl::OkStatus();
+       });
+     }},
     {"snapshot",
      [](ScriptGroup& g, const Command& c) {
        g.Do(c.peer(0), [&](Raft& raft) {

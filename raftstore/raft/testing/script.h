@@ -28,6 +28,7 @@
 //   compact 1 5                 compacts the log of a peer up to index 5 and makes a snapshot
 //   snapshot 1 2 failed         reports to 1 the outcome of its snapshot to 2: failed or delivered
 //   unreachable 1 2             reports to 1 that its messages to 2 were lost
+//   lost 2 1                    reports to 2 that its connection from 1 has closed
 //   state [1 2]                 prints the state of peers
 //   progress 1                  prints the leader's view of the other peers
 //

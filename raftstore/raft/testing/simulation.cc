@@ -24,6 +24,7 @@ struct Faults {
   bool slow_disks = false;
   bool transfers = false;
   bool membership = false;
+  bool closed_connections = false;
   uint64_t pause_us = 0;  // Average time between two faults.
 };
 
@@ -39,6 +40,7 @@ class Simulation {
                .pause_us = draw_.OneIn(3) ? kSecond / 3 : (1 + draw_.Uniform(8)) * kSecond};
     sync_us_max_ = draw_.OneIn(3) ? 400'000 : draw_.OneIn(2) ? 50'000 : 3'000;
     DrawPeers();
+    faults_.closed_connections = !draw_.OneIn(3);
   }
 
   SimulationResult Run() {
@@ -127,7 +129,7 @@ class Simulation {
   }
 
   void MakeFault() {
-    switch (world_.random().Uniform(6)) {
+    switch (world_.random().Uniform(7)) {
       case 0:
         if (faults_.crashes) CrashOne();
         return;
@@ -145,9 +147,30 @@ class Simulation {
       case 4:
         if (faults_.crashes && faults_.partitions) ForgetLeader();
         return;
+      case 5:
+        CloseConnections(LeaderOrAny().options.id);  // Of a peer that lives on.
+        return;
       default:
         if (faults_.membership) ChangeMembers();
         return;
+    }
+  }
+
+  // Tells most peers, each at its own time, that their connection from `closed` has ended.
+  void CloseConnections(PeerId closed) {
+    if (!faults_.closed_connections) return;
+    Random& random = world_.random();
+    const uint64_t delay_us_max = random.OneIn(2) ? 20'000 : 300'000;
+    for (auto& [id, host] : world_.hosts()) {
+      if (random.OneIn(8)) continue;
+      world_.After(random.Uniform(delay_us_max), [this, closed, told = id] {
+        Host* const found = world_.Find(told);
+        if (found == nullptr || !found->is_up()) return;
+        world_.Do(*found, [closed](Raft& raft) {
+          raft.NoteConnectionLost(closed);
+          return 0;
+        });
+      });
     }
   }
 
@@ -155,6 +178,7 @@ class Simulation {
     Host& host = LeaderOrAny();
     if (!host.is_up()) return;
     world_.Crash(host, world_.random().Uniform(host.node->pending_writes() + 1));
+    CloseConnections(host.options.id);
     const uint64_t down_us = world_.random().OneIn(2) ? 1 : world_.random().Uniform(8 * kSecond);
     world_.After(down_us, [this, id = host.options.id] {
       if (Host* const again = world_.Find(id); again != nullptr) world_.Restart(*again);
@@ -175,6 +199,7 @@ class Simulation {
         if (is_cut) world_.network().Cut(from, to);
       }
     }
+    if (random.OneIn(2)) CloseConnections(chosen);
     world_.After(random.Uniform(8 * kSecond), [this] { world_.network().Heal(); });
   }
 

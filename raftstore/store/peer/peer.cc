@@ -71,11 +71,21 @@ Peer::Peer(Shared& shared, const RegionMeta& region, std::unique_ptr<raft::Raft>
   compared.due_nanos = shared.now_nanos + 1 + random.Uniform(static_cast<uint64_t>(interval_nanos));
 }
 
-void Peer::AdvanceTicks() {
-  if (ticks_given_ == shared_.ticks || sleep_.is_asleep) return;
-  // A store with a slow disk leads only if no other one can.
+// A store with a slow disk leads only if no other one can.
+void Peer::SetElectionDelay() {
   core_.raft->set_election_delay(shared_.disk_pace.is_slow() ? 2 * shared_.options.election_ticks
                                                              : 0);
+}
+
+void Peer::NoteLostStores() {
+  if (shared_.lost_stores.empty() || !shared_.lost_stores.contains(StoreOf(AwaitedPeer()))) return;
+  SetElectionDelay();
+  core_.raft->NoteConnectionLost(AwaitedPeer());
+}
+
+void Peer::AdvanceTicks() {
+  if (ticks_given_ == shared_.ticks || sleep_.is_asleep) return;
+  SetElectionDelay();
   core_.raft->Tick(shared_.ticks - std::exchange(ticks_given_, shared_.ticks));
   peer_states_ = PeerStates();
 }
@@ -132,7 +142,7 @@ bool Peer::CanTakeOver(raft::PeerId peer) const {
     return progress.id == peer;
   });
   return found != all.end() && found->state == raft::ProgressState::kReplicate && HasHeard(peer) &&
-         !IsInQuarantine(peer);
+         !IsInQuarantine(peer) && !shared_.lost_stores.contains(StoreOf(peer));
 }
 
 raft::PeerId Peer::Successor() const {

@@ -80,6 +80,7 @@ class Peer {
   // --- Inputs. Call Work() afterwards.
 
   void AdvanceTicks();
+  void NoteLostStores();  // Tells Raft if AwaitedPeer() is on a lost store. See lost_stores.h.
   void Step(StoreId from, transport::Envelope envelope);
   void Return(const transport::Undelivered& undelivered);
   void Submit(std::unique_ptr<Pending> pending);
@@ -296,6 +297,12 @@ class Peer {
   // signals of its store count instead.
   bool HasHeard(raft::PeerId peer) const;
 
+  // Returns the peer without which the region can't take writes: the leader, or for the leader the
+  // target of a transfer. May be kNobody.
+  raft::PeerId AwaitedPeer() const {
+    return core_.raft->is_leader() ? core_.raft->transferring_to() : core_.raft->leader();
+  }
+
   // Returns the voter with the longest log among those that can take over at once, or kNobody.
   raft::PeerId Successor() const;
 
@@ -366,6 +373,7 @@ class Peer {
        const log_store::RegionLog& log);
 
   // peer.cc
+  void SetElectionDelay();
   void UpdateLeadership();
   void LoseLeadership();
   bool MayComeFrom(StoreId from, const transport::Envelope& envelope);

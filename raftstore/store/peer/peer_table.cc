@@ -30,6 +30,7 @@ Peer* PeerTable::Find(RegionId region) const {
 void PeerTable::Touch(Peer& peer) {
   peer.Wake();
   Visit(peer);
+  peer.NoteLostStores();
 }
 
 void PeerTable::Visit(Peer& peer) {

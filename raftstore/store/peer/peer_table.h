@@ -69,7 +69,7 @@ class PeerTable {
   // --- The peers of a round.
 
   // Wakes the peer, gives it all ticks up to the time of the round, and adds it to the round's
-  // peers.
+  // peers. Tells it if its leader's store is lost.
   void Touch(Peer& peer);
 
   // Like Touch(), but a sleeping peer sleeps on. For work that needs no other peer.

@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -83,6 +84,7 @@ struct Shared {
   uint64_t split_bytes = 0;  // PD splits regions above this size. 0 if it splits none.
 
   std::map<StoreId, HeardStore> heard_stores = {};
+  std::set<StoreId> lost_stores = {};  // See lost_stores.h.
 
   // PD's latest limits for garbage collection.
   uint64_t gc_limit_ts = 0;

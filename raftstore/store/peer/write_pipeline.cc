@@ -183,7 +183,9 @@ void WritePipeline::Stamp(WriteId id, const absl::StatusOr<mvcc::Timestamp>& com
   Write& write = found->second;
   if (!commit.ok()) {
     ++shared_.statistics.refused_busy;
-    return Refuse(id, core_.Busy("timestamps"));
+    RegionError error = core_.Busy("timestamps, because PD is unreachable or has no majority");
+    error.mutable_server_is_busy()->set_is_brief(true);  // Writes must go on soon after PD is back.
+    return Refuse(id, std::move(error));
   }
   write.commit = *commit;
   write.state = WriteState::kStamped;

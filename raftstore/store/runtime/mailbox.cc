@@ -46,6 +46,14 @@ void Mailbox::Receive(StoreId from, std::vector<transport::Envelope> messages) {
   WakeLocked();
 }
 
+void Mailbox::Disconnect(StoreId from) {
+  MutexLock lock(mutex_);
+  if (is_closed_ || messages_ > options_.messages_max) return;
+  ++messages_;
+  waiting_.received.push_back({.from = from, .messages = {}, .is_end = true});
+  WakeLocked();
+}
+
 void Mailbox::Return(std::vector<transport::Undelivered> undelivered) {
   MutexLock lock(mutex_);
   if (is_closed_) return;

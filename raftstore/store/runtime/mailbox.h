@@ -26,6 +26,7 @@ namespace nokv::store {
 struct Received {
   StoreId from = 0;
   std::vector<transport::Envelope> messages;
+  bool is_end = false;  // Instead of messages: the last stream from the store has ended.
 };
 
 struct Inputs {
@@ -63,6 +64,9 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
   // Queues messages, or drops them if there is no room.
   void Receive(StoreId from, std::vector<transport::Envelope> messages);
   void Return(std::vector<transport::Undelivered> undelivered);
+
+  // Queues the end of a store's streams behind its messages. It counts as a message.
+  void Disconnect(StoreId from);
 
   // Runs `task` at the start of a round. Drops it if the mailbox is closed before that.
   void Post(std::function<void()> task);

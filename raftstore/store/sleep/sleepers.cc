@@ -42,16 +42,19 @@ void Sleepers::Hear(StoreId from, const transport::Envelope& signal) {
   link.received = message.round;
   link.is_heard = true;
   if (message.force) link.asked_until_tick = shared_.ticks + shared_.options.election_ticks;
-  if (has_changed) Disturb(from);
+  if (has_changed) DisturbAllOf(from);
 }
 
-void Sleepers::Disturb(StoreId store) {
+void Sleepers::DisturbAllOf(StoreId store) {
   for (Peer* const peer : peers_.In(WorkList::kAsleep)) {
-    if (!peer->is_asleep() || !peer->DependsOn(store) || IsDeafFollower(*peer)) continue;
-    peer->Disturb();
-    (peer->raft().is_leader() ? disturbed_leaders_ : disturbed_followers_)
-        .insert(peer->region().id);
+    if (peer->is_asleep() && peer->DependsOn(store)) Disturb(*peer);
   }
+}
+
+void Sleepers::Disturb(Peer& peer) {
+  if (IsDeafFollower(peer)) return;
+  peer.Disturb();
+  (peer.raft().is_leader() ? disturbed_leaders_ : disturbed_followers_).insert(peer.region().id);
 }
 
 // Replies to a leader's last heartbeats arrive after it has fallen asleep.
@@ -75,7 +78,7 @@ void Sleepers::Run() {
   for (auto& [store, link] : links_) {
     if (!link.is_heard || shared_.Hears(store)) continue;
     link.is_heard = false;
-    Disturb(store);
+    DisturbAllOf(store);
   }
   WakeSome();
   if (shared_.ticks >= beats_due_tick_) SendBeats();

@@ -48,6 +48,9 @@ class Sleepers {
   // Touches the peer for a command. A follower sleeps on if it can name its leader.
   void TouchForCommand(Peer& peer);
 
+  // Makes a sleeping peer wake in its turn, or at once for a command.
+  void Disturb(Peer& peer);
+
   // Call in each round, after its signals. Sends beats, and wakes the peers whose turn it is.
   void Run();
 
@@ -68,7 +71,7 @@ class Sleepers {
   };
 
   void Hear(StoreId from, const transport::Envelope& signal);
-  void Disturb(StoreId store);
+  void DisturbAllOf(StoreId store);
   void WakeSome();
   void SendBeats();
   void TellAwake(Peer& peer);
