@@ -32,8 +32,8 @@ inline constexpr size_t kWaits = 9;
 class Backoff {
  public:
   // Returns a random duration between half of the current maximum and all of it. The maximum
-  // doubles with each call for the same `wait`, up to a cap.
-  absl::Duration Next(Wait wait, Random& random);
+  // doubles with each call for the same `wait`, up to a cap, and is at most `limit`.
+  absl::Duration Next(Wait wait, Random& random, absl::Duration limit = absl::InfiniteDuration());
 
   // Call this after a success. The next waits are short again.
   void Reset() { tries_ = {}; }

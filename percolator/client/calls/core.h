@@ -3,6 +3,7 @@
 // Thread-safety: none; used only under the client's lock (gate.h).
 #pragma once
 
+#include "percolator/client/calls/leader_search.h"
 #include "percolator/client/calls/lock_cleaner.h"
 #include "percolator/client/calls/lock_resolver.h"
 #include "percolator/client/calls/status_source.h"
@@ -27,6 +28,7 @@ struct Core {
                     .random = Random(options.seed)},
         cache(options.regions_max),
         routes(environment, cache),
+        leaders(environment, cache),
         timestamps(environment),
         statuses(*this),
         cleaner(*this),
@@ -39,6 +41,7 @@ struct Core {
   Environment environment;
   RegionCache cache;
   RouteSource routes;
+  LeaderSearch leaders;
   TimestampSource timestamps;
   StatusSource statuses;
   LockCleaner cleaner;

@@ -13,6 +13,10 @@ constexpr absl::Duration kPatienceWithDriver = absl::Milliseconds(300);
 // After this many busy replies in a row, the client asks another peer.
 constexpr int kBusyInARowMax = 2;
 
+// While a call looks for the leader, it waits for at most this time and a part of the time so far.
+constexpr absl::Duration kSearchWait = absl::Milliseconds(5);
+constexpr int kSearchTimePerWait = 8;
+
 }  // namespace
 
 using kv::v1::Command;
@@ -73,11 +77,12 @@ void RegionCall::Send(const Target& target) {
 
   ++attempts_;
   has_looked_up_ = false;
+  const uint64_t attempt = core_.leaders.Begin(target, shared_from_this());
   core_.environment.dependencies.network.Call(
       target.address, std::move(command), timeout,
       core_.environment.gate->Wrap<absl::StatusOr<CommandResult>>(
-          [self = shared_from_this(), target](absl::StatusOr<CommandResult> reply) {
-            self->TakeReply(target, std::move(reply));
+          [self = shared_from_this(), target, attempt](absl::StatusOr<CommandResult> reply) {
+            if (self->core_.leaders.End(attempt)) self->TakeReply(target, std::move(reply));
           }));
   Sent();
 }
@@ -119,6 +124,13 @@ void RegionCall::TakeReply(const Target& target, absl::StatusOr<CommandResult> r
   if (wait) TryAgain(*wait);
 }
 
+// Like an attempt that has timed out, the abandoned one may still be executed.
+void RegionCall::Abandon(uint64_t store_id) {
+  has_open_attempt_ |= is_write();
+  last_failure_ = fmt::format("store {} did not answer, and no longer leads the region", store_id);
+  Pause(Wait::kHint);
+}
+
 void RegionCall::TryAgain(Wait wait) {
   last_failure_ = "the key is locked by another transaction";
   Pause(wait);
@@ -132,8 +144,19 @@ void RegionCall::FollowBusy(const errors::v1::RegionError& error, const Target& 
   core_.cache.TryNext(target.region->id(), target.peer.id());
 }
 
+// An election takes from milliseconds to seconds. Waits that only double could take longer than it.
+absl::Duration RegionCall::WaitLimit(Wait wait) {
+  if (wait != Wait::kHint && wait != Wait::kMoved && wait != Wait::kUnreachable) {
+    return absl::InfiniteDuration();
+  }
+  const uint64_t now_nanos = core_.environment.now_nanos();
+  if (!searching_nanos_.has_value()) searching_nanos_ = now_nanos;
+  return kSearchWait + absl::Nanoseconds(now_nanos - *searching_nanos_) / kSearchTimePerWait;
+}
+
 void RegionCall::Pause(Wait wait, absl::Duration delay_min) {
-  const absl::Duration delay = std::max(backoff_.Next(wait, core_.environment.random), delay_min);
+  const absl::Duration delay =
+      std::max(backoff_.Next(wait, core_.environment.random, WaitLimit(wait)), delay_min);
   if (delay == absl::ZeroDuration()) return Locate();
   // Wakes up at the deadline at the latest, to report the failure in time.
   core_.environment.After(std::min(delay, TimeLeft()),

@@ -31,7 +31,7 @@ struct Answer {
   const meta::v1::Region& region;
 };
 
-class RegionCall : public std::enable_shared_from_this<RegionCall> {
+class RegionCall : public LeaderSearch::Caller, public std::enable_shared_from_this<RegionCall> {
  public:
   struct Goal {
     std::string key;  // The command goes to the region that holds this key.
@@ -44,7 +44,7 @@ class RegionCall : public std::enable_shared_from_this<RegionCall> {
     absl::Duration attempt_timeout = absl::ZeroDuration();
   };
 
-  virtual ~RegionCall() = default;
+  ~RegionCall() override = default;
 
   RegionCall(const RegionCall&) = delete;
   RegionCall& operator=(const RegionCall&) = delete;
@@ -98,14 +98,17 @@ class RegionCall : public std::enable_shared_from_this<RegionCall> {
   void LookUp(const std::optional<Target>& known);
   void Send(const Target& target);
   void TakeReply(const Target& target, absl::StatusOr<kv::v1::CommandResult> reply);
+  void Abandon(uint64_t store_id) override;
   void FollowBusy(const errors::v1::RegionError& error, const Target& target);
   void Pause(Wait wait, absl::Duration delay_min = absl::ZeroDuration());
+  absl::Duration WaitLimit(Wait wait);
   void TimeIsUp();
   absl::Duration TimeLeft() const;
 
   const Goal goal_;
   Backoff backoff_;
   kv::v1::Command::RequestCase sent_ = kv::v1::Command::REQUEST_NOT_SET;
+  std::optional<uint64_t> searching_nanos_;  // When the call first had to look for the leader.
   int attempts_ = 0;
   int busy_in_a_row_ = 0;
   bool has_looked_up_ = false;  // PD was asked for the route since the last attempt.

@@ -218,6 +218,12 @@ void RegionCache::SetAddress(uint64_t store_id, const std::string& address) {
   addresses_[store_id] = address;
 }
 
+std::optional<std::string> RegionCache::AddressOf(uint64_t store_id) const {
+  const auto found = addresses_.find(store_id);
+  if (found == addresses_.end()) return std::nullopt;
+  return found->second;
+}
+
 void RegionCache::Confirm(uint64_t region_id) {
   const auto found = by_id_.find(region_id);
   if (found == by_id_.end()) return;

@@ -69,6 +69,8 @@ class RegionCache {
 
   void SetAddress(uint64_t store_id, const std::string& address);
 
+  std::optional<std::string> AddressOf(uint64_t store_id) const;
+
   void ForgetAddress(uint64_t store_id) { addresses_.erase(store_id); }
 
   // Marks the region's target as its leader. Call this when the target has answered as leader.
