@@ -1,5 +1,5 @@
-"""A cluster for the history tests: PD, four stores and three gateways. Each process has its own
-host in the given network, or all use the loopback. Tests can stall the disk of each store.
+"""A cluster for the history tests: one or three PDs, four stores and three gateways. Each process
+has its own host in the given network, or all use the loopback. Tests can stall the disk of each store.
 """
 
 import json
@@ -17,28 +17,36 @@ REPLICAS = 3  # The last store has none at first, so replicas can move.
 GATEWAYS = [1, 2, 3]
 SLOT_REGIONS = 3
 HOSTS = ["pd", *(f"store-{i}" for i in STORES), *(f"gateway-{i}" for i in GATEWAYS)]
+HOSTS_WITH_THREE_PDS = [*HOSTS, *map(processes.pd_name, (2, 3))]
 # A region without a leader blocks other clients of the same gateway. With a short timeout many
 # operations fall into the moments around an election.
 GATEWAY_TIMEOUT_SECONDS = 1
 ASK_SECONDS = 2  # To read a store's metrics.
 
 
-class Cluster:
-    """A context manager that ends all its processes. `pd`, `stores` (by ID) and `gateways` are
-    daemons, named like their hosts."""
+class Cluster(processes.PdGroup):
+    """A context manager that ends all its processes. `pds` (by number), `stores` (by ID) and
+    `gateways` are daemons, named like their hosts. `pd` is the first PD."""
 
-    def __init__(self, programs, stalled_disk, folder, network=None, borders=()):
+    def __init__(self, programs, stalled_disk, folder, network=None, borders=(), *, pds=1):
         self.programs, self.folder, self.network = programs, folder, network
-        self.host_of = network.host_of if network else dict.fromkeys(HOSTS, "127.0.0.1")
-        topology = self.topology(borders)
-        self.pd_address = topology["pd"]["addr"]
+        self.host_of = (network.host_of if network
+                        else dict.fromkeys(HOSTS_WITH_THREE_PDS, "127.0.0.1"))
+        topology = self.topology(borders, pds)
+        self.pd_addresses = {number: place["addr"] for number, place
+                             in enumerate(processes.pd_places(topology), start=1)}
+        self.pd_address = ",".join(self.pd_addresses.values())
         self.store_addresses = [store["addr"] for store in topology["stores"]]
         config = os.path.join(folder, "topology.json")
         with open(config, "w", encoding="utf-8") as file:
             json.dump(topology, file, indent=2)
         self.regions = topology["regions"][1 + len(borders):]  # The regions of slots.
 
-        self.pd = self.daemon("pd", ["nokv", "pd", "--config", config, *cluster_reshaper.PD_FLAGS])
+        self.pds = {number: self.daemon(
+            processes.pd_name(number), ["nokv", "pd", "--config", config, *cluster_reshaper.PD_FLAGS,
+                                        *(["--member", str(number)] if pds > 1 else [])])
+            for number in self.pd_addresses}
+        self.pd = self.pds[1]
         ports = processes.free_ports(len(STORES) + len(GATEWAYS))
         self.metrics = {i: f"{self.host_of[f'store-{i}']}:{ports.pop()}" for i in STORES}
         self.stall_while = {i: os.path.join(folder, f"stall-{i}") for i in STORES}
@@ -53,9 +61,10 @@ class Cluster:
                              "--insecure", "--timeout", f"{GATEWAY_TIMEOUT_SECONDS}s"])
             for i, (host, port) in zip(GATEWAYS, self.gateway_addresses)]
 
-    def topology(self, borders):
-        topology = processes.topology(self.folder, len(STORES), SLOT_REGIONS, borders)
-        for name, place in zip(HOSTS, [topology["pd"], *topology["stores"]]):
+    def topology(self, borders, pds):
+        topology = processes.topology(self.folder, len(STORES), SLOT_REGIONS, borders, pds)
+        names = [*map(processes.pd_name, range(1, pds + 1)), *(f"store-{i}" for i in STORES)]
+        for name, place in zip(names, [*processes.pd_places(topology), *topology["stores"]]):
             place["addr"] = place["addr"].replace("127.0.0.1", self.host_of[name])
         for region in topology["regions"]:
             region["peers"] = region["peers"][:REPLICAS]
@@ -74,7 +83,7 @@ class Cluster:
                                 os.path.join(self.folder, name + ".log"))
 
     def daemons(self):
-        return [self.pd, *self.stores.values(), *self.gateways]
+        return [*self.pds.values(), *self.stores.values(), *self.gateways]
 
     def __enter__(self):
         for daemon in self.daemons():
@@ -129,6 +138,14 @@ class Cluster:
                   for store in STORES for claim in self.figures(store).get("NoKV.Regions", [])
                   if claim["id"] == region["id"] and claim["leader"] == claim["peer"]]
         return max(claims)[1] if claims else region["leader_store_id"]
+
+    def are_stores_ready(self):
+        try:
+            for address in self.metrics.values():
+                urllib.request.urlopen(f"http://{address}/readyz", timeout=ASK_SECONDS).close()
+        except OSError:
+            return False
+        return True
 
     def figures(self, store):
         try:

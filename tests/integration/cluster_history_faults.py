@@ -133,8 +133,8 @@ def both_ways(one, others):
     return [link for other in others for link in [(one, other), (other, one)]]
 
 
-def others_than(name):
-    return [host for host in cluster_history_cluster.HOSTS if host != name]
+def others_than(cluster, name):
+    return [daemon.name for daemon in cluster.daemons() if daemon.name != name]
 
 
 def some_store(rng):
@@ -147,7 +147,7 @@ def other_stores(name):
 
 def isolate_store(cluster, rng):
     store = some_store(rng)
-    return dropped(cluster, both_ways(store, others_than(store)), f"{store} is isolated")
+    return dropped(cluster, both_ways(store, others_than(cluster, store)), f"{store} is isolated")
 
 
 def isolate_leader_from_stores(cluster, rng):
@@ -177,13 +177,89 @@ def cut_leader_from_follower(cluster, rng):
 
 
 def isolate_pd(cluster, _):
-    return dropped(cluster, both_ways("pd", others_than("pd")), "pd is isolated")
+    return dropped(cluster, both_ways("pd", others_than(cluster, "pd")), "pd is isolated")
 
 
 def cut_gateway_from_store(cluster, rng):
     gateway, store = rng.choice(cluster.gateways).name, some_store(rng)
     return dropped(cluster, both_ways(gateway, [store]),
                    f"{gateway} and {store} are cut off from each other")
+
+
+def some_leader(cluster, rng):
+    return f"store-{cluster.leader(rng.choice(cluster.regions))}"
+
+
+def isolate_leader(cluster, rng):
+    store = some_leader(cluster, rng)
+    return dropped(cluster, both_ways(store, others_than(cluster, store)),
+                   f"{store}, a leader, is isolated")
+
+
+def deafen_leader(cluster, rng):
+    store = some_leader(cluster, rng)
+    return dropped(cluster, [(other, store) for other in other_stores(store)],
+                   f"{store}, a leader, hears no other store")
+
+
+def silence_leader(cluster, rng):
+    store = some_leader(cluster, rng)
+    return dropped(cluster, [(store, other) for other in other_stores(store)],
+                   f"no other store hears {store}, a leader")
+
+
+def pd_roles(cluster):
+    """The daemon of PD's leader, and those of its followers."""
+    leader = cluster.pd_leader()
+    return cluster.pds[leader], [pd for number, pd in cluster.pds.items() if number != leader]
+
+
+def pause_pd_leader(cluster, _):
+    return paused([pd_roles(cluster)[0]])
+
+
+def pause_pd_follower(cluster, rng):
+    return paused([rng.choice(pd_roles(cluster)[1])])
+
+
+def isolate_pd_leader(cluster, _):
+    leader = pd_roles(cluster)[0].name
+    return dropped(cluster, both_ways(leader, others_than(cluster, leader)),
+                   f"{leader}, the leader, is isolated")
+
+
+def isolate_pd_leader_from_followers(cluster, _):
+    """Stores and gateways still reach the leader, so a stale timestamp would reach them."""
+    leader, followers = pd_roles(cluster)
+    return dropped(cluster, both_ways(leader.name, [pd.name for pd in followers]),
+                   f"{leader.name}, the leader, is cut off from the other PDs")
+
+
+def isolate_pd_leader_from_clients(cluster, _):
+    """It goes on leading, so the followers must pass all calls on."""
+    leader = pd_roles(cluster)[0].name
+    clients = [daemon.name for daemon in [*cluster.stores.values(), *cluster.gateways]]
+    return dropped(cluster, both_ways(leader, clients),
+                   f"{leader}, the leader, is cut off from stores and gateways")
+
+
+def deafen_pd_leader(cluster, _):
+    leader, followers = pd_roles(cluster)
+    return dropped(cluster, [(pd.name, leader.name) for pd in followers],
+                   f"{leader.name}, the leader, hears no other PD")
+
+
+def silence_pd_leader(cluster, _):
+    leader, followers = pd_roles(cluster)
+    return dropped(cluster, [(leader.name, pd.name) for pd in followers],
+                   f"no other PD hears {leader.name}, the leader")
+
+
+def cut_pd_leader_from_follower(cluster, rng):
+    leader, followers = pd_roles(cluster)
+    follower = rng.choice(followers)
+    return dropped(cluster, both_ways(leader.name, [follower.name]),
+                   f"{leader.name}, the leader, and {follower.name} are cut off from each other")
 
 
 @contextlib.contextmanager
@@ -217,3 +293,11 @@ PAUSES = [pause_store, pause_leader, pause_majority, pause_pd, pause_gateway]
 PARTITIONS = [isolate_store, isolate_leader_from_stores, deafen_store, silence_store,
               cut_leader_from_follower, isolate_pd, cut_gateway_from_store]
 STALLS = [stall_store, stall_leader, stall_majority]
+
+# A cluster with three PDs must serve while one of these lasts.
+PAUSES_OF_ONE = [pause_leader, pause_pd_leader, pause_pd_follower]
+PARTITIONS_OF_A_STORE = [isolate_leader, isolate_leader_from_stores, deafen_leader, silence_leader,
+                         cut_leader_from_follower]
+PARTITIONS_OF_A_PD = [isolate_pd_leader, isolate_pd_leader_from_followers,
+                      isolate_pd_leader_from_clients, deafen_pd_leader, silence_pd_leader,
+                      cut_pd_leader_from_follower]

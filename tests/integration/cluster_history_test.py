@@ -151,6 +151,11 @@ class Case(unittest.TestCase):
         self.assertEqual(code, 0, words)
         self.assertGreater(counts["ok"], ANSWERS_MIN)
 
+    def need_network(self):
+        if NETWORK is None:
+            self.passed = True
+            self.skipTest(NETWORK_REFUSAL)
+
 
 class Histories(Case):
     def test_while_processes_are_killed(self):
@@ -173,11 +178,6 @@ class Histories(Case):
         kinds = [*faults.KILLS, *faults.PAUSES, *faults.STALLS, *faults.PARTITIONS]
         self.under(kinds, MIXED_ROUNDS, overlapping=True)
         self.assertGreaterEqual(min(self.changes.values()), CHANGES_MIN, self.changes)
-
-    def need_network(self):
-        if NETWORK is None:
-            self.passed = True
-            self.skipTest(NETWORK_REFUSAL)
 
 
 class Network(unittest.TestCase):

@@ -8,6 +8,7 @@ until the outcome is known or PATIENCE_SECONDS have passed.
 import itertools
 import os
 import random
+import subprocess
 import threading
 import time
 
@@ -18,6 +19,7 @@ PATIENCE_SECONDS = 8  # For one call with all its retries.
 PAUSE_SECONDS = 0.02
 THINK_SECONDS_MAX = 0.02
 FINAL_SECONDS = 30  # After the faults are over.
+CHECK_SECONDS = 120
 
 # Each kind of key lies in two regions.
 BORDERS = ("bank/4", "list/2", "row/4")
@@ -221,6 +223,15 @@ class Client(threading.Thread):
 
     def note(self, what):
         self.file.write(f"{self.number} {what}\n")
+
+
+def check(programs, clients, level):
+    """The checker's exit code and output for the histories of these stopped clients."""
+    done = subprocess.run(
+        [os.path.join(programs, "nokv-check-transactions"), *(client.path for client in clients),
+         "--level", level, "--accounts", "bank/", "bank0", "--seconds", str(CHECK_SECONDS)],
+        capture_output=True, text=True, timeout=2 * CHECK_SECONDS, check=False)
+    return done.returncode, done.stdout + done.stderr
 
 
 def content(key, value):

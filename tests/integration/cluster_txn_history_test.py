@@ -13,7 +13,6 @@ import collections
 import os
 import random
 import shutil
-import subprocess
 import sys
 import tempfile
 import time
@@ -33,7 +32,6 @@ SEED = int(os.environ.get("NOKV_TEST_SEED") or random.randrange(1 << 32))
 ROUNDS = int(os.environ.get("NOKV_TEST_ROUNDS") or (20 if IS_LONG else 1))
 ROUND_SECONDS = 60 if IS_LONG else 15
 CLIENTS = 12
-CHECK_SECONDS = 120
 COMMITS_MIN = 30  # A round with fewer commits proves nothing.
 CHANGES_MIN = 20  # Splits, merges and moves each, in all long rounds together.
 
@@ -101,14 +99,11 @@ class Histories(unittest.TestCase):
 
     def judge(self, everybody, level):
         self.assertEqual([text for client in everybody for text in client.strange], [])
-        done = subprocess.run(
-            [os.path.join(PROGRAMS, "nokv-check-transactions"), *(c.path for c in everybody),
-             "--level", level, "--accounts", "bank/", "bank0", "--seconds", str(CHECK_SECONDS)],
-            capture_output=True, text=True, timeout=2 * CHECK_SECONDS, check=False)
+        code, words = clients.check(PROGRAMS, everybody, level)
         counts = {outcome: sum(client.outcomes[outcome] for client in everybody)
                   for outcome in ("committed", "aborted", "unknown")}
-        self.tell(f"{counts}, {(done.stdout + done.stderr).strip()}")
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.tell(f"{counts}, {words.strip()}")
+        self.assertEqual(code, 0, words)
         self.assertGreater(counts["committed"], COMMITS_MIN)
 
 
