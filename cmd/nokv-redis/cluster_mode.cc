@@ -68,7 +68,7 @@ absl::StatusOr<std::string> PdAddressOf(const std::string& config, const std::st
   if (topology.tls) {
     return UnimplementedError("{}: \"tls\" is not supported by the gateway yet", config);
   }
-  return topology.pd.At(scope == "docker" ? config::Scope::kDocker : config::Scope::kHost).addr;
+  return topology.PdAddresses(scope == "docker" ? config::Scope::kDocker : config::Scope::kHost);
 }
 
 }  // namespace nokv::redis

@@ -19,11 +19,14 @@ namespace {
 constexpr uint64_t kMemoryBytes = 512 << 20;
 constexpr uint64_t kMemoryBytesMin = 64 << 10;  // The engine's minimum.
 constexpr uint64_t kClientsBytesMin = 32 << 20;
+constexpr size_t kSentinelNameBytesMax = 200;
 
 // The values of the flags as they were typed.
 struct Words {
   std::string workdir = "./nokv-data";
   std::string address = "127.0.0.1:6380";
+  std::string advertised_address;
+  std::string sentinel_name = "nokv";
   std::string metrics_address;
   std::string durability = "L1";
   std::string memory;
@@ -31,6 +34,7 @@ struct Words {
   std::string log_level = "info";
   size_t clients_max = 10'000;
   uint64_t key_writes_max = 0;
+  bool is_in_cluster_mode = false;
   bool is_insecure = false;
   bool avoids_io_uring = false;
 
@@ -51,9 +55,9 @@ void DescribeCluster(CLI::App& app, Words& words) {
                  "Serve the cluster in this topology file, instead of an embedded database")
       ->type_name("FILE");
   app.add_option("--pd-addr", words.pd_address,
-                 "Serve the cluster of the placement driver (PD) at this address; replaces the "
-                 "address in --config")
-      ->type_name("HOST:PORT");
+                 "Serve the cluster of the placement driver (PD) at one of these addresses; "
+                 "replaces those in --config")
+      ->type_name("HOST:PORT[,...]");
   app.add_option("--scope,--addr-scope", words.scope,
                  "Which addresses of the topology file to use: host or docker")
       ->type_name("SCOPE")
@@ -63,6 +67,20 @@ void DescribeCluster(CLI::App& app, Words& words) {
       ->type_name("TIME");
 }
 
+// Adds the flags for clients of Redis Sentinel and Redis Cluster.
+void DescribeDiscovery(CLI::App& app, Words& words) {
+  app.add_option("--advertise-addr", words.advertised_address,
+                 "Address at which clients reach this gateway, for the replies to SENTINEL and "
+                 "CLUSTER. Default: --addr")
+      ->type_name("HOST:PORT");
+  app.add_option("--sentinel-name", words.sentinel_name,
+                 "Name of the master that clients of Redis Sentinel ask for")
+      ->type_name("NAME");
+  app.add_flag("--cluster-mode", words.is_in_cluster_mode,
+               "Appear as a node of Redis Cluster. SCAN, KEYS and DBSIZE then see only the slots "
+               "of this gateway");
+}
+
 void Describe(CLI::App& app, Words& words) {
   app.set_help_flag("--help,-h", "Print this help and exit");
   app.set_version_flag("--version", "nokv-redis " NOKV_VERSION);
@@ -70,6 +88,7 @@ void Describe(CLI::App& app, Words& words) {
   app.add_option("--workdir", words.workdir, "Directory of the database, created if missing")
       ->type_name("DIR");
   app.add_option("--addr", words.address, "Address for Redis clients")->type_name("HOST:PORT");
+  DescribeDiscovery(app, words);
   app.add_option(
          "--durability", words.durability,
          "Acknowledged writes survive a crash of the process (L1), or also a power loss (L2)")
@@ -134,11 +153,7 @@ absl::StatusOr<std::optional<ClusterSettings>> ClusterOf(const CLI::App& app, co
   if (cluster.pd_address.empty()) {
     ASSIGN_OR_RETURN(cluster.pd_address, PdAddressOf(words.config, words.scope));
   } else {
-    // PD's host may be a name, which server::ParseAddress() would refuse.
-    const absl::Status status = config::ParseAddress(words.pd_address).status();
-    if (!status.ok()) {
-      return InvalidArgumentError("--pd-addr {}: {}", words.pd_address, StdView(status.message()));
-    }
+    RETURN_IF_ERROR(config::CheckAddressList("--pd-addr", words.pd_address));
   }
   if (!absl::ParseDuration(AbslView(words.timeout), &cluster.command_timeout) ||
       cluster.command_timeout < absl::Milliseconds(1) || cluster.command_timeout > absl::Hours(1)) {
@@ -146,6 +161,27 @@ absl::StatusOr<std::optional<ClusterSettings>> ClusterOf(const CLI::App& app, co
                                 words.timeout);
   }
   return cluster;
+}
+
+absl::Status ReadDiscovery(const Words& words, Settings& settings) {
+  // Spaces separate the parts of `+switch-master`.
+  const std::string& name = words.sentinel_name;
+  if (name.empty() || name.size() > kSentinelNameBytesMax ||
+      std::any_of(name.begin(), name.end(), [](unsigned char byte) { return byte <= ' '; })) {
+    return InvalidArgumentError("--sentinel-name must be one word of up to {} bytes, such as nokv",
+                                kSentinelNameBytesMax);
+  }
+  settings.sentinel_name = name;
+  settings.is_in_cluster_mode = words.is_in_cluster_mode;
+  if (words.advertised_address.empty()) return absl::OkStatus();
+  const absl::StatusOr<config::Address> address = config::ParseAddress(words.advertised_address);
+  if (!address.ok() || config::IsWildcard(*address)) {
+    return InvalidArgumentError("--advertise-addr {}: {}", words.advertised_address,
+                                address.ok() ? "no client can connect to this address"
+                                             : StdView(address.status().message()));
+  }
+  settings.advertised_address = *address;
+  return absl::OkStatus();
 }
 
 // Lowers the limits that would let clients use more memory than the machine or container has.
@@ -192,6 +228,7 @@ absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
   }
   ASSIGN_OR_RETURN(settings.cluster, ClusterOf(app, words));
   ASSIGN_OR_RETURN(settings.address, AddressOf("--addr", words.address));
+  RETURN_IF_ERROR(ReadDiscovery(words, settings));
   const uint64_t memory_limit = MemoryLimitBytes();
   ASSIGN_OR_RETURN(settings.memory_bytes, daemon::MemoryOf({.text = words.memory,
                                                             .default_bytes = kMemoryBytes,
@@ -216,6 +253,18 @@ absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
 }
 
 }  // namespace
+
+std::vector<std::string> SplitAddresses(std::string_view list) {
+  std::vector<std::string> addresses(1);
+  for (const char letter : list) {
+    if (letter == ',') {
+      addresses.emplace_back();
+    } else {
+      addresses.back() += letter;
+    }
+  }
+  return addresses;
+}
 
 CommandLine ReadCommandLine(int argc, char** argv) {
   CLI::App app(kHasCluster ? "Serves an embedded NoKV database, or a NoKV cluster, to Redis clients"

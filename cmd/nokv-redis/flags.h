@@ -3,6 +3,7 @@
 // Thread-safety: values.
 #pragma once
 
+#include "cmd/config/address.h"
 #include "engine/options.h"
 #include "gateway/command/host/memory_limits.h"
 #include "gateway/server/options.h"
@@ -12,19 +13,27 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 namespace nokv::redis {
 
 // The cluster to serve, if the data isn't in an embedded database.
 struct ClusterSettings {
-  std::string pd_address;
+  std::string pd_address;  // One, or a list: "A,B,C".
   absl::Duration command_timeout = absl::Milliseconds(2400);
 };
+
+// Returns the addresses in a list such as "A,B,C".
+std::vector<std::string> SplitAddresses(std::string_view list);
 
 struct Settings {
   std::optional<ClusterSettings> cluster;
   std::string workdir = "./nokv-data";
   server::HostAndPort address;
+  std::optional<config::Address> advertised_address = {};  // Where clients reach `address`.
+  std::string sentinel_name = "nokv";
+  bool is_in_cluster_mode = false;  // Appears as Redis Cluster, with or without `cluster`.
   std::optional<server::HostAndPort> metrics_address;
   Durability durability = Durability::kProcess;
   uint64_t memory_bytes = 512ull << 20;

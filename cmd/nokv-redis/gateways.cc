@@ -95,7 +95,6 @@ class Gateways {
     }
     if (!others.ok()) return {};
     backend_.set_format_max(list_->CommonFormat());
-    has_list_ = true;
     std::vector<server::PeerGateway> peers;
     for (const cluster::GatewayRecord& other : *others) {
       const absl::StatusOr<server::HostAndPort> address = server::ParseAddress(other.address);
@@ -105,7 +104,8 @@ class Gateways {
                        .token = other.token,
                        .is_registered = other.is_there});
     }
-    server_.SetPeers(std::move(peers));
+    server_.SetPeers(std::move(peers), own_host_);
+    has_list_ = true;
     return {};
   }
 
@@ -128,10 +128,15 @@ class Gateways {
   bool Begin() {
     server::HostAndPort own{.host = settings_.address.host, .port = server_.port()};
     if (own.host == "0.0.0.0" || own.host == "::") {
-      const std::optional<std::string> host = OwnAddressTowards(settings_.cluster->pd_address);
+      // The name of a PD whose container is down may not resolve.
+      std::optional<std::string> host;
+      for (const std::string& pd : SplitAddresses(settings_.cluster->pd_address)) {
+        if (!host) host = OwnAddressTowards(pd);
+      }
       if (!host) return false;
       own.host = *host;
     }
+    own_host_ = own.host;
     list_.emplace(connection_.client(), connection_.executor(), SystemClock(),
                   cluster::GatewayRecord{.id = host_.peers.gateway_id,
                                          .address = server::ToText(own),
@@ -145,6 +150,7 @@ class Gateways {
   cluster::ClusterBackend& backend_;
   server::Server& server_;
   const command::Host& host_;
+  std::string own_host_;  // Where the other gateways reach this one.
   std::optional<cluster::GatewayList> list_;
   std::atomic<bool> has_list_ = false;
   cluster::ExpiredKeys expired_;

@@ -27,8 +27,8 @@ inline constexpr bool kHasCluster = false;
 absl::Status ServeEmbedded(const Settings& settings);
 absl::Status ServeCluster(const Settings& settings);
 
-// Returns PD's address from a topology file. Returns InvalidArgument with all problems of the file
-// if it isn't valid. `scope` is "host" or "docker".
+// Returns PD's addresses from a topology file. Returns InvalidArgument with all problems of the
+// file if it isn't valid. `scope` is "host" or "docker".
 absl::StatusOr<std::string> PdAddressOf(const std::string& config, const std::string& scope);
 
 // The arguments of ServeClients() that differ between the modes.

@@ -43,6 +43,18 @@ void DescribeTo(command::Host& host, const Settings& settings, const Service& se
   host.config.settings["proto-max-bulk-len"] = std::to_string(limits.argument_bytes_max);
 }
 
+command::GatewayCard OwnCard(const Settings& settings, const command::Host& host) {
+  config::Address address = settings.advertised_address.value_or(
+      config::Address{.host = settings.address.host, .port = host.process.port});
+  if (config::IsWildcard(address)) address.host.clear();
+  return {.id = host.process.run_id,
+          .service = settings.sentinel_name,
+          .host = address.host,
+          .port = address.port,
+          .started_ms = host.clock.WallMillis(),
+          .is_in_cluster_mode = settings.is_in_cluster_mode};
+}
+
 absl::StatusOr<std::unique_ptr<daemon::AdminServer>> StartAdmin(const server::HostAndPort& address,
                                                                 const Metrics& metrics,
                                                                 const Service& service) {
@@ -72,6 +84,7 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
       server::Server::Create(settings.address, settings.server, host, service.backend,
                              [](const std::string& line) { spdlog::warn("{}", line); }));
   host.config.settings["port"] = std::to_string(server->port());
+  host.roster.SetOwn(OwnCard(settings, host));
 
   const Metrics metrics({.statistics = host.statistics,
                          .backend = service.backend,

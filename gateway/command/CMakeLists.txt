@@ -10,10 +10,11 @@ nokv_library(gateway_command
     admin/slowlog_commands.cc
     connection/block_commands.cc connection/client_commands.cc connection/client_control_commands.cc
     connection/connection_commands.cc connection/tracking_commands.cc
+    discovery/cluster_commands.cc discovery/discovery_family.cc discovery/sentinel_commands.cc
     effects/additions.cc effects/member_words.cc
     geo/geo_commands.cc geo/geo_family.cc geo/geo_search_commands.cc
     hashes/hash_commands.cc hashes/hash_family.cc hashes/hash_scan_commands.cc
-    host/configuration.cc
+    host/configuration.cc host/gateway_roster.cc
     keys/dump_commands.cc keys/expiry_commands.cc keys/key_commands.cc keys/migrate_command.cc
     keys/object_commands.cc keys/scan_commands.cc keys/sort_command.cc keys/swapdb_command.cc
     lists/list_blocking_commands.cc lists/list_commands.cc lists/list_end_commands.cc
@@ -42,8 +43,10 @@ nokv_test(gateway_command_test
     ../clients/waiters_test.cc ../rdb/dump_format_test.cc ../text/words_test.cc
     admin/server_commands_test.cc
     connection/block_commands_test.cc connection/tracking_commands_test.cc
+    discovery/discovery_commands_test.cc
     geo/geo_commands_test.cc
     hashes/hash_commands_test.cc
+    host/gateway_roster_test.cc
     keys/key_commands_test.cc keys/sort_command_test.cc
     lists/list_commands_test.cc
     pubsub/pubsub_commands_test.cc

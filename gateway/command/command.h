@@ -109,6 +109,7 @@ enum Flags : uint32_t {
 
 enum class Group : uint8_t {
   kBitmap,
+  kCluster,
   kConnection,
   kGeneric,
   kGeo,
@@ -117,6 +118,7 @@ enum class Group : uint8_t {
   kList,
   kPubSub,
   kScripting,
+  kSentinel,
   kServer,
   kSet,
   kSortedSet,

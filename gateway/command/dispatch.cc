@@ -105,6 +105,20 @@ bool AdmitWrites(Call& call, const Command& command) {
   return false;
 }
 
+// Replies with MOVED and returns true if the command has a key, and this gateway has left its slots
+// to others. A command that has begun here also ends here.
+bool Redirect(Call& call, const Command& command) {
+  const GatewayRoster& roster = call.host.roster;
+  if (!roster.own().is_leaving || !call.host.is_in_cluster_mode() || call.is_repeated) return false;
+  const KeyPlaces places = PlacesOfKeys(command, call.arguments);
+  if (places.first >= places.end) return false;
+  const int slot = backend::SlotOf(call.arguments[places.first]);
+  const GatewayCard& owner = roster.OwnerOf(slot);
+  if (owner.HasAddressOf(roster.own())) return false;
+  Reject(call, command, fmt::format("MOVED {} {}:{}", slot, owner.host, owner.port));
+  return true;
+}
+
 void Enqueue(Call& call, const Command& command) {
   call.reply.Simple("QUEUED");
   Block& block = *call.session.block;
@@ -184,7 +198,7 @@ bool CheckKeysFit(Call& call, const Command& command) {
 
 absl::Status Dispatch(Call& call) {
   const Command* const command = Resolve(call);
-  if (command == nullptr || !CheckKeysFit(call, *command)) {
+  if (command == nullptr || !CheckKeysFit(call, *command) || Redirect(call, *command)) {
     if (call.session.block != nullptr) call.session.block->is_refused = true;
     return absl::OkStatus();
   }

@@ -14,6 +14,7 @@ namespace nokv::command {
 
 // Each table is in alphabetical order.
 std::span<const Command> BasicCommands();      // basic_family.cc
+std::span<const Command> DiscoveryCommands();  // discovery_family.cc
 std::span<const Command> GeoCommands();        // geo_family.cc
 std::span<const Command> HashCommands();       // hash_family.cc
 std::span<const Command> ListCommands();       // list_family.cc

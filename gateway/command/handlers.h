@@ -94,7 +94,6 @@ absl::Status ConfigGet(Call& call);
 absl::Status ConfigResetStat(Call& call);
 absl::Status ConfigRewrite(Call& call);
 absl::Status ConfigSet(Call& call);
-absl::Status DbSize(Call& call);
 absl::Status FlushAll(Call& call);
 absl::Status FlushDb(Call& call);
 absl::Status LastSave(Call& call);
@@ -112,6 +111,7 @@ absl::Status RenameNx(Call& call);
 absl::Status Type(Call& call);
 
 // scan_commands.cc
+absl::Status DbSize(Call& call);
 absl::Status Keys(Call& call);
 absl::Status RandomKey(Call& call);
 absl::Status Scan(Call& call);

@@ -10,6 +10,7 @@
 #include "gateway/command/host/client_registry.h"
 #include "gateway/command/host/command_times.h"
 #include "gateway/command/host/configuration.h"
+#include "gateway/command/host/gateway_roster.h"
 #include "gateway/command/host/memory_limits.h"
 #include "gateway/command/host/messaging.h"
 #include "gateway/command/host/peer_state.h"
@@ -31,6 +32,9 @@ struct Host {
   // Returns true if commands must add the keys that they change to the outbox.
   bool notes_changes() const { return messages.tracking.is_on() || peers.track_keys; }
 
+  // Returns true if the gateway appears to its clients as a node of Redis Cluster.
+  bool is_in_cluster_mode() const { return roster.own().is_in_cluster_mode; }
+
   // Call this when the event classes of `config` or `peers` have changed.
   void CombineEventClasses();
 
@@ -45,6 +49,7 @@ struct Host {
   ClientRegistry clients;
   Messaging messages;
   PeerState peers;
+  GatewayRoster roster;
   ScriptState scripting;
   CommandTimes times;
   KeyTraffic* key_traffic = nullptr;  // Null if the uses of keys are not counted.

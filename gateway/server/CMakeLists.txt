@@ -1,13 +1,13 @@
 # The event loop: reads commands from sockets and passes them to the backend in batches.
 nokv_library(gateway_server
-  SOURCES batch_report.cc batch_sharing.cc batch_waits.cc batches.cc client_batch.cc connection.cc delivery.cc
-    followers.cc invalidations.cc peer_links.cc reply_sender.cc server.cc shared_calls.cc socket.cc
-    socket_calls.cc transfers.cc wakeups.cc
+  SOURCES announcer.cc batch_report.cc batch_sharing.cc batch_waits.cc batches.cc client_batch.cc
+    connection.cc delivery.cc followers.cc invalidations.cc peer_links.cc reply_sender.cc server.cc
+    shared_calls.cc socket.cc socket_calls.cc transfers.cc wakeups.cc
   DEPS nokv::gateway_command nokv::resp nokv::base PkgConfig::URING)
 
 nokv_test(gateway_server_test
-  SOURCES batch_report_test.cc client_batch_test.cc handovers_test.cc messages_test.cc
-    migrate_test.cc server_test.cc shared_calls_test.cc tracking_test.cc wakeups_test.cc
+  SOURCES announcer_test.cc batch_report_test.cc client_batch_test.cc handovers_test.cc
+    messages_test.cc migrate_test.cc server_test.cc shared_calls_test.cc tracking_test.cc wakeups_test.cc
   DEPS nokv::gateway_server)
 if(TARGET gateway_server_test)
   nokv_skippable_test(gateway_server_test io_uring)

@@ -35,7 +35,9 @@ void PutNumber(std::string_view name, uint32_t number, std::string* out) {
 
 }  // namespace
 
-void Server::SetPeers(std::vector<PeerGateway> peers) { peers_.Set(std::move(peers)); }
+void Server::SetPeers(std::vector<PeerGateway> peers, std::string own_host) {
+  peers_.Set(std::move(peers), std::move(own_host));
+}
 
 void Server::AddFollower(uint64_t client, Connection& connection) {
   connection.is_follower = true;
@@ -46,6 +48,7 @@ void Server::AddFollower(uint64_t client, Connection& connection) {
   host_.messages.subscriptions.set_notes_changes(true);
   std::string& output = connection.session().output;
   PutNumber("events", WantedClasses(), &output);
+  output += EncodeCard(host_.roster.own());
   told_notes_.reset();  // So that TellFollowers() sends `notes` again.
   for (const command::Subscriptions::Name& name : host_.messages.subscriptions.OwnNames()) {
     PutSubscribers(host_.messages.subscriptions, name, &output);
@@ -97,6 +100,17 @@ void Server::TellFollowers() {
   for (const command::Subscriptions::Name& name : host_.messages.subscriptions.TakeChanges()) {
     PutSubscribers(host_.messages.subscriptions, name, &news);
   }
+  SendToFollowers(news);
+}
+
+void Server::Announce() {
+  const uint64_t now_ms = polled_nanos_ / 1'000'000;
+  if (!announcer_.IsDue(now_ms)) return;
+  SendToFollowers(announcer_.Announce(now_ms));
+  DeliverMessages();
+}
+
+void Server::SendToFollowers(std::string_view news) {
   if (news.empty()) return;
   for (const uint64_t client : followers_) {
     Connection& connection = *connections_.at(client);

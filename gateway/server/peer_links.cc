@@ -2,11 +2,13 @@
 
 #include "gateway/resp/integer.h"
 #include "gateway/resp/writer.h"
+#include "gateway/server/announcer.h"
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <set>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -48,19 +50,23 @@ absl::Status PeerLinks::Open() {
   return ErrnoStatus(errno, "cannot create", "an epoll instance");
 }
 
-void PeerLinks::Set(std::vector<PeerGateway> peers) {
+void PeerLinks::Set(std::vector<PeerGateway> peers, std::string own_host) {
   MutexLock lock(mutex_);
   new_peers_ = std::move(peers);
+  own_host_ = std::move(own_host);
   has_new_peers_ = true;
 }
 
 void PeerLinks::TakePeers() {
   std::vector<PeerGateway> peers;
+  std::string own_host;
   {
     MutexLock lock(mutex_);
     if (!std::exchange(has_new_peers_, false)) return;
     peers = std::move(new_peers_);
+    own_host = own_host_;
   }
+  TellRoster(peers, std::move(own_host));
   for (PeerGateway& peer : peers) {
     const auto known = links_.find(peer.id);
     const bool is_new = known == links_.end();
@@ -80,6 +86,19 @@ void PeerLinks::TakePeers() {
     link = is_wanted ? std::next(link) : links_.erase(link);
   }
   CheckNotes();
+}
+
+void PeerLinks::TellRoster(const std::vector<PeerGateway>& peers, std::string own_host) {
+  if (host_.roster.own().host.empty()) {
+    command::GatewayCard own = host_.roster.own();
+    own.host = std::move(own_host);
+    host_.roster.SetOwn(std::move(own));
+  }
+  std::set<uint64_t> registered;
+  for (const PeerGateway& peer : peers) {
+    if (peer.is_registered) registered.insert(peer.id);
+  }
+  host_.roster.NoteList(std::move(registered));
 }
 
 void PeerLinks::Maintain() {
@@ -146,6 +165,7 @@ void PeerLinks::Read(Link& link) {
   if (count <= 0)
     return Close(link, count == 0 ? "it has closed the connection" : std::strerror(errno));
   link.received += static_cast<size_t>(count);
+  host_.roster.NoteBytes(link.peer.id);
   Parse(link);
 }
 
@@ -189,6 +209,9 @@ void PeerLinks::Apply(Link& link, std::span<const std::string_view> words) {
     return;
   }
   if (words.size() == 1 && words[0] == "cleared") return AddCleared(host_);
+  if (std::optional<command::GatewayCard> card = DecodeCard(words)) {
+    return host_.roster.NoteCard(link.peer.id, *std::move(card));
+  }
   const std::optional<int64_t> number =
       words.size() > 1 ? resp::ParseInteger(words.back()) : std::nullopt;
   if (!number || *number < 0) return;
@@ -219,6 +242,7 @@ void PeerLinks::Close(Link& link, std::string_view reason) {
   link.received = 0;
   link.retry_ms = host_.now_ms() + kRetryMs;
   host_.messages.subscriptions.RemoveGateway(link.peer.id);
+  host_.roster.NoteClosed(link.peer.id);
   if (std::exchange(link.event_classes, 0) != 0) CombineEventClasses();
   SetNotesChanges(link, false);
   if (link.failed_ms == 0) link.failed_ms = host_.now_ms();

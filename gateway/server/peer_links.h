@@ -8,6 +8,7 @@
 //   notes 1, notes 0                                     from now on it sends the next two, or not
 //   changed KEY                                          a key has changed (clients/tracking.h)
 //   cleared                                              any key may have changed, e.g. by FLUSHDB
+//   gateway ...                                          its card (announcer.h)
 // Other arrays are ignored, so that newer gateways can send more.
 //
 // A link that breaks is opened again a moment later. The messages of that time are lost, as for a
@@ -53,8 +54,9 @@ class PeerLinks {
 
   absl::Status Open();
 
-  // Sets the gateways to follow. Takes effect with the next Maintain().
-  void Set(std::vector<PeerGateway> peers);
+  // Sets the gateways to follow. Takes effect with the next Maintain(). This gateway's card gets
+  // `own_host` if it has no host.
+  void Set(std::vector<PeerGateway> peers, std::string own_host);
 
   // Returns a file descriptor that is readable when Handle() has something to do.
   int poller() const { return poller_; }
@@ -83,6 +85,7 @@ class PeerLinks {
   };
 
   void TakePeers();
+  void TellRoster(const std::vector<PeerGateway>& peers, std::string own_host);
   void Connect(Link& link);
   void FinishConnect(Link& link);
   void Read(Link& link);
@@ -102,6 +105,7 @@ class PeerLinks {
   Mutex mutex_;
   bool has_new_peers_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<PeerGateway> new_peers_ ABSL_GUARDED_BY(mutex_);
+  std::string own_host_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace nokv::server

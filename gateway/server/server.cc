@@ -22,6 +22,7 @@ constexpr uint64_t kWakerId = UINT64_MAX - 1;
 constexpr uint64_t kPeersId = UINT64_MAX - 2;
 constexpr size_t kEventsPerPoll = 512;
 constexpr int kAcceptsPerPoll = 64;  // Limits how long new clients delay connected ones.
+constexpr uint64_t kLeaveMs = 1000;
 constexpr uint64_t kDrainMs = 2000;
 constexpr uint64_t kRefusalPeriodNanos = 60'000'000'000;  // Between two log lines about refusals.
 
@@ -46,6 +47,7 @@ Server::Server(const ServerOptions& options, command::Host& host, backend::Backe
       log_(std::move(log)),
       wakeups_(host, ready_, [this](uint64_t id) { QueueIfConnected(id); }),
       peers_(host, log_),
+      announcer_(host.roster, host.messages.outbox),
       transfers_([this] { Wake(); }) {
   host_.clients.start_transfer = [this](uint64_t client,
                                         std::shared_ptr<command::Transfer> transfer) {
@@ -108,24 +110,48 @@ void Server::Wake() {
 absl::Status Server::Run() {
   loop_thread_ = std::this_thread::get_id();
   shared_calls_.emplace(options_);
-  while (!is_stopping_.load()) {
-    RETURN_IF_ERROR(Poll(PollTimeoutMs()));
-    FinishBatches();
-    if (!open_.empty() && !backend_.may_overlap()) continue;
-    if (has_peer_events_) HandlePeers();
-    if (!transfers_.empty()) FinishTransfers();
-    wakeups_.WakeBetweenBatches();
-    if (host_.clients.pause.held() > 0) ReleaseHeldClients();
-    if (MayStartBatch() && (!ready_.empty() || IsUpkeepDue())) StartBatches();
-  }
+  peers_.Maintain();  // The first clients should already be told about the other gateways.
+  while (!is_stopping_.load()) RETURN_IF_ERROR(ServeOnce());
+  RETURN_IF_ERROR(SendClientsAway());
+  close(std::exchange(listener_, -1));
   while (!open_.empty()) {
     RETURN_IF_ERROR(Poll(static_cast<int>(kUpkeepPeriodMs)));
     FinishBatches();
   }
-  const uint64_t deadline_ms = host_.clock.MonotonicNanos() / 1'000'000 + kDrainMs;
-  close(std::exchange(listener_, -1));
-  while (!FlushAll() && host_.clock.MonotonicNanos() / 1'000'000 < deadline_ms) {
+  const uint64_t deadline_ms = host_.now_ms() + kDrainMs;
+  while (!FlushAll() && host_.now_ms() < deadline_ms) {
     RETURN_IF_ERROR(Poll(static_cast<int>(kUpkeepPeriodMs)));
+  }
+  // The process may need seconds to end. Its clients must not wait for that.
+  for (const auto& [id, connection] : connections_) {
+    shutdown(connection->session().file_descriptor, SHUT_WR);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Server::ServeOnce() {
+  RETURN_IF_ERROR(Poll(PollTimeoutMs()));
+  FinishBatches();
+  if (!open_.empty() && !backend_.may_overlap()) return absl::OkStatus();
+  if (has_peer_events_) HandlePeers();
+  Announce();
+  if (!transfers_.empty()) FinishTransfers();
+  wakeups_.WakeBetweenBatches();
+  if (host_.clients.pause.held() > 0) ReleaseHeldClients();
+  if (MayStartBatch() && (!ready_.empty() || IsUpkeepDue())) StartBatches();
+  return absl::OkStatus();
+}
+
+// Keeps serving while clients learn of another gateway: from `+switch-master`, or from MOVED. The
+// others learn of it when their connections end. By then no gateway names this one.
+absl::Status Server::SendClientsAway() {
+  command::GatewayRoster& roster = host_.roster;
+  roster.Leave();
+  if (open_.empty() || backend_.may_overlap()) Announce();
+  const uint64_t deadline_ms = host_.now_ms() + kLeaveMs;
+  while (!roster.master().is_leaving && connections_.size() > followers_.size() &&
+         host_.now_ms() < deadline_ms) {
+    RETURN_IF_ERROR(ServeOnce());
   }
   return absl::OkStatus();
 }

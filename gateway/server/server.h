@@ -20,6 +20,7 @@
 #include "gateway/backend/arena.h"
 #include "gateway/backend/backend.h"
 #include "gateway/command/host.h"
+#include "gateway/server/announcer.h"
 #include "gateway/server/connection.h"
 #include "gateway/server/expired_inbox.h"
 #include "gateway/server/key_polls.h"
@@ -65,14 +66,15 @@ class Server {
 
   uint16_t port() const;
 
-  // Serves until Stop(). Then finishes the batch, sends the replies for at most 2 s, and returns.
+  // Serves until Stop(). If there is another gateway, it then sends its clients there for at most
+  // 1 s. At last it finishes the open batches, sends the replies for at most 2 s, and returns.
   absl::Status Run();
 
   void Stop();
 
   // Sets the other gateways of the cluster, with which this one shares messages. May be called from
-  // any thread.
-  void SetPeers(std::vector<PeerGateway> peers);
+  // any thread. Clients are sent to `own_host` if this gateway's card has no host.
+  void SetPeers(std::vector<PeerGateway> peers, std::string own_host = {});
 
   // The inbox for the expired keys of a cluster, whose backend doesn't remove them.
   ExpiredInbox& expired_keys() { return expired_keys_; }
@@ -82,6 +84,8 @@ class Server {
 
   absl::Status Open(const HostAndPort& address);
   absl::Status Register(int descriptor, uint64_t id, uint32_t events);
+  absl::Status ServeOnce();
+  absl::Status SendClientsAway();
   absl::Status Poll(int timeout_ms);
   void HandleEvent(uint64_t id, uint32_t events);
   void ReadWhileAsleep(uint64_t id, Connection& connection);
@@ -135,6 +139,8 @@ class Server {
   void AddFollower(uint64_t client, Connection& connection);
   void RemoveFollower(uint64_t client);
   void TellFollowers();
+  void Announce();
+  void SendToFollowers(std::string_view news);
   uint32_t WantedClasses() const;
   bool NotesChangesForPeers();
   bool HaveEnded(uint64_t before_nanos) const;
@@ -178,6 +184,7 @@ class Server {
   std::unordered_map<uint64_t, uint64_t> slow_subscribers_;  // Slow since (Host::now_ms()).
   ExpiredInbox expired_keys_;
   PeerLinks peers_;
+  Announcer announcer_;
   bool has_peer_events_ = false;
   std::vector<uint64_t> followers_;
   RecentChanges recent_changes_;

@@ -19,7 +19,9 @@ from redis_server import Nokv, RealRedis, encode
 BINARY = sys.argv[1] if len(sys.argv) > 1 else ""
 
 # One is from Redis 7.2, and gateways send the other one to each other.
-NOT_IN_REDIS = {"client|setinfo", "nokv.follow"}
+# redis-server has SENTINEL only if it is a sentinel.
+NOT_IN_REDIS = {"client|setinfo", "nokv.follow", "sentinel", *(f"sentinel|{name}" for name in (
+    "ckquorum get-master-addr-by-name help master masters myid replicas sentinels slaves".split()))}
 
 # Commands with the same reply at both servers. They don't depend on each other.
 SAME = """

@@ -69,6 +69,9 @@ FAMILIES = {
         cluster|info cluster|keyslot cluster|links cluster|meet cluster|myid cluster|nodes
         cluster|replicas cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch
         cluster|setslot cluster|shards cluster|slaves cluster|slots readonly readwrite""",
+    # Only those for clients. Most others configure a sentinel.
+    "sentinel": """sentinel|ckquorum sentinel|get-master-addr-by-name sentinel|help sentinel|master
+        sentinel|masters sentinel|myid sentinel|replicas sentinel|sentinels sentinel|slaves""",
 }
 
 

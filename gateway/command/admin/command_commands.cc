@@ -42,6 +42,9 @@ std::vector<std::string_view> Categories(const Command& command) {
       (flags & kAdmin) != 0 || command.handler == LastSave || command.handler == Role;
   const bool is_for_database =
       group == Group::kServer && (flags & (kWrite | kReadOnly)) != 0 && command.first_key == 0;
+  const bool is_for_connection = group == Group::kConnection ||
+                                 command.name.starts_with("command") ||
+                                 (group == Group::kCluster && !command.name.starts_with("cluster"));
   const std::array<std::pair<bool, std::string_view>, 21> candidates = {{
       {(group == Group::kGeneric && !is_sort) || is_for_database, "@keyspace"},
       {(flags & kReadOnly) != 0 && group != Group::kScripting, "@read"},
@@ -61,7 +64,7 @@ std::vector<std::string_view> Categories(const Command& command) {
       {(flags & kFast) == 0, "@slow"},
       {(flags & kBlocking) != 0, "@blocking"},
       {is_admin || (flags & kDangerous) != 0, "@dangerous"},
-      {group == Group::kConnection || command.name.starts_with("command"), "@connection"},
+      {is_for_connection, "@connection"},
       {group == Group::kTransactions, "@transaction"},
       {group == Group::kScripting, "@scripting"},
   }};

@@ -12,6 +12,8 @@ std::string_view GroupName(Group group) {
   switch (group) {
     case Group::kBitmap:
       return "bitmap";
+    case Group::kCluster:
+      return "cluster";
     case Group::kConnection:
       return "connection";
     case Group::kGeneric:
@@ -28,6 +30,8 @@ std::string_view GroupName(Group group) {
       return "pubsub";
     case Group::kScripting:
       return "scripting";
+    case Group::kSentinel:
+      return "sentinel";
     case Group::kServer:
       return "server";
     case Group::kSet:

@@ -57,7 +57,7 @@ absl::Status AddServer(Call& call, std::string& out) {
   AddLine(out, "redis_git_dirty", 0);
   AddLine(out, "redis_build_id", fmt::format("nokv-{}", host.process.version));
   AddLine(out, "nokv_version", host.process.version);
-  AddLine(out, "redis_mode", "standalone");
+  AddLine(out, "redis_mode", host.is_in_cluster_mode() ? "cluster" : "standalone");
   AddLine(out, "os", SystemName());
   AddLine(out, "arch_bits", 64);
   AddLine(out, "monotonic_clock", "POSIX clock_gettime");
@@ -263,9 +263,9 @@ absl::Status AddModules(Call&, std::string& out) {
   return absl::OkStatus();
 }
 
-absl::Status AddCluster(Call&, std::string& out) {
+absl::Status AddCluster(Call& call, std::string& out) {
   out += "# Cluster\r\n";
-  AddLine(out, "cluster_enabled", 0);
+  AddLine(out, "cluster_enabled", call.host.is_in_cluster_mode() ? 1 : 0);
   return absl::OkStatus();
 }
 

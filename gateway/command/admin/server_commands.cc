@@ -1,4 +1,4 @@
-// CONFIG, DBSIZE, FLUSHALL, FLUSHDB, LASTSAVE, ROLE, TIME.
+// CONFIG, FLUSHALL, FLUSHDB, LASTSAVE, ROLE, TIME.
 #include "gateway/clients/event_classes.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
@@ -210,12 +210,6 @@ absl::Status ConfigResetStat(Call& call) {
 
 absl::Status ConfigRewrite(Call& call) {
   call.reply.Error("ERR The server is running without a config file");
-  return absl::OkStatus();
-}
-
-absl::Status DbSize(Call& call) {
-  ASSIGN_OR_RETURN(const backend::KeyCounts counts, call.keyspace.Count(call.database));
-  call.reply.Integer(static_cast<int64_t>(counts.keys));
   return absl::OkStatus();
 }
 

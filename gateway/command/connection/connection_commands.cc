@@ -171,7 +171,7 @@ absl::Status Hello(Call& call) {
   reply.Bulk("id");
   reply.Integer(static_cast<int64_t>(session.id));
   reply.Bulk("mode");
-  reply.Bulk("standalone");
+  reply.Bulk(call.host.is_in_cluster_mode() ? "cluster" : "standalone");
   reply.Bulk("role");
   reply.Bulk("master");
   reply.Bulk("modules");

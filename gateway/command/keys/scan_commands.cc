@@ -1,10 +1,15 @@
-// SCAN, KEYS, RANDOMKEY.
+// SCAN, KEYS, DBSIZE, RANDOMKEY.
+//
+// Clients of Redis Cluster send the first three to each gateway, and combine the replies. So in
+// cluster mode these commands see only the gateway's own slots.
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/object_encoding.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
+#include "gateway/command/host.h"
 #include "gateway/command/scan_options.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,6 +17,29 @@
 
 namespace nokv::command {
 namespace {
+
+constexpr uint64_t kPlacesPerSlot = backend::kPlaces / backend::kSlots;
+constexpr SlotRange kAllSlots = {.start = 0, .end = backend::kSlots};
+constexpr size_t kCountedKeysPerPage = 16'000;
+
+SlotRange ListedSlots(const Call& call) {
+  return call.host.is_in_cluster_mode() ? call.host.roster.OwnSlots() : kAllSlots;
+}
+
+// As Keyspace::List(), but only for the keys in these slots.
+absl::StatusOr<backend::KeyPage> ListIn(Call& call, SlotRange slots, backend::ListRequest request) {
+  if (slots == kAllSlots) return call.keyspace.List(request);
+  const uint64_t end = static_cast<uint64_t>(slots.end) * kPlacesPerSlot;
+  request.cursor = std::max(request.cursor, static_cast<uint64_t>(slots.start) * kPlacesPerSlot);
+  if (request.cursor >= end) return backend::KeyPage();
+  ASSIGN_OR_RETURN(backend::KeyPage page, call.keyspace.List(request));
+  while (!page.keys.empty() && !slots.Contains(backend::SlotOf(page.keys.back()))) {
+    page.keys.pop_back();
+    if (request.wants_types) page.types.pop_back();
+  }
+  if (page.next_cursor >= end) page.next_cursor = 0;
+  return page;
+}
 
 // Returns the first key at `place` or after it (key_encoding.h).
 absl::StatusOr<std::optional<std::string>> FirstKeyFrom(Call& call, uint64_t place) {
@@ -28,11 +56,11 @@ absl::Status Scan(Call& call) {
   if (!cursor) return absl::OkStatus();
   const std::optional<ScanOptions> options = ReadScanOptions(call, 2);
   if (!options) return absl::OkStatus();
-  ASSIGN_OR_RETURN(backend::KeyPage page,
-                   call.keyspace.List({.database = call.database,
-                                       .cursor = *cursor,
-                                       .keys_max = options->elements_max,
-                                       .wants_types = options->type.has_value()}));
+  ASSIGN_OR_RETURN(backend::KeyPage page, ListIn(call, ListedSlots(call),
+                                                 {.database = call.database,
+                                                  .cursor = *cursor,
+                                                  .keys_max = options->elements_max,
+                                                  .wants_types = options->type.has_value()}));
   std::vector<std::string> keys;
   for (size_t i = 0; i < page.keys.size(); ++i) {
     const bool has_type =
@@ -52,12 +80,30 @@ absl::Status Keys(Call& call) {
   const auto matches = [](std::string_view pattern, std::string_view key) {
     return GlobMatches(pattern, key);
   };
-  ASSIGN_OR_RETURN(
-      const backend::KeyPage page,
-      call.keyspace.List({.database = call.database,
-                          .filter = {.matches = matches, .pattern = call.arguments[1]}}));
+  ASSIGN_OR_RETURN(const backend::KeyPage page,
+                   ListIn(call, ListedSlots(call),
+                          {.database = call.database,
+                           .filter = {.matches = matches, .pattern = call.arguments[1]}}));
   call.reply.Array(page.keys.size());
   for (const std::string& key : page.keys) call.reply.Bulk(key);
+  return absl::OkStatus();
+}
+
+absl::Status DbSize(Call& call) {
+  const SlotRange slots = ListedSlots(call);
+  uint64_t keys = 0;
+  if (slots == kAllSlots) {
+    ASSIGN_OR_RETURN(const backend::KeyCounts counts, call.keyspace.Count(call.database));
+    keys = counts.keys;
+  } else {
+    backend::ListRequest request{.database = call.database, .keys_max = kCountedKeysPerPage};
+    do {
+      ASSIGN_OR_RETURN(const backend::KeyPage page, ListIn(call, slots, request));
+      keys += page.keys.size();
+      request.cursor = page.next_cursor;
+    } while (request.cursor != 0);
+  }
+  call.reply.Integer(static_cast<int64_t>(keys));
   return absl::OkStatus();
 }
 
@@ -65,7 +111,6 @@ absl::Status Keys(Call& call) {
 // of the slot, so with many keys in one slot it would always be the same one. So a second search
 // begins at a random place within the slot.
 absl::Status RandomKey(Call& call) {
-  constexpr uint64_t kPlacesPerSlot = backend::kPlaces / backend::kSlots;
   const uint64_t place = call.random % backend::kPlaces;
   ASSIGN_OR_RETURN(std::optional<std::string> key, FirstKeyFrom(call, place));
   if (!key) {

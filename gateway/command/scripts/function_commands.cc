@@ -116,7 +116,8 @@ absl::Status Restore(Call& call, RestorePolicy policy, uint64_t end_nanos,
 absl::Status FunctionDelete(Call& call) {
   ASSIGN_OR_RETURN(const FunctionLibraries* found, ReadFunctions(call));
   FunctionLibraries libraries = *found;
-  if (!libraries.Remove(call.arguments[2])) {
+  // Clients of Redis Cluster send the command to each gateway, but these share their libraries.
+  if (!libraries.Remove(call.arguments[2]) && !call.host.is_in_cluster_mode()) {
     call.reply.Error("ERR Library not found");
     return absl::OkStatus();
   }
@@ -177,8 +178,15 @@ absl::Status FunctionLoad(Call& call) {
   const std::string_view source = call.arguments.back();
   const uint64_t end_nanos =
       std::min(deadline.end_nanos(), call.host.clock.MonotonicNanos() + kLoadNanosMax);
+  // Clients of Redis Cluster send the command to each gateway, but these share their libraries.
+  const bool is_repetition =
+      call.host.is_in_cluster_mode() &&
+      std::any_of(libraries.all().begin(), libraries.all().end(),
+                  [&](const auto& named) { return named.second->source() == source; });
   const absl::Status status = AddLibrary(
-      call, {.source = source, .replaces = !options.empty(), .end_nanos = end_nanos}, &libraries);
+      call,
+      {.source = source, .replaces = !options.empty() || is_repetition, .end_nanos = end_nanos},
+      &libraries);
   if (!status.ok()) {
     AnswerError(call, status);
     return absl::OkStatus();

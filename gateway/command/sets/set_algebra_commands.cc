@@ -119,7 +119,7 @@ absl::Status StoreCombined(Call& call, SetOperation operation) {
 
 // Reads the options of SINTERCARD from arguments[first] on. Returns the limit; 0 for none. Returns
 // nullopt if it has replied with an error.
-std::optional<int64_t> ReadLimit(Call& call, size_t first) {
+std::optional<int64_t> ReadLimitOption(Call& call, size_t first) {
   int64_t limit = 0;
   for (size_t i = first; i < call.arguments.size(); i += 2) {
     if (!IsWord(call.arguments[i], "limit") || i + 1 == call.arguments.size()) {
@@ -157,7 +157,7 @@ absl::Status SInterCard(Call& call) {
     return absl::OkStatus();
   }
   const auto count = static_cast<size_t>(*keys);
-  const std::optional<int64_t> limit = ReadLimit(call, 2 + count);
+  const std::optional<int64_t> limit = ReadLimitOption(call, 2 + count);
   if (!limit) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::optional<Sets> sets,
                    FindSets(call, call.arguments.subspan(2, count)));

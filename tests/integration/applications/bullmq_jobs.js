@@ -8,7 +8,8 @@ const path = require('node:path');
 const {setTimeout: sleep} = require('node:timers/promises');
 const {Queue, Worker} = require('bullmq');
 
-const connection = {url: process.env.REDIS_URL};
+const sentinels = process.env.GATEWAY_PORTS?.split(' ').map((port) => ({host: '127.0.0.1', port: Number(port)}));
+const connection = sentinels ? {sentinels, name: 'nokv'} : {url: process.env.REDIS_URL};
 
 const file = (name) => path.join(process.env.JOBS, name);
 

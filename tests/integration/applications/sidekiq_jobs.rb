@@ -10,6 +10,11 @@ Sidekiq.configure_server do
   [Sidekiq::JobRetry, Sidekiq::Scheduled::Poller].each { |type| type.define_method(:rand) { |*| 0 } }
 end
 
+if ENV.key?('GATEWAY_PORTS')
+  sentinels = ENV['GATEWAY_PORTS'].split.map { |port| { host: '127.0.0.1', port: port.to_i } }
+  Sidekiq.redis = { url: 'redis://nokv', sentinels: sentinels, role: :master }
+end
+
 def path(name)
   File.join(ENV.fetch('JOBS'), name)
 end

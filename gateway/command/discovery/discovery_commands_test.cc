@@ -1,0 +1,92 @@
+#include "gateway/backend/key_encoding.h"
+#include "gateway/command/test_client.h"
+
+namespace nokv::command {
+namespace discovery_test {
+
+// This gateway is a:1. The master is b:2.
+void AddSecondGateway(Client& client) {
+  GatewayRoster& roster = client.host.roster;
+  roster.SetOwn({.id = "A", .host = "a", .port = 1, .is_in_cluster_mode = true});
+  roster.NoteList({2});
+  roster.NoteCard(2, {.id = "B", .host = "b", .port = 2, .term = 5, .is_in_cluster_mode = true});
+}
+
+TEST_CASE("SENTINEL names the master and the other gateways", "[command]") {
+  Client client;
+  AddSecondGateway(client);
+  CHECK(client({"SENTINEL", "get-master-addr-by-name", "nokv"}) == "*2\r\n$1\r\nb\r\n$1\r\n2\r\n");
+  CHECK(client({"SENTINEL", "get-master-addr-by-name", "other"}) == "*-1\r\n");
+  CHECK(client({"SENTINEL", "MASTERS"}) == "*1\r\n" + client({"SENTINEL", "MASTER", "nokv"}));
+  CHECK(
+      client({"SENTINEL", "SENTINELS", "nokv"}).starts_with("*1\r\n*28\r\n$4\r\nname\r\n$1\r\nB"));
+  CHECK(client({"SENTINEL", "REPLICAS", "nokv"}) == "*0\r\n");
+  CHECK(client({"SENTINEL", "CKQUORUM", "nokv"}).starts_with("+OK 2 usable"));
+  CHECK(client({"SENTINEL", "MYID"}) == "$1\r\nA\r\n");
+  CHECK(client({"SENTINEL", "MASTER", "other"}) == "-ERR No such master with that name\r\n");
+}
+
+TEST_CASE("a gateway without a known host names the one that the client has used", "[command]") {
+  Client client;
+  client.host.roster.SetOwn({.port = 1});
+  client.session.local_address = "[::1]:1";
+  CHECK(client({"SENTINEL", "get-master-addr-by-name", "nokv"}) ==
+        "*2\r\n$3\r\n::1\r\n$1\r\n1\r\n");
+}
+
+TEST_CASE("CLUSTER shows the slots only in cluster mode", "[command]") {
+  Client client;
+  CHECK(client({"CLUSTER", "SLOTS"}) == "-ERR This instance has cluster support disabled\r\n");
+  AddSecondGateway(client);
+  CHECK(client({"CLUSTER", "SLOTS"}) ==
+        "*2\r\n*3\r\n:0\r\n:8191\r\n*4\r\n$1\r\na\r\n:1\r\n$1\r\nA\r\n*0\r\n"
+        "*3\r\n:8192\r\n:16383\r\n*4\r\n$1\r\nb\r\n:2\r\n$1\r\nB\r\n*0\r\n");
+  CHECK_THAT(client({"CLUSTER", "NODES"}),
+             Catch::Contains("A a:1@1 myself,master - 0 0 5 connected 0-8191\n"
+                             "B b:2@2 master - 0 0 5 connected 8192-16383\n"));
+  CHECK(client({"CLUSTER", "KEYSLOT", "{foo}bar"}) == ":12182\r\n");
+  CHECK(client({"READONLY"}) == kOk);
+  CHECK_THAT(client({"INFO", "cluster"}), Catch::Contains("cluster_enabled:1"));
+}
+
+TEST_CASE("a gateway serves all keys, but lists only those of its slots", "[command]") {
+  Client client;
+  AddSecondGateway(client);
+  REQUIRE(backend::SlotOf("bar") < 8192);
+  CHECK(client({"MSET", "foo", "1", "bar", "2"}) == kOk);
+  std::string own = "bar";
+  if (GENERATE(false, true)) {
+    client.host.roster.SetOwn({.id = "A", .host = "c", .port = 1, .is_in_cluster_mode = true});
+    own = "foo";
+  }
+  CHECK(client({"DBSIZE"}) == ":1\r\n");
+  CHECK(client({"KEYS", "*"}) == "*1\r\n$3\r\n" + own + "\r\n");
+  for (const std::string_view count : {"1", "10"}) {
+    CHECK(client({"SCAN", "0", "COUNT", count}) == "*2\r\n$1\r\n0\r\n*1\r\n$3\r\n" + own + "\r\n");
+  }
+}
+
+TEST_CASE("a gateway that leaves redirects commands with keys, and doesn't run them", "[command]") {
+  Client client;
+  AddSecondGateway(client);
+  client.host.roster.Leave();
+  CHECK(client({"SET", "bar", "1"}) == "-MOVED 5061 b:2\r\n");
+  CHECK(client({"PING"}) == "+PONG\r\n");
+  CHECK(client({"DBSIZE"}) == ":0\r\n");
+  client.host.roster.NoteClosed(2);
+  CHECK(client({"GET", "bar"}) == kNil);
+}
+
+TEST_CASE("in cluster mode, each gateway can get the same change of functions", "[command]") {
+  Client client;
+  AddSecondGateway(client);
+  const std::string source = "#!lua name=l\nredis.register_function('f', function() end)";
+  CHECK(client({"FUNCTION", "LOAD", source}) == "$1\r\nl\r\n");
+  CHECK(client({"FUNCTION", "LOAD", source}) == "$1\r\nl\r\n");
+  CHECK(client({"FUNCTION", "LOAD", source + " "}) == "-ERR Library 'l' already exists\r\n");
+  CHECK(client({"FUNCTION", "DELETE", "l"}) == kOk);
+  CHECK(client({"FUNCTION", "DELETE", "l"}) == kOk);
+}
+
+}  // namespace discovery_test
+}  // namespace nokv::command

@@ -1,0 +1,133 @@
+#include "gateway/command/host/gateway_roster.h"
+
+#include "gateway/backend/key_encoding.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace nokv::command {
+namespace {
+
+// A longer step means that this process was stopped, and not that the others were silent.
+constexpr uint64_t kRosterStepMsMax = 500;
+
+// Less than kSilenceMs. So a gateway that is cut off from everything has no fresh list when it
+// misses the master.
+constexpr uint64_t kFreshListMs = 1500;
+
+bool IsBetterMaster(const GatewayCard& a, const GatewayCard& b) {
+  return std::tie(b.term, a.started_ms, a.id) < std::tie(a.term, b.started_ms, b.id);
+}
+
+}  // namespace
+
+void GatewayRoster::SetOwn(GatewayCard own) {
+  own_ = std::move(own);
+  Decide();
+}
+
+void GatewayRoster::Leave() {
+  own_.is_leaving = true;
+  Decide();
+}
+
+void GatewayRoster::NoteList(std::set<uint64_t> peers) {
+  listed_ = std::move(peers);
+  if (!first_list_ms_ || now_ms_ >= last_list_ms_ + kSilenceMs) first_list_ms_ = now_ms_;
+  last_list_ms_ = now_ms_;
+  Decide();
+}
+
+void GatewayRoster::NoteCard(uint64_t peer, GatewayCard card) {
+  Peer& known = peers_[peer];
+  const bool is_news = !Serves(peer, known) || known.card != card;
+  if (card.service == own_.service) highest_term_ = std::max(highest_term_, card.term);
+  known = {.card = std::move(card), .heard_ms = now_ms_};
+  if (is_news) Decide();
+}
+
+void GatewayRoster::NoteBytes(uint64_t peer) {
+  const auto found = peers_.find(peer);
+  if (found != peers_.end()) found->second.heard_ms = now_ms_;
+}
+
+void GatewayRoster::NoteClosed(uint64_t peer) {
+  if (peers_.erase(peer) > 0) Decide();
+}
+
+void GatewayRoster::Advance(uint64_t elapsed_ms) {
+  now_ms_ += std::min(elapsed_ms, kRosterStepMsMax);
+  Decide();
+}
+
+SlotRange GatewayRoster::OwnSlots() const {
+  for (const Shard& shard : shards_) {
+    if (shard.gateway.id == own_.id) return shard.slots;
+  }
+  return {};
+}
+
+const GatewayCard& GatewayRoster::OwnerOf(int slot) const {
+  for (const Shard& shard : shards_) {
+    if (shard.slots.Contains(slot)) return shard.gateway;
+  }
+  return own_;
+}
+
+bool GatewayRoster::Serves(uint64_t id, const Peer& peer) const {
+  return listed_.contains(id) && now_ms_ < peer.heard_ms + kSilenceMs && !peer.card.is_leaving &&
+         peer.card.service == own_.service;
+}
+
+// A gateway that is new, or was cut off, first waits for the cards of the others: one of them may
+// be the master. The wait is limited, because dead gateways and older programs send none.
+bool GatewayRoster::MayClaim() const {
+  if (!first_list_ms_ || now_ms_ >= last_list_ms_ + kFreshListMs) return false;
+  return now_ms_ >= *first_list_ms_ + kSilenceMs ||
+         std::all_of(listed_.begin(), listed_.end(), [this](uint64_t id) {
+           const auto found = peers_.find(id);
+           return found != peers_.end() && now_ms_ < found->second.heard_ms + kSilenceMs;
+         });
+}
+
+void GatewayRoster::Decide() {
+  ++version_;
+  serving_.clear();
+  for (const auto& [id, peer] : peers_) {
+    if (Serves(id, peer)) serving_.push_back(peer.card);
+  }
+  const auto best = std::min_element(serving_.begin(), serving_.end(), IsBetterMaster);
+  if (best == serving_.end() || (!own_.is_leaving && IsBetterMaster(own_, *best))) {
+    if (own_.term == 0 && MayClaim()) own_.term = ++highest_term_;
+    master_ = own_;
+  } else {
+    own_.term = 0;
+    master_ = *best;
+  }
+
+  // Gateways behind a load balancer share an address. This one comes first, so it is kept.
+  if (!own_.is_leaving || serving_.empty()) serving_.insert(serving_.begin(), own_);
+  std::stable_sort(serving_.begin(), serving_.end(), [](const auto& a, const auto& b) {
+    return std::tie(a.host, a.port) < std::tie(b.host, b.port);
+  });
+  serving_.erase(std::unique(serving_.begin(), serving_.end(),
+                             [](const auto& a, const auto& b) { return a.HasAddressOf(b); }),
+                 serving_.end());
+  DivideSlots();
+}
+
+void GatewayRoster::DivideSlots() {
+  shards_.clear();
+  for (const GatewayCard& card : serving_) {
+    if (card.is_in_cluster_mode) shards_.push_back({.slots = {}, .gateway = card});
+  }
+  if (shards_.empty()) shards_.push_back({.slots = {}, .gateway = own_});
+  const auto count = static_cast<int>(shards_.size());
+  for (int i = 0; i < count; ++i) {
+    shards_[static_cast<size_t>(i)].slots = {.start = backend::kSlots * i / count,
+                                             .end = backend::kSlots * (i + 1) / count};
+  }
+}
+
+}  // namespace nokv::command

@@ -1,0 +1,129 @@
+// Decides which gateways are named to clients: the master for Sentinel, and the owners of the
+// slots for Redis Cluster.
+//
+// Gateways send each other their *cards*. A gateway *serves* while its card keeps arriving, its
+// record is in the cluster, and it isn't leaving. The master is the serving gateway with the
+// highest term, and among equals the oldest one. Only the master has a term. It takes one above all
+// that it has seen, so a gateway that returns finds a higher term than its own.
+//
+// This is no consensus. Gateways that can't hear each other name different masters, and that harms
+// nobody, because each of them serves all keys.
+//
+// Thread-safety: none; the event loop's thread owns it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace nokv::command {
+
+struct GatewayCard {
+  std::string id = std::string(40, '0');  // The run ID.
+  std::string service = "nokv";           // Gateways with different names ignore each other.
+  // Where clients reach it. Only the own host can be empty, while it isn't known.
+  std::string host = {};
+  uint16_t port = 0;
+  uint64_t started_ms = 0;  // Unix time.
+  uint64_t term = 0;        // 0: it doesn't claim to be the master.
+  bool is_in_cluster_mode = false;
+  bool is_leaving = false;
+
+  bool HasAddressOf(const GatewayCard& other) const {
+    return host == other.host && port == other.port;
+  }
+
+  bool operator==(const GatewayCard&) const = default;
+};
+
+// The slots [start, end).
+struct SlotRange {
+  int start = 0;
+  int end = 0;
+
+  bool Contains(int slot) const { return start <= slot && slot < end; }
+
+  bool operator==(const SlotRange&) const = default;
+};
+
+struct Shard {
+  SlotRange slots;
+  GatewayCard gateway;
+};
+
+class GatewayRoster {
+ public:
+  // A gateway is gone if nothing has come from it for this time.
+  static constexpr uint64_t kSilenceMs = 2500;
+
+  GatewayRoster() { Decide(); }
+
+  void SetOwn(GatewayCard own);
+
+  // From now on this gateway names others, if there are any.
+  void Leave();
+
+  // Call this whenever the list of gateways was read from the cluster. `peers` have records there.
+  void NoteList(std::set<uint64_t> peers);
+
+  void NoteCard(uint64_t peer, GatewayCard card);
+
+  // Any bytes show that a peer lives. Its card may wait behind many messages.
+  void NoteBytes(uint64_t peer);
+
+  void NoteClosed(uint64_t peer);
+
+  // Call this several times a second.
+  void Advance(uint64_t elapsed_ms);
+
+  const GatewayCard& own() const { return own_; }
+
+  const GatewayCard& master() const { return master_; }
+
+  // The serving gateways, ordered by address, one for each address. Never empty: the last gateway
+  // serves until it ends.
+  const std::vector<GatewayCard>& serving() const { return serving_; }
+
+  // Equal parts of all slots, in order, for the serving gateways in cluster mode. This gateway has
+  // all slots if there are none.
+  const std::vector<Shard>& shards() const { return shards_; }
+
+  // Empty if this gateway has left its slots to others.
+  SlotRange OwnSlots() const;
+
+  const GatewayCard& OwnerOf(int slot) const;
+
+  uint64_t highest_term() const { return highest_term_; }
+
+  // Grows whenever the results may have changed.
+  uint64_t version() const { return version_; }
+
+ private:
+  struct Peer {
+    GatewayCard card;
+    uint64_t heard_ms = 0;
+  };
+
+  void Decide();
+  bool Serves(uint64_t id, const Peer& peer) const;
+  bool MayClaim() const;
+  void DivideSlots();
+
+  GatewayCard own_;
+  std::map<uint64_t, Peer> peers_;
+  std::set<uint64_t> listed_;
+  uint64_t now_ms_ = 0;                    // Stands still while the process does.
+  std::optional<uint64_t> first_list_ms_;  // Since the start, or since the cluster is back.
+  uint64_t last_list_ms_ = 0;
+  uint64_t highest_term_ = 0;
+
+  GatewayCard master_;
+  std::vector<GatewayCard> serving_;
+  std::vector<Shard> shards_;
+  uint64_t version_ = 0;
+};
+
+}  // namespace nokv::command

@@ -1,0 +1,74 @@
+#include "gateway/server/announcer.h"
+
+#include "gateway/resp/integer.h"
+#include "gateway/resp/writer.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <utility>
+
+namespace nokv::server {
+namespace {
+
+constexpr size_t kCardTexts = 4;
+constexpr size_t kCardNumbers = 5;
+
+}  // namespace
+
+std::string EncodeCard(const command::GatewayCard& card) {
+  std::string bytes;
+  if (card.host.empty()) return bytes;
+  resp::Writer writer(&bytes, resp::Protocol::kResp2);
+  writer.Array(kCardTexts + kCardNumbers);
+  writer.Bulk("gateway");
+  writer.Bulk(card.id);
+  writer.Bulk(card.service);
+  writer.Bulk(card.host);
+  writer.BulkInteger(card.port);
+  writer.BulkInteger(static_cast<int64_t>(card.started_ms));
+  writer.BulkInteger(static_cast<int64_t>(card.term));
+  writer.BulkInteger(card.is_in_cluster_mode ? 1 : 0);
+  writer.BulkInteger(card.is_leaving ? 1 : 0);
+  return bytes;
+}
+
+std::optional<command::GatewayCard> DecodeCard(std::span<const std::string_view> words) {
+  if (words.size() < kCardTexts + kCardNumbers || words[0] != "gateway") return std::nullopt;
+  std::array<uint64_t, kCardNumbers> numbers{};
+  for (size_t i = 0; i < kCardNumbers; ++i) {
+    const std::optional<int64_t> number = resp::ParseInteger(words[kCardTexts + i]);
+    if (!number || *number < 0) return std::nullopt;
+    numbers[i] = static_cast<uint64_t>(*number);
+  }
+  if (words[3].empty() || numbers[0] > UINT16_MAX) return std::nullopt;
+  return command::GatewayCard{.id = std::string(words[1]),
+                              .service = std::string(words[2]),
+                              .host = std::string(words[3]),
+                              .port = static_cast<uint16_t>(numbers[0]),
+                              .started_ms = numbers[1],
+                              .term = numbers[2],
+                              .is_in_cluster_mode = numbers[3] != 0,
+                              .is_leaving = numbers[4] != 0};
+}
+
+std::string Announcer::Announce(uint64_t now_ms) {
+  roster_.Advance(now_ms - std::exchange(advanced_ms_, now_ms));
+  version_ = roster_.version();
+
+  const command::GatewayCard old = std::exchange(master_, roster_.master());
+  if (!old.host.empty() && !master_.host.empty() && !old.HasAddressOf(master_)) {
+    // Each gateway tells its own subscribers, so the message must not go to the others.
+    outbox_.AddFirst({.channel = "+switch-master",
+                      .payload = fmt::format("{} {} {} {} {}", master_.service, old.host, old.port,
+                                             master_.host, master_.port),
+                      .is_from_peer = true});
+  }
+
+  if (roster_.own() == sent_ && now_ms < sent_ms_ + kCardPeriodMs) return {};
+  sent_ = roster_.own();
+  sent_ms_ = now_ms;
+  return EncodeCard(sent_);
+}
+
+}  // namespace nokv::server

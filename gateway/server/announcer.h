@@ -1,0 +1,56 @@
+// Drives the roster (command/host/gateway_roster.h), and tells others what it has decided. Other
+// gateways get this gateway's card, and subscribers of `+switch-master` get each new master.
+//
+//   card = gateway ID SERVICE HOST PORT STARTED TERM CLUSTER-MODE LEAVING      a RESP array
+//
+// Further words are ignored, so that newer gateways can send more.
+//
+// Thread-safety: none; the event loop's thread owns it.
+#pragma once
+
+#include "gateway/clients/outbox.h"
+#include "gateway/command/host/gateway_roster.h"
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+namespace nokv::server {
+
+// Returns nothing while the card has no host.
+std::string EncodeCard(const command::GatewayCard& card);
+
+// Returns nullopt if the words are no card.
+std::optional<command::GatewayCard> DecodeCard(std::span<const std::string_view> words);
+
+class Announcer {
+ public:
+  static constexpr uint64_t kCardPeriodMs = 400;
+
+  // Both must outlive the announcer.
+  Announcer(command::GatewayRoster& roster, command::Outbox& outbox)
+      : roster_(roster), outbox_(outbox) {}
+
+  bool IsDue(uint64_t now_ms) const {
+    return roster_.version() != version_ || now_ms >= advanced_ms_ + kAdvancePeriodMs;
+  }
+
+  // Adds a message to the outbox if the master has changed. Returns the bytes that the other
+  // gateways must get now, if any.
+  std::string Announce(uint64_t now_ms);
+
+ private:
+  static constexpr uint64_t kAdvancePeriodMs = 100;
+
+  command::GatewayRoster& roster_;
+  command::Outbox& outbox_;
+  uint64_t version_ = 0;
+  uint64_t advanced_ms_ = 0;
+  command::GatewayCard master_;  // At the last call.
+  command::GatewayCard sent_;
+  uint64_t sent_ms_ = 0;
+};
+
+}  // namespace nokv::server

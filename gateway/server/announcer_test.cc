@@ -1,0 +1,49 @@
+#include "gateway/server/announcer.h"
+
+#include <catch2/catch.hpp>
+
+#include <vector>
+
+namespace nokv::server {
+namespace {
+
+TEST_CASE("the format of a gateway's card stays as it is", "[server]") {
+  const command::GatewayCard card{
+      .id = "i", .host = "h", .port = 1, .started_ms = 2, .term = 3, .is_leaving = true};
+  CHECK(EncodeCard(card) ==
+        "*9\r\n$7\r\ngateway\r\n$1\r\ni\r\n$4\r\nnokv\r\n$1\r\nh\r\n$1\r\n1\r\n$1\r\n2\r\n"
+        "$1\r\n3\r\n$1\r\n0\r\n$1\r\n1\r\n");
+  std::vector<std::string_view> words = {"gateway", "i", "nokv", "h", "1", "2", "3", "0", "1"};
+  CHECK(DecodeCard(words) == card);
+  words.emplace_back("newer");
+  CHECK(DecodeCard(words) == card);
+  CHECK_FALSE(DecodeCard(std::span(words).first(8)));
+  words[4] = GENERATE("65536", "-1", "x");
+  CHECK_FALSE(DecodeCard(words));
+}
+
+TEST_CASE("a card is sent when it changes and regularly, and a new master once", "[server]") {
+  command::GatewayRoster roster;
+  command::Outbox outbox;
+  Announcer announcer(roster, outbox);
+  roster.SetOwn({.id = "A", .host = "a", .port = 1});
+  roster.NoteList({2});
+  roster.NoteCard(2, {.id = "B", .host = "b", .port = 2});
+  CHECK(announcer.Announce(1000) == EncodeCard(roster.own()));
+  CHECK_FALSE(announcer.IsDue(1001));
+  CHECK(announcer.Announce(1100).empty());
+  CHECK_FALSE(announcer.Announce(1000 + Announcer::kCardPeriodMs).empty());
+  CHECK(outbox.empty());
+
+  roster.Leave();
+  CHECK(announcer.IsDue(1401));
+  CHECK_FALSE(announcer.Announce(1401).empty());
+  CHECK(announcer.Announce(1402).empty());
+  const std::vector<command::Message> messages = outbox.Take();
+  REQUIRE(messages.size() == 1);
+  CHECK(messages[0].channel == "+switch-master");
+  CHECK(messages[0].payload == "nokv a 1 b 2");
+}
+
+}  // namespace
+}  // namespace nokv::server
