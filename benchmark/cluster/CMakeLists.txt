@@ -39,6 +39,12 @@ if(NOKV_TESTS AND TARGET nokv)
       --regions 30 --seconds 1 --settle 1)
   set_tests_properties(idle_regions_smoke PROPERTIES
     LABELS bench-smoke TIMEOUT 300 RESOURCE_LOCK cluster)
+  add_test(NAME failover_smoke
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/failover.py
+      --bin $<TARGET_FILE_DIR:nokv> --dir ${CMAKE_CURRENT_BINARY_DIR}
+      --victims store pd --kills 1 --settle 0)
+  set_tests_properties(failover_smoke PROPERTIES
+    LABELS bench-smoke TIMEOUT 300 RESOURCE_LOCK cluster)
   add_test(NAME growth_benchmark
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/growth.py
       --bin $<TARGET_FILE_DIR:nokv> --dir ${CMAKE_CURRENT_BINARY_DIR}

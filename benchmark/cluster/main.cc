@@ -1,6 +1,7 @@
 // nokv-cluster-bench: runs the same closed loop on a cluster of NoKV or of etcd.
 #include "benchmark/cluster/closed_loop.h"
 #include "benchmark/cluster/process_usage.h"
+#include "pd/client/known_members.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -139,6 +140,7 @@ void PrintRow(const Json& row) {
 }
 
 absl::Status Measure(const Settings& settings) {
+  RETURN_IF_ERROR(pd::CheckAddressList(settings.pd_addr));
   ASSIGN_OR_RETURN(const Components components, ComponentsOf(settings));
   const std::unique_ptr<Target> target =
       settings.target == "nokv" ? NewNokvTarget(settings.pd_addr)
@@ -174,7 +176,7 @@ void Describe(CLI::App& app, Settings& settings) {
   app.option_defaults()->always_capture_default();
   app.add_option("--target", settings.target, "What is measured")
       ->check(CLI::IsMember({"nokv", "etcd"}));
-  app.add_option("--pd-addr", settings.pd_addr, "Placement driver of a cluster of ours");
+  app.add_option("--pd-addr", settings.pd_addr, "Members of PD of a cluster of ours: A,B,C");
   app.add_option("--members", settings.members, "Members of etcd to call")->delimiter(',');
   app.add_option("--connections", settings.connections, "To etcd, which its clients share")
       ->check(CLI::Range(1, 1024));

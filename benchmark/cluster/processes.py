@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
-from typing import Any
+from typing import Any, cast
 
 MEMBERS = (1, 2, 3)
 RECORDS = 100_000  # The default of nokv-cluster-bench.
@@ -39,9 +39,16 @@ class Processes:
         self.started: list[tuple[str, subprocess.Popen[bytes]]] = []
 
     def start(self, name: str, command: list[str]) -> None:
-        with open(os.path.join(self.folder, f"{name}.log"), "wb") as log:
+        with open(os.path.join(self.folder, f"{name}.log"), "ab") as log:
             child = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
         self.started.append((name, child))
+
+    def start_again(self, name: str) -> None:
+        """Starts a process that was killed, with the same command."""
+        child = dict(self.started)[name]
+        child.wait()
+        self.started.remove((name, child))
+        self.start(name, cast(list[str], child.args))
 
     def flags(self) -> list[str]:
         return [word for name, child in self.started
@@ -72,6 +79,18 @@ def await_true(what: str, condition: Callable[[], bool], processes: Processes) -
         if time.monotonic() > until:
             sys.exit(f"run.py: {what} not within {READY_SECONDS} s")
         time.sleep(0.05)
+
+
+def await_found(what: str, find: Callable[[], str | None], processes: Processes) -> str:
+    """Repeats `find` until it has a result."""
+    found: list[str] = []
+
+    def is_found() -> bool:
+        found.append(find() or "")
+        return bool(found[-1])
+
+    await_true(what, is_found, processes)
+    return found[-1]
 
 
 def nokv_topology(pd_port: int, store_ports: list[int], region_count: int) -> dict[str, Any]:

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Measures a cluster of three stores and a placement driver beside three members of etcd: on one
+"""Measures a cluster of three stores and their PD beside three members of etcd: on one
 machine and one disk, one after the other, in several rounds.
 
 usage: run.py --bin FOLDER_OF_PROGRAMS --dir SCRATCH [--etcd FOLDER_OF_ETCD] [--rounds 3]
-              [--regions 1] [--json FILE] [-- more flags of nokv-cluster-bench]
+              [--regions 1] [--pds 1] [--json FILE] [-- more flags of nokv-cluster-bench]
 
 Every round starts both clusters anew, in empty directories below SCRATCH, which is where the disk
 is chosen. etcd's leader is called directly, which is its best case: our client library finds
@@ -21,61 +21,18 @@ import subprocess
 from collections.abc import Callable
 from typing import Any
 
-from processes import MEMBERS, NO_SPLITS, Processes, await_true, free_ports, nokv_topology
+from clusters import Etcd, Nokv
+from processes import MEMBERS, Processes
 
 
-def start_nokv(options: argparse.Namespace, folder: str, processes: Processes) -> list[str]:
-    ports = free_ports(4)
-    topology = os.path.join(folder, "topology.json")
-    with open(topology, "w") as file:
-        json.dump(nokv_topology(ports[0], ports[1:], options.regions), file)
-    nokv = os.path.join(options.bin, "nokv")
-    pd = f"127.0.0.1:{ports[0]}"
-    processes.start("pd", [nokv, "pd", "--config", topology, *NO_SPLITS,
-                           "--workdir", os.path.join(folder, "pd")])
-    for i in MEMBERS:
-        processes.start(f"store-{i}", [nokv, "serve", "--config", topology, "--store-id", str(i),
-                                       "--workdir", os.path.join(folder, f"store-{i}")])
-
-    def serves() -> bool:
-        put = subprocess.run([nokv, "kv", "put", "ready", "yes", "--pd-addr", pd],
-                             capture_output=True, check=False)
-        return put.returncode == 0
-
-    await_true("the cluster serves", serves, processes)
-    return ["--target", "nokv", "--pd-addr", pd]
+def start_nokv(options: argparse.Namespace, processes: Processes) -> list[str]:
+    cluster = Nokv(options.bin, processes, options.regions, options.pds)
+    return ["--target", "nokv", "--pd-addr", cluster.pd_addr]
 
 
-def start_etcd(options: argparse.Namespace, folder: str, processes: Processes) -> list[str]:
-    ports = free_ports(6)
-    clients = [f"http://127.0.0.1:{port}" for port in ports[:3]]
-    peers = [f"http://127.0.0.1:{port}" for port in ports[3:]]
-    together = ",".join(f"m{i}={peer}" for i, peer in zip(MEMBERS, peers))
-    for i, client, peer in zip(MEMBERS, clients, peers):
-        processes.start(f"etcd-{i}", [
-            os.path.join(options.etcd, "etcd"), "--name", f"m{i}", "--data-dir",
-            os.path.join(folder, f"m{i}"), "--listen-client-urls", client,
-            "--advertise-client-urls", client, "--listen-peer-urls", peer,
-            "--initial-advertise-peer-urls", peer, "--initial-cluster", together,
-            "--initial-cluster-state", "new", "--log-level", "error",
-            "--quota-backend-bytes", str(8 << 30)])
-    leader: list[str] = []
-
-    def find_leader() -> bool:
-        status = subprocess.run(
-            [os.path.join(options.etcd, "etcdctl"), "--endpoints", ",".join(clients), "endpoint",
-             "status", "--write-out", "json"],
-            capture_output=True, check=False, env={**os.environ, "ETCDCTL_API": "3"})
-        try:
-            members = json.loads(status.stdout)
-        except ValueError:
-            return False
-        leader[:] = [member["Endpoint"] for member in members
-                     if member["Status"].get("leader") == member["Status"]["header"]["member_id"]]
-        return len(members) == len(clients) and len(leader) == 1
-
-    await_true("etcd has a leader", find_leader, processes)
-    return ["--target", "etcd", "--members", leader[0].removeprefix("http://")]
+def start_etcd(options: argparse.Namespace, processes: Processes) -> list[str]:
+    cluster = Etcd(options.etcd, processes)
+    return ["--target", "etcd", "--members", cluster.addresses[cluster.first_leader]]
 
 
 def measure(options: argparse.Namespace, target: str, round_number: int) -> list[dict[str, Any]]:
@@ -85,7 +42,7 @@ def measure(options: argparse.Namespace, target: str, round_number: int) -> list
     processes = Processes(folder)
     try:
         start = start_nokv if target == "nokv" else start_etcd
-        flags = start(options, folder, processes)
+        flags = start(options, processes)
         out = os.path.join(folder, "result.json")
         subprocess.run([os.path.join(options.bin, "nokv-cluster-bench"), *flags,
                         *processes.flags(), "--json", out, *options.more], check=True)
@@ -115,7 +72,7 @@ def print_table(rows: list[dict[str, Any]]) -> None:
 
             cpu = median(lambda row: sum(part["cpu_us_per_op"]
                                          for part in row["components"].values()))
-            servers = [name for name in found[0]["components"] if name[-1] in "123"]
+            servers = [name for name in found[0]["components"] if name.startswith(("store-", "etcd-"))]
             written = median(lambda row: sum(
                 row["components"][name]["written_bytes_per_op"] for name in servers)
                 / len(MEMBERS) / row["value_bytes"]) if operation == "put" and servers else 0
@@ -135,6 +92,7 @@ def main() -> None:
     parser.add_argument("--targets", default="etcd,nokv")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--regions", type=int, default=1, help="of our cluster")
+    parser.add_argument("--pds", type=int, choices=(1, 3, 5), default=1, help="members of PD")
     parser.add_argument("--json")
     parser.add_argument("more", nargs="*")
     options = parser.parse_args()
