@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Upgrades a running cluster, one process at a time, as docs/upgrade.md says. Clients must see no
 error. The cluster's version must rise when the last store is new. Then regions can split, also while
-old clients use them, and replicas can be moved.
+old clients use them, and replicas can be moved. The only PD can become a group of three, which then
+goes on without it.
 
 usage: cluster_upgrade_test.py FOLDER_OF_NEW_PROGRAMS FOLDER_OF_OLD_PROGRAMS OLD_VERSION [unittest arguments]
 
@@ -53,7 +54,8 @@ class CommandLine(threading.Thread):
         self.join(processes.PATIENCE_SECONDS)
 
     def nokv(self, command, *arguments, lines=None):
-        result = subprocess.run([self.program, *command, "--pd-addr", self.pd, *arguments],
+        pd = self.pd  # A test changes the program first, because old ones take no list.
+        result = subprocess.run([self.program, *command, "--pd-addr", pd, *arguments],
                                 input=lines, capture_output=True, text=True, check=False,
                                 timeout=processes.PATIENCE_SECONDS)
         if result.returncode != 0:
@@ -130,20 +132,27 @@ class Case(cluster_operator.OperatorCase):
 
 
 class Upgrade(Case):
-    def test_clients_see_no_error_and_the_version_rises_at_the_end(self):
+    def start_client(self, client):
+        self.addCleanup(client.stopping.set)
+        client.start()
+        return client
+
+    def start_load(self):
+        """Writes the first keys. Returns running writers at the gateway, and an old and a new
+        client of PD."""
         cluster = self.cluster
         client = cluster.connect()
         self.addCleanup(client.close)
         for n in range(KEYS_BEFORE):
             self.assertEqual(client.ask("SET", f"before:{n}", f"value {n}"), b"+OK\r\n")
 
-        writers = [StrictWriter(cluster.port, f"writer-{i}") for i in range(GATEWAY_WRITERS)]
-        pd = cluster.topology["pd"]["addr"]
-        clients = [*writers, KvClient(OLD, pd, "old-client"), KvClient(NEW, pd, "new-client")]
-        for each in clients:
-            self.addCleanup(each.stopping.set)
-            each.start()
+        writers = [self.start_client(StrictWriter(cluster.port, f"writer-{i}"))
+                   for i in range(GATEWAY_WRITERS)]
+        return (writers, self.start_client(KvClient(OLD, cluster.pd_address, "old-client")),
+                self.start_client(KvClient(NEW, cluster.pd_address, "new-client")))
 
+    def replace_pd_and_stores(self, writers):
+        cluster = self.cluster
         time.sleep(LOAD_SECONDS)
         self.restart_pd(NEW)
         self.tell_longest("PD was replaced", writers)
@@ -157,11 +166,21 @@ class Upgrade(Case):
             self.wait_for(f"store {store} learns the version",
                           lambda i=store: self.version_of_store(i) == NEW_VERSION)
 
+    def stop_without_errors(self, clients):
+        for each in clients:
+            each.stop()
+        self.assertEqual([error for each in clients for error in each.errors], [])
+
+    def test_clients_see_no_error_and_the_version_rises_at_the_end(self):
+        cluster = self.cluster
+        writers, *others = self.start_load()
+        clients = [*writers, *others]
+        self.replace_pd_and_stores(writers)
+
         # Transactions work from now on. Restarting new programs works in the same way. The gateway
         # is last: clients move to the new one before the old one ends.
-        clients.append(TxnClient(OLD if OLD_VERSION > 1 else NEW, pd))
-        self.addCleanup(clients[-1].stopping.set)
-        clients[-1].start()
+        clients.append(self.start_client(
+            TxnClient(OLD if OLD_VERSION > 1 else NEW, cluster.pd_address)))
         for store in cluster.stores:
             time.sleep(LOAD_SECONDS)
             self.restart_store(store, NEW)
@@ -170,9 +189,7 @@ class Upgrade(Case):
         self.split_regions(writers)
         self.move_to_new_gateway(writers)
         time.sleep(LOAD_SECONDS)
-        for each in clients:
-            each.stop()
-        self.assertEqual([error for each in clients for error in each.errors], [])
+        self.stop_without_errors(clients)
 
         self.check_data(writers)
         for daemon in cluster.daemons():  # The checked data must be on the disks.
@@ -189,6 +206,68 @@ class Upgrade(Case):
         self.check_replicas_can_change()
         self.check_data(writers)
         self.check_old_programs_are_refused()
+
+    def test_one_pd_becomes_three_and_the_first_is_lost(self):
+        cluster = self.cluster
+        writers, old_client, new_client = self.start_load()
+        self.replace_pd_and_stores(writers)
+        cluster.programs = NEW
+        transactions = self.start_client(
+            TxnClient(OLD if OLD_VERSION > 1 else NEW, cluster.pd_address))
+        clients = [*writers, old_client, new_client, transactions]
+
+        for _ in range(2):
+            cluster.add_pd(join=cluster.pd_addresses[1])
+        cluster.wait_for_pd_voters(3)
+        self.let_work(clients)
+        self.tell_longest("two PDs joined", writers)
+
+        # The old gateway and the old `nokv` know only the first PD, which now passes their calls on.
+        self.succeeds("pd-member", "transfer", self.member_id(2))
+        self.assertEqual(cluster.pd_leader(), 2)
+        self.let_work(clients)
+        self.succeeds("region", "split", slot_border(1000))  # They need a new route, too.
+        self.let_work(clients)
+        self.tell_longest("the first PD was a follower", writers)
+
+        # The topology of the stores and the new gateway still names only the first PD. They learn
+        # the others. A command that starts after the loss needs the list.
+        self.move_to_new_gateway(writers)
+        self.stop_without_errors([old_client])
+        clients.remove(old_client)
+        transactions.program = new_client.program
+        transactions.pd = new_client.pd = cluster.pd_address
+        cluster.pd_flags = ["--pd-addr", cluster.pd_address]
+        first = self.member_id(1)
+        self.succeeds("pd-member", "transfer", first)
+        self.let_work(clients)
+        cluster.pd.kill()
+        self.let_work(clients)
+        self.tell_longest("the first PD was killed", writers)
+
+        self.restart_store(1, NEW)  # It remembers the other PDs.
+        self.succeeds("pd-member", "remove", first)
+        cluster.add_pd(join=cluster.pd_addresses[2])
+        cluster.wait_for_pd_voters(3)
+        self.let_work(clients)
+        self.tell_longest("it was replaced", writers)
+        self.stop_without_errors(clients)
+        self.check_data(writers)
+
+    def member_id(self, number):
+        address = self.cluster.pd_addresses[number]
+        members = self.cluster.wait_for_pd_members("members", bool)
+        return next(member["id"] for member in members if member["address"] == address)
+
+    def let_work(self, clients):
+        """Returns when each client has begun and finished a step."""
+        def steps(client):
+            return client.done if isinstance(client, CommandLine) else client.steps
+
+        wanted = [steps(client) + 2 for client in clients]
+        time.sleep(LOAD_SECONDS)
+        self.wait_for("all clients go on", lambda: all(
+            steps(client) >= count for client, count in zip(clients, wanted)))
 
     @staticmethod
     def tell_longest(when, writers):
