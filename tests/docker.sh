@@ -2,11 +2,19 @@
 # Tests the compose file of deploy/ as a user runs it, in its own project and with its own volumes:
 #
 # 1. Builds and starts the containers, and waits until all are healthy.
-# 2. Writes a key through the gateway, kills the container of a store, and reads the key.
-# 3. Ends a store without an error. Docker must start it again.
-# 4. Kills all containers, starts them again, and reads the key.
-# 5. Checks that Prometheus reaches every daemon and has the alerts.
-# 6. Stops everything. All exit codes must be 0, and only named volumes may remain.
+# 2. Writes keys through the gateways.
+# 3. Kills the container of a store, and then that of PD's leader. The next commands must succeed.
+# 4. Kills the gateway that Sentinel names, and finds the other one through Sentinel, on its published port.
+# 5. Ends a store without an error. Docker must start it again.
+# 6. Kills all containers, starts them again with the gateways in cluster mode, and reads the keys.
+#    CLUSTER NODES must name the published ports.
+# 7. Checks that Prometheus reaches every daemon and has the alerts.
+# 8. Stops everything. All exit codes must be 0, and only named volumes may remain.
+#
+# usage: tests/docker.sh [COMMIT]
+#
+# With a commit, the test first runs the compose file of that commit, with today's programs. Today's
+# file must then take over its volumes.
 #
 # The exit code is 77 if there is no Docker. The published ports must be free.
 set -euo pipefail
@@ -28,9 +36,17 @@ docker info >/dev/null 2>&1 || skip "docker has no daemon, or not for this user"
 command -v redis-cli >/dev/null || skip "there is no redis-cli; see deploy/install_deps.sh"
 
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+unset NOKV_GATEWAY_OPTIONS
+old_commit=${1:-} old_files=
+nokv=${NOKV_PROGRAM:-build/cluster/bin/nokv}
+pds=127.0.0.1:2379,127.0.0.1:2380,127.0.0.1:2381
+port=6380  # Of the gateway that `expect` calls.
 healthy_seconds=180
 name=nokv-test-$$
-project=("${compose[@]}" --file deploy/docker-compose.yml --project-name "$name")
+
+# use_files_in FOLDER: sets `project` to the command for the compose file in that folder.
+use_files_in() { project=("${compose[@]}" --file "$1/docker-compose.yml" --project-name "$name"); }
+use_files_in deploy
 
 say() { echo "==> $(date +%T) $*"; }
 
@@ -43,13 +59,16 @@ fail() {
 
 containers() { docker ps --all --quiet --filter "label=com.docker.compose.project=$name"; }
 
+container_of() {  # With the name of a service.
+  docker ps --all --quiet --filter "label=com.docker.compose.project=$name" \
+    --filter "label=com.docker.compose.service=$1"
+}
+
 is_healthy() {
-  local container count=0
-  for container in $(containers); do
-    [[ $(docker inspect --format '{{.State.Health.Status}}' "$container") == healthy ]] || return
-    count=$((count + 1))
-  done
-  ((count == services))
+  local healthy
+  healthy=$(docker ps --quiet --filter "label=com.docker.compose.project=$name" \
+    --filter status=running --filter health=healthy | wc -l)
+  ((healthy == services))
 }
 
 # wait_for WHAT COMMAND...: repeats the command until it succeeds. Fails after healthy_seconds.
@@ -58,12 +77,13 @@ wait_for() {
   shift
   until "$@"; do
     ((SECONDS < until)) || fail "not within $healthy_seconds s: $what"
-    sleep 1
+    sleep 0.3
   done
 }
 
 up() {
-  timeout "$healthy_seconds" "${project[@]}" up --detach || fail "up ends with $?"
+  services=$("${project[@]}" config --services | wc -l)
+  timeout "$healthy_seconds" "${project[@]}" up --detach --no-build || fail "up ends with $?"
   wait_for "all containers are healthy" is_healthy
 }
 
@@ -77,58 +97,140 @@ prometheus_has() {
 expect() {
   local expected=$1 answer
   shift
-  answer=$(redis-cli -p 6380 "$@")
+  answer=$(timeout 30 redis-cli -p "$port" "$@") || fail "redis-cli -p $port $* ends with $?"
   [[ $answer == "$expected" ]] || fail "$* answered '$answer' and not '$expected'"
 }
-
-trap '"${project[@]}" down --volumes --timeout 5 >/dev/null 2>&1' EXIT
-trap 'exit 130' INT TERM
-
-say "${compose[*]} build"
-"${project[@]}" config --quiet
-services=$("${project[@]}" config --services | wc -l)
-"${project[@]}" build
-
-say "${compose[*]} up"
-up
-expect OK SET greeting "hello, all"
-expect 1 INCR counter
-
-say "nokv txn on the host, which reaches only the published ports"
-nokv=${NOKV_PROGRAM:-build/cluster/bin/nokv}
-printf 'put alice 70\nput zoe 130\n' | "$nokv" txn || fail "$nokv txn ends with $?"
-[[ $("$nokv" kv get zoe) == 130 ]] || fail "the transaction has not written zoe"
 
 # A cluster without a topology begins with one replica.
 has_three_replicas() {
   local regions
-  regions=$("$nokv" region list | tail -n +2) || return
+  regions=$("$nokv" region list --pd-addr "$pds" | tail -n +2) || return
   [[ -n $regions ]] && ! grep --quiet --invert-match --extended-regexp ' [0-9]+, [0-9]+, [0-9]+$' <<<"$regions"
 }
-wait_for "each region has three replicas" has_three_replicas
+
+# Succeeds if all three PDs vote and have caught up. Sets `pd_leader` to the service of the leader.
+pds_vote() {
+  local members
+  members=$("$nokv" pd-member list --pd-addr "$pds") || return
+  pd_leader=$(sed -n 's/.* \(nokv-pd[23]\?\):2379  *leader .*/\1/p' <<<"$members")
+  [[ -n $pd_leader && $(grep -cE ' (leader|follower) +up' <<<"$members") == 3 ]]
+}
+
+# named_by PORT: prints the address that the gateway on this port names as Sentinel.
+named_by() {
+  timeout 30 redis-cli -p "$1" SENTINEL get-master-addr-by-name nokv | paste --serial --delimiters=:
+}
+
+# Succeeds if both gateways name the same published port. Sets `named` to it.
+gateways_agree() {
+  local address
+  address=$(named_by 6380) || return
+  named=${address#127.0.0.1:}
+  [[ $named == 638[01] && $(named_by 6381) == "$address" ]]
+}
+
+names_itself() { [[ $(named_by "$1") == "127.0.0.1:$1" ]]; }
+
+# has_slots_on PORTS: succeeds if the gateway on `port` has all slots on exactly these published ports.
+has_slots_on() {
+  [[ $(timeout 30 redis-cli -p "$port" CLUSTER NODES |
+    sed -n 's/^[0-9a-f]* 127\.0\.0\.1:\([0-9]*\)@.* connected [0-9].*/\1/p' | sort | xargs) == "$1" ]]
+}
+
+# Afterwards any one container may be killed.
+wait_until_all_serve() {
+  wait_for "all containers are healthy" is_healthy
+  wait_for "three PDs vote" pds_vote
+  wait_for "each region has three replicas" has_three_replicas
+}
+
+# Faster than compose, and the container's dependencies stay as they are.
+kill_service() { docker kill "$(container_of "$1")" >/dev/null || fail "$1 can't be killed"; }
+
+start_service() {
+  docker start "$(container_of "$1")" >/dev/null || fail "$1 can't be started"
+  wait_until_all_serve
+}
+
+write_first_keys() {
+  expect OK SET greeting "hello, all"
+  expect 1 INCR counter
+}
+
+clean_up() {
+  use_files_in deploy
+  "${project[@]}" down --volumes --timeout 5 >/dev/null 2>&1
+  [[ -z $old_files ]] || rm -r "$old_files"
+}
+
+trap clean_up EXIT
+trap 'exit 130' INT TERM
+
+say "${compose[*]} build"
+"${project[@]}" config --quiet
+"${project[@]}" build
+
+if [[ -n $old_commit ]]; then
+  say "the compose file of $old_commit"
+  old_files=$(mktemp --directory)
+  git -c safe.directory="$PWD" archive "$old_commit" deploy | (umask 022 && tar -x -C "$old_files")
+  use_files_in "$old_files/deploy"
+  up
+  write_first_keys
+  use_files_in deploy
+fi
+
+say "${compose[*]} up"
+up
+[[ -n $old_commit ]] || write_first_keys
+wait_until_all_serve
+port=6381 expect "hello, all" GET greeting
+
+say "nokv txn on the host, which reaches only the published ports"
+printf 'put alice 70\nput zoe 130\n' | "$nokv" txn || fail "$nokv txn ends with $?"
+[[ $("$nokv" kv get zoe) == 130 ]] || fail "the transaction has not written zoe"
 
 say "a store is killed"
-"${project[@]}" kill nokv-node2
+kill_service nokv-node2
 expect "hello, all" GET greeting
 expect 2 INCR counter
-up
+start_service nokv-node2
+
+victim=$pd_leader
+say "PD's leader is killed: $victim"
+kill_service "$victim"
+expect 3 INCR counter
+[[ $("$nokv" kv add --pd-addr "$pds" zoe 1) == 131 ]] || fail "nokv on the host finds no other PD"
+start_service "$victim"
+
+wait_for "both gateways name the same one" gateways_agree
+if ((named == 6380)); then victim=nokv-redis port=6381; else victim=nokv-redis2 port=6380; fi
+say "the gateway that Sentinel names is killed: $victim"
+kill_service "$victim"
+wait_for "Sentinel names the other gateway" names_itself "$port"
+expect 4 INCR counter
+start_service "$victim"
+wait_for "both gateways name the same one" gateways_agree
 
 say "a store ends by itself"
-store=$(docker ps --quiet --filter "label=com.docker.compose.project=$name" \
-  --filter label=com.docker.compose.service=nokv-node3)
-docker exec "$store" bash -c 'kill 1'
+store=$(container_of nokv-node3)
+docker exec "$store" bash -c 'kill 1' || true  # The container may end before this shell does.
 wait_for "Docker starts the store again" was_started_again "$store"
-wait_for "all containers are healthy" is_healthy
+wait_until_all_serve
 expect "hello, all" GET greeting
 
 say "all containers are killed"
 "${project[@]}" kill
+export NOKV_GATEWAY_OPTIONS=--cluster-mode
 up
 expect "hello, all" GET greeting
-expect 2 GET counter
+expect 5 INCR counter
+for port in 6380 6381; do
+  wait_for "CLUSTER NODES names both published ports" has_slots_on "6380 6381"
+done
 
 say "Prometheus"
-wait_for "Prometheus reaches five daemons" prometheus_has 'query?query=sum(up)' '"5"'
+wait_for "Prometheus reaches eight daemons" prometheus_has 'query?query=sum(up)' '"8"'
 wait_for "Prometheus has alerts" prometheus_has rules '"type":"alerting"'
 
 say "${compose[*]} stop"
