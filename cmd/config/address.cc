@@ -83,6 +83,21 @@ absl::StatusOr<Address> ParseAddress(std::string_view text) {
   return Address{.host = std::move(host), .port = *port};
 }
 
+absl::Status CheckAddressList(std::string_view flag, std::string_view list) {
+  for (size_t begin = 0; begin <= list.size();) {
+    const size_t end = std::min(list.find(',', begin), list.size());
+    const std::string_view text = list.substr(begin, end - begin);
+    begin = end + 1;
+    const absl::Status status = ParseAddress(text).status();
+    if (status.ok()) continue;
+    const std::string_view why = StdView(status.message());
+    if (text == list) return InvalidArgumentError("{} {}: {}", flag, list, why);
+    if (text.empty()) return InvalidArgumentError("{} {}: an address is empty", flag, list);
+    return InvalidArgumentError("{} {}: \"{}\": {}", flag, list, text, why);
+  }
+  return absl::OkStatus();
+}
+
 bool IsWildcard(const Address& address) {
   const bool is_ipv6 = address.host.find(':') != std::string::npos;
   if (!is_ipv6) return address.host == "0.0.0.0";

@@ -23,6 +23,10 @@ struct Address {
 // context.
 absl::StatusOr<Address> ParseAddress(std::string_view text);
 
+// Checks the value of a flag that takes addresses with commas between them. The message names the
+// flag and the first bad address.
+absl::Status CheckAddressList(std::string_view flag, std::string_view list);
+
 // True if the host is a wildcard (0.0.0.0 or ::). A server can listen on it, but no client can
 // connect to it.
 bool IsWildcard(const Address& address);

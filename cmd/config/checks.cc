@@ -176,9 +176,13 @@ void CheckStores(const Value& root, const Topology& topology, ProblemList& probl
   Claims work_dirs(problems, "a directory of its own");
 
   const Value& pd = root.FindOrSelf("pd");
-  ClaimAddress(addresses, pd, "addr", topology.pd.host.addr);
-  ClaimAddress(docker_addresses, pd, "docker_addr", topology.pd.docker.addr);
-  ClaimWorkDir(work_dirs, pd, topology.pd.host.addr, topology.pd.host.work_dir);
+  for (size_t i = 0; i < topology.pd_members.size(); ++i) {
+    const Pd& member = topology.pd_members[i];
+    const Value& at = pd.Find("members") == nullptr ? pd : Element(pd, "members", i);
+    ClaimAddress(addresses, at, "addr", member.host.addr);
+    ClaimAddress(docker_addresses, at, "docker_addr", member.docker.addr);
+    ClaimWorkDir(work_dirs, at, member.host.addr, member.host.work_dir);
+  }
   for (size_t i = 0; i < topology.stores.size(); ++i) {
     const Store& store = topology.stores[i];
     const Value& at = Element(root, "stores", i);

@@ -11,6 +11,7 @@ namespace nokv::config {
 namespace {
 
 // Limits for the numbers in a topology file.
+constexpr Range kPdMembers = {1, 5};
 constexpr Range kStores = {1, 1000};
 constexpr Range kRegions = {1, 1000};
 constexpr Range kPeers = {1, 9};  // Each write waits for a majority of the peers.
@@ -20,7 +21,9 @@ constexpr Range kRetries = {0, 1000};
 constexpr auto kTopologyNames =
     std::to_array<std::string_view>({"$schema", "max_retries", "pd", "store_work_dir_template",
                                      "store_docker_work_dir_template", "tls", "stores", "regions"});
-constexpr auto kPdNames =
+constexpr auto kPdNames = std::to_array<std::string_view>(
+    {"addr", "docker_addr", "work_dir", "docker_work_dir", "members"});
+constexpr auto kPdMemberNames =
     std::to_array<std::string_view>({"addr", "docker_addr", "work_dir", "docker_work_dir"});
 constexpr auto kTlsNames = std::to_array<std::string_view>({"ca_file", "cert_file", "key_file"});
 constexpr auto kStoreNames =
@@ -46,8 +49,7 @@ std::string WithId(std::string path, uint64_t id) {
   return path;
 }
 
-Pd ReadPd(const Value& value, ProblemList& problems) {
-  Fields fields(value, kPdNames, problems);
+Pd ReadPdMember(Fields& fields) {
   Pd pd;
   pd.host.addr = fields.Address({"addr"}, AddressUse::kReach).value_or("");
   pd.host.work_dir = fields.Path({"work_dir", Need::kOptional}).value_or("");
@@ -55,6 +57,23 @@ Pd ReadPd(const Value& value, ProblemList& problems) {
       fields.Address({"docker_addr", Need::kOptional}, AddressUse::kReach).value_or(pd.host.addr);
   pd.docker.work_dir = fields.Path({"docker_work_dir", Need::kOptional}).value_or(pd.host.work_dir);
   return pd;
+}
+
+// `pd` describes the only member itself, or has a list of members.
+std::vector<Pd> ReadPd(const Value& value, ProblemList& problems) {
+  Fields fields(value, kPdNames, problems);
+  if (!fields.Has("members")) return {ReadPdMember(fields)};
+  for (const std::string_view name : kPdMemberNames) {
+    if (!fields.Has(name)) continue;
+    problems.Add(PlaceOfName(*value.Find(name)),
+                 "not allowed beside \"members\"; expected it in each member");
+  }
+  std::vector<Pd> members;
+  for (const Value* member : fields.Array({"members"}, kPdMembers)) {
+    Fields member_fields(*member, kPdMemberNames, problems);
+    members.push_back(ReadPdMember(member_fields));
+  }
+  return members;
 }
 
 Tls ReadTls(const Value& value, ProblemList& problems) {
@@ -190,7 +209,7 @@ Draft ReadDraft(const Value& root, ProblemList& problems) {
   fields.AnyString({"$schema", Need::kOptional});
   topology.max_retries = static_cast<uint32_t>(
       fields.Number({"max_retries", Need::kOptional}, kRetries).value_or(topology.max_retries));
-  if (const Value* pd = fields.Object({"pd"})) topology.pd = ReadPd(*pd, problems);
+  if (const Value* pd = fields.Object({"pd"})) topology.pd_members = ReadPd(*pd, problems);
   if (const Value* tls = fields.Object({"tls", Need::kOptional})) {
     topology.tls = ReadTls(*tls, problems);
   }

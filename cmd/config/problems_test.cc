@@ -78,7 +78,7 @@ TEST_CASE("an unknown key is named with what there is, and what is perhaps meant
                "store_work_dir_template, store_docker_work_dir_template, tls, stores, regions");
   CheckProblem(R"("addr": "pd:1")", R"("addr": "pd:1", "workdir": "x")",
                "2 /pd/workdir: unknown key, perhaps \"work_dir\" is meant; expected one of addr, "
-               "docker_addr, work_dir, docker_work_dir");
+               "docker_addr, work_dir, docker_work_dir, members");
   CheckProblem(R"("store_id": 1, "addr")", R"("store_id": 1, "Addr": 1, "addr")",
                "4 /stores/0/Addr: unknown key, perhaps \"addr\" is meant; expected one of "
                "store_id, listen_addr, addr, docker_listen_addr, docker_addr, work_dir, "
@@ -282,6 +282,19 @@ TEST_CASE("an id that stands twice is named with its first place", "[config]") {
   CheckProblem(R"("peer_id": 41)", R"("peer_id": 21)",
                "11 /regions/3/peers/0/peer_id: peer_id 21 is also at /regions/1/peers/0/peer_id; "
                "expected an id that no other peer has, in any region");
+}
+
+TEST_CASE("members of PD have addresses of their own, and replace its single address", "[config]") {
+  constexpr std::string_view kSingle = R"("addr": "pd:1")";
+  CheckProblem(kSingle, R"("members": [{"addr": "p:1"}, {"addr": "p:1"}])",
+               "2 /pd/members/1/addr: address p:1 is also at /pd/members/0/addr; expected an "
+               "address of its own");
+  CheckProblem(kSingle, R"("addr": "pd:1", "members": [{"addr": "p:1"}])",
+               "2 /pd/addr: not allowed beside \"members\"; expected it in each member");
+  CheckProblem(kSingle, R"("members": [{}])",
+               "2 /pd/members/0: \"addr\" is missing; expected an address HOST:PORT");
+  CheckProblem(kSingle, R"("members": 3)",
+               "2 /pd/members: expected an array of 1 to 5 elements, found the number 3");
 }
 
 TEST_CASE("an address or a directory that two would share is refused", "[config]") {

@@ -59,6 +59,8 @@ std::string ListOfNames(const Json& properties) {
 // Returns the example file, with every member that the schema knows.
 Json FullExample() {
   Json example = LoadJson("raft_config.example.json");
+  example["pd"] = Json::parse(R"({"members": [
+      {"addr": "a:1", "docker_addr": "b:1", "work_dir": "a", "docker_work_dir": "b"}]})");
   example["tls"] = {{"ca_file", "ca"}, {"cert_file", "cert"}, {"key_file", "key"}};
   for (Json& store : example["stores"]) {
     const std::string id = store["store_id"].dump();

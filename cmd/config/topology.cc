@@ -31,6 +31,12 @@ absl::StatusOr<std::variant<std::string, Problems>> ReadText(const vfs::FileSyst
 
 }  // namespace
 
+std::string Topology::PdAddresses(Scope scope) const {
+  std::string list;
+  for (const Pd& member : pd_members) list += (list.empty() ? "" : ",") + member.At(scope).addr;
+  return list;
+}
+
 std::variant<Topology, Problems> Validate(std::string_view text) {
   if (text.size() > kFileBytesMax) return TooLarge(text.size());
   ProblemList problems;

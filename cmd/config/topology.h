@@ -55,6 +55,7 @@ struct PdPlace {
   bool operator==(const PdPlace&) const = default;
 };
 
+// One process of PD.
 struct Pd {
   PdPlace host;
   PdPlace docker;
@@ -92,11 +93,14 @@ struct Tls {
 };
 
 struct Topology {
-  uint32_t max_retries = 5;  // Ignored, because clients retry until their timeout.
-  Pd pd;
+  uint32_t max_retries = 5;    // Ignored, because clients retry until their timeout.
+  std::vector<Pd> pd_members;  // At least one, in the order of the file.
   std::optional<Tls> tls;
   std::vector<Store> stores;         // In the order of the file.
   std::vector<FirstRegion> regions;  // In the order of the file. If empty, PD creates them.
+
+  // Returns the addresses of all members of PD as "A,B,C", the form of --pd-addr.
+  std::string PdAddresses(Scope scope) const;
 
   bool operator==(const Topology&) const = default;
 };

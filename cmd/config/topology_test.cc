@@ -22,8 +22,8 @@ TEST_CASE("the shipped example has the documented ports, three stores and both k
   const Topology& topology = *loaded;
 
   CHECK(topology.max_retries == 5);
-  CHECK(topology.pd.host == PdPlace{"127.0.0.1:2379", "./artifacts/cluster/pd"});
-  CHECK(topology.pd.docker == PdPlace{"nokv-pd:2379", "/var/lib/nokv/pd"});
+  CHECK(topology.pd_members[0].host == PdPlace{"127.0.0.1:2379", "./artifacts/cluster/pd"});
+  CHECK(topology.pd_members[0].docker == PdPlace{"nokv-pd:2379", "/var/lib/nokv/pd"});
   CHECK_FALSE(topology.tls);
 
   REQUIRE(topology.stores.size() == 3);
@@ -63,7 +63,7 @@ TEST_CASE("what the file leaves out has its default, or is as on the host", "[co
     "regions": [{"id": 1, "peers": [{"store_id": 7, "peer_id": 9007199254740991}]}]
   })");
   CHECK(topology.max_retries == 5);
-  CHECK(topology.pd.docker == topology.pd.host);
+  CHECK(topology.pd_members[0].docker == topology.pd_members[0].host);
   CHECK(topology.stores[0].host == StorePlace{"[::1]:20160", "[::1]:20160", "/data/7/store-7"});
   CHECK(topology.stores[0].docker == topology.stores[0].host);
   CHECK(topology.stores[1].host == StorePlace{"0.0.0.0:20160", "b.example:20160", "/eight"});
@@ -86,6 +86,14 @@ TEST_CASE("a file needs no regions", "[config]") {
   CHECK(topology.regions.empty());
 }
 
+TEST_CASE("the addresses of PD's members make a list", "[config]") {
+  const Topology topology = ValidOrDie(R"({
+    "pd": {"members": [{"addr": "p:1", "docker_addr": "q:1"}, {"addr": "p:2"}, {"addr": "p:3"}]},
+    "stores": [{"store_id": 1, "addr": "a:1"}]})");
+  CHECK(topology.PdAddresses(Scope::kHost) == "p:1,p:2,p:3");
+  CHECK(topology.PdAddresses(Scope::kDocker) == "q:1,p:2,p:3");
+}
+
 TEST_CASE("each member that the file has is taken", "[config]") {
   const Topology topology = ValidOrDie(R"({
     "$schema": "anything", "max_retries": 0,
@@ -99,8 +107,8 @@ TEST_CASE("each member that the file has is taken", "[config]") {
                 {"id": 4, "end_key": "m\u0000", "peers": [{"store_id": 1, "peer_id": 2}]}]
   })");
   CHECK(topology.max_retries == 0);
-  CHECK(topology.pd.host == PdPlace{"p:1", ""});
-  CHECK(topology.pd.docker == PdPlace{"q:2", "dpd"});
+  CHECK(topology.pd_members[0].host == PdPlace{"p:1", ""});
+  CHECK(topology.pd_members[0].docker == PdPlace{"q:2", "dpd"});
   CHECK(topology.tls == Tls{"ca.pem", "cert.pem", "key.pem"});
   CHECK(topology.stores[0].docker == StorePlace{"[::]:1", "a:1", "d1"});
   CHECK(topology.stores[1].docker == StorePlace{"a:2", "a:2", "x"});

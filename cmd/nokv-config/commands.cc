@@ -27,6 +27,7 @@ struct Flags {
   std::string scope = "host";
   std::string field = "addr";
   uint64_t store_id = 0;
+  uint64_t member = 0;  // Of PD, from 1. 0 for all.
 };
 
 struct CommandText {
@@ -224,13 +225,27 @@ absl::Status Manifest(const Flags& flags) {
 }
 
 absl::Status ShowPd(const Flags& flags) {
-  ASSIGN_OR_RETURN(const Topology topology, Load(flags));
-  const PdPlace& pd = topology.pd.At(flags.scope == "docker" ? Scope::kDocker : Scope::kHost);
+  ASSIGN_OR_RETURN(Topology topology, Load(flags));
+  const Scope scope = flags.scope == "docker" ? Scope::kDocker : Scope::kHost;
+  if (flags.member > topology.pd_members.size()) {
+    return NotFoundError("member {} of PD is not in {}, which has {}", flags.member, flags.config,
+                         cli::Counted(topology.pd_members.size(), "member", "members"));
+  }
+  if (flags.member != 0) topology.pd_members = std::vector{topology.pd_members[flags.member - 1]};
   if (flags.json) {
-    cli::PrintLine(
-        cli::JsonText({{"scope", flags.scope}, {"addr", pd.addr}, {"work_dir", pd.work_dir}}));
+    Json out = {{"scope", flags.scope},
+                {"addr", topology.PdAddresses(scope)},
+                {"work_dir", topology.pd_members.front().At(scope).work_dir},
+                {"members", Json::array()}};
+    for (const Pd& member : topology.pd_members) {
+      out["members"].push_back(
+          {{"addr", member.At(scope).addr}, {"work_dir", member.At(scope).work_dir}});
+    }
+    cli::PrintLine(cli::JsonText(out));
+  } else if (flags.field == "workdir") {
+    for (const Pd& member : topology.pd_members) cli::PrintLine(member.At(scope).work_dir);
   } else {
-    cli::PrintLine(flags.field == "workdir" ? pd.work_dir : pd.addr);
+    cli::PrintLine(topology.PdAddresses(scope));
   }
   return absl::OkStatus();
 }
@@ -316,7 +331,7 @@ void AddPd(CLI::App& app, Action& chosen) {
   CLI::App& command = AddCommand(
       app, chosen,
       {.name = "pd",
-       .description = "Show the address or the directory of the placement driver (PD)",
+       .description = "Show the addresses or the directories of the placement driver (PD)",
        .example = "nokv-config pd --config deploy/raft_config.example.json --field addr"},
       ShowPd, flags);
   command.add_option("--scope", flags->scope, "Show the value for the host, or for containers")
@@ -328,6 +343,9 @@ void AddPd(CLI::App& app, Action& chosen) {
       ->capture_default_str()
       ->check(CLI::IsMember({"addr", "workdir"}))
       ->type_name("addr|workdir");
+  command.add_option("--member", flags->member, "Show only this member of PD; the first is 1")
+      ->check(CLI::Range(uint64_t{1}, kFileIdMax))
+      ->type_name("N");
 }
 
 void AddValidate(CLI::App& app, Action& chosen) {

@@ -126,7 +126,18 @@ class Example(ConfigTest):
                          ["/var/lib/nokv/pd"])
         self.assertEqual(self.json("pd", "--scope", "docker"),
                          {"scope": "docker", "addr": "nokv-pd:2379",
-                          "work_dir": "/var/lib/nokv/pd"})
+                          "work_dir": "/var/lib/nokv/pd",
+                          "members": [{"addr": "nokv-pd:2379", "work_dir": "/var/lib/nokv/pd"}]})
+
+    def test_the_members_of_pd_are_a_list(self):
+        members = [{"addr": f"{name}:1", "work_dir": name} for name in "abc"]
+        with open(self.bad, "w", encoding="utf-8") as file:
+            json.dump({"pd": {"members": members}, "stores": [{"store_id": 1, "addr": "s:1"}]}, file)
+        for flags, shown in [([], "a:1,b:1,c:1\n"), (["--field", "workdir"], "a\nb\nc\n"),
+                             (["--member", "2"], "b:1\n")]:
+            self.assertEqual(self.config("pd", *flags, path=self.bad).stdout, shown)
+        self.assertIn("3 members",
+                      self.config("pd", "--member", "4", path=self.bad, code=FAILURE).stderr)
 
     def test_what_is_not_named_is_an_empty_line_or_a_dash(self):
         self.write_bad('"work_dir": "./artifacts/cluster/pd",', "")
