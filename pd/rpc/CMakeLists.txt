@@ -1,8 +1,8 @@
-# PD's service over gRPC.
+# PD's services over gRPC, and the calls between its members.
 nokv_library(pd_rpc
-  SOURCES methods.cc server.cc
-  DEPS nokv::net nokv::rpc nokv::pd_service absl::time)
+  SOURCES dialer.cc grpc_member_network.cc member_ticker.cc methods.cc server.cc
+  DEPS nokv::net nokv::rpc nokv::pd_group nokv::pd_service absl::time)
 
 nokv_test(pd_rpc_test
-  SOURCES server_test.cc stranger_test.cc
+  SOURCES grpc_member_network_test.cc server_test.cc stranger_test.cc
   DEPS nokv::pd_rpc nokv::pd_client_grpc nokv::vfs LABELS integration)

@@ -1,13 +1,14 @@
-// State that all calls of the gRPC server share: the service, the loop that serves the calls, and
+// State that all calls of the gRPC server share: the member, the loop that serves the calls, and
 // the number of open calls and streams.
 //
 // Thread-safety: calls are accepted on the loop's thread. They may end on any thread.
 #pragma once
 
+#include "pd/group/member.h"
 #include "pd/rpc/server.h"
-#include "pd/service/service.h"
 #include "proto/net/completion_loop.h"
 #include "proto/pd.grpc.pb.h"
+#include "proto/pd_group.grpc.pb.h"
 
 #include <atomic>
 #include <cstddef>
@@ -19,7 +20,7 @@ namespace nokv::pd {
 using PdAsyncService = v1::Pd::AsyncService;
 
 struct Core {
-  Service& service;
+  Member& member;
   const ServerLimits limits;
   PdAsyncService calls = {};
   std::shared_ptr<net::CompletionLoop> loop = {};
@@ -34,7 +35,22 @@ struct Core {
   }
 };
 
-// Starts to accept calls and streams of every method.
+// The same for the service PdGroup. It counts its own calls, so that clients can't starve Raft.
+struct GroupCore {
+  Member& member;
+  const ServerLimits limits;
+  v1::PdGroup::AsyncService calls = {};
+  std::shared_ptr<net::CompletionLoop> loop = {};
+  grpc::ServerCompletionQueue* queue = nullptr;
+
+  std::atomic<size_t> calls_under_way{0};
+
+  // The limit depends on the request, so the handlers apply it.
+  static absl::Status CheckRoom() { return absl::OkStatus(); }
+};
+
+// Start to accept calls and streams of every method.
 void AcceptEverything(const std::shared_ptr<Core>& core);
+void AcceptEverything(const std::shared_ptr<GroupCore>& core);
 
 }  // namespace nokv::pd

@@ -7,14 +7,17 @@
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 #include <utility>
+#include <vector>
 
 namespace nokv::pd {
 namespace {
 
 class GrpcServer final : public Server {
  public:
-  GrpcServer(const ServerLimits& limits, Service& service, std::shared_ptr<net::Poller> poller)
-      : poller_(std::move(poller)), core_(new Core{.service = service, .limits = limits}) {}
+  GrpcServer(const ServerLimits& limits, Member& member, std::shared_ptr<net::Poller> poller)
+      : poller_(std::move(poller)),
+        core_(new Core{.member = member, .limits = limits}),
+        group_(new GroupCore{.member = member, .limits = limits}) {}
 
   ~GrpcServer() override {
     if (server_ == nullptr) return;
@@ -27,6 +30,7 @@ class GrpcServer final : public Server {
     int port = 0;
     net::Listen(*builder, address, {}, &port);
     builder->RegisterService(&core_->calls);
+    builder->RegisterService(&group_->calls);
     builder->RegisterService(&health_.service());
     if (hosted != nullptr) builder->RegisterService(&hosted->service());
     server_ = builder->BuildAndStart();
@@ -39,7 +43,10 @@ class GrpcServer final : public Server {
     port_ = static_cast<uint16_t>(port);
     core_->queue = poller_->server_queue();
     core_->loop = std::make_shared<net::CompletionLoop>(poller_);
+    group_->queue = core_->queue;
+    group_->loop = core_->loop;
     AcceptEverything(core_);
+    AcceptEverything(group_);
     if (hosted != nullptr) hosted->Start(core_->loop, core_->queue);
     health_.Start(core_->loop, core_->queue);
     return absl::OkStatus();
@@ -58,17 +65,17 @@ class GrpcServer final : public Server {
   // Owns the completion queue, which must outlive the server.
   const std::shared_ptr<net::Poller> poller_;
   const std::shared_ptr<Core> core_;
-  net::Health health_{{"nokv.pd.v1.Pd"}};
+  const std::shared_ptr<GroupCore> group_;
+  net::Health health_{std::vector<std::string>{"nokv.pd.v1.Pd", "nokv.pd.v1.PdGroup"}};
   std::unique_ptr<grpc::Server> server_;
   uint16_t port_ = 0;
 };
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& options,
-                                                      Service& service,
+absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& options, Member& member,
                                                       std::shared_ptr<net::Poller> poller) {
-  auto server = std::make_unique<GrpcServer>(options.limits, service, std::move(poller));
+  auto server = std::make_unique<GrpcServer>(options.limits, member, std::move(poller));
   RETURN_IF_ERROR(server->Listen(options.address, options.hosted));
   return server;
 }

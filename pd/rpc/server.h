@@ -1,14 +1,14 @@
-// PD's gRPC server. It offers the service Pd, health checks and reflection on one port.
+// PD's gRPC server. It offers the services Pd and PdGroup, health checks and reflection on one
+// port.
 //
-// The process's poller serves all calls. It never waits for the disk, because the service does such
+// The process's poller serves all calls. It never waits for the disk, because the member does such
 // work on its executor.
 //
-// Thread-safety: safe. The destructor cancels running calls. Destroy the server before the service,
-// because a call ends only after the service has answered it.
+// Thread-safety: safe. The destructor cancels running calls. Destroy the server while the member
+// still ticks, because a call ends only after the member has answered it.
 #pragma once
 
 #include "engine/base/status.h"
-#include "pd/service/service.h"
 #include "proto/net/hosted_service.h"
 #include "proto/net/poller.h"
 
@@ -21,8 +21,11 @@
 
 namespace nokv::pd {
 
+class Member;
+
 struct ServerLimits {
-  size_t calls_max = 4096;  // Concurrent unary calls. Further calls get Unavailable.
+  size_t calls_max =
+      4096;  // Concurrent unary calls of each service. Further calls get Unavailable.
   size_t streams_max = 16'384;
 };
 
@@ -39,8 +42,7 @@ class Server {
   // Starts the server, which accepts calls when this returns. `poller` must be created by
   // net::Poller::OfServer(), and serve only this server. Returns AlreadyExists if the address is in
   // use.
-  static absl::StatusOr<std::unique_ptr<Server>> Start(const ServerOptions& options,
-                                                       Service& service,
+  static absl::StatusOr<std::unique_ptr<Server>> Start(const ServerOptions& options, Member& member,
                                                        std::shared_ptr<net::Poller> poller);
 
   virtual uint16_t port() const = 0;

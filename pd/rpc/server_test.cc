@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <future>
 #include <thread>
 #include <vector>
 
@@ -77,14 +78,14 @@ TEST_CASE("clients draw timestamps at once, and each only rises", "[pd][rpc]") {
   }
   std::sort(all.begin(), all.end());
   for (size_t i = 1; i < all.size(); ++i) REQUIRE(all[i] >= all[i - 1] + 10);
-  REQUIRE(callers[0].client.cluster_id() == driver.driver->cluster_id());
+  REQUIRE(callers[0].client.cluster_id() == driver.cluster_id());
 }
 
 TEST_CASE("a store introduces itself, and goes on after PD was restarted", "[pd][rpc]") {
   TestPd driver;
   Caller caller(driver);
   const auto greeting = Await(caller.client, &PdClient::StoreHeartbeat, StoreRequest(1));
-  REQUIRE(greeting->cluster_id() == driver.driver->cluster_id());
+  REQUIRE(greeting->cluster_id() == driver.cluster_id());
   REQUIRE(Await(caller.client, &PdClient::RegionHeartbeat, RegionRequest(1, 1))
               ->outcomes(0)
               .has_applied());
@@ -124,7 +125,7 @@ TEST_CASE("regions of a store that this client never reported go by themselves",
 
 TEST_CASE("a client of another cluster is told so by every call", "[pd][rpc]") {
   TestPd driver;
-  Caller caller(driver, driver.driver->cluster_id() + 1);
+  Caller caller(driver, driver.cluster_id() + 1);
   REQUIRE(absl::IsFailedPrecondition(Draw(caller.client).status()));
   REQUIRE(absl::IsFailedPrecondition(
       Await(caller.client, &PdClient::AllocId, v1::AllocIdRequest()).status()));
@@ -135,12 +136,12 @@ TEST_CASE("a client of another cluster is told so by every call", "[pd][rpc]") {
   REQUIRE(Await(caller.client, &PdClient::StoreHeartbeat, StoreRequest(1))
               ->refusal()
               .cluster_id_mismatch()
-              .actual_cluster_id() == driver.driver->cluster_id());
+              .actual_cluster_id() == driver.cluster_id());
 
   Caller ours(driver);
   REQUIRE(Draw(ours.client).ok());
   v1::TsoRequest other;
-  other.set_cluster_id(driver.driver->cluster_id() + 1);
+  other.set_cluster_id(driver.cluster_id() + 1);
   REQUIRE(absl::IsFailedPrecondition(Await(ours.client, &PdClient::Tso, other).status()));
   REQUIRE(Draw(ours.client).ok());
 }
@@ -174,10 +175,10 @@ TEST_CASE("a hold on garbage collection is answered with the limit", "[pd][rpc][
   REQUIRE(Await(caller.client, &PdClient::StoreHeartbeat, store)->cluster_version() ==
           kClusterVersionMax);
   REQUIRE(Await(caller.client, &PdClient::HoldGc, hold)->gc_limit_ts() == 0);
-  REQUIRE(driver.driver->Diagnose().gc_holds.size() == 1);
+  REQUIRE(driver.driver()->Diagnose().gc_holds.size() == 1);
   hold.set_start_ts(0);
   REQUIRE(Await(caller.client, &PdClient::HoldGc, hold).ok());
-  REQUIRE(driver.driver->Diagnose().gc_holds.empty());
+  REQUIRE(driver.driver()->Diagnose().gc_holds.empty());
 }
 
 TEST_CASE("a store joins, and an administrator steers the cluster", "[pd][rpc]") {
@@ -219,41 +220,69 @@ TEST_CASE("PD that is away costs a call its time, and a client nothing", "[pd][r
   client.Tso({}, [](const absl::StatusOr<v1::TsoResponse>&) { FAIL("it was to be forgotten"); });
 }
 
+// Occupies both threads on which a TestPd waits for its disk.
+class StuckDisk {
+ public:
+  explicit StuckDisk(TestPd& driver) {
+    const std::shared_future<void> released = release_.get_future().share();
+    for (int i = 0; i < 2; ++i) {
+      driver.executor->Submit(Priority::kHigh, [this, released] {
+        ++stuck_;
+        released.wait();
+      });
+    }
+    AwaitThat([this] { return stuck_ == 2; });
+  }
+
+  ~StuckDisk() { release_.set_value(); }
+
+ private:
+  std::promise<void> release_;
+  std::atomic<int> stuck_{0};
+};
+
 TEST_CASE("PD that does not answer loses the stream", "[pd][rpc]") {
   TestPd driver;
-  ManualExecutor stuck;
-  {
-    Service service(*driver.driver, stuck);
-    const auto server =
-        *Server::Start({.address = "127.0.0.1:0"}, service, net::Poller::OfServer());
-    const auto executor = NewThreadPool(1);
-    GrpcPdClient client({.address = fmt::format("127.0.0.1:{}", server->port()),
-                         .timeout = absl::Milliseconds(200)},
-                        *executor, SystemClock(), net::Poller::OfCalls());
-    REQUIRE(absl::IsDeadlineExceeded(
-        Await(client, &PdClient::StoreHeartbeat, StoreRequest(1)).status()));
-    REQUIRE(
-        absl::IsDeadlineExceeded(Await(client, &PdClient::AllocId, v1::AllocIdRequest()).status()));
-    stuck.RunUntilIdle();  // A server can stop only after all calls were answered.
-  }
+  const StuckDisk stuck(driver);
+  const auto executor = NewThreadPool(1);
+  GrpcPdClient client({.address = driver.address(), .timeout = absl::Milliseconds(200)}, *executor,
+                      SystemClock(), net::Poller::OfCalls());
+  REQUIRE(
+      absl::IsDeadlineExceeded(Await(client, &PdClient::StoreHeartbeat, StoreRequest(1)).status()));
+  REQUIRE(
+      absl::IsDeadlineExceeded(Await(client, &PdClient::AllocId, v1::AllocIdRequest()).status()));
 }
 
 TEST_CASE("calls that wait when the client ends are never answered", "[pd][rpc]") {
   TestPd driver;
-  ManualExecutor stuck;
-  Service service(*driver.driver, stuck);
-  const auto server = *Server::Start({.address = "127.0.0.1:0"}, service, net::Poller::OfServer());
+  const StuckDisk stuck(driver);
   ManualExecutor executor;
   int answers = 0;
   {
-    GrpcPdClient client({.address = fmt::format("127.0.0.1:{}", server->port())}, executor,
-                        SystemClock(), net::Poller::OfCalls());
+    GrpcPdClient client({.address = driver.address()}, executor, SystemClock(),
+                        net::Poller::OfCalls());
     client.StoreHeartbeat(StoreRequest(1), [&answers](const auto&) { ++answers; });
     client.AllocId({}, [&answers](const auto&) { ++answers; });
   }
   executor.RunUntilIdle();
   REQUIRE(answers == 0);
-  stuck.RunUntilIdle();
+}
+
+TEST_CASE("members reach each other while no call of a client is accepted", "[pd][rpc]") {
+  TestPd first;
+  first.Stop();
+  first.limits.calls_max = 1;
+  first.Start();
+  TestPd second({first.address()});
+  TestPd third({first.address()});
+  second.AwaitVoters(3);
+  third.AwaitVoters(3);
+  third.Stop();
+  first.Stop();
+  first.limits.calls_max = 0;
+  first.Start();
+  first.AwaitVoters(3);
+  AwaitThat([&] { return first.leads() || second.leads(); });
 }
 
 }  // namespace

@@ -122,7 +122,7 @@ TEST_CASE("bytes that are no message, and messages that are too large, are refus
 TEST_CASE("an address that is taken is an error", "[pd][rpc]") {
   TestPd driver;
   const auto second =
-      Server::Start({.address = driver.address()}, *driver.service, net::Poller::OfServer());
+      Server::Start({.address = driver.address()}, *driver.member, net::Poller::OfServer());
   REQUIRE(absl::IsAlreadyExists(second.status()));
   REQUIRE(StdView(second.status().message()).find(driver.address()) != std::string_view::npos);
 }

@@ -4,7 +4,7 @@
 // Because of this order, a client that sends requests without reading responses is stopped by flow
 // control. If a request fails, the stream ends with its status.
 //
-// Thread-safety: steps run on the loop's thread. The service may answer on any thread. The next
+// Thread-safety: steps run on the loop's thread. The member may answer on any thread. The next
 // step begins only after that.
 #pragma once
 
@@ -28,7 +28,7 @@ class StreamCall final : public std::enable_shared_from_this<StreamCall<Request,
   struct Method {
     void (PdAsyncService::*accept)(grpc::ServerContext*, Stream*, grpc::CompletionQueue*,
                                    grpc::ServerCompletionQueue*, void*);
-    std::function<Handler(Service&)> open;  // Creates the handler of one stream.
+    std::function<Handler(Member&)> open;  // Creates the handler of one stream.
   };
 
   StreamCall(std::shared_ptr<Core> core, const Method& method)
@@ -54,7 +54,7 @@ class StreamCall final : public std::enable_shared_from_this<StreamCall<Request,
       return Finish(UnavailableError("{} streams are open, and no more are accepted",
                                      core_->limits.streams_max));
     }
-    handler_ = method_.open(core_->service);
+    handler_ = method_.open(core_->member);
     Read();
   }
 

@@ -1,0 +1,259 @@
+#include "pd/rpc/grpc_member_network.h"
+
+#include "engine/base/mutex.h"
+#include "pd/rpc/dialer.h"
+#include "proto/net/channel.h"
+#include "proto/net/completion_loop.h"
+#include "proto/pd_group.grpc.pb.h"
+
+#include <grpc/support/time.h>
+
+#include <grpcpp/alarm.h>
+#include <grpcpp/channel.h>
+#include <grpcpp/client_context.h>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace nokv::pd {
+namespace {
+
+constexpr absl::Duration kDialerPollPause = absl::Milliseconds(2);
+// After a connection was closed, calls wait only this long for a new one.
+constexpr absl::Duration kWaitForLostMember = absl::Milliseconds(100);
+constexpr absl::Duration kUnusedLinkTime = absl::Minutes(1);
+constexpr size_t kLinksMax = 256;
+constexpr size_t kCallsPerLinkMax = 8192;
+
+gpr_timespec GrpcTimeAfter(absl::Duration time) {
+  return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                      gpr_time_from_micros(absl::ToInt64Microseconds(time), GPR_TIMESPAN));
+}
+
+}  // namespace
+
+// The connections to other members, and the calls on them. All times are monotonic.
+class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
+ public:
+  Links(Clock& clock, std::shared_ptr<net::Poller> poller)
+      : clock_(clock), loop_(std::make_shared<net::CompletionLoop>(std::move(poller))) {}
+
+  void Call(const std::string& address, v1::MemberRequest request, absl::Duration timeout,
+            Done done) {
+    const auto call = std::make_shared<Exchange>();
+    call->links = this;
+    call->request = std::move(request);
+    call->done = std::move(done);
+    call->begun = Now();
+    call->deadline = call->begun + timeout;
+    MutexLock lock(mutex_);
+    if (is_closed_) return;
+    const std::shared_ptr<Link> link = LinkLocked(address, call->request.has_parcel(), call->begun);
+    if (link == nullptr || link->calls >= kCallsPerLinkMax) {
+      return FailLocked(call, UnavailableError("too many calls wait for {}", address));
+    }
+    call->link = link;
+    ++link->calls;
+    link->used = call->begun;
+    if (link->connection == nullptr) {
+      link->waiting.push_back(call);
+      if (link->waiting.size() == 1) DialLocked(*link);
+    } else if (link->connection->channel->GetState(false) == GRPC_CHANNEL_READY) {
+      SendLocked(call);
+    } else {
+      link->connection = nullptr;
+      link->is_lost = true;
+      FailLocked(call, UnavailableError("{} has closed the connection", address));
+    }
+  }
+
+  void Close() {
+    LinkMap links;  // The callbacks of waiting calls are destroyed without the lock.
+    {
+      MutexLock lock(mutex_);
+      if (std::exchange(is_closed_, true)) return;
+      links.swap(links_);
+      for (Exchange* const call : sent_) call->context.TryCancel();
+    }
+    loop_->Stop();
+    for (const auto& [key, link] : links) link->waiting.clear();  // They own their link.
+  }
+
+ private:
+  struct Exchange;
+
+  struct Connection {
+    std::shared_ptr<grpc::Channel> channel;
+    std::unique_ptr<v1::PdGroup::Stub> stub;
+    absl::Duration answered;  // When it last carried an answer.
+  };
+
+  struct Link {
+    explicit Link(const std::string& to) : address(to), dialer(to) {}
+
+    const std::string address;
+    Dialer dialer;
+    std::shared_ptr<Connection> connection;
+    bool is_lost = false;                            // The last connection was closed or refused.
+    std::vector<std::shared_ptr<Exchange>> waiting;  // For a connection.
+    size_t calls = 0;                                // Waiting or sent.
+    absl::Duration used;
+  };
+
+  // One call. Close() waits for its step, so `links` outlives that.
+  struct Exchange {
+    void OnEnded(bool /*ok*/) { links->End(*this); }
+
+    Links* links = nullptr;
+    std::shared_ptr<Link> link;
+    std::shared_ptr<Connection> connection;  // Null unless it was sent.
+    v1::MemberRequest request;
+    Done done;
+    absl::Duration begun;
+    absl::Duration sent;
+    absl::Duration deadline;
+    absl::Status failure;  // Why it was not sent.
+    std::optional<grpc::Alarm> alarm;
+    grpc::ClientContext context;
+    std::unique_ptr<grpc::ClientAsyncResponseReader<v1::MemberResponse>> reader;
+    v1::MemberResponse response;
+    grpc::Status status;
+    net::Step<Exchange> end{&Exchange::OnEnded};
+  };
+
+  // Parcels have a link of their own, so that Raft never waits behind copies and forwarded calls.
+  using LinkMap = std::map<std::pair<std::string, bool>, std::shared_ptr<Link>>;
+
+  absl::Duration Now() const {
+    return absl::Nanoseconds(static_cast<int64_t>(clock_.MonotonicNanos()));
+  }
+
+  // Returns null if there are too many links.
+  std::shared_ptr<Link> LinkLocked(const std::string& address, bool is_for_parcels,
+                                   absl::Duration now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    LinkMap::key_type key(address, is_for_parcels);
+    if (const auto found = links_.find(key); found != links_.end()) return found->second;
+    std::erase_if(links_, [now](const auto& item) {
+      return item.second->calls == 0 && now - item.second->used > kUnusedLinkTime;
+    });
+    if (links_.size() >= kLinksMax) return nullptr;
+    return links_[std::move(key)] = std::make_shared<Link>(address);
+  }
+
+  // Sends the waiting calls if there is a connection now. Fails those that can't wait any longer.
+  void DialLocked(Link& link) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const absl::Duration now = Now();
+    const absl::StatusOr<std::shared_ptr<grpc::Channel>> channel = link.dialer.Poll(now);
+    if (!channel.ok()) {
+      link.is_lost = true;
+    } else if (*channel != nullptr) {
+      link.is_lost = false;
+      link.connection = std::make_shared<Connection>(
+          Connection{.channel = *channel, .stub = v1::PdGroup::NewStub(*channel), .answered = now});
+    }
+    for (const std::shared_ptr<Exchange>& call : std::exchange(link.waiting, {})) {
+      if (!channel.ok()) {
+        FailLocked(call, channel.status());
+      } else if (now >= call->deadline) {
+        FailLocked(call, absl::DeadlineExceededError(link.address + " does not answer"));
+      } else if (link.connection != nullptr) {
+        SendLocked(call);
+      } else if (link.is_lost && now - call->begun >= kWaitForLostMember) {
+        FailLocked(call, UnavailableError("the connection to {} is lost", link.address));
+      } else {
+        link.waiting.push_back(call);
+      }
+    }
+    if (link.waiting.empty() || std::exchange(is_polling_, true)) return;
+    poll_alarm_.Set(loop_->queue(), GrpcTimeAfter(kDialerPollPause),
+                    poll_.Begin(loop_, shared_from_this()));
+  }
+
+  void OnPoll(bool /*ok*/) {
+    MutexLock lock(mutex_);
+    is_polling_ = false;
+    for (const auto& [key, link] : links_) {
+      if (!link->waiting.empty()) DialLocked(*link);
+    }
+  }
+
+  // The loop is open as long as `is_closed_` is false, so steps can begin.
+  void SendLocked(const std::shared_ptr<Exchange>& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    void* const tag = call->end.Begin(loop_, call);
+    call->connection = call->link->connection;
+    call->sent = Now();
+    call->context.set_deadline(GrpcTimeAfter(call->deadline - call->sent));
+    sent_.insert(call.get());
+    call->reader =
+        call->connection->stub->AsyncCallMember(&call->context, call->request, loop_->queue());
+    call->reader->Finish(&call->response, &call->status, tag);
+  }
+
+  void FailLocked(const std::shared_ptr<Exchange>& call, absl::Status failure)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    call->failure = std::move(failure);
+    call->alarm.emplace().Set(loop_->queue(), gpr_inf_past(GPR_CLOCK_MONOTONIC),
+                              call->end.Begin(loop_, call));
+  }
+
+  void End(Exchange& call) {
+    absl::Status status;
+    {
+      MutexLock lock(mutex_);
+      sent_.erase(&call);
+      if (is_closed_) return;
+      if (call.link != nullptr) --call.link->calls;
+      status = call.connection == nullptr ? call.failure : JudgeLocked(call);
+    }
+    if (!status.ok()) return call.done(status);
+    call.done(std::move(call.response));
+  }
+
+  // Returns the status of a call that was sent, and gives up its connection if that is of no use.
+  absl::Status JudgeLocked(const Exchange& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    absl::Status status = net::FromGrpc(call.status);
+    if (status.ok()) {
+      call.connection->answered = Now();
+      return status;
+    }
+    // A server that stops cancels its calls.
+    const bool is_broken = absl::IsUnavailable(status) || absl::IsCancelled(status);
+    // After a partition TCP would wait for many seconds, and the member may have a new IP address.
+    const bool is_silent =
+        absl::IsDeadlineExceeded(status) && call.connection->answered <= call.sent;
+    if ((is_broken || is_silent) && call.link->connection == call.connection) {
+      call.link->connection = nullptr;
+      call.link->is_lost = is_broken;
+    }
+    if (!is_broken) return status;
+    return UnavailableError("the connection to {} broke: {}", call.link->address,
+                            StdView(status.message()));
+  }
+
+  Clock& clock_;
+  const std::shared_ptr<net::CompletionLoop> loop_;
+
+  Mutex mutex_;
+  bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
+  LinkMap links_ ABSL_GUARDED_BY(mutex_);
+  std::set<Exchange*> sent_ ABSL_GUARDED_BY(mutex_);
+  bool is_polling_ ABSL_GUARDED_BY(mutex_) = false;
+  grpc::Alarm poll_alarm_ ABSL_GUARDED_BY(mutex_);
+  net::Step<Links> poll_{&Links::OnPoll};
+};
+
+GrpcMemberNetwork::GrpcMemberNetwork(Clock& clock, std::shared_ptr<net::Poller> poller)
+    : links_(std::make_shared<Links>(clock, std::move(poller))) {}
+
+GrpcMemberNetwork::~GrpcMemberNetwork() { links_->Close(); }
+
+void GrpcMemberNetwork::Call(const std::string& address, v1::MemberRequest request,
+                             absl::Duration timeout, Done done) {
+  links_->Call(address, std::move(request), timeout, std::move(done));
+}
+
+void GrpcMemberNetwork::Close() { links_->Close(); }
+
+}  // namespace nokv::pd
