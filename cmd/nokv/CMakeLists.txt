@@ -22,7 +22,7 @@ nokv_binary(nokv
        nokv::cli_text CLI11::CLI11 absl::strings absl::synchronization)
 if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   target_sources(nokv PRIVATE balance_text.cc cluster.cc cluster_flags.cc hot_cluster.cc kv.cc
-    mvcc.cc pd.cc pd_call.cc region.cc region_balance.cc region_borders.cc
+    mvcc.cc pd.cc pd_call.cc pd_member.cc pd_member_text.cc region.cc region_balance.cc region_borders.cc
     region_compare.cc region_recover.cc region_routes.cc region_text.cc regions.cc serve.cc
     status.cc status_text.cc store.cc store_text.cc txn.cc)
   target_link_libraries(nokv PRIVATE
@@ -31,6 +31,7 @@ if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   nokv_test(nokv_status_test
     SOURCES balance_text.cc balance_text_test.cc hot_text.cc hot_text_test.cc region_text.cc
             region_text_test.cc status_text.cc status_text_test.cc store_text.cc store_text_test.cc
+            pd_member_text.cc pd_member_text_test.cc ../pd/member_health.cc
     DEPS nokv::cli_text nokv::config nokv::gateway_backend nokv::proto)
   nokv_test(nokv_pd_test
     SOURCES pd_test.cc ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc

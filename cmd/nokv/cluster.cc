@@ -10,6 +10,7 @@ void AddClusterCommands(CLI::App& app, Action& chosen) {
   AddTxn(app, chosen);
   AddMvcc(app, chosen);
   AddPd(app, chosen);
+  AddPdMember(app, chosen);
   AddServe(app, chosen);
   AddStatus(app, chosen);
   AddHot(app, chosen);

@@ -56,6 +56,7 @@ void AddKv(CLI::App& app, Action& chosen);
 void AddTxn(CLI::App& app, Action& chosen);
 void AddMvcc(CLI::App& app, Action& chosen);
 void AddPd(CLI::App& app, Action& chosen);
+void AddPdMember(CLI::App& app, Action& chosen);
 void AddServe(CLI::App& app, Action& chosen);
 void AddStatus(CLI::App& app, Action& chosen);
 void AddHot(CLI::App& app, Action& chosen);

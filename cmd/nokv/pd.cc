@@ -12,17 +12,40 @@
 #include <absl/time/time.h>
 #include <spdlog/spdlog.h>
 
+#include <array>
 #include <atomic>
 #include <cstdio>
 #include <memory>
 #include <optional>
+#include <unistd.h>
 
 namespace nokv::cli {
 namespace {
 
 std::atomic<bool> must_end = false;
 
-absl::Status RunDriver(const placement::Words& words) {
+std::string NameOfThisMachine() {
+  std::array<char, 256> name{};
+  const bool is_known = ::gethostname(name.data(), name.size() - 1) == 0 && name[0] != '\0';
+  return is_known ? name.data() : "localhost";
+}
+
+void PrintPdIsReady(const placement::Settings& settings, const placement::Summary& summary) {
+  const std::string what =
+      summary.member_id != 0
+          ? fmt::format("cluster {:016x}, member {} at {}", summary.cluster_id, summary.member_id,
+                        settings.address)
+          : fmt::format("cluster {:016x} of version {}, {}, old versions kept for {}",
+                        summary.cluster_id, summary.cluster_version,
+                        Counted(summary.regions, "region", "regions"),
+                        absl::FormatDuration(absl::Milliseconds(summary.gc_lag_ms)));
+  PrintLine(fmt::format("nokv pd ready on {}: {}, data in {}", settings.listen_address, what,
+                        settings.workdir));
+  std::fflush(stdout);
+}
+
+absl::Status RunDriver(placement::Words words) {
+  words.host_name = NameOfThisMachine();
   daemon::SetUpDaemon();
   RETURN_IF_ERROR(daemon::SetUpLogging(words.log_level));
   net::SendLogTo([](std::string_view line) { spdlog::debug("grpc: {}", line); });
@@ -41,25 +64,19 @@ absl::Status RunDriver(const placement::Words& words) {
                                       settings.workdir));
   }
   RETURN_IF_ERROR((*process)->Start());
-  const placement::Summary summary = (*process)->summary();
-  PrintLine(
-      fmt::format("nokv pd ready on {}: cluster {:016x} of version {}, {}, old versions kept for "
-                  "{}, data in {}",
-                  settings.listen_address, summary.cluster_id, summary.cluster_version,
-                  Counted(summary.regions, "region", "regions"),
-                  absl::FormatDuration(absl::Milliseconds(summary.gc_lag_ms)), settings.workdir));
-  std::fflush(stdout);
-  const absl::Status status = (*process)->Run([] { return must_end.load(); });
+  const absl::Status status = (*process)->Run(
+      [] { return must_end.load(); },
+      [&settings](const placement::Summary& summary) { PrintPdIsReady(settings, summary); });
   spdlog::info("stopping: closing the database of PD");
   return status;
 }
 
-void AddFlags(CLI::App& command, placement::Words& words) {
+void AddPlaceFlags(CLI::App& command, placement::Words& words) {
   command.option_defaults()->always_capture_default();
   command
       .add_option(
           "--config", words.config,
-          "Topology file of the cluster: it has the address of PD, and may have the first regions")
+          "Topology file of the cluster: it has the members of PD, and may have the first regions")
       ->type_name("FILE");
   command
       .add_option("--scope", words.scope,
@@ -73,6 +90,26 @@ void AddFlags(CLI::App& command, placement::Words& words) {
       .add_option("--addr", words.addr,
                   "Address to listen on. Default: from the topology file, else 127.0.0.1:2379")
       ->type_name("HOST:PORT");
+  command
+      .add_option("--advertise-addr", words.advertise_addr,
+                  "Address at which other members and clients reach this one. Default: from the "
+                  "topology file, else --addr, with this machine's name in place of 0.0.0.0")
+      ->type_name("HOST:PORT");
+  command
+      .add_option(
+          "--join", words.join,
+          "With an empty directory, become a member of the cluster of these PDs. All members "
+          "may get the list of all: then the first one founds the cluster")
+      ->type_name("HOST:PORT,...");
+  command
+      .add_option("--member", words.member,
+                  "Which of the members of PD in the topology file this is; the first is 1")
+      ->check(CheckWhole)
+      ->type_name("N");
+}
+
+void AddFlags(CLI::App& command, placement::Words& words) {
+  AddPlaceFlags(command, words);
   command
       .add_option("--metrics-addr", words.metrics_addr,
                   "Address for /metrics, /debug/vars, /healthz and /readyz. Without this flag they "
@@ -120,14 +157,15 @@ void AddFlags(CLI::App& command, placement::Words& words) {
 
 void AddPd(CLI::App& app, Action& chosen) {
   const auto words = std::make_shared<placement::Words>();
-  CLI::App& command =
-      AddBareCommand(app,
-                     {.name = "pd",
-                      .description = "Run the placement driver (PD) of a cluster, which knows the "
-                                     "regions and gives out timestamps",
-                      .example = "nokv pd --workdir pd --addr 127.0.0.1:2379\n"
-                                 "  nokv pd --config deploy/raft_config.example.json"},
-                     [words, &chosen] { chosen = [words] { return RunDriver(*words); }; });
+  CLI::App& command = AddBareCommand(
+      app,
+      {.name = "pd",
+       .description = "Run the placement driver (PD) of a cluster, which knows the "
+                      "regions and gives out timestamps",
+       .example = "nokv pd --workdir pd --addr 127.0.0.1:2379\n"
+                  "  nokv pd --workdir pd-2 --addr 127.0.0.1:2380 --join 127.0.0.1:2379\n"
+                  "  nokv pd --config deploy/raft_config.example.json"},
+      [words, &chosen] { chosen = [words] { return RunDriver(*words); }; });
   AddFlags(command, *words);
 }
 

@@ -1,20 +1,16 @@
 // Tests `nokv pd` as a separate process, with real sockets and kill -9.
 #include "engine/base/clock.h"
-#include "engine/base/random.h"
 #include "engine/vfs/scratch_directory.h"
 #include "pd/rpc/test_pd.h"
 
 #include <catch2/catch.hpp>
 
 #include <algorithm>
-#include <arpa/inet.h>
 #include <atomic>
 #include <csignal>
 #include <fcntl.h>
 #include <fstream>
-#include <netinet/in.h>
 #include <sstream>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <thread>
@@ -23,23 +19,6 @@
 
 namespace nokv::cli {
 namespace {
-
-// Linux gives the ports from 32768 on to any program that asks for none in particular, also between
-// this call and the start of a server.
-uint16_t FreePort() {
-  Random random(EntropySeed());
-  while (true) {
-    const auto port = static_cast<uint16_t>(10'000 + random.Uniform(22'768));
-    const int listener = ::socket(AF_INET, SOCK_STREAM, 0);
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(port);
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    const bool free = ::bind(listener, reinterpret_cast<sockaddr*>(&address), sizeof(address)) == 0;
-    ::close(listener);
-    if (free) return port;
-  }
-}
 
 // A running `nokv` program. Its output is written to a file.
 class Run {
@@ -104,7 +83,7 @@ class Run {
 
 struct Place {
   vfs::ScratchDirectory directory;
-  uint16_t port = FreePort();
+  uint16_t port = pd::FreeTestPort();
 
   std::string file(const std::string& name) const { return directory.path() + "/" + name; }
 
@@ -257,8 +236,8 @@ TEST_CASE("PD is refused what is another's, and leaves it alone", "[pd][process]
   const Place place;
   {
     const auto run = place.StartReady({"--cluster-id", "abc"});
-    const std::string in_use = place.Refusal(
-        {"pd", "--workdir", place.file("pd"), "--addr", fmt::format("127.0.0.1:{}", FreePort())});
+    const std::string in_use = place.Refusal({"pd", "--workdir", place.file("pd"), "--addr",
+                                              fmt::format("127.0.0.1:{}", pd::FreeTestPort())});
     REQUIRE(in_use.find(place.file("pd")) != std::string::npos);
     const std::string taken =
         place.Refusal({"pd", "--workdir", place.file("other"), "--addr", place.address()});
@@ -294,6 +273,10 @@ TEST_CASE("a command line that makes no sense is a usage error", "[pd][process]"
       {"pd", "--workdir", "w", "--cluster-id", "xyz"},
       {"pd", "--workdir", "w", "--gc-lag", "10"},
       {"pd", "--workdir", "w", "--store-down-after", "30"},
+      {"pd", "--workdir", "w", "--join", "nowhere"},
+      {"pd", "--workdir", "w", "--member", "1"},
+      {"pd-member", "remove", "-1"},
+      {"pd-member", "recover"},
       {"pd", "--workdir", "w", "--no-such-flag"},
   };
   for (const auto& arguments : wrong) {

@@ -3,6 +3,7 @@
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
+#include "cmd/nokv/pd_member_text.h"
 #include "cmd/nokv/status_text.h"
 #include "engine/vfs/file_system.h"
 #include "proto/net/channel.h"
@@ -57,15 +58,19 @@ std::vector<bool> Connect(const Places& places, absl::Duration timeout) {
   return are_up;
 }
 
-// If PD doesn't answer, prints which stores accept connections. Nothing else is known.
-void PrintWithoutPd(const PdFlags& flags, const Places& places, const std::string& why,
-                    absl::Duration timeout) {
+// If PD doesn't serve, prints its members and which stores accept connections. Nothing else is
+// known.
+void PrintWithoutPd(const PdFlags& flags, const Places& places,
+                    const std::vector<std::string>& problems,
+                    const pd::v1::MembersResponse& members, absl::Duration timeout) {
   const std::vector<bool> are_up = Connect(places, timeout);
   if (flags.json) {
-    Json out = {{"is_well", false},
-                {"problems", {why}},
-                {"pd", {{"address", places.pd_address}, {"is_up", false}}},
-                {"stores", Json::array()}};
+    Json out = {
+        {"is_well", false},
+        {"problems", problems},
+        {"pd",
+         {{"address", places.pd_address}, {"is_up", false}, {"members", MembersJson(members)}}},
+        {"stores", Json::array()}};
     for (size_t i = 0; i < are_up.size(); ++i) {
       out["stores"].push_back({{"id", places.stores[i].first},
                                {"address", places.stores[i].second},
@@ -73,7 +78,8 @@ void PrintWithoutPd(const PdFlags& flags, const Places& places, const std::strin
     }
     return PrintLine(JsonText(out));
   }
-  PrintLine("PROBLEM: " + why);
+  for (const std::string& problem : problems) PrintLine("PROBLEM: " + problem);
+  if (members.members_size() > 1) Print("\n" + MembersText(members));
   if (places.stores.empty()) return;
   TextTable table({{"STORE"}, {"ADDRESS", Align::kLeft}, {"STATE", Align::kLeft}});
   for (size_t i = 0; i < are_up.size(); ++i) {
@@ -83,30 +89,59 @@ void PrintWithoutPd(const PdFlags& flags, const Places& places, const std::strin
   Print("\n" + table.ToString());
 }
 
+struct PdAnswers {
+  absl::StatusOr<pd::v1::StatusResponse> status;
+  pd::v1::MembersResponse members = {};  // Empty if no member answers, or if PD is too old.
+  bool is_reached = false;               // A member has answered, perhaps without a leader.
+};
+
+PdAnswers AskPd(const std::string& address, absl::Duration timeout) {
+  PdCaller caller(address, timeout);
+  const auto first = caller.Call(&pd::PdClient::GetMembers, pd::v1::MembersRequest());
+  if (!first.ok() && !absl::IsUnimplemented(first.status())) return {.status = first.status()};
+  PdAnswers answers{.status = caller.Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest())};
+  if (!first.ok()) return answers;
+  answers.is_reached = true;
+  answers.members = *first;
+  if (answers.status.ok() == (first->leader_id() != 0)) return answers;
+  // An election has begun or ended in between.
+  answers.members =
+      caller.Call(&pd::PdClient::GetMembers, pd::v1::MembersRequest()).value_or(*first);
+  return answers;
+}
+
 absl::Status ShowStatus(const PdFlags& flags) {
   ASSIGN_OR_RETURN(const absl::Duration timeout, TimeOf("--timeout", flags.timeout));
   ASSIGN_OR_RETURN(const Places places, PlacesOf(flags));
-  const absl::StatusOr<pd::v1::StatusResponse> status =
-      PdCaller(places.pd_address, timeout).Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest());
+  const auto [status, members, is_reached] = AskPd(places.pd_address, timeout);
   if (absl::IsUnimplemented(status.status())) {
     return UnimplementedError(
         "the program at {} does not support `nokv status`\nif it is a store, correct --pd-addr; if "
         "PD has an older version, upgrade it first: see docs/upgrade.md",
         places.pd_address);
   }
+  if (!status.ok() && is_reached) {
+    std::vector<std::string> problems = MemberProblems(members);
+    problems.insert(problems.begin(), "PD does not serve, so nothing can be written");
+    PrintWithoutPd(flags, places, problems, members, std::min(timeout, kConnectTimeMax));
+    return UnavailableError(
+        "{}: {}\nstart the members of PD that don't run; if a majority is lost for good, see "
+        "docs/pd.md",
+        problems.front(), StdView(status.status().message()));
+  }
   if (!status.ok()) {
     const std::string why =
         fmt::format("PD at {} does not answer, so nothing can be written", places.pd_address);
-    PrintWithoutPd(flags, places, why, std::min(timeout, kConnectTimeMax));
+    PrintWithoutPd(flags, places, {why}, members, std::min(timeout, kConnectTimeMax));
     return UnavailableError("{}: {}\nstart PD, or correct its address (--pd-addr)", why,
                             StdView(status.status().message()));
   }
   if (flags.json) {
-    PrintLine(JsonText(StatusJson(*status, places.pd_address)));
+    PrintLine(JsonText(StatusJson(*status, places.pd_address, members)));
   } else {
-    Print(StatusText(*status, places.pd_address));
+    Print(StatusText(*status, places.pd_address, members));
   }
-  const std::vector<std::string> problems = StatusProblems(*status);
+  const std::vector<std::string> problems = StatusProblems(*status, members);
   if (problems.empty()) return absl::OkStatus();
   return UnavailableError("{}", fmt::join(problems, "; "));
 }
@@ -118,9 +153,10 @@ void AddStatus(CLI::App& app, Action& chosen) {
   AddPdCommand(
       app, chosen, flags,
       {.name = "status",
-       .description = "Show the problems of a cluster, such as silent stores, full disks and "
-                      "regions without a leader, and the progress of balancing. The exit code is 1 "
-                      "if there are problems",
+       .description =
+           "Show the problems of a cluster, such as silent stores or members of PD, full disks and "
+           "regions without a leader, and the progress of balancing. The exit code is 1 "
+           "if there are problems",
        .example = "nokv status --pd-addr 127.0.0.1:2379"},
       ShowStatus);
 }

@@ -2,6 +2,7 @@
 
 #include "cmd/nokv/balance_text.h"
 #include "cmd/nokv/layout.h"
+#include "cmd/nokv/pd_member_text.h"
 #include "cmd/nokv/text.h"
 
 #include <absl/time/time.h>
@@ -18,6 +19,7 @@ namespace nokv::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
+using pd::v1::MembersResponse;
 using pd::v1::StatusResponse;
 using pd::v1::StoreStatus;
 
@@ -163,7 +165,8 @@ void AddTimeProblems(const StatusResponse& status, std::vector<std::string>& pro
 
 }  // namespace
 
-std::vector<std::string> StatusProblems(const StatusResponse& status) {
+std::vector<std::string> StatusProblems(const StatusResponse& status,
+                                        const MembersResponse& members) {
   std::vector<std::string> problems;
   if (status.regions_without_leader() > 0) {
     std::vector<uint64_t> regions;
@@ -196,16 +199,21 @@ std::vector<std::string> StatusProblems(const StatusResponse& status) {
     problems.push_back(fmt::format("PD has just started, and does not know the leaders of {} yet",
                                    Counted(status.regions_not_heard(), "region", "regions")));
   }
+  for (std::string& problem : MemberProblems(members)) problems.push_back(std::move(problem));
   AddTimeProblems(status, problems);
   return problems;
 }
 
-std::string StatusText(const StatusResponse& status, const std::string& pd_address) {
+std::string StatusText(const StatusResponse& status, const std::string& pd_address,
+                       const MembersResponse& members) {
+  const bool is_group = members.members_size() > 1;
+  const std::string pd = is_group ? fmt::format("member {} of PD has led", members.leader_id())
+                                  : fmt::format("PD at {} is up", pd_address);
   std::string text =
-      fmt::format("cluster {:016x} of version {}, {}; PD at {} is up for {}\n", status.cluster_id(),
-                  status.cluster_version(), Counted(status.regions(), "region", "regions"),
-                  pd_address, AgeText(status.uptime_ms()));
-  const std::vector<std::string> problems = StatusProblems(status);
+      fmt::format("cluster {:016x} of version {}, {}; {} for {}\n", status.cluster_id(),
+                  status.cluster_version(), Counted(status.regions(), "region", "regions"), pd,
+                  AgeText(status.uptime_ms()));
+  const std::vector<std::string> problems = StatusProblems(status, members);
   if (problems.empty()) text += "all is well\n";
   for (const std::string& problem : problems) text += "PROBLEM: " + problem + "\n";
   text += SingleReplicasText(status);
@@ -214,6 +222,7 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
                         Counted(status.regions_in_repair(), "region", "regions"));
   }
   text += BalanceText(status.balance());
+  if (is_group) text += "\n" + MembersText(members);
   text += "\n" + StoresText(status);
   if (status.regions_without_leader() > 0) {
     text += "\n" + WithoutLeaderText(status) + MoreText(status.regions_without_leader());
@@ -225,8 +234,9 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
   return text;
 }
 
-Json StatusJson(const StatusResponse& status, const std::string& pd_address) {
-  const std::vector<std::string> problems = StatusProblems(status);
+Json StatusJson(const StatusResponse& status, const std::string& pd_address,
+                const MembersResponse& members) {
+  const std::vector<std::string> problems = StatusProblems(status, members);
   Json out = {{"is_well", problems.empty()},
               {"problems", problems},
               {"cluster_id", fmt::format("{:016x}", status.cluster_id())},
@@ -235,7 +245,8 @@ Json StatusJson(const StatusResponse& status, const std::string& pd_address) {
                {{"address", pd_address},
                 {"is_up", true},
                 {"uptime_seconds", status.uptime_ms() / 1'000},
-                {"gives_timestamps", status.gives_timestamps()}}},
+                {"gives_timestamps", status.gives_timestamps()},
+                {"members", MembersJson(members)}}},
               {"regions", status.regions()},
               {"regions_without_leader", status.regions_without_leader()},
               {"regions_not_heard", status.regions_not_heard()},

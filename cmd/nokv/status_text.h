@@ -4,6 +4,7 @@
 #pragma once
 
 #include "proto/pd.pb.h"
+#include "proto/pd_group.pb.h"
 
 #include <nlohmann/json_fwd.hpp>
 
@@ -13,13 +14,16 @@
 namespace nokv::cli {
 
 // Returns one line for each kind of problem, the worst first: "regions 1, 4 have no leader". Empty
-// if there is none.
-std::vector<std::string> StatusProblems(const pd::v1::StatusResponse& status);
+// if there is none. `members` is empty if PD is too old to have any.
+std::vector<std::string> StatusProblems(const pd::v1::StatusResponse& status,
+                                        const pd::v1::MembersResponse& members = {});
 
 // Returns a report for the terminal. It lists all stores, but at most 10 regions and 10 replicas.
-std::string StatusText(const pd::v1::StatusResponse& status, const std::string& pd_address);
+std::string StatusText(const pd::v1::StatusResponse& status, const std::string& pd_address,
+                       const pd::v1::MembersResponse& members = {});
 
 nlohmann::ordered_json StatusJson(const pd::v1::StatusResponse& status,
-                                  const std::string& pd_address);
+                                  const std::string& pd_address,
+                                  const pd::v1::MembersResponse& members = {});
 
 }  // namespace nokv::cli

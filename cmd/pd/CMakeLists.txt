@@ -1,6 +1,6 @@
 # PD as a process, which `nokv pd` runs.
 nokv_library(placement
-  SOURCES health_text.cc metrics.cc process.cc relay.cc settings.cc
+  SOURCES health_text.cc member_health.cc metrics.cc process.cc relay.cc settings.cc store_addresses.cc
   DEPS nokv::client_grpc nokv::config nokv::daemon nokv::pd_rpc nokv::vfs nlohmann_json::nlohmann_json
   PRIVATE_DEPS spdlog::spdlog)
 

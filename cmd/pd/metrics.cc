@@ -1,6 +1,7 @@
 #include "cmd/pd/metrics.h"
 
 #include "cmd/daemon/metrics.h"
+#include "cmd/pd/member_health.h"
 
 #include <nlohmann/json.hpp>
 
@@ -26,7 +27,7 @@ struct Figure {
   uint64_t value;
 };
 
-std::vector<Figure> Counters(const pd::PlacementStats& from, uint64_t clock_steps_back) {
+std::vector<Figure> Counters(const pd::PlacementStats& from) {
   return {
       {"timestamps", "Timestamps issued", from.timestamps},
       {"ids", "IDs allocated", from.ids},
@@ -42,7 +43,6 @@ std::vector<Figure> Counters(const pd::PlacementStats& from, uint64_t clock_step
       {"leader_transfers", "Leaders that moved to another store", from.done.leader_transfers},
       {"moves", "Replicas that moved for the balance or a merge", from.growth.completed.moves},
       {"moved_bytes", "Size of the replicas that moved", from.growth.completed.bytes},
-      {"clock_steps_back", "Times that the wall clock went back", clock_steps_back},
   };
 }
 
@@ -181,19 +181,55 @@ void AddStores(const pd::Health& health, Families& out) {
   }
 }
 
-}  // namespace
+std::vector<Figure> MemberGauges(const pd::v1::MembersResponse& view, bool leads) {
+  const auto silent =
+      std::count_if(view.members().begin(), view.members().end(),
+                    [](const pd::v1::MemberStatus& member) { return member.is_silent(); });
+  return {
+      {"is_leader", "1 if this member leads PD", leads ? 1u : 0u},
+      {"has_leader", "1 if this member knows a leader of PD", view.leader_id() != 0 ? 1u : 0u},
+      {"term", "Raft term of this member; each election raises it", view.term()},
+      {"members", "Members of PD", static_cast<uint64_t>(view.members_size())},
+      {"members_silent", "Members that this one can't reach", static_cast<uint64_t>(silent)},
+      {"voters", "Members that have a vote", static_cast<uint64_t>(CountVoters(view))},
+      {"spare_voters", "How many more voters may fail",
+       static_cast<uint64_t>(std::max(0, CountSpareVoters(view)))},
+  };
+}
 
-Families Metrics::Collect() const {
-  const pd::PlacementStats stats = sources_.pd.GetStats();
-  Families out;
-  for (const Figure& figure : Counters(stats, sources_.clock_steps_back)) {
-    out.push_back(daemon::Counter({fmt::format("nokv_pd_{}_total", figure.name), figure.help},
-                                  Number(figure.value)));
+void AddMembers(const pd::v1::MembersResponse& view, Families& out) {
+  auto up = daemon::GaugeFamily({"nokv_pd_member_up", "Whether this member reaches a member"});
+  auto lag = daemon::GaugeFamily(
+      {"nokv_pd_member_lag_entries", "Committed log entries that a member has not applied"});
+  auto clock = daemon::GaugeFamily({"nokv_pd_member_clock_ahead_seconds",
+                                    "A member's clock minus the median of the voters' clocks"});
+  auto disk = daemon::GaugeFamily(
+      {"nokv_pd_member_disk_wait_seconds", "How long a member's present write has been waiting"});
+  for (const pd::v1::MemberStatus& member : view.members()) {
+    const daemon::Labels labels = {{"member", std::to_string(member.member().id())}};
+    daemon::AddValue(up, member.is_silent() ? 0 : 1, labels);
+    if (member.is_silent()) continue;
+    daemon::AddValue(lag, Number(member.entries_behind()), labels);
+    daemon::AddValue(clock, static_cast<double>(member.clock_ahead_ms()) * 1e-3, labels);
+    daemon::AddValue(disk, Number(member.write_ms()) * 1e-3, labels);
   }
-  for (const Figure& figure : Gauges(stats)) {
+  out.insert(out.end(), {up, lag, clock, disk});
+}
+
+void AddGauges(const std::vector<Figure>& figures, Families& out) {
+  for (const Figure& figure : figures) {
     out.push_back(
         daemon::Gauge({fmt::format("nokv_pd_{}", figure.name), figure.help}, Number(figure.value)));
   }
+}
+
+void AddCluster(pd::PlacementDriver& pd, Families& out) {
+  const pd::PlacementStats stats = pd.GetStats();
+  for (const Figure& figure : Counters(stats)) {
+    out.push_back(daemon::Counter({fmt::format("nokv_pd_{}_total", figure.name), figure.help},
+                                  Number(figure.value)));
+  }
+  AddGauges(Gauges(stats), out);
   auto stores = daemon::GaugeFamily({"nokv_pd_stores", "Stores by their state"});
   for (const auto& [state, count] : StoresByState(stats)) {
     daemon::AddValue(stores, Number(count), {{"state", state}});
@@ -209,35 +245,64 @@ Families Metrics::Collect() const {
   out.push_back(daemon::Gauge(
       {"nokv_pd_timestamp_lead_seconds", "By how much timestamps are ahead of the wall clock"},
       Number(stats.timestamp_lead_ms) * 1e-3));
+  const pd::Health health = pd.GetHealth();
+  AddRegions(pd, health, out);
+  AddStores(health, out);
+}
+
+void AddClusterJson(pd::PlacementDriver& pd, Json& out) {
+  const pd::PlacementStats stats = pd.GetStats();
+  for (const Figure& figure : Counters(stats)) out[figure.name] = figure.value;
+  out["timestamp_lead_milliseconds"] = stats.timestamp_lead_ms;
+  for (const Figure& figure : Gauges(stats)) out[figure.name] = figure.value;
+  out["regions_without_leader"] = pd.GetHealth().regions_without_leader;
+  Json stores = Json::object();
+  for (const auto& [state, count] : StoresByState(stats)) stores[state] = count;
+  out["stores"] = std::move(stores);
+  out["cluster_version_explanation"] = stats.version.Explain();
+  out["gc_explanation"] = stats.gc.Explain();
+  const pd::Diagnosis diagnosis = pd.Diagnose();
+  out["repair_explanation"] = diagnosis.repair;
+  out["balance_explanation"] = diagnosis.growth;
+}
+
+}  // namespace
+
+Families Metrics::Collect() const {
+  const pd::v1::MembersResponse view =
+      sources_.member.GetMembers().value_or(pd::v1::MembersResponse());
+  Families out;
+  bool leads = false;
+  if (const std::shared_ptr<pd::PlacementDriver> driver = sources_.member.driver()) {
+    leads = true;
+    AddCluster(*driver, out);
+  }
+  AddGauges(MemberGauges(view, leads), out);
+  AddMembers(view, out);
+  out.push_back(
+      daemon::Counter({"nokv_pd_clock_steps_back_total", "Times that the wall clock went back"},
+                      Number(sources_.clock_steps_back)));
   if (const absl::StatusOr<uint64_t> free = sources_.free_bytes(); free.ok()) {
     out.push_back(daemon::Gauge({"nokv_pd_disk_available_bytes", "Free space of PD's own disk"},
                                 Number(*free)));
   }
-  const pd::Health health = sources_.pd.GetHealth();
-  AddRegions(sources_.pd, health, out);
-  AddStores(health, out);
   out.push_back(daemon::BuildInfo());
   for (auto& family : daemon::ProcessMetrics()) out.push_back(std::move(family));
   return out;
 }
 
 std::string Metrics::ToJson() const {
-  const pd::PlacementStats stats = sources_.pd.GetStats();
-  Json out = {{"cluster_id", fmt::format("{:016x}", sources_.pd.cluster_id())}};
-  for (const Figure& figure : Counters(stats, sources_.clock_steps_back)) {
+  const pd::v1::MembersResponse view =
+      sources_.member.GetMembers().value_or(pd::v1::MembersResponse());
+  const std::shared_ptr<pd::PlacementDriver> driver = sources_.member.driver();
+  Json out = {{"cluster_id", fmt::format("{:016x}", view.cluster_id())},
+              {"member_id", view.member_id()},
+              {"leader_id", view.leader_id()},
+              {"clock_steps_back", sources_.clock_steps_back.load()}};
+  for (const Figure& figure : MemberGauges(view, driver != nullptr)) {
     out[figure.name] = figure.value;
   }
-  out["timestamp_lead_milliseconds"] = stats.timestamp_lead_ms;
-  for (const Figure& figure : Gauges(stats)) out[figure.name] = figure.value;
-  out["regions_without_leader"] = sources_.pd.GetHealth().regions_without_leader;
-  Json stores = Json::object();
-  for (const auto& [state, count] : StoresByState(stats)) stores[state] = count;
-  out["stores"] = std::move(stores);
-  out["cluster_version_explanation"] = stats.version.Explain();
-  out["gc_explanation"] = stats.gc.Explain();
-  const pd::Diagnosis diagnosis = sources_.pd.Diagnose();
-  out["repair_explanation"] = diagnosis.repair;
-  out["balance_explanation"] = diagnosis.growth;
+  if (driver != nullptr) AddClusterJson(*driver, out);
   return Json{{"NoKV.Pd", std::move(out)}}.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 

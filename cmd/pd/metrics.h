@@ -1,9 +1,10 @@
-// PD's metrics for Prometheus, and the same values as JSON.
+// PD's metrics for Prometheus, and the same values as JSON. Only the leader has those of the
+// cluster. Each member has those of the group, from its own view.
 //
 // Thread-safety: safe, because all sources may be read from any thread.
 #pragma once
 
-#include "pd/server/placement_driver.h"
+#include "pd/group/member.h"
 
 #include <prometheus/collectable.h>
 
@@ -15,9 +16,9 @@
 
 namespace nokv::placement {
 
-// `pd` and `clock_steps_back` must outlive the Metrics.
+// `member` and `clock_steps_back` must outlive the Metrics.
 struct Sources {
-  pd::PlacementDriver& pd;
+  pd::Member& member;
   const std::atomic<uint64_t>& clock_steps_back;
   std::function<absl::StatusOr<uint64_t>()> free_bytes;  // Free space of PD's disk. May block.
 };

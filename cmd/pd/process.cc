@@ -4,27 +4,31 @@
 #include "cmd/daemon/metrics.h"
 #include "cmd/daemon/problems.h"
 #include "cmd/pd/health_text.h"
+#include "cmd/pd/member_health.h"
 #include "cmd/pd/metrics.h"
 #include "cmd/pd/relay.h"
+#include "cmd/pd/store_addresses.h"
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "engine/base/random.h"
 #include "engine/vfs/directories.h"
 #include "engine/vfs/file_system.h"
+#include "pd/group/member.h"
+#include "pd/rpc/grpc_member_network.h"
+#include "pd/rpc/member_ticker.h"
 #include "pd/rpc/server.h"
 #include "pd/server/placement_driver.h"
-#include "pd/service/service.h"
 #include "pd/tso/clock_watch.h"
 #include "pd/tso/followed_clock.h"
 #include "proto/net/poller.h"
 
-#include <absl/cleanup/cleanup.h>
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <atomic>
 #include <optional>
 #include <utility>
+#include <vector>
 
 namespace nokv::placement {
 namespace {
@@ -32,6 +36,9 @@ namespace {
 // This is also the maximum delay before a stop request is noticed.
 constexpr absl::Duration kPause = absl::Milliseconds(50);
 constexpr int kPausesPerTick = 20;
+constexpr absl::Duration kShortPause = absl::Milliseconds(5);
+constexpr int kShortPausesPerLog = 200;
+constexpr absl::Duration kLeaveTime = absl::Seconds(1);
 constexpr absl::Duration kDrainTime = absl::Milliseconds(200);
 
 // Number of threads for calls that wait for the disk. Calls that wait at the same time share a
@@ -71,33 +78,29 @@ class PdProcess final : public Process {
         executor_(NewThreadPool(kServiceThreads)) {}
 
   absl::Status Open() {
-    ASSIGN_OR_RETURN(pd_, pd::PlacementDriver::Open(PlacementOptionsOf(settings_),
-                                                    {.files = vfs::PosixFileSystem(),
-                                                     .clock = clock_,
-                                                     .random = random_,
-                                                     .executor = *executor_,
-                                                     .database_executor = *database_executor_}));
-    return pd_->Bootstrap(settings_.regions).status();
-  }
-
-  Summary summary() const override {
-    const pd::PlacementStats stats = pd_->GetStats();
-    return {.cluster_id = pd_->cluster_id(),
-            .cluster_version = stats.version.version,
-            .regions = stats.regions,
-            .gc_lag_ms = stats.gc.lag_ms};
+    ASSIGN_OR_RETURN(member_, pd::Member::Open({.placement = PlacementOptionsOf(settings_),
+                                                .first_regions = settings_.regions,
+                                                .address = settings_.address,
+                                                .join = settings_.join},
+                                               {.files = vfs::PosixFileSystem(),
+                                                .clock = clock_,
+                                                .random = random_,
+                                                .executor = *executor_,
+                                                .database_executor = *database_executor_,
+                                                .log_executor = *log_executor_,
+                                                .network = network_}));
+    return absl::OkStatus();
   }
 
   absl::Status Start() override {
-    service_.emplace(*pd_, *executor_);
-    const std::shared_ptr<net::Poller> poller = net::Poller::OfServer();
-    relay_.emplace([this](const std::string& address) { return pd_->HasStoreAt(address); },
-                   *executor_, poller);
+    relay_.emplace(std::make_shared<StoreAddresses>(*member_, clock_), *executor_, poller_);
     ASSIGN_OR_RETURN(server_,
                      pd::Server::Start({.address = settings_.listen_address, .hosted = &*relay_},
-                                       *service_, poller));
+                                       *member_, poller_));
+    server_->SetServing(member_->CheckServes().ok());
+    ticker_.emplace(*member_);
     metrics_.emplace(
-        Sources{.pd = *pd_, .clock_steps_back = clock_steps_back_, .free_bytes = [this] {
+        Sources{.member = *member_, .clock_steps_back = clock_steps_back_, .free_bytes = [this] {
                   return vfs::PosixFileSystem().FreeBytes(settings_.workdir);
                 }});
     if (!settings_.metrics_address) return absl::OkStatus();
@@ -110,42 +113,126 @@ class PdProcess final : public Process {
     return absl::OkStatus();
   }
 
-  absl::Status Run(const ShouldStop& should_stop) override {
-    const absl::Cleanup stop_relay = [this] { relay_->Stop(); };  // Also after a failure.
-    for (int pauses = 1; !should_stop(); ++pauses) {
-      clock_.SleepFor(kPause);
-      RETURN_IF_ERROR(pd_->health());
-      WatchClock();
-      if (pauses % kPausesPerTick != 0) continue;
-      pd_->Tick();
-      problems_.Observe(ProblemsOf(pd_->GetHealth()));
-      WatchVersion();
-      WatchGc();
-      WatchRepairs();
-      WatchGrowth();
+  absl::Status Run(const ShouldStop& should_stop, const OnReady& on_ready) override {
+    if (const std::optional<Summary> summary = AwaitCluster(should_stop)) {
+      server_->SetServing(member_->CheckServes().ok());
+      on_ready(*summary);
+      Serve(should_stop);
     }
+    const absl::Status health = member_->health();
+    server_->SetServing(false);
+    if (health.ok()) Leave();
     relay_->Stop();
     server_->Drain(kDrainTime);
+    if (!absl::IsNotFound(health)) return health;
+    spdlog::warn("{}", StdView(health.message()));  // An error would make systemd start it again.
     return absl::OkStatus();
   }
 
  private:
+  pd::v1::MembersResponse Members() {
+    return member_->GetMembers().value_or(pd::v1::MembersResponse());
+  }
+
+  // Returns nullopt if the process must end first.
+  std::optional<Summary> AwaitCluster(const ShouldStop& should_stop) {
+    std::string logged;
+    for (int pauses = 1; !should_stop() && member_->health().ok(); ++pauses) {
+      const absl::Status joined = member_->CheckJoined();
+      if (joined.ok()) {
+        if (std::optional<Summary> summary = Summarize()) return summary;
+      } else if (pauses % kShortPausesPerLog == 0 && logged != StdView(joined.message())) {
+        logged = StdView(joined.message());
+        spdlog::info("not ready yet: {}", logged);
+      }
+      clock_.SleepFor(kShortPause);
+    }
+    return std::nullopt;
+  }
+
+  // Returns nullopt while a single PD doesn't serve yet. A group needs the ready line earlier,
+  // because its other members may be started only after that.
+  std::optional<Summary> Summarize() {
+    const pd::v1::MembersResponse view = Members();
+    if (view.members_size() > 1) {
+      return Summary{.cluster_id = view.cluster_id(), .member_id = view.member_id()};
+    }
+    const std::shared_ptr<pd::PlacementDriver> driver = member_->driver();
+    if (driver == nullptr) return std::nullopt;
+    const pd::PlacementStats stats = driver->GetStats();
+    return Summary{.cluster_id = driver->cluster_id(),
+                   .cluster_version = stats.version.version,
+                   .regions = stats.regions,
+                   .gc_lag_ms = stats.gc.lag_ms};
+  }
+
+  void Serve(const ShouldStop& should_stop) {
+    for (int pauses = 1; !should_stop(); ++pauses) {
+      clock_.SleepFor(kPause);
+      if (!member_->health().ok()) return;
+      server_->SetServing(member_->CheckServes().ok());
+      const pd::v1::MembersResponse view = Members();
+      WatchMembers(view);
+      const std::shared_ptr<pd::PlacementDriver> driver = member_->driver();
+      WatchClock(driver.get());
+      // Until its first tick, a new leader would show a cluster without stores and problems.
+      const bool is_new_leader = driver != nullptr && view.members_size() > 1 &&
+                                 view.term() != std::exchange(ticked_term_, view.term());
+      if (pauses % kPausesPerTick != 0 && !is_new_leader) continue;
+      std::vector<daemon::Problem> problems = ProblemsOf(view);
+      if (driver != nullptr) {
+        driver->Tick();
+        const std::vector<daemon::Problem> of_cluster = ProblemsOf(driver->GetHealth());
+        problems.insert(problems.end(), of_cluster.begin(), of_cluster.end());
+        WatchVersion(*driver);
+        WatchGc(*driver);
+        WatchRepairs(*driver);
+        WatchGrowth(*driver);
+      }
+      problems_.Observe(problems);
+    }
+  }
+
+  void Leave() {
+    for (absl::Duration waited; !member_->Leave() && waited < kLeaveTime; waited += kShortPause) {
+      clock_.SleepFor(kShortPause);
+    }
+  }
+
   absl::Status CheckReady() {
-    RETURN_IF_ERROR(pd_->health());
-    if (pd_->GivesTimestamps()) return absl::OkStatus();
+    RETURN_IF_ERROR(member_->health());
+    RETURN_IF_ERROR(member_->CheckJoined());
+    RETURN_IF_ERROR(member_->CheckServes());
+    const std::shared_ptr<pd::PlacementDriver> driver = member_->driver();
+    if (driver == nullptr || driver->GivesTimestamps()) return absl::OkStatus();
     return UnavailableError("PD issues no timestamps: the disk hangs");
   }
 
+  // Logs changes of the members and of the leader. A single PD has none.
+  void WatchMembers(const pd::v1::MembersResponse& view) {
+    if (members_text_.empty() && view.members_size() <= 1) return;
+    std::string text;
+    for (const pd::v1::MemberStatus& row : view.members()) {
+      text += fmt::format("{}{} at {}{}", text.empty() ? "" : ", ", row.member().id(),
+                          row.member().address(), row.member().is_learner() ? " (learner)" : "");
+    }
+    if (text != members_text_) spdlog::info("the members of PD are {}", text);
+    members_text_ = std::move(text);
+    if (view.leader_id() == 0 || view.term() == std::exchange(led_term_, view.term())) return;
+    spdlog::info("member {}{} leads PD in term {}", view.leader_id(),
+                 view.leader_id() == view.member_id() ? ", this one," : "", view.term());
+  }
+
   // When the cluster version changes, or the stores that prevent it from rising, logs this.
-  void WatchVersion() {
-    std::string text = pd_->GetStats().version.Explain();
+  void WatchVersion(pd::PlacementDriver& driver) {
+    std::string text = driver.GetStats().version.Explain();
     if (text == version_text_) return;
     version_text_ = std::move(text);
     spdlog::info("{}", version_text_);
   }
 
-  void WatchGc() {
-    const pd::GcStatus gc = pd_->GetStats().gc;
+  void WatchGc(pd::PlacementDriver& driver) {
+    const pd::GcStatus gc = driver.GetStats().gc;
     if (gc.is_stalled() == is_gc_stalled_) return;
     is_gc_stalled_ = gc.is_stalled();
     if (is_gc_stalled_) {
@@ -156,13 +243,13 @@ class PdProcess final : public Process {
   }
 
   // Logs when repairs begin and end.
-  void WatchRepairs() {
-    const pd::PlacementStats stats = pd_->GetStats();
+  void WatchRepairs(pd::PlacementDriver& driver) {
+    const pd::PlacementStats stats = driver.GetStats();
     const bool is_repairing = stats.regions_in_repair > 0;
     if (is_repairing == is_repairing_) return;
     is_repairing_ = is_repairing;
     if (is_repairing) {
-      spdlog::info("{}", pd_->Diagnose().repair);
+      spdlog::info("{}", driver.Diagnose().repair);
     } else {
       spdlog::info(
           "no region needs a repair any more; PD has replaced {} replicas since it started",
@@ -171,18 +258,19 @@ class PdProcess final : public Process {
   }
 
   // Logs what a cluster without regions waits for, and when replicas begin and cease to move.
-  void WatchGrowth() {
-    const pd::PlacementStats stats = pd_->GetStats();
+  void WatchGrowth(pd::PlacementDriver& driver) {
+    const pd::PlacementStats stats = driver.GetStats();
     const bool is_moving = stats.growth.running_moves > 0;
     if (stats.regions > 0 && is_moving == std::exchange(is_moving_, is_moving)) return;
-    std::string text = pd_->Diagnose().growth;
+    std::string text = driver.Diagnose().growth;
     if (text == growth_text_) return;
     growth_text_ = std::move(text);
     spdlog::info("{}", growth_text_);
   }
 
-  void WatchClock() {
-    const uint64_t held_back_ms = pd_->GetStats().clock_held_back_ms;
+  // `driver` is null unless this member leads.
+  void WatchClock(pd::PlacementDriver* driver) {
+    const uint64_t held_back_ms = driver == nullptr ? 0 : driver->GetStats().clock_held_back_ms;
     if (held_back_ms != 0 && !std::exchange(is_held_back_, true)) {
       spdlog::error(
           "the clock jumped ahead by {} ms; timestamps follow it when the stores agree, or in {} s "
@@ -194,8 +282,9 @@ class PdProcess final : public Process {
         watch_.Observe(clock_.WallMillis(), clock_.MonotonicNanos() / 1'000'000);
     if (back_ms == 0) return;
     ++clock_steps_back_;
+    if (driver == nullptr) return spdlog::error("the clock went back by {} ms", back_ms);
     spdlog::error("the clock went back by {} ms; timestamps do not: they are {} ms ahead of it now",
-                  back_ms, pd_->GetStats().timestamp_lead_ms);
+                  back_ms, driver->GetStats().timestamp_lead_ms);
   }
 
   const Settings settings_;
@@ -203,6 +292,9 @@ class PdProcess final : public Process {
   Random random_;
   pd::ClockWatch watch_;
   bool is_held_back_ = false;
+  std::string members_text_;
+  uint64_t led_term_ = 0;  // The last term whose leader was logged.
+  uint64_t ticked_term_ = 0;
   std::string version_text_;
   bool is_gc_stalled_ = false;
   bool is_repairing_ = false;
@@ -215,8 +307,11 @@ class PdProcess final : public Process {
   // call, and threads last.
   const std::unique_ptr<Executor> database_executor_;
   const std::unique_ptr<Executor> executor_;
-  std::unique_ptr<pd::PlacementDriver> pd_;
-  std::optional<pd::Service> service_;
+  const std::unique_ptr<Executor> log_executor_ = NewThreadPool(1);
+  const std::shared_ptr<net::Poller> poller_ = net::Poller::OfServer();
+  pd::GrpcMemberNetwork network_{clock_, poller_};
+  std::unique_ptr<pd::Member> member_;
+  std::optional<pd::MemberTicker> ticker_;  // The server waits for calls that need its ticks.
   std::optional<Relay> relay_;
   std::unique_ptr<pd::Server> server_;
   std::optional<Metrics> metrics_;

@@ -20,26 +20,27 @@ using ShouldStop = std::function<bool()>;
 
 struct Summary {
   uint64_t cluster_id = 0;
+  uint64_t member_id = 0;  // 0 for a single PD. Only that has the following fields.
   uint32_t cluster_version = 0;
   size_t regions = 0;
   uint64_t gc_lag_ms = 0;
 };
 
+using OnReady = std::function<void(const Summary&)>;
+
 class Process {
  public:
   virtual ~Process() = default;
 
-  // Opens the directory. If PD knows no regions yet, adds those of the topology.
   static absl::StatusOr<std::unique_ptr<Process>> Open(const Settings& settings);
-
-  virtual Summary summary() const = 0;
 
   // Starts to serve.
   virtual absl::Status Start() = 0;
 
-  // Calls PD's periodic tasks until `should_stop` returns true. Then refuses new calls, and waits a
-  // short time for running calls. Returns an error if PD can't continue.
-  virtual absl::Status Run(const ShouldStop& should_stop) = 0;
+  // Calls `on_ready` once the process belongs to a cluster. Calls PD's periodic tasks until
+  // `should_stop` returns true, or the member was removed. Then passes the leadership on, refuses
+  // new calls, and waits a short time for running calls. Returns an error if PD can't continue.
+  virtual absl::Status Run(const ShouldStop& should_stop, const OnReady& on_ready) = 0;
 };
 
 }  // namespace nokv::placement

@@ -1,5 +1,6 @@
 #include "cmd/pd/relay.h"
 
+#include "cmd/pd/store_addresses.h"
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
 #include "engine/base/random.h"
@@ -42,13 +43,19 @@ struct Relay::Core {
   static absl::Status CheckRoom() { return absl::OkStatus(); }
 
   void Handle(const std::shared_ptr<Call>& call) {
-    relay::v1::RelayRequest& request = call->request();
     if (calls_under_way > kRelayedCallsMax) return call->Answer(NotSentBecause("PD is busy"));
+    stores->Check(call->request().address(), [call](const absl::Status& status) {
+      if (!status.ok()) return call->Answer(NotSentBecause(StdView(status.message())));
+      call->core()->Send(call);
+    });
+  }
+
+  void Send(const std::shared_ptr<Call>& call) {
+    relay::v1::RelayRequest& request = call->request();
+    // The client may have given up while PD asked its leader.
+    if (call->is_over()) return call->Answer(NotSentBecause("the client is gone"));
     MutexLock lock(mutex);
     if (network == nullptr) return call->Answer(NotSentBecause("PD is stopping"));
-    if (!is_store(request.address())) {
-      return call->Answer(NotSentBecause("PD knows no store with this address"));
-    }
     network->Call(request.address(), std::move(*request.mutable_command()),
                   absl::Milliseconds(std::min(request.timeout_ms(), kRelayedMillisMax)),
                   [call](absl::StatusOr<kv::v1::CommandResult> result) {
@@ -56,7 +63,7 @@ struct Relay::Core {
                   });
   }
 
-  IsStore is_store;
+  std::shared_ptr<StoreAddresses> stores;
   relay::v1::Relay::AsyncService calls;
   std::shared_ptr<net::CompletionLoop> loop;
   grpc::ServerCompletionQueue* queue = nullptr;
@@ -65,9 +72,10 @@ struct Relay::Core {
   std::unique_ptr<client::KvNetwork> network ABSL_GUARDED_BY(mutex);
 };
 
-Relay::Relay(IsStore is_store, Executor& executor, std::shared_ptr<net::Poller> poller)
+Relay::Relay(std::shared_ptr<StoreAddresses> stores, Executor& executor,
+             std::shared_ptr<net::Poller> poller)
     : core_(std::make_shared<Core>()) {
-  core_->is_store = std::move(is_store);
+  core_->stores = std::move(stores);
   MutexLock lock(core_->mutex);
   core_->network = std::make_unique<client::GrpcKvNetwork>(
       client::GrpcKvOptions{.seed = EntropySeed()}, executor, SystemClock(), std::move(poller));

@@ -7,19 +7,19 @@
 #include "proto/net/hosted_service.h"
 #include "proto/net/poller.h"
 
-#include <functional>
 #include <memory>
 #include <string>
 
 namespace nokv::placement {
 
+class StoreAddresses;
+
 class Relay final : public net::HostedService {
  public:
-  // Commands are sent only to addresses for which this returns true.
-  using IsStore = std::function<bool(const std::string& address)>;
-
-  // `executor` must outlive the relay. `poller` is that of the server.
-  Relay(IsStore is_store, Executor& executor, std::shared_ptr<net::Poller> poller);
+  // Commands are sent only to `stores`. `executor` must outlive the relay. `poller` is that of the
+  // server.
+  Relay(std::shared_ptr<StoreAddresses> stores, Executor& executor,
+        std::shared_ptr<net::Poller> poller);
   ~Relay() override;
 
   std::string name() const override;

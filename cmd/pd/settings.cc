@@ -84,15 +84,70 @@ absl::StatusOr<absl::Duration> MergeAfterOf(const std::string& text) {
       "--merge-after {} is neither off nor a time from 1s to 720h, such as 1h", text);
 }
 
+absl::StatusOr<std::vector<std::string>> JoinListOf(const std::string& text) {
+  std::vector<std::string> list;
+  for (size_t begin = 0; begin <= text.size();) {
+    const size_t end = std::min(text.find(',', begin), text.size());
+    std::string item = text.substr(begin, end - begin);
+    begin = end + 1;
+    if (item.empty()) return InvalidArgumentError("--join '{}' has an empty address", text);
+    ASSIGN_OR_RETURN(const config::Address address, AddressOf("--join", item));
+    if (config::IsWildcard(address)) {
+      return InvalidArgumentError("--join {}: that can be listened on, but not be reached", item);
+    }
+    if (std::find(list.begin(), list.end(), item) == list.end()) list.push_back(std::move(item));
+  }
+  return list;
+}
+
+absl::StatusOr<std::string> AdvertisedAddressOf(const Words& words) {
+  ASSIGN_OR_RETURN(const config::Address listen, AddressOf("--addr", words.addr));
+  if (words.advertise_addr.empty()) {
+    if (!config::IsWildcard(listen)) return words.addr;
+    return fmt::format("{}:{}", words.host_name, listen.port);
+  }
+  ASSIGN_OR_RETURN(const config::Address given,
+                   AddressOf("--advertise-addr", words.advertise_addr));
+  if (!config::IsWildcard(given)) return words.advertise_addr;
+  return InvalidArgumentError("--advertise-addr {}: that can be listened on, but not be reached",
+                              words.advertise_addr);
+}
+
+// Takes this member's addresses and directory from the topology, and the other members.
+absl::Status TakeMemberFrom(const config::Topology& topology, Words& words) {
+  const size_t count = topology.pd_members.size();
+  if (!words.member && count > 1) {
+    return InvalidArgumentError("--member is missing: {} has the members 1 to {} of PD",
+                                words.config, count);
+  }
+  const uint64_t number = words.member.value_or(1);
+  if (number < 1 || number > count) {
+    return InvalidArgumentError("--member {} is not from 1 to {}, the number of PD's members in {}",
+                                number, count, words.config);
+  }
+  const config::Scope scope =
+      words.scope == "docker" ? config::Scope::kDocker : config::Scope::kHost;
+  const config::PdPlace& place = topology.pd_members[number - 1].At(scope);
+  if (words.addr.empty()) words.addr = place.addr;
+  if (words.workdir.empty()) words.workdir = place.work_dir;
+  ASSIGN_OR_RETURN(const config::Address listen, AddressOf("--addr", words.addr));
+  if (words.advertise_addr.empty() && (count > 1 || config::IsWildcard(listen))) {
+    words.advertise_addr = place.addr;
+  }
+  if (words.join || count == 1) return absl::OkStatus();
+  config::Topology seen = topology;  // The member must find its own address in the list.
+  seen.pd_members[number - 1].host.addr = words.advertise_addr;
+  seen.pd_members[number - 1].docker.addr = words.advertise_addr;
+  words.join = seen.PdAddresses(scope);
+  return absl::OkStatus();
+}
+
 // Takes settings that are missing in the command line from the topology.
 absl::Status TakeFrom(const config::Topology& topology, Words& words, Settings& settings) {
   if (topology.tls) {
     return UnimplementedError("{}: \"tls\" is not supported by PD yet", words.config);
   }
-  const config::PdPlace& place =
-      topology.pd.At(words.scope == "docker" ? config::Scope::kDocker : config::Scope::kHost);
-  if (words.addr.empty()) words.addr = place.addr;
-  if (words.workdir.empty()) words.workdir = place.work_dir;
+  RETURN_IF_ERROR(TakeMemberFrom(topology, words));
   for (const config::Store& store : topology.stores) {
     settings.highest_store_id = std::max<uint64_t>(settings.highest_store_id, store.id);
   }
@@ -111,6 +166,9 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   if (words.scope != "host" && words.scope != "docker") {
     return InvalidArgumentError("--scope {} is neither host nor docker", words.scope);
   }
+  if (topology == nullptr && words.member) {
+    return InvalidArgumentError("--member needs --config; without a topology file, use --join");
+  }
   if (topology != nullptr) RETURN_IF_ERROR(TakeFrom(*topology, words, settings));
   if (words.addr.empty()) words.addr = kDefaultAddress;
   if (words.workdir.empty()) {
@@ -118,8 +176,11 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
         "--workdir is missing: without a directory, timestamps and IDs would start again");
   }
   settings.workdir = words.workdir;
-  RETURN_IF_ERROR(AddressOf("--addr", words.addr).status());
+  ASSIGN_OR_RETURN(settings.address, AdvertisedAddressOf(words));
   settings.listen_address = words.addr;
+  if (words.join) {
+    ASSIGN_OR_RETURN(settings.join, JoinListOf(*words.join));
+  }
   if (!words.metrics_addr.empty()) {
     ASSIGN_OR_RETURN(settings.metrics_address, AddressOf("--metrics-addr", words.metrics_addr));
   }

@@ -23,6 +23,9 @@ struct Words {
   std::string scope = "host";
   std::string workdir = {};
   std::string addr = {};
+  std::string advertise_addr = {};
+  std::optional<std::string> join = {};
+  std::optional<uint64_t> member = {};
   std::string metrics_addr = {};
   std::string cluster_id = {};  // In hexadecimal, as in messages.
   uint64_t id_start = 1;
@@ -33,11 +36,14 @@ struct Words {
   std::string split_requests = "200";
   std::string merge_after = "1h";
   std::string log_level = "info";
+  std::string host_name = "localhost";  // Of this machine. It is no flag.
 };
 
 struct Settings {
   std::string workdir = {};
   std::string listen_address = {};
+  std::string address = {};  // Where others reach this process.
+  std::vector<std::string> join = {};
   std::optional<config::Address> metrics_address = {};
   uint64_t cluster_id = 0;  // 0 uses the ID stored in the directory, or a new one.
   uint64_t id_start = 1;

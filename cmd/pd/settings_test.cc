@@ -9,8 +9,8 @@ namespace {
 
 config::Topology MakeTopology() {
   config::Topology topology;
-  topology.pd.host = {.addr = "127.0.0.1:2379", .work_dir = "./pd"};
-  topology.pd.docker = {.addr = "nokv-pd:2379", .work_dir = "/var/lib/nokv/pd"};
+  topology.pd_members = {{.host = {.addr = "127.0.0.1:2379", .work_dir = "./pd"},
+                          .docker = {.addr = "nokv-pd:2379", .work_dir = "/var/lib/nokv/pd"}}};
   config::FirstRegion region;
   region.id = 7;
   region.end_key = "m";
@@ -30,6 +30,32 @@ TEST_CASE("the topology says what the command line does not", "[placement]") {
       Interpret({.scope = "docker", .workdir = "w", .addr = "0.0.0.0:2379"}, &topology);
   REQUIRE(docker->listen_address == "0.0.0.0:2379");
   REQUIRE(docker->workdir == "w");
+  REQUIRE(docker->address == "nokv-pd:2379");
+  REQUIRE(docker->join.empty());
+}
+
+TEST_CASE("a member of the topology joins the others", "[placement]") {
+  using List = std::vector<std::string>;
+  config::Topology topology = MakeTopology();
+  topology.pd_members.push_back({.host = {"b:1", "b"}, .docker = {"b:2", "b"}});
+  topology.pd_members.push_back({.host = {"c:1", "c"}, .docker = {"c:2", "c"}});
+  const auto second = Interpret({.addr = "10.0.0.2:1", .member = 2}, &topology);
+  REQUIRE(second->address == "b:1");
+  REQUIRE(second->workdir == "b");
+  REQUIRE(second->join == List{"127.0.0.1:2379", "b:1", "c:1"});
+  REQUIRE(Interpret({.scope = "docker", .advertise_addr = "x:9", .member = 1}, &topology)->join ==
+          List{"x:9", "b:2", "c:2"});
+  REQUIRE(Interpret({.join = "d:1", .member = 3}, &topology)->join == List{"d:1"});
+  for (const Words& wrong : {Words{}, Words{.member = 0}, Words{.member = 4}}) {
+    REQUIRE_THAT(Interpret(wrong, &topology).status().ToString(), Catch::Contains("--member"));
+  }
+}
+
+TEST_CASE("a PD that listens on a wildcard advertises the machine's name", "[placement]") {
+  REQUIRE(Interpret({.workdir = "w", .addr = "a:7"}, nullptr)->address == "a:7");
+  REQUIRE(Interpret({.workdir = "w", .addr = "[::]:7", .host_name = "h"}, nullptr)->address ==
+          "h:7");
+  REQUIRE(Interpret({.workdir = "w", .advertise_addr = "b:8"}, nullptr)->address == "b:8");
 }
 
 TEST_CASE("PD learns the highest store ID of a topology without regions", "[placement]") {
@@ -118,6 +144,11 @@ TEST_CASE("what makes no sense names its flag", "[placement]") {
   };
   REQUIRE(says({.scope = "moon", .workdir = "w"}, "--scope"));
   REQUIRE(says({.workdir = "w", .addr = "nowhere"}, "--addr"));
+  REQUIRE(says({.workdir = "w", .advertise_addr = "0.0.0.0:1"}, "--advertise-addr"));
+  REQUIRE(says({.workdir = "w", .member = 1}, "--member"));
+  for (const char* wrong : {"", "a:1,", "a:1,,b:1", "a", "0.0.0.0:1"}) {
+    REQUIRE(says({.workdir = "w", .join = wrong}, "--join"));
+  }
   REQUIRE(says({.workdir = "w", .metrics_addr = ":"}, "--metrics-addr"));
   config::Topology topology = MakeTopology();
   topology.tls = config::Tls{};

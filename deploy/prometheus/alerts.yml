@@ -1,11 +1,14 @@
 # An alert with severity `page` needs somebody at once, even at night. One with severity `ticket`
 # can wait until the next day. `nokv status` shows the same problems, and docs/monitoring.md
 # describes how to solve them.
+#
+# Only the leader of PD has the metrics of the cluster. `without (instance)` keeps an alert the same
+# when the leader changes, and `last_over_time` bridges the gap, which would restart a long `for`.
 groups:
   - name: nokv
     rules:
       - alert: NokvRegionWithoutLeader
-        expr: nokv_pd_region_without_leader_seconds > 0
+        expr: max without (instance) (nokv_pd_region_without_leader_seconds) > 0
         labels:
           severity: page
         annotations:
@@ -15,7 +18,7 @@ groups:
             stores that `nokv status` shows as silent.
 
       - alert: NokvStoreSilent
-        expr: nokv_pd_store_up == 0 and on (store) nokv_pd_store_replicas > 0
+        expr: max without (instance) (nokv_pd_store_up == 0 and nokv_pd_store_replicas > 0)
         for: 10s  # A restart takes less time than this.
         labels:
           severity: page
@@ -24,7 +27,7 @@ groups:
           description: Start the store again. Until then, its regions stop working if one more store fails.
 
       - alert: NokvStoreDiskFull
-        expr: nokv_pd_store_disk_full == 1
+        expr: max without (instance) (nokv_pd_store_disk_full) == 1
         labels:
           severity: page
         annotations:
@@ -33,8 +36,9 @@ groups:
 
       - alert: NokvStoreDiskNearlyFull
         expr: >-
-          nokv_pd_store_disk_available_bytes < 0.1 * nokv_pd_store_disk_capacity_bytes
-          or nokv_pd_store_disk_available_bytes < 2 * 512 * 1024 * 1024
+          max without (instance) (last_over_time(nokv_pd_store_disk_available_bytes[30s]))
+          < 0.1 * max without (instance) (last_over_time(nokv_pd_store_disk_capacity_bytes[30s]))
+          or max without (instance) (last_over_time(nokv_pd_store_disk_available_bytes[30s])) < 2 * 512 * 1024 * 1024
         for: 5m
         labels:
           severity: ticket
@@ -51,7 +55,7 @@ groups:
           description: A write has been waiting for {{ $value | humanizeDuration }}. Look for disk errors in the system log.
 
       - alert: NokvStoreDiskSlow
-        expr: nokv_pd_store_disk_slow == 1
+        expr: max without (instance) (nokv_pd_store_disk_slow) == 1
         for: 1m
         labels:
           severity: ticket
@@ -60,7 +64,7 @@ groups:
           description: Other stores lead its regions. Look for other load on the disk, or replace the store.
 
       - alert: NokvTimestampsAhead
-        expr: nokv_pd_timestamp_lead_seconds > 60
+        expr: max without (instance) (nokv_pd_timestamp_lead_seconds) > 60
         labels:
           severity: ticket
         annotations:
@@ -68,7 +72,7 @@ groups:
           description: Writes work, but keys with a date of expiry expire too early. Check the clocks of all machines.
 
       - alert: NokvReplicaLeftBehind
-        expr: nokv_pd_store_replicas_left_behind > 0
+        expr: max without (instance) (last_over_time(nokv_pd_store_replicas_left_behind[30s])) > 0
         for: 15m
         labels:
           severity: page
@@ -79,7 +83,7 @@ groups:
             Until then they stop working if one more store fails.
 
       - alert: NokvReplicaCatchingUp
-        expr: nokv_pd_store_replicas_catching_up > 0
+        expr: max without (instance) (last_over_time(nokv_pd_store_replicas_catching_up[30s])) > 0
         for: 15m
         labels:
           severity: ticket
@@ -105,7 +109,9 @@ groups:
           description: The log of the store at {{ $labels.instance }} names the region and its stores.
 
       - alert: NokvRepairStuck
-        expr: nokv_pd_replicas_to_replace > 0 and increase(nokv_pd_replicas_replaced_total[1h]) == 0
+        expr: >-
+          max without (instance) (last_over_time(nokv_pd_replicas_to_replace[30s])) > 0
+          and sum without (instance) (increase(nokv_pd_replicas_replaced_total[1h])) == 0
         for: 1h
         labels:
           severity: ticket
@@ -117,8 +123,9 @@ groups:
 
       - alert: NokvBalanceStuck
         expr: >-
-          nokv_pd_bytes_to_move > 0 and increase(nokv_pd_moves_total[1h]) == 0
-          and nokv_pd_scheduling_paused == 0
+          max without (instance) (last_over_time(nokv_pd_bytes_to_move[30s])) > 0
+          and sum without (instance) (increase(nokv_pd_moves_total[1h])) == 0
+          and max without (instance) (last_over_time(nokv_pd_scheduling_paused[30s])) == 0
         for: 1h
         labels:
           severity: ticket
@@ -127,7 +134,7 @@ groups:
           description: The command `nokv region balance` says what PD waits for.
 
       - alert: NokvBalancePaused
-        expr: nokv_pd_scheduling_paused == 1
+        expr: max without (instance) (last_over_time(nokv_pd_scheduling_paused[30s])) == 1
         for: 1d
         labels:
           severity: ticket
@@ -145,18 +152,18 @@ groups:
           description: The command `nokv hot` names the key. Spread its writes over several keys, or raise --key-writes-max.
 
       - alert: NokvPdDown
-        expr: up{job="nokv-pd"} == 0
+        expr: up{job="nokv-pd"} == 0 unless ignoring (instance) up{job="nokv-pd"} == 1
         for: 10s
         labels:
           severity: page
         annotations:
           summary: The placement driver (PD) at {{ $labels.instance }} does not answer
           description: >-
-            Nothing can be written until it runs again, and other alerts about the cluster don't work.
-            Start it again.
+            No member of PD answers. Nothing can be written, and other alerts about the cluster don't
+            work. Start PD again.
 
       - alert: NokvPdNotReady
-        expr: nokv_ready{job="nokv-pd"} == 0
+        expr: nokv_ready{job="nokv-pd"} == 0 unless ignoring (instance) nokv_ready{job="nokv-pd"} == 1
         for: 10s
         labels:
           severity: page
@@ -164,14 +171,63 @@ groups:
           summary: The placement driver (PD) at {{ $labels.instance }} is not ready
           description: Open /readyz at this address to see the reason.
 
+      - alert: NokvPdNoLeader
+        expr: max without (instance) (nokv_pd_has_leader) == 0
+        for: 10s
+        labels:
+          severity: page
+        annotations:
+          summary: The placement driver (PD) has no leader
+          description: >-
+            Nothing can be written. PD needs a majority of its members: start those that
+            `nokv pd-member list` shows as silent.
+
+      # The leader's view counts, because a member that is cut off finds all others silent.
+      - alert: NokvPdMemberDown
+        expr: max without (instance) (nokv_pd_member_up == 0 and on (job, instance) nokv_pd_is_leader == 1)
+        for: 10s
+        labels:
+          severity: ticket
+        annotations:
+          summary: Member {{ $labels.member }} of PD is silent
+          description: Start it again. If its directory is lost, replace it as docs/pd.md describes.
+
+      - alert: NokvPdNoSpareVoter
+        expr: >-
+          max without (instance)
+          (nokv_pd_spare_voters == 0 and nokv_pd_voters > 1 and nokv_pd_is_leader == 1)
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: PD stops if one more of its members fails
+          description: Start the members that `nokv pd-member list` shows as silent, or add a member.
+
+      - alert: NokvPdClockWrong
+        expr: max without (instance) (abs(nokv_pd_member_clock_ahead_seconds)) > 3
+        for: 1m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The clock of member {{ $labels.member }} of PD is wrong by {{ $value | humanizeDuration }}
+          description: The cluster follows the clocks of the majority. Check NTP on the member's machine.
+
+      - alert: NokvPdDiskHangs
+        expr: max without (instance) (nokv_pd_member_disk_wait_seconds) > 5
+        labels:
+          severity: ticket
+        annotations:
+          summary: The disk of member {{ $labels.member }} of PD hangs
+          description: A write has been waiting for {{ $value | humanizeDuration }}. Look for disk errors in the system log.
+
       - alert: NokvPdDiskNearlyFull
         expr: nokv_pd_disk_available_bytes < 512 * 1024 * 1024
         for: 5m
         labels:
           severity: ticket
         annotations:
-          summary: The placement driver (PD) has {{ $value | humanize1024 }}B of disk left
-          description: PD stops when its disk is full, and then nothing can be written.
+          summary: PD at {{ $labels.instance }} has {{ $value | humanize1024 }}B of disk left
+          description: A member of PD stops when its disk is full. Without a majority, nothing can be written.
 
       - alert: NokvGatewayNotReady
         expr: nokv_ready{job="nokv-gateway"} == 0 or up{job="nokv-gateway"} == 0
@@ -183,7 +239,7 @@ groups:
           description: Open /readyz at this address to see the reason.
 
       - alert: NokvOldVersionsPileUp
-        expr: nokv_pd_gc_stalled == 1
+        expr: max without (instance) (last_over_time(nokv_pd_gc_stalled[30s])) == 1
         for: 10m
         labels:
           severity: ticket

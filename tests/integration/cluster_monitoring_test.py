@@ -173,6 +173,12 @@ class Monitoring(unittest.TestCase):
             subprocess.run(["promtool", "check", check, os.path.join(SCRIPTS, "prometheus", file)],
                            capture_output=True, check=True)
 
+    def test_the_alerts_are_right_for_three_pds(self):
+        tests = os.path.join(os.path.dirname(os.path.abspath(__file__)), "alerts_test.yml")
+        checked = subprocess.run(["promtool", "test", "rules", tests], capture_output=True,
+                                 text=True, check=False)
+        self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
+
     def check_outage(self):
         shown = self.status("--config", self.cluster.config)
         self.assertEqual(shown.returncode, FAILURE)

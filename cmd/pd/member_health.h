@@ -1,0 +1,29 @@
+// Judges one member's view of PD's group, for its log, its metrics and `nokv status`.
+//
+// Thread-safety: pure functions.
+#pragma once
+
+#include "cmd/daemon/problems.h"
+#include "proto/pd_group.pb.h"
+
+#include <cstdint>
+#include <vector>
+
+namespace nokv::placement {
+
+// Returns null if the group has no member with this ID.
+const pd::v1::MemberStatus* FindMember(const pd::v1::MembersResponse& view, uint64_t id);
+
+int CountVoters(const pd::v1::MembersResponse& view);
+
+// Returns how many more voters may fail. Negative if no majority runs.
+int CountSpareVoters(const pd::v1::MembersResponse& view);
+
+// True if the member runs, and lacks at most the log entries of the last moments.
+bool IsCurrent(const pd::v1::MemberStatus& member);
+
+// Returns a missing leader first, then silent members, then wrong clocks and slow disks. Empty for
+// a process that belongs to no cluster yet.
+std::vector<daemon::Problem> ProblemsOf(const pd::v1::MembersResponse& view);
+
+}  // namespace nokv::placement
