@@ -103,7 +103,7 @@ int Main(int argc, char** argv) {
   app.add_option("--workload", flags.workload)->required()->check(CLI::IsMember(Workloads()));
   CLI::Option_group* const where = app.add_option_group("database");
   where->add_option("--dir", flags.directory, "A new directory for an embedded database");
-  where->add_option("--pd-addr", flags.pd_address, "PD of a new cluster");
+  where->add_option("--pd-addr", flags.pd_address, "PD of a new cluster: HOST:PORT,...");
   where->require_option(1);
   app.add_option("--seconds", flags.seconds, "Time of the run")->check(CLI::PositiveNumber);
   app.add_option("--intervals", flags.intervals, "Lines to print")->check(CLI::PositiveNumber);

@@ -1,5 +1,6 @@
 #include "cmd/nokv/cluster_flags.h"
 
+#include "cmd/config/address.h"
 #include "cmd/nokv/text.h"
 
 #include <CLI/CLI.hpp>
@@ -9,9 +10,9 @@ namespace nokv::cli {
 void AddClusterFlags(CLI::App& command, ClusterFlags& flags) {
   command
       .add_option("--pd-addr", flags.pd_address,
-                  "Address of the placement driver (PD) of the cluster")
+                  "Addresses of members of the cluster's placement driver (PD)")
       ->capture_default_str()
-      ->type_name("HOST:PORT");
+      ->type_name("HOST:PORT[,...]");
   command.add_option("--timeout", flags.timeout, "Stop with an error after this time")
       ->capture_default_str()
       ->type_name("TIME");
@@ -32,6 +33,7 @@ absl::Status WithCluster(const ClusterFlags& flags,
                          const std::function<absl::Status(client::Connection& connection,
                                                           absl::Duration timeout)>& act) {
   ASSIGN_OR_RETURN(const absl::Duration timeout, TimeOf("--timeout", flags.timeout));
+  RETURN_IF_ERROR(config::CheckAddressList("--pd-addr", flags.pd_address));
   ASSIGN_OR_RETURN(
       const std::unique_ptr<client::Connection> connection,
       client::Connection::Open({.pd_address = flags.pd_address, .key_owner = flags.key_owner}));

@@ -1,5 +1,6 @@
 #include "cmd/nokv/pd_call.h"
 
+#include "cmd/config/address.h"
 #include "cmd/config/topology.h"
 #include "cmd/nokv/cluster_flags.h"
 #include "engine/base/clock.h"
@@ -13,9 +14,9 @@ namespace nokv::cli {
 void AddPdFlags(CLI::App& command, PdFlags& flags) {
   command
       .add_option("--pd-addr", flags.pd_address,
-                  "Address of the placement driver (PD). Default: from the topology file, else "
-                  "127.0.0.1:2379")
-      ->type_name("HOST:PORT");
+                  "Addresses of members of the placement driver (PD). Default: from the topology "
+                  "file, else 127.0.0.1:2379")
+      ->type_name("HOST:PORT[,...]");
   command
       .add_option("--config", flags.config,
                   "Topology file of the cluster: it has the address of PD")
@@ -34,12 +35,15 @@ void AddPdFlags(CLI::App& command, PdFlags& flags) {
 }
 
 absl::StatusOr<std::string> PdAddressOf(const PdFlags& flags) {
-  if (!flags.pd_address.empty()) return flags.pd_address;
+  if (!flags.pd_address.empty()) {
+    RETURN_IF_ERROR(config::CheckAddressList("--pd-addr", flags.pd_address));
+    return flags.pd_address;
+  }
   if (flags.config.empty()) return "127.0.0.1:2379";
   ASSIGN_OR_RETURN(const config::Topology topology,
                    config::LoadFile(vfs::PosixFileSystem(), flags.config));
-  return topology.pd.At(flags.scope == "docker" ? config::Scope::kDocker : config::Scope::kHost)
-      .addr;
+  return topology.PdAddresses(flags.scope == "docker" ? config::Scope::kDocker
+                                                      : config::Scope::kHost);
 }
 
 PdCaller::PdCaller(const std::string& address, absl::Duration timeout)
@@ -58,6 +62,9 @@ absl::Status WithPdHint(const absl::Status& status) {
     return WithHint(UnimplementedError("the program at PD's address does not know this call"),
                     "if it is a store, correct --pd-addr; if PD has an older version, upgrade it "
                     "first: see docs/upgrade.md");
+  }
+  if (absl::IsUnavailable(status) && StdView(status.message()).starts_with("PD has no majority")) {
+    return WithHint(status, "start the members that `nokv pd-member list` shows as silent");
   }
   if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) {
     return WithHint(UnavailableError("PD does not answer: {}", StdView(status.message())),

@@ -35,7 +35,7 @@ CLI::App& AddPdCommand(CLI::App& app, Action& chosen, const std::shared_ptr<Flag
   return command;
 }
 
-// Returns PD's address. It is the value of --pd-addr, or that in the topology file, or the default.
+// Returns PD's addresses: the value of --pd-addr, or those in the topology file, or the default.
 absl::StatusOr<std::string> PdAddressOf(const PdFlags& flags);
 
 // A connection to PD. Each call blocks until PD has answered.

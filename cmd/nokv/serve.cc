@@ -145,8 +145,10 @@ void AddFlags(CLI::App& command, serve::Words& words) {
                   "Name of the machine on which this store runs, the same for all its stores. "
                   "Default: not known")
       ->type_name("NAME");
-  command.add_option("--pd-addr", words.pd_addr, "Address of PD. Default: from the topology file")
-      ->type_name("HOST:PORT");
+  command
+      .add_option("--pd-addr", words.pd_addr,
+                  "Addresses of members of PD. Default: from the topology file")
+      ->type_name("HOST:PORT[,...]");
   command.add_option("--pd-timeout", words.pd_timeout, "Longest time for a call to PD")
       ->type_name("TIME");
   command

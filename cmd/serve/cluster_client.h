@@ -16,11 +16,13 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace nokv::serve {
 
 struct ClusterClientOptions {
   std::string pd_address = {};
+  std::vector<std::string> remembered_pd_members = {};
   uint64_t cluster_id = 0;
   uint64_t seed = 1;
 };

@@ -16,6 +16,7 @@
 #include "cmd/serve/old_locks.h"
 #include "cmd/serve/overview.h"
 #include "cmd/serve/patient_call.h"
+#include "cmd/serve/pd_members_file.h"
 #include "cmd/serve/readiness.h"
 #include "cmd/serve/thread_priority.h"
 #include "engine/base/mutex.h"
@@ -115,12 +116,8 @@ class StoreProcess final : public Process {
     disk_ = std::make_unique<DiskWatch>([this] { return LookAtDisk(); }, *disk_thread_);
     disk_->Start();
     ASSIGN_OR_RETURN(const std::optional<store::Ident> ident, store::ReadIdent(*db_));
-    pd_ = std::make_unique<pd::GrpcPdClient>(
-        pd::GrpcPdOptions{.address = settings_.pd_address,
-                          .cluster_id = ident ? ident->cluster_id : 0,
-                          .timeout = settings_.pd_timeout},
-        *edge_, clock_, poller_);
     settings_.store.cluster_id = ident ? ident->cluster_id : 0;
+    ConnectToPd();
     const PatientPd driver{.client = *pd_,
                            .address = settings_.pd_address,
                            .clock = clock_,
@@ -150,6 +147,7 @@ class StoreProcess final : public Process {
     copy_client_.emplace(*addresses_, poller_);
     cluster_client_ =
         std::make_unique<ClusterClient>(ClusterClientOptions{.pd_address = settings_.pd_address,
+                                                             .remembered_pd_members = pd_members_,
                                                              .cluster_id = ident.cluster_id,
                                                              .seed = EntropySeed()},
                                         clock_, poller_);
@@ -184,6 +182,25 @@ class StoreProcess final : public Process {
   }
 
  private:
+  void ConnectToPd() {
+    const uint64_t cluster_id = settings_.store.cluster_id;
+    const auto saved = ReadPdMembers(vfs::PosixFileSystem(), settings_.workdir);
+    if (!saved.ok()) spdlog::warn("only --pd-addr is used: {}", StdView(saved.status().message()));
+    if (saved.ok() && cluster_id != 0) pd_members_ = *saved;
+    const auto save = [this](const std::vector<std::string>& members) {
+      disk_thread_->Submit(Priority::kLow, [directory = settings_.workdir, members] {
+        const absl::Status status = WritePdMembers(vfs::PosixFileSystem(), directory, members);
+        if (!status.ok()) spdlog::warn("cannot save PD's members: {}", StdView(status.message()));
+      });
+    };
+    pd_ = std::make_unique<pd::GrpcPdClient>(pd::GrpcPdOptions{.address = settings_.pd_address,
+                                                               .cluster_id = cluster_id,
+                                                               .timeout = settings_.pd_timeout,
+                                                               .on_members = save,
+                                                               .remembered_members = pd_members_},
+                                             *edge_, clock_, poller_);
+  }
+
   absl::Status Tick() {
     clock_.SleepFor(kTick);
     store_->Tick();
@@ -432,6 +449,7 @@ class StoreProcess final : public Process {
   bool is_disk_known_ = true;  // Used only by the main thread.
   uint64_t tick_ = 0;          // Used only by the main thread.
   std::atomic<bool> is_handed_over_ = false;
+  std::vector<std::string> pd_members_;  // As saved before this start.
   std::unique_ptr<pd::GrpcPdClient> pd_;
   std::shared_ptr<Addresses> addresses_;
   std::optional<rpc::CopyClient> copy_client_;

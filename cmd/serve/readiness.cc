@@ -59,8 +59,10 @@ std::vector<daemon::Problem> ProblemsOf(const Overview& overview, const std::str
 
 std::vector<daemon::Problem> NoticesOf(const Overview& overview, const std::string& pd_address) {
   if (overview.pd_silent_ms <= kPdSilentMsMax) return {};
-  return {{.text = fmt::format("PD at {} does not answer, so nothing can be written", pd_address),
-           .age = Millis(overview.pd_silent_ms)}};
+  return {
+      {.text = fmt::format("PD at {} does not answer or has no majority, so nothing can be written",
+                           pd_address),
+       .age = Millis(overview.pd_silent_ms)}};
 }
 
 }  // namespace nokv::serve

@@ -89,7 +89,7 @@ absl::Status TakeFrom(const config::Topology& topology, Words& words, Settings& 
   if (words.addr.empty()) words.addr = place.listen_addr;
   if (words.advertise_addr.empty()) words.advertise_addr = place.addr;
   if (words.workdir.empty()) words.workdir = place.work_dir;
-  if (words.pd_addr.empty()) words.pd_addr = topology.pd.At(scope).addr;
+  if (words.pd_addr.empty()) words.pd_addr = topology.PdAddresses(scope);
   for (const config::Store& other : topology.stores) {
     settings.addresses[other.id] = other.At(scope).addr;
   }
@@ -153,7 +153,8 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   settings.workdir = words.workdir;
   settings.is_bootstrap_only = words.is_bootstrap_only;
   ASSIGN_OR_RETURN(settings.listen_address, CheckAddress("--addr", words.addr));
-  ASSIGN_OR_RETURN(settings.pd_address, CheckAddress("--pd-addr", words.pd_addr));
+  RETURN_IF_ERROR(config::CheckAddressList("--pd-addr", words.pd_addr));
+  settings.pd_address = words.pd_addr;
   ASSIGN_OR_RETURN(settings.pd_timeout, DurationOf("--pd-timeout", words.pd_timeout));
   ASSIGN_OR_RETURN(
       settings.memory_bytes,

@@ -9,8 +9,7 @@ namespace {
 
 config::Topology ThreeStores() {
   config::Topology topology;
-  topology.pd.host.addr = "127.0.0.1:2379";
-  topology.pd.docker.addr = "pd:2379";
+  topology.pd_members = {{.host = {"127.0.0.1:2379", ""}, .docker = {"pd:2379", ""}}};
   for (const uint64_t id : {1, 2, 3}) {
     const std::string port = std::to_string(20'000 + id);
     topology.stores.push_back(
@@ -131,6 +130,12 @@ TEST_CASE("what is missing or wrong on the command line is named", "[serve]") {
   words.workdir.clear();
   CHECK(refusal(words).find("--workdir") != std::string::npos);
   words = good;
+  words.pd_addr = "h:2,h:3,[::1]:4";
+  CHECK(Interpret(words, nullptr)->pd_address == words.pd_addr);
+  words.pd_addr = "h:2,";
+  CHECK(refusal(words) == "--pd-addr h:2,: an address is empty");
+  words.pd_addr = "h:2,h";
+  CHECK(refusal(words) == "--pd-addr h:2,h: \"h\": there is no port");
   words.pd_addr.clear();
   CHECK(refusal(words).find("--pd-addr") != std::string::npos);
   words = good;

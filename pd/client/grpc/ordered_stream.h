@@ -173,8 +173,9 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
       waiting.swap(waiting_);
       is_overdue = is_overdue_;
     }
+    const std::string text = status_.ok() ? "it ended the stream" : status_.error_message();
     const absl::Status broken =
-        UnavailableError("PD: {}", status_.ok() ? "it ended the stream" : status_.error_message());
+        UnavailableError("{}{}", text.starts_with("PD ") ? "" : "PD: ", text);
     absl::Status why = is_overdue ? absl::DeadlineExceededError("PD has not answered in time")
                                   : StatusOf(status_, broken);
     for (Waiting& next : waiting) {

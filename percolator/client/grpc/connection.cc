@@ -3,6 +3,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/random.h"
 #include "pd/client/grpc/grpc_pd_client.h"
+#include "pd/client/known_members.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
 #include "percolator/client/grpc/relayed_kv_network.h"
 #include "percolator/client/routing/tick_timer.h"
@@ -33,9 +34,9 @@ class Connection::Parts {
         executor_(NewThreadPool(kThreads)),
         timer_(SystemClock(), *executor_),
         direct_(kv_options, *executor_, SystemClock(), poller_),
-        network_(pd_options.address,
-                 {.direct = direct_, .executor = *executor_, .clock = SystemClock()}, poller_),
         pd_(pd_options, *executor_, SystemClock(), poller_),
+        network_([this] { return pd_.address(); },
+                 {.direct = direct_, .executor = *executor_, .clock = SystemClock()}, poller_),
         client_({.network = network_,
                  .pd = pd_,
                  .timer = timer_,
@@ -67,8 +68,8 @@ class Connection::Parts {
   const std::unique_ptr<Executor> executor_;
   TickTimer timer_;
   GrpcKvNetwork direct_;
-  RelayedKvNetwork network_;
   pd::GrpcPdClient pd_;
+  RelayedKvNetwork network_;
   Client client_;
   std::atomic<bool> is_stopping_{false};
   std::thread ticker_;
@@ -77,6 +78,7 @@ class Connection::Parts {
 absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const ConnectionOptions& options) {
   const GrpcKvOptions kv_options{.seed = EntropySeed()};
   RETURN_IF_ERROR(Validate(kv_options));
+  RETURN_IF_ERROR(pd::CheckAddressList(options.pd_address));
   const pd::GrpcPdOptions pd_options{.address = options.pd_address};
   const ClientOptions client_options{.seed = EntropySeed(), .key_owner = options.key_owner};
   return std::unique_ptr<Connection>(

@@ -22,6 +22,7 @@
 namespace nokv::client {
 
 struct ConnectionOptions {
+  // HOST:PORT of one or more members of PD, separated by commas. The client learns the others.
   std::string pd_address;
   // kSystem also allows keys that begin with byte FF. Only parts of NoKV itself use them.
   mvcc::KeyOwner key_owner = mvcc::KeyOwner::kClient;

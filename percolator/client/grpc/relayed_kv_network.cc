@@ -39,7 +39,7 @@ bool IsFromRightStore(const absl::StatusOr<kv::v1::CommandResult>& result) {
 
 class RelayedKvNetwork::Core final : public std::enable_shared_from_this<Core> {
  public:
-  Core(std::string pd_address, const Dependencies& dependencies,
+  Core(std::function<std::string()> pd_address, const Dependencies& dependencies,
        std::shared_ptr<net::Poller> poller)
       : pd_address_(std::move(pd_address)),
         dependencies_(dependencies),
@@ -143,7 +143,10 @@ class RelayedKvNetwork::Core final : public std::enable_shared_from_this<Core> {
     }
     void* const tag = call->finish.Begin(loop_, call);
     if (tag == nullptr) return;
-    if (stub_ == nullptr) stub_ = relay::v1::Relay::NewStub(net::NewChannel(pd_address_, {}));
+    if (std::string member = pd_address_(); member != stub_address_) {
+      stub_ = relay::v1::Relay::NewStub(net::NewChannel(member, {}));
+      stub_address_ = std::move(member);
+    }
     calls_.insert(call.get());
     call->reader = stub_->AsyncCall(&call->context, request, loop_->queue());
     call->reader->Finish(&call->response, &call->status, tag);
@@ -172,20 +175,22 @@ class RelayedKvNetwork::Core final : public std::enable_shared_from_this<Core> {
         });
   }
 
-  const std::string pd_address_;
+  const std::function<std::string()> pd_address_;
   const Dependencies dependencies_;
   const std::shared_ptr<net::CompletionLoop> loop_;
 
   Mutex mutex_;
   std::map<std::string, Store> stores_ ABSL_GUARDED_BY(mutex_);
   std::unique_ptr<relay::v1::Relay::Stub> stub_ ABSL_GUARDED_BY(mutex_);  // Most clients need none.
+  std::string stub_address_ ABSL_GUARDED_BY(mutex_);
   std::set<PdCall*> calls_ ABSL_GUARDED_BY(mutex_);
   bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-RelayedKvNetwork::RelayedKvNetwork(const std::string& pd_address, const Dependencies& dependencies,
+RelayedKvNetwork::RelayedKvNetwork(std::function<std::string()> pd_address,
+                                   const Dependencies& dependencies,
                                    std::shared_ptr<net::Poller> poller)
-    : core_(std::make_shared<Core>(pd_address, dependencies, std::move(poller))) {}
+    : core_(std::make_shared<Core>(std::move(pd_address), dependencies, std::move(poller))) {}
 
 RelayedKvNetwork::~RelayedKvNetwork() { core_->Close(); }
 

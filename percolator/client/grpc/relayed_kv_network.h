@@ -12,6 +12,7 @@
 #include "percolator/client/routing/kv_network.h"
 #include "proto/net/poller.h"
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -26,7 +27,8 @@ class RelayedKvNetwork final : public KvNetwork {
     Clock& clock;
   };
 
-  RelayedKvNetwork(const std::string& pd_address, const Dependencies& dependencies,
+  // `pd_address` returns the member of PD to call. It is not called after the destructor.
+  RelayedKvNetwork(std::function<std::string()> pd_address, const Dependencies& dependencies,
                    std::shared_ptr<net::Poller> poller);
   ~RelayedKvNetwork() override;
 
