@@ -6,3 +6,7 @@ nokv_library(pd_rpc
 nokv_test(pd_rpc_test
   SOURCES grpc_member_network_test.cc server_test.cc stranger_test.cc
   DEPS nokv::pd_rpc nokv::pd_client_grpc nokv::vfs LABELS integration)
+
+nokv_test(pd_client_failover_test
+  SOURCES client_failover_test.cc
+  DEPS nokv::pd_rpc nokv::pd_client_grpc nokv::vfs LABELS integration)
