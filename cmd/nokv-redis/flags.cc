@@ -254,18 +254,6 @@ absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
 
 }  // namespace
 
-std::vector<std::string> SplitAddresses(std::string_view list) {
-  std::vector<std::string> addresses(1);
-  for (const char letter : list) {
-    if (letter == ',') {
-      addresses.emplace_back();
-    } else {
-      addresses.back() += letter;
-    }
-  }
-  return addresses;
-}
-
 CommandLine ReadCommandLine(int argc, char** argv) {
   CLI::App app(kHasCluster ? "Serves an embedded NoKV database, or a NoKV cluster, to Redis clients"
                            : "Serves an embedded NoKV database to Redis clients",

@@ -13,8 +13,6 @@
 
 #include <optional>
 #include <string>
-#include <string_view>
-#include <vector>
 
 namespace nokv::redis {
 
@@ -23,9 +21,6 @@ struct ClusterSettings {
   std::string pd_address;  // One, or a list: "A,B,C".
   absl::Duration command_timeout = absl::Milliseconds(2400);
 };
-
-// Returns the addresses in a list such as "A,B,C".
-std::vector<std::string> SplitAddresses(std::string_view list);
 
 struct Settings {
   std::optional<ClusterSettings> cluster;

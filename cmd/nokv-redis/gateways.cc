@@ -26,6 +26,19 @@ constexpr absl::Duration kExpiryPeriod = absl::Milliseconds(200);
 constexpr absl::Duration kFirstListPause = absl::Milliseconds(10);
 constexpr absl::Duration kFirstListWaitMax = absl::Milliseconds(500);
 
+// Returns the addresses in a list such as "A,B,C".
+std::vector<std::string> SplitAddresses(std::string_view list) {
+  std::vector<std::string> addresses(1);
+  for (const char letter : list) {
+    if (letter == ',') {
+      addresses.emplace_back();
+    } else {
+      addresses.back() += letter;
+    }
+  }
+  return addresses;
+}
+
 // Returns the IP address that this machine uses to reach `address`. Sends nothing to `address`.
 std::optional<std::string> OwnAddressTowards(const std::string& address) {
   const absl::StatusOr<config::Address> parsed = config::ParseAddress(address);
