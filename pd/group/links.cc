@@ -101,21 +101,27 @@ std::set<raft::PeerId> Links::Running(uint64_t now_ms) const {
   return running;
 }
 
-int64_t Links::MedianClock(const v1::Roster& roster, int64_t own_ms, std::optional<int64_t> last_ms,
-                           uint64_t now_ms) const {
+std::optional<int64_t> Links::MedianClock(const v1::Roster& roster, int64_t own_ms,
+                                          std::optional<int64_t> last_ms, uint64_t now_ms) const {
   std::vector<int64_t> clocks;
+  size_t voters = 0;
   for (const v1::Member& member : roster.members()) {
     if (member.is_learner()) continue;
+    ++voters;
     if (member.id() == self_) clocks.push_back(own_ms);
     const Link* const link = Find(member.id());
     if (link == nullptr || !link->clock_offset_ms.has_value()) continue;
     if (now_ms < link->heard_ms + kClockCountsMs) clocks.push_back(*link->clock_offset_ms);
   }
-  if (clocks.empty()) return own_ms;
+  const size_t majority = voters / 2 + 1;
+  if (clocks.size() < majority) return last_ms;
   std::sort(clocks.begin(), clocks.end());
-  const int64_t earlier = clocks[(clocks.size() - 1) / 2];
-  const int64_t later = clocks[clocks.size() / 2];
-  return last_ms && std::abs(later - *last_ms) < std::abs(earlier - *last_ms) ? later : earlier;
+  // A majority is at or after the first candidate, so a minority can't move it ahead.
+  int64_t chosen = clocks[clocks.size() - majority];
+  for (size_t i = clocks.size() - majority + 1; last_ms.has_value() && i < majority; ++i) {
+    if (std::abs(clocks[i] - *last_ms) < std::abs(chosen - *last_ms)) chosen = clocks[i];
+  }
+  return chosen;
 }
 
 const Link* Links::Find(raft::PeerId id) const {

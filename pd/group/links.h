@@ -60,10 +60,11 @@ class Links {
   // The members that answer, and this one.
   std::set<raft::PeerId> Running(uint64_t now_ms) const;
 
-  // The median of the voters' clocks, as an offset to the monotonic clock. Of two middle clocks it
-  // takes the one that is nearer to `last_ms`, or else the earlier one.
-  int64_t MedianClock(const v1::Roster& roster, int64_t own_ms, std::optional<int64_t> last_ms,
-                      uint64_t now_ms) const;
+  // The median of the voters' clocks, as an offset to the monotonic clock. If some are unknown, or
+  // their number is even, several could be the median. Then it takes the one that is nearest to
+  // `last_ms`, or else the earliest. Without the clocks of a majority it returns `last_ms`.
+  std::optional<int64_t> MedianClock(const v1::Roster& roster, int64_t own_ms,
+                                     std::optional<int64_t> last_ms, uint64_t now_ms) const;
 
   // Null if there is none.
   const Link* Find(raft::PeerId id) const;

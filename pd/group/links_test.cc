@@ -59,5 +59,15 @@ TEST_CASE_METHOD(ThreeLinks, "one wrong clock doesn't move PD's time", "[pd][lin
   CHECK(links.MedianClock(roster, 9'000'000, std::nullopt, 100'000) == 5000);
 }
 
+TEST_CASE_METHOD(ThreeLinks, "two wrong clocks of five moved PD's time ahead", "[pd][links]") {
+  roster.add_members()->set_id(4);
+  roster.add_members()->set_id(5);
+  Hear(2, 9000, 0);
+  CHECK_FALSE(links.MedianClock(roster, 9000, std::nullopt, 0).has_value());
+  Hear(3, 5000, 0);
+  CHECK(links.MedianClock(roster, 9000, std::nullopt, 0) == 5000);
+  CHECK(links.MedianClock(roster, 9000, 5001, 0) == 5000);
+}
+
 }  // namespace
 }  // namespace nokv::pd

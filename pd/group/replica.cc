@@ -63,12 +63,8 @@ void Replica::SetTime(const Moment& now) {
 }
 
 void Replica::RunPeriodicTasks() {
-  // Until it has heard a majority, this member can't tell whether its own clock is wrong.
-  const bool is_compared = clock_offset_ms_.has_value() || raft_->leader() != raft::kNobody;
-  if (is_compared) {
-    clock_offset_ms_ =
-        links_.MedianClock(roster_, OwnClockOffset(), clock_offset_ms_, now_.monotonic_ms);
-  }
+  clock_offset_ms_ =
+      links_.MedianClock(roster_, OwnClockOffset(), clock_offset_ms_, now_.monotonic_ms);
   AvoidSlowDisk();
   if (!raft_->may_evaluate() || raft_->configuration().learners.empty()) return;
   // If this fails, the next tick decides again.
@@ -263,7 +259,8 @@ void Replica::OnPage(const absl::StatusOr<v1::MemberResponse>& response) {
 }
 
 absl::StatusOr<v1::RecordPage> Replica::BeginPage() const {
-  if (!raft_->may_evaluate()) return NotLeading();
+  // A new leader may need the receiver to commit its first entry, so it can't wait for that.
+  if (!raft_->is_leader()) return NotLeading();
   v1::RecordPage page;
   page.set_leader_term(raft_->term());
   page.set_index(raft_->applied());

@@ -74,6 +74,11 @@ absl::StatusOr<NextStep> PlanJoin(const GroupView& view, const v1::JoinGroupRequ
     if (known->is_learner() && !view.running.contains(known->id())) {
       return NextStep(Without(view.roster, known->id()));
     }
+    // It counts as running for a second after it was added.
+    if (known->is_learner() && !view.caught_up.contains(known->id())) {
+      return UnavailableError("{} is the address of PD member {}, which is still joining",
+                              request.address(), known->id());
+    }
     return FailedPreconditionError(
         "{0} is the address of PD member {1}, which has another directory. If that directory is "
         "lost, run `nokv pd-member remove {1}`, and then join again",

@@ -43,7 +43,7 @@ struct PassLeadership {
 };
 
 // The next step towards a goal. Errors are FailedPrecondition or InvalidArgument, with the cause
-// and what to do.
+// and what to do, or Unavailable if the caller should ask again.
 using NextStep = std::variant<NothingToDo, ChangeRoster, PassLeadership>;
 using Plan = std::function<absl::StatusOr<NextStep>(const GroupView&)>;
 

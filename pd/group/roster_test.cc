@@ -59,6 +59,13 @@ TEST_CASE("an empty directory replaces a learner only if that is silent", "[pd][
   CHECK(WasRemoved(ChangeIn(view, PlanJoin(view, JoinOf("pd2:2379", 7))).roster, 2));
 }
 
+TEST_CASE("a joiner that restarts at once waits for its old learner to fall silent",
+          "[pd][roster]") {
+  GroupView view = ViewOf("vl");
+  view.caught_up.erase(2);
+  CHECK(absl::IsUnavailable(PlanJoin(view, JoinOf("pd2:2379", 7)).status()));
+}
+
 TEST_CASE("joins are refused without an address, and in a full group", "[pd][roster]") {
   CHECK(absl::IsInvalidArgument(PlanJoin(ViewOf("v"), JoinOf("", 7)).status()));
   CHECK(absl::IsFailedPrecondition(PlanJoin(ViewOf("vvvvvll"), JoinOf("new:1", 7)).status()));

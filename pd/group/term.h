@@ -51,7 +51,15 @@ class Term {
     if (writer_ == nullptr) return ((*service_).*method)(std::move(request), std::move(reply));
     // Errors are held too. A refusal from a deposed leader could stop a store.
     auto hold = [this, reply = std::move(reply)](absl::StatusOr<Response> response) {
-      const raft::Index index = response.ok() ? IndexNeededBy(*response) : 0;
+      // A repeated call may be refused because of its own first attempt: "the border is kept
+      // already". So a refusal needs the saves too.
+      const bool is_refusal = absl::IsFailedPrecondition(response.status());
+      if (is_refusal && writer_->has_unsaved_changes()) {
+        return reply(absl::CancelledError("its leader has unsaved changes"));
+      }
+      const raft::Index index = response.ok() ? IndexNeededBy(*response)
+                                : is_refusal  ? writer_->last_index()
+                                              : 0;
       writer_->Hold(index,
                     [reply, response = std::move(response)](const absl::Status& status) mutable {
                       if (!status.ok()) return reply(status);

@@ -30,6 +30,10 @@ class TermWriter final : public StateWriter {
 
   absl::Status health() override { return group_.Read(&Replica::health); }
 
+  // True from a failed save of changes until they are saved after all. Saves fail while the
+  // leadership is passed on, and the driver then keeps its changes.
+  bool has_unsaved_changes() const { return has_unsaved_changes_; }
+
   // The entry of the latest save.
   raft::Index last_index();
 
@@ -44,6 +48,7 @@ class TermWriter final : public StateWriter {
  private:
   Group& group_;
   std::atomic<raft::Term> term_;
+  std::atomic<bool> has_unsaved_changes_{false};
 
   Mutex mutex_;
   raft::Index last_index_ ABSL_GUARDED_BY(mutex_) = 0;
