@@ -13,6 +13,7 @@ nokv_test(transport_simulation_test
 
 if(NOKV_CLUSTER)
   add_subdirectory(cluster)
+  add_subdirectory(pd)
   if(TARGET nokv_cluster_simulation)
     add_subdirectory(transactions)
   endif()

@@ -1,11 +1,15 @@
-# Whole clusters in virtual time. The first library simulates the calls between their processes.
+# Whole clusters in virtual time. The first two libraries simulate the calls between their processes.
 nokv_library(simulation_calls
-  SOURCES call_network.cc sim_network.cc
-  DEPS nokv::simulation nokv::client nokv::pd_service nokv::proto)
+  SOURCES call_network.cc
+  DEPS nokv::simulation)
+
+nokv_library(simulation_services
+  SOURCES sim_network.cc
+  DEPS nokv::simulation_calls nokv::client nokv::pd_group nokv::proto)
 
 nokv_test(simulation_calls_test
   SOURCES call_network_test.cc oracle_test.cc
-  DEPS nokv::simulation_calls)
+  DEPS nokv::simulation_services)
 
 if(NOT TARGET nokv_store)
   return()
@@ -14,7 +18,7 @@ endif()
 nokv_library(cluster_simulation
   SOURCES administrator.cc client_host.cc cluster.cc cluster_run.cc cluster_simulation.cc machine.cc
     nemesis.cc pd_host.cc recorder.cc reshaper.cc store_host.cc worker.cc
-  DEPS nokv::simulation_calls nokv::checker nokv::store nokv::transport nokv::db nokv::vfs nokv::pd
+  DEPS nokv::simulation_services nokv::checker nokv::store nokv::transport nokv::db nokv::vfs
     nokv::region_proto)
 
 nokv_test(cluster_simulation_test
@@ -33,7 +37,7 @@ endif()
 if(NOT NOKV_SANITIZE)
   nokv_library_with_faults(cluster_simulation
     MODULES cluster_simulation raft transport log_store store simulation simulation_calls
-      pd_id pd_tso pd_storage pd pd_service
+      simulation_services pd_id pd_tso pd_storage pd pd_service pd_group
     DEPS nokv::base nokv::vfs nokv::db nokv::mvcc nokv::command nokv::client nokv::checker
          nokv::hot nokv::pd_gc nokv::pd_schedule nokv::region_proto absl::core_headers absl::function_ref
          absl::inlined_vector absl::time)

@@ -60,10 +60,17 @@ Cluster::Cluster(ClusterOptions options)
     : world_(options.seed),
       recorder_(world_.queue),
       options_(WithKeys(std::move(options))),
-      regions_(RegionsOf(options_)),
-      pd_(world_, regions_, options_.gc_lag, options_.down_after, options_.merge_after) {
+      regions_(RegionsOf(options_)) {
   world_.disk_delay_max = options_.disk_delay_max;
   world_.table_read_time = options_.table_read_time;
+  for (uint64_t number = 1; number <= options_.pds; ++number) {
+    pds_.push_back(std::make_unique<PdHost>(world_, number,
+                                            PdHostOptions{.regions = regions_,
+                                                          .gc_lag = options_.gc_lag,
+                                                          .down_after = options_.down_after,
+                                                          .merge_after = options_.merge_after}));
+    if (number > 1) world_.services.pd_addresses.push_back(pd(number).address());
+  }
   while (stores() < options_.stores) AddMachine();
   if (!options_.new_user) {
     options_.new_user = [this](const UserContext& context) {
@@ -93,7 +100,7 @@ void Cluster::AddMachine() {
 }
 
 void Cluster::StartServers() {
-  pd_.Start();
+  for (const auto& host : pds_) host->Start();
   for (uint64_t number = 1; number <= stores(); ++number) StartStore(number);
 }
 
@@ -109,7 +116,7 @@ void Cluster::StartStore(uint64_t number) {
     const Death death = random.OneIn(2) ? Death::kProcess : Death::kPowerCut;
     doom = DoomOf(number, 1 + random.Uniform(kChangesOfStart), death, absl::Milliseconds(100));
   }
-  store(number).Start(pd_.cluster_id(), std::move(doom));
+  store(number).Start(pd().cluster_id(), std::move(doom));
 }
 
 StoreHost::Doom Cluster::DoomOf(uint64_t number, uint64_t change, Death death,
@@ -158,10 +165,22 @@ void Cluster::KillStoreWithinChange(uint64_t number, uint64_t change, Death deat
   if (store(number).is_up()) store(number).Meet(DoomOf(number, change, death, pause));
 }
 
-void Cluster::KillDriver(Death death, absl::Duration pause) {
-  if (!pd_.is_up()) return;
-  pd_.Stop(death);
-  world_.queue.After(kWorld, pause, [this] { pd_.Start(); });
+void Cluster::KillPd(uint64_t number, Death death, absl::Duration pause) {
+  if (!pd(number).is_up()) return;
+  pd(number).Stop(death);
+  world_.queue.After(kWorld, pause, [this, number] { pd(number).Start(); });
+}
+
+uint64_t Cluster::PdElections() {
+  const uint64_t leader = LeadingPd();
+  return leader == 0 || pds() == 1 ? 0 : pd(leader).term() - (pd::kSingleTerm + 1);
+}
+
+uint64_t Cluster::LeadingPd() {
+  for (uint64_t number = 1; number <= pds(); ++number) {
+    if (pd(number).driver() != nullptr) return number;
+  }
+  return 0;
 }
 
 void Cluster::KillClient(uint64_t number, Death death, absl::Duration pause) {
@@ -316,7 +335,9 @@ std::string Cluster::WhatIsMissing() {
       return fmt::format("a ready store {}: {}", store(number).id(), report.why_not_ready.front());
     }
   }
-  if (pd_.has_repairs()) return "an end of PD's repairs";
+  const uint64_t leader = LeadingPd();
+  if (leader == 0) return "a leader of PD";
+  if (pd(leader).driver()->GetStats().regions_in_repair > 0) return "an end of PD's repairs";
   for (uint64_t number = 1; number <= clients(); ++number) {
     if (!client(number).is_idle()) return fmt::format("an answer for client {}", number);
   }

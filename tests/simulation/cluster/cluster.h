@@ -31,6 +31,7 @@ namespace nokv::simulation {
 struct ClusterOptions {
   uint64_t seed = 1;
   uint64_t stores = 3;
+  uint64_t pds = 1;
   uint64_t regions = 1;  // Each region is on three stores.
   uint64_t clients = 2;
   uint64_t registers = 4;  // Number of keys of each kind.
@@ -64,7 +65,7 @@ class Cluster {
 
   // Kills the process and starts a new one after the pause. Does nothing if it is down already.
   void KillStore(uint64_t store, Death death, absl::Duration pause);
-  void KillDriver(Death death, absl::Duration pause);
+  void KillPd(uint64_t pd, Death death, absl::Duration pause);
   void KillClient(uint64_t client, Death death, absl::Duration pause);
 
   // Adds a machine with a new store.
@@ -98,9 +99,18 @@ class Cluster {
 
   World& world() { return world_; }
 
-  PdHost& pd() { return pd_; }
+  PdHost& pd(uint64_t number = 1) { return *pds_[number - 1]; }
 
-  // Stores and clients are numbered from 1. A store has the number of its machine, and not its ID.
+  uint64_t pds() const { return pds_.size(); }
+
+  // The number of a PD that leads; 0 if none does.
+  uint64_t LeadingPd();
+
+  // Number of terms that a group of PDs has begun after its first.
+  uint64_t PdElections();
+
+  // PDs, stores and clients are numbered from 1. A store has the number of its machine, and not its
+  // ID.
   StoreHost& store(uint64_t number) { return *stores_[number - 1]; }
 
   // The number of the store with this ID; 0: it is gone.
@@ -165,7 +175,7 @@ class Cluster {
   Recorder recorder_;
   ClusterOptions options_;
   std::vector<Region> regions_;
-  PdHost pd_;
+  std::vector<std::unique_ptr<PdHost>> pds_;
   std::vector<std::unique_ptr<StoreHost>> stores_;
   std::vector<std::unique_ptr<ClientHost>> clients_;
   uint64_t failing_starts_one_in_ = 0;

@@ -77,6 +77,7 @@ SimulationResult ResultOf(ClusterRun& run) {
           .sleeps = run.cluster().sleeps(),
           .comparisons = run.cluster().comparisons(),
           .timestamps = oracle.timestamps(),
+          .pd_elections = run.cluster().PdElections(),
           .healing_seconds = run.healing_seconds()};
 }
 
@@ -99,6 +100,7 @@ void SimulationResult::Add(const SimulationResult& other) {
   sleeps += other.sleeps;
   comparisons += other.comparisons;
   timestamps += other.timestamps;
+  pd_elections += other.pd_elections;
   healing_seconds = std::max(healing_seconds, other.healing_seconds);
 }
 
@@ -106,17 +108,18 @@ std::string ToString(const SimulationResult& result) {
   return fmt::format(
       "{} events, {} operations, {} unknown, {} dropped, {} acts of harm, {} terms, {} replicas "
       "compared, {} left behind, {} copied regions, {} comparisons by stores, {} timestamps, {}, "
-      "{} splits, {} merges, {} moves, {} sleeps, healed within {} s",
+      "{} splits, {} merges, {} moves, {} sleeps, {} elections of PD, healed within {} s",
       result.events, result.operations, result.unknown, result.dropped, result.acts, result.terms,
       result.replicas_compared, result.replicas_left_behind, result.copies_done, result.comparisons,
       result.timestamps, ToString(result.turnover), result.splits, result.merges, result.moves,
-      result.sleeps, result.healing_seconds);
+      result.sleeps, result.pd_elections, result.healing_seconds);
 }
 
 ClusterOptions DrawCluster(uint64_t seed) {
   Random random(seed * 2 + 1);
   ClusterOptions options{.seed = seed};
   options.stores = random.OneIn(4) ? 5 : 3;
+  options.pds = seed % 7 == 0 ? 3 : 1;
   options.regions = 1 + random.Uniform(4);
   options.clients = 1 + random.Uniform(4);
   options.registers = 2 + random.Uniform(6);
@@ -175,9 +178,9 @@ SimulationResult Simulate(const SimulationOptions& options) {
   run.Run(options.seconds);
   Judge(run).Run();
   SimulationResult result = ResultOf(run);
-  result.setting =
-      fmt::format("{} stores, {} regions, {} clients of {} workers, harm: {}", cluster.stores,
-                  cluster.regions, cluster.clients, cluster.workload.workers, Describe(harm));
+  result.setting = fmt::format("{} PDs, {} stores, {} regions, {} clients of {} workers, harm: {}",
+                               cluster.pds, cluster.stores, cluster.regions, cluster.clients,
+                               cluster.workload.workers, Describe(harm));
   return result;
 }
 

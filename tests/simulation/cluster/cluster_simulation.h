@@ -47,6 +47,7 @@ struct SimulationResult {
   uint64_t sleeps = 0;
   uint64_t comparisons = 0;  // By the stores themselves.
   uint64_t timestamps = 0;
+  uint64_t pd_elections = 0;
   double healing_seconds = 0;  // From the last fault until the cluster was healthy.
 
   void Add(const SimulationResult& other);

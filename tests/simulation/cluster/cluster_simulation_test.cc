@@ -90,10 +90,11 @@ TEST_CASE("clusters stay correct under harm and recover when it ends", "[simulat
   CHECK(total.splits >= seeds.count / 2);
   CHECK(total.moves >= seeds.count / 2);
   CHECK(total.sleeps >= seeds.count / 2);
+  CHECK(total.pd_elections >= seeds.count / 20);
 }
 
 TEST_CASE("the same seed gives the same history of a cluster", "[simulation][cluster]") {
-  for (uint64_t seed = 1; seed <= 5; ++seed) {
+  for (uint64_t seed = 3; seed <= 7; ++seed) {  // The last one has three PDs.
     const SimulationResult once = Simulate({.seed = seed, .seconds = 15, .has_splits = true});
     const SimulationResult again = Simulate({.seed = seed, .seconds = 15, .has_splits = true});
     INFO("seed " << seed);

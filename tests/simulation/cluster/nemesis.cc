@@ -140,7 +140,7 @@ void Nemesis::Act() {
 
 void Nemesis::Kill() {
   const absl::Duration pause = AnyWhile();
-  if (harm_.pd && random().OneIn(3)) return cluster_.KillDriver(AnyDeath(), pause);
+  if (harm_.pd && random().OneIn(3)) return KillPd(AnyPd(), pause);
   if (harm_.within_changes && (!harm_.kills || random().OneIn(2))) {
     return cluster_.KillStoreWithinChange(AnyStore(), 1 + random().Uniform(kChangesMax), AnyDeath(),
                                           pause);
@@ -150,7 +150,7 @@ void Nemesis::Kill() {
     // The stores restart one after the other, so the one with the longest log may be the last.
     cluster_.KillStore(store, AnyDeath(), pause * (0.1 + random().NextDouble()));
   }
-  if (harm_.pd) cluster_.KillDriver(AnyDeath(), pause);
+  for (uint64_t pd = 1; harm_.pd && pd <= cluster_.pds(); ++pd) KillPd(pd, pause);
 }
 
 uint64_t Nemesis::AnyStore() {
@@ -160,12 +160,29 @@ uint64_t Nemesis::AnyStore() {
   return 1 + random().Uniform(cluster_.stores());
 }
 
+uint64_t Nemesis::AnyPd() {
+  if (cluster_.pds() == 1) return 1;
+  const uint64_t leader = cluster_.LeadingPd();
+  return leader != 0 && !random().OneIn(3) ? leader : 1 + random().Uniform(cluster_.pds());
+}
+
+// Stores and clients still reach it.
+void Nemesis::IsolatePd(bool is_one_way) {
+  const HostId alone = PdHostId(AnyPd());
+  for (uint64_t other = 1; other <= cluster_.pds(); ++other) {
+    cluster_.world().network.Cut(PdHostId(other), alone);
+    if (!is_one_way) cluster_.world().network.Cut(alone, PdHostId(other));
+  }
+}
+
 void Nemesis::Cut() {
   SimNetwork& network = cluster_.world().network;
   const HostId a = AnyHost();
   const HostId b = AnyHost();
   const bool is_one_way = random().OneIn(3);
-  if (random().OneIn(2)) {
+  if (cluster_.pds() > 1 && random().OneIn(3)) {
+    IsolatePd(is_one_way);
+  } else if (random().OneIn(2)) {
     network.Cut(a, b);
     if (!is_one_way) network.Cut(b, a);
   } else {  // Isolates a store from the others; clients and PD still reach it.
@@ -181,18 +198,18 @@ void Nemesis::Cut() {
 void Nemesis::Pause() {
   EventQueue& queue = cluster_.world().queue;
   const uint64_t store = AnyStore();
-  const bool is_driver = harm_.pd && random().OneIn(3);
+  const uint64_t pd = harm_.pd && random().OneIn(3) ? AnyPd() : 0;
   if (harm_.stalls && random().OneIn(2)) {
     const absl::Duration stall = AnyWhile();
-    return is_driver ? cluster_.pd().StallDisk(stall) : cluster_.store(store).StallDisk(stall);
+    return pd != 0 ? cluster_.pd(pd).StallDisk(stall) : cluster_.store(store).StallDisk(stall);
   }
   if (harm_.clocks && random().OneIn(2)) {
     const int64_t jump =
         static_cast<int64_t>(random().Uniform(2 * kJumpMillisMax)) - kJumpMillisMax;
-    return is_driver ? cluster_.pd().JumpClock(jump) : cluster_.store(store).JumpClock(jump);
+    return pd != 0 ? cluster_.pd(pd).JumpClock(jump) : cluster_.store(store).JumpClock(jump);
   }
   if (!harm_.pauses) return;
-  queue.Pause(is_driver ? kDriverHost : StoreHostId(store), AnyWhile());
+  queue.Pause(pd != 0 ? PdHostId(pd) : StoreHostId(store), AnyWhile());
 }
 
 absl::Duration Nemesis::HitCommit(HostId from, const std::string& address,
@@ -240,7 +257,7 @@ void Nemesis::HitChange(StoreId one, StoreId other) {
     const uint64_t store = cluster_.NumberOf(random().OneIn(2) ? one : other);
     const absl::Duration duration = AnyWhile();
     const uint64_t pick = random().Uniform(5);
-    if (pick == 0) return cluster_.KillDriver(AnyDeath(), duration);
+    if (pick == 0) return KillPd(AnyPd(), duration);
     if (store == 0) return;
     if (pick == 1) return cluster_.RestartStore(store);
     if (pick == 2) return cluster_.world().queue.Pause(StoreHostId(store), duration);
@@ -256,7 +273,7 @@ void Nemesis::HitChange(StoreId one, StoreId other) {
 HostId Nemesis::AnyHost() {
   const uint64_t pick = random().Uniform(cluster_.stores() + cluster_.clients() + 1);
   if (pick < cluster_.stores()) return StoreHostId(pick + 1);
-  if (pick == cluster_.stores()) return kDriverHost;
+  if (pick == cluster_.stores()) return PdHostId(AnyPd());
   return ClientHostId(pick - cluster_.stores());
 }
 

@@ -74,7 +74,11 @@ class Nemesis {
   void ActLater();
   void Act();
   void Kill();
+
+  void KillPd(uint64_t pd, absl::Duration pause) { cluster_.KillPd(pd, AnyDeath(), pause); }
+
   void Cut();
+  void IsolatePd(bool is_one_way);
   void Pause();
 
   void HandOver() { cluster_.RestartStore(AnyStore()); }
@@ -99,6 +103,9 @@ class Nemesis {
 
   // Often the store of a leader, where a fault has the most effects.
   uint64_t AnyStore();
+
+  // Often the one that leads.
+  uint64_t AnyPd();
 
   // Between 100 ms and 6.4 s: some are too short for an election, others last for several.
   absl::Duration AnyWhile() {

@@ -4,6 +4,8 @@
 // Thread-safety: none; a world has one thread.
 #pragma once
 
+#include "tests/simulation/cluster/issued.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -58,16 +60,17 @@ class Oracle {
     }
   }
 
-  // PD handed out `count` timestamps, starting with `first`. They must be greater than all earlier
-  // ones.
-  void SawTimestamps(uint64_t first, uint64_t count) {
-    if (first <= last_timestamp_ || count == 0) {
+  // PD handed out `count` timestamps, starting with `first`. They must be new, and greater than
+  // `before`, the last_timestamp() when the call arrived.
+  void SawTimestamps(uint64_t first, uint64_t count, uint64_t before = 0) {
+    if (first <= before || !issued_.Add(first, count)) {
       Violate(fmt::format("{} timestamps from {} on were given after {}", count, first,
-                          last_timestamp_));
+                          last_timestamp()));
     }
-    last_timestamp_ = first + count - 1;
     timestamps_ += count;
   }
+
+  uint64_t last_timestamp() const { return issued_.highest(); }
 
   // A replica has applied its log up to `applied`, and its data has this hash. All replicas must
   // have the same hash at the same index.
@@ -148,7 +151,7 @@ class Oracle {
   std::map<std::pair<uint64_t, uint64_t>, std::pair<uint64_t, uint64_t>> replicas_;
   // By version, then by region.
   std::map<uint64_t, std::map<uint64_t, std::pair<std::string, std::string>>> ranges_;
-  uint64_t last_timestamp_ = 0;
+  Issued issued_;
   uint64_t delete_ts_ = 0;
   uint64_t timestamps_ = 0;
   uint64_t replicas_compared_ = 0;

@@ -4,14 +4,41 @@
 #include <utility>
 
 namespace nokv::simulation {
+namespace {
 
-PdHost::PdHost(World& world, std::vector<Region> regions, std::optional<absl::Duration> gc_lag,
-               std::optional<absl::Duration> down_after, absl::Duration merge_after)
-    : machine_(world, kDriverHost),
-      regions_(std::move(regions)),
-      gc_lag_(gc_lag),
-      down_after_(down_after),
-      merge_after_(merge_after) {}
+// Members ask for a tick every 10 ms. One for each heartbeat is enough here, and much cheaper.
+constexpr absl::Duration kMemberTickMin = absl::Milliseconds(50);
+
+pd::MemberOptions MemberOptionsOf(uint64_t number, const PdHostOptions& host) {
+  pd::MemberOptions options{.placement = {.directory = "/pd"},
+                            .first_regions = host.regions,
+                            .address = fmt::format("pd{}", number),
+                            .listen_before_founding = absl::ZeroDuration()};
+  if (number > 1) options.join = {kPdAddress};
+  pd::PlacementOptions& placement = options.placement;
+  // Regions change only when a test asks for it.
+  placement.merge_after = host.merge_after;
+  placement.balances_replicas = false;
+  if (host.gc_lag) {
+    placement.gc.lag_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(*host.gc_lag));
+  }
+  if (host.down_after) {
+    pd::LivenessOptions& liveness = placement.liveness;
+    liveness.down_after_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(*host.down_after));
+    liveness.disconnected_after_ms =
+        std::min(liveness.disconnected_after_ms, liveness.down_after_ms);
+  }
+  return options;
+}
+
+}  // namespace
+
+PdHost::Process::Process(Machine& machine)
+    : Machine::Process(machine),
+      network(machine.world().calls, machine.world().services.pds, machine.host()) {}
+
+PdHost::PdHost(World& world, uint64_t number, const PdHostOptions& options)
+    : machine_(world, PdHostId(number)), options_(MemberOptionsOf(number, options)) {}
 
 PdHost::~PdHost() {
   if (is_up()) Stop(Death::kProcess);
@@ -20,39 +47,30 @@ PdHost::~PdHost() {
 void PdHost::Start() {
   World& world = machine_.world();
   running_ = std::make_unique<Process>(machine_);
-  pd::PlacementOptions options{.directory = "/pd", .cluster_id = cluster_id_};
-  // Regions change only when a test asks for it.
-  options.merge_after = merge_after_;
-  options.balances_replicas = false;
-  if (gc_lag_) options.gc.lag_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(*gc_lag_));
-  if (down_after_) {
-    pd::LivenessOptions& liveness = options.liveness;
-    liveness.down_after_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(*down_after_));
-    liveness.disconnected_after_ms =
-        std::min(liveness.disconnected_after_ms, liveness.down_after_ms);
+  absl::StatusOr<std::unique_ptr<pd::Member>> member =
+      pd::Member::Open(options_, {.files = running_->files,
+                                  .clock = running_->clock,
+                                  .random = running_->random,
+                                  .executor = running_->executor,
+                                  .database_executor = running_->disk_executor,
+                                  .log_executor = running_->disk_executor,
+                                  .network = running_->network});
+  if (!member.ok()) {
+    Stop(Death::kProcess);
+    return world.oracle.Violate("PD does not open: " + member.status().ToString());
   }
-  absl::StatusOr<std::unique_ptr<pd::PlacementDriver>> pd =
-      pd::PlacementDriver::Open(options, {.files = running_->files,
-                                          .clock = running_->clock,
-                                          .random = running_->random,
-                                          .executor = running_->executor,
-                                          .database_executor = running_->disk_executor});
-  if (!pd.ok()) {
-    return world.oracle.Violate("PD does not open: " + pd.status().ToString());
+  running_->member = *std::move(member);
+  if (options_.join.empty()) {
+    options_.placement.cluster_id = running_->member->GetMembers()->cluster_id();
   }
-  running_->pd = *std::move(pd);
-  cluster_id_ = running_->pd->cluster_id();
-  if (const auto made = running_->pd->Bootstrap(regions_); !made.ok()) {
-    return world.oracle.Violate("PD takes no regions: " + made.status().ToString());
-  }
-  running_->service = std::make_unique<pd::Service>(*running_->pd, running_->executor);
-  world.services.pd = running_->service.get();
-  world.calls.Listen(machine_.host(), kPdAddress);
-  Tick();
+  world.services.pds[address()] = running_->member.get();
+  world.calls.Listen(machine_.host(), address());
+  TickMember();
+  TickDriver();
 }
 
 void PdHost::Stop(Death death) {
-  machine_.world().services.pd = nullptr;
+  machine_.world().services.pds.erase(address());
   machine_.BeginDeath(*running_, death);
   running_.reset();
   machine_.EndDeath(death);
@@ -67,9 +85,17 @@ void PdHost::StallDisk(absl::Duration duration) {
   if (is_up()) running_->disk_executor.Stall(duration);
 }
 
-void PdHost::Tick() {
-  machine_.world().queue.After(machine_.host(), absl::Seconds(1), [this] { Tick(); });
-  running_->pd->Tick();
+void PdHost::TickMember() {
+  machine_.world().queue.After(machine_.host(), std::max(running_->member->Tick(), kMemberTickMin),
+                               [this] { TickMember(); });
+}
+
+void PdHost::TickDriver() {
+  machine_.world().queue.After(machine_.host(), absl::Seconds(1), [this] { TickDriver(); });
+  if (const auto leading = driver()) leading->Tick();
+  if (const absl::Status health = running_->member->health(); !health.ok()) {
+    machine_.world().oracle.Violate("PD has failed: " + health.ToString());
+  }
 }
 
 }  // namespace nokv::simulation

@@ -1,28 +1,35 @@
-// The machine of PD, and the PD process that is killed and restarted on it.
+// A machine of PD, and the process that is killed and restarted on it. The first one founds the
+// cluster, and the others join it.
 //
 // Thread-safety: none; a world has one thread.
 #pragma once
 
-#include "pd/server/placement_driver.h"
-#include "pd/service/service.h"
+#include "pd/group/member.h"
 #include "tests/simulation/cluster/machine.h"
+#include "tests/simulation/cluster/sim_member_network.h"
 
 #include <absl/time/time.h>
 
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 namespace nokv::simulation {
 
+struct PdHostOptions {
+  std::vector<Region> regions = {};  // Those of a new cluster.
+  // See ClusterOptions for these three.
+  std::optional<absl::Duration> gc_lag = {};
+  std::optional<absl::Duration> down_after = {};
+  absl::Duration merge_after = absl::InfiniteDuration();
+};
+
 class PdHost {
  public:
-  // `regions` are those of a new cluster. Old versions are kept for `gc_lag`, and replicas of
-  // silent stores are replaced after `down_after`; if not set, PD's defaults apply.
-  // Regions merge `merge_after` a split.
-  PdHost(World& world, std::vector<Region> regions, std::optional<absl::Duration> gc_lag,
-         std::optional<absl::Duration> down_after, absl::Duration merge_after);
+  // Machines are numbered from 1.
+  PdHost(World& world, uint64_t number, const PdHostOptions& options);
   ~PdHost();
 
   void Start();
@@ -30,11 +37,18 @@ class PdHost {
 
   bool is_up() const { return running_ != nullptr; }
 
-  // 0 until PD has started for the first time.
-  uint64_t cluster_id() const { return cluster_id_; }
+  const std::string& address() const { return options_.address; }
 
-  // Whether PD still has to replace replicas, as far as it knows.
-  bool has_repairs() const { return is_up() && running_->pd->GetStats().regions_in_repair > 0; }
+  // On the first machine, this is known after the first start. 0 on the others.
+  uint64_t cluster_id() const { return options_.placement.cluster_id; }
+
+  // Null unless this PD leads.
+  std::shared_ptr<pd::PlacementDriver> driver() {
+    return is_up() ? running_->member->driver() : nullptr;
+  }
+
+  // The PD must be up.
+  uint64_t term() { return running_->member->GetMembers()->term(); }
 
   // Makes the date of the machine jump.
   void JumpClock(int64_t millis);
@@ -43,20 +57,17 @@ class PdHost {
  private:
   // The parts of the process, in the order of their construction.
   struct Process : Machine::Process {
-    using Machine::Process::Process;
+    explicit Process(Machine& machine);
 
-    std::unique_ptr<pd::PlacementDriver> pd = {};
-    std::unique_ptr<pd::Service> service = {};
+    SimMemberNetwork network;
+    std::unique_ptr<pd::Member> member = {};
   };
 
-  void Tick();
+  void TickMember();
+  void TickDriver();
 
   Machine machine_;
-  const std::vector<Region> regions_;
-  const std::optional<absl::Duration> gc_lag_;
-  const std::optional<absl::Duration> down_after_;
-  const absl::Duration merge_after_;
-  uint64_t cluster_id_ = 0;
+  pd::MemberOptions options_;
   std::unique_ptr<Process> running_;
 };
 

@@ -1,10 +1,21 @@
 #include "tests/simulation/cluster/sim_network.h"
 
+#include <type_traits>
+
 namespace nokv::simulation {
 namespace {
 
 constexpr absl::Duration kPdTimeout = absl::Seconds(3);
 constexpr absl::Duration kCopyTimeout = absl::Seconds(13);  // Then keep-alive finds a lost call.
+
+pd::Done<pd::v1::TsoResponse> Watched(const Services& services,
+                                      pd::Done<pd::v1::TsoResponse> answer) {
+  return [watch = services.watch_timestamps(),
+          answer = std::move(answer)](absl::StatusOr<pd::v1::TsoResponse> response) {
+    if (response.ok()) watch(*response);
+    answer(std::move(response));
+  };
+}
 
 }  // namespace
 
@@ -34,26 +45,29 @@ void SimCopyClient::Ask(const std::string& address, raft::v1::CopyRequest reques
 template <typename Request, typename Response>
 void SimPdClient::Ask(void (pd::Service::*method)(Request, pd::Reply<Response>), Request request,
                       pd::Done<Response> done) {
+  const std::string& address =
+      services_.pd_addresses[(host_ + changes_) % services_.pd_addresses.size()];
   calls_.Call<Response>(
-      host_, kPdAddress, kPdTimeout,
-      [&services = services_, method, request = std::move(request)](pd::Done<Response> answer) {
-        if (services.pd != nullptr) (services.pd->*method)(request, std::move(answer));
+      host_, address, kPdTimeout,
+      [&services = services_, address, method,
+       request = std::move(request)](pd::Done<Response> answer) {
+        const auto member = services.pds.find(address);
+        if (member == services.pds.end()) return;
+        if constexpr (std::is_same_v<Response, pd::v1::TsoResponse>) {
+          if (services.watch_timestamps) answer = Watched(services, std::move(answer));
+        }
+        member->second->Call(method, request, std::move(answer));
       },
-      std::move(done));
+      [this, changes = changes_, done = std::move(done)](absl::StatusOr<Response> response) {
+        const absl::Status& status = response.status();
+        const bool has_failed = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+        if (has_failed && changes == changes_) ++changes_;
+        done(std::move(response));
+      });
 }
 
 void SimPdClient::Tso(pd::v1::TsoRequest request, pd::Done<pd::v1::TsoResponse> done) {
-  using Response = pd::v1::TsoResponse;
-  calls_.Call<Response>(
-      host_, kPdAddress, kPdTimeout,
-      [&services = services_, request](pd::Done<Response> answer) {
-        if (services.pd == nullptr) return;
-        services.pd->Tso(request, [&services, answer](absl::StatusOr<Response> response) {
-          if (response.ok() && services.on_timestamps) services.on_timestamps(*response);
-          answer(std::move(response));
-        });
-      },
-      std::move(done));
+  Ask(&pd::Service::Tso, std::move(request), std::move(done));
 }
 
 void SimPdClient::StoreHeartbeat(pd::v1::StoreHeartbeatRequest request,

@@ -12,16 +12,21 @@
 #include "percolator/client/routing/timer.h"
 #include "proto/raft.pb.h"
 #include "tests/simulation/cluster/call_network.h"
+#include "tests/simulation/cluster/sim_member_network.h"
 #include "tests/simulation/event_queue.h"
 
 #include <absl/time/time.h>
 
+#include <cstddef>
 #include <functional>
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace nokv::simulation {
+
+inline constexpr char kPdAddress[] = "pd1";
 
 // The services that currently run at the addresses of the cluster.
 struct Services {
@@ -32,11 +37,12 @@ struct Services {
 
   std::map<std::string, Submit> stores;
   std::map<std::string, Copy> copies;  // Of regions, for other stores.
-  pd::Service* pd = nullptr;
-  std::function<void(const pd::v1::TsoResponse&)> on_timestamps = {};  // Gets all timestamps of PD.
-};
+  RunningMembers pds;
+  std::vector<std::string> pd_addresses = {kPdAddress};  // Also of those that are down.
 
-inline constexpr char kPdAddress[] = "driver";
+  // Called when a member of PD gets a call for timestamps. The result gets the response.
+  std::function<std::function<void(const pd::v1::TsoResponse&)>()> watch_timestamps = {};
+};
 
 class SimKvNetwork final : public client::KvNetwork {
  public:
@@ -53,6 +59,7 @@ class SimKvNetwork final : public client::KvNetwork {
   uint64_t next_id_ = 0;
 };
 
+// Calls one member of PD until a call fails, and then the next one.
 class SimPdClient : public pd::PdClient {
  public:
   SimPdClient(CallNetwork& calls, const Services& services, HostId host)
@@ -85,6 +92,7 @@ class SimPdClient : public pd::PdClient {
   CallNetwork& calls_;
   const Services& services_;
   const HostId host_;
+  size_t changes_ = 0;  // Of the member that is called.
 };
 
 // Asks other stores for copies of regions.

@@ -21,8 +21,10 @@ namespace nokv::simulation {
 
 struct World {
   explicit World(uint64_t seed) : queue(seed), network(queue, {}), calls(queue, network) {
-    services.on_timestamps = [this](const pd::v1::TsoResponse& given) {
-      oracle.SawTimestamps(given.first_timestamp(), given.count());
+    services.watch_timestamps = [this] {
+      return [this, before = oracle.last_timestamp()](const pd::v1::TsoResponse& given) {
+        oracle.SawTimestamps(given.first_timestamp(), given.count(), before);
+      };
     };
   }
 
@@ -64,9 +66,10 @@ struct World {
   std::map<StoreId, std::string> addresses = {};  // Of all stores that have ever started.
 };
 
-// Host IDs: the administrator is 98, PD is 99, stores begin at 1, clients at 101.
+// Host IDs: the administrator is 98, stores begin at 1, PDs at 91, clients at 101.
 inline constexpr HostId kAdministratorHost = 98;
-inline constexpr HostId kDriverHost = 99;
+
+constexpr HostId PdHostId(uint64_t pd) { return 90 + pd; }
 
 constexpr HostId StoreHostId(uint64_t store) { return store; }
 
