@@ -234,8 +234,8 @@ class Silences(Case):
     def inject(self, kind):
         """Heals the fault only when all regions serve through all gateways. Returns the longest
         pause of writes, during the fault or after it."""
+        begin = time.monotonic()  # On a busy machine, the election may end before all rules are set.
         with kind(self.cluster, self.rng) as what:
-            begin = time.monotonic()
             self.tell(what)
             self.wait_until_served(FAULT_SECONDS)
         healed = time.monotonic()
