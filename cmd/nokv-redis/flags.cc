@@ -71,7 +71,8 @@ void DescribeCluster(CLI::App& app, Words& words) {
 void DescribeDiscovery(CLI::App& app, Words& words) {
   app.add_option("--advertise-addr", words.advertised_address,
                  "Address at which clients reach this gateway, for the replies to SENTINEL and "
-                 "CLUSTER. Default: --addr")
+                 "CLUSTER. Default: --addr. For 0.0.0.0 it is the address from which PD is "
+                 "reached, or without a remote PD the one that the client has used")
       ->type_name("HOST:PORT");
   app.add_option("--sentinel-name", words.sentinel_name,
                  "Name of the master that clients of Redis Sentinel ask for")

@@ -49,6 +49,13 @@ struct Block {
   std::vector<SubscriptionChange> subscription_changes;  // Made by the latest run of EXEC.
 };
 
+// What a client in cluster mode has shown or learned about another gateway.
+struct Referral {
+  uint64_t shard = 0;  // Shard::since_version.
+  int slot = -1;       // The slot of the MOVED that named the gateway; -1: there was none.
+  uint64_t moved_ms = 0;
+};
+
 struct Session {
   uint64_t id = 0;
   int file_descriptor = -1;
@@ -91,6 +98,12 @@ struct Session {
   size_t prefix_bytes = 0;        // The memory for its tracked prefixes (tracking.h).
   bool is_follower = false;       // Another gateway, which gets all messages.
   uint64_t gateway_id = 0;        // If the client is another gateway: its ID.
+
+  // For cluster mode (command/referrals.h).
+  uint64_t roster_version = 0;  // When the client connected.
+  std::vector<Referral> referrals;
+  int scan_start_slot = 0;  // The slots with which its last SCAN began.
+  int scan_end_slot = 0;
 
   std::string output;     // Replies that are not sent yet.
   std::string postponed;  // Commands that wait for the next batch, encoded in RESP.

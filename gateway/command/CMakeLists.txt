@@ -2,8 +2,8 @@
 nokv_library(gateway_command
   SOURCES
     arguments.cc basic_family.cc blocking.cc dispatch.cc elements.cc host.cc key_events.cc
-    key_specs.cc key_traffic.cc memory_budget.cc objects.cc pop_request.cc scan_options.cc
-    shown_words.cc strings.cc table.cc trace.cc write_check.cc
+    key_specs.cc key_traffic.cc memory_budget.cc objects.cc pop_request.cc referrals.cc
+    scan_options.cc shown_words.cc strings.cc table.cc trace.cc write_check.cc
     admin/argument_syntax.cc admin/command_commands.cc admin/command_tips.cc admin/docs_command.cc
     admin/get_keys_command.cc admin/info_command.cc admin/latency_commands.cc
     admin/memory_commands.cc admin/server_commands.cc admin/server_family.cc

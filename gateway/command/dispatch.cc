@@ -6,6 +6,7 @@
 #include "gateway/command/host.h"
 #include "gateway/command/key_events.h"
 #include "gateway/command/key_traffic.h"
+#include "gateway/command/referrals.h"
 #include "gateway/command/trace.h"
 #include "gateway/resp/integer.h"
 
@@ -105,18 +106,12 @@ bool AdmitWrites(Call& call, const Command& command) {
   return false;
 }
 
-// Replies with MOVED and returns true if the command has a key, and this gateway has left its slots
-// to others. A command that has begun here also ends here.
+// Replies with MOVED and returns true if the client must send the command to another gateway.
 bool Redirect(Call& call, const Command& command) {
-  const GatewayRoster& roster = call.host.roster;
-  if (!roster.own().is_leaving || !call.host.is_in_cluster_mode() || call.is_repeated) return false;
-  const KeyPlaces places = PlacesOfKeys(command, call.arguments);
-  if (places.first >= places.end) return false;
-  const int slot = backend::SlotOf(call.arguments[places.first]);
-  const GatewayCard& owner = roster.OwnerOf(slot);
-  if (owner.HasAddressOf(roster.own())) return false;
-  Reject(call, command, fmt::format("MOVED {} {}:{}", slot, owner.host, owner.port));
-  return true;
+  if (!call.host.is_in_cluster_mode()) return false;
+  const std::string error = RedirectionOf(call, command);
+  if (!error.empty()) Reject(call, command, error);
+  return !error.empty();
 }
 
 void Enqueue(Call& call, const Command& command) {

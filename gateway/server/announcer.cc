@@ -12,7 +12,7 @@ namespace nokv::server {
 namespace {
 
 constexpr size_t kCardTexts = 4;
-constexpr size_t kCardNumbers = 5;
+constexpr size_t kCardNumbers = 7;
 
 }  // namespace
 
@@ -30,6 +30,8 @@ std::string EncodeCard(const command::GatewayCard& card) {
   writer.BulkInteger(static_cast<int64_t>(card.term));
   writer.BulkInteger(card.is_in_cluster_mode ? 1 : 0);
   writer.BulkInteger(card.is_leaving ? 1 : 0);
+  writer.BulkInteger(card.has_cluster ? 1 : 0);
+  writer.BulkInteger(card.has_any_host ? 1 : 0);
   return bytes;
 }
 
@@ -49,7 +51,9 @@ std::optional<command::GatewayCard> DecodeCard(std::span<const std::string_view>
                               .started_ms = numbers[1],
                               .term = numbers[2],
                               .is_in_cluster_mode = numbers[3] != 0,
-                              .is_leaving = numbers[4] != 0};
+                              .is_leaving = numbers[4] != 0,
+                              .has_cluster = numbers[5] != 0,
+                              .has_any_host = numbers[6] != 0};
 }
 
 std::string Announcer::Announce(uint64_t now_ms) {

@@ -1,9 +1,9 @@
 // Drives the roster (command/host/gateway_roster.h), and tells others what it has decided. Other
 // gateways get this gateway's card, and subscribers of `+switch-master` get each new master.
 //
-//   card = gateway ID SERVICE HOST PORT STARTED TERM CLUSTER-MODE LEAVING      a RESP array
+//   card = gateway ID SERVICE HOST PORT STARTED TERM CLUSTER-MODE LEAVING HAS-CLUSTER ANY-HOST
 //
-// Further words are ignored, so that newer gateways can send more.
+// It is a RESP array. Further words are ignored, so that newer gateways can send more.
 //
 // Thread-safety: none; the event loop's thread owns it.
 #pragma once

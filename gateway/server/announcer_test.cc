@@ -8,16 +8,22 @@ namespace nokv::server {
 namespace {
 
 TEST_CASE("the format of a gateway's card stays as it is", "[server]") {
-  const command::GatewayCard card{
-      .id = "i", .host = "h", .port = 1, .started_ms = 2, .term = 3, .is_leaving = true};
+  const command::GatewayCard card{.id = "i",
+                                  .host = "h",
+                                  .port = 1,
+                                  .started_ms = 2,
+                                  .term = 3,
+                                  .is_leaving = true,
+                                  .has_cluster = true};
   CHECK(EncodeCard(card) ==
-        "*9\r\n$7\r\ngateway\r\n$1\r\ni\r\n$4\r\nnokv\r\n$1\r\nh\r\n$1\r\n1\r\n$1\r\n2\r\n"
-        "$1\r\n3\r\n$1\r\n0\r\n$1\r\n1\r\n");
-  std::vector<std::string_view> words = {"gateway", "i", "nokv", "h", "1", "2", "3", "0", "1"};
+        "*11\r\n$7\r\ngateway\r\n$1\r\ni\r\n$4\r\nnokv\r\n$1\r\nh\r\n$1\r\n1\r\n$1\r\n2\r\n"
+        "$1\r\n3\r\n$1\r\n0\r\n$1\r\n1\r\n$1\r\n1\r\n$1\r\n0\r\n");
+  std::vector<std::string_view> words = {"gateway", "i", "nokv", "h", "1", "2",
+                                         "3",       "0", "1",    "1", "0"};
   CHECK(DecodeCard(words) == card);
   words.emplace_back("newer");
   CHECK(DecodeCard(words) == card);
-  CHECK_FALSE(DecodeCard(std::span(words).first(8)));
+  CHECK_FALSE(DecodeCard(std::span(words).first(10)));
   words[4] = GENERATE("65536", "-1", "x");
   CHECK_FALSE(DecodeCard(words));
 }
@@ -29,7 +35,8 @@ TEST_CASE("a card is sent when it changes and regularly, and a new master once",
   roster.SetOwn({.id = "A", .host = "a", .port = 1});
   roster.NoteList({2});
   roster.NoteCard(2, {.id = "B", .host = "b", .port = 2});
-  CHECK(announcer.Announce(1000) == EncodeCard(roster.own()));
+  const std::string first = announcer.Announce(1000);
+  CHECK(first == EncodeCard(roster.own()));
   CHECK_FALSE(announcer.IsDue(1001));
   CHECK(announcer.Announce(1100).empty());
   CHECK_FALSE(announcer.Announce(1000 + Announcer::kCardPeriodMs).empty());

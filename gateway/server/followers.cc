@@ -106,8 +106,16 @@ void Server::TellFollowers() {
 void Server::Announce() {
   const uint64_t now_ms = polled_nanos_ / 1'000'000;
   if (!announcer_.IsDue(now_ms)) return;
+  const bool was_cut_off = host_.roster.is_cut_off();
   SendToFollowers(announcer_.Announce(now_ms));
   DeliverMessages();
+  if (was_cut_off || !host_.roster.is_cut_off()) return;
+  // Most clients ask for the master again only when their connection ends.
+  log_("this gateway can't reach the cluster, but another one can; disconnecting the clients");
+  for (const auto& [id, connection] : connections_) {
+    if (!connection->is_follower) host_.clients.killed.push_back(id);
+  }
+  DropKilledClients();
 }
 
 void Server::SendToFollowers(std::string_view news) {

@@ -19,6 +19,10 @@ namespace {
 
 constexpr uint64_t kRetryMs = 500;
 constexpr uint64_t kPatienceMs = 3000;
+// The record of a killed gateway stays for 15 s, and its successor at that address refuses the
+// link.
+constexpr uint64_t kRefusalPatienceMs = 20'000;
+constexpr std::string_view kLinkRefused = "it has refused the link";
 constexpr size_t kLinkReadBytes = 256 << 10;
 constexpr size_t kInputBytesKept = 1 << 20;
 // If a peer's machine fails, the link is closed after about twice this time.
@@ -92,6 +96,7 @@ void PeerLinks::TellRoster(const std::vector<PeerGateway>& peers, std::string ow
   if (host_.roster.own().host.empty()) {
     command::GatewayCard own = host_.roster.own();
     own.host = std::move(own_host);
+    own.has_any_host = IsLoopback({.host = own.host, .port = own.port});
     host_.roster.SetOwn(std::move(own));
   }
   std::set<uint64_t> registered;
@@ -179,7 +184,7 @@ void PeerLinks::Parse(Link& link) {
     if (progress == resp::Progress::kNeedMore) break;
     if (progress == resp::Progress::kError) return Close(link, link.parser.error());
     // The peer refuses with an error reply, which looks like an inline command.
-    if (!words.empty() && words[0].starts_with('-')) return Close(link, "it has refused the link");
+    if (!words.empty() && words[0].starts_with('-')) return Close(link, kLinkRefused);
     if (!words.empty()) Apply(link, words);
     parsed += link.parser.consumed();
   }
@@ -252,7 +257,8 @@ void PeerLinks::Close(Link& link, std::string_view reason) {
 // Logs that a link is broken, but only after kPatienceMs: a gateway that was stopped is soon
 // removed from the list.
 void PeerLinks::TellFailure(Link& link) {
-  if (host_.now_ms() < link.failed_ms + kPatienceMs) return;
+  const uint64_t patience_ms = link.reason == kLinkRefused ? kRefusalPatienceMs : kPatienceMs;
+  if (host_.now_ms() < link.failed_ms + patience_ms) return;
   link.is_told = true;
   log_(fmt::format(
       "no connection to the gateway at {}, so clients here don't get the messages that are "

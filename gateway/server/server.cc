@@ -114,6 +114,8 @@ absl::Status Server::Run() {
   while (!is_stopping_.load()) RETURN_IF_ERROR(ServeOnce());
   RETURN_IF_ERROR(SendClientsAway());
   close(std::exchange(listener_, -1));
+  // Nothing reads the links from now on, so they would end each poll at once.
+  epoll_ctl(poller_, EPOLL_CTL_DEL, peers_.poller(), nullptr);
   while (!open_.empty()) {
     RETURN_IF_ERROR(Poll(static_cast<int>(kUpkeepPeriodMs)));
     FinishBatches();
@@ -314,6 +316,7 @@ bool Server::Admit(int descriptor) {
   const absl::StatusOr<HostAndPort> peer = ParseAddress(session.peer_address);
   connection->shares_processor = processors_ == 2 && peer.ok() && IsLoopback(*peer);
   session.connected_ms = session.active_ms = host_.now_ms();
+  session.roster_version = host_.roster.version();
   session.is_authenticated = host_.config.password.empty();
   host_.clients.sessions[id] = &session;
   connections_[id] = std::move(connection);

@@ -7,6 +7,7 @@ With NOKV_TEST_SCALE=long it ends five times as many gateways.
 Usage: redis_failover_test.py PROGRAMS [unittest arguments]
 """
 
+import logging
 import os
 import signal
 import time
@@ -23,6 +24,8 @@ try:
     import redis
 except ImportError:
     redis_server.skip("python3-redis is not installed")
+
+logging.getLogger("redis.cluster").disabled = True  # It logs each error that it handles.
 
 ROUNDS = 5 if os.environ.get("NOKV_TEST_SCALE") == "long" else 1
 WRITERS = {"redis-py": [job_queues.PYTHON, "redis_py_writer.py"], "ioredis": ["node", "ioredis_writer.js"]}
@@ -271,16 +274,40 @@ class ClusterMode(TwoGateways):
         second.ask("SPUBLISH", "channel", "x")
         self.assertEqual(first.reply(), encode("smessage", "channel", "x"))
 
+    def lasting_client(self):
+        """Returns a client with the settings that the manual gives for redis-py 4.3.4."""
+        nodes = [redis.cluster.ClusterNode("127.0.0.1", port,
+                                           redis_connection=redis.Redis("127.0.0.1", port, decode_responses=True))
+                 for port in self.gateways]
+        client = redis.RedisCluster(startup_nodes=nodes, dynamic_startup_nodes=False)
+        self.addCleanup(client.close)
+        return client
+
     def test_clients_continue(self):
-        # Without MOVED, clients don't learn of a gateway that has returned. So each round has new ones.
+        client = self.lasting_client()
+        keys = {b"key-%d" % i for i in range(8)}
+        for key in keys:
+            client.set(key, 1)
+
+        def use_keys(gateways):
+            self.assertEqual([client.get(key) for key in keys], [b"1"] * len(keys))
+            self.assertEqual(len(client.get_primaries()), gateways)
+
+        def list_keys():
+            self.assertEqual(set(client.scan_iter(match="key-*", count=1000)), keys)
+            self.assertEqual(set(client.keys("key-*", target_nodes=client.PRIMARIES)), keys)
+
+        self.start_writers("cluster")
         for sig in (signal.SIGKILL, signal.SIGTERM) * ROUNDS:
-            self.assertEqual(self.cluster.ask("FLUSHALL"), b"+OK\r\n")
-            self.writers = []
-            self.start_writers("cluster")
             ended = self.master()
-            self.end(ended, sig)
+            self.assertEqual(self.gateways[ended].stop(sig), 0 if sig == signal.SIGTERM else -sig)
+            use_keys(gateways=1)
+            self.wait_for_writes()
             self.start_again(ended)
-            self.check_writes()
+            list_keys()  # The client knows only the gateway that has stayed.
+            use_keys(gateways=2)
+            list_keys()
+        self.check_writes()
 
 
 class Embedded(cluster_case.Case):
@@ -299,6 +326,12 @@ class Embedded(cluster_case.Case):
         self.assertTrue(through_sentinel.set("key", "value"))
         self.assertEqual(redis.RedisCluster(host="127.0.0.1", port=port).get("key"), b"value")
         self.assertEqual(ask(port, *MASTER), b"*-1\r\n")
+
+    def test_sentinel_needs_the_password(self):
+        port = self.start("--requirepass", "secret")
+        self.assertEqual(ask(port, *MASTER), b"-NOAUTH Authentication required.\r\n")
+        sentinel = redis.Sentinel([("127.0.0.1", port)], sentinel_kwargs={"password": "secret"}, password="secret")
+        self.assertTrue(sentinel.master_for("nokv").set("key", "value"))
 
     def test_bad_flags_are_refused(self):
         for flag, value in (("--advertise-addr", "0.0.0.0:6380"), ("--advertise-addr", "host"),

@@ -5,9 +5,7 @@
 #pragma once
 
 #include "gateway/command/command.h"
-#include "gateway/command/host/gateway_roster.h"
-
-#include <string>
+#include "gateway/command/referrals.h"
 
 namespace nokv::command {
 
@@ -29,15 +27,5 @@ absl::Status SentinelMasters(Call& call);
 absl::Status SentinelMyId(Call& call);
 absl::Status SentinelReplicas(Call& call);
 absl::Status SentinelSentinels(Call& call);
-
-// Returns the host at which the client reaches the gateway. If this gateway doesn't know its own,
-// that is the one to which the client has connected.
-inline std::string HostFor(const Call& call, const GatewayCard& gateway) {
-  if (!gateway.host.empty()) return gateway.host;
-  const std::string& address = call.session.local_address;
-  std::string host = address.substr(0, address.rfind(':'));
-  std::erase_if(host, [](char letter) { return letter == '[' || letter == ']'; });
-  return host;
-}
 
 }  // namespace nokv::command

@@ -10,6 +10,7 @@ void AddSecondGateway(Client& client) {
   roster.SetOwn({.id = "A", .host = "a", .port = 1, .is_in_cluster_mode = true});
   roster.NoteList({2});
   roster.NoteCard(2, {.id = "B", .host = "b", .port = 2, .term = 5, .is_in_cluster_mode = true});
+  client.session.roster_version = roster.version();
 }
 
 TEST_CASE("SENTINEL names the master and the other gateways", "[command]") {
@@ -29,6 +30,9 @@ TEST_CASE("SENTINEL names the master and the other gateways", "[command]") {
 TEST_CASE("a gateway without a known host names the one that the client has used", "[command]") {
   Client client;
   client.host.roster.SetOwn({.port = 1});
+  if (GENERATE(false, true)) {
+    client.host.roster.SetOwn({.host = "127.0.0.1", .port = 1, .has_any_host = true});
+  }
   client.session.local_address = "[::1]:1";
   CHECK(client({"SENTINEL", "get-master-addr-by-name", "nokv"}) ==
         "*2\r\n$3\r\n::1\r\n$1\r\n1\r\n");
@@ -54,6 +58,8 @@ TEST_CASE("a gateway serves all keys, but lists only those of its slots", "[comm
   AddSecondGateway(client);
   REQUIRE(backend::SlotOf("bar") < 8192);
   CHECK(client({"MSET", "foo", "1", "bar", "2"}) == kOk);
+  CHECK(client({"DBSIZE"}) == ":2\r\n");  // The client has shown that it may not know b:2.
+  client.session.referrals.clear();
   std::string own = "bar";
   if (GENERATE(false, true)) {
     client.host.roster.SetOwn({.id = "A", .host = "c", .port = 1, .is_in_cluster_mode = true});
@@ -64,6 +70,21 @@ TEST_CASE("a gateway serves all keys, but lists only those of its slots", "[comm
   for (const std::string_view count : {"1", "10"}) {
     CHECK(client({"SCAN", "0", "COUNT", count}) == "*2\r\n$1\r\n0\r\n*1\r\n$3\r\n" + own + "\r\n");
   }
+}
+
+TEST_CASE("an older connection gets the keys of a new gateway until MOVED names it", "[command]") {
+  Client client;
+  CHECK(client({"MSET", "foo", "1", "bar", "2"}) == kOk);
+  AddSecondGateway(client);
+  client.session.roster_version = 0;
+  CHECK(client({"DBSIZE"}) == ":2\r\n");
+  CHECK_THAT(client({"SCAN", "0"}), Catch::Contains("foo"));
+  CHECK(client({"SET", "foo", "3"}) == "-MOVED 12182 b:2\r\n");
+  CHECK(client({"SET", "foo", "4"}) == "-MOVED 12182 b:2\r\n");
+  CHECK(client({"GET", "a"}) == kNil);  // Another slot of b:2.
+  CHECK(client({"DBSIZE"}) == ":1\r\n");
+  CHECK_THAT(client({"SCAN", "1"}), Catch::Contains("foo"));
+  CHECK_THAT(client({"SCAN", "0"}), !Catch::Contains("foo"));
 }
 
 TEST_CASE("a gateway that leaves redirects commands with keys, and doesn't run them", "[command]") {

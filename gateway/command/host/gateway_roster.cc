@@ -28,7 +28,7 @@ void GatewayRoster::SetOwn(GatewayCard own) {
 }
 
 void GatewayRoster::Leave() {
-  own_.is_leaving = true;
+  has_left_ = own_.is_leaving = true;
   Decide();
 }
 
@@ -57,7 +57,15 @@ void GatewayRoster::NoteClosed(uint64_t peer) {
 }
 
 void GatewayRoster::Advance(uint64_t elapsed_ms) {
-  now_ms_ += std::min(elapsed_ms, kRosterStepMsMax);
+  const uint64_t step_ms = std::min(elapsed_ms, kRosterStepMsMax);
+  now_ms_ += step_ms;
+  own_.has_cluster = first_list_ms_ && now_ms_ < last_list_ms_ + kSilenceMs;
+  const bool is_behind =
+      !own_.has_cluster && std::any_of(peers_.begin(), peers_.end(), [this](const auto& item) {
+        return item.second.card.has_cluster && Serves(item.first, item.second);
+      });
+  behind_ms_ = is_behind ? behind_ms_ + step_ms : 0;
+  own_.is_leaving = has_left_ || is_cut_off();
   Decide();
 }
 
@@ -68,11 +76,11 @@ SlotRange GatewayRoster::OwnSlots() const {
   return {};
 }
 
-const GatewayCard& GatewayRoster::OwnerOf(int slot) const {
+const Shard& GatewayRoster::ShardOf(int slot) const {
   for (const Shard& shard : shards_) {
-    if (shard.slots.Contains(slot)) return shard.gateway;
+    if (shard.slots.Contains(slot)) return shard;
   }
-  return own_;
+  return shards_.back();
 }
 
 bool GatewayRoster::Serves(uint64_t id, const Peer& peer) const {
@@ -118,15 +126,19 @@ void GatewayRoster::Decide() {
 }
 
 void GatewayRoster::DivideSlots() {
-  shards_.clear();
+  const std::vector<Shard> before = std::exchange(shards_, {});
   for (const GatewayCard& card : serving_) {
     if (card.is_in_cluster_mode) shards_.push_back({.slots = {}, .gateway = card});
   }
   if (shards_.empty()) shards_.push_back({.slots = {}, .gateway = own_});
   const auto count = static_cast<int>(shards_.size());
   for (int i = 0; i < count; ++i) {
-    shards_[static_cast<size_t>(i)].slots = {.start = backend::kSlots * i / count,
-                                             .end = backend::kSlots * (i + 1) / count};
+    Shard& shard = shards_[static_cast<size_t>(i)];
+    shard.slots = {.start = backend::kSlots * i / count, .end = backend::kSlots * (i + 1) / count};
+    const auto old = std::find_if(before.begin(), before.end(), [&](const Shard& other) {
+      return other.gateway.HasAddressOf(shard.gateway);
+    });
+    shard.since_version = old == before.end() ? ++version_ : old->since_version;
   }
 }
 

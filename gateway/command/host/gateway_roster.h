@@ -6,6 +6,9 @@
 // highest term, and among equals the oldest one. Only the master has a term. It takes one above all
 // that it has seen, so a gateway that returns finds a higher term than its own.
 //
+// A gateway that can't read the list of gateways while a peer can is *cut off*. It counts as
+// leaving until that ends. If all have lost the cluster, nothing changes.
+//
 // This is no consensus. Gateways that can't hear each other name different masters, and that harms
 // nobody, because each of them serves all keys.
 //
@@ -31,6 +34,9 @@ struct GatewayCard {
   uint64_t term = 0;        // 0: it doesn't claim to be the master.
   bool is_in_cluster_mode = false;
   bool is_leaving = false;
+  bool has_cluster = false;  // It has lately read the list of gateways.
+  // `host` is a loopback address, but the gateway listens on all addresses of this machine.
+  bool has_any_host = false;
 
   bool HasAddressOf(const GatewayCard& other) const {
     return host == other.host && port == other.port;
@@ -52,12 +58,17 @@ struct SlotRange {
 struct Shard {
   SlotRange slots;
   GatewayCard gateway;
+  uint64_t since_version = 0;  // The roster's version when this address got slots. Unique.
 };
 
 class GatewayRoster {
  public:
   // A gateway is gone if nothing has come from it for this time.
   static constexpr uint64_t kSilenceMs = 2500;
+
+  // A gateway is cut off after it has lacked the cluster for this time while a peer had it.
+  // Gateways notice the start and the end of a common outage some seconds apart.
+  static constexpr uint64_t kCutOffMs = 5000;
 
   GatewayRoster() { Decide(); }
 
@@ -94,7 +105,10 @@ class GatewayRoster {
   // Empty if this gateway has left its slots to others.
   SlotRange OwnSlots() const;
 
-  const GatewayCard& OwnerOf(int slot) const;
+  const Shard& ShardOf(int slot) const;
+
+  // Only Advance() changes this.
+  bool is_cut_off() const { return behind_ms_ >= kCutOffMs; }
 
   uint64_t highest_term() const { return highest_term_; }
 
@@ -119,6 +133,8 @@ class GatewayRoster {
   std::optional<uint64_t> first_list_ms_;  // Since the start, or since the cluster is back.
   uint64_t last_list_ms_ = 0;
   uint64_t highest_term_ = 0;
+  uint64_t behind_ms_ = 0;  // For how long a peer has had the cluster, and this gateway has not.
+  bool has_left_ = false;
 
   GatewayCard master_;
   std::vector<GatewayCard> serving_;

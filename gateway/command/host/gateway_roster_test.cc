@@ -125,6 +125,31 @@ TEST_CASE("a master whose record has expired is replaced, although it is heard",
   CHECK(gateways.Masters() == Ports{1, 1});
 }
 
+TEST_CASE("a gateway that alone has lost the cluster leaves until it is back", "[roster]") {
+  Gateways gateways(2);
+  gateways.without_cluster = {2};
+  gateways.Run(8000);
+  CHECK(gateways.rosters[2].is_cut_off());
+  CHECK(gateways.Masters() == Ports{1, 1});
+  CHECK(gateways.rosters[1].OwnSlots() == SlotRange{0, 16384});
+  gateways.without_cluster = {};
+  gateways.Run(300);
+  CHECK(gateways.Masters() == Ports{1, 1});
+  CHECK(gateways.rosters[1].serving().size() == 2);
+}
+
+TEST_CASE("nothing changes if all gateways lose the cluster, even seconds apart", "[roster]") {
+  Gateways gateways(2);
+  gateways.without_cluster = {2};
+  gateways.Run(3000);
+  gateways.without_cluster = {1, 2};
+  gateways.Run(30'000);
+  gateways.without_cluster = {2};
+  gateways.Run(3000);
+  CHECK(gateways.Masters() == Ports{2, 2});
+  CHECK(gateways.rosters[1].serving().size() == 2);
+}
+
 TEST_CASE("a gateway that leaves names others, unless it is the last one", "[roster]") {
   Gateways gateways(2);
   gateways.rosters[2].Leave();
@@ -153,7 +178,7 @@ TEST_CASE("each address in cluster mode gets an equal part of the slots", "[rost
   CHECK(gateways.rosters[1].OwnSlots() == SlotRange{0, 5461});
   CHECK(gateways.rosters[2].OwnSlots() == SlotRange{5461, 10922});
   CHECK(gateways.rosters[3].OwnSlots() == SlotRange{10922, 16384});
-  CHECK(gateways.rosters[1].OwnerOf(5461).port == 2);
+  CHECK(gateways.rosters[1].ShardOf(5461).gateway.port == 2);
 
   GatewayCard card = gateways.rosters[3].own();
   SECTION("a shared address") { card.port = 1; }

@@ -1,12 +1,13 @@
 // SCAN, KEYS, DBSIZE, RANDOMKEY.
 //
 // Clients of Redis Cluster send the first three to each gateway, and combine the replies. So in
-// cluster mode these commands see only the gateway's own slots.
+// cluster mode these commands see only some slots (SlotsToList()).
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/object_encoding.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
+#include "gateway/command/referrals.h"
 #include "gateway/command/scan_options.h"
 
 #include <algorithm>
@@ -23,7 +24,7 @@ constexpr SlotRange kAllSlots = {.start = 0, .end = backend::kSlots};
 constexpr size_t kCountedKeysPerPage = 16'000;
 
 SlotRange ListedSlots(const Call& call) {
-  return call.host.is_in_cluster_mode() ? call.host.roster.OwnSlots() : kAllSlots;
+  return call.host.is_in_cluster_mode() ? SlotsToList(call) : kAllSlots;
 }
 
 // As Keyspace::List(), but only for the keys in these slots.
@@ -56,7 +57,8 @@ absl::Status Scan(Call& call) {
   if (!cursor) return absl::OkStatus();
   const std::optional<ScanOptions> options = ReadScanOptions(call, 2);
   if (!options) return absl::OkStatus();
-  ASSIGN_OR_RETURN(backend::KeyPage page, ListIn(call, ListedSlots(call),
+  const SlotRange slots = call.host.is_in_cluster_mode() ? SlotsToScan(call, *cursor) : kAllSlots;
+  ASSIGN_OR_RETURN(backend::KeyPage page, ListIn(call, slots,
                                                  {.database = call.database,
                                                   .cursor = *cursor,
                                                   .keys_max = options->elements_max,

@@ -1,0 +1,89 @@
+#include "gateway/command/referrals.h"
+
+#include "gateway/backend/key_encoding.h"
+#include "gateway/command/host.h"
+
+#include <algorithm>
+
+namespace nokv::command {
+namespace {
+
+// MOVED is repeated for the slot during this time. Otherwise commands that the client has already
+// sent would overtake the redirected one.
+constexpr uint64_t kReferralMs = 1000;
+
+const Referral* FindReferral(const Session& session, const Shard& shard) {
+  for (const Referral& referral : session.referrals) {
+    if (referral.shard == shard.since_version) return &referral;
+  }
+  return nullptr;
+}
+
+// Notes that the client has sent a key of another gateway. Returns true if it must get MOVED.
+bool Refer(Call& call, const Shard& shard, int slot) {
+  Session& session = call.session;
+  if (call.is_in_block || call.is_executed || call.has_waited || !session.watched.empty()) {
+    return false;
+  }
+  if (const Referral* const known = FindReferral(session, shard)) {
+    return known->slot == slot && call.host.now_ms() < known->moved_ms + kReferralMs;
+  }
+  if (call.is_repeated) return false;
+  const bool is_news = shard.since_version > session.roster_version;
+  session.referrals.push_back(
+      {.shard = shard.since_version, .slot = is_news ? slot : -1, .moved_ms = call.host.now_ms()});
+  return is_news;
+}
+
+// Returns the smallest range that contains both.
+SlotRange SpanOfSlots(SlotRange a, SlotRange b) {
+  if (a.start == a.end) return b;
+  if (b.start == b.end) return a;
+  return {.start = std::min(a.start, b.start), .end = std::max(a.end, b.end)};
+}
+
+}  // namespace
+
+std::string HostFor(const Call& call, const GatewayCard& gateway) {
+  if (!gateway.host.empty() && !gateway.has_any_host) return gateway.host;
+  const std::string& address = call.session.local_address;
+  std::string host = address.substr(0, address.rfind(':'));
+  std::erase_if(host, [](char letter) { return letter == '[' || letter == ']'; });
+  return host;
+}
+
+std::string RedirectionOf(Call& call, const Command& command) {
+  const KeyPlaces places = PlacesOfKeys(command, call.arguments);
+  if (places.first >= places.end) return {};
+  const GatewayRoster& roster = call.host.roster;
+  const int slot = backend::SlotOf(call.arguments[places.first]);
+  const Shard& shard = roster.ShardOf(slot);
+  if (shard.gateway.HasAddressOf(roster.own())) return {};
+  // A command that has begun at a leaving gateway also ends there.
+  if (roster.own().is_leaving ? call.is_repeated : !Refer(call, shard, slot)) return {};
+  return fmt::format("MOVED {} {}:{}", slot, HostFor(call, shard.gateway), shard.gateway.port);
+}
+
+SlotRange SlotsToList(const Call& call) {
+  SlotRange slots = call.host.roster.OwnSlots();
+  for (const Shard& shard : call.host.roster.shards()) {
+    const Referral* const referral = FindReferral(call.session, shard);
+    const bool may_be_unknown = referral != nullptr
+                                    ? referral->slot < 0
+                                    : shard.since_version > call.session.roster_version;
+    if (may_be_unknown) slots = SpanOfSlots(slots, shard.slots);
+  }
+  return slots;
+}
+
+SlotRange SlotsToScan(Call& call, uint64_t cursor) {
+  Session& session = call.session;
+  const SlotRange slots = SlotsToList(call);
+  if (cursor == 0) {
+    session.scan_start_slot = slots.start;
+    session.scan_end_slot = slots.end;
+  }
+  return SpanOfSlots(slots, {.start = session.scan_start_slot, .end = session.scan_end_slot});
+}
+
+}  // namespace nokv::command
