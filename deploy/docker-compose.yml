@@ -8,6 +8,10 @@
 # If Docker was installed from Debian's package, the command is docker-compose instead of docker
 # compose. The file .env sets the name of the project, nokv.
 #
+# Clients on the host need the ports of all three PDs, so that any one may fail:
+#
+#   --pd-addr 127.0.0.1:2379,127.0.0.1:2380,127.0.0.1:2381
+#
 # Other machines can't reach the ports, because they are published only on the host's loopback
 # address. The data is stored in volumes. `down` keeps them, and `down --volumes` deletes them. When
 # Docker starts, for example after a reboot, it starts all containers that were not stopped by hand.
