@@ -144,6 +144,8 @@ class RelayedKvNetwork::Core final : public std::enable_shared_from_this<Core> {
     void* const tag = call->finish.Begin(loop_, call);
     if (tag == nullptr) return;
     if (std::string member = pd_address_(); member != stub_address_) {
+      // The old member may be silent. Its calls count as open attempts, and are sent again.
+      for (PdCall* const old : calls_) old->context.TryCancel();
       stub_ = relay::v1::Relay::NewStub(net::NewChannel(member, {}));
       stub_address_ = std::move(member);
     }
