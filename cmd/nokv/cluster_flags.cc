@@ -29,11 +29,16 @@ absl::StatusOr<absl::Duration> TimeOf(std::string_view flag, const std::string& 
   return duration;
 }
 
+absl::Status CheckPdAddresses(std::string_view list) {
+  const bool is_grpc_target = list.starts_with("dns:/") || list.starts_with("unix:");
+  return is_grpc_target ? absl::OkStatus() : config::CheckAddressList("--pd-addr", list);
+}
+
 absl::Status WithCluster(const ClusterFlags& flags,
                          const std::function<absl::Status(client::Connection& connection,
                                                           absl::Duration timeout)>& act) {
   ASSIGN_OR_RETURN(const absl::Duration timeout, TimeOf("--timeout", flags.timeout));
-  RETURN_IF_ERROR(config::CheckAddressList("--pd-addr", flags.pd_address));
+  RETURN_IF_ERROR(CheckPdAddresses(flags.pd_address));
   ASSIGN_OR_RETURN(
       const std::unique_ptr<client::Connection> connection,
       client::Connection::Open({.pd_address = flags.pd_address, .key_owner = flags.key_owner}));

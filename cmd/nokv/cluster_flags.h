@@ -26,6 +26,9 @@ void AddClusterFlags(CLI::App& command, ClusterFlags& flags);
 // Parses a duration. If `text` is invalid, returns InvalidArgument with the name of the flag.
 absl::StatusOr<absl::Duration> TimeOf(std::string_view flag, const std::string& text);
 
+// Checks the value of --pd-addr: a list of addresses, or one target in gRPC's own syntax.
+absl::Status CheckPdAddresses(std::string_view list);
+
 // Connects to the cluster and calls `act` with the connection and the timeout.
 absl::Status WithCluster(
     const ClusterFlags& flags,

@@ -1,6 +1,5 @@
 #include "cmd/nokv/pd_call.h"
 
-#include "cmd/config/address.h"
 #include "cmd/config/topology.h"
 #include "cmd/nokv/cluster_flags.h"
 #include "engine/base/clock.h"
@@ -8,6 +7,8 @@
 #include "proto/net/poller.h"
 
 #include <CLI/CLI.hpp>
+
+#include <string_view>
 
 namespace nokv::cli {
 
@@ -36,7 +37,7 @@ void AddPdFlags(CLI::App& command, PdFlags& flags) {
 
 absl::StatusOr<std::string> PdAddressOf(const PdFlags& flags) {
   if (!flags.pd_address.empty()) {
-    RETURN_IF_ERROR(config::CheckAddressList("--pd-addr", flags.pd_address));
+    RETURN_IF_ERROR(CheckPdAddresses(flags.pd_address));
     return flags.pd_address;
   }
   if (flags.config.empty()) return "127.0.0.1:2379";
@@ -63,8 +64,14 @@ absl::Status WithPdHint(const absl::Status& status) {
                     "if it is a store, correct --pd-addr; if PD has an older version, upgrade it "
                     "first: see docs/upgrade.md");
   }
-  if (absl::IsUnavailable(status) && StdView(status.message()).starts_with("PD has no majority")) {
+  // These refusals come from a member that runs, so its address is right.
+  const std::string_view refusal = absl::IsUnavailable(status) ? StdView(status.message()) : "";
+  if (refusal.starts_with("PD has no majority")) {
     return WithHint(status, "start the members that `nokv pd-member list` shows as silent");
+  }
+  if (refusal.starts_with("PD can't ") || refusal.starts_with("PD is starting") ||
+      refusal.starts_with("the PD at ")) {
+    return WithHint(status, "try again; if the error remains, see `nokv status` and PD's log");
   }
   if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) {
     return WithHint(UnavailableError("PD does not answer: {}", StdView(status.message())),
