@@ -141,7 +141,8 @@ TEST_CASE("clients of a single PD go on when it becomes three and then ends", "[
 
   v1::RemoveMemberRequest removal;
   removal.set_member_id(1);
-  busy.Insist(&PdClient::RemoveMember, removal);
+  // The leader refuses while it takes the other voter for silent.
+  AwaitThat([&] { return Await(busy.client, &PdClient::RemoveMember, removal).ok(); });
   AwaitThat([&] { return idle.members == 2; });
 }
 
