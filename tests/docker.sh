@@ -39,6 +39,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 unset NOKV_GATEWAY_OPTIONS
 old_commit=${1:-} old_files=
 nokv=${NOKV_PROGRAM:-build/cluster/bin/nokv}
+[[ -x $nokv ]] || { echo "docker.sh: there is no $nokv; use tests/run.sh docker" >&2; exit 2; }
 pds=127.0.0.1:2379,127.0.0.1:2380,127.0.0.1:2381
 port=6380  # Of the gateway that `expect` calls.
 healthy_seconds=180

@@ -223,8 +223,7 @@ class Upgrade(Case):
         self.tell_longest("two PDs joined", writers)
 
         # The old gateway and the old `nokv` know only the first PD, which now passes their calls on.
-        self.succeeds("pd-member", "transfer", self.member_id(2))
-        self.assertEqual(cluster.pd_leader(), 2)
+        self.let_pd_lead(2)
         self.let_work(clients)
         self.succeeds("region", "split", slot_border(1000))  # They need a new route, too.
         self.let_work(clients)
@@ -239,7 +238,7 @@ class Upgrade(Case):
         transactions.pd = new_client.pd = cluster.pd_address
         cluster.pd_flags = ["--pd-addr", cluster.pd_address]
         first = self.member_id(1)
-        self.succeeds("pd-member", "transfer", first)
+        self.let_pd_lead(1)
         self.let_work(clients)
         cluster.pd.kill()
         self.let_work(clients)
@@ -253,6 +252,13 @@ class Upgrade(Case):
         self.tell_longest("it was replaced", writers)
         self.stop_without_errors(clients)
         self.check_data(writers)
+
+    def let_pd_lead(self, number):
+        """On a busy machine, the member may look silent for a moment."""
+        member = self.member_id(number)
+        self.wait_for(f"PD {number} leads", lambda: (
+            self.nokv("pd-member", "transfer", member).returncode == 0 and
+            self.cluster.pd_leader() == number))
 
     def member_id(self, number):
         address = self.cluster.pd_addresses[number]
