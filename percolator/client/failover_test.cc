@@ -49,6 +49,17 @@ TEST_CASE("a stopped store's region is found after it has split or moved", "[cli
   REQUIRE(f.Get("b", absl::Seconds(1)) == "v");
 }
 
+TEST_CASE("a route from before the region got replicas hid the next leader", "[client]") {
+  Wide f;
+  const meta::v1::Region whole = f.world.regions[0].meta;
+  f.world.regions[0].meta.mutable_peers()->DeleteSubrange(1, 2);
+  f.Put("b", "v");
+  f.world.regions[0] = {.meta = whole, .leader_store = 2};
+  f.world.regions[0].meta.mutable_epoch()->set_conf_version(whole.epoch().conf_version() + 2);
+  SetFateOfStore1(f, Fate::kLost);
+  REQUIRE(f.Get("b", absl::Seconds(1)) == "v");
+}
+
 TEST_CASE("a slow leader keeps its command, even if a follower names another one", "[client]") {
   Wide f;
   f.Put("b", "v");

@@ -12,6 +12,7 @@ namespace nokv::client {
 namespace {
 
 constexpr absl::Duration kProbeTimeout = absl::Seconds(1);
+constexpr absl::Duration kRoutesInterval = absl::Milliseconds(500);
 
 // No version is as old as timestamp 1, so the answer is small.
 kv::v1::Command ProbeOf(const Target& target, uint64_t cluster_id) {
@@ -66,23 +67,47 @@ void LeaderSearch::ProbeLate() {
     if (attempt.late_nanos > now_nanos) break;
     late[attempt.suspect()] = &attempt;
   }
+  const bool asks_pd = !late.empty() && now_nanos >= next_routes_nanos_;
+  if (asks_pd) next_routes_nanos_ = environment_.DeadlineAfter(kRoutesInterval);
   auto next = late.upper_bound(last_probed_);
   for (size_t i = 0; i < std::min(late.size(), kRegionsPerIntervalMax); ++i, ++next) {
     if (next == late.end()) next = late.begin();
     last_probed_ = next->first;
     const Attempt& attempt = *next->second;
-    for (const meta::v1::Peer& peer : attempt.region->peers()) {
+    if (asks_pd) AskPd(*attempt.region);
+    const std::optional<Target> cached = cache_.Find(attempt.region->start_key());
+    const auto& region = cached.has_value() ? cached->region : attempt.region;
+    for (const meta::v1::Peer& peer : region->peers()) {
       const bool is_voter = peer.role() != meta::v1::PEER_ROLE_LEARNER;
-      if (is_voter && peer.store_id() != attempt.store_id) Probe(attempt, peer);
+      if (is_voter && peer.store_id() != attempt.store_id) Probe(attempt, region, peer);
     }
   }
 }
 
-void LeaderSearch::Probe(const Attempt& late, const meta::v1::Peer& peer) {
+// Takes only a newer epoch from PD. The cache may know the leader better.
+void LeaderSearch::AskPd(const meta::v1::Region& region) {
+  using Response = absl::StatusOr<pd::v1::GetRegionByKeyResponse>;
+  pd::v1::GetRegionByKeyRequest request;
+  request.set_cluster_id(environment_.cluster_id);
+  request.set_key(region.start_key());
+  const auto take = [this](const Response& response) {
+    if (!response.ok() || !IsUsable(response->route().region())) return;
+    const pd::v1::Route& route = response->route();
+    for (const meta::v1::Store& store : route.stores()) {
+      if (!store.address().empty()) cache_.SetAddress(store.id(), store.address());
+    }
+    if (!cache_.Has(route.region())) cache_.Insert(route.region(), route.leader_peer_id());
+  };
+  environment_.dependencies.pd.GetRegionByKey(std::move(request),
+                                              environment_.gate->Wrap<Response>(take));
+}
+
+void LeaderSearch::Probe(const Attempt& late, const std::shared_ptr<const meta::v1::Region>& region,
+                         const meta::v1::Peer& peer) {
   using Reply = absl::StatusOr<kv::v1::CommandResult>;
   std::optional<std::string> address = cache_.AddressOf(peer.store_id());
   if (!address.has_value()) return;
-  const Target asked{.region = late.region, .peer = peer, .address = *std::move(address)};
+  const Target asked{.region = region, .peer = peer, .address = *std::move(address)};
   // The answer says nothing about later attempts: by then their store may lead again.
   const auto take = [this, asked, suspect = late.suspect(),
                      last_attempt = last_attempt_](const Reply& reply) {

@@ -6,6 +6,8 @@
 // value. The attempt is abandoned only if one of them serves the probe, and so leads the region, or
 // shows that the route is outdated. A probe also makes a sleeping region elect its next leader.
 //
+// The cached route may lack the voters that were added since, so PD is asked for it too.
+//
 // Thread-safety: none; used only under the client's lock (gate.h).
 #pragma once
 
@@ -59,7 +61,9 @@ class LeaderSearch {
 
   void Arm();
   void ProbeLate();
-  void Probe(const Attempt& late, const meta::v1::Peer& peer);
+  void AskPd(const meta::v1::Region& region);
+  void Probe(const Attempt& late, const std::shared_ptr<const meta::v1::Region>& region,
+             const meta::v1::Peer& peer);
   bool Learn(const Target& asked, const kv::v1::CommandResult& result);
   void AbandonUpTo(uint64_t last_attempt, const Suspect& suspect);
 
@@ -69,6 +73,7 @@ class LeaderSearch {
   std::map<uint64_t, Attempt> attempts_;  // By ID, and so by age.
   uint64_t last_attempt_ = 0;
   Suspect last_probed_;
+  uint64_t next_routes_nanos_ = 0;  // When PD may be asked again.
   bool is_armed_ = false;
 };
 
