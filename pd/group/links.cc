@@ -79,6 +79,7 @@ void Links::EndCall(raft::PeerId id, bool has_failed) {
   if (at == links_.end()) return;
   Link& link = at->second;
   link.is_calling = false;
+  link.is_reachable = !has_failed;
   if (!has_failed) return;
   link.has_failed = true;
   link.queue.clear();

@@ -22,8 +22,9 @@ namespace nokv::pd {
 
 struct Link {
   std::string address = {};
-  uint64_t heard_ms = 0;    // When its last parcel came. Before the first: when the link began.
-  bool has_failed = false;  // A call has failed since then.
+  uint64_t heard_ms = 0;      // When its last parcel came. Before the first: when the link began.
+  bool has_failed = false;    // A call has failed since then.
+  bool is_reachable = false;  // Our last call has succeeded. Its own calls don't show that.
   // From its last parcel.
   std::optional<int64_t> clock_offset_ms = {};  // Its wall clock minus our monotonic clock.
   raft::Index applied = 0;

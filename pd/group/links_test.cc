@@ -36,6 +36,14 @@ TEST_CASE_METHOD(ThreeLinks, "a silent leader is called sooner than others", "[p
   CHECK(links.Running(300) == std::set<raft::PeerId>{1, 3});
 }
 
+TEST_CASE_METHOD(ThreeLinks, "a member with a wrong address counted as reachable", "[pd][links]") {
+  links.EndCall(2, true);
+  Hear(2, 0, 0);
+  CHECK_FALSE(links.Find(2)->is_reachable);
+  links.EndCall(2, false);
+  CHECK(links.Find(2)->is_reachable);
+}
+
 TEST_CASE_METHOD(ThreeLinks, "messages for a member that takes none are dropped", "[pd][links]") {
   size_t queued = 0;
   while (links.Queue({.to = 2})) REQUIRE(++queued < 1000);

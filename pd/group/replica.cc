@@ -295,8 +295,9 @@ GroupView Replica::View() const {
       .roster = roster_, .leader = raft_->id(), .running = links_.Running(now_.monotonic_ms)};
   for (const raft::Progress& peer : raft_->progress()) {
     const Link* const link = links_.Find(peer.id);
-    const bool keeps_up = peer.match > 0 && peer.match + kCaughtUpEntries >= raft_->committed() &&
-                          (link == nullptr || link->write_ms < kSlowWriteMs / 2);
+    const bool keeps_up =
+        peer.match > 0 && peer.match + kCaughtUpEntries >= raft_->committed() &&
+        (link == nullptr || (link->is_reachable && link->write_ms < kSlowWriteMs / 2));
     if (keeps_up && view.running.contains(peer.id)) view.caught_up.insert(peer.id);
   }
   return view;

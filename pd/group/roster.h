@@ -27,8 +27,9 @@ inline constexpr size_t kMemberAddressBytesMax = 256;
 struct GroupView {
   v1::Roster roster = {};
   raft::PeerId leader = raft::kNobody;
-  std::set<raft::PeerId> running = {};    // Includes the leader.
-  std::set<raft::PeerId> caught_up = {};  // Running members that have nearly all of the log.
+  std::set<raft::PeerId> running = {};  // Includes the leader.
+  std::set<raft::PeerId> caught_up =
+      {};  // Those that it can call, and that have nearly all of the log.
 };
 
 struct NothingToDo {};
