@@ -131,7 +131,8 @@ absl::Status ShowStatus(const PdFlags& flags) {
   }
   if (!status.ok()) {
     const std::string why =
-        fmt::format("PD at {} does not answer, so nothing can be written", places.pd_address);
+        fmt::format("PD at {} does not answer; while no member of PD runs, nothing can be written",
+                    places.pd_address);
     PrintWithoutPd(flags, places, {why}, members, std::min(timeout, kConnectTimeMax));
     return UnavailableError("{}: {}\nstart PD, or correct its address (--pd-addr)", why,
                             StdView(status.status().message()));

@@ -207,8 +207,12 @@ std::vector<std::string> StatusProblems(const StatusResponse& status,
 std::string StatusText(const StatusResponse& status, const std::string& pd_address,
                        const MembersResponse& members) {
   const bool is_group = members.members_size() > 1;
-  const std::string pd = is_group ? fmt::format("member {} of PD has led", members.leader_id())
-                                  : fmt::format("PD at {} is up", pd_address);
+  std::string pd = fmt::format("PD at {} is up", pd_address);
+  if (is_group) {
+    pd = fmt::format("member {} of PD has led", members.leader_id());
+  } else if (members.members_size() == 1 && pd_address.find(',') != std::string::npos) {
+    pd = fmt::format("PD's only member, at {}, is up", members.members(0).member().address());
+  }
   std::string text =
       fmt::format("cluster {:016x} of version {}, {}; {} for {}\n", status.cluster_id(),
                   status.cluster_version(), Counted(status.regions(), "region", "regions"), pd,
