@@ -11,6 +11,7 @@ import sys
 import time
 import unittest
 
+import cluster_history_faults as faults
 import cluster_processes as processes
 import redis_server
 
@@ -68,10 +69,14 @@ class TransactionClients(unittest.TestCase):
             for _ in range(kills):
                 time.sleep(2)
                 leader = self.cluster.stores[self.cluster.leader(region=1)]
-                leader.kill()
-                clients.stdin.write(".")
-                clients.stdin.flush()
-                time.sleep(2)
+                # The clients recognise a lost reply by its late answer, so the election must wait.
+                follower = next(each for each in self.cluster.stores.values() if each is not leader)
+                with faults.paused([follower]):
+                    leader.kill()
+                    clients.stdin.write(".")
+                    clients.stdin.flush()
+                    time.sleep(0.6)
+                time.sleep(1.4)
                 leader.start()
             told, _ = clients.communicate(timeout=TIMEOUT_SECONDS)
         print(f"{kills} leaders killed under load: {told}", end="")
