@@ -49,7 +49,7 @@ struct Block {
   std::vector<SubscriptionChange> subscription_changes;  // Made by the latest run of EXEC.
 };
 
-// What a client in cluster mode has shown or learned about another gateway.
+// A cluster-mode client's knowledge of another gateway.
 struct Referral {
   uint64_t shard = 0;  // Shard::since_version.
   int slot = -1;       // The slot of the MOVED that named the gateway; -1: there was none.

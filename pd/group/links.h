@@ -1,4 +1,4 @@
-// What a member knows about each other member, and the Raft messages that wait for it.
+// The state of each other member, and the Raft messages that wait for it.
 //
 // One call to a member runs at a time. The messages for a member leave with the next call to it, or
 // with the response to its next call. A member that has been silent for a moment gets a call

@@ -37,7 +37,7 @@ struct Moment {
   uint64_t wall_ms = 0;
 };
 
-// Who can answer calls.
+// The leader that can answer calls, or the reason why there is none.
 struct Leadership {
   raft::Term own_term = 0;  // Not 0 if this member leads, and has applied all earlier terms.
   std::string leader_address = {};  // Not empty if another member leads.

@@ -1,4 +1,4 @@
-// What a member has while it leads: a `PlacementDriver` that was loaded from the records, and the
+// The parts of a leading member: a `PlacementDriver` that was loaded from the records, and the
 // calls on it. Nothing of it is used in another term.
 //
 // A single PD has one term, whose driver writes to the disk itself.

@@ -24,7 +24,7 @@ namespace nokv::simulation {
 
 inline constexpr absl::Duration kClientTimeout = absl::Seconds(2);
 
-// What is in the directory of a member.
+// The contents of a member's directory.
 struct MemberDirectory {
   pd::SavedState saved = {};
   std::map<std::string, std::string> records = {};
