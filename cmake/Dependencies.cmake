@@ -21,6 +21,7 @@ if(NOKV_DAEMONS)
   set_target_properties(Lua::static PROPERTIES IMPORTED_LOCATION ${LUA_ARCHIVE}
     INTERFACE_INCLUDE_DIRECTORIES "${LUA_INCLUDE_DIRS}")
   pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
+  pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 endif()
 if(NOKV_CLUSTER)
   find_package(Protobuf REQUIRED)

@@ -25,6 +25,7 @@ COPY raftstore raftstore
 COPY pd pd
 COPY percolator percolator
 COPY gateway gateway
+COPY backup backup
 COPY cmd cmd
 RUN cmake --preset cluster -DNOKV_INSTALL=OFF \
     && cmake --build --preset cluster --target nokv nokv-config nokv-redis \

@@ -26,6 +26,7 @@ run_packages=(
   libspdlog-dev
   libssl-dev
   liburing-dev
+  libzstd-dev
   mold
   nlohmann-json3-dev
   prometheus-cpp-dev

@@ -83,6 +83,14 @@ class PdClient {
     done(UnimplementedError("this client does not support hot keys"));
   }
 
+  virtual void SetRestore(v1::SetRestoreRequest /*request*/, Done<v1::SetRestoreResponse> done) {
+    done(UnimplementedError("this client does not support restores"));
+  }
+
+  virtual void NoteBackup(v1::NoteBackupRequest /*request*/, Done<v1::NoteBackupResponse> done) {
+    done(UnimplementedError("this client does not report backups"));
+  }
+
   // --- PD's members. An older PD answers Unimplemented, and so do the defaults for fake clients.
   virtual void GetMembers(v1::MembersRequest /*request*/, Done<v1::MembersResponse> done) {
     done(UnimplementedError("this client does not know PD's members"));

@@ -78,6 +78,8 @@ struct ClientOptions {
   absl::Duration attempt_timeout = absl::Seconds(3);
   size_t operations_max = 64 << 10;  // Concurrent operations; more are refused.
   size_t regions_max = 64 << 10;     // Cached routes.
+  // Only for the program that restores a cluster: the ID with which it has closed the cluster.
+  uint64_t restore_id = 0;
 };
 
 struct Value {
@@ -211,6 +213,9 @@ struct KeyPlace {
 inline bool IsUndetermined(const absl::Status& status) {
   return status.code() == absl::StatusCode::kUnknown;
 }
+
+// Whether `status` means that the cluster is closed, because a restore or an import is not complete.
+bool IsBeingRestored(const absl::Status& status);
 
 class Client {
  public:

@@ -26,6 +26,7 @@ struct ConnectionOptions {
   std::string pd_address;
   // kSystem also allows keys that begin with byte FF. Only parts of NoKV itself use them.
   mvcc::KeyOwner key_owner = mvcc::KeyOwner::kClient;
+  uint64_t restore_id = 0;  // See ClientOptions.
 };
 
 class Connection {

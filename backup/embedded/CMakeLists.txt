@@ -1,0 +1,1 @@
+# The library nokv::backup_embedded.

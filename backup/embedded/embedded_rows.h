@@ -1,0 +1,31 @@
+// Reads an embedded database as the rows that a cluster would have.
+//
+// Thread-safety: safe.
+#pragma once
+
+#include "backup/rows/progress.h"
+#include "backup/rows/row.h"
+#include "engine/db.h"
+
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+namespace nokv::backup {
+
+// Returns the state of the database at this call. `db` must outlive the result.
+absl::StatusOr<std::unique_ptr<RowSource>> RowsOf(DB& db);
+
+// Reads the whole database. FailedPrecondition names the content that a cluster can't hold.
+absl::Status CheckFitsCluster(DB& db, Progress& progress);
+
+// Returns a timestamp for RestoreOptions: no collection of the database has a higher ID.
+absl::StatusOr<uint64_t> HighestCollectionId(DB& db);
+
+// Appends the changes that give a cluster the present state of one key of the default column
+// family. A key that only an embedded database needs has none. The database must have been written
+// with the limits of a cluster (ImportOptions::is_for_cluster).
+absl::Status AppendRowChanges(DB& db, std::string_view key, std::vector<RowChange>* changes);
+
+}  // namespace nokv::backup

@@ -1,0 +1,43 @@
+// Stores an RDB file in an empty embedded database. Its memory doesn't depend on the file's size.
+//
+// Thread-safety: none.
+#pragma once
+
+#include "backup/import/unsupported.h"
+#include "backup/rows/progress.h"
+#include "engine/base/clock.h"
+#include "engine/db.h"
+#include "engine/vfs/file_system.h"
+#include "gateway/rdb/byte_source.h"
+
+#include <cstdint>
+#include <string>
+
+namespace nokv::backup {
+
+struct ImportOptions {
+  // The database goes to a cluster later, so its records must keep a cluster's limits.
+  bool is_for_cluster = false;
+  bool skips_unsupported = false;
+  uint64_t input_bytes = 0;  // For the progress. 0 if it is not known.
+  std::string scratch_directory = {};
+  vfs::FileSystem* files = nullptr;  // Null selects the machine's.
+  // Keys that have expired by this clock are left out. It should be the database's clock.
+  Clock* clock = nullptr;
+};
+
+struct ImportReport {
+  uint64_t keys = 0;
+  uint64_t expired_keys = 0;
+  uint64_t libraries = 0;
+  uint64_t stream_database = 0;  // The database that a master's commands use after this file.
+};
+
+// The data is durable when this returns OK. After an error, discard the database. Content that NoKV
+// doesn't support is added to `unsupported`. Without `skips_unsupported`, the import then only
+// reads on to find all of it, and fails with FailedPrecondition.
+absl::StatusOr<ImportReport> ImportRdb(command::ByteSource& input, DB& db,
+                                       const ImportOptions& options, Unsupported* unsupported,
+                                       Progress& progress);
+
+}  // namespace nokv::backup

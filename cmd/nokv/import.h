@@ -1,0 +1,35 @@
+// The flags and the parts that the forms of `nokv import` share.
+//
+// Thread-safety: none.
+#pragma once
+
+#include "backup/import/unsupported.h"
+#include "cmd/nokv/command.h"
+
+#include <nlohmann/json_fwd.hpp>
+
+#include <cstdint>
+#include <string>
+
+namespace nokv::cli {
+
+struct ImportFlags : CommonFlags {
+  std::string rdb;   // A file, or "-" for stdin.
+  std::string from;  // redis://[[USER]:PASSWORD@]HOST[:PORT]
+  bool follows = false;
+  bool skips_unsupported = false;
+  // PD's addresses, also if they come from --config. Empty if the target is `workdir`.
+  std::string pd_address;
+  // For a cluster: the directory of the embedded database through which the data passes.
+  std::string staging;
+  bool starts_over = false;
+  uint64_t bytes_per_second = 0;
+};
+
+// Runs `nokv import --from`.
+absl::Status ImportFromServer(const ImportFlags& flags, backup::Unsupported* unsupported);
+
+// Adds the field "unsupported" to the result of --json.
+void PutUnsupported(nlohmann::ordered_json& result, const backup::Unsupported& unsupported);
+
+}  // namespace nokv::cli
