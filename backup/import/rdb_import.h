@@ -10,10 +10,14 @@
 #include "engine/vfs/file_system.h"
 #include "gateway/rdb/byte_source.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
 namespace nokv::backup {
+
+// Keyspace::payload_bytes_max() of a cluster. It equals client::kValueBytesMax.
+inline constexpr size_t kClusterPayloadBytesMax = 6 << 20;
 
 struct ImportOptions {
   // The database goes to a cluster later, so its records must keep a cluster's limits.

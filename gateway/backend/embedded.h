@@ -40,6 +40,9 @@ class EmbeddedBackend final : public Backend {
   // Sets Keyspace::kept_bytes_max().
   void set_kept_bytes_max(size_t bytes) { changes_.set_kept_bytes_max(bytes); }
 
+  // Sets Keyspace::payload_bytes_max(), for a database whose rows go to a cluster later.
+  void set_payload_bytes_max(size_t bytes) { changes_.set_payload_bytes_max(bytes); }
+
   KeyCounts Counts(int database) const override;
 
   uint64_t expired_keys() const override { return expired_keys_.load(std::memory_order_relaxed); }

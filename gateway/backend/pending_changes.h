@@ -131,6 +131,10 @@ class PendingChanges final : public Keyspace {
 
   void set_kept_bytes_max(size_t bytes) { kept_bytes_max_ = bytes; }
 
+  size_t payload_bytes_max() const override { return payload_bytes_max_; }
+
+  void set_payload_bytes_max(size_t bytes) { payload_bytes_max_ = bytes; }
+
   size_t computed_bytes() const override { return arena_.size_bytes() + arena_.adopted_bytes(); }
 
   // Handles a due record of the expiry index: deletes the record, removes the object if it still
@@ -264,6 +268,7 @@ class PendingChanges final : public Keyspace {
   std::string scratch_;  // For AddEntry().
 
   size_t kept_bytes_max_ = kKeptBytesMax;
+  size_t payload_bytes_max_ = SIZE_MAX;
 };
 
 // Moves an iterator over objects past the records of collections. Returns false at the end.
