@@ -5,11 +5,13 @@ pkg_check_modules(CPP_HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
 
 # Code that needs no database, and has its own tests.
 nokv_library(cli_text
-  SOURCES expvar.cc layout.cc text.cc
+  SOURCES expvar.cc layout.cc progress_meter.cc text.cc
   DEPS nokv::base nlohmann_json::nlohmann_json
   PRIVATE_DEPS PkgConfig::CPP_HTTPLIB)
 
-nokv_test(nokv_cli_test SOURCES expvar_test.cc layout_test.cc text_test.cc DEPS nokv::cli_text)
+nokv_test(nokv_cli_test
+  SOURCES expvar_test.cc layout_test.cc progress_meter_test.cc text_test.cc
+  DEPS nokv::cli_text)
 
 if(NOT TARGET nokv::engine)
   return()
@@ -17,8 +19,8 @@ endif()
 
 nokv_binary(nokv
   SOURCES backup.cc checkpoint.cc command.cc compact.cc del.cc get.cc hot.cc hot_text.cc main.cc
-    manifest.cc redis_keys.cc scan.cc set.cc stats.cc verify.cc vlog.cc
-  DEPS nokv::daemon nokv::directory_owner nokv::engine nokv::gateway_backend nokv::vfs
+    manifest.cc progress_line.cc redis_keys.cc scan.cc set.cc stats.cc verify.cc vlog.cc
+  DEPS nokv::backup_rows nokv::daemon nokv::directory_owner nokv::engine nokv::gateway_backend nokv::vfs
        nokv::cli_text CLI11::CLI11 absl::strings absl::synchronization)
 if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   target_sources(nokv PRIVATE balance_text.cc cluster.cc cluster_flags.cc hot_cluster.cc kv.cc

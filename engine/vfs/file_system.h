@@ -177,7 +177,7 @@ class FileSystem {
 
   virtual absl::Status Rename(const std::string& from, const std::string& to) = 0;
 
-  virtual absl::Status Remove(const std::string& path) = 0;
+  virtual absl::Status Remove(const std::string& path) = 0;  // A file, or an empty directory.
 
   // Creates a hard link. Returns AlreadyExists if `to` exists. Fails if the paths are on different
   // file systems; the caller must then copy the file.

@@ -189,10 +189,13 @@ absl::Status MemFileSystem::Rename(const std::string& from, const std::string& t
 
 absl::Status MemFileSystem::Remove(const std::string& path) {
   MutexLock lock(disk_->mutex);
-  ASSIGN_OR_RETURN(const std::shared_ptr<MemFile> file, disk_->tree.GetFile(path));
+  ASSIGN_OR_RETURN(const MemEntry entry, disk_->tree.Get(path));
+  if (entry.directory != nullptr && !entry.directory->entries.empty()) {
+    return InternalError("remove {}: the directory is not empty", path);
+  }
   ASSIGN_OR_RETURN(const MemPlace place, disk_->tree.Find(path));
   disk_->tree.Set(place, {});
-  disk_->ReleaseLocked(*file);
+  if (entry.file != nullptr) disk_->ReleaseLocked(*entry.file);
   return absl::OkStatus();
 }
 

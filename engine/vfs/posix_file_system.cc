@@ -131,6 +131,7 @@ class MachineFileSystem final : public FileSystem {
 
   absl::Status Remove(const std::string& path) override {
     if (::unlink(path.c_str()) == 0) return absl::OkStatus();
+    if (errno == EISDIR && ::rmdir(path.c_str()) == 0) return absl::OkStatus();
     return ErrnoStatus(errno, "remove", path);
   }
 

@@ -13,19 +13,6 @@
 namespace nokv {
 namespace {
 
-// True for hidden files, and for files that operating systems and file servers create on every
-// volume. A directory that contains only these counts as empty.
-bool IsOfTheVolume(std::string_view name) {
-  constexpr std::string_view kNames[] = {"lost+found",
-                                         "#snapshot",
-                                         "@eaDir",
-                                         "aquota.user",
-                                         "aquota.group",
-                                         "$RECYCLE.BIN",
-                                         "System Volume Information"};
-  return name.starts_with('.') || std::ranges::find(kNames, name) != std::end(kNames);
-}
-
 // Call if there is no CURRENT. Returns an error if the directory contains files of other programs,
 // or tables, value files or log segments.
 absl::Status CheckIsNew(const std::vector<std::string>& names, const std::string& directory) {
@@ -47,12 +34,29 @@ absl::Status CheckIsNew(const std::vector<std::string>& names, const std::string
 
 }  // namespace
 
+bool IsOfTheVolume(std::string_view name) {
+  constexpr std::string_view kNames[] = {"lost+found",
+                                         "#snapshot",
+                                         "@eaDir",
+                                         "aquota.user",
+                                         "aquota.group",
+                                         "$RECYCLE.BIN",
+                                         "System Volume Information"};
+  return name.starts_with('.') || std::ranges::find(kNames, name) != std::end(kNames);
+}
+
 absl::Status MissingIsDamage(const absl::Status& status) {
   if (!absl::IsNotFound(status)) return status;
   return DataLossError("a file of the database is missing: {}", StdView(status.message()));
 }
 
 absl::Status CheckDirectory(const vfs::FileSystem& files, const Options& options) {
+  if (files.Exists(vfs::JoinPath(options.directory, kIncompleteMark))) {
+    return FailedPreconditionError(
+        "{}: a restore or an import into this directory is not complete; wait for it, or run it "
+        "again",
+        options.directory);
+  }
   const std::string current = vfs::JoinPath(options.directory, lsm::kCurrentFileName);
   if (files.Exists(current)) {
     return MissingIsDamage(lsm::ReadCurrent(files, options.directory).status());

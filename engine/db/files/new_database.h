@@ -10,8 +10,16 @@
 #include "engine/vfs/file_system.h"
 
 #include <string>
+#include <string_view>
 
 namespace nokv {
+
+// A directory with this path in it is still being filled, and can't be opened.
+inline constexpr char kIncompleteMark[] = "incomplete/.nokv-scratch";
+
+// True for hidden files, and for files that operating systems and file servers create on every
+// volume. A directory that contains only these counts as empty.
+bool IsOfTheVolume(std::string_view name);
 
 // Returns NotFound if there is no database and options don't allow to create one. Returns
 // FailedPrecondition or DataLoss if the directory contains other files. Changes nothing and takes
