@@ -33,7 +33,6 @@ constexpr std::string_view kReferenceMark(
 constexpr size_t kPiecesNameBytes = 1 + SHA256_DIGEST_LENGTH;
 constexpr size_t kReferenceBytes = kReferenceMark.size() + kPiecesNameBytes + sizeof(uint64_t);
 
-constexpr size_t kLongPieceBytes = 256 << 10;
 constexpr uint64_t kReservedBytesMax = 513 << 20;  // Only a damaged reference has a larger size.
 
 struct PiecesReference {
@@ -283,6 +282,14 @@ bool HasReference(const Record& stored) {
 std::string LinkToKey(std::string_view key) {
   if (!IsLongKey(key)) return std::string(key);
   return EncodeReference(NameOfPieces(kKeyPieces, key), key.size());
+}
+
+std::string ReferenceToPieces(const Record& stored) {
+  return EncodeReference(NameOfPieces(kValuePieces, stored.key), stored.value.size());
+}
+
+std::string KeyOfValuePiece(std::string_view stored_key, uint64_t index) {
+  return LongPieceKey(NameOfPieces(kValuePieces, stored_key), index);
 }
 
 void RecordWriter::Put(Keyspace& keyspace, Object* object, std::string_view key,

@@ -31,6 +31,7 @@
 namespace nokv::types {
 
 inline constexpr size_t kLongKeyHeadBytes = 32;
+inline constexpr size_t kLongPieceBytes = 256 << 10;
 
 // These work like Keyspace::ReadRecords() and Keyspace::VisitRecords(), but return whole keys and
 // values. All requests must be for the object's collection. DataLoss if pieces are missing.
@@ -46,6 +47,11 @@ bool HasReference(const backend::Record& stored);
 // Returns a value that reads as `key`, for as long as a record has this key. So a second record can
 // name a long key without a copy. Store the value with Keyspace::PutRecord().
 std::string LinkToKey(std::string_view key);
+
+// These convert a stored record to one with a long value. Its object must then have pieces. The
+// first returns the record's new value, and the second the key of a piece.
+std::string ReferenceToPieces(const backend::Record& stored);
+std::string KeyOfValuePiece(std::string_view stored_key, uint64_t index);
 
 // Changes the records of one object during one command.
 class RecordWriter {

@@ -53,9 +53,10 @@ class RankCache final : public backend::CollectionCache {
   bool MayKeepCounts(const backend::Keyspace& keyspace, const RankIndex::Shape& shape) const;
 
   // True in an embedded database. On a cluster a cache lasts only for one transaction, so each
-  // would have to read the journal.
+  // would have to read the journal. A database with a cluster's limit on payloads passes its
+  // records on to a cluster, so it has no journals either.
   static bool HasJournals(const backend::Keyspace& keyspace) {
-    return keyspace.changes_max() == SIZE_MAX;
+    return keyspace.changes_max() == SIZE_MAX && keyspace.payload_bytes_max() == SIZE_MAX;
   }
 
  private:

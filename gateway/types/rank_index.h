@@ -109,6 +109,9 @@ class RankIndex {
   // Returns the place of the element with this rank, which must exist.
   absl::StatusOr<Place> At(uint64_t rank) const;
 
+  // Brings the records of the counts up to date, and removes the journal.
+  absl::Status Settle() const;
+
  private:
   friend class RankCache;
 
@@ -131,7 +134,6 @@ class RankIndex {
   absl::StatusOr<RankLevels> FindChangedSegments(std::span<const Change> changes) const;
   absl::StatusOr<std::vector<uint64_t>> Sum(std::span<const backend::RecordRange> ranges) const;
   absl::Status CountJournal() const;
-  absl::Status Settle() const;
   void StoreCounts(RankCache& cache) const;
   absl::Status UpdateCounts(std::span<const Change> changes, Counts counts) const;
   absl::Status UpdateLimits(std::span<const Change> changes);

@@ -61,7 +61,6 @@ absl::Status RankIndex::CountJournal() const {
   return absl::OkStatus();
 }
 
-// Brings the records of the counts up to date.
 absl::Status RankIndex::Settle() const {
   ASSIGN_OR_RETURN(RankCache* const cache, OpenCache());
   if (cache == nullptr || cache->journal().empty()) return absl::OkStatus();

@@ -22,12 +22,6 @@ struct JournalEntry {
   int added = 0;  // 1 or -1.
 };
 
-std::string JournalKey(size_t number) {
-  std::string key(3, 'j');
-  backend::PutBigEndian(key.data() + 1, number, 2);
-  return key;
-}
-
 bool DecodeEntry(Decoder& decoder, JournalEntry* entry) {
   uint64_t kind = 0;
   const bool is_valid = decoder.Varint(&kind) && decoder.Fixed(&entry->score) &&
@@ -37,6 +31,12 @@ bool DecodeEntry(Decoder& decoder, JournalEntry* entry) {
 }
 
 }  // namespace
+
+std::string JournalKey(size_t number) {
+  std::string key(3, 'j');
+  backend::PutBigEndian(key.data() + 1, number, 2);
+  return key;
+}
 
 absl::Status RankJournal::Load(backend::Keyspace& keyspace, const backend::Collection& collection) {
   for (; records_ <= UINT16_MAX; ++records_) {  // Another version may have stored more records.

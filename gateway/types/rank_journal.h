@@ -21,6 +21,9 @@
 
 namespace nokv::types {
 
+// Returns the key of the journal's record with this number.
+std::string JournalKey(size_t number);
+
 class RankJournal {
  public:
   // Reads the stored changes. Call this before the other functions.

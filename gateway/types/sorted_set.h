@@ -97,6 +97,9 @@ class SortedSet {
   // key.
   absl::StatusOr<uint64_t> Remove(const PlaceRange& range);
 
+  // Replaces the journal of a large sorted set (rank_journal.h) by counts. The header stays.
+  absl::Status SettleJournal() const { return index().Settle(); }
+
  private:
   static constexpr uint8_t kSkiplist = 1;
 
