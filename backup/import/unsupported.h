@@ -38,10 +38,13 @@ class Unsupported {
   // `what` is for people, such as "hash fields with their own expiry".
   void Add(std::string_view what, const std::optional<Key>& key);
 
+  uint64_t count() const { return count_; }  // Of all kinds.
+
   const std::map<std::string, Kind, std::less<>>& kinds() const { return kinds_; }
 
  private:
   Listener listener_;
+  uint64_t count_ = 0;
   std::map<std::string, Kind, std::less<>> kinds_;
 };
 

@@ -14,8 +14,8 @@ nokv_test(gateway_keys_test
 
 if(TARGET nokv::engine)
   nokv_library(gateway_backend
-    SOURCES dropped_collections.cc embedded.cc key_stamps.cc pending_changes.cc pending_records.cc
-      row_cache.cc
+    SOURCES dropped_collections.cc embedded.cc key_stamps.cc object_rows.cc pending_changes.cc
+      pending_records.cc row_cache.cc
     DEPS nokv::engine nokv::gateway_keys
     PRIVATE_DEPS PkgConfig::XXHASH)
   target_compile_definitions(nokv_gateway_backend PRIVATE XXH_INLINE_ALL)

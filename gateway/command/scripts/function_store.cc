@@ -3,7 +3,6 @@
 #include "gateway/command/host.h"
 #include "gateway/command/scripts/script_calls.h"
 #include "gateway/rdb/function_dump.h"
-#include "gateway/script/sha1.h"
 
 #include <memory>
 #include <string>
@@ -16,20 +15,12 @@ namespace {
 using script::FunctionLibraries;
 using script::FunctionLibrary;
 
-constexpr std::string_view kFunctionsKey = "{functions}";
-
 script::LoadedFunctions& RealFunctionsOf(Host& host) {
   if (host.scripting.functions == nullptr) {
     host.scripting.functions =
         std::make_shared<script::LoadedFunctions>(host.clock, host.scripting.bytes_max);
   }
   return *host.scripting.functions;
-}
-
-std::string DumpOfLibraries(const FunctionLibraries& libraries) {
-  std::vector<std::string_view> sources;
-  for (const auto& [name, library] : libraries.all()) sources.push_back(library->source());
-  return DumpLibraries(sources);
 }
 
 // Returns the version of the libraries in the keyspace; empty if there are none. In a trial run the
@@ -125,7 +116,7 @@ absl::Status StoreFunctions(Call& call, FunctionLibraries libraries) {
     return absl::OkStatus();
   }
   std::string dump = DumpOfLibraries(libraries);
-  std::string version = script::Sha1Hex(dump);
+  std::string version = VersionOfLibraries(dump);
   RETURN_IF_ERROR(PutText(call, kFunctionsKey, std::move(dump)));
   RETURN_IF_ERROR(PutText(call, kFunctionVersionKey, version));
   FunctionsOf(call).Set(std::move(libraries), std::move(version));

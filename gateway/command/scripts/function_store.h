@@ -13,14 +13,13 @@
 #pragma once
 
 #include "gateway/command/command.h"
+#include "gateway/command/scripts/stored_functions.h"
 #include "gateway/script/loaded_functions.h"
 
 #include <cstdint>
 #include <string_view>
 
 namespace nokv::command {
-
-inline constexpr std::string_view kFunctionVersionKey = "{functions}version";
 
 // A trial run gets libraries of its own, because it may guess wrong and must leave nothing behind.
 script::LoadedFunctions& FunctionsOf(Call& call);
