@@ -15,6 +15,7 @@ if(TARGET nokv::engine)
   nokv_test(directory_owner_test
     SOURCES directory_owner_test.cc
     DEPS nokv::directory_owner nokv::pd_storage nokv::vfs)
+  add_subdirectory(online_copy)
 endif()
 add_subdirectory(nokv)
 add_subdirectory(nokv-config)

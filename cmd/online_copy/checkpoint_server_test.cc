@@ -1,0 +1,159 @@
+#include "cmd/online_copy/checkpoint_server.h"
+
+#include "cmd/online_copy/checkpoint_client.h"
+#include "cmd/online_copy/checkpoint_socket.h"
+#include "engine/vfs/file_system.h"
+#include "engine/vfs/scratch_directory.h"
+#include "tests/support/require_ok.h"
+
+#include <catch2/catch.hpp>
+
+#include <memory>
+#include <optional>
+#include <poll.h>
+#include <string>
+#include <sys/stat.h>
+#include <vector>
+
+namespace nokv::online_copy {
+namespace {
+
+absl::Status WaitOn() { return absl::OkStatus(); }
+
+Options SmallDatabase(const std::string& directory) {
+  Options options;
+  options.directory = directory;
+  options.memory_bytes = 4 << 20;
+  options.segment_bytes_max = 64 << 10;
+  options.reserve_bytes = 0;
+  return options;
+}
+
+struct ServedDatabase {
+  explicit ServedDatabase(const std::string& name = "db")
+      : directory(scratch.Path(name)), db(DB::Open(SmallDatabase(directory)).value()) {}
+
+  void Start() {
+    server.reset();
+    server.emplace(*db, directory, clock, [this](const std::string& text) { warnings += text; });
+  }
+
+  absl::StatusOr<HeldCheckpoint> Request() const {
+    ASSIGN_OR_RETURN(vfs::FileDescriptor socket, ConnectTo(directory));
+    return HeldCheckpoint::Request(std::move(socket), directory, WaitOn);
+  }
+
+  std::string PathOf(std::string_view name) const { return vfs::JoinPath(directory, name); }
+
+  vfs::FileSystem& files = vfs::PosixFileSystem();
+  vfs::ScratchDirectory scratch;
+  const std::string directory;
+  const std::unique_ptr<DB> db;
+  ManualClock clock;
+  std::string warnings;
+  std::optional<CheckpointServer> server;
+};
+
+TEST_CASE("a checkpoint has the earlier writes, and lasts as long as its connection") {
+  ServedDatabase served(GENERATE(std::string("db"), std::string(200, 'd')));
+  served.Start();
+  REQUIRE_OK(served.db->Set("key", "before"));
+  std::string path;
+  {
+    const HeldCheckpoint held = served.Request().value();
+    REQUIRE_OK(served.db->Set("key", "after"));
+    path = held.path();
+    Options options = SmallDatabase(path);
+    options.read_only = true;
+    CHECK(DB::Open(options).value()->Get("key").value() == "before");
+    CHECK_FALSE(held.is_lost());
+  }
+  const HeldCheckpoint next = served.Request().value();
+  CHECK_FALSE(served.files.Exists(path));
+
+  struct stat socket {};
+
+  REQUIRE(::stat(served.PathOf(kSocketName).c_str(), &socket) == 0);
+  CHECK((socket.st_mode & 0777) == 0600);
+  served.server.reset();
+  CHECK(next.is_lost());
+  CHECK_FALSE(served.files.Exists(served.PathOf(kCheckpointsName)));
+  CHECK_FALSE(served.files.Exists(served.PathOf(kSocketName)));
+  CHECK(served.warnings.empty());
+}
+
+TEST_CASE("the number of checkpoints is bounded") {
+  ServedDatabase served;
+  served.Start();
+  std::vector<HeldCheckpoint> held;
+  while (held.size() < CheckpointServer::kConnectionsMax) held.push_back(served.Request().value());
+
+  const absl::Status refused = served.Request().status();
+
+  CHECK(absl::IsUnavailable(refused));
+  CHECK_THAT(std::string(refused.message()), Catch::Contains("running already"));
+  held.pop_back();
+  CHECK(served.Request().ok());
+}
+
+TEST_CASE("the socket and the checkpoints of a killed gateway are harmless") {
+  ServedDatabase served;
+  REQUIRE_OK(ListenIn(served.directory).status());
+  REQUIRE_OK(served.db->Checkpoint(served.PathOf(kCheckpointsName) + "/12"));
+  REQUIRE_OK(served.db->Checkpoint(served.PathOf(kCheckpointsName) + "/34"));
+  CHECK(absl::IsNotFound(served.Request().status()));
+
+  served.Start();
+
+  CHECK_FALSE(served.files.Exists(served.PathOf(kCheckpointsName)));
+  CHECK(served.Request().ok());
+}
+
+TEST_CASE("a gateway that can't listen only warns") {
+  ServedDatabase served;
+  REQUIRE_OK(served.files.CreateDirectory(served.PathOf(kSocketName)));
+
+  served.Start();
+
+  CHECK_THAT(served.warnings, Catch::Contains("only while this gateway is stopped"));
+  CHECK(absl::IsNotFound(served.Request().status()));
+}
+
+TEST_CASE("only a complete backup sets the time of the last one, which outlasts a restart") {
+  ServedDatabase served;
+  served.Start();
+  HeldCheckpoint held = served.Request().value();
+  CHECK(served.server->last_backup_ms() == 0);
+
+  REQUIRE_OK(held.NoteBackup(WaitOn));
+
+  CHECK(served.server->last_backup_ms() == served.clock.WallMillis());
+  served.Start();
+  CHECK(served.server->last_backup_ms() == served.clock.WallMillis());
+  CHECK(absl::IsUnavailable(held.NoteBackup(WaitOn)));
+}
+
+TEST_CASE("other requests are refused, and endless ones end their connection") {
+  ServedDatabase served;
+  served.Start();
+  const vfs::FileDescriptor socket = ConnectTo(served.directory).value();
+  const auto ask = [&](const std::string& request) {
+    SendLine(socket, request);
+    std::string input;
+    for (pollfd watched{socket.get(), POLLIN, 0}; !input.ends_with('\n');) {
+      ::poll(&watched, 1, -1);
+      if (!Receive(socket, &input)) return absl::CancelledError("closed");
+    }
+    return DecodeReply(input).status();
+  };
+
+  CHECK(absl::IsUnimplemented(ask("checkpoint " + served.scratch.Path("elsewhere"))));
+  CHECK(absl::IsUnimplemented(ask(std::string(kBackedUpRequest))));
+  CHECK(ask(std::string(kCheckpointRequest)).ok());
+  CHECK(absl::IsUnimplemented(ask(std::string(kCheckpointRequest))));
+  CHECK(absl::IsCancelled(ask(std::string(2 * kLineBytesMax, 'x'))));
+  CHECK(served.files.List(served.scratch.path()).value().size() == 1);
+}
+
+}  // namespace
+}  // namespace nokv::online_copy
