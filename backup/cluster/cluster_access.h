@@ -21,6 +21,9 @@ struct ClusterAccess {
   pd::PdClient& pd;
   Executor& executor;  // Runs the callbacks of both.
   Clock& clock;
+  // Only during ClusterRestore::Check() and Begin(): a client for system keys without a restore ID.
+  // Only such a client can read a cluster that is still open. Null if `client` is one.
+  client::Client* ordinary_client = nullptr;
 };
 
 }  // namespace nokv::backup

@@ -21,7 +21,7 @@ struct RestoreOptions {
   std::string description = {};  // For people, such as "backup 3 of /mnt/backups".
   // The data may have collections whose IDs are timestamps up to this. So PD must be past it.
   uint64_t timestamp = 0;
-  // Deletes what an unfinished restore of another source has written, instead of refusing.
+  // Deletes what an unfinished restore has written, instead of continuing it or refusing.
   bool starts_over = false;
 };
 

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "backup/cluster/cluster_access.h"
+#include "backup/rows/progress.h"
 #include "backup/rows/row.h"
 
 #include <cstdint>
@@ -17,8 +18,10 @@ namespace nokv::backup {
 
 class ClusterSnapshot : public RowSource {
  public:
-  // The objects of `access` must outlive the snapshot.
-  static absl::StatusOr<std::unique_ptr<ClusterSnapshot>> Take(const ClusterAccess& access);
+  // The objects of `access` must outlive the snapshot. FailedPrecondition if a restore has closed
+  // the cluster. Take(), Spans() and Scan() call `progress` only while they wait for the cluster.
+  static absl::StatusOr<std::unique_ptr<ClusterSnapshot>> Take(const ClusterAccess& access,
+                                                               Progress& progress = NoProgress());
 
   virtual uint64_t cluster_id() const = 0;
 
@@ -27,7 +30,7 @@ class ClusterSnapshot : public RowSource {
   // PD's time at the timestamp, in Unix milliseconds.
   virtual uint64_t time_ms() const = 0;
 
-  // Tells PD that a backup of this snapshot is complete.
+  // Tells PD that a backup of this snapshot is complete. Succeeds if PD is too old for this.
   virtual absl::Status NoteBackup(uint64_t size_bytes) = 0;
 };
 

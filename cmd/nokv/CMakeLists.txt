@@ -30,6 +30,8 @@ if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   target_link_libraries(nokv PRIVATE
     nokv::client_grpc nokv::config nokv::placement nokv::serve nokv::store
     nokv::store_rpc spdlog::spdlog)
+  target_sources(nokv PRIVATE cluster_target.cc)
+  target_link_libraries(nokv PRIVATE nokv::backup_cluster)
   nokv_test(nokv_status_test
     SOURCES balance_text.cc balance_text_test.cc hot_text.cc hot_text_test.cc region_text.cc
             region_text_test.cc status_text.cc status_text_test.cc store_text.cc store_text_test.cc
@@ -45,7 +47,7 @@ if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
     add_dependencies(nokv_pd_test nokv)
   endif()
 else()
-  target_sources(nokv PRIVATE no_cluster.cc)
+  target_sources(nokv PRIVATE no_cluster.cc no_cluster_target.cc)
 endif()
 target_compile_definitions(nokv PRIVATE NOKV_VERSION="${PROJECT_VERSION}")
 if(NOT NOKV_SANITIZE)  # Sanitizers have their own allocator.

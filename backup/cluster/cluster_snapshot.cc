@@ -1,0 +1,106 @@
+#include "backup/cluster/cluster_snapshot.h"
+
+#include "backup/cluster/cluster_calls.h"
+#include "backup/cluster/page_scan.h"
+#include "backup/cluster/snapshot_hold.h"
+#include "percolator/client/cause.h"
+
+#include <utility>
+#include <vector>
+
+namespace nokv::backup {
+namespace {
+
+// A PD that doesn't know the call can't close its cluster either.
+absl::Status CheckIsOpen(const ClusterCalls& calls) {
+  const absl::StatusOr<pd::v1::StatusResponse> status =
+      calls.Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest());
+  if (absl::IsUnimplemented(status.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(status.status());
+  if (!status->has_restore()) return absl::OkStatus();
+  return FailedPreconditionError(
+      "the cluster can't be backed up, because the restore of {} is not complete\n"
+      "wait for the restore, or run its command again if it was interrupted",
+      status->restore().description());
+}
+
+absl::Status LostHoldError() {
+  return FailedPreconditionError(
+      "the snapshot is lost: its hold on garbage collection could not be renewed for {} s, and the "
+      "cluster has deleted old versions\n"
+      "check the connection to PD, and run this command again",
+      absl::ToInt64Seconds(SnapshotHold::kLifetime));
+}
+
+class HeldSnapshot final : public ClusterSnapshot {
+ public:
+  HeldSnapshot(const ClusterCalls& calls, uint64_t cluster_id, std::unique_ptr<SnapshotHold> hold)
+      : calls_(calls),
+        cluster_id_(cluster_id),
+        hold_(std::move(hold)),
+        age_(calls.access().clock) {}
+
+  uint64_t cluster_id() const override { return cluster_id_; }
+
+  uint64_t timestamp() const override { return hold_->timestamp().bits(); }
+
+  uint64_t time_ms() const override { return hold_->timestamp().millis(); }
+
+  absl::StatusOr<std::vector<Span>> Spans() override {
+    ASSIGN_OR_RETURN(const std::vector<pd::v1::Route> routes, calls_.ListRoutes());
+    std::vector<Span> spans(1);
+    for (const pd::v1::Route& route : routes) {
+      if (!route.region().start_key().empty()) {
+        spans.push_back({.start = route.region().start_key()});
+      }
+      spans.back().size_bytes = route.size_bytes();
+    }
+    return spans;
+  }
+
+  // A store refuses reads below its GC limit. So a lost hold can't cause missing rows.
+  absl::Status Scan(const KeyRange& range, RowVisitor visit) override {
+    if (hold_->is_lost()) return LostHoldError();
+    const absl::Status status = ScanPages(
+        calls_,
+        {.range = range, .at = hold_->timestamp(), .may_retry = [this] { return MayRetry(); }},
+        visit);
+    return client::CauseOf(status) == client::Cause::kSnapshotTooOld ? LostHoldError() : status;
+  }
+
+  absl::Status NoteBackup(uint64_t size_bytes) override {
+    pd::v1::NoteBackupRequest request;
+    pd::v1::BackupNote& note = *request.mutable_backup();
+    note.set_snapshot_ts(timestamp());
+    note.set_size_bytes(size_bytes);
+    note.set_duration_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(age_.time())));
+    const absl::Status status = ClusterCalls(calls_.access(), NoProgress())
+                                    .Call(&pd::PdClient::NoteBackup, request, kBriefTroubleTimeMax)
+                                    .status();
+    return absl::IsUnimplemented(status) ? absl::OkStatus() : status;
+  }
+
+ private:
+  absl::Status MayRetry() const { return hold_->is_lost() ? LostHoldError() : CheckIsOpen(calls_); }
+
+  const ClusterCalls calls_;
+  const uint64_t cluster_id_;
+  const std::unique_ptr<SnapshotHold> hold_;
+  const Stopwatch age_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<ClusterSnapshot>> ClusterSnapshot::Take(const ClusterAccess& access,
+                                                                       Progress& progress) {
+  const ClusterCalls calls(access, progress);
+  ASSIGN_OR_RETURN(const uint64_t cluster_id, calls.GetClusterId());
+  // Check before and after: a timestamp from the time of a restore would show a part of its data,
+  // even if the scans come after its end.
+  RETURN_IF_ERROR(CheckIsOpen(calls));
+  ASSIGN_OR_RETURN(std::unique_ptr<SnapshotHold> hold, SnapshotHold::Take(calls));
+  RETURN_IF_ERROR(CheckIsOpen(calls));
+  return std::make_unique<HeldSnapshot>(calls, cluster_id, std::move(hold));
+}
+
+}  // namespace nokv::backup
