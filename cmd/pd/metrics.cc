@@ -2,6 +2,7 @@
 
 #include "cmd/daemon/metrics.h"
 #include "cmd/pd/member_health.h"
+#include "pd/timestamp.h"
 
 #include <nlohmann/json.hpp>
 
@@ -47,6 +48,7 @@ std::vector<Figure> Counters(const pd::PlacementStats& from) {
 }
 
 std::vector<Figure> Gauges(const pd::PlacementStats& from) {
+  const pd::BackupNote backup = from.last_backup.value_or(pd::BackupNote());
   return {
       {"regions", "Regions known", from.regions},
       {"regions_in_repair",
@@ -76,6 +78,12 @@ std::vector<Figure> Gauges(const pd::PlacementStats& from) {
       {"gc_stalled",
        "1 if old versions are deleted more than a minute and twice the GC lag late: set an alarm",
        from.gc.is_stalled() ? 1u : 0u},
+      {"restore_running", "1 while the cluster is closed for a restore or an import",
+       from.restore.has_value() ? 1u : 0u},
+      {"last_backup_timestamp_seconds", "Unix time of the data in the last backup; 0 without one",
+       pd::PhysicalMs(backup.snapshot_ts) / 1000},
+      {"last_backup_size_bytes", "Size of the files of the last backup", backup.size_bytes},
+      {"last_backup_duration_seconds", "How long the last backup took", backup.duration_ms / 1000},
   };
 }
 

@@ -37,13 +37,13 @@ std::shared_ptr<RoutedCall> DecodeAny(const v1::ForwardedCall& call,
 }  // namespace
 
 void Router::ServeForwarded(const v1::ForwardedCall& call, Reply<std::string> reply) {
-  std::shared_ptr<RoutedCall> decoded =
-      DecodeAny(call, reply, &Service::Tso, &Service::StoreHeartbeat, &Service::RegionHeartbeat,
-                &Service::Routes, &Service::GetRegionByKey, &Service::ScanRegions,
-                &Service::RemoveRegion, &Service::AllocId, &Service::SetStoreIntent,
-                &Service::ChangeRegion, &Service::HoldGc, &Service::Diagnose, &Service::GetStatus,
-                &Service::JoinStore, &Service::SetBorder, &Service::SetScheduling, &Service::GetHot,
-                &Membership::Join, &Membership::RemoveMember, &Membership::MoveLeader);
+  std::shared_ptr<RoutedCall> decoded = DecodeAny(
+      call, reply, &Service::Tso, &Service::StoreHeartbeat, &Service::RegionHeartbeat,
+      &Service::Routes, &Service::GetRegionByKey, &Service::ScanRegions, &Service::RemoveRegion,
+      &Service::AllocId, &Service::SetStoreIntent, &Service::ChangeRegion, &Service::HoldGc,
+      &Service::Diagnose, &Service::GetStatus, &Service::JoinStore, &Service::SetBorder,
+      &Service::SetScheduling, &Service::GetHot, &Service::SetRestore, &Service::NoteBackup,
+      &Membership::Join, &Membership::RemoveMember, &Membership::MoveLeader);
   if (decoded != nullptr) return Add(std::move(decoded), Origin::kMember);
   reply(UnimplementedError("PD's leader can't decode this call; upgrade all members"));
 }

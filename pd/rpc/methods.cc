@@ -127,6 +127,10 @@ void AcceptEverything(const std::shared_ptr<Core>& core) {
   AcceptUnary<v1::SetSchedulingRequest, v1::Scheduling>(core, &Calls::RequestSetScheduling,
                                                         &Service::SetScheduling);
   AcceptUnary<v1::HotRequest, v1::HotResponse>(core, &Calls::RequestGetHot, &Service::GetHot);
+  AcceptUnary<v1::SetRestoreRequest, v1::SetRestoreResponse>(core, &Calls::RequestSetRestore,
+                                                             &Service::SetRestore);
+  AcceptUnary<v1::NoteBackupRequest, v1::NoteBackupResponse>(core, &Calls::RequestNoteBackup,
+                                                             &Service::NoteBackup);
   AcceptStream<v1::TsoRequest, v1::TsoResponse>(core, &Calls::RequestTsoStream, &Service::Tso);
   AcceptStream<v1::RoutesRequest, v1::RoutesResponse>(core, &Calls::RequestRouteStream,
                                                       &Service::Routes);

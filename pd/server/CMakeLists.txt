@@ -1,8 +1,8 @@
 # The implementation of PD, with plain structs as its interface. The network service only
 # translates.
 nokv_library(pd
-  SOURCES garbage_collection.cc growth.cc placement_driver.cc repair.cc saving.cc scheduling.cc
-          task_group.cc unsaved_plans.cc
+  SOURCES backup_records.cc backups.cc garbage_collection.cc growth.cc placement_driver.cc repair.cc
+          saving.cc scheduling.cc task_group.cc unsaved_plans.cc
   DEPS nokv::base nokv::pd_gc nokv::pd_model nokv::pd_id nokv::pd_tso nokv::pd_schedule nokv::pd_storage)
 
 nokv_test(pd_server_test

@@ -120,6 +120,7 @@ PlacementDriver::PlacementDriver(const PlacementOptions& options, const Placemen
       operators_(options.operators),
       growth_(GrowthOptionsOf(options), started_ms_),
       scheduling_(saved.scheduling),
+      backups_(saved),
       last_tick_ms_(started_ms_),
       saved_version_(saved.cluster_version),
       gc_(options.gc),
@@ -216,6 +217,8 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
   {
     MutexLock lock(mutex_);
     ++store_heartbeats_;
+    reply.refusal = backups_.RefusalOf(id, heartbeat.restore);
+    if (reply.refusal.has_value()) return reply;
     const uint64_t now_ms = NowMs();
     ASSIGN_OR_RETURN(StoreOutcome outcome, cluster_.Apply(heartbeat.report, now_ms));
     if (auto* const refused = std::get_if<StoreRefused>(&outcome)) {
@@ -233,6 +236,7 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
     reply.cluster_version = cluster_.version();
     if (reply.cluster_version >= kSplitsVersion) reply.region_bytes = options_.region_bytes;
     reply.scheduling = scheduling_;
+    reply.restore_id = backups_.Answer(id, heartbeat.restore);
     reply.gc_limits = saved_gc_limits_;
     reply.is_disk_slow = IsMuchSlower(cluster_, id, now_ms);
     reply.wants_oldest_commit = gc_.is_lag_short();
@@ -467,6 +471,8 @@ PlacementStats PlacementDriver::GetStats() {
   stats.done = operators_.done();
   stats.regions_asleep = cluster_.index().asleep();
   stats.kept_borders = cluster_.borders().kept().size();
+  stats.restore = backups_.restore().running();
+  stats.last_backup = backups_.last_backup();
   return stats;
 }
 

@@ -26,6 +26,7 @@
 #include "pd/schedule/operator.h"
 #include "pd/schedule/region_command.h"
 #include "pd/schedule/replica_repair.h"
+#include "pd/server/backup_records.h"
 #include "pd/server/task_group.h"
 #include "pd/server/unsaved_plans.h"
 #include "pd/storage/pd_storage.h"
@@ -109,6 +110,7 @@ struct StoreHeartbeat {
   uint64_t cluster_id = 0;  // 0 in the first heartbeat of a new store. The reply contains the ID.
   StoreReport report = {};
   uint64_t highest_region_id = 0;  // Among all that the store has had. PD never allocates it.
+  RestoreReport restore = {};
 };
 
 struct StoreHeartbeatReply {
@@ -125,6 +127,12 @@ struct StoreHeartbeatReply {
   SchedulingSettings scheduling = {};
   std::vector<Region> first_regions = {};  // Only for the founder, until it has reported them.
   uint64_t process = 0;                    // A random number, chosen at each start of PD.
+  uint64_t restore_id = 0;                 // 0 while the cluster is open.
+};
+
+struct RestoreStatus {
+  std::optional<Restore> restore = {};
+  std::vector<StoreId> unconfirmed = {};  // See RestoreState::Unconfirmed().
 };
 
 // Fields without a value keep theirs.
@@ -202,6 +210,8 @@ struct PlacementStats {
   DoneOperators done = {};
   uint64_t regions_asleep = 0;
   uint64_t kept_borders = 0;
+  std::optional<Restore> restore = {};
+  std::optional<BackupNote> last_backup = {};
 };
 
 // Returns InvalidArgument for invalid options.
@@ -296,6 +306,14 @@ class PlacementDriver {
   // Changes the settings durably, and returns them. Returns the errors of CheckScheduling(), and
   // FailedPrecondition for a change before cluster version 4.
   absl::StatusOr<SchedulingStatus> SetScheduling(const SchedulingChange& change);
+
+  // Closes or opens the cluster, durably. Returns the errors of SetRestore in pd.proto, and
+  // FailedPrecondition for a begin before cluster version 4.
+  absl::StatusOr<RestoreStatus> SetRestore(const RestoreChange& change);
+
+  // Keeps the note if it is the newest. It is durable from cluster version 4 on. Returns
+  // InvalidArgument for a timestamp that was not issued yet.
+  absl::Status NoteBackup(const BackupNote& backup);
 
   // Each list has at most `limit` entries, and never more than kHotSpotsMax.
   HotSpots GetHot(size_t limit);
@@ -401,6 +419,7 @@ class PlacementDriver {
   OperatorBook operators_ ABSL_GUARDED_BY(mutex_);
   Growth growth_ ABSL_GUARDED_BY(mutex_);
   SchedulingSettings scheduling_ ABSL_GUARDED_BY(mutex_);
+  BackupRecords backups_ ABSL_GUARDED_BY(mutex_);
   RegionId last_examined_ ABSL_GUARDED_BY(mutex_) = {};
   RepairCursor last_repaired_ ABSL_GUARDED_BY(mutex_) = {};
   // Regions from which an administrator removes a voter for good, and until when that may happen.

@@ -15,7 +15,8 @@ constexpr size_t kKeyBytesPerSave = 1 << 20;  // In a group, a batch must fit in
 bool PlacementDriver::HasDirtyLocked() const {
   return !dirty_regions_.empty() || !dirty_stores_.empty() ||
          saved_version_ != cluster_.version() || !dirty_gc_holds_.empty() ||
-         saved_gc_limits_ != gc_.limits() || unsaved_plans_.IsDue(cluster_);
+         saved_gc_limits_ != gc_.limits() || unsaved_plans_.IsDue(cluster_) ||
+         backups_.IsDue(cluster_.version());
 }
 
 void PlacementDriver::RequestSave() {
@@ -59,6 +60,7 @@ StateChanges PlacementDriver::TakeChangesLocked(const std::set<RegionId>& region
     }
   }
   unsaved_plans_.TakeDue(cluster_, scheduling_, changes);
+  backups_.AddDue(version, changes);
   return changes;
 }
 
@@ -86,6 +88,7 @@ absl::Status PlacementDriver::SaveBatchLocked() {
   if (status.ok()) {
     saved_version_ = changes.cluster_version.value_or(saved_version_);
     saved_gc_limits_ = changes.gc_limits.value_or(saved_gc_limits_);
+    backups_.NoteSaved(changes);
     last_saved_batch_ = batches_begun_;
   } else {
     dirty_regions_.insert(regions.begin(), regions.end());

@@ -4,5 +4,5 @@ nokv_library(pd_service
   DEPS nokv::base nokv::pd nokv::proto nokv::region_proto)
 
 nokv_test(pd_service_test
-  SOURCES growth_test.cc service_test.cc translate_test.cc
+  SOURCES growth_test.cc restore_test.cc service_test.cc translate_test.cc
   DEPS nokv::pd_service nokv::vfs)

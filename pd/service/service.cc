@@ -72,10 +72,13 @@ absl::StatusOr<v1::StoreHeartbeatResponse> ReportStore(PlacementDriver& driver,
       return response;
     }
   }
+  const RestoreReport restore{.is_supported = request.supports_restores(),
+                              .id = request.restore_id()};
   ASSIGN_OR_RETURN(const StoreHeartbeatReply reply,
                    driver.HandleStoreHeartbeat({.cluster_id = request.cluster_id(),
                                                 .report = StoreReportFrom(request),
-                                                .highest_region_id = request.highest_region_id()}));
+                                                .highest_region_id = request.highest_region_id(),
+                                                .restore = restore}));
   Fill(reply, &response);
   return response;
 }
@@ -148,6 +151,17 @@ absl::StatusOr<v1::HotResponse> FindHot(PlacementDriver& driver, const v1::HotRe
     if (!budget.Take(SizeOf(route))) break;
     Fill(route, response.add_busiest_regions());
   }
+  return response;
+}
+
+absl::StatusOr<v1::SetRestoreResponse> ChangeRestore(PlacementDriver& driver,
+                                                     const v1::SetRestoreRequest& request) {
+  if (request.cluster_id() != 0) RETURN_IF_ERROR(driver.CheckClusterId(request.cluster_id()));
+  ASSIGN_OR_RETURN(const RestoreStatus status, driver.SetRestore(RestoreChangeFrom(request)));
+  v1::SetRestoreResponse response;
+  response.set_cluster_id(driver.cluster_id());
+  if (status.restore.has_value()) Fill(*status.restore, response.mutable_restore());
+  for (const StoreId store : status.unconfirmed) response.add_unconfirmed_store_ids(store);
   return response;
 }
 
@@ -271,6 +285,22 @@ void Service::GetHot(v1::HotRequest request, Reply<v1::HotResponse> reply) {
       std::move(reply), [this, request = std::move(request)] { return FindHot(driver_, request); });
 }
 
+void Service::SetRestore(v1::SetRestoreRequest request, Reply<v1::SetRestoreResponse> reply) {
+  OnExecutor<v1::SetRestoreResponse>(std::move(reply), [this, request = std::move(request)] {
+    return ChangeRestore(driver_, request);
+  });
+}
+
+void Service::NoteBackup(v1::NoteBackupRequest request, Reply<v1::NoteBackupResponse> reply) {
+  OnExecutor<v1::NoteBackupResponse>(
+      std::move(reply),
+      [this, request = std::move(request)]() -> absl::StatusOr<v1::NoteBackupResponse> {
+        RETURN_IF_ERROR(driver_.CheckClusterId(request.cluster_id()));
+        RETURN_IF_ERROR(driver_.NoteBackup(BackupNoteFrom(request.backup())));
+        return v1::NoteBackupResponse();
+      });
+}
+
 void Service::HoldGc(v1::HoldGcRequest request, Reply<v1::HoldGcResponse> reply) {
   OnExecutor<v1::HoldGcResponse>(
       std::move(reply),
@@ -360,6 +390,11 @@ void Service::GetStatus(v1::StatusRequest request, Reply<v1::StatusResponse> rep
   response.set_short_gc_lag_ms(stats.gc.short_lag_ms);
   response.set_regions_in_repair(stats.regions_in_repair);
   Fill(stats, response.mutable_balance());
+  if (stats.restore.has_value()) {
+    Fill(*stats.restore, response.mutable_restore());
+    response.mutable_restore()->clear_progress();
+  }
+  if (stats.last_backup.has_value()) Fill(*stats.last_backup, response.mutable_last_backup());
   Fill(driver_.GetHealth(), &response);
   reply(std::move(response));
 }

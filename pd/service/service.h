@@ -62,6 +62,8 @@ class Service {
   void SetBorder(v1::SetBorderRequest request, Reply<v1::SetBorderResponse> reply);
   void SetScheduling(v1::SetSchedulingRequest request, Reply<v1::Scheduling> reply);
   void GetHot(v1::HotRequest request, Reply<v1::HotResponse> reply);
+  void SetRestore(v1::SetRestoreRequest request, Reply<v1::SetRestoreResponse> reply);
+  void NoteBackup(v1::NoteBackupRequest request, Reply<v1::NoteBackupResponse> reply);
 
   // Handles one message of a RouteStream.
   void Routes(v1::RoutesRequest request, Reply<v1::RoutesResponse> reply);

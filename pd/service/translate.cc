@@ -203,6 +203,27 @@ SchedulingChange SchedulingChangeFrom(const v1::SetSchedulingRequest& proto) {
   return change;
 }
 
+RestoreChange RestoreChangeFrom(const v1::SetRestoreRequest& proto) {
+  using Kind = RestoreChange::Kind;
+  if (proto.has_end_id()) return {.kind = Kind::kEnd, .restore = {.id = proto.end_id()}};
+  if (proto.has_update()) {
+    return {.kind = Kind::kUpdate,
+            .restore = {.id = proto.update().id(), .progress = proto.update().progress()}};
+  }
+  if (!proto.has_begin()) return {};
+  return {.kind = proto.starts_over() ? Kind::kStartOver : Kind::kBegin,
+          .restore = {.id = proto.begin().id(),
+                      .source = proto.begin().source(),
+                      .description = proto.begin().description(),
+                      .progress = proto.begin().progress()}};
+}
+
+BackupNote BackupNoteFrom(const v1::BackupNote& proto) {
+  return {.snapshot_ts = proto.snapshot_ts(),
+          .size_bytes = proto.size_bytes(),
+          .duration_ms = proto.duration_ms()};
+}
+
 void Fill(const Route& route, v1::Route* proto) {
   *proto->mutable_region() = ToProto(route.region);
   proto->set_leader_peer_id(route.leader);
@@ -263,6 +284,7 @@ void Fill(const StoreHeartbeatReply& reply, v1::StoreHeartbeatResponse* proto) {
   proto->set_copies_max(reply.scheduling.copies_max);
   for (const Region& region : reply.first_regions) *proto->add_first_regions() = ToProto(region);
   proto->set_pd_process(reply.process);
+  proto->set_restore_id(reply.restore_id);
 }
 
 void Fill(RegionId id, const RegionOutcome& outcome, v1::RegionOutcome* proto) {
@@ -387,6 +409,20 @@ void Fill(const HotKey& key, v1::HotKey* proto) {
   proto->set_writes_per_second(key.writes_per_second);
   proto->set_region_id(key.region);
   proto->set_store_id(key.store);
+}
+
+void Fill(const Restore& restore, v1::Restore* proto) {
+  proto->set_id(restore.id);
+  proto->set_source(restore.source);
+  proto->set_description(restore.description);
+  proto->set_progress(restore.progress);
+  proto->set_began_ms(restore.began_ms);
+}
+
+void Fill(const BackupNote& backup, v1::BackupNote* proto) {
+  proto->set_snapshot_ts(backup.snapshot_ts);
+  proto->set_size_bytes(backup.size_bytes);
+  proto->set_duration_ms(backup.duration_ms);
 }
 
 size_t SizeOf(const Route& route) {

@@ -25,6 +25,8 @@ absl::StatusOr<StoreIntent> IntentFrom(v1::StoreIntent proto);
 absl::StatusOr<RegionCommand> CommandFrom(const v1::ChangeRegionRequest& proto);
 
 SchedulingChange SchedulingChangeFrom(const v1::SetSchedulingRequest& proto);
+RestoreChange RestoreChangeFrom(const v1::SetRestoreRequest& proto);
+BackupNote BackupNoteFrom(const v1::BackupNote& proto);
 
 void Fill(const Route& route, v1::Route* proto);
 void Fill(const Operator& op, v1::Order* proto);
@@ -35,6 +37,8 @@ void Fill(const Health& health, v1::StatusResponse* proto);
 void Fill(const SchedulingStatus& scheduling, v1::Scheduling* proto);
 void Fill(const PlacementStats& stats, v1::BalanceStatus* proto);
 void Fill(const HotKey& key, v1::HotKey* proto);
+void Fill(const Restore& restore, v1::Restore* proto);
+void Fill(const BackupNote& backup, v1::BackupNote* proto);
 
 // Returns the approximate size of a route in a message, in bytes.
 size_t SizeOf(const Route& route);

@@ -111,6 +111,10 @@ absl::Status PdStorage::Load(SavedState* found) {
       ASSIGN_OR_RETURN(found->founder, DecodeFounder(value));
     } else if (key == kSchedulingKey) {
       ASSIGN_OR_RETURN(found->scheduling, DecodeScheduling(value));
+    } else if (key == kRestoreKey) {
+      ASSIGN_OR_RETURN(found->restore, DecodeRestore(value));
+    } else if (key == kLastBackupKey) {
+      ASSIGN_OR_RETURN(found->last_backup, DecodeBackupNote(value));
     } else if (key.front() == kBorderPrefix) {
       ASSIGN_OR_RETURN(std::string border, DecodeBorder(key, value));
       found->borders.push_back(std::move(border));

@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -49,6 +50,8 @@ struct SavedState {
   SchedulingSettings scheduling = {};
   std::vector<std::string> borders;
   std::map<RegionId, ReplicaMove> moves;
+  std::optional<Restore> restore = {};
+  std::optional<BackupNote> last_backup = {};
 };
 
 class PdStorage final : public StateWriter {

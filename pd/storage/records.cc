@@ -318,4 +318,52 @@ absl::StatusOr<ReplicaMove> DecodeMove(std::string_view key, std::string_view va
   return ReplicaMove{.from = StoreId{old_store}, .to = StoreId{new_store}};
 }
 
+std::string EncodeRestore(const Restore& restore) {
+  std::string value = WithVersion();
+  PutFixed(value, restore.id);
+  PutVarint(value, restore.began_ms);
+  PutLengthPrefixed(value, restore.source);
+  PutLengthPrefixed(value, restore.description);
+  PutLengthPrefixed(value, restore.progress);
+  return value;
+}
+
+absl::StatusOr<Restore> DecodeRestore(std::string_view value) {
+  Decoder from(value);
+  RETURN_IF_ERROR(CheckVersion(kRestoreKey, from));
+  Restore restore;
+  from.Fixed(&restore.id);
+  from.Varint(&restore.began_ms);
+  for (std::string* const field : {&restore.source, &restore.description, &restore.progress}) {
+    std::string_view bytes;
+    from.LengthPrefixed(&bytes);
+    *field = bytes;
+  }
+  if (!from.done() || !CheckRestore(restore).ok()) {
+    return Unreadable(kRestoreKey, "is not a valid restore");
+  }
+  return restore;
+}
+
+std::string EncodeBackupNote(const BackupNote& backup) {
+  std::string value = WithVersion();
+  PutVarint(value, backup.snapshot_ts);
+  PutVarint(value, backup.size_bytes);
+  PutVarint(value, backup.duration_ms);
+  return value;
+}
+
+absl::StatusOr<BackupNote> DecodeBackupNote(std::string_view value) {
+  Decoder from(value);
+  RETURN_IF_ERROR(CheckVersion(kLastBackupKey, from));
+  BackupNote backup;
+  from.Varint(&backup.snapshot_ts);
+  from.Varint(&backup.size_bytes);
+  from.Varint(&backup.duration_ms);
+  if (!from.done() || backup.snapshot_ts == 0) {
+    return Unreadable(kLastBackupKey, "is not a valid note of a backup");
+  }
+  return backup;
+}
+
 }  // namespace nokv::pd

@@ -8,6 +8,9 @@
 //   "h" name            GC hold     version, start timestamp, time to live in milliseconds
 //   "f"                 founder     version, the store that creates the first region
 //   "p"                 scheduling  version, 1 if paused or else 0, copy rate in bytes, copies
+//   "x"                 restore     version, id, begin in milliseconds, source, description,
+//                                   progress; only while the cluster is closed
+//   "n"                 last backup   version, timestamp, size in bytes, duration in milliseconds
 //   "b" key             kept border   version
 //   "m" id (8 bytes, big-endian)  version, the store that a region's replica leaves, its new store
 //   "r" id (8 bytes, big-endian)  version, region
@@ -17,10 +20,10 @@
 //   region   := version conf_version start end count { peer store role } [ wanted ]
 //   store    := identity intent address [ incarnation ]      (identity 0: unknown)
 //
-// "g" and "h" exist only from cluster version 2 on, and "f", "p", "b" and "m" from version 4 on.
-// `wanted` is the number of voters that PD wants.
-// Cluster IDs and identities have 8 bytes, little-endian. All other numbers are varints. A varint
-// length precedes each string.
+// "g" and "h" exist only from cluster version 2 on, and "f", "p", "x", "n", "b" and "m" from
+// version 4 on. `wanted` is the number of voters that PD wants.
+// Cluster IDs, identities and the IDs of restores have 8 bytes, little-endian. All other numbers
+// are varints. A varint length precedes each string.
 //
 // The engine verifies checksums, and decoding checks the values. A record of a newer version
 // returns Unimplemented. Any other invalid record returns DataLoss.
@@ -30,6 +33,7 @@
 
 #include "engine/base/status.h"
 #include "pd/gc/gc_state.h"
+#include "pd/model/restore.h"
 #include "pd/model/scheduling.h"
 #include "pd/model/store.h"
 #include "region/region.h"
@@ -51,6 +55,8 @@ inline constexpr std::string_view kClusterVersionKey = "v";
 inline constexpr std::string_view kGcLimitsKey = "g";
 inline constexpr std::string_view kFounderKey = "f";
 inline constexpr std::string_view kSchedulingKey = "p";
+inline constexpr std::string_view kRestoreKey = "x";
+inline constexpr std::string_view kLastBackupKey = "n";
 inline constexpr char kBorderPrefix = 'b';
 inline constexpr char kGcHoldPrefix = 'h';
 inline constexpr char kMovePrefix = 'm';
@@ -76,6 +82,8 @@ std::string EncodeFounder(StoreId founder);
 std::string EncodeScheduling(const SchedulingSettings& settings);
 std::string EncodeBorder();
 std::string EncodeMove(const ReplicaMove& move);
+std::string EncodeRestore(const Restore& restore);
+std::string EncodeBackupNote(const BackupNote& backup);
 
 absl::StatusOr<uint64_t> DecodeClusterId(std::string_view value);
 absl::StatusOr<uint64_t> DecodeMark(std::string_view key, std::string_view value);
@@ -92,5 +100,7 @@ absl::StatusOr<SchedulingSettings> DecodeScheduling(std::string_view value);
 absl::StatusOr<std::string> DecodeBorder(std::string_view key, std::string_view value);
 absl::StatusOr<ReplicaMove> DecodeMove(std::string_view key, std::string_view value,
                                        RegionId* region);
+absl::StatusOr<Restore> DecodeRestore(std::string_view value);
+absl::StatusOr<BackupNote> DecodeBackupNote(std::string_view value);
 
 }  // namespace nokv::pd

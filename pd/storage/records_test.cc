@@ -141,6 +141,26 @@ TEST_CASE("a cluster's version is read if this program supports it", "[pd][stora
   REQUIRE_THAT(std::string(newer.message()), Catch::Contains("start the program"));
 }
 
+TEST_CASE("the records of a restore and of a backup have these bytes", "[pd][storage]") {
+  const Restore restore{.id = 0x0807060504030201,
+                        .source = "s",
+                        .description = "de",
+                        .progress = "p",
+                        .began_ms = 300};
+  const std::string bytes = EncodeRestore(restore);
+  REQUIRE(bytes == "\1\1\2\3\4\5\6\7\10\254\2\1s\2de\1p");
+  REQUIRE(*DecodeRestore(bytes) == restore);
+  for (size_t size = 0; size < bytes.size(); ++size) {
+    REQUIRE(absl::IsDataLoss(DecodeRestore(bytes.substr(0, size)).status()));
+  }
+  REQUIRE(absl::IsUnimplemented(DecodeRestore("\2" + bytes.substr(1)).status()));
+
+  const BackupNote backup{.snapshot_ts = 300, .size_bytes = 5, .duration_ms = 6};
+  REQUIRE(EncodeBackupNote(backup) == "\1\254\2\5\6");
+  REQUIRE(*DecodeBackupNote("\1\254\2\5\6") == backup);
+  REQUIRE(absl::IsDataLoss(DecodeBackupNote("\1\254\2\5").status()));
+}
+
 TEST_CASE("a record that means nothing is damage", "[pd][storage]") {
   Region region = kRegion;
   region.end_key = "A";

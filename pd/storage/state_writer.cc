@@ -41,6 +41,11 @@ absl::Status StateWriter::Save(const StateChanges& changes) {
   for (const std::string& key : changes.kept_borders) batch.Set(KeyOfBorder(key), EncodeBorder());
   for (const RegionId id : changes.ended_moves) batch.Delete(KeyOfMove(id));
   for (const auto& [id, move] : changes.moves) batch.Set(KeyOfMove(id), EncodeMove(move));
+  if (changes.ends_restore) batch.Delete(kRestoreKey);
+  if (changes.restore.has_value()) batch.Set(kRestoreKey, EncodeRestore(*changes.restore));
+  if (changes.last_backup.has_value()) {
+    batch.Set(kLastBackupKey, EncodeBackupNote(*changes.last_backup));
+  }
   return batch.empty() ? absl::OkStatus() : Write(batch);
 }
 

@@ -9,6 +9,7 @@
 #include "engine/base/status.h"
 #include "engine/write_batch.h"
 #include "pd/gc/gc_state.h"
+#include "pd/model/restore.h"
 #include "pd/model/scheduling.h"
 #include "pd/model/store.h"
 #include "region/region.h"
@@ -41,6 +42,9 @@ struct StateChanges {
   std::vector<std::string> released_borders = {};
   std::map<RegionId, ReplicaMove> moves = {};
   std::vector<RegionId> ended_moves = {};
+  std::optional<Restore> restore = {};
+  bool ends_restore = false;
+  std::optional<BackupNote> last_backup = {};
 };
 
 class StateWriter {

@@ -21,6 +21,7 @@ enum class Cause : uint8_t {
   kTooLarge = 6,          // The request or its response exceeds a size limit.
   kFromFuture = 7,        // PD has not given out the timestamp yet.
   kKeyTooHot = 8,         // A key gets more writes than its store allows: see TooHotKeyOf().
+  kBeingRestored = 9,     // The cluster is closed, because a restore or an import is not complete.
 };
 
 // Attaches the cause to a failure.

@@ -2,6 +2,7 @@
 #include "percolator/client/calls/operation.h"
 #include "percolator/client/calls/used_starts.h"
 #include "percolator/client/cause.h"
+#include "percolator/client/routing/commands.h"
 #include "percolator/client/testing/test_fixture.h"
 
 #include <catch2/catch.hpp>
@@ -38,6 +39,54 @@ TEST_CASE("a snapshot that was used for one write is refused for another", "[cli
   REQUIRE(f.Get("k") == "v");
   REQUIRE(write("k", "v").ok());  // Repeating the same write succeeds without writing again.
   REQUIRE(f.world.data.Versions("k").size() == 1);
+}
+
+// Refuses reads and prewrites like stores that have this restore, or 0.
+void CloseStores(TestWorld& world, uint64_t restore_id) {
+  world.refuse = [restore_id](uint64_t, kv::v1::Command command) {
+    std::optional<RegionError> error;
+    const uint64_t wanted = ContextOf(command).restore_id();
+    if ((command.has_get() || command.has_prewrite()) && wanted != restore_id) {
+      error.emplace().mutable_being_restored()->set_is_other_restore(wanted != 0);
+    }
+    return error;
+  };
+}
+
+TEST_CASE("a closed cluster fails reads and writes at once, and nothing is written", "[client]") {
+  Wide f;
+  CloseStores(f.world, 7);
+  const absl::Status status = f.blocking.Get({.key = "a"}).status();
+  CHECK(f.world.commands == 1);
+  CHECK(IsBeingRestored(status));
+  CHECK(absl::IsFailedPrecondition(status));
+  CHECK_THAT(status.ToString(), Catch::Contains("not complete") && Catch::Contains("run it again"));
+  CHECK(IsBeingRestored(f.blocking.Write({.key = "a"}).status()));
+  CHECK(IsBeingRestored(f.blocking.Commit({.start = f.Now(), .mutations = kAcross}).status()));
+  CHECK_FALSE(IsBeingRestored(absl::FailedPreconditionError("other")));
+  f.world.refuse = nullptr;
+  CHECK(f.All(f.Now()) == "---");
+}
+
+TEST_CASE("a write whose reply was lost before the cluster closed is undetermined", "[client]") {
+  Fixture f;
+  f.world.fate = [&f](const std::string&, const kv::v1::Command&) {
+    if (f.world.commands == 1) return TestWorld::Fate::kReplyLost;
+    CloseStores(f.world, 7);
+    return TestWorld::Fate::kArrives;
+  };
+  const absl::Status status = f.blocking.Write({.key = "k"}).status();
+  CHECK(IsUndetermined(status));
+  CHECK_FALSE(IsBeingRestored(status));
+}
+
+TEST_CASE("the restoring client waits until the stores know of it", "[client]") {
+  Fixture f({}, {.restore_id = 7});
+  CloseStores(f.world, 0);
+  CHECK(absl::IsUnavailable(f.blocking.Get({.key = "k", .timeout = absl::Seconds(1)}).status()));
+  f.world.time.After(absl::Seconds(1), [&f] { CloseStores(f.world, 7); });
+  f.Put("k", "v");
+  CHECK(f.Get("k") == "v");
 }
 
 TEST_CASE("failures with the same code tell their causes apart", "[client]") {

@@ -63,6 +63,7 @@ v1::ErrorReason ReasonOf(const absl::Status& failure) {
       return v1::ERROR_REASON_FROM_FUTURE;
     case client::Cause::kKeyTooHot:
       return v1::ERROR_REASON_KEY_TOO_HOT;
+    case client::Cause::kBeingRestored:  // Keeps its code, FAILED_PRECONDITION.
     case client::Cause::kOther:
       break;
   }

@@ -218,6 +218,18 @@ TEST_CASE("a commit with a key that is too hot names the key", "[txn]") {
   CHECK(DetailOf(failure).key() == "b");
 }
 
+TEST_CASE("a commit on a closed cluster says that a restore is not complete", "[txn]") {
+  Calls calls;
+  calls.world.refuse = [](uint64_t, const kv::v1::Command&) {
+    errors::v1::RegionError error;
+    error.mutable_being_restored();
+    return error;
+  };
+  const absl::Status failure = calls.Write(calls.Start(), {Put("a", "1")}).status();
+  CHECK(absl::IsFailedPrecondition(failure));
+  CHECK_THAT(failure.ToString(), Catch::Contains("a restore or an import is not complete"));
+}
+
 TEST_CASE("reads that can't be answered as asked are refused", "[txn]") {
   Calls calls;
   const uint64_t start_ts = calls.Start();

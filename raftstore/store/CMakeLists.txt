@@ -14,8 +14,8 @@ set(sources
     replicas/replicas.cc replicas/stale_replicas.cc
     requests/answers.cc requests/empty_ranges.cc requests/forgotten.cc
     requests/key_traffic.cc requests/latches.cc requests/plain_reads.cc
-    requests/read_job.cc requests/readers.cc requests/request.cc requests/turns.cc
-    requests/txn_commands.cc requests/txn_reads.cc
+    requests/read_job.cc requests/readers.cc requests/request.cc requests/restore_fence.cc
+    requests/turns.cc requests/txn_commands.cc requests/txn_reads.cc
     runtime/alarms.cc runtime/mailbox.cc runtime/options.cc
     sleep/sleepers.cc
     split/dead_bytes.cc split/load_border.cc split/size_border.cc split/size_watch.cc
@@ -36,7 +36,8 @@ nokv_test(store_test
     store_expiry_test.cc store_fault_test.cc
     store_gc_test.cc store_hostile_test.cc store_left_behind_test.cc store_members_test.cc
     store_memory_test.cc store_mismatch_test.cc store_orders_test.cc store_readers_test.cc
-    store_reports_test.cc store_test.cc store_txn_test.cc store_version_test.cc
+    store_reports_test.cc store_restore_test.cc
+    store_test.cc store_txn_test.cc store_version_test.cc
     store_growth_test.cc store_missed_splits_test.cc store_splits_test.cc
     store_merges_test.cc store_missed_merges_test.cc storage/merge_steps_test.cc
     lost_stores_test.cc requests/key_traffic_test.cc sleep/sleepers_test.cc

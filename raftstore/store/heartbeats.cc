@@ -165,12 +165,15 @@ void Heartbeats::ReportStore() {
   request.set_address(shared_.options.address);
   *request.mutable_location() = ToProto(shared_.options.location);
   request.set_cluster_version_max(kClusterVersionMax);
+  request.set_supports_restores(true);
+  request.set_restore_id(orders_.confirmed_restore());
   *request.mutable_stats() = MakeStats();
   for (const RegionId region : peers_.IdsIn(WorkList::kLeaderless)) {
     if (request.leaderless_region_ids_size() == kLeaderlessMax) break;
     request.add_leaderless_region_ids(region);
   }
-  const Told told{.is_leaving = shared_.is_leaving, .lineage = shared_.lineage};
+  const Told told{
+      .is_leaving = shared_.is_leaving, .lineage = shared_.lineage, .nanos = shared_.now_nanos};
   pd_.StoreHeartbeat(std::move(request), [this, told, mailbox = mailbox_](
                                              absl::StatusOr<pd::v1::StoreHeartbeatResponse> reply) {
     mailbox->Post([this, told, reply = std::move(reply)] { TakeStoreReply(told, reply); });
@@ -200,6 +203,7 @@ void Heartbeats::TakeStoreReply(const Told& told,
   if (std::exchange(has_missed_driver_, false) || is_new_process) regions_due_nanos_ = 0;
   must_report_sleepers_ |= is_new_process;
   shared_.alarms.Clear({.kind = AlarmTopic::Kind::kNotAdmitted});
+  orders_.on_restore(reply->restore_id(), told.nanos);
   orders_.on_admission(reply->cluster_version());
   TakeSettings(*reply);
   shared_.disk_pace.NoteComparison(reply->is_disk_slow());

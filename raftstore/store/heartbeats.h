@@ -32,6 +32,11 @@ struct Orders {
   std::function<RegionId()> highest_region;
   // Returns the region that has the key on this store, or 0.
   std::function<RegionId(const std::string& key)> region_of;
+  // Returns RestoreFence::confirmed_id().
+  std::function<uint64_t()> confirmed_restore;
+  // PD names the running restore, or 0. Called for each reply that accepts the store, before
+  // `on_admission`. The heartbeat was sent at `asked_nanos`.
+  std::function<void(uint64_t restore_id, uint64_t asked_nanos)> on_restore;
   // PD sends the first regions of a cluster without a topology.
   std::function<void(const std::vector<Region>& regions)> on_first_regions;
   // PD orders a change, for example a transfer of leadership.
@@ -101,6 +106,7 @@ class Heartbeats {
   struct Told {
     bool is_leaving = false;
     uint64_t lineage = 0;
+    uint64_t nanos = 0;
   };
 
   struct ToldRegion {

@@ -80,6 +80,7 @@ void Loop::ReadClock() {
 void Loop::StepAll(std::vector<Received> received) {
   for (auto& [from, messages, is_end] : received) {
     is_end ? lost_stores_.NoteLost(from) : lost_stores_.NoteHeard(from);
+    if (!messages.empty()) shared_.fence.NoteMark(from, messages.back().is_sender_closed);
     if (!shared_.is_admitted) {
       shared_.statistics.messages_dropped += messages.size();
       continue;
@@ -205,6 +206,7 @@ void Loop::RunEvery100Ms() {
   AwaitPd();
   RaiseLineage();
   sizes_.Run();
+  if (shared_.fence.Confirm()) heartbeats_.ReportStoreSoon();
   heartbeats_.Run();
   CollectGarbage();
   LearnTime();

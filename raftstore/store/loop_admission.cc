@@ -88,6 +88,19 @@ void Loop::RaiseClusterVersion(uint32_t version) {
       [this, version] { shared_.cluster_version = std::max(shared_.cluster_version, version); });
 }
 
+// Closes or opens the store, and stores this for restarts without PD.
+void Loop::TakeRestore(uint64_t restore_id, uint64_t asked_nanos) {
+  shared_.fence.Learn(restore_id, asked_nanos);
+  if (restore_id == written_ident_.restore_id) return;
+  Ident ident = written_ident_;
+  ident.restore_id = restore_id;
+  const absl::Status status = WriteIdent(ident, {.never_wait = true});
+  // The reply to the next heartbeat contains the ID again.
+  if (IsShortage(status)) return;
+  if (!status.ok()) return Fail(status);
+  AfterSync([this, restore_id] { shared_.fence.NoteDurable(restore_id); });
+}
+
 // Raises the lineage after PD has accepted the store in this run, then at an interval, and once
 // more before the store ends. After that, PD refuses all copies that were made earlier. Without
 // PD's answer the lineage must not rise, because that would make an old copy look like the latest

@@ -175,6 +175,9 @@ void Loop::Post(const Peer& peer, std::vector<raft::Message> messages) {
 
 void Loop::SendAll() {
   for (auto& [store, envelopes] : std::exchange(outbox_, {})) {
+    for (transport::Envelope& envelope : envelopes) {
+      envelope.is_sender_closed = shared_.fence.is_closed();
+    }
     dependencies_.send(store, std::move(envelopes));
   }
 }

@@ -177,7 +177,7 @@ TEST_CASE("an ident comes back from its bytes, and damage is refused", "[ident]"
   REQUIRE(absl::IsDataLoss(DecodeIdent(bytes + "x").status()));
   REQUIRE(absl::IsDataLoss(DecodeIdent(bytes.substr(0, 33) + "\x02").status()));
   REQUIRE(absl::IsDataLoss(DecodeIdent(Encode(Ident{})).status()));
-  REQUIRE(absl::IsUnimplemented(DecodeIdent("\x04" + bytes.substr(1)).status()));
+  REQUIRE(absl::IsUnimplemented(DecodeIdent("\x05" + bytes.substr(1)).status()));
 
   // Version 1 has no `is_admitted`.
   Ident unknown = ident;

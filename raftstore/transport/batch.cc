@@ -23,7 +23,9 @@ constexpr uint8_t kReject = 1;
 constexpr uint8_t kForce = 2;
 constexpr uint8_t kHasSnapshot = 4;
 constexpr int kSignalShift = 4;
-constexpr uint8_t kFlags = kReject | kForce | kHasSnapshot | 3 << kSignalShift;
+constexpr uint8_t kSignalBits = 3 << kSignalShift;
+constexpr uint8_t kSenderClosed = 64;
+constexpr uint8_t kFlags = kReject | kForce | kHasSnapshot | kSignalBits | kSenderClosed;
 
 constexpr size_t kMessageBytesMin = 24;  // 10 fixed bytes and 14 varints.
 constexpr size_t kEntryBytesMin = 3;
@@ -71,6 +73,7 @@ void PutEnvelope(const Envelope& envelope, FrameBody& body) {
   out.push_back(static_cast<char>(m.type));
   out.push_back(static_cast<char>((m.reject ? kReject : 0) | (m.force ? kForce : 0) |
                                   (m.snapshot != nullptr ? kHasSnapshot : 0) |
+                                  (envelope.is_sender_closed ? kSenderClosed : 0) |
                                   static_cast<int>(envelope.signal) << kSignalShift));
   PutFixed(out, envelope.region_hash);
   for (const uint64_t number :
@@ -126,7 +129,8 @@ class BatchReader {
     m.type = static_cast<MessageType>(type);
     m.reject = (flags & kReject) != 0;
     m.force = (flags & kForce) != 0;
-    envelope.signal = static_cast<Signal>(flags >> kSignalShift);
+    envelope.signal = static_cast<Signal>((flags & kSignalBits) >> kSignalShift);
+    envelope.is_sender_closed = (flags & kSenderClosed) != 0;
     for (uint64_t* number :
          {&envelope.region.number, &envelope.epoch.conf_version, &envelope.epoch.version, &m.from,
           &m.to, &m.term, &m.log_index, &m.log_term, &m.commit, &m.hint, &m.hint_term, &m.round,

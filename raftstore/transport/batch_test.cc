@@ -53,12 +53,13 @@ bool Same(const Envelope& a, const Envelope& b) {
        (m.snapshot->index == n.snapshot->index && m.snapshot->term == n.snapshot->term &&
         m.snapshot->configuration == n.snapshot->configuration &&
         m.snapshot->data == n.snapshot->data));
-  return same_snapshot && a.signal == b.signal && a.region == b.region && a.epoch == b.epoch &&
-         a.region_hash == b.region_hash && m.type == n.type && m.reject == n.reject &&
-         m.force == n.force && m.from == n.from && m.to == n.to && m.term == n.term &&
-         m.log_index == n.log_index && m.log_term == n.log_term && m.commit == n.commit &&
-         m.hint == n.hint && m.hint_term == n.hint_term && m.round == n.round &&
-         m.sent_tick == n.sent_tick && m.entries == n.entries;
+  return same_snapshot && a.signal == b.signal && a.is_sender_closed == b.is_sender_closed &&
+         a.region == b.region && a.epoch == b.epoch && a.region_hash == b.region_hash &&
+         m.type == n.type && m.reject == n.reject && m.force == n.force && m.from == n.from &&
+         m.to == n.to && m.term == n.term && m.log_index == n.log_index &&
+         m.log_term == n.log_term && m.commit == n.commit && m.hint == n.hint &&
+         m.hint_term == n.hint_term && m.round == n.round && m.sent_tick == n.sent_tick &&
+         m.entries == n.entries;
 }
 
 uint64_t AnyNumber(Random& random) { return random.Next() >> random.Uniform(64); }
@@ -146,6 +147,14 @@ TEST_CASE("a signal needs no region and no peers", "[transport][golden]") {
   const std::vector<Envelope> beat = {{.message = {.round = 7}, .signal = Signal::kBeat}};
   REQUIRE(CheckSendable(beat[0]).ok());
   REQUIRE(Hex(EncodeBatch(beat).metadata).starts_with("010610"));
+  const auto decoded = Decode(FrameOf(beat));
+  REQUIRE(decoded.ok());
+  REQUIRE(Same(decoded->front(), beat[0]));
+}
+
+TEST_CASE("the mark of a closed store is a flag", "[transport][golden]") {
+  const std::vector<Envelope> beat = {{.signal = Signal::kBeat, .is_sender_closed = true}};
+  REQUIRE(Hex(EncodeBatch(beat).metadata).starts_with("010650"));
   const auto decoded = Decode(FrameOf(beat));
   REQUIRE(decoded.ok());
   REQUIRE(Same(decoded->front(), beat[0]));

@@ -182,6 +182,16 @@ void GrpcPdClient::GetHot(v1::HotRequest request, Done<v1::HotResponse> done) {
                                              &v1::Pd::Stub::PrepareAsyncGetHot, std::move(done));
 }
 
+void GrpcPdClient::SetRestore(v1::SetRestoreRequest request, Done<v1::SetRestoreResponse> done) {
+  CallNamed<v1::SetRestoreRequest, v1::SetRestoreResponse>(
+      connection_, std::move(request), &v1::Pd::Stub::PrepareAsyncSetRestore, std::move(done));
+}
+
+void GrpcPdClient::NoteBackup(v1::NoteBackupRequest request, Done<v1::NoteBackupResponse> done) {
+  CallNamed<v1::NoteBackupRequest, v1::NoteBackupResponse>(
+      connection_, std::move(request), &v1::Pd::Stub::PrepareAsyncNoteBackup, std::move(done));
+}
+
 // The following calls don't wait for the cluster ID, so that they work even when others fail.
 
 void GrpcPdClient::GetStatus(v1::StatusRequest request, Done<v1::StatusResponse> done) {

@@ -68,6 +68,8 @@ class GrpcPdClient final : public PdClient {
   void SetBorder(v1::SetBorderRequest request, Done<v1::SetBorderResponse> done) override;
   void SetScheduling(v1::SetSchedulingRequest request, Done<v1::Scheduling> done) override;
   void GetHot(v1::HotRequest request, Done<v1::HotResponse> done) override;
+  void SetRestore(v1::SetRestoreRequest request, Done<v1::SetRestoreResponse> done) override;
+  void NoteBackup(v1::NoteBackupRequest request, Done<v1::NoteBackupResponse> done) override;
   void GetMembers(v1::MembersRequest request, Done<v1::MembersResponse> done) override;
   void RemoveMember(v1::RemoveMemberRequest request, Done<v1::RemoveMemberResponse> done) override;
   void MoveLeader(v1::MoveLeaderRequest request, Done<v1::MoveLeaderResponse> done) override;

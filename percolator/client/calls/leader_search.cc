@@ -15,18 +15,19 @@ constexpr absl::Duration kProbeTimeout = absl::Seconds(1);
 constexpr absl::Duration kRoutesInterval = absl::Milliseconds(500);
 
 // No version is as old as timestamp 1, so the answer is small.
-kv::v1::Command ProbeOf(const Target& target, uint64_t cluster_id) {
+kv::v1::Command ProbeOf(const Target& target, const Environment& environment) {
   kv::v1::Command command;
   const std::string& start = target.region->start_key();
   command.mutable_get()->set_key(start.empty() ? std::string(1, '\0') : start);
   command.mutable_get()->set_read_ts(1);
   kv::v1::Context& context = ContextOf(command);
-  context.set_cluster_id(cluster_id);
+  context.set_cluster_id(environment.cluster_id);
   context.set_region_id(target.region->id());
   *context.mutable_epoch() = target.region->epoch();
   *context.mutable_peer() = target.peer;
   context.set_timeout_ms(static_cast<uint32_t>(absl::ToInt64Milliseconds(kProbeTimeout)));
   context.set_may_use_system_keys(true);
+  context.set_restore_id(environment.options.restore_id);
   return command;
 }
 
@@ -115,8 +116,8 @@ void LeaderSearch::Probe(const Attempt& late, const std::shared_ptr<const meta::
     cache_.NoteAnswer(asked.peer.store_id());
     if (Learn(asked, *reply)) AbandonUpTo(last_attempt, suspect);
   };
-  environment_.dependencies.network.Call(asked.address, ProbeOf(asked, environment_.cluster_id),
-                                         kProbeTimeout, environment_.gate->Wrap<Reply>(take));
+  environment_.dependencies.network.Call(asked.address, ProbeOf(asked, environment_), kProbeTimeout,
+                                         environment_.gate->Wrap<Reply>(take));
 }
 
 // Returns true if the answer to a probe has given the cache a better route. A hint at a known voter

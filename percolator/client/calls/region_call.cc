@@ -74,6 +74,7 @@ void RegionCall::Send(const Target& target) {
   context.set_timeout_ms(
       static_cast<uint32_t>(std::max<int64_t>(absl::ToInt64Milliseconds(timeout), 1)));
   context.set_may_use_system_keys(core_.environment.options.key_owner == mvcc::KeyOwner::kSystem);
+  context.set_restore_id(core_.environment.options.restore_id);
 
   ++attempts_;
   has_looked_up_ = false;

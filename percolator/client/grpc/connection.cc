@@ -80,7 +80,8 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const ConnectionOpt
   RETURN_IF_ERROR(Validate(kv_options));
   RETURN_IF_ERROR(pd::CheckAddressList(options.pd_address));
   const pd::GrpcPdOptions pd_options{.address = options.pd_address};
-  const ClientOptions client_options{.seed = EntropySeed(), .key_owner = options.key_owner};
+  const ClientOptions client_options{
+      .seed = EntropySeed(), .key_owner = options.key_owner, .restore_id = options.restore_id};
   return std::unique_ptr<Connection>(
       new Connection(std::make_unique<Parts>(kv_options, pd_options, client_options)));
 }

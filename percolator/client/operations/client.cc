@@ -12,6 +12,10 @@
 
 namespace nokv::client {
 
+bool IsBeingRestored(const absl::Status& status) {
+  return CauseOf(status) == Cause::kBeingRestored;
+}
+
 Client::Client(const Dependencies& dependencies, const ClientOptions& options)
     : gate_(std::make_shared<Gate>(dependencies.executor)),
       core_(std::make_unique<Core>(dependencies, options, gate_)) {}

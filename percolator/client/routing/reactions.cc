@@ -59,6 +59,13 @@ absl::Status TooHotError(const errors::v1::KeyTooHot& error) {
                              mvcc::ShowKey(error.key()), error.writes_per_second_max()));
 }
 
+absl::Status BeingRestoredError() {
+  return WithCause(Cause::kBeingRestored,
+                   FailedPreconditionError(
+                       "the cluster is closed, because a restore or an import is not complete; "
+                       "wait for it, or run it again if it was interrupted (see `nokv status`)"));
+}
+
 }  // namespace
 
 Reaction ReactTo(const RegionError& error, const Target& target, RegionCache& cache) {
@@ -105,6 +112,10 @@ Reaction ReactTo(const RegionError& error, const Target& target, RegionCache& ca
                   "has version {}: start all stores, and upgrade those with an older program",
                   target.peer.store_id(), error.cluster_version_too_low().needed_version(),
                   error.cluster_version_too_low().cluster_version())};
+    case RegionError::kBeingRestored:
+      // Only the restoring program gets `is_other_restore`. The store may not know of it yet.
+      if (error.being_restored().is_other_restore()) return {.wait = Wait::kStale};
+      return {.failure = BeingRestoredError()};
     case RegionError::REASON_NOT_SET:
       break;
   }

@@ -169,6 +169,11 @@ void Peer::Submit(std::unique_ptr<Pending> pending) {
     pending->Answer(store::Refuse(command, core_.NotLeaderNow()));
     return;
   }
+  // Only leaders decide this, because a follower may have missed the end of a restore.
+  if (Refusal refusal = shared_.fence.Pass(*pending, shared_.now_nanos)) {
+    pending->Answer(store::Refuse(command, *std::move(refusal)));
+    return;
+  }
   if (core_.region.is_sealed() && !Injected(Fault::kSealedAcceptsWrites)) {
     pending->Answer(store::Refuse(command, Sealed(core_.region, shared_.options.busy_wait)));
     return;

@@ -9,6 +9,7 @@
 #include "raftstore/store/requests/key_traffic.h"
 #include "raftstore/store/requests/latches.h"
 #include "raftstore/store/requests/readers.h"
+#include "raftstore/store/requests/restore_fence.h"
 #include "raftstore/store/runtime/alarms.h"
 #include "raftstore/store/runtime/budget.h"
 #include "raftstore/store/runtime/dependencies.h"
@@ -48,6 +49,7 @@ struct Shared {
 
   Alarms alarms;
   std::unique_ptr<KeyTraffic> traffic;
+  RestoreFence fence;
 
   // State of the current round.
   Budget budget;

@@ -17,6 +17,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <utility>
 
 namespace nokv::store {
@@ -85,13 +86,15 @@ struct Pending {
   kv::v1::Command command;
   Done done;
   Ticket ticket;
-  uint64_t deadline_nanos = 0;  // On the monotonic clock.
+  uint64_t deadline_nanos = 0;              // On the monotonic clock.
+  std::shared_ptr<const void> permit = {};  // Of the RestoreFence, until the answer.
 
   bool is_answered() const { return done == nullptr; }
 
   void Answer(absl::StatusOr<kv::v1::CommandResult> answer) {
     if (is_answered()) return;
     if (answer.ok()) answer->set_id(command.id());
+    permit.reset();
     std::exchange(done, nullptr)(std::move(answer));
   }
 };

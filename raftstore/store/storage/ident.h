@@ -30,6 +30,9 @@ struct Ident {
   bool is_admitted = false;
   // The last cluster version that PD reported (engine/base/cluster_version.h). Never decreases.
   uint32_t cluster_version = kClusterVersionMin;
+  // The restore that has closed the store (restore_fence.h), or 0. Programs without restores can't
+  // read the record while it is set.
+  uint64_t restore_id = 0;
 
   friend bool operator==(const Ident&, const Ident&) = default;
 };

@@ -9,7 +9,7 @@
 namespace nokv::store {
 namespace {
 
-constexpr uint8_t kIdentVersion = 3;
+constexpr uint8_t kIdentVersion = 4;
 constexpr char kIdentTag = 1;
 constexpr char kRegionTag = 2;
 constexpr char kCopyTag = 3;
@@ -205,14 +205,16 @@ std::string EncodeRemoved(PeerId peer) {
 }
 
 std::string Encode(const Ident& ident) {
-  const bool has_version = ident.cluster_version > kClusterVersionMin;
-  std::string bytes(1, static_cast<char>(has_version ? kIdentVersion : 2));
+  const bool is_closed = ident.restore_id != 0;
+  const bool has_version = is_closed || ident.cluster_version > kClusterVersionMin;
+  std::string bytes(1, static_cast<char>(is_closed ? kIdentVersion : has_version ? 3 : 2));
   PutFixed(bytes, ident.cluster_id);
   PutFixed(bytes, ident.store_id);
   PutFixed(bytes, ident.identity);
   PutFixed(bytes, ident.incarnation);
   bytes.push_back(static_cast<char>(ident.is_admitted));
   if (has_version) PutFixed(bytes, ident.cluster_version);
+  if (is_closed) PutFixed(bytes, ident.restore_id);
   return bytes;
 }
 
@@ -231,8 +233,9 @@ absl::StatusOr<Ident> DecodeIdent(std::string_view bytes) {
   if (!decoder.Fixed(&ident.cluster_id) || !decoder.Fixed(&ident.store_id) ||
       !decoder.Fixed(&ident.identity) || !decoder.Fixed(&ident.incarnation) ||
       (version >= 2 && !decoder.Fixed(&is_admitted)) ||
-      (version >= 3 && !decoder.Fixed(&ident.cluster_version)) || !decoder.done() ||
-      is_admitted > 1 || ident.cluster_id == 0 || ident.store_id == 0 || ident.identity == 0 ||
+      (version >= 3 && !decoder.Fixed(&ident.cluster_version)) ||
+      (version >= 4 && !decoder.Fixed(&ident.restore_id)) || !decoder.done() || is_admitted > 1 ||
+      ident.cluster_id == 0 || ident.store_id == 0 || ident.identity == 0 ||
       ident.cluster_version < kClusterVersionMin) {
     return DataLossError("a store's identity record is malformed");
   }

@@ -113,4 +113,14 @@ void SimPdClient::SetBorder(pd::v1::SetBorderRequest request,
   Ask(&pd::Service::SetBorder, std::move(request), std::move(done));
 }
 
+void SimPdClient::SetRestore(pd::v1::SetRestoreRequest request,
+                             pd::Done<pd::v1::SetRestoreResponse> done) {
+  Ask(&pd::Service::SetRestore, std::move(request), std::move(done));
+}
+
+void SimPdClient::NoteBackup(pd::v1::NoteBackupRequest request,
+                             pd::Done<pd::v1::NoteBackupResponse> done) {
+  Ask(&pd::Service::NoteBackup, std::move(request), std::move(done));
+}
+
 }  // namespace nokv::simulation

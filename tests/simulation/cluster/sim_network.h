@@ -82,6 +82,10 @@ class SimPdClient : public pd::PdClient {
                     pd::Done<pd::v1::ChangeRegionResponse> done) override;
   void SetBorder(pd::v1::SetBorderRequest request,
                  pd::Done<pd::v1::SetBorderResponse> done) override;
+  void SetRestore(pd::v1::SetRestoreRequest request,
+                  pd::Done<pd::v1::SetRestoreResponse> done) override;
+  void NoteBackup(pd::v1::NoteBackupRequest request,
+                  pd::Done<pd::v1::NoteBackupResponse> done) override;
 
  private:
   // Calls `method` of PD.
