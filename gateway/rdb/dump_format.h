@@ -1,5 +1,5 @@
-// Reads and writes the format of DUMP and RESTORE: a value as in an RDB file of version 10 (Redis
-// 7.0).
+// Writes the format of DUMP and RESTORE: a value as in an RDB file of version 10 (Redis 7.0).
+// dump_reader.h reads it, and later versions too.
 //
 //   dump   = type:u8 value version:u16 crc64:u64      numbers at the end are little-endian
 //   value  = string                                   for type 0 (string)
@@ -34,12 +34,31 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
-#include <vector>
 
 namespace nokv::command {
 
-// The types of Redis 7.0 that are supported.
+// Redis and Valkey give different meanings to the types and opcodes that came after version 11.
+enum class RdbDialect : uint8_t { kRedis, kValkey };
+
+inline constexpr unsigned kRedisRdbVersionMax = 14;  // Redis 8.8.
+inline constexpr unsigned kValkeyRdbVersion = 80;    // Valkey 9.0 and 9.1. Earlier ones write 11.
+
+// Returns nullopt for an unknown version.
+std::optional<RdbDialect> DialectOfVersion(unsigned version);
+
+// The first bytes of strings and lengths in special encodings.
+namespace dump_heads {
+
+inline constexpr uint8_t kInt8 = 0xc0;
+inline constexpr uint8_t kInt16 = 0xc1;
+inline constexpr uint8_t kInt32 = 0xc2;
+inline constexpr uint8_t kPacked = 0xc3;
+inline constexpr uint8_t kLength32 = 0x80;
+inline constexpr uint8_t kLength64 = 0x81;
+
+}  // namespace dump_heads
+
+// The types of Redis 7.0, without modules and zipmaps.
 enum class DumpType : uint8_t {
   kString = 0,
   kList = 1,
@@ -70,9 +89,6 @@ class DumpWriter {
 
   void AddLength(uint64_t length);
 
-  // Adds a length before the bytes that begin at `start`.
-  void InsertLength(size_t start, uint64_t length);
-
   void AddByte(uint8_t byte) { dump_.push_back(static_cast<char>(byte)); }
 
   void AddBytes(std::string_view bytes) { dump_ += bytes; }
@@ -84,6 +100,10 @@ class DumpWriter {
 
   size_t size_bytes() const { return dump_.size(); }
 
+  std::string_view bytes() const { return dump_; }
+
+  void Clear() { dump_.clear(); }
+
   std::string Finish() &&;
 
  private:
@@ -92,35 +112,12 @@ class DumpWriter {
 
 std::string DumpString(std::string_view text);
 
-// The dump without its version and checksum. Nothing if these are wrong.
-std::optional<std::string_view> ContentOfDump(std::string_view dump);
-
-enum class DumpError : uint8_t {
-  kChecksum,   // The checksum is wrong, or a newer version wrote the dump.
-  kFormat,     // The value can't be decoded.
-  kOtherType,  // The type is not supported.
+struct DumpContent {
+  std::string_view bytes;  // The dump without its version and checksum.
+  RdbDialect dialect = RdbDialect::kRedis;
 };
 
-struct DumpedValue {
-  backend::ObjectType type = backend::ObjectType::kString;
-  // A string has one element, a list its elements, and a set its members. A hash has a name and a
-  // value for each field, and a sorted set a member and the 8 bytes of its score for each element.
-  std::vector<std::string> elements = {};
-  // For a stream: everything after the type, for LoadStream().
-  std::string_view stream = {};
-  bool is_old_stream = false;  // The type is kOldStream.
-};
-
-// Returns how many strings each element has in DumpedValue::elements.
-size_t WordsOfElement(backend::ObjectType type);
-
-// Returns true if the first string of each element is a name that must be unique.
-bool HasNames(backend::ObjectType type);
-
-// These read a part of a value. They return nullopt if it is damaged.
-std::optional<uint64_t> ReadDumpLength(Decoder& decoder);
-std::optional<std::string> ReadDumpString(Decoder& decoder);
-
-std::variant<DumpedValue, DumpError> LoadDump(std::string_view dump);
+// Returns nullopt if the checksum is wrong or the version is unknown.
+std::optional<DumpContent> ContentOfDump(std::string_view dump);
 
 }  // namespace nokv::command

@@ -1,12 +1,27 @@
 #include "gateway/rdb/dump_format.h"
 
 #include "gateway/command/test_client.h"
+#include "gateway/rdb/dump_reader.h"
 #include "gateway/rdb/listpack.h"
 
 #include <catch2/catch.hpp>
 
+#include <variant>
+
 namespace nokv::command {
 namespace {
+
+struct DumpedValue {
+  backend::ObjectType type;
+  std::vector<std::string> elements;
+};
+
+std::variant<DumpedValue, DumpError> LoadDump(std::string_view dump) {
+  const DumpReader reader(dump, backend::kKeptBytesMax);
+  if (reader.error()) return *reader.error();
+  const ValuePart& value = reader.value();
+  return DumpedValue{value.type, {value.words.begin(), value.words.end()}};
+}
 
 std::string Load(std::string_view dump) {
   const std::variant<DumpedValue, DumpError> loaded = LoadDump(dump);

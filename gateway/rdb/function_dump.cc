@@ -1,6 +1,5 @@
 #include "gateway/rdb/function_dump.h"
 
-#include "engine/base/codec.h"
 #include "gateway/rdb/dump_format.h"
 
 #include <optional>
@@ -11,16 +10,6 @@ namespace {
 
 constexpr uint8_t kLibrary = 0xf5;
 constexpr uint8_t kOldLibrary = 0xf6;
-
-std::optional<std::string> ReadOldLibrary(Decoder& decoder) {
-  const std::optional<std::string> name = ReadDumpString(decoder);
-  const std::optional<std::string> engine = name ? ReadDumpString(decoder) : std::nullopt;
-  const std::optional<uint64_t> descriptions = engine ? ReadDumpLength(decoder) : std::nullopt;
-  if (!descriptions || (*descriptions != 0 && !ReadDumpString(decoder))) return std::nullopt;
-  const std::optional<std::string> code = ReadDumpString(decoder);
-  if (!code) return std::nullopt;
-  return fmt::format("#!{} name={}\n{}", *engine, *name, *code);
-}
 
 }  // namespace
 
@@ -33,20 +22,30 @@ std::string DumpLibraries(const std::vector<std::string_view>& sources) {
   return std::move(writer).Finish();
 }
 
+std::string ReadLibrarySource(RdbInput& input, uint8_t opcode) {
+  std::string source;
+  if (opcode == kOldLibrary) {
+    std::string name;
+    input.ReadString(&name);
+    input.ReadString(&source);
+    source = fmt::format("#!{} name={}\n", source, name);
+    if (input.Length() != 0) input.SkipString();
+  }
+  input.AppendString(&source);
+  return source;
+}
+
 absl::StatusOr<std::vector<std::string>> LoadLibraryDump(std::string_view dump) {
-  const std::optional<std::string_view> content = ContentOfDump(dump);
+  const std::optional<DumpContent> content = ContentOfDump(dump);
   if (!content) return InvalidArgumentError("DUMP payload version or checksum are wrong");
   std::vector<std::string> sources;
-  Decoder decoder(*content);
-  while (!decoder.done()) {
-    uint8_t kind = 0;
-    if (!decoder.Fixed(&kind) || (kind != kLibrary && kind != kOldLibrary)) {
+  for (RdbInput input(content->bytes); input.offset() < content->bytes.size();) {
+    const uint8_t opcode = input.Byte();
+    if (opcode != kLibrary && opcode != kOldLibrary) {
       return InvalidArgumentError("given type is not a function");
     }
-    std::optional<std::string> source =
-        kind == kLibrary ? ReadDumpString(decoder) : ReadOldLibrary(decoder);
-    if (!source) return InvalidArgumentError("Failed loading library payload");
-    sources.push_back(*std::move(source));
+    sources.push_back(ReadLibrarySource(input, opcode));
+    if (!input.ok()) return InvalidArgumentError("Failed loading library payload");
   }
   return sources;
 }

@@ -1,4 +1,4 @@
-// The format of FUNCTION DUMP and FUNCTION RESTORE: libraries as in an RDB file of version 10.
+// The format of FUNCTION DUMP and FUNCTION RESTORE: libraries as in an RDB file.
 //
 //   dump    = library... version:u16 crc64:u64     as in dump_format.h
 //   library = F5 string                            the source, with its first line
@@ -11,14 +11,22 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "gateway/rdb/rdb_input.h"
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace nokv::command {
 
+// The key in backend::kSystemDatabase whose string is the dump of all libraries.
+inline constexpr std::string_view kFunctionsKey = "{functions}";
+
 std::string DumpLibraries(const std::vector<std::string_view>& sources);
+
+// Reads a library after its first byte, which is `opcode`.
+std::string ReadLibrarySource(RdbInput& input, uint8_t opcode);
 
 // Returns the sources. InvalidArgument with Redis's message if the dump is damaged.
 absl::StatusOr<std::vector<std::string>> LoadLibraryDump(std::string_view dump);

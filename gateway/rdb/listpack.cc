@@ -4,7 +4,6 @@
 #include "gateway/resp/integer.h"
 
 #include <algorithm>
-#include <type_traits>
 #include <utility>
 
 namespace nokv::command {
@@ -12,7 +11,6 @@ namespace {
 
 constexpr char kEnd = '\xff';
 constexpr size_t kListpackHeaderBytes = 6;
-constexpr size_t kZiplistHeaderBytes = 10;
 // This value in the header means: this many elements or more.
 constexpr size_t kCountedMax = 0xffff;
 
@@ -75,81 +73,88 @@ void PutBackLength(std::string& out, size_t length) {
 }
 
 // Reads a signed number of `count` bytes, little-endian.
-std::optional<int64_t> ReadSigned(Decoder& decoder, size_t count) {
+CompactElement ReadSigned(Decoder& decoder, size_t count) {
+  std::string_view bytes;
+  decoder.Bytes(count, &bytes);
   uint64_t value = 0;
-  for (size_t i = 0; i < count; ++i) {
-    uint8_t byte = 0;
-    if (!decoder.Fixed(&byte)) return std::nullopt;
-    value |= uint64_t{byte} << (8 * i);
+  for (size_t i = 0; i < bytes.size(); ++i) {
+    value |= uint64_t{static_cast<uint8_t>(bytes[i])} << (8 * i);
   }
   const size_t unused_bits = 64 - 8 * count;
-  return static_cast<int64_t>(value << unused_bits) >> unused_bits;
+  return {.integer = static_cast<int64_t>(value << unused_bits) >> unused_bits};
 }
 
-std::optional<std::string> ToText(std::optional<int64_t> value) {
-  return value ? std::optional(std::to_string(*value)) : std::nullopt;
+// Returns 0 if the decoder fails.
+template <typename Number>
+Number ReadUnsigned(Decoder& decoder) {
+  Number number = 0;
+  decoder.Fixed(&number);
+  return number;
 }
 
-std::optional<std::string> ReadText(Decoder& decoder, size_t size) {
-  std::string_view text;
-  return decoder.Bytes(size, &text) ? std::optional(std::string(text)) : std::nullopt;
+CompactElement ReadText(Decoder& decoder, size_t size) {
+  CompactElement element;
+  decoder.Bytes(size, &element.text);
+  return element;
 }
 
-std::optional<std::string> ReadListpackText(Decoder& decoder) {
-  uint8_t head = 0;
-  if (!decoder.Fixed(&head)) return std::nullopt;
-  if (head < 0x80) return std::to_string(head);
+// Fails the decoder.
+CompactElement RefuseElement(Decoder& decoder) { return ReadText(decoder, SIZE_MAX); }
+
+CompactElement ReadListpackText(Decoder& decoder) {
+  const auto head = ReadUnsigned<uint8_t>(decoder);
+  if (head < 0x80) return {.integer = head};
   if (head < 0xc0) return ReadText(decoder, head & 0x3f);
   if (head < 0xf0) {
-    uint8_t low = 0;
-    if (!decoder.Fixed(&low)) return std::nullopt;
+    const auto low = ReadUnsigned<uint8_t>(decoder);
     if (head >= 0xe0) return ReadText(decoder, (head & 0x0fu) << 8 | low);
     const int value = (head & 0x1f) << 8 | low;
-    return std::to_string(value < 1 << 12 ? value : value - (1 << 13));
+    return {.integer = value < 1 << 12 ? value : value - (1 << 13)};
   }
-  if (head == 0xf0) {
-    uint32_t size = 0;
-    return decoder.Fixed(&size) ? ReadText(decoder, size) : std::nullopt;
-  }
-  if (head <= 0xf3) return ToText(ReadSigned(decoder, head - 0xefu));
-  return head == 0xf4 ? ToText(ReadSigned(decoder, 8)) : std::nullopt;
+  if (head == 0xf0) return ReadText(decoder, ReadUnsigned<uint32_t>(decoder));
+  if (head <= 0xf3) return ReadSigned(decoder, head - 0xefu);
+  return head == 0xf4 ? ReadSigned(decoder, 8) : RefuseElement(decoder);
 }
 
-std::optional<std::string> ReadZiplistText(Decoder& decoder) {
-  uint8_t head = 0;
-  if (!decoder.Fixed(&head)) return std::nullopt;
+CompactElement ReadListpackEntry(Decoder& decoder) {
+  const size_t before = decoder.remaining();
+  const CompactElement element = ReadListpackText(decoder);
+  ReadText(decoder, BackLengthBytes(before - decoder.remaining()));
+  return element;
+}
+
+CompactElement ReadZiplistEntry(Decoder& decoder) {
+  if (ReadUnsigned<uint8_t>(decoder) >= 0xfe) ReadUnsigned<uint32_t>(decoder);
+  const auto head = ReadUnsigned<uint8_t>(decoder);
   if (head < 0x40) return ReadText(decoder, head);
-  if (head < 0x80) {
-    uint8_t low = 0;
-    return decoder.Fixed(&low) ? ReadText(decoder, (head & 0x3fu) << 8 | low) : std::nullopt;
-  }
-  if (head < 0xc0) {
-    uint32_t size = 0;
-    return decoder.Fixed(&size) ? ReadText(decoder, __builtin_bswap32(size)) : std::nullopt;
-  }
+  if (head < 0x80) return ReadText(decoder, (head & 0x3fu) << 8 | ReadUnsigned<uint8_t>(decoder));
+  if (head < 0xc0) return ReadText(decoder, __builtin_bswap32(ReadUnsigned<uint32_t>(decoder)));
   switch (head) {
     case 0xc0:
-      return ToText(ReadSigned(decoder, 2));
+      return ReadSigned(decoder, 2);
     case 0xd0:
-      return ToText(ReadSigned(decoder, 4));
+      return ReadSigned(decoder, 4);
     case 0xe0:
-      return ToText(ReadSigned(decoder, 8));
+      return ReadSigned(decoder, 8);
     case 0xf0:
-      return ToText(ReadSigned(decoder, 3));
+      return ReadSigned(decoder, 3);
     case 0xfe:
-      return ToText(ReadSigned(decoder, 1));
+      return ReadSigned(decoder, 1);
     default:
       // Integers from 0 to 12 are part of the first byte.
-      return head >= 0xf1 && head <= 0xfd ? std::optional(std::to_string(head - 0xf1))
-                                          : std::nullopt;
+      if (head >= 0xf1 && head <= 0xfd) return {.integer = head - 0xf1};
+      return RefuseElement(decoder);
   }
 }
 
-// Returns true if the header has the size of the whole list and the right number of elements.
-bool MatchesHeader(std::string_view bytes, size_t count_offset, size_t elements) {
-  const auto count = LoadFixed<uint16_t>(bytes.data() + count_offset);
-  return LoadFixed<uint32_t>(bytes.data()) == bytes.size() &&
-         (count == kCountedMax || count == elements);
+CompactElement ReadZipmapEntry(Decoder& decoder, bool is_value) {
+  const auto head = ReadUnsigned<uint8_t>(decoder);
+  if (head == 0xff) return RefuseElement(decoder);
+  const size_t size = head < 0xfe ? head : ReadUnsigned<uint32_t>(decoder);
+  const size_t unused = is_value ? ReadUnsigned<uint8_t>(decoder) : 0;
+  const CompactElement element = ReadText(decoder, size);
+  ReadText(decoder, unused);
+  return element;
 }
 
 }  // namespace
@@ -203,56 +208,51 @@ std::string MakeIntset(const std::vector<std::string_view>& members) {
   return bytes;
 }
 
-std::optional<std::vector<std::string>> ReadIntset(std::string_view bytes) {
-  Decoder decoder(bytes);
-  uint32_t width = 0;
-  uint32_t count = 0;
-  if (!decoder.Fixed(&width) || !decoder.Fixed(&count)) return std::nullopt;
-  const bool is_valid =
-      (width == 2 || width == 4 || width == 8) && decoder.remaining() == uint64_t{width} * count;
-  if (!is_valid) return std::nullopt;
-  std::vector<std::string> members;
-  members.reserve(count);
-  for (uint32_t i = 0; i < count; ++i) {
-    const std::optional<int64_t> value = ReadSigned(decoder, width);
-    if (!value) return std::nullopt;
-    members.push_back(std::to_string(*value));
-  }
-  return members;
+CompactReader::CompactReader(CompactForm form, std::string_view bytes) : form_(form) {
+  is_damaged_ = !ReadHeader(bytes) || has_wrong_count();
 }
 
-std::optional<std::vector<std::string>> ReadListpack(std::string_view bytes) {
-  if (bytes.size() <= kListpackHeaderBytes || bytes.back() != kEnd) return std::nullopt;
-  Decoder decoder(bytes.substr(kListpackHeaderBytes, bytes.size() - kListpackHeaderBytes - 1));
-  std::vector<std::string> elements;
-  while (decoder.remaining() > 0) {
-    const size_t before = decoder.remaining();
-    std::optional<std::string> text = ReadListpackText(decoder);
-    std::string_view back_length;
-    if (!text || !decoder.Bytes(BackLengthBytes(before - decoder.remaining()), &back_length)) {
-      return std::nullopt;
-    }
-    elements.push_back(*std::move(text));
+bool CompactReader::ReadHeader(std::string_view bytes) {
+  if (form_ == CompactForm::kIntset) {
+    decoder_ = Decoder(bytes);
+    uint32_t count = 0;
+    return decoder_.Fixed(&width_) && decoder_.Fixed(&count) &&
+           (width_ == 2 || width_ == 4 || width_ == 8) &&
+           decoder_.remaining() == uint64_t{width_} * count;
   }
-  if (!MatchesHeader(bytes, sizeof(uint32_t), elements.size())) return std::nullopt;
-  return elements;
+  if (!bytes.ends_with(kEnd)) return false;
+  decoder_ = Decoder(bytes.substr(0, bytes.size() - 1));
+  if (form_ == CompactForm::kZipmap) {
+    const auto fields = ReadUnsigned<uint8_t>(decoder_);
+    if (fields < 0xfe) count_ = 2 * fields;
+    return !decoder_.failed();
+  }
+  const auto size = ReadUnsigned<uint32_t>(decoder_);
+  if (form_ == CompactForm::kZiplist) ReadUnsigned<uint32_t>(decoder_);
+  const auto count = ReadUnsigned<uint16_t>(decoder_);
+  if (count != kCountedMax) count_ = count;
+  return !decoder_.failed() && size == bytes.size();
 }
 
-std::optional<std::vector<std::string>> ReadZiplist(std::string_view bytes) {
-  if (bytes.size() <= kZiplistHeaderBytes || bytes.back() != kEnd) return std::nullopt;
-  Decoder decoder(bytes.substr(kZiplistHeaderBytes, bytes.size() - kZiplistHeaderBytes - 1));
-  std::vector<std::string> elements;
-  while (decoder.remaining() > 0) {
-    uint8_t previous_length = 0;
-    uint32_t long_length = 0;
-    const bool has_length =
-        decoder.Fixed(&previous_length) && (previous_length < 0xfe || decoder.Fixed(&long_length));
-    std::optional<std::string> text = has_length ? ReadZiplistText(decoder) : std::nullopt;
-    if (!text) return std::nullopt;
-    elements.push_back(*std::move(text));
+bool CompactReader::Next(CompactElement* element) {
+  if (is_damaged_ || is_done()) return false;
+  switch (form_) {
+    case CompactForm::kListpack:
+      *element = ReadListpackEntry(decoder_);
+      break;
+    case CompactForm::kZiplist:
+      *element = ReadZiplistEntry(decoder_);
+      break;
+    case CompactForm::kIntset:
+      *element = ReadSigned(decoder_, width_);
+      break;
+    case CompactForm::kZipmap:
+      *element = ReadZipmapEntry(decoder_, read_ % 2 == 1);
+      break;
   }
-  if (!MatchesHeader(bytes, 2 * sizeof(uint32_t), elements.size())) return std::nullopt;
-  return elements;
+  ++read_;
+  is_damaged_ = decoder_.failed() || has_wrong_count();
+  return !is_damaged_;
 }
 
 }  // namespace nokv::command

@@ -1,5 +1,5 @@
 // Reads and writes the formats in which Redis stores small collections: listpacks, intsets, and the
-// ziplists of versions before 7.0. They are parts of dumps (dump_format.h).
+// ziplists and zipmaps of old versions. They are parts of dumps (dump_format.h).
 //
 //   listpack = bytes:u32 elements:u16 entry... FF     elements is FFFF if there are more
 //   entry    = text back_length                       the length of `text` in groups of 7 bits
@@ -9,13 +9,19 @@
 //
 //   intset   = width:u32 elements:u32 integer...      `width` bytes each: 2, 4 or 8; in their order
 //
+//   zipmap   = fields:u8 (size name size unused:u8 value byte...)... FF
+//   size     = 1 byte, or FE and 4 bytes
+//
 // The first byte of each `text` says whether an integer or a string follows. Numbers are
 // little-endian, except in some lengths of strings.
 //
-// Thread-safety: pure functions.
+// Thread-safety: none.
 #pragma once
 
+#include "engine/base/codec.h"
+
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -44,9 +50,38 @@ class ListpackWriter {
 // Returns an empty string if any member is not an integer.
 std::string MakeIntset(const std::vector<std::string_view>& members);
 
-// These return nullopt if the bytes are damaged.
-std::optional<std::vector<std::string>> ReadIntset(std::string_view bytes);
-std::optional<std::vector<std::string>> ReadListpack(std::string_view bytes);
-std::optional<std::vector<std::string>> ReadZiplist(std::string_view bytes);
+enum class CompactForm : uint8_t { kListpack, kZiplist, kIntset, kZipmap };
+
+struct CompactElement {
+  std::optional<int64_t> integer = {};
+  std::string_view text = {};  // Used if the element is not an integer.
+};
+
+// Reads elements one after the other. A copy of a reader goes on from the same place.
+class CompactReader {
+ public:
+  CompactReader() = default;
+
+  // `bytes` must outlive the reader.
+  CompactReader(CompactForm form, std::string_view bytes);
+
+  // Never true for damaged bytes, so a loop up to the end notices all damage.
+  bool is_done() const { return decoder_.remaining() == 0 && !is_damaged_; }
+
+  // Returns false at the end, or if the bytes are damaged.
+  bool Next(CompactElement* element);
+
+ private:
+  bool ReadHeader(std::string_view bytes);
+
+  bool has_wrong_count() const { return decoder_.remaining() == 0 && count_ && *count_ != read_; }
+
+  CompactForm form_ = CompactForm::kListpack;
+  Decoder decoder_{std::string_view()};
+  std::optional<uint32_t> count_;  // The number of elements, if the header has it.
+  uint32_t read_ = 0;
+  uint32_t width_ = 0;  // Of the integers of an intset.
+  bool is_damaged_ = false;
+};
 
 }  // namespace nokv::command

@@ -1,4 +1,4 @@
-// Streams in dumps (dump_format.h).
+// Writes streams in dumps (dump_format.h). stream_reader.h reads them.
 //
 //   stream   = length node...                       the nodes of types/stream_nodes.h
 //              size last_id first_id max_deleted_id entries_added
@@ -24,15 +24,16 @@
 
 #include "gateway/types/stream.h"
 
+#include <cstdint>
 #include <string>
-#include <string_view>
 
 namespace nokv::command {
 
+// The flags of an entry in a node.
+inline constexpr int64_t kStreamEntryIsDeleted = 1;
+inline constexpr int64_t kStreamEntryHasNodeNames = 2;
+
 // ResourceExhausted if the dump is too long for a string.
 absl::StatusOr<std::string> DumpStream(types::Stream& stream);
-
-// Fills an empty stream, which the caller stores. Returns false if the dump is damaged.
-absl::StatusOr<bool> LoadStream(std::string_view dump, bool is_old, types::Stream* stream);
 
 }  // namespace nokv::command

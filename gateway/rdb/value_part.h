@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -35,8 +36,22 @@ struct PartTarget {
 };
 
 // The first part replaces the key's value, and later ones add to it. Copies the words that must
-// stay. DataLoss if the parts contradict each other, such as by a member that comes twice.
+// stay. DataLoss if the parts contradict each other, such as by a member that comes twice; the key
+// may have changed then. A collection without elements removes the key.
 absl::Status StorePart(backend::Keyspace& keyspace, const PartTarget& target,
                        const ValuePart& part);
+
+// Contradiction() makes that error of StorePart(). IsContradiction() tells it from the errors of
+// the keyspace.
+absl::Status Contradiction(std::string_view cause);
+bool IsContradiction(const absl::Status& status);
+
+// Returns how many words each element of a collection has. Not for streams.
+size_t WordsOfElement(backend::ObjectType type);
+
+// Returns true if the first word of each element is a name that must be unique.
+bool HasNames(backend::ObjectType type);
+
+bool RepeatsName(backend::ObjectType type, std::span<const std::string_view> words);
 
 }  // namespace nokv::command

@@ -272,6 +272,21 @@ absl::Status StreamGroup::Assign(const std::optional<PendingEntry>& before, Pend
   return stream_->records().Put(PendingKey(entry.id), EncodePending(entry));
 }
 
+absl::Status StreamGroup::AddUnowned(const PendingEntry& entry) {
+  return stream_->records().Put(PendingKey(entry.id), EncodePending(entry));
+}
+
+absl::StatusOr<bool> StreamGroup::AssignUnowned(const StreamId& id, std::string_view consumer) {
+  ASSIGN_OR_RETURN(const std::optional<std::string_view> value,
+                   stream_->records().Find(PendingKey(id)));
+  if (!value) return false;
+  PendingEntry entry = DecodePending(id, *value);
+  if (entry.consumer_number != 0) return false;
+  entry.consumer = consumer;
+  RETURN_IF_ERROR(Assign(std::nullopt, std::move(entry)));
+  return true;
+}
+
 absl::Status StreamGroup::Release(const PendingEntry& entry) {
   ASSIGN_OR_RETURN(ConsumerState* const consumer, FindConsumer(entry.consumer));
   if (consumer != nullptr) --consumer->pending;

@@ -93,6 +93,12 @@ class StreamGroup {
   // first. `before` is the result of FindPending() for the entry.
   absl::Status Assign(const std::optional<PendingEntry>& before, PendingEntry entry);
 
+  // For dumps, which list all pending entries before their consumers. AddUnowned() stores an entry
+  // that doesn't count yet. AssignUnowned() must follow before the group is used; it returns false
+  // if there is no such entry. Its consumer must exist, as for Assign().
+  absl::Status AddUnowned(const PendingEntry& entry);
+  absl::StatusOr<bool> AssignUnowned(const StreamId& id, std::string_view consumer);
+
   // Marks the entry as no longer pending.
   absl::Status Release(const PendingEntry& entry);
 

@@ -8,13 +8,16 @@
 #include "gateway/command/objects.h"
 #include "gateway/command/strings.h"
 #include "gateway/rdb/dump_format.h"
+#include "gateway/rdb/dump_reader.h"
 #include "gateway/rdb/listpack.h"
 #include "gateway/rdb/stream_dump.h"
+#include "gateway/rdb/value_writer.h"
 #include "gateway/types/hash.h"
 #include "gateway/types/list.h"
 #include "gateway/types/set.h"
 #include "gateway/types/sorted_set.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -61,16 +64,25 @@ std::optional<RestoreOptions> ReadRestoreOptions(Call& call) {
   return options;
 }
 
-std::string_view TextOf(DumpError error) {
-  switch (error) {
+constexpr std::string_view kBadDumpFormat = "ERR Bad data format";
+
+// Replies with the error of the dump.
+absl::Status RefuseDump(Call& call, const DumpReader& dump, size_t bytes_max) {
+  switch (*dump.error()) {
     case DumpError::kChecksum:
-      return "ERR DUMP payload version or checksum are wrong";
+      call.reply.Error("ERR DUMP payload version or checksum are wrong");
+      break;
     case DumpError::kFormat:
-      return "ERR Bad data format";
-    case DumpError::kOtherType:
-      return "ERR NoKV: RESTORE doesn't support values of modules";
+      call.reply.Error(kBadDumpFormat);
+      break;
+    case DumpError::kUnsupported:
+      call.reply.Error(fmt::format("ERR NoKV: RESTORE doesn't support {}", dump.unsupported()));
+      break;
+    case DumpError::kTooLarge:
+      return ResourceExhaustedError(
+          "the value needs more than {} bytes of memory; copy it with `nokv import`", bytes_max);
   }
-  return "";
+  return absl::OkStatus();
 }
 
 // Returns the expiry in Unix milliseconds; 0 for none. Returns nullopt if it has replied with an
@@ -88,67 +100,6 @@ std::optional<uint64_t> ReadTimeToLive(Call& call, const RestoreOptions& options
   // As in Redis, a time that overflows counts as already passed.
   if (__builtin_add_overflow(*time_ms, now_ms, &expiry_ms)) return 1;
   return static_cast<uint64_t>(expiry_ms);
-}
-
-absl::StatusOr<std::string> Finish(DumpWriter writer, size_t bytes_max) {
-  if (writer.size_bytes() <= bytes_max) return std::move(writer).Finish();
-  return ResourceExhaustedError("the dump has more than {} bytes", bytes_max);
-}
-
-// Encodes the hash in the format that Redis would use.
-absl::StatusOr<std::string> DumpHash(const types::Hash& hash, size_t bytes_max) {
-  DumpWriter writer(hash.is_hashtable() ? DumpType::kHash : DumpType::kHashListpack);
-  ListpackWriter listpack;
-  if (hash.is_hashtable()) writer.AddLength(hash.size());
-  const auto add = [&](std::string_view name, std::string_view value) {
-    if (!hash.is_hashtable()) {
-      listpack.Add(name);
-      listpack.Add(value);
-      return true;
-    }
-    writer.AddString(name);
-    writer.AddString(value);
-    return writer.size_bytes() <= bytes_max;
-  };
-  RETURN_IF_ERROR(hash.VisitAll(add));
-  if (!hash.is_hashtable()) writer.AddString(std::move(listpack).Finish());
-  return Finish(std::move(writer), bytes_max);
-}
-
-// Encodes the set in the format that Redis 7.0 would use: an intset, or the members as strings.
-absl::StatusOr<std::string> DumpSet(const types::Set& set, size_t bytes_max) {
-  ASSIGN_OR_RETURN(const std::vector<std::string_view> members, set.ReadAll());
-  if (!set.is_hashtable()) {
-    DumpWriter writer(DumpType::kSetIntset);
-    writer.AddString(MakeIntset(members));
-    return std::move(writer).Finish();
-  }
-  DumpWriter writer(DumpType::kSet);
-  writer.AddLength(members.size());
-  for (const std::string_view member : members) writer.AddString(member);
-  return Finish(std::move(writer), bytes_max);
-}
-
-// Encodes the sorted set in the format that Redis would use.
-absl::StatusOr<std::string> DumpSortedSet(const types::SortedSet& set, size_t bytes_max) {
-  ASSIGN_OR_RETURN(const std::vector<types::Scored> elements, set.Select({}));
-  if (!set.is_skiplist()) {
-    ListpackWriter listpack;
-    for (const types::Scored& element : elements) {
-      listpack.Add(element.member);
-      listpack.Add(resp::DoubleToText(element.score));
-    }
-    DumpWriter writer(DumpType::kSortedSetListpack);
-    writer.AddString(std::move(listpack).Finish());
-    return Finish(std::move(writer), bytes_max);
-  }
-  DumpWriter writer(DumpType::kSortedSet);
-  writer.AddLength(elements.size());
-  for (const types::Scored& element : elements) {
-    writer.AddString(element.member);
-    writer.AddScore(element.score);
-  }
-  return Finish(std::move(writer), bytes_max);
 }
 
 // Encodes the list as listpacks, with the same maximum size as in Redis.
@@ -184,6 +135,11 @@ absl::StatusOr<std::string> DumpList(const types::List& list, size_t bytes_max) 
 absl::StatusOr<std::string> DumpObject(Call& call, std::string_view key,
                                        const backend::Object& object) {
   const size_t bytes_max = call.host.limits.read_string_bytes_max;  // A dump is a string.
+  DumpOutput out(bytes_max);
+  const auto finish = [&out](const absl::Status& written) -> absl::StatusOr<std::string> {
+    RETURN_IF_ERROR(written);
+    return std::move(out).Finish();
+  };
   switch (object.type) {
     case backend::ObjectType::kString: {
       std::string buffer;
@@ -196,11 +152,12 @@ absl::StatusOr<std::string> DumpObject(Call& call, std::string_view key,
       return DumpList(list, bytes_max);
     }
     case backend::ObjectType::kSet:
-      return DumpSet(types::Set(call.keyspace, call.database, key, &object), bytes_max);
+      return finish(WriteSet(types::Set(call.keyspace, call.database, key, &object), out));
     case backend::ObjectType::kSortedSet:
-      return DumpSortedSet(types::SortedSet(call.keyspace, call.database, key, &object), bytes_max);
+      return finish(
+          WriteSortedSet(types::SortedSet(call.keyspace, call.database, key, &object), out));
     case backend::ObjectType::kHash:
-      return DumpHash(types::Hash(call.keyspace, call.database, key, &object), bytes_max);
+      return finish(WriteHash(types::Hash(call.keyspace, call.database, key, &object), out));
     case backend::ObjectType::kStream: {
       ASSIGN_OR_RETURN(types::Stream stream,
                        types::Stream::Open(call.keyspace, call.database, key, &object));
@@ -212,56 +169,17 @@ absl::StatusOr<std::string> DumpObject(Call& call, std::string_view key,
 
 namespace {
 
-// Stores the value, which must not be a stream. The caller sets the expiry afterwards.
-absl::Status StoreDumped(Call& call, std::string_view key, const DumpedValue& value) {
-  std::vector<std::string_view> words;
-  words.reserve(value.elements.size());
-  for (const std::string& element : value.elements) words.push_back(call.keyspace.Keep(element));
-  switch (value.type) {
-    case backend::ObjectType::kString:
-      return PutString(call, key, {.payload = words[0]});
-    case backend::ObjectType::kList: {
-      ASSIGN_OR_RETURN(types::List list,
-                       types::List::Open(call.keyspace, call.database, key, nullptr));
-      return list.Push(types::ListEnd::kBack, words);
-    }
-    case backend::ObjectType::kSet:
-      return types::Set(call.keyspace, call.database, key, nullptr).Add(words).status();
-    case backend::ObjectType::kSortedSet: {
-      std::vector<types::ScoreChange> elements;
-      for (size_t i = 0; i < words.size(); i += 2) {
-        elements.push_back({.member = words[i], .after = types::DecodeScore(words[i + 1])});
-      }
-      return types::SortedSet(call.keyspace, call.database, key, nullptr).Change(elements);
-    }
-    case backend::ObjectType::kHash:
-      return types::Hash(call.keyspace, call.database, key, nullptr).Set(words).status();
-    case backend::ObjectType::kStream:
-      break;  // StoreStream() stores streams.
-  }
-  return InternalError("{} are restored elsewhere", backend::TypeName(value.type));
-}
-
-// Stores a stream. The caller sets the expiry afterwards. Replies with an error and returns false
-// if the stream is damaged.
-absl::StatusOr<bool> StoreStream(Call& call, std::string_view key, const DumpedValue& value) {
-  ASSIGN_OR_RETURN(types::Stream stream,
-                   types::Stream::Open(call.keyspace, call.database, key, nullptr));
-  ASSIGN_OR_RETURN(const bool is_valid, LoadStream(value.stream, value.is_old_stream, &stream));
-  if (!is_valid) {
-    call.reply.Error(TextOf(DumpError::kFormat));
-    return false;
-  }
-  RETURN_IF_ERROR(stream.Store());
-  return true;
-}
-
 // Replies with an error and returns false if an element is too large.
-bool CheckElementsFit(Call& call, const DumpedValue& value) {
-  for (size_t i = 0; i < value.elements.size(); ++i) {
+bool CheckElementsFit(Call& call, const ValuePart& value) {
+  if (value.type == backend::ObjectType::kStream) return true;
+  for (size_t i = 0; i < value.words.size(); ++i) {
     const bool is_name = HasNames(value.type) && i % WordsOfElement(value.type) == 0;
-    if (is_name && !CheckMemberFits(call, value.elements[i])) return false;
-    if (!CheckFitsKeyspace(call, value.elements[i].size())) return false;
+    if (is_name && !CheckMemberFits(call, value.words[i])) return false;
+    if (value.words[i].size() > kStringBytesMax) {
+      call.reply.Error(kBadDumpFormat);
+      return false;
+    }
+    if (!CheckFitsKeyspace(call, value.words[i].size())) return false;
   }
   return true;
 }
@@ -293,27 +211,21 @@ absl::Status Restore(Call& call) {
   }
   const std::optional<uint64_t> expiry_ms = ReadTimeToLive(call, *options);
   if (!expiry_ms) return absl::OkStatus();
-  const std::variant<DumpedValue, DumpError> loaded = LoadDump(call.arguments[3]);
-  if (const DumpError* error = std::get_if<DumpError>(&loaded)) {
-    call.reply.Error(TextOf(*error));
-    return absl::OkStatus();
-  }
-  const auto& value = std::get<DumpedValue>(loaded);
-  if (!CheckElementsFit(call, value)) return absl::OkStatus();
-  const bool has_expired = *expiry_ms != 0 && *expiry_ms <= call.keyspace.now_ms();
-  if (has_expired) {
+  // A small dump can unpack to a value that would take all memory.
+  const size_t bytes_max = 2 * std::min(call.keyspace.kept_bytes_max(), SIZE_MAX / 2);
+  const DumpReader dump(call.arguments[3], bytes_max);
+  if (dump.error()) return RefuseDump(call, dump, bytes_max);
+  if (!CheckElementsFit(call, dump.value())) return absl::OkStatus();
+  if (*expiry_ms != 0 && *expiry_ms <= call.keyspace.now_ms()) {
     RETURN_IF_ERROR(call.keyspace.Remove(call.database, key).status());
-  } else if (value.type == backend::ObjectType::kStream) {
-    ASSIGN_OR_RETURN(const bool is_stored, StoreStream(call, key, value));
-    if (!is_stored) return absl::OkStatus();
   } else {
-    RETURN_IF_ERROR(StoreDumped(call, key, value));
-  }
-  if (*expiry_ms != 0 && !has_expired) {
-    ASSIGN_OR_RETURN(const backend::Object* stored, call.keyspace.Find(call.database, key));
-    backend::Object expiring = *stored;
-    expiring.expiry_ms = *expiry_ms;
-    RETURN_IF_ERROR(call.keyspace.Put(call.database, key, expiring));
+    const PartTarget target{.database = call.database, .key = key, .expiry_ms = *expiry_ms};
+    const absl::Status stored = StorePart(call.keyspace, target, dump.value());
+    if (IsContradiction(stored)) {
+      call.reply.Error(kBadDumpFormat);
+      return absl::OkStatus();
+    }
+    RETURN_IF_ERROR(stored);
   }
   call.reply.Ok();
   return absl::OkStatus();
