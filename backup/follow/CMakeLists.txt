@@ -1,1 +1,12 @@
-# The library nokv::backup_follow.
+# Copies a running Redis as its replica, and follows its changes.
+nokv_library(backup_follow
+  SOURCES command_applier.cc command_queue.cc command_runner.cc connection.cc copy_directory.cc
+    follower.cc full_copy.cc outbox.cc receiver.cc records.cc replica.cc shipper.cc skipped_keys.cc
+    source_address.cc source_link.cc source_watch.cc spool.cc stream_translation.cc translation.cc
+  DEPS nokv::backup_embedded nokv::backup_import nokv::backup_rows nokv::engine
+    nokv::gateway_backend nokv::gateway_command nokv::resp nokv::vfs
+  PRIVATE_DEPS absl::strings)
+
+nokv_test(backup_follow_test
+  SOURCES follower_test.cc spool_test.cc
+  DEPS nokv::backup_follow SANITIZE address)

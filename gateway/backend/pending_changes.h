@@ -75,7 +75,9 @@ class PendingChanges final : public Keyspace {
     if (first < first_members_.size()) records_.Await(first_members_[first]);
   }
 
-  uint64_t now_ms() const override { return now_ms_; }
+  uint64_t now_ms() const override { return shown_time_ms_ != 0 ? shown_time_ms_ : now_ms_; }
+
+  void set_shown_time_ms(uint64_t time_ms) { shown_time_ms_ = time_ms; }
 
   uint64_t ReadClockMicros() override { return clock_.Read(); }
 
@@ -233,6 +235,7 @@ class PendingChanges final : public Keyspace {
   RowCache& rows_;  // Holds the payloads of objects that were not changed.
   MicrosClock clock_;
   uint64_t now_ms_ = 0;
+  uint64_t shown_time_ms_ = 0;
   Arena arena_;
   KeyIndex index_;
   // Entries by number; the first index_.size() are in use. Addresses are stable.

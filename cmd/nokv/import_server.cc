@@ -1,0 +1,170 @@
+// `nokv import --from`: copies a running Redis, and shows how far the copy is behind it.
+#include "backup/follow/follower.h"
+#include "cmd/nokv/cluster_target.h"
+#include "cmd/nokv/import.h"
+#include "cmd/nokv/layout.h"
+#include "cmd/nokv/progress_line.h"
+#include "cmd/nokv/text.h"
+#include "engine/base/random.h"
+
+#include <nlohmann/json.hpp>
+
+#include <cmath>
+#include <cstdio>
+#include <cstdlib>
+#include <optional>
+#include <utility>
+
+namespace nokv::cli {
+namespace {
+
+using backup::FollowState;
+
+constexpr uint64_t kFollowEngineBytes = 256ull << 20;
+constexpr uint64_t kStatePeriodNanos = 1'000'000'000;
+
+struct StateText {
+  std::string_view name;  // For --json.
+  std::string_view text;
+};
+
+StateText TextOfState(FollowState state) {
+  switch (state) {
+    case FollowState::kCopying:
+      return {"copying", "copying all data"};
+    case FollowState::kBehind:
+      return {"behind", "catching up"};
+    case FollowState::kCaughtUp:
+      return {"caught_up", "caught up"};
+    case FollowState::kDisconnected:
+      return {"disconnected", "no connection to the source"};
+    case FollowState::kFinishing:
+      return {"finishing", "applying the last changes"};
+  }
+  return {};
+}
+
+// Prints each change of the state, and keeps the lag in the line of the progress.
+class StateDisplay {
+ public:
+  StateDisplay(const ImportFlags& flags, backup::Progress& progress)
+      : flags_(flags), progress_(progress) {}
+
+  void Show(FollowState state, const std::optional<backup::Lag>& lag) {
+    const StateText shown = TextOfState(state);
+    std::string step(shown.text);
+    if (lag) step += fmt::format(", lag {} and {:.1f} s", HumanBytes(lag->bytes), lag->seconds);
+    if (state != FollowState::kCopying) progress_.BeginStep(step, 0);
+    const std::optional<FollowState> before = std::exchange(state_, state);
+    if (flags_.json) {
+      if (before != state || SystemClock().MonotonicNanos() >= next_nanos_) PrintJson(shown, lag);
+    } else if (before != state && state == FollowState::kCaughtUp) {
+      progress_.Say("caught up: to switch over, stop the application's writes, then press Ctrl-C");
+    } else if (before == FollowState::kCaughtUp && state != before) {
+      progress_.Say(state == FollowState::kFinishing ? step : step + "; don't switch over now");
+    }
+  }
+
+ private:
+  void PrintJson(const StateText& shown, const std::optional<backup::Lag>& lag) {
+    next_nanos_ = SystemClock().MonotonicNanos() + kStatePeriodNanos;
+    nlohmann::ordered_json line = {{"state", shown.name}};
+    if (lag) {
+      line["lag_bytes"] = lag->bytes;
+      line["lag_seconds"] = std::round(lag->seconds * 10) / 10;
+    }
+    PrintLine(JsonText(line, -1));
+    std::fflush(stdout);
+  }
+
+  const ImportFlags& flags_;
+  backup::Progress& progress_;
+  std::optional<FollowState> state_;
+  uint64_t next_nanos_ = 0;
+};
+
+absl::StatusOr<backup::Source> SourceOfFlags(const ImportFlags& flags) {
+  ASSIGN_OR_RETURN(backup::SourceAddress address, backup::ParseSourceAddress(flags.from));
+  const char* const password = std::getenv("REDISCLI_AUTH");
+  if (!address.password && password != nullptr && *password != '\0') address.password = password;
+  return backup::Source{.address = address, .connect = [host = address.host, port = address.port] {
+                          return backup::ConnectByTcp(host, port);
+                        }};
+}
+
+backup::ClusterTarget ClusterOfFlags(const ImportFlags& flags) {
+  return {
+      .check =
+          [&flags](const auto& options) { return CheckClusterTarget(flags.pd_address, options); },
+      .begin =
+          [&flags](const auto& options, backup::Progress& progress) {
+            return BeginClusterTarget(flags.pd_address, options, progress);
+          }};
+}
+
+absl::StatusOr<backup::FollowResult> CopyWithProgress(const ImportFlags& flags,
+                                                      backup::Unsupported* unsupported) {
+  ASSIGN_OR_RETURN(backup::Source source, SourceOfFlags(flags));
+  const std::unique_ptr<backup::Progress> progress =
+      ShowProgress({.json = flags.json, .bytes_per_second = flags.bytes_per_second});
+  StateDisplay display(flags, *progress);
+  const std::unique_ptr<Executor> threads = NewThreadPool(3);
+  backup::FollowOptions options{
+      .source = std::move(source),
+      .follows = flags.follows,
+      .skips_unsupported = flags.skips_unsupported,
+      .starts_over = flags.starts_over,
+      .finishes_now = flags.finishes,
+      .seed = EntropySeed(),
+      .show = [&display](FollowState state, const auto& lag) { display.Show(state, lag); },
+      .files = vfs::PosixFileSystem(),
+      .clock = SystemClock(),
+      .executor = *threads};
+  options.database.directory = flags.pd_address.empty() ? flags.workdir : flags.staging;
+  options.database.memory_bytes = kFollowEngineBytes;
+  if (!flags.pd_address.empty()) {
+    options.cluster = ClusterOfFlags(flags);
+    progress->Say(fmt::format(
+        "the data passes through {}, which needs space for all of it (--staging changes this)",
+        flags.staging));
+  }
+  return backup::CopyServer(options, unsupported, *progress);
+}
+
+// Returns why the target may lack writes of the source, or nothing if it is complete.
+std::string_view WarningFor(const ImportFlags& flags, const backup::FollowResult& result) {
+  if (flags.finishes) {
+    return "the source was not asked, so the copy lacks all writes since the last connection";
+  }
+  if (!result.source_was_written) return {};
+  return "the source was still being written, so the copy lacks its later writes; to get all, stop "
+         "the writes and import again into an empty target";
+}
+
+}  // namespace
+
+absl::Status ImportFromServer(const ImportFlags& flags, backup::Unsupported* unsupported) {
+  if (flags.finishes && flags.starts_over) {
+    return InvalidArgumentError("--start-over would delete the copy that --finish needs");
+  }
+  ASSIGN_OR_RETURN(const backup::FollowResult result, CopyWithProgress(flags, unsupported));
+  const std::string_view warning = WarningFor(flags, result);
+  if (flags.json) {
+    nlohmann::ordered_json line = {{"state", warning.empty() ? "complete" : "finished_early"},
+                                   {"keys", result.keys},
+                                   {"offset", result.offset}};
+    if (!warning.empty()) line["warning"] = warning;
+    PutUnsupported(line, *unsupported);
+    PrintLine(JsonText(line, -1));
+    return absl::OkStatus();
+  }
+  std::string text = fmt::format("imported {} into {}", Counted(result.keys, "key", "keys"),
+                                 flags.pd_address.empty() ? flags.workdir : "the cluster");
+  if (flags.follows && warning.empty()) text += "; the copy is complete, so you can switch over";
+  PrintLine(text);
+  std::fflush(stdout);
+  if (!warning.empty()) std::fputs(fmt::format("WARNING: {}\n", warning).c_str(), stderr);
+  return absl::OkStatus();
+}
+
+}  // namespace nokv::cli
