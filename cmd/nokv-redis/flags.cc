@@ -5,6 +5,7 @@
 #include "cmd/daemon/memory_limit.h"
 #include "cmd/nokv-redis/modes.h"
 #include "engine/base/machine_memory.h"
+#include "engine/vfs/file_system.h"
 #include "hot/write_limit.h"
 
 #include <CLI/CLI.hpp>
@@ -24,6 +25,7 @@ constexpr size_t kSentinelNameBytesMax = 200;
 // The values of the flags as they were typed.
 struct Words {
   std::string workdir = "./nokv-data";
+  std::string rdb_file;
   std::string address = "127.0.0.1:6380";
   std::string advertised_address;
   std::string sentinel_name = "nokv";
@@ -88,6 +90,11 @@ void Describe(CLI::App& app, Words& words) {
   app.option_defaults()->always_capture_default();
   app.add_option("--workdir", words.workdir, "Directory of the database, created if missing")
       ->type_name("DIR");
+  app.add_option(
+         "--rdb-file", words.rdb_file,
+         "File that SAVE and BGSAVE write. Default: dump.rdb in --workdir, or with a cluster "
+         "in the current directory")
+      ->type_name("PATH");
   app.add_option("--addr", words.address, "Address for Redis clients")->type_name("HOST:PORT");
   DescribeDiscovery(app, words);
   app.add_option(
@@ -185,6 +192,24 @@ absl::Status ReadDiscovery(const Words& words, Settings& settings) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<std::string> RdbFileOf(const CLI::App& app, const Words& words, bool is_cluster) {
+  const vfs::FileSystem& files = vfs::PosixFileSystem();
+  const bool is_chosen = app.count("--rdb-file") > 0;
+  std::string path = is_cluster ? "dump.rdb" : vfs::JoinPath(words.workdir, "dump.rdb");
+  if (is_chosen) path = words.rdb_file;
+  if (is_chosen && (path.empty() || path.ends_with('/') || files.List(path).ok())) {
+    return InvalidArgumentError("--rdb-file must name a file, such as /var/backups/dump.rdb");
+  }
+  const std::string directory(vfs::DirectoryOf(path));
+  const bool is_created =
+      !is_cluster && vfs::JoinPath(directory, "") == vfs::JoinPath(words.workdir, "");
+  if (is_chosen && !is_created && !files.Exists(directory)) {
+    return InvalidArgumentError("--rdb-file {}: create the directory {} first", path, directory);
+  }
+  return files.AbsolutePath(
+      path.substr(path.starts_with("./") ? path.find_first_not_of('/', 1) : 0));
+}
+
 // Lowers the limits that would let clients use more memory than the machine or container has.
 void FitLimitsTo(uint64_t memory_limit, Settings& settings) {
   server::ServerOptions& limits = settings.server;
@@ -228,6 +253,7 @@ absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
     return InvalidArgumentError("--workdir is empty: add the directory of the database");
   }
   ASSIGN_OR_RETURN(settings.cluster, ClusterOf(app, words));
+  ASSIGN_OR_RETURN(settings.rdb_file, RdbFileOf(app, words, settings.cluster.has_value()));
   ASSIGN_OR_RETURN(settings.address, AddressOf("--addr", words.address));
   RETURN_IF_ERROR(ReadDiscovery(words, settings));
   const uint64_t memory_limit = MemoryLimitBytes();

@@ -25,6 +25,7 @@ struct ClusterSettings {
 struct Settings {
   std::optional<ClusterSettings> cluster;
   std::string workdir = "./nokv-data";
+  std::string rdb_file = {};  // For SAVE and BGSAVE. Absolute, if the current directory is known.
   server::HostAndPort address;
   std::optional<config::Address> advertised_address = {};  // Where clients reach `address`.
   std::string sentinel_name = "nokv";

@@ -112,6 +112,16 @@ void AddKeyspace(const Sources& sources, Families& out) {
   out.push_back(std::move(keys));
 }
 
+void AddSaves(const command::Statistics& statistics, Families& out) {
+  out.push_back(Counter({"nokv_gateway_rdb_saves_total", "RDB files that SAVE and BGSAVE wrote"},
+                        Number(statistics.saves)));
+  out.push_back(Counter({"nokv_gateway_rdb_save_failures_total", "Saves that failed"},
+                        Number(statistics.failed_saves)));
+  out.push_back(Gauge({"nokv_gateway_rdb_last_save_timestamp_seconds",
+                       "End of this process's last successful save; 0 without one"},
+                      Number(statistics.last_save_ms.load() / 1000)));
+}
+
 // Adds a time series for each of the first 100 problems. It exists as long as the problem lasts.
 void AddProblems(const std::vector<daemon::Problem>& problems, Families& out) {
   constexpr size_t kLabelledMax = 100;
@@ -191,8 +201,12 @@ std::vector<MetricFamily> Metrics::Collect() const {
   AddConnections(sources_.statistics, out);
   AddCommands(sources_.statistics, out);
   AddKeyspace(sources_, out);
+  AddSaves(sources_.statistics, out);
   AddProblems(sources_.watch.problems(), out);
   if (sources_.db == nullptr) return out;
+  out.push_back(Gauge({"nokv_gateway_last_backup_timestamp_seconds",
+                       "Time of the data in the last `nokv backup create`; 0 without one"},
+                      Number(sources_.last_backup_ms->load() / 1000)));
   const Stats stats = sources_.db->GetStats();
   AddEngineCounters(stats, out);
   AddEngineSizes(stats, out);

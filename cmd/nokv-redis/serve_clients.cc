@@ -6,6 +6,7 @@
 #include "cmd/nokv-redis/modes.h"
 #include "cmd/nokv-redis/process_figures.h"
 #include "engine/base/random.h"
+#include "engine/vfs/file_system.h"
 #include "gateway/command/key_traffic.h"
 #include "gateway/server/server.h"
 
@@ -32,7 +33,8 @@ void DescribeTo(command::Host& host, const Settings& settings, const Service& se
   host.scripting.log = [](const std::string& line) { spdlog::info("{}", line); };
   host.config.settings["appendfsync"] = service.durability == "L2" ? "always" : "everysec";
   host.config.settings["bind"] = settings.address.host;
-  host.config.settings["dir"] = settings.cluster ? "" : settings.workdir;
+  host.config.settings["dir"] = vfs::DirectoryOf(settings.rdb_file);
+  host.config.settings["dbfilename"] = settings.rdb_file.substr(settings.rdb_file.rfind('/') + 1);
   const server::ServerOptions& limits = settings.server;
   host.config.settings["client-output-buffer-limit"] = fmt::format(
       "normal {} 0 0 slave 0 0 0 pubsub {} {} {}", limits.output_bytes_max,
@@ -83,6 +85,7 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
       const std::unique_ptr<server::Server> server,
       server::Server::Create(settings.address, settings.server, host, service.backend,
                              [](const std::string& line) { spdlog::warn("{}", line); }));
+  server->SetRdbFile(vfs::PosixFileSystem(), settings.rdb_file);
   host.config.settings["port"] = std::to_string(server->port());
   host.roster.SetOwn(OwnCard(settings, host));
 
@@ -90,7 +93,8 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
                          .backend = service.backend,
                          .watch = service.watch,
                          .db = service.db,
-                         .key_traffic = host.key_traffic});
+                         .key_traffic = host.key_traffic,
+                         .last_backup_ms = service.last_backup_ms});
   std::unique_ptr<daemon::AdminServer> admin;
   if (settings.metrics_address) {
     ASSIGN_OR_RETURN(admin, StartAdmin(*settings.metrics_address, metrics, service));

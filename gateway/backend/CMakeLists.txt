@@ -1,7 +1,7 @@
 # The keyspace interface that commands use, and its implementation over the embedded engine.
 nokv_library(gateway_keys
   SOURCES collection_caches.cc format_record.cc hot_key_error.cc key_encoding.cc key_index.cc
-    key_page.cc object_encoding.cc record_changes.cc string_pieces.cc
+    key_page.cc object_encoding.cc record_changes.cc snapshot.cc string_pieces.cc
   DEPS nokv::base absl::btree absl::flat_hash_map absl::function_ref
   PRIVATE_DEPS PkgConfig::XXHASH)
 # For short keys, a call into the shared library takes longer than the hash.
@@ -15,7 +15,7 @@ nokv_test(gateway_keys_test
 if(TARGET nokv::engine)
   nokv_library(gateway_backend
     SOURCES dropped_collections.cc embedded.cc key_stamps.cc object_rows.cc pending_changes.cc
-      pending_records.cc row_cache.cc
+      pending_records.cc row_cache.cc embedded_snapshot.cc
     DEPS nokv::engine nokv::gateway_keys
     PRIVATE_DEPS PkgConfig::XXHASH)
   target_compile_definitions(nokv_gateway_backend PRIVATE XXH_INLINE_ALL)

@@ -7,13 +7,17 @@
 
 #include "gateway/backend/keyspace.h"
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string_view>
 #include <vector>
 
 namespace nokv::backend {
+
+class Snapshot;
 
 // The commands with which a command can share a transaction.
 enum class Company : uint8_t {
@@ -115,6 +119,14 @@ class Backend {
 
   // True if other processes can change the data at any time.
   virtual bool has_other_writers() const { return false; }
+
+  // Returns the data as it is now (snapshot.h), with the changes of all batches that are done. This
+  // call and the snapshot's reads can wait for long, so use another thread than that of Execute().
+  // They fail soon after `is_cancelled` is set, which must outlive the snapshot. Safe.
+  virtual absl::StatusOr<std::shared_ptr<Snapshot>> OpenSnapshot(
+      const std::atomic<bool>& /*is_cancelled*/) {
+    return UnimplementedError("this backend has no snapshots");
+  }
 
   // Key counts as of the last finished batch. Safe.
   virtual KeyCounts Counts(int database) const = 0;

@@ -43,6 +43,13 @@ class EmbeddedBackend final : public Backend {
   // Sets Keyspace::payload_bytes_max(), for a database whose rows go to a cluster later.
   void set_payload_bytes_max(size_t bytes) { changes_.set_payload_bytes_max(bytes); }
 
+  absl::StatusOr<std::shared_ptr<Snapshot>> OpenSnapshot(
+      const std::atomic<bool>& is_cancelled) override;
+
+  // Sets Keyspace::now_ms() for one command, while keys still expire by the clock. Set it back to 0
+  // before CommandBatch::Run() returns.
+  void set_shown_time_ms(uint64_t time_ms) { changes_.set_shown_time_ms(time_ms); }
+
   KeyCounts Counts(int database) const override;
 
   uint64_t expired_keys() const override { return expired_keys_.load(std::memory_order_relaxed); }

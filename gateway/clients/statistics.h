@@ -128,7 +128,10 @@ struct Statistics {
   Counter bytes_sent;
   Counter keyspace_hits;
   Counter keyspace_misses;
-  std::vector<PerCommand> per_command;                          // In the order of AllCommands().
+  Counter saves;  // Of the RDB file, if they have succeeded.
+  Counter failed_saves;
+  std::atomic<uint64_t> last_save_ms{0};  // Unix time at which the last of `saves` has ended.
+  std::vector<PerCommand> per_command;    // In the order of AllCommands().
   std::map<std::string, uint64_t, std::less<>> errors_by_code;  // Since the last Reset().
   uint64_t next_sample_ms = 0;
   Rate commands_rate;

@@ -3,14 +3,15 @@ nokv_library(gateway_cluster
   SOURCES cluster_backend.cc collection_builder.cc collection_sweep.cc committer.cc expired_keys.cc
     fibers/fiber.cc fibers/tasks.cc gateway_list.cc key_census.cc key_scan.cc known_records.cc
     pipeline.cc region_watch.cc scheduler.cc snapshot_data.cc stored_object.cc transaction.cc
-    transaction_keyspace.cc transaction_records.cc transaction_waits.cc
+    transaction_keyspace.cc transaction_records.cc transaction_waits.cc cluster_snapshot.cc
   DEPS nokv::client nokv::gateway_keys absl::flat_hash_set absl::node_hash_map)
 
 nokv_test(gateway_cluster_test
-  SOURCES block_test.cc cluster_backend_test.cc collection_test.cc expired_keys_test.cc
+  SOURCES block_test.cc closed_cluster_test.cc
+    cluster_backend_test.cc collection_test.cc expired_keys_test.cc
     expiry_test.cc function_test.cc gateway_list_test.cc hot_key_test.cc long_commands_test.cc
     many_regions_test.cc overlap_test.cc region_watch_test.cc script_test.cc shared_writes_test.cc
-    stream_test.cc
+    cluster_snapshot_test.cc stream_test.cc
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_data.cc
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_world.cc
   DEPS nokv::gateway_cluster nokv::gateway_server)

@@ -7,14 +7,14 @@ nokv_library(gateway_command
     admin/argument_syntax.cc admin/command_commands.cc admin/command_tips.cc admin/docs_command.cc
     admin/get_keys_command.cc admin/info_command.cc admin/latency_commands.cc
     admin/memory_commands.cc admin/server_commands.cc admin/server_family.cc
-    admin/slowlog_commands.cc
+    admin/save_commands.cc admin/slowlog_commands.cc
     connection/block_commands.cc connection/client_commands.cc connection/client_control_commands.cc
     connection/connection_commands.cc connection/tracking_commands.cc
     discovery/cluster_commands.cc discovery/discovery_family.cc discovery/sentinel_commands.cc
     effects/additions.cc effects/member_words.cc
     geo/geo_commands.cc geo/geo_family.cc geo/geo_search_commands.cc
     hashes/hash_commands.cc hashes/hash_family.cc hashes/hash_scan_commands.cc
-    host/configuration.cc host/gateway_roster.cc
+    host/configuration.cc host/gateway_roster.cc host/saves.cc
     keys/dump_commands.cc keys/expiry_commands.cc keys/key_commands.cc keys/migrate_command.cc
     keys/object_commands.cc keys/scan_commands.cc keys/sort_command.cc keys/swapdb_command.cc
     lists/list_blocking_commands.cc lists/list_commands.cc lists/list_end_commands.cc
@@ -46,7 +46,7 @@ nokv_test(gateway_command_test
     discovery/discovery_commands_test.cc
     geo/geo_commands_test.cc
     hashes/hash_commands_test.cc
-    host/gateway_roster_test.cc
+    host/gateway_roster_test.cc host/saves_test.cc
     keys/key_commands_test.cc keys/sort_command_test.cc
     lists/list_commands_test.cc
     pubsub/pubsub_commands_test.cc

@@ -95,6 +95,8 @@ enum Flags : uint32_t {
   kNoMandatoryKeys = 1u << 13,
   kBlocking = 1u << 14,
   kPubSub = 1u << 15,
+  kNoAsyncLoading = 1u << 16,
+  kNoMulti = 1u << 17,
 
   // NoKV's own flags; COMMAND INFO doesn't show them.
   kNamesStreams = 1u << 24,  // The first half of the words after STREAMS are keys.

@@ -83,6 +83,10 @@ const Command* Resolve(Call& call) {
     Reject(call, *command, "NOAUTH Authentication required.");
     return nullptr;
   }
+  if (call.is_in_block && (command->flags & kNoMulti) != 0) {
+    Reject(call, *command, "ERR Command not allowed inside a transaction");
+    return nullptr;
+  }
   // If EXEC runs again, its first run may have made the client a subscriber.
   if (call.session.is_subscriber && !call.is_repeated && !MaySubscriberCall(call, *command)) {
     Reject(call, *command,

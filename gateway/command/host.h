@@ -22,6 +22,7 @@
 namespace nokv::command {
 
 class KeyTraffic;
+class Saves;
 
 struct Host {
   Host(Clock& host_clock, const backend::Backend& host_backend);
@@ -53,6 +54,7 @@ struct Host {
   ScriptState scripting;
   CommandTimes times;
   KeyTraffic* key_traffic = nullptr;  // Null if the uses of keys are not counted.
+  Saves* saves = nullptr;             // Null if no server writes RDB files.
 
   // The keyspace events that are sent: those of `config` and `peers` together (event_classes.h).
   uint32_t event_classes = 0;

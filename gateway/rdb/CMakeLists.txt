@@ -1,4 +1,4 @@
-# The format of DUMP and RESTORE.
+# Reads and writes dumps and RDB files.
 nokv_library(gateway_rdb
   SOURCES crc64.cc dump_format.cc dump_reader.cc function_dump.cc listpack.cc rdb_input.cc
     rdb_reader.cc stream_dump.cc stream_reader.cc stream_steps.cc value_part.cc value_reader.cc

@@ -195,6 +195,7 @@ void Server::FinishBatch(OpenBatch& batch) {
   RequeueClients(batch, woken, now_nanos);
 
   if (!host_.clients.killed.empty()) DropKilledClients();
+  if (exports_.saves().has_requests()) BeginExports(batch);
   if (!read_expiries_.empty()) EndExpiredReads();
   DeliverMessages(commands.id(), batch.started_nanos);
   if (held_bytes_ > options_.clients_bytes_max) LimitHeldBytes();

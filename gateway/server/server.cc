@@ -48,7 +48,8 @@ Server::Server(const ServerOptions& options, command::Host& host, backend::Backe
       wakeups_(host, ready_, [this](uint64_t id) { QueueIfConnected(id); }),
       peers_(host, log_),
       announcer_(host.roster, host.messages.outbox),
-      transfers_([this] { Wake(); }) {
+      transfers_([this] { Wake(); }),
+      exports_(host, backend, log_, [this] { Wake(); }) {
   host_.clients.start_transfer = [this](uint64_t client,
                                         std::shared_ptr<command::Transfer> transfer) {
     transfers_.Start(client, std::move(transfer));
@@ -56,7 +57,8 @@ Server::Server(const ServerOptions& options, command::Host& host, backend::Backe
 }
 
 Server::~Server() {
-  transfers_.Stop();  // Its threads use `waker_`.
+  transfers_.Stop();  // Their threads use `waker_`.
+  exports_.Stop();
   backend_.SetWaker({});
   host_.clients.start_transfer = {};
   host_.clients.sessions.clear();
@@ -114,6 +116,7 @@ absl::Status Server::Run() {
   while (!is_stopping_.load()) RETURN_IF_ERROR(ServeOnce());
   RETURN_IF_ERROR(SendClientsAway());
   close(std::exchange(listener_, -1));
+  exports_.Stop();
   // Nothing reads the links from now on, so they would end each poll at once.
   epoll_ctl(poller_, EPOLL_CTL_DEL, peers_.poller(), nullptr);
   while (!open_.empty()) {
@@ -138,6 +141,7 @@ absl::Status Server::ServeOnce() {
   if (has_peer_events_) HandlePeers();
   Announce();
   if (!transfers_.empty()) FinishTransfers();
+  exports_.Advance();
   wakeups_.WakeBetweenBatches();
   if (host_.clients.pause.held() > 0) ReleaseHeldClients();
   if (MayStartBatch() && (!ready_.empty() || IsUpkeepDue())) StartBatches();
@@ -334,6 +338,28 @@ void Server::DropKilledClients() {
   }
 }
 
+// Begins the saves that clients of the batch have requested. A client that has sent SYNC leaves the
+// event loop, so that no message gets between the bytes of its file.
+void Server::BeginExports(const OpenBatch& batch) {
+  for (const uint64_t id : batch.clients) {
+    exports_.BeginSave(id);
+    const std::optional<command::SyncRequest> request = exports_.saves().TakeSync(id);
+    if (!request) continue;
+    Connection& connection = *connections_.at(id);
+    const command::Session& session = connection.session();
+    connection.Flush();
+    epoll_ctl(poller_, EPOLL_CTL_DEL, session.file_descriptor, nullptr);
+    const int socket = fcntl(session.file_descriptor, F_DUPFD_CLOEXEC, 0);
+    if (socket >= 0) {
+      exports_.BeginSync(session, *request, socket,
+                         session.output.substr(session.output.size() - connection.unsent_bytes()));
+    } else {
+      connection.Break("no file descriptor is free for its SYNC (ulimit -n)");
+    }
+    Drop(id, connection);
+  }
+}
+
 void Server::CountHeldBytes(Connection& connection) {
   held_bytes_ += connection.held_bytes() - connection.counted_bytes;
   connection.counted_bytes = connection.held_bytes();
@@ -375,6 +401,7 @@ void Server::Drop(uint64_t id, Connection& connection) {
   }
   if (connection.is_follower) RemoveFollower(id);
   EndTransfer(connection.session());
+  exports_.saves().NoteGone(id);
   host_.clients.sessions.erase(id);
   host_.clients.waiters.Remove(id);
   host_.messages.subscriptions.RemoveClient(id);

@@ -23,6 +23,7 @@
 #include "gateway/server/announcer.h"
 #include "gateway/server/connection.h"
 #include "gateway/server/expired_inbox.h"
+#include "gateway/server/exports.h"
 #include "gateway/server/key_polls.h"
 #include "gateway/server/open_batch.h"
 #include "gateway/server/options.h"
@@ -78,6 +79,11 @@ class Server {
 
   // The inbox for the expired keys of a cluster, whose backend doesn't remove them.
   ExpiredInbox& expired_keys() { return expired_keys_; }
+
+  // Sets the file of SAVE and BGSAVE. Call this before Run().
+  void SetRdbFile(vfs::FileSystem& files, const std::string& path) {
+    exports_.SetFile(files, path);
+  }
 
  private:
   Server(const ServerOptions& options, command::Host& host, backend::Backend& backend, Log log);
@@ -136,6 +142,7 @@ class Server {
   void LimitSlowSubscribers();
   void HandlePeers();
   void FinishTransfers();
+  void BeginExports(const OpenBatch& batch);
   void AddFollower(uint64_t client, Connection& connection);
   void RemoveFollower(uint64_t client);
   void TellFollowers();
@@ -206,7 +213,9 @@ class Server {
   Mutex mutex_;
   std::vector<OpenBatch*> done_ ABSL_GUARDED_BY(mutex_);  // For FinishBatch().
   std::atomic<bool> is_stopping_{false};
-  Transfers transfers_;  // The last member, because its threads wake the loop.
+  // The last members, because their threads wake the loop.
+  Transfers transfers_;
+  Exports exports_;
 };
 
 }  // namespace nokv::server

@@ -13,7 +13,7 @@ namespace nokv::command {
 namespace {
 
 // The names of the flags in COMMAND INFO, in the same order as in Redis.
-constexpr std::array<std::pair<uint32_t, std::string_view>, 16> kFlagNames = {{
+constexpr std::array<std::pair<uint32_t, std::string_view>, 18> kFlagNames = {{
     {kWrite, "write"},
     {kReadOnly, "readonly"},
     {kDenyOom, "denyoom"},
@@ -28,6 +28,8 @@ constexpr std::array<std::pair<uint32_t, std::string_view>, 16> kFlagNames = {{
     {kFast, "fast"},
     {kNoAuth, "no_auth"},
     {kNoMandatoryKeys, "no_mandatory_keys"},
+    {kNoAsyncLoading, "no_async_loading"},
+    {kNoMulti, "no_multi"},
     {kMovableKeys, "movablekeys"},
     {kAllowBusy, "allow_busy"},
 }};

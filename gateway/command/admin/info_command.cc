@@ -1,7 +1,9 @@
 // INFO: sections of lines, with the field names that clients and exporters expect.
+#include "gateway/command/admin/save_commands.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
+#include "gateway/command/host/saves.h"
 #include "gateway/script/loaded_functions.h"
 #include "gateway/script/scripts.h"
 
@@ -154,20 +156,25 @@ absl::Status AddMemory(Call& call, std::string& out) {
   return absl::OkStatus();
 }
 
-// Every acknowledged write is in the log, so the last save is always now.
+void AddSaves(Host& host, std::string& out) {
+  const Saves* const saves = host.saves;
+  AddLine(out, "rdb_saves", host.statistics.saves.value());
+  AddLine(out, "rdb_bgsave_in_progress", saves != nullptr && saves->is_saving() ? 1 : 0);
+  AddLine(out, "rdb_last_save_time", LastSaveSeconds(host));
+  AddLine(out, "rdb_last_bgsave_status", saves != nullptr && saves->has_failed() ? "err" : "ok");
+  AddLine(out, "rdb_last_bgsave_time_sec", saves == nullptr ? -1 : saves->last_seconds());
+  AddLine(out, "rdb_current_bgsave_time_sec", saves == nullptr ? -1 : saves->RunningSeconds());
+}
+
 absl::Status AddPersistence(Call& call, std::string& out) {
   out += "# Persistence\r\n";
   AddLine(out, "loading", 0);
   AddZeros(out,
            "async_loading current_cow_peak current_cow_size current_cow_size_age current_fork_perc "
            "current_save_keys_processed current_save_keys_total rdb_changes_since_last_save "
-           "rdb_saves rdb_last_load_keys_expired rdb_last_load_keys_loaded aof_rewrites "
+           "rdb_last_load_keys_expired rdb_last_load_keys_loaded aof_rewrites "
            "aof_rewrites_consecutive_failures module_fork_in_progress module_fork_last_cow_size");
-  AddLine(out, "rdb_bgsave_in_progress", 0);
-  AddLine(out, "rdb_last_save_time", call.host.clock.WallMillis() / 1000);
-  AddLine(out, "rdb_last_bgsave_status", "ok");
-  AddLine(out, "rdb_last_bgsave_time_sec", -1);
-  AddLine(out, "rdb_current_bgsave_time_sec", -1);
+  AddSaves(call.host, out);
   AddLine(out, "rdb_last_cow_size", 0);
   AddLine(out, "aof_enabled", 1);
   AddLine(out, "aof_rewrite_in_progress", 0);

@@ -1,5 +1,6 @@
 // CONFIG, FLUSHALL, FLUSHDB, LASTSAVE, ROLE, TIME.
 #include "gateway/clients/event_classes.h"
+#include "gateway/command/admin/save_commands.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
@@ -93,6 +94,9 @@ std::string WhyNot(const Host& host, std::string_view name, std::string_view val
     // Accept "no" or "everysec" even if the writes are synced more often.
     return is_always && host.config.durability == "L1" && !host.config.sync_writes ? kImmutable
                                                                                    : "";
+  }
+  if (name == "dir" || name == "dbfilename") {  // Clients must not choose which file is written.
+    return value == host.config.settings.find(name)->second ? "" : kImmutable;
   }
   return IsWord(value, Lowered(host.config.settings.find(name)->second)) ? "" : kImmutable;
 }
@@ -218,7 +222,7 @@ absl::Status FlushAll(Call& call) { return Flush(call, std::nullopt); }
 absl::Status FlushDb(Call& call) { return Flush(call, call.database); }
 
 absl::Status LastSave(Call& call) {
-  call.reply.Integer(static_cast<int64_t>(call.host.clock.WallMillis() / 1000));
+  call.reply.Integer(static_cast<int64_t>(LastSaveSeconds(call.host)));
   return absl::OkStatus();
 }
 

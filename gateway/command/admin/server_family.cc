@@ -1,5 +1,6 @@
 // The commands in the command table that show what the server does, and the commands for whole
 // databases. Keep commands and subcommands in alphabetical order.
+#include "gateway/command/admin/save_commands.h"
 #include "gateway/command/families.h"
 #include "gateway/command/handlers.h"
 
@@ -11,6 +12,7 @@ namespace {
 using enum Group;
 
 constexpr uint32_t kLogUse = kAdmin | kLocal;
+constexpr uint32_t kSaveUse = kAdmin | kNoScript | kNoAsyncLoading;
 
 constexpr std::array kLatency = {
     Command{"latency|doctor", 2, kAdminUse, 0, 0, 0, LatencyDoctor, kServer, "2.8.13",
@@ -53,6 +55,8 @@ constexpr std::array kSlowLog = {
 };
 
 constexpr std::array kServerCommands = {
+    Command{"bgsave", -1, kSaveUse, 0, 0, 0, BgSave, kServer, "1.0.0",
+            "Begins to write all data to the RDB file"},
     Command{"dbsize", 1, kReadFast, 0, 0, 0, DbSize, kServer, "1.0.0",
             "Returns the number of keys"},
     Command{"flushall", -1, kWrite | kDangerous, 0, 0, 0, FlushAll, kServer, "1.0.0",
@@ -60,19 +64,27 @@ constexpr std::array kServerCommands = {
     Command{"flushdb", -1, kWrite | kDangerous, 0, 0, 0, FlushDb, kServer, "1.0.0",
             "Deletes all keys of this database"},
     Command{"lastsave", 1, kLocal | kFast, 0, 0, 0, LastSave, kServer, "1.0.0",
-            "Returns the time, because every acknowledged write is saved"},
+            "Returns the time of the last successful save"},
     Command{"latency", -2, 0, 0, 0, 0, nullptr, kServer, "2.8.13",
             "Commands about the times that commands take", "", kLatency},
     Command{"memory", -2, 0, 0, 0, 0, nullptr, kServer, "4.0.0", "Commands about memory", "",
             kMemory},
     Command{"monitor", 1, kAdminUse, 0, 0, 0, Monitor, kServer, "1.0.0",
             "Shows every command that the server runs from now on"},
+    Command{"psync", -3, kSaveUse | kNoMulti, 0, 0, 0, PSync, kServer, "2.8.0",
+            "Fails, because this server has no replicas"},
+    Command{"replconf", -1, kAdminUse | kAllowBusy, 0, 0, 0, ReplConf, kServer, "3.0.0",
+            "Sets the options of SYNC"},
     Command{"role", 1, kNoScript | kLocal | kFast, 0, 0, 0, Role, kServer, "2.8.12",
             "Says that this server is no replica"},
+    Command{"save", 1, kSaveUse | kNoMulti, 0, 0, 0, Save, kServer, "1.0.0",
+            "Writes all data to the RDB file"},
     Command{"slowlog", -2, 0, 0, 0, 0, nullptr, kServer, "2.2.12", "Commands about slow commands",
             "", kSlowLog},
     Command{"swapdb", 3, kWriteFast | kDangerous, 0, 0, 0, SwapDb, kServer, "4.0.0",
             "Exchanges the keys of two databases"},
+    Command{"sync", 1, kSaveUse | kNoMulti, 0, 0, 0, Sync, kServer, "1.0.0",
+            "Sends all data as an RDB file, for redis-cli --rdb"},
     Command{"time", 1, kLocal | kFast, 0, 0, 0, Time, kServer, "2.6.0",
             "Returns the server's time"},
 };

@@ -14,6 +14,7 @@ Configuration::Configuration()
           {"busy-reply-threshold", "5000"},
           {"client-query-buffer-limit", "1073741824"},
           {"databases", "16"},
+          {"dbfilename", "dump.rdb"},
           {"dir", "."},
           {"hash-max-listpack-entries", "512"},
           {"hash-max-listpack-value", "64"},

@@ -13,7 +13,6 @@
 
 namespace nokv::command {
 
-inline constexpr std::string_view kFunctionsKey = "{functions}";
 inline constexpr std::string_view kFunctionVersionKey = "{functions}version";
 
 // Returns the string at kFunctionsKey.

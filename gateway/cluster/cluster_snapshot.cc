@@ -1,0 +1,112 @@
+// The snapshots of a cluster: scans at one timestamp, which is protected from garbage collection.
+#include "engine/base/mutex.h"
+#include "gateway/backend/snapshot.h"
+#include "gateway/cluster/cluster_backend.h"
+#include "gateway/cluster/key_scan.h"
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace nokv::cluster {
+namespace {
+
+// A page waits so long for a region without a leader. No client's command depends on it.
+constexpr absl::Duration kSnapshotPageTimeout = absl::Minutes(1);
+constexpr std::chrono::milliseconds kCancelPeriod(50);
+
+// An answer of the cluster. It may arrive when nobody waits for it any more.
+template <typename T>
+class LateAnswer {
+ public:
+  client::Done<T> callback() const {
+    return [box = box_](absl::StatusOr<T> answer) {
+      MutexLock lock(box->mutex);
+      box->answer = std::move(answer);
+      box->has_arrived.SignalOne();
+    };
+  }
+
+  absl::StatusOr<T> Await(Executor& executor, const std::atomic<bool>& is_cancelled) const {
+    Box& box = *box_;
+    for (bool may_sleep = false; !is_cancelled.load(); may_sleep = !executor.HelpOnce()) {
+      MutexLock lock(box.mutex);
+      if (!box.answer && may_sleep) box.has_arrived.WaitFor(box.mutex, kCancelPeriod);
+      if (box.answer) return *std::move(box.answer);
+    }
+    return absl::CancelledError("the snapshot is no longer wanted");
+  }
+
+ private:
+  struct Box {
+    Mutex mutex;
+    CondVar has_arrived;
+    std::optional<absl::StatusOr<T>> answer ABSL_GUARDED_BY(mutex);
+  };
+
+  std::shared_ptr<Box> box_ = std::make_shared<Box>();
+};
+
+class ClusterSnapshot final : public backend::Snapshot {
+ public:
+  ClusterSnapshot(client::Client& client, Executor& executor, mvcc::Timestamp at,
+                  const std::atomic<bool>& is_cancelled)
+      : Snapshot(at.millis(), is_cancelled),
+        client_(client),
+        executor_(executor),
+        at_(at),
+        is_unwanted_(is_cancelled) {
+    client_.KeepSnapshot(at_);
+  }
+
+  ~ClusterSnapshot() override { client_.DropSnapshot(at_); }
+
+ private:
+  PendingPage Scan(const Range& range) override {
+    const LateAnswer<client::ScanPage> answer;
+    client_.Scan({.start = range.start,
+                  .end = range.end,
+                  .is_reverse = range.is_reverse,
+                  .at = at_,
+                  .rows_max = static_cast<uint32_t>(range.rows_max),
+                  .bytes_max = range.bytes_max,
+                  .timeout = kSnapshotPageTimeout,
+                  .skipped = range.skips_records ? kRecords : mvcc::SkippedKeys(),
+                  .page_time = kPageTime},
+                 answer.callback());
+    return [this, answer]() -> absl::StatusOr<Page> {
+      ASSIGN_OR_RETURN(client::ScanPage scanned, answer.Await(executor_, is_unwanted_));
+      return ToPage(std::move(scanned));
+    };
+  }
+
+  static Page ToPage(client::ScanPage scanned) {
+    Page page{.resume = std::move(scanned.resume)};
+    page.rows.reserve(scanned.rows.size());
+    for (client::Row& row : scanned.rows) {
+      const uint64_t version_expiry_ms = row.value.expiry_ms;  // See stored_object.h.
+      page.rows.push_back({.key = std::move(row.key),
+                           .value = std::move(row.value.bytes),
+                           .expiry_ms = version_expiry_ms == 0 ? 0 : version_expiry_ms - 1});
+    }
+    return page;
+  }
+
+  client::Client& client_;
+  Executor& executor_;
+  const mvcc::Timestamp at_;
+  const std::atomic<bool>& is_unwanted_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<backend::Snapshot>> ClusterBackend::OpenSnapshot(
+    const std::atomic<bool>& is_cancelled) {
+  const LateAnswer<mvcc::Timestamp> answer;
+  context_.client.GetTimestamp(context_.options.command_timeout, answer.callback());
+  ASSIGN_OR_RETURN(const mvcc::Timestamp at, answer.Await(executor_, is_cancelled));
+  return std::make_shared<ClusterSnapshot>(context_.client, executor_, at, is_cancelled);
+}
+
+}  // namespace nokv::cluster

@@ -1,0 +1,21 @@
+// The handlers of the commands that write RDB files (gateway/command/host/saves.h).
+//
+// Thread-safety: as Call.
+#pragma once
+
+#include "gateway/command/command.h"
+
+#include <cstdint>
+
+namespace nokv::command {
+
+absl::Status BgSave(Call& call);
+absl::Status PSync(Call& call);
+absl::Status ReplConf(Call& call);
+absl::Status Save(Call& call);
+absl::Status Sync(Call& call);
+
+// The Unix time for LASTSAVE and INFO.
+uint64_t LastSaveSeconds(Host& host);
+
+}  // namespace nokv::command

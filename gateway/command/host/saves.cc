@@ -1,0 +1,93 @@
+#include "gateway/command/host/saves.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace nokv::command {
+
+Saves::Saves(Clock& clock, Statistics& statistics)
+    : clock_(clock), statistics_(statistics), last_save_seconds_(clock.WallMillis() / 1000) {}
+
+bool Saves::Request(uint64_t client, SaveKind kind) {
+  outcomes_.erase(client);
+  if (!running_) {
+    was_requested_ = true;
+    running_ = {.client = client,
+                .kind = kind,
+                .began_nanos = clock_.MonotonicNanos(),
+                .is_awaited = kind != SaveKind::kScheduled};
+    return true;
+  }
+  if (kind != running_->kind || kind == SaveKind::kBackground) return false;
+  // EXEC may run again, and must then get the same reply.
+  if (kind == SaveKind::kScheduled) return running_->client == client && !running_->has_begun;
+  behind_.insert(client);
+  return true;
+}
+
+std::optional<absl::Status> Saves::EndWait(uint64_t client) {
+  if (running_ && running_->client == client) running_->is_awaited = false;
+  behind_.erase(client);
+  woken_.erase(client);
+  auto outcome = outcomes_.extract(client);
+  return outcome ? std::optional(std::move(outcome.mapped())) : std::nullopt;
+}
+
+uint64_t Saves::ShowLastSaveSeconds() {
+  if (!was_requested_) last_save_seconds_ = clock_.WallMillis() / 1000;
+  return last_save_seconds_;
+}
+
+int64_t Saves::RunningSeconds() const {
+  if (!running_) return -1;
+  return static_cast<int64_t>((clock_.MonotonicNanos() - running_->began_nanos) / 1'000'000'000);
+}
+
+bool Saves::HasRoomForSync() const {
+  const auto due = std::count_if(syncs_.begin(), syncs_.end(),
+                                 [](const auto& item) { return item.second.is_due; });
+  return running_syncs_ + static_cast<size_t>(due) < kSyncsMax;
+}
+
+bool Saves::TakeSave(uint64_t client) {
+  return running_ && running_->client == client && !std::exchange(running_->has_begun, true);
+}
+
+void Saves::NoteSnapshot() {
+  if (running_->kind == SaveKind::kBackground) Answer(absl::OkStatus());
+}
+
+void Saves::NoteEnd(const absl::Status& outcome) {
+  Answer(outcome);
+  last_seconds_ = RunningSeconds();
+  running_.reset();
+  woken_.merge(behind_);
+  behind_.clear();
+  has_failed_ = !outcome.ok();
+  if (has_failed_) return statistics_.failed_saves.Add();
+  const uint64_t now_ms = clock_.WallMillis();
+  // Scripts wait for a change of LASTSAVE. Before the first save, it may have shown this second.
+  const uint64_t least_seconds = last_save_seconds_ + (statistics_.saves.value() == 0 ? 1 : 0);
+  last_save_seconds_ = std::max(now_ms / 1000, least_seconds);
+  statistics_.saves.Add();
+  statistics_.last_save_ms.store(now_ms);
+}
+
+void Saves::Answer(const absl::Status& outcome) {
+  if (!std::exchange(running_->is_awaited, false)) return;
+  outcomes_[running_->client] = outcome;
+  woken_.insert(running_->client);
+}
+
+std::optional<SyncRequest> Saves::TakeSync(uint64_t client) {
+  const auto found = syncs_.find(client);
+  if (found == syncs_.end() || !found->second.is_due) return std::nullopt;
+  return syncs_.extract(found).mapped();
+}
+
+void Saves::NoteGone(uint64_t client) {
+  EndWait(client);
+  syncs_.erase(client);
+}
+
+}  // namespace nokv::command
