@@ -4,3 +4,7 @@ nokv_library(backup_import
     unsupported.cc value_keyspace.cc
   DEPS nokv::backup_rows nokv::engine nokv::gateway_backend nokv::gateway_rdb nokv::vfs
   PRIVATE_DEPS nokv::script absl::strings)
+
+nokv_test(backup_import_test
+  SOURCES rdb_import_test.cc row_sorter_test.cc
+  DEPS nokv::backup_import SANITIZE address thread)

@@ -89,6 +89,10 @@ class RdbImport {
  private:
   bool will_fail() const { return unsupported_count_ > 0 && !options_.skips_unsupported; }
 
+  bool HasExpired(const RdbItem& item) const {
+    return item.expiry_ms != 0 && item.expiry_ms < now_ms_;
+  }
+
   void NoteUnsupported(std::string_view what, const RdbItem& item);
   void TakeProperty(const RdbItem& item);
   void TakeLibrary(const RdbItem& item);
@@ -133,7 +137,7 @@ absl::Status RdbImport::Read(command::RdbReader& reader) {
         TakeProperty(item);
         break;
       case RdbItem::Kind::kUnsupported:
-        NoteUnsupported(item.text, item);
+        if (!HasExpired(item)) NoteUnsupported(item.text, item);
         break;
       case RdbItem::Kind::kEnd:
         break;
@@ -147,7 +151,7 @@ void RdbImport::NoteUnsupported(std::string_view what, const RdbItem& item) {
   ++unsupported_count_;
   if (unsupported_ == nullptr) return;
   std::optional<Unsupported::Key> key;
-  if (item.kind == RdbItem::Kind::kKey || (item.kind != RdbItem::Kind::kLibrary && item.has_key)) {
+  if (item.has_key) {
     key = {.database = item.database, .name = std::string(item.key)};
   }
   unsupported_->Add(what, key);
@@ -170,7 +174,7 @@ void RdbImport::TakeLibrary(const RdbItem& item) {
 }
 
 absl::Status RdbImport::TakeKey(const RdbItem& item, command::RdbReader& reader) {
-  const bool has_expired = item.expiry_ms != 0 && item.expiry_ms < now_ms_;
+  const bool has_expired = HasExpired(item);
   const bool has_database = item.database < backend::kDatabases;
   ++(has_expired ? report_.expired_keys : report_.keys);
   if (!has_database || !backend::KeyFits(item.key)) {

@@ -17,6 +17,7 @@ struct ImportFlags : CommonFlags {
   std::string rdb;   // A file, or "-" for stdin.
   std::string from;  // redis://[[USER]:PASSWORD@]HOST[:PORT]
   bool follows = false;
+  bool finishes = false;  // Completes an interrupted `from` without its server.
   bool skips_unsupported = false;
   // PD's addresses, also if they come from --config. Empty if the target is `workdir`.
   std::string pd_address;
@@ -25,6 +26,14 @@ struct ImportFlags : CommonFlags {
   bool starts_over = false;
   uint64_t bytes_per_second = 0;
 };
+
+void AddImport(CLI::App& app, Action& chosen);
+
+// The next two functions print their result. The caller prints `unsupported` as text, and replaces
+// a FailedPrecondition error by it.
+
+// Runs `nokv import --rdb`.
+absl::Status ImportFromFile(const ImportFlags& flags, backup::Unsupported* unsupported);
 
 // Runs `nokv import --from`.
 absl::Status ImportFromServer(const ImportFlags& flags, backup::Unsupported* unsupported);

@@ -3,6 +3,7 @@
 #include "cmd/daemon/flags.h"
 #include "cmd/daemon/process_setup.h"
 #include "cmd/nokv/command.h"
+#include "cmd/nokv/import.h"
 
 #include <CLI/CLI.hpp>
 #include <absl/synchronization/mutex.h>
@@ -58,6 +59,7 @@ int Main(int argc, char** argv) {
   AddDel(app, chosen);
   AddCheckpoint(app, chosen);
   AddBackup(app, chosen);
+  AddImport(app, chosen);
   AddCompact(app, chosen);
   AddClusterCommands(app, chosen);
 

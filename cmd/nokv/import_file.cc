@@ -1,0 +1,168 @@
+// `nokv import --rdb`: stores an RDB file in a new directory or an empty cluster.
+#include "backup/embedded/embedded_rows.h"
+#include "backup/embedded/new_directory.h"
+#include "backup/import/rdb_import.h"
+#include "cmd/nokv/cluster_target.h"
+#include "cmd/nokv/import.h"
+#include "cmd/nokv/import_input.h"
+#include "cmd/nokv/layout.h"
+#include "cmd/nokv/progress_line.h"
+#include "cmd/nokv/text.h"
+
+#include <nlohmann/json.hpp>
+
+#include <memory>
+#include <string>
+
+namespace nokv::cli {
+namespace {
+
+// A bulk load needs no memtables, and a scan little cache.
+constexpr uint64_t kImportEngineBytes = 64ull << 20;
+
+class FileImport {
+ public:
+  FileImport(const ImportFlags& flags, backup::Unsupported* unsupported)
+      : flags_(flags),
+        unsupported_(unsupported),
+        is_for_cluster_(!flags.pd_address.empty()),
+        path_(is_for_cluster_ ? flags.staging : flags.workdir),
+        progress_(ShowProgress({.json = flags.json, .bytes_per_second = flags.bytes_per_second})) {}
+
+  absl::StatusOr<backup::ImportReport> Run();
+
+ private:
+  absl::Status BeginDirectory();
+  absl::Status Import();
+  absl::Status CopyToCluster(DB& db, const std::string& hash);
+  absl::Status Explain(const absl::Status& status) const;
+
+  const ImportFlags& flags_;
+  backup::Unsupported* const unsupported_;
+  const bool is_for_cluster_;
+  const std::string& path_;
+  const std::unique_ptr<backup::Progress> progress_;
+  std::unique_ptr<ImportInput> input_;
+  std::unique_ptr<backup::NewDirectory> directory_;
+  backup::ImportReport report_;
+};
+
+absl::StatusOr<backup::ImportReport> FileImport::Run() {
+  ASSIGN_OR_RETURN(input_, ImportInput::Open(flags_.rdb, *progress_));
+  if (is_for_cluster_) {
+    // The file's hash is not known yet, so an unfinished restore of any source must pass here.
+    RETURN_IF_ERROR(CheckClusterTarget(flags_.pd_address, {.source = "rdb", .starts_over = true}));
+  }
+  RETURN_IF_ERROR(BeginDirectory());
+  absl::Status status = Import();
+  if (status.ok() && !is_for_cluster_) status = Explain(directory_->Finish());
+  if (!status.ok() || is_for_cluster_) {
+    if (const absl::Status removed = directory_->Abandon(); !removed.ok()) {
+      progress_->Say(fmt::format("files remain in {}: {}", path_, StdView(removed.message())));
+    }
+  }
+  RETURN_IF_ERROR(status);
+  return report_;
+}
+
+absl::Status FileImport::BeginDirectory() {
+  auto begun = backup::NewDirectory::Begin(vfs::PosixFileSystem(), path_,
+                                           backup::NewDirectory::Leftovers::kRemove);
+  if (absl::IsFailedPrecondition(begun.status())) {
+    return WithHint(begun.status(), "another process uses this directory; wait until it has ended");
+  }
+  if (!begun.ok()) {
+    return WithHint(begun.status(),
+                    fmt::format("set {} to a directory that is empty or absent, on a disk with "
+                                "space where you may write",
+                                is_for_cluster_ ? "--staging" : "--workdir"));
+  }
+  directory_ = *std::move(begun);
+  if (is_for_cluster_) {
+    progress_->Say(fmt::format(
+        "the data passes through {}, which needs space for all of it (--staging changes this)",
+        path_));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status FileImport::Import() {
+  Options options;
+  options.directory = directory_->work_path();
+  options.memory_bytes = kImportEngineBytes;
+  const absl::StatusOr<std::unique_ptr<DB>> db = DB::Open(options);
+  RETURN_IF_ERROR(Explain(db.status()));
+  const absl::StatusOr<backup::ImportReport> report =
+      backup::ImportRdb(*input_, **db,
+                        {.is_for_cluster = is_for_cluster_,
+                         .skips_unsupported = flags_.skips_unsupported,
+                         .input_bytes = input_->size_bytes(),
+                         .scratch_directory = directory_->scratch_path()},
+                        unsupported_, *progress_);
+  RETURN_IF_ERROR(Explain(report.status()));
+  report_ = *report;
+  ASSIGN_OR_RETURN(const std::string hash, input_->Finish());
+  return is_for_cluster_ ? CopyToCluster(**db, hash) : absl::OkStatus();
+}
+
+absl::Status FileImport::CopyToCluster(DB& db, const std::string& hash) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<backup::RowSource> rows,
+                   backup::CheckedRowsOf(db, *progress_));
+  ASSIGN_OR_RETURN(const uint64_t timestamp, backup::HighestCollectionId(db));
+  // Another version may make other rows of the same file.
+  ASSIGN_OR_RETURN(
+      const std::unique_ptr<backup::ClusterRestore> restore,
+      BeginClusterTarget(flags_.pd_address,
+                         {.source = fmt::format("rdb {} by {}", hash, NOKV_VERSION),
+                          .description = "the import of " + Escape(input_->name()).substr(0, 200),
+                          .timestamp = timestamp,
+                          .starts_over = flags_.starts_over},
+                         *progress_));
+  if (restore->is_continued()) progress_->Say("continuing an interrupted import of this file");
+  absl::Status status = restore->Copy(*rows, *progress_);
+  if (status.ok()) status = restore->Finish(*progress_);
+  if (status.ok() || StdView(status.message()).find('\n') != std::string_view::npos) return status;
+  return WithHint(status, "the cluster stays closed; the same command continues the import");
+}
+
+// For errors before anything was written to a cluster.
+absl::Status FileImport::Explain(const absl::Status& status) const {
+  const absl::Status named(
+      status.code(), AbslView(fmt::format("{}: {}", input_->name(), StdView(status.message()))));
+  switch (status.code()) {
+    case absl::StatusCode::kOk:
+      return status;
+    case absl::StatusCode::kDataLoss:
+    case absl::StatusCode::kUnimplemented:
+      return WithHint(named, "nothing was imported");
+    case absl::StatusCode::kResourceExhausted:
+      return WithHint(status,
+                      fmt::format("nothing was imported; {} needs a disk with more space", path_));
+    default:
+      return WithHint(status, "nothing was imported");
+  }
+}
+
+}  // namespace
+
+absl::Status ImportFromFile(const ImportFlags& flags, backup::Unsupported* unsupported) {
+  ASSIGN_OR_RETURN(const backup::ImportReport report, FileImport(flags, unsupported).Run());
+  if (flags.json) {
+    nlohmann::ordered_json result = {{"keys", report.keys},
+                                     {"expired_keys", report.expired_keys},
+                                     {"libraries", report.libraries}};
+    PutUnsupported(result, *unsupported);
+    PrintLine(JsonText(result));
+    return absl::OkStatus();
+  }
+  std::string text = "imported " + Counted(report.keys, "key", "keys");
+  if (report.libraries > 0) text += " and " + Counted(report.libraries, "library", "libraries");
+  text += " into " + (flags.pd_address.empty() ? flags.workdir : "the cluster");
+  if (report.expired_keys > 0) {
+    text += fmt::format("; {} expired", Counted(report.expired_keys, "key has", "keys have"));
+  }
+  PrintLine(text);
+  return absl::OkStatus();
+}
+
+}  // namespace nokv::cli
