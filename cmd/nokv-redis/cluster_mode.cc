@@ -10,6 +10,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include <atomic>
+
 namespace nokv::redis {
 namespace {
 
@@ -18,6 +20,9 @@ constexpr absl::Duration kRegionWatchPeriod = absl::Seconds(1);
 std::vector<daemon::Problem> ProblemsOf(const cluster::ClusterState& state) {
   std::vector<daemon::Problem> problems;
   if (!state.has_pd) problems.push_back({.text = "PD can't be reached"});
+  if (state.is_closed) {
+    problems.push_back({.text = "the cluster is closed until a restore or an import is complete"});
+  }
   for (const uint64_t region : state.lost_regions) {
     problems.push_back({.text = fmt::format("region {} can't be reached", region)});
   }
@@ -34,13 +39,21 @@ absl::Status ServeCluster(const Settings& settings) {
                                   {.command_timeout = settings.cluster->command_timeout,
                                    .read_bytes_max = settings.command_limits.command_bytes_max});
   cluster::RegionWatch regions(connection->client(), connection->pd(), SystemClock());
-  Watch watch([&regions](const auto& is_stopping) { return ProblemsOf(regions.Look(is_stopping)); },
-              kRegionWatchPeriod);
+  std::atomic<uint64_t> closed_looks = 0;
+  Watch watch(
+      [&regions, &closed_looks](const auto& is_stopping) {
+        const cluster::ClusterState state = regions.Look(is_stopping);
+        if (state.is_closed) ++closed_looks;
+        return ProblemsOf(state);
+      },
+      kRegionWatchPeriod);
   cluster::CollectionSweep sweep(connection->client(), connection->executor());
   const Watch sweeper(
-      [&sweep, &backend](const auto& is_stopping) {
-        sweep.NoteWrites(backend.writes());
-        if (const absl::Status swept = sweep.Run(is_stopping); !swept.ok()) {
+      [&sweep, &backend, &closed_looks](const auto& is_stopping) {
+        // A restore counts as a write, because it brings collections that may expire.
+        sweep.NoteWrites(backend.writes() + closed_looks);
+        const absl::Status swept = sweep.Run(is_stopping);
+        if (!swept.ok() && !client::IsBeingRestored(swept)) {
           spdlog::warn("deleted large values keep their space until the next sweep: {}",
                        StdView(swept.message()));
         }

@@ -5,6 +5,7 @@
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/pd_member_text.h"
 #include "cmd/nokv/status_text.h"
+#include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
 #include "proto/net/channel.h"
 
@@ -137,12 +138,13 @@ absl::Status ShowStatus(const PdFlags& flags) {
     return UnavailableError("{}: {}\nstart PD, or correct its address (--pd-addr)", why,
                             StdView(status.status().message()));
   }
+  const uint64_t now_ms = SystemClock().WallMillis();
   if (flags.json) {
-    PrintLine(JsonText(StatusJson(*status, places.pd_address, members)));
+    PrintLine(JsonText(StatusJson(*status, places.pd_address, members, now_ms)));
   } else {
-    Print(StatusText(*status, places.pd_address, members));
+    Print(StatusText(*status, places.pd_address, members, now_ms));
   }
-  const std::vector<std::string> problems = StatusProblems(*status, members);
+  const std::vector<std::string> problems = StatusProblems(*status, members, now_ms);
   if (problems.empty()) return absl::OkStatus();
   return UnavailableError("{}", fmt::join(problems, "; "));
 }

@@ -4,6 +4,7 @@
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_member_text.h"
 #include "cmd/nokv/text.h"
+#include "pd/timestamp.h"
 
 #include <absl/time/time.h>
 #include <fmt/format.h>
@@ -141,6 +142,42 @@ std::string SingleReplicasText(const StatusResponse& status) {
                              "region has", "regions have"));
 }
 
+uint64_t MsSince(uint64_t then_ms, uint64_t now_ms) { return now_ms - std::min(now_ms, then_ms); }
+
+std::string ClosedText(const pd::v1::Restore& restore, uint64_t now_ms) {
+  return fmt::format(
+      "the cluster has been closed for {}, because a restore or an import is not complete: {}; if "
+      "its command has ended, run it again",
+      AgeText(MsSince(restore.began_ms(), now_ms)), Escape(restore.description()));
+}
+
+std::string LastBackupText(const StatusResponse& status, uint64_t now_ms) {
+  if (!status.has_last_backup()) return "";
+  const pd::v1::BackupNote& backup = status.last_backup();
+  return fmt::format("the last backup is {} old, and has {}\n",
+                     AgeText(MsSince(pd::PhysicalMs(backup.snapshot_ts()), now_ms)),
+                     HumanBytes(backup.size_bytes()));
+}
+
+Json RestoreJson(const StatusResponse& status, uint64_t now_ms) {
+  if (!status.has_restore()) return nullptr;
+  const pd::v1::Restore& restore = status.restore();
+  return {{"description", restore.description()},
+          {"began_ms", restore.began_ms()},
+          {"age_seconds", MsSince(restore.began_ms(), now_ms) / 1'000}};
+}
+
+Json LastBackupJson(const StatusResponse& status, uint64_t now_ms) {
+  if (!status.has_last_backup()) return nullptr;
+  const pd::v1::BackupNote& backup = status.last_backup();
+  const uint64_t created_ms = pd::PhysicalMs(backup.snapshot_ts());
+  return {{"timestamp", backup.snapshot_ts()},
+          {"created_ms", created_ms},
+          {"age_seconds", MsSince(created_ms, now_ms) / 1'000},
+          {"size_bytes", backup.size_bytes()},
+          {"duration_ms", backup.duration_ms()}};
+}
+
 void AddTimeProblems(const StatusResponse& status, std::vector<std::string>& problems) {
   if (status.short_gc_lag_ms() > 0) {
     problems.push_back(
@@ -166,7 +203,7 @@ void AddTimeProblems(const StatusResponse& status, std::vector<std::string>& pro
 }  // namespace
 
 std::vector<std::string> StatusProblems(const StatusResponse& status,
-                                        const MembersResponse& members) {
+                                        const MembersResponse& members, uint64_t now_ms) {
   std::vector<std::string> problems;
   if (status.regions_without_leader() > 0) {
     std::vector<uint64_t> regions;
@@ -175,6 +212,7 @@ std::vector<std::string> StatusProblems(const StatusResponse& status,
     problems.push_back(fmt::format("{} {} no leader", IdsText("region", regions, count),
                                    count == 1 ? "has" : "have"));
   }
+  if (status.has_restore()) problems.push_back(ClosedText(status.restore(), now_ms));
   const auto add_stores = [&](const std::vector<uint64_t>& stores, const char* one,
                               const char* many) {
     if (stores.empty()) return;
@@ -205,7 +243,7 @@ std::vector<std::string> StatusProblems(const StatusResponse& status,
 }
 
 std::string StatusText(const StatusResponse& status, const std::string& pd_address,
-                       const MembersResponse& members) {
+                       const MembersResponse& members, uint64_t now_ms) {
   const bool is_group = members.members_size() > 1;
   std::string pd = fmt::format("PD at {} is up", pd_address);
   if (is_group) {
@@ -217,7 +255,7 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
       fmt::format("cluster {:016x} of version {}, {}; {} for {}\n", status.cluster_id(),
                   status.cluster_version(), Counted(status.regions(), "region", "regions"), pd,
                   AgeText(status.uptime_ms()));
-  const std::vector<std::string> problems = StatusProblems(status, members);
+  const std::vector<std::string> problems = StatusProblems(status, members, now_ms);
   if (problems.empty()) text += "all is well\n";
   for (const std::string& problem : problems) text += "PROBLEM: " + problem + "\n";
   text += SingleReplicasText(status);
@@ -226,6 +264,7 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
                         Counted(status.regions_in_repair(), "region", "regions"));
   }
   text += BalanceText(status.balance());
+  text += LastBackupText(status, now_ms);
   if (is_group) text += "\n" + MembersText(members);
   text += "\n" + StoresText(status);
   if (status.regions_without_leader() > 0) {
@@ -239,8 +278,8 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
 }
 
 Json StatusJson(const StatusResponse& status, const std::string& pd_address,
-                const MembersResponse& members) {
-  const std::vector<std::string> problems = StatusProblems(status, members);
+                const MembersResponse& members, uint64_t now_ms) {
+  const std::vector<std::string> problems = StatusProblems(status, members, now_ms);
   Json out = {{"is_well", problems.empty()},
               {"problems", problems},
               {"cluster_id", fmt::format("{:016x}", status.cluster_id())},
@@ -256,6 +295,8 @@ Json StatusJson(const StatusResponse& status, const std::string& pd_address,
               {"regions_not_heard", status.regions_not_heard()},
               {"regions_in_repair", status.regions_in_repair()},
               {"balance", BalanceJson(status.balance())},
+              {"restore", RestoreJson(status, now_ms)},
+              {"last_backup", LastBackupJson(status, now_ms)},
               {"stores", Json::array()},
               {"without_leader", Json::array()},
               {"replicas_behind", Json::array()}};

@@ -49,6 +49,29 @@ TEST_CASE("the status tells of regions that have only one replica", "[cli]") {
   CHECK_THAT(StatusText(status, "pd:2379"), Contains("at least 8 regions have only one replica"));
 }
 
+TEST_CASE("a closed cluster is a problem, with its age and the next step", "[cli]") {
+  pd::v1::StatusResponse status = MakeStatus();
+  CHECK(StatusJson(status, "pd:2379")["restore"].is_null());
+  status.mutable_restore()->set_description("backup 3 of /b\n");
+  status.mutable_restore()->set_began_ms(10'000);
+  CHECK(StatusProblems(status, {}, 135'000) ==
+        Lines{"the cluster has been closed for 2m5s, because a restore or an import is not "
+              "complete: backup 3 of /b\\x0a; if its command has ended, run it again"});
+  CHECK(StatusJson(status, "pd:2379", {}, 135'000)["restore"]["age_seconds"] == 125);
+  CHECK(StatusJson(status, "pd:2379", {}, 5'000)["restore"]["age_seconds"] == 0);
+}
+
+TEST_CASE("the status has the age of the last backup, which is no problem", "[cli]") {
+  pd::v1::StatusResponse status = MakeStatus();
+  CHECK_THAT(StatusText(status, "pd:2379"), !Contains("backup"));
+  CHECK(StatusJson(status, "pd:2379")["last_backup"].is_null());
+  status.mutable_last_backup()->set_snapshot_ts(uint64_t{1'000} << 18);
+  status.mutable_last_backup()->set_size_bytes(3 << 20);
+  CHECK_THAT(StatusText(status, "pd:2379", {}, 7'201'000),
+             Contains("all is well") && Contains("the last backup is 2h old, and has 3.0 MiB"));
+  CHECK(StatusJson(status, "pd:2379", {}, 7'201'000)["last_backup"]["age_seconds"] == 7'200);
+}
+
 TEST_CASE("a silent store without replicas is no problem", "[cli]") {
   pd::v1::StatusResponse status = MakeStatus();
   status.mutable_stores(1)->set_is_silent(true);

@@ -247,6 +247,27 @@ groups:
           summary: Old versions of keys are not deleted
           description: The log of PD says what stops garbage collection.
 
+      - alert: NokvBackupOld
+        expr: >-
+          time() - (max without (instance) (last_over_time(nokv_pd_last_backup_timestamp_seconds[30s])) > 0)
+          > 26 * 3600
+        labels:
+          severity: ticket
+        annotations:
+          summary: The last backup of the cluster is {{ $value | humanizeDuration }} old
+          description: Run `nokv backup create`, and find out why your scheduled backup has failed.
+
+      - alert: NokvClusterClosed
+        expr: max without (instance) (last_over_time(nokv_pd_restore_running[30s])) == 1
+        for: 1h
+        labels:
+          severity: ticket
+        annotations:
+          summary: A restore or an import has kept the cluster closed for an hour
+          description: >-
+            Clients can't read or write. `nokv status` says what is restored. If that command has
+            ended, run it again.
+
   # Alerts for a single database that nokv-redis serves.
   - name: nokv-database
     rules:
@@ -265,3 +286,11 @@ groups:
         annotations:
           summary: The database at {{ $labels.instance }} refuses writes
           description: A write to its disk has failed. Open /readyz at this address to see the reason.
+
+      - alert: NokvDatabaseBackupOld
+        expr: time() - (nokv_gateway_last_backup_timestamp_seconds > 0) > 26 * 3600
+        labels:
+          severity: ticket
+        annotations:
+          summary: The last backup of the database at {{ $labels.instance }} is {{ $value | humanizeDuration }} old
+          description: Run `nokv backup create`, and find out why your scheduled backup has failed.

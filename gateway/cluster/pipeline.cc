@@ -1,5 +1,6 @@
 #include "gateway/cluster/pipeline.h"
 
+#include "gateway/backend/loading_error.h"
 #include "gateway/cluster/committer.h"
 #include "gateway/cluster/stored_object.h"
 
@@ -81,7 +82,10 @@ void Pipeline::NoteDone(size_t commands) {
 
 // Clients send a whole pipeline again if a command was not done. So no later one may be done.
 void Pipeline::Fail(size_t commands, const absl::Status& cause) {
-  for (const size_t index : Next(commands)) batch_.Fail(index, cause);
+  const bool is_loading = client::IsBeingRestored(cause);
+  const absl::Status shown = is_loading ? backend::AsLoadingError(cause) : cause;
+  for (const size_t index : Next(commands)) batch_.Fail(index, shown);
+  if (is_loading) refusal_ = shown;
   if (absl::IsUnavailable(cause) || absl::IsUnknown(cause)) refusal_ = EarlierFailure();
   NoteDone(commands);
 }

@@ -75,13 +75,14 @@ ClusterState RegionWatch::Look(const std::function<bool()>& is_stopping) {
     client_.GetTimestamp(kPdTimeout, std::move(done));
   };
   std::set<uint64_t> lost;
+  is_closed_ = false;
   absl::Status status = calls.Await<mvcc::Timestamp>(get_timestamp).status();
   if (status.ok() && !was_well_) status = CheckStart(calls, lost);
   if (status.ok()) status = CheckLeaders(calls, lost);
   if (!status.ok()) return {.has_pd = false};
   if (!lost.empty()) Probe(calls, lost);
-  was_well_ |= lost.empty();
-  return {.lost_regions = std::vector<uint64_t>(lost.begin(), lost.end())};
+  was_well_ |= lost.empty() && !is_closed_;
+  return {.lost_regions = std::vector<uint64_t>(lost.begin(), lost.end()), .is_closed = is_closed_};
 }
 
 absl::Status RegionWatch::CheckStart(Calls& calls, std::set<uint64_t>& lost) {
@@ -113,9 +114,9 @@ absl::Status RegionWatch::CheckStart(Calls& calls, std::set<uint64_t>& lost) {
   const auto read = [&](auto done) {
     client_.Get({.key = keys.start, .timeout = kRegionTimeout}, std::move(done));
   };
-  if (!calls.Await<std::optional<client::Value>>(read).ok()) {
-    lost.insert(first.route().region().id());
-  }
+  const absl::Status status = calls.Await<std::optional<client::Value>>(read).status();
+  is_closed_ |= client::IsBeingRestored(status);
+  if (!status.ok() && !is_closed_) lost.insert(first.route().region().id());
   return absl::OkStatus();
 }
 
@@ -147,6 +148,7 @@ absl::Status RegionWatch::CheckLeaders(Calls& calls, std::set<uint64_t>& lost) {
       [&](auto done) { pd_.GetStatus(request, std::move(done)); });
   if (absl::IsUnimplemented(status.status())) return absl::OkStatus();  // An older PD.
   RETURN_IF_ERROR(status.status());
+  is_closed_ |= status->has_restore();
   if (status->without_leader().empty()) return absl::OkStatus();
   for (const pd::v1::RegionWithoutLeader& region : status->without_leader()) {
     lost.insert(region.region_id());

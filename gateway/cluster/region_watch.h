@@ -1,5 +1,5 @@
-// Finds out from PD whether regions of the gateway's keys have no leader. It sends nothing to the
-// other regions, so they can sleep.
+// Finds out from PD whether regions of the gateway's keys have no leader, and whether a restore has
+// closed the cluster. It sends nothing to the other regions, so they can sleep.
 //
 // PD reports a region only after some seconds without a leader, and can't know whether this gateway
 // reaches the stores. So until all has been well once, the watch also checks the routes of the
@@ -23,6 +23,7 @@ namespace nokv::cluster {
 struct ClusterState {
   bool has_pd = true;                       // PD gives timestamps and knows the regions.
   std::vector<uint64_t> lost_regions = {};  // Ascending. Empty without PD.
+  bool is_closed = false;                   // A restore or an import is not complete.
 };
 
 class RegionWatch {
@@ -50,6 +51,7 @@ class RegionWatch {
   uint64_t cluster_id_ = 0;
   std::string probed_end_;
   bool was_well_ = false;
+  bool is_closed_ = false;  // As the calls of the present Look() have found.
 };
 
 }  // namespace nokv::cluster

@@ -2,6 +2,7 @@
 
 #include "gateway/backend/hot_key_error.h"
 #include "gateway/backend/key_encoding.h"
+#include "gateway/backend/loading_error.h"
 #include "gateway/clients/transfer.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/effects/member_words.h"
@@ -416,6 +417,7 @@ std::string DescribeFailure(const absl::Status& cause) {
   if (absl::IsResourceExhausted(cause)) code = "OOM";
   if (backend::IsHotKeyError(cause)) code = backend::kHotKeyCode;
   if (absl::IsFailedPrecondition(cause)) code = "MISCONF";
+  if (backend::IsLoadingError(cause)) code = "LOADING";
   if (absl::IsUnavailable(cause)) code = "TRYAGAIN";
   if (absl::IsUnknown(cause)) code = "UNKNOWN";
   return fmt::format("{} NoKV: {}", code, StdView(cause.message()));

@@ -98,3 +98,15 @@ tests:
         eval_time: 16m
         exp_samples:
           - {labels: '{alertname="NokvReplicaLeftBehind", store="4"}', value: 1}
+
+  - name: a cluster stays closed through a change of the leader
+    interval: 5s
+    input_series:
+      - {series: 'nokv_pd_restore_running{job="nokv-pd", instance="a"}', values: 1x400 stale}
+      - {series: 'nokv_pd_restore_running{job="nokv-pd", instance="b"}', values: _x403 1x400}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 59m, exp_samples: []}
+      - expr: *firing
+        eval_time: 61m
+        exp_samples:
+          - {labels: '{alertname="NokvClusterClosed"}', value: 1}

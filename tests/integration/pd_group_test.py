@@ -247,6 +247,58 @@ class Group(unittest.TestCase):
             self.wait_for_more(timestamps)
         self.assertEqual(timestamps.wrong, [])
 
+    def set_restore(self, **change):
+        """Makes the change through a member that doesn't lead, and waits for the stores."""
+        def is_confirmed():
+            leader = self.cluster.pd_addresses[self.cluster.pd_leader()]
+            follower = next(address for address in self.running() if address != leader)
+            try:
+                return not call(follower, "/nokv.pd.v1.Pd/SetRestore",
+                                messages.SetRestoreRequest(**change),
+                                messages.SetRestoreResponse).unconfirmed_store_ids
+            except grpc.RpcError:
+                return False
+        self.wait_for("the stores confirm", is_confirmed)
+
+    def check_closed(self, gateway_metrics):
+        self.wait_for("LOADING", lambda: "LOADING NoKV: the cluster is closed" in str(
+            processes.ask(self.cluster.port, "GET", "served")))
+        self.wait_for("/readyz", lambda: "is closed" in page(gateway_metrics, "/readyz")[1])
+        self.wait_for("the status", lambda: "not complete: backup 3" in self.ask("status").stderr)
+        self.wait_for("the metric", lambda: any(processes.metric(port, "nokv_pd_restore_running")
+                                                for port in self.cluster.metrics_of_pds.values()))
+
+    def test_a_closed_cluster_and_the_last_backup_outlast_the_leader(self):
+        cluster = self.start()
+        gateway_metrics = redis_server.free_port()
+        cluster.gateway.command += ["--metrics-addr", f"127.0.0.1:{gateway_metrics}"]
+        self.start_store_and_gateway()
+        backup = {"snapshot_ts": timestamp(self.running()[0], self.cluster_id), "size_bytes": 5}
+        call(self.running()[0], "/nokv.pd.v1.Pd/NoteBackup",
+             messages.NoteBackupRequest(cluster_id=self.cluster_id, backup=backup),
+             messages.NoteBackupResponse)
+        self.set_restore(begin={"id": 7, "source": "3", "description": "backup 3"})
+        self.check_closed(gateway_metrics)
+
+        cluster.pds[cluster.pd_leader()].kill()
+        cluster.gateway.kill()
+        cluster.gateway.start()
+        self.check_closed(gateway_metrics)
+        self.wait_for("the last backup", lambda: any(
+            processes.metric(port, "nokv_pd_last_backup_timestamp_seconds") ==
+            (backup["snapshot_ts"] >> 18) // 1000 for port in cluster.metrics_of_pds.values()))
+
+        cluster.join()
+        self.wait_for("a new store", lambda: any(
+            processes.metric(port, 'nokv_pd_stores{state="up"}') == 2
+            for port in cluster.metrics_of_pds.values()))
+        self.set_restore()  # It confirms the restore too.
+        self.assertLess(len(cluster.gateway.end_of_log(100).splitlines()), 20)
+
+        self.set_restore(end_id=7)
+        cluster.wait_until_it_serves()
+        self.wait_for("the gateway is ready", lambda: page(gateway_metrics, "/readyz")[0] == 200)
+
     def test_a_removed_leader_ends(self):
         cluster = self.start()
         number = cluster.pd_leader()
