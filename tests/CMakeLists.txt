@@ -1,6 +1,7 @@
 # What spans components: the lint test, the headers' check, the package as its users see it.
 add_subdirectory(lint)
 add_subdirectory(engine)
+add_subdirectory(fuzz)
 add_subdirectory(integration)
 add_subdirectory(checker)
 add_subdirectory(rpc)

@@ -142,11 +142,11 @@ class Nokv:
 class RealRedis:
     """The redis-server of this machine; available() says whether there is one of version 7.0."""
 
-    def __init__(self, *flags):
+    def __init__(self, *flags, program="redis-server"):
         self.port = free_port()
         self.directory = tempfile.mkdtemp()
         self.process = subprocess.Popen(
-            ["redis-server", "--port", str(self.port), "--save", "", "--dir", self.directory, *flags],
+            [program, "--port", str(self.port), "--save", "", "--dir", self.directory, *flags],
             stdout=subprocess.DEVNULL,
         )
         deadline = time.monotonic() + READY_SECONDS
