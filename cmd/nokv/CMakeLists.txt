@@ -22,6 +22,12 @@ nokv_binary(nokv
     manifest.cc progress_line.cc redis_keys.cc scan.cc set.cc stats.cc verify.cc vlog.cc
   DEPS nokv::backup_rows nokv::daemon nokv::directory_owner nokv::engine nokv::gateway_backend nokv::vfs
        nokv::cli_text CLI11::CLI11 absl::strings absl::synchronization)
+target_sources(nokv PRIVATE
+  backup_counted_files.cc backup_create.cc backup_directory.cc backup_restore.cc copy_source.cc)
+target_link_libraries(nokv PRIVATE nokv::backup_archive nokv::backup_embedded nokv::online_copy)
+target_sources(nokv PRIVATE import.cc import_file.cc import_input.cc import_server.cc)
+target_link_libraries(nokv PRIVATE
+  nokv::backup_follow nokv::backup_import nokv::config PkgConfig::XXHASH)
 if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   target_sources(nokv PRIVATE balance_text.cc cluster.cc cluster_flags.cc hot_cluster.cc kv.cc
     mvcc.cc pd.cc pd_call.cc pd_member.cc pd_member_text.cc region.cc region_balance.cc region_borders.cc
@@ -30,7 +36,7 @@ if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   target_link_libraries(nokv PRIVATE
     nokv::client_grpc nokv::config nokv::placement nokv::serve nokv::store
     nokv::store_rpc spdlog::spdlog)
-  target_sources(nokv PRIVATE cluster_target.cc)
+  target_sources(nokv PRIVATE backup_cluster.cc cluster_target.cc)
   target_link_libraries(nokv PRIVATE nokv::backup_cluster)
   nokv_test(nokv_status_test
     SOURCES balance_text.cc balance_text_test.cc hot_text.cc hot_text_test.cc region_text.cc
@@ -47,7 +53,7 @@ if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
     add_dependencies(nokv_pd_test nokv)
   endif()
 else()
-  target_sources(nokv PRIVATE no_cluster.cc no_cluster_target.cc)
+  target_sources(nokv PRIVATE backup_no_cluster.cc no_cluster.cc no_cluster_target.cc)
 endif()
 target_compile_definitions(nokv PRIVATE NOKV_VERSION="${PROJECT_VERSION}")
 if(NOT NOKV_SANITIZE)  # Sanitizers have their own allocator.

@@ -113,10 +113,11 @@ void AddSystemFlag(CLI::App& command, CommonFlags& flags) {
                    "Allow changes of keys that begin with byte FF (Redis data and metadata)");
 }
 
-absl::StatusOr<std::unique_ptr<DB>> OpenReadOnly(const std::string& workdir,
-                                                 RecoveryReport* report) {
+absl::StatusOr<std::unique_ptr<DB>> OpenReadOnly(const std::string& workdir, RecoveryReport* report,
+                                                 vfs::FileSystem* files) {
   RETURN_IF_ERROR(CheckIsDirectory(workdir));
   Options options;
+  options.environment.files = files;
   options.directory = workdir;
   options.create_if_missing = false;
   options.read_only = true;
@@ -125,8 +126,10 @@ absl::StatusOr<std::unique_ptr<DB>> OpenReadOnly(const std::string& workdir,
   return OpenWithHint(options, report);
 }
 
-absl::StatusOr<std::unique_ptr<DB>> OpenWritable(const std::string& workdir, IfMissing if_missing) {
+absl::StatusOr<std::unique_ptr<DB>> OpenWritable(const std::string& workdir, IfMissing if_missing,
+                                                 vfs::FileSystem* files) {
   Options options;
+  options.environment.files = files;
   options.directory = workdir;
   options.create_if_missing = if_missing == IfMissing::kCreate && IsVacant(workdir);
   options.memory_bytes = kMemoryBytes;
@@ -135,11 +138,6 @@ absl::StatusOr<std::unique_ptr<DB>> OpenWritable(const std::string& workdir, IfM
   RETURN_IF_ERROR(options.create_if_missing ? CheckIsNamed(workdir, "--workdir")
                                             : CheckIsDirectory(workdir));
   return OpenWithHint(options, nullptr);
-}
-
-absl::StatusOr<std::unique_ptr<DB>> OpenToCopy(const std::string& workdir) {
-  absl::StatusOr<std::unique_ptr<DB>> db = OpenWritable(workdir, IfMissing::kFail);
-  return absl::IsPermissionDenied(db.status()) ? OpenReadOnly(workdir) : std::move(db);
 }
 
 absl::Status CheckIsNamed(const std::string& directory, std::string_view flag) {

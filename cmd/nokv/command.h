@@ -115,16 +115,15 @@ void AddSystemFlag(CLI::App& command, CommonFlags& flags);
 // Opens the database read-only, so nothing in the directory changes. Errors tell the user what to
 // do next.
 absl::StatusOr<std::unique_ptr<DB>> OpenReadOnly(const std::string& workdir,
-                                                 RecoveryReport* report = nullptr);
+                                                 RecoveryReport* report = nullptr,
+                                                 vfs::FileSystem* files = nullptr);
 
 enum class IfMissing { kFail, kCreate };
 
 // Opens the database for writing. With kCreate, a new database is created only if the directory
 // doesn't exist or is empty. So it is never created among other files.
-absl::StatusOr<std::unique_ptr<DB>> OpenWritable(const std::string& workdir, IfMissing if_missing);
-
-// Opens the database for a checkpoint or a backup: read-only if it may not be written.
-absl::StatusOr<std::unique_ptr<DB>> OpenToCopy(const std::string& workdir);
+absl::StatusOr<std::unique_ptr<DB>> OpenWritable(const std::string& workdir, IfMissing if_missing,
+                                                 vfs::FileSystem* files = nullptr);
 
 // Returns InvalidArgument if `directory`, which is the value of `flag`, is empty.
 absl::Status CheckIsNamed(const std::string& directory, std::string_view flag);

@@ -1,0 +1,63 @@
+// The subcommands of `nokv backup`, and what they share. backup.cc declares their flags.
+//
+// Thread-safety: none. Only the program's main thread uses this.
+#pragma once
+
+#include "backup/archive/archive.h"
+#include "backup/cluster/cluster_snapshot.h"
+#include "backup/rows/progress.h"
+#include "cmd/nokv/command.h"
+#include "engine/backup.h"
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace nokv::cli {
+
+struct BackupFlags : CommonFlags {
+  std::string backups;
+  std::string to;
+  std::string pd_address;
+  std::string config;
+  std::string scope = "host";
+  uint32_t id = 0;    // 0 if none was given.
+  uint32_t keep = 0;  // 0 keeps all.
+  uint64_t bytes_per_second = 0;
+  bool starts_over = false;
+
+  bool names_cluster() const { return !pd_address.empty() || !config.empty(); }
+};
+
+absl::Status RunBackupCreate(const BackupFlags& flags);
+absl::Status RunBackupList(const BackupFlags& flags);
+absl::Status RunBackupVerify(const BackupFlags& flags);
+absl::Status RunBackupRestore(const BackupFlags& flags);
+absl::Status RunBackupDelete(const BackupFlags& flags);
+
+// Adds advice to an error from the directory of backups, unless it has some already.
+absl::Status WithBackupHint(const absl::Status& status, const BackupFlags& flags);
+
+std::unique_ptr<backup::Progress> ShowBackupProgress(const BackupFlags& flags);
+
+// These add advice to their errors.
+absl::StatusOr<backup::BackupKind> KindOfBackups(const BackupFlags& flags);
+absl::StatusOr<backup::Archive> OpenArchive(const BackupFlags& flags, backup::Archive::Use use);
+absl::StatusOr<BackupInfo> FindEmbeddedBackup(const BackupFlags& flags);  // By `flags.id`.
+absl::Status VerifyEmbeddedBackup(const BackupFlags& flags, uint32_t id,
+                                  backup::Progress& progress);
+
+nlohmann::ordered_json BackupJson(const BackupInfo& info);
+nlohmann::ordered_json BackupJson(const backup::ArchiveInfo& info);
+
+// The next two return Unimplemented in a build without cluster support.
+
+// Returns PD's addresses from --pd-addr or --config.
+absl::StatusOr<std::string> BackupPdAddress(const BackupFlags& flags);
+
+// Connects to the cluster, and calls `act` with a new snapshot.
+absl::Status WithClusterSnapshot(const std::string& pd_address, backup::Progress& progress,
+                                 const std::function<absl::Status(backup::ClusterSnapshot&)>& act);
+
+}  // namespace nokv::cli

@@ -1,0 +1,161 @@
+// `nokv backup create`: backs up an embedded database or a cluster, and deletes old backups.
+#include "cmd/nokv/backup.h"
+#include "cmd/nokv/backup_counted_files.h"
+#include "cmd/nokv/copy_source.h"
+#include "cmd/nokv/layout.h"
+#include "cmd/nokv/text.h"
+
+#include <nlohmann/json.hpp>
+
+#include <string>
+#include <vector>
+
+namespace nokv::cli {
+namespace {
+
+constexpr int kBackupScanners = 4;
+// These threads mostly wait for syncs, which the file system can combine.
+constexpr int kBackupWriters = 8;
+
+struct CreatedBackup {
+  nlohmann::ordered_json json = {};
+  std::string text = {};
+  std::vector<uint32_t> deleted = {};
+  absl::Status cleanup = {};  // The result of deleting. The backup is complete in any case.
+};
+
+template <typename Info>
+CreatedBackup DescribeCreated(const BackupFlags& flags, const Info& info) {
+  CreatedBackup created;
+  created.json = BackupJson(info);
+  created.json["copied_bytes"] = info.copied_bytes;
+  created.text = fmt::format("backup {} in {}: {}, of which {} were copied", info.id, flags.backups,
+                             HumanBytes(info.size_bytes), HumanBytes(info.copied_bytes));
+  return created;
+}
+
+// Returns the IDs that --keep deletes. `ids` ascend.
+std::vector<uint32_t> AllButKept(const BackupFlags& flags, std::vector<uint32_t> ids) {
+  ids.resize(flags.keep == 0 || ids.size() < flags.keep ? 0 : ids.size() - flags.keep);
+  return ids;
+}
+
+// A restore that is running now must not make a nightly backup fail.
+absl::Status UnlessInUse(const absl::Status& status, backup::Progress& progress) {
+  if (!absl::IsFailedPrecondition(status)) return status;
+  progress.Say(fmt::format("old backups stay until the next one: {}", StdView(status.message())));
+  return absl::OkStatus();
+}
+
+absl::Status DeleteOldEmbedded(const BackupFlags& flags, std::vector<uint32_t>* deleted) {
+  if (flags.keep == 0) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<BackupInfo> infos, ListBackups(flags.backups));
+  std::vector<uint32_t> ids;
+  for (const BackupInfo& info : infos) {
+    if (info.status.ok()) ids.push_back(info.id);
+  }
+  for (const uint32_t id : AllButKept(flags, std::move(ids))) {
+    RETURN_IF_ERROR(DeleteBackup(flags.backups, id));
+    deleted->push_back(id);
+  }
+  return absl::OkStatus();
+}
+
+// Also removes the parts that only interrupted backups have needed.
+absl::Status DeleteOldOfCluster(const BackupFlags& flags, backup::Archive& archive,
+                                uint64_t cluster_id, backup::Progress& progress,
+                                std::vector<uint32_t>* deleted) {
+  ASSIGN_OR_RETURN(const std::vector<backup::ArchiveInfo> infos, archive.List());
+  std::vector<uint32_t> ids;
+  for (const backup::ArchiveInfo& info : infos) {
+    if (info.status.ok() && info.cluster_id == cluster_id) ids.push_back(info.id);
+  }
+  ids = AllButKept(flags, std::move(ids));
+  const absl::Status status = archive.Delete(ids, progress);
+  if (status.ok()) *deleted = ids;
+  return ids.empty() && absl::IsFailedPrecondition(status) ? absl::OkStatus() : status;
+}
+
+absl::StatusOr<CreatedBackup> BackUpEmbedded(const BackupFlags& flags) {
+  ASSIGN_OR_RETURN(const backup::BackupKind kind, KindOfBackups(flags));
+  if (kind == backup::BackupKind::kCluster) {
+    return WithHint(FailedPreconditionError("{}: has backups of a cluster", flags.backups),
+                    "a directory holds one kind of backups: choose another one for this database");
+  }
+  const std::unique_ptr<backup::Progress> progress = ShowBackupProgress(flags);
+  CountedFiles files(vfs::PosixFileSystem(), *progress);
+  ASSIGN_OR_RETURN(CopySource source, CopySource::Open(flags.workdir, files, *progress));
+  progress->BeginStep("backing up the database", source.db().GetStats().disk_bytes);
+  files.StartCounting();
+  const absl::StatusOr<BackupInfo> info = source.db().Backup(flags.backups);
+  files.StopCounting();
+  RETURN_IF_ERROR(WithBackupHint(source.Explain(info.status()), flags));
+  source.NoteBackup(info->created_ms);
+  CreatedBackup created = DescribeCreated(flags, *info);
+  created.cleanup = UnlessInUse(DeleteOldEmbedded(flags, &created.deleted), *progress);
+  return created;
+}
+
+absl::StatusOr<backup::ArchiveInfo> AddSnapshot(const BackupFlags& flags, backup::Archive& archive,
+                                                backup::ClusterSnapshot& snapshot,
+                                                backup::Progress& progress) {
+  absl::StatusOr<backup::ArchiveInfo> info =
+      archive.Add(snapshot,
+                  {.created_ms = snapshot.time_ms(),
+                   .cluster_id = snapshot.cluster_id(),
+                   .timestamp = snapshot.timestamp(),
+                   .scanners = kBackupScanners},
+                  *NewThreadPool(kBackupScanners + kBackupWriters), progress);
+  if (info.ok()) {
+    if (const absl::Status noted = snapshot.NoteBackup(info->size_bytes); !noted.ok()) {
+      progress.Say(fmt::format("the backup is complete, but PD's metrics don't show it: {}",
+                               StdView(noted.message())));
+    }
+    return info;
+  }
+  // Other errors may be the cluster's, to which advice about the directory doesn't apply.
+  const absl::Status& status = info.status();
+  const bool is_local = absl::IsResourceExhausted(status) || absl::IsPermissionDenied(status) ||
+                        absl::IsCancelled(status);
+  return is_local ? WithBackupHint(status, flags) : status;
+}
+
+absl::StatusOr<CreatedBackup> BackUpCluster(const BackupFlags& flags) {
+  ASSIGN_OR_RETURN(const std::string pd_address, BackupPdAddress(flags));
+  const std::unique_ptr<backup::Progress> progress = ShowBackupProgress(flags);
+  ASSIGN_OR_RETURN(backup::Archive archive, OpenArchive(flags, backup::Archive::Use::kAdd));
+  backup::ArchiveInfo info;
+  const auto add = [&](backup::ClusterSnapshot& snapshot) -> absl::Status {
+    ASSIGN_OR_RETURN(info, AddSnapshot(flags, archive, snapshot, *progress));
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(WithClusterSnapshot(pd_address, *progress, add));
+  CreatedBackup created = DescribeCreated(flags, info);
+  created.cleanup = UnlessInUse(
+      DeleteOldOfCluster(flags, archive, info.cluster_id, *progress, &created.deleted), *progress);
+  return created;
+}
+
+}  // namespace
+
+absl::Status RunBackupCreate(const BackupFlags& flags) {
+  RETURN_IF_ERROR(CheckIsNamed(flags.backups, "--backups"));
+  if (flags.workdir.empty() && !flags.names_cluster()) {
+    return WithHint(
+        InvalidArgumentError("--workdir, --pd-addr or --config is required"),
+        "name an embedded database with --workdir, or a cluster with one of the others");
+  }
+  ASSIGN_OR_RETURN(CreatedBackup created,
+                   flags.names_cluster() ? BackUpCluster(flags) : BackUpEmbedded(flags));
+  if (flags.json) {
+    if (flags.keep != 0) created.json["deleted"] = created.deleted;
+    PrintLine(JsonText(created.json));
+  } else {
+    PrintLine(created.text);
+    for (const uint32_t id : created.deleted) PrintLine(fmt::format("deleted backup {}", id));
+  }
+  if (created.cleanup.ok()) return absl::OkStatus();
+  return WithHint(created.cleanup, "the new backup is complete, but older files were not deleted");
+}
+
+}  // namespace nokv::cli

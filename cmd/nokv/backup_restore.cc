@@ -1,0 +1,165 @@
+// `nokv backup restore`: restores a backup of either kind into a directory or into a cluster.
+//
+// Each direction first checks the target, which is quick, and then the whole backup. Only then does
+// it write data or close the cluster.
+#include "backup/embedded/embedded_restore.h"
+#include "backup/embedded/embedded_rows.h"
+#include "backup/embedded/new_directory.h"
+#include "backup/embedded/stored_backup.h"
+#include "cmd/nokv/backup.h"
+#include "cmd/nokv/backup_counted_files.h"
+#include "cmd/nokv/cluster_target.h"
+#include "cmd/nokv/layout.h"
+
+#include <nlohmann/json.hpp>
+
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace nokv::cli {
+namespace {
+
+constexpr int kRestoreCheckThreads = 4;
+constexpr uint64_t kRestoreMemoryBytes = 256 << 20;
+
+// Calls `fill` for the new directory --to. Leaves nothing behind if that fails.
+absl::Status FillNewDirectory(const BackupFlags& flags,
+                              const std::function<absl::Status(backup::NewDirectory&)>& fill) {
+  const auto directory = backup::NewDirectory::Begin(vfs::PosixFileSystem(), flags.to,
+                                                     backup::NewDirectory::Leftovers::kRemove);
+  if (absl::IsAlreadyExists(directory.status())) {
+    return WithHint(directory.status(),
+                    "choose a directory for --to that is empty or does not exist yet");
+  }
+  RETURN_IF_ERROR(WithBackupHint(directory.status(), flags));
+  absl::Status status = fill(**directory);
+  if (status.ok()) status = (*directory)->Finish();
+  if (!status.ok()) (*directory)->Abandon().IgnoreError();  // Else the next run cleans up.
+  return WithBackupHint(status, flags);
+}
+
+absl::Status EmbeddedToDirectory(const BackupFlags& flags, backup::Progress& progress) {
+  ASSIGN_OR_RETURN(const BackupInfo info, FindEmbeddedBackup(flags));
+  return FillNewDirectory(flags, [&](backup::NewDirectory& directory) -> absl::Status {
+    CountedFiles files(vfs::PosixFileSystem(), progress);
+    files.StartCounting();
+    progress.BeginStep("restoring the files", info.size_bytes);
+    // RestoreBackup() checks the files as it copies them. It needs an empty directory, which
+    // work_path() is not.
+    const std::string& scratch = directory.scratch_path();
+    RETURN_IF_ERROR(RestoreBackup(flags.backups, flags.id, scratch, &files));
+    ASSIGN_OR_RETURN(const std::vector<std::string> names, files.List(scratch));
+    for (const std::string& name : names) {
+      RETURN_IF_ERROR(
+          files.Rename(vfs::JoinPath(scratch, name), vfs::JoinPath(directory.work_path(), name)));
+    }
+    return files.SyncDirectory(scratch);
+  });
+}
+
+absl::Status ClusterToDirectory(const BackupFlags& flags, backup::RowSource& rows,
+                                backup::Progress& progress) {
+  return FillNewDirectory(flags, [&](backup::NewDirectory& directory) -> absl::Status {
+    // This reads every part, so it also finds all damage.
+    RETURN_IF_ERROR(backup::CheckFitsEmbedded(rows, progress));
+    Options options;
+    options.directory = directory.work_path();
+    options.memory_bytes = kRestoreMemoryBytes;
+    ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, DB::Open(options));
+    return backup::StoreRows(rows, *db, progress);
+  });
+}
+
+backup::RestoreOptions RestoreOptionsOf(const BackupFlags& flags, std::string source) {
+  return {.source = std::move(source),
+          .description = fmt::format("backup {} of {}", flags.id,
+                                     vfs::PosixFileSystem().AbsolutePath(flags.backups)),
+          .starts_over = flags.starts_over};
+}
+
+absl::Status FillCluster(const std::string& pd_address, const backup::RestoreOptions& options,
+                         backup::RowSource& rows, backup::Progress& progress) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<backup::ClusterRestore> restore,
+                   BeginClusterTarget(pd_address, options, progress));
+  if (restore->is_continued()) progress.Say("continuing an interrupted restore");
+  absl::Status status = restore->Copy(rows, progress);
+  if (status.ok()) status = restore->Finish(progress);
+  if (status.ok() || StdView(status.message()).find('\n') != std::string_view::npos) return status;
+  return WithHint(status,
+                  "the cluster stays closed to clients; run the same command again to continue");
+}
+
+absl::Status EmbeddedToCluster(const BackupFlags& flags, const std::string& pd_address,
+                               backup::Progress& progress) {
+  ASSIGN_OR_RETURN(const BackupInfo info, FindEmbeddedBackup(flags));
+  const auto stored = backup::StoredBackup::Open(vfs::PosixFileSystem(), flags.backups, flags.id);
+  const auto verify = [&] {
+    progress.BeginStep("checking the backup", info.size_bytes);
+    return VerifyEmbeddedBackup(flags, flags.id, progress);
+  };
+  // Verifying names the stored file and the cause, which the engine's recovery can't.
+  if (absl::IsDataLoss(stored.status())) RETURN_IF_ERROR(verify());
+  RETURN_IF_ERROR(WithBackupHint(stored.status(), flags));
+  backup::RestoreOptions options =
+      RestoreOptionsOf(flags, "embedded backup " + (*stored)->fingerprint());
+  RETURN_IF_ERROR(CheckClusterTarget(pd_address, options));
+
+  RETURN_IF_ERROR(verify());
+  DB& db = (*stored)->db();
+  const auto rows = backup::CheckedRowsOf(db, progress);
+  RETURN_IF_ERROR(WithBackupHint(rows.status(), flags));
+  ASSIGN_OR_RETURN(options.timestamp, backup::HighestCollectionId(db));
+  return FillCluster(pd_address, options, **rows, progress);
+}
+
+// `pd_address` is empty for a restore into a directory.
+absl::Status RestoreClusterBackup(const BackupFlags& flags, const std::string& pd_address,
+                                  backup::Progress& progress) {
+  ASSIGN_OR_RETURN(const backup::Archive archive, OpenArchive(flags, backup::Archive::Use::kRead));
+  const auto opened = archive.Rows(flags.id);
+  RETURN_IF_ERROR(WithBackupHint(opened.status(), flags));
+  backup::ArchivedRows& rows = **opened;
+  if (pd_address.empty()) return ClusterToDirectory(flags, rows, progress);
+
+  backup::RestoreOptions options = RestoreOptionsOf(flags, "cluster backup " + rows.Fingerprint());
+  options.timestamp = rows.list().timestamp;
+  RETURN_IF_ERROR(CheckClusterTarget(pd_address, options));
+  RETURN_IF_ERROR(WithBackupHint(
+      archive.Verify({&flags.id, 1}, *NewThreadPool(kRestoreCheckThreads), progress), flags));
+  return FillCluster(pd_address, options, rows, progress);
+}
+
+absl::Status RestoreAnyBackup(const BackupFlags& flags, const std::string& pd_address) {
+  ASSIGN_OR_RETURN(const backup::BackupKind kind, KindOfBackups(flags));
+  const std::unique_ptr<backup::Progress> progress = ShowBackupProgress(flags);
+  if (kind == backup::BackupKind::kCluster) {
+    return RestoreClusterBackup(flags, pd_address, *progress);
+  }
+  return pd_address.empty() ? EmbeddedToDirectory(flags, *progress)
+                            : EmbeddedToCluster(flags, pd_address, *progress);
+}
+
+}  // namespace
+
+absl::Status RunBackupRestore(const BackupFlags& flags) {
+  std::string pd_address;
+  if (flags.names_cluster()) {
+    ASSIGN_OR_RETURN(pd_address, BackupPdAddress(flags));
+  } else if (flags.to.empty()) {
+    return WithHint(InvalidArgumentError("--to, --pd-addr or --config is required"),
+                    "name a new directory with --to, or an empty cluster with one of the others");
+  }
+  RETURN_IF_ERROR(RestoreAnyBackup(flags, pd_address));
+  if (!flags.json) {
+    PrintLine(fmt::format("restored backup {} to {}", flags.id,
+                          pd_address.empty() ? flags.to : "the cluster at " + pd_address));
+  } else if (pd_address.empty()) {
+    PrintLine(JsonText({{"id", flags.id}, {"directory", flags.to}}));
+  } else {
+    PrintLine(JsonText({{"id", flags.id}, {"pd_address", pd_address}}));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace nokv::cli
