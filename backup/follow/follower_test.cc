@@ -209,12 +209,13 @@ TEST_CASE("commands of newer servers are translated", "[follow]") {
                       "SET y 5", "SET z 6", "BITOP ONE one x y z", "BITOP ANDOR andor x y z",
                       "HSETEX h FNX FIELDS 1 f 1", "HGETDEL h FIELDS 1 f", "SETNX h free",
                       "XADD s KEEPREF IDMP p i MAXLEN = 5 LIMIT 9 1-1 f 1", "PUBLISH a b",
-                      "REPLCONF GETACK *", "SWAPDB 0 2"});
+                      "XADD duplicate IDMP p i * f 1", "REPLCONF GETACK *", "SWAPDB 0 2"});
   REQUIRE_OK(import.Run().status());
   REQUIRE(import.Get("a", 2) + import.Get("b", 2) + import.Get("c", 2) == "12absent");
   REQUIRE(import.Get("one", 2) == std::string(1, '\0'));
   REQUIRE(import.Get("andor", 2) == "3");
   REQUIRE(import.Get("h", 2) == "free");
+  REQUIRE(import.Get("duplicate", 2) == "absent");
 }
 
 TEST_CASE("unsupported content fails the import, or its keys stay out", "[follow]") {

@@ -280,6 +280,8 @@ absl::Status TranslateXAddOrXTrim(CommandRunner& runner, Words words) {
       break;
     }
   }
+  // The master has replaced the * by an ID, unless IDMP has found a duplicate and added nothing.
+  if (i < words.size() && words[i] == "*") return absl::OkStatus();
   std::vector<std::string_view> plain = {words[0], words[1]};
   const bool is_plain = references == References::kKeep || rule.empty();
   if (is_plain) plain.insert(plain.end(), rule.begin(), rule.end());
