@@ -387,8 +387,8 @@ class PlainCluster(Cluster):
                                                "--addr", f"127.0.0.1:{self.port}"])
         self.keys = ["served"]
 
-    def join(self):
-        """Starts one more store."""
+    def join(self, prefix=()):
+        """Starts one more store. `prefix` executes it."""
         number = len(self.stores) + 1
         port, self.metrics_of_store[number] = free_ports(2)
         self.addresses[number] = f"127.0.0.1:{port}"
@@ -396,6 +396,7 @@ class PlainCluster(Cluster):
             "nokv", "serve", *self.pd_flags, "--addr", self.addresses[number],
             "--workdir", os.path.join(self.folder, f"store-{number}"),
             "--metrics-addr", f"127.0.0.1:{self.metrics_of_store[number]}", *self.store_flags])
+        self.stores[number].command[:0] = prefix
         self.stores[number].start()
 
 
