@@ -169,8 +169,9 @@ absl::Status BackupDirectory::Check(const BackupFile& file, const std::string& c
   RETURN_IF_ERROR(content.status());
   if (content->size_bytes != file.size_bytes || content->hash != file.hash) {
     return DataLossError(
-        "{}: is damaged; it has {} bytes and hash {:016x}, should be {} and {:016x}", path,
-        content->size_bytes, content->hash, file.size_bytes, file.hash);
+        "{}: is damaged ({}); it has {} bytes and hash {:016x}, should be {} and {:016x}", path,
+        content->size_bytes < file.size_bytes ? "truncated" : "changed", content->size_bytes,
+        content->hash, file.size_bytes, file.hash);
   }
   return copy != nullptr ? copy->Sync() : absl::OkStatus();
 }
