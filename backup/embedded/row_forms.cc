@@ -99,7 +99,8 @@ absl::Status Misfits::ToStatus(std::string_view target) const {
     }
   }
   return FailedPreconditionError(
-      "{} can't hold {}\ndelete or change this content in the source, and make a new backup",
+      "{} can't hold {}\n"
+      "nothing was written; delete or change this content in the source, then copy it again",
       target, list);
 }
 

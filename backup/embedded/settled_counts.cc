@@ -1,6 +1,7 @@
 #include "backup/embedded/settled_counts.h"
 
 #include "gateway/backend/arena.h"
+#include "gateway/backend/engine_records.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/record_changes.h"
 #include "gateway/types/sorted_set.h"
@@ -13,37 +14,6 @@ namespace {
 
 using backend::Collection;
 using backend::Object;
-
-class SnapshotRange final : public backend::StoredRecords {
- public:
-  SnapshotRange(Iterator& rows, const backend::EncodedRange& bounds, bool is_reverse)
-      : rows_(rows), bounds_(bounds), is_reverse_(is_reverse) {
-    if (!is_reverse) {
-      rows_.Seek(bounds.start);
-      return;
-    }
-    rows_.SeekForPrev(bounds.end);
-    if (rows_.Valid() && rows_.key() == bounds.end) rows_.Prev();
-  }
-
-  bool Valid() const override {
-    return rows_.Valid() && rows_.key() >= bounds_.start && rows_.key() < bounds_.end;
-  }
-
-  std::string_view key() const override { return rows_.key(); }
-
-  std::string_view value() override { return rows_.value(); }
-
-  void Next() override {
-    if (!rows_.Valid()) return;  // The value could not be read.
-    is_reverse_ ? rows_.Prev() : rows_.Next();
-  }
-
- private:
-  Iterator& rows_;
-  const backend::EncodedRange& bounds_;
-  const bool is_reverse_;
-};
 
 // A keyspace without objects. It reads the records of one collection from a snapshot, and keeps
 // their changes in memory.
@@ -75,7 +45,7 @@ class SnapshotRecords final : public backend::Keyspace {
                             backend::RecordVisitor visit) override {
     for (size_t i = 0; i < ranges.size(); ++i) {
       const backend::EncodedRange bounds(ranges[i]);
-      SnapshotRange stored(*rows_, bounds, ranges[i].is_reverse);
+      backend::EngineRecords stored(*rows_, bounds, ranges[i].is_reverse);
       const bool goes_on =
           backend::VisitRange(ranges[i], bounds, changes_.sorted(), stored,
                               [&](const backend::Record& record) { return visit(i, record); });

@@ -67,6 +67,7 @@ inline std::unique_ptr<server::EmbeddedServer> ServeRows(MemoryRows& rows) {
   REQUIRE_OK(server->storage.db->Del(backend::FormatKey()));
   REQUIRE_OK(CheckFitsEmbedded(rows, NoProgress()));
   REQUIRE_OK(StoreRows(rows, *server->storage.db, NoProgress()));
+  server->storage.executor.RunUntilIdle();
   server->Reopen();
   return server;
 }

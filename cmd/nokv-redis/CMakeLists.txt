@@ -7,7 +7,7 @@ nokv_binary(nokv-redis
   SOURCES descriptors.cc embedded_mode.cc flags.cc main.cc metrics.cc process_figures.cc
     serve_clients.cc variables.cc watch.cc
   DEPS nokv::config nokv::engine nokv::directory_owner nokv::gateway_backend nokv::gateway_server
-    nokv::daemon nokv::hot
+    nokv::daemon nokv::hot nokv::online_copy
     CLI11::CLI11 nlohmann_json::nlohmann_json spdlog::spdlog)
 target_compile_definitions(nokv-redis PRIVATE NOKV_VERSION="${PROJECT_VERSION}")
 if(TARGET nokv::client_grpc)

@@ -1,6 +1,7 @@
 // Serves an embedded database.
 #include "cmd/directory_owner.h"
 #include "cmd/nokv-redis/modes.h"
+#include "cmd/online_copy/checkpoint_server.h"
 #include "gateway/backend/embedded.h"
 
 #include <spdlog/spdlog.h>
@@ -103,6 +104,10 @@ absl::Status ServeEmbedded(const Settings& settings) {
                     watch.LookNow();
                     return watch.status();
                   }};
+  const online_copy::CheckpointServer checkpoints(
+      *db, settings.workdir, SystemClock(),
+      [](const std::string& text) { spdlog::warn("{}", text); });
+  service.last_backup_ms = &checkpoints.last_backup_ms();
   if (settings.durability == Durability::kProcess) {
     service.sync_writes = [&backend](bool each) {
       backend->set_durability(each ? Durability::kPower : Durability::kProcess);

@@ -11,6 +11,8 @@
 
 #include <prometheus/collectable.h>
 
+#include <atomic>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -21,8 +23,9 @@ struct Sources {
   const command::Statistics& statistics;
   const backend::Backend& backend;
   Watch& watch;
-  DB* db;  // These two are null if the data is in a cluster.
+  DB* db;  // These three are null if the data is in a cluster.
   const command::KeyTraffic* key_traffic;
+  const std::atomic<uint64_t>* last_backup_ms;
 };
 
 class Metrics final : public prometheus::Collectable {

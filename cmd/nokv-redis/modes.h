@@ -10,6 +10,8 @@
 #include "gateway/command/host.h"
 #include "gateway/server/server.h"
 
+#include <atomic>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -44,6 +46,7 @@ struct Service {
   // Connects the server with the other gateways of a cluster, as long as the result exists. Null
   // for an embedded database.
   std::function<std::shared_ptr<void>(server::Server& server, command::Host& host)> join = {};
+  const std::atomic<uint64_t>* last_backup_ms = nullptr;  // For the metrics. Null for a cluster.
 };
 
 // Serves clients until the process gets a signal to stop.
