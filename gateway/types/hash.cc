@@ -2,6 +2,7 @@
 
 #include "engine/base/codec.h"
 #include "gateway/types/members.h"
+#include "gateway/types/name_filter.h"
 #include "gateway/types/packed.h"
 #include "gateway/types/payload.h"
 
@@ -110,9 +111,12 @@ absl::StatusOr<uint64_t> Hash::Set(std::span<const std::string_view> words) {
 
 absl::StatusOr<uint64_t> Hash::SetPacked(std::span<const std::string_view> words) {
   PackedEditor editor(object_.payload, TotalBytes(words) + 2 * words.size());
+  NameFilter names(object_.payload);
   uint64_t created = 0;
   for (size_t i = 0; i + 1 < words.size(); i += 2) {
-    if (const std::optional<PackedField> field = FindField(editor.packed(), words[i])) {
+    const std::optional<PackedField> field =
+        names.Add(words[i]) ? std::nullopt : FindField(editor.packed(), words[i]);
+    if (field) {
       editor.Replace(field->value, words[i + 1]);
       continue;
     }

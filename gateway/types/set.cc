@@ -3,6 +3,7 @@
 #include "engine/base/codec.h"
 #include "gateway/resp/integer.h"
 #include "gateway/types/members.h"
+#include "gateway/types/name_filter.h"
 #include "gateway/types/packed.h"
 #include "gateway/types/payload.h"
 
@@ -98,9 +99,10 @@ absl::StatusOr<uint64_t> Set::Add(std::span<const std::string_view> members) {
 
 absl::StatusOr<uint64_t> Set::AddPacked(std::span<const std::string_view> members) {
   PackedEditor editor(object_.payload, TotalBytes(members) + 2 * members.size());
+  NameFilter names(object_.payload);
   uint64_t added = 0;
   for (const std::string_view member : members) {
-    if (FindPackedMember(editor.packed(), member)) continue;
+    if (!names.Add(member) && FindPackedMember(editor.packed(), member)) continue;
     editor.Append(member);
     ++added;
   }
