@@ -55,12 +55,17 @@ std::string KeyForMessage(int database, std::string_view key) {
                      database);
 }
 
-// `row_key` is the key of an object or of its record in the expiry index.
+// `row_key` is the key of an object, of its record in the expiry index, or of a member.
 absl::Status KeyComesTwice(std::string_view row_key) {
   const std::optional<backend::DecodedExpiry> expiry = backend::DecodeExpiryKey(row_key);
   const std::optional<backend::DecodedKey> twice =
       backend::DecodeObjectKey(expiry ? expiry->object_key : row_key);
-  if (!twice) return InternalError("the import has made two rows with the same key");
+  if (!twice) {
+    return DataLossError(
+        "the RDB file is damaged: a field or member comes twice in a large hash or set of database "
+        "{}",
+        backend::DatabaseOf(row_key));
+  }
   return DataLossError("the RDB file is damaged: {} comes twice",
                        KeyForMessage(twice->database, twice->key));
 }
@@ -105,6 +110,10 @@ class RdbImport {
     return [this](std::string_view key, std::string_view value, uint64_t expiry_ms) {
       return sorter_.Add({.key = key, .value = value, .expiry_ms = expiry_ms});
     };
+  }
+
+  auto RecordSink() {
+    return [this](std::string_view key, std::string_view value) { return AddRecord(key, value); };
   }
 
   const ImportOptions& options_;
@@ -193,12 +202,12 @@ absl::Status RdbImport::TakeKey(const RdbItem& item, command::RdbReader& reader)
     object->expiry_ms = item.expiry_ms;
     RETURN_IF_ERROR(AddObject(static_cast<int>(item.database), item.key, *object));
   }
-  return keyspace_.EndValue(
-      [this](std::string_view key, std::string_view value) { return AddRecord(key, value); });
+  return keyspace_.EndValue(RecordSink());
 }
 
 absl::Status RdbImport::BuildValue(const RdbItem& item, command::RdbReader& reader) {
   const command::PartTarget target{.database = static_cast<int>(item.database), .key = item.key};
+  keyspace_.BeginValue(item.type);
   while (true) {
     RETURN_IF_ERROR(reader.ReadPart(&part_));
     if (const absl::Status status = command::StorePart(keyspace_, target, part_); !status.ok()) {
@@ -208,7 +217,7 @@ absl::Status RdbImport::BuildValue(const RdbItem& item, command::RdbReader& read
                                                reader.offset(), StdView(status.message()))));
     }
     if (part_.is_last) return absl::OkStatus();
-    RETURN_IF_ERROR(keyspace_.LimitMemory());
+    RETURN_IF_ERROR(keyspace_.LimitMemory(RecordSink()));
   }
 }
 

@@ -158,12 +158,15 @@ absl::Status StoreAll(Keyspace& keyspace, const std::string& file) {
 }
 
 TEST_CASE("an import gives the same rows as the backend", "[import]") {
-  const std::string file = File(MixedContent(2000) + String("long", std::string(1'500'000, 'x')));
+  const std::string long_names = Length(2) + Text(std::string(70'000, 'a')) + Text("b");
+  const std::string file =
+      File(MixedContent(2000) + String("long", std::string(1'500'000, 'x')) +
+           Key(Type::kSet, "long members") + long_names + Collection(Type::kHash, "parts", 20'000));
   Target written;
   written.Check([&](Keyspace& keyspace) { return StoreAll(keyspace, file); });
   Target imported;
   imported.Import(file);
-  REQUIRE(imported.report.keys == 2001);
+  REQUIRE(imported.report.keys == 2003);
   REQUIRE((RowsIn(*imported.db) == RowsIn(*written.db)));
 
   imported.clock.Advance(absl::Seconds(10));
@@ -217,7 +220,7 @@ TEST_CASE("values that exceed their memory pass through a scratch database", "[i
                      Collection(Type::kSortedSet, "sorted", kSize) +
                      String("string", Collection(Type::kHash, "", 4 * kSize))));
   target.faults.ClearFaults();
-  REQUIRE(databases == 4);
+  REQUIRE(databases == 3);
   target.Check([&](Keyspace& keyspace) { return CheckHugeValues(keyspace, kSize); });
 }
 
@@ -230,9 +233,11 @@ TEST_CASE("a key or a member that comes twice is damage", "[import]") {
   const std::string contents[] = {
       String("a\nb", "1") + Select(1) + MixedContent(500) + Select(0) + String("a\nb", "2"),
       expiring + expiring, Collection(Type::kSet, "a\nb", 20'000) + String("a\nb", "2"), members};
-  const absl::Status status = target.TryImport(File(contents[GENERATE(0, 1, 2, 3)]));
+  const int which = GENERATE(0, 1, 2, 3);
+  const absl::Status status = target.TryImport(File(contents[which]));
   REQUIRE(absl::IsDataLoss(status));
-  REQUIRE_THAT(status.ToString(), Catch::Contains("a\\nb") && Catch::Contains("comes twice"));
+  REQUIRE_THAT(status.ToString(),
+               Catch::Contains(which == 3 ? "member" : "a\\nb") && Catch::Contains("comes twice"));
   REQUIRE(RowsIn(*target.db).size() == 1);
 }
 

@@ -15,6 +15,7 @@ constexpr size_t kComparedEntriesMax = 24;  // So few entries are faster sorted 
 constexpr size_t kRadixKeyBytesMax = 32;
 constexpr unsigned kRadixBitsMax = 11;
 constexpr size_t kRowsPrefetched = 12;
+constexpr size_t kScanAheadBytes = 2048;
 
 }  // namespace
 
@@ -75,6 +76,11 @@ absl::Status RunBuffer::WriteSorted(RunWriter& writer) {
   std::string_view rest(bytes(), used_bytes_);
   for (Entry& entry : entries) {
     const char* const start = rest.data();
+    // Each row's size leads to the next row, so without this the cache misses don't overlap.
+    if (rest.size() > kScanAheadBytes + 64) {
+      PrefetchLine(start + kScanAheadBytes);
+      PrefetchLine(start + kScanAheadBytes + 64);
+    }
     const Row row = TakePackedRow(&rest);
     entry = {.word = KeyWordAt(row.key, 0),
              .offset = static_cast<uint32_t>(start - bytes()),

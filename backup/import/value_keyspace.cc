@@ -3,6 +3,7 @@
 #include "gateway/backend/engine_records.h"
 #include "gateway/backend/key_encoding.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -44,19 +45,38 @@ absl::StatusOr<backend::Collection> ValueKeyspace::NewCollection(int database,
                     .database = static_cast<uint8_t>(database)};
 }
 
+std::string_view ValueKeyspace::ReserveKey(const Collection& collection, std::string_view key) {
+  const size_t size = backend::kRecordPrefixBytes + key.size();
+  char* const space = arena_.Reserve(size);
+  backend::EncodeRecordPrefix(collection, space);
+  std::copy(key.begin(), key.end(), space + backend::kRecordPrefixBytes);
+  return {space, size};
+}
+
+void ValueKeyspace::PutRecord(const Collection& collection, std::string_view key,
+                              std::string_view value) {
+  if (!only_appends_) return changes_.Set(arena_, collection, key, {.value = value});
+  appended_.push_back({.key = arena_.Take(ReserveKey(collection, key).size()), .value = value});
+}
+
+absl::Status ValueKeyspace::PassAppended(RecordSink sink) {
+  for (const backend::Record& record : appended_) RETURN_IF_ERROR(sink(record.key, record.value));
+  appended_.clear();
+  return absl::OkStatus();
+}
+
 absl::Status ValueKeyspace::ReadRecords(std::span<backend::RecordRead> reads) {
   std::vector<Lookup> lookups;
   std::vector<backend::RecordRead*> waiting;
   for (backend::RecordRead& read : reads) {
-    const size_t size = backend::kRecordPrefixBytes + read.key.size();
-    char* const space = arena_.Reserve(size);
-    backend::EncodeRecordPrefix(read.collection, space);
-    std::copy(read.key.begin(), read.key.end(), space + backend::kRecordPrefixBytes);
-    const backend::RecordChanges::Change* const change = changes_.Find({space, size});
+    read.is_found = false;
+    if (only_appends_) continue;
+    const std::string_view key = ReserveKey(read.collection, read.key);
+    const backend::RecordChanges::Change* const change = changes_.Find(key);
     read.is_found = change != nullptr && change->is_present;
     read.value = read.is_found ? change->value : std::string_view();
     if (change != nullptr || db_ == nullptr || !backend::RecordKeyFits(read.key.size())) continue;
-    lookups.push_back({.key = arena_.Take(size), .wants_value = read.wants_value});
+    lookups.push_back({.key = arena_.Take(key.size()), .wants_value = read.wants_value});
     waiting.push_back(&read);
   }
   if (lookups.empty()) return absl::OkStatus();
@@ -89,12 +109,15 @@ absl::Status ValueKeyspace::VisitRecords(std::span<const backend::RecordRange> r
   return absl::OkStatus();
 }
 
-absl::Status ValueKeyspace::LimitMemory() {
-  if (arena_.size_bytes() + changes_.size() * kBytesPerChange <= options_.memory_bytes) {
+absl::Status ValueKeyspace::LimitMemory(RecordSink sink) {
+  if (only_appends_) {
+    RETURN_IF_ERROR(PassAppended(sink));
+  } else if (arena_.size_bytes() + changes_.size() * kBytesPerChange > options_.memory_bytes) {
+    RETURN_IF_ERROR(caches_.Finish(*this));
+    RETURN_IF_ERROR(WriteChanges());
+  } else {
     return absl::OkStatus();
   }
-  RETURN_IF_ERROR(caches_.Finish(*this));
-  RETURN_IF_ERROR(WriteChanges());
   if (has_object_ && object_.owner == nullptr) {
     object_.owner = Adopt(std::string(object_.payload));
     object_.payload = *object_.owner;
@@ -131,6 +154,7 @@ absl::Status ValueKeyspace::WriteChanges() {
 }
 
 absl::Status ValueKeyspace::PassRecords(RecordSink sink) {
+  if (only_appends_) return PassAppended(sink);
   RETURN_IF_ERROR(Finish(object_.collection));
   absl::Status status;
   std::string key = backend::RecordKey(object_.collection, {});

@@ -4,6 +4,9 @@
 // records need too much memory, they move to a database in the scratch directory. This database is
 // removed when its value is complete.
 //
+// Hashes and sets write each record once, and read records only to find members that come twice. So
+// their records are passed on after each part, and seem absent. The caller must find repeated ones.
+//
 // Thread-safety: none. After an error, only destroy the object. It may leave files behind.
 #pragma once
 
@@ -23,6 +26,8 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace nokv::backup {
 
@@ -44,13 +49,17 @@ class ValueKeyspace final : public backend::Keyspace {
 
   void set_now_ms(uint64_t now_ms) { now_ms_ = now_ms; }
 
-  // Call this between the parts of a value. It may end the batch.
-  absl::Status LimitMemory();
+  void BeginValue(backend::ObjectType type) {
+    only_appends_ = type == backend::ObjectType::kHash || type == backend::ObjectType::kSet;
+  }
+
+  // Call this between the parts of a value. It may end the batch, and pass on records.
+  absl::Status LimitMemory(RecordSink sink);
 
   // Null if the key is absent.
   Object* object() { return has_object_ ? &object_ : nullptr; }
 
-  // Passes on the records of the object with their encoded keys, and then forgets the value.
+  // Passes on the object's remaining records with their encoded keys, and then forgets the value.
   absl::Status EndValue(RecordSink sink);
 
   uint64_t now_ms() const override { return now_ms_; }
@@ -66,16 +75,16 @@ class ValueKeyspace final : public backend::Keyspace {
                             backend::RecordVisitor visit) override;
 
   void PutRecord(const Collection& collection, std::string_view key,
-                 std::string_view value) override {
-    changes_.Set(arena_, collection, key, {.value = value});
-  }
+                 std::string_view value) override;
 
   void PutRecordCopy(const Collection& collection, std::string_view key,
                      std::string_view value) override {
+    if (only_appends_) return PutRecord(collection, key, Keep(value));
     changes_.SetCopy(arena_, collection, key, value);
   }
 
   void RemoveRecord(const Collection& collection, std::string_view key) override {
+    if (only_appends_) return;
     changes_.Set(arena_, collection, key, {.value = {}, .is_present = false});
   }
 
@@ -108,6 +117,9 @@ class ValueKeyspace final : public backend::Keyspace {
  private:
   static absl::Status HasOnlyOneKey() { return InternalError("an import sees only one key"); }
 
+  // Returns the encoded key in reserved memory of the arena.
+  std::string_view ReserveKey(const Collection& collection, std::string_view key);
+  absl::Status PassAppended(RecordSink sink);
   absl::Status WriteChanges();
   absl::Status PassRecords(RecordSink sink);
   absl::Status RemoveDatabase();
@@ -116,9 +128,11 @@ class ValueKeyspace final : public backend::Keyspace {
   uint64_t now_ms_ = 0;
   uint64_t next_collection_ = 1;
   bool has_collections_ = false;  // The current value has created one.
+  bool only_appends_ = false;
   bool has_object_ = false;
   Object object_;
   backend::Arena arena_;
+  std::vector<backend::Record> appended_;  // With encoded keys.
   backend::RecordChanges changes_;
   backend::CollectionCaches caches_;
   std::unique_ptr<DB> db_;              // Null while all records are in memory.

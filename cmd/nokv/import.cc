@@ -82,7 +82,7 @@ absl::Status ReportUnsupported(const ImportWords& words, const Unsupported& unsu
                                const absl::Status& status) {
   if (unsupported.count() == 0) return status;
   if (words.skips_unsupported) {
-    if (words.json) return status;
+    if (words.json || !status.ok()) return status;
     const std::string lines = UnsupportedLines(unsupported, "  ");
     std::fflush(stdout);
     std::fputs(fmt::format("left out, because NoKV doesn't support it:{}\n", lines).c_str(),
@@ -90,13 +90,14 @@ absl::Status ReportUnsupported(const ImportWords& words, const Unsupported& unsu
     return status;
   }
   if (!absl::IsFailedPrecondition(status)) return status;
-  constexpr std::string_view kError = "the data has content that NoKV doesn't support";
+  const std::string_view message = StdView(status.message());
+  const std::string_view error = message.substr(0, message.find('\n'));
   if (words.json) {
-    nlohmann::ordered_json result = {{"error", kError}};
+    nlohmann::ordered_json result = {{"error", error}};
     PutUnsupported(result, unsupported);
-    PrintLine(JsonText(result));
+    PrintLine(JsonText(result, words.from.empty() ? 2 : -1));  // --from prints lines.
   }
-  return WithHint(FailedPreconditionError("{}:{}", kError, UnsupportedLines(unsupported, "  ")),
+  return WithHint(FailedPreconditionError("{}{}", message, UnsupportedLines(unsupported, "  ")),
                   "--skip-unsupported imports the rest; --list-unsupported FILE names all keys");
 }
 

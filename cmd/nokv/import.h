@@ -29,8 +29,8 @@ struct ImportFlags : CommonFlags {
 
 void AddImport(CLI::App& app, Action& chosen);
 
-// The next two functions print their result. The caller prints `unsupported` as text, and replaces
-// a FailedPrecondition error by it.
+// The next two functions print their result. The caller prints `unsupported` as text, and adds
+// it to a FailedPrecondition error.
 
 // Runs `nokv import --rdb`.
 absl::Status ImportFromFile(const ImportFlags& flags, backup::Unsupported* unsupported);

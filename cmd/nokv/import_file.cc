@@ -131,6 +131,7 @@ absl::Status FileImport::Explain(const absl::Status& status) const {
       status.code(), AbslView(fmt::format("{}: {}", input_->name(), StdView(status.message()))));
   switch (status.code()) {
     case absl::StatusCode::kOk:
+    case absl::StatusCode::kFailedPrecondition:  // The caller adds the unsupported content.
       return status;
     case absl::StatusCode::kDataLoss:
     case absl::StatusCode::kUnimplemented:
