@@ -9,7 +9,7 @@
 namespace nokv::backend {
 namespace {
 
-constexpr size_t kHeadsAhead = 16;  // So many collections are read before their turn.
+constexpr size_t kHeadsAhead = 16;  // The number of collections that are read in advance.
 constexpr size_t kHeadBytesMax = 128 << 10;
 constexpr size_t kRangesAhead = 8;
 

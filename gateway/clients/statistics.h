@@ -128,7 +128,7 @@ struct Statistics {
   Counter bytes_sent;
   Counter keyspace_hits;
   Counter keyspace_misses;
-  Counter saves;  // Of the RDB file, if they have succeeded.
+  Counter saves;  // Successful saves of the RDB file.
   Counter failed_saves;
   std::atomic<uint64_t> last_save_ms{0};  // Unix time at which the last of `saves` has ended.
   std::vector<PerCommand> per_command;    // In the order of AllCommands().

@@ -12,7 +12,7 @@
 namespace nokv::cluster {
 namespace {
 
-// A page waits so long for a region without a leader. No client's command depends on it.
+// A page waits this long for a region without a leader. No client's command depends on it.
 constexpr absl::Duration kSnapshotPageTimeout = absl::Minutes(1);
 constexpr std::chrono::milliseconds kCancelPeriod(50);
 

@@ -51,7 +51,7 @@ class RegionWatch {
   uint64_t cluster_id_ = 0;
   std::string probed_end_;
   bool was_well_ = false;
-  bool is_closed_ = false;  // As the calls of the present Look() have found.
+  bool is_closed_ = false;  // Set by the calls of the current Look().
 };
 
 }  // namespace nokv::cluster

@@ -170,7 +170,7 @@ class RdbWriter final : public ValueOutput {
 
   backend::Snapshot& snapshot_;
   const RdbSink sink_;
-  uint64_t checksum_ = 0;  // Of the bytes that the sink has got.
+  uint64_t checksum_ = 0;  // Covers the bytes that the sink has got.
   int database_ = -1;
   std::string_view key_;
 };

@@ -2,7 +2,7 @@
 //
 // The functions pass their bytes on while they read the value, so a value of any size needs little
 // memory. They hold one element or one node of a stream, and the names of its groups and of one
-// group's consumers. DataLoss if a value has not as many elements as its header says.
+// group's consumers. DataLoss if a value's header has the wrong number of elements.
 //
 // Thread-safety: as Keyspace.
 #pragma once

@@ -2,7 +2,8 @@
 nokv_library(gateway_server
   SOURCES announcer.cc batch_report.cc batch_sharing.cc batch_waits.cc batches.cc client_batch.cc
     connection.cc delivery.cc followers.cc invalidations.cc peer_links.cc reply_sender.cc server.cc
-    shared_calls.cc socket.cc socket_calls.cc transfers.cc wakeups.cc exports.cc rdb_file.cc rdb_stream.cc
+    shared_calls.cc socket.cc socket_calls.cc transfers.cc wakeups.cc exports.cc rdb_file.cc
+    rdb_stream.cc
   DEPS nokv::gateway_command nokv::resp nokv::base nokv::vfs PkgConfig::URING)
 
 nokv_test(gateway_server_test
@@ -13,3 +14,7 @@ nokv_test(gateway_server_test
 if(TARGET gateway_server_test)
   nokv_skippable_test(gateway_server_test io_uring)
 endif()
+
+nokv_test(gateway_exports_threads_test
+  SOURCES exports_threads_test.cc
+  DEPS nokv::gateway_backend nokv::gateway_server SANITIZE address thread)

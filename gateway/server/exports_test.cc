@@ -47,6 +47,22 @@ TEST_CASE_METHOD(Exporting, "an RDB file has no expired keys, and only what is w
   CHECK_FALSE(Has("brief key"));
 }
 
+TEST_CASE_METHOD(Exporting, "a list that is read in several steps keeps its order", "[rdb]") {
+  constexpr uint64_t kElements = 140'000;
+  command::DumpWriter expected(command::DumpType::kList);
+  expected.AddString("list");
+  expected.AddLength(kElements);
+  for (uint64_t next = 0; next < kElements;) {
+    EmbeddedServer::Words words = {"RPUSH", "list"};
+    while (words.size() < 10'002) {
+      expected.AddString(words.emplace_back("element " + std::to_string(next++)));
+    }
+    server(words);
+  }
+  const bool has_list = Has(expected.bytes());
+  CHECK(has_list);
+}
+
 TEST_CASE_METHOD(Exporting, "an export names a key that has lost an element", "[rdb]") {
   server({"HSET", "damaged\n", "a", std::string(5000, 'v'), "b", "v"});
   server.storage.Run({[](backend::Keyspace& keyspace) -> absl::Status {

@@ -23,7 +23,7 @@ struct RdbStream {
   int socket = -1;          // Doesn't block.
   std::string unsent = {};  // Earlier replies.
   command::RdbContent content = {};
-  uint64_t stall_ms_max = 0;  // The stream fails if the reader takes nothing for so long.
+  uint64_t stall_ms_max = 0;  // The stream fails if the reader takes nothing for this long.
 };
 
 // Closes the socket before it returns.

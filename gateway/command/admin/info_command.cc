@@ -1,5 +1,4 @@
 // INFO: sections of lines, with the field names that clients and exporters expect.
-#include "gateway/command/admin/save_commands.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
@@ -157,10 +156,11 @@ absl::Status AddMemory(Call& call, std::string& out) {
 }
 
 void AddSaves(Host& host, std::string& out) {
-  const Saves* const saves = host.saves;
+  Saves* const saves = host.saves;
   AddLine(out, "rdb_saves", host.statistics.saves.value());
   AddLine(out, "rdb_bgsave_in_progress", saves != nullptr && saves->is_saving() ? 1 : 0);
-  AddLine(out, "rdb_last_save_time", LastSaveSeconds(host));
+  AddLine(out, "rdb_last_save_time",
+          saves == nullptr ? host.clock.WallMillis() / 1000 : saves->ShowInfoSeconds());
   AddLine(out, "rdb_last_bgsave_status", saves != nullptr && saves->has_failed() ? "err" : "ok");
   AddLine(out, "rdb_last_bgsave_time_sec", saves == nullptr ? -1 : saves->last_seconds());
   AddLine(out, "rdb_current_bgsave_time_sec", saves == nullptr ? -1 : saves->RunningSeconds());

@@ -15,7 +15,7 @@ absl::Status ReplConf(Call& call);
 absl::Status Save(Call& call);
 absl::Status Sync(Call& call);
 
-// The Unix time for LASTSAVE and INFO.
+// The Unix time for LASTSAVE.
 uint64_t LastSaveSeconds(Host& host);
 
 }  // namespace nokv::command

@@ -35,7 +35,13 @@ std::optional<absl::Status> Saves::EndWait(uint64_t client) {
 
 uint64_t Saves::ShowLastSaveSeconds() {
   if (!was_requested_) last_save_seconds_ = clock_.WallMillis() / 1000;
+  was_shown_ = true;
   return last_save_seconds_;
+}
+
+uint64_t Saves::ShowInfoSeconds() {
+  if (!was_requested_) info_seconds_ = clock_.WallMillis() / 1000;
+  return info_seconds_.value_or(last_save_seconds_);
 }
 
 int64_t Saves::RunningSeconds() const {
@@ -66,9 +72,10 @@ void Saves::NoteEnd(const absl::Status& outcome) {
   has_failed_ = !outcome.ok();
   if (has_failed_) return statistics_.failed_saves.Add();
   const uint64_t now_ms = clock_.WallMillis();
-  // Scripts wait for a change of LASTSAVE. Before the first save, it may have shown this second.
-  const uint64_t least_seconds = last_save_seconds_ + (statistics_.saves.value() == 0 ? 1 : 0);
-  last_save_seconds_ = std::max(now_ms / 1000, least_seconds);
+  // Scripts wait for a change of the time, so it must change even within one second.
+  if (std::exchange(was_shown_, false)) ++last_save_seconds_;
+  const uint64_t info_seconds = std::exchange(info_seconds_, std::nullopt).value_or(0);
+  last_save_seconds_ = std::max({now_ms / 1000, last_save_seconds_, info_seconds + 1});
   statistics_.saves.Add();
   statistics_.last_save_ms.store(now_ms);
 }

@@ -23,7 +23,7 @@ enum class SaveKind : uint8_t {
   kScheduled,   // BGSAVE in a MULTI block: nobody waits.
 };
 
-// What a client has asked for with REPLCONF and SYNC.
+// The options that a client has set with REPLCONF, and its SYNC.
 struct SyncRequest {
   bool accepts_end_mark = false;  // It doesn't need the size of the file in advance.
   bool is_rdb_only = false;       // It doesn't want the later changes.
@@ -50,6 +50,10 @@ class Saves {
   // Returns the Unix time for LASTSAVE. Until the first request this is the present, because every
   // acknowledged write is stored. From then on it changes only when a save has succeeded.
   uint64_t ShowLastSaveSeconds();
+
+  // The same for INFO. It has a time of its own until the first success. Otherwise a monitor's INFO
+  // could change LASTSAVE just before a script's BGSAVE, and the script would not wait.
+  uint64_t ShowInfoSeconds();
 
   bool is_saving() const { return running_.has_value(); }
 
@@ -102,6 +106,8 @@ class Saves {
   std::set<uint64_t> woken_;
   std::map<uint64_t, absl::Status> outcomes_;
   uint64_t last_save_seconds_;
+  std::optional<uint64_t> info_seconds_;
+  bool was_shown_ = false;  // LASTSAVE has returned `last_save_seconds_`.
   bool was_requested_ = false;
   bool has_failed_ = false;
   int64_t last_seconds_ = -1;

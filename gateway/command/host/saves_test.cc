@@ -61,5 +61,29 @@ TEST_CASE_METHOD(Saving, "after a request, LASTSAVE changes only if a save succe
   CHECK(saves.ShowLastSaveSeconds() > before);
 }
 
+TEST_CASE_METHOD(Saving, "INFO and LASTSAVE don't change each other before a save", "[saves]") {
+  const uint64_t before = saves.ShowLastSaveSeconds();
+  clock.SleepFor(absl::Seconds(5));
+  const uint64_t in_info = saves.ShowInfoSeconds();
+  CHECK(in_info == before + 5);
+  REQUIRE(saves.Request(1, SaveKind::kScheduled));
+  CHECK(saves.ShowLastSaveSeconds() == before);
+  CHECK(saves.ShowInfoSeconds() == in_info);
+  saves.NoteEnd(absl::OkStatus());
+  CHECK(saves.ShowInfoSeconds() > in_info);
+  CHECK(saves.ShowLastSaveSeconds() == saves.ShowInfoSeconds());
+}
+
+TEST_CASE_METHOD(Saving, "saves in one second change LASTSAVE only if it was read", "[saves]") {
+  const uint64_t first = saves.ShowLastSaveSeconds();
+  for (uint64_t reads = 1; reads <= 3; ++reads) {
+    for (int i = 0; i < 10; ++i) {
+      REQUIRE(saves.Request(1, SaveKind::kScheduled));
+      saves.NoteEnd(absl::OkStatus());
+    }
+    CHECK(saves.ShowLastSaveSeconds() == first + reads);
+  }
+}
+
 }  // namespace
 }  // namespace nokv::command::saves_test
