@@ -31,14 +31,18 @@ bool MayCommitLater(const absl::Status& failure) {
 }
 
 absl::Status FinalWriteFailure(const absl::Status& failure) {
-  if (client::CauseOf(failure) != client::Cause::kDiskFull) return failure;
-  return ResourceExhaustedError(
-      "{}\nfree space on this store's disk or add stores, and run this command again: it "
-      "continues where it has stopped",
-      StdView(failure.message()));
+  const bool is_full = client::CauseOf(failure) == client::Cause::kDiskFull;
+  return is_full ? FullStoreError(StdView(failure.message())) : failure;
 }
 
 }  // namespace
+
+absl::Status FullStoreError(std::string_view cause) {
+  return ResourceExhaustedError(
+      "{}\nfree space on this store's disk or add stores, and run this command again: it "
+      "continues where it has stopped",
+      cause);
+}
 
 void Batch::Put(const Row& row) {
   mutations_.push_back(

@@ -23,6 +23,9 @@
 
 namespace nokv::backup {
 
+// Returns the error for a store with a full disk. `cause` names the store.
+absl::Status FullStoreError(std::string_view cause);
+
 // Changes of different keys, in any order.
 class Batch {
  public:

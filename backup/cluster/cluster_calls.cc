@@ -2,6 +2,8 @@
 
 #include "percolator/client/cause.h"
 
+#include <string_view>
+
 namespace nokv::backup {
 namespace {
 
@@ -30,10 +32,14 @@ absl::Status ClusterCalls::Pause() const {
 }
 
 absl::StatusOr<uint64_t> ClusterCalls::GetClusterId() const {
-  ASSIGN_OR_RETURN(
-      const pd::v1::GetRegionByKeyResponse response,
-      Call(&pd::PdClient::GetRegionByKey, pd::v1::GetRegionByKeyRequest(), kBriefTroubleTimeMax));
-  return response.cluster_id();
+  const absl::StatusOr<pd::v1::GetRegionByKeyResponse> response =
+      Call(&pd::PdClient::GetRegionByKey, pd::v1::GetRegionByKeyRequest(), kBriefTroubleTimeMax);
+  if (response.ok()) return response->cluster_id();
+  const absl::Status& failure = response.status();
+  if (!absl::IsUnavailable(failure) && !absl::IsUnimplemented(failure)) return failure;
+  const std::string_view message = StdView(failure.message());
+  return UnavailableError("no PD can be reached: {}\nstart PD, or correct its address (--pd-addr)",
+                          message.substr(0, message.find('\n')));
 }
 
 absl::StatusOr<mvcc::Timestamp> ClusterCalls::GetTimestamp() const {

@@ -172,6 +172,16 @@ TEST_CASE("a full disk stops a restore, and the next run finishes it", "[backup]
   REQUIRE(cluster.Has(source.rows));
 }
 
+TEST_CASE("a restore names a full follower if its commits time out", "[backup]") {
+  TestCluster cluster;
+  TestSource source(NumberedRows(10, 10), 100);
+  cluster.pd.full_store = 2;
+  cluster.world.fate = [](const std::string&, const kv::v1::Command& command) {
+    return command.has_prewrite() ? Fate::kLost : Fate::kArrives;
+  };
+  REQUIRE(Says(RunRestore(cluster, source), "the disk of store 2 is full"));
+}
+
 TEST_CASE("a run stops when another one has taken its restore over", "[backup]") {
   TestCluster cluster;
   const auto first = BeginRestore(cluster).value();

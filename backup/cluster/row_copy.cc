@@ -21,7 +21,7 @@ constexpr absl::Duration kSavePeriod = absl::Milliseconds(500);
 RowCopy::RowCopy(const Dependencies& dependencies, size_t stores)
     : dependencies_(dependencies),
       writer_(
-          dependencies.calls, [this] { return dependencies_.fence.CheckIsOwn(); },
+          dependencies.calls, [this] { return MayRetry(); },
           std::clamp(stores * kWindowBytesPerStore, BatchWriter::kWindowBytesDefault,
                      kWindowBytesMax)),
       since_save_(dependencies.calls.access().clock) {}
@@ -43,6 +43,19 @@ absl::Status RowCopy::Run() {
   // Don't wait once more for a cluster that doesn't answer.
   if (!absl::IsUnavailable(status)) status.Update(Save());
   return status;
+}
+
+// Only a leader reports its full disk to a client. If followers are full, commits just time out.
+absl::Status RowCopy::MayRetry() const {
+  RETURN_IF_ERROR(dependencies_.fence.CheckIsOwn());
+  ASSIGN_OR_RETURN(const pd::v1::StatusResponse status,
+                   dependencies_.calls.Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest()));
+  for (const pd::v1::StoreStatus& store : status.stores()) {
+    if (store.stats().is_disk_full() && store.peers() > 0 && !store.is_silent()) {
+      return FullStoreError(fmt::format("the disk of store {} is full", store.store().id()));
+    }
+  }
+  return absl::OkStatus();
 }
 
 void RowCopy::BeginStep() const {

@@ -46,6 +46,7 @@ class RowCopy {
     KeyRange range = {};
   };
 
+  absl::Status MayRetry() const;
   void BeginStep() const;
   absl::Status CopyLanes(std::deque<KeyRange> lanes);
   // Copies the first rows of the lane. Returns the key at which its next turn begins, if any.

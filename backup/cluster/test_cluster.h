@@ -87,6 +87,8 @@ class TestPd final : public pd::PdClient {
     for (size_t i = 0; i < stores; ++i) {
       pd::v1::StoreStatus& store = *status.add_stores();
       store.mutable_store()->set_state(meta::v1::STORE_STATE_UP);
+      store.mutable_store()->set_id(i + 1);
+      store.mutable_stats()->set_is_disk_full(full_store == i + 1);
       store.set_peers(i < 3 ? world_.regions.size() : 0);
     }
     Answer<pd::v1::StatusResponse>(done, status);
@@ -113,6 +115,7 @@ class TestPd final : public pd::PdClient {
   bool splits = true;
   size_t stores = 3;  // Those above 3 never get a replica.
   uint64_t region_bytes = 256 << 10;
+  uint64_t full_store = 0;
   uint64_t gc_limit_ts = 0;
   int hold_calls = 0;
 

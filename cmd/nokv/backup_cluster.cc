@@ -2,6 +2,7 @@
 #include "cmd/nokv/backup.h"
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/pd_call.h"
+#include "cmd/serve/thread_priority.h"
 #include "engine/base/clock.h"
 
 namespace nokv::cli {
@@ -16,6 +17,8 @@ absl::StatusOr<std::string> BackupPdAddress(const BackupFlags& flags) {
 
 absl::Status WithClusterSnapshot(const std::string& pd_address, backup::Progress& progress,
                                  const std::function<absl::Status(backup::ClusterSnapshot&)>& act) {
+  // The backup's threads inherit this. On a store's host, its clients then come first.
+  serve::LowerPriorityOfThread();
   ClusterFlags flags;
   flags.pd_address = pd_address;
   flags.key_owner = mvcc::KeyOwner::kSystem;

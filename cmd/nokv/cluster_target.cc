@@ -1,6 +1,7 @@
 #include "cmd/nokv/cluster_target.h"
 
 #include "cmd/nokv/cluster_flags.h"
+#include "cmd/nokv/text.h"
 #include "engine/base/clock.h"
 #include "engine/base/random.h"
 #include "percolator/client/grpc/connection.h"
@@ -65,6 +66,8 @@ absl::Status CheckClusterTarget(const std::string& pd_address, backup::RestoreOp
 absl::StatusOr<std::unique_ptr<backup::ClusterRestore>> BeginClusterTarget(
     const std::string& pd_address, backup::RestoreOptions options, backup::Progress& progress) {
   options.id = EntropySeed() | 1;
+  // The description has a path, and PD takes only UTF-8.
+  if (!IsUtf8(options.description)) options.description = Escape(options.description);
   ASSIGN_OR_RETURN(const std::unique_ptr<client::Connection> ordinary,
                    ConnectToTarget(pd_address, /*restore_id=*/0));
   ASSIGN_OR_RETURN(std::unique_ptr<client::Connection> connection,
