@@ -15,7 +15,7 @@ namespace {
 // The target has caught up if it has all that the source had this long ago. It is behind again
 // only above the second number, so that the state doesn't flicker.
 constexpr double kCaughtUpSeconds = 2;
-constexpr double kBehindSeconds = 10;
+constexpr double kBehindSeconds = 5;
 constexpr uint64_t kShowPeriodNanos = 100'000'000;
 // Before the end, the source is watched for writes for this long.
 constexpr uint64_t kQuietNanos = 1'000'000'000;
@@ -53,6 +53,7 @@ class Follower {
   void ShowStanding();
   absl::Status NoticeSignal();
   absl::Status FindEnd();
+  absl::Status AwaitShipper(uint64_t offset);
   absl::StatusOr<FollowResult> Finish();
 
   uint64_t now_nanos() const { return options_.clock.MonotonicNanos(); }
@@ -220,6 +221,22 @@ absl::Status Follower::FindEnd() {
                           options_.source.address.Name());
 }
 
+absl::Status Follower::AwaitShipper(uint64_t offset) {
+  shipper_->Finish();
+  while (true) {
+    ASSIGN_OR_RETURN(const bool is_finished, shipper_->is_finished());
+    if (is_finished) return absl::OkStatus();
+    const absl::Status signal = progress_.Advance(0);
+    if (!ending_) RETURN_IF_ERROR(signal);
+    const uint64_t shipped = shipper_->shipped_offset().value_or(offset);
+    if (ending_ && shipped < offset) {
+      const double seconds = static_cast<double>(now_nanos() - ending_->asked_nanos) / 1e9;
+      Show(FollowState::kFinishing, Lag{.bytes = offset - shipped, .seconds = seconds});
+    }
+    Pause(options_);
+  }
+}
+
 absl::StatusOr<FollowResult> Follower::Finish() {
   receiver_.reset();
   watch_.reset();
@@ -229,14 +246,8 @@ absl::StatusOr<FollowResult> Follower::Finish() {
       .source_was_written = ending_ && replica_->last_write_offset() > ending_->first->offset};
   StartShipping();
   replica_.reset();
-  if (shipper_) shipper_->Finish();
-  while (shipper_) {
-    ASSIGN_OR_RETURN(const bool is_finished, shipper_->is_finished());
-    const absl::Status signal = progress_.Advance(0);
-    if (is_finished) break;
-    if (!ending_) RETURN_IF_ERROR(signal);
-    Pause(options_);
-  }
+
+  if (shipper_) RETURN_IF_ERROR(AwaitShipper(result.offset));
   shipper_.reset();
   if (options_.skips_unsupported) {
     RETURN_IF_ERROR(SkippedKeys(directory_.copy()).Report(unsupported_));

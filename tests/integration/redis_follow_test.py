@@ -136,7 +136,8 @@ class Copies(Case):
     def test_redis_6_sends_relative_expiries(self):
         for program in servers(is_old=True):
             self.workdir = self.new_path()
-            self.start_source(program)
+            # Some releases of 6.2 crash if ZRANGESTORE begins with a member above this size.
+            self.start_source(program, "--zset-max-ziplist-value", "10000")
             with self.writes():
                 running = self.follow()
                 running.wait_for("caught_up")
