@@ -31,6 +31,7 @@ absl::StatusCode CodeOf(v1::ErrorReason reason) {
       return absl::StatusCode::kInvalidArgument;
     case v1::ERROR_REASON_SNAPSHOT_TOO_OLD:
     case v1::ERROR_REASON_OUTCOME_FORGOTTEN:
+    case v1::ERROR_REASON_BEING_RESTORED:
       return absl::StatusCode::kFailedPrecondition;
     case v1::ERROR_REASON_OUTCOME_UNKNOWN:
     case v1::ERROR_REASON_PD_UNAVAILABLE:
@@ -63,7 +64,8 @@ v1::ErrorReason ReasonOf(const absl::Status& failure) {
       return v1::ERROR_REASON_FROM_FUTURE;
     case client::Cause::kKeyTooHot:
       return v1::ERROR_REASON_KEY_TOO_HOT;
-    case client::Cause::kBeingRestored:  // Keeps its code, FAILED_PRECONDITION.
+    case client::Cause::kBeingRestored:
+      return v1::ERROR_REASON_BEING_RESTORED;
     case client::Cause::kOther:
       break;
   }

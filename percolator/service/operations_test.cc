@@ -227,6 +227,7 @@ TEST_CASE("a commit on a closed cluster says that a restore is not complete", "[
   };
   const absl::Status failure = calls.Write(calls.Start(), {Put("a", "1")}).status();
   CHECK(absl::IsFailedPrecondition(failure));
+  CHECK(DetailOf(failure).reason() == v1::ERROR_REASON_BEING_RESTORED);
   CHECK_THAT(failure.ToString(), Catch::Contains("a restore or an import is not complete"));
 }
 
