@@ -52,7 +52,7 @@ struct BackupNote {
   friend bool operator==(const BackupNote&, const BackupNote&) = default;
 };
 
-// What a store's heartbeat says about restores.
+// The part of a store's heartbeat that is about restores.
 struct RestoreReport {
   bool is_supported = false;
   uint64_t id = 0;

@@ -80,7 +80,9 @@ void Loop::ReadClock() {
 void Loop::StepAll(std::vector<Received> received) {
   for (auto& [from, messages, is_end] : received) {
     is_end ? lost_stores_.NoteLost(from) : lost_stores_.NoteHeard(from);
-    if (!messages.empty()) shared_.fence.NoteMark(from, messages.back().is_sender_closed);
+    if (!messages.empty()) {
+      shared_.fence.NoteMark(from, messages.back().restore_id, shared_.now_nanos);
+    }
     if (!shared_.is_admitted) {
       shared_.statistics.messages_dropped += messages.size();
       continue;

@@ -88,8 +88,22 @@ void Loop::RaiseClusterVersion(uint32_t version) {
       [this, version] { shared_.cluster_version = std::max(shared_.cluster_version, version); });
 }
 
-// Closes or opens the store, and stores this for restarts without PD.
+// A snapshot from the time of the restore has only a part of the data. So before the store opens,
+// it gets a timestamp below which it refuses reads.
 void Loop::TakeRestore(uint64_t restore_id, uint64_t asked_nanos) {
+  if (restore_id != 0 || !shared_.fence.WasJustClosed(asked_nanos)) {
+    return SetRestore(restore_id, asked_nanos);
+  }
+  AskForTimestamps(1, [this, asked_nanos](std::optional<uint64_t> timestamp) {
+    // After a failure, the reply to the next heartbeat opens the store.
+    if (!timestamp.has_value() || shared_.fence.HasLaterReply(asked_nanos)) return;
+    shared_.fence.set_read_ts_min(*timestamp);
+    SetRestore(0, asked_nanos);
+  });
+}
+
+// Closes or opens the store, and stores this for restarts without PD.
+void Loop::SetRestore(uint64_t restore_id, uint64_t asked_nanos) {
   shared_.fence.Learn(restore_id, asked_nanos);
   if (restore_id == written_ident_.restore_id) return;
   Ident ident = written_ident_;

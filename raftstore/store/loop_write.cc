@@ -175,9 +175,7 @@ void Loop::Post(const Peer& peer, std::vector<raft::Message> messages) {
 
 void Loop::SendAll() {
   for (auto& [store, envelopes] : std::exchange(outbox_, {})) {
-    for (transport::Envelope& envelope : envelopes) {
-      envelope.is_sender_closed = shared_.fence.is_closed();
-    }
+    for (transport::Envelope& envelope : envelopes) envelope.restore_id = shared_.fence.id();
     dependencies_.send(store, std::move(envelopes));
   }
 }

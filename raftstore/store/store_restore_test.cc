@@ -151,6 +151,71 @@ TEST_CASE("a follower that has missed the end of a restore disturbs no client",
   REQUIRE(Read(cluster, leader).has_not_found());
 }
 
+TEST_CASE("a store that has missed the end closes no other store while PD is down",
+          "[store][restore]") {
+  TestCluster cluster;
+  const StoreId first = cluster.Leader();
+  const StoreId missing = first % 3 + 1;
+  const StoreId third = missing % 3 + 1;
+  Tell(cluster, {1, 2, 3}, kRestore);
+  cluster.node(missing).is_driver_away = cluster.pd(missing).is_away = true;
+  Tell(cluster, {1, 2, 3}, 0);
+  // After a restart, a store finds out from PD that the marks are of a restore that has ended.
+  if (GENERATE(false, true)) {
+    cluster.Kill(first, /*is_power_cut=*/false);
+    cluster.Kill(third, /*is_power_cut=*/false);
+    cluster.Kill(missing, /*is_power_cut=*/false);
+    for (const StoreId id : {first, third}) cluster.Open(id);
+    cluster.Leader();
+    cluster.Open(missing);
+    cluster.Pass(absl::Seconds(7));
+  }
+  for (const StoreId id : {1, 2, 3}) cluster.pd(id).is_away = true;
+  cluster.Pass(absl::Seconds(5));
+  REQUIRE(Read(cluster, cluster.Leader()).has_not_found());
+}
+
+TEST_CASE("a store that saw one restore end is closed by the marks of the next",
+          "[store][restore]") {
+  TestCluster cluster;
+  const StoreId leader = cluster.Leader();
+  Tell(cluster, {1, 2, 3}, kRestore);
+  Tell(cluster, {1, 2, 3}, 0);
+  cluster.pd(leader).is_away = true;
+  Tell(cluster, {1, 2, 3}, kRestore + 1);
+  cluster.Pass(absl::Seconds(2));
+  REQUIRE(IsRefused(Read(cluster, leader)));
+}
+
+TEST_CASE("a snapshot from the time of a restore can't be read after its end", "[store][restore]") {
+  TestCluster cluster;
+  const StoreId leader = cluster.Leader();
+  Tell(cluster, {1, 2, 3}, kRestore);
+  const uint64_t during = cluster.GetTimestamp();
+  kv::v1::Command put = cluster.PutCommand(leader, "k", "v", cluster.GetTimestamp());
+  put.mutable_prewrite()->mutable_context()->set_restore_id(kRestore);
+  REQUIRE(Run(cluster, leader, put).prewrite().has_done());
+  Tell(cluster, {1, 2, 3}, 0);
+  const auto read_at = [&](uint64_t timestamp) {
+    return Run(cluster, leader, cluster.GetCommand(leader, "k", timestamp)).get();
+  };
+  REQUIRE(IsRefused(read_at(during)));
+  REQUIRE(cluster.MustGet("k") == "v");
+}
+
+TEST_CASE("a store that learns late of the end refuses no complete snapshot", "[store][restore]") {
+  TestCluster cluster;
+  const StoreId leader = cluster.Leader();
+  Tell(cluster, {1, 2, 3}, kRestore);
+  cluster.pd(leader).is_away = true;
+  Tell(cluster, {1, 2, 3}, 0);
+  const uint64_t after = cluster.GetTimestamp();
+  cluster.Pass(absl::Seconds(5));
+  cluster.pd(leader).is_away = false;
+  cluster.Pass(absl::Seconds(2));
+  REQUIRE(Run(cluster, leader, cluster.GetCommand(leader, "k", after)).get().has_not_found());
+}
+
 TEST_CASE("only the ident of a closed store has version 4", "[ident][format]") {
   Ident ident{.cluster_id = 1, .store_id = 2, .identity = 3, .cluster_version = 4};
   const std::string open = Encode(ident);

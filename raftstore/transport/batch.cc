@@ -73,9 +73,10 @@ void PutEnvelope(const Envelope& envelope, FrameBody& body) {
   out.push_back(static_cast<char>(m.type));
   out.push_back(static_cast<char>((m.reject ? kReject : 0) | (m.force ? kForce : 0) |
                                   (m.snapshot != nullptr ? kHasSnapshot : 0) |
-                                  (envelope.is_sender_closed ? kSenderClosed : 0) |
+                                  (envelope.restore_id != 0 ? kSenderClosed : 0) |
                                   static_cast<int>(envelope.signal) << kSignalShift));
   PutFixed(out, envelope.region_hash);
+  if (envelope.restore_id != 0) PutFixed(out, envelope.restore_id);
   for (const uint64_t number :
        {envelope.region.number, envelope.epoch.conf_version, envelope.epoch.version, m.from, m.to,
         m.term, m.log_index, m.log_term, m.commit, m.hint, m.hint_term, m.round, m.sent_tick}) {
@@ -130,7 +131,7 @@ class BatchReader {
     m.reject = (flags & kReject) != 0;
     m.force = (flags & kForce) != 0;
     envelope.signal = static_cast<Signal>((flags & kSignalBits) >> kSignalShift);
-    envelope.is_sender_closed = (flags & kSenderClosed) != 0;
+    if ((flags & kSenderClosed) != 0) in_.Fixed(&envelope.restore_id);
     for (uint64_t* number :
          {&envelope.region.number, &envelope.epoch.conf_version, &envelope.epoch.version, &m.from,
           &m.to, &m.term, &m.log_index, &m.log_term, &m.commit, &m.hint, &m.hint_term, &m.round,

@@ -2,12 +2,14 @@
 // payloads of their entries and snapshots follow in the same order.
 //
 //   metadata := count varint | message*
-//   message  := type u8 | flags u8 | region_hash u64 | region | conf_version | version | from | to
-//               | term | log_index | log_term | commit | hint | hint_term | round | sent_tick
+//   message  := type u8 | flags u8 | region_hash u64 | [restore u64] | region | conf_version
+//               | version | from | to | term | log_index | log_term | commit | hint | hint_term
+//               | round | sent_tick
 //               | entries varint | (kind u8 | term varint | size varint)* | [snapshot]
 //   snapshot := index | term | highest_id | size | auto_leave u8 | peers x 4
 //   peers    := count varint | id varint*          (voters, outgoing, learners, next learners)
-//   flags    := 1 reject | 2 force | 4 a snapshot follows | 16 x signal (0 to 3) | 64 closed
+//   flags    := 1 reject | 2 force | 4 a snapshot follows | 16 x signal (0 to 3)
+//               | 64 a restore follows
 //
 // Fields without a type are varints. `size` is the size of a payload. Entries have no index field:
 // the first one has the index `log_index` + 1, and there are no gaps.

@@ -53,7 +53,7 @@ bool Same(const Envelope& a, const Envelope& b) {
        (m.snapshot->index == n.snapshot->index && m.snapshot->term == n.snapshot->term &&
         m.snapshot->configuration == n.snapshot->configuration &&
         m.snapshot->data == n.snapshot->data));
-  return same_snapshot && a.signal == b.signal && a.is_sender_closed == b.is_sender_closed &&
+  return same_snapshot && a.signal == b.signal && a.restore_id == b.restore_id &&
          a.region == b.region && a.epoch == b.epoch && a.region_hash == b.region_hash &&
          m.type == n.type && m.reject == n.reject && m.force == n.force && m.from == n.from &&
          m.to == n.to && m.term == n.term && m.log_index == n.log_index &&
@@ -152,9 +152,9 @@ TEST_CASE("a signal needs no region and no peers", "[transport][golden]") {
   REQUIRE(Same(decoded->front(), beat[0]));
 }
 
-TEST_CASE("the mark of a closed store is a flag", "[transport][golden]") {
-  const std::vector<Envelope> beat = {{.signal = Signal::kBeat, .is_sender_closed = true}};
-  REQUIRE(Hex(EncodeBatch(beat).metadata).starts_with("010650"));
+TEST_CASE("the mark of a closed store has the ID of its restore", "[transport][golden]") {
+  const std::vector<Envelope> beat = {{.signal = Signal::kBeat, .restore_id = 0x0201}};
+  REQUIRE(Hex(EncodeBatch(beat).metadata).starts_with("01065000000000000000000102000000000000"));
   const auto decoded = Decode(FrameOf(beat));
   REQUIRE(decoded.ok());
   REQUIRE(Same(decoded->front(), beat[0]));

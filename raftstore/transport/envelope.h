@@ -29,9 +29,9 @@ struct Envelope {
   uint64_t region_hash = 0;
   raft::Message message = {};
   Signal signal = Signal::kNone;
-  // A restore has closed the sender (raftstore/store/requests/restore_fence.h). Programs without
-  // restores can't decode this.
-  bool is_sender_closed = false;
+  // The restore that has closed the sender (raftstore/store/requests/restore_fence.h), or 0.
+  // Programs without restores can decode only 0.
+  uint64_t restore_id = 0;
 };
 
 // Each lane between two stores has its own stream, so that lanes don't wait for each other.

@@ -151,6 +151,10 @@ void ReadQueue::Serve(Waiter waiter, mvcc::MvccReader& reader,
     waiter.pending->Answer(RefuseKey(waiter.pending->command, *std::move(too_old)));
     return;
   }
+  if (Refusal refusal = shared_.fence.CheckSnapshot(waiter.pending->command)) {
+    waiter.pending->Answer(store::Refuse(waiter.pending->command, *std::move(refusal)));
+    return;
+  }
   ++shared_.statistics.reads;
   if (shared_.readers->MustTake(waiter.pending->command)) return HandOff(std::move(waiter), state);
   const MemoryReads memory(shared_.readers->LoopSources(shared_.now_nanos));

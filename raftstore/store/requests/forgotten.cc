@@ -31,7 +31,10 @@ bool RemovesLock(const Evaluated& evaluated) {
 }  // namespace
 
 std::optional<KeyError> RefuseForgotten(const Command& command, const RegionMeta& region) {
-  const uint64_t limit_ts = region.gc_limit_ts;
+  return RefuseBelow(command, region.gc_limit_ts);
+}
+
+std::optional<KeyError> RefuseBelow(const Command& command, uint64_t limit_ts) {
   const auto too_old = [&](std::string_view key, uint64_t read_ts) {
     return read_ts < limit_ts ? std::optional(TooOld(key, read_ts, limit_ts)) : std::nullopt;
   };

@@ -16,6 +16,9 @@ namespace nokv::store {
 // below it. So no transaction that old can create new locks.
 std::optional<KeyError> RefuseForgotten(const Command& command, const RegionMeta& region);
 
+// Returns the same errors for another limit.
+std::optional<KeyError> RefuseBelow(const Command& command, uint64_t limit_ts);
+
 // Returns the same error for a prewrite of a transaction that started below `limit_ts`.
 std::optional<KeyError> RefuseOldStart(const kv::v1::PrewriteRequest& request, uint64_t limit_ts);
 

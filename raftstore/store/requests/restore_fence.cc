@@ -1,13 +1,22 @@
 #include "raftstore/store/requests/restore_fence.h"
 
+#include "raftstore/store/requests/forgotten.h"
+
+#include <algorithm>
 #include <utility>
 
 namespace nokv::store {
 namespace {
 
-// How long PD's reply counts for more than the marks of other stores. Must be below the time for
-// which PD waits for a silent store (kConfirmationAwaitedMs in pd/model/restore.h).
+// The store ignores marks for this long after PD's reply. It must be below the time for which PD
+// waits for a silent store (kConfirmationAwaitedMs in pd/model/restore.h).
 constexpr uint64_t kReplyTrustedNanos = 3'000'000'000;
+
+// A store that opens after a longer silence sets no `read_ts_min_`. The restore may have ended long
+// ago, and the limit would break snapshots that are complete.
+constexpr uint64_t kJustClosedNanos = 5'000'000'000;
+
+constexpr size_t kEndedRestoresMax = 16;
 
 // The other commands only end transactions, or show keys to administrators.
 bool IsFenced(const Command& command) {
@@ -37,18 +46,38 @@ RegionError BeingRestored(uint64_t wanted_id, bool is_closed) {
 
 void RestoreFence::Learn(uint64_t id, uint64_t asked_nanos) {
   asked_nanos_ = asked_nanos;
-  closed_stores_.clear();
+  NoteEnded(id_);
+  // PD has answered after these marks were made, so it would name their restore if that still ran.
+  for (const auto& [store, mark] : std::exchange(marks_, {})) {
+    if (mark.since_nanos < asked_nanos) NoteEnded(mark.id);
+  }
+  std::erase(ended_ids_, id);
   if (std::exchange(id_, id) == id) return;
   earlier_permits_.emplace_back(permit_);
   permit_ = std::make_shared<char>();
 }
 
-void RestoreFence::NoteMark(StoreId from, bool is_sender_closed) {
-  if (is_sender_closed) {
-    closed_stores_.insert(from);
-  } else {
-    closed_stores_.erase(from);
+void RestoreFence::NoteEnded(uint64_t id) {
+  if (HasEnded(id)) return;
+  if (ended_ids_.size() == kEndedRestoresMax) ended_ids_.pop_front();
+  ended_ids_.push_back(id);
+}
+
+// The ID 0 counts as ended, because it closes nothing.
+bool RestoreFence::HasEnded(uint64_t id) const {
+  return id == 0 || std::find(ended_ids_.begin(), ended_ids_.end(), id) != ended_ids_.end();
+}
+
+void RestoreFence::NoteMark(StoreId from, uint64_t id, uint64_t now_nanos) {
+  if (HasEnded(id)) {
+    marks_.erase(from);
+  } else if (Mark& mark = marks_[from]; mark.id != id) {
+    mark = {.id = id, .since_nanos = now_nanos};
   }
+}
+
+bool RestoreFence::WasJustClosed(uint64_t asked_nanos) const {
+  return id_ != 0 && asked_nanos_.has_value() && asked_nanos - *asked_nanos_ < kJustClosedNanos;
 }
 
 bool RestoreFence::Confirm() {
@@ -58,7 +87,7 @@ bool RestoreFence::Confirm() {
 }
 
 bool RestoreFence::MayHaveMissedRestore(uint64_t now_nanos) const {
-  if (closed_stores_.empty()) return false;
+  if (marks_.empty()) return false;
   return !asked_nanos_.has_value() || now_nanos - *asked_nanos_ >= kReplyTrustedNanos;
 }
 
@@ -66,10 +95,15 @@ Refusal RestoreFence::Pass(Pending& pending, uint64_t now_nanos) {
   if (!IsFenced(pending.command)) return std::nullopt;
   const uint64_t wanted_id = ContextOf(pending.command)->restore_id();
   if (wanted_id != id_ || (id_ == 0 && MayHaveMissedRestore(now_nanos))) {
-    return BeingRestored(wanted_id, is_closed());
+    return BeingRestored(wanted_id, id_ != 0);
   }
   pending.permit = permit_;
   return std::nullopt;
+}
+
+Refusal RestoreFence::CheckSnapshot(const Command& read) const {
+  if (read_ts_min_ == 0 || !RefuseBelow(read, read_ts_min_).has_value()) return std::nullopt;
+  return BeingRestored(/*wanted_id=*/0, /*is_closed=*/false);
 }
 
 }  // namespace nokv::store

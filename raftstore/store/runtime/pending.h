@@ -87,7 +87,7 @@ struct Pending {
   Done done;
   Ticket ticket;
   uint64_t deadline_nanos = 0;              // On the monotonic clock.
-  std::shared_ptr<const void> permit = {};  // Of the RestoreFence, until the answer.
+  std::shared_ptr<const void> permit = {};  // The RestoreFence's; held until the answer.
 
   bool is_answered() const { return done == nullptr; }
 
