@@ -2,12 +2,12 @@
 #include "gateway/backend/key_encoding.h"
 #include "gateway/cluster/collection_sweep.h"
 #include "gateway/cluster/test_fixture.h"
-#include "gateway/types/test_random_hash.h"
-#include "gateway/types/test_random_list.h"
-#include "gateway/types/test_random_set.h"
-#include "gateway/types/test_random_sorted_set.h"
-#include "gateway/types/test_random_stream.h"
 #include "gateway/types/test_rank_index.h"
+#include "gateway/types/testing/test_random_hash.h"
+#include "gateway/types/testing/test_random_list.h"
+#include "gateway/types/testing/test_random_set.h"
+#include "gateway/types/testing/test_random_sorted_set.h"
+#include "gateway/types/testing/test_random_stream.h"
 
 #include <algorithm>
 #include <optional>

@@ -1,7 +1,7 @@
 // Hashes over the real engine.
 #include "gateway/server/test_embedded.h"
 #include "gateway/types/test_over_engine.h"
-#include "gateway/types/test_random_hash.h"
+#include "gateway/types/testing/test_random_hash.h"
 
 namespace nokv::types {
 namespace {

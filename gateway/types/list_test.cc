@@ -4,7 +4,7 @@
 #include "gateway/command/fake_keyspace.h"
 #include "gateway/server/test_embedded.h"
 #include "gateway/types/test_over_engine.h"
-#include "gateway/types/test_random_list.h"
+#include "gateway/types/testing/test_random_list.h"
 
 namespace nokv::types::list_test {
 namespace {

@@ -1,7 +1,7 @@
 // Sets over the real engine.
 #include "gateway/server/test_embedded.h"
 #include "gateway/types/test_over_engine.h"
-#include "gateway/types/test_random_set.h"
+#include "gateway/types/testing/test_random_set.h"
 
 namespace nokv::types::set_test {
 namespace {

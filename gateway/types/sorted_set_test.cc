@@ -2,8 +2,8 @@
 #include "gateway/backend/object_encoding.h"
 #include "gateway/server/test_embedded.h"
 #include "gateway/types/test_over_engine.h"
-#include "gateway/types/test_random_sorted_set.h"
 #include "gateway/types/test_rank_index.h"
+#include "gateway/types/testing/test_random_sorted_set.h"
 
 #include <map>
 #include <set>

@@ -3,8 +3,8 @@
 
 #include "gateway/server/test_embedded.h"
 #include "gateway/types/test_over_engine.h"
-#include "gateway/types/test_random_long_stream.h"
-#include "gateway/types/test_random_stream.h"
+#include "gateway/types/testing/test_random_long_stream.h"
+#include "gateway/types/testing/test_random_stream.h"
 
 namespace nokv::types {
 namespace {

@@ -3,7 +3,7 @@
 // Thread-safety: none.
 #pragma once
 
-#include "gateway/types/test_random_commands.h"
+#include "gateway/types/testing/test_random_commands.h"
 
 #include <algorithm>
 #include <iterator>
