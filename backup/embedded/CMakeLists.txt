@@ -11,4 +11,4 @@ nokv_test(backup_embedded_test
 
 nokv_test(backup_rows_of_embedded_test
   SOURCES embedded_rows_test.cc
-  DEPS nokv::backup_embedded nokv::gateway_server)
+  DEPS nokv::backup_embedded nokv::gateway_server SANITIZE address)

@@ -7,6 +7,8 @@
 #include "gateway/types/rank_index_keys.h"
 #include "gateway/types/rank_journal.h"
 
+#include <algorithm>
+#include <iterator>
 #include <memory>
 #include <utility>
 
@@ -16,6 +18,19 @@ namespace {
 constexpr uint64_t kPlannedSpanBytes = 4 << 20;
 constexpr uint64_t kPlanReportBytes = 256 << 10;
 
+std::string_view PrefixOf(const JournaledSet& set) {
+  return {set.prefix.data(), set.prefix.size()};
+}
+
+// The counts and the journal lie between the elements and the members.
+Rewrite RewriteOfCounts(const JournaledSet& set) {
+  const std::string prefix(PrefixOf(set));
+  return {.kind = Rewrite::Kind::kCounts,
+          .start = prefix + types::LevelKey(1),
+          .end = prefix + backend::kMemberSpace,
+          .source = backend::PlaceStart(set.database, set.place)};
+}
+
 class Planner {
  public:
   Planner(DB& db, const Snapshot& snapshot) : db_(db), snapshot_(snapshot) {}
@@ -24,14 +39,13 @@ class Planner {
     ASSIGN_OR_RETURN(unused_id_, UnusedCollectionId(db_, &snapshot_));
     plan_.spans.emplace_back();
     const std::unique_ptr<Iterator> rows = db_.NewIterator({.snapshot = &snapshot_});
+    DroppedRecords dropped(db_, snapshot_);
     uint64_t unreported = 0;
     for (rows->SeekToFirst(); rows->Valid();) {
       const KeyKind kind = KindOfKey(rows->key());
-      // The notes of dropped collections come before all records.
-      if (const Rewrite* const dropped =
-              kind == KeyKind::kRecord ? Dropped(rows->key()) : nullptr) {
-        rows->Seek(dropped->end);
-        continue;
+      if (kind == KeyKind::kRecord) {
+        ASSIGN_OR_RETURN(const bool is_skipped, dropped.Skip(*rows));
+        if (is_skipped) continue;
       }
       const std::string_view value = rows->value();
       RETURN_IF_ERROR(rows->status());
@@ -44,17 +58,12 @@ class Planner {
     }
     RETURN_IF_ERROR(rows->status());
     RETURN_IF_ERROR(progress.Advance(unreported));
+    std::sort(plan_.journals.begin(), plan_.journals.end(),
+              [](const auto& a, const auto& b) { return PrefixOf(a) < PrefixOf(b); });
     return std::move(plan_);
   }
 
  private:
-  const Rewrite* Dropped(std::string_view record_key) const {
-    const auto found = plan_.rewrites.find(record_key.substr(0, backend::kRecordPrefixBytes));
-    const bool is_dropped =
-        found != plan_.rewrites.end() && found->second.kind == Rewrite::Kind::kNothing;
-    return is_dropped ? &found->second : nullptr;
-  }
-
   absl::Status Add(KeyKind kind, std::string_view key, std::string_view value) {
     const bool is_long = key.size() + value.size() > kClusterRowBytesMax;
     if (key.size() > kKeyBytesMax) plan_.misfits.Add(kLongKeys, key);
@@ -69,8 +78,6 @@ class Planner {
         if (is_long) AddLongRecord(key);
         break;
       case KeyKind::kDropped:
-        AddRewrite(backend::CollectionOf(key), Rewrite::Kind::kNothing, {});
-        return absl::OkStatus();
       case KeyKind::kExpiry:
       case KeyKind::kSummary:
         return absl::OkStatus();
@@ -98,11 +105,10 @@ class Planner {
     ASSIGN_OR_RETURN(const bool has_journal,
                      db_.GetExpiry({.snapshot = &snapshot_}, journal, &expiry_ms));
     if (!has_journal) return absl::OkStatus();
-    // The counts and the journal lie between the elements and the members.
-    plan_.rewrites[backend::RecordKey(object.collection, types::LevelKey(1))] = {
-        .kind = Rewrite::Kind::kCounts,
-        .end = backend::RecordKey(object.collection, {&backend::kMemberSpace, 1}),
-        .source = std::string(key)};
+    JournaledSet& set = plan_.journals.emplace_back();
+    backend::EncodeRecordPrefix(object.collection, set.prefix.data());
+    set.database = static_cast<uint8_t>(backend::DatabaseOf(key));
+    set.place = backend::PlaceOf(key);
     return absl::OkStatus();
   }
 
@@ -118,25 +124,25 @@ class Planner {
                                    .part = Crc32c(key),
                                    .slot = backend::SlotOf(name->key),
                                    .database = static_cast<uint8_t>(name->database)};
-    while (plan_.rewrites.contains(backend::RecordKey(collection, {}))) ++collection.part;
+    while (plan_.pieces.contains(backend::RecordKey(collection, {}))) ++collection.part;
     plan_.long_strings.emplace(key, collection);
-    AddRewrite(collection, Rewrite::Kind::kStringPieces, key);
+    AddPieces({.kind = Rewrite::Kind::kStringPieces,
+               .start = backend::RecordKey(collection, {}),
+               .end = backend::RecordsEnd(collection),
+               .source = std::string(key)});
   }
 
   void AddLongRecord(std::string_view key) {
     const backend::Collection collection = backend::CollectionOf(key);
     const std::string_view own_key = key.substr(backend::kRecordPrefixBytes);
     plan_.getting_pieces.insert(collection);
-    plan_.rewrites[backend::RecordKey(collection, types::KeyOfValuePiece(own_key, 0))] = {
-        .kind = Rewrite::Kind::kValuePieces,
-        .end = backend::RecordKey(collection, types::KeyOfValuePiece(own_key, UINT32_MAX)),
-        .source = std::string(key)};
+    AddPieces({.kind = Rewrite::Kind::kValuePieces,
+               .start = backend::RecordKey(collection, types::KeyOfValuePiece(own_key, 0)),
+               .end = backend::RecordKey(collection, types::KeyOfValuePiece(own_key, UINT32_MAX)),
+               .source = std::string(key)});
   }
 
-  void AddRewrite(const backend::Collection& whole, Rewrite::Kind kind, std::string_view source) {
-    plan_.rewrites[backend::RecordKey(whole, {})] = {
-        .kind = kind, .end = backend::RecordsEnd(whole), .source = std::string(source)};
-  }
+  void AddPieces(const Rewrite& rewrite) { plan_.pieces[rewrite.start] = rewrite; }
 
   DB& db_;
   const Snapshot& snapshot_;
@@ -145,6 +151,34 @@ class Planner {
 };
 
 }  // namespace
+
+std::optional<Rewrite> ClusterPlan::NextRewrite(std::string_view key) const {
+  std::optional<Rewrite> next;
+  const auto set = std::partition_point(
+      journals.begin(), journals.end(),
+      [&](const JournaledSet& each) { return RewriteOfCounts(each).end <= key; });
+  if (set != journals.end()) next = RewriteOfCounts(*set);
+  auto split = pieces.upper_bound(key);
+  if (split != pieces.begin() && std::prev(split)->second.end > key) --split;
+  if (split != pieces.end() && (!next || split->first < next->start)) next = split->second;
+  return next;
+}
+
+absl::StatusOr<bool> DroppedRecords::Skip(Iterator& rows) {
+  const std::string_view prefix = rows.key().substr(0, backend::kRecordPrefixBytes);
+  if (prefix == kept_prefix_) return false;
+  const backend::Collection collection = backend::CollectionOf(prefix);
+  const std::string note = backend::CollectionKey(backend::kDroppedSpace, collection);
+  uint64_t expiry_ms = 0;
+  ASSIGN_OR_RETURN(const bool is_dropped,
+                   db_.GetExpiry({.snapshot = &snapshot_}, note, &expiry_ms));
+  if (is_dropped) {
+    rows.Seek(backend::RecordsEnd(collection));
+  } else {
+    kept_prefix_ = prefix;
+  }
+  return is_dropped;
+}
 
 absl::StatusOr<ClusterPlan> PlanForCluster(DB& db, const Snapshot& snapshot, Progress& progress) {
   return Planner(db, snapshot).Run(progress);

@@ -34,14 +34,15 @@ absl::Status ScanWithProgress(RowSource& source, std::string_view step, Progress
   for (const Span& span : spans) total_bytes += span.size_bytes;
   progress.BeginStep(step, total_bytes);
   uint64_t unreported = 0;
-  RETURN_IF_ERROR(source.Scan({}, [&](const Row& row) -> absl::StatusOr<bool> {
+  const auto visit = [&](const Row& row) -> absl::StatusOr<bool> {
     RETURN_IF_ERROR(take(row));
     unreported += row.key.size() + row.value.size();
     if (unreported >= kRestoreReportBytes) {
       RETURN_IF_ERROR(progress.Advance(std::exchange(unreported, 0)));
     }
     return true;
-  }));
+  };
+  RETURN_IF_ERROR(source.Scan({}, visit));
   return progress.Advance(unreported);
 }
 

@@ -10,7 +10,6 @@
 #include "gateway/types/rank_index_keys.h"
 #include "gateway/types/rank_journal.h"
 
-#include <iterator>
 #include <optional>
 #include <string>
 #include <utility>
@@ -28,21 +27,24 @@ class EmbeddedScan {
  public:
   EmbeddedScan(DB& db, const Snapshot& snapshot, const ClusterPlan& plan, const KeyRange& range,
                RowVisitor visit)
-      : db_(db), snapshot_(snapshot), plan_(plan), range_(range), visit_(visit) {}
+      : db_(db),
+        snapshot_(snapshot),
+        plan_(plan),
+        range_(range),
+        visit_(visit),
+        dropped_(db, snapshot) {}
 
   absl::Status Run() {
     if (!IsBeforeEnd(range_.start)) return absl::OkStatus();
     const std::unique_ptr<Iterator> rows = db_.NewIterator(
         {.snapshot = &snapshot_, .lower_bound = range_.start, .upper_bound = range_.end});
     rows->SeekToFirst();
-    auto next = plan_.rewrites.upper_bound(range_.start);
-    if (next != plan_.rewrites.begin() && std::prev(next)->second.end > range_.start) --next;
-    for (; next != plan_.rewrites.end() && IsBeforeEnd(next->first); ++next) {
-      const Rewrite& rewrite = next->second;
-      RETURN_IF_ERROR(PassStored(*rows, next->first));
+    std::optional<Rewrite> next = plan_.NextRewrite(range_.start);
+    for (; next && IsBeforeEnd(next->start); next = plan_.NextRewrite(next->end)) {
+      RETURN_IF_ERROR(PassStored(*rows, next->start));
       if (has_ended_) return absl::OkStatus();
-      RETURN_IF_ERROR(PassRewritten(backend::CollectionOf(next->first), rewrite));
-      if (rows->Valid() && rows->key() < rewrite.end) rows->Seek(rewrite.end);
+      RETURN_IF_ERROR(PassRewritten(*next));
+      if (rows->Valid() && rows->key() < next->end) rows->Seek(next->end);
     }
     return PassStored(*rows, {});
   }
@@ -67,6 +69,10 @@ class EmbeddedScan {
   absl::Status PassStored(Iterator& rows, std::string_view end) {
     while (!has_ended_ && rows.Valid() && (end.empty() || rows.key() < end)) {
       const KeyKind kind = KindOfKey(rows.key());
+      if (kind == KeyKind::kRecord) {
+        ASSIGN_OR_RETURN(const bool is_skipped, dropped_.Skip(rows));
+        if (is_skipped) continue;
+      }
       const std::string_view value = rows.value();
       RETURN_IF_ERROR(rows.status());
       if (kind == KeyKind::kPlain) RETURN_IF_ERROR(Pass({rows.key(), value, rows.expiry_ms()}));
@@ -100,8 +106,10 @@ class EmbeddedScan {
     return Pass({key, types::ReferenceToPieces({key.substr(kRecordPrefixBytes), value})});
   }
 
-  absl::Status PassRewritten(const Collection& collection, const Rewrite& rewrite) {
-    if (rewrite.kind == Rewrite::Kind::kNothing) return absl::OkStatus();
+  absl::Status PassRewritten(const Rewrite& rewrite) {
+    const Collection collection = backend::CollectionOf(rewrite.start);
+    if (rewrite.kind == Rewrite::Kind::kCounts)
+      return FindAndPassCounts(collection, rewrite.source);
     PinnedValue source;
     ASSIGN_OR_RETURN(const bool is_found,
                      db_.Get({.snapshot = &snapshot_}, rewrite.source, &source));
@@ -111,7 +119,6 @@ class EmbeddedScan {
       return PassValuePieces(collection, {key, source.value()});
     }
     ASSIGN_OR_RETURN(const backend::Object object, DecodeObjectAt(rewrite.source, source.value()));
-    if (rewrite.kind == Rewrite::Kind::kCounts) return PassCounts(object);
     return PassStringPieces(collection, object.payload);
   }
 
@@ -135,6 +142,21 @@ class EmbeddedScan {
     return absl::OkStatus();
   }
 
+  // Only keys with the same hash lie between `start` and the sorted set.
+  absl::Status FindAndPassCounts(const Collection& collection, const std::string& start) {
+    const std::unique_ptr<Iterator> rows =
+        db_.NewIterator({.snapshot = &snapshot_, .lower_bound = start});
+    for (rows->SeekToFirst(); rows->Valid() && KindOfKey(rows->key()) == KeyKind::kObject;
+         rows->Next()) {
+      const std::string_view value = rows->value();
+      RETURN_IF_ERROR(rows->status());
+      ASSIGN_OR_RETURN(const backend::Object object, DecodeObjectAt(rows->key(), value));
+      if (object.collection == collection) return PassCounts(object);
+    }
+    RETURN_IF_ERROR(rows->status());
+    return InternalError("the snapshot has lost the sorted set of collection {}", collection.id);
+  }
+
   absl::Status PassCounts(const backend::Object& sorted_set) {
     const std::string start = types::LevelKey(1);
     absl::Status status;
@@ -154,6 +176,7 @@ class EmbeddedScan {
   const ClusterPlan& plan_;
   const KeyRange& range_;
   const RowVisitor visit_;
+  DroppedRecords dropped_;
   std::string buffer_;
   bool has_ended_ = false;
 };

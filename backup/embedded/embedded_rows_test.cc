@@ -1,13 +1,14 @@
 #include "backup/embedded/embedded_rows.h"
 
+#include "backup/embedded/cluster_plan.h"
 #include "backup/embedded/row_forms.h"
 #include "backup/embedded/test_rows.h"
 #include "gateway/backend/object_encoding.h"
-#include "gateway/types/test_random_hash.h"
-#include "gateway/types/test_random_list.h"
-#include "gateway/types/test_random_set.h"
-#include "gateway/types/test_random_sorted_set.h"
-#include "gateway/types/test_random_stream.h"
+#include "gateway/types/testing/test_random_hash.h"
+#include "gateway/types/testing/test_random_list.h"
+#include "gateway/types/testing/test_random_set.h"
+#include "gateway/types/testing/test_random_sorted_set.h"
+#include "gateway/types/testing/test_random_stream.h"
 
 #include <catch2/catch.hpp>
 
@@ -166,6 +167,46 @@ TEST_CASE("the rows of a sorted set have counts that include its journal") {
   }
 }
 
+TEST_CASE("the plan has no keys for journals, and nothing for dropped collections") {
+  Random random(6);
+  auto server = std::make_unique<EmbeddedServer>();
+  constexpr size_t kSets = 12;
+  for (size_t set = 0; set < kSets; ++set) {
+    const std::string key = fmt::format("{{{}}}:{}", set % 3, set);
+    for (int batch = 0; batch < 6; ++batch) {
+      EmbeddedServer::Words words = {"ZADD", key};
+      for (int i = 0; i < (batch == 0 ? 1000 : 20); ++i) {
+        words.push_back(std::to_string(random.Uniform(100'000)));
+        words.push_back(fmt::format("{}:{}", batch, i));
+      }
+      (*server)(words);
+    }
+    (*server)({"RENAME", key, std::to_string(set)});
+  }
+  (*server)({"HSET", "hash", "field", Patterned(kClusterRowBytesMax, 'a')});
+  (*server)({"HSET", "dropped", "field", Patterned(kClusterRowBytesMax, 'a')});
+  (*server)({"DEL", "dropped"});
+  REQUIRE(server->storage.StoredRecords(backend::kDroppedSpace, 0) == 1);
+  {
+    DB& db = *server->storage.db;
+    const ClusterPlan plan = PlanForCluster(db, *db.NewSnapshot(), NoProgress()).value();
+    CHECK(plan.journals.size() == kSets);
+    CHECK(sizeof(plan.journals.front()) == 32);
+    CHECK(plan.pieces.size() == 1);
+  }
+
+  MoveThroughRows(server, random);
+
+  for (size_t set = 0; set < kSets; ++set) {
+    const std::string key = std::to_string(set);
+    const std::vector<std::string> members = types::Strings((*server)({"ZRANGE", key, "0", "-1"}));
+    REQUIRE(members.size() == 1100);
+    for (size_t rank = 0; rank < members.size(); rank += 37) {
+      REQUIRE((*server)({"ZRANK", key, members[rank]}) == fmt::format(":{}\r\n", rank));
+    }
+  }
+}
+
 TEST_CASE("elements and strings that are too long for a cluster become pieces") {
   Random random(4);
   auto server = std::make_unique<EmbeddedServer>();
@@ -274,7 +315,7 @@ TEST_CASE("all content that a cluster can't hold is named") {
   CHECK(absl::IsFailedPrecondition(status));
   CHECK_THAT(std::string(status.message()),
              Contains("default one: \"mine\";") && Contains("6 MiB: \"large\\n\"") &&
-                 Contains("no Redis data: \"\\xff\", ") && Contains("and 2 more"));
+                 Contains("not Redis data: \"\\xff\", ") && Contains("and 2 more"));
   CHECK(absl::IsFailedPrecondition(RowsOf(db).value()->Spans().status()));
 }
 
@@ -344,7 +385,7 @@ TEST_CASE("rows that an embedded database can't hold are named") {
   all.rows[backend::FormatKey()] = {"x"};
   absl::Status status = CheckFitsEmbedded(all, NoProgress());
   CHECK(absl::IsFailedPrecondition(status));
-  CHECK_THAT(std::string(status.message()), Contains("no Redis data"));
+  CHECK_THAT(std::string(status.message()), Contains("not Redis data"));
 
   all.rows = {{EncodeObjectKey(2, "new"), {"\x71\x01"}}};
   status = CheckFitsEmbedded(all, NoProgress());

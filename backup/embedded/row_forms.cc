@@ -21,8 +21,9 @@ KeyKind KindInDatabase(std::string_view key) {
   const bool ends_like_object = key.size() >= kObjectKeyBytesMin && key.ends_with(kObjectKeyEnd);
   switch (key[1]) {
     case backend::kObjectSpace:
-      if (!backend::IsRecordKey(key))
+      if (!backend::IsRecordKey(key)) {
         return ends_like_object ? KeyKind::kObject : KeyKind::kForeign;
+      }
       return key.size() > backend::kRecordPrefixBytes ? KeyKind::kRecord : KeyKind::kForeign;
     case backend::kExpirySpace:
       return ends_like_object ? KeyKind::kExpiry : KeyKind::kForeign;

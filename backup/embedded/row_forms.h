@@ -64,7 +64,7 @@ class Misfits {
 };
 
 inline constexpr std::string_view kForeignKeys =
-    "keys that begin with byte FF, but are no Redis data";
+    "keys that begin with byte FF, but are not Redis data";
 inline constexpr std::string_view kLongKeys = "keys of more than 64 KiB";
 
 }  // namespace nokv::backup

@@ -42,7 +42,7 @@ class BackupFiles final : public vfs::FileSystem {
   }
 
   absl::StatusOr<std::vector<std::string>> List(const std::string& path) const override {
-    if (path != directory_) return NotFoundError("{}: is no directory of the backup", path);
+    if (path != directory_) return NotFoundError("{}: is not a directory of the backup", path);
     std::vector<std::string> names;
     names.reserve(paths_.size());
     for (const auto& [shown, stored] : paths_) names.push_back(shown.substr(path.size() + 1));

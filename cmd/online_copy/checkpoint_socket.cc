@@ -63,7 +63,7 @@ absl::StatusOr<vfs::FileDescriptor> ConnectTo(const std::string& directory) {
   struct stat info {};
 
   if (::lstat(place.path.c_str(), &info) != 0) return ErrnoStatus(errno, "find", place.path);
-  if (!S_ISSOCK(info.st_mode)) return NotFoundError("{}: is no socket", place.path);
+  if (!S_ISSOCK(info.st_mode)) return NotFoundError("{}: is not a socket", place.path);
   if (::connect(place.socket.get(), place.general(), sizeof(place.address)) == 0) {
     return std::move(place.socket);
   }

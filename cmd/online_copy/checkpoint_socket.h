@@ -3,13 +3,13 @@
 // The socket is in the database's directory, so it is found through any mount of it. Only the
 // gateway's user and root may connect. Each request and each reply is a line:
 //
-//   "checkpoint" -> "0 " name      The checkpoint is in .checkpoints/name until the connection
-//   ends. "backed-up"  -> "0 "           A backup of this checkpoint is complete. any request  ->
-//   code " " text  A failure, with the number of an absl::StatusCode.
+//   "checkpoint" -> "0 " name        .checkpoints/name exists until the connection ends.
+//   "backed-up"  -> "0 "             A backup of this checkpoint is complete.
+//   any request  -> code " " text    A failure, with the number of an absl::StatusCode.
 //
 // No request has a path, so the gateway writes only in its own directory.
 //
-// Thread-safety: pure functions, and calls of the system.
+// Thread-safety: safe; the functions have no state.
 #pragma once
 
 #include "engine/base/status.h"

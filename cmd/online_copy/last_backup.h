@@ -1,7 +1,7 @@
 // The time of a database's last backup. It is in the file .last-backup of its directory, as Unix
 // milliseconds in decimal digits.
 //
-// Thread-safety: safe. Only the process that has the database open may write.
+// Thread-safety: safe. Only a process that has the database open may write.
 #pragma once
 
 #include "engine/base/status.h"
