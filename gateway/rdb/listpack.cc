@@ -65,6 +65,11 @@ size_t BackLengthBytes(size_t length) {
   return length < 268'435'455 ? 4 : 5;
 }
 
+// Redis 7.0 writes these lengths with a leading zero byte. Redis 8.8 and Valkey 9.1 leave it out.
+bool HasTwoBackLengths(size_t length) {
+  return length == 16'383 || length == 2'097'151 || length == 268'435'455;
+}
+
 void PutBackLength(std::string& out, size_t length) {
   for (size_t i = BackLengthBytes(length); i-- > 0;) {
     const bool is_first = i + 1 == BackLengthBytes(length);
@@ -119,7 +124,10 @@ CompactElement ReadListpackText(Decoder& decoder) {
 CompactElement ReadListpackEntry(Decoder& decoder) {
   const size_t before = decoder.remaining();
   const CompactElement element = ReadListpackText(decoder);
-  ReadText(decoder, BackLengthBytes(before - decoder.remaining()));
+  const size_t length = before - decoder.remaining();
+  size_t skipped_bytes = BackLengthBytes(length);
+  if (HasTwoBackLengths(length)) skipped_bytes -= ReadUnsigned<uint8_t>(decoder) == 0 ? 1 : 2;
+  ReadText(decoder, skipped_bytes);
   return element;
 }
 
@@ -183,6 +191,11 @@ std::string ListpackWriter::Finish() && {
   StoreFixed(bytes_.data() + sizeof(uint32_t),
              static_cast<uint16_t>(std::min(elements_, kCountedMax)));
   return std::move(bytes_);
+}
+
+bool IsPortableInListpack(std::string_view text) {
+  constexpr size_t kLongTextHeadBytes = 5;
+  return !HasTwoBackLengths(kLongTextHeadBytes + text.size());
 }
 
 std::string MakeIntset(const std::vector<std::string_view>& members) {

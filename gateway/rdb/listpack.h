@@ -47,6 +47,11 @@ class ListpackWriter {
   size_t elements_ = 0;
 };
 
+// False for three sizes of `text`, the smallest of which is 16,378 bytes. Versions of Redis
+// disagree about their `back_length`. ListpackWriter follows Redis 7.0, and CompactReader reads
+// both forms.
+bool IsPortableInListpack(std::string_view text);
+
 // Returns an empty string if any member is not an integer.
 std::string MakeIntset(const std::vector<std::string_view>& members);
 
@@ -80,7 +85,7 @@ class CompactReader {
   Decoder decoder_{std::string_view()};
   std::optional<uint32_t> count_;  // The number of elements, if the header has it.
   uint32_t read_ = 0;
-  uint32_t width_ = 0;  // Of the integers of an intset.
+  uint32_t width_ = 0;  // The size of each integer of an intset.
   bool is_damaged_ = false;
 };
 

@@ -96,11 +96,11 @@ class RdbInput {
   void Unpack(OpenRdbString* text, size_t bytes, std::string* out);
 
   ByteSource* source_ = nullptr;
-  const char* start_ = nullptr;  // Of the current buffer.
+  const char* start_ = nullptr;  // The start of the current buffer.
   const char* next_ = nullptr;
   const char* end_ = nullptr;
   uint64_t start_offset_ = 0;
-  uint64_t start_checksum_ = 0;  // Of the bytes before `start_`.
+  uint64_t start_checksum_ = 0;  // Covers the bytes before `start_`.
   absl::Status status_;
   bool is_damaged_ = false;
   bool is_truncated_ = false;

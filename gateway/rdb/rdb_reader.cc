@@ -101,7 +101,7 @@ class RdbFileReader final : public RdbReader {
   ValuePart skipped_;
   uint64_t database_ = 0;
   uint64_t expiry_ms_ = 0;
-  std::string key_;  // Of the current or the last value.
+  std::string key_;  // The key of the current or the last value.
   std::string name_;
   std::string text_;
   bool has_key_ = false;
@@ -232,8 +232,9 @@ void RdbFileReader::ReadEnd() {
 }
 
 absl::Status RdbFileReader::ReadPart(ValuePart* part) {
-  if (input_.ok() && value_.is_done())
+  if (input_.ok() && value_.is_done()) {
     return FailedPreconditionError("no value has a further part");
+  }
   if (input_.ok()) value_.ReadPart(part);
   return input_.ok() ? absl::OkStatus() : Failure();
 }

@@ -157,6 +157,34 @@ TEST_CASE("entries that XNACK has released can be claimed", "[rdb]") {
         Lines{"0-0", "1-1"});
 }
 
+TEST_CASE("both forms of a listpack's back length are read, and dumps of lists avoid them",
+          "[rdb]") {
+  // Redis 8.8 and Valkey 9.1 write the first form of each size, and Redis 7.0 the second.
+  const auto form = GENERATE(table<size_t, std::string>({{16'378, "\x7f\xff"s},
+                                                         {16'378, "\0\xff\xff"s},
+                                                         {2'097'146, "\x7f\xff\xff"s},
+                                                         {2'097'146, "\0\xff\xff\xff"s}}));
+  const std::string element(std::get<0>(form), 'x');
+  std::string listpack = "size\2\0\xf0"s;
+  PutFixed(listpack, static_cast<uint32_t>(element.size()));
+  listpack += element + std::get<1>(form) + "\7\1\xff";
+  StoreFixed(listpack.data(), static_cast<uint32_t>(listpack.size()));
+  DumpWriter dump(DumpType::kListNodes);
+  dump.AddLength(1);
+  dump.AddByte(static_cast<uint8_t>(ListNodeForm::kListpack));
+  dump.AddString(listpack);
+  Client client;
+  REQUIRE(client({"RESTORE", "list", "0", std::move(dump).Finish()}) == "+OK\r\n");
+  REQUIRE(client({"LPUSH", "list", "first"}) == ":3\r\n");
+
+  const std::string reply = client({"DUMP", "list"});
+  const size_t start = reply.find('\n') + 1;
+  const std::string own = reply.substr(start, reply.size() - start - 2);
+  CHECK(own.substr(own.rfind("xxxx") + 4, 1) == "\2");  // The next node follows the element.
+  REQUIRE(client({"RESTORE", "copy", "0", own}) == "+OK\r\n");
+  CHECK((types::Strings(client({"LRANGE", "copy", "0", "-1"})) == Lines{"first", element, "7"}));
+}
+
 TEST_CASE("a truncated or changed RDB file is refused", "[rdb]") {
   const std::string name =
       GENERATE("redis-6.2", "redis-8.8", "redis-8.8-newer", "valkey-9.1-newer");

@@ -17,7 +17,7 @@ namespace nokv::command {
 namespace {
 
 constexpr std::string_view kContradictionPrefix = "the value contradicts itself: ";
-constexpr size_t kFewElements = 32;  // So many need no allocation.
+constexpr size_t kFewElements = 32;  // Parts up to this size need no allocation.
 
 // A part, and the value that the earlier parts have built. `object` is null for the first part.
 struct PartChange {

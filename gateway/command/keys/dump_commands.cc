@@ -18,6 +18,7 @@
 #include "gateway/types/sorted_set.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -105,28 +106,35 @@ std::optional<uint64_t> ReadTimeToLive(Call& call, const RestoreOptions& options
 // Encodes the list as listpacks, with the same maximum size as in Redis.
 absl::StatusOr<std::string> DumpList(const types::List& list, size_t bytes_max) {
   constexpr size_t kListpackBytesMax = 8192;
-  std::vector<std::string> listpacks;
-  ListpackWriter writer;
-  size_t bytes = 0;
-  const auto add = [&](uint64_t index, std::string_view element) {
-    if (index > 0 && writer.size_bytes() + element.size() > kListpackBytesMax) {
-      bytes += listpacks.emplace_back(std::move(writer).Finish()).size();
-      writer = ListpackWriter();
-    }
-    writer.Add(element);
-    return bytes + writer.size_bytes() <= bytes_max;
+  DumpWriter nodes;
+  uint64_t node_count = 0;
+  std::optional<ListpackWriter> listpack;
+  const auto add_node = [&](ListNodeForm form, std::string_view bytes) {
+    nodes.AddByte(static_cast<uint8_t>(form));
+    nodes.AddString(bytes);
+    ++node_count;
   };
-  RETURN_IF_ERROR(list.Visit({}, add));
-  if (bytes + writer.size_bytes() > bytes_max) {
+  const auto end_listpack = [&] {
+    if (listpack) add_node(ListNodeForm::kListpack, std::move(*listpack).Finish());
+    listpack.reset();
+  };
+  RETURN_IF_ERROR(list.Visit({}, [&](uint64_t /*index*/, std::string_view element) {
+    if (listpack && listpack->size_bytes() + element.size() > kListpackBytesMax) end_listpack();
+    if (IsPortableInListpack(element)) {
+      if (!listpack) listpack.emplace();
+      listpack->Add(element);
+    } else {
+      add_node(ListNodeForm::kElement, element);  // It is long, so it has ended the listpack.
+    }
+    return nodes.size_bytes() <= bytes_max;
+  }));
+  end_listpack();
+  if (nodes.size_bytes() > bytes_max) {
     return ResourceExhaustedError("the dump has more than {} bytes", bytes_max);
   }
-  listpacks.push_back(std::move(writer).Finish());
   DumpWriter dump(DumpType::kListNodes);
-  dump.AddLength(listpacks.size());
-  for (const std::string& listpack : listpacks) {
-    dump.AddByte(static_cast<uint8_t>(ListNodeForm::kListpack));
-    dump.AddString(listpack);
-  }
+  dump.AddLength(node_count);
+  dump.AddBytes(nodes.bytes());
   return std::move(dump).Finish();
 }
 
