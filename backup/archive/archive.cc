@@ -42,6 +42,15 @@ ArchiveInfo InfoOfList(uint32_t id, const ArchiveList& list, uint64_t list_bytes
   return info;
 }
 
+absl::Status CheckHasNoEmbedded(const vfs::FileSystem& files, const std::string& directory) {
+  ASSIGN_OR_RETURN(const BackupKind kind, KindOfBackups(files, directory));
+  if (kind != BackupKind::kEmbedded) return absl::OkStatus();
+  return FailedPreconditionError(
+      "{}: has backups of an embedded database\n"
+      "a directory holds one kind of backups: choose another one for the cluster",
+      directory);
+}
+
 }  // namespace
 
 absl::StatusOr<BackupKind> KindOfBackups(const vfs::FileSystem& files,
@@ -61,6 +70,13 @@ absl::StatusOr<BackupKind> KindOfBackups(const vfs::FileSystem& files,
       directory);
 }
 
+std::string UnreadableBackupText(uint32_t id, const absl::Status& cause) {
+  return fmt::format(
+      "no space is freed while backup {0} can't be read: {1}; if it is damaged, "
+      "remove it with `nokv backup delete --backups DIR {0}`",
+      id, StdView(cause.message()));
+}
+
 absl::StatusOr<Archive> Archive::Open(vfs::FileSystem& files, const std::string& directory,
                                       Use use) {
   Archive archive(files, files.AbsolutePath(directory));
@@ -74,14 +90,9 @@ absl::StatusOr<Archive> Archive::Open(vfs::FileSystem& files, const std::string&
   } else if (!files.Exists(archive.path_)) {
     return NotFoundError("{}: no such directory of backups", directory);
   }
+  RETURN_IF_ERROR(CheckHasNoEmbedded(files, directory));  // A refused directory gets no lock file.
   RETURN_IF_ERROR(archive.TakeLock(use));
-  ASSIGN_OR_RETURN(const BackupKind kind, KindOfBackups(files, archive.path_));
-  if (kind == BackupKind::kEmbedded) {
-    return FailedPreconditionError(
-        "{}: has backups of an embedded database\n"
-        "a directory holds one kind of backups: choose another one for the cluster",
-        directory);
-  }
+  RETURN_IF_ERROR(CheckHasNoEmbedded(files, directory));
   return archive;
 }
 
@@ -150,10 +161,11 @@ absl::Status Archive::Verify(std::span<const uint32_t> ids, Executor& executor,
   // Read all pages first. That gives the amount of work, and finds some damage at once.
   uint64_t total_bytes = 0;
   {
+    BeginReadingPages(ids, progress);
     HashSet pages;
     HashSet used;
     for (const uint32_t id : ids) {
-      const absl::StatusOr<uint64_t> added_bytes = AddUsedParts(id, pages, used);
+      const absl::StatusOr<uint64_t> added_bytes = AddUsedParts(id, pages, used, progress);
       RETURN_IF_ERROR(in_backup(id, added_bytes.status()));
       total_bytes += *added_bytes;
     }
@@ -234,12 +246,27 @@ absl::StatusOr<ArchiveInfo> Archive::Write(RowSource& source, const NewBackup& b
   return info;
 }
 
-absl::StatusOr<uint64_t> Archive::AddUsedParts(uint32_t id, HashSet& pages, HashSet& used) const {
+void Archive::BeginReadingPages(std::span<const uint32_t> ids, Progress& progress) const {
+  HashSet pages;
+  uint64_t total_bytes = 0;
+  for (const uint32_t id : ids) {
+    const absl::StatusOr<ArchiveList> list = ReadList(id);
+    if (!list.ok()) continue;  // AddUsedParts() reports it.
+    for (const PartRef& page : list->pages) {
+      if (pages.Insert(page.hash)) total_bytes += page.content_bytes;
+    }
+  }
+  progress.BeginStep("reading the lists of parts", total_bytes);
+}
+
+absl::StatusOr<uint64_t> Archive::AddUsedParts(uint32_t id, HashSet& pages, HashSet& used,
+                                               Progress& progress) const {
   ASSIGN_OR_RETURN(const ArchiveList list, ReadList(id));
   uint64_t added_bytes = 0;
   for (const PartRef& page : list.pages) {
     if (!pages.Insert(page.hash)) continue;
     used.Insert(page.hash);
+    RETURN_IF_ERROR(progress.Advance(page.content_bytes));
     ASSIGN_OR_RETURN(const std::vector<PartRef> parts, parts_.ReadPage(page));
     for (const PartRef& part : parts) {
       if (used.Insert(part.hash)) added_bytes += part.data_bytes;
@@ -257,22 +284,29 @@ absl::Status Archive::Delete(std::span<const uint32_t> ids, Progress& progress) 
     return FailedPreconditionError("{}: another process restores or verifies a backup", path_);
   }
   RETURN_IF_ERROR(lock.status());
+
+  // This may take long, so it comes first: the user can stop it, and nothing has changed.
+  ASSIGN_OR_RETURN(std::vector<uint32_t> kept, Ids());
+  std::erase_if(kept,
+                [&](uint32_t id) { return std::find(ids.begin(), ids.end(), id) != ids.end(); });
+  BeginReadingPages(kept, progress);
+  HashSet pages;
+  HashSet used;
+  bool knows_all_used = true;
+  for (const uint32_t id : kept) {
+    const absl::Status status = AddUsedParts(id, pages, used, progress).status();
+    if (status.ok()) continue;
+    if (absl::IsCancelled(status)) return status;
+    progress.Say(UnreadableBackupText(id, status));
+    knows_all_used = false;
+    break;
+  }
+
   for (const uint32_t id : ids) RETURN_IF_ERROR(files_->Remove(ListPath(id)));
   // Otherwise a power cut could bring back a list without its parts. That includes a list which an
   // interrupted call has removed.
   RETURN_IF_ERROR(files_->SyncDirectory(path_));
-
-  ASSIGN_OR_RETURN(const std::vector<uint32_t> kept, Ids());
-  HashSet pages;
-  HashSet used;
-  for (const uint32_t id : kept) {
-    const absl::Status status = AddUsedParts(id, pages, used).status();
-    if (status.ok()) continue;
-    progress.Say(fmt::format("no space is freed while backup {} can't be read: {}", id,
-                             StdView(status.message())));
-    return absl::OkStatus();
-  }
-  return parts_.RemoveExcept(used);
+  return knows_all_used ? parts_.RemoveExcept(used, progress) : absl::OkStatus();
 }
 
 }  // namespace nokv::backup

@@ -33,6 +33,9 @@ enum class BackupKind { kNone, kEmbedded, kCluster };
 absl::StatusOr<BackupKind> KindOfBackups(const vfs::FileSystem& files,
                                          const std::string& directory);
 
+// Explains that deletions free no files while this backup can't be read, and names the next step.
+std::string UnreadableBackupText(uint32_t id, const absl::Status& cause);
+
 struct ArchiveInfo {
   uint32_t id = 0;  // 1, 2, 3, ... Reused only if the newest backup was deleted.
   uint64_t created_ms = 0;
@@ -84,8 +87,8 @@ class Archive {
 
   // Deletes these backups, and then all parts that no backup needs, which includes those of
   // interrupted backups. NotFound for an unknown ID, and FailedPrecondition while somebody reads a
-  // backup: nothing is deleted then. If another backup can't be read, all parts stay, and
-  // `progress` is told why.
+  // backup. Nothing is deleted after these errors, or after Cancelled. If another backup can't be
+  // read, all parts stay, and `progress` is told why.
   absl::Status Delete(std::span<const uint32_t> ids, Progress& progress);
 
  private:
@@ -102,9 +105,11 @@ class Archive {
                        ArchiveList* list) const;
   absl::StatusOr<ArchiveInfo> Write(RowSource& source, const NewBackup& backup, Executor& executor,
                                     Progress& progress);
+  void BeginReadingPages(std::span<const uint32_t> ids, Progress& progress) const;
   // Adds the files of a backup to `used`, and returns the size of the data in the added parts.
   // `pages` has the pages that were read before.
-  absl::StatusOr<uint64_t> AddUsedParts(uint32_t id, HashSet& pages, HashSet& used) const;
+  absl::StatusOr<uint64_t> AddUsedParts(uint32_t id, HashSet& pages, HashSet& used,
+                                        Progress& progress) const;
 
   vfs::FileSystem* files_;
   std::string path_;

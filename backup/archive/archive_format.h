@@ -50,9 +50,9 @@ std::string HashText(const ContentHash& hash);  // 64 hex digits.
 struct PartRef {
   std::string first_key = {};
   ContentHash hash = {};
-  uint64_t content_bytes = 0;  // Of this file, without compression.
+  uint64_t content_bytes = 0;  // The size of this file without compression.
   uint64_t rows = 0;
-  uint64_t data_bytes = 0;  // Of the keys and values.
+  uint64_t data_bytes = 0;  // The size of the keys and values.
 
   friend bool operator==(const PartRef&, const PartRef&) = default;
 };

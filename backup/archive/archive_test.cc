@@ -82,6 +82,18 @@ TEST_CASE("parts depend neither on the spans nor on the threads", "[archive]") {
   CHECK(ListAll(files).size() == 4);
 }
 
+TEST_CASE("a scan of an empty span doesn't search the later spans for a row", "[archive]") {
+  vfs::MemFileSystem files;
+  Random random(8);
+  MapRows source;
+  source.Fill(random, 1000, 1100);
+  source.spans.push_back({});  // The first span is empty too.
+  for (uint64_t at = 0; at <= 1000; ++at) source.spans.push_back({.start = MapRows::Key(at)});
+  REQUIRE_OK(AddBackup(files, source).status());
+  CHECK(source.unbounded_scans == 2);  // The first span and the last.
+  RequireBackup(files, 1, source.rows);
+}
+
 TEST_CASE("after 1 % of 50 MB has changed in five ranges, a backup stores under 5 %", "[archive]") {
   vfs::MemFileSystem files;
   Random random(3);
@@ -138,6 +150,21 @@ TEST_CASE("deleting a backup keeps shared parts, and verifying reads them once",
   CHECK(PartPaths(files).empty());
 }
 
+TEST_CASE("a deletion reports its progress, and can be stopped before it deletes", "[archive]") {
+  vfs::MemFileSystem files;
+  Random random(9);
+  MapRows source;
+  for (int i = 0; i < 2; ++i) {
+    source.Fill(random, 0, 100);
+    REQUIRE_OK(AddBackup(files, source).status());
+  }
+  RecordedProgress progress;
+  progress.is_cancelled = true;
+  CHECK(absl::IsCancelled(DeleteBackups(files, {1}, progress)));
+  CHECK(progress.total_bytes > 0);
+  REQUIRE_OK(VerifyBackups(files, {1, 2}));
+}
+
 TEST_CASE("damage to any part is named, and the next backup repairs it", "[archive]") {
   vfs::MemFileSystem original;
   Random random(5);
@@ -176,7 +203,7 @@ TEST_CASE("no part is removed while a list can't be read", "[archive]") {
   CHECK_THAT(ListAll(files).at(1).status.ToString(), Contains("000002.cluster: is truncated"));
   RecordedProgress progress;
   REQUIRE_OK(DeleteBackups(files, {1}, progress));
-  CHECK_THAT(progress.said, Contains("backup 2 can't be read"));
+  CHECK_THAT(progress.said, Contains("backup 2 can't be read") && Contains("backup delete"));
   CHECK((PartPaths(files) == paths));
   CHECK(AddBackup(files, source).value().id == 3);
   REQUIRE_OK(DeleteBackups(files, {2}));
@@ -212,7 +239,9 @@ TEST_CASE("a directory holds one kind of backups", "[archive]") {
   CHECK(absl::IsFailedPrecondition(KindOfBackups(files, kDirectory).status()));
   REQUIRE_OK(files.Remove("/far/backups/000001.cluster"));
   CHECK(KindOfBackups(files, kDirectory).value() == BackupKind::kEmbedded);
+  REQUIRE_OK(files.Remove("/far/backups/READERS"));
   CHECK_THAT(AddBackup(files, source).status().ToString(), Contains("of an embedded database"));
+  CHECK_FALSE(files.Exists("/far/backups/READERS"));
 }
 
 }  // namespace

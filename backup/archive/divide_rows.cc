@@ -143,7 +143,13 @@ class SpanScanner {
         has_begun_(span == 0) {}
 
   absl::Status Run(RowSource& source) {
-    RETURN_IF_ERROR(source.Scan({.start = start_}, [this](const Row& row) { return Visit(row); }));
+    const auto visit = [this](const Row& row) { return Visit(row); };
+    if (end_ == nullptr || start_ < *end_) {
+      RETURN_IF_ERROR(source.Scan({.start = start_, .end = end_ != nullptr ? *end_ : ""}, visit));
+    }
+    // Only an open part is a reason to read on. Otherwise each of many spans with deleted rows
+    // would search all later ones for a row.
+    if (end_ != nullptr && has_begun_) RETURN_IF_ERROR(source.Scan({.start = *end_}, visit));
     EndPart();
     return Report();
   }
@@ -152,7 +158,7 @@ class SpanScanner {
   absl::StatusOr<bool> Visit(const Row& row) {
     const bool is_border = BeginsPart(row, part_bytes_);
     const bool is_beyond = end_ != nullptr && row.key >= *end_;
-    if (is_beyond && (is_border || !has_begun_)) return false;
+    if (is_beyond && is_border) return false;
     has_begun_ = has_begun_ || is_border;
 
     const uint64_t size_bytes = row.key.size() + row.value.size();

@@ -79,8 +79,13 @@ absl::StatusOr<std::string> PartFiles::ReadPart(const PartRef& part) const {
   return content;
 }
 
-absl::Status PartFiles::RemoveExcept(const HashSet& used) const {
+absl::Status PartFiles::RemoveExcept(const HashSet& used, Progress& progress) const {
+  progress.BeginStep("removing unused parts", 0);
   for (int byte = 0; byte < 256; ++byte) {
+    if (!progress.Advance(0).ok()) {
+      progress.Say("stopped: the next backup or deletion removes the other unused parts");
+      break;
+    }
     const std::string folder = FolderOf(static_cast<unsigned char>(byte));
     if (!files_->Exists(folder)) continue;
     ASSIGN_OR_RETURN(const std::vector<std::string> names, files_->List(folder));

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "backup/archive/archive_format.h"
+#include "backup/rows/progress.h"
 #include "engine/base/status.h"
 #include "engine/vfs/file_system.h"
 
@@ -54,8 +55,9 @@ class PartFiles {
   // Checks the whole part before it returns the content for DecodeRows().
   absl::StatusOr<std::string> ReadPart(const PartRef& part) const;
 
-  // Removes the parts and pages that are not in `used`. Leaves files with other names.
-  absl::Status RemoveExcept(const HashSet& used) const;
+  // Removes the parts and pages that are not in `used`. Leaves files with other names. If the user
+  // stops the work, it leaves the rest to the next call and returns OK.
+  absl::Status RemoveExcept(const HashSet& used, Progress& progress) const;
 
  private:
   absl::StatusOr<std::string> ReadContent(const PartRef& ref) const;

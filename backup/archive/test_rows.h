@@ -8,6 +8,7 @@
 #include "engine/vfs/mem_file_system.h"
 #include "tests/support/require_ok.h"
 
+#include <atomic>
 #include <map>
 #include <string>
 #include <utility>
@@ -24,6 +25,7 @@ class MapRows final : public RowSource {
   absl::StatusOr<std::vector<Span>> Spans() override { return spans; }
 
   absl::Status Scan(const KeyRange& range, RowVisitor visit) override {
+    if (range.end.empty()) ++unbounded_scans;
     for (auto it = rows.lower_bound(range.start); it != rows.end(); ++it) {
       if (!range.end.empty() && it->first >= range.end) break;
       if (it->first == failing_key) return UnavailableError("a store is down");
@@ -47,19 +49,24 @@ class MapRows final : public RowSource {
   RowMap rows;
   std::vector<Span> spans = std::vector<Span>(1);
   std::string failing_key = "none";
+  std::atomic<uint64_t> unbounded_scans = 0;
 };
 
 class RecordedProgress final : public Progress {
  public:
-  void BeginStep(std::string_view, uint64_t total, uint64_t) override { total_bytes = total; }
+  void BeginStep(std::string_view, uint64_t total, uint64_t) override {
+    total_bytes = total;
+    done_bytes = 0;
+  }
 
   absl::Status Advance(uint64_t bytes) override {
     done_bytes += bytes;
-    return absl::OkStatus();
+    return is_cancelled ? absl::CancelledError("stopped") : absl::OkStatus();
   }
 
   void Say(std::string_view text) override { said += text; }
 
+  bool is_cancelled = false;
   uint64_t total_bytes = 0;
   uint64_t done_bytes = 0;
   std::string said;

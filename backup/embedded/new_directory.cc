@@ -121,7 +121,10 @@ class LockedNewDirectory final : public NewDirectory {
 absl::StatusOr<std::unique_ptr<NewDirectory>> NewDirectory::Begin(vfs::FileSystem& files,
                                                                   const std::string& path,
                                                                   Leftovers leftovers) {
-  auto directory = std::make_unique<LockedNewDirectory>(files, path);
+  // With a slash at the end, DirectoryOf() wouldn't return the parent, which must be synced.
+  std::string trimmed = path;
+  while (trimmed.size() > 1 && trimmed.back() == '/') trimmed.pop_back();
+  auto directory = std::make_unique<LockedNewDirectory>(files, trimmed);
   RETURN_IF_ERROR(directory->Prepare(leftovers));
   return directory;
 }

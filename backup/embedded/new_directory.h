@@ -17,7 +17,7 @@ namespace nokv::backup {
 
 class NewDirectory {
  public:
-  // What to do with the files of an interrupted run.
+  // Decides whether the files of an interrupted run stay.
   enum class Leftovers { kRemove, kKeep };
 
   // Creates `path` if it is absent. AlreadyExists if it has anything but the files of an

@@ -25,9 +25,9 @@ absl::StatusOr<std::unique_ptr<DB>> OpenNewDirectory(vfs::FileSystem& files,
   return DB::Open(options);
 }
 
-absl::Status FillNewDirectory(vfs::FileSystem& files) {
+absl::Status FillNewDirectory(vfs::FileSystem& files, const std::string& path = "/data") {
   ASSIGN_OR_RETURN(const std::unique_ptr<NewDirectory> directory,
-                   NewDirectory::Begin(files, "/data", NewDirectory::Leftovers::kRemove));
+                   NewDirectory::Begin(files, path, NewDirectory::Leftovers::kRemove));
   {
     ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, OpenNewDirectory(files, directory->work_path()));
     RETURN_IF_ERROR(db->Set("first", "1"));
@@ -62,6 +62,16 @@ TEST_CASE("a new directory opens only when it is complete, and a second run fini
     CHECK((*db)->Get("last").value() == "2");
   }
   CHECK(refusals > 20);
+}
+
+TEST_CASE("a finished directory survives a power cut, even if its path ends with a slash") {
+  vfs::MemFileSystem files;
+  REQUIRE_OK(FillNewDirectory(files, GENERATE("/data", "/data/")));
+  Random random(1);
+  files.PowerCut(random, vfs::PowerCutMode::kKeepNothing);
+  const auto db = OpenNewDirectory(files, "/data");
+  REQUIRE_OK(db.status());
+  CHECK((*db)->Get("last").value() == "2");
 }
 
 TEST_CASE("a new directory never takes the files of others") {

@@ -47,12 +47,17 @@ absl::Status UnlessInUse(const absl::Status& status, backup::Progress& progress)
   return absl::OkStatus();
 }
 
-absl::Status DeleteOldEmbedded(const BackupFlags& flags, std::vector<uint32_t>* deleted) {
+absl::Status DeleteOldEmbedded(const BackupFlags& flags, backup::Progress& progress,
+                               std::vector<uint32_t>* deleted) {
   if (flags.keep == 0) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::vector<BackupInfo> infos, ListBackups(flags.backups));
   std::vector<uint32_t> ids;
   for (const BackupInfo& info : infos) {
-    if (info.status.ok()) ids.push_back(info.id);
+    if (info.status.ok()) {
+      ids.push_back(info.id);
+    } else {
+      progress.Say(backup::UnreadableBackupText(info.id, info.status));
+    }
   }
   for (const uint32_t id : AllButKept(flags, std::move(ids))) {
     RETURN_IF_ERROR(DeleteBackup(flags.backups, id));
@@ -92,7 +97,7 @@ absl::StatusOr<CreatedBackup> BackUpEmbedded(const BackupFlags& flags) {
   RETURN_IF_ERROR(WithBackupHint(source.Explain(info.status()), flags));
   source.NoteBackup(info->created_ms);
   CreatedBackup created = DescribeCreated(flags, *info);
-  created.cleanup = UnlessInUse(DeleteOldEmbedded(flags, &created.deleted), *progress);
+  created.cleanup = UnlessInUse(DeleteOldEmbedded(flags, *progress, &created.deleted), *progress);
   return created;
 }
 

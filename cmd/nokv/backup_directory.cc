@@ -104,7 +104,9 @@ absl::StatusOr<size_t> VerifyClusterBackups(const BackupFlags& flags) {
 absl::Status DeleteClusterBackup(const BackupFlags& flags) {
   const std::unique_ptr<backup::Progress> progress = ShowBackupProgress(flags);
   ASSIGN_OR_RETURN(backup::Archive archive, OpenArchive(flags, backup::Archive::Use::kDelete));
-  return archive.Delete({&flags.id, 1}, *progress);
+  const absl::Status status = archive.Delete({&flags.id, 1}, *progress);
+  if (!absl::IsFailedPrecondition(status)) return status;
+  return WithHint(status, "wait for its end, then run the same command again");
 }
 
 }  // namespace
@@ -121,7 +123,8 @@ absl::Status WithBackupHint(const absl::Status& status, const BackupFlags& flags
     case absl::StatusCode::kFailedPrecondition:
       return WithHint(status, "choose another directory, or wait until no process uses this one");
     case absl::StatusCode::kCancelled:
-      return WithHint(status, "no backup is damaged; run the same command again to finish");
+      return WithHint(status,
+                      "stopping has harmed no backup; run the same command again to finish");
     case absl::StatusCode::kResourceExhausted:
       return WithHint(status, "free some disk space, then run the same command again");
     default:

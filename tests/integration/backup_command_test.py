@@ -151,6 +151,15 @@ class Backups(unittest.TestCase):
             self.assertEqual(self.ids(), [4])
             self.backup("verify")
 
+    def test_keep_says_that_an_unreadable_backup_prevents_freeing_space(self):
+        for kind, name in [("cluster", "000001.cluster"), ("embedded", "000001.backup")]:
+            self.clear()
+            self.backup("create", *self.sources[kind])
+            rewrite(f"{self.backups}/{name}", with_changed_bit)
+            said = self.backup("create", *self.sources[kind], "--keep", "1").stderr
+            self.assertIn("no space is freed while backup 1 can't be read", said)
+            self.assertEqual(self.ids(), [1, 2])
+
     def test_keep_leaves_other_clusters_and_backups_that_are_being_read(self):
         self.backup("create", "--pd-addr", self.empty.pd_address)
         self.backup("create", *self.sources["cluster"])
@@ -158,7 +167,7 @@ class Backups(unittest.TestCase):
             fcntl.lockf(readers, fcntl.LOCK_SH)
             self.assertIn("old backups stay",
                           self.backup("create", *self.sources["cluster"], "--keep", "1").stderr)
-            self.refused(["delete", "2"], "restores or verifies")
+            self.refused(["delete", "2"], "restores or verifies", "wait for its end")
         self.assertEqual(self.ids(), [1, 2, 3])
         self.backup("create", *self.sources["cluster"], "--keep", "1")
         self.assertEqual(self.ids(), [1, 4])
