@@ -50,12 +50,14 @@ deb_packages=(
 test_packages=(
   btrfs-progs
   catch2
+  clang
   clang-format
   clang-tidy
   debootstrap
   flake8
   git
   iproute2
+  libclang-rt-dev
   libleveldb-dev
   liblmdb-dev
   librocksdb-dev

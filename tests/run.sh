@@ -27,6 +27,8 @@ tidy-changed, asan, tsan and release.
   tidy-changed   the same, but only for files that changed since tidy last passed (tidy_passed in this script)
   headers        every header compiles alone
   long           a hundred kills, long simulations, long load (not part of a plain run)
+  fuzz           libFuzzer on the readers of RDB files, dumps and backups, a minute each (not part of a plain run)
+  redis-versions data moves to and from Redis 8 and Valkey 9 (not part of a plain run; needs micromamba)
   upgrade        an embedded database and a running cluster go from the programs of an older commit to
                  these (not part of a plain run; needs the history of the repository)
   package        the Debian packages, and the library built alone, on a new Debian 12 in a chroot (needs root)
@@ -110,7 +112,7 @@ for kind in "${kinds[@]}"; do
     release) labels+=("${release_kinds[@]}") ;;
     unit | sim | crash | integration | lint | bench-smoke | long) labels+=("$kind") ;;
     asan | asan-all | tsan | tsan-all | tidy | tidy-changed | headers) ;;
-    upgrade | package | fresh-machine | debian-13 | arm64 | docker) ;;
+    fuzz | redis-versions | upgrade | package | fresh-machine | debian-13 | arm64 | docker) ;;
     -h | --help)
       usage
       exit 0
@@ -148,6 +150,11 @@ for kind in "${kinds[@]}"; do
     tsan-all)
       build tsan all on_demand_tests
       test_preset tsan -L '^unit$'
+      ;;
+    fuzz) tests/fuzz/run.sh ;;
+    redis-versions)
+      build release nokv nokv-redis nokv-config
+      tests/redis_versions.sh
       ;;
     upgrade)
       build cluster

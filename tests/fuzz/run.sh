@@ -4,7 +4,7 @@
 # Usage: tests/fuzz/run.sh [--build-only] [SECONDS] [TARGET...]
 #
 # SECONDS is the time for each target; the default is 60. The targets are rdb_file, dump, listpack and
-# backup_file. $CXX names another compiler than clang++-14.
+# backup_file. $CXX names another compiler than clang++.
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -27,9 +27,9 @@ for argument in "$@"; do
 done
 ((${#targets[@]} > 0)) || targets=("${all[@]}")
 
-compiler=${CXX:-clang++-14}
+compiler=${CXX:-clang++}
 if ! command -v "$compiler" >/dev/null; then
-  echo "there is no $compiler; install clang-14 and libclang-rt-14-dev, or set CXX" >&2
+  echo "there is no $compiler; run deploy/install_deps.sh, or set CXX" >&2
   exit 1
 fi
 cmake --preset asan -B "$build" -DCMAKE_CXX_COMPILER="$compiler" -DNOKV_CLUSTER=OFF -DNOKV_WERROR=OFF \
