@@ -62,7 +62,7 @@ absl::Status KeyComesTwice(std::string_view row_key) {
       backend::DecodeObjectKey(expiry ? expiry->object_key : row_key);
   if (!twice) {
     return DataLossError(
-        "the RDB file is damaged: a field or member comes twice in a large hash or set of database "
+        "the RDB file is damaged: a field or member comes twice in a large collection of database "
         "{}",
         backend::DatabaseOf(row_key));
   }

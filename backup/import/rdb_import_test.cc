@@ -159,14 +159,18 @@ absl::Status StoreAll(Keyspace& keyspace, const std::string& file) {
 
 TEST_CASE("an import gives the same rows as the backend", "[import]") {
   const std::string long_names = Length(2) + Text(std::string(70'000, 'a')) + Text("b");
+  std::string long_scored = Key(Type::kSortedSet, "long scored") + Length(3);
+  for (const char last : {'b', 'c', 'a'}) {
+    long_scored += Text(std::string(70'000, 'm') + last) + std::string(8, '\0');
+  }
   const std::string file =
-      File(MixedContent(2000) + String("long", std::string(1'500'000, 'x')) +
+      File(MixedContent(2000) + long_scored + String("long", std::string(1'500'000, 'x')) +
            Key(Type::kSet, "long members") + long_names + Collection(Type::kHash, "parts", 20'000));
   Target written;
   written.Check([&](Keyspace& keyspace) { return StoreAll(keyspace, file); });
   Target imported;
   imported.Import(file);
-  REQUIRE(imported.report.keys == 2003);
+  REQUIRE(imported.report.keys == 2004);
   REQUIRE((RowsIn(*imported.db) == RowsIn(*written.db)));
 
   imported.clock.Advance(absl::Seconds(10));
@@ -229,15 +233,18 @@ TEST_CASE("a key or a member that comes twice is damage", "[import]") {
   target.options.value_bytes_max = 300 << 10;
   std::string members = Collection(Type::kSet, "a\nb", 40'000);
   members.replace(members.find("element 39999"), 13, "element 10000");
+  std::string scored = Collection(Type::kSortedSet, "sorted", 40'000);
+  scored.replace(scored.size() - 22, 22, scored.substr(scored.find("element 15838") - 1, 22));
   const std::string expiring = Expiry(kNowMs + 1) + String("a\nb", "1");
   const std::string contents[] = {
       String("a\nb", "1") + Select(1) + MixedContent(500) + Select(0) + String("a\nb", "2"),
-      expiring + expiring, Collection(Type::kSet, "a\nb", 20'000) + String("a\nb", "2"), members};
-  const int which = GENERATE(0, 1, 2, 3);
+      expiring + expiring, Collection(Type::kSet, "a\nb", 20'000) + String("a\nb", "2"), members,
+      scored};
+  const int which = GENERATE(0, 1, 2, 3, 4);
   const absl::Status status = target.TryImport(File(contents[which]));
   REQUIRE(absl::IsDataLoss(status));
   REQUIRE_THAT(status.ToString(),
-               Catch::Contains(which == 3 ? "member" : "a\\nb") && Catch::Contains("comes twice"));
+               Catch::Contains(which >= 3 ? "member" : "a\\nb") && Catch::Contains("comes twice"));
   REQUIRE(RowsIn(*target.db).size() == 1);
 }
 
@@ -316,7 +323,7 @@ TEST_CASE("after a failure or a power cut at any point, there is all data or non
 
   const bool is_power_cut = GENERATE(false, true);
   Random random(1);
-  for (uint64_t point = 1; point <= mutations + 1; point += point + 40 < mutations ? 37 : 1) {
+  for (uint64_t point = 1; point <= mutations + 1; point += point + 80 < mutations ? 37 : 1) {
     INFO("mutation " << point << " of " << mutations);
     Target target;
     target.options.sort_bytes = whole.options.sort_bytes;

@@ -55,7 +55,7 @@ std::string_view ValueKeyspace::ReserveKey(const Collection& collection, std::st
 
 void ValueKeyspace::PutRecord(const Collection& collection, std::string_view key,
                               std::string_view value) {
-  if (!only_appends_) return changes_.Set(arena_, collection, key, {.value = value});
+  if (!IsAppended(key)) return changes_.Set(arena_, collection, key, {.value = value});
   appended_.push_back({.key = arena_.Take(ReserveKey(collection, key).size()), .value = value});
 }
 
@@ -70,7 +70,7 @@ absl::Status ValueKeyspace::ReadRecords(std::span<backend::RecordRead> reads) {
   std::vector<backend::RecordRead*> waiting;
   for (backend::RecordRead& read : reads) {
     read.is_found = false;
-    if (only_appends_) continue;
+    if (IsAppended(read.key)) continue;
     const std::string_view key = ReserveKey(read.collection, read.key);
     const backend::RecordChanges::Change* const change = changes_.Find(key);
     read.is_found = change != nullptr && change->is_present;
@@ -110,13 +110,12 @@ absl::Status ValueKeyspace::VisitRecords(std::span<const backend::RecordRange> r
 }
 
 absl::Status ValueKeyspace::LimitMemory(RecordSink sink) {
-  if (only_appends_) {
-    RETURN_IF_ERROR(PassAppended(sink));
-  } else if (arena_.size_bytes() + changes_.size() * kBytesPerChange > options_.memory_bytes) {
+  RETURN_IF_ERROR(PassAppended(sink));
+  if (!only_appends_) {
+    const size_t bytes = arena_.size_bytes() + changes_.size() * kBytesPerChange;
+    if (bytes <= options_.memory_bytes) return absl::OkStatus();
     RETURN_IF_ERROR(caches_.Finish(*this));
     RETURN_IF_ERROR(WriteChanges());
-  } else {
-    return absl::OkStatus();
   }
   if (has_object_ && object_.owner == nullptr) {
     object_.owner = Adopt(std::string(object_.payload));
@@ -154,7 +153,7 @@ absl::Status ValueKeyspace::WriteChanges() {
 }
 
 absl::Status ValueKeyspace::PassRecords(RecordSink sink) {
-  if (only_appends_) return PassAppended(sink);
+  RETURN_IF_ERROR(PassAppended(sink));
   RETURN_IF_ERROR(Finish(object_.collection));
   absl::Status status;
   std::string key = backend::RecordKey(object_.collection, {});

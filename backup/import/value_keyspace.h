@@ -4,8 +4,9 @@
 // records need too much memory, they move to a database in the scratch directory. This database is
 // removed when its value is complete.
 //
-// Hashes and sets write each record once, and read records only to find members that come twice. So
-// their records are passed on after each part, and seem absent. The caller must find repeated ones.
+// Hashes, sets and sorted sets write the record of a member once, and read it only to find members
+// that come twice. So these records are *appended*: they seem absent, and are passed on after each
+// part. The caller must find repeated ones.
 //
 // Thread-safety: none. After an error, only destroy the object. It may leave files behind.
 #pragma once
@@ -14,6 +15,7 @@
 #include "engine/vfs/file_system.h"
 #include "gateway/backend/arena.h"
 #include "gateway/backend/collection_caches.h"
+#include "gateway/backend/key_encoding.h"
 #include "gateway/backend/keyspace.h"
 #include "gateway/backend/record_changes.h"
 
@@ -51,6 +53,7 @@ class ValueKeyspace final : public backend::Keyspace {
 
   void BeginValue(backend::ObjectType type) {
     only_appends_ = type == backend::ObjectType::kHash || type == backend::ObjectType::kSet;
+    appends_members_ = type == backend::ObjectType::kSortedSet;
   }
 
   // Call this between the parts of a value. It may end the batch, and pass on records.
@@ -79,12 +82,12 @@ class ValueKeyspace final : public backend::Keyspace {
 
   void PutRecordCopy(const Collection& collection, std::string_view key,
                      std::string_view value) override {
-    if (only_appends_) return PutRecord(collection, key, Keep(value));
+    if (IsAppended(key)) return PutRecord(collection, key, Keep(value));
     changes_.SetCopy(arena_, collection, key, value);
   }
 
   void RemoveRecord(const Collection& collection, std::string_view key) override {
-    if (only_appends_) return;
+    if (IsAppended(key)) return;
     changes_.Set(arena_, collection, key, {.value = {}, .is_present = false});
   }
 
@@ -117,6 +120,10 @@ class ValueKeyspace final : public backend::Keyspace {
  private:
   static absl::Status HasOnlyOneKey() { return InternalError("an import sees only one key"); }
 
+  bool IsAppended(std::string_view key) const {
+    return only_appends_ || (appends_members_ && key.starts_with(backend::kMemberSpace));
+  }
+
   // Returns the encoded key in reserved memory of the arena.
   std::string_view ReserveKey(const Collection& collection, std::string_view key);
   absl::Status PassAppended(RecordSink sink);
@@ -129,6 +136,7 @@ class ValueKeyspace final : public backend::Keyspace {
   uint64_t next_collection_ = 1;
   bool has_collections_ = false;  // The current value has created one.
   bool only_appends_ = false;
+  bool appends_members_ = false;
   bool has_object_ = false;
   Object object_;
   backend::Arena arena_;

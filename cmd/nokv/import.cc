@@ -14,9 +14,9 @@
 #include <cctype>
 #include <cerrno>
 #include <cstdio>
-#include <filesystem>
 #include <memory>
 #include <optional>
+#include <sys/stat.h>
 #include <unistd.h>
 
 namespace nokv::cli {
@@ -101,14 +101,21 @@ absl::Status ReportUnsupported(const ImportWords& words, const Unsupported& unsu
                   "--skip-unsupported imports the rest; --list-unsupported FILE names all keys");
 }
 
+bool AreTheSameFile(const std::string& a, const std::string& b) {
+  using FileInfo = struct stat;
+  FileInfo first{};
+  FileInfo second{};
+  return ::stat(a.c_str(), &first) == 0 && ::stat(b.c_str(), &second) == 0 &&
+         first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}
+
 using ListFile = std::unique_ptr<std::FILE, int (*)(std::FILE*)>;
 
 // Returns null if the user wants no list.
 absl::StatusOr<ListFile> OpenUnsupportedList(const ImportWords& words) {
   const std::string& path = words.unsupported_list;
   if (path.empty()) return ListFile(nullptr, std::fclose);
-  std::error_code error;
-  if (std::filesystem::equivalent(path, words.rdb == "-" ? "/dev/stdin" : words.rdb, error)) {
+  if (AreTheSameFile(path, words.rdb == "-" ? "/dev/stdin" : words.rdb)) {
     return InvalidArgumentError("--list-unsupported would overwrite the RDB file {}", path);
   }
   ListFile file(std::fopen(path.c_str(), "we"), std::fclose);
