@@ -1,6 +1,6 @@
 # Embedded databases as sources and targets of rows.
 nokv_library(backup_embedded
-  SOURCES cluster_plan.cc derived_records.cc embedded_restore.cc embedded_rows.cc new_directory.cc
+  SOURCES cluster_plan.cc embedded_restore.cc embedded_rows.cc new_directory.cc
     row_forms.cc settled_counts.cc stored_backup.cc
   DEPS nokv::backup_rows nokv::engine nokv::gateway_backend nokv::gateway_types nokv::vfs
   PRIVATE_DEPS absl::strings PkgConfig::XXHASH)

@@ -8,12 +8,11 @@
 //        | owner key 'r'      the collection has records
 #include "backup/embedded/embedded_restore.h"
 
-#include "backup/embedded/derived_records.h"
 #include "backup/embedded/row_forms.h"
-#include "gateway/backend/engine_expiry.h"
 #include "gateway/backend/key_encoding.h"
-#include "gateway/backend/object_encoding.h"
+#include "gateway/backend/object_rows.h"
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,7 +22,7 @@ namespace nokv::backup {
 namespace {
 
 constexpr uint64_t kRestoreReportBytes = 256 << 10;
-constexpr size_t kMarkBatchBytes = 256 << 10;
+constexpr size_t kUnsortedBatchBytes = 256 << 10;
 constexpr char kOwnedMark = 'o';
 constexpr char kRecordsMark = 'r';
 
@@ -57,7 +56,7 @@ std::string_view MisfitInEmbedded(KeyKind kind, const Row& row) {
 
 class RowLoader {
  public:
-  RowLoader(DB& db, BulkLoad& load) : db_(db), load_(load), derived_(db) {}
+  RowLoader(DB& db, BulkLoad& load) : db_(db), load_(load) {}
 
   absl::Status Add(const Row& row) {
     const KeyKind kind = KindOfKey(row.key);
@@ -74,17 +73,28 @@ class RowLoader {
 
   absl::Status Finish() {
     if (has_marks_) RETURN_IF_ERROR(DropUnowned());
-    return derived_.Finish();
+    if (!has_marks_ && !has_objects_) return absl::OkStatus();
+    RETURN_IF_ERROR(objects_.Finish(store_));
+    return Flush();
   }
 
  private:
+  absl::Status Store(std::string_view key, std::string_view value, uint64_t expiry_ms) {
+    if (key[1] == backend::kObjectSpace) return load_.SetWithExpiry(key, value, expiry_ms);
+    unsorted_.Set(key, value);
+    return unsorted_.size_bytes() < kUnsortedBatchBytes ? absl::OkStatus() : Flush();
+  }
+
+  absl::Status Flush() {
+    return unsorted_.empty() ? absl::OkStatus() : db_.Write(std::exchange(unsorted_, {}));
+  }
+
   // An expired object is stored like any other. The gateway then removes it with its records.
   absl::Status AddObject(const Row& row) {
     ASSIGN_OR_RETURN(const backend::Object object, ObjectOfRow(row));
-    backend::EncodeObject(object, &buffer_);
-    RETURN_IF_ERROR(load_.SetWithExpiry(row.key, buffer_, backend::EngineExpiryOf(object)));
+    has_objects_ = true;
     if (object.collection) RETURN_IF_ERROR(Mark(object.collection, kOwnedMark));
-    return derived_.AddObject(row.key, object);
+    return objects_.Add(row.key, object, store_);
   }
 
   absl::Status AddRecord(const Row& row) {
@@ -100,13 +110,11 @@ class RowLoader {
 
   absl::Status Mark(const backend::Collection& collection, char mark) {
     has_marks_ = true;
-    marks_.Set(backend::CollectionKey(backend::kOwnerSpace, collection) + mark, {});
-    if (marks_.size_bytes() < kMarkBatchBytes) return absl::OkStatus();
-    return db_.Write(std::exchange(marks_, {}));
+    return Store(backend::CollectionKey(backend::kOwnerSpace, collection) + mark, {}, 0);
   }
 
   absl::Status DropUnowned() {
-    if (!marks_.empty()) RETURN_IF_ERROR(db_.Write(marks_));
+    RETURN_IF_ERROR(Flush());
     const std::string start = {backend::kSystemByte, backend::kOwnerSpace};
     const std::string end = {backend::kSystemByte, backend::kOwnerSpace + 1};
     const std::unique_ptr<Iterator> marks =
@@ -115,7 +123,8 @@ class RowLoader {
     for (marks->SeekToFirst(); marks->Valid(); marks->Next()) {
       const backend::Collection collection = backend::CollectionOf(marks->key());
       if (marks->key().back() == kOwnedMark) owned = collection;
-      if (collection != owned) RETURN_IF_ERROR(derived_.AddDropped(collection));
+      if (collection == owned) continue;
+      RETURN_IF_ERROR(objects_.AddDropped(collection, store_));
     }
     RETURN_IF_ERROR(marks->status());
     return db_.DeleteRange(start, end);
@@ -123,11 +132,13 @@ class RowLoader {
 
   DB& db_;
   BulkLoad& load_;
-  DerivedRecords derived_;
-  WriteBatch marks_;
+  const std::function<absl::Status(std::string_view, std::string_view, uint64_t)> store_ =
+      std::bind_front(&RowLoader::Store, this);
+  backend::ObjectRows objects_;
+  WriteBatch unsorted_;
+  bool has_objects_ = false;
   bool has_marks_ = false;
   std::string last_prefix_;  // Names the collection of the last record.
-  std::string buffer_;
 };
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "engine/db/backup/backup_directory.h"
 #include "engine/db/files/file_names.h"
+#include "engine/lsm/manifest.h"
 
 #include <xxhash.h>
 
@@ -173,6 +174,19 @@ absl::StatusOr<std::unique_ptr<StoredBackup>> StoredBackup::Open(vfs::FileSystem
   auto backup = std::make_unique<OpenBackup>(files, std::move(backups), id, std::move(list));
   RETURN_IF_ERROR(backup->Load());
   return std::unique_ptr<StoredBackup>(std::move(backup));
+}
+
+absl::StatusOr<uint64_t> DatabaseOfBackup(vfs::FileSystem& files, const std::string& directory,
+                                          uint32_t id) {
+  ASSIGN_OR_RETURN(const BackupDirectory backups,
+                   BackupDirectory::Open(files, directory, BackupDirectory::Use::kRead));
+  ASSIGN_OR_RETURN(const BackupList list, backups.Find(id));
+  const BackupFiles shown(files, backups.path(), id, list);
+  ASSIGN_OR_RETURN(const uint64_t number, lsm::ReadCurrent(shown, shown.directory()));
+  const auto skip = [](const lsm::VersionEdit&) { return absl::OkStatus(); };
+  ASSIGN_OR_RETURN(const lsm::ManifestContents manifest,
+                   lsm::ReadManifest(shown, shown.directory(), number, skip));
+  return manifest.identity.database_id;
 }
 
 }  // namespace nokv::backup

@@ -28,4 +28,8 @@ class StoredBackup {
   virtual std::string fingerprint() const = 0;
 };
 
+// Returns the ID of the database that a backup is from. Its copies and restores have the same ID.
+absl::StatusOr<uint64_t> DatabaseOfBackup(vfs::FileSystem& files, const std::string& directory,
+                                          uint32_t id);
+
 }  // namespace nokv::backup

@@ -1,4 +1,5 @@
 // `nokv backup create`: backs up an embedded database or a cluster, and deletes old backups.
+#include "backup/embedded/stored_backup.h"
 #include "cmd/nokv/backup.h"
 #include "cmd/nokv/backup_counted_files.h"
 #include "cmd/nokv/copy_source.h"
@@ -47,16 +48,22 @@ absl::Status UnlessInUse(const absl::Status& status, backup::Progress& progress)
   return absl::OkStatus();
 }
 
-absl::Status DeleteOldEmbedded(const BackupFlags& flags, backup::Progress& progress,
-                               std::vector<uint32_t>* deleted) {
+// Leaves the backups of other databases than that of backup `newest`.
+absl::Status DeleteOldEmbedded(const BackupFlags& flags, uint32_t newest,
+                               backup::Progress& progress, std::vector<uint32_t>* deleted) {
   if (flags.keep == 0) return absl::OkStatus();
+  const auto database_of = [&](uint32_t id) {
+    return backup::DatabaseOfBackup(vfs::PosixFileSystem(), flags.backups, id);
+  };
+  ASSIGN_OR_RETURN(const uint64_t own, database_of(newest));
   ASSIGN_OR_RETURN(const std::vector<BackupInfo> infos, ListBackups(flags.backups));
   std::vector<uint32_t> ids;
   for (const BackupInfo& info : infos) {
-    if (info.status.ok()) {
+    const absl::StatusOr<uint64_t> database = database_of(info.id);
+    if (!database.ok()) {
+      progress.Say(backup::UnreadableBackupText(info.id, database.status()));
+    } else if (*database == own) {
       ids.push_back(info.id);
-    } else {
-      progress.Say(backup::UnreadableBackupText(info.id, info.status));
     }
   }
   for (const uint32_t id : AllButKept(flags, std::move(ids))) {
@@ -97,7 +104,8 @@ absl::StatusOr<CreatedBackup> BackUpEmbedded(const BackupFlags& flags) {
   RETURN_IF_ERROR(WithBackupHint(source.Explain(info.status()), flags));
   source.NoteBackup(info->created_ms);
   CreatedBackup created = DescribeCreated(flags, *info);
-  created.cleanup = UnlessInUse(DeleteOldEmbedded(flags, *progress, &created.deleted), *progress);
+  created.cleanup =
+      UnlessInUse(DeleteOldEmbedded(flags, info->id, *progress, &created.deleted), *progress);
   return created;
 }
 

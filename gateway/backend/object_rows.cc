@@ -23,6 +23,11 @@ absl::Status ObjectRows::Add(std::string_view object_key, const Object& object,
   return sink(object_key, encoded_, EngineExpiryOf(object));
 }
 
+absl::Status ObjectRows::AddDropped(const Collection& collection, EngineRowSink sink) {
+  format_.next_collection = std::max(format_.next_collection, collection.id + 1);
+  return sink(CollectionKey(kDroppedSpace, collection), {}, 0);
+}
+
 absl::Status ObjectRows::Finish(EngineRowSink sink) const {
   for (int i = 0; i < kAllDatabases; ++i) {
     const KeyCounts& counts = counts_[static_cast<size_t>(i)];

@@ -26,6 +26,9 @@ class ObjectRows {
   // each may come only once. The caller stores the records of the object's collection.
   absl::Status Add(std::string_view object_key, const Object& object, EngineRowSink sink);
 
+  // For a collection whose records are stored, but which no object owns. A gateway removes them.
+  absl::Status AddDropped(const Collection& collection, EngineRowSink sink);
+
   // Passes on the counts and the format record. Call this after the last object.
   absl::Status Finish(EngineRowSink sink) const;
 

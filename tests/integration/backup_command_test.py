@@ -160,6 +160,15 @@ class Backups(unittest.TestCase):
             self.assertIn("no space is freed while backup 1 can't be read", said)
             self.assertEqual(self.ids(), [1, 2])
 
+    def test_keep_leaves_other_databases(self):
+        other = f"{self.root}/other-database"
+        subprocess.run(nokv("set", "--workdir", other, "key", "value"), check=True,
+                       stdout=subprocess.DEVNULL)
+        self.backup("create", "--workdir", other)
+        for _ in range(2):
+            self.backup("create", *self.sources["embedded"], "--keep", "1")
+        self.assertEqual(self.ids(), [1, 3])
+
     def test_keep_leaves_other_clusters_and_backups_that_are_being_read(self):
         self.backup("create", "--pd-addr", self.empty.pd_address)
         self.backup("create", *self.sources["cluster"])
