@@ -25,6 +25,16 @@ bool IsOnlyForReplicas(std::string_view name) {
 
 bool HasDatabase(uint64_t database) { return database < uint64_t{backend::kDatabases}; }
 
+// True if the command reads keys that it doesn't name.
+bool ReadsByPattern(Words words) {
+  if (!IsWord(words[0], "sort")) return false;
+  for (size_t i = 2; i + 1 < words.size(); ++i) {
+    const bool takes_pattern = IsWord(words[i], "by") || IsWord(words[i], "get");
+    if (takes_pattern && words[i + 1].find('*') != std::string_view::npos) return true;
+  }
+  return false;
+}
+
 // Returns the content that the failure of a command names, or nothing if the failure is ours.
 std::string ContentOfFailure(const absl::Status& status, Words words) {
   const std::string_view message = StdView(status.message());
@@ -76,6 +86,9 @@ absl::Status CommandApplier::ApplyToKeys(Words words, uint64_t database) {
     const std::vector<KeyRole> roles = KeyRolesOf(words, database);
     ASSIGN_OR_RETURN(const std::string what, FindObstacle(roles));
     if (!what.empty()) return LeaveOut(what, roles);
+    if (parts_.skipped.may_have_keys() && ReadsByPattern(words)) {
+      return LeaveOut("results of SORT whose patterns may match keys that are left out", roles);
+    }
     // The command replaces or removes the skipped keys among these.
     for (const KeyRole& role : roles) {
       ASSIGN_OR_RETURN(const auto skipped, parts_.skipped.Find(role.database, role.key));
@@ -84,7 +97,13 @@ absl::Status CommandApplier::ApplyToKeys(Words words, uint64_t database) {
     if (!HasDatabase(database) && !roles.empty()) return absl::OkStatus();
   }
   absl::Status status = RunTranslated(parts_.runner, words);
-  if (status.ok()) return status;
+  const std::vector<std::string_view> differences = parts_.runner.TakeDifferences();
+  if (status.ok()) {
+    for (const std::string_view what : differences) {
+      RETURN_IF_ERROR(KeepDifferent(what, {.database = database, .name = std::string(words[1])}));
+    }
+    return status;
+  }
   const std::string what = ContentOfFailure(status, words);
   return what.empty() ? status : LeaveOut(what, KeyRolesOf(words, database));
 }
@@ -121,17 +140,34 @@ absl::Status CommandApplier::LeaveOut(const std::string& what, const std::vector
   if (roles.empty()) lost.emplace_back();
   if (parts_.refused != nullptr) {
     if (lost.empty()) lost.emplace_back();
-    for (const auto& key : lost) parts_.refused->Add(what, key);
-    return FailedPreconditionError("the source has got content that NoKV doesn't support: {}",
-                                   what);
+    return Refuse(what, lost);
   }
   for (const auto& key : lost) {
     parts_.skipped.Add(what, key);
-    if (said_.size() == Unsupported::kKindsMax || !said_.insert(what).second) continue;
-    const std::string place = key ? fmt::format(", first at \"{}\"", Printable(key->name)) : "";
-    parts_.progress.Say(fmt::format("leaving out {}{}", what, place));
+    SayOnce(what, key);
   }
   return absl::OkStatus();
+}
+
+absl::Status CommandApplier::KeepDifferent(std::string_view what, const Unsupported::Key& key) {
+  const std::optional<Unsupported::Key> named = key;
+  if (parts_.refused != nullptr) return Refuse(what, {&named, 1});
+  parts_.skipped.AddKept(what, key);
+  SayOnce(what, named);
+  return absl::OkStatus();
+}
+
+absl::Status CommandApplier::Refuse(std::string_view what,
+                                    std::span<const std::optional<Unsupported::Key>> keys) {
+  for (const auto& key : keys) parts_.refused->Add(what, key);
+  return FailedPreconditionError("the source has got content that NoKV doesn't support: {}", what);
+}
+
+void CommandApplier::SayOnce(std::string_view what, const std::optional<Unsupported::Key>& key) {
+  if (said_.size() == Unsupported::kKindsMax || said_.contains(what)) return;
+  said_.emplace(what);
+  const std::string place = key ? fmt::format(", first at \"{}\"", Printable(key->name)) : "";
+  parts_.progress.Say(fmt::format("leaving out {}{}", what, place));
 }
 
 absl::StatusOr<bool> CommandApplier::IsClientsWrite(Words words, backend::Keyspace& keyspace,

@@ -10,7 +10,9 @@
 #include "backup/rows/progress.h"
 
 #include <cstdint>
+#include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -39,9 +41,12 @@ class CommandApplier {
   absl::Status Swap(Words words);
   absl::StatusOr<std::string> FindObstacle(const std::vector<KeyRole>& roles);
   absl::Status LeaveOut(const std::string& what, const std::vector<KeyRole>& roles);
+  absl::Status KeepDifferent(std::string_view what, const Unsupported::Key& key);
+  absl::Status Refuse(std::string_view what, std::span<const std::optional<Unsupported::Key>> keys);
+  void SayOnce(std::string_view what, const std::optional<Unsupported::Key>& key);
 
   const Parts parts_;
-  std::set<std::string> said_;  // The kinds of content that the user was told about.
+  std::set<std::string, std::less<>> said_;  // The kinds of content that the user was told about.
 };
 
 }  // namespace nokv::backup

@@ -7,12 +7,12 @@
 namespace nokv::backup {
 
 absl::Status CommandQueue::Add(std::string_view bytes) {
-  constexpr size_t kInputBytesMax = size_t{2} << 30;
   input_.erase(0, popped_offset_ - start_offset_);
   start_offset_ = popped_offset_;
-  if (input_.size() + bytes.size() > kInputBytesMax) {
-    return ResourceExhaustedError("the commands at offset {} are one block of more than 2 GiB",
-                                  start_offset_);
+  if (input_.size() + bytes.size() > bytes_max_) {
+    return absl::AbortedError(
+        AbslView(fmt::format("the commands at offset {} are one block of more than {} bytes",
+                             start_offset_, bytes_max_)));
   }
   input_ += bytes;
   std::vector<std::string_view> words;

@@ -30,9 +30,11 @@ struct CommandRun {
 class CommandQueue {
  public:
   // `offset` is that of the first byte.
-  explicit CommandQueue(uint64_t offset) : start_offset_(offset), parsed_offset_(offset) {}
+  explicit CommandQueue(uint64_t offset, size_t bytes_max = size_t{2} << 30)
+      : bytes_max_(bytes_max), start_offset_(offset), parsed_offset_(offset) {}
 
-  // DataLoss if the bytes are not commands. ResourceExhausted if a block exceeds 2 GiB.
+  // DataLoss if the bytes are not commands. Aborted if a block exceeds `bytes_max`: only a new full
+  // copy gets past it.
   absl::Status Add(std::string_view bytes);
 
   bool has_commands() const { return complete_ > 0; }
@@ -48,8 +50,9 @@ class CommandQueue {
     size_t size = 0;
   };
 
+  const size_t bytes_max_;
   std::string input_;
-  uint64_t start_offset_;  // Of `input_`.
+  uint64_t start_offset_;  // The offset of `input_`.
   uint64_t parsed_offset_;
   uint64_t popped_offset_ = start_offset_;
   resp::Parser parser_;

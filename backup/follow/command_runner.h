@@ -13,6 +13,8 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace nokv::backup {
 
@@ -46,12 +48,18 @@ class CommandRunner {
   // Returns null if the key is absent. InvalidArgument if it has another type.
   absl::StatusOr<const backend::Object*> Find(std::string_view key, backend::ObjectType type);
 
+  // Notes that the command's key stays, but may differ from the source in `what`, a constant.
+  void NoteDifference(std::string_view what) { differences_.push_back(what); }
+
+  std::vector<std::string_view> TakeDifferences() { return std::exchange(differences_, {}); }
+
  private:
   backend::EmbeddedBackend& backend_;
   command::Host host_;
   command::Session session_;
   backend::Keyspace* keyspace_ = nullptr;
   std::string reply_;
+  std::vector<std::string_view> differences_;
 };
 
 }  // namespace nokv::backup

@@ -34,7 +34,7 @@ enum class FollowState : uint8_t {
 
 // How far the target is behind the source.
 struct Lag {
-  uint64_t bytes = 0;  // Of commands.
+  uint64_t bytes = 0;  // Counts the commands that it lacks.
   double seconds = 0;
 };
 

@@ -38,7 +38,7 @@ class FullCopy : private command::ByteSource, private Progress {
   Receiver& receiver_;
   Progress& progress_;
   Piece piece_;
-  std::string_view rest_;  // Of `piece_`.
+  std::string_view rest_;  // The unread part of `piece_`.
   uint64_t read_bytes_ = 0;
   std::string unsized_step_;  // The name of the present step if it lacks its size.
 };

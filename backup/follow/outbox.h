@@ -33,8 +33,8 @@ class OutboxWriter {
 struct OutboxPage {
   std::vector<KeyRange> ranges = {};
   std::vector<std::string> keys = {};  // Sorted, and different from each other.
-  std::vector<uint64_t> numbers = {};  // Of the records.
-  uint64_t offset = 0;                 // Of the last record.
+  std::vector<uint64_t> numbers = {};  // The numbers of the records.
+  uint64_t offset = 0;                 // The offset in the last record.
   bool is_last = true;
 };
 

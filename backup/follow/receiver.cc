@@ -92,8 +92,9 @@ absl::Status Receiver::Connect() {
   RETURN_IF_ERROR(link_->Ask({"REPLCONF", "capa", "eof", "capa", "psync2"}).status());
   RETURN_IF_ERROR(link_->Ask({"REPLCONF", "version", "9.0.0"}).status());
   expected_ = Expected::kReply;
-  if (position_)
+  if (position_) {
     return link_->Send({"PSYNC", position_->id, std::to_string(position_->offset + 1)});
+  }
   if (!options_.follows) RETURN_IF_ERROR(link_->Ask({"REPLCONF", "rdb-only", "1"}).status());
   return link_->Send({"PSYNC", "?", "-1"});
 }

@@ -1,4 +1,4 @@
-// Is a replica to the source: receives its RDB file and its commands into a spool, in the
+// Acts as a replica of the source: receives its RDB file and its commands into a spool, in the
 // background. After a broken connection it asks for the commands from the last byte received.
 //
 // Thread-safety: safe.

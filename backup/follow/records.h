@@ -1,14 +1,15 @@
 // The records that an unfinished copy keeps in a column family of its database. Numbers are
 // varints, and texts have their length before them, unless they are last.
 //
-//   'p'                   -> 01 is_for_cluster offset database id     the position
-//   'c'                   -> source previous_source                   the restore of the cluster
-//   's' database:u64 key  -> what                                     skipped_keys.h
-//   'k' database:u64 key  -> what                                     a key without a part
-//   'u' what              -> nothing                                  skipped content without a key
-//   'o' number:u64        -> offset (key | "" start end)...           outbox.h
+//   'p'                       -> 01 is_for_cluster offset database id     the position
+//   'c'                       -> source previous_source                   the cluster's restore
+//   's' database:u64 key      -> what                                     skipped_keys.h
+//   'k' database:u64 what key -> what                                     a key that lacks a part
+//   'u' what                  -> nothing                                  content without a key
+//   'o' number:u64            -> offset (key | "" start end)...           outbox.h
 //
-// The position exists only after the whole RDB file is stored.
+// The position exists only after the whole RDB file is stored. In a key of 'k', `what` has no
+// length before it, because the value tells it.
 //
 // Thread-safety: pure functions.
 #pragma once

@@ -10,7 +10,7 @@ namespace nokv::backup {
 namespace {
 
 constexpr size_t kRunCommands = 1024;
-constexpr size_t kRunBytesMax = 64 << 20;  // Of computed values. A MULTI block may exceed it.
+constexpr size_t kRunBytesMax = 64 << 20;  // For computed values. A MULTI block may exceed it.
 
 Words WordsOf(const CommandRun& run, const CommandRun::Entry& entry) {
   return Words(run.words).subspan(entry.first_word, entry.words);

@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kShippedBytesMax = 8 << 20;
 
-// Of the changes of one key, keeps the last.
+// Keeps only the last change of each key.
 void KeepLastChanges(std::vector<RowChange>* changes) {
   std::reverse(changes->begin(), changes->end());
   std::stable_sort(changes->begin(), changes->end(),

@@ -12,6 +12,11 @@ std::string SkippedKey(uint64_t database, std::string_view key) {
   return NumberedKey(kSkippedKeySpace, database).append(key, 0, kKeyBytesMax - kSkippedPrefixBytes);
 }
 
+// One key may lack several things, so `what` is a part of the record's key.
+std::string KeptKey(uint64_t database, std::string_view what, std::string_view key) {
+  return NumberedKey(kKeptKeySpace, database).append(what).append(key).substr(0, kKeyBytesMax);
+}
+
 std::unique_ptr<Iterator> RecordsIn(const CopyDatabase& copy, char space) {
   std::unique_ptr<Iterator> records =
       copy.db.NewIterator({.column_family = copy.family, .prefix = std::string(1, space)});
@@ -45,6 +50,10 @@ void SkippedKeys::Add(std::string_view what, const std::optional<Unsupported::Ke
   }
   changes_[SkippedKey(key->database, key->name)] = std::string(what);
   may_have_keys_ = true;
+}
+
+void SkippedKeys::AddKept(std::string_view what, const Unsupported::Key& key) {
+  changes_[KeptKey(key.database, what, key.name)] = std::string(what);
 }
 
 void SkippedKeys::Remove(uint64_t database, std::string_view key) {
@@ -86,7 +95,7 @@ absl::Status SkippedKeys::KeepStoredKeys() {
     ASSIGN_OR_RETURN(const bool is_stored, copy_.db.GetExpiry({}, object_key, &expiry_ms));
     if (!is_stored) continue;
     WriteBatch batch;
-    batch.Set(NumberedKey(kKeptKeySpace, database).append(key), keys->value(), copy_.family);
+    batch.Set(KeptKey(database, keys->value(), key), keys->value(), copy_.family);
     batch.Delete(keys->key(), copy_.family);
     RETURN_IF_ERROR(copy_.db.Write(batch));
   }
@@ -97,8 +106,10 @@ absl::Status SkippedKeys::Report(Unsupported* unsupported) {
   for (const char space : {kSkippedKeySpace, kKeptKeySpace}) {
     const std::unique_ptr<Iterator> keys = RecordsIn(copy_, space);
     for (; keys->Valid(); keys->Next()) {
+      const size_t start =
+          kSkippedPrefixBytes + (space == kKeptKeySpace ? keys->value().size() : 0);
       const Unsupported::Key key{.database = NumberOfKey(keys->key()),
-                                 .name = std::string(keys->key().substr(kSkippedPrefixBytes))};
+                                 .name = std::string(keys->key().substr(start))};
       unsupported->Add(keys->value(), key);
     }
     RETURN_IF_ERROR(keys->status());

@@ -33,12 +33,14 @@ class SkippedKeys {
   absl::StatusOr<std::optional<std::string>> Find(uint64_t database, std::string_view key);
 
   void Add(std::string_view what, const std::optional<Unsupported::Key>& key);
+
+  // Notes a key that the copy has, but without `what`. It is only reported.
+  void AddKept(std::string_view what, const Unsupported::Key& key);
+
   void Remove(uint64_t database, std::string_view key);
 
   // Removes the keys of one database, or of all.
   void Clear(std::optional<uint64_t> database);
-
-  size_t changes() const { return changes_.size(); }
 
   void AddTo(WriteBatch* batch) const;
 

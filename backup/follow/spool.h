@@ -1,4 +1,4 @@
-// Queues what the source has sent until it is applied: in memory, and beyond that in files.
+// Queues the bytes from the source until they are applied: in memory, and beyond that in files.
 //
 // The files take at most half of the free disk space. They mean nothing to a later process.
 //
@@ -19,7 +19,7 @@ namespace nokv::backup {
 
 struct Piece {
   enum class Kind : uint8_t {
-    kBytes,       // Of the RDB file, or of commands.
+    kBytes,       // A part of the RDB file, or of the commands.
     kFileBegins,  // A full copy replaces all data. It is the state of `id` at `offset`.
     kFileEnds,
     kContinues,  // A new connection continues the commands. The source had reached `offset`.

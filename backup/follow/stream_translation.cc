@@ -17,7 +17,11 @@ using types::Stream;
 using types::StreamGroup;
 using types::StreamId;
 
-// What the removal of an entry means for the groups.
+constexpr std::string_view kProducerIds = "the IDs that a stream remembers for XADD IDMP";
+constexpr std::string_view kInexactTrim =
+    "the exact result of a trim with ACKED or DELREF; the stream is kept";
+
+// The effect of an entry's removal on the groups.
 enum class References : uint8_t {
   kKeep,   // It stays pending, as in Redis 7.0.
   kDrop,   // It is no longer pending.
@@ -141,6 +145,30 @@ absl::StatusOr<std::vector<StreamId>> FindTrimmed(Stream& stream, std::span<Stre
   return trimmed;
 }
 
+// Redis ends a trim with MAXLEN and ACKED at the end of one of its nodes, which we don't know. So
+// the result is certain only if no entry stays before a removed one.
+absl::Status CheckTrimByLength(CommandRunner& runner, Stream& stream,
+                               std::span<const StreamId> trimmed) {
+  ASSIGN_OR_RETURN(const std::vector<StreamId> first,
+                   FindTrimmed(stream, {}, {.count = trimmed.size()}));
+  if (first.back() != trimmed.back()) runner.NoteDifference(kInexactTrim);
+  return absl::OkStatus();
+}
+
+// Redis sends "MINID ~" as "MINID =" with the first ID of its first node. With ACKED or DELREF it
+// may have removed later entries too, and its own replicas keep them.
+absl::Status CheckTrimById(CommandRunner& runner, std::string_view key, References references) {
+  ASSIGN_OR_RETURN(Stream stream, OpenStream(runner, key));
+  std::vector<StreamGroup> groups;
+  if (references == References::kAvoid) {
+    ASSIGN_OR_RETURN(groups, GroupsOf(stream));
+  }
+  ASSIGN_OR_RETURN(const std::vector<StreamId> removable,
+                   FindTrimmed(stream, groups, {.count = 1}));
+  if (!removable.empty()) runner.NoteDifference(kInexactTrim);
+  return absl::OkStatus();
+}
+
 // rule = (MAXLEN | MINID) threshold
 absl::Status TrimWithGroups(CommandRunner& runner, std::string_view key, Words rule,
                             References references) {
@@ -164,6 +192,7 @@ absl::Status TrimWithGroups(CommandRunner& runner, std::string_view key, Words r
   ASSIGN_OR_RETURN(std::vector<StreamGroup> groups, GroupsOf(stream));
   ASSIGN_OR_RETURN(const std::vector<StreamId> ids, FindTrimmed(stream, groups, range));
   if (ids.empty()) return absl::OkStatus();
+  if (IsWord(rule[0], "maxlen")) RETURN_IF_ERROR(CheckTrimByLength(runner, stream, ids));
   const StreamId max_deleted_id = stream.state().max_deleted_id;  // Trimming doesn't change it.
   RETURN_IF_ERROR(stream.Remove(ids).status());
   stream.mutable_state().max_deleted_id = max_deleted_id;
@@ -233,6 +262,11 @@ absl::Status TranslateXAckDel(CommandRunner& runner, Words words) {
   return RemoveEntries(runner, words[1], removal);
 }
 
+absl::Status TranslateXIdmpRecord(CommandRunner& runner, Words) {
+  runner.NoteDifference(kProducerIds);
+  return absl::OkStatus();
+}
+
 // XNACK key group (SILENT | FAIL | FATAL) IDS count id... [RETRYCOUNT count] [FORCE]
 // As in an imported file, the released entries go to a consumer with an empty name.
 absl::Status TranslateXNack(CommandRunner& runner, Words words) {
@@ -263,6 +297,8 @@ absl::Status TranslateXNack(CommandRunner& runner, Words words) {
 absl::Status TranslateXAddOrXTrim(CommandRunner& runner, Words words) {
   std::vector<std::string_view> rule;
   References references = References::kKeep;
+  bool may_be_rewritten = false;
+  bool has_producer = false;
   size_t i = 2;
   for (; i < words.size(); ++i) {
     const size_t left = words.size() - 1 - i;
@@ -271,24 +307,30 @@ absl::Status TranslateXAddOrXTrim(CommandRunner& runner, Words words) {
     } else if (left >= 1 && (IsWord(words[i], "maxlen") || IsWord(words[i], "minid"))) {
       const size_t step = left >= 2 && (words[i + 1] == "=" || words[i + 1] == "~") ? 2 : 1;
       rule = {words[i], words[i + step]};
+      may_be_rewritten = step == 2;
       i += step;
-    } else if (left >= 1 && (IsWord(words[i], "limit") || IsWord(words[i], "idmpauto"))) {
+    } else if (left >= 1 && IsWord(words[i], "limit")) {
       ++i;
-    } else if (left >= 2 && IsWord(words[i], "idmp")) {
-      i += 2;
+    } else if (left >= 2 && (IsWord(words[i], "idmp") || IsWord(words[i], "idmpauto"))) {
+      has_producer = true;
+      i += IsWord(words[i], "idmp") ? 2U : 1U;
     } else if (!IsWord(words[i], "nomkstream")) {
       break;
     }
   }
   // The master has replaced the * by an ID, unless IDMP has found a duplicate and added nothing.
   if (i < words.size() && words[i] == "*") return absl::OkStatus();
+  if (has_producer) runner.NoteDifference(kProducerIds);
   std::vector<std::string_view> plain = {words[0], words[1]};
   const bool is_plain = references == References::kKeep || rule.empty();
   if (is_plain) plain.insert(plain.end(), rule.begin(), rule.end());
   const Words rest = words.subspan(i);
   plain.insert(plain.end(), rest.begin(), rest.end());
   if (is_plain || plain.size() > 2) RETURN_IF_ERROR(runner.Run(plain));
-  return is_plain ? absl::OkStatus() : TrimWithGroups(runner, words[1], rule, references);
+  if (is_plain) return absl::OkStatus();
+  RETURN_IF_ERROR(TrimWithGroups(runner, words[1], rule, references));
+  if (!may_be_rewritten || !IsWord(rule[0], "minid")) return absl::OkStatus();
+  return CheckTrimById(runner, words[1], references);
 }
 
 // XCLAIM key group consumer 0 id TIME time RETRYCOUNT count FORCE JUSTID LASTID id

@@ -113,7 +113,7 @@ class ScriptedConnection final : public Connection {
 
 struct MemoryCluster {
   std::map<std::string, std::string> rows;
-  std::string source;  // Of the unfinished restore.
+  std::string source;  // Names the unfinished restore.
   bool is_copied = false;
 };
 

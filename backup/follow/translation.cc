@@ -214,11 +214,11 @@ constexpr Translation kTranslations[] = {
     {"setex", 4, RunAtRealTime},
     {"xackdel", 3, TranslateXAckDel},
     {"xadd", 3, TranslateXAddOrXTrim},
-    {"xcfgset", 2, ChangeNothing},  // This and XIDMPRECORD only serve XADD IDMP.
+    {"xcfgset", 2, ChangeNothing},  // Its settings only serve XADD IDMP, which is reported.
     {"xclaim", 6, TranslateXClaim},
     {"xdelex", 3, TranslateXDelEx},
     {"xgroup", 2, RunAtRealTime},
-    {"xidmprecord", 2, ChangeNothing},
+    {"xidmprecord", 2, TranslateXIdmpRecord},
     {"xnack", 7, TranslateXNack},
     {"xtrim", 3, TranslateXAddOrXTrim},
     {"zinterstore", 3, TranslateAggregate},

@@ -14,10 +14,11 @@
 namespace nokv::backup {
 
 // Unimplemented describes a result that NoKV can't hold. InvalidArgument has the text of an error
-// reply. After either, the command's keys may be half changed.
+// reply. After either, the command's keys may be half changed. After OK, the runner may have
+// differences.
 absl::Status RunTranslated(CommandRunner& runner, Words words);
 
-// What a command does with one of its keys.
+// The effect of a command on one of its keys.
 struct KeyRole {
   uint64_t database = 0;
   std::string_view key = {};
@@ -34,6 +35,7 @@ absl::Status TranslateXAckDel(CommandRunner& runner, Words words);
 absl::Status TranslateXAddOrXTrim(CommandRunner& runner, Words words);
 absl::Status TranslateXClaim(CommandRunner& runner, Words words);
 absl::Status TranslateXDelEx(CommandRunner& runner, Words words);
+absl::Status TranslateXIdmpRecord(CommandRunner& runner, Words words);
 absl::Status TranslateXNack(CommandRunner& runner, Words words);
 
 inline absl::Status SyntaxFailure() { return InvalidArgumentError("{}", command::kSyntaxError); }

@@ -82,7 +82,8 @@ absl::Status ReportUnsupported(const ImportWords& words, const Unsupported& unsu
                                const absl::Status& status) {
   if (unsupported.count() == 0) return status;
   if (words.skips_unsupported) {
-    if (words.json || !status.ok()) return status;
+    // With --from, content is named only for a finished target, which may still lack late writes.
+    if (words.json || (!status.ok() && words.from.empty())) return status;
     const std::string lines = UnsupportedLines(unsupported, "  ");
     std::fflush(stdout);
     std::fputs(fmt::format("left out, because NoKV doesn't support it:{}\n", lines).c_str(),

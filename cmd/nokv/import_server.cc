@@ -137,8 +137,30 @@ std::string_view WarningFor(const ImportFlags& flags, const backup::FollowResult
     return "the source was not asked, so the copy lacks all writes since the last connection";
   }
   if (!result.source_was_written) return {};
-  return "the source was still being written, so the copy lacks its later writes; to get all, stop "
-         "the writes and import again into an empty target";
+  return "the source was still being written, so the copy lacks its later writes";
+}
+
+void PrintFollowResult(const ImportFlags& flags, const backup::FollowResult& result,
+                       const backup::Unsupported& unsupported) {
+  const std::string_view warning = WarningFor(flags, result);
+  if (flags.json) {
+    nlohmann::ordered_json line = {{"state", warning.empty() ? "complete" : "finished_early"},
+                                   {"keys", result.keys},
+                                   {"offset", result.offset}};
+    if (!warning.empty()) line["warning"] = warning;
+    PutUnsupported(line, unsupported);
+    return PrintLine(JsonText(line, -1));
+  }
+  std::string text = fmt::format("imported {} into {}", Counted(result.keys, "key", "keys"),
+                                 flags.pd_address.empty() ? flags.workdir : "the cluster");
+  if (flags.follows && warning.empty()) {
+    text += unsupported.count() == 0
+                ? "; the copy is complete, so you can switch over"
+                : "; the copy lacks only the content below, so check it and switch over";
+  }
+  PrintLine(text);
+  std::fflush(stdout);
+  if (flags.finishes) std::fputs(fmt::format("WARNING: {}\n", warning).c_str(), stderr);
 }
 
 }  // namespace
@@ -148,23 +170,11 @@ absl::Status ImportFromServer(const ImportFlags& flags, backup::Unsupported* uns
     return InvalidArgumentError("--start-over would delete the copy that --finish needs");
   }
   ASSIGN_OR_RETURN(const backup::FollowResult result, CopyWithProgress(flags, unsupported));
-  const std::string_view warning = WarningFor(flags, result);
-  if (flags.json) {
-    nlohmann::ordered_json line = {{"state", warning.empty() ? "complete" : "finished_early"},
-                                   {"keys", result.keys},
-                                   {"offset", result.offset}};
-    if (!warning.empty()) line["warning"] = warning;
-    PutUnsupported(line, *unsupported);
-    PrintLine(JsonText(line, -1));
-    return absl::OkStatus();
-  }
-  std::string text = fmt::format("imported {} into {}", Counted(result.keys, "key", "keys"),
-                                 flags.pd_address.empty() ? flags.workdir : "the cluster");
-  if (flags.follows && warning.empty()) text += "; the copy is complete, so you can switch over";
-  PrintLine(text);
-  std::fflush(stdout);
-  if (!warning.empty()) std::fputs(fmt::format("WARNING: {}\n", warning).c_str(), stderr);
-  return absl::OkStatus();
+  PrintFollowResult(flags, result, *unsupported);
+  if (!result.source_was_written) return absl::OkStatus();
+  return WithHint(DataLossError("{}", WarningFor(flags, result)),
+                  "the target is open; to get all writes, stop them and import again into an empty "
+                  "target");
 }
 
 }  // namespace nokv::cli

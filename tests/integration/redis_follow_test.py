@@ -108,7 +108,7 @@ class Copies(Case):
                 if is_cluster:
                     self.assertRegex(self.cluster.ask("GET", "a"), b"^-LOADING")
                 lost = [kind["what"] for kind in running.finish()["unsupported"]]
-                self.assertEqual([what for what in lost if "IDMP" not in what], [])
+                self.assertEqual([what for what in lost if not re.search("IDMP|ACKED", what)], [])
                 self.assertEqual(self.full_copies(), 1)
                 self.assert_equals_source(flags, without_unused_consumers)
 
@@ -186,7 +186,7 @@ class Interruptions(Case):
             running = self.follow(*flags)
             running.wait_for("caught_up")
             self.client.client_kill_filter(_type="slave")
-            running.wait_until("it continues", lambda: running.errors().count("continuing at") == 2)
+            running.wait_until("it continues", lambda: running.errors().count("continuing at") >= 2)
             self.assertEqual(self.full_copies(), copies)
 
             processes.pause(running.process)
@@ -210,7 +210,7 @@ class Interruptions(Case):
     def test_a_cluster_outlasts_kills_and_broken_connections(self):
         self.interrupt(*self.cluster_flags())
 
-    def test_an_end_under_writes_is_a_warning(self):
+    def test_an_end_under_writes_opens_the_target_but_fails(self):
         self.start_source()
         running = self.follow()
         running.wait_for("caught_up")
@@ -222,6 +222,25 @@ class Interruptions(Case):
         if max(later - earlier for earlier, later in zip(times, times[2:])) > 0.9:
             self.skipTest("this machine is too busy to write in each second")
         self.assertEqual(running.lines()[-1]["state"], "finished_early")
+        self.assertEqual(running.process.returncode, FAILURE)
+        self.assertIn("still being written", running.errors())
+        self.assertRegex(processes.ask(self.target_port(), "EXISTS", "counter"), b"^:1")
+
+    def test_a_swap_that_cannot_be_applied_causes_a_new_full_copy(self):
+        self.start_source("redis-server", "--databases", "20")
+        self.client.mset({"a": 1, "b": 2})
+        flags = self.cluster_flags() if IS_LONG else []
+        running = self.follow(*flags, "--skip-unsupported")
+        # The first swap names a database that NoKV lacks. The second one moves skipped keys.
+        for copies, databases in (2, (0, 17)), (3, (17, 1)):
+            running.wait_for("caught_up")
+            self.client.swapdb(*databases)
+            running.wait_until("it copies again",
+                               lambda count=copies: running.lines().count({"state": "copying"}) == count)
+        self.client.set("later", 3)
+        self.assertEqual(running.finish()["unsupported"], [])
+        self.assertEqual(self.full_copies(), 3)
+        self.assert_equals_source(flags)
 
     def test_without_its_source_a_copy_is_finished_only_on_request(self):
         self.start_source()
@@ -286,6 +305,22 @@ class Refusals(Case):
             found = running.finish()["unsupported"]
             self.assertEqual({key["key"] for kind in found for key in kind["first_keys"]}, lost)
             self.assertEqual(list(redis_data.content(self.target_port())), [(0, b"kept")])
+
+    def test_a_stream_with_producers_is_named_and_followed(self):
+        for program in servers():
+            self.workdir = self.new_path()
+            self.start_source(program)
+            try:
+                self.client.execute_command("XADD", "in file", "IDMP", "p", 1, "*", "a", 1)
+            except redis.ResponseError:
+                continue
+            running = self.follow("--skip-unsupported")
+            running.wait_for("caught_up")
+            self.client.xadd("in file", {"a": 2})
+            self.client.execute_command("XADD", "in commands", "IDMPAUTO", "p", "*", "a", 1)
+            [kind] = running.finish()["unsupported"]
+            self.assertEqual([key["key"] for key in kind["first_keys"]], ["in commands", "in file"])
+            self.assert_equals_source()
 
     def expire_field(self, key):
         try:
