@@ -37,8 +37,8 @@ RegionPlan PlanRegions(const std::vector<Span>& spans, const ClusterShape& shape
   target_bytes = std::max(target_bytes, total_bytes / RestoreState::kBordersMax + 1);
 
   RegionPlan plan;
-  uint64_t before_bytes = 0;  // Of all spans before this one.
-  uint64_t region_bytes = 0;  // Of those since the last border.
+  uint64_t before_bytes = 0;  // The size of all spans before this one.
+  uint64_t region_bytes = 0;  // The size of those since the last border.
   for (const Span& span : spans) {
     const bool is_full =
         region_bytes >= target_bytes ||

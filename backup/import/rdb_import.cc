@@ -126,7 +126,7 @@ class RdbImport {
   backend::ObjectRows objects_;
   command::ValuePart part_;
   std::string object_key_;
-  uint64_t unreported_bytes_ = 0;  // Of records.
+  uint64_t unreported_bytes_ = 0;  // Bytes of records.
   uint64_t unsupported_count_ = 0;
   ImportReport report_;
 };

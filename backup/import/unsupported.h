@@ -38,7 +38,7 @@ class Unsupported {
   // `what` is for people, such as "hash fields with their own expiry".
   void Add(std::string_view what, const std::optional<Key>& key);
 
-  uint64_t count() const { return count_; }  // Of all kinds.
+  uint64_t count() const { return count_; }  // The sum over all kinds.
 
   const std::map<std::string, Kind, std::less<>>& kinds() const { return kinds_; }
 

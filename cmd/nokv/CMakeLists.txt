@@ -5,12 +5,12 @@ pkg_check_modules(CPP_HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
 
 # Code that needs no database, and has its own tests.
 nokv_library(cli_text
-  SOURCES expvar.cc layout.cc progress_meter.cc text.cc
+  SOURCES expvar.cc layout.cc transfer/progress_meter.cc text.cc
   DEPS nokv::base nlohmann_json::nlohmann_json
   PRIVATE_DEPS PkgConfig::CPP_HTTPLIB)
 
 nokv_test(nokv_cli_test
-  SOURCES expvar_test.cc layout_test.cc progress_meter_test.cc text_test.cc
+  SOURCES expvar_test.cc layout_test.cc transfer/progress_meter_test.cc text_test.cc
   DEPS nokv::cli_text)
 
 if(NOT TARGET nokv::engine)
@@ -18,26 +18,25 @@ if(NOT TARGET nokv::engine)
 endif()
 
 nokv_binary(nokv
-  SOURCES backup.cc checkpoint.cc command.cc compact.cc del.cc get.cc hot.cc hot_text.cc main.cc
-    manifest.cc progress_line.cc redis_keys.cc scan.cc set.cc stats.cc verify.cc vlog.cc
-  DEPS nokv::backup_rows nokv::daemon nokv::directory_owner nokv::engine nokv::gateway_backend nokv::vfs
-       nokv::cli_text CLI11::CLI11 absl::strings absl::synchronization)
-target_sources(nokv PRIVATE
-  backup_counted_files.cc backup_create.cc backup_directory.cc backup_restore.cc copy_source.cc)
-target_link_libraries(nokv PRIVATE nokv::backup_archive nokv::backup_embedded nokv::online_copy)
-target_sources(nokv PRIVATE import.cc import_file.cc import_input.cc import_server.cc)
-target_link_libraries(nokv PRIVATE
-  nokv::backup_follow nokv::backup_import nokv::config PkgConfig::XXHASH)
+  SOURCES command.cc compact.cc del.cc get.cc hot.cc hot_text.cc main.cc manifest.cc redis_keys.cc
+    scan.cc set.cc stats.cc verify.cc vlog.cc
+    transfer/backup.cc transfer/backup_counted_files.cc transfer/backup_create.cc
+    transfer/backup_directory.cc transfer/backup_restore.cc transfer/checkpoint.cc
+    transfer/copy_source.cc transfer/import.cc transfer/import_file.cc transfer/import_input.cc
+    transfer/import_server.cc transfer/progress_line.cc
+  DEPS nokv::backup_archive nokv::backup_embedded nokv::backup_follow nokv::backup_import
+    nokv::cli_text nokv::config nokv::daemon nokv::directory_owner nokv::engine
+    nokv::gateway_backend nokv::online_copy nokv::vfs
+    CLI11::CLI11 PkgConfig::XXHASH absl::strings absl::synchronization)
 if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   target_sources(nokv PRIVATE balance_text.cc cluster.cc cluster_flags.cc hot_cluster.cc kv.cc
     mvcc.cc pd.cc pd_call.cc pd_member.cc pd_member_text.cc region.cc region_balance.cc region_borders.cc
     region_compare.cc region_recover.cc region_routes.cc region_text.cc regions.cc serve.cc
-    status.cc status_text.cc store.cc store_text.cc txn.cc)
+    status.cc status_text.cc store.cc store_text.cc txn.cc
+    transfer/backup_cluster.cc transfer/cluster_target.cc)
   target_link_libraries(nokv PRIVATE
-    nokv::client_grpc nokv::config nokv::placement nokv::serve nokv::store
+    nokv::backup_cluster nokv::client_grpc nokv::placement nokv::serve nokv::store
     nokv::store_rpc spdlog::spdlog)
-  target_sources(nokv PRIVATE backup_cluster.cc cluster_target.cc)
-  target_link_libraries(nokv PRIVATE nokv::backup_cluster)
   nokv_test(nokv_status_test
     SOURCES balance_text.cc balance_text_test.cc hot_text.cc hot_text_test.cc region_text.cc
             region_text_test.cc status_text.cc status_text_test.cc store_text.cc store_text_test.cc
@@ -53,7 +52,8 @@ if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
     add_dependencies(nokv_pd_test nokv)
   endif()
 else()
-  target_sources(nokv PRIVATE backup_no_cluster.cc no_cluster.cc no_cluster_target.cc)
+  target_sources(nokv PRIVATE
+    no_cluster.cc transfer/backup_no_cluster.cc transfer/no_cluster_target.cc)
 endif()
 target_compile_definitions(nokv PRIVATE NOKV_VERSION="${PROJECT_VERSION}")
 if(NOT NOKV_SANITIZE)  # Sanitizers have their own allocator.

@@ -3,7 +3,7 @@
 #include "cmd/daemon/flags.h"
 #include "cmd/daemon/process_setup.h"
 #include "cmd/nokv/command.h"
-#include "cmd/nokv/import.h"
+#include "cmd/nokv/transfer/import.h"
 
 #include <CLI/CLI.hpp>
 #include <absl/synchronization/mutex.h>

@@ -214,7 +214,7 @@ inline bool IsUndetermined(const absl::Status& status) {
   return status.code() == absl::StatusCode::kUnknown;
 }
 
-// Whether `status` means that the cluster is closed, because a restore or an import is not complete.
+// Whether `status` means that the cluster is closed until a restore or an import is complete.
 bool IsBeingRestored(const absl::Status& status);
 
 class Client {

@@ -47,7 +47,7 @@ PartRef StoreFuzzed(PartWriter& writer, std::string_view content) {
   return ref;
 }
 
-// Whatever the files have, a scan and the spans are in order or fail.
+// With any files, a scan and the spans are in order or fail.
 void ReadFuzzed(const PartFiles& parts, std::vector<PartRef> pages) {
   ArchivedRows rows(parts, {.pages = std::move(pages)});
   HashSet checked;

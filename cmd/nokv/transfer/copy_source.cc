@@ -1,4 +1,4 @@
-#include "cmd/nokv/copy_source.h"
+#include "cmd/nokv/transfer/copy_source.h"
 
 #include "cmd/nokv/command.h"
 #include "cmd/online_copy/checkpoint_socket.h"

@@ -1,4 +1,4 @@
-#include "cmd/nokv/backup_counted_files.h"
+#include "cmd/nokv/transfer/backup_counted_files.h"
 
 #include <utility>
 

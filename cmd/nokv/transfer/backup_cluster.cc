@@ -1,7 +1,7 @@
 // Connects `nokv backup` to a cluster.
-#include "cmd/nokv/backup.h"
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/pd_call.h"
+#include "cmd/nokv/transfer/backup.h"
 #include "cmd/serve/thread_priority.h"
 #include "engine/base/clock.h"
 

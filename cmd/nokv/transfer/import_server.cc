@@ -1,10 +1,10 @@
 // `nokv import --from`: copies a running Redis, and shows how far the copy is behind it.
 #include "backup/follow/follower.h"
-#include "cmd/nokv/cluster_target.h"
-#include "cmd/nokv/import.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/progress_line.h"
 #include "cmd/nokv/text.h"
+#include "cmd/nokv/transfer/cluster_target.h"
+#include "cmd/nokv/transfer/import.h"
+#include "cmd/nokv/transfer/progress_line.h"
 #include "engine/base/random.h"
 
 #include <nlohmann/json.hpp>

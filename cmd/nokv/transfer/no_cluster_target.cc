@@ -1,5 +1,5 @@
 // cluster_target.h in a build without cluster support.
-#include "cmd/nokv/cluster_target.h"
+#include "cmd/nokv/transfer/cluster_target.h"
 
 namespace nokv::cli {
 namespace {

@@ -1,9 +1,9 @@
-#include "cmd/nokv/progress_line.h"
+#include "cmd/nokv/transfer/progress_line.h"
 
 #include "cmd/daemon/flags.h"
 #include "cmd/daemon/signals.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/progress_meter.h"
+#include "cmd/nokv/transfer/progress_meter.h"
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
 

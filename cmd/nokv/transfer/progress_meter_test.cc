@@ -1,4 +1,4 @@
-#include "cmd/nokv/progress_meter.h"
+#include "cmd/nokv/transfer/progress_meter.h"
 
 #include <catch2/catch.hpp>
 

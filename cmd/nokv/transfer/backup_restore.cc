@@ -6,10 +6,10 @@
 #include "backup/embedded/embedded_rows.h"
 #include "backup/embedded/new_directory.h"
 #include "backup/embedded/stored_backup.h"
-#include "cmd/nokv/backup.h"
-#include "cmd/nokv/backup_counted_files.h"
-#include "cmd/nokv/cluster_target.h"
 #include "cmd/nokv/layout.h"
+#include "cmd/nokv/transfer/backup.h"
+#include "cmd/nokv/transfer/backup_counted_files.h"
+#include "cmd/nokv/transfer/cluster_target.h"
 
 #include <nlohmann/json.hpp>
 

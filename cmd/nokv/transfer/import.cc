@@ -1,10 +1,10 @@
 // `nokv import`: its flags, and the report of unsupported content.
-#include "cmd/nokv/import.h"
+#include "cmd/nokv/transfer/import.h"
 
 #include "cmd/config/topology.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/progress_line.h"
 #include "cmd/nokv/text.h"
+#include "cmd/nokv/transfer/progress_line.h"
 #include "engine/vfs/file_system.h"
 
 #include <CLI/CLI.hpp>

@@ -1,7 +1,7 @@
 // `nokv backup`: the flags of its subcommands.
-#include "cmd/nokv/backup.h"
+#include "cmd/nokv/transfer/backup.h"
 
-#include "cmd/nokv/progress_line.h"
+#include "cmd/nokv/transfer/progress_line.h"
 
 #include <CLI/CLI.hpp>
 

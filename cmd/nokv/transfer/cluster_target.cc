@@ -1,4 +1,4 @@
-#include "cmd/nokv/cluster_target.h"
+#include "cmd/nokv/transfer/cluster_target.h"
 
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/text.h"

@@ -1,5 +1,5 @@
 // Replaces backup_cluster.cc in builds without cluster support.
-#include "cmd/nokv/backup.h"
+#include "cmd/nokv/transfer/backup.h"
 
 namespace nokv::cli {
 namespace {

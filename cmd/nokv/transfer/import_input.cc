@@ -1,4 +1,4 @@
-#include "cmd/nokv/import_input.h"
+#include "cmd/nokv/transfer/import_input.h"
 
 #include "cmd/nokv/command.h"
 
