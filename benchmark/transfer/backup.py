@@ -67,12 +67,12 @@ def is_in_few_ranges(number: int) -> bool:
 
 
 class Cluster:
-    def __init__(self, options: argparse.Namespace, folder: str) -> None:
+    def __init__(self, options: argparse.Namespace, folder: str, stores: int = STORES) -> None:
         os.makedirs(folder)
         self.options = options
         self.folder = folder
         self.processes = Processes(folder)
-        self.gateway_port, *ports = free_ports(2 + STORES)
+        self.gateway_port, *ports = free_ports(2 + stores)
         self.pd, *self.stores = (f"127.0.0.1:{port}" for port in ports)
 
     def command(self, program: str, *words: object) -> list[str]:
@@ -97,7 +97,7 @@ class Cluster:
             start(f"store-{number}", self.command("nokv", "serve", "--addr", address,
                                                   "--workdir", f"{self.folder}/store-{number}"))
         start("gateway", self.command("nokv-redis", "--addr", f"127.0.0.1:{self.gateway_port}"))
-        await_true("the cluster has three replicas", self.is_ready, self.processes)
+        await_true("the cluster has all its replicas", self.is_ready, self.processes)
 
     def is_ready(self) -> bool:
         listed = subprocess.run(self.command("nokv", "region", "list", "--json"), text=True,
@@ -106,7 +106,7 @@ class Cluster:
                   for replica in region["replicas"]]
         size = subprocess.run(["redis-cli", "-p", str(self.gateway_port), "DBSIZE"], text=True,
                               capture_output=True, check=False).stdout
-        return states == ["voter"] * STORES and size.strip() == "0"
+        return states == ["voter"] * len(self.stores) and size.strip() == "0"
 
     def pipe(self, numbers: Iterable[int], seed: int) -> Run:
         """Sets these keys. Their values are hex digits, so they compress to half of their size."""
