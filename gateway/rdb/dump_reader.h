@@ -23,7 +23,7 @@ enum class DumpError : uint8_t {
 
 class DumpReader {
  public:
-  // The unpacked value may need about `bytes_max` of memory.
+  // Unpacking and storing the value may need about `bytes_max` of memory.
   DumpReader(std::string_view dump, size_t bytes_max);
 
   DumpReader(const DumpReader&) = delete;
@@ -39,7 +39,7 @@ class DumpReader {
   const ValuePart& value() const { return value_; }
 
  private:
-  std::optional<DumpError> Read();
+  std::optional<DumpError> Read(size_t bytes_max);
 
   const std::optional<DumpContent> content_;
   RdbInput input_;

@@ -185,6 +185,9 @@ void RdbInput::Unpack(OpenRdbString* text, size_t bytes, std::string* out) {
 void RdbInput::AppendString(std::string* out) {
   OpenRdbString text = BeginString();
   if (text.size > kWholeRdbStringBytesMax) return Refuse("a string claims more than 1 GiB");
+  if (ok() && text.packed_left > 0 && out->size() + text.size > unpacked_bytes_max_) {
+    return Fail(ResourceExhaustedError("a compressed string has {} bytes", text.size));
+  }
   Continue(&text, SIZE_MAX, out);
 }
 

@@ -75,6 +75,9 @@ class RdbInput {
   // Appends a whole string, which may have up to 1 GiB.
   void AppendString(std::string* out);
 
+  // AppendString() then fails with ResourceExhausted instead of unpacking `out` beyond `bytes`.
+  void set_unpacked_bytes_max(size_t bytes) { unpacked_bytes_max_ = bytes; }
+
   void ReadString(std::string* out) {
     out->clear();
     AppendString(out);
@@ -101,6 +104,7 @@ class RdbInput {
   const char* end_ = nullptr;
   uint64_t start_offset_ = 0;
   uint64_t start_checksum_ = 0;  // Covers the bytes before `start_`.
+  size_t unpacked_bytes_max_ = SIZE_MAX;
   absl::Status status_;
   bool is_damaged_ = false;
   bool is_truncated_ = false;

@@ -381,5 +381,30 @@ TEST_CASE("a long compressed string comes in parts, which may be left unread", "
   CHECK(DumpReader(DumpWith('\0' + value), kPartBytes).error() == DumpError::kTooLarge);
 }
 
+TEST_CASE("a compressed element is refused before it is unpacked beyond the limit", "[rdb]") {
+  std::string plain;
+  const std::string value = LongPackedValue(&plain);
+  RdbInput input(value);
+  input.set_unpacked_bytes_max(plain.size() - 1);
+  std::string unpacked;
+  input.AppendString(&unpacked);
+  CHECK(unpacked.empty());
+  CHECK(DumpReader(DumpWith("\1\1" + value), plain.size()).error() == DumpError::kTooLarge);
+  CHECK_FALSE(DumpReader(DumpWith("\1\1" + value), 4 * plain.size()).error());
+}
+
+TEST_CASE("the limit of a dump counts the memory that storing its elements needs", "[rdb]") {
+  const auto [command, fitting_bytes] = GENERATE(table<std::string, size_t>(
+      {{"RPUSH", 300'000}, {"SADD", 900'000}, {"HSET", 900'000}, {"ZADD", 1'300'000}}));
+  Client client;
+  for (int i = 0; i < 1000; ++i)
+    client({command, "k", command == "SADD" ? "0" : std::to_string(i), std::to_string(i)});
+  const std::string reply = client({"DUMP", "k"});
+  const size_t start = reply.find('\n') + 1;
+  const std::string dump = reply.substr(start, reply.size() - start - 2);
+  CHECK_FALSE(DumpReader(dump, fitting_bytes).error());
+  CHECK(DumpReader(dump, fitting_bytes * 3 / 4).error() == DumpError::kTooLarge);
+}
+
 }  // namespace
 }  // namespace nokv::command

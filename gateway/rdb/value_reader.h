@@ -52,6 +52,10 @@ class ValueReader {
 
   backend::ObjectType type() const { return layout_.type; }
 
+  static backend::ObjectType TypeOf(uint8_t type, RdbDialect dialect) {
+    return LayoutOf(type, dialect).type;
+  }
+
   bool is_done() const { return is_done_; }
 
   // The views are valid until the next call of either function. Only the last part can be empty.

@@ -5,6 +5,8 @@ to limit the memory.
 Usage: redis_memory_limit_test.py PROGRAMS [unittest arguments]
 """
 
+import struct
+
 import cluster_case
 import gateway_case
 import memory_group
@@ -17,6 +19,20 @@ REPLY_SECONDS = 300  # On a cluster, the APPEND writes 256 MiB to each of three 
 
 TOO_LONG = b"-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n"
 BAD_OFFSET = b"-ERR bit offset is not an integer or out of range\r\n"
+
+
+def dump_of(value):
+    table = list(range(256))
+    for _ in range(8):
+        table = [crc >> 1 ^ (0x95ac9329ac4bc9b5 if crc & 1 else 0) for crc in table]
+    data, crc = value + b"\x0a\0", 0
+    for byte in data:
+        crc = table[(crc ^ byte) & 255] ^ crc >> 8
+    return data + struct.pack("<Q", crc)
+
+
+def length(number):
+    return b"\x80" + struct.pack(">I", number)
 
 
 class Limits:
@@ -42,7 +58,7 @@ class Limits:
         client = self.connect()
         self.assertEqual(client.ask("SET", "kept", "yes"), b"+OK\r\n")
         for check in (self.check_long_arguments, self.check_growing_strings, self.check_scripts,
-                      self.check_largest_values, self.check_request_above_the_memory):
+                      self.check_dumps, self.check_largest_values, self.check_request_above_the_memory):
             check()
             self.assertTrue(self.gateway.runs(), f"{check.__name__}\n{self.gateway.end_of_log()}")
             self.assertEqual(client.ask("GET", "kept"), b"$3\r\nyes\r\n")
@@ -71,6 +87,15 @@ class Limits:
     def check_scripts(self):
         script = "return redis.call('SET', KEYS[1], string.rep(string.rep('x', 2^20), 513))"
         self.assertRegex(self.connect().ask("EVAL", script, 1, "refused"), b"^-(OOM|ERR) .*memory")
+
+    def check_dumps(self):
+        """A set with many members, and a list with one compressed element."""
+        members = b"".join(b"\3" + number.to_bytes(3, "big") for number in range(1_000_000))
+        repeats = MEMORY_BYTES // 264
+        packed = b"\0x" + b"\xe0\xff\0" * repeats
+        for value in (b"\2" + length(1_000_000) + members,
+                      b"\1\1\xc3" + length(len(packed)) + length(1 + 264 * repeats) + packed):
+            self.assertRegex(self.connect().ask("RESTORE", "refused", 0, dump_of(value)), b"^-OOM ")
 
     def check_largest_values(self):
         client, part = self.connect(), b"x" * (MEMORY_BYTES // 4)
