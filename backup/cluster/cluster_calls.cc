@@ -36,7 +36,12 @@ absl::StatusOr<uint64_t> ClusterCalls::GetClusterId() const {
       Call(&pd::PdClient::GetRegionByKey, pd::v1::GetRegionByKeyRequest(), kBriefTroubleTimeMax);
   if (response.ok()) return response->cluster_id();
   const absl::Status& failure = response.status();
-  if (!absl::IsUnavailable(failure) && !absl::IsUnimplemented(failure)) return failure;
+  if (absl::IsUnimplemented(failure)) {
+    return UnavailableError(
+        "no PD can be reached: the server at this address is not a PD; it may be a store\n"
+        "correct the address (--pd-addr)");
+  }
+  if (!absl::IsUnavailable(failure)) return failure;
   const std::string_view message = StdView(failure.message());
   return UnavailableError("no PD can be reached: {}\nstart PD, or correct its address (--pd-addr)",
                           message.substr(0, message.find('\n')));

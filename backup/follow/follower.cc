@@ -14,8 +14,8 @@ namespace {
 
 // The target has caught up if it has all that the source had this long ago. It is behind again
 // only above the second number, so that the state doesn't flicker.
-constexpr double kCaughtUpSeconds = 2;
-constexpr double kBehindSeconds = 5;
+constexpr double kCaughtUpSeconds = 1;
+constexpr double kBehindSeconds = 1.5;
 constexpr uint64_t kShowPeriodNanos = 100'000'000;
 // Before the end, the source is watched for writes for this long.
 constexpr uint64_t kQuietNanos = 1'000'000'000;
@@ -229,10 +229,7 @@ absl::Status Follower::AwaitShipper(uint64_t offset) {
     const absl::Status signal = progress_.Advance(0);
     if (!ending_) RETURN_IF_ERROR(signal);
     const uint64_t shipped = shipper_->shipped_offset().value_or(offset);
-    if (ending_ && shipped < offset) {
-      const double seconds = static_cast<double>(now_nanos() - ending_->asked_nanos) / 1e9;
-      Show(FollowState::kFinishing, Lag{.bytes = offset - shipped, .seconds = seconds});
-    }
+    if (ending_ && shipped < offset) Show(FollowState::kFinishing, Lag{.bytes = offset - shipped});
     Pause(options_);
   }
 }

@@ -149,6 +149,23 @@ TEST_CASE("only the source lets keys expire", "[follow]") {
   REQUIRE(copy.Get("other") == "absent");
 }
 
+TEST_CASE("a copy with a growing lag soon counts as behind", "[follow]") {
+  Import copy;
+  std::optional<double> lag_seconds;  // The last one that was shown as caught up.
+  const auto show = [&](FollowState state, const std::optional<Lag>& lag) {
+    if (state == FollowState::kCaughtUp) {
+      lag_seconds = lag.value_or(Lag()).seconds;
+      copy.redis.unsent_bytes = 1000;
+    } else if (lag_seconds) {
+      copy.redis.unsent_bytes = 0;
+      copy.is_cancelled = true;
+    }
+  };
+  REQUIRE_OK(copy.Run([&](FollowOptions& options) { options.show = show; }).status());
+  CHECK(lag_seconds.value_or(0) > 0.5);
+  CHECK(lag_seconds.value_or(0) < 1.5);
+}
+
 TEST_CASE("writes after the signal are reported, but expiries are not", "[follow]") {
   const auto [line, is_write] = GENERATE(table<std::string, bool>(
       {{"INCR a", true}, {"DEL base", true}, {"DEL old", false}, {"PING", false}}));

@@ -39,6 +39,7 @@ struct ScriptedRedis {
   // Each full copy is this file, with the key "base", at offset 0.
   std::string file = std::string("REDIS0010\0\4base\0011\xff", 18) + std::string(8, '\0');
   std::string commands;
+  size_t unsent_bytes = 0;  // INFO counts them, but they never arrive.
   bool is_diskless = true;
   bool has_backlog = true;
   bool is_reachable = true;
@@ -60,7 +61,7 @@ class ScriptedConnection final : public Connection {
     if (words[0] == "INFO") {
       resp::Writer(&output_, resp::Protocol::kResp2)
           .Bulk(fmt::format("#\r\nmaster_replid:{}\r\nmaster_repl_offset:{}\r\n{}", redis_.id,
-                            redis_.commands.size(), redis_.info));
+                            redis_.commands.size() + redis_.unsent_bytes, redis_.info));
     } else if (words[0] == "PSYNC") {
       Synchronize(words);
     } else if (words[1] == "ACK") {

@@ -258,8 +258,27 @@ class Backups(unittest.TestCase):
                                 (["create", *embedded, "--keep", "-1"], "--keep"),
                                 (["create", *embedded, "--rate", "fast"], "--rate")]:
             self.refused(arguments, word, code=USAGE)
-        self.refused(["list"], "no such directory")
+        self.refused(["list"], "no such directory", "check the path")
+        self.refused(["create", "--pd-addr", self.cluster.topology["stores"][0]["addr"]], "is not a PD")
         self.assertFalse(os.path.exists(self.backups))
+
+    def test_a_directory_without_backups_fails_the_check(self):
+        os.mkdir(self.backups)
+        self.refused(["verify"], "there are no backups")
+
+    def test_backups_inside_the_database_get_a_warning(self):
+        subprocess.run(nokv("set", "--workdir", self.target, "k", "v"), check=True, capture_output=True)
+        for folder, is_inside in [(f"{self.target}-backups", False), (f"{self.target}/bk", True)]:
+            self.backups = folder
+            result = self.backup("create", "--workdir", self.target)
+            self.assertEqual("inside the database's directory" in result.stderr, is_inside)
+
+    def test_the_rate_of_a_restore_does_not_limit_its_check(self):
+        """At this rate, the check would take longer than the test waits."""
+        self.backup("create", *self.sources["embedded"])
+        rewrite(max(glob.glob(f"{self.backups}/*"), key=os.path.getsize),
+                lambda data: data[:2 << 20] + bytes([data[2 << 20] ^ 1]) + data[(2 << 20) + 1:])
+        self.refused(["restore", "1", "--pd-addr", self.empty.pd_address, "--rate", "1KiB"], "another backup")
 
 
 if __name__ == "__main__":

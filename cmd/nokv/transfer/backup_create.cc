@@ -8,6 +8,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
+#include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -88,6 +91,15 @@ absl::Status DeleteOldOfCluster(const BackupFlags& flags, backup::Archive& archi
   return ids.empty() && absl::IsFailedPrecondition(status) ? absl::OkStatus() : status;
 }
 
+// Both directories must exist.
+bool AreBackupsInsideDatabase(const BackupFlags& flags) {
+  std::error_code error;  // A path that can't be resolved is empty.
+  const std::filesystem::path inner = std::filesystem::canonical(flags.backups, error);
+  const std::filesystem::path outer = std::filesystem::canonical(flags.workdir, error);
+  return !outer.empty() &&
+         std::mismatch(outer.begin(), outer.end(), inner.begin(), inner.end()).first == outer.end();
+}
+
 absl::StatusOr<CreatedBackup> BackUpEmbedded(const BackupFlags& flags) {
   ASSIGN_OR_RETURN(const backup::BackupKind kind, KindOfBackups(flags));
   if (kind == backup::BackupKind::kCluster) {
@@ -103,6 +115,12 @@ absl::StatusOr<CreatedBackup> BackUpEmbedded(const BackupFlags& flags) {
   files.StopCounting();
   RETURN_IF_ERROR(WithBackupHint(source.Explain(info.status()), flags));
   source.NoteBackup(info->created_ms);
+  if (AreBackupsInsideDatabase(flags)) {
+    progress->Say(fmt::format(
+        "WARNING: {} is inside the database's directory, so the backups would be lost with it; "
+        "keep them on another disk",
+        flags.backups));
+  }
   CreatedBackup created = DescribeCreated(flags, *info);
   created.cleanup =
       UnlessInUse(DeleteOldEmbedded(flags, info->id, *progress, &created.deleted), *progress);
@@ -136,16 +154,19 @@ absl::StatusOr<backup::ArchiveInfo> AddSnapshot(const BackupFlags& flags, backup
 absl::StatusOr<CreatedBackup> BackUpCluster(const BackupFlags& flags) {
   ASSIGN_OR_RETURN(const std::string pd_address, BackupPdAddress(flags));
   const std::unique_ptr<backup::Progress> progress = ShowBackupProgress(flags);
-  ASSIGN_OR_RETURN(backup::Archive archive, OpenArchive(flags, backup::Archive::Use::kAdd));
+  std::optional<backup::Archive> archive;
   backup::ArchiveInfo info;
   const auto add = [&](backup::ClusterSnapshot& snapshot) -> absl::Status {
-    ASSIGN_OR_RETURN(info, AddSnapshot(flags, archive, snapshot, *progress));
+    // This creates the directory, so it waits until the cluster has answered.
+    ASSIGN_OR_RETURN(backup::Archive opened, OpenArchive(flags, backup::Archive::Use::kAdd));
+    archive.emplace(std::move(opened));
+    ASSIGN_OR_RETURN(info, AddSnapshot(flags, *archive, snapshot, *progress));
     return absl::OkStatus();
   };
   RETURN_IF_ERROR(WithClusterSnapshot(pd_address, *progress, add));
   CreatedBackup created = DescribeCreated(flags, info);
   created.cleanup = UnlessInUse(
-      DeleteOldOfCluster(flags, archive, info.cluster_id, *progress, &created.deleted), *progress);
+      DeleteOldOfCluster(flags, *archive, info.cluster_id, *progress, &created.deleted), *progress);
   return created;
 }
 

@@ -14,6 +14,8 @@ namespace nokv::cli {
 namespace {
 
 constexpr int kVerifyThreads = 4;
+constexpr std::string_view kWrongPathHint =
+    "check the path of --backups, and that its disk is mounted";
 
 template <typename Info>
 nlohmann::ordered_json CommonBackupJson(const Info& info) {
@@ -115,6 +117,7 @@ absl::Status WithBackupHint(const absl::Status& status, const BackupFlags& flags
   if (status.ok() || StdView(status.message()).find('\n') != std::string_view::npos) return status;
   switch (status.code()) {
     case absl::StatusCode::kNotFound:
+      if (!vfs::PosixFileSystem().Exists(flags.backups)) return WithHint(status, kWrongPathHint);
       return WithHint(status, "`nokv backup list --backups DIR` shows the backups of a directory");
     case absl::StatusCode::kDataLoss:
       return WithHint(status, fmt::format("restore another backup of {}", flags.backups));
@@ -193,6 +196,9 @@ absl::Status RunBackupVerify(const BackupFlags& flags) {
   const bool is_cluster = kind == backup::BackupKind::kCluster;
   ASSIGN_OR_RETURN(const size_t checked,
                    is_cluster ? VerifyClusterBackups(flags) : VerifyEmbeddedBackups(flags));
+  if (checked == 0) {
+    return WithHint(NotFoundError("{}: there are no backups", flags.backups), kWrongPathHint);
+  }
   if (flags.json) {
     PrintLine(JsonText({{"backups_checked", checked}}));
   } else {

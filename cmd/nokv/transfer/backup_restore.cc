@@ -10,6 +10,7 @@
 #include "cmd/nokv/transfer/backup.h"
 #include "cmd/nokv/transfer/backup_counted_files.h"
 #include "cmd/nokv/transfer/cluster_target.h"
+#include "cmd/nokv/transfer/progress_line.h"
 
 #include <nlohmann/json.hpp>
 
@@ -22,6 +23,11 @@ namespace {
 
 constexpr int kRestoreCheckThreads = 4;
 constexpr uint64_t kRestoreMemoryBytes = 256 << 20;
+
+// --rate limits only the copy, not the check before it.
+std::unique_ptr<backup::Progress> ShowCheckProgress(const BackupFlags& flags) {
+  return ShowProgress({.json = flags.json});
+}
 
 // Calls `fill` for the new directory --to. Leaves nothing behind if that fails.
 absl::Status FillNewDirectory(const BackupFlags& flags,
@@ -62,7 +68,7 @@ absl::Status ClusterToDirectory(const BackupFlags& flags, backup::RowSource& row
                                 backup::Progress& progress) {
   return FillNewDirectory(flags, [&](backup::NewDirectory& directory) -> absl::Status {
     // This reads every part, so it also finds all damage.
-    RETURN_IF_ERROR(backup::CheckFitsEmbedded(rows, progress));
+    RETURN_IF_ERROR(backup::CheckFitsEmbedded(rows, *ShowCheckProgress(flags)));
     Options options;
     options.directory = directory.work_path();
     options.memory_bytes = kRestoreMemoryBytes;
@@ -95,8 +101,9 @@ absl::Status EmbeddedToCluster(const BackupFlags& flags, const std::string& pd_a
   ASSIGN_OR_RETURN(const BackupInfo info, FindEmbeddedBackup(flags));
   const auto stored = backup::StoredBackup::Open(vfs::PosixFileSystem(), flags.backups, flags.id);
   const auto verify = [&] {
-    progress.BeginStep("checking the backup", info.size_bytes);
-    return VerifyEmbeddedBackup(flags, flags.id, progress);
+    const std::unique_ptr<backup::Progress> check = ShowCheckProgress(flags);
+    check->BeginStep("checking the backup", info.size_bytes);
+    return VerifyEmbeddedBackup(flags, flags.id, *check);
   };
   // Verifying names the stored file and the cause, which the engine's recovery can't.
   if (absl::IsDataLoss(stored.status())) RETURN_IF_ERROR(verify());
@@ -107,7 +114,7 @@ absl::Status EmbeddedToCluster(const BackupFlags& flags, const std::string& pd_a
 
   RETURN_IF_ERROR(verify());
   DB& db = (*stored)->db();
-  const auto rows = backup::CheckedRowsOf(db, progress);
+  const auto rows = backup::CheckedRowsOf(db, *ShowCheckProgress(flags));
   RETURN_IF_ERROR(WithBackupHint(rows.status(), flags));
   ASSIGN_OR_RETURN(options.timestamp, backup::HighestCollectionId(db));
   return FillCluster(pd_address, options, **rows, progress);
@@ -125,8 +132,9 @@ absl::Status RestoreClusterBackup(const BackupFlags& flags, const std::string& p
   backup::RestoreOptions options = RestoreOptionsOf(flags, "cluster backup " + rows.Fingerprint());
   options.timestamp = rows.list().timestamp;
   RETURN_IF_ERROR(CheckClusterTarget(pd_address, options));
-  RETURN_IF_ERROR(WithBackupHint(
-      archive.Verify({&flags.id, 1}, *NewThreadPool(kRestoreCheckThreads), progress), flags));
+  const absl::Status verified = archive.Verify({&flags.id, 1}, *NewThreadPool(kRestoreCheckThreads),
+                                               *ShowCheckProgress(flags));
+  RETURN_IF_ERROR(WithBackupHint(verified, flags));
   return FillCluster(pd_address, options, rows, progress);
 }
 

@@ -5,6 +5,7 @@
 #include "cmd/nokv/transfer/cluster_target.h"
 #include "cmd/nokv/transfer/import.h"
 #include "cmd/nokv/transfer/progress_line.h"
+#include "cmd/nokv/transfer/progress_meter.h"
 #include "engine/base/random.h"
 
 #include <nlohmann/json.hpp>
@@ -53,7 +54,12 @@ class StateDisplay {
   void Show(FollowState state, const std::optional<backup::Lag>& lag) {
     const StateText shown = TextOfState(state);
     std::string step(shown.text);
-    if (lag) step += fmt::format(", lag {} and {:.1f} s", HumanBytes(lag->bytes), lag->seconds);
+    if (lag && state == FollowState::kFinishing) {
+      rest_.Note(lag->bytes, static_cast<double>(SystemClock().MonotonicNanos()) / 1e9);
+      step = "finishing: " + rest_.Text();
+    } else if (lag) {
+      step += fmt::format(", lag {} and {:.1f} s", HumanBytes(lag->bytes), lag->seconds);
+    }
     if (state != FollowState::kCopying) progress_.BeginStep(step, 0);
     const std::optional<FollowState> before = std::exchange(state_, state);
     if (flags_.json) {
@@ -69,10 +75,11 @@ class StateDisplay {
   void PrintJson(const StateText& shown, const std::optional<backup::Lag>& lag) {
     next_nanos_ = SystemClock().MonotonicNanos() + kStatePeriodNanos;
     nlohmann::ordered_json line = {{"state", shown.name}};
-    if (lag) {
-      line["lag_bytes"] = lag->bytes;
+    if (lag) line["lag_bytes"] = lag->bytes;
+    if (lag && state_ != FollowState::kFinishing) {
       line["lag_seconds"] = std::round(lag->seconds * 10) / 10;
     }
+    if (const std::optional<uint64_t> left = rest_.SecondsLeft()) line["seconds_left"] = *left;
     PrintLine(JsonText(line, -1));
     std::fflush(stdout);
   }
@@ -80,6 +87,7 @@ class StateDisplay {
   const ImportFlags& flags_;
   backup::Progress& progress_;
   std::optional<FollowState> state_;
+  Countdown rest_;  // Runs while the import is finishing.
   uint64_t next_nanos_ = 0;
 };
 

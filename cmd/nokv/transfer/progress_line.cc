@@ -87,7 +87,7 @@ class ProgressLine final : public backup::Progress {
     if (now < next_show_) return;
     next_show_ = now + (is_terminal_ ? kTerminalPeriodSeconds : kLogPeriodSeconds);
     if (is_terminal_) {
-      Write(fmt::format("\r{}\x1b[K", meter_.Text(now).substr(0, TerminalColumns())));
+      Write(fmt::format("\r{}\x1b[K", meter_.FittedText(now, TerminalColumns())));
       has_line_ = true;
     } else if (options_.json) {
       nlohmann::ordered_json line = {{"step", meter_.step().name},

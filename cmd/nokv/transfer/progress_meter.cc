@@ -3,6 +3,7 @@
 #include "cmd/nokv/text.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace nokv::cli {
@@ -57,6 +58,35 @@ std::string ProgressMeter::Text(double now) const {
     text += fmt::format(", {} left", TimeLeftText(*left));
   }
   return text;
+}
+
+std::string ProgressMeter::FittedText(double now, size_t columns) const {
+  const std::string text = Text(now);
+  const std::optional<uint64_t> left = SecondsLeft(now);
+  if (text.size() <= columns || !left) return text.substr(0, columns);
+  const std::string brief =
+      fmt::format("{} %, {} left", step_.done_bytes * 100 / step_.total_bytes, TimeLeftText(*left));
+  const std::string named = fmt::format("{}: {}", step_.name, brief);
+  return named.size() <= columns ? named : brief.substr(0, columns);
+}
+
+void Countdown::Note(uint64_t left_bytes, double now) {
+  if (!began_) began_ = now;
+  seconds_ = now - *began_;
+  if (left_bytes < left_bytes_) done_bytes_ += left_bytes_ - left_bytes;
+  left_bytes_ = left_bytes;
+}
+
+std::optional<uint64_t> Countdown::SecondsLeft() const {
+  if (done_bytes_ == 0) return std::nullopt;
+  return static_cast<uint64_t>(
+      std::ceil(seconds_ * static_cast<double>(left_bytes_) / static_cast<double>(done_bytes_)));
+}
+
+std::string Countdown::Text() const {
+  const std::optional<uint64_t> left = SecondsLeft();
+  if (!left) return fmt::format("{} left", HumanBytes(left_bytes_));
+  return fmt::format("{} and {} left", HumanBytes(left_bytes_), TimeLeftText(*left));
 }
 
 }  // namespace nokv::cli

@@ -18,6 +18,23 @@ TEST_CASE("work without a total, or beyond it, has no time left") {
   CHECK(meter.Text(2) == "reading: 2.0 KiB, 1.0 KiB/s");
 }
 
+TEST_CASE("a narrow terminal keeps the time left") {
+  ProgressMeter meter({.name = "writing", .total_bytes = 400 << 20}, 0, 0);
+  meter.Advance(100 << 20, 100);
+  CHECK(meter.FittedText(100, 79) == meter.Text(100));
+  CHECK(meter.FittedText(100, 39) == "writing: 25 %, 5 min 0 s left");
+  CHECK(meter.FittedText(100, 20) == "25 %, 5 min 0 s left");
+}
+
+TEST_CASE("a countdown has a time once the remaining bytes fall") {
+  Countdown countdown;
+  countdown.Note(3 << 20, 10);
+  countdown.Note(4 << 20, 11);
+  CHECK(countdown.Text() == "4.0 MiB left");
+  countdown.Note(3 << 20, 12);
+  CHECK(countdown.Text() == "3.0 MiB and 6 s left");
+}
+
 TEST_CASE("a rate limit delays the work, and a pause earns only a short burst") {
   ProgressMeter meter({.name = "reading"}, 0, 100);
   CHECK(meter.Advance(100, 0) == 1);
