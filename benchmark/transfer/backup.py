@@ -46,7 +46,7 @@ class Run(NamedTuple):
 def run(command: list[str], source: str = os.devnull) -> Run:
     start = time.monotonic()
     with open(source, "rb") as stdin, tempfile.TemporaryFile("w+") as errors, subprocess.Popen(
-            command, stdin=stdin, stdout=subprocess.PIPE, stderr=errors, text=True) as process:
+            command, stdin=stdin, stdout=subprocess.PIPE, stderr=errors, errors="replace") as process:
         assert process.stdout is not None
         output = process.stdout.read()
         _, status, usage = os.wait4(process.pid, 0)

@@ -29,6 +29,8 @@ def move_data(options: argparse.Namespace, folder: str) -> None:
     print(f"{keys} keys\n\n| command | seconds | peak MiB |\n|---|---:|---:|")
     measure("import into a directory", [nokv, "import", "--rdb", rdb, "--workdir", data])
     os.remove(rdb)
+    measure("one get: the engine's own memory",
+            [nokv, "get", "--workdir", data, "--redis", "key:000000000001"])
     measure("backup of it", [nokv, "backup", "create", "--workdir", data, "--backups", backups])
     shutil.rmtree(data)
     with Cluster(options, os.path.join(folder, "cluster"), stores=1) as cluster:
