@@ -8,8 +8,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include <algorithm>
-#include <filesystem>
+#include <array>
+#include <climits>
+#include <cstdlib>
 #include <optional>
 #include <string>
 #include <vector>
@@ -91,13 +92,15 @@ absl::Status DeleteOldOfCluster(const BackupFlags& flags, backup::Archive& archi
   return ids.empty() && absl::IsFailedPrecondition(status) ? absl::OkStatus() : status;
 }
 
-// Both directories must exist.
+// Returns the path without links, and with a slash at its end. Empty if it doesn't exist.
+std::string ResolvedDirectory(const std::string& path) {
+  std::array<char, PATH_MAX> resolved{};
+  return ::realpath(path.c_str(), resolved.data()) ? std::string(resolved.data()) + "/" : "";
+}
+
 bool AreBackupsInsideDatabase(const BackupFlags& flags) {
-  std::error_code error;  // A path that can't be resolved is empty.
-  const std::filesystem::path inner = std::filesystem::canonical(flags.backups, error);
-  const std::filesystem::path outer = std::filesystem::canonical(flags.workdir, error);
-  return !outer.empty() &&
-         std::mismatch(outer.begin(), outer.end(), inner.begin(), inner.end()).first == outer.end();
+  const std::string outer = ResolvedDirectory(flags.workdir);
+  return !outer.empty() && ResolvedDirectory(flags.backups).starts_with(outer);
 }
 
 absl::StatusOr<CreatedBackup> BackUpEmbedded(const BackupFlags& flags) {
