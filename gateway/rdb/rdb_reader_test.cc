@@ -174,7 +174,8 @@ TEST_CASE("both forms of a listpack's back length are read, and dumps of lists a
   dump.AddByte(static_cast<uint8_t>(ListNodeForm::kListpack));
   dump.AddString(listpack);
   Client client;
-  REQUIRE(client({"RESTORE", "list", "0", std::move(dump).Finish()}) == "+OK\r\n");
+  const std::string payload = std::move(dump).Finish();
+  REQUIRE(client({"RESTORE", "list", "0", payload}) == "+OK\r\n");
   REQUIRE(client({"LPUSH", "list", "first"}) == ":3\r\n");
 
   const std::string reply = client({"DUMP", "list"});
