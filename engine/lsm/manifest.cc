@@ -120,7 +120,7 @@ absl::StatusOr<std::unique_ptr<ManifestWriter>> ManifestWriter::Start(
   status = vfs::ReplaceFile(files, vfs::JoinPath(directory, kCurrentFileName), current);
   if (absl::IsResourceExhausted(status) || absl::IsUnavailable(status)) {
     const absl::StatusOr<uint64_t> in_force = ReadCurrent(files, directory);
-    if (in_force.ok() && *in_force != identity.number) {
+    if (in_force.ok() ? *in_force != identity.number : absl::IsNotFound(in_force.status())) {
       writer.reset();
       files.Remove(vfs::JoinPath(directory, name)).IgnoreError();
       return status;

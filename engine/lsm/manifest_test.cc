@@ -316,6 +316,16 @@ TEST_CASE("after a failed append the writer takes no more", "[manifest][fault]")
   REQUIRE(numbers == (kind == vfs::OperationKind::kAppend ? Numbers{1} : Numbers{1, 2}));
 }
 
+TEST_CASE("a full disk at the first CURRENT is reported as a full disk", "[manifest]") {
+  Bench bench;
+  vfs::FaultFileSystem faulty(bench.files);
+  faulty.FailNth(vfs::OperationKind::kRename, 1, ResourceExhaustedError("no space left"));
+  const auto started = ManifestWriter::Start(
+      faulty, kDirectory, {.number = 5, .database_id = kDatabase, .boot_id = 77}, Edit(1));
+  REQUIRE(absl::IsResourceExhausted(started.status()));
+  REQUIRE(bench.files.List(kDirectory)->empty());
+}
+
 TEST_CASE("a visitor's error ends the reading", "[manifest]") {
   Bench bench;
   bench.Write(77);
