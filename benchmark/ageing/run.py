@@ -16,7 +16,8 @@ from collections.abc import Iterator
 from subprocess import PIPE, Popen, run
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
-from processes import MEMBERS, NO_SPLITS, Processes, await_true, free_ports, nokv_topology  # noqa: E402
+from processes import (MEMBERS, NO_SPLITS, Processes, await_true, free_ports,  # noqa: E402
+                       nokv_topology, record_ranges)
 
 WORKLOADS = ("queue", "queue-back", "reload", "expiry", "locked")
 MODES = ("embedded", "cluster")
@@ -33,7 +34,7 @@ class Cluster:
         self.first_store = os.path.join(folder, "store-1")
         nokv, topology = os.path.join(programs, "nokv"), os.path.join(folder, "topology.json")
         with open(topology, "w") as file:
-            json.dump(nokv_topology(ports[0], ports[1:4], 1), file)
+            json.dump(nokv_topology(ports[0], ports[1:4], record_ranges(1)), file)
         processes.start("pd", [nokv, "pd", "--config", topology, "--gc-lag", "30s", *NO_SPLITS,
                                "--workdir", os.path.join(folder, "pd")])
         for i, port in zip(MEMBERS, self.metrics_ports):

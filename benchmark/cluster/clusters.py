@@ -3,23 +3,29 @@
 from __future__ import annotations
 
 import json
+import math
 import os
 import subprocess
+from collections.abc import Sequence
 from typing import Any
 
-from processes import MEMBERS, NO_SPLITS, Processes, await_found, await_true, free_ports, nokv_topology
+from processes import (MEMBERS, NO_SPLITS, KeyRange, Processes, await_found, await_true, free_ports,
+                       nokv_topology)
 
 
 class Nokv:
     """The processes pd-1, pd-2, ... and store-1 to store-3. `pd_addr` lists the PDs."""
 
-    def __init__(self, programs: str, processes: Processes, regions: int, pds: int) -> None:
+    def __init__(self, programs: str, processes: Processes, ranges: list[KeyRange], pds: int = 1,
+                 store_flags: Sequence[str] = ()) -> None:
         self.program = os.path.join(programs, "nokv")
+        # With slots, the region of the raw keys is idle, so its leader may be anywhere.
+        self.used_regions = sum("start_slot" in key_range for key_range in ranges) or len(ranges)
         folder = processes.folder
         ports = free_ports(pds + len(MEMBERS))
         self.pds = {f"pd-{i}": f"127.0.0.1:{port}" for i, port in enumerate(ports[:pds], start=1)}
         self.pd_addr = ",".join(self.pds.values())
-        topology = nokv_topology(ports[0], ports[pds:], regions)
+        topology = nokv_topology(ports[0], ports[pds:], ranges)
         if pds > 1:
             topology["pd"] = {"members": [{"addr": address} for address in self.pds.values()]}
         config = os.path.join(folder, "topology.json")
@@ -31,10 +37,12 @@ class Nokv:
                                    "--workdir", os.path.join(folder, name)])
         for i in MEMBERS:
             processes.start(f"store-{i}", [self.program, "serve", "--config", config,
-                                           "--store-id", str(i),
+                                           "--store-id", str(i), *store_flags,
                                            "--workdir", os.path.join(folder, f"store-{i}")])
         await_true("the cluster serves", lambda: self.run("kv", "put", "ready", "yes") is not None,
                    processes)
+        if len(ranges) > 1:
+            await_true("the leaders are spread over the stores", self.spread_leaders, processes)
         if pds > 1:
             await_true("all PDs vote", lambda: self.pd_leader() is not None, processes)
 
@@ -46,6 +54,23 @@ class Nokv:
 
     def listed(self, command: str, key: str) -> list[dict[str, Any]]:
         return json.loads(self.run(command, "list", "--json") or "{}").get(key, [])
+
+    def spread_leaders(self) -> bool:
+        """Returns whether each region has a leader and three voters, and each store leads at least
+        95 % of its share. If the shares are uneven, it moves one leader: the first elections don't
+        follow the topology if a store starts late, and PD's balancing accepts a small difference."""
+        listing = json.loads(self.run("region", "list", "--limit", "0", "--json") or "{}")
+        leaders = {region["id"]: region["leader_store_id"] for region in listing.get("regions", [])
+                   if region["id"] <= self.used_regions and region["leader_store_id"]
+                   and [replica["state"] for replica in region["replicas"]] == ["voter"] * len(MEMBERS)}
+        if len(leaders) < self.used_regions:
+            return False
+        led = {store: [region for region in leaders if leaders[region] == store] for store in MEMBERS}
+        fewest, _, most = sorted(MEMBERS, key=lambda store: len(led[store]))
+        if len(led[fewest]) >= math.ceil(0.95 * (self.used_regions // len(MEMBERS))):
+            return True
+        self.run("region", "transfer", str(led[most][0]), str(fewest))
+        return False
 
     def pd_leader(self) -> str | None:
         """The name of PD's leader. None until all members vote and have caught up."""

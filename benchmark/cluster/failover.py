@@ -22,7 +22,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from clusters import Etcd, Nokv
-from processes import Processes, await_found, await_true, free_ports
+from processes import Processes, await_found, await_true, free_ports, record_ranges
 
 VICTIMS = {"store": "NoKV: the store that leads", "pd": "NoKV: PD's leader", "etcd": "etcd: its leader"}
 INTERVAL_SECONDS = 0.01
@@ -124,7 +124,7 @@ def measure(options: argparse.Namespace, kind: str, processes: Processes) -> lis
         etcd = Etcd(options.etcd, processes)
         find_leader, write, addresses = etcd.leader, write_to_etcd, etcd.addresses
     else:
-        nokv = Nokv(options.bin, processes, regions=1, pds=3)
+        nokv = Nokv(options.bin, processes, record_ranges(1), pds=3)
         find_leader = nokv.store_leader if kind == "store" else nokv.pd_leader
         write, addresses = write_to_gateway, {"gateway": start_gateway(options, nokv, processes)}
     rows = []

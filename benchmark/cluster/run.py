@@ -22,11 +22,11 @@ from collections.abc import Callable
 from typing import Any
 
 from clusters import Etcd, Nokv
-from processes import MEMBERS, Processes
+from processes import MEMBERS, Processes, record_ranges
 
 
 def start_nokv(options: argparse.Namespace, processes: Processes) -> list[str]:
-    cluster = Nokv(options.bin, processes, options.regions, options.pds)
+    cluster = Nokv(options.bin, processes, record_ranges(options.regions), options.pds)
     return ["--target", "nokv", "--pd-addr", cluster.pd_addr]
 
 
