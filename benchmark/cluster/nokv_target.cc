@@ -6,7 +6,7 @@
 #include "percolator/client/client.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
 #include "percolator/client/routing/tick_timer.h"
-#include "proto/net/poller.h"
+#include "proto/net/poller_executor.h"
 
 #include <atomic>
 #include <optional>
@@ -21,7 +21,7 @@ constexpr absl::Duration kTickPeriod = absl::Milliseconds(5);
 class NokvTarget final : public Target {
  public:
   explicit NokvTarget(const std::string& pd_address)
-      : executor_(NewThreadPool(1)),
+      : executor_(net::NewPollerExecutor(poller_)),
         timer_(SystemClock(), *executor_),
         network_({.seed = EntropySeed()}, *executor_, SystemClock(), poller_),
         pd_({.address = pd_address}, *executor_, SystemClock(), poller_),
@@ -94,9 +94,9 @@ class NokvTarget final : public Target {
   }
 
   std::atomic<bool> is_stopping_{false};
+  const std::shared_ptr<net::Poller> poller_ = net::Poller::OfCalls();
   const std::unique_ptr<Executor> executor_;
   client::TickTimer timer_;
-  const std::shared_ptr<net::Poller> poller_ = net::Poller::OfCalls();
   client::GrpcKvNetwork network_;
   pd::GrpcPdClient pd_;
   std::unique_ptr<client::Client> client_;

@@ -18,6 +18,7 @@
 #include "cmd/serve/patient_call.h"
 #include "cmd/serve/pd_members_file.h"
 #include "cmd/serve/readiness.h"
+#include "cmd/serve/round_executor.h"
 #include "cmd/serve/thread_priority.h"
 #include "engine/base/mutex.h"
 #include "engine/db.h"
@@ -25,7 +26,7 @@
 #include "engine/vfs/file_system.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "percolator/service/transaction_service.h"
-#include "proto/net/poller.h"
+#include "proto/net/poller_executor.h"
 #include "raftstore/rpc/copy_client.h"
 #include "raftstore/rpc/copy_service.h"
 #include "raftstore/rpc/raft_network.h"
@@ -93,8 +94,9 @@ class StoreProcess final : public Process {
   explicit StoreProcess(const Settings& settings)
       : settings_(settings),
         random_(EntropySeed()),
-        loop_(NewThreadPool(1)),
-        edge_(NewThreadPool(1)),
+        loop_(std::make_unique<RoundExecutor>(net::NewPollerExecutor(poller_), NewThreadPool(1),
+                                              clock_)),
+        edge_(net::NewPollerExecutor(poller_)),
         disk_thread_(NewThreadPool(1)),
         search_thread_(NewThreadPool(1)),
         reader_threads_(NewThreadPool(kReaderThreads)),
@@ -402,7 +404,8 @@ class StoreProcess final : public Process {
     is_ending_ = true;
     if (copy_client_) copy_client_->Close();  // Later calls by the store get an error.
     if (transport_ != nullptr) transport_->Close();
-    WaitFor(*loop_);
+    WaitFor(loop_->for_short());
+    WaitFor(loop_->for_long());
     WaitFor(*edge_);
     network_.reset();  // Its last reports run on `edge_`.
     WaitFor(*edge_);
@@ -438,7 +441,7 @@ class StoreProcess final : public Process {
   std::unique_ptr<DB> db_;
   const std::shared_ptr<net::Poller> poller_ = net::Poller::OfServer();
   std::optional<rpc::RaftNetwork> network_{std::in_place, poller_};
-  std::unique_ptr<Executor> loop_;  // Runs the store.
+  std::unique_ptr<RoundExecutor> loop_;  // Runs the store.
   // Runs the callbacks of calls to PD, and the work of the transport.
   std::unique_ptr<Executor> edge_;
   std::unique_ptr<Executor> disk_thread_;     // Checks the free space, and saves addresses.

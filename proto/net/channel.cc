@@ -56,6 +56,7 @@ std::shared_ptr<grpc::Channel> NewChannel(const std::string& address,
   // Look up names often, because a process that moves keeps its name but gets a new address.
   arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kLookUpMillisMin);
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  arguments.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Always connect directly.
   return grpc::CreateCustomChannel(address, CallerCredentials(options.tls), arguments);
 }
@@ -75,6 +76,7 @@ void Listen(grpc::ServerBuilder& builder, const std::string& address, const List
   // Otherwise a second process could listen on the same address unnoticed, and calls would go to
   // either of them.
   builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
+  builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);
   grpc::ResourceQuota quota;
   quota.Resize(options.memory_bytes);
   builder.SetResourceQuota(quota);

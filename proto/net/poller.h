@@ -4,10 +4,14 @@
 // all queues, and has to wake the threads of the other queues. So a process has only one poller.
 // Its server and all its clients share the poller, and each of them has its own CompletionLoop.
 //
+// The thread also runs tasks (poller_executor.h). Before it runs them, it handles the completions
+// that are ready. So one task can serve all messages that have arrived.
+//
 // Thread-safety: safe. Stop all loops before the destructor runs. The destructor joins the thread,
 // so it must not run on that thread.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <thread>
 
@@ -42,15 +46,22 @@ class Poller {
 
   bool IsThisThread() const { return thread_.get_id() == std::this_thread::get_id(); }
 
+  // Runs `task` on the poller's thread, never inside this call. Tasks run in order.
+  void Post(std::function<void()> task);
+
  private:
+  class Tasks;
+
   Poller();
   explicit Poller(std::unique_ptr<grpc::ServerBuilder> builder);
 
   void Run();
+  void CompleteReady();
 
   std::unique_ptr<grpc::ServerBuilder> builder_;  // Null once it is taken.
   std::unique_ptr<grpc::CompletionQueue> queue_;
   grpc::ServerCompletionQueue* server_queue_ = nullptr;
+  const std::unique_ptr<Tasks> tasks_;
 
   std::thread thread_;  // Last, because it uses the others.
 };

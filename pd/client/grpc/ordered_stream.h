@@ -62,8 +62,10 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
     return true;
   }
 
-  // Ends the stream if the deadline of its oldest request has passed.
+  // Ends the stream if the deadline of its oldest request has passed. Call this on the loop's
+  // thread.
   void Tick(uint64_t now_nanos) {
+    Read();
     {
       MutexLock lock(mutex_);
       if (waiting_.empty() || now_nanos < waiting_.front().until_nanos) return;
@@ -104,6 +106,7 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
       MutexLock lock(mutex_);
       is_writing_ = false;
     }
+    may_read_ = true;
     Read();
     Write();
   }
@@ -124,6 +127,7 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
   }
 
   void OnWritten(bool ok) {
+    Read();
     if (!ok) return;  // The read fails too, and then ends the stream.
     {
       MutexLock lock(mutex_);
@@ -132,20 +136,27 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
     Write();
   }
 
+  // A read that finds no message makes gRPC send a packet for flow control, unless a write has just
+  // done so (proto/net/README.md). So a stream without requests reads again only after its next
+  // write, or at the next tick.
   void Read() {
+    if (!std::exchange(may_read_, false)) return;
     void* const tag = read_.Begin(loop_, this->shared_from_this());
     if (tag != nullptr) stream_->Read(&received_, tag);
   }
 
   void OnRead(bool ok) {
     if (!ok) return Finish();
+    may_read_ = true;
     Answer answer;
+    bool expects_more = false;
     {
       MutexLock lock(mutex_);
       if (!waiting_.empty()) {
         answer = std::move(waiting_.front().answer);
         waiting_.pop_front();
       }
+      expects_more = !waiting_.empty() || answer == nullptr;
     }
     // No request waits for this response, or Forget() was called. So cancel the stream.
     if (answer == nullptr) {
@@ -153,7 +164,7 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
     } else {
       answer(std::move(received_));
     }
-    Read();
+    if (expects_more) Read();
   }
 
   void Finish() {
@@ -203,8 +214,9 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
   const std::string address_;
   grpc::ClientContext context_;
   std::unique_ptr<Stream> stream_;
-  Response received_;    // Used only by the loop's thread.
-  grpc::Status status_;  // Used only by the loop's thread.
+  Response received_;      // Used only by the loop's thread.
+  grpc::Status status_;    // Used only by the loop's thread.
+  bool may_read_ = false;  // Used only by the loop's thread. False while a read is pending.
 
   Mutex mutex_;
   std::deque<Request> unsent_ ABSL_GUARDED_BY(mutex_);

@@ -7,7 +7,7 @@
 #include "percolator/client/grpc/grpc_kv_network.h"
 #include "percolator/client/grpc/relayed_kv_network.h"
 #include "percolator/client/routing/tick_timer.h"
-#include "proto/net/poller.h"
+#include "proto/net/poller_executor.h"
 
 #include <atomic>
 #include <thread>
@@ -19,9 +19,6 @@ namespace {
 // Period of the timer's ticks. The client's waits are rounded up to it.
 constexpr absl::Duration kTickPeriod = absl::Milliseconds(5);
 
-// One thread is enough: callbacks are short, and the client's gate runs only one step at a time.
-constexpr int kThreads = 1;
-
 }  // namespace
 
 // The order of the members matters. They are destroyed in reverse order, so that each object is
@@ -31,7 +28,7 @@ class Connection::Parts {
   Parts(const GrpcKvOptions& kv_options, const pd::GrpcPdOptions& pd_options,
         const ClientOptions& client_options)
       : poller_(net::Poller::OfCalls()),
-        executor_(NewThreadPool(kThreads)),
+        executor_(net::NewPollerExecutor(poller_)),
         timer_(SystemClock(), *executor_),
         direct_(kv_options, *executor_, SystemClock(), poller_),
         pd_(pd_options, *executor_, SystemClock(), poller_),

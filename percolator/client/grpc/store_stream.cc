@@ -78,6 +78,7 @@ void StoreStream::OnStarted(bool ok) {
     is_started_ = true;
   }
   is_writing_ = false;
+  may_read_ = true;
   Read();
   Write();
 }
@@ -86,6 +87,7 @@ void StoreStream::OnWoken(bool) { Write(); }
 
 void StoreStream::OnWritten(bool ok) {
   is_writing_ = false;
+  Read();
   if (ok) Write();  // After a failed write the read fails too, and ends the stream.
 }
 
@@ -125,6 +127,7 @@ kv::v1::KvBatchRequest StoreStream::TakeBatchLocked() {
 
 void StoreStream::OnRead(bool ok) {
   if (!ok) return Finish();
+  may_read_ = true;
   Answers answers;
   {
     MutexLock lock(mutex_);
@@ -142,10 +145,14 @@ void StoreStream::OnRead(bool ok) {
     }
   }
   Deliver(std::move(answers));
-  Read();
+  if (is_writing_ || is_busy()) Read();
 }
 
+// A read that finds no message makes gRPC send a packet for flow control, unless a write has just
+// done so (proto/net/README.md). So a stream without calls reads again only after its next write,
+// or at the next tick.
 void StoreStream::Read() {
+  if (!std::exchange(may_read_, false)) return;
   void* const tag = read_.Begin(dependencies_.loop, shared_from_this());
   if (tag != nullptr) stream_->Read(&received_, tag);
 }
@@ -174,6 +181,7 @@ void StoreStream::OnFinished(bool) {
 }
 
 void StoreStream::Tick() {
+  Read();
   const uint64_t now = dependencies_.clock.MonotonicNanos();
   Answers answers;
   bool is_too_slow = false;

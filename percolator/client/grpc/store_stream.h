@@ -106,9 +106,10 @@ class StoreStream final : public std::enable_shared_from_this<StoreStream> {
       stream_;
   grpc::Alarm alarm_;
 
-  // These three members are only used on the completion loop's thread. `is_writing_` starts as
+  // These four members are only used on the completion loop's thread. `is_writing_` starts as
   // true, because nothing can be written until the stream has started.
   bool is_writing_ = true;
+  bool may_read_ = false;  // The stream has started, and has neither a read pending nor ended.
   kv::v1::KvBatchResponse received_;
   grpc::Status status_;
 

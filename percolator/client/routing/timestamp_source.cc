@@ -42,28 +42,37 @@ void TimestampSource::GetPrefetched(uint64_t deadline_nanos, WaiterDone done) {
   while (!spares_.empty() && now_nanos - spares_.front().asked_nanos > age_max) {
     spares_.pop_front();
   }
+  CountWrite(now_nanos);
   if (spares_.empty()) {
-    Get(deadline_nanos, std::move(done));
-    return AskForSpare();
+    wants_spares_ = true;
+    return Get(deadline_nanos, std::move(done));
   }
   const mvcc::Timestamp name = spares_.front().timestamp;
   spares_.pop_front();
-  AskForSpare();
+  if (2 * spares_.size() < writes_per_period_ && !std::exchange(is_refilling_, true)) {
+    wants_spares_ = true;
+    Get(environment_.DeadlineAfter(kSpareAgeMax),
+        [this](const absl::StatusOr<mvcc::Timestamp>&) { is_refilling_ = false; });
+  }
   done(name);
 }
 
-// Prefetches one more timestamp. Each timestamp that a write uses is replaced, and a write that
-// finds none adds one. So the number of prefetched timestamps adapts to the number of concurrent
-// writes, and an idle client prefetches none.
-void TimestampSource::AskForSpare() {
-  if (spares_.size() + spares_asked_ >= kSparesMax) return;
-  ++spares_asked_;
-  const uint64_t now_nanos = environment_.now_nanos();
-  Get(environment_.DeadlineAfter(kSpareAgeMax),
-      [this, now_nanos](const absl::StatusOr<mvcc::Timestamp>& spare) {
-        --spares_asked_;
-        if (spare.ok()) spares_.push_back({.timestamp = *spare, .asked_nanos = now_nanos});
-      });
+void TimestampSource::CountWrite(uint64_t now_nanos) {
+  const auto period_nanos = static_cast<uint64_t>(absl::ToInt64Nanoseconds(kSpareAgeMax / 2));
+  const uint64_t period = now_nanos / period_nanos;
+  if (period != period_) {
+    writes_per_period_ = period == period_ + 1 ? writes_in_period_ : 0;
+    writes_in_period_ = 0;
+    period_ = period;
+  }
+  writes_per_period_ = std::max(writes_per_period_, ++writes_in_period_);
+}
+
+// The spares are refilled when they last for half a period, so that they last for one and a half.
+// So a client that writes calls PD about once in a period, and an idle one never.
+size_t TimestampSource::SparesLacking() const {
+  const size_t wanted = std::min(kSparesMax, (3 * writes_per_period_ + 1) / 2);
+  return wanted - std::min(wanted, spares_.size());
 }
 
 void TimestampSource::Call() {
@@ -71,7 +80,8 @@ void TimestampSource::Call() {
   pd::v1::TsoRequest request;
   request.set_cluster_id(environment_.cluster_id);
   // Before the first answer the step is not known. Waiters that get nothing wait for the next call.
-  const uint64_t wanted = asked_.size() * pd::ExactStep(latest_.bits());
+  const size_t spares = std::exchange(wants_spares_, false) ? SparesLacking() : 0;
+  const uint64_t wanted = (asked_.size() + spares) * pd::ExactStep(latest_.bits());
   request.set_count(static_cast<uint32_t>(std::min(wanted, pd::kSmallCallMax)));
   environment_.dependencies.pd.Tso(
       std::move(request),
@@ -104,8 +114,13 @@ void TimestampSource::Take(const absl::StatusOr<pd::v1::TsoResponse>& response,
   environment_.pd_clock.Learn(first.bits(), asked_nanos, environment_.now_nanos());
   latest_ = std::max(latest_, mvcc::Timestamp(first.bits() + count - 1));
   std::vector<std::pair<WaiterDone, mvcc::Timestamp>> served;
-  for (uint64_t next = pd::NextExact(first.bits()); next - first.bits() < count && !asked_.empty();
+  for (uint64_t next = pd::NextExact(first.bits()); next - first.bits() < count;
        next = pd::NextExact(next + 1)) {
+    if (asked_.empty()) {
+      if (SparesLacking() == 0) break;
+      spares_.push_back({.timestamp = mvcc::Timestamp(next), .asked_nanos = asked_nanos});
+      continue;
+    }
     served.emplace_back(std::move(asked_.front().done), mvcc::Timestamp(next));
     asked_.pop_front();
   }

@@ -50,13 +50,21 @@ class TimestampSource final : public PdQueue<mvcc::Timestamp> {
     uint64_t asked_nanos = 0;
   };
 
-  void AskForSpare();
+  void CountWrite(uint64_t now_nanos);
+  size_t SparesLacking() const;
   void Call() override;
   void LearnCluster();
   void Take(const absl::StatusOr<pd::v1::TsoResponse>& response, uint64_t asked_nanos);
 
-  std::deque<Spare> spares_;  // Oldest first.
-  size_t spares_asked_ = 0;
+  std::deque<Spare> spares_;   // Oldest first.
+  bool wants_spares_ = false;  // The next call brings some.
+  bool is_refilling_ = false;  // A call was made only for this.
+
+  // Blind writes are counted in periods of half the time for which a spare may be used.
+  uint64_t period_ = 0;
+  size_t writes_in_period_ = 0;
+  size_t writes_per_period_ = 0;  // The higher count of this period and the one before.
+
   mvcc::Timestamp latest_;
 };
 

@@ -18,7 +18,7 @@ void Mailbox::Close() {
   Inputs forgotten;  // Destroyed after the unlock, because its callbacks may run any code.
   MutexLock lock(mutex_);
   is_closed_ = true;
-  while (is_running_) changed_.Wait(mutex_);
+  while (is_running_ || waking_ > 0) changed_.Wait(mutex_);
   std::swap(forgotten, waiting_);
   round_ = nullptr;
 }
@@ -81,7 +81,11 @@ uint64_t Mailbox::messages_dropped() {
 void Mailbox::WakeLocked() {
   if (is_closed_ || is_scheduled_ || round_ == nullptr) return;
   is_scheduled_ = true;
+  ++waking_;
+  mutex_.Unlock();  // The woken thread needs the lock at once.
   loop_.Submit(Priority::kHigh, [self = shared_from_this()] { self->Run(); });
+  mutex_.Lock();
+  if (--waking_ == 0 && is_closed_) changed_.SignalAll();
 }
 
 void Mailbox::Run() {

@@ -77,6 +77,7 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
   uint64_t messages_dropped();
 
  private:
+  // Releases the lock for a moment.
   void WakeLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Run();
 
@@ -91,6 +92,7 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
   size_t messages_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t message_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t messages_dropped_ ABSL_GUARDED_BY(mutex_) = 0;
+  int waking_ ABSL_GUARDED_BY(mutex_) = 0;  // Threads that are submitting a round.
   bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_scheduled_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_running_ ABSL_GUARDED_BY(mutex_) = false;
