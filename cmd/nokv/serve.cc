@@ -94,6 +94,10 @@ void AddTimesAndLimits(CLI::App& command, serve::Words& words) {
                   "Refuse the writes to a key that exceed so many a second. 0 for no limit")
       ->check(CheckWhole)
       ->type_name("N");
+  command.add_flag("--lease-reads", words.lease_reads,
+                   "Read without asking another store. Reads are faster, but rely on the rates of "
+                   "the clocks, and an election after a crash takes about a second. Give it to all "
+                   "stores");
 }
 
 void AddFlags(CLI::App& command, serve::Words& words) {

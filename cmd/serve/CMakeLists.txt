@@ -1,7 +1,7 @@
 # A store as a process, which `nokv serve` runs.
 nokv_library(serve
   SOURCES address_file.cc addresses.cc cluster_client.cc command_watch.cc database.cc disk_faults.cc
-          disk_watch.cc first_regions.cc metrics.cc new_store.cc old_locks.cc overview.cc
+          disk_watch.cc first_regions.cc lease_file.cc metrics.cc new_store.cc old_locks.cc overview.cc
           pd_members_file.cc process.cc readiness.cc round_executor.cc settings.cc thread_priority.cc
   DEPS nokv::config nokv::daemon nokv::store nokv::store_rpc nokv::pd_client_grpc nokv::client_grpc
        nokv::txn_service nokv::engine nokv::hot nokv::vfs nlohmann_json::nlohmann_json

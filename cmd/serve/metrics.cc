@@ -44,6 +44,8 @@ std::vector<Figure> StoreCounters(const store::Statistics& from) {
       {"records_read", "Versions and other records of keys that reads have visited",
        from.records_read},
       {"read_confirmations", "Confirmations of leadership that reads shared", from.read_rounds},
+      {"read_questions", "Questions to other stores, each for the reads of many regions",
+       from.questions},
       {"timestamp_calls", "Calls for timestamps that writes shared", from.timestamp_calls},
       {"messages_dropped", "Messages of other stores without room or peer", from.messages_dropped},
       {"messages_of_other_regions", "Messages whose sender has a different region with the same ID",

@@ -11,6 +11,7 @@
 #include "cmd/serve/disk_faults.h"
 #include "cmd/serve/disk_watch.h"
 #include "cmd/serve/first_regions.h"
+#include "cmd/serve/lease_file.h"
 #include "cmd/serve/metrics.h"
 #include "cmd/serve/new_store.h"
 #include "cmd/serve/old_locks.h"
@@ -115,6 +116,8 @@ class StoreProcess final : public Process {
     RecoveryReport report;
     ASSIGN_OR_RETURN(db_, OpenDatabase(settings_, &report));
     summary_.recovery_seconds = report.seconds;
+    RETURN_IF_ERROR(OutlastPromises(vfs::PosixFileSystem(), settings_.workdir,
+                                    PromiseOf(settings_.store), clock_));
     disk_ = std::make_unique<DiskWatch>([this] { return LookAtDisk(); }, *disk_thread_);
     disk_->Start();
     ASSIGN_OR_RETURN(const std::optional<store::Ident> ident, store::ReadIdent(*db_));

@@ -123,6 +123,7 @@ absl::Status TakeTimesAndLimits(const Words& words, store::StoreOptions& options
                                 words.key_writes_max, hot::WriteLimit::kWritesPerSecondMax);
   }
   options.key_writes_max = words.key_writes_max;
+  options.lease_reads = words.lease_reads;
   return absl::OkStatus();
 }
 

@@ -42,6 +42,7 @@ struct Words {
   std::string compare_interval = "24h";
   std::string sleep_after = "5s";
   uint64_t key_writes_max = 0;
+  bool lease_reads = false;
   std::string log_level = "info";
   bool is_bootstrap_only = false;
 };

@@ -19,7 +19,6 @@ namespace {
 // Tasks wait for at most so many completions, or until their messages have taken this long.
 constexpr int kCompletionsPerTurnMax = 256;
 constexpr int64_t kTurnMicros = 2'000;
-constexpr int kEmptyTriesMax = 2;
 
 // Keeps gRPC initialised for the life of the process. Otherwise it shuts down with the last of its
 // objects, which may take ten seconds, because one of its threads sleeps that long in a poll.
@@ -125,21 +124,16 @@ void Poller::Run() {
   }
 }
 
-// Without waiting, gRPC reads only one connection. If that one has nothing but flow control, there
-// is no completion although other connections have messages. So one empty try doesn't end the turn.
 void Poller::CompleteReady() {
   const gpr_timespec end =
       gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_micros(kTurnMicros, GPR_TIMESPAN));
-  int empty_tries = 0;
-  for (int count = 0; count < kCompletionsPerTurnMax && empty_tries < kEmptyTriesMax; ++count) {
+  for (int count = 0; count < kCompletionsPerTurnMax; ++count) {
     void* tag = nullptr;
     bool ok = false;
     if (queue_->AsyncNext(&tag, &ok, gpr_inf_past(GPR_CLOCK_MONOTONIC)) !=
         grpc::CompletionQueue::GOT_EVENT) {
-      ++empty_tries;
-      continue;
+      return;
     }
-    empty_tries = 0;
     static_cast<Completion*>(tag)->Complete(ok);
     if (gpr_time_cmp(gpr_now(GPR_CLOCK_MONOTONIC), end) > 0) return;
   }

@@ -55,7 +55,10 @@ Raft::Raft(const RaftOptions& options, const LogReader& log, const InitialState&
       vote_(state.hard_state.vote),
       now_(options.election_ticks + 1),
       // Before a restart, this peer may have confirmed a leader's lease that is still valid.
-      contact_tick_(options.lease_reads && !Injected(Fault::kLeaseForgottenByRestart) ? now_ : 0),
+      contact_tick_(options.lease_reads && state.may_have_promised &&
+                            !Injected(Fault::kLeaseForgottenByRestart)
+                        ? now_
+                        : 0),
       handed_hard_state_(hard_state()) {
   log_.set_applying_bytes_max(options.applying_bytes_max);
   ResetElectionTimer();
@@ -226,7 +229,8 @@ std::string Raft::StateText() const {
   std::string out;
   for (const uint64_t value :
        {term_, vote_, static_cast<uint64_t>(role_), leader_, term_start_, pending_change_,
-        uncommitted_bytes_, transferee_, own_vote_ready_ == 0 ? 0 : ready_number_ - own_vote_ready_,
+        is_leader() ? notice_until_ : 0, uncommitted_bytes_, transferee_,
+        own_vote_ready_ == 0 ? 0 : ready_number_ - own_vote_ready_,
         static_cast<uint64_t>(own_vote_ready_ != 0),
         std::min<uint64_t>(now_ - contact_tick_, options_.election_ticks),
         ready_number_ - persisted_ready_}) {

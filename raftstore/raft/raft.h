@@ -56,11 +56,18 @@ inline constexpr Term kBootstrapTerm = 1;
 // log, and waits for a snapshot.
 struct InitialState {
   HardState hard_state;
-  Index applied = 0;            // The last entry in the state machine.
-  Configuration configuration;  // The configuration at index `applied`.
+  Index applied = 0;              // The last entry in the state machine.
+  Configuration configuration;    // The configuration at index `applied`.
+  bool may_have_promised = true;  // False if no lease can rely on an earlier life of this peer.
 };
 
 enum class SnapshotOutcome : uint8_t { kDelivered, kFailed };
+
+// When followers learn that an entry is committed.
+enum class CommitNotice : uint8_t {
+  kAtOnce,  // In an empty append, if there is no other message.
+  kLater,   // With the next append or heartbeat.
+};
 
 class Raft {
  public:
@@ -105,7 +112,8 @@ class Raft {
   // FailedPrecondition: not the leader, another term, or a leadership transfer is in progress.
   // ResourceExhausted: too many uncommitted bytes; nothing is queued. InvalidArgument: an entry is
   // too large, or there is none.
-  absl::StatusOr<Index> Propose(std::vector<Payload> entries, Term evaluated_in);
+  absl::StatusOr<Index> Propose(std::vector<Payload> entries, Term evaluated_in,
+                                CommitNotice notice = CommitNotice::kAtOnce);
 
   // Proposes a configuration change, even above `uncommitted_bytes_max`. FailedPrecondition: as for
   // Propose(), or an earlier change is not applied, or the group must first enter or leave a joint
@@ -294,7 +302,8 @@ class Raft {
   absl::Status HandleHeartbeatReply(const Message& reply);
   Progress* FindProgress(PeerId peer);
   uint64_t Reached(absl::FunctionRef<uint64_t(const Progress&)> value_of, uint64_t own) const;
-  Index AppendOwn(EntryKind kind, std::vector<Payload> payloads);
+  Index AppendOwn(EntryKind kind, std::vector<Payload> payloads,
+                  CommitNotice notice = CommitNotice::kAtOnce);
   void SendAppends();
   void ReplicateTo(Progress& peer);
   bool SendOneAppend(Progress& peer);
@@ -354,6 +363,7 @@ class Raft {
   std::vector<Progress> progress_;  // All peers, including this one, ordered by ID.
   bool must_replicate_ = false;     // TakeReady() must check each peer for work.
   Index term_start_ = 0;            // Index of the first entry of this leader's term.
+  Index notice_until_ = 0;          // The last entry with CommitNotice::kAtOnce.
   Index pending_change_ = 0;        // No entry after this index changes the configuration.
   uint64_t uncommitted_bytes_ = 0;  // Proposed, but not handed out to apply.
   PeerId transferee_ = kNobody;

@@ -40,7 +40,8 @@ absl::Status Raft::CheckEvaluationTerm(Term evaluated_in) const {
   return absl::OkStatus();
 }
 
-absl::StatusOr<Index> Raft::Propose(std::vector<Payload> entries, Term evaluated_in) {
+absl::StatusOr<Index> Raft::Propose(std::vector<Payload> entries, Term evaluated_in,
+                                    CommitNotice notice) {
   RETURN_IF_ERROR(CheckEvaluationTerm(evaluated_in));
   if (entries.empty()) return InvalidArgumentError("nothing to propose");
   uint64_t bytes = 0;
@@ -55,10 +56,10 @@ absl::StatusOr<Index> Raft::Propose(std::vector<Payload> entries, Term evaluated
     return ResourceExhaustedError("{} bytes are uncommitted, {} more exceed {}", uncommitted_bytes_,
                                   bytes, options_.uncommitted_bytes_max);
   }
-  return AppendOwn(EntryKind::kData, std::move(entries));
+  return AppendOwn(EntryKind::kData, std::move(entries), notice);
 }
 
-Index Raft::AppendOwn(EntryKind kind, std::vector<Payload> payloads) {
+Index Raft::AppendOwn(EntryKind kind, std::vector<Payload> payloads, CommitNotice notice) {
   const Index first = log_.last_index() + 1;
   std::vector<Entry> entries;
   entries.reserve(payloads.size());
@@ -67,6 +68,7 @@ Index Raft::AppendOwn(EntryKind kind, std::vector<Payload> payloads) {
     uncommitted_bytes_ += SizeBytes(entries.back());
   }
   log_.Append(entries);
+  if (notice == CommitNotice::kAtOnce) notice_until_ = log_.last_index();
   must_replicate_ = true;
   return first;
 }
@@ -79,9 +81,10 @@ void Raft::SendAppends() {
 }
 
 void Raft::ReplicateTo(Progress& peer) {
+  const Index commit_due = std::min(log_.committed(), notice_until_);
   while (failure_.ok() && !peer.IsPaused(options_.inflight) &&
          (peer.next <= log_.last_index() || peer.wants_append ||
-          (peer.state == ProgressState::kReplicate && peer.sent_commit < log_.committed()))) {
+          (peer.state == ProgressState::kReplicate && peer.sent_commit < commit_due))) {
     if (!SendOneAppend(peer)) return;
   }
   // The inflight window is full, and some of its messages may be lost. Send an empty append that

@@ -9,10 +9,10 @@ set(sources
     peer/applier.cc peer/peer.cc peer/peer_core.cc peer/peer_gc.cc peer/peer_members.cc
     peer/peer_merges.cc peer/peer_sleep.cc peer/peer_splits.cc peer/peer_table.cc
     peer/proposals.cc peer/read_queue.cc
-    peer/region_load.cc peer/write_pipeline.cc peer/write_pipeline_txns.cc
+    peer/region_load.cc peer/witnesses.cc peer/write_pipeline.cc peer/write_pipeline_txns.cc
     replicas/incoming_copies.cc replicas/invitations.cc replicas/ownerless_rows.cc
     replicas/replicas.cc replicas/stale_replicas.cc
-    requests/answers.cc requests/empty_ranges.cc requests/forgotten.cc
+    requests/answers.cc requests/confirmations.cc requests/empty_ranges.cc requests/forgotten.cc
     requests/key_traffic.cc requests/latches.cc requests/plain_reads.cc
     requests/read_job.cc requests/readers.cc requests/request.cc requests/restore_fence.cc
     requests/turns.cc requests/txn_commands.cc requests/txn_reads.cc
@@ -25,7 +25,7 @@ set(sources
     storage/region_ranges.cc
     storage/region_removal.cc storage/row_ingest.cc storage/rows.cc storage/version_gap_cache.cc)
 set(uses nokv::base nokv::db nokv::raft nokv::log_store nokv::transport nokv::mvcc nokv::proto
-    nokv::region_proto nokv::command nokv::hot absl::inlined_vector PkgConfig::XXHASH)
+    nokv::region_proto nokv::command nokv::hot absl::flat_hash_map absl::inlined_vector PkgConfig::XXHASH)
 nokv_library(store SOURCES ${sources} DEPS ${uses})
 
 nokv_test(store_test

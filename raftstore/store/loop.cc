@@ -38,6 +38,7 @@ bool Loop::Round(Inputs inputs) {
     peers_.Touch(*peer);
     peer->Return(lost);
   }
+  TouchConfirmed();
   lost_stores_.Run();
   sleepers_.Run();
   SubmitAll(std::move(inputs.commands));
@@ -47,7 +48,10 @@ bool Loop::Round(Inputs inputs) {
   shared_.budget.Begin();
   for (Peer* const peer : peers_.touched()) peer->Work();
   RequestTimestamps();
+  SendQuestions();
   TakeReadies();
+  // Send first, so that other stores work while this one writes, applies and reads.
+  if (failure_.ok()) SendAll();
   WriteRound();
   Apply();
   if (failure_.ok()) sleepers_.EndRound();
@@ -89,7 +93,7 @@ void Loop::StepAll(std::vector<Received> received) {
     }
     for (transport::Envelope& envelope : messages) {
       if (envelope.signal != transport::Signal::kNone) {
-        sleepers_.Receive(from, envelope);
+        TakeSignal(from, envelope);
         continue;
       }
       Peer* const peer = peers_.Find(envelope.region);
@@ -100,6 +104,16 @@ void Loop::StepAll(std::vector<Received> received) {
       }
       if (sleepers_.TouchForMessage(*peer, envelope.message)) peer->Step(from, std::move(envelope));
     }
+  }
+}
+
+void Loop::TakeSignal(StoreId from, const transport::Envelope& signal) {
+  if (signal.signal == transport::Signal::kQuestion) {
+    outbox_[from].push_back(shared_.confirmations.AnswerTo(signal));
+  } else if (signal.signal == transport::Signal::kAnswer) {
+    shared_.confirmations.TakeAnswer(from, signal, shared_.now_nanos);
+  } else {
+    sleepers_.Receive(from, signal);
   }
 }
 
@@ -283,6 +297,7 @@ void Loop::Forget(Peer& peer) {
   const auto is_peer = [&peer](const Taken& taken) { return taken.peer == &peer; };
   std::erase_if(taken_, is_peer);
   for (Written& round : written_) std::erase_if(round.readies, is_peer);
+  shared_.confirmations.ChangeMark();
   applier_.Forget(peer);
   sleepers_.Forget(peer);
   tried_orders_.erase(peer.region().id);

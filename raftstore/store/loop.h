@@ -3,7 +3,8 @@
 //   1. Run tasks: completed syncs, timestamps, and replies of PD. Then wake regions that are due.
 //   2. Pass messages and commands to their peers.
 //   3. Every peer with new inputs evaluates and proposes writes, and asks for a read index. One
-//      call to PD gets the timestamps for all peers.
+//      call to PD gets the timestamps for all peers, and one question to a store confirms their
+//      reads.
 //   4. Handle the Readies of Raft: send messages that need no sync, write to the log, and start a
 //      sync.
 //   5. Apply committed entries, and answer the commands that waited for them.
@@ -122,6 +123,7 @@ class Loop {
   // loop.cc
   void ReadClock();
   void StepAll(std::vector<Received> received);
+  void TakeSignal(StoreId from, const transport::Envelope& signal);
   void SubmitAll(std::vector<std::unique_ptr<Pending>> commands);
   void RequestTimestamps();
   void LearnTime();
@@ -163,6 +165,8 @@ class Loop {
   std::shared_ptr<Readers> NewReaders(const StoreOptions& options);
   void TakeBack(ReadJob& job, absl::StatusOr<CommandResult> answer);
   void Resume(RegionId region, WriteId write);
+  void TouchConfirmed();
+  void SendQuestions();
 
   // loop_write.cc
   void TakeReadies();

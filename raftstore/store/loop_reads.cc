@@ -1,5 +1,6 @@
-// Handles reads that reader threads could not finish, and writes whose records they have
-// prefetched: passes them to their peers. A peer may have been destroyed in the meantime.
+// Handles reads that other stores confirm or that reader threads could not finish, and writes whose
+// records they have prefetched: passes them to their peers. A peer may have been destroyed in the
+// meantime.
 #include "raftstore/store/loop.h"
 
 #include <utility>
@@ -39,6 +40,19 @@ void Loop::Resume(RegionId region, WriteId write) {
   if (peer == nullptr) return;
   peers_.Touch(*peer);
   peer->writes().Resume(write);
+}
+
+void Loop::TouchConfirmed() {
+  for (const RegionId region : shared_.confirmations.TakeDue(shared_.now_nanos)) {
+    if (Peer* const peer = peers_.Find(region)) peers_.Visit(*peer);
+  }
+}
+
+void Loop::SendQuestions() {
+  shared_.statistics.questions += shared_.confirmations.SendQuestions(
+      shared_.now_nanos, [this](StoreId to, transport::Envelope question) {
+        outbox_[to].push_back(std::move(question));
+      });
 }
 
 }  // namespace nokv::store

@@ -31,8 +31,6 @@ void Loop::TakeReadies() {
 // write.
 void Loop::WriteRound() {
   if (taken_.empty() || !failure_.ok()) return;
-  // Send first, so that followers can write the entries at the same time as the leader's disk.
-  SendAll();
   while (!taken_.empty()) {
     const auto end = taken_.begin() + static_cast<ptrdiff_t>(CountForOneWrite());
     std::vector<log_store::RegionReady> readies;

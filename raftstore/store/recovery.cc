@@ -72,6 +72,7 @@ absl::StatusOr<std::unique_ptr<Loop>> Loop::Open(const StoreOptions& options,
       new Loop(options, dependencies, std::move(mailbox), ident, families, std::move(logs)));
   loop->shared_.lineage = loop->written_lineage_ = lineage;
   loop->shared_.process = dependencies.random.Next() | 1;
+  loop->shared_.confirmations.Start(loop->shared_.process);
   RETURN_IF_ERROR(loop->Recover());
   return loop;
 }

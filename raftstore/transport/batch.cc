@@ -25,7 +25,9 @@ constexpr uint8_t kHasSnapshot = 4;
 constexpr int kSignalShift = 4;
 constexpr uint8_t kSignalBits = 3 << kSignalShift;
 constexpr uint8_t kSenderClosed = 64;
-constexpr uint8_t kFlags = kReject | kForce | kHasSnapshot | kSignalBits | kSenderClosed;
+constexpr uint8_t kHighSignal = 128;
+constexpr uint8_t kFlags =
+    kReject | kForce | kHasSnapshot | kSignalBits | kSenderClosed | kHighSignal;
 
 constexpr size_t kMessageBytesMin = 24;  // 10 fixed bytes and 14 varints.
 constexpr size_t kEntryBytesMin = 3;
@@ -36,6 +38,16 @@ static_assert(kBatchEntriesMax * kEntryMetadataBytesMax + kBatchMessagesMax * 20
               kMetadataBytesMax);
 // Only a batch with a single message may be larger than kBatchBytesMax.
 constexpr uint64_t kMessageBytesMax = kFrameBytesMax - kMetadataBytesMax - kHeaderBytes;
+
+int FlagsOf(Signal signal) {
+  const int number = static_cast<int>(signal);
+  return (number % 4) << kSignalShift | (number >= 4 ? kHighSignal : 0);
+}
+
+Signal SignalIn(uint8_t flags) {
+  const int low = (flags & kSignalBits) >> kSignalShift;
+  return static_cast<Signal>((flags & kHighSignal) != 0 ? 4 + low : low);
+}
 
 bool LacksAddress(const Envelope& envelope) {
   const Message& m = envelope.message;
@@ -74,7 +86,7 @@ void PutEnvelope(const Envelope& envelope, FrameBody& body) {
   out.push_back(static_cast<char>((m.reject ? kReject : 0) | (m.force ? kForce : 0) |
                                   (m.snapshot != nullptr ? kHasSnapshot : 0) |
                                   (envelope.restore_id != 0 ? kSenderClosed : 0) |
-                                  static_cast<int>(envelope.signal) << kSignalShift));
+                                  FlagsOf(envelope.signal)));
   PutFixed(out, envelope.region_hash);
   if (envelope.restore_id != 0) PutFixed(out, envelope.restore_id);
   for (const uint64_t number :
@@ -126,11 +138,13 @@ class BatchReader {
     if (type > static_cast<uint8_t>(MessageType::kTimeoutNow)) {
       return DataLossError("unknown type {}", type);
     }
-    if ((flags & ~kFlags) != 0) return DataLossError("unknown flags {:#x}", flags);
+    envelope.signal = SignalIn(flags);
+    if ((flags & ~kFlags) != 0 || envelope.signal > Signal::kAnswer) {
+      return DataLossError("unknown flags {:#x}", flags);
+    }
     m.type = static_cast<MessageType>(type);
     m.reject = (flags & kReject) != 0;
     m.force = (flags & kForce) != 0;
-    envelope.signal = static_cast<Signal>((flags & kSignalBits) >> kSignalShift);
     if ((flags & kSenderClosed) != 0) in_.Fixed(&envelope.restore_id);
     for (uint64_t* number :
          {&envelope.region.number, &envelope.epoch.conf_version, &envelope.epoch.version, &m.from,

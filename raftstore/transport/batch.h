@@ -8,8 +8,8 @@
 //               | entries varint | (kind u8 | term varint | size varint)* | [snapshot]
 //   snapshot := index | term | highest_id | size | auto_leave u8 | peers x 4
 //   peers    := count varint | id varint*          (voters, outgoing, learners, next learners)
-//   flags    := 1 reject | 2 force | 4 a snapshot follows | 16 x signal (0 to 3)
-//               | 64 a restore follows
+//   flags    := 1 reject | 2 force | 4 a snapshot follows | 16 x (signal mod 4)
+//               | 64 a restore follows | 128 the signal is 4 or 5
 //
 // Fields without a type are varints. `size` is the size of a payload. Entries have no index field:
 // the first one has the index `log_index` + 1, and there are no gaps.

@@ -11,14 +11,16 @@
 
 namespace nokv::transport {
 
-// A message of the store itself, about regions that sleep. It is sent as a heartbeat, but Raft
-// never gets it. raftstore/store/sleep/sleepers.h explains the fields. Programs before cluster
-// version 4 can't decode it.
+// A message of the store itself. It is sent as a heartbeat, but Raft never gets it. In
+// raftstore/store, sleep/sleepers.h explains the fields of the first three kinds, and
+// requests/confirmations.h those of the others. Programs before cluster version 4 can't decode it.
 enum class Signal : uint8_t {
   kNone = 0,
-  kBeat = 1,   // The store is alive. It names no region.
-  kSleep = 2,  // The region's leader has fallen asleep.
-  kWake = 3,   // The sender's peer is awake.
+  kBeat = 1,      // The store is alive. It names no region.
+  kSleep = 2,     // The region's leader has fallen asleep.
+  kWake = 3,      // The sender's peer is awake.
+  kQuestion = 4,  // Asks for the receiver's mark, to confirm reads. It names no region.
+  kAnswer = 5,
 };
 
 // `epoch` and `region_hash` describe the region as the sender knows it. The hash covers the whole

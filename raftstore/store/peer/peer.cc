@@ -26,6 +26,20 @@ uint64_t LikelyBytes(const log_store::RegionLog& log) {
   return log.last_index() < log.first_index() + kEntriesOfStart ? 0 : kQuietLogBytes;
 }
 
+// Otherwise each child of a split would wait for an election timeout before its first election. A
+// crash may have lost a term, so the log counts only when the promises of the last process are
+// over.
+bool MayHavePromised(const Shared& shared, const log_store::RegionLog& log) {
+  return log.hard_state().term > raft::kBootstrapTerm ||
+         (shared.ident.incarnation > 1 && shared.ticks <= shared.options.election_ticks);
+}
+
+// The length of this store's leases, and of those that its followers protect. 0 without leases.
+uint64_t LeaseMillis(const StoreOptions& options) {
+  if (!options.lease_reads) return 0;
+  return static_cast<uint64_t>(absl::ToInt64Milliseconds(options.tick * LeaseTicks(options)));
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Peer>> Peer::Open(Shared& shared, const RegionMeta& region,
@@ -39,7 +53,8 @@ absl::StatusOr<std::unique_ptr<Peer>> Peer::Open(Shared& shared, const RegionMet
       raft::Raft::Create(MakeRaftOptions(shared.options, self->id, seed), log,
                          {.hard_state = log.hard_state(),
                           .applied = applied,
-                          .configuration = ConfigurationOf(region)});
+                          .configuration = ConfigurationOf(region),
+                          .may_have_promised = MayHavePromised(shared, log)});
   if (!raft.ok()) {
     return absl::Status(
         raft.status().code(),
@@ -60,6 +75,7 @@ Peer::Peer(Shared& shared, const RegionMeta& region, std::unique_ptr<raft::Raft>
       encoded_end_(EncodedBound(region.end_key)),
       log_(log),
       ticks_given_(shared.ticks),
+      marked_term_(core_.raft->term()),
       counted_(shared.peers, 1),
       uncommitted_bytes_(shared.uncommitted_bytes),
       bytes_since_compaction_(LikelyBytes(log)) {
@@ -116,9 +132,26 @@ void Peer::Step(StoreId from, transport::Envelope envelope) {
   heard_ticks_[message.from] = shared_.ticks;
   sleep_.has_lost_leader = false;
   NoteAwake(from);
+  if (message.type == raft::MessageType::kHeartbeatReply) TakeHeartbeatReply(from, message);
   // Ignore the error, because it only means that the sender's message is invalid. Local failures
   // are in Raft::status().
   static_cast<void>(core_.raft->Step(std::move(message)));
+}
+
+// A store adds two fields to a heartbeat reply, which older programs ignore: its mark in
+// `hint_term`, and LeaseMillis() in `hint`.
+void Peer::CompleteHeartbeatReply(raft::Message& reply) const {
+  if (reply.term == marked_term_) reply.hint_term = shared_.confirmations.mark();
+  reply.hint = LeaseMillis(shared_.options);
+}
+
+void Peer::TakeHeartbeatReply(StoreId from, raft::Message& reply) {
+  if (reply.hint < LeaseMillis(shared_.options) && !Injected(Fault::kLeaseWithoutPromise)) {
+    reply.sent_tick = 0;  // Raft then doesn't count the reply for its lease.
+  }
+  if (reply.term != leading_) return;
+  shared_.confirmations.NoteMark(from, reply.hint_term);
+  reads_.witnesses().NoteReply(reply.from, from, reply.hint_term);
 }
 
 void Peer::Return(const transport::Undelivered& undelivered) {
@@ -226,6 +259,11 @@ raft::Ready Peer::TakeReady() {
   const uint64_t share = shared_.options.applying_bytes_max / shared_.peers;
   core_.raft->set_applying_bytes_max(std::clamp(share, kApplyingBytesMin, kApplyingBytesMax));
   raft::Ready ready = core_.raft->TakeReady();
+  const bool has_new_term = std::exchange(marked_term_, core_.raft->term()) != core_.raft->term();
+  if (has_new_term && !Injected(Fault::kMarkOutlivesTerm)) shared_.confirmations.ChangeMark();
+  for (raft::Message& message : ready.messages_now) {
+    if (message.type == raft::MessageType::kHeartbeatReply) CompleteHeartbeatReply(message);
+  }
   uncommitted_bytes_.Set(core_.raft->uncommitted_bytes());
   UpdateLeadership();
   reads_.TakeReads(ready);
@@ -249,6 +287,7 @@ void Peer::UpdateLeadership() {
 void Peer::LoseLeadership() {
   writes_.LoseLeadership();
   reads_.DismissAll();
+  reads_.witnesses().Clear();
   reads_.ForgetEmptyRanges();
 }
 

@@ -376,6 +376,8 @@ class Peer {
   void SetElectionDelay();
   void UpdateLeadership();
   void LoseLeadership();
+  void TakeHeartbeatReply(StoreId from, raft::Message& reply);
+  void CompleteHeartbeatReply(raft::Message& reply) const;
   bool MayComeFrom(StoreId from, const transport::Envelope& envelope);
   bool IsSameRegion(const transport::Envelope& envelope) const;
   bool HasQuorum(const std::vector<nokv::Peer>& peers) const;
@@ -406,6 +408,7 @@ class Peer {
   std::map<raft::PeerId, uint64_t> heard_ticks_;  // When each member was last heard.
   std::map<raft::PeerId, StoreId> strangers_;     // Stores of senders that are not in the region.
   raft::Term leading_ = 0;                        // The term in which this peer leads, or 0.
+  raft::Term marked_term_;  // The last term for which the store has changed its mark.
   bool is_report_due_ = false;
   Sleep sleep_;
 

@@ -8,6 +8,7 @@ Peer& PeerTable::Add(std::unique_ptr<Peer> peer) {
   Peer& added = *peer;
   timers_.Set(added.region().id, shared_.ticks + added.raft().ticks_until_action());
   peers_[added.region().id] = std::move(peer);
+  index_[added.region().id] = &added;
   Relist(added);
   return added;
 }
@@ -19,12 +20,13 @@ void PeerTable::Erase(Peer& peer) {
   SetLists(peer, 0);
   Reschedule(peer, 0, 0);
   SetStores(peer, {});
+  index_.erase(region);
   peers_.erase(region);
 }
 
 Peer* PeerTable::Find(RegionId region) const {
-  const auto peer = peers_.find(region);
-  return peer == peers_.end() ? nullptr : peer->second.get();
+  const auto peer = index_.find(region);
+  return peer == index_.end() ? nullptr : peer->second;
 }
 
 void PeerTable::Touch(Peer& peer) {

@@ -15,6 +15,8 @@
 #include "raftstore/store/peer/peer.h"
 #include "raftstore/store/runtime/timers.h"
 
+#include <absl/container/flat_hash_map.h>
+
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -116,6 +118,7 @@ class PeerTable {
 
   const Shared& shared_;
   All peers_;
+  absl::flat_hash_map<uint64_t, Peer*> index_;  // Find() runs for each message and command.
   Timers timers_;
   Schedule alarms_;  // Of sleeping leaders, like `garbage_`.
   Schedule garbage_;

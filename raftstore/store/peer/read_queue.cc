@@ -51,17 +51,43 @@ void ReadQueue::AskToRead() {
     arrived_ = std::move(asked);
     if (!at_once.empty()) confirmed_.push_front({.index = 0, .waiters = std::move(at_once)});
   }
+  TakeVerdicts();
   if (arrived_.empty()) return;
+  ++shared_.statistics.read_rounds;
+  Witnesses::List asked = witnesses_.Ask(core_);
+  if (asked.empty()) return AskRaft(std::exchange(arrived_, {}));
+  witnessed_.push_back(
+      {.witnesses = std::move(asked),
+       .reads = {.index = core_.raft->committed(), .waiters = std::exchange(arrived_, {})}});
+}
+
+void ReadQueue::TakeVerdicts() {
+  using Verdict = Confirmations::Verdict;
+  for (Witnessed& next : witnessed_) {
+    bool is_open = false;
+    bool has_failed = false;
+    for (const Confirmations::Witness& witness : next.witnesses) {
+      const Verdict verdict = shared_.confirmations.Judge(witness);
+      is_open |= verdict == Verdict::kOpen;
+      has_failed |= verdict == Verdict::kFailed;
+    }
+    if (is_open && !has_failed) continue;
+    next.witnesses.clear();
+    has_failed ? AskRaft(std::move(next.reads.waiters))
+               : confirmed_.push_back(std::move(next.reads));
+  }
+  std::erase_if(witnessed_, [](const Witnessed& next) { return next.witnesses.empty(); });
+}
+
+void ReadQueue::AskRaft(std::vector<Waiter> waiters) {
   const uint64_t context = ++shared_.last_id;
   const absl::Status asked = core_.raft->ReadIndex(context);
   if (asked.ok()) {
-    ++shared_.statistics.read_rounds;
-    confirming_.emplace(context, std::exchange(arrived_, {}));
+    confirming_.emplace(context, std::move(waiters));
   } else if (absl::IsResourceExhausted(asked)) {
-    for (Waiter& waiter : arrived_) core_.RefuseBusy(*waiter.pending, "confirmations");
-    arrived_.clear();
+    for (Waiter& waiter : waiters) core_.RefuseBusy(*waiter.pending, "confirmations");
   } else {
-    Dismiss(arrived_);
+    Dismiss(waiters);
   }
 }
 
@@ -88,9 +114,11 @@ void ReadQueue::Dismiss(std::vector<Waiter>& waiters) {
 void ReadQueue::DismissAll() {
   Dismiss(arrived_);
   Dismiss(blocked_);
+  for (Witnessed& next : witnessed_) Dismiss(next.reads.waiters);
   for (auto& [context, waiters] : confirming_) Dismiss(waiters);
   for (Confirmed& confirmed : confirmed_) Dismiss(confirmed.waiters);
   for (const Waiter& waiter : ready_reads_) core_.Dismiss(*waiter.pending);
+  witnessed_.clear();
   confirming_.clear();
   confirmed_.clear();
   ready_reads_.clear();
@@ -107,6 +135,7 @@ void ReadQueue::Expire() {
   end_late(arrived_);
   end_late(ready_reads_);
   end_late(blocked_);
+  for (Witnessed& next : witnessed_) end_late(next.reads.waiters);
   for (auto& [context, waiters] : confirming_) end_late(waiters);
   for (Confirmed& confirmed : confirmed_) end_late(confirmed.waiters);
 }

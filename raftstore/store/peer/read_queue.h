@@ -3,11 +3,14 @@
 //
 //   arrived ─► confirming (read index) ─► confirmed ─► ready ─► [blocked by latches] ─► answered
 //
+// Other stores confirm a read index as witnesses (witnesses.h). If they can't, Raft does.
+//
 // Thread-safety: used only by the loop.
 #pragma once
 
 #include "raftstore/raft/ready.h"
 #include "raftstore/store/peer/peer_core.h"
+#include "raftstore/store/peer/witnesses.h"
 #include "raftstore/store/requests/empty_ranges.h"
 #include "raftstore/store/requests/readers.h"
 #include "raftstore/store/runtime/part_of_total.h"
@@ -36,8 +39,11 @@ class ReadQueue {
   // Queues the answer to a write command that changes nothing.
   void AddAnswer(std::unique_ptr<Pending> pending, CommandResult answer);
 
-  // Requests one read index for all commands that have arrived since the last call.
+  // Takes the verdicts of witnesses. Requests one read index for all commands that have arrived
+  // since the last call.
   void AskToRead();
+
+  Witnesses& witnesses() { return witnesses_; }
 
   // Takes the read indexes of a Ready.
   void TakeReads(const raft::Ready& ready);
@@ -69,7 +75,8 @@ class ReadQueue {
   bool has_work() const { return !arrived_.empty() || !ready_reads_.empty(); }
 
   bool has_waiting() const {
-    return has_work() || !confirming_.empty() || !confirmed_.empty() || !blocked_.empty();
+    return has_work() || !witnessed_.empty() || !confirming_.empty() || !confirmed_.empty() ||
+           !blocked_.empty();
   }
 
   // Call at the end of a round. Returns false if reads are left although none was served.
@@ -87,6 +94,13 @@ class ReadQueue {
     std::vector<Waiter> waiters;
   };
 
+  struct Witnessed {
+    Witnesses::List witnesses;
+    Confirmed reads;
+  };
+
+  void TakeVerdicts();
+  void AskRaft(std::vector<Waiter> waiters);
   void Dismiss(std::vector<Waiter>& waiters);
   void Serve(Waiter waiter, mvcc::MvccReader& reader, std::shared_ptr<const Snapshot>& state);
   void HandOff(Waiter waiter, std::shared_ptr<const Snapshot>& state);
@@ -99,9 +113,11 @@ class ReadQueue {
   PeerCore& core_;
   Shared& shared_;
 
+  Witnesses witnesses_;
   std::vector<Waiter> arrived_;
+  std::vector<Witnessed> witnessed_;
   std::map<uint64_t, std::vector<Waiter>> confirming_;  // Keyed by the context of their read index.
-  std::deque<Confirmed> confirmed_;                     // Ordered by index.
+  std::deque<Confirmed> confirmed_;                     // In the order of their confirmation.
   std::deque<Waiter> ready_reads_;                      // With a confirmed and applied read index.
   std::vector<Waiter> blocked_;
   bool was_released_ = false;  // Latches were released since the blocked reads were last checked.

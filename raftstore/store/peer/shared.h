@@ -6,6 +6,7 @@
 #include "engine/base/cluster_version.h"
 #include "pd/client/pd_clock.h"
 #include "raftstore/store/peer/report.h"
+#include "raftstore/store/requests/confirmations.h"
 #include "raftstore/store/requests/key_traffic.h"
 #include "raftstore/store/requests/latches.h"
 #include "raftstore/store/requests/readers.h"
@@ -50,6 +51,7 @@ struct Shared {
   Alarms alarms;
   std::unique_ptr<KeyTraffic> traffic;
   RestoreFence fence;
+  Confirmations confirmations = {};
 
   // State of the current round.
   Budget budget;

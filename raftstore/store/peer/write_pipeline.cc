@@ -9,6 +9,11 @@
 #include <variant>
 
 namespace nokv::store {
+namespace {
+
+constexpr size_t kNoticedEntryBytes = 64 << 10;
+
+}  // namespace
 
 void WritePipeline::Add(std::unique_ptr<Pending> pending) {
   const Command& command = pending->command;
@@ -257,8 +262,12 @@ void WritePipeline::ProposeBatch(command::EntryBuilder& builder, std::vector<Wri
   std::vector<WriteId> writes = std::exchange(batch, {});
   raft::Term term = writes_.at(writes.front()).term;
   if (Injected(Fault::kStaleEvaluationAccepted)) term = core_.raft->term();
+  // No client waits for followers to apply a write. But they keep it in memory until they do.
+  const raft::CommitNotice notice = builder.size_bytes() < kNoticedEntryBytes
+                                        ? raft::CommitNotice::kLater
+                                        : raft::CommitNotice::kAtOnce;
   const absl::StatusOr<raft::Index> index =
-      core_.raft->Propose({raft::Payload(builder.Take())}, term);
+      core_.raft->Propose({raft::Payload(builder.Take())}, term, notice);
   if (!index.ok()) {
     const bool is_full = absl::IsResourceExhausted(index.status());
     for (const WriteId id : writes) {

@@ -21,6 +21,11 @@ enum class Fault : uint8_t {
   kNoWithoutReadIndex,       // A write that changes nothing is answered without a read index.
   kReadWithoutReadIndex,     // A read is answered without a read index.
 
+  // Confirmations of reads.
+  kMarkOutlivesTerm,            // A store keeps its mark when one of its peers begins a newer term.
+  kConfirmedByEarlierQuestion,  // A question that was sent before a read arrived confirms it.
+  kLeaseWithoutPromise,         // A lease relies on a follower whose store keeps no leases.
+
   // Outcomes of proposals.
   kProposalKnownByIndexOnly,  // Another leader's entry at the same index counts as the proposal.
   kUnknownIsRefused,          // A deposed leader refuses writes that may still be committed.

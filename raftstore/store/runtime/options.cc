@@ -106,7 +106,7 @@ raft::RaftOptions MakeRaftOptions(const StoreOptions& options, raft::PeerId peer
   raft.election_ticks = options.election_ticks;
   raft.heartbeat_ticks = options.heartbeat_ticks;
   raft.lease_reads = options.lease_reads;
-  raft.lease_ticks = options.election_ticks * 6 / 10;
+  raft.lease_ticks = LeaseTicks(options);
   raft.leader_applies_early = true;  // Entries and their changes are in the same log.
   raft.entry_bytes_max = command::kEntryBytesMax;
   return raft;

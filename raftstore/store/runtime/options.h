@@ -36,7 +36,11 @@ struct StoreOptions {
   absl::Duration tick = absl::Milliseconds(100);  // One tick of Raft.
   uint32_t election_ticks = 10;
   uint32_t heartbeat_ticks = 3;
+
+  // Leaders read without a confirmation while a majority has promised to elect no other. Only
+  // stores with this option promise that. It delays the election after a store has died.
   bool lease_reads = false;
+
   absl::Duration store_heartbeat_interval = absl::Seconds(1);
   absl::Duration region_heartbeat_interval = absl::Seconds(10);
 
@@ -145,6 +149,8 @@ struct StoreOptions {
 
 // Returns InvalidArgument with the name of the invalid option.
 absl::Status Validate(const StoreOptions& options);
+
+inline uint32_t LeaseTicks(const StoreOptions& options) { return options.election_ticks * 6 / 10; }
 
 // Options for the Raft core of a peer.
 raft::RaftOptions MakeRaftOptions(const StoreOptions& options, raft::PeerId peer, uint64_t seed);

@@ -9,10 +9,11 @@
 
 #include "raftstore/transport/envelope.h"
 
+#include <absl/container/flat_hash_map.h>
+
 #include <cstdint>
 #include <functional>
 #include <queue>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -45,7 +46,7 @@ class Timers {
   using Due = std::pair<uint64_t, RegionId>;
 
   std::priority_queue<Due, std::vector<Due>, std::greater<>> queue_;
-  std::unordered_map<RegionId, uint64_t> due_;
+  absl::flat_hash_map<uint64_t, uint64_t> due_;
 };
 
 }  // namespace nokv::store

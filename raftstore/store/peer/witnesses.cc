@@ -1,0 +1,39 @@
+#include "raftstore/store/peer/witnesses.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace nokv::store {
+
+void Witnesses::NoteReply(raft::PeerId member, StoreId store, uint64_t mark) {
+  const auto known = std::find_if(members_.begin(), members_.end(),
+                                  [store](const Member& other) { return other.store == store; });
+  (known == members_.end() ? members_.emplace_back() : *known) = {member, store, mark};
+}
+
+Witnesses::List Witnesses::Ask(PeerCore& core) const {
+  const raft::Raft& raft = *core.raft;
+  const raft::Configuration& configuration = raft.configuration();
+  // Before an entry of its own term, a leader may not know all committed entries.
+  if (!raft.may_evaluate() || raft.has_lease()) return {};
+  if (configuration.is_joint() || !configuration.IsVoter(raft.id())) return {};
+  Confirmations& confirmations = core.shared.confirmations;
+  absl::InlinedVector<std::pair<uint64_t, StoreId>, 4> by_delay;
+  for (const Member& member : members_) {
+    const std::optional<uint64_t> delay = confirmations.DelayOf(member.store, member.mark);
+    if (!delay.has_value() || !configuration.IsVoter(member.id)) continue;
+    if (!core.shared.lost_stores.contains(member.store))
+      by_delay.emplace_back(*delay, member.store);
+  }
+  const size_t needed = configuration.voters.size() / 2;
+  if (by_delay.size() < needed) return {};
+  std::sort(by_delay.begin(), by_delay.end());
+  List asked;
+  for (size_t i = 0; i < needed; ++i) {
+    asked.push_back(confirmations.Ask(by_delay[i].second, core.region.id));
+  }
+  return asked;
+}
+
+}  // namespace nokv::store

@@ -1,0 +1,39 @@
+// Chooses the stores that confirm a leader's reads (requests/confirmations.h).
+//
+// Thread-safety: used only by the loop.
+#pragma once
+
+#include "raftstore/store/peer/peer_core.h"
+#include "raftstore/store/requests/confirmations.h"
+
+#include <absl/container/inlined_vector.h>
+
+#include <cstdint>
+
+namespace nokv::store {
+
+class Witnesses {
+ public:
+  using List = absl::InlinedVector<Confirmations::Witness, 2>;
+
+  // Takes a heartbeat reply of the leader's term.
+  void NoteReply(raft::PeerId member, StoreId store, uint64_t mark);
+
+  // Call when the peer stops leading.
+  void Clear() { members_.clear(); }
+
+  // Asks the fastest stores that form a majority with this one. Returns nothing if there are too
+  // few, or if Raft needs no message anyway.
+  List Ask(PeerCore& core) const;
+
+ private:
+  struct Member {
+    raft::PeerId id = raft::kNobody;
+    StoreId store = 0;
+    uint64_t mark = 0;
+  };
+
+  absl::InlinedVector<Member, 2> members_;
+};
+
+}  // namespace nokv::store
