@@ -27,6 +27,8 @@ nokv_binary(nokv-cluster-bench
   DEPS nokv_bench_etcd nokv::bench_core nokv::client nokv::client_grpc nokv::net
        nokv::pd_client_grpc CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::JEMALLOC)
 
+add_subdirectory(floor)
+
 nokv_test(cluster_bench_test
   SOURCES closed_loop.cc closed_loop_test.cc
   DEPS nokv::bench_core LABELS bench-smoke)
@@ -45,6 +47,26 @@ if(NOKV_TESTS AND TARGET nokv)
       --victims store pd --kills 1 --settle 0)
   set_tests_properties(failover_smoke PROPERTIES
     LABELS bench-smoke TIMEOUT 300 RESOURCE_LOCK cluster)
+  add_test(NAME cluster_run_smoke
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py
+      --bin $<TARGET_FILE_DIR:nokv> --dir ${CMAKE_CURRENT_BINARY_DIR}
+      --targets nokv --regions 3 --rounds 1 --details
+      -- --records 300 --clients 2 --operations put txn-far --seconds 0.1 --warmup 0)
+  add_test(NAME budget_smoke
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/budget.py
+      --bin $<TARGET_FILE_DIR:nokv> --dir ${CMAKE_CURRENT_BINARY_DIR}
+      --regions 1 --records 300 --clients 2 --operations get --seconds 0.3 --warmup 0)
+  set_tests_properties(cluster_run_smoke budget_smoke PROPERTIES
+    LABELS bench-smoke TIMEOUT 300 RESOURCE_LOCK cluster)
+  find_program(REDIS_BENCHMARK redis-benchmark)
+  if(REDIS_BENCHMARK)
+    add_test(NAME gateway_benchmark_smoke
+      COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/gateway.py
+        --bin $<TARGET_FILE_DIR:nokv> --dir ${CMAKE_CURRENT_BINARY_DIR}
+        --rounds 1 --keys 100 --clients 2 --commands GET --pipelines 1 --seconds 0.25)
+    set_tests_properties(gateway_benchmark_smoke PROPERTIES
+      LABELS bench-smoke TIMEOUT 300 RESOURCE_LOCK cluster)
+  endif()
   add_test(NAME growth_benchmark
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/growth.py
       --bin $<TARGET_FILE_DIR:nokv> --dir ${CMAKE_CURRENT_BINARY_DIR}

@@ -50,11 +50,11 @@ class WorkGroup {
 
 class Filler {
  public:
-  Filler(Target& target, const Records& records, size_t clients)
-      : target_(target), records_(records), group_(clients), clients_(clients) {}
+  Filler(Target& target, const Records& records, const FillOptions& options)
+      : target_(target), records_(records), group_(options.clients), options_(options) {}
 
   absl::Status Run() {
-    for (size_t client = 0; client < clients_; ++client) Next(client);
+    for (size_t client = 0; client < options_.clients; ++client) Next(client);
     group_.Await();
     MutexLock lock(mutex_);
     return failure_;
@@ -62,29 +62,40 @@ class Filler {
 
  private:
   void Next(size_t client) {
-    const uint64_t record = next_.fetch_add(1);
+    const uint64_t record = next_.fetch_add(options_.batch_records);
     if (record >= records_.count || has_failed_) return group_.Leave();
     Put(client, record, 1);
   }
 
-  void Put(size_t client, uint64_t record, int attempt) {
-    target_.Put(client, KeyOf(record), ValueOf(record, records_.value_bytes),
-                [this, client, record, attempt](const absl::Status& status) {
-                  if (status.ok()) return Next(client);
-                  if (attempt < kFillAttempts) return Put(client, record, attempt + 1);
-                  has_failed_ = true;
-                  {
-                    MutexLock lock(mutex_);
-                    failure_.Update(status);
-                  }
-                  group_.Leave();
-                });
+  void Put(size_t client, uint64_t first, int attempt) {
+    Target::PutDone done = [this, client, first, attempt](const absl::Status& status) {
+      if (status.ok()) return Next(client);
+      if (attempt < kFillAttempts) return Put(client, first, attempt + 1);
+      has_failed_ = true;
+      {
+        MutexLock lock(mutex_);
+        failure_.Update(status);
+      }
+      group_.Leave();
+    };
+    const uint64_t end = std::min<uint64_t>(first + options_.batch_records, records_.count);
+    std::vector<std::string> keys;
+    std::vector<std::string> values;
+    for (uint64_t record = first; record < end; ++record) {
+      keys.push_back(KeyOf(record));
+      values.push_back(ValueOf(record, records_.value_bytes));
+    }
+    if (keys.size() == 1) {
+      target_.Put(client, std::move(keys[0]), std::move(values[0]), std::move(done));
+    } else {
+      target_.Transact(client, std::move(keys), std::move(values), /*reads=*/0, std::move(done));
+    }
   }
 
   Target& target_;
   const Records records_;
   WorkGroup group_;
-  const size_t clients_;
+  const FillOptions options_;
   std::atomic<uint64_t> next_{0};
   std::atomic<bool> has_failed_{false};
   Mutex mutex_;
@@ -252,8 +263,8 @@ std::string ValueOf(uint64_t record, size_t bytes) {
   return value;
 }
 
-absl::Status Fill(Target& target, const Records& records, size_t clients) {
-  return Filler(target, records, clients).Run();
+absl::Status Fill(Target& target, const Records& records, const FillOptions& options) {
+  return Filler(target, records, options).Run();
 }
 
 LoadResult Run(Target& target, Clock& clock, const Records& records, const Load& load,

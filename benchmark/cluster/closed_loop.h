@@ -61,9 +61,13 @@ std::string KeyOf(uint64_t record);
 // The value begins with the key, so that no two records have the same value.
 std::string ValueOf(uint64_t record, size_t bytes);
 
-// Writes every record once, from `clients` clients. Stops at the first write that still fails after
-// several attempts.
-absl::Status Fill(Target& target, const Records& records, size_t clients);
+struct FillOptions {
+  size_t clients = 1;
+  uint64_t batch_records = 1;  // More than one are written by a transaction.
+};
+
+// Writes every record once. Stops at the first write that still fails after several attempts.
+absl::Status Fill(Target& target, const Records& records, const FillOptions& options);
 
 // Records are chosen evenly at random. Calls `mark` when the measured time begins and when it ends.
 LoadResult Run(Target& target, Clock& clock, const Records& records, const Load& load,

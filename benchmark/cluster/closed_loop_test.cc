@@ -27,6 +27,10 @@ class FakeTarget final : public Target {
 
   void Transact(size_t client, std::vector<std::string> keys, std::vector<std::string> values,
                 size_t /*reads*/, PutDone done) override {
+    {
+      MutexLock lock(mutex_);
+      for (size_t i = 0; i + 1 < keys.size(); ++i) values_[keys[i]] = values[i];
+    }
     Put(client, std::move(keys.back()), std::move(values.back()), std::move(done));
   }
 
@@ -83,7 +87,7 @@ TEST_CASE("a value is of its record, and of the size that was asked for", "[benc
 
 TEST_CASE("every record is filled in, and then read as it is", "[bench]") {
   FakeTarget target;
-  REQUIRE(Fill(target, kRecords, 7).ok());
+  REQUIRE(Fill(target, kRecords, {.clients = 7}).ok());
   REQUIRE(target.size() == 50);
   for (const bool is_put : {true, false}) {
     const LoadResult result = RunShortly(target, is_put);
@@ -95,7 +99,7 @@ TEST_CASE("every record is filled in, and then read as it is", "[bench]") {
 
 TEST_CASE("with a rate, operations begin at even intervals, and their waiting counts", "[bench]") {
   FakeTarget target;
-  REQUIRE(Fill(target, kRecords, 7).ok());
+  REQUIRE(Fill(target, kRecords, {.clients = 7}).ok());
   Load load{.clients = 2, .warmup = {}, .measured = absl::Milliseconds(200), .rate = 100};
   const LoadResult result = Run(target, SystemClock(), kRecords, load, [] {});
   REQUIRE(result.operations >= 1);
@@ -108,20 +112,27 @@ TEST_CASE("with a rate, operations begin at even intervals, and their waiting co
 
 TEST_CASE("an interrupt ends the measured time early", "[bench]") {
   FakeTarget target;
-  REQUIRE(Fill(target, kRecords, 7).ok());
+  REQUIRE(Fill(target, kRecords, {.clients = 7}).ok());
   const std::atomic<bool> is_interrupted{true};
   const Load load{.warmup = {}, .measured = absl::Hours(1), .is_interrupted = &is_interrupted};
   REQUIRE(Run(target, SystemClock(), kRecords, load, [] {}).seconds < 60);
 }
 
+TEST_CASE("a fill in batches writes every record, and no other", "[bench]") {
+  FakeTarget target;
+  REQUIRE(Fill(target, kRecords, {.clients = 3, .batch_records = 8}).ok());
+  REQUIRE(target.size() == 50);
+  REQUIRE(RunShortly(target, false).failures == 0);
+}
+
 TEST_CASE("a target that is away, or lies, is found out", "[bench]") {
   FakeTarget target;
-  REQUIRE(Fill(target, kRecords, 7).ok());
+  REQUIRE(Fill(target, kRecords, {.clients = 7}).ok());
   target.is_lying = true;
   REQUIRE(RunShortly(target, false).operations == 0);
   REQUIRE_FALSE(RunShortly(target, false).first_failure.empty());
   target.is_away = true;
-  REQUIRE(absl::IsUnavailable(Fill(target, kRecords, 7)));
+  REQUIRE(absl::IsUnavailable(Fill(target, kRecords, {.clients = 7})));
 }
 
 }  // namespace

@@ -21,6 +21,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr size_t kFillClients = 128;
+constexpr size_t kBatchFillClients = 16;
 
 std::atomic<bool> is_interrupted{false};
 
@@ -43,6 +44,7 @@ struct Settings {
   uint64_t seed = 1;
   Records records;
   bool is_filled = false;
+  uint64_t fill_batch = 1;
   std::vector<std::string> processes;  // "NAME=PID".
   std::string json;
 };
@@ -145,7 +147,9 @@ absl::Status Measure(const Settings& settings) {
   const std::unique_ptr<Target> target =
       settings.target == "nokv" ? NewNokvTarget(settings.pd_addr)
                                 : NewEtcdTarget(settings.members, settings.connections);
-  if (!settings.is_filled) RETURN_IF_ERROR(Fill(*target, settings.records, kFillClients));
+  const FillOptions fill{.clients = settings.fill_batch == 1 ? kFillClients : kBatchFillClients,
+                         .batch_records = settings.fill_batch};
+  if (!settings.is_filled) RETURN_IF_ERROR(Fill(*target, settings.records, fill));
   std::signal(SIGINT, HandleInterrupt);
   Json rows = Json::array();
   for (const std::string& operation : settings.operations) {
@@ -200,6 +204,9 @@ void Describe(CLI::App& app, Settings& settings) {
       ->check(CLI::Range(0, 1 << 20));
   app.add_option("--seed", settings.seed, "Of the choice of records");
   app.add_flag("--filled", settings.is_filled, "The records are there: do not write them first");
+  app.add_option("--fill-batch", settings.fill_batch,
+                 "Records that one transaction writes at first. etcd allows at most 128")
+      ->check(CLI::Range(1, 128));
   app.add_option("--process", settings.processes,
                  "A process of the target, whose processor time and writes are told. Repeatable")
       ->type_name("NAME=PID");

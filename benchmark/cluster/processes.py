@@ -83,12 +83,14 @@ class Processes:
 
 @contextlib.contextmanager
 def scratch_processes(parent: str) -> Iterator[Processes]:
-    """Gives the processes a new directory below `parent`. Stops them and deletes it at the end."""
+    """Gives the processes a new directory below `parent`. Kills them and deletes it at the end."""
     os.makedirs(parent, exist_ok=True)
     processes = Processes(tempfile.mkdtemp(prefix="cluster-", dir=os.path.abspath(parent)))
     try:
         yield processes
     finally:
+        for _, child in processes.started:
+            child.kill()  # Nobody needs the data, and a clean stop of etcd takes seconds.
         processes.stop()
         shutil.rmtree(processes.folder)
 

@@ -42,6 +42,11 @@ def fill(port: int, data: Data) -> None:
         call(port, "MSET", *(word for key in keys[first:first + FILL_KEYS] for word in (key, value)))
 
 
+def whole_reports(seconds: float) -> float:
+    """The nearest time that Load can measure."""
+    return max(1, round(seconds / REPORT_SECONDS)) * REPORT_SECONDS
+
+
 class Load:
     """redis-benchmark has no limit of time. So it gets more requests than it can finish, and the rate
     comes from its reports. It has warmed up when the `with` block begins, and is killed at the end."""
@@ -78,5 +83,5 @@ class Load:
 
     def rate(self, seconds: float) -> float:
         """Waits for about so long, and returns the commands a second in that time."""
-        count = max(1, round(seconds / REPORT_SECONDS))
+        count = round(whole_reports(seconds) / REPORT_SECONDS)
         return sum(next(self.rates) for _ in range(count)) / count

@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
-"""Measures a cluster of three stores and their PD beside three members of etcd: on one
-machine and one disk, one after the other, in several rounds.
+"""Measures clusters of three stores and their PD beside three members of etcd: on one machine and
+one disk, one after the other, in several rounds. Flags after `--` go to nokv-cluster-bench.
 
-usage: run.py --bin FOLDER_OF_PROGRAMS --dir SCRATCH [--etcd FOLDER_OF_ETCD] [--rounds 3]
-              [--regions 1] [--pds 1] [--json FILE] [-- more flags of nokv-cluster-bench]
-
-Every round starts both clusters anew, in empty directories below SCRATCH, which is where the disk
-is chosen. etcd's leader is called directly, which is its best case: our client library finds
-leaders by itself. Both sync each write to disk on a majority before it is acknowledged.
+Every round starts all clusters anew, in empty directories below --dir, which is where the disk is
+chosen. etcd's leader is called directly, which is its best case: our client library finds leaders
+by itself. Both sync each write to disk on a majority before it is acknowledged. The tables go to
+standard output, and the progress to standard error.
 """
 
 from __future__ import annotations
@@ -15,95 +13,151 @@ from __future__ import annotations
 import argparse
 import json
 import os
-import shutil
 import statistics
 import subprocess
+import sys
 from collections.abc import Callable
 from typing import Any
 
 from clusters import Etcd, Nokv
-from processes import MEMBERS, Processes, record_ranges
+from processes import MEMBERS, RECORDS, record_ranges, scratch_processes
+from record_load import Filler, bench_of, clients_flag
+from variants import Variant, add_variant_options, numbers, spread, variants_of
+
+Row = dict[str, Any]
+Cells = dict[tuple[str, int], dict[str, list[Row]]]  # The rounds by operation and clients, then by label.
 
 
-def start_nokv(options: argparse.Namespace, processes: Processes) -> list[str]:
-    cluster = Nokv(options.bin, processes, record_ranges(options.regions), options.pds)
-    return ["--target", "nokv", "--pd-addr", cluster.pd_addr]
-
-
-def start_etcd(options: argparse.Namespace, processes: Processes) -> list[str]:
-    cluster = Etcd(options.etcd, processes)
-    return ["--target", "etcd", "--members", cluster.addresses[cluster.first_leader]]
-
-
-def measure(options: argparse.Namespace, target: str, round_number: int) -> list[dict[str, Any]]:
-    folder = os.path.join(options.dir, f"{target}-{round_number}")
-    shutil.rmtree(folder, ignore_errors=True)
-    os.makedirs(folder)
-    processes = Processes(folder)
-    try:
-        start = start_nokv if target == "nokv" else start_etcd
-        flags = start(options, processes)
-        out = os.path.join(folder, "result.json")
-        subprocess.run([os.path.join(options.bin, "nokv-cluster-bench"), *flags,
-                        *processes.flags(), "--json", out, *options.more], check=True)
+def measure(options: argparse.Namespace, filler: Filler, target: str, variant: Variant) -> list[Row]:
+    """For etcd, `variant` only provides nokv-cluster-bench."""
+    label = "etcd" if target == "etcd" else variant.label()
+    print(f"{label}:", file=sys.stderr, flush=True)
+    with scratch_processes(options.dir) as processes:
+        if target == "etcd":
+            etcd = Etcd(options.etcd, processes)
+            flags = ["--members", etcd.addresses[etcd.first_leader]]
+        else:
+            flags = ["--pd-addr", Nokv(variant.programs, processes,
+                                       record_ranges(variant.regions, options.records), options.pds,
+                                       variant.store_flags).pd_addr]
+        flags = filler.fill(["--target", target, *flags])
+        out = os.path.join(processes.folder, "result.json")
+        subprocess.run([bench_of(variant), *flags, *clients_flag(options.clients), *processes.flags(),
+                        "--json", out, *options.more], stdout=sys.stderr, check=True)
         processes.check()
         with open(out) as file:
-            return [{"round": round_number, **row} for row in json.load(file)]
-    finally:
-        processes.stop()
+            return [{"label": label, **row} for row in json.load(file)]
 
 
-def print_table(rows: list[dict[str, Any]]) -> None:
-    cells: dict[tuple[str, int], dict[str, list[dict[str, Any]]]] = {}
+def cells_of(rows: list[Row]) -> Cells:
+    operations = [row["operation"] for row in rows]
+    cells: Cells = {}
+    for row in sorted(rows, key=lambda row: (operations.index(row["operation"]), row["clients"])):
+        cells.setdefault((row["operation"], row["clients"]), {}).setdefault(row["label"], []).append(row)
+    return cells
+
+
+def median(rounds: list[Row], value: Callable[[Row], float]) -> float:
+    return statistics.median(value(row) for row in rounds)
+
+
+def rate(row: Row) -> float:
+    return row["ops_per_second"]
+
+
+def cpu(row: Row) -> float:
+    return sum(part["cpu_us_per_op"] for part in row["components"].values())
+
+
+def written(row: Row) -> float:
+    """Bytes that a replica writes for one byte of a value."""
+    total = sum(part["written_bytes_per_op"] for name, part in row["components"].items()
+                if name.startswith(("store-", "etcd-")))
+    return total / len(MEMBERS) / max(row["value_bytes"], 1)
+
+
+def print_table(cells: Cells, labels: list[str]) -> None:
+    print(f"| operation | clients | {' | '.join(labels)} |")
+    print("|---|---:|" + "---:|" * len(labels))
+    for (operation, clients), by_label in cells.items():
+        base = median(by_label["etcd"], rate) if "etcd" in by_label else 0
+        texts = []
+        for label in labels:
+            rounds = by_label[label]
+            text = (f"{spread([rate(row) for row in rounds], ',.0f')}; "
+                    f"{median(rounds, lambda row: row['p99_us']) / 1000:.1f}; {median(rounds, cpu):,.0f}")
+            texts.append(f"{text}; **{median(rounds, rate) / base:.2f}**" if base and label != "etcd" else text)
+        print(f"| {operation} | {clients} | {' | '.join(texts)} |")
+    print()
+
+
+def print_details(cells: Cells) -> None:
+    print("| operation | clients | target | p50 ms | CPU us/op of each process | "
+          "bytes written per user byte and replica |")
+    print("|---|---:|---|---:|---|---:|")
+    for (operation, clients), by_label in cells.items():
+        for label, rounds in by_label.items():
+            parts = ", ".join(
+                f"{name} {statistics.median(row['components'][name]['cpu_us_per_op'] for row in rounds):.0f}"
+                for name in rounds[0]["components"])
+            print(f"| {operation} | {clients} | {label} | "
+                  f"{median(rounds, lambda row: row['p50_us']) / 1000:.2f} | {parts} | "
+                  f"{f'{median(rounds, written):.2f}' if operation == 'put' else ''} |")
+    print()
+
+
+def report(options: argparse.Namespace, variants: list[Variant], rows: list[Row]) -> None:
+    cells = cells_of(rows)
+    peers = ["etcd"] if "etcd" in options.targets else []
+    ours = variants if "nokv" in options.targets else []
+    print(f"Operations a second: median (min..max); p99 in ms; CPU us/op{'; **times etcd**' if peers else ''}.\n")
+    for regions in options.regions if ours else [0]:
+        print_table(cells, peers + [variant.label() for variant in ours if variant.regions == regions])
+    if options.details:
+        print_details(cells)
     for row in rows:
-        cells.setdefault((row["operation"], row["clients"]), {}).setdefault(
-            row["target"], []).append(row)
-    print("| operation | clients | target | ops/s median (min..max) | p50 ms | p99 ms | "
-          "CPU us/op | bytes written per user byte and replica | times etcd |")
-    print("|---|---:|---|---:|---:|---:|---:|---:|---:|")
-    for (operation, clients), by_target in cells.items():
-        base = [row["ops_per_second"] for row in by_target.get("etcd", [])]
-        for target, found in by_target.items():
-            rates = [row["ops_per_second"] for row in found]
+        if row["failures"]:
+            print(f"{row['failures']} failures of {row['operation']} with {row['clients']} clients in "
+                  f"{row['label']}: {row['first_failure']}")
 
-            def median(value: Callable[[dict[str, Any]], float],
-                       found: list[dict[str, Any]] = found) -> float:
-                return statistics.median(value(row) for row in found)
 
-            cpu = median(lambda row: sum(part["cpu_us_per_op"]
-                                         for part in row["components"].values()))
-            servers = [name for name in found[0]["components"] if name.startswith(("store-", "etcd-"))]
-            written = median(lambda row: sum(
-                row["components"][name]["written_bytes_per_op"] for name in servers)
-                / len(MEMBERS) / row["value_bytes"]) if operation == "put" and servers else 0
-            ratio = statistics.median(rates) / statistics.median(base) if base else 0
-            print(f"| {operation} | {clients} | {target} | {statistics.median(rates):,.0f} "
-                  f"({min(rates):,.0f}..{max(rates):,.0f}) | "
-                  f"{median(lambda row: row['p50_us']) / 1000:.2f} | "
-                  f"{median(lambda row: row['p99_us']) / 1000:.2f} | {cpu:.0f} | "
-                  f"{f'{written:.2f}' if written else ''} | {ratio:.2f} |")
+def parse() -> tuple[argparse.Namespace, list[Variant]]:
+    parser = argparse.ArgumentParser(description=__doc__)
+    add_variant_options(parser, regions="1")
+    parser.add_argument("--etcd", default="/usr/bin", metavar="FOLDER", help="has etcd and etcdctl")
+    parser.add_argument("--targets", type=lambda text: text.split(","), default="etcd,nokv")
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--pds", type=int, choices=(1, 3, 5), default=1, help="members of PD")
+    parser.add_argument("--details", action="store_true",
+                        help="also print p50, the processor time of each process, and the bytes written")
+    parser.add_argument("more", nargs="*")
+    options = parser.parse_args()
+    if not set(options.targets) <= {"etcd", "nokv"}:
+        parser.error("--targets: expected etcd, nokv or both")
+    # These flags of nokv-cluster-bench also decide about the regions' borders, the fill and the order.
+    shared = argparse.ArgumentParser(prog=parser.prog, add_help=False, allow_abbrev=False)
+    shared.add_argument("--records", type=int, default=RECORDS)
+    shared.add_argument("--value-bytes", type=int, default=1000)
+    shared.add_argument("--clients", type=numbers, nargs="+", default=[[1, 64, 256]])
+    _, options.more = shared.parse_known_args(options.more, options)
+    options.clients = [count for counts in options.clients for count in counts]
+    if options.records < max(options.regions):
+        parser.error("there are fewer records than regions")
+    return options, variants_of(parser, options)
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
-    parser.add_argument("--bin", required=True)
-    parser.add_argument("--dir", required=True)
-    parser.add_argument("--etcd", default="/usr/bin")
-    parser.add_argument("--targets", default="etcd,nokv")
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--regions", type=int, default=1, help="of our cluster")
-    parser.add_argument("--pds", type=int, choices=(1, 3, 5), default=1, help="members of PD")
-    parser.add_argument("--json")
-    parser.add_argument("more", nargs="*")
-    options = parser.parse_args()
-    rows: list[dict[str, Any]] = []
+    options, variants = parse()
+    filler = Filler(variants, records=options.records, value_bytes=options.value_bytes)
+    rows: list[Row] = []
     for round_number in range(options.rounds):
-        for target in options.targets.split(","):
-            rows += measure(options, target, round_number)
-    if options.json:
-        with open(options.json, "w") as file:
-            json.dump(rows, file, indent=2)
-    print_table(rows)
+        for target in options.targets:
+            for variant in variants if target == "nokv" else variants[-1:]:
+                rows += [{"round": round_number, **row} for row in measure(options, filler, target, variant)]
+                if options.json:
+                    with open(options.json, "w") as file:
+                        json.dump(rows, file, indent=2)
+    report(options, variants, rows)
 
 
 if __name__ == "__main__":
