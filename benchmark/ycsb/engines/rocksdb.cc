@@ -12,6 +12,7 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/options.h>
 #include <rocksdb/table.h>
+#include <rocksdb/version.h>
 
 #include <array>
 #include <memory>
@@ -32,7 +33,6 @@ rocksdb::BlockBasedTableOptions TableOptions(const EngineOptions& options, Rocks
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   table.data_block_index_type =
       rocksdb::BlockBasedTableOptions::DataBlockIndexType::kDataBlockBinaryAndHash;
-  table.format_version = 5;
   if (variant == RocksVariant::kMapped) {
     table.no_block_cache = true;
     return table;
@@ -58,6 +58,9 @@ rocksdb::Options DatabaseOptions(const EngineOptions& options, RocksVariant vari
   rocks.enable_pipelined_write = true;
   rocks.advise_random_on_open = true;
   rocks.max_open_files = -1;
+#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 1108
+  rocks.memtable_batch_lookup_optimization = true;  // It helps MultiGet().
+#endif
   rocks.allow_mmap_reads = variant == RocksVariant::kMapped;
   const rocksdb::BlockBasedTableOptions table = TableOptions(options, variant);
   rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
@@ -152,15 +155,21 @@ class RocksEngine final : public Engine {
 }  // namespace
 
 EngineOr OpenRocksDB(const EngineOptions& options, RocksVariant variant) {
-  rocksdb::DB* db = nullptr;
-  RETURN_IF_ERROR(
-      FromRocksDB(rocksdb::DB::Open(DatabaseOptions(options, variant), options.directory, &db)));
+  const rocksdb::Options rocks = DatabaseOptions(options, variant);
+  std::unique_ptr<rocksdb::DB> db;
+#if ROCKSDB_MAJOR >= 10
+  RETURN_IF_ERROR(FromRocksDB(rocksdb::DB::Open(rocks, options.directory, &db)));
+#else
+  rocksdb::DB* opened = nullptr;
+  RETURN_IF_ERROR(FromRocksDB(rocksdb::DB::Open(rocks, options.directory, &opened)));
+  db.reset(opened);
+#endif
   // The mapped variant doesn't verify checksums, because it would have to do so on every read. The
   // other variants verify a block once, when it enters the cache. LevelDB doesn't verify by default
   // either, and LMDB has no checksums.
   const bool verify = variant != RocksVariant::kMapped;
-  return std::make_unique<RocksEngine>(std::unique_ptr<rocksdb::DB>(db),
-                                       options.durability == SyncLevel::kPower, verify);
+  return std::make_unique<RocksEngine>(std::move(db), options.durability == SyncLevel::kPower,
+                                       verify);
 }
 
 }  // namespace nokv::bench
