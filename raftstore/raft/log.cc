@@ -44,6 +44,7 @@ std::optional<Term> Log::TermAt(Index index) const {
     if (index > last_index()) return std::nullopt;
     return tail_[index - tail_first_].term;
   }
+  if (index + 1 == tail_first_ && term_before_tail_ != 0) return term_before_tail_;
   if (snapshot_ != nullptr) {
     if (index != snapshot_->index) return std::nullopt;
     return snapshot_->term;
@@ -78,9 +79,9 @@ Index Log::LastIndexOfTermAtMost(Index index, Term term) const {
 absl::StatusOr<std::vector<Entry>> Log::Read(Index first, uint64_t bytes_max) const {
   std::vector<Entry> entries;
   if (first > last_index()) return entries;
-  if (first < first_index()) return NotFoundError("entry {} is compacted", first);
   uint64_t bytes = 0;
   if (first < tail_first_) {
+    if (first < first_index()) return NotFoundError("entry {} is compacted", first);
     RETURN_IF_ERROR(durable_->ReadEntries(first, tail_first_, bytes_max, entries));
     NOKV_CHECK(!entries.empty() && entries.front().index == first);
     NOKV_CHECK(entries.back().index < tail_first_);
@@ -127,6 +128,7 @@ void Log::Append(std::span<const Entry> entries) {
   if (first < tail_first_) {
     tail_.clear();
     tail_first_ = first;
+    term_before_tail_ = 0;
   } else {
     tail_.erase(tail_.begin() + static_cast<std::ptrdiff_t>(first - tail_first_), tail_.end());
   }
@@ -147,6 +149,7 @@ void Log::Restore(std::shared_ptr<const Snapshot> snapshot) {
   for (Write& write : writes_) write.last = 0;
   tail_.clear();
   tail_first_ = snapshot->index + 1;
+  term_before_tail_ = 0;
   snapshot_ = std::move(snapshot);
   is_snapshot_handed_ = false;
 }
@@ -220,6 +223,7 @@ void Log::TrimTail() {
   const Index unneeded = std::min(persisted_, applying_);
   if (unneeded < tail_first_) return;
   const size_t count = std::min<size_t>(unneeded + 1 - tail_first_, tail_.size());
+  if (count > 0) term_before_tail_ = tail_[count - 1].term;
   tail_.erase(tail_.begin(), tail_.begin() + static_cast<std::ptrdiff_t>(count));
   tail_first_ += count;
   if (tail_.empty() && tail_.capacity() > kTailKept) std::vector<Entry>().swap(tail_);
