@@ -13,7 +13,7 @@ target_compile_definitions(nokv-redis PRIVATE NOKV_VERSION="${PROJECT_VERSION}")
 if(TARGET nokv::client_grpc)
   target_sources(nokv-redis PRIVATE cluster_mode.cc gateways.cc)
   target_link_libraries(nokv-redis PRIVATE nokv::client_grpc nokv::gateway_cluster
-    nokv::vfs)
+    nokv::vfs absl::synchronization)
   target_compile_definitions(nokv-redis PRIVATE NOKV_CLUSTER)
 else()
   target_sources(nokv-redis PRIVATE no_cluster_mode.cc)

@@ -8,6 +8,7 @@
 #include "gateway/cluster/region_watch.h"
 #include "percolator/client/grpc/connection.h"
 
+#include <absl/synchronization/mutex.h>
 #include <spdlog/spdlog.h>
 
 #include <atomic>
@@ -32,6 +33,8 @@ std::vector<daemon::Problem> ProblemsOf(const cluster::ClusterState& state) {
 }  // namespace
 
 absl::Status ServeCluster(const Settings& settings) {
+  // Debian's Abseil detects deadlocks, which slows down every lock in gRPC. Switch this off.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   ASSIGN_OR_RETURN(const std::unique_ptr<client::Connection> connection,
                    client::Connection::Open({.pd_address = settings.cluster->pd_address,
                                              .key_owner = mvcc::KeyOwner::kSystem}));
