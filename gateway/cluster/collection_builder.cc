@@ -14,7 +14,10 @@ using client::Mutation;
 
 namespace {
 
-constexpr size_t kPieceRecords = 4096;
+constexpr size_t kCopiedRows = 4096;
+
+// A piece fits into one request of the client library, so it commits in one phase.
+constexpr size_t kPieceRecords = 1024;
 constexpr size_t kPieceBytes = 1 << 20;
 
 constexpr uint64_t kLeaseMs = 60'000;
@@ -58,7 +61,7 @@ absl::Status CollectionBuilder::Copy(const TransactionKeyspace& keyspace, mvcc::
       const client::ScanRequest request{.start = rest.start,
                                         .end = rest.end,
                                         .at = snapshot,
-                                        .rows_max = kPieceRecords,
+                                        .rows_max = kCopiedRows,
                                         .timeout = deadline_.TimeLeft()};
       const auto scan = [&](auto done) { context_.client.Scan(request, std::move(done)); };
       absl::StatusOr<client::ScanPage> page = task_.Await<client::ScanPage>(scan);
@@ -83,9 +86,12 @@ absl::Status CollectionBuilder::Copy(const TransactionKeyspace& keyspace, mvcc::
 }
 
 absl::Status CollectionBuilder::Add(Mutation mutation) {
-  piece_bytes_ += mutation.key.size() + mutation.value.size();
+  const size_t bytes = mutation.key.size() + mutation.value.size();
+  const bool fits = piece_.size() < kPieceRecords && piece_bytes_ + bytes <= kPieceBytes;
+  if (!fits && !piece_.empty()) RETURN_IF_ERROR(Flush());
+  piece_bytes_ += bytes;
   piece_.push_back(std::move(mutation));
-  return piece_.size() < kPieceRecords && piece_bytes_ < kPieceBytes ? absl::OkStatus() : Flush();
+  return absl::OkStatus();
 }
 
 // Renews the leases also without a piece: all records of many pages in a row may be removed ones.
