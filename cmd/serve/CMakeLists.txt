@@ -10,5 +10,6 @@ nokv_library(serve
 nokv_test(serve_test
   SOURCES address_file_test.cc addresses_test.cc disk_watch_test.cc first_regions_test.cc
           new_store_test.cc old_locks_test.cc overview_test.cc pd_members_file_test.cc
-          readiness_test.cc settings_test.cc thread_priority_test.cc
+          lease_file_test.cc readiness_test.cc round_executor_test.cc settings_test.cc
+          thread_priority_test.cc
   DEPS nokv::serve spdlog::spdlog)

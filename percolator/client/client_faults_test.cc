@@ -311,6 +311,19 @@ TEST_CASE("an add that was refused while an attempt is open is undetermined", "[
   REQUIRE(IsUndetermined(f.blocking.Add({.key = "n", .delta = 1}).status()));
 }
 
+TEST_CASE("blind writes of one caller share their calls to PD", "[client]") {
+  Fixture f;
+  for (int i = 0; i < 50; ++i) f.Put("k", "v");
+  const int before = f.world.tso_calls;
+  for (int i = 0; i < 200; ++i) f.Put("k", "v");
+  CHECK(f.world.tso_calls - before < 50);
+
+  f.world.time.RunFor(absl::Milliseconds(30));
+  const int at_rest = f.world.tso_calls;
+  f.world.time.RunFor(absl::Seconds(1));
+  CHECK(f.world.tso_calls == at_rest);
+}
+
 TEST_CASE("while PD is away reads go on, and writes wait for it", "[client]") {
   Fixture f;
   f.Put("k", "v");

@@ -5,4 +5,5 @@ nokv_library(net
   DEPS nokv::rpc nokv::base
   PRIVATE_DEPS grpc++_reflection)
 
-nokv_test(net_test SOURCES channel_test.cc deliveries_test.cc DEPS nokv::net)
+nokv_test(net_test SOURCES channel_test.cc deliveries_test.cc poller_executor_test.cc
+  DEPS nokv::net)

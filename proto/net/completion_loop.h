@@ -45,6 +45,11 @@ class CompletionLoop {
   // Use this only for an operation that has begun.
   grpc::CompletionQueue* queue() const { return &poller_->queue(); }
 
+  // Ends the operation with this tag on the poller's thread, after the tasks that wait there.
+  void CompleteSoon(void* tag) const {
+    poller_->Post([tag] { static_cast<Completion*>(tag)->Complete(true); });
+  }
+
  private:
   template <typename Owner>
   friend class Step;

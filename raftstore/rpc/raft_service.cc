@@ -15,6 +15,10 @@ namespace {
 
 using Service = raft::v1::RaftTransport::WithRawMethod_Stream<raft::v1::RaftTransport::Service>;
 
+// A frame with one or two small messages. After a larger one the next may be waiting already, and
+// should be read for the same round.
+constexpr size_t kLoneFrameBytesMax = 160;
+
 }  // namespace
 
 struct RaftService::Core {
@@ -83,8 +87,13 @@ class RaftService::Stream final : public Connection, public std::enable_shared_f
     const absl::StatusOr<Unwrapped> frame = Unwrap(received_);
     if (!frame.ok()) return End(frame.status());
     events_->OnReceived(frame->pieces);
-    Read();
+    if (received_.Length() > kLoneFrameBytesMax) return Read();
+    // The next read makes gRPC send a packet for flow control. Let the store's reply go first.
+    void* const tag = resume_.Begin(core_->loop, shared_from_this());
+    tag == nullptr ? Forget() : core_->loop->CompleteSoon(tag);
   }
+
+  void OnResumed(bool) { Read(); }
 
   void OnFinished(bool) { Forget(); }
 
@@ -129,6 +138,7 @@ class RaftService::Stream final : public Connection, public std::enable_shared_f
   net::Step<Stream> accept_{&Stream::OnAccepted};
   net::Step<Stream> write_{&Stream::OnWritten};
   net::Step<Stream> read_{&Stream::OnRead};
+  net::Step<Stream> resume_{&Stream::OnResumed};
   net::Step<Stream> finish_{&Stream::OnFinished};
 };
 

@@ -55,7 +55,8 @@ class Connection {
   // The client's connection to PD, for requests that only PD can answer.
   pd::PdClient& pd();
 
-  // Runs the client's callbacks.
+  // Runs the client's callbacks, on the thread that also sends and receives. So they should be
+  // short.
   Executor& executor();
 
  private:

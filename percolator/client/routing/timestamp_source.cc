@@ -79,10 +79,13 @@ void TimestampSource::Call() {
   if (environment_.cluster_id == 0) return LearnCluster();
   pd::v1::TsoRequest request;
   request.set_cluster_id(environment_.cluster_id);
-  // Before the first answer the step is not known. Waiters that get nothing wait for the next call.
+  // Before the first answer the step is not known. Waiters that get nothing wait for the next call,
+  // but spares would not. So a first call with spares asks for as many as it can.
   const size_t spares = std::exchange(wants_spares_, false) ? SparesLacking() : 0;
   const uint64_t wanted = (asked_.size() + spares) * pd::ExactStep(latest_.bits());
-  request.set_count(static_cast<uint32_t>(std::min(wanted, pd::kSmallCallMax)));
+  const bool asks_for_all = spares > 0 && latest_ == mvcc::Timestamp();
+  request.set_count(static_cast<uint32_t>(asks_for_all ? pd::kSmallCallMax
+                                                       : std::min(wanted, pd::kSmallCallMax)));
   environment_.dependencies.pd.Tso(
       std::move(request),
       environment_.gate->Wrap<absl::StatusOr<pd::v1::TsoResponse>>(
