@@ -1,9 +1,10 @@
 # The Redis keyspace over the transactions of a cluster.
 nokv_library(gateway_cluster
   SOURCES cluster_backend.cc collection_builder.cc collection_sweep.cc committer.cc expired_keys.cc
-    fibers/fiber.cc fibers/tasks.cc gateway_list.cc key_census.cc key_scan.cc known_records.cc
-    pipeline.cc region_watch.cc scheduler.cc snapshot_data.cc stored_object.cc transaction.cc
-    transaction_keyspace.cc transaction_records.cc transaction_waits.cc cluster_snapshot.cc
+    fibers/fiber.cc fibers/tasks.cc gateway_list.cc key_census.cc key_scan.cc known_collections.cc
+    known_records.cc pipeline.cc region_watch.cc scheduler.cc snapshot_data.cc stored_object.cc
+    transaction.cc transaction_keyspace.cc transaction_records.cc transaction_waits.cc
+    cluster_snapshot.cc
   DEPS nokv::client nokv::gateway_keys absl::flat_hash_set absl::node_hash_map)
 
 nokv_test(gateway_cluster_test
@@ -11,7 +12,14 @@ nokv_test(gateway_cluster_test
     cluster_backend_test.cc collection_test.cc expired_keys_test.cc
     expiry_test.cc function_test.cc gateway_list_test.cc hot_key_test.cc long_commands_test.cc
     many_regions_test.cc overlap_test.cc region_watch_test.cc script_test.cc shared_writes_test.cc
-    cluster_snapshot_test.cc stream_test.cc
+    cluster_snapshot_test.cc few_requests_test.cc stream_test.cc known_collections.cc
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_data.cc
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_world.cc
   DEPS nokv::gateway_cluster nokv::gateway_server)
+
+# The test compiles this file again, with injected faults. The library has it in an object of its own,
+# which the linker then doesn't take.
+set_source_files_properties(known_collections.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+if(NOKV_TESTS)
+  target_compile_definitions(gateway_cluster_test PRIVATE NOKV_INJECTED_FAULTS)
+endif()

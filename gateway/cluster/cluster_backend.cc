@@ -12,7 +12,7 @@ ClusterBackend::ClusterBackend(client::Client& client, Executor& executor, Clock
                                const ClusterOptions& options)
     : executor_(executor),
       context_{.client = client, .clock = clock, .options = options},
-      tasks_(client.timer(), clock),
+      tasks_(client.timer(), clock, executor),
       scheduler_(context_, tasks_, [this](Pipeline& pipeline) {
         backend::CommandBatch* const batch = &pipeline.batch();
         if (--batches_.at(batch).unfinished == 0) finished_.push_back(batch);

@@ -36,8 +36,9 @@ TEST_CASE("commands send no more requests than they need", "[cluster]") {
   };
   CHECK(cost({"GET", "k"}) == std::pair(1, 0));
   CHECK(cost({"TTL", "k"}) == std::pair(1, 0));
-  CHECK(cost({"SET", "k", "2"}) == std::pair(1, 1));
-  CHECK(cost({"INCR", "k"}) == std::pair(1, 1));
+  // These may use a prefetched timestamp.
+  CHECK(cost({"SET", "k", "2"}) <= std::pair(1, 1));
+  CHECK(cost({"INCR", "k"}) <= std::pair(1, 1));
   CHECK(cost({"SET", "k", "2", "NX"}) == std::pair(1, 1));
   CHECK(cost({"SET", "k", "2", "XX"}) == std::pair(2, 1));
   CHECK(cost({"EXPIRE", "k", "10"}) == std::pair(2, 1));

@@ -96,7 +96,10 @@ absl::Status Committer::Commit(bool notes_expiries) {
     context_.client.Commit(std::move(request), std::move(done));
   };
   ASSIGN_OR_RETURN(const client::CommitOutcome outcome, task_.Await<client::CommitOutcome>(commit));
-  if (std::holds_alternative<client::Committed>(outcome)) return absl::OkStatus();
+  if (const auto* const committed = std::get_if<client::Committed>(&outcome)) {
+    version_ = committed->at;
+    return absl::OkStatus();
+  }
   const auto* const conflict = std::get_if<client::Conflict>(&outcome);
   return Conflict(conflict == nullptr ? "" : conflict->key);
 }
@@ -220,7 +223,10 @@ absl::Status Committer::Write(Mutation mutation, mvcc::Timestamp start) {
       .timeout = deadline_.TimeLeft()};
   const auto write = [&](auto done) { context_.client.Write(std::move(request), std::move(done)); };
   ASSIGN_OR_RETURN(const client::WriteOutcome outcome, task_.Await<client::WriteOutcome>(write));
-  if (std::holds_alternative<client::Committed>(outcome)) return absl::OkStatus();
+  if (const auto* const committed = std::get_if<client::Committed>(&outcome)) {
+    version_ = committed->at;
+    return absl::OkStatus();
+  }
   return Conflict(entry->key);
 }
 

@@ -49,6 +49,9 @@ class Committer {
   // After a conflict: its key, if that is known.
   const std::string& conflict_key() const { return conflict_key_; }
 
+  // After a success: the version of the changed keys.
+  mvcc::Timestamp version() const { return version_; }
+
  private:
   using Entry = TransactionKeyspace::Entry;
 
@@ -70,6 +73,7 @@ class Committer {
   CollectionBuilder builder_;
   absl::flat_hash_map<backend::Collection, backend::Collection> built_;  // By source.
   std::string conflict_key_;
+  mvcc::Timestamp version_;
 };
 
 }  // namespace nokv::cluster

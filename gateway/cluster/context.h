@@ -6,6 +6,7 @@
 #include "engine/base/clock.h"
 #include "gateway/backend/format_record.h"
 #include "gateway/cluster/key_census.h"
+#include "gateway/cluster/known_collections.h"
 #include "gateway/cluster/large_reads.h"
 #include "gateway/cluster/pd_micros.h"
 #include "percolator/client/client.h"
@@ -49,6 +50,7 @@ struct Context {
   PdMicros micros = {};
   KeyCensus census = {};
   LargeReads large_reads = {};
+  KnownCollections collections = {};
   std::atomic<int> format_max = backend::kFormatWithJournals;  // See Keyspace::format_max().
   std::atomic<uint64_t> writes = 0;                            // See ClusterBackend::writes().
   size_t held_bytes = 0;  // Of the data that running transactions keep; up to 64 MiB of each.

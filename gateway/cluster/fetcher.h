@@ -25,7 +25,7 @@ class Fetcher {
   // Fails if there is no snapshot. The commands then run again with one.
   virtual absl::Status RequireSnapshot() = 0;
 
-  // True if the only command may read the newest version of one key instead.
+  // True if the commands may read the newest version of one key instead.
   virtual bool may_read_newest() const = 0;
 
   // Requests what is wanted, and returns when `has_arrived` is true. Cancelled in a trial.

@@ -1,5 +1,6 @@
 #include "gateway/cluster/pipeline.h"
 
+#include "gateway/backend/key_encoding.h"
 #include "gateway/backend/loading_error.h"
 #include "gateway/cluster/committer.h"
 #include "gateway/cluster/stored_object.h"
@@ -19,6 +20,18 @@ absl::Status EarlierFailure() {
 void SortUnique(std::vector<std::string>& keys) {
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+}
+
+void WantMembers(const backend::Collection& collection, const backend::NamedMembers& members,
+                 std::vector<std::string>& wanted) {
+  if (!collection) return;
+  for (size_t i = 0; i < members.words.size(); i += members.step) {
+    const size_t bytes = backend::kMemberPrefixBytes + members.words[i].size();
+    if (!backend::RecordKeyFits(bytes)) continue;
+    std::string& key = wanted.emplace_back(backend::kRecordPrefixBytes + bytes, '\0');
+    backend::EncodeRecordPrefix(collection, key.data());
+    backend::EncodeMemberKey(members.words[i], key.data() + backend::kRecordPrefixBytes);
+  }
 }
 
 }  // namespace
@@ -59,10 +72,15 @@ Run Pipeline::PlanRun(bool are_reads_single) const {
   for (const backend::KeyUse& use : uses) {
     std::string key = StoredKey(use.database, use.key);
     if (!use.is_blind) run.wanted.push_back(key);
+    if (!use.members.words.empty()) {
+      WantMembers(context_.collections.Guess(key), use.members, run.wanted);
+    }
     if (IsClientKey(key)) run.keys.push_back(std::move(key));
   }
   SortUnique(run.keys);
   SortUnique(run.wanted);
+  run.is_single_read = !run.may_write && run.commands == 1 && run.wanted.size() == 1 &&
+                       !context_.collections.Guess(run.wanted.front());
   return run;
 }
 
@@ -73,7 +91,7 @@ void Pipeline::NoteDone(size_t commands) {
   turn_nanos_ = now_nanos;
   if (conflicts_ == 0) commands_max_ = std::min(2 * commands_max_, kRunCommandsMax);
   sharing_ = Sharing::kSameRegions;
-  conflicts_ = restarts_ = 0;
+  conflicts_ = restarts_ = regroupings_ = 0;
   learned_.clear();
   has_awaited_regions_ = false;
   const auto age = absl::Nanoseconds(static_cast<int64_t>(now_nanos - begun_nanos_));

@@ -22,10 +22,11 @@ enum class Sharing : uint8_t { kSameRegions, kSameKeys, kNone };
 struct Run {
   size_t commands = 0;
   bool may_write = false;
-  bool is_addition = false;  // A single command that the store can do, without a conflict.
+  bool is_addition = false;     // A single command that the store can do, without a conflict.
+  bool is_single_read = false;  // A single command that probably reads one key and no records.
   Sharing sharing = Sharing::kSameRegions;
   std::vector<std::string> keys = {};    // Of clients, encoded. The run will probably use them.
-  std::vector<std::string> wanted = {};  // The keys that it will probably read.
+  std::vector<std::string> wanted = {};  // The keys and records that it will probably read.
 };
 
 class Pipeline {
@@ -79,7 +80,12 @@ class Pipeline {
   // True only the first time for each command: it waits once for the regions that have failed.
   bool TakeWaitForRegions() { return !std::exchange(has_awaited_regions_, true); }
 
+  // True only the first few times for each command: its transaction begins anew with more runs.
+  bool TakeRegrouping() { return ++regroupings_ <= kRegroupingsMax; }
+
  private:
+  static constexpr int kRegroupingsMax = 3;
+
   Context& context_;
   backend::CommandBatch& batch_;
   const uint64_t begun_nanos_;
@@ -91,6 +97,7 @@ class Pipeline {
   Sharing sharing_ = Sharing::kSameRegions;
   int conflicts_ = 0;  // Of the next command.
   int restarts_ = 0;
+  int regroupings_ = 0;
   std::vector<std::string> learned_;
   size_t learned_commands_ = 0;
   bool has_awaited_regions_ = false;

@@ -11,6 +11,9 @@ constexpr size_t kTransactionsMax = 8192;  // Each has a stack.
 // After this time, later runs can't take the keys of a waiting one.
 constexpr uint64_t kOvertakenNanosMax = 50'000'000;
 
+// Writes wait for company only while so many runs of their regions are under way.
+constexpr size_t kBusyWritersMin = 8;
+
 struct Regions {
   std::vector<uint64_t> ids;
   std::vector<std::string> failing_keys;  // One of each region whose last request has failed.
@@ -28,25 +31,48 @@ Regions RegionsOf(client::Client& client, const std::vector<std::string>& sorted
   return regions;
 }
 
+// Single commands don't count, because long scripts among them would delay other clients.
+bool SharesWrites(const TransactionPlan& plan) {
+  return !plan.written_regions.empty() && plan.members.size() > 1;
+}
+
 }  // namespace
 
 void Scheduler::Add(Pipeline& pipeline) {
   if (pipeline.is_done()) return on_done_(pipeline);
-  waiting_.push_back({.pipeline = &pipeline, .since_nanos = context_.clock.MonotonicNanos()});
+  const uint64_t now_nanos = context_.clock.MonotonicNanos();
+  Run run = pipeline.PlanRun(now_nanos < single_reads_until_nanos_);
+  if (run.may_write && run.sharing != Sharing::kNone && !run.keys.empty()) {
+    const auto owner = running_.find(owners_.OwnerOf(run.keys.front()));
+    if (owner != running_.end()) ++owner->second.plan->latecomers;
+  }
+  waiting_.push_back({.pipeline = &pipeline, .run = std::move(run), .since_nanos = now_nanos});
   has_news_ = true;
 }
 
 bool Scheduler::StartTransactions(bool has_ticked) {
-  if (waiting_.empty() || !(std::exchange(has_news_, false) || has_ticked)) return false;
+  if (waiting_.empty() && growing_.empty()) return false;
+  if (!(std::exchange(has_news_, false) || has_ticked)) return false;
   const size_t tasks_before = tasks_.size();
   Round round{.now_nanos = context_.clock.MonotonicNanos()};
+  for (TransactionPlan& plan : std::exchange(growing_, {})) {
+    const uint64_t id = plan.id;
+    round.by_regions[{true, plan.written_regions}] = id;
+    round.plans[id] = std::move(plan);
+  }
   // Runs that are tried again keep their places.
   std::ranges::stable_sort(waiting_, std::less(),
                            [](const Waiting& each) { return each.pipeline->deadline_nanos(); });
   for (Waiting& waiting : std::exchange(waiting_, {})) {
     if (!Place(waiting, round)) waiting_.push_back(std::move(waiting));
   }
-  for (auto& [id, plan] : round.plans) Start(std::move(plan));
+  for (auto& [id, plan] : round.plans) {
+    if (!has_ticked && ShouldGrow(plan, round)) {
+      growing_.push_back(std::move(plan));
+    } else {
+      Start(std::move(plan));
+    }
+  }
   return tasks_.size() > tasks_before || has_news_;
 }
 
@@ -55,16 +81,15 @@ bool Scheduler::Place(Waiting& waiting, Round& round) {
   Pipeline& pipeline = *waiting.pipeline;
   if (round.now_nanos >= pipeline.deadline_nanos() && pipeline.refusal().ok()) {
     pipeline.Refuse(UnavailableError("not executed: other commands use its keys for too long"));
-    waiting.run = {};
+    waiting.run = pipeline.PlanRun(/*are_reads_single=*/false);
     waiting.blocker = 0;
   }
   const bool is_old = round.now_nanos > waiting.since_nanos + kOvertakenNanosMax;
-  if (!is_old && begun_nanos_.contains(waiting.blocker)) return false;
+  if (!is_old && running_.contains(waiting.blocker)) return false;
   if (pipeline.refusal().ok() && tasks_.size() + round.plans.size() >= kTransactionsMax) {
     return false;
   }
   Run& run = waiting.run;
-  if (run.commands == 0) run = pipeline.PlanRun(round.now_nanos < single_reads_until_nanos_);
   const std::string* busy = run.may_write ? busy_keys_.FindAny(run.keys, round.now_nanos) : nullptr;
   const bool is_blind = run.commands == 1 && run.keys.size() == 1 && run.wanted.empty();
   // Alone, these never conflict. But they must not cause conflicts of this gateway's transactions.
@@ -76,16 +101,14 @@ bool Scheduler::Place(Waiting& waiting, Round& round) {
   }
   std::optional<uint64_t> id = run.may_write ? FindPartner(waiting, round) : 0;
   if (!id) return false;
-  Regions regions = RegionsOf(context_.client, run.keys);
+  Regions regions = run.is_single_read ? Regions() : RegionsOf(context_.client, run.keys);
   const bool would_hold_keys = run.may_write && regions.ids.size() > 1;
   if (would_hold_keys && !regions.failing_keys.empty() && pipeline.TakeWaitForRegions()) {
     AwaitRegions(pipeline, std::move(regions.failing_keys));
     return true;
   }
   if (*id == 0 && run.sharing == Sharing::kSameRegions && busy == nullptr && !run.keys.empty()) {
-    uint64_t& open = round.by_regions[{run.may_write, std::move(regions.ids)}];
-    if (open == 0 || !MayJoin(round.plans[open], waiting, round.now_nanos)) open = next_id_++;
-    id = open;
+    id = FindCompany(waiting, std::move(regions.ids), round);
   }
   if (*id == 0) id = next_id_++;
   TransactionPlan& plan = round.plans[*id];
@@ -119,15 +142,38 @@ std::optional<uint64_t> Scheduler::FindPartner(Waiting& waiting, Round& round) {
     }
     waiting.blocker = owner;
     // If the owner waits for a region, the other keys of this run must stay free.
-    const auto begun = begun_nanos_.find(owner);
-    const bool is_stuck = begun != begun_nanos_.end() &&
-                          round.now_nanos > begun->second + Nanos(context_.options.patience);
+    const auto begun = running_.find(owner);
+    const bool is_stuck =
+        begun != running_.end() &&
+        round.now_nanos > begun->second.begun_nanos + Nanos(context_.options.patience);
     if (round.now_nanos > waiting.since_nanos + kOvertakenNanosMax && !is_stuck) {
       round.reserved.insert(keys.begin(), keys.end());
     }
     return std::nullopt;
   }
   return partner;
+}
+
+// Returns the plan of the runs that use the same regions, or of the single reads of the same key.
+uint64_t Scheduler::FindCompany(const Waiting& waiting, std::vector<uint64_t> regions,
+                                Round& round) {
+  const Run& run = waiting.run;
+  uint64_t& open = run.is_single_read ? round.by_key[run.wanted.front()]
+                                      : round.by_regions[{run.may_write, regions}];
+  if (open != 0 && MayJoin(round.plans[open], waiting, round.now_nanos)) return open;
+  open = next_id_++;
+  if (run.may_write) round.plans[open].written_regions = std::move(regions);
+  return open;
+}
+
+// A commit costs about the same for few runs as for many. So writes to busy regions wait until they
+// are as many as those under way. These use the same regions, so nobody waits for another region.
+bool Scheduler::ShouldGrow(const TransactionPlan& plan, const Round& round) const {
+  const auto writers = writers_.find(plan.written_regions);
+  if (writers == writers_.end() || writers->second < kBusyWritersMin) return false;
+  const bool takes_more = round.by_regions.at({true, plan.written_regions}) == plan.id;
+  const bool has_time = plan.deadline_nanos > round.now_nanos + Nanos(context_.options.patience);
+  return takes_more && has_time && plan.members.size() < writers->second;
 }
 
 // A transaction ends at the deadline of its oldest run. That may cost the others half of their
@@ -140,8 +186,9 @@ bool Scheduler::MayJoin(const TransactionPlan& plan, const Waiting& waiting, uin
 }
 
 void Scheduler::Start(TransactionPlan plan) {
-  const auto shared = std::make_shared<const TransactionPlan>(std::move(plan));
-  begun_nanos_[shared->id] = context_.clock.MonotonicNanos();
+  const auto shared = std::make_shared<TransactionPlan>(std::move(plan));
+  running_[shared->id] = {.plan = shared, .begun_nanos = context_.clock.MonotonicNanos()};
+  if (SharesWrites(*shared)) writers_[shared->written_regions] += shared->members.size();
   const absl::Status started = tasks_.Start([this, shared](Task& task) {
     Transaction transaction(context_, owners_, task, *shared);
     transaction.Execute();
@@ -181,7 +228,10 @@ void Scheduler::AwaitRegions(Pipeline& pipeline, std::vector<std::string> keys) 
 
 void Scheduler::End(const TransactionPlan& plan) {
   owners_.Release(plan.id);
-  begun_nanos_.erase(plan.id);
+  running_.erase(plan.id);
+  if (SharesWrites(plan) && (writers_[plan.written_regions] -= plan.members.size()) == 0) {
+    writers_.erase(plan.written_regions);
+  }
   has_news_ = true;
   for (const Member& member : plan.members) Add(*member.pipeline);
 }

@@ -3,7 +3,8 @@
 // A run that may write waits while a transaction owns one of its keys. Runs that are ready together
 // share a transaction if they have a key in common, or if they use the same regions. So nobody
 // waits for a region only because of a neighbour. Runs that only read own no keys, and share a
-// snapshot only with each other.
+// snapshot only with each other. Single reads share only with those of the same key, because then
+// they need no snapshot.
 //
 // Thread-safety: none.
 #pragma once
@@ -21,6 +22,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -44,9 +46,14 @@ class Scheduler {
  private:
   struct Waiting {
     Pipeline* pipeline = nullptr;
-    Run run = {};  // Has no commands until it is planned.
+    Run run = {};
     uint64_t since_nanos = 0;
     uint64_t blocker = 0;  // The transaction for which the run waits.
+  };
+
+  struct Running {
+    std::shared_ptr<TransactionPlan> plan;
+    uint64_t begun_nanos = 0;
   };
 
   // The transactions that are being put together.
@@ -55,12 +62,15 @@ class Scheduler {
     std::map<uint64_t, TransactionPlan> plans = {};  // By ID.
     // Plans that take more runs: by whether they write, and by their regions.
     std::map<std::pair<bool, std::vector<uint64_t>>, uint64_t> by_regions = {};
-    absl::flat_hash_set<std::string> reserved = {};  // For runs that have waited for long.
+    absl::flat_hash_map<std::string, uint64_t> by_key = {};  // The same for single reads.
+    absl::flat_hash_set<std::string> reserved = {};          // For runs that have waited for long.
   };
 
   bool Place(Waiting& waiting, Round& round);
   std::optional<uint64_t> FindPartner(Waiting& waiting, Round& round);
+  uint64_t FindCompany(const Waiting& waiting, std::vector<uint64_t> regions, Round& round);
   static bool MayJoin(const TransactionPlan& plan, const Waiting& waiting, uint64_t now_nanos);
+  bool ShouldGrow(const TransactionPlan& plan, const Round& round) const;
   void Start(TransactionPlan plan);
   void AwaitRegions(Pipeline& pipeline, std::vector<std::string> keys);
   void End(const TransactionPlan& plan);
@@ -71,7 +81,10 @@ class Scheduler {
   std::vector<Waiting> waiting_;
   bool has_news_ = false;
   uint64_t next_id_ = 1;
-  absl::flat_hash_map<uint64_t, uint64_t> begun_nanos_;  // Of the running transactions, by ID.
+  std::vector<TransactionPlan> growing_;            // They take more runs in the next round.
+  absl::flat_hash_map<uint64_t, Running> running_;  // By ID.
+  // The number of runs in the running transactions that share writes, by their regions.
+  absl::flat_hash_map<std::vector<uint64_t>, size_t> writers_;
   KeyOwners owners_;
   BusyKeys busy_keys_;
   uint64_t single_reads_until_nanos_ = 0;  // Until then, reads ask PD for no timestamp.

@@ -28,6 +28,9 @@ constexpr size_t kEnoughBytes = 2 << 20;
 
 constexpr size_t kLearnedKeysMax = 4096;
 
+// With more commands, the round trips are a small part of a transaction's time.
+constexpr size_t kRegroupedCommandsMax = 128;
+
 // Returns the key of the object to which a stored key belongs. That is the key itself, unless it is
 // the key of a record.
 std::string_view ObjectKeyOf(std::string_view stored, const TransactionKeyspace& keyspace) {
@@ -100,7 +103,7 @@ void Transaction::Execute() {
   const absl::Status status = RunAndCommit();
   if (store_turn_ != 0) context_.client.EndTurns({plan_.busy_key}, store_turn_);
   if (keeps_snapshot_) context_.client.DropSnapshot(data_.snapshot().value());
-  Settle(status);
+  if (!regroups_) Settle(status);
 }
 
 // The result holds for all of `commands_`.
@@ -109,13 +112,15 @@ absl::Status Transaction::RunAndCommit() {
   while (true) {
     if (std::exchange(wants_snapshot_, false)) TakeSnapshot();
     if (has_missed_pd_) return absl::CancelledError("PD does not answer");
+    if (regroups_) return absl::CancelledError("more commands have come");
     TransactionKeyspace keyspace(context_, data_, *this, NowMs());
     keyspace_ = &keyspace;
+    AdoptCache(keyspace);
     absl::Status status = RunCommands(keyspace);
     if (wants_snapshot_) continue;
     if (status.ok()) {
       status = Commit(keyspace);
-      if (!status.ok()) LearnKeys();
+      status.ok() ? NoteCollections(keyspace) : LearnKeys();
       return NameHotKey(status, keyspace);
     }
     if (current_ == commands_.size()) return status;
@@ -140,9 +145,11 @@ void Transaction::TakeStoreTurn() {
 }
 
 // A single command with one key may need none: it reads the newest version, writes blindly, or lets
-// the store add.
+// the store add. Single reads of one key share the newest version, because they all came before it
+// is read.
 bool Transaction::NeedsSnapshot() const {
   const Run& first = plan_.members.front().run;
+  if (first.is_single_read) return false;
   if (plan_.commands > 1) return !first.keys.empty() || !first.wanted.empty();
   const bool must_read = first.may_write && !first.is_addition && !first.wanted.empty();
   return must_read || first.wanted.size() > 1;
@@ -158,13 +165,25 @@ void Transaction::TakeSnapshot() {
       [&](auto done) { context_.client.GetTimestamp(timeout, std::move(done)); });
   refusal_ = snapshot.status();
   has_missed_pd_ = only_reads && absl::IsUnavailable(refusal_);
-  if (!snapshot.ok()) return;
+  regroups_ = snapshot.ok() && ShouldRegroup();
+  if (!snapshot.ok() || regroups_) return;
   data_.SetSnapshot(*snapshot);
   for (const Member& member : plan_.members) {
     for (const std::string& key : member.run.wanted) data_.Want(key);
   }
   data_.Request();
   AwaitMost();
+}
+
+// The clients of a busy key send their next commands just after the next transaction has begun. A
+// new timestamp for all costs much less than a second transaction. The latecomers can't use the old
+// one, because it lacks writes that were acknowledged before they came.
+bool Transaction::ShouldRegroup() const {
+  const Member& first = plan_.members.front();
+  const bool has_run = keyspace_ != nullptr;
+  if (has_run || store_turn_ != 0 || first.run.sharing == Sharing::kNone) return false;
+  return plan_.commands < kRegroupedCommandsMax && plan_.latecomers > plan_.members.size() / 4 &&
+         first.pipeline->TakeRegrouping();
 }
 
 std::optional<uint64_t> Transaction::NowMs() const {
@@ -217,6 +236,42 @@ void Transaction::LearnKeys() {
   }
 }
 
+// Takes only one cache, because trials can't use it. With more of them, each collection would wait
+// for its records by itself.
+void Transaction::AdoptCache(TransactionKeyspace& keyspace) {
+  adopted_ = {};
+  if (!context_.collections.has_caches() || !data_.snapshot()) return;
+  for (const Member& member : plan_.members) {
+    if (!member.run.may_write) continue;
+    for (const std::string& key : member.run.keys) {
+      const SnapshotData::Row* const row = data_.Find(key);
+      if (row == nullptr || !row->value) continue;
+      KnownCollections::Cache cache = context_.collections.TakeCache(key, *row->value);
+      if (cache == nullptr) continue;
+      adopted_ = CollectionIn(*row->value);
+      *keyspace.CacheOf(adopted_) = std::move(cache);
+      return;
+    }
+  }
+}
+
+// Call this only after a success, because the caches include the changes.
+void Transaction::NoteCollections(TransactionKeyspace& keyspace) {
+  for (const TransactionKeyspace::Entry& entry : keyspace.entries()) {
+    const backend::Collection collection =
+        entry.object ? entry.object->collection : backend::Collection();
+    context_.collections.Note(entry.key, collection);
+    if (!collection || !plan_.members.front().run.may_write) continue;
+    // Changes of records are stored only together with their object.
+    if (!entry.is_changed && keyspace.record_changes().size() > 0) continue;
+    KnownCollections::Cache cache = std::move(*keyspace.CacheOf(collection));
+    if (cache == nullptr) continue;
+    const mvcc::Timestamp version =
+        entry.is_changed ? version_ : data_.Find(entry.key)->value.value().commit;
+    context_.collections.KeepCache(entry.key, version, std::move(cache));
+  }
+}
+
 // Cancelled if the commands should be planned again with these keys.
 absl::Status Transaction::TakeUnnamedKeys(const TransactionKeyspace& keyspace) {
   // A command with more keys would not learn them all, and could never wait for its turn.
@@ -260,6 +315,7 @@ absl::Status Transaction::Commit(TransactionKeyspace& keyspace) {
   // A commit that has failed may have built collections, or may have happened all the same.
   if (NeedsSweep(keyspace, data_)) ++context_.writes;
   conflict_key_ = committer.conflict_key();
+  version_ = committer.version();
   return status;
 }
 

@@ -37,6 +37,8 @@ struct TransactionPlan {
   size_t commands = 0;
   uint64_t deadline_nanos = UINT64_MAX;
   std::string busy_key = {};  // If set, the transaction first waits for a turn at this key's store.
+  size_t latecomers = 0;      // Runs that have come for its keys since it began.
+  std::vector<uint64_t> written_regions = {};  // Only if runs of these regions may join it.
 };
 
 class Transaction final : private Fetcher {
@@ -62,12 +64,15 @@ class Transaction final : private Fetcher {
   absl::Status RunAndCommit();
   void TakeStoreTurn();
   void TakeSnapshot();
+  bool ShouldRegroup() const;
   bool NeedsSnapshot() const;
   absl::Status RunCommands(TransactionKeyspace& keyspace);
   absl::Status Commit(TransactionKeyspace& keyspace);
   absl::Status TakeUnnamedKeys(const TransactionKeyspace& keyspace);
   absl::Status CheckRegionsOfRecords(const TransactionKeyspace& keyspace) const;
   void LearnKeys();
+  void AdoptCache(TransactionKeyspace& keyspace);
+  void NoteCollections(TransactionKeyspace& keyspace);
   void Settle(const absl::Status& status);
   void SettleMember(size_t member, size_t commands, const absl::Status& status);
 
@@ -105,6 +110,8 @@ class Transaction final : private Fetcher {
   bool keeps_snapshot_ = false;
   bool wants_snapshot_ = false;
   bool has_missed_pd_ = false;
+  bool regroups_ = false;
+  mvcc::Timestamp version_;  // Of the commit.
 
   size_t current_ = 0;  // The running command; after the last one, the size of `commands_`.
   uint64_t current_since_nanos_ = 0;
@@ -116,7 +123,8 @@ class Transaction final : private Fetcher {
   uint64_t trial_nanos_ = 0;
   std::optional<backend::AddOutcome> sum_;  // The store adds once, however often the command runs.
 
-  // These two are valid during a run of the commands, and its commit.
+  // These are valid during a run of the commands, and its commit.
+  backend::Collection adopted_;  // Its cache is that of an earlier transaction.
   const TransactionKeyspace* keyspace_ = nullptr;
   std::vector<std::pair<size_t, const TransactionKeyspace::Entry*>> used_;  // By which member.
 

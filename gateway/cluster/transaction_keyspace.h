@@ -115,7 +115,7 @@ class TransactionKeyspace final : public backend::Keyspace {
                      std::string_view value) override;
   void RemoveRecord(const backend::Collection& collection, std::string_view key) override;
 
-  // A cache lasts only for one run, because other gateways change the records too.
+  // A cache lasts only for one run, unless the transaction passes it on (known_collections.h).
   std::unique_ptr<backend::CollectionCache>* CacheOf(
       const backend::Collection& collection) override {
     return caches_.Of(collection);

@@ -42,7 +42,8 @@ absl::Status Transaction::RequireSnapshot() {
 }
 
 bool Transaction::may_read_newest() const {
-  return plan_.commands == 1 && !plan_.members.front().run.may_write && refusal_.ok();
+  const Run& first = plan_.members.front().run;
+  return (plan_.commands == 1 || first.is_single_read) && !first.may_write && refusal_.ok();
 }
 
 absl::Status Transaction::Await(absl::FunctionRef<bool()> has_arrived) {
@@ -93,6 +94,7 @@ void Transaction::RunTrial() {
     keyspace.BeginCommand(i);
     BatchOf(i).Try(commands_[i].index, keyspace);
   }
+  if (adopted_) keyspace.CacheOf(adopted_)->reset();  // It would read what the real run knows.
   keyspace.End().IgnoreError();
   trials_.NoteTrial(fetcher.steps(), data_.wanted() - wanted);
   trial_nanos_ += context_.clock.MonotonicNanos() - task_.waited_nanos() - begin_nanos;

@@ -136,7 +136,8 @@ absl::Status Server::Run() {
 
 absl::Status Server::ServeOnce() {
   RETURN_IF_ERROR(Poll(PollTimeoutMs()));
-  FinishBatches();
+  // StartBatches() finishes batches too. Then a cluster knows the new commands when it goes on.
+  if (!backend_.may_overlap() || ready_.empty() || !MayStartBatch()) FinishBatches();
   if (!open_.empty() && !backend_.may_overlap()) return absl::OkStatus();
   if (has_peer_events_) HandlePeers();
   Announce();

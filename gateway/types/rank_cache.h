@@ -52,7 +52,7 @@ class RankCache final : public backend::CollectionCache {
   // True if the counts of an index with this shape may stay unstored.
   bool MayKeepCounts(const backend::Keyspace& keyspace, const RankIndex::Shape& shape) const;
 
-  // True in an embedded database. On a cluster a cache lasts only for one transaction, so each
+  // True in an embedded database. On a cluster a cache may last for one transaction, so each
   // would have to read the journal. A database with a cluster's limit on payloads passes its
   // records on to a cluster, so it has no journals either.
   static bool HasJournals(const backend::Keyspace& keyspace) {

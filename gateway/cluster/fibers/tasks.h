@@ -88,7 +88,8 @@ class Tasks {
   static constexpr absl::Duration kTick = absl::Milliseconds(50);
 
   // The arguments must outlive this object. All tasks must end before it.
-  Tasks(client::Timer& timer, Clock& clock) : timer_(timer), clock_(clock) {}
+  Tasks(client::Timer& timer, Clock& clock, Executor& executor)
+      : timer_(timer), clock_(clock), inbox_(std::make_shared<Inbox>(executor)) {}
 
   ~Tasks() { inbox_->SetWaker(nullptr); }
 
@@ -115,7 +116,7 @@ class Tasks {
 
   client::Timer& timer_;
   Clock& clock_;
-  const std::shared_ptr<Inbox> inbox_ = std::make_shared<Inbox>();  // Late answers need it too.
+  const std::shared_ptr<Inbox> inbox_;  // Late answers need it too.
   absl::btree_map<uint64_t, std::unique_ptr<Task>> tasks_;
   uint64_t next_id_ = 0;
   std::vector<Task*> due_;

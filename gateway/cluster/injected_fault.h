@@ -1,0 +1,31 @@
+// Faults that a test injects into the cluster backend, to prove that the test finds them.
+//
+// Code under `if (Injected(Fault::kName))` breaks a rule on purpose. In production builds
+// Injected() is constant false, so the compiler removes the fault. The test compiles the files with
+// faults a second time, with NOKV_INJECTED_FAULTS. Headers must not include this one.
+//
+// Thread-safety: `injected_fault` is set before any thread starts, and then only read.
+#pragma once
+
+#include <cstdint>
+
+namespace nokv::cluster {
+
+enum class Fault : uint8_t {
+  kNone = 0,
+  kCacheOutlivesVersion,  // The cache of a collection is used after another gateway's change.
+};
+
+#ifdef NOKV_INJECTED_FAULTS
+
+inline Fault injected_fault = Fault::kNone;
+
+inline bool Injected(Fault fault) { return injected_fault == fault; }
+
+#else
+
+constexpr bool Injected(Fault) { return false; }
+
+#endif
+
+}  // namespace nokv::cluster
