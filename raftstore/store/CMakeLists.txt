@@ -36,7 +36,7 @@ nokv_test(store_test
     store_expiry_test.cc store_fault_test.cc
     store_gc_test.cc store_hostile_test.cc store_left_behind_test.cc store_members_test.cc
     store_memory_test.cc store_mismatch_test.cc store_orders_test.cc store_readers_test.cc
-    store_reports_test.cc store_restore_test.cc
+    store_reads_test.cc store_reports_test.cc store_restore_test.cc
     store_test.cc store_txn_test.cc store_version_test.cc
     store_growth_test.cc store_missed_splits_test.cc store_splits_test.cc
     store_merges_test.cc store_missed_merges_test.cc storage/merge_steps_test.cc

@@ -6,6 +6,7 @@
 #include "raftstore/store/test_cluster.h"
 #include "raftstore/store/test_copy_faults.h"
 #include "raftstore/store/test_merge_cluster.h"
+#include "raftstore/store/test_read_faults.h"
 #include "raftstore/store/test_split_faults.h"
 
 namespace nokv::store::injected_faults_test {
@@ -43,7 +44,7 @@ bool EvaluatesTooEarly() {
   const StoreId old = cluster.Leader();
   bool is_acknowledged = false;
   cluster.Lose([&](StoreId from, StoreId, const raft::Message& message) {
-    // Drop empty appends, which would tell the followers the commit index, and all appends of the
+    // Drop empty appends, which could tell the followers the commit index, and all appends of the
     // next leader.
     return message.type == raft::MessageType::kAppend && (from != old || message.entries.empty());
   });
@@ -256,6 +257,10 @@ constexpr Case kCases[] = {
     {Fault::kStaleEvaluationAccepted, "an evaluation of an older term", ProposesStaleEvaluation},
     {Fault::kNoWithoutReadIndex, "a negative answer by a deposed leader", SaysNo},
     {Fault::kReadWithoutReadIndex, "a read by a deposed leader", AnswersRead},
+    {Fault::kMarkOutlivesTerm, "a witness that has voted for another leader", TrustsOldMark},
+    {Fault::kConfirmedByEarlierQuestion, "an answer from before the read", TrustsEarlierAnswer},
+    {Fault::kLeaseWithoutPromise, "a lease that no follower protects",
+     TrustsFollowersWithoutLeases},
     {Fault::kProposalKnownByIndexOnly, "the wrong acknowledgement", AcknowledgesAnothersEntry},
     {Fault::kUnknownIsRefused, "a refusal of what happens", RefusesWhatHappens},
     {Fault::kAnswerBeforeApply, "an answer before it is committed", AnswersUncommitted},

@@ -84,6 +84,7 @@ void Loop::ReadClock() {
 void Loop::StepAll(std::vector<Received> received) {
   for (auto& [from, messages, is_end] : received) {
     is_end ? lost_stores_.NoteLost(from) : lost_stores_.NoteHeard(from);
+    if (is_end) shared_.confirmations.NoteLost(from);
     if (!messages.empty()) {
       shared_.fence.NoteMark(from, messages.back().restore_id, shared_.now_nanos);
     }

@@ -225,6 +225,7 @@ TEST_CASE("the log keeps nothing for a replica in quarantine", "[store][comparis
   ComparedCluster cluster;
   SetLogLimit(cluster, kLogBytesMax);
   cluster.MustPut("k", "v");
+  cluster.Pass(absl::Milliseconds(300));  // A heartbeat makes the followers apply the write.
   const StoreId leader = cluster.Leader();
   const StoreId damaged = NextOf(leader);
   cluster.SetCopyRule(HoldCopies);

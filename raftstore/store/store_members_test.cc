@@ -91,6 +91,7 @@ TEST_CASE("a new peer gets the region's rows, and then a vote", "[store][members
   // Four voters need a quorum of three, which includes the new peer.
   const StoreId leader = cluster.Leader();
   cluster.Isolate(leader == 1 ? 2 : 1);
+  cluster.Pass(absl::Milliseconds(1200));  // Until then, a read may wait for the silent store.
   REQUIRE(cluster.MustGet("k1").has_value());
 }
 

@@ -51,10 +51,10 @@ class TestCluster {
     std::unique_ptr<Store> store;
     absl::Status failure;
     std::vector<std::string> alarms;
+    std::optional<bool> lease_reads;   // Overrides the option when the store is opened.
     bool is_driver_away = false;       // PD can't be reached while the store is opened.
     uint64_t log_bytes_max = 1 << 30;  // Limit for the log, set before the store is opened.
-    // Speed of the disk for background tasks. Must be set before the store is opened. 0 for no
-    // limit.
+    // Speed of the disk for background tasks, set before the store is opened. 0 for no limit.
     uint64_t disk_bytes_per_second = 0;
     std::unique_ptr<vfs::FaultFileSystem> slow_disk;
     bool has_read = false;    // A background task has used the disk in this Settle().
@@ -132,6 +132,7 @@ class TestCluster {
     Node& node = *nodes_.at(id);
     options.cluster_id = options.cluster_id == 0 ? kCluster : options.cluster_id;
     if (options.store_id == 0) options.store_id = id;
+    options.lease_reads = node.lease_reads.value_or(options.lease_reads);
     return Store::Open(
         options, {.db = *node.db,
                   .loop = node.loop,
@@ -215,6 +216,11 @@ class TestCluster {
 
   void Lose(Loss loss) { loss_ = std::move(loss); }
 
+  // Like Lose(), but `filter` sees signals too, and may change what it lets pass.
+  void Filter(std::function<bool(StoreId, StoreId, transport::Envelope&)> filter) {
+    filter_ = std::move(filter);
+  }
+
   using CopyFate = store::CopyFate;
 
   // Calls between stores for copies of regions. Calls from or to isolated stores have to wait.
@@ -292,8 +298,7 @@ class TestCluster {
 
   // --- Commands.
 
-  // Returns the context for commands to a store. After a change of the region's peers, call
-  // SetEpoch() first.
+  // Returns the context for commands to a store. After a change of peers, call SetEpoch() first.
   kv::v1::Context ContextFor(StoreId id, RegionId region = 1) const {
     kv::v1::Context context;
     context.set_cluster_id(kCluster);
@@ -441,7 +446,8 @@ class TestCluster {
   void Deliver(Batch batch) {
     if (isolated_.contains(batch.from) || isolated_.contains(batch.to)) return;
     if (nodes_.at(batch.to)->store == nullptr) return;
-    std::erase_if(batch.envelopes, [&](const transport::Envelope& envelope) {
+    std::erase_if(batch.envelopes, [&](transport::Envelope& envelope) {
+      if (filter_ != nullptr && filter_(batch.from, batch.to, envelope)) return true;
       return loss_ != nullptr && loss_(batch.from, batch.to, envelope.message);
     });
     if (batch.envelopes.empty()) return;
@@ -458,6 +464,7 @@ class TestCluster {
   std::set<StoreId> isolated_;
   std::set<StoreId> frozen_;
   Loss loss_;
+  std::function<bool(StoreId, StoreId, transport::Envelope&)> filter_;
   TestCopyCalls copies_{
       clock_,
       {.are_connected =

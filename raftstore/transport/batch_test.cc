@@ -152,6 +152,29 @@ TEST_CASE("a signal needs no region and no peers", "[transport][golden]") {
   REQUIRE(Same(decoded->front(), beat[0]));
 }
 
+TEST_CASE("a question and its answer have the flag 128", "[transport][golden]") {
+  const std::vector<Envelope> question = {
+      {.message = {.round = 7, .sent_tick = UINT64_MAX}, .signal = Signal::kQuestion}};
+  const std::vector<Envelope> answer = {
+      {.message = {.hint_term = UINT64_MAX, .round = 7, .sent_tick = UINT64_MAX},
+       .signal = Signal::kAnswer}};
+  REQUIRE(Hex(EncodeBatch(question).metadata).starts_with("010680"));
+  REQUIRE(Hex(EncodeBatch(answer).metadata).starts_with("010690"));
+  for (const std::vector<Envelope>& batch : {question, answer}) {
+    REQUIRE(CheckSendable(batch[0]).ok());
+    const auto decoded = Decode(FrameOf(batch));
+    REQUIRE(decoded.ok());
+    REQUIRE(Same(decoded->front(), batch[0]));
+  }
+}
+
+TEST_CASE("an unknown signal is refused", "[transport]") {
+  for (const int signal : {6, 7}) {
+    const std::vector<Envelope> batch = {{.signal = static_cast<Signal>(signal)}};
+    REQUIRE(absl::IsDataLoss(Decode(FrameOf(batch)).status()));
+  }
+}
+
 TEST_CASE("the mark of a closed store has the ID of its restore", "[transport][golden]") {
   const std::vector<Envelope> beat = {{.signal = Signal::kBeat, .restore_id = 0x0201}};
   REQUIRE(Hex(EncodeBatch(beat).metadata).starts_with("01065000000000000000000102000000000000"));

@@ -149,9 +149,10 @@ void Peer::TakeHeartbeatReply(StoreId from, raft::Message& reply) {
   if (reply.hint < LeaseMillis(shared_.options) && !Injected(Fault::kLeaseWithoutPromise)) {
     reply.sent_tick = 0;  // Raft then doesn't count the reply for its lease.
   }
-  if (reply.term != leading_) return;
+  if (leading_ == 0 || reply.term != leading_) return;
   shared_.confirmations.NoteMark(from, reply.hint_term);
-  reads_.witnesses().NoteReply(reply.from, from, reply.hint_term);
+  reads_.witnesses().NoteReply(
+      {.id = reply.from, .store = from, .mark = reply.hint_term, .heard_tick = shared_.ticks});
 }
 
 void Peer::Return(const transport::Undelivered& undelivered) {

@@ -416,9 +416,7 @@ class Peer {
   std::vector<std::unique_ptr<Pending>> early_;
   uint64_t reported_version_ = 0;
 
-  // The last step of a merge that this peer has proposed.
-  raft::Term merge_step_term_ = 0;
-  raft::Index merge_step_index_ = 0;
+  raft::Term merge_step_term_ = 0;  // The term of `core_.merge_step_index`.
 
   // Garbage collection.
   uint64_t gc_done_ts_ = 0;

@@ -30,6 +30,9 @@ struct PeerCore {
   raft::PeerId expected_leader = raft::kNobody;
   uint64_t expected_until_tick = 0;
 
+  // The last step of a merge that this peer has proposed.
+  raft::Index merge_step_index = 0;
+
   // See Peer::PermitLocks().
   raft::Term locking_term = 0;
   uint64_t lock_start_min = 0;

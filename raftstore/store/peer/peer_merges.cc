@@ -9,7 +9,7 @@ namespace nokv::store {
 void Peer::ProposeMergeStep(command::MergeStep step, const RegionMeta& other) {
   const raft::Term term = core_.raft->term();
   if (!LeadsIn(term) || !WithMergeStep(core_.region, step, other).has_value()) return;
-  if (merge_step_term_ == term && merge_step_index_ > core_.raft->applied()) return;
+  if (merge_step_term_ == term && core_.merge_step_index > core_.raft->applied()) return;
   command::EntryBuilder builder;
   builder.AddMerge(core_.region.epoch.version, step,
                    other.id == 0 ? std::string() : Encode(other, kMergesVersion));
@@ -17,7 +17,7 @@ void Peer::ProposeMergeStep(command::MergeStep step, const RegionMeta& other) {
       core_.raft->Propose({raft::Payload(builder.Take())}, term);
   if (!index.ok()) return;
   merge_step_term_ = term;
-  merge_step_index_ = *index;
+  core_.merge_step_index = *index;
 }
 
 void Peer::TakeMergeStep(const RegionMeta& region) {

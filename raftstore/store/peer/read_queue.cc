@@ -54,6 +54,7 @@ void ReadQueue::AskToRead() {
   TakeVerdicts();
   if (arrived_.empty()) return;
   ++shared_.statistics.read_rounds;
+  if (core_.raft->has_lease()) ++shared_.statistics.leased_reads;
   Witnesses::List asked = witnesses_.Ask(core_);
   if (asked.empty()) return AskRaft(std::exchange(arrived_, {}));
   witnessed_.push_back(
@@ -73,6 +74,7 @@ void ReadQueue::TakeVerdicts() {
     }
     if (is_open && !has_failed) continue;
     next.witnesses.clear();
+    if (has_failed) ++shared_.statistics.read_fallbacks;
     has_failed ? AskRaft(std::move(next.reads.waiters))
                : confirmed_.push_back(std::move(next.reads));
   }

@@ -47,6 +47,8 @@ struct Statistics {
   uint64_t records_read = 0;      // Write records that gets and scans have visited.
   uint64_t read_rounds = 0;       // Read indexes. A region's new reads share one per round.
   uint64_t questions = 0;         // To other stores. Each confirms read indexes of many regions.
+  uint64_t leased_reads = 0;      // Read indexes that a lease has confirmed.
+  uint64_t read_fallbacks = 0;    // Read indexes that needed heartbeats after a question.
   uint64_t timestamp_calls = 0;   // Calls to PD. All writes share one per round.
   // Raft messages that were dropped: there was no room or no such peer here, the sender is not a
   // member of the region, or PD has not admitted this store yet.

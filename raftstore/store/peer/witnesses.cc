@@ -6,10 +6,10 @@
 
 namespace nokv::store {
 
-void Witnesses::NoteReply(raft::PeerId member, StoreId store, uint64_t mark) {
+void Witnesses::NoteReply(const Member& member) {
   const auto known = std::find_if(members_.begin(), members_.end(),
-                                  [store](const Member& other) { return other.store == store; });
-  (known == members_.end() ? members_.emplace_back() : *known) = {member, store, mark};
+                                  [&](const Member& other) { return other.store == member.store; });
+  (known == members_.end() ? members_.emplace_back() : *known) = member;
 }
 
 Witnesses::List Witnesses::Ask(PeerCore& core) const {
@@ -23,8 +23,8 @@ Witnesses::List Witnesses::Ask(PeerCore& core) const {
   for (const Member& member : members_) {
     const std::optional<uint64_t> delay = confirmations.DelayOf(member.store, member.mark);
     if (!delay.has_value() || !configuration.IsVoter(member.id)) continue;
-    if (!core.shared.lost_stores.contains(member.store))
-      by_delay.emplace_back(*delay, member.store);
+    if (core.shared.ticks - member.heard_tick > core.shared.options.election_ticks) continue;
+    by_delay.emplace_back(*delay, member.store);
   }
   const size_t needed = configuration.voters.size() / 2;
   if (by_delay.size() < needed) return {};

@@ -16,8 +16,15 @@ class Witnesses {
  public:
   using List = absl::InlinedVector<Confirmations::Witness, 2>;
 
+  struct Member {
+    raft::PeerId id = raft::kNobody;
+    StoreId store = 0;
+    uint64_t mark = 0;
+    uint64_t heard_tick = 0;
+  };
+
   // Takes a heartbeat reply of the leader's term.
-  void NoteReply(raft::PeerId member, StoreId store, uint64_t mark);
+  void NoteReply(const Member& member);
 
   // Call when the peer stops leading.
   void Clear() { members_.clear(); }
@@ -27,12 +34,6 @@ class Witnesses {
   List Ask(PeerCore& core) const;
 
  private:
-  struct Member {
-    raft::PeerId id = raft::kNobody;
-    StoreId store = 0;
-    uint64_t mark = 0;
-  };
-
   absl::InlinedVector<Member, 2> members_;
 };
 

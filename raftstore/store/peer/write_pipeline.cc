@@ -262,10 +262,11 @@ void WritePipeline::ProposeBatch(command::EntryBuilder& builder, std::vector<Wri
   std::vector<WriteId> writes = std::exchange(batch, {});
   raft::Term term = writes_.at(writes.front()).term;
   if (Injected(Fault::kStaleEvaluationAccepted)) term = core_.raft->term();
-  // No client waits for followers to apply a write. But they keep it in memory until they do.
-  const raft::CommitNotice notice = builder.size_bytes() < kNoticedEntryBytes
-                                        ? raft::CommitNotice::kLater
-                                        : raft::CommitNotice::kAtOnce;
+  // No client waits for followers to apply a write. But they keep it in memory until they do, and a
+  // merge waits until they have applied the writes behind its seal.
+  const bool is_urgent =
+      builder.size_bytes() >= kNoticedEntryBytes || core_.merge_step_index > core_.raft->applied();
+  const auto notice = is_urgent ? raft::CommitNotice::kAtOnce : raft::CommitNotice::kLater;
   const absl::StatusOr<raft::Index> index =
       core_.raft->Propose({raft::Payload(builder.Take())}, term, notice);
   if (!index.ok()) {

@@ -40,15 +40,15 @@ class Confirmations {
 
   using Post = absl::FunctionRef<void(StoreId to, transport::Envelope signal)>;
 
-  // Call once. `process` is a random number.
-  void Start(uint64_t process) { mark_ = process_ = process; }
+  // Call once. `process` is a random number. Marks are odd, so that none is 0.
+  void Start(uint64_t process) { mark_ = process_ = process | 1; }
 
   // --- As a follower's store.
 
   uint64_t mark() const { return mark_; }
 
   // Call before anything of a newer term leaves a peer.
-  void ChangeMark() { ++mark_; }
+  void ChangeMark() { mark_ += 2; }
 
   transport::Envelope AnswerTo(const transport::Envelope& question) const;
 
@@ -56,6 +56,9 @@ class Confirmations {
 
   // Takes the mark of a heartbeat reply, which may be 0.
   void NoteMark(StoreId store, uint64_t mark) { links_[store].mark = mark; }
+
+  // Call when the store's connection has closed. Its next process may be an older program.
+  void NoteLost(StoreId store) { NoteMark(store, 0); }
 
   // Returns the usual time until the store answers. nullopt if its mark is no longer `mark`.
   std::optional<uint64_t> DelayOf(StoreId store, uint64_t mark) const;
