@@ -172,19 +172,6 @@ void Loop::Post(const Peer& peer, std::vector<raft::Message> messages) {
 }
 
 void Loop::SendAll() {
-  static const bool xq = getenv("XQ");
-  if (xq) {
-    static std::vector<transport::Envelope> held;
-    static uint64_t since = 0;
-    const StoreId lazy = (shared_.ident.store_id + 1) % 3 + 1;
-    std::vector<transport::Envelope> rest;
-    for (auto& e : outbox_[lazy]) {
-      if (held.empty()) since = shared_.now_nanos;
-      (e.message.type == raft::MessageType::kAppend ? held : rest).push_back(std::move(e));
-    }
-    if (shared_.now_nanos - since > 10'000'000) for (auto& e : std::exchange(held, {})) rest.push_back(std::move(e));
-    outbox_[lazy] = std::move(rest);
-  }
   for (auto& [store, envelopes] : std::exchange(outbox_, {})) {
     for (transport::Envelope& envelope : envelopes) envelope.restore_id = shared_.fence.id();
     dependencies_.send(store, std::move(envelopes));
