@@ -40,6 +40,12 @@ class SimClock final : public Clock {
     rate_ppm_ = rate_ppm;
   }
 
+  // Moves the monotonic clock forwards, and leaves the date as it is.
+  void JumpMonotonic(uint64_t millis) {
+    counted_ += millis * 1'000'000;
+    wall_millis_ -= millis;
+  }
+
   void JumpWall(int64_t millis) { wall_millis_ += static_cast<uint64_t>(millis); }
 
  private:

@@ -138,7 +138,9 @@ void SimNetwork::Push(const StreamPtr& stream, size_t end, Item item) {
   if (options_.bytes_per_second > 0) {
     busy_until += size * 1'000'000'000 / options_.bytes_per_second;
   }
-  const auto latency = static_cast<uint64_t>(absl::ToInt64Nanoseconds(Latency()));
+  const auto slow = delays_.find({sender.host, stream->ends[1 - end].host});
+  const absl::Duration delay = slow == delays_.end() ? absl::ZeroDuration() : slow->second;
+  const auto latency = static_cast<uint64_t>(absl::ToInt64Nanoseconds(Latency() + delay));
   sender.last_arrival = std::max(sender.last_arrival, busy_until + latency);
   queue_.After(kWorld, absl::Nanoseconds(sender.last_arrival - now),
                [this, stream, end] { Arrive(stream, end); });
@@ -237,18 +239,22 @@ void SimNetwork::Cut(HostId from, HostId to) {
 // Keep-alive gives up and ends the streams between the two hosts, if the same cut still holds.
 void SimNetwork::GiveUp(HostId from, HostId to, uint64_t cut) {
   const auto found = cuts_.find({from, to});
-  if (found == cuts_.end() || found->second != cut) return;
+  if (found != cuts_.end() && found->second == cut) EndStreams(from, to, "keep-alive");
+}
+
+void SimNetwork::EndStreams(HostId one, HostId other, const char* why) {
   for (const auto& [id, stream] : streams_) {
     const HostId a = stream->ends[0].host;
     const HostId b = stream->ends[1].host;
-    if ((a != from || b != to) && (a != to || b != from)) continue;
+    if ((a != one || b != other) && (a != other || b != one)) continue;
     stream->is_dead = true;
-    for (const size_t end : {size_t{0}, size_t{1}}) Tell(stream, end, Latency(), "keep-alive");
+    for (const size_t end : {size_t{0}, size_t{1}}) Tell(stream, end, Latency(), why);
   }
 }
 
 void SimNetwork::Heal() {
   cuts_.clear();
+  delays_.clear();
   busy_until_.clear();
   for (const auto& [id, stream] : streams_) {
     for (const size_t end : {size_t{0}, size_t{1}}) {

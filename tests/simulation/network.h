@@ -70,7 +70,13 @@ class SimNetwork {
   // From now on nothing from `from` reaches `to`. A full cut needs a call for each direction.
   void Cut(HostId from, HostId to);
 
-  // Ends all cuts of the network.
+  // Each frame from `from` to `to` takes this much longer.
+  void Delay(HostId from, HostId to, absl::Duration delay) { delays_[{from, to}] = delay; }
+
+  // Ends the streams between the two hosts, and both learn of it.
+  void Reset(HostId a, HostId b) { EndStreams(a, b, "connection reset"); }
+
+  // Ends all cuts and delays of the network.
   void Heal();
 
   // The process dies. Its machine closes the streams, so the other ends learn of it.
@@ -141,6 +147,7 @@ class SimNetwork {
   void Break(const StreamPtr& stream);
   void Tell(const StreamPtr& stream, size_t end, absl::Duration delay, const char* why);
   void GiveUp(HostId from, HostId to, uint64_t cut);
+  void EndStreams(HostId one, HostId other, const char* why);
   void EndHost(HostId host, bool is_silent);
   void Forget(const StreamPtr& stream);
   absl::Duration Latency();
@@ -153,6 +160,7 @@ class SimNetwork {
   std::map<std::string, Listener> listeners_;
   std::map<std::pair<HostId, HostId>, uint64_t> cuts_;  // The value identifies the cut.
   std::map<std::pair<HostId, HostId>, uint64_t> busy_until_;
+  std::map<std::pair<HostId, HostId>, absl::Duration> delays_;
 
   // The last frames that arrived, by caller, called host and lane. `repeat_per_mille` repeats them.
   std::map<std::tuple<HostId, HostId, transport::Lane>, std::deque<transport::Frame>> past_;

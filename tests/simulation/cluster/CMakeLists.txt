@@ -41,7 +41,7 @@ if(NOT NOKV_SANITIZE)
       simulation_services pd_id pd_tso pd_storage pd pd_service pd_group
     DEPS nokv::base nokv::vfs nokv::db nokv::mvcc nokv::command nokv::client nokv::checker
          nokv::hot nokv::pd_gc nokv::pd_schedule nokv::region_proto absl::core_headers absl::function_ref
-         absl::inlined_vector absl::time)
+         absl::flat_hash_map absl::inlined_vector absl::time)
 
   nokv_test(cluster_injected_faults_test
     SOURCES cluster_injected_faults_test.cc

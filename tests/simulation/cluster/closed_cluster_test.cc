@@ -126,6 +126,7 @@ class ClosedRun {
     options.stores = 3;
     options.pds = seed % 2 == 0 ? 3 : 1;
     options.regions = 3;
+    options.leases = LeasesOfSeed(seed);
     options.clients = 1;
     options.workload.workers = 1;
     options.new_user = [this](const UserContext& context) {

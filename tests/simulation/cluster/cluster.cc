@@ -88,12 +88,14 @@ Cluster::Cluster(ClusterOptions options)
 
 void Cluster::AddMachine() {
   const uint64_t number = stores() + 1;
+  store::StoreOptions store_options = options_.store;
+  store_options.lease_reads = HasLeases(options_.leases, options_.seed, number);
   stores_.push_back(std::make_unique<StoreHost>(
       world_, number,
       StoreHostOptions{.id = ++last_store_id_,
                        .regions = regions_,
                        .engine = options_.engine,
-                       .store = options_.store,
+                       .store = store_options,
                        .resolves_old_locks = options_.gc_lag.has_value(),
                        .has_readers = options_.has_readers,
                        .on_refusal = [this](uint64_t refused) { on_refusal_(refused); }}));
@@ -214,6 +216,10 @@ void Cluster::TakeReport(uint64_t number, const store::Report& report) {
   world_.oracle.SawDifferences(number, figures.replicas_different + figures.comparisons_undecided);
   comparisons_[number] = std::max(comparisons_[number], figures.comparisons);
   sleeps_[number] = std::max(sleeps_[number], figures.sleeps);
+  ReadPaths& paths = read_paths_[number];
+  paths = {.questions = std::max(paths.questions, figures.questions),
+           .leased = std::max(paths.leased, figures.leased_reads),
+           .fallbacks = std::max(paths.fallbacks, figures.read_fallbacks)};
   for (const auto& [behind, regions] : report.left_behind) {
     for (const RegionId region : regions) left_behind_.emplace(behind, region);
   }
@@ -289,6 +295,12 @@ uint64_t Cluster::comparisons() const {
 uint64_t Cluster::sleeps() const {
   uint64_t total = 0;
   for (const auto& [number, count] : sleeps_) total += count;
+  return total;
+}
+
+ReadPaths Cluster::read_paths() const {
+  ReadPaths total;
+  for (const auto& [number, paths] : read_paths_) total.Add(paths);
   return total;
 }
 

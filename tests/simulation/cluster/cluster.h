@@ -8,6 +8,7 @@
 #include "region/region.h"
 #include "tests/simulation/cluster/client_host.h"
 #include "tests/simulation/cluster/pd_host.h"
+#include "tests/simulation/cluster/read_paths.h"
 #include "tests/simulation/cluster/recorder.h"
 #include "tests/simulation/cluster/store_host.h"
 #include "tests/simulation/cluster/worker.h"
@@ -46,6 +47,7 @@ struct ClusterOptions {
   absl::Duration disk_delay_max = absl::Milliseconds(2);
   absl::Duration table_read_time = absl::Microseconds(100);  // See World.
   bool has_readers = true;                                   // See StoreHostOptions.
+  Leases leases = Leases::kNone;
   nokv::Options engine = {};
   store::StoreOptions store = {};
 };
@@ -153,6 +155,9 @@ class Cluster {
   // Number of times that a region fell asleep. Leaves out some of the stores that died.
   uint64_t sleeps() const;
 
+  // Leaves out some of the stores that died.
+  ReadPaths read_paths() const;
+
   Recorder& recorder() { return recorder_; }
 
   const ClusterOptions& options() const { return options_; }
@@ -187,6 +192,7 @@ class Cluster {
   std::function<void(uint64_t store)> on_refusal_ = {};
   std::map<uint64_t, uint64_t> comparisons_;  // By store: the most since one of its starts.
   std::map<uint64_t, uint64_t> sleeps_;       // The same.
+  std::map<uint64_t, ReadPaths> read_paths_;  // The same.
 };
 
 }  // namespace nokv::simulation

@@ -8,6 +8,7 @@
 #include "raftstore/raft/injected_fault.h"
 #include "raftstore/store/runtime/injected_fault.h"
 #include "tests/simulation/cluster/cluster_simulation.h"
+#include "tests/simulation/cluster/seeds.h"
 #include "tests/support/child.h"
 
 #include <catch2/catch.hpp>
@@ -16,6 +17,7 @@
 #include <cstdlib>
 #include <functional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace nokv::simulation {
@@ -29,6 +31,7 @@ struct FaultCase {
   std::string_view name;
   std::function<void()> plant;
   Harm harm;
+  Leases leases = Leases::kNone;
 };
 
 FaultCase Of(store::Fault fault, std::string_view name, const Harm& harm) {
@@ -43,7 +46,25 @@ FaultCase Of(pd::Fault fault, std::string_view name, const Harm& harm) {
   return {name, [fault] { pd::injected_fault = fault; }, harm};
 }
 
-const std::vector<FaultCase>& FaultCases() {
+FaultCase With(Leases leases, FaultCase tested) {
+  tested.leases = leases;
+  return tested;
+}
+
+// The faults of shortcuts for reads. Each lets a deposed leader read.
+std::vector<FaultCase> StaleReadCases() {
+  const Harm harm = {.deposals = true, .interval_max = absl::Seconds(4)};
+  return {
+      Of(store::Fault::kMarkOutlivesTerm, "stale read: a mark outlives its term", harm),
+      Of(store::Fault::kConfirmedByEarlierQuestion, "stale read: an earlier question", harm),
+      With(Leases::kSome,
+           Of(store::Fault::kLeaseWithoutPromise, "stale read: a lease without a promise", harm)),
+      With(Leases::kAll,
+           Of(raft::Fault::kLeaseKeptInTransfer, "stale read: a lease outlives a transfer", harm)),
+  };
+}
+
+std::vector<FaultCase> OtherCases() {
   static const absl::Duration kOften = absl::Milliseconds(1500);
   static const Harm kDeaths = {.kills = true,
                                .power_cuts = true,
@@ -85,7 +106,7 @@ const std::vector<FaultCase>& FaultCases() {
                                .interval_max = kOften};
   static const Harm kSleep = {
       .kills = true, .partitions = true, .sleep = true, .interval_max = absl::Seconds(8)};
-  static const std::vector<FaultCase> all = {
+  return {
       Of(store::Fault::kReadWithoutReadIndex, "a read is answered without read-index", kElections),
       Of(store::Fault::kEvaluateBeforeOwnTerm, "evaluation before an entry of the own term",
          kElections),
@@ -107,23 +128,49 @@ const std::vector<FaultCase>& FaultCases() {
       Of(pd::Fault::kClockFollowedBackwards, "a clock that goes back is followed", kDriver),
       Of(pd::Fault::kRestartTrustsClock, "a restarted driver trusts its clock", kDriver),
   };
+}
+
+std::vector<FaultCase> FaultCases() {
+  std::vector<FaultCase> all = OtherCases();
+  for (FaultCase& tested : StaleReadCases()) all.push_back(std::move(tested));
   return all;
 }
 
-SimulationResult Run(uint64_t seed, const Harm& harm) {
+// A stale read needs one client that writes at the new leader while another still asks the old one.
+ClusterOptions DrawManyClients(uint64_t seed) {
+  ClusterOptions options = DrawCluster(seed);
+  options.stores = 3;
+  options.pds = 1;
+  options.regions = 1;
+  options.clients = 12;
+  options.registers = 1;
+  options.counters = 1;
+  options.workload.workers = 1;
+  options.workload.think_max = absl::Milliseconds(200);
+  options.workload.attempt_timeout = absl::Milliseconds(100);
+  options.disk_delay_max = absl::Milliseconds(1);
+  options.store.tick = absl::Milliseconds(100);
+  options.store.commands_max = 1024;
+  return options;
+}
+
+SimulationResult Run(uint64_t seed, const FaultCase& tested) {
+  const Harm& harm = tested.harm;
   return Simulate({.seed = seed,
                    .seconds = harm.disks ? kSecondsOfTurnover : kSeconds,
+                   .cluster = harm.deposals ? DrawManyClients(seed) : DrawCluster(seed),
                    .harm = harm,
-                   .has_turnover = harm.disks});
+                   .has_turnover = harm.disks,
+                   .leases = tested.leases});
 }
 
 bool Hunt(const FaultCase& tested) {
   tested.plant();
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    const SimulationResult result = Run(seed, tested.harm);
+    const SimulationResult result = Run(seed, tested);
     if (result.violation.empty()) continue;
     fmt::print("{}: found by seed {}: {}\n", tested.name, seed, result.violation.substr(0, 160));
-    return true;
+    return !tested.harm.deposals || result.violation.starts_with("not linearizable");
   }
   return false;
 }
@@ -142,9 +189,22 @@ TEST_CASE("every injected fault of a cluster is found", "[simulation][cluster][f
 
 TEST_CASE("the same cluster without an injected fault is clean", "[simulation][cluster][faults]") {
   for (const FaultCase& tested : FaultCases()) {
-    const SimulationResult result = Run(1, tested.harm);
+    const SimulationResult result = Run(1, tested);
     INFO(tested.name << ": " << result.violation);
     REQUIRE(result.violation.empty());
+  }
+}
+
+TEST_CASE("without an injected fault no deposed leader reads old data", "[simulation][cluster]") {
+  const Seeds seeds = ChooseSeeds(8, 200);
+  FaultCase tested = StaleReadCases().front();
+  for (const Leases leases : {Leases::kNone, Leases::kSome, Leases::kAll}) {
+    tested.leases = leases;
+    for (uint64_t seed = seeds.first; seed < seeds.first + seeds.count; ++seed) {
+      const SimulationResult result = Run(seed, tested);
+      INFO("seed " << seed << ": " << result.violation << "\n" << result.setting);
+      REQUIRE(result.violation.empty());
+    }
   }
 }
 

@@ -75,6 +75,7 @@ SimulationResult ResultOf(ClusterRun& run) {
           .merges = run.cluster().merges(),
           .moves = run.reshaper().moves(),
           .sleeps = run.cluster().sleeps(),
+          .reads = run.cluster().read_paths(),
           .comparisons = run.cluster().comparisons(),
           .timestamps = oracle.timestamps(),
           .pd_elections = run.cluster().PdElections(),
@@ -98,6 +99,7 @@ void SimulationResult::Add(const SimulationResult& other) {
   merges += other.merges;
   moves += other.moves;
   sleeps += other.sleeps;
+  reads.Add(other.reads);
   comparisons += other.comparisons;
   timestamps += other.timestamps;
   pd_elections += other.pd_elections;
@@ -108,11 +110,11 @@ std::string ToString(const SimulationResult& result) {
   return fmt::format(
       "{} events, {} operations, {} unknown, {} dropped, {} acts of harm, {} terms, {} replicas "
       "compared, {} left behind, {} copied regions, {} comparisons by stores, {} timestamps, {}, "
-      "{} splits, {} merges, {} moves, {} sleeps, {} elections of PD, healed within {} s",
+      "{} splits, {} merges, {} moves, {} sleeps, {}, {} elections of PD, healed within {} s",
       result.events, result.operations, result.unknown, result.dropped, result.acts, result.terms,
       result.replicas_compared, result.replicas_left_behind, result.copies_done, result.comparisons,
       result.timestamps, ToString(result.turnover), result.splits, result.merges, result.moves,
-      result.sleeps, result.pd_elections, result.healing_seconds);
+      result.sleeps, ToString(result.reads), result.pd_elections, result.healing_seconds);
 }
 
 ClusterOptions DrawCluster(uint64_t seed) {
@@ -167,6 +169,7 @@ ClusterOptions WithTurnover(ClusterOptions options) {
 SimulationResult Simulate(const SimulationOptions& options) {
   ClusterOptions cluster = options.cluster.value_or(DrawCluster(options.seed));
   if (options.has_turnover) cluster = WithTurnover(std::move(cluster));
+  cluster.leases = options.leases;
   if (options.has_small_logs) MakeLogsSmall(cluster.engine);
   Random random(options.seed * 2);
   Harm drawn = options.has_turnover ? DrawTurnoverHarm(random) : DrawHarm(random);
@@ -178,9 +181,10 @@ SimulationResult Simulate(const SimulationOptions& options) {
   run.Run(options.seconds);
   Judge(run).Run();
   SimulationResult result = ResultOf(run);
-  result.setting = fmt::format("{} PDs, {} stores, {} regions, {} clients of {} workers, harm: {}",
-                               cluster.pds, cluster.stores, cluster.regions, cluster.clients,
-                               cluster.workload.workers, Describe(harm));
+  result.setting =
+      fmt::format("{} PDs, {} stores, {} regions, {} clients of {} workers, {}, harm: {}",
+                  cluster.pds, cluster.stores, cluster.regions, cluster.clients,
+                  cluster.workload.workers, NameOf(cluster.leases), Describe(harm));
   return result;
 }
 

@@ -25,6 +25,7 @@ struct SimulationOptions {
   bool has_turnover = false;
   bool has_splits = false;  // See WithSplits(). Has no effect if `harm` is set.
   bool has_sleep = false;   // Sets Harm::sleep. The same.
+  Leases leases = Leases::kNone;
 };
 
 struct SimulationResult {
@@ -45,6 +46,7 @@ struct SimulationResult {
   uint64_t merges = 0;
   uint64_t moves = 0;  // Of replicas, on request.
   uint64_t sleeps = 0;
+  ReadPaths reads = {};
   uint64_t comparisons = 0;  // By the stores themselves.
   uint64_t timestamps = 0;
   uint64_t pd_elections = 0;

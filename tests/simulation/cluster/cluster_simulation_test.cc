@@ -6,6 +6,8 @@
 #include <catch2/catch.hpp>
 #include <fmt/format.h>
 
+#include <map>
+
 namespace nokv::simulation {
 
 TEST_CASE("a cluster that nobody harms serves everybody", "[simulation][cluster]") {
@@ -70,15 +72,18 @@ TEST_CASE("sleep alone causes no election", "[simulation][cluster]") {
 TEST_CASE("clusters stay correct under harm and recover when it ends", "[simulation][cluster]") {
   const Seeds seeds = ChooseSeeds(200, 2'000);
   SimulationResult total;
+  std::map<Leases, ReadPaths> reads;
   for (uint64_t seed = seeds.first; seed < seeds.first + seeds.count; ++seed) {
     const SimulationResult result = Simulate({.seed = seed,
                                               .has_small_logs = seed % 2 == 0,
                                               .has_splits = seed % 4 >= 2,
-                                              .has_sleep = seed % 3 == 0});
+                                              .has_sleep = seed % 3 == 0,
+                                              .leases = LeasesOfSeed(seed)});
     INFO("seed " << seed << ": " << result.violation << "\n"
                  << result.setting << "; " << ToString(result));
     REQUIRE(result.violation.empty());
     total.Add(result);
+    reads[LeasesOfSeed(seed)].Add(result.reads);
   }
   fmt::print("{} seeds of 60 s: {}\n", seeds.count, ToString(total));
   CHECK(total.operations > 100 * seeds.count);
@@ -91,6 +96,13 @@ TEST_CASE("clusters stay correct under harm and recover when it ends", "[simulat
   CHECK(total.moves >= seeds.count / 2);
   CHECK(total.sleeps >= seeds.count / 2);
   CHECK(total.pd_elections >= seeds.count / 20);
+  for (const auto& [leases, paths] : reads) {
+    fmt::print("with {}: {}\n", NameOf(leases), ToString(paths));
+    CHECK((paths.leased > 0) == (leases != Leases::kNone));
+    if (leases == Leases::kAll) continue;
+    CHECK(paths.questions > seeds.count);
+    CHECK(paths.fallbacks >= seeds.count / 10);
+  }
 }
 
 TEST_CASE("the same seed gives the same history of a cluster", "[simulation][cluster]") {

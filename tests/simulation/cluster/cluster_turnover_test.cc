@@ -17,7 +17,8 @@ TEST_CASE("clusters stay correct while stores lose their disks, come and go",
                                               .seconds = 90,
                                               .has_turnover = true,
                                               .has_splits = seed % 2 == 0,
-                                              .has_sleep = seed % 3 == 0});
+                                              .has_sleep = seed % 3 == 0,
+                                              .leases = LeasesOfSeed(seed)});
     INFO("seed " << seed << ": " << result.violation << "\n"
                  << result.setting << "; " << ToString(result));
     REQUIRE(result.violation.empty());

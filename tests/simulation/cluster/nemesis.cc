@@ -8,6 +8,8 @@ namespace nokv::simulation {
 namespace {
 
 constexpr int64_t kJumpMillisMax = 5'000;
+// The fastest clock is then less than a quarter faster than the slowest, as leases require.
+constexpr int64_t kRatePpmMax = 100'000;
 constexpr uint64_t kChangesMax = 60;  // Disk writes until the process dies in one.
 
 NetworkOptions DrawStreams(Random& random) {
@@ -35,6 +37,7 @@ Harm DrawHarm(Random& random) {
           .pauses = random.OneIn(3),
           .stalls = random.OneIn(3),
           .clocks = random.OneIn(3),
+          .deposals = random.OneIn(4),
           .interval_max = absl::Milliseconds(1000 + random.Uniform(9000))};
 }
 
@@ -66,17 +69,14 @@ Harm WithSplits(Harm harm, Random& random) {
 
 std::string Describe(const Harm& harm) {
   std::string text;
-  const std::array<std::pair<bool, const char*>, 20> kinds = {
-      {{harm.kills, "kills"},           {harm.power_cuts, "power cuts"},
-       {harm.within_changes, "within"}, {harm.pd, "driver"},
-       {harm.partitions, "partitions"}, {harm.streams, "streams"},
-       {harm.calls, "calls"},           {harm.pauses, "pauses"},
-       {harm.stalls, "stalls"},         {harm.clocks, "clocks"},
-       {harm.handovers, "handovers"},   {harm.commits, "commits"},
-       {harm.disks, "disks"},           {harm.stores, "stores"},
-       {harm.copies, "copies"},         {harm.orders, "orders"},
-       {harm.splits, "splits"},         {harm.moves, "moves"},
-       {harm.merges, "merges"},         {harm.sleep, "sleep"}}};
+  const std::array<std::pair<bool, const char*>, 21> kinds = {
+      {{harm.kills, "kills"},   {harm.power_cuts, "power cuts"}, {harm.within_changes, "within"},
+       {harm.pd, "driver"},     {harm.partitions, "partitions"}, {harm.streams, "streams"},
+       {harm.calls, "calls"},   {harm.pauses, "pauses"},         {harm.stalls, "stalls"},
+       {harm.clocks, "clocks"}, {harm.handovers, "handovers"},   {harm.commits, "commits"},
+       {harm.disks, "disks"},   {harm.stores, "stores"},         {harm.copies, "copies"},
+       {harm.orders, "orders"}, {harm.splits, "splits"},         {harm.moves, "moves"},
+       {harm.merges, "merges"}, {harm.sleep, "sleep"},           {harm.deposals, "deposals"}}};
   for (const auto& [is_done, name] : kinds) {
     if (is_done) text += text.empty() ? name : std::string(", ") + name;
   }
@@ -107,6 +107,7 @@ void Nemesis::End() {
   cluster_.world().on_command = nullptr;
   cluster_.world().on_copy = nullptr;
   cluster_.world().on_order = nullptr;
+  cluster_.world().on_transfer = nullptr;
   cluster_.world().network.Heal();
   cluster_.world().network.set_options({});
   cluster_.world().calls.set_options({});
@@ -129,6 +130,7 @@ void Nemesis::Act() {
   if (harm_.partitions) actions.push_back(&Nemesis::Cut);
   if (harm_.pauses || harm_.stalls || harm_.clocks) actions.push_back(&Nemesis::Pause);
   if (harm_.handovers) actions.push_back(&Nemesis::HandOver);
+  if (harm_.deposals) actions.push_back(&Nemesis::Depose);
   if (harm_.commits) actions.push_back(&Nemesis::AwaitCommit);
   if (harm_.disks) actions.push_back(&Nemesis::HarmDisk);
   if (harm_.stores) actions.push_back(&Nemesis::ChangeStores);
@@ -203,13 +205,59 @@ void Nemesis::Pause() {
     const absl::Duration stall = AnyWhile();
     return pd != 0 ? cluster_.pd(pd).StallDisk(stall) : cluster_.store(store).StallDisk(stall);
   }
-  if (harm_.clocks && random().OneIn(2)) {
-    const int64_t jump =
-        static_cast<int64_t>(random().Uniform(2 * kJumpMillisMax)) - kJumpMillisMax;
-    return pd != 0 ? cluster_.pd(pd).JumpClock(jump) : cluster_.store(store).JumpClock(jump);
-  }
+  if (harm_.clocks && random().OneIn(2)) return HarmClock(store, pd);
   if (!harm_.pauses) return;
   queue.Pause(pd != 0 ? PdHostId(pd) : StoreHostId(store), AnyWhile());
+}
+
+void Nemesis::HarmClock(uint64_t store, uint64_t pd) {
+  const auto within = [this](int64_t bound) {
+    return static_cast<int64_t>(random().Uniform(2 * static_cast<uint64_t>(bound))) - bound;
+  };
+  if (pd != 0) return cluster_.pd(pd).JumpClock(within(kJumpMillisMax));
+  StoreHost& host = cluster_.store(store);
+  const uint64_t pick = random().Uniform(3);
+  if (pick == 0) return host.JumpClock(within(kJumpMillisMax));
+  if (pick == 1) return host.JumpMonotonicClock(random().Uniform(kJumpMillisMax));
+  host.SetClockRate(within(kRatePpmMax));
+}
+
+// After a timeout, the old leader steps down before its successor can write. Only these elections
+// leave a time in which both believe that they lead.
+void Nemesis::Depose() {
+  const uint64_t store = AnyStore();
+  random().OneIn(3) ? ResetStreams(store) : HandOverUnheard(store);
+  World& world = cluster_.world();
+  world.queue.After(kWorld, absl::Seconds(1), [&world] {
+    world.on_transfer = nullptr;
+    world.network.Heal();
+  });
+}
+
+// The other stores take this one for dead, but clients still reach it.
+void Nemesis::ResetStreams(uint64_t store) {
+  SimNetwork& network = cluster_.world().network;
+  for (uint64_t other = 1; other <= cluster_.stores(); ++other) {
+    network.Cut(StoreHostId(other), StoreHostId(store));
+    network.Reset(StoreHostId(other), StoreHostId(store));
+  }
+}
+
+// The store hands over and restarts. It hears nothing of its successors, but still reaches the
+// other followers. Their frames may have been slow for a while, so that it expects late answers.
+void Nemesis::HandOverUnheard(uint64_t store) {
+  World& world = cluster_.world();
+  const absl::Duration delay = absl::Milliseconds(random().OneIn(2) ? 0 : random().Uniform(100));
+  for (uint64_t other = 1; other <= cluster_.stores(); ++other) {
+    world.network.Delay(StoreHostId(other), StoreHostId(store), delay);
+  }
+  world.on_transfer = [this](StoreId leader, StoreId successor) {
+    cluster_.world().network.Cut(StoreHostId(cluster_.NumberOf(successor)),
+                                 StoreHostId(cluster_.NumberOf(leader)));
+  };
+  world.queue.After(kWorld, absl::Milliseconds(500), [this, store] {
+    if (!is_over_) cluster_.RestartStore(store);
+  });
 }
 
 absl::Duration Nemesis::HitCommit(HostId from, const std::string& address,

@@ -25,7 +25,7 @@ struct Harm {
   bool calls = false;      // Late and lost commands and replies.
   bool pauses = false;     // Processes pause, some for several elections.
   bool stalls = false;     // Disks stall.
-  bool clocks = false;     // Dates jump.
+  bool clocks = false;     // Clocks jump, and those of stores change their rates.
   bool handovers = false;  // Stores transfer their leaderships and restart.
   bool commits = false;    // Clients and stores are hit between a prewrite and the commit.
   bool disks = false;      // Disks are lost, or replaced by old copies.
@@ -36,6 +36,7 @@ struct Harm {
   bool moves = false;      // Replicas move to other stores. Needs more than three of them.
   bool merges = false;     // Borders are released, and PD merges the regions beside them.
   bool sleep = false;      // All clients pause again and again, so that regions fall asleep.
+  bool deposals = false;   // Leaders are replaced at once, and learn of it late.
   absl::Duration interval_max = absl::Seconds(2);  // Between two faults.
 };
 
@@ -80,6 +81,10 @@ class Nemesis {
   void Cut();
   void IsolatePd(bool is_one_way);
   void Pause();
+  void HarmClock(uint64_t store, uint64_t pd);
+  void Depose();
+  void ResetStreams(uint64_t store);
+  void HandOverUnheard(uint64_t store);
 
   void HandOver() { cluster_.RestartStore(AnyStore()); }
 

@@ -295,6 +295,14 @@ void StoreHost::JumpClock(int64_t millis) {
   if (is_up()) running_->clock.JumpWall(millis);
 }
 
+void StoreHost::JumpMonotonicClock(uint64_t millis) {
+  if (is_up() && !options_.store.lease_reads) running_->clock.JumpMonotonic(millis);
+}
+
+void StoreHost::SetClockRate(int64_t rate_ppm) {
+  if (is_up()) running_->clock.set_rate_ppm(rate_ppm);
+}
+
 void StoreHost::SetDiskSlowness(absl::Duration slowness) {
   if (running_ != nullptr) running_->disk_executor.SetSlowness(slowness);
 }
@@ -314,6 +322,8 @@ void StoreHost::Send(StoreId to, std::vector<transport::Envelope> envelopes) {
   for (const transport::Envelope& envelope : envelopes) {
     if (envelope.signal != transport::Signal::kNone) continue;
     ShowOracle(envelope.region, envelope.message);
+    const bool is_transfer = envelope.message.type == raft::MessageType::kTimeoutNow;
+    if (is_transfer && machine_.world().on_transfer) machine_.world().on_transfer(id_, to);
   }
   running_->transport->Send(to, std::move(envelopes));
 }

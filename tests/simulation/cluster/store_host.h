@@ -92,6 +92,13 @@ class StoreHost {
   void Spare();
 
   void JumpClock(int64_t millis);
+
+  // Moves the monotonic clock forwards, unless the store has leases: its promises would end early.
+  void JumpMonotonicClock(uint64_t millis);
+
+  // See SimClock::set_rate_ppm(). A new process has a good clock.
+  void SetClockRate(int64_t rate_ppm);
+
   void StallDisk(absl::Duration duration);
 
   // See DiskExecutor::SetSlowness(). A new process has a healthy disk.

@@ -63,6 +63,9 @@ struct World {
   // Called when a store gets an order of PD that splits or merges a region, or changes its peers.
   std::function<void(StoreId leader)> on_order = {};
 
+  // Called when a leader tells a peer on another store to campaign.
+  std::function<void(StoreId leader, StoreId successor)> on_transfer = {};
+
   std::map<StoreId, std::string> addresses = {};  // Of all stores that have ever started.
 };
 

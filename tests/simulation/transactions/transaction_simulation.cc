@@ -123,6 +123,7 @@ TransactionSimulationResult Run::TakeResult() {
                                      .merges = run_.cluster().merges(),
                                      .moves = run_.reshaper().moves(),
                                      .sleeps = run_.cluster().sleeps(),
+                                     .reads = run_.cluster().read_paths(),
                                      .terms = run_.world().oracle.terms(),
                                      .versions_deleted = run_.cluster().versions_deleted()};
   for (const transactions::Transaction& transaction : recorder_.history()) {
@@ -149,6 +150,7 @@ void TransactionSimulationResult::Add(const TransactionSimulationResult& other) 
   merges += other.merges;
   moves += other.moves;
   sleeps += other.sleeps;
+  reads.Add(other.reads);
   terms += other.terms;
   versions_deleted += other.versions_deleted;
 }
@@ -158,10 +160,11 @@ std::string ToString(const TransactionSimulationResult& result) {
       "{} transactions, {} committed, {} of unknown outcome, {} conflicts, {} span regions, {} "
       "read "
       "old snapshots, {} of them too old, {} acts of harm, {} terms, {} versions deleted, {} "
-      "splits, {} merges, {} moves, {} sleeps, {}",
+      "splits, {} merges, {} moves, {} sleeps, {}, {}",
       result.transactions, result.committed, result.unknown, result.conflicts, result.spanning,
       result.old_snapshots, result.too_old, result.acts, result.terms, result.versions_deleted,
-      result.splits, result.merges, result.moves, result.sleeps, ToString(result.turnover));
+      result.splits, result.merges, result.moves, result.sleeps, ToString(result.reads),
+      ToString(result.turnover));
 }
 
 TransactionSimulationResult SimulateTransactions(const TransactionSimulationOptions& options) {
@@ -177,6 +180,7 @@ TransactionSimulationResult SimulateTransactions(const TransactionSimulationOpti
   ClusterOptions cluster = DrawTransactionCluster(options.seed);
   if (options.has_turnover) cluster = WithTurnover(std::move(cluster));
   if (harm.moves) cluster.stores = std::max<uint64_t>(cluster.stores, 4);
+  cluster.leases = options.leases;
   cluster.registers = options.keys.value_or(cluster.registers);
   TransactionUserOptions user = options.user;
   user.level = level;
@@ -185,10 +189,10 @@ TransactionSimulationResult SimulateTransactions(const TransactionSimulationOpti
   run.Go(options.seconds);
   TransactionSimulationResult result = run.TakeResult();
   result.setting = fmt::format(
-      "{}, {}, {} stores, {} regions, {} keys, {} clients of {} users, harm: {}", NameOf(kind),
+      "{}, {}, {} stores, {} regions, {} keys, {} clients of {} users, {}, harm: {}", NameOf(kind),
       level == Level::kSerializable ? "serializable" : "snapshot isolation", cluster.stores,
       cluster.regions, cluster.registers, cluster.clients, cluster.workload.workers,
-      Describe(harm));
+      NameOf(cluster.leases), Describe(harm));
   return result;
 }
 

@@ -28,6 +28,7 @@ struct TransactionSimulationOptions {
   bool has_turnover = false;         // As in SimulationOptions.
   bool has_splits = false;           // The same.
   bool has_sleep = false;            // The same.
+  Leases leases = Leases::kNone;
 };
 
 struct TransactionSimulationResult {
@@ -50,6 +51,7 @@ struct TransactionSimulationResult {
   uint64_t merges = 0;
   uint64_t moves = 0;
   uint64_t sleeps = 0;
+  ReadPaths reads = {};
   uint64_t terms = 0;
   uint64_t versions_deleted = 0;  // Deleted by garbage collection.
 

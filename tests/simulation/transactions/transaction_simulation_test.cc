@@ -28,6 +28,9 @@ uint64_t TransactionsWanted() {
 #endif
 }
 
+// The workload and the level depend on the seed too, so this period differs from theirs.
+Leases LeasesOf(uint64_t seed) { return LeasesOfSeed(seed % 11); }
+
 }  // namespace
 
 // NOKV_TRANSACTIONS_FIRST_SEED sets the first seed, to repeat a failure. NOKV_TRANSACTIONS_SEEDS
@@ -40,8 +43,10 @@ TEST_CASE("transactions stay isolated under harm", "[simulation][transactions]")
   uint64_t done = 0;
   while (seeds > 0 ? done < seeds : total.transactions < wanted) {
     const uint64_t seed = first + done++;
-    const TransactionSimulationResult result = SimulateTransactions(
-        {.seed = seed, .has_splits = seed % 3 != 0, .has_sleep = seed % 7 < 3});
+    const TransactionSimulationResult result = SimulateTransactions({.seed = seed,
+                                                                     .has_splits = seed % 3 != 0,
+                                                                     .has_sleep = seed % 7 < 3,
+                                                                     .leases = LeasesOf(seed)});
     INFO("seed " << seed << ": " << result.violation << "\n"
                  << result.setting << "; " << ToString(result));
     REQUIRE(result.violation.empty());
@@ -57,6 +62,9 @@ TEST_CASE("transactions stay isolated under harm", "[simulation][transactions]")
   CHECK(total.splits >= done);
   CHECK(total.merges >= done / 4);
   CHECK(total.sleeps >= done / 4);
+  CHECK(total.reads.questions >= done);
+  CHECK(total.reads.leased >= done);
+  CHECK(total.reads.fallbacks >= done / 10);
   if (wanted < kTransactionsOfLongRun) return;
   for (const uint64_t count : {total.splits, total.merges, total.moves}) CHECK(count >= 100);
 }
@@ -71,7 +79,8 @@ TEST_CASE("transactions stay isolated while stores lose their disks, come and go
                                                                      .seconds = 60,
                                                                      .has_turnover = true,
                                                                      .has_splits = seed % 2 == 0,
-                                                                     .has_sleep = seed % 3 == 0});
+                                                                     .has_sleep = seed % 3 == 0,
+                                                                     .leases = LeasesOf(seed)});
     INFO("seed " << seed << ": " << result.violation << "\n"
                  << result.setting << "; " << ToString(result));
     REQUIRE(result.violation.empty());
