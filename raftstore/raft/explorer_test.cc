@@ -39,6 +39,8 @@ void RequireComplete(std::string_view name, const ExplorerOptions& options) {
 
 TEST_CASE("small groups are explored completely", "[raft][explorer]") {
   RequireComplete("one election, one proposal", {.elections_max = 1, .states_max = 2'000'000});
+  RequireComplete("one election, one proposal, a late notice",
+                  {.elections_max = 1, .has_late_notices = true, .states_max = 2'000'000});
   RequireComplete("two elections", {.proposals_max = 0, .states_max = 2'000'000});
   RequireComplete("two elections, one proposal", {.states_max = 2'000'000});
 }
@@ -46,7 +48,7 @@ TEST_CASE("small groups are explored completely", "[raft][explorer]") {
 TEST_CASE("no order of messages breaks two elections and three proposals", "[raft][explorer]") {
   RequireClean("two elections, three proposals", {.proposals_max = 3, .states_max = 300'000});
   RequireClean("two elections, three proposals, paths",
-               {.proposals_max = 3, .states_max = 300'000, .seed = 1});
+               {.proposals_max = 3, .has_late_notices = true, .states_max = 300'000, .seed = 1});
 }
 
 TEST_CASE("no crash loses what was promised", "[raft][explorer]") {

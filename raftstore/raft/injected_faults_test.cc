@@ -104,7 +104,10 @@ bool HuntByExplorer(const FaultCase& tested) {
 bool HuntBySimulation(const FaultCase& tested) {
   for (uint64_t seed = 1; seed <= kSimulationSeeds; ++seed) {
     const bool is_about_leases = tested.name.starts_with("Lease");
-    const SimulationResult result = Simulate({.seed = seed, .with_leases = is_about_leases});
+    const SimulationResult result =
+        Simulate({.seed = seed,
+                  .with_leases = is_about_leases,
+                  .with_late_notices = tested.fault == Fault::kCommitPastMatch});
     if (result.violation.empty()) continue;
     fmt::print("{}: found by seed {}: {}\n", tested.name, seed, result.violation);
     return true;

@@ -38,7 +38,7 @@ TEST_CASE("groups stay correct under faults and recover when faults stop", "[raf
   const uint64_t seeds = Seeds();
   SimulationResult total;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
-    const SimulationResult result = Simulate({.seed = seed});
+    const SimulationResult result = Simulate({.seed = seed, .with_late_notices = seed % 2 == 0});
     INFO("seed " << seed << ": " << result.violation << "; " << ToString(result));
     REQUIRE(result.violation.empty());
     total.Add(result);

@@ -133,8 +133,10 @@ void Clients::ProposeWrite(size_t client, PeerId id, uint64_t incarnation, Term 
   Host* const host = world_.Find(id);
   bool is_proposed = false;
   if (host != nullptr && host->is_up() && host->incarnation == incarnation) {
-    is_proposed =
-        world_.Do(*host, [&](Raft& raft) { return raft.Propose({write.Encode()}, term); }).ok();
+    const bool is_late = has_late_notices_ && write.number % 3 != 0;
+    const CommitNotice notice = is_late ? CommitNotice::kLater : CommitNotice::kAtOnce;
+    const auto propose = [&](Raft& raft) { return raft.Propose({write.Encode()}, term, notice); };
+    is_proposed = world_.Do(*host, propose).ok();
     Latch& latch = latches_[{id, write.key}];
     if (!is_proposed && latch.number == write.number) latch = {};
   }

@@ -19,6 +19,9 @@ class Clients : public Observer {
 
   void Start();
 
+  // From now on, two of three writes are proposed with CommitNotice::kLater.
+  void UseLateNotices() { has_late_notices_ = true; }
+
   void Stop() { is_stopped_ = true; }
 
   void OnApplied(Host& host, const Entry& entry) override;
@@ -52,6 +55,7 @@ class Clients : public Observer {
   World& world_;
   uint64_t think_us_;
   bool is_stopped_ = false;
+  bool has_late_notices_ = false;
   uint64_t operations_ = 0;
   Index completed_ = 0;          // The highest index that an acknowledged operation wrote or saw.
   std::vector<Client> clients_;  // The last client only writes, right after elections.

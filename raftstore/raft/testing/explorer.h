@@ -31,7 +31,8 @@ struct ExplorerOptions {
   uint32_t elections_max = 2;
   uint32_t proposals_max = 1;
   uint32_t crashes_max = 0;
-  bool has_slow_disks = false;  // If false, every write completes at once.
+  bool has_slow_disks = false;    // If false, every write completes at once.
+  bool has_late_notices = false;  // Every second proposal has CommitNotice::kLater.
   bool pre_vote = false;
   uint64_t message_bytes_max = 1 << 20;
   uint64_t states_max = 200'000;

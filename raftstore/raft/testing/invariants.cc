@@ -26,6 +26,12 @@ void Invariants::AfterStep(const Node& node, const Effects& effects) {
                           message.to, message.term));
     }
   }
+  const Log& log = node.raft().log();
+  const Index persisted = log.persisted();
+  if (persisted >= log.first_index() && log.TermAt(persisted) != node.disk().TermAt(persisted)) {
+    Violate(fmt::format("durability: {} counts entry {} as durable, and its disk has another one",
+                        node.raft().id(), persisted));
+  }
   CheckApplied(node, effects, seen);
   CheckRole(node, seen);
   CheckLog(node, seen);

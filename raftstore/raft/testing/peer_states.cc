@@ -127,9 +127,12 @@ Outcome PeerStates::Compute(StateId state, const Input& input) {
     case Input::Kind::kCampaign:
       is_done = raft.Campaign().ok();
       break;
-    case Input::Kind::kPropose:
-      is_done = raft.Propose({Payload(std::to_string(input.argument))}, raft.term()).ok();
+    case Input::Kind::kPropose: {
+      const bool is_late = options_.has_late_notices && input.argument % 2 == 0;
+      const CommitNotice notice = is_late ? CommitNotice::kLater : CommitNotice::kAtOnce;
+      is_done = raft.Propose({Payload(std::to_string(input.argument))}, raft.term(), notice).ok();
       break;
+    }
     case Input::Kind::kChange:
       is_done = raft.ProposeConfigChange(options_.changes[input.argument], raft.term()).ok();
       break;

@@ -48,6 +48,7 @@ class Simulation {
     next_id_ = group.highest_id + 1;
     for (const PeerId id : group.voters) AddHost(id, group);
     Clients clients(world_, 3, 100'000 + draw_.Uniform(200'000));
+    if (options_.with_late_notices) clients.UseLateNotices();
     clients.Start();
     NextFault();
 

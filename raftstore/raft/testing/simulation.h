@@ -24,6 +24,7 @@ struct SimulationOptions {
   uint64_t seconds = 300;           // The last 30 s are without faults.
   bool with_leases = false;         // If false, the seed decides whether leases are used.
   bool without_membership = false;  // If false, the seed decides whether the members change.
+  bool with_late_notices = false;   // Most writes are proposed with CommitNotice::kLater.
 };
 
 struct SimulationResult {
