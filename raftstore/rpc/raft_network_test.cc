@@ -8,9 +8,11 @@
 #include <catch2/catch.hpp>
 #include <fmt/format.h>
 
+#include <atomic>
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -164,6 +166,58 @@ void SayUntilHeard(Store& from, StoreId to, Store& heard) {
     from.transport().Send(to, {Heartbeat(1)});
     return heard.messages.count() > before;
   }));
+}
+
+// Stands for a store whose rounds run on the poller. The first one lasts until `may_go_on`.
+struct Rounds final : transport::Acceptor,
+                      transport::ConnectionEvents,
+                      std::enable_shared_from_this<Rounds> {
+  std::shared_ptr<transport::ConnectionEvents> Accept(
+      std::shared_ptr<transport::Connection>) override {
+    return shared_from_this();
+  }
+
+  void OnWritable() override {}
+
+  void OnReceived(transport::Pieces) override {
+    ++frames;
+    if (std::exchange(is_scheduled, true)) return;
+    poller->Post([self = shared_from_this()] {
+      self->is_scheduled = false;
+      if (++self->rounds == 1) Eventually([&] { return self->may_go_on.load(); });
+    });
+  }
+
+  void OnClosed(const absl::Status&) override {}
+
+  net::Poller* poller = nullptr;
+  bool is_scheduled = false;
+  std::atomic<bool> may_go_on = false;
+  std::atomic<int> frames = 0;
+  std::atomic<int> rounds = 0;
+};
+
+TEST_CASE("small frames that have waited for a round share the next ones", "[rpc][sockets]") {
+  constexpr int kFrames = 400;
+  const std::shared_ptr<net::Poller> poller = net::Poller::OfServer();
+  const auto store = std::make_shared<Rounds>();
+  store->poller = poller.get();
+  NoCommands no_commands;
+  const auto server =
+      Server::Start({.address = "127.0.0.1:0"},
+                    {.handler = no_commands, .clock = SystemClock(), .acceptor = store}, poller);
+  REQUIRE(server.ok());
+  const auto stub = raft::v1::RaftTransport::NewStub(
+      net::NewChannel(fmt::format("127.0.0.1:{}", (*server)->port()), {}));
+  grpc::ClientContext context;
+  const auto stream = stub->Stream(&context);
+  raft::v1::Frame frame;
+  frame.set_frame("small");
+  for (int i = 0; i < kFrames; ++i) REQUIRE(stream->Write(frame));
+  store->may_go_on = true;
+  CHECK(Eventually([&] { return store->frames == kFrames; }));
+  CHECK(store->rounds < kFrames / 2);
+  context.TryCancel();
 }
 
 TEST_CASE("messages go both ways over sockets, small and large, unchanged and in order",

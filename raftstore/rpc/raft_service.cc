@@ -87,13 +87,22 @@ class RaftService::Stream final : public Connection, public std::enable_shared_f
     const absl::StatusOr<Unwrapped> frame = Unwrap(received_);
     if (!frame.ok()) return End(frame.status());
     events_->OnReceived(frame->pieces);
-    if (received_.Length() > kLoneFrameBytesMax) return Read();
+    if (is_catching_up_ || received_.Length() > kLoneFrameBytesMax) return Read();
     // The next read makes gRPC send a packet for flow control. Let the store's reply go first.
     void* const tag = resume_.Begin(core_->loop, shared_from_this());
     tag == nullptr ? Forget() : core_->loop->CompleteSoon(tag);
   }
 
-  void OnResumed(bool) { Read(); }
+  // Frames that have waited are read at once. With only one for each round, a busy store would fall
+  // further and further behind a quick one.
+  void OnResumed(bool) {
+    Read();
+    void* const tag = catch_up_.Begin(core_->loop, shared_from_this());
+    is_catching_up_ = tag != nullptr;
+    if (is_catching_up_) core_->loop->CompleteSoon(tag);
+  }
+
+  void OnCaughtUp(bool) { is_catching_up_ = false; }
 
   void OnFinished(bool) { Forget(); }
 
@@ -134,11 +143,13 @@ class RaftService::Stream final : public Connection, public std::enable_shared_f
   // Used on the loop's thread only.
   std::shared_ptr<ConnectionEvents> events_;
   grpc::ByteBuffer received_;
+  bool is_catching_up_ = false;  // True from a late read until the poller runs its next tasks.
 
   net::Step<Stream> accept_{&Stream::OnAccepted};
   net::Step<Stream> write_{&Stream::OnWritten};
   net::Step<Stream> read_{&Stream::OnRead};
   net::Step<Stream> resume_{&Stream::OnResumed};
+  net::Step<Stream> catch_up_{&Stream::OnCaughtUp};
   net::Step<Stream> finish_{&Stream::OnFinished};
 };
 
