@@ -12,6 +12,12 @@
 #include <vector>
 
 namespace nokv::client {
+namespace {
+
+// A tick counts as late if it comes this long after its time.
+constexpr absl::Duration kLateTick = absl::Milliseconds(100);
+
+}  // namespace
 
 absl::Status Validate(const GrpcKvOptions& options) {
   if (options.backoff_min <= absl::ZeroDuration() || options.backoff_max < options.backoff_min) {
@@ -134,6 +140,7 @@ class GrpcKvNetwork::Core final : public std::enable_shared_from_this<Core> {
     void* const tag = tick_.Begin(dependencies_.loop, shared_from_this());
     if (tag == nullptr) return;
     is_armed_ = true;
+    armed_nanos_ = dependencies_.clock.MonotonicNanos();
     alarm_.Set(
         dependencies_.loop->queue(),
         gpr_time_from_micros(absl::ToInt64Microseconds(options_.timeout_grain), GPR_TIMESPAN), tag);
@@ -143,6 +150,14 @@ class GrpcKvNetwork::Core final : public std::enable_shared_from_this<Core> {
     std::vector<std::shared_ptr<StoreStream>> streams;
     {
       MutexLock lock(mutex_);
+      // After a long callback there may be answers that the poller has not read yet. So calls get
+      // one more tick before they time out.
+      const auto waited = absl::Nanoseconds(dependencies_.clock.MonotonicNanos() - armed_nanos_);
+      is_forbearing_ = !is_forbearing_ && waited > options_.timeout_grain + kLateTick;
+      if (is_forbearing_) {
+        is_armed_ = false;
+        return ArmLocked();
+      }
       for (const auto& [address, store] : stores_) streams.push_back(store.stream);
     }
     for (const auto& stream : streams) stream->Tick();
@@ -162,6 +177,8 @@ class GrpcKvNetwork::Core final : public std::enable_shared_from_this<Core> {
   Random random_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, Store> stores_ ABSL_GUARDED_BY(mutex_);
   bool is_armed_ ABSL_GUARDED_BY(mutex_) = false;
+  uint64_t armed_nanos_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool is_forbearing_ ABSL_GUARDED_BY(mutex_) = false;  // The last tick was late, and was skipped.
   bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
 
   net::Step<Core> tick_{&Core::OnTick};

@@ -1,11 +1,14 @@
 #include "percolator/client/grpc/grpc_kv_network.h"
 
 #include "engine/base/mutex.h"
+#include "percolator/client/grpc/store_stream.h"
 #include "proto/kv.grpc.pb.h"
+#include "proto/net/poller_executor.h"
 
 #include <catch2/catch.hpp>
 #include <fmt/format.h>
 
+#include <atomic>
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 #include <map>
@@ -54,6 +57,7 @@ class FakeStore final : public kv::v1::Kv::Service {
         if (key == "end") return {grpc::StatusCode::ABORTED, "as you wish"};
         Count(command);
         if (key == "never") continue;
+        if (key == "held") Eventually([this] { return is_released_.load(); });
         CommandResult& result = *response.add_results();
         result.set_id(command.id());
         if (key == "unknown") {
@@ -69,6 +73,9 @@ class FakeStore final : public kv::v1::Kv::Service {
         ++messages_;
       }
       stream->Write(response);
+      if (request.commands(0).get().key() != "last") continue;
+      stream->Write(response);  // Its results look like those of calls that have timed out.
+      break;
     }
     return grpc::Status::OK;
   }
@@ -76,6 +83,9 @@ class FakeStore final : public kv::v1::Kv::Service {
   std::string address() const { return fmt::format("127.0.0.1:{}", port_); }
 
   int port() const { return port_; }
+
+  // Lets the store answer the key "held".
+  void Release() { is_released_ = true; }
 
   size_t messages() {
     MutexLock lock(mutex_);
@@ -94,6 +104,7 @@ class FakeStore final : public kv::v1::Kv::Service {
   }
 
   int port_ = 0;
+  std::atomic<bool> is_released_ = false;
   std::unique_ptr<grpc::Server> server_;
 
   Mutex mutex_;
@@ -110,10 +121,10 @@ Command Get(const std::string& key) {
 // Makes calls through a GrpcKvNetwork, and keeps the result of each call by its number.
 class Caller {
  public:
-  explicit Caller(const GrpcKvOptions& options = {})
+  explicit Caller(const GrpcKvOptions& options = {}, Clock& clock = SystemClock(),
+                  std::shared_ptr<net::Poller> poller = net::Poller::OfCalls())
       : executor_(NewThreadPool(1)),
-        network_(std::make_unique<GrpcKvNetwork>(options, *executor_, SystemClock(),
-                                                 net::Poller::OfCalls())) {
+        network_(std::make_unique<GrpcKvNetwork>(options, *executor_, clock, std::move(poller))) {
     REQUIRE(Validate(options).ok());
   }
 
@@ -207,6 +218,42 @@ TEST_CASE("a call that is not answered ends with its time, the others go on", "[
   CHECK(absl::IsDeadlineExceeded(caller.Wait(never).status()));
   CHECK_FALSE(WasNotSent(caller.Wait(never).status()));
   CHECK(caller.Ask(store.address(), "a")->get().found().value() == "a");
+}
+
+TEST_CASE("an answer that came during a long callback is not too late", "[client][sockets]") {
+  FakeStore store;
+  ManualClock clock;
+  const std::shared_ptr<net::Poller> poller = net::Poller::OfCalls();
+  constexpr absl::Duration kGrain = absl::Milliseconds(200);
+  Caller caller({.timeout_grain = kGrain}, clock, poller);
+  const size_t held = caller.Call(store.address(), "held", absl::Seconds(1));
+  REQUIRE(Eventually([&] { return store.commands() == 1; }));
+  poller->Post([&] {
+    SystemClock().SleepFor(1.5 * kGrain);  // The tick gets ahead of the answer.
+    store.Release();
+    Eventually([&] { return store.messages() == 1; });
+    clock.SleepFor(absl::Seconds(2));
+  });
+  CHECK(caller.Wait(held).ok());
+}
+
+TEST_CASE("a stream notices its end after a late answer, without ticks", "[client][sockets]") {
+  FakeStore store;
+  const std::shared_ptr<net::Poller> poller = net::Poller::OfCalls();
+  const std::unique_ptr<Executor> executor = net::NewPollerExecutor(poller);
+  const GrpcKvOptions options;
+  const StoreStream::Dependencies dependencies{
+      .loop = std::make_shared<net::CompletionLoop>(poller),
+      .executor = *executor,
+      .clock = SystemClock()};
+  const auto stream = std::make_shared<StoreStream>(store.address(), options, dependencies);
+  stream->Start();
+  Command command = Get("last");
+  KvNetwork::Done done = [&](const auto&) { stream->Tick(); };
+  CHECK(stream->Add(command, absl::Seconds(20), done));
+  CHECK(Eventually([&] { return stream->ended().is_ended; }));
+  stream->Forget();
+  dependencies.loop->Stop();
 }
 
 TEST_CASE("an outcome that nobody knows is no answer", "[client][sockets]") {

@@ -144,8 +144,9 @@ void StoreStream::OnRead(bool ok) {
       calls_.erase(found);
     }
   }
+  const bool is_tick_coming = !answers.empty();  // Ticks come only while calls wait.
   Deliver(std::move(answers));
-  if (is_writing_ || is_busy()) Read();
+  if (!is_tick_coming || is_writing_ || is_busy()) Read();
 }
 
 // A read that finds no message makes gRPC send a packet for flow control, unless a write has just

@@ -50,7 +50,8 @@ class StoreStream final : public std::enable_shared_from_this<StoreStream> {
   // no room or the command is too large, returns true, and `done` gets the failure.
   bool Add(kv::v1::Command& command, absl::Duration timeout, KvNetwork::Done& done);
 
-  // Fails the calls that have timed out. Ends the stream if connecting takes too long.
+  // Fails the calls that have timed out. Ends the stream if connecting takes too long. Call this on
+  // the loop's thread, while calls wait and once more after their last answer.
   void Tick();
 
   // Ends the stream and drops its calls without an answer.
