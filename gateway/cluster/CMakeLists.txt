@@ -7,19 +7,20 @@ nokv_library(gateway_cluster
     cluster_snapshot.cc
   DEPS nokv::client nokv::gateway_keys absl::flat_hash_set absl::node_hash_map)
 
+# The test compiles these files again, with injected faults. The library has each in an object of its
+# own, which the linker then doesn't take.
+set(files_with_faults known_collections.cc scheduler.cc transaction.cc)
+set_source_files_properties(${files_with_faults} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
 nokv_test(gateway_cluster_test
   SOURCES block_test.cc closed_cluster_test.cc
     cluster_backend_test.cc collection_test.cc expired_keys_test.cc
     expiry_test.cc function_test.cc gateway_list_test.cc hot_key_test.cc long_commands_test.cc
     many_regions_test.cc overlap_test.cc region_watch_test.cc script_test.cc shared_writes_test.cc
-    cluster_snapshot_test.cc few_requests_test.cc stream_test.cc known_collections.cc
+    cluster_snapshot_test.cc few_requests_test.cc stream_test.cc ${files_with_faults}
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_data.cc
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_world.cc
   DEPS nokv::gateway_cluster nokv::gateway_server)
-
-# The test compiles this file again, with injected faults. The library has it in an object of its own,
-# which the linker then doesn't take.
-set_source_files_properties(known_collections.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 if(NOKV_TESTS)
   target_compile_definitions(gateway_cluster_test PRIVATE NOKV_INJECTED_FAULTS)
 endif()

@@ -75,6 +75,13 @@ struct TwoGateways {
   int second_phases = 0;
 };
 
+template <typename Function>
+auto WithFault(Fault fault, const Function& function) {
+  injected_fault = fault;
+  const absl::Cleanup repair = [] { injected_fault = Fault::kNone; };
+  return function();
+}
+
 Words LargeHash(const std::string& value) {
   Words words = {"HSET", "h"};
   for (int i = 0; i < 600; ++i) words.insert(words.end(), {"f" + std::to_string(i), value});
@@ -127,12 +134,31 @@ TEST_CASE("single reads need no timestamp, and those of one key share a request"
 }
 
 TEST_CASE("a read doesn't share a request that was sent before it came", "[cluster]") {
+  const auto late_reply = [] {
+    TwoGateways g;
+    const std::string& early = g.own.Start({"GET", "k"});
+    g.f.world.time.RunFor(absl::Milliseconds(2));
+    g.other({"SET", "k", "new"});
+    std::string late = g.own({"GET", "k"});
+    CHECK(early == Bulk("v"));
+    return late;
+  };
+  CHECK(late_reply() == Bulk("new"));
+  CHECK(WithFault(Fault::kReadJoinsSentRequest, late_reply) == Bulk("v"));
+}
+
+TEST_CASE("scripts that share a slow read can't go on to another key", "[cluster]") {
   TwoGateways g;
-  const std::string& early = g.own.Start({"GET", "k"});
-  g.f.world.time.RunFor(absl::Milliseconds(2));
-  g.other({"SET", "k", "new"});
-  CHECK(g.own({"GET", "k"}) == Bulk("new"));
-  CHECK(early == Bulk("v"));
+  bool is_slow = true;
+  g.f.world.fate = [&](const std::string&, const kv::v1::Command& command) {
+    return command.has_get() && std::exchange(is_slow, false) ? Fate::kLost : Fate::kArrives;
+  };
+  const Words words = {"EVAL_RO",
+                       "local v = redis.pcall('GET', KEYS[1]) redis.pcall('GET', 'other') return v",
+                       "1", "k"};
+  const std::string& first = g.own.Queue(words);
+  CHECK(g.own(words) == Bulk("v"));
+  CHECK(first == Bulk("v"));
 }
 
 TEST_CASE("single reads of one key get a snapshot if they need records", "[cluster]") {
@@ -167,12 +193,16 @@ TEST_CASE("writes that come for a key before the timestamp share the transaction
 }
 
 TEST_CASE("a write that joins late sees what was acknowledged before it came", "[cluster]") {
-  TwoGateways g;
-  const std::string& early = g.own.Start({"SETNX", "k", "early"});
-  g.f.world.time.RunFor(absl::Milliseconds(2));  // Its timestamp waits in the inbox.
-  CHECK(g.other({"DEL", "k"}) == ":1\r\n");
-  const std::string late = g.own({"SETNX", "k", "late"});
-  CHECK_THAT(early + late, Catch::Contains(":1"));
+  const auto replies = [] {
+    TwoGateways g;
+    const std::string& early = g.own.Start({"SETNX", "k", "early"});
+    g.f.world.time.RunFor(absl::Milliseconds(2));  // Its timestamp waits in the inbox.
+    CHECK(g.other({"DEL", "k"}) == ":1\r\n");
+    const std::string late = g.own({"SETNX", "k", "late"});
+    return early + late;
+  };
+  CHECK_THAT(replies(), Catch::Contains(":1"));
+  CHECK(WithFault(Fault::kWriteJoinsOldSnapshot, replies) == ":0\r\n:0\r\n");
 }
 
 TEST_CASE("writes to a busy region wait for each other, but not without load", "[cluster]") {
@@ -224,10 +254,7 @@ TEST_CASE("the pieces of a large value commit in one phase", "[cluster]") {
 
 TEST_CASE("the counts of a sorted set stay right if two gateways change it", "[cluster]") {
   CHECK(RanksStayRight());
-
-  injected_fault = Fault::kCacheOutlivesVersion;
-  const absl::Cleanup repair = [] { injected_fault = Fault::kNone; };
-  CHECK_FALSE(RanksStayRight());
+  CHECK_FALSE(WithFault(Fault::kCacheOutlivesVersion, RanksStayRight));
 }
 
 }  // namespace

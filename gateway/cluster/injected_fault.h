@@ -13,7 +13,9 @@ namespace nokv::cluster {
 
 enum class Fault : uint8_t {
   kNone = 0,
-  kCacheOutlivesVersion,  // The cache of a collection is used after another gateway's change.
+  kCacheOutlivesVersion,   // The cache of a collection is used after another gateway's change.
+  kReadJoinsSentRequest,   // A single read gets the answer of a request that was sent before it.
+  kWriteJoinsOldSnapshot,  // A late write joins a transaction without a new timestamp.
 };
 
 #ifdef NOKV_INJECTED_FAULTS

@@ -4,7 +4,7 @@
 // The collection of a key is only a guess. With it, a transaction asks for the named members
 // together with the object. A wrong guess costs some needless reads.
 //
-// A cache (backend::CollectionCache) belongs to one version of the object. Whoever changes records
+// A cache (backend::CollectionCache) belongs to one version of the object. A change of records
 // also writes a new version. So a transaction that finds the same version in its snapshot would
 // find the same records there too.
 //

@@ -1,5 +1,7 @@
 #include "gateway/cluster/scheduler.h"
 
+#include "gateway/cluster/injected_fault.h"
+
 #include <algorithm>
 
 namespace nokv::cluster {
@@ -42,6 +44,13 @@ void Scheduler::Add(Pipeline& pipeline) {
   if (pipeline.is_done()) return on_done_(pipeline);
   const uint64_t now_nanos = context_.clock.MonotonicNanos();
   Run run = pipeline.PlanRun(now_nanos < single_reads_until_nanos_);
+  if (Injected(run.may_write ? Fault::kWriteJoinsOldSnapshot : Fault::kReadJoinsSentRequest)) {
+    for (const auto& [id, running] : running_) {
+      if (running.plan->members.front().run.wanted != run.wanted) continue;
+      running.plan->written_regions.clear();
+      return running.plan->members.push_back({.pipeline = &pipeline, .run = std::move(run)});
+    }
+  }
   if (run.may_write && run.sharing != Sharing::kNone && !run.keys.empty()) {
     const auto owner = running_.find(owners_.OwnerOf(run.keys.front()));
     if (owner != running_.end()) ++owner->second.plan->latecomers;

@@ -3,6 +3,7 @@
 #include "gateway/backend/hot_key_error.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/cluster/committer.h"
+#include "gateway/cluster/injected_fault.h"
 #include "gateway/cluster/stored_object.h"
 #include "percolator/client/cause.h"
 
@@ -87,11 +88,17 @@ Transaction::Transaction(Context& context, KeyOwners& owners, Task& task,
       data_(context, task, deadline_,
             std::min(context.options.read_bytes_max,
                      plan.commands > 1 ? kSharedReadBytesMax : SIZE_MAX)),
-      refusal_(plan.members.front().pipeline->refusal()),
-      learned_(plan.members.size()) {
+      refusal_(plan.members.front().pipeline->refusal()) {
   commands_.reserve(plan.commands);
-  for (size_t i = 0; i < plan.members.size(); ++i) {
-    const Member& member = plan.members[i];
+  AddMembers();
+}
+
+// Adds the commands of the plan's members that the transaction doesn't have yet.
+void Transaction::AddMembers() {
+  const size_t first = learned_.size();
+  learned_.resize(plan_.members.size());
+  for (size_t i = first; i < plan_.members.size(); ++i) {
+    const Member& member = plan_.members[i];
     for (const size_t index : member.pipeline->Next(member.run.commands)) {
       commands_.push_back({.member = i, .index = index});
     }
@@ -220,6 +227,9 @@ absl::Status Transaction::RunCommands(TransactionKeyspace& keyspace) {
     }
     RETURN_IF_ERROR(status);
     if (plan_.commands > 1 && IsLarge(keyspace)) return absl::OutOfRangeError("too large to share");
+    if (Injected(Fault::kReadJoinsSentRequest) || Injected(Fault::kWriteJoinsOldSnapshot)) {
+      AddMembers();
+    }
   }
   RETURN_IF_ERROR(keyspace.End());
   // A change must fail if another client has changed what was read.

@@ -61,6 +61,7 @@ class Transaction final : private Fetcher {
     size_t index = 0;
   };
 
+  void AddMembers();
   absl::Status RunAndCommit();
   void TakeStoreTurn();
   void TakeSnapshot();
