@@ -142,7 +142,7 @@ class Log {
 
   const LogReader* durable_;
   std::vector<Entry> tail_;
-  Index tail_first_;                          // Index at which the tail begins, even if empty.
+  Index tail_first_;  // Index at which the tail begins, even if empty.
   // Term of the entry before the tail, or 0 if it is not known. Each append to a quiet region needs
   // it, and the durable log of all regions is slower.
   Term term_before_tail_ = 0;
