@@ -137,7 +137,8 @@ absl::Status Server::Run() {
 absl::Status Server::ServeOnce() {
   RETURN_IF_ERROR(Poll(PollTimeoutMs()));
   // StartBatches() finishes batches too. Then a cluster knows the new commands when it goes on.
-  if (!backend_.may_overlap() || ready_.empty() || !MayStartBatch()) FinishBatches();
+  const bool finishes_later = backend_.may_overlap() && !ready_.empty() && MayStartBatch();
+  if (!finishes_later) FinishBatches();
   if (!open_.empty() && !backend_.may_overlap()) return absl::OkStatus();
   if (has_peer_events_) HandlePeers();
   Announce();
@@ -145,7 +146,11 @@ absl::Status Server::ServeOnce() {
   exports_.Advance();
   wakeups_.WakeBetweenBatches();
   if (host_.clients.pause.held() > 0) ReleaseHeldClients();
-  if (MayStartBatch() && (!ready_.empty() || IsUpkeepDue())) StartBatches();
+  if (MayStartBatch() && (!ready_.empty() || IsUpkeepDue())) {
+    StartBatches();
+  } else if (finishes_later) {
+    FinishBatches();
+  }
   return absl::OkStatus();
 }
 
