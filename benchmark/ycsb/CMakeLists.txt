@@ -9,12 +9,12 @@ nokv_library(bench_core
   DEPS nokv::base)
 
 nokv_library(bench_engines
-  SOURCES engine.cc engines/array.cc engines/leveldb.cc engines/lmdb.cc engines/null.cc
+  SOURCES engines/array.cc engines/leveldb.cc engines/lmdb.cc engines/null.cc
   DEPS nokv::base
   PRIVATE_DEPS leveldb::leveldb PkgConfig::LMDB)
 if(TARGET nokv::engine)
   target_sources(nokv_bench_engines PRIVATE engines/nokv.cc)
-  target_compile_definitions(nokv_bench_engines PRIVATE NOKV_BENCH_ENGINE)
+  target_compile_definitions(nokv_bench_engines PUBLIC NOKV_BENCH_ENGINE)
   target_link_libraries(nokv_bench_engines PRIVATE nokv::engine)
 endif()
 
@@ -25,7 +25,7 @@ nokv_library(bench_rocksdb
 
 # All engines use jemalloc, because RocksDB recommends it to its users.
 nokv_binary(nokv-ycsb
-  SOURCES child.cc clients.cc engine_run.cc main.cc memory_limit.cc progress.cc report.cc
+  SOURCES child.cc clients.cc engine.cc engine_run.cc main.cc memory_limit.cc progress.cc report.cc
     settings.cc usage.cc
   DEPS nokv::bench_core nokv::bench_engines nokv::bench_rocksdb CLI11::CLI11
        nlohmann_json::nlohmann_json PkgConfig::JEMALLOC)
