@@ -305,12 +305,18 @@ class Faults(Case):
     def test_a_store_is_paused_in_the_middle_of_a_commit(self):
         """While one store is paused, another gets the same commit. Then the first goes on."""
         with concurrent.futures.ThreadPoolExecutor(1) as thread:
-            for attempt in range(20):
+            for attempt in range(36):
                 start_ts = self.stores[1].begin()
                 names = [f"{region}{attempt}-{i:05}" for region in "akz" for i in range(10_000)]
                 mutations = [put(name, f"value {i}") for i, name in enumerate(names)]
                 first = thread.submit(self.stores[1].commit, start_ts, mutations)
-                self.pause_at_first_lock(names[0])
+                if attempt % 9 == 0:
+                    begun = time.monotonic()
+                    self.pause_at_first_lock(names[0])
+                    seconds_until_seen = time.monotonic() - begun
+                else:  # All keys may be locked when the first lock is seen. So try earlier moments.
+                    time.sleep(seconds_until_seen * (1 - attempt % 9 / 10))
+                    processes.pause(self.cluster.stores[1].process)
                 try:
                     is_half_done = self.is_half_done(names)
                     commit_ts = self.stores[2].commit(start_ts, mutations)
