@@ -91,6 +91,15 @@ class PdClient {
     done(UnimplementedError("this client does not report backups"));
   }
 
+  // --- Users. An older PD answers Unimplemented, and so do the defaults for fake clients.
+  virtual void GetUsers(v1::GetUsersRequest /*request*/, Done<v1::GetUsersResponse> done) {
+    done(UnimplementedError("this client does not know users"));
+  }
+
+  virtual void ChangeUsers(v1::ChangeUsersRequest /*request*/, Done<v1::ChangeUsersResponse> done) {
+    done(UnimplementedError("this client does not change users"));
+  }
+
   // --- PD's members. An older PD answers Unimplemented, and so do the defaults for fake clients.
   virtual void GetMembers(v1::MembersRequest /*request*/, Done<v1::MembersResponse> done) {
     done(UnimplementedError("this client does not know PD's members"));

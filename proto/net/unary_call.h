@@ -4,28 +4,58 @@
 //   calls            the generated asynchronous service,
 //   loop, queue      which serve it,
 //   calls_under_way  an atomic counter,
-//   CheckRoom()      OK, or why one more call can't be accepted.
+//   CheckRoom()      OK, or why one more call can't be accepted,
+//   gate             a Gate, which admits each call before its handler runs.
+// These are optional:
+//   sign_ins         a SignInRoom. Without it, calls that sign in may use all of the room.
+//   Refusal(status)  returns the answer to a call that is not admitted: a status or a response.
 //
 // Thread-safety: steps run on the loop's thread; Answer() may be called from any.
 #pragma once
 
 #include "proto/net/channel.h"
 #include "proto/net/completion_loop.h"
+#include "proto/net/gate.h"
 
 #include <atomic>
+#include <cstddef>
 #include <functional>
 #include <grpcpp/completion_queue.h>
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/async_unary_call.h>
 #include <memory>
+#include <string_view>
 #include <utility>
 
 namespace nokv::net {
+
+// Limits the calls that wait for the hash of a password. Anybody can make such calls, so they get
+// only a part of a service's room. The hash of a refused call is still computed, so the next
+// attempt with a right password doesn't wait.
+class SignInRoom {
+ public:
+  explicit SignInRoom(size_t calls_max) : calls_max_(calls_max) {}
+
+  // Call Leave() once after a success.
+  absl::Status Enter() {
+    if (++calls_ <= calls_max_) return absl::OkStatus();
+    Leave();
+    return UnavailableError("{} calls already wait for the check of a password; try again",
+                            calls_max_);
+  }
+
+  void Leave() { --calls_; }
+
+ private:
+  const size_t calls_max_;
+  std::atomic<size_t> calls_ = 0;
+};
 
 template <typename Core, typename Request, typename Response>
 class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Request, Response>> {
  public:
   struct Method {
+    std::string_view name = {};  // As in door_rules.h. The text must outlive the server.
     void (decltype(Core::calls)::*accept)(grpc::ServerContext*, Request*,
                                           grpc::ServerAsyncResponseWriter<Response>*,
                                           grpc::CompletionQueue*, grpc::ServerCompletionQueue*,
@@ -38,6 +68,7 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
       : core_(std::move(core)), method_(method), writer_(&context_) {}
 
   ~UnaryCall() {
+    EndWait();
     if (is_counted_) --core_->calls_under_way;
   }
 
@@ -57,6 +88,9 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
   Request& request() { return request_; }
 
   grpc::ServerContext& context() { return context_; }
+
+  // The caller, as it was admitted.
+  Pass& pass() { return pass_; }
 
   // True once the client has cancelled the call or is gone, the deadline has passed, or the reply
   // was sent: the remaining work can be skipped.
@@ -78,6 +112,8 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
   }
 
  private:
+  static constexpr bool kLimitsSignIns = requires(Core & core) { core.sign_ins; };
+
   void OnAccepted(bool ok) {
     if (!ok) return;  // The server is shutting down.
     end_.Expect(core_->loop, this->shared_from_this());
@@ -85,7 +121,39 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
     if (const absl::Status room = core_->CheckRoom(); !room.ok()) return Answer(room);
     is_counted_ = true;
     ++core_->calls_under_way;
-    method_.handle(this->shared_from_this());
+    // `end_` keeps the call alive. If the client gives up, its request is freed at once.
+    core_->gate.Admit(context_, method_.name, core_->loop,
+                      [weak = this->weak_from_this()](absl::StatusOr<Pass> pass) {
+                        if (const auto call = weak.lock()) call->OnDecided(std::move(pass));
+                      });
+    if constexpr (kLimitsSignIns) {
+      if (is_decided_) return;
+      const absl::Status room = core_->sign_ins.Enter();
+      is_waiting_ = room.ok();
+      if (!room.ok()) OnDecided(room);
+    }
+  }
+
+  void OnDecided(absl::StatusOr<Pass> pass) {
+    if (std::exchange(is_decided_, true)) return;
+    EndWait();
+    if (pass.ok()) {
+      pass_ = *std::move(pass);
+      return method_.handle(this->shared_from_this());
+    }
+    is_counted_ = false;
+    --core_->calls_under_way;
+    if constexpr (requires { core_->Refusal(pass.status()); }) {
+      Answer(core_->Refusal(pass.status()));
+    } else {
+      Answer(pass.status());
+    }
+  }
+
+  void EndWait() {
+    if constexpr (kLimitsSignIns) {
+      if (std::exchange(is_waiting_, false)) core_->sign_ins.Leave();
+    }
   }
 
   void OnFinished(bool) { held_.reset(); }
@@ -95,6 +163,9 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
   const std::shared_ptr<Core> core_;
   const Method method_;
   bool is_counted_ = false;
+  bool is_waiting_ = false;  // It has a place in `sign_ins`.
+  bool is_decided_ = false;
+  Pass pass_;
   grpc::ServerContext context_;
   grpc::ServerAsyncResponseWriter<Response> writer_;
   Request request_;
