@@ -27,6 +27,7 @@ add_subdirectory(engine)
 if(NOKV_TESTS OR NOKV_DAEMONS OR NOKV_CLUSTER)  # Programs that embed the engine need no more.
   add_subdirectory(hot)
   add_subdirectory(region)
+  add_subdirectory(security)
   add_subdirectory(pd)
   add_subdirectory(raftstore)
   add_subdirectory(percolator)

@@ -18,6 +18,7 @@ COPY CMakeLists.txt CMakePresets.json ./
 COPY cmake cmake
 COPY engine engine
 RUN cmake --preset library && cmake --build --preset library
+COPY security security
 COPY proto proto
 COPY hot hot
 COPY region region

@@ -1,0 +1,22 @@
+// Finds out why a connection to a server fails, because gRPC doesn't tell.
+//
+// Thread-safety: safe. The function blocks.
+#pragma once
+
+#include "engine/base/status.h"
+#include "security/tls/certificates.h"
+
+#include <absl/time/time.h>
+
+#include <string>
+
+namespace nokv::tls {
+
+// Makes one TLS handshake with HOST:PORT, as a client of gRPC. Returns
+//   OK                 if both sides accept each other,
+//   Unauthenticated    with the cause and the next step, if one side refuses a certificate or the
+//                      server doesn't speak TLS,
+//   Unavailable        if the server can't be reached in time.
+absl::Status Probe(const Material& material, const std::string& address, absl::Duration timeout);
+
+}  // namespace nokv::tls
