@@ -1,15 +1,22 @@
 #include "proto/net/channel.h"
 
+#include "security/sign_in/passwords.h"
+#include "security/tls/certificates.h"
+
 #include <absl/strings/cord.h>
 #include <absl/types/optional.h>
 
 #include <grpcpp/channel.h>
+#include <grpcpp/client_context.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/resource_quota.h>
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/security/server_credentials.h>
 #include <grpcpp/server_builder.h>
+#include <grpcpp/support/client_interceptor.h>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace nokv::net {
 namespace {
@@ -41,7 +48,41 @@ std::shared_ptr<grpc::ServerCredentials> ListenerCredentials(const std::optional
   return grpc::SslServerCredentials(options);
 }
 
+// Adds the password to each call. gRPC's credentials plug-ins would start threads for each channel,
+// and a real interceptor would slow down each message.
+class PasswordHeader final : public grpc::experimental::ClientInterceptorFactoryInterface {
+ public:
+  explicit PasswordHeader(const Credentials& credentials)
+      : value_(
+            users::ToAuthorization({.name = credentials.user, .password = credentials.password})) {}
+
+  grpc::experimental::Interceptor* CreateClientInterceptor(
+      grpc::experimental::ClientRpcInfo* call) override {
+    call->client_context()->AddMetadata("authorization", value_);
+    return nullptr;
+  }
+
+ private:
+  const std::string value_;
+};
+
+std::shared_ptr<grpc::Channel> NewTlsChannel(const std::string& address,
+                                             const Credentials& credentials,
+                                             const grpc::ChannelArguments& arguments) {
+  const std::shared_ptr<const tls::Material> material = credentials.certificates->Current();
+  const Tls pems{
+      .ca = material->ca_pem, .certificate = material->cert_pem, .key = material->key_pem};
+  std::vector<std::unique_ptr<grpc::experimental::ClientInterceptorFactoryInterface>> headers;
+  if (!credentials.user.empty()) headers.push_back(std::make_unique<PasswordHeader>(credentials));
+  return grpc::experimental::CreateCustomChannelWithInterceptors(address, CallerCredentials(pems),
+                                                                 arguments, std::move(headers));
+}
+
 }  // namespace
+
+bool UsesTls(const Credentials& credentials) {
+  return credentials.certificates != nullptr && credentials.certificates->connects_with_tls();
+}
 
 std::shared_ptr<grpc::Channel> NewChannel(const std::string& address,
                                           const ChannelOptions& options) {
@@ -58,12 +99,19 @@ std::shared_ptr<grpc::Channel> NewChannel(const std::string& address,
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Always connect directly.
+  if (!options.tls && UsesTls(options.credentials)) {
+    return NewTlsChannel(address, options.credentials, arguments);
+  }
   return grpc::CreateCustomChannel(address, CallerCredentials(options.tls), arguments);
 }
 
 void Listen(grpc::ServerBuilder& builder, const std::string& address, const ListenOptions& options,
             int* port) {
   builder.AddListeningPort(address, ListenerCredentials(options.tls), port);
+  SetLimits(builder, options);
+}
+
+void SetLimits(grpc::ServerBuilder& builder, const ListenOptions& options) {
   builder.SetMaxReceiveMessageSize(options.message_bytes_max);
   builder.SetMaxSendMessageSize(options.message_bytes_max);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, options.streams_max);

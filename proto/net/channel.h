@@ -8,6 +8,7 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "proto/net/credentials.h"
 
 #include <cstdint>
 #include <memory>
@@ -33,12 +34,17 @@ struct Tls {
 struct ChannelOptions {
   int message_bytes_max = 16 << 20;
   std::optional<Tls> tls = {};
+  Credentials credentials = {};  // Used unless `tls` is set.
 };
 
 // Connects at the first call, and again 100 ms to 2 s after each failure. Looks up a name at most
-// once a second.
+// once a second. The channel keeps the certificates of this moment: to keep it for longer than one
+// stream, use KeptChannel. The password is sent only over TLS.
 std::shared_ptr<grpc::Channel> NewChannel(const std::string& address,
                                           const ChannelOptions& options);
+
+// True if channels with these credentials use TLS.
+bool UsesTls(const Credentials& credentials);
 
 struct ListenOptions {
   int message_bytes_max = 16 << 20;
@@ -50,6 +56,9 @@ struct ListenOptions {
 // Configures everything but the services. `port` gets the port that was bound, or 0 on failure.
 void Listen(grpc::ServerBuilder& builder, const std::string& address, const ListenOptions& options,
             int* port);
+
+// The part of Listen() that doesn't depend on the address.
+void SetLimits(grpc::ServerBuilder& builder, const ListenOptions& options);
 
 // A payload of this name in an absl::Status is sent to the client as the trailer of the same name.
 // By convention its bytes are a google.rpc.Status.
