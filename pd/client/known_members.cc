@@ -19,7 +19,8 @@ bool HasHostAndPort(std::string_view address) {
   return error == std::errc() && stop == end && port != 0;
 }
 
-std::string_view ProblemOf(const Contact& contact, uint64_t cluster_id) {
+std::string ProblemOf(const Contact& contact, uint64_t cluster_id) {
+  if (contact.refuses()) return fmt::format("refuses ({})", StdView(contact.status.message()));
   if (absl::IsUnimplemented(contact.status)) return "is not a member";
   if (!contact.status.ok() || !contact.is_fresh) return "does not answer";
   if (contact.view.cluster_id() == 0) return "has not joined a cluster yet";
@@ -93,6 +94,17 @@ KnownMembers::Vote KnownMembers::CountClusters() const {
     vote = {.cluster_id = id, .is_majority = 2 * count > contacts_.size()};
   }
   return vote;
+}
+
+absl::Status KnownMembers::Refusal() const {
+  absl::Status refusal;
+  for (const Contact& contact : contacts_) {
+    if (!contact.is_fresh || contact.status.ok() || absl::IsUnimplemented(contact.status)) {
+      return absl::OkStatus();
+    }
+    if (contact.refuses()) refusal.Update(contact.status);
+  }
+  return refusal;
 }
 
 std::string KnownMembers::Describe(uint64_t cluster_id) const {

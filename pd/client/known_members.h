@@ -31,6 +31,10 @@ struct Contact {
 
   bool leads() const { return knows_leader() && view.leader_id() == view.member_id(); }
 
+  bool refuses() const {
+    return absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status);
+  }
+
   std::string address = {};
   bool is_given = false;
 
@@ -71,6 +75,10 @@ class KnownMembers {
 
   // Returns the cluster that most addresses have named. Of equals, the first in the list wins.
   Vote CountClusters() const;
+
+  // Returns a member's refusal of this client if every other address has refused or failed too.
+  // Otherwise OK.
+  absl::Status Refusal() const;
 
   // Says what is wrong with each address, for a client of `cluster_id`.
   std::string Describe(uint64_t cluster_id) const;

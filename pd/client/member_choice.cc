@@ -70,7 +70,9 @@ std::vector<std::string> MemberChoice::TakeQuestions(absl::Time now) {
 
   std::vector<std::string> addresses;
   for (Contact& contact : known_.contacts()) {
-    if (contact.is_asked || now - contact.asked < interval) continue;
+    // A refusal is logged at both ends, and is unlikely to end soon.
+    const bool is_settled = contact.is_fresh && contact.refuses();
+    if (contact.is_asked || now - contact.asked < (is_settled ? kAskInterval : interval)) continue;
     if (!asks_all && &contact != &own) continue;
     contact.is_asked = true;
     contact.asked = now;
@@ -99,6 +101,11 @@ void MemberChoice::NoteAnswer(const std::string& address,
     if (was_usable && !IsUsable(*contact)) NoteFailure(now);
   }
   LearnFrom(address);
+}
+
+void MemberChoice::NoteRefusal(const std::string& address, const absl::Status& refusal) {
+  Contact* const contact = known_.Find(address);
+  if (contact != nullptr && absl::IsUnavailable(contact->status)) contact->status = refusal;
 }
 
 int MemberChoice::RankOf(const Contact& contact, absl::Time now) const {

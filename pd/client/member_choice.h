@@ -60,6 +60,9 @@ class MemberChoice {
   void NoteAnswer(const std::string& address, absl::StatusOr<v1::MembersResponse> answer,
                   absl::Time now);
 
+  // The last question to `address` has failed because a TLS handshake was refused.
+  void NoteRefusal(const std::string& address, const absl::Status& refusal);
+
  private:
   Contact& current() { return *known_.Find(address_); }
 

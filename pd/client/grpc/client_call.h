@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "proto/net/channel.h"
 #include "proto/net/completion_loop.h"
+#include "proto/net/refusals.h"
 
 #include <absl/time/time.h>
 
@@ -61,6 +62,9 @@ class ClientCall final : public CancellableCall,
   void OnFinished(bool) {
     if (status_.ok()) return answer_(std::move(response_));
     const absl::Status status = net::FromGrpc(status_);
+    if (net::IsSignInBusy(status)) {
+      return answer_(UnavailableError("PD: {}", StdView(status.message())));
+    }
     switch (status.code()) {
       case absl::StatusCode::kCancelled:  // The client was closed.
       case absl::StatusCode::kUnknown:

@@ -19,8 +19,10 @@ Dispatcher::Dispatcher(const GrpcPdOptions& options, Executor& executor, Clock& 
       executor_(executor),
       clock_(clock),
       loop_(std::move(loop)),
+      refusals_(options.credentials),
       choice_(KnownMembers(SplitAddressList(options.address), options.remembered_members),
               options.cluster_id),
+      channels_(options.credentials),
       reported_members_(options.remembered_members) {}
 
 absl::Time Dispatcher::Now() const {
@@ -102,14 +104,16 @@ bool Dispatcher::End(Ticket ticket, const absl::Status& status) {
   const auto found = calls_.find(ticket.call);
   if (found == calls_.end() || found->second.attempt != ticket.attempt) return false;
   Pending& pending = found->second;
-  if (absl::IsUnavailable(status) && !choice_.has_one_address()) {
+  // While a cluster switches to TLS, another member may still take plain text.
+  const bool needs_tls = absl::IsUnauthenticated(status) && !net::UsesTls(options_.credentials);
+  if ((absl::IsUnavailable(status) || needs_tls) && !choice_.has_one_address()) {
     const absl::Time now = Now();
     if (pending.choice == choice_.choices()) {
       ++pending.failures;
       choice_.NoteFailure(now);
       AskLocked(now);
     }
-    if (pending.repeat == Repeat::kElsewhere && pending.failures < kFailuresMax &&
+    if ((pending.repeat == Repeat::kElsewhere || needs_tls) && pending.failures < kFailuresMax &&
         now < pending.deadline) {
       pending.is_in_flight = false;
       SendLocked(ticket.call, pending, now);
@@ -129,22 +133,39 @@ void Dispatcher::Tick() {
     if (is_closed_) return;
     const absl::Time now = Now();
     absl::Duration waited = absl::ZeroDuration();
+    why = RefusalLocked();
     for (auto next = calls_.begin(); next != calls_.end();) {
       Pending& pending = next->second;
       if (pending.is_in_flight && pending.address == choice_.address()) {
         waited = std::max(waited, now - pending.sent);
       }
-      const bool is_overdue = !pending.is_in_flight && now >= pending.deadline;
-      if (is_overdue) overdue.push_back(std::move(pending));
-      next = is_overdue ? calls_.erase(next) : std::next(next);
+      // A call in flight gets the member's own answer, unless it can't connect.
+      const bool is_refused =
+          !why.ok() && (!pending.is_in_flight || !refusals_.Known(pending.address).ok());
+      const bool is_over = is_refused || (!pending.is_in_flight && now >= pending.deadline);
+      if (is_refused && pending.unary != nullptr) pending.unary->Cancel();
+      if (is_over) overdue.push_back(std::move(pending));
+      next = is_over ? calls_.erase(next) : std::next(next);
     }
-    if (!overdue.empty()) why = UnavailableError("PD is unreachable: {}", choice_.Describe());
+    if (!overdue.empty() && why.ok()) {
+      why = UnavailableError("PD is unreachable: {}", choice_.Describe());
+    }
     choice_.Tick(waited, now);
     SendWaitingLocked(now);
     AskLocked(now);
     channels_.Keep(choice_.known());
   }
   for (const Pending& pending : overdue) pending.fail(why);
+}
+
+// The cause of a failed handshake is found some time after the question has failed.
+absl::Status Dispatcher::RefusalLocked() {
+  for (const Contact& contact : choice_.known().contacts()) {
+    if (!contact.is_fresh || !absl::IsUnavailable(contact.status)) continue;
+    const absl::Status refusal = refusals_.Known(contact.address);
+    if (!refusal.ok()) choice_.NoteRefusal(contact.address, refusal);
+  }
+  return choice_.known().Refusal();
 }
 
 void Dispatcher::AskLocked(absl::Time now) {
@@ -170,6 +191,7 @@ void Dispatcher::OnMembers(const std::string& address, absl::StatusOr<v1::Member
   const absl::Time now = Now();
   questions_.erase(address);
   if (absl::IsDeadlineExceeded(answer.status())) channels_.NoteSilence(address, now);
+  if (!answer.ok()) answer = refusals_.Explain(address, answer.status());
   const uint64_t choices = choice_.choices();
   choice_.NoteAnswer(address, std::move(answer), now);
   if (choice_.choices() != choices) SendWaitingLocked(now);

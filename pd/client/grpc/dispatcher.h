@@ -14,6 +14,7 @@
 #include "pd/client/grpc/member_channels.h"
 #include "pd/client/member_choice.h"
 #include "proto/net/completion_loop.h"
+#include "proto/net/refusals.h"
 
 #include <cstdint>
 #include <functional>
@@ -97,6 +98,7 @@ class Dispatcher {
   void SendLocked(uint64_t id, Pending& pending, absl::Time now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SendWaitingLocked(absl::Time now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status RefusalLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void AskLocked(absl::Time now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ReportMembersLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void OnMembers(const std::string& address, absl::StatusOr<v1::MembersResponse> answer);
@@ -105,6 +107,7 @@ class Dispatcher {
   Executor& executor_;
   Clock& clock_;
   const std::shared_ptr<net::CompletionLoop> loop_;
+  net::Refusals refusals_;
 
   Mutex mutex_;
   bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;

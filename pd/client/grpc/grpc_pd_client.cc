@@ -199,6 +199,19 @@ void GrpcPdClient::GetStatus(v1::StatusRequest request, Done<v1::StatusResponse>
                     connection_->Posting(std::move(done)));
 }
 
+void GrpcPdClient::GetUsers(v1::GetUsersRequest request, Done<v1::GetUsersResponse> done) {
+  if (request.cluster_id() == 0) request.set_cluster_id(connection_->cluster_id());
+  connection_->Call(std::move(request), &v1::Pd::Stub::PrepareAsyncGetUsers,
+                    connection_->Posting(std::move(done)));
+}
+
+// A repeated change would be Aborted, and its caller would then apply it again.
+void GrpcPdClient::ChangeUsers(v1::ChangeUsersRequest request, Done<v1::ChangeUsersResponse> done) {
+  if (request.cluster_id() == 0) request.set_cluster_id(connection_->cluster_id());
+  connection_->Call(std::move(request), &v1::Pd::Stub::PrepareAsyncChangeUsers,
+                    connection_->Posting(std::move(done)), Repeat::kNever);
+}
+
 void GrpcPdClient::GetMembers(v1::MembersRequest request, Done<v1::MembersResponse> done) {
   if (request.cluster_id() == 0) request.set_cluster_id(connection_->cluster_id());
   connection_->Call(std::move(request), &v1::PdGroup::Stub::PrepareAsyncGetMembers,

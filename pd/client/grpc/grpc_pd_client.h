@@ -8,6 +8,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "pd/client/pd_client.h"
+#include "proto/net/credentials.h"
 #include "proto/net/poller.h"
 
 #include <absl/time/time.h>
@@ -31,6 +32,8 @@ struct GrpcPdOptions {
   // can be given them as `remembered_members`. Unlike `address`, it drops those that were removed.
   std::function<void(const std::vector<std::string>&)> on_members = nullptr;
   std::vector<std::string> remembered_members = {};
+
+  net::Credentials credentials = {};
 };
 
 class PdConnection;
@@ -70,6 +73,8 @@ class GrpcPdClient final : public PdClient {
   void GetHot(v1::HotRequest request, Done<v1::HotResponse> done) override;
   void SetRestore(v1::SetRestoreRequest request, Done<v1::SetRestoreResponse> done) override;
   void NoteBackup(v1::NoteBackupRequest request, Done<v1::NoteBackupResponse> done) override;
+  void GetUsers(v1::GetUsersRequest request, Done<v1::GetUsersResponse> done) override;
+  void ChangeUsers(v1::ChangeUsersRequest request, Done<v1::ChangeUsersResponse> done) override;
   void GetMembers(v1::MembersRequest request, Done<v1::MembersResponse> done) override;
   void RemoveMember(v1::RemoveMemberRequest request, Done<v1::RemoveMemberResponse> done) override;
   void MoveLeader(v1::MoveLeaderRequest request, Done<v1::MoveLeaderResponse> done) override;

@@ -19,11 +19,18 @@ constexpr absl::Duration kSilentChannelAgeMin = absl::Seconds(6);
 // minutes before it tries again, even if PD is back earlier. A new channel resolves the name and
 // connects at once.
 const MemberChannels::Stubs& MemberChannels::To(const std::string& address, absl::Time now) {
-  Entry& entry = entries_[address];
-  if (entry.channel == nullptr ||
-      (now - entry.created >= kFailedChannelAgeMin &&
-       entry.channel->GetState(false) == GRPC_CHANNEL_TRANSIENT_FAILURE)) {
-    entry.channel = net::NewChannel(address, {});
+  auto found = entries_.find(address);
+  if (found == entries_.end()) {
+    found =
+        entries_.emplace(address, Entry{.kept = {address, {.credentials = credentials_}}}).first;
+  }
+  Entry& entry = found->second;
+  if (entry.channel != nullptr && now - entry.created >= kFailedChannelAgeMin &&
+      entry.channel->GetState(false) == GRPC_CHANNEL_TRANSIENT_FAILURE) {
+    entry.kept.Drop();
+  }
+  if (const std::shared_ptr<grpc::Channel>& channel = entry.kept.Get(); channel != entry.channel) {
+    entry.channel = channel;
     entry.stubs = {.pd = v1::Pd::NewStub(entry.channel),
                    .group = v1::PdGroup::NewStub(entry.channel)};
     entry.created = now;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "pd/client/known_members.h"
+#include "proto/net/kept_channel.h"
 #include "proto/pd.grpc.pb.h"
 #include "proto/pd_group.grpc.pb.h"
 
@@ -12,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 namespace nokv::pd {
 
@@ -22,6 +24,8 @@ class MemberChannels {
     std::unique_ptr<v1::Pd::Stub> pd;
     std::unique_ptr<v1::PdGroup::Stub> group;
   };
+
+  explicit MemberChannels(net::Credentials credentials) : credentials_(std::move(credentials)) {}
 
   // The result is valid until the next call of this object.
   const Stubs& To(const std::string& address, absl::Time now);
@@ -34,11 +38,13 @@ class MemberChannels {
 
  private:
   struct Entry {
-    std::shared_ptr<grpc::Channel> channel;
-    Stubs stubs;
-    absl::Time created;
+    net::KeptChannel kept;
+    std::shared_ptr<grpc::Channel> channel = {};  // The stubs use it.
+    Stubs stubs = {};
+    absl::Time created = {};
   };
 
+  const net::Credentials credentials_;
   std::map<std::string, Entry> entries_;
 };
 

@@ -11,6 +11,7 @@
 #include "engine/base/status.h"
 #include "proto/net/channel.h"
 #include "proto/net/completion_loop.h"
+#include "proto/net/refusals.h"
 
 #include <cstdint>
 #include <deque>
@@ -191,8 +192,9 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
                                   : StatusOf(status_, broken);
     for (Waiting& next : waiting) {
       next.answer(why);
-      // PD's status refers only to the oldest request. The others get `broken`.
-      if (!is_overdue) why = broken;
+      // Unless PD refuses the caller, its status refers only to the oldest request.
+      // The others get `broken`.
+      if (!is_overdue && !net::IsRefusal(why)) why = broken;
     }
   }
 
@@ -203,8 +205,11 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
       case grpc::StatusCode::INVALID_ARGUMENT:
       case grpc::StatusCode::FAILED_PRECONDITION:
       case grpc::StatusCode::UNIMPLEMENTED:
-      case grpc::StatusCode::RESOURCE_EXHAUSTED:
+      case grpc::StatusCode::UNAUTHENTICATED:
+      case grpc::StatusCode::PERMISSION_DENIED:
         return net::FromGrpc(status);
+      case grpc::StatusCode::RESOURCE_EXHAUSTED:
+        return net::IsSignInBusy(net::FromGrpc(status)) ? broken : net::FromGrpc(status);
       default:
         return broken;
     }

@@ -1,15 +1,19 @@
 #include "percolator/client/grpc/connection.h"
 
 #include "engine/base/clock.h"
+#include "engine/base/periodic_call.h"
 #include "engine/base/random.h"
+#include "engine/vfs/file_system.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "pd/client/known_members.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
 #include "percolator/client/grpc/relayed_kv_network.h"
 #include "percolator/client/routing/tick_timer.h"
 #include "proto/net/poller_executor.h"
+#include "security/tls/certificates.h"
 
 #include <atomic>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -18,6 +22,34 @@ namespace {
 
 // Period of the timer's ticks. The client's waits are rounded up to it.
 constexpr absl::Duration kTickPeriod = absl::Milliseconds(5);
+
+constexpr absl::Duration kReloadPeriod = absl::Seconds(1);
+
+bool NamesTlsFiles(const ConnectionOptions& options) {
+  return options.certificates == nullptr &&
+         !(options.tls_ca_file.empty() && options.tls_cert_file.empty() &&
+           options.tls_key_file.empty());
+}
+
+absl::StatusOr<net::Credentials> CredentialsOf(const ConnectionOptions& options) {
+  net::Credentials credentials{
+      .certificates = options.certificates, .user = options.user, .password = options.password};
+  if (NamesTlsFiles(options)) {
+    const tls::Settings settings{.ca_file = options.tls_ca_file,
+                                 .cert_file = options.tls_cert_file,
+                                 .key_file = options.tls_key_file};
+    ASSIGN_OR_RETURN(credentials.certificates,
+                     tls::Certificates::Load(settings, vfs::PosixFileSystem(), SystemClock()));
+  }
+  if (options.user.empty() && !options.password.empty()) {
+    return InvalidArgumentError("a password needs a user; set `user` too");
+  }
+  if (!options.user.empty() && !net::UsesTls(credentials)) {
+    return InvalidArgumentError(
+        "a password is never sent without TLS; give the authority's certificate in `tls_ca_file`");
+  }
+  return credentials;
+}
 
 }  // namespace
 
@@ -33,7 +65,11 @@ class Connection::Parts {
         direct_(kv_options, *executor_, SystemClock(), poller_),
         pd_(pd_options, *executor_, SystemClock(), poller_),
         network_([this] { return pd_.address(); },
-                 {.direct = direct_, .executor = *executor_, .clock = SystemClock()}, poller_),
+                 {.direct = direct_,
+                  .executor = *executor_,
+                  .clock = SystemClock(),
+                  .credentials = pd_options.credentials},
+                 poller_),
         client_({.network = network_,
                  .pd = pd_,
                  .timer = timer_,
@@ -45,6 +81,11 @@ class Connection::Parts {
   ~Parts() {
     is_stopping_.store(true);
     ticker_.join();
+  }
+
+  // After a failure the old certificates stay, so the files may be replaced one at a time.
+  void KeepReloading(const std::shared_ptr<tls::Certificates>& certificates) {
+    reloader_.emplace(kReloadPeriod, [certificates] { certificates->Reload().IgnoreError(); });
   }
 
   Client& client() { return client_; }
@@ -70,17 +111,20 @@ class Connection::Parts {
   Client client_;
   std::atomic<bool> is_stopping_{false};
   std::thread ticker_;
+  std::optional<PeriodicCall> reloader_;
 };
 
 absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const ConnectionOptions& options) {
-  const GrpcKvOptions kv_options{.seed = EntropySeed()};
+  ASSIGN_OR_RETURN(const net::Credentials credentials, CredentialsOf(options));
+  const GrpcKvOptions kv_options{.seed = EntropySeed(), .credentials = credentials};
   RETURN_IF_ERROR(Validate(kv_options));
   RETURN_IF_ERROR(pd::CheckAddressList(options.pd_address));
-  const pd::GrpcPdOptions pd_options{.address = options.pd_address};
+  const pd::GrpcPdOptions pd_options{.address = options.pd_address, .credentials = credentials};
   const ClientOptions client_options{
       .seed = EntropySeed(), .key_owner = options.key_owner, .restore_id = options.restore_id};
-  return std::unique_ptr<Connection>(
-      new Connection(std::make_unique<Parts>(kv_options, pd_options, client_options)));
+  auto parts = std::make_unique<Parts>(kv_options, pd_options, client_options);
+  if (NamesTlsFiles(options)) parts->KeepReloading(credentials.certificates);
+  return std::unique_ptr<Connection>(new Connection(std::move(parts)));
 }
 
 Connection::Connection(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}

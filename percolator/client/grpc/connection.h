@@ -19,6 +19,10 @@
 #include <memory>
 #include <string>
 
+namespace nokv::tls {
+class Certificates;
+}
+
 namespace nokv::client {
 
 struct ConnectionOptions {
@@ -27,6 +31,16 @@ struct ConnectionOptions {
   // kSystem also allows keys that begin with byte FF. Only parts of NoKV itself use them.
   mvcc::KeyOwner key_owner = mvcc::KeyOwner::kClient;
   uint64_t restore_id = 0;  // See ClientOptions.
+
+  // PEM files. If one is set, the connection uses TLS, and notices when the files change. Without
+  // `tls_ca_file` it trusts the system's authorities. A certificate signs in as the user it names.
+  std::string tls_ca_file = {};
+  std::string tls_cert_file = {};
+  std::string tls_key_file = {};
+  // For a program that has loaded its certificates itself. Replaces the three files.
+  std::shared_ptr<tls::Certificates> certificates = {};
+  std::string user = {};  // A password needs TLS.
+  std::string password = {};
 };
 
 class Connection {

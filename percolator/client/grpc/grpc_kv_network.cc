@@ -45,9 +45,11 @@ class GrpcKvNetwork::Core final : public std::enable_shared_from_this<Core> {
   Core(const GrpcKvOptions& options, Executor& executor, Clock& clock,
        std::shared_ptr<net::Poller> poller)
       : options_(options),
+        refusals_(options.credentials, clock),
         dependencies_{.loop = std::make_shared<net::CompletionLoop>(std::move(poller)),
                       .executor = executor,
-                      .clock = clock},
+                      .clock = clock,
+                      .refusals = refusals_},
         random_(options.seed) {}
 
   void Call(const std::string& address, kv::v1::Command command, absl::Duration timeout,
@@ -170,6 +172,7 @@ class GrpcKvNetwork::Core final : public std::enable_shared_from_this<Core> {
   }
 
   const GrpcKvOptions options_;
+  StoreRefusals refusals_;
   const StoreStream::Dependencies dependencies_;
   grpc::Alarm alarm_;
 

@@ -5,7 +5,8 @@
 // receives the replies of all stores.
 //
 // If a store can't be reached or its stream breaks, calls to this store fail immediately for a
-// while. So the caller can ask another store.
+// while. So the caller can ask another store. store_refusals.h says when a call fails with
+// Unauthenticated or PermissionDenied.
 //
 // Thread-safety: safe. The destructor drops waiting calls.
 #pragma once
@@ -42,6 +43,7 @@ struct GrpcKvOptions {
   size_t stores_max = 4'096;
 
   std::optional<net::Tls> tls = {};
+  net::Credentials credentials = {};  // Used unless `tls` is set.
 };
 
 // InvalidArgument if an option is invalid.

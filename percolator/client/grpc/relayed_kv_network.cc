@@ -4,11 +4,14 @@
 #include "percolator/client/routing/commands.h"
 #include "proto/net/channel.h"
 #include "proto/net/completion_loop.h"
+#include "proto/net/kept_channel.h"
+#include "proto/net/refusals.h"
 #include "proto/relay.grpc.pb.h"
 
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -143,14 +146,15 @@ class RelayedKvNetwork::Core final : public std::enable_shared_from_this<Core> {
     }
     void* const tag = call->finish.Begin(loop_, call);
     if (tag == nullptr) return;
-    if (std::string member = pd_address_(); member != stub_address_) {
+    if (std::string member = pd_address_(); !channel_ || member != channel_address_) {
       // The old member may be silent. Its calls count as open attempts, and are sent again.
       for (PdCall* const old : calls_) old->context.TryCancel();
-      stub_ = relay::v1::Relay::NewStub(net::NewChannel(member, {}));
-      stub_address_ = std::move(member);
+      channel_.emplace(member, net::ChannelOptions{.credentials = dependencies_.credentials});
+      channel_address_ = std::move(member);
     }
     calls_.insert(call.get());
-    call->reader = stub_->AsyncCall(&call->context, request, loop_->queue());
+    call->reader =
+        relay::v1::Relay::Stub(channel_->Get()).AsyncCall(&call->context, request, loop_->queue());
     call->reader->Finish(&call->response, &call->status, tag);
   }
 
@@ -166,6 +170,11 @@ class RelayedKvNetwork::Core final : public std::enable_shared_from_this<Core> {
         fmt::format("through PD: {}",
                     call.status.ok() ? call.response.not_sent() : call.status.error_message());
     if (call.status.ok()) return Answer(call, NotSent(UnavailableError("{}", why)));
+    // Another member may still take plain text.
+    const absl::Status status = net::FromGrpc(call.status);
+    if (net::IsRefusal(status) && net::UsesTls(dependencies_.credentials)) {
+      return Answer(call, absl::Status(status.code(), why));
+    }
     const bool is_late = call.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;
     Answer(call, is_late ? absl::DeadlineExceededError(why) : absl::UnavailableError(why));
   }
@@ -183,8 +192,8 @@ class RelayedKvNetwork::Core final : public std::enable_shared_from_this<Core> {
 
   Mutex mutex_;
   std::map<std::string, Store> stores_ ABSL_GUARDED_BY(mutex_);
-  std::unique_ptr<relay::v1::Relay::Stub> stub_ ABSL_GUARDED_BY(mutex_);  // Most clients need none.
-  std::string stub_address_ ABSL_GUARDED_BY(mutex_);
+  std::optional<net::KeptChannel> channel_ ABSL_GUARDED_BY(mutex_);  // Most clients need none.
+  std::string channel_address_ ABSL_GUARDED_BY(mutex_);
   std::set<PdCall*> calls_ ABSL_GUARDED_BY(mutex_);
   bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
 };

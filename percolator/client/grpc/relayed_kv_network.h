@@ -10,6 +10,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "percolator/client/routing/kv_network.h"
+#include "proto/net/credentials.h"
 #include "proto/net/poller.h"
 
 #include <functional>
@@ -20,11 +21,12 @@ namespace nokv::client {
 
 class RelayedKvNetwork final : public KvNetwork {
  public:
-  // All must outlive the network. `executor` runs the callbacks.
+  // The references must outlive the network. `executor` runs the callbacks.
   struct Dependencies {
     KvNetwork& direct;
     Executor& executor;
     Clock& clock;
+    net::Credentials credentials = {};  // For the calls to PD.
   };
 
   // `pd_address` returns the member of PD to call. It is not called after the destructor.

@@ -25,8 +25,9 @@ StoreStream::StoreStream(const std::string& address, const GrpcKvOptions& option
       options_(options),
       dependencies_(dependencies),
       connect_until_nanos_(dependencies.clock.MonotonicNanos() + NanosOf(options.connect_time_max)),
-      stub_(kv::v1::Kv::NewStub(
-          net::NewChannel(address, {.message_bytes_max = kMessageBytesMax, .tls = options.tls}))) {}
+      stub_(kv::v1::Kv::NewStub(net::NewChannel(address, {.message_bytes_max = kMessageBytesMax,
+                                                          .tls = options.tls,
+                                                          .credentials = options.credentials}))) {}
 
 void StoreStream::Start() {
   void* const tag = start_.Begin(dependencies_.loop, shared_from_this());
@@ -131,7 +132,7 @@ void StoreStream::OnRead(bool ok) {
   Answers answers;
   {
     MutexLock lock(mutex_);
-    ended_.has_served = true;
+    if (!std::exchange(ended_.has_served, true)) dependencies_.refusals.NoteServing();
     for (kv::v1::CommandResult& result : *received_.mutable_results()) {
       const auto found = calls_.find(result.id());
       if (found == calls_.end()) continue;  // The call has timed out.
@@ -164,8 +165,10 @@ void StoreStream::Finish() {
 }
 
 void StoreStream::OnFinished(bool) {
-  const absl::Status why = UnavailableError(
-      "{}: {}", address_, status_.ok() ? "the store closed the stream" : status_.error_message());
+  const absl::Status why = dependencies_.refusals.NoteEnd(
+      address_,
+      status_.ok() ? UnavailableError("the store closed the stream") : net::FromGrpc(status_),
+      ended().has_served);
   Answers answers;
   {
     MutexLock lock(mutex_);

@@ -14,6 +14,7 @@
 #include "engine/base/executor.h"
 #include "engine/base/mutex.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
+#include "percolator/client/grpc/store_refusals.h"
 #include "proto/kv.grpc.pb.h"
 #include "proto/net/completion_loop.h"
 
@@ -39,6 +40,7 @@ class StoreStream final : public std::enable_shared_from_this<StoreStream> {
     std::shared_ptr<net::CompletionLoop> loop;
     Executor& executor;
     Clock& clock;
+    StoreRefusals& refusals;
   };
 
   StoreStream(const std::string& address, const GrpcKvOptions& options,
