@@ -4,3 +4,7 @@ nokv_library(tls
     stream.cc x509.cc
   DEPS nokv::base
   PRIVATE_DEPS nokv::vfs OpenSSL::SSL OpenSSL::Crypto)
+
+nokv_test(tls_test
+  SOURCES certificates_test.cc probe_test.cc stream_test.cc
+  DEPS nokv::tls nokv::vfs OpenSSL::SSL SANITIZE address)

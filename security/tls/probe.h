@@ -1,6 +1,6 @@
 // Finds out why a connection to a server fails, because gRPC doesn't tell.
 //
-// Thread-safety: safe. The function blocks.
+// Thread-safety: safe. The function blocks. The timeout does not cover the lookup of a host name.
 #pragma once
 
 #include "engine/base/status.h"
@@ -12,7 +12,7 @@
 
 namespace nokv::tls {
 
-// Makes one TLS handshake with HOST:PORT, as a client of gRPC. Returns
+// Connects with TLS to HOST:PORT, as a client of gRPC. Returns
 //   OK                 if both sides accept each other,
 //   Unauthenticated    with the cause and the next step, if one side refuses a certificate or the
 //                      server doesn't speak TLS,
