@@ -294,3 +294,41 @@ groups:
         annotations:
           summary: The last backup of the database at {{ $labels.instance }} is {{ $value | humanizeDuration }} old
           description: Run `nokv backup create`, and find out why your scheduled backup has failed.
+
+  # Alerts for TLS and users, in a cluster or a single database.
+  - name: nokv-security
+    rules:
+      - alert: NokvCertificateExpiring
+        expr: (nokv_tls_certificate_expiry_timestamp_seconds - time() > 0) < 14 * 24 * 3600
+        labels:
+          severity: ticket
+        annotations:
+          summary: The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}
+          description: Replace the file with a renewed certificate. The process needs no restart.
+
+      # Prometheus can't read the metrics of a process whose certificate has expired, so this rule
+      # uses the last value.
+      - alert: NokvCertificateExpired
+        expr: last_over_time(nokv_tls_certificate_expiry_timestamp_seconds[1d]) <= time()
+        labels:
+          severity: page
+        annotations:
+          summary: The {{ $labels.certificate }} certificate of {{ $labels.instance }} has expired
+          description: New connections fail. Replace the file with a renewed certificate.
+
+      - alert: NokvTlsReloadFailing
+        expr: nokv_tls_reload_failing == 1
+        for: 5m  # The files don't fit together while somebody replaces them one by one.
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $labels.instance }} can't use its new TLS files"
+          description: It works with the previous ones, but would not start again. Its log has the reason.
+
+      - alert: NokvSignInsFailing
+        expr: increase(nokv_sign_in_failures_total[10m]) > 100
+        labels:
+          severity: ticket
+        annotations:
+          summary: More than 100 sign-ins have failed at {{ $labels.instance }} within 10 minutes
+          description: A client has an old password, or somebody guesses. The log has the users and addresses.
