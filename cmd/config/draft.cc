@@ -17,6 +17,7 @@ constexpr Range kRegions = {1, 1000};
 constexpr Range kPeers = {1, 9};  // Each write waits for a majority of the peers.
 constexpr Range kIds = {1, kFileIdMax};
 constexpr Range kRetries = {0, 1000};
+constexpr Range kNodeNames = {1, 1000};
 
 constexpr auto kTopologyNames =
     std::to_array<std::string_view>({"$schema", "max_retries", "pd", "store_work_dir_template",
@@ -25,7 +26,8 @@ constexpr auto kPdNames = std::to_array<std::string_view>(
     {"addr", "docker_addr", "work_dir", "docker_work_dir", "members"});
 constexpr auto kPdMemberNames =
     std::to_array<std::string_view>({"addr", "docker_addr", "work_dir", "docker_work_dir"});
-constexpr auto kTlsNames = std::to_array<std::string_view>({"ca_file", "cert_file", "key_file"});
+constexpr auto kTlsNames =
+    std::to_array<std::string_view>({"ca_file", "cert_file", "key_file", "mode", "node_names"});
 constexpr auto kStoreNames =
     std::to_array<std::string_view>({"store_id", "listen_addr", "addr", "docker_listen_addr",
                                      "docker_addr", "work_dir", "docker_work_dir"});
@@ -82,6 +84,18 @@ Tls ReadTls(const Value& value, ProblemList& problems) {
   tls.ca_file = fields.Path({"ca_file"}).value_or("");
   tls.cert_file = fields.Path({"cert_file"}).value_or("");
   tls.key_file = fields.Path({"key_file"}).value_or("");
+  if (const Value* mode = value.Find("mode")) {
+    const auto known = mode->kind == Kind::kString ? TlsModeOf(mode->string) : std::nullopt;
+    if (!known) fields.Expected(*mode, "one of accept, prefer, require");
+    tls.mode = known.value_or(tls.mode);
+  }
+  if (fields.Has("node_names")) tls.node_names.clear();
+  for (const Value* name : fields.Array({"node_names", Need::kOptional}, kNodeNames)) {
+    if (name->kind != Kind::kString || name->string.empty()) {
+      fields.Expected(*name, "a name in the certificates of nodes");
+    }
+    tls.node_names.push_back(name->string);
+  }
   return tls;
 }
 

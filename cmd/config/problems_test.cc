@@ -120,6 +120,15 @@ TEST_CASE("what is missing is named with what is expected", "[config]") {
                "2 /tls: \"cert_file\" is missing; expected a path of 1 to 4096 bytes");
 }
 
+TEST_CASE("a wrong TLS mode or node name is a problem", "[config]") {
+  const std::string files = R"("tls": {"ca_file": "a", "cert_file": "b", "key_file": "c", )";
+  CheckProblem(R"("pd": {)", files + R"("mode": "on"}, "pd": {)",
+               "2 /tls/mode: expected one of accept, prefer, require, found the string \"on\"");
+  CheckProblem(R"("pd": {)", files + R"("node_names": [1]}, "pd": {)",
+               "2 /tls/node_names/0: expected a name in the certificates of nodes, found the "
+               "number 1");
+}
+
 TEST_CASE("a wrong type is told apart from the right one", "[config]") {
   CHECK(ProblemsOf("[]") == std::vector<std::string>{"1 : expected an object, found an array"});
   CHECK(ProblemsOf(" null") == std::vector<std::string>{"1 : expected an object, found null"});

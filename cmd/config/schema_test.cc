@@ -62,6 +62,8 @@ Json FullExample() {
   example["pd"] = Json::parse(R"({"members": [
       {"addr": "a:1", "docker_addr": "b:1", "work_dir": "a", "docker_work_dir": "b"}]})");
   example["tls"] = {{"ca_file", "ca"}, {"cert_file", "cert"}, {"key_file", "key"}};
+  example["tls"]["mode"] = "prefer";
+  example["tls"]["node_names"] = Json::array({"node"});
   for (Json& store : example["stores"]) {
     const std::string id = store["store_id"].dump();
     store["work_dir"] = "host" + id;

@@ -37,6 +37,27 @@ std::string Topology::PdAddresses(Scope scope) const {
   return list;
 }
 
+std::optional<tls::Settings> TlsSettingsOf(const Topology& topology) {
+  if (!topology.tls) return std::nullopt;
+  return tls::Settings{.ca_file = topology.tls->ca_file,
+                       .cert_file = topology.tls->cert_file,
+                       .key_file = topology.tls->key_file,
+                       .mode = topology.tls->mode,
+                       .node_names = topology.tls->node_names};
+}
+
+std::string_view TlsModeName(tls::Mode mode) {
+  if (mode == tls::Mode::kAccept) return "accept";
+  return mode == tls::Mode::kPrefer ? "prefer" : "require";
+}
+
+std::optional<tls::Mode> TlsModeOf(std::string_view name) {
+  for (const tls::Mode mode : {tls::Mode::kAccept, tls::Mode::kPrefer, tls::Mode::kRequire}) {
+    if (name == TlsModeName(mode)) return mode;
+  }
+  return std::nullopt;
+}
+
 std::variant<Topology, Problems> Validate(std::string_view text) {
   if (text.size() > kFileBytesMax) return TooLarge(text.size());
   ProblemList problems;

@@ -11,6 +11,7 @@
 #include "engine/base/status.h"
 #include "engine/vfs/file_system.h"
 #include "region/region.h"
+#include "security/tls/certificates.h"
 
 #include <cstdint>
 #include <optional>
@@ -88,6 +89,8 @@ struct Tls {
   std::string ca_file;
   std::string cert_file;
   std::string key_file;
+  tls::Mode mode = tls::Mode::kRequire;
+  std::vector<std::string> node_names = {std::string(tls::kNodeName)};
 
   bool operator==(const Tls&) const = default;
 };
@@ -104,6 +107,14 @@ struct Topology {
 
   bool operator==(const Topology&) const = default;
 };
+
+// Returns nothing if the topology has no `tls`. Relative paths stay as they are: like `work_dir`,
+// they start at the working directory of the program.
+std::optional<tls::Settings> TlsSettingsOf(const Topology& topology);
+
+// Convert between a mode and its name in files and flags: accept, prefer or require.
+std::string_view TlsModeName(tls::Mode mode);
+std::optional<tls::Mode> TlsModeOf(std::string_view name);
 
 struct Problem {
   std::string pointer;  // JSON pointer (RFC 6901); empty for the whole file.

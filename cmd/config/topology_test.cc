@@ -94,6 +94,25 @@ TEST_CASE("the addresses of PD's members make a list", "[config]") {
   CHECK(topology.PdAddresses(Scope::kDocker) == "q:1,p:2,p:3");
 }
 
+TEST_CASE("the tls block becomes settings, which require TLS by default", "[config]") {
+  const auto settings_of = [](const std::string& more) {
+    return TlsSettingsOf(ValidOrDie(
+        R"({"pd": {"addr": "p:1"}, "stores": [{"store_id": 1, "addr": "a:1"}])" + more + "}"));
+  };
+  CHECK_FALSE(settings_of(""));
+  const std::string files = R"(, "tls": {"ca_file": "a", "cert_file": "b/c", "key_file": "/d")";
+  const tls::Settings usual = settings_of(files + "}").value();
+  CHECK(usual.ca_file == "a");
+  CHECK(usual.cert_file == "b/c");
+  CHECK(usual.key_file == "/d");
+  CHECK(usual.mode == tls::Mode::kRequire);
+  CHECK(usual.node_names == std::vector<std::string>{"nokv-node"});
+  const tls::Settings other =
+      settings_of(files + R"(, "mode": "accept", "node_names": ["x", "*.y"]})").value();
+  CHECK(other.mode == tls::Mode::kAccept);
+  CHECK(other.node_names == std::vector<std::string>{"x", "*.y"});
+}
+
 TEST_CASE("each member that the file has is taken", "[config]") {
   const Topology topology = ValidOrDie(R"({
     "$schema": "anything", "max_retries": 0,

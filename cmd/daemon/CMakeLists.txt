@@ -1,17 +1,20 @@
-# Code that all daemons share: process setup, flags, logging, signals, the admin server and metrics.
+# Code that all daemons share: process setup, flags, logging, signals, security, the admin server
+# and metrics.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(CPP_HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
 
 nokv_library(daemon
-  SOURCES admin_server.cc allocator.cc flags.cc http.cc http_connections.cc logging.cc
-    memory_limit.cc metrics.cc problems.cc process_setup.cc signals.cc suggestion.cc
-  DEPS nokv::base CLI11::CLI11 prometheus-cpp::core
-  PRIVATE_DEPS absl::strings absl::time spdlog::spdlog)
+  SOURCES admin_server.cc allocator.cc certificate_watch.cc flags.cc http.cc http_client.cc
+    http_connections.cc logging.cc memory_limit.cc metrics.cc password_source.cc problems.cc
+    process_setup.cc security.cc signals.cc suggestion.cc
+  DEPS nokv::base nokv::sign_in nokv::tls nokv::users CLI11::CLI11 prometheus-cpp::core
+  PRIVATE_DEPS nokv::config nokv::vfs absl::strings absl::time spdlog::spdlog)
 target_compile_definitions(nokv_daemon PRIVATE NOKV_VERSION="${PROJECT_VERSION}")
 
 nokv_test(daemon_test
-  SOURCES daemon_test.cc http_test.cc memory_limit_test.cc problems_test.cc
-  DEPS nokv::daemon PkgConfig::CPP_HTTPLIB)
+  SOURCES admin_server_test.cc daemon_test.cc http_test.cc memory_limit_test.cc
+    password_source_test.cc problems_test.cc security_test.cc
+  DEPS nokv::daemon nokv::vfs PkgConfig::CPP_HTTPLIB)
 nokv_test(process_setup_test SOURCES process_setup_test.cc DEPS nokv::daemon)  # Forks: no threads.
 if(TARGET process_setup_test)
   nokv_skippable_test(process_setup_test namespaces)

@@ -4,11 +4,13 @@
 #include "cmd/daemon/http_connections.h"
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
+#include "engine/base/mutex.h"
+#include "security/sign_in/guard.h"
 
-#include <atomic>
 #include <cerrno>
 #include <cstring>
 #include <netdb.h>
+#include <optional>
 #include <sys/socket.h>
 #include <thread>
 #include <unistd.h>
@@ -81,19 +83,49 @@ uint16_t PortOf(int socket) {
   return static_cast<uint16_t>(std::atoi(port));
 }
 
+const PathRule* RuleOfPath(std::string_view path) {
+  for (const PathRule& rule : kPathRules) {
+    if (rule.path == path) return &rule;
+  }
+  return nullptr;
+}
+
+HttpResponse UnknownPathPage() {
+  std::string text = "unknown path; this server has ";
+  for (const PathRule& rule : kPathRules) {
+    if (&rule != &kPathRules.front()) text += &rule == &kPathRules.back() ? " and " : ", ";
+    text += rule.path;
+  }
+  return {.status = 404, .body = text + "\n"};
+}
+
+HttpResponse RefusalPage(const absl::Status& refusal) {
+  const int status = absl::IsUnauthenticated(refusal)    ? 401
+                     : absl::IsPermissionDenied(refusal) ? 403
+                                                         : 503;
+  return {.status = status, .body = std::string(refusal.message()) + "\n"};
+}
+
 // One thread serves all sockets. Other threads create the pages, so that a slow page doesn't delay
-// other clients.
+// other clients. No thread waits for the hash of a password.
 class HttpServer final : public AdminServer {
  public:
-  HttpServer(int socket, AdminPages pages)
+  HttpServer(int socket, AdminPages pages, const users::Guard* guard)
       : pages_(std::move(pages)),
+        guard_(guard),
         port_(PortOf(socket)),
-        connections_(socket, SystemClock(),
-                     [this](uint64_t id, const HttpRequest& request) { Answer(id, request); }),
+        connections_(
+            socket, SystemClock(), guard,
+            [this](uint64_t id, const HttpRequest& request, const users::Presented& client) {
+              Submit({.id = id, .request = request, .client = client});
+            }),
         thread_([this] { connections_.Run(); }) {}
 
   ~HttpServer() override {
-    is_ending_ = true;
+    {
+      MutexLock lock(life_->mutex);
+      life_->has_ended = true;
+    }
     connections_.Stop();
     thread_.join();
     page_threads_.reset();
@@ -102,27 +134,94 @@ class HttpServer final : public AdminServer {
   uint16_t port() const override { return port_; }
 
  private:
-  void Answer(uint64_t id, const HttpRequest& request) {
-    page_threads_->Submit(Priority::kHigh, [this, id, request] {
-      if (!is_ending_) connections_.Respond(id, ToText(request, PageFor(request)));
+  struct Visit {
+    uint64_t id = 0;
+    HttpRequest request = {};
+    users::Presented client = {};
+  };
+
+  // The guard may finish a hash after the server has ended.
+  struct Life {
+    Mutex mutex;
+    bool has_ended ABSL_GUARDED_BY(mutex) = false;
+  };
+
+  bool HasEnded() const {
+    MutexLock lock(life_->mutex);
+    return life_->has_ended;
+  }
+
+  void Submit(Visit visit) {
+    page_threads_->Submit(Priority::kHigh, [this, visit = std::move(visit)]() mutable {
+      if (HasEnded()) return;
+      if (const std::optional<HttpResponse> response = Answer(visit)) Respond(visit, *response);
     });
   }
 
-  HttpResponse PageFor(const HttpRequest& request) {
+  void Respond(const Visit& visit, const HttpResponse& response) {
+    connections_.Respond(visit.id, ToText(visit.request, response));
+  }
+
+  // Returns nothing if the visit will be submitted again, after its password was hashed.
+  std::optional<HttpResponse> Answer(Visit& visit) {
+    const PathRule* const rule = RuleOfPath(visit.request.path);
+    if (guard_ == nullptr) return PageFor(visit.request, users::Caller::Unchecked(false));
+    if (rule != nullptr && rule->access == users::Access::kAnybody) {
+      return PageFor(visit.request, users::Caller());
+    }
+    const tls::Certificates* const certificates = guard_->certificates.get();
+    if (certificates != nullptr && !certificates->accepts_plain_text() && !visit.client.has_tls) {
+      // The status 401 would make a browser send a password in plain text.
+      constexpr std::string_view kReason = "this port requires TLS; use https://";
+      guard_->audit.Refused("anonymous", visit.client.address, kReason);
+      return RefusalPage(PermissionDeniedError("{}", kReason));
+    }
+    if (rule == nullptr) return PageFor(visit.request, users::Caller());
+    if (const auto basic = users::ParseAuthorization(visit.request.authorization)) {
+      visit.client.name = basic->name;
+      visit.client.password = users::DigestOf(basic->password);
+    }
+    const std::optional<absl::StatusOr<users::Caller>> identified = guard_->Identify(visit.client);
+    if (!identified) {
+      SubmitAfterHash(visit);
+      return std::nullopt;
+    }
+    if (!identified->ok()) return RefusalPage(identified->status());
+    const users::Caller& caller = **identified;
+    const bool has_only_keys =
+        rule->path == "/debug/vars" && pages_.variables_without_keys == nullptr;
+    const absl::Status admission =
+        caller.Check(has_only_keys ? users::Access::kAdministrators : rule->access);
+    if (admission.ok()) return PageFor(visit.request, caller);
+    guard_->audit.Refused(caller.Describe(), visit.client.address,
+                          fmt::format("{}: {}", rule->path, StdView(admission.message())));
+    return RefusalPage(admission);
+  }
+
+  void SubmitAfterHash(const Visit& visit) {
+    guard_->Prepare(visit.client, [this, life = life_, visit](const absl::Status& status) {
+      MutexLock lock(life->mutex);
+      if (life->has_ended) return;
+      status.ok() ? Submit(visit) : Respond(visit, RefusalPage(status));
+    });
+  }
+
+  HttpResponse PageFor(const HttpRequest& request, const users::Caller& caller) {
     if (request.method != "GET" && request.method != "HEAD") {
       return {.status = 405, .body = "only GET and HEAD are supported\n"};
     }
+    if (RuleOfPath(request.path) == nullptr) return UnknownPathPage();
     if (request.path == "/metrics") {
       return {.type = "text/plain; version=0.0.4; charset=utf-8",
               .body = pages_.metrics() + ReadyMetric(pages_.readiness().ok())};
     }
     if (request.path == "/debug/vars") {
-      return {.type = "application/json", .body = pages_.variables()};
+      const bool shows_keys = caller.Check(users::Access::kAdministrators).ok();
+      return {.type = "application/json",
+              .body = shows_keys ? pages_.variables() : pages_.variables_without_keys()};
     }
-    if (request.path == "/healthz") return {.body = "ok\n"};
     if (request.path == "/readyz") return Readiness();
-    return {.status = 404,
-            .body = "unknown path; this server has /metrics, /debug/vars, /healthz and /readyz\n"};
+    return {.body = "ok\n"};
   }
 
   HttpResponse Readiness() {
@@ -133,8 +232,9 @@ class HttpServer final : public AdminServer {
   }
 
   const AdminPages pages_;
+  const users::Guard* const guard_;
   const uint16_t port_;
-  std::atomic<bool> is_ending_ = false;
+  const std::shared_ptr<Life> life_ = std::make_shared<Life>();
   std::unique_ptr<Executor> page_threads_ = NewThreadPool(kPageThreads);
   HttpConnections connections_;
   std::thread thread_;
@@ -143,9 +243,10 @@ class HttpServer final : public AdminServer {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<AdminServer>> AdminServer::Start(const std::string& host,
-                                                                uint16_t port, AdminPages pages) {
+                                                                uint16_t port, AdminPages pages,
+                                                                const users::Guard* guard) {
   ASSIGN_OR_RETURN(const int socket, ListenOn(host, port));
-  return std::make_unique<HttpServer>(socket, std::move(pages));
+  return std::make_unique<HttpServer>(socket, std::move(pages), guard);
 }
 
 }  // namespace nokv::daemon

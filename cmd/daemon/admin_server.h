@@ -1,24 +1,45 @@
 // A small HTTP server for monitoring a daemon. It serves /metrics, /debug/vars, /healthz and
-// /readyz.
+// /readyz, with or without TLS. README.md has the rules for callers.
 //
 // Thread-safety: safe. The server calls the functions of AdminPages on its own threads. After its
 // destructor has returned, it makes no more calls.
 #pragma once
 
 #include "engine/base/status.h"
+#include "security/users/caller.h"
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
+
+namespace nokv::users {
+struct Guard;
+}
 
 namespace nokv::daemon {
 
+struct PathRule {
+  std::string_view path;
+  users::Access access;  // kAnybody also admits plain text where TLS is required, for probes.
+};
+
+// A page is served only if it is listed here. The reply to another path has this list.
+inline constexpr std::array<PathRule, 4> kPathRules = {{{"/metrics", users::Access::kUsers},
+                                                        {"/debug/vars", users::Access::kUsers},
+                                                        {"/healthz", users::Access::kAnybody},
+                                                        {"/readyz", users::Access::kAnybody}}};
+
+// Only `variables` may show keys, also as the borders of regions.
 struct AdminPages {
   std::function<std::string()> metrics;       // The metrics in Prometheus's text format.
   std::function<std::string()> variables;     // Returns JSON for /debug/vars.
   std::function<absl::Status()> readiness;    // If not OK, /readyz replies 503 with the message.
   std::function<std::string()> details = {};  // Returns more lines for /readyz. Optional.
+  // Replaces `variables` for callers that are not administrators. If it is null, they are refused.
+  std::function<std::string()> variables_without_keys = {};
 };
 
 class AdminServer {
@@ -26,8 +47,10 @@ class AdminServer {
   virtual ~AdminServer() = default;
 
   // Starts the server. Port 0 selects a free port. Returns AlreadyExists if the address is in use.
+  // `guard` must outlive the server. If it is null, there is no TLS, and everybody sees all pages.
   static absl::StatusOr<std::unique_ptr<AdminServer>> Start(const std::string& host, uint16_t port,
-                                                            AdminPages pages);
+                                                            AdminPages pages,
+                                                            const users::Guard* guard = nullptr);
 
   virtual uint16_t port() const = 0;
 };

@@ -2,6 +2,7 @@
 
 #include <absl/strings/ascii.h>
 
+#include <charconv>
 #include <string_view>
 
 namespace nokv::daemon {
@@ -15,6 +16,10 @@ std::string_view ReasonOf(int status) {
       return "OK";
     case 400:
       return "Bad Request";
+    case 401:
+      return "Unauthorized";
+    case 403:
+      return "Forbidden";
     case 404:
       return "Not Found";
     case 405:
@@ -57,16 +62,36 @@ absl::StatusOr<std::optional<HttpRequest>> TakeRequest(std::string& input) {
       .method = std::string(line.substr(0, method_end)),
       .path = std::string(target.substr(0, target.find('?'))),
       .keeps_open = version != "HTTP/1.0" && !has_body && !Has(headers, "\r\nconnection: close")};
+  constexpr std::string_view kAuthorization = "\r\nauthorization:";
+  if (const size_t at = headers.find(kAuthorization); at != std::string::npos) {
+    const size_t start = line_end + at + kAuthorization.size();
+    const std::string value = input.substr(start, input.find("\r\n", start) - start);
+    request.authorization = std::string(absl::StripAsciiWhitespace(value));
+  }
   input.erase(0, end + kHeadEnd.size());
   return request;
 }
 
 std::string ToText(const HttpRequest& request, const HttpResponse& response) {
   return fmt::format(
-      "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\n{}\r\n{}", response.status,
+      "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\n{}{}\r\n{}", response.status,
       ReasonOf(response.status), response.type, response.body.size(),
+      response.status == 401 ? "WWW-Authenticate: Basic realm=\"NoKV\", charset=\"UTF-8\"\r\n" : "",
       request.keeps_open ? "" : "Connection: close\r\n",
       request.method == "HEAD" ? std::string_view() : std::string_view(response.body));
+}
+
+std::optional<HttpResponse> ParseResponse(std::string_view text) {
+  constexpr size_t kStatusStart = std::string_view("HTTP/1.1 ").size();
+  const size_t end = text.find(kHeadEnd);
+  if (!text.starts_with("HTTP/1.") || end == std::string_view::npos || end < kStatusStart) {
+    return std::nullopt;
+  }
+  HttpResponse response{.body = std::string(text.substr(end + kHeadEnd.size()))};
+  const auto parsed =
+      std::from_chars(text.data() + kStatusStart, text.data() + end, response.status);
+  if (parsed.ec != std::errc()) return std::nullopt;
+  return response;
 }
 
 }  // namespace nokv::daemon

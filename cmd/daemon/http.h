@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
 
 namespace nokv::daemon {
 
@@ -15,8 +16,9 @@ inline constexpr size_t kRequestBytesMax = 16 << 10;
 
 struct HttpRequest {
   std::string method;
-  std::string path;        // Without a query.
-  bool keeps_open = true;  // The client may send another request on this connection.
+  std::string path;                // Without a query.
+  bool keeps_open = true;          // The client may send another request on this connection.
+  std::string authorization = {};  // The value of this header, which may have a password.
 };
 
 struct HttpResponse {
@@ -31,5 +33,9 @@ struct HttpResponse {
 absl::StatusOr<std::optional<HttpRequest>> TakeRequest(std::string& input);
 
 std::string ToText(const HttpRequest& request, const HttpResponse& response);
+
+// Reads the status and the body from all bytes of a connection. Returns nullopt if they are no
+// response.
+std::optional<HttpResponse> ParseResponse(std::string_view text);
 
 }  // namespace nokv::daemon

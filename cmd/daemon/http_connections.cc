@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <netdb.h>
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -13,16 +14,30 @@ namespace {
 
 constexpr int kLookMillis = 1000;  // How often idle connections are checked.
 constexpr absl::Duration kIdleTimeMax = absl::Minutes(5);  // Maximum time between two requests.
-// Maximum time without progress within a request or response.
+// Maximum time without progress within a request or response, and for a whole TLS handshake.
 constexpr absl::Duration kStuckTimeMax = absl::Seconds(10);
 constexpr absl::Duration kNoDescriptorPause = absl::Milliseconds(100);
+// A connection that has got an answer counts as this much younger when one must be closed. So a
+// burst of silent connections doesn't end a client between its handshake and its request.
+constexpr uint64_t kAnsweredBonusNanos = 2'000'000'000;
 
 bool WouldBlock() { return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR; }
 
+std::string ClientAddressText(const sockaddr_storage& address, socklen_t size) {
+  char host[NI_MAXHOST] = "";
+  char port[NI_MAXSERV] = "";
+  getnameinfo(reinterpret_cast<const sockaddr*>(&address), size, host, sizeof(host), port,
+              sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV);
+  return address.ss_family == AF_INET6 ? fmt::format("[{}]:{}", host, port)
+                                       : fmt::format("{}:{}", host, port);
+}
+
 }  // namespace
 
-HttpConnections::HttpConnections(int listener, Clock& clock, OnRequest on_request)
+HttpConnections::HttpConnections(int listener, Clock& clock, const users::Guard* guard,
+                                 OnRequest on_request)
     : clock_(clock),
+      guard_(guard),
       on_request_(std::move(on_request)),
       listener_(listener),
       wake_(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {}
@@ -78,13 +93,28 @@ void HttpConnections::TakeResponses() {
     MutexLock lock(mutex_);
     responses.swap(responses_);
   }
-  for (auto& [id, text] : responses) {
+  for (const auto& [id, text] : responses) {
     const auto found = connections_.find(id);
     if (found == connections_.end()) continue;
     found->second.is_waiting = false;
-    found->second.output = std::move(text);
+    AddOutput(found->second, text);
     found->second.moved_nanos = clock_.MonotonicNanos();
   }
+}
+
+void HttpConnections::AddOutput(Connection& connection, std::string_view text) {
+  if (connection.tls == nullptr) {
+    connection.output += text;
+    return;
+  }
+  if (!connection.tls->Send(text, connection.output).ok()) connection.is_last = true;
+  if (connection.is_last) connection.tls->Close(connection.output);
+}
+
+void HttpConnections::RefuseInput(Connection& connection, std::string_view reason) {
+  connection.is_last = true;
+  AddOutput(connection, ToText({.method = "GET", .path = {}, .keeps_open = false},
+                               {.status = 400, .body = fmt::format("{}\n", reason)}));
 }
 
 void HttpConnections::Serve(uint64_t id, int events) {
@@ -102,7 +132,8 @@ void HttpConnections::Serve(uint64_t id, int events) {
 
 bool HttpConnections::HasTimeLeft(const Connection& connection) const {
   if (connection.is_waiting) return true;
-  const bool is_idle = connection.input.empty() && connection.output.empty() && !connection.is_last;
+  const bool is_idle = connection.input.empty() && connection.output.empty() &&
+                       !connection.is_last && !connection.is_in_handshake();
   const uint64_t passed = clock_.MonotonicNanos() - connection.moved_nanos;
   return absl::Nanoseconds(passed) < (is_idle ? kIdleTimeMax : kStuckTimeMax);
 }
@@ -114,23 +145,51 @@ bool HttpConnections::Receive(uint64_t id, Connection& connection) {
   // Read the remaining bytes and drop them. If the socket was closed with unread bytes, the last
   // response could be lost.
   if (connection.is_last) return true;
-  connection.moved_nanos = clock_.MonotonicNanos();
-  connection.input.append(bytes, static_cast<size_t>(size));
+  if (!connection.is_in_handshake()) connection.moved_nanos = clock_.MonotonicNanos();
+  const std::string_view received(bytes, static_cast<size_t>(size));
+  if (!std::exchange(connection.has_received, true) && tls::BeginsHandshake(received.front())) {
+    if (guard_ == nullptr || guard_->certificates == nullptr) {
+      RefuseInput(connection, "this port has no TLS; use http://");
+      return true;
+    }
+    auto stream = tls::Stream::OfServer(*guard_->certificates->Current());
+    if (!stream.ok()) return false;
+    connection.tls = *std::move(stream);
+  }
+  if (connection.tls != nullptr) return Decrypt(id, connection, received);
+  connection.input += received;
+  return HandleInput(id, connection);
+}
+
+bool HttpConnections::Decrypt(uint64_t id, Connection& connection, std::string_view received) {
+  const bool was_in_handshake = connection.is_in_handshake();
+  const absl::Status status =
+      connection.tls->Receive(received, connection.input, connection.output);
+  if (!status.ok()) {
+    if (was_in_handshake) {
+      guard_->audit.Refused("anonymous", connection.address, StdView(status.message()));
+    }
+    connection.is_last = true;
+    return !connection.output.empty();  // It tells the client the reason.
+  }
+  if (!connection.is_in_handshake()) connection.moved_nanos = clock_.MonotonicNanos();
   return HandleInput(id, connection);
 }
 
 bool HttpConnections::HandleInput(uint64_t id, Connection& connection) {
   const absl::StatusOr<std::optional<HttpRequest>> request = TakeRequest(connection.input);
-  if (request.ok() && !request->has_value()) return true;
-  connection.is_last = !request.ok() || !(*request)->keeps_open;
-  if (request.ok()) {
-    connection.is_waiting = true;
-    on_request_(id, **request);
+  if (!request.ok()) {
+    RefuseInput(connection, StdView(request.status().message()));
     return true;
   }
-  const std::string why(StdView(request.status().message()));
-  connection.output = ToText({.method = "GET", .path = {}, .keeps_open = false},
-                             {.status = 400, .body = why + "\n"});
+  const bool has_tls = connection.tls != nullptr;
+  if (!request->has_value()) return !has_tls || !connection.tls->has_peer_closed();
+  connection.is_last = !(*request)->keeps_open;
+  connection.is_waiting = true;
+  on_request_(id, **request,
+              {.address = connection.address,
+               .has_tls = has_tls,
+               .certificate = has_tls ? connection.tls->peer() : std::nullopt});
   return true;
 }
 
@@ -138,20 +197,27 @@ bool HttpConnections::Send(uint64_t id, Connection& connection) {
   const ssize_t size =
       send(connection.socket, connection.output.data(), connection.output.size(), MSG_NOSIGNAL);
   if (size < 0) return WouldBlock();
-  connection.moved_nanos = clock_.MonotonicNanos();
+  if (!connection.is_in_handshake()) connection.moved_nanos = clock_.MonotonicNanos();
+  connection.has_sent = true;
   connection.output.erase(0, static_cast<size_t>(size));
-  if (!connection.output.empty()) return true;
+  // The end of a handshake may be sent while the first request waits.
+  if (!connection.output.empty() || connection.is_waiting) return true;
   if (connection.is_last) return shutdown(connection.socket, SHUT_WR) == 0;
   return HandleInput(id, connection);  // The next request may already be in the input.
 }
 
 void HttpConnections::Accept() {
-  const auto idle_for_longest =
-      std::min_element(connections_.begin(), connections_.end(), [](const auto& a, const auto& b) {
-        return std::pair(a.second.is_waiting, a.second.moved_nanos) <
-               std::pair(b.second.is_waiting, b.second.moved_nanos);
-      });
-  const int socket = accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+  const auto rank = [](const Connection& connection) {
+    return std::pair(connection.is_waiting,
+                     connection.moved_nanos + (connection.has_sent ? kAnsweredBonusNanos : 0));
+  };
+  const auto idle_for_longest = std::min_element(
+      connections_.begin(), connections_.end(),
+      [&rank](const auto& a, const auto& b) { return rank(a.second) < rank(b.second); });
+  sockaddr_storage address{};
+  socklen_t size = sizeof(address);
+  const int socket = accept4(listener_, reinterpret_cast<sockaddr*>(&address), &size,
+                             SOCK_NONBLOCK | SOCK_CLOEXEC);
   const bool lacks_descriptors = socket == -1 && (errno == EMFILE || errno == ENFILE);
   const bool is_full = connections_.size() >= kHttpConnectionsMax;
   if ((lacks_descriptors || is_full) && idle_for_longest != connections_.end()) {
@@ -161,7 +227,9 @@ void HttpConnections::Accept() {
     clock_.SleepFor(kNoDescriptorPause);
   }
   if (socket == -1) return;
-  connections_[++last_id_] = {.socket = socket, .moved_nanos = clock_.MonotonicNanos()};
+  connections_[++last_id_] = {.socket = socket,
+                              .address = ClientAddressText(address, size),
+                              .moved_nanos = clock_.MonotonicNanos()};
 }
 
 void HttpConnections::Close(uint64_t id) {

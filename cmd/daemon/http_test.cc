@@ -48,6 +48,20 @@ TEST_CASE("what is no request is refused", "[daemon]") {
   CHECK(absl::IsInvalidArgument(TakeRequest(endless).status()));
 }
 
+TEST_CASE("a request has its credentials, and a refusal asks for them", "[daemon]") {
+  std::string input =
+      "GET / HTTP/1.1\r\nAUTHORIZATION:  Basic YTpC \r\n\r\nGET / HTTP/1.1\r\nA: b\r\n\r\n";
+  CHECK((*TakeRequest(input))->authorization == "Basic YTpC");
+  CHECK((*TakeRequest(input))->authorization.empty());
+  const std::string text = ToText({.method = "GET", .path = "/"}, {.status = 401, .body = "no\n"});
+  CHECK_THAT(text, Catch::Contains("\r\nWWW-Authenticate: Basic realm="));
+  CHECK(ParseResponse(text)->status == 401);
+  CHECK(ParseResponse(text)->body == "no\n");
+  for (const char* none : {"", "HTTP/1.\r\n\r\n", "HTTP/1.1 x\r\n\r\n", "-ERR\r\n\r\n"}) {
+    CHECK_FALSE(ParseResponse(none));
+  }
+}
+
 TEST_CASE("the response to HEAD has no body", "[daemon]") {
   const HttpResponse response{.status = 200, .body = "ok\n"};
   CHECK(ToText({.method = "GET", .path = "/"}, response) ==

@@ -272,6 +272,7 @@ absl::Status ValidateFile(const Flags& flags) {
     if (topology.ok()) {
       out["stores"] = stores;
       out["regions"] = regions;
+      if (topology->tls) out["tls_mode"] = TlsModeName(topology->tls->mode);
     }
     out["problem_count"] = problems.count;
     out["problems"] = ProblemsJson(problems);

@@ -1,0 +1,49 @@
+// Reloads a daemon's certificates, and decides which lines the log gets about them: one for each
+// change, one for each new failure, and one a day while a certificate is near its end.
+//
+// Thread-safety: Look() has none. is_failing() is safe.
+#pragma once
+
+#include "engine/base/clock.h"
+#include "security/tls/certificates.h"
+
+#include <absl/time/time.h>
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace nokv::daemon {
+
+// The log and `nokv status` warn for this time before a certificate expires.
+inline constexpr absl::Duration kExpiryWarningTime = absl::Hours(14 * 24);
+
+class CertificateWatch {
+ public:
+  struct Line {
+    bool is_warning = false;
+    std::string text = {};
+  };
+
+  CertificateWatch(tls::Certificates& certificates, Clock& clock)
+      : certificates_(certificates), clock_(clock) {}
+
+  // Call this every second.
+  std::vector<Line> Look();
+
+  // True while the files can't be used.
+  bool is_failing() const { return is_failing_; }
+
+ private:
+  void WarnOfExpiry(std::vector<Line>& lines);
+
+  tls::Certificates& certificates_;
+  Clock& clock_;
+  std::string failure_;  // Empty unless the last reload has failed.
+  std::optional<uint64_t> warned_nanos_;
+  std::atomic<bool> is_failing_ = false;
+};
+
+}  // namespace nokv::daemon
