@@ -15,13 +15,13 @@ nokv_test(gateway_keys_test
 if(TARGET nokv::engine)
   nokv_library(gateway_backend
     SOURCES dropped_collections.cc embedded.cc key_stamps.cc object_rows.cc pending_changes.cc
-      pending_records.cc row_cache.cc embedded_snapshot.cc
-    DEPS nokv::engine nokv::gateway_keys
+      pending_records.cc row_cache.cc embedded_snapshot.cc embedded_user_store.cc
+    DEPS nokv::engine nokv::gateway_keys nokv::users
     PRIVATE_DEPS PkgConfig::XXHASH)
   target_compile_definitions(nokv_gateway_backend PRIVATE XXH_INLINE_ALL)
 
   nokv_test(gateway_backend_test
     SOURCES collection_test.cc embedded_expiry_test.cc embedded_test.cc keyspace_test.cc
-      row_cache_test.cc
+      embedded_user_store_test.cc row_cache_test.cc
     DEPS nokv::gateway_backend nokv::vfs)
 endif()

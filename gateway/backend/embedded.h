@@ -5,7 +5,8 @@
 // run again one by one, each with its own write. Only commands that fail again reply with an error.
 // On a full disk only removals succeed: of keys, of whole databases, and of expired keys.
 //
-// Thread-safety: as Backend. Nothing else may use keys of the database that begin with byte FF.
+// Thread-safety: as Backend. Nothing else may use keys of the database that begin with byte FF,
+// except an embedded_user_store.h.
 #pragma once
 
 #include "engine/base/clock.h"

@@ -10,8 +10,8 @@ constexpr char kWithoutCollections = 1;
 }  // namespace
 
 std::string EncodeFormat(const FormatRecord& format) {
-  if (format.next_collection == 1) return {kWithoutCollections};
-  const int version = format.has_pieces ? kFormatWithPieces : kFormatWithJournals;
+  if (format == FormatRecord()) return {kWithoutCollections};
+  const int version = format.has_pieces_or_users ? kFormatWithPieces : kFormatWithJournals;
   std::string record(1, static_cast<char>(version));
   PutFixed<uint64_t>(record, format.next_collection);
   return record;
@@ -21,9 +21,12 @@ absl::StatusOr<FormatRecord> DecodeFormat(std::string_view record) {
   Decoder decoder(record);
   uint8_t version = 0;
   uint64_t next_collection = 1;
-  const bool is_complete =
-      decoder.Fixed(&version) &&
-      (version <= kWithoutCollections || (decoder.Fixed(&next_collection) && next_collection > 1));
+  bool is_complete = decoder.Fixed(&version);
+  if (version > kWithoutCollections) {
+    // Only users raise the version of a database that has never had a collection.
+    const uint64_t next_collection_min = version == kFormatWithPieces ? 1 : 2;
+    is_complete = decoder.Fixed(&next_collection) && next_collection >= next_collection_min;
+  }
   if (version > kNewestFormat) {
     return UnimplementedError("the Redis data has format {}, but this program supports only {}",
                               version, kNewestFormat);
@@ -33,7 +36,7 @@ absl::StatusOr<FormatRecord> DecodeFormat(std::string_view record) {
                          record.size(), version);
   }
   return FormatRecord{.next_collection = next_collection,
-                      .has_pieces = version == kFormatWithPieces};
+                      .has_pieces_or_users = version == kFormatWithPieces};
 }
 
 }  // namespace nokv::backend

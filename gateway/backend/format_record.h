@@ -8,9 +8,9 @@
 //
 // Version 2 allows large collections (collection.h), version 3 also journals of sorted sets
 // (gateway/types/rank_journal.h), and version 4 also objects with pieces (string_pieces.h,
-// gateway/types/long_records.h). The version becomes 3 with the first change of a large collection,
-// and 4 with the first object that has pieces. So older programs refuse the database instead of
-// misreading it.
+// gateway/types/long_records.h) and users (embedded_user_store.h). The version becomes 3 with the
+// first change of a large collection, and 4 with the first user or object that has pieces. So older
+// programs refuse the database instead of misreading it.
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -32,8 +32,8 @@ inline constexpr std::string_view kUpgradeAdvice =
     "upgrade all gateways of the cluster to lift this limit";
 
 struct FormatRecord {
-  uint64_t next_collection = 1;  // The ID of the next new collection; 1 if there has been none.
-  bool has_pieces = false;       // An object with pieces has been stored.
+  uint64_t next_collection = 1;      // The ID of the next new collection; 1 if there has been none.
+  bool has_pieces_or_users = false;  // Stays true when they are gone.
 
   friend bool operator==(const FormatRecord&, const FormatRecord&) = default;
 };

@@ -9,6 +9,8 @@
 //   due      = FF 'd' expiry_ms:u64 object key       -> gateway/cluster/expired_keys.h
 //   counts   = FF 'c' database                      -> keys:u64 expiring:u64, little-endian
 //   format   = FF 'f'                               -> format_record.h
+//   checking = FF 'u'                               -> security/users/user_store.h
+//   user     = FF 'u' name                          -> security/users/user.h
 //   rest     = slot:u16 hash:40 escaped
 //   escaped  = the key with 00 as 00 FF, then 00 01
 //   collection = database slot:u16 80 part:u32 id:u64
@@ -29,7 +31,8 @@
 // one seek. The keys don't contain the name of the object, which can therefore change.
 //
 // Only an embedded database has records of expiries, dropped collections, counts and the format.
-// Only a cluster has records of owners, of gateways and of due keys.
+// Only a cluster has records of owners, of gateways and of due keys. A cluster keeps its users in
+// PD, so only embedded databases and backups have them as rows.
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -52,6 +55,7 @@ inline constexpr char kOwnerSpace = 'o';
 inline constexpr char kFormatSpace = 'f';
 inline constexpr char kGatewaySpace = 'm';
 inline constexpr char kDueSpace = 'd';
+inline constexpr char kUserSpace = 'u';
 
 inline constexpr int kSlots = 16384;
 

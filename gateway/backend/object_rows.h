@@ -29,6 +29,9 @@ class ObjectRows {
   // For a collection whose records are stored, but which no object owns. A gateway removes them.
   absl::Status AddDropped(const Collection& collection, EngineRowSink sink);
 
+  // For a database with rows of users, which the caller stores.
+  void NoteUsers() { format_.has_pieces_or_users = true; }
+
   // Passes on the counts and the format record. Call this after the last object.
   absl::Status Finish(EngineRowSink sink) const;
 

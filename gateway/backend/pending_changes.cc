@@ -15,6 +15,16 @@ namespace {
 constexpr size_t kEntriesKeptMax = 8192;
 constexpr size_t kScratchBytesKept = 4 << 20;
 
+// Another thread adds users, and raises the stored format (embedded_user_store.h). Returns true if
+// `format` didn't know this yet.
+bool NoticeUsers(DB& db, FormatRecord& format) {
+  if (format.has_pieces_or_users) return false;
+  const char key[] = {kSystemByte, kUserSpace};
+  uint64_t expiry_ms = 0;
+  format.has_pieces_or_users = db.GetExpiry({}, {key, sizeof(key)}, &expiry_ms).value_or(true);
+  return format.has_pieces_or_users;
+}
+
 }  // namespace
 
 void PendingChanges::Begin(uint64_t now_ms, const AllCounts& counts, const AllCounts& stored) {
@@ -216,7 +226,11 @@ absl::StatusOr<KeyStamp> PendingChanges::Stamp(int database, std::string_view ke
 void PendingChanges::NoteWritten() {
   if (!omits_records_) caches_.NoteWritten();
   if (stores_format_) is_format_old_ = false;
-  format_.has_pieces |= stores_pieces_;
+  format_.has_pieces_or_users |= stores_pieces_;
+  if (stores_format_ && NoticeUsers(db_, format_)) {
+    // The first user has come during the write, which may have lowered the format again.
+    is_format_old_ = !db_.Set(FormatKey(), EncodeFormat(format_), {Durability::kPower}).ok();
+  }
   if (stamps_.empty()) return;
   for (size_t i = 0; i < index_.size(); ++i) {
     if (entries_[i].stamp != 0) stamps_.Set(entries_[i].key, entries_[i].stamp);
@@ -424,9 +438,11 @@ void PendingChanges::AddCollections(WriteBatch* batch, BatchKind kind) {
   records_.Build(owned, batch);
   const bool changes_records = kind == BatchKind::kNormal && records_.changes() > 0;
   FormatRecord format = format_;
-  format.has_pieces |= stores_pieces_;
+  format.has_pieces_or_users |= stores_pieces_;
   stores_format_ = has_new_collections_ || format != format_ || (is_format_old_ && changes_records);
-  if (stores_format_) batch->Set(FormatKey(), EncodeFormat(format));
+  if (!stores_format_) return;
+  format.has_pieces_or_users |= NoticeUsers(db_, format_);
+  batch->Set(FormatKey(), EncodeFormat(format));
 }
 
 void PendingChanges::AddEntry(const Entry& entry, WriteBatch* batch) {
