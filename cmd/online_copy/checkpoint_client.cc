@@ -11,7 +11,7 @@ absl::StatusOr<HeldCheckpoint> HeldCheckpoint::Request(vfs::FileDescriptor socke
                                                        const std::string& directory,
                                                        KeepWaiting keep_waiting) {
   HeldCheckpoint held(std::move(socket));
-  ASSIGN_OR_RETURN(const std::string name, held.Ask(kCheckpointRequest, keep_waiting));
+  ASSIGN_OR_RETURN(const std::string name, Ask(held.socket_, kCheckpointRequest, keep_waiting));
   if (name.empty() || name.find_first_not_of("0123456789abcdef") != std::string::npos) {
     return UnimplementedError("the gateway's checkpoint has an unknown kind of name");
   }
@@ -25,20 +25,7 @@ bool HeldCheckpoint::is_lost() const {
 }
 
 absl::Status HeldCheckpoint::NoteBackup(KeepWaiting keep_waiting) {
-  return Ask(kBackedUpRequest, keep_waiting).status();
-}
-
-absl::StatusOr<std::string> HeldCheckpoint::Ask(std::string_view request,
-                                                KeepWaiting keep_waiting) {
-  SendLine(socket_, request);  // If this fails, the gateway may have sent the reason.
-  std::string input;
-  while (!input.ends_with('\n')) {
-    pollfd watched{socket_.get(), POLLIN, 0};
-    if (::poll(&watched, 1, kWaitMs) <= 0) RETURN_IF_ERROR(keep_waiting());
-    if (!Receive(socket_, &input)) return UnavailableError("the gateway has stopped");
-  }
-  input.pop_back();
-  return DecodeReply(input);
+  return Ask(socket_, kBackedUpRequest, keep_waiting).status();
 }
 
 }  // namespace nokv::online_copy

@@ -5,6 +5,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include "cmd/online_copy/checkpoint_socket.h"
 #include "engine/base/status.h"
 #include "engine/vfs/posix_io.h"
 
@@ -20,7 +21,7 @@ class HeldCheckpoint {
  public:
   // Called after each kWaitMs without a reply. An error ends the wait.
   using KeepWaiting = absl::FunctionRef<absl::Status()>;
-  static constexpr int kWaitMs = 100;
+  static constexpr int kWaitMs = kReplyWaitMs;
 
   // `socket` is from ConnectTo(directory). Unavailable if the gateway stops or is too busy. Other
   // errors are those of its DB::Checkpoint().
@@ -38,8 +39,6 @@ class HeldCheckpoint {
 
  private:
   explicit HeldCheckpoint(vfs::FileDescriptor socket) : socket_(std::move(socket)) {}
-
-  absl::StatusOr<std::string> Ask(std::string_view request, KeepWaiting keep_waiting);
 
   vfs::FileDescriptor socket_;
   std::string path_;

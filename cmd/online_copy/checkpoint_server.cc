@@ -29,17 +29,19 @@ absl::Status RemoveCheckpoint(vfs::FileSystem& files, const std::string& path) {
 
 }  // namespace
 
-CheckpointServer::CheckpointServer(DB& db, std::string directory, Clock& clock, Warn warn)
+CheckpointServer::CheckpointServer(DB& db, std::string directory, Clock& clock, Warn warn,
+                                   GatewayUsers users)
     : db_(db),
       directory_(std::move(directory)),
       checkpoints_(vfs::JoinPath(directory_, kCheckpointsName)),
       clock_(clock),
       warn_(std::move(warn)),
+      users_(users),
       last_backup_ms_(ReadLastBackup(vfs::PosixFileSystem(), directory_)) {
   RemoveUnused();
   if (const absl::Status listening = Listen(); !listening.ok()) {
     warn_(fmt::format(
-        "`nokv backup` and `nokv checkpoint` work only while this gateway is stopped: {}",
+        "`nokv backup`, `checkpoint` and `user` work only while this gateway is stopped: {}",
         StdView(listening.message())));
     return;
   }
@@ -104,6 +106,7 @@ bool CheckpointServer::Serve(Connection& connection) {
 
 absl::StatusOr<std::string> CheckpointServer::Answer(std::string_view request,
                                                      Connection& connection) {
+  if (request.starts_with(kUsersRequest)) return connection.user_requests.Answer(users_, request);
   const bool has_checkpoint = !connection.checkpoint.empty();
   if (request == kCheckpointRequest && !has_checkpoint) return MakeCheckpoint(connection);
   if (request != kBackedUpRequest || !has_checkpoint) {

@@ -1,9 +1,10 @@
 // Makes checkpoints of an open database for other processes (checkpoint_socket.h), on a thread of
-// its own.
+// its own. It also lets them read and change the users (users_socket.h).
 //
 // Thread-safety: safe.
 #pragma once
 
+#include "cmd/online_copy/users_socket.h"
 #include "engine/base/clock.h"
 #include "engine/db.h"
 #include "engine/vfs/posix_io.h"
@@ -27,8 +28,8 @@ class CheckpointServer {
   using Warn = std::function<void(const std::string& text)>;
 
   // Removes the checkpoints that a killed process has left. If it can't listen, it only warns. `db`
-  // must have `directory` open, and must outlive the server.
-  CheckpointServer(DB& db, std::string directory, Clock& clock, Warn warn);
+  // must have `directory` open. It and the objects of `users` must outlive the server.
+  CheckpointServer(DB& db, std::string directory, Clock& clock, Warn warn, GatewayUsers users = {});
 
   // Removes the socket and all checkpoints.
   ~CheckpointServer();
@@ -45,6 +46,7 @@ class CheckpointServer {
     std::string input = {};
     std::string checkpoint = {};  // Its name, or empty if there is none.
     uint64_t checkpoint_ms = 0;
+    UserRequests user_requests = {};
   };
 
   absl::Status Listen();
@@ -62,6 +64,7 @@ class CheckpointServer {
   const std::string checkpoints_;
   Clock& clock_;
   const Warn warn_;
+  const GatewayUsers users_;
   std::atomic<uint64_t> last_backup_ms_;
   vfs::FileDescriptor listener_;
   vfs::FileDescriptor stop_;           // An eventfd.

@@ -4,6 +4,7 @@
 #include "cmd/online_copy/checkpoint_socket.h"
 #include "engine/vfs/file_system.h"
 #include "engine/vfs/scratch_directory.h"
+#include "gateway/backend/embedded_user_store.h"
 #include "tests/support/require_ok.h"
 
 #include <catch2/catch.hpp>
@@ -35,7 +36,9 @@ struct ServedDatabase {
 
   void Start() {
     server.reset();
-    server.emplace(*db, directory, clock, [this](const std::string& text) { warnings += text; });
+    server.emplace(
+        *db, directory, clock, [this](const std::string& text) { warnings += text; },
+        GatewayUsers{.store = store.get()});
   }
 
   absl::StatusOr<HeldCheckpoint> Request() const {
@@ -49,6 +52,9 @@ struct ServedDatabase {
   vfs::ScratchDirectory scratch;
   const std::string directory;
   const std::unique_ptr<DB> db;
+  users::Directory published;
+  const std::unique_ptr<users::UserStore> store =
+      backend::OpenEmbeddedUserStore(*db, published).value();
   ManualClock clock;
   std::string warnings;
   std::optional<CheckpointServer> server;
@@ -80,6 +86,39 @@ TEST_CASE("a checkpoint has the earlier writes, and lasts as long as its connect
   CHECK_FALSE(served.files.Exists(served.PathOf(kCheckpointsName)));
   CHECK_FALSE(served.files.Exists(served.PathOf(kSocketName)));
   CHECK(served.warnings.empty());
+}
+
+TEST_CASE("users that need many lines pass through the socket in both directions") {
+  ServedDatabase served;
+  served.Start();
+  const auto remote = NewGatewayUserStore(ConnectTo(served.directory).value());
+  CHECK(remote->Read().value()->accounts().empty());
+  users::Change change{.is_checking = true};
+  for (int i = 0; i < 2000; ++i) {
+    change.users.push_back({.name = fmt::format("user{}", i), .is_administrator = i == 0});
+  }
+  REQUIRE_OK(remote->Write(change, 0));
+  CHECK(absl::IsAborted(remote->Write({.removed_names = {"user1"}}, 0)));
+  CHECK(absl::IsFailedPrecondition(remote->Write({.removed_names = {"user0"}}, 1)));
+  REQUIRE_OK(remote->Write({.removed_names = {"user1"}}, 1));
+  CHECK(served.published.Current()->accounts().size() == 1999);
+  const std::shared_ptr<const users::UserSet> read = remote->Read().value();
+  CHECK(read->version() == 2);
+  CHECK(read->is_checking());
+  CHECK(read->accounts().size() == 1999);
+}
+
+TEST_CASE("malformed requests for users get an error, and change nothing") {
+  ServedDatabase served;
+  served.Start();
+  const vfs::FileDescriptor socket = ConnectTo(served.directory).value();
+  for (const char* const request : {"users-put 0", "users-put zz", "users-change x", "users!"}) {
+    CHECK_FALSE(Ask(socket, request, WaitOn).ok());
+  }
+  CHECK(Ask(socket, "users-get", WaitOn).value().empty());
+  REQUIRE_OK(Ask(socket, "users-put 016100", WaitOn).status());
+  CHECK(absl::IsDataLoss(Ask(socket, "users-change 0", WaitOn).status()));
+  CHECK(served.published.Current()->version() == 0);
 }
 
 TEST_CASE("the number of checkpoints is bounded") {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -82,6 +83,19 @@ bool Receive(const vfs::FileDescriptor& socket, std::string* input) {
   if (size <= 0) return size < 0 && (errno == EAGAIN || errno == EINTR);
   input->append(bytes, static_cast<size_t>(size));
   return input->size() <= kLineBytesMax;
+}
+
+absl::StatusOr<std::string> Ask(const vfs::FileDescriptor& socket, std::string_view request,
+                                absl::FunctionRef<absl::Status()> keep_waiting) {
+  SendLine(socket, request);  // If this fails, the gateway may have sent the reason.
+  std::string input;
+  while (!input.ends_with('\n')) {
+    pollfd watched{socket.get(), POLLIN, 0};
+    if (::poll(&watched, 1, kReplyWaitMs) <= 0) RETURN_IF_ERROR(keep_waiting());
+    if (!Receive(socket, &input)) return UnavailableError("the gateway has stopped");
+  }
+  input.pop_back();
+  return DecodeReply(input);
 }
 
 std::string EncodeReply(const absl::StatusOr<std::string>& reply) {

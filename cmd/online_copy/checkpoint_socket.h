@@ -7,13 +7,16 @@
 //   "backed-up"  -> "0 "             A backup of this checkpoint is complete.
 //   any request  -> code " " text    A failure, with the number of an absl::StatusCode.
 //
-// No request has a path, so the gateway writes only in its own directory.
+// users_socket.h has more requests. No request has a path, so the gateway writes only in its own
+// directory.
 //
 // Thread-safety: safe; the functions have no state.
 #pragma once
 
 #include "engine/base/status.h"
 #include "engine/vfs/posix_io.h"
+
+#include <absl/functional/function_ref.h>
 
 #include <cstddef>
 #include <string>
@@ -41,6 +44,12 @@ bool SendLine(const vfs::FileDescriptor& socket, std::string_view line);
 
 // Appends what has arrived. Returns false if the connection has ended, or `input` is too long.
 bool Receive(const vfs::FileDescriptor& socket, std::string* input);
+
+// Sends a request and waits for its reply. Calls `keep_waiting` after each kReplyWaitMs, and stops
+// with its error.
+inline constexpr int kReplyWaitMs = 100;
+absl::StatusOr<std::string> Ask(const vfs::FileDescriptor& socket, std::string_view request,
+                                absl::FunctionRef<absl::Status()> keep_waiting);
 
 std::string EncodeReply(const absl::StatusOr<std::string>& reply);
 absl::StatusOr<std::string> DecodeReply(std::string_view line);
