@@ -1,5 +1,6 @@
 #include "cmd/daemon/logging.h"
 #include "cmd/daemon/process_setup.h"
+#include "cmd/daemon/security.h"
 #include "cmd/daemon/signals.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
@@ -18,6 +19,7 @@
 #include <memory>
 #include <optional>
 #include <unistd.h>
+#include <utility>
 
 namespace nokv::cli {
 namespace {
@@ -49,6 +51,7 @@ absl::Status RunDriver(placement::Words words) {
   daemon::SetUpDaemon();
   RETURN_IF_ERROR(daemon::SetUpLogging(words.log_level));
   net::SendLogTo([](std::string_view line) { spdlog::debug("grpc: {}", line); });
+  net::SendWarningsTo([](std::string_view line) { spdlog::warn("{}", line); });
   std::optional<config::Topology> topology;
   if (!words.config.empty()) {
     ASSIGN_OR_RETURN(topology, config::LoadFile(vfs::PosixFileSystem(), words.config));
@@ -57,7 +60,10 @@ absl::Status RunDriver(placement::Words words) {
                    placement::Interpret(words, topology ? &*topology : nullptr));
   daemon::SetUpSignals([] { must_end = true; });
 
-  absl::StatusOr<std::unique_ptr<placement::Process>> process = placement::Process::Open(settings);
+  ASSIGN_OR_RETURN(std::unique_ptr<daemon::Security> security,
+                   daemon::Security::Start(settings.tls, /*is_node=*/true));
+  absl::StatusOr<std::unique_ptr<placement::Process>> process =
+      placement::Process::Open(settings, std::move(security));
   if (!process.ok()) {
     return WithDaemonHint(process.status(), "each PD needs its own --workdir",
                           fmt::format("make a copy of {}, then restore the data from a checkpoint",
@@ -147,6 +153,7 @@ void AddFlags(CLI::App& command, placement::Words& words) {
       .add_option("--merge-after", words.merge_after,
                   "Merge small regions only this long after a split, from 1s to 720h; off: never")
       ->type_name("TIME");
+  daemon::AddDaemonTlsFlags(command, words.tls);
   command
       .add_option("--log-level", words.log_level,
                   "Log level: trace, debug, info, warning, error or off")

@@ -1,7 +1,8 @@
 # PD as a process, which `nokv pd` runs.
 nokv_library(placement
   SOURCES health_text.cc member_health.cc metrics.cc process.cc relay.cc settings.cc store_addresses.cc
-  DEPS nokv::client_grpc nokv::config nokv::daemon nokv::pd_rpc nokv::vfs nlohmann_json::nlohmann_json
+  DEPS nokv::client_grpc nokv::command_access nokv::config nokv::daemon nokv::pd_rpc nokv::sign_in
+       nokv::tls nokv::vfs nlohmann_json::nlohmann_json
   PRIVATE_DEPS spdlog::spdlog)
 
 nokv_test(placement_test SOURCES settings_test.cc DEPS nokv::placement)

@@ -294,6 +294,7 @@ Families Metrics::Collect() const {
     out.push_back(daemon::Gauge({"nokv_pd_disk_available_bytes", "Free space of PD's own disk"},
                                 Number(*free)));
   }
+  for (auto& family : sources_.security.Metrics()) out.push_back(std::move(family));
   out.push_back(daemon::BuildInfo());
   for (auto& family : daemon::ProcessMetrics()) out.push_back(std::move(family));
   return out;

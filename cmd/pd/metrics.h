@@ -4,6 +4,7 @@
 // Thread-safety: safe, because all sources may be read from any thread.
 #pragma once
 
+#include "cmd/daemon/security.h"
 #include "pd/group/member.h"
 
 #include <prometheus/collectable.h>
@@ -16,9 +17,10 @@
 
 namespace nokv::placement {
 
-// `member` and `clock_steps_back` must outlive the Metrics.
+// `member`, `security` and `clock_steps_back` must outlive the Metrics.
 struct Sources {
   pd::Member& member;
+  const daemon::Security& security;
   const std::atomic<uint64_t>& clock_steps_back;
   std::function<absl::StatusOr<uint64_t>()> free_bytes;  // Free space of PD's disk. May block.
 };
@@ -29,7 +31,7 @@ class Metrics final : public prometheus::Collectable {
 
   std::vector<prometheus::MetricFamily> Collect() const override;
 
-  // Returns the JSON for /debug/vars.
+  // Returns the JSON for /debug/vars. It has no keys.
   std::string ToJson() const;
 
  private:

@@ -3,6 +3,7 @@
 #include "cmd/daemon/admin_server.h"
 #include "cmd/daemon/metrics.h"
 #include "cmd/daemon/problems.h"
+#include "cmd/daemon/security.h"
 #include "cmd/pd/health_text.h"
 #include "cmd/pd/member_health.h"
 #include "cmd/pd/metrics.h"
@@ -69,47 +70,73 @@ pd::PlacementOptions PlacementOptionsOf(const Settings& settings) {
           .highest_store_id = settings.highest_store_id};
 }
 
+meta::v1::ProcessSecurity Describe(const daemon::Security& security) {
+  meta::v1::ProcessSecurity report;
+  report.set_listens_beyond_loopback(security.listens_beyond_loopback());
+  if (const std::shared_ptr<tls::Certificates>& certificates = security.guard().certificates) {
+    report.set_tls_mode(static_cast<meta::v1::TlsMode>(certificates->settings().mode));
+    report.set_certificate_expiry_ms(certificates->Current()->certificate_expiry_ms);
+  }
+  return report;
+}
+
 class PdProcess final : public Process {
  public:
-  explicit PdProcess(const Settings& settings)
+  PdProcess(const Settings& settings, std::unique_ptr<daemon::Security> security)
       : settings_(settings),
+        security_(std::move(security)),
         random_(EntropySeed()),
         database_executor_(NewThreadPool(kDatabaseThreads)),
         executor_(NewThreadPool(kServiceThreads)) {}
 
   absl::Status Open() {
-    ASSIGN_OR_RETURN(member_, pd::Member::Open({.placement = PlacementOptionsOf(settings_),
-                                                .first_regions = settings_.regions,
-                                                .address = settings_.address,
-                                                .join = settings_.join},
-                                               {.files = vfs::PosixFileSystem(),
-                                                .clock = clock_,
-                                                .random = random_,
-                                                .executor = *executor_,
-                                                .database_executor = *database_executor_,
-                                                .log_executor = *log_executor_,
-                                                .network = network_}));
+    ASSIGN_OR_RETURN(member_,
+                     pd::Member::Open({.placement = PlacementOptionsOf(settings_),
+                                       .first_regions = settings_.regions,
+                                       .address = settings_.address,
+                                       .join = settings_.join},
+                                      {.files = vfs::PosixFileSystem(),
+                                       .clock = clock_,
+                                       .random = random_,
+                                       .executor = *executor_,
+                                       .database_executor = *database_executor_,
+                                       .log_executor = *log_executor_,
+                                       .network = network_,
+                                       .directory = &security_->guard().directory,
+                                       .security = [this] { return Describe(*security_); }}));
     return absl::OkStatus();
   }
 
   absl::Status Start() override {
-    relay_.emplace(std::make_shared<StoreAddresses>(*member_, clock_), *executor_, poller_);
+    const users::Guard& guard = security_->guard();
+    security_->NoteListening(settings_.listen_address);
+    relay_.emplace(std::make_shared<StoreAddresses>(*member_, clock_), *member_, guard, *executor_,
+                   poller_);
     ASSIGN_OR_RETURN(server_,
-                     pd::Server::Start({.address = settings_.listen_address, .hosted = &*relay_},
-                                       *member_, poller_));
+                     pd::Server::Start(
+                         {.address = settings_.listen_address, .hosted = &*relay_, .guard = &guard},
+                         *member_, poller_));
     server_->SetServing(member_->CheckServes().ok());
     ticker_.emplace(*member_);
-    metrics_.emplace(
-        Sources{.member = *member_, .clock_steps_back = clock_steps_back_, .free_bytes = [this] {
-                  return vfs::PosixFileSystem().FreeBytes(settings_.workdir);
-                }});
+    metrics_.emplace(Sources{
+        .member = *member_,
+        .security = *security_,
+        .clock_steps_back = clock_steps_back_,
+        .free_bytes = [this] { return vfs::PosixFileSystem().FreeBytes(settings_.workdir); }});
     if (!settings_.metrics_address) return absl::OkStatus();
+    const config::Address& http = *settings_.metrics_address;
+    const bool is_ipv6 = http.host.find(':') != std::string::npos;
+    security_->NoteListening(
+        fmt::format("{}:{}", is_ipv6 ? "[" + http.host + "]" : http.host, http.port));
+    const auto variables = [this] { return metrics_->ToJson(); };
     ASSIGN_OR_RETURN(admin_, daemon::AdminServer::Start(
-                                 settings_.metrics_address->host, settings_.metrics_address->port,
+                                 http.host, http.port,
                                  {.metrics = [this] { return daemon::ToPrometheusText(*metrics_); },
-                                  .variables = [this] { return metrics_->ToJson(); },
+                                  .variables = variables,
                                   .readiness = [this] { return CheckReady(); },
-                                  .details = [this] { return problems_.ToText(); }}));
+                                  .details = [this] { return problems_.ToText(); },
+                                  .variables_without_keys = variables},
+                                 &guard));
     return absl::OkStatus();
   }
 
@@ -123,6 +150,7 @@ class PdProcess final : public Process {
     server_->SetServing(false);
     if (health.ok()) Leave();
     relay_->Stop();
+    security_->guard().sign_in.Stop();  // The server waits for calls that wait for a hash.
     server_->Drain(kDrainTime);
     if (!absl::IsNotFound(health)) return health;
     spdlog::warn("{}", StdView(health.message()));  // An error would make systemd start it again.
@@ -288,6 +316,7 @@ class PdProcess final : public Process {
   }
 
   const Settings settings_;
+  const std::unique_ptr<daemon::Security> security_;
   Clock& clock_ = SystemClock();
   Random random_;
   pd::ClockWatch watch_;
@@ -309,7 +338,8 @@ class PdProcess final : public Process {
   const std::unique_ptr<Executor> executor_;
   const std::unique_ptr<Executor> log_executor_ = NewThreadPool(1);
   const std::shared_ptr<net::Poller> poller_ = net::Poller::OfServer();
-  pd::GrpcMemberNetwork network_{clock_, poller_};
+  pd::GrpcMemberNetwork network_{
+      clock_, poller_, {.certificates = security_->guard().certificates}};
   std::unique_ptr<pd::Member> member_;
   std::optional<pd::MemberTicker> ticker_;  // The server waits for calls that need its ticks.
   std::optional<Relay> relay_;
@@ -320,9 +350,10 @@ class PdProcess final : public Process {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Process>> Process::Open(const Settings& settings) {
+absl::StatusOr<std::unique_ptr<Process>> Process::Open(const Settings& settings,
+                                                       std::unique_ptr<daemon::Security> security) {
   RETURN_IF_ERROR(vfs::CreateDirectories(vfs::PosixFileSystem(), settings.workdir));
-  auto process = std::make_unique<PdProcess>(settings);
+  auto process = std::make_unique<PdProcess>(settings, std::move(security));
   RETURN_IF_ERROR(process->Open());
   return process;
 }

@@ -5,6 +5,7 @@
 // it.
 #pragma once
 
+#include "cmd/daemon/security.h"
 #include "cmd/pd/settings.h"
 #include "engine/base/status.h"
 
@@ -32,7 +33,8 @@ class Process {
  public:
   virtual ~Process() = default;
 
-  static absl::StatusOr<std::unique_ptr<Process>> Open(const Settings& settings);
+  static absl::StatusOr<std::unique_ptr<Process>> Open(const Settings& settings,
+                                                       std::unique_ptr<daemon::Security> security);
 
   // Starts to serve.
   virtual absl::Status Start() = 0;

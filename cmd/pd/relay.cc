@@ -4,9 +4,13 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
 #include "engine/base/random.h"
+#include "pd/rpc/server.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
+#include "proto/net/refusals.h"
 #include "proto/net/unary_call.h"
 #include "proto/relay.grpc.pb.h"
+#include "raftstore/access/command_access.h"
+#include "security/sign_in/guard.h"
 
 #include <algorithm>
 #include <atomic>
@@ -25,10 +29,16 @@ relay::v1::RelayResponse NotSentBecause(std::string_view why) {
   return response;
 }
 
-absl::StatusOr<relay::v1::RelayResponse> ResponseOf(absl::StatusOr<kv::v1::CommandResult> result) {
+absl::StatusOr<relay::v1::RelayResponse> ResponseOf(const users::Caller& caller,
+                                                    absl::StatusOr<kv::v1::CommandResult> result) {
+  // The client must not take a refusal of PD for one of its own credentials.
+  if (net::IsRefusal(result.status())) {
+    return UnavailableError("the store refuses PD: {}", StdView(result.status().message()));
+  }
   if (client::WasNotSent(result.status()))
     return NotSentBecause(StdView(result.status().message()));
   RETURN_IF_ERROR(result.status());
+  access::HideFrom(caller, *result);
   relay::v1::RelayResponse response;
   *response.mutable_result() = *std::move(result);
   return response;
@@ -42,7 +52,24 @@ struct Relay::Core {
   // A failed call has an unknown outcome, so Handle() refuses calls instead.
   static absl::Status CheckRoom() { return absl::OkStatus(); }
 
+  static absl::StatusOr<relay::v1::RelayResponse> Refusal(const absl::Status& status) {
+    if (net::IsRefusal(status)) return status;
+    return NotSentBecause(StdView(status.message()));
+  }
+
   void Handle(const std::shared_ptr<Call>& call) {
+    if (const absl::Status status = pd::Readmit(*member, call->pass()); !status.ok()) {
+      return call->Answer(Refusal(status));
+    }
+    const kv::v1::Command& command = call->request().command();
+    if (const absl::Status status = access::CheckCommand(call->pass().caller(), command);
+        !status.ok()) {
+      call->pass().NoteRefusal(status);
+      relay::v1::RelayResponse denial;
+      *denial.mutable_result() = access::DeniedResult(status);
+      denial.mutable_result()->set_id(command.id());
+      return call->Answer(denial);
+    }
     if (calls_under_way > kRelayedCallsMax) return call->Answer(NotSentBecause("PD is busy"));
     stores->Check(call->request().address(), [call](const absl::Status& status) {
       if (!status.ok()) return call->Answer(NotSentBecause(StdView(status.message())));
@@ -59,11 +86,14 @@ struct Relay::Core {
     network->Call(request.address(), std::move(*request.mutable_command()),
                   absl::Milliseconds(std::min(request.timeout_ms(), kRelayedMillisMax)),
                   [call](absl::StatusOr<kv::v1::CommandResult> result) {
-                    call->Answer(ResponseOf(std::move(result)));
+                    call->Answer(ResponseOf(call->pass().caller(), std::move(result)));
                   });
   }
 
   std::shared_ptr<StoreAddresses> stores;
+  pd::Member* member = nullptr;
+  net::Gate gate;
+  net::SignInRoom sign_ins{kRelayedCallsMax / 4};
   relay::v1::Relay::AsyncService calls;
   std::shared_ptr<net::CompletionLoop> loop;
   grpc::ServerCompletionQueue* queue = nullptr;
@@ -72,13 +102,17 @@ struct Relay::Core {
   std::unique_ptr<client::KvNetwork> network ABSL_GUARDED_BY(mutex);
 };
 
-Relay::Relay(std::shared_ptr<StoreAddresses> stores, Executor& executor,
-             std::shared_ptr<net::Poller> poller)
+Relay::Relay(std::shared_ptr<StoreAddresses> stores, pd::Member& member, const users::Guard& guard,
+             Executor& executor, std::shared_ptr<net::Poller> poller)
     : core_(std::make_shared<Core>()) {
   core_->stores = std::move(stores);
+  core_->member = &member;
+  core_->gate = net::Gate(&guard);
   MutexLock lock(core_->mutex);
   core_->network = std::make_unique<client::GrpcKvNetwork>(
-      client::GrpcKvOptions{.seed = EntropySeed()}, executor, SystemClock(), std::move(poller));
+      client::GrpcKvOptions{.seed = EntropySeed(),
+                            .credentials = {.certificates = guard.certificates}},
+      executor, SystemClock(), std::move(poller));
 }
 
 Relay::~Relay() { Stop(); }
@@ -94,7 +128,8 @@ size_t Relay::message_bytes_max() const {
 void Relay::Start(std::shared_ptr<net::CompletionLoop> loop, grpc::ServerCompletionQueue* queue) {
   core_->loop = std::move(loop);
   core_->queue = queue;
-  Core::Call::AcceptNext(core_, {.accept = &relay::v1::Relay::AsyncService::RequestCall,
+  Core::Call::AcceptNext(core_, {.name = "nokv.relay.v1.Relay/Call",
+                                 .accept = &relay::v1::Relay::AsyncService::RequestCall,
                                  .handle = [](const std::shared_ptr<Core::Call>& call) {
                                    call->core()->Handle(call);
                                  }});

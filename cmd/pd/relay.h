@@ -1,5 +1,7 @@
 // Passes the commands of clients on to stores (proto/relay.proto).
 //
+// Stores see PD as a node, so the relay checks each command and hides parts of its result itself.
+//
 // Thread-safety: safe.
 #pragma once
 
@@ -10,16 +12,24 @@
 #include <memory>
 #include <string>
 
+namespace nokv::pd {
+class Member;
+}
+
+namespace nokv::users {
+struct Guard;
+}
+
 namespace nokv::placement {
 
 class StoreAddresses;
 
 class Relay final : public net::HostedService {
  public:
-  // Commands are sent only to `stores`. `executor` must outlive the relay. `poller` is that of the
-  // server.
-  Relay(std::shared_ptr<StoreAddresses> stores, Executor& executor,
-        std::shared_ptr<net::Poller> poller);
+  // Commands are sent only to `stores`. `member`, `guard` and `executor` must outlive the relay.
+  // `poller` is that of the server.
+  Relay(std::shared_ptr<StoreAddresses> stores, pd::Member& member, const users::Guard& guard,
+        Executor& executor, std::shared_ptr<net::Poller> poller);
   ~Relay() override;
 
   std::string name() const override;

@@ -144,9 +144,6 @@ absl::Status TakeMemberFrom(const config::Topology& topology, Words& words) {
 
 // Takes settings that are missing in the command line from the topology.
 absl::Status TakeFrom(const config::Topology& topology, Words& words, Settings& settings) {
-  if (topology.tls) {
-    return UnimplementedError("{}: \"tls\" is not supported by PD yet", words.config);
-  }
   RETURN_IF_ERROR(TakeMemberFrom(topology, words));
   for (const config::Store& store : topology.stores) {
     settings.highest_store_id = std::max<uint64_t>(settings.highest_store_id, store.id);
@@ -191,6 +188,9 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   ASSIGN_OR_RETURN(settings.split_requests, SplitRequestsOf(words.split_requests));
   ASSIGN_OR_RETURN(settings.merge_after, MergeAfterOf(words.merge_after));
   ASSIGN_OR_RETURN(settings.cluster_id, ClusterIdOf(words.cluster_id));
+  std::optional<tls::Settings> of_topology;
+  if (topology != nullptr) of_topology = config::TlsSettingsOf(*topology);
+  ASSIGN_OR_RETURN(settings.tls, daemon::DaemonTlsSettings(words.tls, of_topology));
   return settings;
 }
 

@@ -5,6 +5,7 @@
 
 #include "cmd/config/address.h"
 #include "cmd/config/topology.h"
+#include "cmd/daemon/security.h"
 #include "engine/base/status.h"
 #include "region/region.h"
 
@@ -37,6 +38,7 @@ struct Words {
   std::string merge_after = "1h";
   std::string log_level = "info";
   std::string host_name = "localhost";  // Of this machine. It is no flag.
+  daemon::TlsFlags tls = {};
 };
 
 struct Settings {
@@ -56,6 +58,7 @@ struct Settings {
   absl::Duration merge_after = absl::InfiniteDuration();  // Infinite if regions never merge.
   std::vector<Region> regions = {};  // The regions of the topology. Without any, PD creates one.
   uint64_t highest_store_id = 0;     // Of the topology.
+  std::optional<tls::Settings> tls = {};
 };
 
 // Checks the flags. If one is wrong, returns InvalidArgument with its name. `topology` is null

@@ -150,9 +150,15 @@ TEST_CASE("what makes no sense names its flag", "[placement]") {
     REQUIRE(says({.workdir = "w", .join = wrong}, "--join"));
   }
   REQUIRE(says({.workdir = "w", .metrics_addr = ":"}, "--metrics-addr"));
+}
+
+TEST_CASE("PD takes TLS from the topology, and its flags count first", "[pd]") {
   config::Topology topology = MakeTopology();
-  topology.tls = config::Tls{};
-  REQUIRE(Interpret({}, &topology).status().code() == absl::StatusCode::kUnimplemented);
+  REQUIRE_FALSE(Interpret({}, &topology)->tls.has_value());
+  topology.tls = config::Tls{.ca_file = "ca", .cert_file = "cert", .key_file = "key"};
+  const absl::StatusOr<Settings> settings = Interpret({.tls = {.mode = "accept"}}, &topology);
+  REQUIRE(settings->tls->cert_file == "cert");
+  REQUIRE(settings->tls->mode == tls::Mode::kAccept);
 }
 
 }  // namespace

@@ -4,5 +4,6 @@ nokv_library(pd_client
   DEPS nokv::base nokv::proto nokv::users absl::time)
 
 nokv_test(pd_client_test
-  SOURCES driver_clock_test.cc member_choice_test.cc timestamp_sharing_test.cc
+  SOURCES driver_clock_test.cc member_choice_test.cc pd_user_store_test.cc
+          timestamp_sharing_test.cc
   DEPS nokv::pd_client)

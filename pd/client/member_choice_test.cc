@@ -101,6 +101,27 @@ TEST_CASE("a client with one address keeps it, whatever happens", "[pd][client]"
   CHECK(scene.questions == std::map<std::string, int>{{"a:1", 3}});
 }
 
+TEST_CASE("a refusal counts only if no member works", "[pd][client]") {
+  Scene scene(kThree);
+  scene.SetGroup(kThree, 3, 1);
+  const absl::Status refusal = absl::UnauthenticatedError("use TLS");
+  scene.programs["a:1"] = scene.programs["b:1"] = refusal;
+  scene.delays["c:1"] = absl::Milliseconds(300);
+  scene.RunFor(200);
+  CHECK(scene.choice.known().Refusal().ok());
+  scene.RunFor(200);
+  CHECK(scene.chosen() == "c:1");
+  CHECK(scene.choice.known().Refusal().ok());
+
+  scene.programs.erase("c:1");
+  scene.RunFor(2500);
+  CHECK(scene.choice.known().Refusal() == refusal);
+
+  scene.SetGroup(kThree, 1, 2);
+  scene.RunFor(1500);
+  CHECK(scene.chosen() == "a:1");
+}
+
 TEST_CASE("an idle client notices that one PD has become three", "[pd][client]") {
   Scene scene({"a:1"}, /*cluster_id=*/0);
   scene.programs["a:1"] = UnimplementedError("no such call");

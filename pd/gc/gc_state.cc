@@ -83,16 +83,36 @@ void GcState::Load(const GcLimits& limits, const std::vector<GcHold>& holds,
   }
 }
 
+size_t GcState::CountHolds(std::string_view prefix) const {
+  size_t count = 0;
+  for (auto at = holds_.lower_bound(std::string(prefix));
+       at != holds_.end() && at->first.starts_with(prefix); ++at) {
+    ++count;
+  }
+  return count;
+}
+
+absl::Status GcState::CheckRoomFor(const std::string& name) const {
+  const auto check = [&name](size_t count, size_t count_max, std::string_view whose) {
+    if (count < count_max) return absl::OkStatus();
+    return ResourceExhaustedError(
+        "GC hold '{}': there are already {} holds{}; release one, or wait until one expires", name,
+        count, whose);
+  };
+  const size_t of_users = CountHolds(kUserHoldPrefix);
+  if (!name.starts_with(kUserHoldPrefix)) return check(holds_.size() - of_users, kGcHoldsMax, "");
+  const size_t slash = std::min(name.find('/', kUserHoldPrefix.size()), name.size());
+  RETURN_IF_ERROR(
+      check(CountHolds(name.substr(0, slash + 1)), kHoldsOfOneUserMax, " of this user"));
+  return check(of_users, kUserHoldsMax, " of users");
+}
+
 absl::StatusOr<bool> GcState::Hold(const GcHold& hold, uint64_t monotonic_ms) {
   RETURN_IF_ERROR(CheckGcHold(hold));
   if (hold.start_ts == 0) return holds_.erase(hold.name) > 0;
   if (hold.start_ts < limits_.limit_ts) return false;
   const auto found = holds_.find(hold.name);
-  if (found == holds_.end() && holds_.size() >= kGcHoldsMax) {
-    return ResourceExhaustedError(
-        "GC hold '{}': there are already {} holds; release one, or wait until one expires",
-        hold.name, holds_.size());
-  }
+  if (found == holds_.end()) RETURN_IF_ERROR(CheckRoomFor(hold.name));
   const bool is_changed = found == holds_.end() || found->second.hold != hold;
   holds_[hold.name] = {.hold = hold, .expires_ms = monotonic_ms + hold.ttl_ms};
   return is_changed;

@@ -27,6 +27,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace nokv::pd {
@@ -35,6 +36,15 @@ inline constexpr size_t kGcHoldsMax = 1024;
 inline constexpr size_t kGcHoldNameBytesMax = 128;
 inline constexpr uint64_t kGcHoldTtlMsMin = 1000;
 inline constexpr uint64_t kGcHoldTtlMsMax = 24 * 3600 * 1000;
+
+// The holds of ordinary users are named "user/OWNER/NAME". They have limits of their own, and don't
+// count against kGcHoldsMax.
+inline constexpr std::string_view kUserHoldPrefix = "user/";
+inline constexpr size_t kUserHoldsMax = 4096;
+inline constexpr size_t kHoldsOfOneUserMax = 256;
+inline constexpr uint64_t kUserHoldTtlMsMax = 10 * 60 * 1000;
+inline constexpr uint64_t kUserHoldAgeMsMax = 24 * 3600 * 1000;
+
 inline constexpr uint64_t kGcLagMsMin = 1000;
 inline constexpr uint64_t kGcLagMsMax = uint64_t{30} * 24 * 3600 * 1000;
 
@@ -106,7 +116,7 @@ class GcState {
 
   // Adds, renews or replaces a hold. Releases it if start_ts is 0. Returns true if the change must
   // be saved. A hold below the limit comes too late and has no effect. Returns the errors of
-  // CheckGcHold(), and ResourceExhausted for more than kGcHoldsMax holds.
+  // CheckGcHold(), and ResourceExhausted for too many holds.
   absl::StatusOr<bool> Hold(const GcHold& hold, uint64_t monotonic_ms);
 
   // Returns nullopt if there is no such hold.
@@ -141,6 +151,8 @@ class GcState {
     uint64_t expires_ms = 0;  // By the monotonic clock.
   };
 
+  size_t CountHolds(std::string_view prefix) const;
+  absl::Status CheckRoomFor(const std::string& name) const;
   uint64_t WantedLimit(uint64_t pd_ms) const;
   const GcHold* OldestHold() const;
   void RaiseLimit(uint64_t pd_ms);

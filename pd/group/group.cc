@@ -44,8 +44,9 @@ Group::Group(const MemberOptions& options, const MemberEnvironment& env, PdStora
       replica_(std::move(replica)),
       writes_(env.log_executor) {}
 
-void Group::Tick() {
-  Drive([this](Replica& replica) {
+void Group::Tick(const meta::v1::ProcessSecurity& security) {
+  Drive([&](Replica& replica) {
+    replica.set_security(security);
     replica.RunPeriodicTasks();
     clock_.set_offset_ms(replica.clock_offset_ms());
   });

@@ -53,7 +53,8 @@ class Group {
   // Waits for the write that is under way, and begins no other.
   void Close() { writes_.Close(); }
 
-  void Tick();
+  // The other members learn `security`.
+  void Tick(const meta::v1::ProcessSecurity& security);
 
   // Calls `input` under the lock, and then does the work that results.
   void Drive(absl::FunctionRef<void(Replica&)> input);

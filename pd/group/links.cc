@@ -21,7 +21,9 @@ constexpr uint64_t kClockCountsMs = 60'000;
 
 constexpr size_t kLinksMax = 4 * kMembersMax;
 constexpr size_t kQueuedMessagesMax = 256;
-constexpr uint64_t kQueuedBytesMax = 2 << 20;  // One more message of 12 MiB still fits into a call.
+constexpr uint64_t kQueuedBytesMax = 2 << 20;
+// One more message may follow these bytes, if all of them fit into a call.
+constexpr uint64_t kParcelBytesMax = 15 << 20;
 
 bool IsCallDue(const Link& link, uint64_t silence_ms, uint64_t now_ms) {
   if (link.is_calling) return false;
@@ -49,6 +51,8 @@ bool Links::Hear(const v1::Parcel& parcel, uint64_t now_ms) {
   link.clock_offset_ms = static_cast<int64_t>(parcel.clock_ms() - now_ms);
   link.applied = parcel.applied();
   link.write_ms = parcel.write_ms();
+  link.security.reset();
+  if (parcel.has_security()) link.security = parcel.security();
   return true;
 }
 
@@ -56,9 +60,12 @@ bool Links::Queue(raft::Message message) {
   const auto at = links_.find(message.to);
   if (at == links_.end()) return false;
   Link& link = at->second;
-  const bool has_room = message.entries.empty() || link.queue_bytes < kQueuedBytesMax;
+  uint64_t bytes = link.queue_bytes;
+  for (const raft::Entry& entry : message.entries) bytes += raft::SizeBytes(entry);
+  const bool has_room = message.entries.empty() || link.queue_bytes == 0 ||
+                        (link.queue_bytes < kQueuedBytesMax && bytes <= kParcelBytesMax);
   if (!has_room || link.queue.size() >= kQueuedMessagesMax) return false;
-  for (const raft::Entry& entry : message.entries) link.queue_bytes += raft::SizeBytes(entry);
+  link.queue_bytes = bytes;
   link.queue.push_back(std::move(message));
   return true;
 }

@@ -29,6 +29,7 @@ struct Link {
   std::optional<int64_t> clock_offset_ms = {};  // Its wall clock minus our monotonic clock.
   raft::Index applied = 0;
   uint64_t write_ms = 0;
+  std::optional<meta::v1::ProcessSecurity> security = {};
 
   bool is_calling = false;
   uint64_t called_ms = 0;

@@ -51,6 +51,7 @@ Member::Member(const MemberOptions& options, const MemberEnvironment& env,
     : options_(options),
       env_(env),
       storage_(std::move(storage)),
+      users_(*storage_, env.directory),
       joiner_(options_, env_),
       router_(env.clock, env.network),
       tasks_(env.executor) {}
@@ -91,7 +92,9 @@ Group* Member::group() {
 
 absl::Duration Member::Tick() {
   if (Group* const joined = group()) {
-    joined->Tick();
+    joined->Tick(Security());
+    users_.Compare(joined->Read(&Replica::newest_users_version),
+                   env_.clock.MonotonicNanos() / 1'000'000);
   } else if (storage_->cluster_id() == 0) {
     joiner_.Tick();
   }
@@ -108,6 +111,27 @@ absl::Duration Member::Tick() {
   }
   router_.Tick();
   return is_single_ && !wants_group_ ? kSingleTick : absl::Milliseconds(kMemberTickMs);
+}
+
+meta::v1::ProcessSecurity Member::Security() const {
+  meta::v1::ProcessSecurity security;
+  if (env_.security) security = env_.security();
+  security.set_users_version(users_.version());
+  return security;
+}
+
+// A member without records must publish nothing, because no users means that checking is off.
+bool Member::NeedsUsersLocked() {
+  if (!users_.IsLoadDue()) return false;
+  return group_ == nullptr ? is_single_.load() : group_->Read(&Replica::has_records);
+}
+
+absl::Status Member::LoadUsers() {
+  {
+    MutexLock lock(mutex_);
+    if (!NeedsUsersLocked()) return absl::OkStatus();
+  }
+  return users_.Load();
 }
 
 Leadership Member::LeadershipLocked() {
@@ -129,6 +153,7 @@ bool Member::FollowLeader() {
                      .leader_address = std::move(leadership.leader_address),
                      .refusal = std::move(leadership.refusal)});
   if (!failure_.ok()) return false;
+  if (NeedsUsersLocked()) return true;
   if (retired_.HasAny() || (term_ == nullptr && leadership.own_term != 0)) return true;
   if (group_ == nullptr) return is_single_ ? wants_group_.load() : joiner_.admission().has_value();
   return term_ != nullptr && env_.clock.MonotonicNanos() >= next_mark_nanos_;
@@ -141,6 +166,7 @@ absl::Status Member::Step() {
   } else if (storage_->cluster_id() == 0) {
     if (const auto admission = joiner_.admission()) RETURN_IF_ERROR(Enter(*admission));
   }
+  RETURN_IF_ERROR(LoadUsers());
   std::shared_ptr<Term> term;
   raft::Term number = 0;
   bool renews_mark = false;
@@ -243,6 +269,7 @@ absl::StatusOr<v1::MembersResponse> Member::GetMembers(const v1::MembersRequest&
   response.set_leader_id(kFirstMemberId);
   response.set_term(kSingleTerm);
   *response.add_members()->mutable_member() = RosterOfOne(options_.address).members(0);
+  *response.mutable_members(0)->mutable_security() = Security();
   return response;
 }
 
@@ -311,13 +338,24 @@ std::shared_ptr<PlacementDriver> Member::driver() {
 absl::Status Member::CheckJoined() {
   MutexLock lock(mutex_);
   if (group_ == nullptr) return term_ != nullptr ? absl::OkStatus() : joiner_.Explain();
-  if (group_->Read(&Replica::has_records)) return absl::OkStatus();
+  if (users_.is_loaded()) return absl::OkStatus();
   return UnavailableError("this PD has joined its group, and copies the records of the leader");
+}
+
+absl::Status Member::CheckKnowsUsers() {
+  if (users_.is_current()) return absl::OkStatus();
+  RETURN_IF_ERROR(CheckJoined());
+  if (users_.is_current()) return absl::OkStatus();
+  return UnavailableError(
+      "the PD at {} lacks the last change of the users, because it has just started or its disk is "
+      "slow; ask another member",
+      options_.address);
 }
 
 absl::Status Member::CheckServes() {
   RETURN_IF_ERROR(health());
   RETURN_IF_ERROR(CheckJoined());
+  RETURN_IF_ERROR(CheckKnowsUsers());
   MutexLock lock(mutex_);
   const Leadership leadership = LeadershipLocked();
   RETURN_IF_ERROR(leadership.refusal);

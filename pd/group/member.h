@@ -11,6 +11,7 @@
 #include "pd/group/group.h"
 #include "pd/group/joiner.h"
 #include "pd/group/member_options.h"
+#include "pd/group/member_users.h"
 #include "pd/group/retired_terms.h"
 #include "pd/group/router.h"
 #include "pd/group/term.h"
@@ -66,6 +67,13 @@ class Member {
   // says what it waits for.
   absl::Status CheckJoined();
 
+  // The users of this member's own records. The directory is empty until CheckJoined() is OK.
+  const users::Directory& user_directory() const { return users_.directory(); }
+
+  // OK if callers can be checked against the directory. Otherwise Unavailable with the cause. The
+  // leader trusts each call that a member passes on, so make this check before Call().
+  absl::Status CheckKnowsUsers();
+
   // OK if calls can be answered. Otherwise Unavailable with the cause.
   absl::Status CheckServes();
 
@@ -84,12 +92,15 @@ class Member {
   Group* group();
   Leadership LeadershipLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool FollowLeader();
+  bool NeedsUsersLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  meta::v1::ProcessSecurity Security() const;
 
   // These wait for the disk. One step runs at a time.
   absl::Status Step();
   absl::Status Enter(const v1::JoinGroupResponse& admission);
   absl::Status FormGroup();
   absl::Status OpenGroup();
+  absl::Status LoadUsers();
   absl::StatusOr<std::shared_ptr<Term>> OpenTerm(raft::Term number);
 
   absl::Status CheckCluster(uint64_t cluster_id) const;
@@ -99,6 +110,7 @@ class Member {
   const MemberOptions options_;
   const MemberEnvironment env_;
   const std::shared_ptr<PdStorage> storage_;
+  MemberUsers users_;
   RetiredTerms retired_;
   Joiner joiner_;
   std::atomic<bool> is_single_{false};

@@ -5,10 +5,13 @@
 
 #include "pd/group/member_network.h"
 #include "pd/server/placement_driver.h"
+#include "proto/meta.pb.h"
+#include "security/users/user_set.h"
 
 #include <absl/time/time.h>
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -45,6 +48,9 @@ struct MemberEnvironment {
   Executor& database_executor;
   Executor& log_executor;  // Writes the Raft log. It should have a thread of its own.
   MemberNetwork& network;
+  users::Directory* directory = nullptr;  // The member publishes its users here.
+  // Tells how the process protects its port. It is called often, on any thread. Unset for no TLS.
+  std::function<meta::v1::ProcessSecurity()> security = {};
 };
 
 }  // namespace nokv::pd

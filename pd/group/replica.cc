@@ -15,7 +15,7 @@ constexpr uint32_t kHeartbeatTicks = 5;
 constexpr uint32_t kLeaseTicks = 15;
 constexpr uint32_t kElectionTicks = 80;
 
-constexpr uint64_t kEntryBytesMax = 12 << 20;
+constexpr uint64_t kEntryBytesMax = 14 << 20;
 constexpr uint64_t kCaughtUpEntries = 16;
 constexpr uint64_t kSlowWriteMs = 1'000;
 constexpr uint64_t kCopyAgainMs = 100;
@@ -166,6 +166,7 @@ v1::Parcel Replica::ParcelFor(raft::PeerId to) {
   parcel.set_clock_ms(now_.wall_ms);
   parcel.set_applied(raft_->applied());
   parcel.set_write_ms(WriteMs());
+  if (security_.has_value()) *parcel.mutable_security() = *security_;
   links_.Pack(parcel);
   return parcel;
 }
@@ -363,7 +364,8 @@ v1::MembersResponse Replica::members() const {
   const Link self{.heard_ms = now_.monotonic_ms,
                   .clock_offset_ms = OwnClockOffset(),
                   .applied = raft_->applied(),
-                  .write_ms = WriteMs()};
+                  .write_ms = WriteMs(),
+                  .security = security_};
   for (const v1::Member& member : roster_.members()) {
     const Link& link = member.id() == raft_->id() ? self : *links_.Find(member.id());
     v1::MemberStatus& status = *response.add_members();
@@ -374,8 +376,19 @@ v1::MembersResponse Replica::members() const {
     status.set_entries_behind(committed - std::min(committed, link.applied));
     status.set_clock_ahead_ms(link.clock_offset_ms.value_or(clock_offset_ms()) - clock_offset_ms());
     status.set_write_ms(link.write_ms);
+    if (link.security.has_value()) *status.mutable_security() = *link.security;
   }
   return response;
+}
+
+std::optional<uint64_t> Replica::newest_users_version() const {
+  std::optional<uint64_t> newest;
+  for (const v1::Member& member : roster_.members()) {
+    const Link* const link = links_.Find(member.id());
+    if (link == nullptr || !link->security.has_value()) continue;
+    newest = std::max(newest.value_or(0), link->security->users_version());
+  }
+  return newest;
 }
 
 }  // namespace nokv::pd

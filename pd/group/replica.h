@@ -66,6 +66,8 @@ class Replica {
   void SetTime(const Moment& now);
   Work TakeWork();
 
+  void set_security(const meta::v1::ProcessSecurity& security) { security_ = security; }
+
   // Call this about once a tick.
   void RunPeriodicTasks();
 
@@ -97,6 +99,9 @@ class Replica {
 
   Leadership leadership() const;
   v1::MembersResponse members() const;
+
+  // The highest version of the users that another member has reported, if one has.
+  std::optional<uint64_t> newest_users_version() const;
 
   raft::Term term() const { return raft_->term(); }
 
@@ -138,6 +143,7 @@ class Replica {
   v1::Roster roster_;  // The durable one.
   Links links_;
   std::optional<int64_t> clock_offset_ms_;
+  std::optional<meta::v1::ProcessSecurity> security_;
 
   HeldAnswers held_;
   raft::Term held_term_ = 0;

@@ -8,6 +8,24 @@ namespace {
 // Together with the window, this keeps timestamps less than 0.5 s ahead in a row of elections.
 constexpr uint64_t kGroupReserveMs = 20;
 
+std::vector<std::string> MembersWithoutTls(const Term::Parts& parts) {
+  const auto requires_tls = [](const meta::v1::ProcessSecurity& security) {
+    return security.tls_mode() == meta::v1::TLS_MODE_REQUIRE;
+  };
+  if (parts.group == nullptr) {
+    if (parts.env.security && requires_tls(parts.env.security())) return {};
+    return {"PD at " + parts.options.address};
+  }
+  std::vector<std::string> names;
+  const v1::MembersResponse view = parts.group->Read(&Replica::members);
+  for (const v1::MemberStatus& row : view.members()) {
+    if (requires_tls(row.security())) continue;
+    names.push_back(fmt::format("PD member {} at {}{}", row.member().id(), row.member().address(),
+                                row.is_silent() ? " (it doesn't answer)" : ""));
+  }
+  return names;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Term>> Term::Open(const Parts& parts, raft::Term number) {
@@ -41,7 +59,8 @@ Term::Term(const Parts& parts, raft::Term number, std::shared_ptr<TermWriter> wr
       number_(number),
       writer_(std::move(writer)),
       driver_(std::move(driver)),
-      service_(std::in_place, *driver_, parts.env.executor),
+      service_(std::in_place, *driver_, parts.env.executor,
+               ServiceOptions{.members_without_tls = [this] { return MembersWithoutTls(parts_); }}),
       membership_({.driver = *driver_,
                    .group = parts.group,
                    .address = parts.options.address,

@@ -57,8 +57,10 @@ class Term {
       if (is_refusal && writer_->has_unsaved_changes()) {
         return reply(absl::CancelledError("its leader has unsaved changes"));
       }
+      // A change of users may be aborted because of another one, which could still be lost.
+      const bool needs_saves = is_refusal || absl::IsAborted(response.status());
       const raft::Index index = response.ok() ? IndexNeededBy(*response)
-                                : is_refusal  ? writer_->last_index()
+                                : needs_saves ? writer_->last_index()
                                               : 0;
       writer_->Hold(index,
                     [reply, response = std::move(response)](const absl::Status& status) mutable {

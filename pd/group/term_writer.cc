@@ -3,6 +3,7 @@
 #include "pd/group/wire.h"
 #include "pd/injected_fault.h"
 #include "pd/storage/records.h"
+#include "pd/storage/user_records.h"
 #include "pd/timestamp.h"
 
 #include <algorithm>
@@ -14,12 +15,13 @@ namespace {
 constexpr uint64_t kBusyBytes = 2 << 20;  // Time marks wait behind these bytes.
 constexpr size_t kTimeMarksKept = 4;
 
-bool IsMark(const WriteBatch& batch) {
-  bool is_mark = false;
-  batch.ForEach([&is_mark](const Change& change) {
-    is_mark = change.key == kTimeMarkKey || change.key == kIdMarkKey;
+// Marks and users change in memory only after their own save has succeeded.
+bool IsSavedAlone(const WriteBatch& batch) {
+  bool is_alone = false;
+  batch.ForEach([&is_alone](const Change& change) {
+    is_alone = change.key == kTimeMarkKey || change.key == kIdMarkKey || IsUserRecord(change.key);
   });
-  return is_mark;
+  return is_alone;
 }
 
 }  // namespace
@@ -29,7 +31,7 @@ absl::Status TermWriter::Write(const WriteBatch& batch) {
   absl::StatusOr<raft::Index> index;
   group_.Drive([&](Replica& replica) { index = replica.Propose(term_, std::move(records)); });
   // The driver's next batch repeats the changes of one that has failed.
-  if (!IsMark(batch)) has_unsaved_changes_ = !index.ok();
+  if (!IsSavedAlone(batch)) has_unsaved_changes_ = !index.ok();
   RETURN_IF_ERROR(index.status());
   MutexLock lock(mutex_);
   last_index_ = std::max(last_index_, *index);

@@ -11,6 +11,7 @@
 #include "region/region.h"
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -59,6 +60,16 @@ struct StoreLocation {
   friend bool operator==(const StoreLocation&, const StoreLocation&) = default;
 };
 
+// How a store protects its port, as in proto/meta.proto.
+struct StoreSecurity {
+  enum class Tls : uint8_t { kOff, kAccept, kPrefer, kRequire };
+
+  Tls tls = Tls::kOff;
+  bool listens_beyond_loopback = false;
+  uint64_t certificate_expiry_ms = 0;
+  uint64_t users_version = 0;
+};
+
 struct StoreStats {
   uint64_t capacity_bytes = 0;
   uint64_t available_bytes = 0;
@@ -70,6 +81,7 @@ struct StoreStats {
   uint64_t clock_ms = 0;            // Its wall clock at the report. 0 for an old program.
   uint64_t oldest_commit_ts = 0;    // No commit in progress has an older start. 0: not known.
   uint64_t copied_bytes = 0;        // What its process has received in copies of regions.
+  std::optional<StoreSecurity> security = {};  // An old program reports none.
 };
 
 inline constexpr size_t kHotKeysMax = 64;  // In one report.

@@ -7,6 +7,8 @@
 #include "pd/group/member.h"
 #include "pd/rpc/server.h"
 #include "proto/net/completion_loop.h"
+#include "proto/net/gate.h"
+#include "proto/net/unary_call.h"
 #include "proto/pd.grpc.pb.h"
 #include "proto/pd_group.grpc.pb.h"
 
@@ -19,15 +21,20 @@ namespace nokv::pd {
 
 using PdAsyncService = v1::Pd::AsyncService;
 
+// Calls and streams that wait for the check of a password get a quarter of the room for calls.
+inline size_t SignInsMax(const ServerLimits& limits) { return (limits.calls_max + 3) / 4; }
+
 struct Core {
   Member& member;
   const ServerLimits limits;
+  const net::Gate gate;
   PdAsyncService calls = {};
   std::shared_ptr<net::CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;
 
   std::atomic<size_t> calls_under_way{0};
   std::atomic<size_t> streams_open{0};
+  net::SignInRoom sign_ins{SignInsMax(limits)};
 
   absl::Status CheckRoom() const {
     if (calls_under_way < limits.calls_max) return absl::OkStatus();
@@ -39,11 +46,13 @@ struct Core {
 struct GroupCore {
   Member& member;
   const ServerLimits limits;
+  const net::Gate gate;
   v1::PdGroup::AsyncService calls = {};
   std::shared_ptr<net::CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;
 
   std::atomic<size_t> calls_under_way{0};
+  net::SignInRoom sign_ins{SignInsMax(limits)};
 
   // The limit depends on the request, so the handlers apply it.
   static absl::Status CheckRoom() { return absl::OkStatus(); }

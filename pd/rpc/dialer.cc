@@ -38,7 +38,8 @@ absl::StatusOr<std::shared_ptr<grpc::Channel>> Dialer::Poll(absl::Duration now) 
 }
 
 Dialer::Attempt Dialer::Begin(absl::Duration now) const {
-  Attempt attempt{.channel = net::NewChannel(address_, {}), .begun = now};
+  Attempt attempt{.channel = net::NewChannel(address_, {.credentials = credentials_}),
+                  .begun = now};
   attempt.channel->GetState(/*try_to_connect=*/true);
   return attempt;
 }

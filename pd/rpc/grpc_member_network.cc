@@ -4,6 +4,7 @@
 #include "pd/rpc/dialer.h"
 #include "proto/net/channel.h"
 #include "proto/net/completion_loop.h"
+#include "proto/net/refusals.h"
 #include "proto/pd_group.grpc.pb.h"
 
 #include <grpc/support/time.h>
@@ -37,8 +38,11 @@ gpr_timespec GrpcTimeAfter(absl::Duration time) {
 // The connections to other members, and the calls on them. All times are monotonic.
 class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
  public:
-  Links(Clock& clock, std::shared_ptr<net::Poller> poller)
-      : clock_(clock), loop_(std::make_shared<net::CompletionLoop>(std::move(poller))) {}
+  Links(Clock& clock, std::shared_ptr<net::Poller> poller, const net::Credentials& credentials)
+      : clock_(clock),
+        credentials_(credentials),
+        refusals_(credentials),
+        loop_(std::make_shared<net::CompletionLoop>(std::move(poller))) {}
 
   void Call(const std::string& address, v1::MemberRequest request, absl::Duration timeout,
             Done done) {
@@ -91,7 +95,8 @@ class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
   };
 
   struct Link {
-    explicit Link(const std::string& to) : address(to), dialer(to) {}
+    Link(const std::string& to, const net::Credentials& credentials)
+        : address(to), dialer(to, credentials) {}
 
     const std::string address;
     Dialer dialer;
@@ -139,7 +144,7 @@ class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
       return item.second->calls == 0 && now - item.second->used > kUnusedLinkTime;
     });
     if (links_.size() >= kLinksMax) return nullptr;
-    return links_[std::move(key)] = std::make_shared<Link>(address);
+    return links_[std::move(key)] = std::make_shared<Link>(address, credentials_);
   }
 
   // Sends the waiting calls if there is a connection now. Fails those that can't wait any longer.
@@ -155,7 +160,7 @@ class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
     }
     for (const std::shared_ptr<Exchange>& call : std::exchange(link.waiting, {})) {
       if (!channel.ok()) {
-        FailLocked(call, channel.status());
+        FailLocked(call, refusals_.Explain(link.address, channel.status()));
       } else if (now >= call->deadline) {
         FailLocked(call, absl::DeadlineExceededError(link.address + " does not answer"));
       } else if (link.connection != nullptr) {
@@ -233,6 +238,8 @@ class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
   }
 
   Clock& clock_;
+  const net::Credentials credentials_;
+  net::Refusals refusals_;
   const std::shared_ptr<net::CompletionLoop> loop_;
 
   Mutex mutex_;
@@ -244,8 +251,9 @@ class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
   net::Step<Links> poll_{&Links::OnPoll};
 };
 
-GrpcMemberNetwork::GrpcMemberNetwork(Clock& clock, std::shared_ptr<net::Poller> poller)
-    : links_(std::make_shared<Links>(clock, std::move(poller))) {}
+GrpcMemberNetwork::GrpcMemberNetwork(Clock& clock, std::shared_ptr<net::Poller> poller,
+                                     const net::Credentials& credentials)
+    : links_(std::make_shared<Links>(clock, std::move(poller), credentials)) {}
 
 GrpcMemberNetwork::~GrpcMemberNetwork() { links_->Close(); }
 

@@ -5,6 +5,7 @@
 
 #include "engine/base/clock.h"
 #include "pd/group/member_network.h"
+#include "proto/net/credentials.h"
 #include "proto/net/poller.h"
 
 #include <memory>
@@ -15,7 +16,8 @@ namespace nokv::pd {
 class GrpcMemberNetwork final : public MemberNetwork {
  public:
   // `clock` must outlive the network.
-  GrpcMemberNetwork(Clock& clock, std::shared_ptr<net::Poller> poller);
+  GrpcMemberNetwork(Clock& clock, std::shared_ptr<net::Poller> poller,
+                    const net::Credentials& credentials = {});
   ~GrpcMemberNetwork() override;
 
   void Call(const std::string& address, v1::MemberRequest request, absl::Duration timeout,

@@ -1,46 +1,100 @@
 // Maps each method of proto/pd.proto and proto/pd_group.proto to a call of `Member`.
 #include "pd/group/membership.h"
+#include "pd/rpc/actions.h"
 #include "pd/rpc/stream_call.h"
+#include "pd/rpc/user_calls.h"
 #include "pd/service/heartbeat_session.h"
 #include "proto/net/unary_call.h"
+
+#include <string>
+#include <string_view>
+#include <type_traits>
 
 namespace nokv::pd {
 namespace {
 
+template <typename Request>
+std::string ActionToLog(const Member& member, const Request& request) {
+  if constexpr (std::is_same_v<Request, v1::ChangeUsersRequest>) {
+    return ActionOf(request, *member.user_directory().Current());
+  } else if constexpr (requires { ActionOf(request); }) {
+    return ActionOf(request);
+  } else {
+    return {};
+  }
+}
+
+// Takes a request to the leader. The caller must have passed Readmit().
+template <typename Part, typename Request, typename Response>
+void Dispatch(Member& member, const net::Pass& pass, void (Part::*handle)(Request, Reply<Response>),
+              Request request, std::type_identity_t<Reply<Response>> reply) {
+  const users::Caller& caller = pass.caller();
+  if (caller.is_restricted()) {
+    if constexpr (requires { CallAsUser(member, caller, request, reply); }) {
+      return CallAsUser(member, caller, std::move(request), std::move(reply));
+    } else {
+      return reply(caller.Check(users::Access::kAdministratorsAndNodes));
+    }
+  }
+  if (std::string action = ActionToLog(member, request); !action.empty()) {
+    reply = [pass, action = std::move(action),
+             reply = std::move(reply)](absl::StatusOr<Response> answer) {
+      const absl::StatusCode code = answer.status().code();
+      pass.Audit(answer.ok() ? action
+                 : code == absl::StatusCode::kUnavailable
+                     ? action + ": the outcome is unknown"
+                     : action + ": refused with " + absl::StatusCodeToString(code));
+      reply(std::move(answer));
+    };
+  }
+  member.Call(handle, std::move(request), std::move(reply));
+}
+
+template <typename Call, typename Handle>
+void DispatchUnary(const std::shared_ptr<Call>& call, Handle handle) {
+  Member& member = call->core()->member;
+  if (const absl::Status status = Readmit(member, call->pass()); !status.ok()) {
+    return call->Answer(status);
+  }
+  Dispatch(member, call->pass(), handle, std::move(call->request()),
+           [call](const auto& answer) { call->Answer(answer); });
+}
+
 template <typename Request, typename Response>
-void AcceptUnary(const std::shared_ptr<Core>& core,
+void AcceptUnary(const std::shared_ptr<Core>& core, std::string_view name,
                  decltype(net::UnaryCall<Core, Request, Response>::Method::accept) accept,
                  void (Service::*handle)(Request, Reply<Response>)) {
   using Call = net::UnaryCall<Core, Request, Response>;
-  Call::AcceptNext(core, {.accept = accept, .handle = [handle](const std::shared_ptr<Call>& call) {
-                            call->core()->member.Call(
-                                handle, std::move(call->request()),
-                                [call](const auto& answer) { call->Answer(answer); });
-                          }});
+  const auto dispatch = [handle](const std::shared_ptr<Call>& call) {
+    DispatchUnary(call, handle);
+  };
+  Call::AcceptNext(core, {.name = name, .accept = accept, .handle = dispatch});
 }
 
 // Accepts a stream on which each message is a separate call.
 template <typename Request, typename Response>
-void AcceptStream(const std::shared_ptr<Core>& core,
+void AcceptStream(const std::shared_ptr<Core>& core, std::string_view name,
                   decltype(StreamCall<Request, Response>::Method::accept) accept,
                   void (Service::*handle)(Request, Reply<Response>)) {
-  StreamCall<Request, Response>::AcceptNext(
-      core, {.accept = accept, .open = [handle](Member& member) {
-               return [&member, handle](Request request, Reply<Response> reply) {
-                 member.Call(handle, std::move(request), std::move(reply));
-               };
-             }});
+  const auto open = [handle](Member& member) {
+    return [&member, handle](const net::Pass& pass, Request request, Reply<Response> reply) {
+      Dispatch(member, pass, handle, std::move(request), std::move(reply));
+    };
+  };
+  StreamCall<Request, Response>::AcceptNext(core, {.name = name, .accept = accept, .open = open});
 }
 
 void AcceptHeartbeats(const std::shared_ptr<Core>& core) {
   using Call = StreamCall<v1::HeartbeatRequest, v1::HeartbeatResponse>;
   const auto open = [](Member& member) -> Call::Handler {
     return [session = std::make_shared<HeartbeatSession>(member.heartbeat_calls())](
-               v1::HeartbeatRequest request, Reply<v1::HeartbeatResponse> reply) {
+               const net::Pass&, v1::HeartbeatRequest request, Reply<v1::HeartbeatResponse> reply) {
       session->Handle(std::move(request), std::move(reply));
     };
   };
-  Call::AcceptNext(core, {.accept = &PdAsyncService::RequestHeartbeats, .open = open});
+  Call::AcceptNext(core, {.name = "nokv.pd.v1.Pd/Heartbeats",
+                          .accept = &PdAsyncService::RequestHeartbeats,
+                          .open = open});
 }
 
 // The present call has been counted already.
@@ -51,7 +105,7 @@ absl::Status CheckGroupRoom(const GroupCore& core) {
 }
 
 template <typename Request, typename Response>
-void AcceptChange(const std::shared_ptr<GroupCore>& core,
+void AcceptChange(const std::shared_ptr<GroupCore>& core, std::string_view name,
                   decltype(net::UnaryCall<GroupCore, Request, Response>::Method::accept) accept,
                   void (Membership::*change)(Request, Reply<Response>)) {
   using Call = net::UnaryCall<GroupCore, Request, Response>;
@@ -59,10 +113,9 @@ void AcceptChange(const std::shared_ptr<GroupCore>& core,
     if (const absl::Status room = CheckGroupRoom(*call->core()); !room.ok()) {
       return call->Answer(room);
     }
-    call->core()->member.Call(change, std::move(call->request()),
-                              [call](const auto& answer) { call->Answer(answer); });
+    DispatchUnary(call, change);
   };
-  Call::AcceptNext(core, {.accept = accept, .handle = handle});
+  Call::AcceptNext(core, {.name = name, .accept = accept, .handle = handle});
 }
 
 using MemberCall = net::UnaryCall<GroupCore, v1::MemberRequest, v1::MemberResponse>;
@@ -86,54 +139,55 @@ void AcceptEverything(const std::shared_ptr<GroupCore>& core) {
   using Calls = v1::PdGroup::AsyncService;
   using MembersCall = net::UnaryCall<GroupCore, v1::MembersRequest, v1::MembersResponse>;
   const auto get_members = [](const std::shared_ptr<MembersCall>& call) {
-    call->Answer(call->core()->member.GetMembers(call->request()));
+    absl::StatusOr<v1::MembersResponse> view = call->core()->member.GetMembers(call->request());
+    if (view.ok() && call->pass().caller().is_restricted()) {
+      for (v1::MemberStatus& row : *view->mutable_members()) row.clear_security();
+    }
+    call->Answer(view);
   };
-  MembersCall::AcceptNext(core, {.accept = &Calls::RequestGetMembers, .handle = get_members});
-  MemberCall::AcceptNext(core, {.accept = &Calls::RequestCallMember, .handle = HandleMemberCall});
-  AcceptChange<v1::RemoveMemberRequest, v1::RemoveMemberResponse>(core, &Calls::RequestRemoveMember,
-                                                                  &Membership::RemoveMember);
-  AcceptChange<v1::MoveLeaderRequest, v1::MoveLeaderResponse>(core, &Calls::RequestMoveLeader,
-                                                              &Membership::MoveLeader);
+  MembersCall::AcceptNext(core, {.name = "nokv.pd.v1.PdGroup/GetMembers",
+                                 .accept = &Calls::RequestGetMembers,
+                                 .handle = get_members});
+  MemberCall::AcceptNext(core, {.name = "nokv.pd.v1.PdGroup/CallMember",
+                                .accept = &Calls::RequestCallMember,
+                                .handle = HandleMemberCall});
+  AcceptChange(core, "nokv.pd.v1.PdGroup/RemoveMember", &Calls::RequestRemoveMember,
+               &Membership::RemoveMember);
+  AcceptChange(core, "nokv.pd.v1.PdGroup/MoveLeader", &Calls::RequestMoveLeader,
+               &Membership::MoveLeader);
 }
 
 void AcceptEverything(const std::shared_ptr<Core>& core) {
   using Calls = PdAsyncService;
-  AcceptUnary<v1::StoreHeartbeatRequest, v1::StoreHeartbeatResponse>(
-      core, &Calls::RequestStoreHeartbeat, &Service::StoreHeartbeat);
-  AcceptUnary<v1::RegionHeartbeatRequest, v1::RegionHeartbeatResponse>(
-      core, &Calls::RequestRegionHeartbeat, &Service::RegionHeartbeat);
-  AcceptUnary<v1::RemoveRegionRequest, v1::RemoveRegionResponse>(core, &Calls::RequestRemoveRegion,
-                                                                 &Service::RemoveRegion);
-  AcceptUnary<v1::GetRegionByKeyRequest, v1::GetRegionByKeyResponse>(
-      core, &Calls::RequestGetRegionByKey, &Service::GetRegionByKey);
-  AcceptUnary<v1::ScanRegionsRequest, v1::ScanRegionsResponse>(core, &Calls::RequestScanRegions,
-                                                               &Service::ScanRegions);
-  AcceptUnary<v1::AllocIdRequest, v1::AllocIdResponse>(core, &Calls::RequestAllocID,
-                                                       &Service::AllocId);
-  AcceptUnary<v1::TsoRequest, v1::TsoResponse>(core, &Calls::RequestTso, &Service::Tso);
-  AcceptUnary<v1::SetStoreIntentRequest, v1::SetStoreIntentResponse>(
-      core, &Calls::RequestSetStoreIntent, &Service::SetStoreIntent);
-  AcceptUnary<v1::ChangeRegionRequest, v1::ChangeRegionResponse>(core, &Calls::RequestChangeRegion,
-                                                                 &Service::ChangeRegion);
-  AcceptUnary<v1::HoldGcRequest, v1::HoldGcResponse>(core, &Calls::RequestHoldGc, &Service::HoldGc);
-  AcceptUnary<v1::DiagnoseRequest, v1::DiagnoseResponse>(core, &Calls::RequestDiagnose,
-                                                         &Service::Diagnose);
-  AcceptUnary<v1::StatusRequest, v1::StatusResponse>(core, &Calls::RequestGetStatus,
-                                                     &Service::GetStatus);
-  AcceptUnary<v1::JoinStoreRequest, v1::JoinStoreResponse>(core, &Calls::RequestJoinStore,
-                                                           &Service::JoinStore);
-  AcceptUnary<v1::SetBorderRequest, v1::SetBorderResponse>(core, &Calls::RequestSetBorder,
-                                                           &Service::SetBorder);
-  AcceptUnary<v1::SetSchedulingRequest, v1::Scheduling>(core, &Calls::RequestSetScheduling,
-                                                        &Service::SetScheduling);
-  AcceptUnary<v1::HotRequest, v1::HotResponse>(core, &Calls::RequestGetHot, &Service::GetHot);
-  AcceptUnary<v1::SetRestoreRequest, v1::SetRestoreResponse>(core, &Calls::RequestSetRestore,
-                                                             &Service::SetRestore);
-  AcceptUnary<v1::NoteBackupRequest, v1::NoteBackupResponse>(core, &Calls::RequestNoteBackup,
-                                                             &Service::NoteBackup);
-  AcceptStream<v1::TsoRequest, v1::TsoResponse>(core, &Calls::RequestTsoStream, &Service::Tso);
-  AcceptStream<v1::RoutesRequest, v1::RoutesResponse>(core, &Calls::RequestRouteStream,
-                                                      &Service::Routes);
+  AcceptUnary(core, "nokv.pd.v1.Pd/StoreHeartbeat", &Calls::RequestStoreHeartbeat,
+              &Service::StoreHeartbeat);
+  AcceptUnary(core, "nokv.pd.v1.Pd/RegionHeartbeat", &Calls::RequestRegionHeartbeat,
+              &Service::RegionHeartbeat);
+  AcceptUnary(core, "nokv.pd.v1.Pd/RemoveRegion", &Calls::RequestRemoveRegion,
+              &Service::RemoveRegion);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GetRegionByKey", &Calls::RequestGetRegionByKey,
+              &Service::GetRegionByKey);
+  AcceptUnary(core, "nokv.pd.v1.Pd/ScanRegions", &Calls::RequestScanRegions, &Service::ScanRegions);
+  AcceptUnary(core, "nokv.pd.v1.Pd/AllocID", &Calls::RequestAllocID, &Service::AllocId);
+  AcceptUnary(core, "nokv.pd.v1.Pd/Tso", &Calls::RequestTso, &Service::Tso);
+  AcceptUnary(core, "nokv.pd.v1.Pd/SetStoreIntent", &Calls::RequestSetStoreIntent,
+              &Service::SetStoreIntent);
+  AcceptUnary(core, "nokv.pd.v1.Pd/ChangeRegion", &Calls::RequestChangeRegion,
+              &Service::ChangeRegion);
+  AcceptUnary(core, "nokv.pd.v1.Pd/HoldGc", &Calls::RequestHoldGc, &Service::HoldGc);
+  AcceptUnary(core, "nokv.pd.v1.Pd/Diagnose", &Calls::RequestDiagnose, &Service::Diagnose);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GetStatus", &Calls::RequestGetStatus, &Service::GetStatus);
+  AcceptUnary(core, "nokv.pd.v1.Pd/JoinStore", &Calls::RequestJoinStore, &Service::JoinStore);
+  AcceptUnary(core, "nokv.pd.v1.Pd/SetBorder", &Calls::RequestSetBorder, &Service::SetBorder);
+  AcceptUnary(core, "nokv.pd.v1.Pd/SetScheduling", &Calls::RequestSetScheduling,
+              &Service::SetScheduling);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GetHot", &Calls::RequestGetHot, &Service::GetHot);
+  AcceptUnary(core, "nokv.pd.v1.Pd/SetRestore", &Calls::RequestSetRestore, &Service::SetRestore);
+  AcceptUnary(core, "nokv.pd.v1.Pd/NoteBackup", &Calls::RequestNoteBackup, &Service::NoteBackup);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GetUsers", &Calls::RequestGetUsers, &Service::GetUsers);
+  AcceptUnary(core, "nokv.pd.v1.Pd/ChangeUsers", &Calls::RequestChangeUsers, &Service::ChangeUsers);
+  AcceptStream(core, "nokv.pd.v1.Pd/TsoStream", &Calls::RequestTsoStream, &Service::Tso);
+  AcceptStream(core, "nokv.pd.v1.Pd/RouteStream", &Calls::RequestRouteStream, &Service::Routes);
   AcceptHeartbeats(core);
 }
 

@@ -3,6 +3,7 @@
 #include "pd/rpc/core.h"
 #include "proto/net/channel.h"
 #include "proto/net/health.h"
+#include "proto/net/port.h"
 
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
@@ -14,33 +15,34 @@ namespace {
 
 class GrpcServer final : public Server {
  public:
-  GrpcServer(const ServerLimits& limits, Member& member, std::shared_ptr<net::Poller> poller)
+  GrpcServer(const ServerOptions& options, Member& member, std::shared_ptr<net::Poller> poller)
       : poller_(std::move(poller)),
-        core_(new Core{.member = member, .limits = limits}),
-        group_(new GroupCore{.member = member, .limits = limits}) {}
+        core_(
+            new Core{.member = member, .limits = options.limits, .gate = net::Gate(options.guard)}),
+        group_(new GroupCore{
+            .member = member, .limits = options.limits, .gate = net::Gate(options.guard)}) {}
 
   ~GrpcServer() override {
     if (server_ == nullptr) return;
     Drain(absl::ZeroDuration());
-    core_->loop->Stop();
+    if (core_->loop != nullptr) core_->loop->Stop();
   }
 
-  absl::Status Listen(const std::string& address, net::HostedService* hosted) {
+  absl::Status Listen(const ServerOptions& options) {
+    net::HostedService* const hosted = options.hosted;
     const std::unique_ptr<grpc::ServerBuilder> builder = poller_->TakeBuilder();
-    int port = 0;
-    net::Listen(*builder, address, {}, &port);
+    ASSIGN_OR_RETURN(port_, net::Port::Open(*builder, options.address, {}, options.guard));
     builder->RegisterService(&core_->calls);
     builder->RegisterService(&group_->calls);
     builder->RegisterService(&health_.service());
     if (hosted != nullptr) builder->RegisterService(&hosted->service());
     server_ = builder->BuildAndStart();
-    if (server_ == nullptr || port == 0) {
+    if (server_ == nullptr || port_->number() == 0) {
       return AlreadyExistsError(
           "cannot listen on {}: another program uses it, or the address does not belong to this "
           "machine",
-          address);
+          options.address);
     }
-    port_ = static_cast<uint16_t>(port);
     core_->queue = poller_->server_queue();
     core_->loop = std::make_shared<net::CompletionLoop>(poller_);
     group_->queue = core_->queue;
@@ -49,15 +51,17 @@ class GrpcServer final : public Server {
     AcceptEverything(group_);
     if (hosted != nullptr) hosted->Start(core_->loop, core_->queue);
     health_.Start(core_->loop, core_->queue);
+    port_->Start();
     return absl::OkStatus();
   }
 
-  uint16_t port() const override { return port_; }
+  uint16_t port() const override { return port_->number(); }
 
   void SetServing(bool is_serving) override { health_.Set(is_serving); }
 
   void Drain(absl::Duration time) override {
     SetServing(false);
+    port_->Close();
     server_->Shutdown(gpr_time_from_micros(absl::ToInt64Microseconds(time), GPR_TIMESPAN));
   }
 
@@ -68,15 +72,20 @@ class GrpcServer final : public Server {
   const std::shared_ptr<GroupCore> group_;
   net::Health health_{std::vector<std::string>{"nokv.pd.v1.Pd", "nokv.pd.v1.PdGroup"}};
   std::unique_ptr<grpc::Server> server_;
-  uint16_t port_ = 0;
+  std::unique_ptr<net::Port> port_;
 };
 
 }  // namespace
 
+absl::Status Readmit(Member& member, net::Pass& pass) {
+  RETURN_IF_ERROR(member.CheckKnowsUsers());
+  return pass.Renew();
+}
+
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& options, Member& member,
                                                       std::shared_ptr<net::Poller> poller) {
-  auto server = std::make_unique<GrpcServer>(options.limits, member, std::move(poller));
-  RETURN_IF_ERROR(server->Listen(options.address, options.hosted));
+  auto server = std::make_unique<GrpcServer>(options, member, std::move(poller));
+  RETURN_IF_ERROR(server->Listen(options));
   return server;
 }
 

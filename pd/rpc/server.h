@@ -19,6 +19,14 @@
 #include <memory>
 #include <string>
 
+namespace nokv::users {
+struct Guard;
+}
+
+namespace nokv::net {
+class Pass;
+}
+
 namespace nokv::pd {
 
 class Member;
@@ -33,7 +41,13 @@ struct ServerOptions {
   std::string address = {};  // HOST:PORT. Port 0 selects a free port.
   ServerLimits limits = {};
   net::HostedService* hosted = nullptr;  // One more service. It must outlive the server.
+  // It must outlive the server, and have the member's directory. Null admits everybody without TLS.
+  const users::Guard* guard = nullptr;
 };
+
+// Call this before each request of an admitted caller goes to `member`. A member that didn't know
+// the users at the admission may have taken the caller for an administrator.
+absl::Status Readmit(Member& member, net::Pass& pass);
 
 class Server {
  public:

@@ -2,7 +2,8 @@
 // request.
 //
 // Because of this order, a client that sends requests without reading responses is stopped by flow
-// control. If a request fails, the stream ends with its status.
+// control. If a request fails, the stream ends with its status. The caller's permission is checked
+// again for each request.
 //
 // Thread-safety: steps run on the loop's thread. The member may answer on any thread. The next
 // step begins only after that.
@@ -15,6 +16,7 @@
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/async_stream.h>
 #include <memory>
+#include <string_view>
 #include <utility>
 
 namespace nokv::pd {
@@ -23,9 +25,10 @@ template <typename Request, typename Response>
 class StreamCall final : public std::enable_shared_from_this<StreamCall<Request, Response>> {
  public:
   using Stream = grpc::ServerAsyncReaderWriter<Response, Request>;
-  using Handler = std::function<void(Request, Reply<Response>)>;
+  using Handler = std::function<void(const net::Pass&, Request, Reply<Response>)>;
 
   struct Method {
+    std::string_view name = {};  // As in door_rules.h.
     void (PdAsyncService::*accept)(grpc::ServerContext*, Stream*, grpc::CompletionQueue*,
                                    grpc::ServerCompletionQueue*, void*);
     std::function<Handler(Member&)> open;  // Creates the handler of one stream.
@@ -54,6 +57,25 @@ class StreamCall final : public std::enable_shared_from_this<StreamCall<Request,
       return Finish(UnavailableError("{} streams are open, and no more are accepted",
                                      core_->limits.streams_max));
     }
+    core_->gate.Admit(context_, method_.name, core_->loop,
+                      [self = this->shared_from_this()](absl::StatusOr<net::Pass> pass) {
+                        self->OnDecided(std::move(pass));
+                      });
+    if (is_decided_) return;
+    const absl::Status room = core_->sign_ins.Enter();
+    is_waiting_ = room.ok();
+    if (!room.ok()) OnDecided(room);
+  }
+
+  void OnDecided(absl::StatusOr<net::Pass> pass) {
+    if (std::exchange(is_decided_, true)) return;
+    if (std::exchange(is_waiting_, false)) core_->sign_ins.Leave();
+    if (!pass.ok()) {
+      is_counted_ = false;
+      --core_->streams_open;
+      return Finish(pass.status());
+    }
+    pass_ = *std::move(pass);
     handler_ = method_.open(core_->member);
     Read();
   }
@@ -65,7 +87,10 @@ class StreamCall final : public std::enable_shared_from_this<StreamCall<Request,
 
   void OnRead(bool ok) {
     if (!ok) return Finish(absl::OkStatus());  // The client has finished or disconnected.
-    handler_(std::move(request_),
+    if (const absl::Status status = Readmit(core_->member, pass_); !status.ok()) {
+      return Finish(status);
+    }
+    handler_(pass_, std::move(request_),
              [self = this->shared_from_this()](absl::StatusOr<Response> answer) {
                self->Answer(std::move(answer));
              });
@@ -92,6 +117,9 @@ class StreamCall final : public std::enable_shared_from_this<StreamCall<Request,
   const std::shared_ptr<Core> core_;
   const Method method_;
   bool is_counted_ = false;
+  bool is_waiting_ = false;  // It has a place in `sign_ins`.
+  bool is_decided_ = false;
+  net::Pass pass_;
   grpc::ServerContext context_;
   Stream stream_;
   Handler handler_;

@@ -13,6 +13,7 @@
 #include "pd/rpc/grpc_member_network.h"
 #include "pd/rpc/member_ticker.h"
 #include "pd/rpc/server.h"
+#include "security/sign_in/guard.h"
 
 #include <catch2/catch.hpp>
 
@@ -58,7 +59,8 @@ inline void AwaitThat(const std::function<bool()>& holds) {
 struct TestPd {
   std::vector<std::string> join;
   uint16_t port = FreeTestPort();
-  ServerLimits limits = {};  // For the next Start().
+  ServerLimits limits = {};             // For the next Start().
+  const users::Guard* guard = nullptr;  // For the next Start().
   vfs::MemFileSystem files;
   Random random{EntropySeed()};
   std::unique_ptr<Executor> database_executor = NewThreadPool(1);
@@ -90,11 +92,13 @@ struct TestPd {
                                 .executor = *executor,
                                 .database_executor = *database_executor,
                                 .log_executor = *log_executor,
-                                .network = *network});
+                                .network = *network,
+                                .directory = guard == nullptr ? nullptr : &guard->directory});
     INFO(opened.status().ToString());
     REQUIRE(opened.ok());
     member = *std::move(opened);
-    auto started = Server::Start({.address = address(), .limits = limits}, *member, poller);
+    auto started =
+        Server::Start({.address = address(), .limits = limits, .guard = guard}, *member, poller);
     INFO(started.status().ToString());
     REQUIRE(started.ok());
     server = *std::move(started);

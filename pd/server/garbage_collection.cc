@@ -30,6 +30,13 @@ absl::StatusOr<uint64_t> PlacementDriver::HoldGc(const GcHold& hold) {
     return InvalidArgumentError("GC hold '{}': PD has not issued the start timestamp {} yet",
                                 hold.name, hold.start_ts);
   }
+  // A user can renew a hold for ever, but must not keep all old versions for ever.
+  if (hold.name.starts_with(kUserHoldPrefix) && hold.start_ts != 0 &&
+      PhysicalMs(hold.start_ts) + kUserHoldAgeMsMax < newest_ms) {
+    return PermissionDeniedError(
+        "GC hold '{}': only an administrator may hold a snapshot that is older than {} hours",
+        hold.name, kUserHoldAgeMsMax / 3'600'000);
+  }
   uint64_t limit_ts = 0;
   {
     MutexLock lock(mutex_);

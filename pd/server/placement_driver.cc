@@ -115,6 +115,7 @@ PlacementDriver::PlacementDriver(const PlacementOptions& options, const Placemen
           env.clock),
       ids_(saved.id_mark, options.id_start,
            [this](uint64_t high_water_mark) { return storage_->SaveIdMark(high_water_mark); }),
+      user_book_(saved.user_records, *storage_),
       cluster_(options.liveness),
       health_(options.health),
       operators_(options.operators),

@@ -29,6 +29,7 @@
 #include "pd/server/backup_records.h"
 #include "pd/server/task_group.h"
 #include "pd/server/unsaved_plans.h"
+#include "pd/server/user_book.h"
 #include "pd/storage/pd_storage.h"
 #include "pd/tso/timestamp_oracle.h"
 
@@ -315,6 +316,14 @@ class PlacementDriver {
   // InvalidArgument for a timestamp that was not issued yet.
   absl::Status NoteBackup(const BackupNote& backup);
 
+  // Like UserBook::Apply(). Also returns FailedPrecondition before cluster version 4, and if
+  // checking would begin while a store or a member doesn't require TLS. The caller names members.
+  absl::StatusOr<uint64_t> ChangeUsers(const users::Change& change, uint64_t version,
+                                       std::vector<std::string> members_without_tls);
+
+  // Use this only to read.
+  UserBook& user_book() { return user_book_; }
+
   // Each list has at most `limit` entries, and never more than kHotSpotsMax.
   HotSpots GetHot(size_t limit);
 
@@ -411,6 +420,7 @@ class PlacementDriver {
   std::atomic<uint64_t> save_begun_ms_{0};
   TimestampOracle timestamps_;
   IdAllocator ids_;
+  UserBook user_book_;
 
   Mutex mutex_;
   CondVar saved_;

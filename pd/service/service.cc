@@ -165,6 +165,38 @@ absl::StatusOr<v1::SetRestoreResponse> ChangeRestore(PlacementDriver& driver,
   return response;
 }
 
+absl::StatusOr<v1::GetUsersResponse> ListUsers(PlacementDriver& driver,
+                                               const v1::GetUsersRequest& request) {
+  if (request.cluster_id() != 0) RETURN_IF_ERROR(driver.CheckClusterId(request.cluster_id()));
+  ASSIGN_OR_RETURN(const UserNews news, driver.user_book().Since(request.known_version()));
+  v1::GetUsersResponse response;
+  response.set_cluster_id(driver.cluster_id());
+  response.set_version(news.version);
+  response.set_is_checking(news.is_checking);
+  response.set_is_partial(news.is_partial);
+  for (const auto& account : news.accounts) response.add_users(users::EncodeUser(account->user));
+  return response;
+}
+
+absl::StatusOr<users::Change> UserChangeFrom(const v1::ChangeUsersRequest& request) {
+  if (static_cast<size_t>(std::max(request.users_size(), request.removed_names_size())) >
+      users::kUsersMax) {
+    return ResourceExhaustedError("a change may add or remove at most {} users", users::kUsersMax);
+  }
+  users::Change change{
+      .removed_names = {request.removed_names().begin(), request.removed_names().end()}};
+  if (request.has_is_checking()) change.is_checking = request.is_checking();
+  for (const std::string& encoded : request.users()) {
+    absl::StatusOr<users::User> user = users::DecodeUser(encoded);
+    if (!user.ok()) {
+      return InvalidArgumentError("user number {} of the change: {}", change.users.size() + 1,
+                                  StdView(user.status().message()));
+    }
+    change.users.push_back(*std::move(user));
+  }
+  return change;
+}
+
 v1::TsoResponse ResponseOf(const TimestampRange& range) {
   v1::TsoResponse response;
   response.set_first_timestamp(range.first);
@@ -301,6 +333,34 @@ void Service::NoteBackup(v1::NoteBackupRequest request, Reply<v1::NoteBackupResp
       });
 }
 
+// Most calls find nothing new. They must not wait behind calls that wait for the disk.
+void Service::GetUsers(v1::GetUsersRequest request, Reply<v1::GetUsersResponse> reply) {
+  if (request.known_version() == driver_.user_book().Current()->version()) {
+    return reply(ListUsers(driver_, request));
+  }
+  OnExecutor<v1::GetUsersResponse>(std::move(reply), [this, request = std::move(request)] {
+    return ListUsers(driver_, request);
+  });
+}
+
+void Service::ChangeUsers(v1::ChangeUsersRequest request, Reply<v1::ChangeUsersResponse> reply) {
+  OnExecutor<v1::ChangeUsersResponse>(
+      std::move(reply),
+      [this, request = std::move(request)]() -> absl::StatusOr<v1::ChangeUsersResponse> {
+        if (request.cluster_id() != 0) {
+          RETURN_IF_ERROR(driver_.CheckClusterId(request.cluster_id()));
+        }
+        ASSIGN_OR_RETURN(const users::Change change, UserChangeFrom(request));
+        std::vector<std::string> members;
+        if (options_.members_without_tls) members = options_.members_without_tls();
+        ASSIGN_OR_RETURN(const uint64_t version,
+                         driver_.ChangeUsers(change, request.version(), std::move(members)));
+        v1::ChangeUsersResponse response;
+        response.set_version(version);
+        return response;
+      });
+}
+
 void Service::HoldGc(v1::HoldGcRequest request, Reply<v1::HoldGcResponse> reply) {
   OnExecutor<v1::HoldGcResponse>(
       std::move(reply),
@@ -389,6 +449,7 @@ void Service::GetStatus(v1::StatusRequest request, Reply<v1::StatusResponse> rep
   response.set_clock_ahead_ms(stats.clock_held_back_ms);
   response.set_short_gc_lag_ms(stats.gc.short_lag_ms);
   response.set_regions_in_repair(stats.regions_in_repair);
+  response.set_checks_users(driver_.user_book().Current()->is_checking());
   Fill(stats, response.mutable_balance());
   if (stats.restore.has_value()) {
     Fill(*stats.restore, response.mutable_restore());

@@ -22,6 +22,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <vector>
 
 namespace nokv::pd {
@@ -31,6 +32,8 @@ inline constexpr size_t kRegionsBytesMax = 4 << 20;  // Approximate limit for on
 
 struct ServiceOptions {
   size_t waiting_calls_max = 1024;  // Maximum number of calls that wait for the disk.
+  // Names the members of PD that don't require TLS. It is called on the executor.
+  std::function<std::vector<std::string>()> members_without_tls = {};
 };
 
 template <typename Response>
@@ -64,6 +67,8 @@ class Service {
   void GetHot(v1::HotRequest request, Reply<v1::HotResponse> reply);
   void SetRestore(v1::SetRestoreRequest request, Reply<v1::SetRestoreResponse> reply);
   void NoteBackup(v1::NoteBackupRequest request, Reply<v1::NoteBackupResponse> reply);
+  void GetUsers(v1::GetUsersRequest request, Reply<v1::GetUsersResponse> reply);
+  void ChangeUsers(v1::ChangeUsersRequest request, Reply<v1::ChangeUsersResponse> reply);
 
   // Handles one message of a RouteStream.
   void Routes(v1::RoutesRequest request, Reply<v1::RoutesResponse> reply);

@@ -46,6 +46,25 @@ std::vector<HotKey> HotKeysFrom(const v1::StoreHeartbeatRequest& proto) {
   return keys;
 }
 
+// A mode that this program doesn't know must not count as a safe one.
+std::optional<StoreSecurity> SecurityFrom(const v1::StoreStats& stats) {
+  if (!stats.has_security()) return std::nullopt;
+  const meta::v1::ProcessSecurity& proto = stats.security();
+  const bool is_known = meta::v1::TlsMode_IsValid(proto.tls_mode());
+  return StoreSecurity{.tls = is_known ? static_cast<StoreSecurity::Tls>(proto.tls_mode())
+                                       : StoreSecurity::Tls::kOff,
+                       .listens_beyond_loopback = proto.listens_beyond_loopback(),
+                       .certificate_expiry_ms = proto.certificate_expiry_ms(),
+                       .users_version = proto.users_version()};
+}
+
+void Fill(const StoreSecurity& security, meta::v1::ProcessSecurity* proto) {
+  proto->set_tls_mode(static_cast<meta::v1::TlsMode>(security.tls));
+  proto->set_listens_beyond_loopback(security.listens_beyond_loopback);
+  proto->set_certificate_expiry_ms(security.certificate_expiry_ms);
+  proto->set_users_version(security.users_version);
+}
+
 std::vector<Region> ChildrenFrom(const v1::RegionReport& proto) {
   std::vector<Region> children;
   for (const meta::v1::Region& child : proto.children()) children.push_back(FromProto(child));
@@ -131,7 +150,8 @@ StoreReport StoreReportFrom(const v1::StoreHeartbeatRequest& proto) {
                     .is_disk_slow = proto.stats().is_disk_slow(),
                     .clock_ms = proto.stats().clock_ms(),
                     .oldest_commit_ts = proto.stats().oldest_commit_ts(),
-                    .copied_bytes = proto.stats().copied_bytes()},
+                    .copied_bytes = proto.stats().copied_bytes(),
+                    .security = SecurityFrom(proto.stats())},
           .cluster_version_max = proto.cluster_version_max(),
           .leaderless = IdsFrom<RegionId>(proto.leaderless_region_ids()),
           .location = {.zone = proto.location().zone(),
@@ -367,6 +387,7 @@ void Fill(const Health& health, v1::StatusResponse* proto) {
     stats->set_sync_ms(store.stats.sync_ms);
     stats->set_is_disk_slow(store.stats.is_disk_slow);
     stats->set_copied_bytes(store.stats.copied_bytes);
+    if (store.stats.security.has_value()) Fill(*store.stats.security, stats->mutable_security());
   }
   for (const RegionWithoutLeader& region : health.without_leader) {
     v1::RegionWithoutLeader* const shown = proto->add_without_leader();

@@ -61,6 +61,16 @@ absl::Status CheckOwner(const StorageOptions& options) {
   return ClusterOf(**db, options).status();
 }
 
+bool TouchesUsers(const WriteBatch& batch) {
+  bool touches = false;
+  batch.ForEach([&touches](const Change& change) {
+    touches |= change.kind == ChangeKind::kDeleteRange
+                   ? change.key <= kUserSettingsKey && change.value > KeyOfUser("")
+                   : IsUserRecord(change.key);
+  });
+  return touches;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<PdStorage>> PdStorage::Open(const StorageOptions& options,
@@ -115,6 +125,8 @@ absl::Status PdStorage::Load(SavedState* found) {
       ASSIGN_OR_RETURN(found->restore, DecodeRestore(value));
     } else if (key == kLastBackupKey) {
       ASSIGN_OR_RETURN(found->last_backup, DecodeBackupNote(value));
+    } else if (IsUserRecord(key)) {
+      RETURN_IF_ERROR(AddUserRecord(key, value, found->user_records));
     } else if (key.front() == kBorderPrefix) {
       ASSIGN_OR_RETURN(std::string border, DecodeBorder(key, value));
       found->borders.push_back(std::move(border));
@@ -140,9 +152,26 @@ absl::Status PdStorage::Load(SavedState* found) {
   return it->status();
 }
 
+absl::StatusOr<SavedUsers> PdStorage::LoadUsers() {
+  SavedUsers saved;
+  const std::unique_ptr<Iterator> it =
+      db_->NewIterator({.lower_bound = KeyOfUser(""), .upper_bound = std::string(kRecordsEnd)});
+  for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    if (!IsUserRecord(it->key())) continue;
+    const std::string_view value = it->value();
+    RETURN_IF_ERROR(it->status());
+    RETURN_IF_ERROR(AddUserRecord(it->key(), value, saved));
+  }
+  RETURN_IF_ERROR(it->status());
+  return saved;
+}
+
 absl::Status PdStorage::Write(const WriteBatch& batch) {
   const absl::Status status = db_->Write(batch);
-  if (status.ok()) return status;
+  if (status.ok()) {
+    if (TouchesUsers(batch)) ++user_writes_;
+    return status;
+  }
   if (!absl::IsResourceExhausted(status)) {
     MutexLock lock(mutex_);
     health_.Update(status);

@@ -14,6 +14,7 @@
 #include "pd/model/scheduling.h"
 #include "pd/model/store.h"
 #include "pd/storage/state_writer.h"
+#include "pd/storage/user_records.h"
 #include "region/region.h"
 
 #include <atomic>
@@ -52,6 +53,7 @@ struct SavedState {
   std::map<RegionId, ReplicaMove> moves;
   std::optional<Restore> restore = {};
   std::optional<BackupNote> last_backup = {};
+  SavedUsers user_records = {};
 };
 
 class PdStorage final : public StateWriter {
@@ -74,6 +76,12 @@ class PdStorage final : public StateWriter {
 
   absl::Status Load(SavedState* found);
 
+  // Reads only the users.
+  absl::StatusOr<SavedUsers> LoadUsers();
+
+  // Rises after each write that may have changed the users.
+  uint64_t user_writes() const { return user_writes_; }
+
   absl::Status Write(const WriteBatch& batch) override;
 
   // Ignores a full disk, because there may be space again.
@@ -88,6 +96,7 @@ class PdStorage final : public StateWriter {
 
   const std::unique_ptr<DB> db_;
   std::atomic<uint64_t> cluster_id_;
+  std::atomic<uint64_t> user_writes_ = 0;
 
   Mutex mutex_;
   absl::Status health_ ABSL_GUARDED_BY(mutex_);

@@ -15,13 +15,17 @@
 //   "m" id (8 bytes, big-endian)  version, the store that a region's replica leaves, its new store
 //   "r" id (8 bytes, big-endian)  version, region
 //   "s" id (8 bytes, big-endian)  version, store
+//   "u" name            user        version, version of the users at its last change, the user as
+//                                   in security/users/user.h, but with the name "-"
+//   "w"                 users' settings   version, version of the users, version of the last
+//                                   removal, 1 if checking or else 0, count { version checksum }
 //
 //   version  := one byte: 1, or 2 for a store with an incarnation or a region with `wanted`
 //   region   := version conf_version start end count { peer store role } [ wanted ]
 //   store    := identity intent address [ incarnation ]      (identity 0: unknown)
 //
-// "g" and "h" exist only from cluster version 2 on, and "f", "p", "x", "n", "b" and "m" from
-// version 4 on. `wanted` is the number of voters that PD wants.
+// "g" and "h" exist only from cluster version 2 on, and "f", "p", "x", "n", "b", "m", "u" and "w"
+// from version 4 on. `wanted` is the number of voters that PD wants.
 // Cluster IDs, identities and the IDs of restores have 8 bytes, little-endian. All other numbers
 // are varints. A varint length precedes each string.
 //

@@ -2,7 +2,7 @@
 nokv_library(pd_simulation
   SOURCES group_administrator.cc group_clients.cc group_nemesis.cc group_oracle.cc
           group_simulation.cc member_host.cc sim_group.cc
-  DEPS nokv::pd_group nokv::simulation_calls nokv::vfs)
+  DEPS nokv::pd_group nokv::simulation_calls nokv::users nokv::vfs)
 nokv_compile_quickly(nokv_pd_simulation)
 
 nokv_test(pd_simulation_test

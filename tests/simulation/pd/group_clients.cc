@@ -1,6 +1,7 @@
 #include "tests/simulation/pd/group_clients.h"
 
 #include "engine/base/cluster_version.h"
+#include "security/users/user.h"
 
 #include <utility>
 
@@ -9,6 +10,7 @@ namespace {
 
 constexpr uint64_t kCopyRateMin = 1 << 20;
 constexpr size_t kHoldsKept = 12;
+constexpr size_t kUsersKept = 6;
 
 }  // namespace
 
@@ -21,6 +23,7 @@ void GroupClients::Begin() {
   Repeat(&GroupClients::WriteHold, absl::Milliseconds(400));
   Repeat(&GroupClients::ReadHolds, absl::Milliseconds(600));
   Repeat(&GroupClients::WriteBorder, absl::Milliseconds(800));
+  Repeat(&GroupClients::EditUsers, absl::Milliseconds(800));
 }
 
 void GroupClients::Repeat(Operation operation, absl::Duration pause_max) {
@@ -150,6 +153,43 @@ void GroupClients::WriteBorder() {
                if (!is_kept) return world_.oracle.SawError(reply.status());
                world_.Count("borders");
                world_.oracle.WroteBorder(key);
+             });
+}
+
+void GroupClients::EditUsers() {
+  Ask("users read", &pd::Service::GetUsers, pd::v1::GetUsersRequest(),
+      [this](const Promises& before, const auto& response) {
+        std::set<std::string> names;
+        for (const std::string& user : response.users())
+          names.insert(users::DecodeUser(user)->name);
+        world_.oracle.SawUsers(before, response.version(), names);
+        if (MayWrite() && !is_over_) ChangeUsers(response.version(), std::move(names));
+      });
+}
+
+// Members repeat calls. A read checks that PD has not aborted the repetition of a successful one.
+void GroupClients::ChangeUsers(uint64_t version, std::set<std::string> names) {
+  pd::v1::ChangeUsersRequest request;
+  request.set_version(version);
+  if (names.size() >= kUsersKept) request.add_removed_names(names.extract(names.begin()).value());
+  const std::string name = fmt::format("user{:06}", ++writes_);
+  names.insert(name);
+  request.add_users(users::EncodeUser({.name = name}));
+  const auto check_absent = [this, name](const Promises&, const pd::v1::GetUsersResponse& all) {
+    for (const std::string& user : all.users()) {
+      if (users::DecodeUser(user)->name == name)
+        world_.oracle.Violate("an aborted change was made");
+    }
+  };
+  group_.Ask(group_.AnyHost(), &pd::Service::ChangeUsers, request,
+             [this, names, check_absent](const absl::StatusOr<pd::v1::ChangeUsersResponse>& made) {
+               if (absl::IsAborted(made.status())) {
+                 return Ask("users aborted", &pd::Service::GetUsers, pd::v1::GetUsersRequest(),
+                            check_absent);
+               }
+               if (!made.ok()) return world_.oracle.SawError(made.status());
+               world_.Count("users written");
+               world_.oracle.SawUsers({}, made->version(), names);
              });
 }
 

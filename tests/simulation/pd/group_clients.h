@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <set>
 #include <string>
 
 namespace nokv::simulation {
@@ -47,6 +48,8 @@ class GroupClients {
   void WriteHold();
   void ReadHolds();
   void WriteBorder();
+  void EditUsers();
+  void ChangeUsers(uint64_t version, std::set<std::string> names);
 
   SimGroup& group_;
   GroupWorld& world_;

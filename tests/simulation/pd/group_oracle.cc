@@ -50,6 +50,15 @@ void GroupOracle::SawCopyRate(const Promises& before, uint64_t rate) {
   RequireAtLeast("the copy rate", rate, before.copy_rate);
 }
 
+void GroupOracle::SawUsers(const Promises& before, uint64_t version,
+                           const std::set<std::string>& names) {
+  RequireAtLeast("the version of the users", version, before.users_version);
+  if (users_.try_emplace(version, names).first->second != names) {
+    Violate(fmt::format("version {} has had different users", version));
+  }
+  promises_.users_version = std::max(promises_.users_version, version);
+}
+
 void GroupOracle::WroteCopyRate(uint64_t rate) {
   promises_.copy_rate = std::max(promises_.copy_rate, rate);
 }
@@ -78,6 +87,9 @@ void GroupOracle::SawRecords(const pd::SavedState& saved) {
   std::map<std::string, uint64_t> holds = holds_;
   for (const pd::GcHold& hold : saved.gc_holds) holds.erase(hold.name);
   if (!holds.empty()) Violate("the records lack the GC hold " + holds.begin()->first);
+  std::set<std::string> names;
+  for (const pd::SavedUser& one : saved.user_records.all) names.insert(one.user.name);
+  SawUsers(promises_, saved.user_records.settings.version, names);
   std::set<std::string> borders = borders_;
   for (const std::string& key : saved.borders) borders.erase(key);
   if (!borders.empty()) Violate("the records lack the border " + *borders.begin());

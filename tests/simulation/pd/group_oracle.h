@@ -26,6 +26,7 @@ struct Promises {
   uint64_t gc_limit_ts = 0;
   uint32_t cluster_version = 0;
   uint64_t holds = 0;  // How many GC holds were acknowledged.
+  uint64_t users_version = 0;
 };
 
 class GroupOracle {
@@ -45,6 +46,9 @@ class GroupOracle {
   void SawHeartbeat(const Promises& before, const pd::v1::StoreHeartbeatResponse& response);
   void SawCopyRate(const Promises& before, uint64_t rate);
   void SawHolds(const Promises& before, const pd::v1::DiagnoseResponse& response);
+
+  // `names` are all users at `version`. Each version must always have the same ones.
+  void SawUsers(const Promises& before, uint64_t version, const std::set<std::string>& names);
 
   void WroteCopyRate(uint64_t rate);
 
@@ -82,6 +86,7 @@ class GroupOracle {
   Issued ids_;
   std::map<std::string, uint64_t> holds_;  // With their place among the acknowledged ones.
   std::set<std::string> borders_;
+  std::map<uint64_t, std::set<std::string>> users_;  // By version.
   uint64_t limits_lead_from_ms_ = UINT64_MAX;
   uint64_t lead_ms_ = 0;
   std::string violation_;

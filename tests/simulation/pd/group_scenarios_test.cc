@@ -108,6 +108,34 @@ TEST_CASE("a single PD becomes three without a failed call", "[simulation][pd]")
   REQUIRE(scene.Directory(1).group_rows > 0);
 }
 
+TEST_CASE("each member has the users without a leader, and knows when it lacks them",
+          "[simulation][pd]") {
+  Scene scene({.page_bytes = 64});
+  const auto known = [&scene](HostId id) {
+    return scene.host(id).member()->user_directory().Current();
+  };
+  const auto check = [&scene](HostId id) { return scene.host(id).member()->CheckKnowsUsers(); };
+  REQUIRE(scene.RunUntil(kPatience, [&] { return known(1)->version() > 0; }));
+  scene.Join(2, 1);
+  REQUIRE(absl::IsUnavailable(check(2)));
+  REQUIRE(scene.RunUntil(kPatience, [&] { return known(2) != nullptr; }));
+  REQUIRE(known(2)->version() > 0);
+  scene.Form();
+
+  const HostId slow = 1 + scene.Leader() % 3;
+  scene.host(slow).StallDisk(absl::InfiniteDuration());
+  REQUIRE(scene.RunUntil(kPatience, [&] { return !check(slow).ok(); }));
+  REQUIRE_THAT(check(slow).ToString(), Contains("lacks the last change of the users"));
+  scene.host(slow).Spare();
+  REQUIRE(scene.RunUntil(kPatience, [&] { return check(slow).ok(); }));
+
+  const uint64_t version = known(2)->version();
+  for (HostId id = 1; id <= 3; ++id) scene.host(id).TurnOff(Ending::kPowerCut);
+  scene.host(2).Start({});
+  REQUIRE_OK(check(2));
+  REQUIRE(known(2)->version() >= version);
+}
+
 TEST_CASE("timestamps pause for less than 0.3 s when PD's leader is killed", "[simulation][pd]") {
   Scene scene;
   scene.Form();

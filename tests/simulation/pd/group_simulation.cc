@@ -51,6 +51,13 @@ bool HaveSameRecords(SimGroup& group) {
     }
     if (!first.has_value()) first = *directory;
     if (directory->records != first->records) return false;
+    pd::Member* const member = group.host(id).member();
+    if (member == nullptr || !member->CheckKnowsUsers().ok()) return false;
+    const std::shared_ptr<const users::UserSet> known = member->user_directory().Current();
+    if (known->version() != first->saved.user_records.settings.version) return false;
+    std::set<std::string> names;
+    for (const auto& [name, account] : known->accounts()) names.insert(name);
+    group.world().oracle.SawUsers({}, known->version(), names);
   }
   if (first.has_value()) group.world().oracle.SawRecords(first->saved);
   return true;

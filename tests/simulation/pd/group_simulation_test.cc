@@ -25,8 +25,9 @@ TEST_CASE("a group of PDs keeps its promises under harm and recovers", "[simulat
   fmt::print("{} seeds of 30 s: {}; at most {} ms ahead\n", seeds.count, Describe(total), lead_ms);
   if (seeds.count < 100) return;
   CHECK(total["timestamps"] > 500 * seeds.count);
-  for (const char* const what : {"IDs", "heartbeats", "rates written", "rates read", "borders",
-                                 "holds written", "holds read", "holds released", "later pages"}) {
+  for (const char* const what :
+       {"IDs", "heartbeats", "rates written", "rates read", "borders", "holds written",
+        "holds read", "holds released", "later pages", "users written"}) {
     INFO(what);
     CHECK(total[what] > 10 * seeds.count);
   }

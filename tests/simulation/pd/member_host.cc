@@ -58,6 +58,7 @@ struct MemberHost::Process {
   SimMemberNetwork network;
   std::unique_ptr<pd::Member> member;
   uint64_t watches = 0;
+  uint64_t users_version_min = 0;
 };
 
 MemberHost::MemberHost(GroupWorld& world, HostId host)
@@ -117,6 +118,11 @@ void MemberHost::Tick() {
 void MemberHost::Watch() {
   if (process_->files.dead()) return;
   world_.oracle.SawCluster(View().cluster_id());
+  const std::shared_ptr<const users::UserSet> known = member()->user_directory().Current();
+  if (known != nullptr && known->version() < process_->users_version_min) {
+    world_.oracle.Violate(address_ + " has published older users than it may");
+  }
+  if (known != nullptr) process_->users_version_min = known->version();
   failure_ = member()->health();
   if (!failure_.ok()) return TurnOff(Ending::kKill);
   if (++process_->watches % kWatchesPerDriverTick == 0) {
