@@ -2,6 +2,7 @@
 
 #include "backup/cluster/batch_writer.h"
 #include "backup/cluster/cluster_calls.h"
+#include "backup/cluster/cluster_users.h"
 #include "backup/cluster/page_scan.h"
 #include "backup/cluster/region_plan.h"
 #include "backup/cluster/restore_fence.h"
@@ -90,6 +91,7 @@ absl::StatusOr<std::optional<pd::v1::Restore>> CheckTarget(const ClusterAccess& 
        .executor = access.executor,
        .clock = access.clock},
       progress);
+  RETURN_IF_ERROR(CheckIsAdministrator(calls, "a restore or an import"));
   ASSIGN_OR_RETURN(std::optional<pd::v1::Restore> unfinished, ReadRestore(calls));
   if (!unfinished.has_value()) {
     RETURN_IF_ERROR(CheckIsEmpty(calls, [&]() -> absl::Status {
@@ -145,8 +147,10 @@ class FencedRestore final : public ClusterRestore {
   bool is_continued() const override { return is_continued_; }
 
   absl::Status Copy(RowSource& source, Progress& progress) override {
-    if (state_.written.Missing({}).empty()) return absl::OkStatus();
     const ClusterCalls calls(access_, progress);
+    // Users come first. If checking locks the caller out, it learns this before the long part.
+    ASSIGN_OR_RETURN(users_, RestoreUsers(calls, source));
+    if (state_.written.Missing({}).empty()) return absl::OkStatus();
     const RestoreFence fence(calls, id_);
     ASSIGN_OR_RETURN(const std::vector<Span> spans, source.Spans());
     ASSIGN_OR_RETURN(const ClusterShape shape, ReadClusterShape(calls));
@@ -163,6 +167,8 @@ class FencedRestore final : public ClusterRestore {
                  shape.stores);
     return copy.Run();
   }
+
+  RestoredUsers restored_users() const override { return users_; }
 
   absl::Status Write(std::span<const RowChange> changes) override {
     const ClusterCalls calls(access_, NoProgress());
@@ -227,6 +233,7 @@ class FencedRestore final : public ClusterRestore {
   const ClusterAccess access_;
   const uint64_t id_;
   RestoreState state_;
+  RestoredUsers users_;
   std::vector<std::string> planned_borders_;
   bool is_continued_ = false;
   bool is_opening_ = false;

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace nokv::backup {
 
@@ -23,6 +24,14 @@ struct RestoreOptions {
   uint64_t timestamp = 0;
   // Deletes what an unfinished restore has written, instead of continuing it or refusing.
   bool starts_over = false;
+};
+
+// The outcome for the users of a source. All fields are empty if it has none.
+struct RestoredUsers {
+  uint64_t restored = 0;                     // The cluster has so many exactly as in the source.
+  std::vector<std::string> kept_names = {};  // The cluster keeps other users with these names.
+  bool is_checking = false;
+  std::string why_not_checking = {};  // PD's reason, if only the source has checking on.
 };
 
 class ClusterRestore : public RowTarget {
@@ -40,9 +49,12 @@ class ClusterRestore : public RowTarget {
   // True if an earlier run has begun this restore.
   virtual bool is_continued() const = 0;
 
-  // Creates and spreads regions for the data, and then writes the rows that earlier runs have not
-  // written.
+  // Gives the source's users to PD (cluster_users.h). Creates and spreads regions for the data, and
+  // then writes the rows that earlier runs have not written.
   virtual absl::Status Copy(RowSource& source, Progress& progress) = 0;
+
+  // Call this after Copy().
+  virtual RestoredUsers restored_users() const { return {}; }
 
   // Opens the cluster, and waits until its stores serve clients again.
   virtual absl::Status Finish(Progress& progress) = 0;

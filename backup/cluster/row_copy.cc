@@ -1,5 +1,7 @@
 #include "backup/cluster/row_copy.h"
 
+#include "backup/cluster/cluster_users.h"
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -85,6 +87,7 @@ absl::StatusOr<std::optional<std::string>> RowCopy::CopyTurn(const KeyRange& lan
   uint64_t turn_bytes = 0;
   bool is_cut = false;
   const auto visit = [&](const Row& row) -> absl::StatusOr<bool> {
+    if (IsUserRow(row.key)) return true;
     // An owner row belongs to the object before it. So no range may end between the two.
     const bool is_in_order = row.key >= last_key;
     if (is_in_order) {

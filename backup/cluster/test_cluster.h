@@ -8,6 +8,7 @@
 #include "backup/rows/row.h"
 #include "percolator/client/blocking_client.h"
 #include "percolator/client/testing/test_world.h"
+#include "security/users/user_set.h"
 
 #include <catch2/catch.hpp>
 
@@ -108,6 +109,25 @@ class TestPd final : public pd::PdClient {
     Answer(done, Change(request));
   }
 
+  void GetUsers(pd::v1::GetUsersRequest, pd::Done<pd::v1::GetUsersResponse> done) override {
+    pd::v1::GetUsersResponse response;
+    response.set_version(all_users.version());
+    response.set_is_checking(all_users.is_checking());
+    for (const auto& [name, account] : all_users.accounts()) {
+      response.add_users(users::EncodeUser(account->user));
+    }
+    Answer<pd::v1::GetUsersResponse>(done, response);
+  }
+
+  void ChangeUsers(pd::v1::ChangeUsersRequest request,
+                   pd::Done<pd::v1::ChangeUsersResponse> done) override {
+    Answer(done, Change(request));
+  }
+
+  users::UserSet all_users;
+  std::string caller = "root";
+  bool requires_tls = true;
+  int lost_changes = 0;  // So many changes of users are made, but get no answer.
   std::optional<pd::v1::Restore> restore;
   std::set<std::string> kept;
   std::function<void()> before_closing = [] {};
@@ -126,6 +146,10 @@ class TestPd final : public pd::PdClient {
   }
 
   absl::StatusOr<pd::v1::SetRestoreResponse> Change(const pd::v1::SetRestoreRequest& request) {
+    const std::shared_ptr<const users::Account> account = all_users.Find(caller);
+    if (all_users.is_checking() && (account == nullptr || !account->user.is_administrator)) {
+      return PermissionDeniedError("no administrator");
+    }
     if (request.has_begin() && (!restore.has_value() || request.starts_over())) {
       before_closing();
       restore = request.begin();
@@ -143,6 +167,19 @@ class TestPd final : public pd::PdClient {
     if (restore.has_value()) *response.mutable_restore() = *restore;
     for (const uint64_t store : unconfirmed) response.add_unconfirmed_store_ids(store);
     return response;
+  }
+
+  absl::StatusOr<pd::v1::ChangeUsersResponse> Change(const pd::v1::ChangeUsersRequest& request) {
+    if (request.version() != all_users.version()) return absl::AbortedError("version");
+    if (request.is_checking() && !requires_tls) return FailedPreconditionError("no TLS");
+    users::Change change;
+    for (const std::string& user : request.users()) {
+      change.users.push_back(users::DecodeUser(user).value());
+    }
+    if (request.has_is_checking()) change.is_checking = request.is_checking();
+    NOKV_ASSIGN_OR_RETURN(all_users, all_users.With(change, request.version() + 1));
+    if (lost_changes-- > 0) return UnavailableError("the answer is lost");
+    return pd::v1::ChangeUsersResponse();
   }
 
   client::TestWorld& world_;

@@ -77,6 +77,9 @@ class Planner {
       case KeyKind::kRecord:
         if (is_long) AddLongRecord(key);
         break;
+      case KeyKind::kUser:
+        if (!IsValidUserRow({key, value})) plan_.misfits.Add(kForeignKeys, key);
+        break;
       case KeyKind::kDropped:
       case KeyKind::kExpiry:
       case KeyKind::kSummary:

@@ -50,7 +50,8 @@ std::string_view MisfitInEmbedded(KeyKind kind, const Row& row) {
   const bool is_indexed = kind == KeyKind::kObject && row.expiry_ms != 0;
   if (row.key.size() + (is_indexed ? sizeof(row.expiry_ms) : 0) > kKeyBytesMax) return kLongKeys;
   const bool is_known = kind == KeyKind::kPlain || kind == KeyKind::kObject ||
-                        kind == KeyKind::kRecord || kind == KeyKind::kOfClusters;
+                        kind == KeyKind::kRecord || kind == KeyKind::kOfClusters ||
+                        (kind == KeyKind::kUser && IsValidUserRow(row));
   return is_known ? std::string_view() : kForeignKeys;
 }
 
@@ -68,12 +69,14 @@ class RowLoader {
     }
     if (kind == KeyKind::kObject) return AddObject(row);
     if (kind == KeyKind::kRecord) return AddRecord(row);
+    has_users_ |= kind == KeyKind::kUser;
     return load_.SetWithExpiry(row.key, row.value, row.expiry_ms);
   }
 
   absl::Status Finish() {
     if (has_marks_) RETURN_IF_ERROR(DropUnowned());
-    if (!has_marks_ && !has_objects_) return absl::OkStatus();
+    if (has_users_) objects_.NoteUsers();
+    if (!has_marks_ && !has_objects_ && !has_users_) return absl::OkStatus();
     RETURN_IF_ERROR(objects_.Finish(store_));
     return Flush();
   }
@@ -138,6 +141,7 @@ class RowLoader {
   WriteBatch unsorted_;
   bool has_objects_ = false;
   bool has_marks_ = false;
+  bool has_users_ = false;
   std::string last_prefix_;  // Names the collection of the last record.
 };
 

@@ -78,6 +78,7 @@ class EmbeddedScan {
       if (kind == KeyKind::kPlain) RETURN_IF_ERROR(Pass({rows.key(), value, rows.expiry_ms()}));
       if (kind == KeyKind::kObject) RETURN_IF_ERROR(PassObject(rows.key(), value));
       if (kind == KeyKind::kRecord) RETURN_IF_ERROR(PassRecord(rows.key(), value));
+      if (kind == KeyKind::kUser) RETURN_IF_ERROR(Pass({rows.key(), value}));
       SkipKey(rows, kind);
     }
     return rows.status();
@@ -264,7 +265,7 @@ absl::StatusOr<uint64_t> HighestCollectionId(DB& db) { return UnusedCollectionId
 absl::Status AppendRowChanges(DB& db, std::string_view key, std::vector<RowChange>* changes) {
   const KeyKind kind = KindOfKey(key);
   if (kind == KeyKind::kExpiry || kind == KeyKind::kSummary) return absl::OkStatus();
-  if (kind == KeyKind::kForeign || kind == KeyKind::kOfClusters) {
+  if (kind == KeyKind::kForeign || kind == KeyKind::kOfClusters || kind == KeyKind::kUser) {
     return FailedPreconditionError("a cluster can't hold the key {}", QuoteName(key));
   }
   Lookup stored{.key = key};

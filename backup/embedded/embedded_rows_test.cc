@@ -3,6 +3,7 @@
 #include "backup/embedded/cluster_plan.h"
 #include "backup/embedded/row_forms.h"
 #include "backup/embedded/test_rows.h"
+#include "gateway/backend/embedded_user_store.h"
 #include "gateway/backend/object_encoding.h"
 #include "gateway/types/testing/test_random_hash.h"
 #include "gateway/types/testing/test_random_list.h"
@@ -292,6 +293,23 @@ TEST_CASE("spans have a few MiB each, and a scan ends when its visitor says so")
   int visits = 0;
   REQUIRE_OK(source->Scan({}, [&](const Row&) -> absl::StatusOr<bool> { return ++visits < 3; }));
   CHECK(visits == 3);
+}
+
+TEST_CASE("users pass through rows, and give the restored database format 4") {
+  const backend::Fixture source;
+  users::Directory directory;
+  const users::User root{.name = "root", .is_administrator = true};
+  REQUIRE_OK(backend::OpenEmbeddedUserStore(*source.db, directory)
+                 .value()
+                 ->Write({.users = {root}, .is_checking = true}, 0));
+  const backend::Fixture target;
+  REQUIRE_OK(target.db->Del(backend::FormatKey()));
+  REQUIRE_OK(StoreRows(*CheckedRowsOf(*source.db, NoProgress()).value(), *target.db, NoProgress()));
+  CHECK(StoredRows(*target.db) == StoredRows(*source.db));
+  CHECK(target.db->Get(backend::FormatKey()).value().value()[0] == 4);
+
+  REQUIRE_OK(source.db->Set("\xffunknown", "no user"));
+  CHECK(absl::IsFailedPrecondition(CheckFitsCluster(*source.db, NoProgress())));
 }
 
 TEST_CASE("all content that a cluster can't hold is named") {

@@ -2,6 +2,7 @@
 
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/object_encoding.h"
+#include "security/users/user_store.h"
 
 #include <absl/strings/escaping.h>
 
@@ -46,11 +47,17 @@ KeyKind KindOfKey(std::string_view key) {
       space == backend::kDueSpace) {
     return KeyKind::kOfClusters;
   }
+  if (space == backend::kUserSpace) return KeyKind::kUser;
   if (key.size() == 2) {
     return space == backend::kFormatSpace ? KeyKind::kSummary : KeyKind::kForeign;
   }
   return backend::DatabaseOf(key) < backend::kAllDatabases ? KindInDatabase(key)
                                                            : KeyKind::kForeign;
+}
+
+bool IsValidUserRow(const Row& row) {
+  users::Change change;
+  return users::AddRow(row.key, row.value, change).ok();
 }
 
 // A row is gone at its expiry, but an object only after it.

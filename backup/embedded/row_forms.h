@@ -26,11 +26,15 @@ enum class KeyKind : uint8_t {
   kDropped,
   kExpiry,
   kSummary,     // The counts of a database, or the format.
+  kUser,        // A user, or whether checking is on.
   kOfClusters,  // Owners, gateways and due keys.
   kForeign,     // Begins with FF, but is none of these.
 };
 
 KeyKind KindOfKey(std::string_view key);
+
+// False for a row of KeyKind::kUser that this program can't decode.
+bool IsValidUserRow(const Row& row);
 
 // Returns the object as a cluster stores it (gateway/cluster/stored_object.h). The row's value is a
 // view of `buffer`.

@@ -3,7 +3,8 @@
 // A row is a key with its value as a cluster stores it, without versions. Redis data has the
 // cluster's form too (gateway/cluster/stored_object.h): an object's expiry is that of its row, and
 // each large collection has an owner row. Rows that only describe running gateways are never
-// included. Every backup, restore and import passes its data on in this one form.
+// included. Users are rows too (security/users/user_store.h). Every backup, restore and import
+// passes its data on in this one form.
 //
 // Thread-safety: see each class.
 #pragma once

@@ -42,6 +42,7 @@ void AddClusterInstead(CLI::App& command, BackupFlags& flags, CLI::Option* direc
       ->capture_default_str()
       ->check(CLI::IsMember({"host", "docker"}))
       ->type_name("SCOPE");
+  AddCredentialFlags(command, flags.credentials);
 }
 
 void AddBackupCreate(CLI::App& backup, Action& chosen, const std::shared_ptr<BackupFlags>& flags) {

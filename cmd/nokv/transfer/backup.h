@@ -53,11 +53,12 @@ nlohmann::ordered_json BackupJson(const backup::ArchiveInfo& info);
 
 // The next two return Unimplemented in a build without cluster support.
 
-// Returns PD's addresses from --pd-addr or --config.
+// Returns PD's addresses from --pd-addr or --config. Also loads the credentials, so that a prompt
+// comes before the progress line.
 absl::StatusOr<std::string> BackupPdAddress(const BackupFlags& flags);
 
 // Connects to the cluster, and calls `act` with a new snapshot.
-absl::Status WithClusterSnapshot(const std::string& pd_address, backup::Progress& progress,
+absl::Status WithClusterSnapshot(const BackupFlags& flags, backup::Progress& progress,
                                  const std::function<absl::Status(backup::ClusterSnapshot&)>& act);
 
 }  // namespace nokv::cli

@@ -5,6 +5,7 @@
 #include "cmd/nokv/transfer/backup.h"
 #include "cmd/nokv/transfer/backup_counted_files.h"
 #include "cmd/nokv/transfer/copy_source.h"
+#include "security/users/user_store.h"
 
 #include <nlohmann/json.hpp>
 
@@ -13,6 +14,7 @@
 #include <cstdlib>
 #include <optional>
 #include <string>
+#include <sys/stat.h>
 #include <vector>
 
 namespace nokv::cli {
@@ -21,6 +23,23 @@ namespace {
 constexpr int kBackupScanners = 4;
 // These threads mostly wait for syncs, which the file system can combine.
 constexpr int kBackupWriters = 8;
+
+// A backup with users has the hashes of their passwords. While this object exists, new files and
+// directories are closed to all but their owner and group.
+class PrivateNewFiles {
+ public:
+  explicit PrivateNewFiles(bool has_users) : mask_before_(::umask(S_IRWXG | S_IRWXO)) {
+    ::umask(has_users ? mask_before_ | S_IRWXO : mask_before_);
+  }
+
+  ~PrivateNewFiles() { ::umask(mask_before_); }
+
+  PrivateNewFiles(const PrivateNewFiles&) = delete;
+  PrivateNewFiles& operator=(const PrivateNewFiles&) = delete;
+
+ private:
+  const mode_t mask_before_;
+};
 
 struct CreatedBackup {
   nlohmann::ordered_json json = {};
@@ -103,6 +122,12 @@ bool AreBackupsInsideDatabase(const BackupFlags& flags) {
   return !outer.empty() && ResolvedDirectory(flags.backups).starts_with(outer);
 }
 
+absl::StatusOr<BackupInfo> AddDatabase(DB& db, const BackupFlags& flags) {
+  ASSIGN_OR_RETURN(const std::optional<std::string> settings, db.Get(users::kRowsStart));
+  const PrivateNewFiles private_files(settings.has_value());
+  return db.Backup(flags.backups);
+}
+
 absl::StatusOr<CreatedBackup> BackUpEmbedded(const BackupFlags& flags) {
   ASSIGN_OR_RETURN(const backup::BackupKind kind, KindOfBackups(flags));
   if (kind == backup::BackupKind::kCluster) {
@@ -114,7 +139,7 @@ absl::StatusOr<CreatedBackup> BackUpEmbedded(const BackupFlags& flags) {
   ASSIGN_OR_RETURN(CopySource source, CopySource::Open(flags.workdir, files, *progress));
   progress->BeginStep("backing up the database", source.db().GetStats().disk_bytes);
   files.StartCounting();
-  const absl::StatusOr<BackupInfo> info = source.db().Backup(flags.backups);
+  const absl::StatusOr<BackupInfo> info = AddDatabase(source.db(), flags);
   files.StopCounting();
   RETURN_IF_ERROR(WithBackupHint(source.Explain(info.status()), flags));
   source.NoteBackup(info->created_ms);
@@ -155,18 +180,19 @@ absl::StatusOr<backup::ArchiveInfo> AddSnapshot(const BackupFlags& flags, backup
 }
 
 absl::StatusOr<CreatedBackup> BackUpCluster(const BackupFlags& flags) {
-  ASSIGN_OR_RETURN(const std::string pd_address, BackupPdAddress(flags));
+  RETURN_IF_ERROR(BackupPdAddress(flags).status());
   const std::unique_ptr<backup::Progress> progress = ShowBackupProgress(flags);
   std::optional<backup::Archive> archive;
   backup::ArchiveInfo info;
   const auto add = [&](backup::ClusterSnapshot& snapshot) -> absl::Status {
+    const PrivateNewFiles private_files(snapshot.has_users());
     // This creates the directory, so it waits until the cluster has answered.
     ASSIGN_OR_RETURN(backup::Archive opened, OpenArchive(flags, backup::Archive::Use::kAdd));
     archive.emplace(std::move(opened));
     ASSIGN_OR_RETURN(info, AddSnapshot(flags, *archive, snapshot, *progress));
     return absl::OkStatus();
   };
-  RETURN_IF_ERROR(WithClusterSnapshot(pd_address, *progress, add));
+  RETURN_IF_ERROR(WithClusterSnapshot(flags, *progress, add));
   CreatedBackup created = DescribeCreated(flags, info);
   created.cleanup = UnlessInUse(
       DeleteOldOfCluster(flags, *archive, info.cluster_id, *progress, &created.deleted), *progress);

@@ -16,7 +16,7 @@ absl::StatusOr<std::string> BackupPdAddress(const BackupFlags& /*flags*/) {
 }
 
 absl::Status WithClusterSnapshot(
-    const std::string& /*pd_address*/, backup::Progress& /*progress*/,
+    const BackupFlags& /*flags*/, backup::Progress& /*progress*/,
     const std::function<absl::Status(backup::ClusterSnapshot&)>& /*act*/) {
   return NoClusterForBackups();
 }

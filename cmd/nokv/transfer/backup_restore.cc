@@ -7,6 +7,7 @@
 #include "backup/embedded/new_directory.h"
 #include "backup/embedded/stored_backup.h"
 #include "cmd/nokv/layout.h"
+#include "cmd/nokv/text.h"
 #include "cmd/nokv/transfer/backup.h"
 #include "cmd/nokv/transfer/backup_counted_files.h"
 #include "cmd/nokv/transfer/cluster_target.h"
@@ -14,6 +15,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
+#include <cstdio>
 #include <functional>
 #include <string>
 #include <vector>
@@ -21,6 +24,9 @@
 namespace nokv::cli {
 namespace {
 
+using backup::RestoredUsers;
+
+constexpr size_t kKeptUsersShownMax = 10;
 constexpr int kRestoreCheckThreads = 4;
 constexpr uint64_t kRestoreMemoryBytes = 256 << 20;
 
@@ -84,20 +90,24 @@ backup::RestoreOptions RestoreOptionsOf(const BackupFlags& flags, std::string so
           .starts_over = flags.starts_over};
 }
 
-absl::Status FillCluster(const std::string& pd_address, const backup::RestoreOptions& options,
-                         backup::RowSource& rows, backup::Progress& progress) {
+absl::StatusOr<RestoredUsers> FillCluster(const std::string& pd_address,
+                                          const net::Credentials& credentials,
+                                          const backup::RestoreOptions& options,
+                                          backup::RowSource& rows, backup::Progress& progress) {
   ASSIGN_OR_RETURN(const std::unique_ptr<backup::ClusterRestore> restore,
-                   BeginClusterTarget(pd_address, options, progress));
+                   BeginClusterTarget(pd_address, credentials, options, progress));
   if (restore->is_continued()) progress.Say("continuing an interrupted restore");
   absl::Status status = restore->Copy(rows, progress);
   if (status.ok()) status = restore->Finish(progress);
-  if (status.ok() || StdView(status.message()).find('\n') != std::string_view::npos) return status;
+  if (status.ok()) return restore->restored_users();
+  if (StdView(status.message()).find('\n') != std::string_view::npos) return status;
   return WithHint(status,
                   "the cluster stays closed to clients; run the same command again to continue");
 }
 
-absl::Status EmbeddedToCluster(const BackupFlags& flags, const std::string& pd_address,
-                               backup::Progress& progress) {
+absl::StatusOr<RestoredUsers> EmbeddedToCluster(const BackupFlags& flags,
+                                                const std::string& pd_address,
+                                                backup::Progress& progress) {
   ASSIGN_OR_RETURN(const BackupInfo info, FindEmbeddedBackup(flags));
   const auto stored = backup::StoredBackup::Open(vfs::PosixFileSystem(), flags.backups, flags.id);
   const auto verify = [&] {
@@ -110,42 +120,97 @@ absl::Status EmbeddedToCluster(const BackupFlags& flags, const std::string& pd_a
   RETURN_IF_ERROR(WithBackupHint(stored.status(), flags));
   backup::RestoreOptions options =
       RestoreOptionsOf(flags, "embedded backup " + (*stored)->fingerprint());
-  RETURN_IF_ERROR(CheckClusterTarget(pd_address, options));
+  ASSIGN_OR_RETURN(const auto credentials, CredentialsOf(flags.credentials, flags.config));
+  RETURN_IF_ERROR(CheckClusterTarget(pd_address, credentials, options));
 
   RETURN_IF_ERROR(verify());
   DB& db = (*stored)->db();
   const auto rows = backup::CheckedRowsOf(db, *ShowCheckProgress(flags));
   RETURN_IF_ERROR(WithBackupHint(rows.status(), flags));
   ASSIGN_OR_RETURN(options.timestamp, backup::HighestCollectionId(db));
-  return FillCluster(pd_address, options, **rows, progress);
+  return FillCluster(pd_address, credentials, options, **rows, progress);
 }
 
 // `pd_address` is empty for a restore into a directory.
-absl::Status RestoreClusterBackup(const BackupFlags& flags, const std::string& pd_address,
-                                  backup::Progress& progress) {
+absl::StatusOr<RestoredUsers> RestoreClusterBackup(const BackupFlags& flags,
+                                                   const std::string& pd_address,
+                                                   backup::Progress& progress) {
   ASSIGN_OR_RETURN(const backup::Archive archive, OpenArchive(flags, backup::Archive::Use::kRead));
   const auto opened = archive.Rows(flags.id);
   RETURN_IF_ERROR(WithBackupHint(opened.status(), flags));
   backup::ArchivedRows& rows = **opened;
-  if (pd_address.empty()) return ClusterToDirectory(flags, rows, progress);
+  if (pd_address.empty()) {
+    RETURN_IF_ERROR(ClusterToDirectory(flags, rows, progress));
+    return RestoredUsers();
+  }
 
   backup::RestoreOptions options = RestoreOptionsOf(flags, "cluster backup " + rows.Fingerprint());
   options.timestamp = rows.list().timestamp;
-  RETURN_IF_ERROR(CheckClusterTarget(pd_address, options));
+  ASSIGN_OR_RETURN(const auto credentials, CredentialsOf(flags.credentials, flags.config));
+  RETURN_IF_ERROR(CheckClusterTarget(pd_address, credentials, options));
   const absl::Status verified = archive.Verify({&flags.id, 1}, *NewThreadPool(kRestoreCheckThreads),
                                                *ShowCheckProgress(flags));
   RETURN_IF_ERROR(WithBackupHint(verified, flags));
-  return FillCluster(pd_address, options, rows, progress);
+  return FillCluster(pd_address, credentials, options, rows, progress);
 }
 
-absl::Status RestoreAnyBackup(const BackupFlags& flags, const std::string& pd_address) {
+// The result is empty for a directory, which simply gets all users.
+absl::StatusOr<RestoredUsers> RestoreAnyBackup(const BackupFlags& flags,
+                                               const std::string& pd_address) {
   ASSIGN_OR_RETURN(const backup::BackupKind kind, KindOfBackups(flags));
   const std::unique_ptr<backup::Progress> progress = ShowBackupProgress(flags);
-  if (kind == backup::BackupKind::kCluster) {
+  if (kind == backup::BackupKind::kCluster)
     return RestoreClusterBackup(flags, pd_address, *progress);
+  if (flags.names_cluster()) return EmbeddedToCluster(flags, pd_address, *progress);
+  RETURN_IF_ERROR(EmbeddedToDirectory(flags, *progress));
+  return RestoredUsers();
+}
+
+std::string UncheckedWarning(const RestoredUsers& users) {
+  const std::string_view reason = users.why_not_checking;
+  return fmt::format(
+      "the backup had checking on, but the cluster is open WITHOUT checking: {}; correct this, "
+      "then "
+      "run `nokv auth enable`",
+      reason.substr(0, reason.find('\n')));
+}
+
+nlohmann::ordered_json RestoredUsersJson(const RestoredUsers& users) {
+  nlohmann::ordered_json kept = nlohmann::ordered_json::array();
+  for (const std::string& name : users.kept_names) kept.push_back(Escape(name));
+  return {
+      {"restored", users.restored}, {"kept", std::move(kept)}, {"is_checking", users.is_checking}};
+}
+
+std::string RestoredUsersText(const RestoredUsers& users) {
+  std::string text =
+      fmt::format("restored {}; checking is {}", Counted(users.restored, "user", "users"),
+                  users.is_checking ? "on" : "off");
+  const size_t shown = std::min(users.kept_names.size(), kKeptUsersShownMax);
+  for (size_t i = 0; i < shown; ++i) {
+    text += i == 0 ? "\nthe cluster keeps its own passwords and permissions for: " : ", ";
+    text += Escape(users.kept_names[i]);
   }
-  return pd_address.empty() ? EmbeddedToDirectory(flags, *progress)
-                            : EmbeddedToCluster(flags, pd_address, *progress);
+  if (shown < users.kept_names.size())
+    text += fmt::format(" and {} more", users.kept_names.size() - shown);
+  return text;
+}
+
+void PrintClusterRestore(const BackupFlags& flags, const std::string& pd_address,
+                         const RestoredUsers& users) {
+  const bool has_users = users.restored > 0 || !users.kept_names.empty();
+  const bool has_warning = !users.why_not_checking.empty();
+  if (flags.json) {
+    nlohmann::ordered_json result = {{"id", flags.id}, {"pd_address", pd_address}};
+    if (has_users) result["users"] = RestoredUsersJson(users);
+    if (has_warning) result["warning"] = UncheckedWarning(users);
+    return PrintLine(JsonText(result));
+  }
+  PrintLine(fmt::format("restored backup {} to the cluster at {}", flags.id, pd_address));
+  if (has_users) PrintLine(RestoredUsersText(users));
+  if (!has_warning) return;
+  std::fflush(stdout);
+  std::fputs(fmt::format("nokv: WARNING: {}\n", UncheckedWarning(users)).c_str(), stderr);
 }
 
 }  // namespace
@@ -158,14 +223,13 @@ absl::Status RunBackupRestore(const BackupFlags& flags) {
     return WithHint(InvalidArgumentError("--to, --pd-addr or --config is required"),
                     "name a new directory with --to, or an empty cluster with one of the others");
   }
-  RETURN_IF_ERROR(RestoreAnyBackup(flags, pd_address));
-  if (!flags.json) {
-    PrintLine(fmt::format("restored backup {} to {}", flags.id,
-                          pd_address.empty() ? flags.to : "the cluster at " + pd_address));
-  } else if (pd_address.empty()) {
+  ASSIGN_OR_RETURN(const RestoredUsers users, RestoreAnyBackup(flags, pd_address));
+  if (flags.names_cluster()) {
+    PrintClusterRestore(flags, pd_address, users);
+  } else if (flags.json) {
     PrintLine(JsonText({{"id", flags.id}, {"directory", flags.to}}));
   } else {
-    PrintLine(JsonText({{"id", flags.id}, {"pd_address", pd_address}}));
+    PrintLine(fmt::format("restored backup {} to {}", flags.id, flags.to));
   }
   return absl::OkStatus();
 }

@@ -12,11 +12,13 @@
 namespace nokv::cli {
 namespace {
 
-absl::StatusOr<std::unique_ptr<client::Connection>> ConnectToTarget(const std::string& pd_address,
-                                                                    uint64_t restore_id) {
+absl::StatusOr<std::unique_ptr<client::Connection>> ConnectToTarget(
+    const std::string& pd_address, const net::Credentials& credentials, uint64_t restore_id) {
   RETURN_IF_ERROR(CheckPdAddresses(pd_address));
-  return client::Connection::Open(
-      {.pd_address = pd_address, .key_owner = mvcc::KeyOwner::kSystem, .restore_id = restore_id});
+  client::ConnectionOptions options = ConnectionOptionsOf(pd_address, credentials);
+  options.key_owner = mvcc::KeyOwner::kSystem;
+  options.restore_id = restore_id;
+  return client::Connection::Open(options);
 }
 
 backup::ClusterAccess TargetAccess(client::Connection& connection) {
@@ -39,6 +41,8 @@ class ConnectedRestore final : public backup::ClusterRestore {
     return restore_->Copy(source, progress);
   }
 
+  backup::RestoredUsers restored_users() const override { return restore_->restored_users(); }
+
   absl::Status Write(std::span<const backup::RowChange> changes) override {
     return restore_->Write(changes);
   }
@@ -56,22 +60,24 @@ class ConnectedRestore final : public backup::ClusterRestore {
 
 }  // namespace
 
-absl::Status CheckClusterTarget(const std::string& pd_address, backup::RestoreOptions options) {
+absl::Status CheckClusterTarget(const std::string& pd_address, const net::Credentials& credentials,
+                                backup::RestoreOptions options) {
   ASSIGN_OR_RETURN(const std::unique_ptr<client::Connection> connection,
-                   ConnectToTarget(pd_address, /*restore_id=*/0));
+                   ConnectToTarget(pd_address, credentials, /*restore_id=*/0));
   options.id = 0;
   return backup::ClusterRestore::Check(TargetAccess(*connection), options);
 }
 
 absl::StatusOr<std::unique_ptr<backup::ClusterRestore>> BeginClusterTarget(
-    const std::string& pd_address, backup::RestoreOptions options, backup::Progress& progress) {
+    const std::string& pd_address, const net::Credentials& credentials,
+    backup::RestoreOptions options, backup::Progress& progress) {
   options.id = EntropySeed() | 1;
   // The description has a path, and PD takes only UTF-8.
   if (!IsUtf8(options.description)) options.description = Escape(options.description);
   ASSIGN_OR_RETURN(const std::unique_ptr<client::Connection> ordinary,
-                   ConnectToTarget(pd_address, /*restore_id=*/0));
+                   ConnectToTarget(pd_address, credentials, /*restore_id=*/0));
   ASSIGN_OR_RETURN(std::unique_ptr<client::Connection> connection,
-                   ConnectToTarget(pd_address, options.id));
+                   ConnectToTarget(pd_address, credentials, options.id));
   backup::ClusterAccess access = TargetAccess(*connection);
   access.ordinary_client = &ordinary->client();
   ASSIGN_OR_RETURN(std::unique_ptr<backup::ClusterRestore> restore,

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "backup/cluster/cluster_restore.h"
+#include "proto/net/credentials.h"
 
 #include <memory>
 #include <string>
@@ -14,10 +15,12 @@ namespace nokv::cli {
 // Unimplemented in a build without cluster support.
 
 // As ClusterRestore::Check().
-absl::Status CheckClusterTarget(const std::string& pd_address, backup::RestoreOptions options);
+absl::Status CheckClusterTarget(const std::string& pd_address, const net::Credentials& credentials,
+                                backup::RestoreOptions options);
 
 // As ClusterRestore::Begin(). The result owns its connection.
 absl::StatusOr<std::unique_ptr<backup::ClusterRestore>> BeginClusterTarget(
-    const std::string& pd_address, backup::RestoreOptions options, backup::Progress& progress);
+    const std::string& pd_address, const net::Credentials& credentials,
+    backup::RestoreOptions options, backup::Progress& progress);
 
 }  // namespace nokv::cli

@@ -16,7 +16,22 @@ constexpr int kGatewayNoticeSeconds = 5;
 constexpr int kGatewaySecondsMax = 3600;
 constexpr int kGatewayNoteSecondsMax = 60;
 
-// Opening a database for writing creates files. Its owner could not use those of root.
+std::string_view HintForGateway(const absl::Status& status) {
+  switch (status.code()) {
+    case absl::StatusCode::kResourceExhausted:
+      return "free some space on the gateway's disk, or stop the gateway; then try again";
+    case absl::StatusCode::kUnimplemented:
+      return "use `nokv` and `nokv-redis` of the same version";
+    case absl::StatusCode::kUnavailable:
+    case absl::StatusCode::kCancelled:
+      return "nothing was copied; run the same command again";
+    default:
+      return "look at the gateway's log, or stop the gateway and try again";
+  }
+}
+
+}  // namespace
+
 bool BelongsToThisUser(const std::string& workdir) {
   struct stat info {};
 
@@ -34,22 +49,6 @@ absl::Status FirstLineOf(const absl::Status& status) {
   const std::string_view message = StdView(status.message());
   return {status.code(), AbslView(message.substr(0, message.find('\n')))};
 }
-
-std::string_view HintForGateway(const absl::Status& status) {
-  switch (status.code()) {
-    case absl::StatusCode::kResourceExhausted:
-      return "free some space on the gateway's disk, or stop the gateway; then try again";
-    case absl::StatusCode::kUnimplemented:
-      return "use `nokv` and `nokv-redis` of the same version";
-    case absl::StatusCode::kUnavailable:
-    case absl::StatusCode::kCancelled:
-      return "nothing was copied; run the same command again";
-    default:
-      return "look at the gateway's log, or stop the gateway and try again";
-  }
-}
-
-}  // namespace
 
 absl::StatusOr<CopySource> CopySource::Open(const std::string& workdir, vfs::FileSystem& files,
                                             backup::Progress& progress) {

@@ -17,6 +17,16 @@
 
 namespace nokv::cli {
 
+// True also if there is no database. Opening a database for writing creates files, and its owner
+// could not use those of root.
+bool BelongsToThisUser(const std::string& workdir);
+
+// True if a database could not be opened because another process has it open.
+bool IsLockedOut(const absl::Status& status);
+
+// Returns the error without its advice.
+absl::Status FirstLineOf(const absl::Status& status);
+
 class CopySource {
  public:
   // The database is read-only if this user may not write it, or doesn't own it. Errors tell the

@@ -72,6 +72,9 @@ absl::StatusOr<ImportFlags> CompleteImportFlags(const ImportWords& words) {
     return WithHint(InvalidArgumentError("the target is missing"),
                     "add --workdir DIR, or --pd-addr HOST:PORT or --config FILE for a cluster");
   }
+  if (!flags.pd_address.empty()) {
+    ASSIGN_OR_RETURN(flags.cluster_credentials, CredentialsOf(words.credentials, words.config));
+  }
   if (flags.workdir.empty() && flags.staging.empty()) {
     flags.staging = StagingOfCluster(flags.pd_address);
   }
@@ -154,9 +157,19 @@ void AddImportSources(CLI::App& command, ImportWords& words) {
   CLI::Option* const from =
       command
           .add_option("--from", words.from,
-                      "Running Redis or Valkey: redis://[[USER]:PASSWORD@]HOST[:PORT]")
+                      "Running Redis or Valkey: redis://[[USER]:PASSWORD@]HOST[:PORT], or "
+                      "rediss:// for TLS")
           ->type_name("URL")
           ->excludes(rdb);
+  const auto add_file = [&](const std::string& name, std::string& path, const std::string& help) {
+    return command.add_option(name, path, help)->type_name("FILE")->needs(from);
+  };
+  add_file("--from-tls-ca", words.from_tls_ca,
+           "Authority of the source's certificate. Default: those of the system");
+  CLI::Option* const cert =
+      add_file("--from-tls-cert", words.from_tls_cert, "Certificate to show to the source");
+  cert->needs(
+      add_file("--from-tls-key", words.from_tls_key, "Key of --from-tls-cert")->needs(cert));
   command.add_flag("--follow", words.follows, "After the copy, apply the server's further changes")
       ->needs(from);
   command
@@ -226,6 +239,7 @@ void AddImport(CLI::App& app, Action& chosen) {
       ->type_name("FILE");
   AddRateFlag(command, words->bytes_per_second);
   AddJsonFlag(command, *words);
+  AddCredentialFlags(command, words->credentials);
 }
 
 }  // namespace nokv::cli

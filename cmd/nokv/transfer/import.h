@@ -14,13 +14,17 @@
 namespace nokv::cli {
 
 struct ImportFlags : CommonFlags {
-  std::string rdb;   // A file, or "-" for stdin.
-  std::string from;  // redis://[[USER]:PASSWORD@]HOST[:PORT]
+  std::string rdb;          // A file, or "-" for stdin.
+  std::string from;         // redis://[[USER]:PASSWORD@]HOST[:PORT]
+  std::string from_tls_ca;  // These three are for rediss://.
+  std::string from_tls_cert;
+  std::string from_tls_key;
   bool follows = false;
   bool finishes = false;  // Completes an interrupted `from` without its server.
   bool skips_unsupported = false;
   // PD's addresses, also if they come from --config. Empty if the target is `workdir`.
   std::string pd_address;
+  net::Credentials cluster_credentials;  // Loaded from the flags and --config.
   // For a cluster: the directory of the embedded database through which the data passes.
   std::string staging;
   bool starts_over = false;

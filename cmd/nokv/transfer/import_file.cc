@@ -51,7 +51,8 @@ absl::StatusOr<backup::ImportReport> FileImport::Run() {
   ASSIGN_OR_RETURN(input_, ImportInput::Open(flags_.rdb, *progress_));
   if (is_for_cluster_) {
     // The file's hash is not known yet, so an unfinished restore of any source must pass here.
-    RETURN_IF_ERROR(CheckClusterTarget(flags_.pd_address, {.source = "rdb", .starts_over = true}));
+    RETURN_IF_ERROR(CheckClusterTarget(flags_.pd_address, flags_.cluster_credentials,
+                                       {.source = "rdb", .starts_over = true}));
   }
   RETURN_IF_ERROR(BeginDirectory());
   absl::Status status = Import();
@@ -112,7 +113,7 @@ absl::Status FileImport::CopyToCluster(DB& db, const std::string& hash) {
   // Another version may make other rows of the same file.
   ASSIGN_OR_RETURN(
       const std::unique_ptr<backup::ClusterRestore> restore,
-      BeginClusterTarget(flags_.pd_address,
+      BeginClusterTarget(flags_.pd_address, flags_.cluster_credentials,
                          {.source = fmt::format("rdb {} by {}", hash, NOKV_VERSION),
                           .description = "the import of " + Escape(input_->name()).substr(0, 200),
                           .timestamp = timestamp,

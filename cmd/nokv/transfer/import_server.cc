@@ -1,5 +1,6 @@
 // `nokv import --from`: copies a running Redis, and shows how far the copy is behind it.
 #include "backup/follow/follower.h"
+#include "backup/follow/tls_connection.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/text.h"
 #include "cmd/nokv/transfer/cluster_target.h"
@@ -95,19 +96,36 @@ absl::StatusOr<backup::Source> SourceOfFlags(const ImportFlags& flags) {
   ASSIGN_OR_RETURN(backup::SourceAddress address, backup::ParseSourceAddress(flags.from));
   const char* const password = std::getenv("REDISCLI_AUTH");
   if (!address.password && password != nullptr && *password != '\0') address.password = password;
-  return backup::Source{.address = address, .connect = [host = address.host, port = address.port] {
-                          return backup::ConnectByTcp(host, port);
-                        }};
+  std::shared_ptr<tls::Certificates> certificates;
+  if (address.uses_tls) {
+    ASSIGN_OR_RETURN(certificates, tls::Certificates::Load({.ca_file = flags.from_tls_ca,
+                                                            .cert_file = flags.from_tls_cert,
+                                                            .key_file = flags.from_tls_key},
+                                                           vfs::PosixFileSystem(), SystemClock()));
+  } else if (!flags.from_tls_ca.empty() || !flags.from_tls_cert.empty()) {
+    return WithHint(InvalidArgumentError("the address of the source doesn't ask for TLS"),
+                    "write rediss://, or remove the flags --from-tls-*");
+  }
+  const auto connect = [address,
+                        certificates]() -> absl::StatusOr<std::unique_ptr<backup::Connection>> {
+    ASSIGN_OR_RETURN(auto connection, backup::ConnectByTcp(address.host, address.port));
+    if (certificates == nullptr) return connection;
+    certificates->Reload().IgnoreError();  // The files of the last connection may still work.
+    return backup::StartTls(std::move(connection), *certificates->Current(), address);
+  };
+  return backup::Source{.address = address, .connect = connect};
 }
 
 backup::ClusterTarget ClusterOfFlags(const ImportFlags& flags) {
-  return {
-      .check =
-          [&flags](const auto& options) { return CheckClusterTarget(flags.pd_address, options); },
-      .begin =
-          [&flags](const auto& options, backup::Progress& progress) {
-            return BeginClusterTarget(flags.pd_address, options, progress);
-          }};
+  return {.check =
+              [&flags](const auto& options) {
+                return CheckClusterTarget(flags.pd_address, flags.cluster_credentials, options);
+              },
+          .begin =
+              [&flags](const auto& options, backup::Progress& progress) {
+                return BeginClusterTarget(flags.pd_address, flags.cluster_credentials, options,
+                                          progress);
+              }};
 }
 
 absl::StatusOr<backup::FollowResult> CopyWithProgress(const ImportFlags& flags,

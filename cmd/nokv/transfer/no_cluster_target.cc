@@ -14,13 +14,14 @@ absl::Status NoClusterTargetError() {
 
 // NOLINTBEGIN(performance-unnecessary-value-param): the functions of a cluster change `options`.
 absl::Status CheckClusterTarget(const std::string& /*pd_address*/,
+                                const net::Credentials& /*credentials*/,
                                 backup::RestoreOptions /*options*/) {
   return NoClusterTargetError();
 }
 
 absl::StatusOr<std::unique_ptr<backup::ClusterRestore>> BeginClusterTarget(
-    const std::string& /*pd_address*/, backup::RestoreOptions /*options*/,
-    backup::Progress& /*progress*/) {
+    const std::string& /*pd_address*/, const net::Credentials& /*credentials*/,
+    backup::RestoreOptions /*options*/, backup::Progress& /*progress*/) {
   return NoClusterTargetError();
 }
 
