@@ -2,8 +2,10 @@
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/redis_keys.h"
 #include "cmd/nokv/text.h"
+#include "engine/base/codec.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/pending_changes.h"
+#include "security/users/user_store.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -126,6 +128,17 @@ absl::Status SetBounds(const ScanFlags& flags, IteratorOptions& options) {
   return absl::OkStatus();
 }
 
+// True for the row of a user, which has the hashes of its passwords. Only `nokv get` prints it.
+bool IsUser(const Entry& entry) {
+  if (entry.key.starts_with(users::kRowsStart)) return users::DecodeUser(entry.value).ok();
+  // PD's database has two versions before the user (pd/storage/records.h).
+  Decoder record(entry.value);
+  uint64_t version = 0;
+  std::string_view user;
+  return entry.key.starts_with('u') && record.Varint(&version) && record.Varint(&version) &&
+         record.LengthPrefixed(&user) && record.done() && users::DecodeUser(user).ok();
+}
+
 // Returns the entries to print, one after the other.
 class Scanner {
  public:
@@ -167,6 +180,7 @@ class Scanner {
     Entry entry{
         .key = std::string(iterator_->key()), .value = {}, .expiry_ms = iterator_->expiry_ms()};
     if (wants_value) entry.value = iterator_->value();
+    if (wants_value && IsUser(entry)) entry.value = "(user)";
     RETURN_IF_ERROR(iterator_->status());  // If a value can't be read, it looks empty.
     return entry;
   }
