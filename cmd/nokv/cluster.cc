@@ -1,8 +1,11 @@
 #include "cmd/nokv/command.h"
+#include "proto/net/log.h"
 
 namespace nokv::cli {
 
 void AddClusterCommands(CLI::App& app, Action& chosen) {
+  // A command's error names the cause of a failed handshake. The daemons set sinks of their own.
+  net::SendLogTo([](std::string_view) {});
   AddRegions(app, chosen);
   AddRegion(app, chosen);
   AddStore(app, chosen);

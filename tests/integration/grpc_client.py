@@ -54,8 +54,8 @@ def reason(error):
 class Store:
     """A client of one store."""
 
-    def __init__(self, address):
-        self.channel = grpc.insecure_channel(address)
+    def __init__(self, address, channel=None):
+        self.channel = channel or grpc.insecure_channel(address)
         self.stub = service.TransactionsStub(self.channel)
 
     def begin(self):

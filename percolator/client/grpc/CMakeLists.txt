@@ -6,5 +6,5 @@ nokv_library(client_grpc
   PRIVATE_DEPS nokv::tls nokv::vfs)
 
 nokv_test(client_grpc_test
-  SOURCES grpc_kv_network_test.cc
-  DEPS nokv::client_grpc LABELS integration)
+  SOURCES grpc_kv_network_test.cc store_refusals_test.cc
+  DEPS nokv::client_grpc nokv::tls LABELS integration)

@@ -242,10 +242,12 @@ TEST_CASE("a stream notices its end after a late answer, without ticks", "[clien
   const std::shared_ptr<net::Poller> poller = net::Poller::OfCalls();
   const std::unique_ptr<Executor> executor = net::NewPollerExecutor(poller);
   const GrpcKvOptions options;
+  StoreRefusals refusals({}, SystemClock());
   const StoreStream::Dependencies dependencies{
       .loop = std::make_shared<net::CompletionLoop>(poller),
       .executor = *executor,
-      .clock = SystemClock()};
+      .clock = SystemClock(),
+      .refusals = refusals};
   const auto stream = std::make_shared<StoreStream>(store.address(), options, dependencies);
   stream->Start();
   Command command = Get("last");

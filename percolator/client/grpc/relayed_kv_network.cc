@@ -23,11 +23,12 @@ constexpr absl::Duration kTestTime = absl::Seconds(5);
 constexpr size_t kRelayCallsMax = 4'096;
 constexpr size_t kKnownStoresMax = 4'096;
 
-// A command that shows whether the store of `context` is there. No store has its region.
+// A command that shows whether the store of `context` is there. No store has its region. It names
+// no key, so that each user may send it.
 kv::v1::Command TestOf(const kv::v1::Context& context) {
   kv::v1::Command test;
-  *test.mutable_get()->mutable_context() = context;
-  test.mutable_get()->mutable_context()->set_region_id(0);
+  *test.mutable_batch_get()->mutable_context() = context;
+  test.mutable_batch_get()->mutable_context()->set_region_id(0);
   return test;
 }
 
