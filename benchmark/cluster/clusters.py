@@ -17,8 +17,9 @@ class Nokv:
     """The processes pd-1, pd-2, ... and store-1 to store-3. `pd_addr` lists the PDs."""
 
     def __init__(self, programs: str, processes: Processes, ranges: list[KeyRange], pds: int = 1,
-                 store_flags: Sequence[str] = ()) -> None:
+                 store_flags: Sequence[str] = (), tls_flags: Sequence[str] = ()) -> None:
         self.program = os.path.join(programs, "nokv")
+        self.tls_flags = tls_flags
         # With slots, the region of the raw keys is idle, so its leader may be anywhere.
         self.used_regions = sum("start_slot" in key_range for key_range in ranges) or len(ranges)
         folder = processes.folder
@@ -32,12 +33,12 @@ class Nokv:
         with open(config, "w") as file:
             json.dump(topology, file)
         for i, name in enumerate(self.pds, start=1):
-            processes.start(name, [self.program, "pd", "--config", config, *NO_SPLITS,
+            processes.start(name, [self.program, "pd", "--config", config, *NO_SPLITS, *tls_flags,
                                    *(["--member", str(i)] if pds > 1 else []),
                                    "--workdir", os.path.join(folder, name)])
         for i in MEMBERS:
             processes.start(f"store-{i}", [self.program, "serve", "--config", config,
-                                           "--store-id", str(i), *store_flags,
+                                           "--store-id", str(i), *store_flags, *tls_flags,
                                            "--workdir", os.path.join(folder, f"store-{i}")])
         await_true("the cluster serves", lambda: self.run("kv", "put", "ready", "yes") is not None,
                    processes)
@@ -48,7 +49,7 @@ class Nokv:
 
     def run(self, *words: str) -> str | None:
         """The output of `nokv`, or None if it fails."""
-        done = subprocess.run([self.program, *words, "--pd-addr", self.pd_addr],
+        done = subprocess.run([self.program, *words, "--pd-addr", self.pd_addr, *self.tls_flags],
                               capture_output=True, text=True, check=False)
         return done.stdout if done.returncode == 0 else None
 

@@ -20,20 +20,21 @@ from typing import Any
 
 from processes import Processes, cpu_seconds, scratch_processes
 from redis_load import COMMANDS, STANDARD_COMMANDS, Data, Load, fill
-from redis_servers import Server, start_nokv, start_peer
-from variants import add_variant_options, numbers, spread, variants_of
+from redis_servers import Server, start_embedded, start_nokv, start_peer, start_redis
+from variants import add_secured_option, add_variant_options, numbers, spread, variants_of
 
 Row = dict[str, Any]
 
 
 def measure(options: argparse.Namespace, target: str, server: Server) -> list[Row]:
     data = Data(options.keys, options.value_bytes)
-    fill(server.port, data)
+    fill(server.port, data, server.ca)
     rows = []
     for command in options.commands:
         for pipeline in options.pipelines:
             server.await_idle()
-            with Load(server.port, command, data, clients=options.clients, pipeline=pipeline) as load:
+            with Load(server.port, command, data, clients=options.clients, pipeline=pipeline,
+                      ca=server.ca) as load:
                 ids = [load.child.pid, *server.processes.ids()]
                 begin, cpu_begin = time.monotonic(), cpu_seconds(ids)
                 rate = load.rate(options.seconds)
@@ -72,6 +73,10 @@ def print_table(rows: list[Row], peers: list[str]) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     add_variant_options(parser, regions="3")
+    add_secured_option(parser)
+    parser.add_argument("--embedded", action="store_true", help="gateways without a cluster")
+    parser.add_argument("--redis", metavar="PROGRAM",
+                        help="path of redis-server, which runs alone; with --secured also with TLS")
     parser.add_argument("--kvrocks", metavar="PROGRAM", help="path of kvrocks")
     parser.add_argument("--valkey", metavar="PROGRAM", help="path of valkey-server")
     parser.add_argument("--rounds", type=int, default=3)
@@ -84,13 +89,20 @@ def main() -> None:
     parser.add_argument("--value-bytes", type=int, default=Data.value_bytes)
     options = parser.parse_args()
     peers = {name: path for name, path in (("Kvrocks", options.kvrocks), ("Valkey", options.valkey)) if path}
-    for program in ("redis-benchmark", *peers.values()):
-        if not shutil.which(program):
+    for program in ("redis-benchmark", options.redis, *peers.values()):
+        if program and not shutil.which(program):
             parser.error(f"there is no program {program}")
     starts: dict[str, Callable[[Processes], Server]] = {
         name: functools.partial(start_peer, name.lower(), path) for name, path in peers.items()}
+    if options.redis:
+        starts["Redis"] = functools.partial(start_redis, options.redis, None)
     for variant in variants_of(parser, options):
-        starts[variant.label()] = functools.partial(start_nokv, variant)
+        if options.redis and variant.is_secured:
+            starts["Redis, secured"] = functools.partial(start_redis, options.redis, variant.programs)
+        if options.embedded:
+            starts[variant.name] = functools.partial(start_embedded, variant)
+        else:
+            starts[variant.label()] = functools.partial(start_nokv, variant)
     rows: list[Row] = []
     for round_number in range(options.rounds):
         for target, start in starts.items():

@@ -1,6 +1,7 @@
 // nokv-cluster-bench: runs the same closed loop on a cluster of NoKV or of etcd.
 #include "benchmark/cluster/closed_loop.h"
 #include "benchmark/cluster/process_usage.h"
+#include "cmd/nokv/credential_flags.h"
 #include "pd/client/known_members.h"
 
 #include <CLI/CLI.hpp>
@@ -34,6 +35,7 @@ void HandleInterrupt(int signal) {
 struct Settings {
   std::string target = "nokv";
   std::string pd_addr = "127.0.0.1:2379";
+  cli::CredentialFlags credentials;
   std::vector<std::string> members = {"127.0.0.1:2379"};
   size_t connections = 8;
   std::vector<size_t> clients = {1, 64, 256};
@@ -144,8 +146,10 @@ void PrintRow(const Json& row) {
 absl::Status Measure(const Settings& settings) {
   RETURN_IF_ERROR(pd::CheckAddressList(settings.pd_addr));
   ASSIGN_OR_RETURN(const Components components, ComponentsOf(settings));
+  ASSIGN_OR_RETURN(const net::Credentials credentials,
+                   cli::CredentialsOf(settings.credentials, /*config=*/""));
   const std::unique_ptr<Target> target =
-      settings.target == "nokv" ? NewNokvTarget(settings.pd_addr)
+      settings.target == "nokv" ? NewNokvTarget(settings.pd_addr, credentials)
                                 : NewEtcdTarget(settings.members, settings.connections);
   const FillOptions fill{.clients = settings.fill_batch == 1 ? kFillClients : kBatchFillClients,
                          .batch_records = settings.fill_batch};
@@ -211,6 +215,7 @@ void Describe(CLI::App& app, Settings& settings) {
                  "A process of the target, whose processor time and writes are told. Repeatable")
       ->type_name("NAME=PID");
   app.add_option("--json", settings.json, "File for the results")->type_name("FILE");
+  cli::AddCredentialFlags(app, settings.credentials);
 }
 
 int Main(int argc, char** argv) {

@@ -20,11 +20,13 @@ constexpr absl::Duration kTickPeriod = absl::Milliseconds(5);
 
 class NokvTarget final : public Target {
  public:
-  explicit NokvTarget(const std::string& pd_address)
+  NokvTarget(const std::string& pd_address, const net::Credentials& credentials)
       : executor_(net::NewPollerExecutor(poller_)),
         timer_(SystemClock(), *executor_),
-        network_({.seed = EntropySeed()}, *executor_, SystemClock(), poller_),
-        pd_({.address = pd_address}, *executor_, SystemClock(), poller_),
+        network_({.seed = EntropySeed(), .credentials = credentials}, *executor_, SystemClock(),
+                 poller_),
+        pd_({.address = pd_address, .credentials = credentials}, *executor_, SystemClock(),
+            poller_),
         client_(std::make_unique<client::Client>(client::Dependencies{.network = network_,
                                                                       .pd = pd_,
                                                                       .timer = timer_,
@@ -105,8 +107,9 @@ class NokvTarget final : public Target {
 
 }  // namespace
 
-std::unique_ptr<Target> NewNokvTarget(const std::string& pd_address) {
-  return std::make_unique<NokvTarget>(pd_address);
+std::unique_ptr<Target> NewNokvTarget(const std::string& pd_address,
+                                      const net::Credentials& credentials) {
+  return std::make_unique<NokvTarget>(pd_address, credentials);
 }
 
 }  // namespace nokv::bench

@@ -29,7 +29,8 @@ class Filler:
         self.data_flags = ["--records", str(records), "--value-bytes", str(value_bytes)]
         batch = max(1, min(FILL_BATCH_RECORDS, FILL_BATCH_BYTES // max(value_bytes, 1)))
         self.command = [bench_of(variants[-1])]
-        for program in map(bench_of, variants):
+        # A secured variant comes last, because older programs lack the flags for credentials.
+        for program in map(bench_of, sorted(variants, key=lambda variant: variant.is_secured)):
             if b"--fill-batch" in subprocess.run([program, "--help"], capture_output=True, check=True).stdout:
                 self.command = [program, "--fill-batch", str(batch)]
 

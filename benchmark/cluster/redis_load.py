@@ -12,6 +12,7 @@ from types import TracebackType
 
 from processes import SLOTS
 from redis_servers import call
+from secured import PASSWORD, USER
 
 # The first four are redis-benchmark's own tests. Its HSET and ZADD add random members to one key.
 COMMANDS = {
@@ -33,13 +34,14 @@ class Data:
     value_bytes: int = 3  # The default of redis-benchmark.
 
 
-def fill(port: int, data: Data) -> None:
+def fill(port: int, data: Data, ca: str | None = None) -> None:
     """Writes every key that GET can ask for. In the order of their slots, an MSET uses few regions."""
     keys = sorted((f"key:{i:012}" for i in range(data.keys)),
                   key=lambda key: binascii.crc_hqx(key.encode(), 0) % SLOTS)
     value = "x" * data.value_bytes
     for first in range(0, len(keys), FILL_KEYS):
-        call(port, "MSET", *(word for key in keys[first:first + FILL_KEYS] for word in (key, value)))
+        call(port, "MSET", *(word for key in keys[first:first + FILL_KEYS] for word in (key, value)),
+             ca=ca)
 
 
 def whole_reports(seconds: float) -> float:
@@ -51,12 +53,14 @@ class Load:
     """redis-benchmark has no limit of time. So it gets more requests than it can finish, and the rate
     comes from its reports. It has warmed up when the `with` block begins, and is killed at the end."""
 
-    def __init__(self, port: int, command: str, data: Data, *, clients: int, pipeline: int) -> None:
+    def __init__(self, port: int, command: str, data: Data, *, clients: int, pipeline: int,
+                 ca: str | None = None) -> None:
+        access = ["--tls", "--cacert", ca, "--user", USER, "-a", PASSWORD] if ca else []
         words = [word.format(value="x" * data.value_bytes) for word in COMMANDS[command]]
         self.child = subprocess.Popen(
             ["redis-benchmark", "-h", "127.0.0.1", "-p", str(port), "-q", "-n", str(2_000_000_000),
              "-c", str(clients), "-P", str(pipeline), "-r", str(data.keys),
-             "-d", str(data.value_bytes), *words],
+             "-d", str(data.value_bytes), *access, *words],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.rates = self.reports()
 

@@ -1,16 +1,19 @@
-"""Starts the servers for Redis clients that the benchmarks compare. Each has three copies of the data,
-and each copy is synced. NoKV replies when two copies are on disk; the peers reply after the first."""
+"""Starts the servers for Redis clients that the benchmarks compare. A cluster and its peers have three
+copies of the data, and each copy is synced. NoKV replies when two copies are on disk; the peers
+reply after the first."""
 
 from __future__ import annotations
 
 import io
 import os
 import socket
+import ssl
 import sys
 from typing import Any
 
 from clusters import Nokv
 from processes import MEMBERS, READY_SECONDS, Processes, await_true, free_ports, slot_ranges
+from secured import ADMIN, PASSWORD, USER, Secrets
 from variants import Variant
 
 # Both peers sync before they reply. Their replicas sync once for all that has arrived together,
@@ -20,6 +23,7 @@ PEER_SETTINGS = {
     "valkey": {"appendonly": "yes", "appendfsync": "always", "save": "",
                "repl-diskless-sync-delay": "0"},
 }
+KEY_PREFIXES = ["key:", "myhash", "myzset", "hash:", "zset:"]  # Of the commands in redis_load.py.
 
 
 def read_reply(stream: io.BufferedIOBase) -> Any:
@@ -34,34 +38,46 @@ def read_reply(stream: io.BufferedIOBase) -> Any:
     return rest
 
 
-def call(port: int, *words: str) -> Any:
-    """Sends one command of ASCII words over a new connection. An error reply raises OSError."""
+def ask(connection: socket.socket, *words: str) -> Any:
     request = f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
+    connection.sendall(request.encode())
+    with connection.makefile("rb") as stream:
+        return read_reply(stream)
+
+
+def call(port: int, *words: str, ca: str | None = None) -> Any:
+    """Sends one command of ASCII words over a new connection. An error reply raises OSError. With
+    `ca`, it uses TLS and signs in as the administrator."""
     with socket.create_connection(("127.0.0.1", port), READY_SECONDS) as connection:
-        connection.sendall(request.encode())
-        with connection.makefile("rb") as stream:
-            return read_reply(stream)
+        if ca is None:
+            return ask(connection, *words)
+        context = ssl.create_default_context(cafile=ca)
+        with context.wrap_socket(connection, server_hostname="127.0.0.1") as secured:
+            ask(secured, "AUTH", ADMIN, PASSWORD)
+            return ask(secured, *words)
 
 
-def info(port: int, section: str) -> dict[str, str]:
+def info(port: int, section: str, ca: str | None = None) -> dict[str, str]:
     """The fields of a section of INFO. Empty if the server doesn't answer yet."""
     try:
-        lines = call(port, "INFO", section).splitlines()
+        lines = call(port, "INFO", section, ca=ca).splitlines()
     except OSError:
         return {}
     return dict(line.split(":", 1) for line in lines if ":" in line)
 
 
 class Server:
-    """Clients use `port`. Only the peers have `replica_ports`."""
+    """Clients use `port`. Only the peers have `replica_ports`. A secured server has `ca`."""
 
-    def __init__(self, processes: Processes, port: int, replica_ports: list[int]) -> None:
+    def __init__(self, processes: Processes, port: int, replica_ports: list[int],
+                 ca: str | None = None) -> None:
+        self.ca = ca
         self.processes = processes
         self.port = port
         self.replica_ports = replica_ports
 
     def is_idle(self) -> bool:
-        if int(info(self.port, "clients").get("connected_clients", sys.maxsize)) > 1:
+        if int(info(self.port, "clients", self.ca).get("connected_clients", sys.maxsize)) > 1:
             return False
         for port in self.replica_ports:
             written = info(self.port, "replication")["master_repl_offset"]
@@ -77,12 +93,56 @@ class Server:
         await_true("the clients are gone and the replicas have caught up", self.is_idle, self.processes)
 
 
+def start_gateway(variant: Variant, processes: Processes, flags: list[str],
+                  secrets: Secrets | None) -> Server:
+    server = Server(processes, free_ports(1)[0], [], secrets.ca if secrets else None)
+    processes.start("gateway", [os.path.join(variant.programs, "nokv-redis"), *flags,
+                                "--addr", f"127.0.0.1:{server.port}"])
+    server.await_idle()
+    if secrets:  # redis-benchmark begins with this command.
+        call(server.port, "ACL", "SETUSER", USER, "+config|get", ca=server.ca)
+    return server
+
+
 def start_nokv(variant: Variant, processes: Processes) -> Server:
+    secrets = Secrets(variant.programs, processes) if variant.is_secured else None
+    tls_flags = secrets.node_flags if secrets else []
     cluster = Nokv(variant.programs, processes, slot_ranges(variant.regions),
-                   store_flags=variant.store_flags)
-    server = Server(processes, free_ports(1)[0], [])
-    processes.start("gateway", [os.path.join(variant.programs, "nokv-redis"), "--pd-addr",
-                                cluster.pd_addr, "--addr", f"127.0.0.1:{server.port}"])
+                   store_flags=variant.store_flags, tls_flags=tls_flags)
+    flags = ["--pd-addr", cluster.pd_addr, *tls_flags]
+    if secrets:
+        secrets.enable_checking(flags, KEY_PREFIXES)
+    return start_gateway(variant, processes, flags, secrets)
+
+
+def start_embedded(variant: Variant, processes: Processes) -> Server:
+    """Starts a gateway with a database of its own, which doesn't sync each write."""
+    flags = ["--workdir", os.path.join(processes.folder, "data")]
+    if not variant.is_secured:
+        return start_gateway(variant, processes, flags, None)
+    secrets = Secrets(variant.programs, processes)
+    secrets.enable_checking(flags, KEY_PREFIXES)
+    return start_gateway(variant, processes, [*flags, *secrets.node_flags], secrets)
+
+
+def start_redis(program: str, programs_of_nokv: str | None, processes: Processes) -> Server:
+    """Starts one redis-server, which syncs once a second. With `programs_of_nokv`, which make the
+    certificates, it is secured like a gateway."""
+    secrets = Secrets(programs_of_nokv, processes) if programs_of_nokv else None
+    server = Server(processes, free_ports(1)[0], [], secrets.ca if secrets else None)
+    lines = ["bind 127.0.0.1", f'dir "{processes.folder}"', "appendonly yes", 'save ""',
+             f"port {0 if secrets else server.port}"]
+    if secrets:
+        patterns = " ".join(f"~{prefix}*" for prefix in KEY_PREFIXES)
+        lines += [f"tls-port {server.port}", f'tls-cert-file "{secrets.cert}"',
+                  f'tls-key-file "{secrets.key}"', f'tls-ca-cert-file "{secrets.ca}"',
+                  "tls-auth-clients optional", "user default off",
+                  f"user {ADMIN} on >{PASSWORD} ~* +@all",
+                  f"user {USER} on >{PASSWORD} {patterns} +@all"]
+    config = os.path.join(processes.folder, "redis.conf")
+    with open(config, "w") as file:
+        file.write("\n".join(lines) + "\n")
+    processes.start("redis", [program, config])
     server.await_idle()
     return server
 

@@ -20,12 +20,25 @@ from collections.abc import Callable
 from typing import Any
 
 from clusters import Etcd, Nokv
-from processes import MEMBERS, RECORDS, record_ranges, scratch_processes
+from processes import MEMBERS, RECORDS, Processes, record_ranges, scratch_processes
 from record_load import Filler, bench_of, clients_flag
-from variants import Variant, add_variant_options, numbers, spread, variants_of
+from secured import Secrets
+from variants import Variant, add_secured_option, add_variant_options, numbers, spread, variants_of
 
 Row = dict[str, Any]
 Cells = dict[tuple[str, int], dict[str, list[Row]]]  # The rounds by operation and clients, then by label.
+
+
+def start_cluster(options: argparse.Namespace, variant: Variant, processes: Processes) -> list[str]:
+    """Returns the flags with which nokv-cluster-bench reaches it."""
+    secrets = Secrets(variant.programs, processes) if variant.is_secured else None
+    cluster = Nokv(variant.programs, processes, record_ranges(variant.regions, options.records),
+                   options.pds, variant.store_flags, secrets.node_flags if secrets else ())
+    flags = ["--pd-addr", cluster.pd_addr]
+    if secrets is None:
+        return flags
+    secrets.enable_checking([*flags, *secrets.node_flags], ["user"])
+    return [*flags, *secrets.user_flags]
 
 
 def measure(options: argparse.Namespace, filler: Filler, target: str, variant: Variant) -> list[Row]:
@@ -37,9 +50,7 @@ def measure(options: argparse.Namespace, filler: Filler, target: str, variant: V
             etcd = Etcd(options.etcd, processes)
             flags = ["--members", etcd.addresses[etcd.first_leader]]
         else:
-            flags = ["--pd-addr", Nokv(variant.programs, processes,
-                                       record_ranges(variant.regions, options.records), options.pds,
-                                       variant.store_flags).pd_addr]
+            flags = start_cluster(options, variant, processes)
         flags = filler.fill(["--target", target, *flags])
         out = os.path.join(processes.folder, "result.json")
         subprocess.run([bench_of(variant), *flags, *clients_flag(options.clients), *processes.flags(),
@@ -124,6 +135,7 @@ def report(options: argparse.Namespace, variants: list[Variant], rows: list[Row]
 def parse() -> tuple[argparse.Namespace, list[Variant]]:
     parser = argparse.ArgumentParser(description=__doc__)
     add_variant_options(parser, regions="1")
+    add_secured_option(parser)
     parser.add_argument("--etcd", default="/usr/bin", metavar="FOLDER", help="has etcd and etcdctl")
     parser.add_argument("--targets", type=lambda text: text.split(","), default="etcd,nokv")
     parser.add_argument("--rounds", type=int, default=3)

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "proto/net/credentials.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -34,7 +35,8 @@ class Target {
 
 // A target for a NoKV cluster. Reads are linearizable, and a write is on the disks of a majority.
 // The client library finds the leaders.
-std::unique_ptr<Target> NewNokvTarget(const std::string& pd_address);
+std::unique_ptr<Target> NewNokvTarget(const std::string& pd_address,
+                                      const net::Credentials& credentials);
 
 // A target for an etcd cluster, with the same guarantees. The clients share `connections`
 // connections to the given members.

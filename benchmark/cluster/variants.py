@@ -17,6 +17,7 @@ class Variant:
     programs: str  # The folder.
     regions: int
     store_flags: tuple[str, ...]
+    is_secured: bool = False  # With TLS, checking, and a user who has only some prefixes.
 
     def label(self) -> str:
         return f"{self.name}, {self.regions} region{'s' if self.regions > 1 else ''}"
@@ -41,6 +42,12 @@ def add_variant_options(parser: argparse.ArgumentParser, regions: str) -> None:
     parser.add_argument("--json", metavar="FILE", help="gets every measurement")
 
 
+def add_secured_option(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--secured", action="append", default=[], metavar="NAME",
+                        help="run the --bin of this name with TLS, and as a user with a password "
+                             "and permissions for some prefixes")
+
+
 def variants_of(parser: argparse.ArgumentParser, options: argparse.Namespace) -> list[Variant]:
     """Each --bin with each number of regions. A --bin without a name is called nokv."""
     folders: dict[str, str] = {}
@@ -59,9 +66,13 @@ def variants_of(parser: argparse.ArgumentParser, options: argparse.Namespace) ->
         if name not in folders:
             parser.error(f"--store-flags: no --bin has the name {name}")
         flags[name] += tuple(shlex.split(words))
+    secured = getattr(options, "secured", [])
+    for name in secured:
+        if name not in folders:
+            parser.error(f"--secured: no --bin has the name {name}")
     if max(options.regions) > REGIONS_MAX:
         parser.error(f"--regions: at most {REGIONS_MAX}")
-    return [Variant(name, folder, regions, flags[name])
+    return [Variant(name, folder, regions, flags[name], name in secured)
             for regions in options.regions for name, folder in folders.items()]
 
 
