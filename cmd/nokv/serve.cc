@@ -1,5 +1,6 @@
 #include "cmd/daemon/logging.h"
 #include "cmd/daemon/process_setup.h"
+#include "cmd/daemon/security.h"
 #include "cmd/daemon/signals.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
@@ -27,6 +28,8 @@ absl::Status Serve(const serve::Words& words) {
   daemon::SetUpDaemon();
   RETURN_IF_ERROR(daemon::SetUpLogging(words.log_level));
   net::SendLogTo([](std::string_view line) { spdlog::debug("grpc: {}", line); });
+  net::SendWarningsTo([](std::string_view line) { spdlog::warn("{}", line); });
+  net::SendWarningsTo([](std::string_view line) { spdlog::warn("{}", line); });
   std::optional<config::Topology> topology;
   if (!words.config.empty()) {
     ASSIGN_OR_RETURN(topology, config::LoadFile(vfs::PosixFileSystem(), words.config));
@@ -186,6 +189,7 @@ void AddServe(CLI::App& app, Action& chosen) {
                   "  nokv serve --config deploy/raft_config.example.json --store-id 1"},
       [words, &chosen] { chosen = [words] { return Serve(*words); }; });
   AddFlags(command, *words);
+  daemon::AddDaemonTlsFlags(command, words->tls);
 }
 
 }  // namespace nokv::cli

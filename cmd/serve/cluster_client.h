@@ -25,6 +25,7 @@ struct ClusterClientOptions {
   std::vector<std::string> remembered_pd_members = {};
   uint64_t cluster_id = 0;
   uint64_t seed = 1;
+  net::Credentials credentials = {};
 };
 
 class ClusterClient {

@@ -22,7 +22,8 @@ inline absl::Duration PromiseOf(const store::StoreOptions& options) {
   return options.lease_reads ? options.tick * options.election_ticks : absl::ZeroDuration();
 }
 
-// Call before the store starts. Waits if the last process has promised more.
+// Call before the store starts. Waits if the last process has promised more. DataLoss if that is
+// more than a minute.
 absl::Status OutlastPromises(vfs::FileSystem& files, const std::string& directory,
                              absl::Duration promise, Clock& clock);
 

@@ -25,8 +25,10 @@ TEST_CASE("a start waits only if the last process has promised more", "[serve]")
   CHECK(millis_waited(0) == 500);
   CHECK(millis_waited(0) == 0);
 
-  REQUIRE(vfs::ReplaceFile(files, "store/LEASES", "soon").ok());
-  CHECK(absl::IsDataLoss(OutlastPromises(files, "store", absl::ZeroDuration(), clock)));
+  for (const char* const damaged : {"soon", "4000000000", "99999999999999999999"}) {
+    REQUIRE(vfs::ReplaceFile(files, "store/LEASES", damaged).ok());
+    CHECK(absl::IsDataLoss(OutlastPromises(files, "store", absl::ZeroDuration(), clock)));
+  }
 }
 
 }  // namespace

@@ -231,13 +231,15 @@ Families Metrics::Collect() const {
   AddLags(overview, out);
   AddCommands(sources_.commands.Get(), overview.statistics, out);
   AddLanes(sources_.transport, out);
+  for (auto& family : sources_.security.Metrics()) out.push_back(std::move(family));
   out.push_back(daemon::BuildInfo());
   for (auto& family : daemon::ProcessMetrics()) out.push_back(std::move(family));
   return out;
 }
 
-std::string Metrics::ToJson() const {
-  const Overview overview = sources_.overview();
+std::string Metrics::MakeJson(bool has_keys) const {
+  Overview overview = sources_.overview();
+  if (!has_keys) overview.hot_keys = {};
   Json store = Json::object();
   for (const Figure& figure : StoreCounters(overview.statistics)) store[figure.name] = figure.value;
   for (const Figure& figure : StoreGauges(overview)) store[figure.name] = figure.value;

@@ -3,6 +3,7 @@
 // Thread-safety: safe, because all sources may be read from any thread.
 #pragma once
 
+#include "cmd/daemon/security.h"
 #include "cmd/serve/command_watch.h"
 #include "cmd/serve/overview.h"
 #include "engine/db.h"
@@ -22,6 +23,7 @@ struct Sources {
   const CommandWatch& commands;
   transport::Transport& transport;
   DB& db;
+  const daemon::Security& security;
 };
 
 class Metrics final : public prometheus::Collectable {
@@ -31,9 +33,13 @@ class Metrics final : public prometheus::Collectable {
   std::vector<prometheus::MetricFamily> Collect() const override;
 
   // Returns the JSON for /debug/vars.
-  std::string ToJson() const;
+  std::string ToJson() const { return MakeJson(/*has_keys=*/true); }
+
+  std::string ToJsonWithoutKeys() const { return MakeJson(/*has_keys=*/false); }
 
  private:
+  std::string MakeJson(bool has_keys) const;
+
   const Sources sources_;
 };
 

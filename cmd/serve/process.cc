@@ -18,8 +18,10 @@
 #include "cmd/serve/overview.h"
 #include "cmd/serve/patient_call.h"
 #include "cmd/serve/pd_members_file.h"
+#include "cmd/serve/protection.h"
 #include "cmd/serve/readiness.h"
 #include "cmd/serve/round_executor.h"
+#include "cmd/serve/store_handler.h"
 #include "cmd/serve/thread_priority.h"
 #include "engine/base/mutex.h"
 #include "engine/db.h"
@@ -62,38 +64,11 @@ constexpr absl::Duration kDrainTime = absl::Milliseconds(200);
 // Maximum time for which the shutdown waits for the disk.
 constexpr absl::Duration kDiskTime = absl::Seconds(5);
 
-// Passes commands from the network to the store.
-class StoreHandler final : public rpc::KvHandler {
- public:
-  explicit StoreHandler(store::Store& store) : store_(store) {}
-
-  void Submit(kv::v1::Command command, rpc::KvDone done) override {
-    store_.Submit(std::move(command), std::move(done));
-  }
-
- private:
-  store::Store& store_;
-};
-
-// Waits until `executor`, which must have one thread, has run all tasks that were submitted before
-// this call.
-void WaitFor(Executor& executor) {
-  Mutex mutex;
-  CondVar has_passed;
-  bool is_over = false;
-  executor.Submit(Priority::kLow, [&] {
-    MutexLock lock(mutex);
-    is_over = true;
-    has_passed.SignalAll();
-  });
-  MutexLock lock(mutex);
-  while (!is_over) has_passed.Wait(mutex);
-}
-
 class StoreProcess final : public Process {
  public:
-  explicit StoreProcess(const Settings& settings)
+  StoreProcess(const Settings& settings, std::unique_ptr<daemon::Security> security)
       : settings_(settings),
+        protection_(std::move(security)),
         random_(EntropySeed()),
         loop_(std::make_unique<RoundExecutor>(net::NewPollerExecutor(poller_), NewThreadPool(1),
                                               clock_)),
@@ -123,6 +98,7 @@ class StoreProcess final : public Process {
     ASSIGN_OR_RETURN(const std::optional<store::Ident> ident, store::ReadIdent(*db_));
     settings_.store.cluster_id = ident ? ident->cluster_id : 0;
     ConnectToPd();
+    if (!settings_.is_bootstrap_only) protection_.WatchUsers(*pd_, clock_);
     const PatientPd driver{.client = *pd_,
                            .address = settings_.pd_address,
                            .clock = clock_,
@@ -149,32 +125,39 @@ class StoreProcess final : public Process {
                                                                .store = ident.store_id,
                                                                .incarnation = ident.incarnation},
                                                               {}, TransportDependencies()));
-    copy_client_.emplace(*addresses_, poller_);
-    cluster_client_ =
-        std::make_unique<ClusterClient>(ClusterClientOptions{.pd_address = settings_.pd_address,
-                                                             .remembered_pd_members = pd_members_,
-                                                             .cluster_id = ident.cluster_id,
-                                                             .seed = EntropySeed()},
-                                        clock_, poller_);
+    copy_client_.emplace(*addresses_, poller_,
+                         rpc::CopyClientOptions{.credentials = protection_.credentials()});
+    cluster_client_ = std::make_unique<ClusterClient>(
+        ClusterClientOptions{.pd_address = settings_.pd_address,
+                             .remembered_pd_members = pd_members_,
+                             .cluster_id = ident.cluster_id,
+                             .seed = EntropySeed(),
+                             .credentials = protection_.credentials()},
+        clock_, poller_);
     old_locks_.emplace([this](client::OldLocksRequest request, client::Done<size_t> done) {
       cluster_client_->system_client().ResolveOldLocks(std::move(request), std::move(done));
     });
-    transactions_.emplace(txn::Dependencies{
-        .client = cluster_client_->client(), .clock = clock_, .executor = *request_thread_});
+    const net::Gate gate(protection_.guard());
+    transactions_.emplace(txn::Dependencies{.client = cluster_client_->client(),
+                                            .clock = clock_,
+                                            .executor = *request_thread_,
+                                            .gate = gate});
     copies_.emplace(
         ident.cluster_id,
         [this](raft::v1::CopyRequest request, rpc::CopyDone done) {
           store_->Copy(std::move(request), std::move(done));
         },
-        clock_);
-    handler_.emplace(*store_);
+        clock_, rpc::CopyLimits(), gate);
+    handler_.emplace(*store_, cluster_client_->system_client());
     commands_.emplace(*handler_, clock_);
     ASSIGN_OR_RETURN(server_, rpc::Server::Start({.address = settings_.listen_address},
                                                  {.handler = *commands_,
                                                   .clock = clock_,
                                                   .acceptor = transport_->acceptor(),
-                                                  .services = {&*transactions_, &*copies_}},
+                                                  .services = {&*transactions_, &*copies_},
+                                                  .guard = protection_.guard()},
                                                  poller_));
+    protection_.security().NoteListening(settings_.listen_address);
     store_->Start();
     return StartAdmin();
   }
@@ -198,12 +181,14 @@ class StoreProcess final : public Process {
         if (!status.ok()) spdlog::warn("cannot save PD's members: {}", StdView(status.message()));
       });
     };
-    pd_ = std::make_unique<pd::GrpcPdClient>(pd::GrpcPdOptions{.address = settings_.pd_address,
-                                                               .cluster_id = cluster_id,
-                                                               .timeout = settings_.pd_timeout,
-                                                               .on_members = save,
-                                                               .remembered_members = pd_members_},
-                                             *edge_, clock_, poller_);
+    pd_ = std::make_unique<pd::GrpcPdClient>(
+        pd::GrpcPdOptions{.address = settings_.pd_address,
+                          .cluster_id = cluster_id,
+                          .timeout = settings_.pd_timeout,
+                          .on_members = save,
+                          .remembered_members = pd_members_,
+                          .credentials = protection_.credentials()},
+        *edge_, clock_, poller_);
   }
 
   absl::Status Tick() {
@@ -227,6 +212,7 @@ class StoreProcess final : public Process {
       addresses_->Learn(overview->stores);
       AskForReport();
     }
+    protection_.RefreshUsers();
     WatchDisk();
     WatchProblems();
   }
@@ -262,6 +248,7 @@ class StoreProcess final : public Process {
                   copy_client_->Ask(to, request, std::move(done));
                 },
             .disk = [this] { return disk_->latest(); },
+            .security = [this] { return protection_.Describe(); },
             .on_alarm = [](const std::string& text) { spdlog::error("{}", text); },
             .on_failure =
                 [this](const absl::Status& why) {
@@ -364,14 +351,20 @@ class StoreProcess final : public Process {
     metrics_.emplace(Sources{.overview = [this] { return *LatestOverview(); },
                              .commands = *commands_,
                              .transport = *transport_,
-                             .db = *db_});
+                             .db = *db_,
+                             .security = protection_.security()});
     if (!settings_.metrics_address) return absl::OkStatus();
-    ASSIGN_OR_RETURN(admin_, daemon::AdminServer::Start(
-                                 settings_.metrics_address->host, settings_.metrics_address->port,
-                                 {.metrics = [this] { return daemon::ToPrometheusText(*metrics_); },
-                                  .variables = [this] { return metrics_->ToJson(); },
-                                  .readiness = [this] { return CheckReady(); },
-                                  .details = [this] { return Details(); }}));
+    const config::Address& address = *settings_.metrics_address;
+    protection_.security().NoteListening(fmt::format("{}:{}", address.host, address.port));
+    ASSIGN_OR_RETURN(
+        admin_, daemon::AdminServer::Start(
+                    address.host, address.port,
+                    {.metrics = [this] { return daemon::ToPrometheusText(*metrics_); },
+                     .variables = [this] { return metrics_->ToJson(); },
+                     .readiness = [this] { return CheckReady(); },
+                     .details = [this] { return Details(); },
+                     .variables_without_keys = [this] { return metrics_->ToJsonWithoutKeys(); }},
+                    protection_.guard()));
     return absl::OkStatus();
   }
 
@@ -382,14 +375,17 @@ class StoreProcess final : public Process {
 
   void WatchProblems() {
     const std::shared_ptr<const Overview> overview = LatestOverview();
-    problems_.Observe(ProblemsOf(*overview, settings_.pd_address));
-    notices_.Observe(NoticesOf(*overview, settings_.pd_address));
+    std::vector<daemon::Problem> problems = ProblemsOf(*overview, settings_.pd_address);
+    std::vector<daemon::Problem> notices = NoticesOf(*overview, settings_.pd_address);
+    protection_.AddProblems(problems, notices);
+    problems_.Observe(problems);
+    notices_.Observe(notices);
   }
 
   absl::Status CheckReady() {
     WatchProblems();
-    const std::shared_ptr<const Overview> overview = LatestOverview();
-    std::string text = fmt::format("{}\n", fmt::join(overview->why_not_ready, "\n"));
+    const auto alarms = protection_.ForEverybody(LatestOverview()->why_not_ready);
+    std::string text = fmt::format("{}\n", fmt::join(alarms, "\n"));
     text += problems_.ToText();
     const size_t begin = text.find_first_not_of('\n');
     if (begin == std::string::npos) return absl::OkStatus();
@@ -402,7 +398,9 @@ class StoreProcess final : public Process {
   void End() {
     admin_.reset();
     server_.reset();
+    protection_.StopWatch();
     request_thread_.reset();
+    handler_.reset();
     cluster_client_.reset();
     is_ending_ = true;
     if (copy_client_) copy_client_->Close();  // Later calls by the store get an error.
@@ -437,13 +435,14 @@ class StoreProcess final : public Process {
   }
 
   Settings settings_;
+  Protection protection_;
   Summary summary_;
   Clock& clock_ = SystemClock();
   Random random_;
 
   std::unique_ptr<DB> db_;
   const std::shared_ptr<net::Poller> poller_ = net::Poller::OfServer();
-  std::optional<rpc::RaftNetwork> network_{std::in_place, poller_};
+  std::optional<rpc::RaftNetwork> network_{std::in_place, poller_, protection_.credentials()};
   std::unique_ptr<RoundExecutor> loop_;  // Runs the store.
   // Runs the callbacks of calls to PD, and the work of the transport.
   std::unique_ptr<Executor> edge_;
@@ -484,8 +483,9 @@ class StoreProcess final : public Process {
 
 absl::StatusOr<std::unique_ptr<Process>> Process::Open(const Settings& settings,
                                                        const ShouldStop& should_stop) {
+  ASSIGN_OR_RETURN(auto security, daemon::Security::Start(settings.tls, /*is_node=*/true));
   RETURN_IF_ERROR(vfs::CreateDirectories(vfs::PosixFileSystem(), settings.workdir));
-  auto process = std::make_unique<StoreProcess>(settings);
+  auto process = std::make_unique<StoreProcess>(settings, std::move(security));
   RETURN_IF_ERROR(process->Open(should_stop));
   return process;
 }

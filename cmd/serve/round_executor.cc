@@ -1,5 +1,7 @@
 #include "cmd/serve/round_executor.h"
 
+#include "engine/base/mutex.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -25,6 +27,19 @@ void RoundExecutor::Submit(Priority priority, Task task) {
     const uint64_t nanos = std::min(clock_.MonotonicNanos() - begun_nanos, kCountedNanosMax);
     average_nanos_ = (average_nanos_ * (kAveragedRounds - 1) + nanos) / kAveragedRounds;
   });
+}
+
+void WaitFor(Executor& executor) {
+  Mutex mutex;
+  CondVar has_passed;
+  bool is_over = false;
+  executor.Submit(Priority::kLow, [&] {
+    MutexLock lock(mutex);
+    is_over = true;
+    has_passed.SignalAll();
+  });
+  MutexLock lock(mutex);
+  while (!is_over) has_passed.Wait(mutex);
 }
 
 }  // namespace nokv::serve

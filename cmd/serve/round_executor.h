@@ -41,4 +41,8 @@ class RoundExecutor final : public Executor {
   const std::unique_ptr<Executor> for_long_;
 };
 
+// Waits until `executor`, which must have one thread, has run all tasks that were submitted before
+// this call.
+void WaitFor(Executor& executor);
+
 }  // namespace nokv::serve

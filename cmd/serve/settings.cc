@@ -71,9 +71,7 @@ const config::Store* FindStore(const config::Topology& topology, uint64_t id) {
 absl::Status TakeFrom(const config::Topology& topology, Words& words, Settings& settings) {
   const config::Scope scope =
       words.scope == "docker" ? config::Scope::kDocker : config::Scope::kHost;
-  if (topology.tls) {
-    return UnimplementedError("{}: \"tls\" is not supported by stores yet", words.config);
-  }
+  settings.tls = config::TlsSettingsOf(topology);
   if (words.store_id == 0) {
     return InvalidArgumentError(
         "--store-id is missing: choose a store of {}\nto add a store that is not in this file, use "
@@ -148,6 +146,7 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   Settings settings;
   if (topology != nullptr) RETURN_IF_ERROR(TakeFrom(*topology, words, settings));
   RETURN_IF_ERROR(CheckGiven(words));
+  ASSIGN_OR_RETURN(settings.tls, daemon::DaemonTlsSettings(words.tls, settings.tls));
   if (words.addr.empty()) words.addr = "127.0.0.1:20160";
   if (words.advertise_addr.empty()) words.advertise_addr = words.addr;
 

@@ -5,6 +5,7 @@
 
 #include "cmd/config/address.h"
 #include "cmd/config/topology.h"
+#include "cmd/daemon/security.h"
 #include "engine/base/status.h"
 #include "raftstore/store/runtime/options.h"
 #include "region/region.h"
@@ -45,6 +46,7 @@ struct Words {
   bool lease_reads = false;
   std::string log_level = "info";
   bool is_bootstrap_only = false;
+  daemon::TlsFlags tls = {};
 };
 
 struct Settings {
@@ -59,6 +61,7 @@ struct Settings {
   uint64_t memory_bytes = 0;
   uint64_t raft_log_bytes_max = 0;  // If 0, DefaultRaftLogBytes() is used.
   bool is_bootstrap_only = false;
+  std::optional<tls::Settings> tls = {};
 };
 
 // Checks the flags. Returns an error that says what is wrong, or what is missing in the topology.

@@ -171,10 +171,15 @@ TEST_CASE("what is missing or wrong on the command line is named", "[serve]") {
   CHECK(Interpret(words, nullptr).ok());
 }
 
-TEST_CASE("a topology with TLS is refused as long as stores have none", "[serve]") {
+TEST_CASE("TLS comes from the topology, and flags count before it", "[serve]") {
   config::Topology topology = ThreeStores();
-  topology.tls = config::Tls{};
-  CHECK(absl::IsUnimplemented(Interpret({.config = "t.json", .store_id = 1}, &topology).status()));
+  topology.tls = config::Tls{.ca_file = "ca.pem", .cert_file = "a.pem", .key_file = "a-key.pem"};
+  const auto settings =
+      Interpret({.config = "t.json", .store_id = 1, .tls = {.mode = "prefer"}}, &topology);
+  REQUIRE(settings.ok());
+  REQUIRE(settings->tls.has_value());
+  CHECK(settings->tls->cert_file == "a.pem");
+  CHECK(settings->tls->mode == tls::Mode::kPrefer);
 }
 
 TEST_CASE("the Raft log is limited by a flag, or by the free space", "[serve]") {

@@ -6,7 +6,8 @@ nokv_library(client
     calls/key_call.cc calls/leader_search.cc calls/lock_cleaner.cc calls/lock_resolver.cc
     calls/parted_call.cc calls/range_call.cc calls/region_call.cc calls/status_source.cc
     operations/client.cc operations/commit_call.cc operations/commit_decision.cc
-    operations/get_status.cc operations/inspect.cc operations/old_locks.cc
+    operations/get_status.cc operations/inspect.cc operations/lock_settler.cc
+    operations/old_locks.cc
     operations/prepare_commit.cc operations/read_check.cc operations/reads.cc operations/scan.cc
     operations/turns.cc operations/writes.cc
     routing/commands.cc routing/gc_hold.cc routing/kv_network.cc routing/reactions.cc
@@ -19,8 +20,8 @@ nokv_test(client_test
   SOURCES
     backoff_test.cc client_faults_test.cc client_test.cc commit_faults_test.cc commit_test.cc
     known_faults_test.cc locks_test.cc many_regions_test.cc refusals_test.cc region_changes_test.cc
-    failover_test.cc transaction_test.cc
+    failover_test.cc transaction_test.cc users_test.cc
     routing/region_cache_test.cc routing/tick_timer_test.cc
     testing/test_data.cc testing/test_world.cc
-  DEPS nokv::client)
+  DEPS nokv::client nokv::command_access)
 nokv_test(client_threads_test SOURCES client_threads_test.cc DEPS nokv::client SANITIZE thread)

@@ -22,6 +22,7 @@ enum class Cause : uint8_t {
   kFromFuture = 7,        // PD has not given out the timestamp yet.
   kKeyTooHot = 8,         // A key gets more writes than its store allows: see TooHotKeyOf().
   kBeingRestored = 9,     // The cluster is closed, because a restore or an import is not complete.
+  kRefusedByStore = 10,   // A store has found a command invalid. The message has its words.
 };
 
 // Attaches the cause to a failure.

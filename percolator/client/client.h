@@ -38,6 +38,10 @@ class PdClient;
 
 }  // namespace nokv::pd
 
+namespace nokv::errors::v1 {
+class KeyError;
+}
+
 namespace nokv::kv::v1 {
 class KeyHistory;
 }
@@ -202,6 +206,17 @@ struct TurnRequest {
 
 struct Turn {};
 
+struct SettleRequest {
+  mvcc::Timestamp reader = {};   // A live transaction will commit only above this. 0 for a writer.
+  bool is_of_many_keys = false;  // Settles all locks of the transaction in the key's region.
+  absl::Duration timeout = kDefaultTimeout;
+};
+
+struct SettledLock {
+  bool is_gone = false;
+  mvcc::Timestamp min_commit = {};  // Unless the lock is gone: the earliest commit of its owner.
+};
+
 // The region of a key, as far as the client knows it.
 struct KeyPlace {
   uint64_t region = 0;      // 0: it is not known.
@@ -232,6 +247,8 @@ class Client {
   //   writes.
   // - FailedPrecondition: the store or PD belongs to another cluster, or the timestamp is below the
   //   GC limit.
+  // - Unauthenticated: the client's password or certificate is missing or wrong.
+  // - PermissionDenied: its user may not read or write a key.
 
   // Returns nullopt if the key is absent at that timestamp.
   void Get(GetRequest request, Done<std::optional<Value>> done);
@@ -275,6 +292,11 @@ class Client {
   // For garbage collection: ends expired transactions that started before `started_before`, and
   // resolves their locks in the region of `start`. Returns the number of locks resolved.
   void ResolveOldLocks(OldLocksRequest request, Done<size_t> done);
+
+  // For stores, which serve KvSettleLock with it: commits or removes the lock in `locked` if its
+  // transaction has ended or expired.
+  void SettleLock(const errors::v1::KeyError& locked, const SettleRequest& request,
+                  Done<SettledLock> done);
 
   // Protects the versions that are visible at `snapshot` from garbage collection. Each call needs
   // one call of DropSnapshot(). Without this protection, old versions stay for PD's GC lag, 10

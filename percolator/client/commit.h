@@ -70,6 +70,11 @@ struct CommitRequest {
   // Set this only if no other call commits the same transaction, in any process. If the commit
   // fails with Unavailable, the client then removes its locks instead of letting them expire.
   bool is_only_call = false;
+
+  // Makes the transaction's hash a secret of this client, so that other users can't pose as its
+  // owner by guessing its mutations. No other client can repeat such a commit. `is_only_call` has
+  // this effect too.
+  bool has_secret_hash = false;
 };
 
 // An insert failed because its key has a value. Nothing was written.

@@ -283,7 +283,8 @@ absl::StatusOr<mvcc::Timestamp> Transaction::State::Commit() {
   CommitRequest request{.start = start_,
                         .is_serializable = is_serializable(),
                         .turn_owner = turn_owner_,
-                        .timeout = TimeLeft()};
+                        .timeout = TimeLeft(),
+                        .has_secret_hash = true};
   if (is_serializable()) reads_.MoveTo(writes, request);
   {
     MutexLock lock(mutex_);

@@ -126,7 +126,8 @@ std::string ShowKey(std::string_view key) {
   for (const char c : key.substr(0, std::min(key.size(), kShownBytesMax))) {
     if (c == '\\') {
       shown += "\\\\";
-    } else if (c >= ' ' && c <= '~') {
+    } else if (c >= ' ' && c <= '~' && (c != ' ' || key.front() != '\xff')) {
+      // A system key has no plain spaces, so that a gateway can find its end in a message.
       shown.push_back(c);
     } else {
       shown += "\\x";

@@ -1,5 +1,6 @@
 #include "percolator/mvcc/reader.h"
 
+#include "percolator/mvcc/ignored.h"
 #include "percolator/mvcc/injected_fault.h"
 
 #include <algorithm>
@@ -266,8 +267,7 @@ absl::StatusOr<Page> Scanner::Run() {
 
 bool ReadView::IsBlockedBy(const LockRecord& lock) const {
   if (Injected(Fault::kReadsIgnoreLocks)) return false;
-  return lock.Blocks(at) &&
-         std::find(ignored.begin(), ignored.end(), lock.start.bits()) == ignored.end();
+  return lock.Blocks(at) && !IsIgnored(lock, ignored);
 }
 
 absl::StatusOr<std::optional<LockRecord>> GetLock(const Snapshot& snapshot,

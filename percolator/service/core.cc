@@ -25,6 +25,8 @@ absl::Status Core::CheckRoom() {
                   limits.calls_max));
 }
 
+absl::Status Core::Refusal(const absl::Status& refusal) { return TranslateRefusal(refusal); }
+
 absl::Duration Core::TimeFor(const grpc::ServerContext& context) const {
   const absl::Duration left = net::TimeLeft(context, dependencies.clock);
   return std::min(left - std::min(left / 10, kAnswerTimeMax), limits.time_max);

@@ -8,6 +8,7 @@
 #include "proto/net/completion_loop.h"
 #include "proto/net/deliveries.h"
 #include "proto/net/raw_methods.h"
+#include "proto/net/unary_call.h"
 #include "proto/txn.grpc.pb.h"
 
 #include <absl/time/time.h>
@@ -33,6 +34,8 @@ using AsyncService =
 struct Core {
   const Dependencies dependencies;
   const Limits limits;
+  const net::Gate gate = dependencies.gate;
+  net::SignInRoom sign_ins = net::SignInRoom(limits.sign_ins_max);
   AsyncService calls = {};
   std::shared_ptr<net::CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;
@@ -43,6 +46,9 @@ struct Core {
   // Fails if the service can't accept another call. If room is scarce, it first cancels calls whose
   // clients have stopped reading.
   absl::Status CheckRoom();
+
+  // Returns the failure of a call that the gate has not admitted.
+  static absl::Status Refusal(const absl::Status& refusal);
 
   // The timeout for an operation of this call, at most `limits.time_max`. It is a little shorter
   // than the caller's own timeout, so that the caller still gets the reason of a failure.

@@ -14,6 +14,8 @@ namespace nokv::txn {
 namespace {
 
 constexpr char kTypeUrl[] = "type.googleapis.com/nokv.txn.v1.Error";
+// Marks a failure whose message may name keys that the caller has not sent.
+constexpr char kMayNameKeys[] = "nokv/may_name_keys";
 constexpr size_t kKeyBytesMax = 1024;  // Clients refuse trailers above 8 KiB.
 
 absl::StatusCode CodeOf(v1::ErrorReason reason) {
@@ -41,6 +43,10 @@ absl::StatusCode CodeOf(v1::ErrorReason reason) {
     case v1::ERROR_REASON_DISK_FULL:
     case v1::ERROR_REASON_KEY_TOO_HOT:
       return absl::StatusCode::kResourceExhausted;
+    case v1::ERROR_REASON_NOT_SIGNED_IN:
+      return absl::StatusCode::kUnauthenticated;
+    case v1::ERROR_REASON_NOT_PERMITTED:
+      return absl::StatusCode::kPermissionDenied;
     default:
       return absl::StatusCode::kInternal;
   }
@@ -66,6 +72,7 @@ v1::ErrorReason ReasonOf(const absl::Status& failure) {
       return v1::ERROR_REASON_KEY_TOO_HOT;
     case client::Cause::kBeingRestored:
       return v1::ERROR_REASON_BEING_RESTORED;
+    case client::Cause::kRefusedByStore:
     case client::Cause::kOther:
       break;
   }
@@ -73,6 +80,8 @@ v1::ErrorReason ReasonOf(const absl::Status& failure) {
     case absl::StatusCode::kUnknown:
       return v1::ERROR_REASON_OUTCOME_UNKNOWN;
     case absl::StatusCode::kUnavailable:
+    case absl::StatusCode::kUnauthenticated:  // Another process refuses this store, not the caller.
+    case absl::StatusCode::kPermissionDenied:
       return v1::ERROR_REASON_NO_ANSWER;
     case absl::StatusCode::kInvalidArgument:
       return v1::ERROR_REASON_INVALID_REQUEST;
@@ -80,6 +89,43 @@ v1::ErrorReason ReasonOf(const absl::Status& failure) {
       return v1::ERROR_REASON_BUSY;
     default:
       return v1::ERROR_REASON_UNSPECIFIED;
+  }
+}
+
+// The messages of the other failures are made from the request alone.
+bool MayNameKeys(const absl::Status& failure) {
+  switch (client::CauseOf(failure)) {
+    case client::Cause::kSnapshotTooOld:
+    case client::Cause::kOutcomeForgotten:
+    case client::Cause::kOtherMutations:
+    case client::Cause::kDiskFull:
+    case client::Cause::kTooLarge:
+    case client::Cause::kFromFuture:
+    case client::Cause::kKeyTooHot:
+    case client::Cause::kBeingRestored:
+      return false;
+    case client::Cause::kPdUnavailable:
+    case client::Cause::kRefusedByStore:
+      return true;
+    case client::Cause::kOther:
+      break;
+  }
+  return !absl::IsInvalidArgument(failure) && !absl::IsResourceExhausted(failure);
+}
+
+std::string_view MessageWithoutKeys(v1::ErrorReason reason) {
+  switch (reason) {
+    case v1::ERROR_REASON_OUTCOME_UNKNOWN:
+      return "it is not known whether the transaction was committed; repeat the call";
+    case v1::ERROR_REASON_PD_UNAVAILABLE:
+      return "PD has not answered in time; repeat the call";
+    case v1::ERROR_REASON_NO_ANSWER:
+      return "a store has not answered in time, or a key has stayed locked; repeat the call";
+    case v1::ERROR_REASON_INVALID_REQUEST:
+      return "a store refused the request, for example because a key is not the primary key of its "
+             "transaction; an administrator gets the details";
+    default:
+      return "the call has failed; an administrator gets the details";
   }
 }
 
@@ -109,8 +155,29 @@ absl::Status Translate(const absl::Status& failure) {
   // A failure without a reason keeps its own code, which is more precise than kInternal.
   const absl::StatusCode code =
       reason == v1::ERROR_REASON_UNSPECIFIED ? failure.code() : CodeOf(reason);
-  return WithDetail(code, reason, StdView(failure.message()),
-                    client::TooHotKeyOf(failure).value_or(client::TooHotKey()).key);
+  absl::Status translated =
+      WithDetail(code, reason, StdView(failure.message()),
+                 client::TooHotKeyOf(failure).value_or(client::TooHotKey()).key);
+  if (MayNameKeys(failure)) {
+    translated.SetPayload(kMayNameKeys, absl::Cord(std::string(1, static_cast<char>(reason))));
+  }
+  return translated;
+}
+
+absl::Status TranslateRefusal(const absl::Status& refusal, std::string_view key) {
+  if (refusal.ok()) return refusal;
+  const std::string_view message = StdView(refusal.message());
+  if (absl::IsUnauthenticated(refusal)) return Failure(v1::ERROR_REASON_NOT_SIGNED_IN, message);
+  if (absl::IsPermissionDenied(refusal))
+    return Failure(v1::ERROR_REASON_NOT_PERMITTED, message, key);
+  return Failure(ReasonOf(refusal), message);
+}
+
+absl::Status FailureFor(const users::Caller& caller, const absl::Status& failure) {
+  const absl::optional<absl::Cord> mark = failure.GetPayload(kMayNameKeys);
+  if (!mark || !caller.is_restricted()) return failure;
+  const auto reason = static_cast<v1::ErrorReason>((*mark)[0]);
+  return WithDetail(failure.code(), reason, MessageWithoutKeys(reason), {});
 }
 
 absl::Status StatusOf(const client::CommitOutcome& outcome) {

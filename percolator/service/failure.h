@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "percolator/client/client.h"
 #include "proto/txn.pb.h"
+#include "security/users/caller.h"
 
 #include <string_view>
 
@@ -18,6 +19,13 @@ absl::Status Failure(v1::ErrorReason reason, std::string_view message, std::stri
 // Translates a failure of the client library or the network. A failure that has a typed detail
 // already is returned unchanged.
 absl::Status Translate(const absl::Status& failure);
+
+// Translates the result of a check of the caller. OK stays OK.
+absl::Status TranslateRefusal(const absl::Status& refusal, std::string_view key = {});
+
+// Returns a translated failure as the caller may see it. The store's client sees all keys, so its
+// messages may name the border of a region, or the primary key of another transaction.
+absl::Status FailureFor(const users::Caller& caller, const absl::Status& failure);
 
 // Why a transaction was not committed; OK if it was.
 absl::Status StatusOf(const client::CommitOutcome& outcome);

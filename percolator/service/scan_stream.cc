@@ -1,7 +1,9 @@
 #include "percolator/service/scan_stream.h"
 
 #include "percolator/service/failure.h"
+#include "percolator/service/permissions.h"
 #include "percolator/service/request_shape.h"
+#include "proto/net/admission.h"
 #include "proto/net/channel.h"
 #include "proto/net/checked_message.h"
 
@@ -27,6 +29,13 @@ void ScanStream::OnAccepted(bool ok) {
   if (!ok) return;  // The server is shutting down.
   end_.Expect(core_->loop, shared_from_this());
   AcceptNext(core_);
+  net::AdmitCall(*core_, context_, "nokv.txn.v1.Transactions/Scan",
+                 [self = shared_from_this()](auto pass) { self->OnAdmitted(std::move(pass)); });
+}
+
+void ScanStream::OnAdmitted(absl::StatusOr<net::Pass> pass) {
+  if (!pass.ok()) return Finish(TranslateRefusal(pass.status()));
+  pass_ = *std::move(pass);
   if (const absl::Status room = core_->CheckRoom(); !room.ok()) return Finish(room);
   is_counted_ = true;
   ++core_->calls_under_way;
@@ -35,19 +44,28 @@ void ScanStream::OnAccepted(bool ok) {
 }
 
 absl::Status ScanStream::TakeRequest() {
-  v1::ScanRequest request;
-  const absl::Status status = net::ParseChecked(received_, &CheckShape, &request);
+  const absl::Status status = net::ParseChecked(received_, &CheckShape, &request_);
   if (!status.ok()) return Translate(status);
-  scan_ = PagedScan(std::move(request));
+  scan_ = PagedScan(request_);
   return absl::OkStatus();
+}
+
+// Runs before each page, so that a revoked permission ends the scan.
+absl::Status ScanStream::CheckCaller() {
+  RETURN_IF_ERROR(TranslateRefusal(pass_.Renew()));
+  absl::Status refusal = CheckPermitted(pass_.caller(), request_);
+  if (!refusal.ok()) pass_.NoteRefusal(refusal);
+  return refusal;
 }
 
 void ScanStream::ReadPage() {
   if (is_over_) return Finish(absl::CancelledError());
+  if (const absl::Status refusal = CheckCaller(); !refusal.ok()) return Finish(refusal);
   core_->dependencies.client.Scan(
       scan_.NextPage(core_->TimeFor(context_)),
       [self = shared_from_this()](absl::StatusOr<client::ScanPage> page) {
-        if (!page.ok()) return self->Finish(Translate(page.status()));
+        if (!page.ok())
+          return self->Finish(FailureFor(self->pass_.caller(), Translate(page.status())));
         self->Write(*std::move(page));
       });
 }

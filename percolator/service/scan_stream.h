@@ -27,6 +27,7 @@ class ScanStream final : public std::enable_shared_from_this<ScanStream> {
 
  private:
   void OnAccepted(bool ok);
+  void OnAdmitted(absl::StatusOr<net::Pass> pass);
   void OnWritten(bool ok);
 
   void OnFinished(bool) {}
@@ -34,6 +35,7 @@ class ScanStream final : public std::enable_shared_from_this<ScanStream> {
   void OnEnded(bool) { is_over_ = true; }
 
   absl::Status TakeRequest();
+  absl::Status CheckCaller();
   void ReadPage();
   void Write(client::ScanPage page);
   void Finish(const absl::Status& status);
@@ -44,6 +46,8 @@ class ScanStream final : public std::enable_shared_from_this<ScanStream> {
   grpc::ByteBuffer received_;
   bool is_counted_ = false;
   std::atomic<bool> is_over_ = false;  // The scan was cancelled, or its client is gone.
+  net::Pass pass_;
+  v1::ScanRequest request_;
   PagedScan scan_;
   std::unique_ptr<Held> page_;  // The page that gRPC is sending.
 

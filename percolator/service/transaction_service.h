@@ -10,6 +10,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "percolator/client/client.h"
+#include "proto/net/gate.h"
 #include "proto/net/hosted_service.h"
 
 #include <absl/time/time.h>
@@ -28,10 +29,12 @@ struct Dependencies {
   Clock& clock;
   // Parses large messages, so that the loop's thread stays free for other calls.
   Executor& executor;
+  net::Gate gate = {};
 };
 
 struct Limits {
   size_t calls_max = 1024;                     // Concurrent calls, including scans.
+  size_t sign_ins_max = 128;                   // Calls that wait for the hash of a password.
   uint64_t held_bytes_max = 256ull << 20;      // Messages of all calls, except small responses.
   absl::Duration time_max = absl::Minutes(1);  // For a call, or for one page of a scan.
   // If a client has not read its response after this time, the call is cancelled when other calls

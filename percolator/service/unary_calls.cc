@@ -2,11 +2,13 @@
 
 #include "percolator/service/failure.h"
 #include "percolator/service/operations.h"
+#include "percolator/service/permissions.h"
 #include "percolator/service/request_shape.h"
 #include "proto/net/checked_message.h"
 #include "proto/net/unary_call.h"
 
 #include <grpcpp/support/byte_buffer.h>
+#include <string_view>
 #include <utility>
 
 namespace nokv::txn {
@@ -21,7 +23,7 @@ using CallPointer = std::shared_ptr<Call>;
 
 template <typename Response>
 void Answer(const CallPointer& call, Held& held, const absl::StatusOr<Response>& response) {
-  if (!response.ok()) return call->Answer(response.status());
+  if (!response.ok()) return call->Answer(FailureFor(call->pass().caller(), response.status()));
   grpc::ByteBuffer bytes;
   bool is_owned = false;
   if (!grpc::SerializationTraits<Response>::Serialize(*response, &bytes, &is_owned).ok()) {
@@ -53,6 +55,10 @@ void Run(const CallPointer& call, const std::shared_ptr<Held>& held,
   Request request;
   const absl::Status status = net::ParseChecked(call->request(), method.check, &request);
   if (!status.ok()) return call->Answer(Translate(status));
+  if (const absl::Status refusal = CheckPermitted(call->pass().caller(), request); !refusal.ok()) {
+    call->pass().NoteRefusal(refusal);
+    return call->Answer(refusal);
+  }
   const Core& core = *call->core();
   method.run(
       core.dependencies.client, std::move(request), core.TimeFor(call->context()),
@@ -60,33 +66,39 @@ void Run(const CallPointer& call, const std::shared_ptr<Held>& held,
 }
 
 template <typename Request, typename Response>
-void Accept(const std::shared_ptr<Core>& core, decltype(Call::Method::accept) accept,
-            const Method<Request, Response>& method) {
-  Call::AcceptNext(core, {.accept = accept, .handle = [method](const CallPointer& call) {
-                            const size_t bytes = call->request().Length();
-                            const auto held = std::make_shared<Held>(call->core());
-                            if (absl::Status status = held->TryTake(bytes); !status.ok()) {
-                              return call->Answer(status);
-                            }
-                            call->Keep(held);
-                            if (bytes <= kSmallBytes) return Run(call, held, method);
-                            call->core()->dependencies.executor.Submit(
-                                Priority::kLow, [call, held, method] { Run(call, held, method); });
-                          }});
+void Accept(const std::shared_ptr<Core>& core, std::string_view name,
+            decltype(Call::Method::accept) accept, const Method<Request, Response>& method) {
+  Call::AcceptNext(core,
+                   {.name = name, .accept = accept, .handle = [method](const CallPointer& call) {
+                      const size_t bytes = call->request().Length();
+                      const auto held = std::make_shared<Held>(call->core());
+                      if (absl::Status status = held->TryTake(bytes); !status.ok()) {
+                        return call->Answer(status);
+                      }
+                      call->Keep(held);
+                      if (bytes <= kSmallBytes) return Run(call, held, method);
+                      call->core()->dependencies.executor.Submit(
+                          Priority::kLow, [call, held, method] { Run(call, held, method); });
+                    }});
 }
 
 }  // namespace
 
 void AcceptUnaryCalls(const std::shared_ptr<Core>& core) {
-  Accept<v1::BeginRequest, v1::BeginResponse>(core, &AsyncService::RequestBegin,
+  Accept<v1::BeginRequest, v1::BeginResponse>(core, "nokv.txn.v1.Transactions/Begin",
+                                              &AsyncService::RequestBegin,
                                               {.run = &Begin, .check = &CheckShape});
-  Accept<v1::GetRequest, v1::GetResponse>(core, &AsyncService::RequestGet,
+  Accept<v1::GetRequest, v1::GetResponse>(core, "nokv.txn.v1.Transactions/Get",
+                                          &AsyncService::RequestGet,
                                           {.run = &Get, .check = &CheckShape});
-  Accept<v1::BatchGetRequest, v1::BatchGetResponse>(core, &AsyncService::RequestBatchGet,
+  Accept<v1::BatchGetRequest, v1::BatchGetResponse>(core, "nokv.txn.v1.Transactions/BatchGet",
+                                                    &AsyncService::RequestBatchGet,
                                                     {.run = &BatchGet, .check = &CheckShape});
-  Accept<v1::CommitRequest, v1::CommitResponse>(core, &AsyncService::RequestCommit,
+  Accept<v1::CommitRequest, v1::CommitResponse>(core, "nokv.txn.v1.Transactions/Commit",
+                                                &AsyncService::RequestCommit,
                                                 {.run = &Commit, .check = &CheckCommitShape});
-  Accept<v1::GetStatusRequest, v1::GetStatusResponse>(core, &AsyncService::RequestGetStatus,
+  Accept<v1::GetStatusRequest, v1::GetStatusResponse>(core, "nokv.txn.v1.Transactions/GetStatus",
+                                                      &AsyncService::RequestGetStatus,
                                                       {.run = &GetStatus, .check = &CheckShape});
 }
 

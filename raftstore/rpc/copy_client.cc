@@ -69,7 +69,7 @@ class CopyClient::Call final : public std::enable_shared_from_this<Call> {
     if (!address->ok()) return done_(address->status());
     void* const tag = finish_.Begin(client_.loop_, shared_from_this());
     if (tag == nullptr) return EndAsClosed();
-    place_ = fmt::format("store {} at {}", to_, **address);
+    place_ = **address;
     reader_ = raft::v1::RegionCopies::NewStub(client_.ChannelTo(to_, **address))
                   ->PrepareAsyncCopy(&context_, request_, client_.loop_->queue());
     reader_->StartCall();
@@ -78,13 +78,17 @@ class CopyClient::Call final : public std::enable_shared_from_this<Call> {
 
   void OnFinished(bool) {
     raft::v1::CopyResponse response;
-    const absl::Status status = status_.ok() ? DecodeCopy(response_, request_.checksum(), &response)
-                                             : net::FromGrpc(status_);
+    const absl::Status status = status_.ok()
+                                    ? DecodeCopy(response_, request_.checksum(), &response)
+                                    : client_.refusals_.Explain(place_, net::FromGrpc(status_));
     if (status.ok()) return done_(std::move(response));
     // gRPC reports Cancelled or Unknown for some broken connections, and if either side shuts down.
-    const bool is_broken = absl::IsCancelled(status) || absl::IsUnknown(status);
-    done_(absl::Status(is_broken ? absl::StatusCode::kUnavailable : status.code(),
-                       AbslView(fmt::format("{}: {}", place_, StdView(status.message())))));
+    // A refusal ends when the certificates are right again.
+    const bool is_broken =
+        absl::IsCancelled(status) || absl::IsUnknown(status) || net::IsRefusal(status);
+    done_(absl::Status(
+        is_broken ? absl::StatusCode::kUnavailable : status.code(),
+        AbslView(fmt::format("store {} at {}: {}", to_, place_, StdView(status.message())))));
   }
 
   std::optional<absl::StatusOr<std::string>> TakeAddress() {
@@ -117,6 +121,7 @@ CopyClient::CopyClient(transport::Resolver& resolver, std::shared_ptr<net::Polle
                        const CopyClientOptions& options)
     : resolver_(resolver),
       options_(options),
+      refusals_(options.credentials),
       loop_(std::make_shared<net::CompletionLoop>(std::move(poller))) {}
 
 CopyClient::~CopyClient() { Close(); }
@@ -150,12 +155,13 @@ void CopyClient::Close() {
 
 std::shared_ptr<grpc::Channel> CopyClient::ChannelTo(StoreId store, const std::string& address) {
   Connection& connection = connections_[store];
-  if (connection.address != address) {
+  if (!connection.channel || connection.address != address) {
     connection.address = address;
-    connection.channel = net::NewChannel(
-        address, {.message_bytes_max = static_cast<int>(kCopyBytesMax), .tls = options_.tls});
+    connection.channel.emplace(
+        address, net::ChannelOptions{.message_bytes_max = static_cast<int>(kCopyBytesMax),
+                                     .credentials = options_.credentials});
   }
-  return connection.channel;
+  return connection.channel->Get();
 }
 
 }  // namespace nokv::rpc

@@ -12,6 +12,8 @@
 #include "engine/base/mutex.h"
 #include "proto/net/channel.h"
 #include "proto/net/completion_loop.h"
+#include "proto/net/kept_channel.h"
+#include "proto/net/refusals.h"
 #include "raftstore/rpc/copy_request.h"
 #include "raftstore/transport/dependencies.h"
 
@@ -31,7 +33,7 @@ namespace nokv::rpc {
 
 struct CopyClientOptions {
   absl::Duration timeout = absl::Seconds(30);  // Includes the search for the address.
-  std::optional<net::Tls> tls = {};
+  net::Credentials credentials = {};
 };
 
 class CopyClient {
@@ -62,7 +64,7 @@ class CopyClient {
 
   struct Connection {
     std::string address = {};
-    std::shared_ptr<grpc::Channel> channel = {};
+    std::optional<net::KeptChannel> channel = {};
   };
 
   // Called on the poller's thread only.
@@ -70,6 +72,7 @@ class CopyClient {
 
   transport::Resolver& resolver_;
   const CopyClientOptions options_;
+  net::Refusals refusals_;
   const std::shared_ptr<net::CompletionLoop> loop_;
   std::map<StoreId, Connection> connections_;  // Used on the poller's thread only.
 

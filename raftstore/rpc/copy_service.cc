@@ -25,6 +25,8 @@ struct CopyCore {
   const CopyHandler handler;
   Clock& clock;
   const CopyLimits limits;
+  const net::Gate gate;
+  net::SignInRoom sign_ins = net::SignInRoom(limits.calls_max / 8);
   CopyAsyncService calls = {};
   std::shared_ptr<net::CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;
@@ -100,6 +102,14 @@ void HandleCopy(const CopyCallPointer& call) {
   const std::shared_ptr<CopyCore>& core = call->core();
   absl::StatusOr<ParsedCopyRequest> parsed = ParseCopyRequest(call->request(), core->cluster_id);
   if (!parsed.ok()) return call->Answer(parsed.status());
+  // The gate also admits administrators, but only `nokv region compare` is for them.
+  if (!parsed->request.has_compare_replicas()) {
+    const absl::Status refusal = call->pass().caller().Check(users::Access::kNodes);
+    if (!refusal.ok()) {
+      call->pass().NoteRefusal(refusal);
+      return call->Answer(refusal);
+    }
+  }
   core->handler(std::move(parsed->request),
                 [call, request_checksum = parsed->checksum](
                     const absl::StatusOr<raft::v1::CopyResponse>& response) {
@@ -110,11 +120,12 @@ void HandleCopy(const CopyCallPointer& call) {
 }  // namespace
 
 CopyService::CopyService(uint64_t cluster_id, CopyHandler handler, Clock& clock,
-                         const CopyLimits& limits)
+                         const CopyLimits& limits, net::Gate gate)
     : core_(new CopyCore{.cluster_id = cluster_id,
                          .handler = std::move(handler),
                          .clock = clock,
-                         .limits = limits}) {}
+                         .limits = limits,
+                         .gate = gate}) {}
 
 CopyService::~CopyService() = default;
 
@@ -128,7 +139,9 @@ void CopyService::Start(std::shared_ptr<net::CompletionLoop> loop,
                         grpc::ServerCompletionQueue* queue) {
   core_->loop = std::move(loop);
   core_->queue = queue;
-  CopyCall::AcceptNext(core_, {.accept = &CopyAsyncService::RequestCopy, .handle = &HandleCopy});
+  CopyCall::AcceptNext(core_, {.name = "nokv.raft.v1.RegionCopies/Copy",
+                               .accept = &CopyAsyncService::RequestCopy,
+                               .handle = &HandleCopy});
 }
 
 }  // namespace nokv::rpc

@@ -10,6 +10,7 @@
 #pragma once
 
 #include "engine/base/clock.h"
+#include "proto/net/gate.h"
 #include "proto/net/hosted_service.h"
 #include "raftstore/rpc/copy_request.h"
 
@@ -39,8 +40,8 @@ struct CopyCore;
 
 class CopyService final : public net::HostedService {
  public:
-  CopyService(uint64_t cluster_id, CopyHandler handler, Clock& clock,
-              const CopyLimits& limits = {});
+  CopyService(uint64_t cluster_id, CopyHandler handler, Clock& clock, const CopyLimits& limits = {},
+              net::Gate gate = {});
   ~CopyService() override;
 
   std::string name() const override;

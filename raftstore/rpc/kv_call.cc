@@ -1,8 +1,10 @@
 #include "raftstore/rpc/kv_call.h"
 
+#include "proto/net/admission.h"
 #include "proto/net/channel.h"
 #include "proto/net/checked_message.h"
 #include "proto/net/time_left.h"
+#include "raftstore/access/command_access.h"
 #include "raftstore/rpc/batch_shape.h"
 #include "raftstore/rpc/frame_buffer.h"
 
@@ -12,6 +14,7 @@
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/async_unary_call.h>
 #include <grpcpp/support/byte_buffer.h>
+#include <string_view>
 #include <utility>
 
 namespace nokv::rpc {
@@ -23,6 +26,7 @@ using kv::v1::CommandResult;
 // A method of the service: how to accept its calls, and its fields in Command and CommandResult.
 template <typename Request, typename Response>
 struct Method {
+  std::string_view name;  // As in door_rules.h.
   void (KvAsyncService::*accept)(grpc::ServerContext*, grpc::ByteBuffer*,
                                  grpc::ServerAsyncResponseWriter<grpc::ByteBuffer>*,
                                  grpc::CompletionQueue*, grpc::ServerCompletionQueue*, void*);
@@ -59,24 +63,41 @@ class KvCall final : public std::enable_shared_from_this<KvCall<Request, Respons
   void OnAccepted(bool ok) {
     if (!ok) return;  // The server is shutting down.
     AcceptNext(core_, method_);
+    net::AdmitCall(*core_, context_, method_.name,
+                   [self = this->shared_from_this()](const absl::StatusOr<net::Pass>& pass) {
+                     const absl::Status status = pass.ok() ? self->Run(*pass) : pass.status();
+                     if (status.ok()) return;
+                     self->status_ = status;
+                     self->received_.Clear();
+                     self->OnAnswered(true);
+                   });
+  }
+
+  // Passes the command to the handler, unless it returns an error.
+  absl::Status Run(const net::Pass& pass) {
     if (core_->calls >= core_->limits.calls_max) {
-      status_ = ResourceExhaustedError("{} calls are in progress, and no more are accepted",
-                                       core_->calls.load());
-      return OnAnswered(true);
+      return ResourceExhaustedError("{} calls are in progress, and no more are accepted",
+                                    core_->calls.load());
     }
     is_counted_ = true;
     ++core_->calls;
-    status_ = received_.Length() <= kMessageBytesMax
-                  ? net::ParseChecked(received_, &CheckRequestShape, &request_)
-                  : ResourceExhaustedError("a request of {} bytes: {} are allowed",
-                                           received_.Length(), kMessageBytesMax);
-    if (!status_.ok()) return OnAnswered(true);
+    if (received_.Length() > kMessageBytesMax) {
+      return ResourceExhaustedError("a request of {} bytes: {} are allowed", received_.Length(),
+                                    kMessageBytesMax);
+    }
+    RETURN_IF_ERROR(net::ParseChecked(received_, &CheckRequestShape, &request_));
     LimitTime();
     Command command;
     *(command.*method_.request)() = std::move(request_);
+    caller_ = pass.caller();
+    if (absl::Status refusal = access::CheckCommand(caller_, command); !refusal.ok()) {
+      pass.NoteRefusal(refusal);
+      return refusal;
+    }
     core_->handler.Submit(std::move(command), [self = this->shared_from_this()](auto answer) {
-      self->Answer(std::move(answer));
+      self->Answer(ResultFor(self->caller_, std::move(answer)));
     });
+    return absl::OkStatus();
   }
 
   // Limits the command's timeout to the time that the client still waits.
@@ -91,15 +112,15 @@ class KvCall final : public std::enable_shared_from_this<KvCall<Request, Respons
     }
   }
 
-  void Answer(absl::StatusOr<CommandResult> answer) {
-    if (!answer.ok()) {
-      status_ = UnavailableError("{}", StdView(answer.status().message()));
-    } else if (!((*answer).*method_.has_response)()) {
+  void Answer(CommandResult result) {
+    if (result.has_unknown()) {
+      status_ = UnavailableError("{}", result.unknown().message());
+    } else if (!(result.*method_.has_response)()) {
       status_ = InternalError("the result does not match the command");
     } else {
       // The response counts towards the budget until the call ends, which is when gRPC has sent it.
-      answer_bytes_ = core_->answers.Take(*answer, answer->ByteSizeLong());
-      response_ = std::move(*((*answer).*method_.response)());
+      answer_bytes_ = core_->answers.Take(result, result.ByteSizeLong());
+      response_ = std::move(*(result.*method_.response)());
       core_->EndThoseWhoTakeNothing();
     }
     void* const tag = answered_.Begin(core_->loop, this->shared_from_this());
@@ -127,6 +148,7 @@ class KvCall final : public std::enable_shared_from_this<KvCall<Request, Respons
   const std::shared_ptr<KvCore> core_;
   const CallMethod method_;
   bool is_counted_ = false;
+  users::Caller caller_;
   grpc::ServerContext context_;
   grpc::ServerAsyncResponseWriter<grpc::ByteBuffer> writer_;
   grpc::Alarm alarm_;
@@ -153,47 +175,58 @@ void AcceptKvCalls(const std::shared_ptr<KvCore>& core) {
   using Service = KvAsyncService;
   namespace pb = kv::v1;
   Accept<pb::GetRequest, pb::GetResponse>(
-      core, {&Service::RequestKvGet, &Command::mutable_get, &CommandResult::has_get,
-             &CommandResult::mutable_get});
+      core, {"nokv.kv.v1.Kv/KvGet", &Service::RequestKvGet, &Command::mutable_get,
+             &CommandResult::has_get, &CommandResult::mutable_get});
   Accept<pb::BatchGetRequest, pb::BatchGetResponse>(
-      core, {&Service::RequestKvBatchGet, &Command::mutable_batch_get,
+      core, {"nokv.kv.v1.Kv/KvBatchGet", &Service::RequestKvBatchGet, &Command::mutable_batch_get,
              &CommandResult::has_batch_get, &CommandResult::mutable_batch_get});
   Accept<pb::ScanRequest, pb::ScanResponse>(
-      core, {&Service::RequestKvScan, &Command::mutable_scan, &CommandResult::has_scan,
-             &CommandResult::mutable_scan});
+      core, {"nokv.kv.v1.Kv/KvScan", &Service::RequestKvScan, &Command::mutable_scan,
+             &CommandResult::has_scan, &CommandResult::mutable_scan});
   Accept<pb::PrewriteRequest, pb::PrewriteResponse>(
-      core, {&Service::RequestKvPrewrite, &Command::mutable_prewrite, &CommandResult::has_prewrite,
-             &CommandResult::mutable_prewrite});
+      core, {"nokv.kv.v1.Kv/KvPrewrite", &Service::RequestKvPrewrite, &Command::mutable_prewrite,
+             &CommandResult::has_prewrite, &CommandResult::mutable_prewrite});
   Accept<pb::CommitRequest, pb::CommitResponse>(
-      core, {&Service::RequestKvCommit, &Command::mutable_commit, &CommandResult::has_commit,
-             &CommandResult::mutable_commit});
+      core, {"nokv.kv.v1.Kv/KvCommit", &Service::RequestKvCommit, &Command::mutable_commit,
+             &CommandResult::has_commit, &CommandResult::mutable_commit});
   Accept<pb::BatchRollbackRequest, pb::BatchRollbackResponse>(
-      core, {&Service::RequestKvBatchRollback, &Command::mutable_batch_rollback,
-             &CommandResult::has_batch_rollback, &CommandResult::mutable_batch_rollback});
+      core, {"nokv.kv.v1.Kv/KvBatchRollback", &Service::RequestKvBatchRollback,
+             &Command::mutable_batch_rollback, &CommandResult::has_batch_rollback,
+             &CommandResult::mutable_batch_rollback});
   Accept<pb::ResolveLockRequest, pb::ResolveLockResponse>(
-      core, {&Service::RequestKvResolveLock, &Command::mutable_resolve_lock,
-             &CommandResult::has_resolve_lock, &CommandResult::mutable_resolve_lock});
+      core, {"nokv.kv.v1.Kv/KvResolveLock", &Service::RequestKvResolveLock,
+             &Command::mutable_resolve_lock, &CommandResult::has_resolve_lock,
+             &CommandResult::mutable_resolve_lock});
   Accept<pb::CheckTxnStatusRequest, pb::CheckTxnStatusResponse>(
-      core, {&Service::RequestKvCheckTxnStatus, &Command::mutable_check_txn_status,
-             &CommandResult::has_check_txn_status, &CommandResult::mutable_check_txn_status});
+      core, {"nokv.kv.v1.Kv/KvCheckTxnStatus", &Service::RequestKvCheckTxnStatus,
+             &Command::mutable_check_txn_status, &CommandResult::has_check_txn_status,
+             &CommandResult::mutable_check_txn_status});
   Accept<pb::TxnHeartBeatRequest, pb::TxnHeartBeatResponse>(
-      core, {&Service::RequestKvTxnHeartBeat, &Command::mutable_txn_heart_beat,
-             &CommandResult::has_txn_heart_beat, &CommandResult::mutable_txn_heart_beat});
+      core, {"nokv.kv.v1.Kv/KvTxnHeartBeat", &Service::RequestKvTxnHeartBeat,
+             &Command::mutable_txn_heart_beat, &CommandResult::has_txn_heart_beat,
+             &CommandResult::mutable_txn_heart_beat});
   Accept<pb::CheckReadsRequest, pb::CheckReadsResponse>(
-      core, {&Service::RequestKvCheckReads, &Command::mutable_check_reads,
-             &CommandResult::has_check_reads, &CommandResult::mutable_check_reads});
+      core,
+      {"nokv.kv.v1.Kv/KvCheckReads", &Service::RequestKvCheckReads, &Command::mutable_check_reads,
+       &CommandResult::has_check_reads, &CommandResult::mutable_check_reads});
   Accept<pb::TakeTurnRequest, pb::TakeTurnResponse>(
-      core, {&Service::RequestKvTakeTurn, &Command::mutable_take_turn,
+      core, {"nokv.kv.v1.Kv/KvTakeTurn", &Service::RequestKvTakeTurn, &Command::mutable_take_turn,
              &CommandResult::has_take_turn, &CommandResult::mutable_take_turn});
   Accept<pb::EndTurnsRequest, pb::EndTurnsResponse>(
-      core, {&Service::RequestKvEndTurns, &Command::mutable_end_turns,
+      core, {"nokv.kv.v1.Kv/KvEndTurns", &Service::RequestKvEndTurns, &Command::mutable_end_turns,
              &CommandResult::has_end_turns, &CommandResult::mutable_end_turns});
   Accept<pb::ScanLocksRequest, pb::ScanLocksResponse>(
-      core, {&Service::RequestKvScanLocks, &Command::mutable_scan_locks,
-             &CommandResult::has_scan_locks, &CommandResult::mutable_scan_locks});
+      core,
+      {"nokv.kv.v1.Kv/KvScanLocks", &Service::RequestKvScanLocks, &Command::mutable_scan_locks,
+       &CommandResult::has_scan_locks, &CommandResult::mutable_scan_locks});
   Accept<pb::InspectKeyRequest, pb::InspectKeyResponse>(
-      core, {&Service::RequestKvInspectKey, &Command::mutable_inspect_key,
-             &CommandResult::has_inspect_key, &CommandResult::mutable_inspect_key});
+      core,
+      {"nokv.kv.v1.Kv/KvInspectKey", &Service::RequestKvInspectKey, &Command::mutable_inspect_key,
+       &CommandResult::has_inspect_key, &CommandResult::mutable_inspect_key});
+  Accept<pb::SettleLockRequest, pb::SettleLockResponse>(
+      core,
+      {"nokv.kv.v1.Kv/KvSettleLock", &Service::RequestKvSettleLock, &Command::mutable_settle_lock,
+       &CommandResult::has_settle_lock, &CommandResult::mutable_settle_lock});
 }
 
 }  // namespace nokv::rpc

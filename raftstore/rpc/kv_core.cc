@@ -1,5 +1,10 @@
 #include "raftstore/rpc/kv_core.h"
 
+#include "raftstore/access/command_access.h"
+
+#include <string>
+#include <utility>
+
 namespace nokv::rpc {
 
 void KvCore::EndThoseWhoTakeNothing() {
@@ -7,6 +12,18 @@ void KvCore::EndThoseWhoTakeNothing() {
   const uint64_t now_nanos = clock.MonotonicNanos();
   const auto time_max = static_cast<uint64_t>(absl::ToInt64Nanoseconds(limits.taking_time_max));
   if (now_nanos > time_max) deliveries.CancelUpTo(now_nanos - time_max);
+}
+
+kv::v1::CommandResult ResultFor(const users::Caller& caller,
+                                absl::StatusOr<kv::v1::CommandResult> answer) {
+  kv::v1::CommandResult result;
+  if (answer.ok()) {
+    result = *std::move(answer);
+  } else {
+    result.mutable_unknown()->set_message(std::string(StdView(answer.status().message())));
+  }
+  access::HideFrom(caller, result);
+  return result;
 }
 
 }  // namespace nokv::rpc

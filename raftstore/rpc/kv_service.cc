@@ -8,8 +8,8 @@
 
 namespace nokv::rpc {
 
-KvService::KvService(KvHandler& handler, Clock& clock, const KvLimits& limits)
-    : core_(new KvCore{.handler = handler, .clock = clock, .limits = limits}) {}
+KvService::KvService(KvHandler& handler, Clock& clock, const KvLimits& limits, net::Gate gate)
+    : core_(new KvCore{.handler = handler, .clock = clock, .limits = limits, .gate = gate}) {}
 
 KvService::~KvService() = default;
 

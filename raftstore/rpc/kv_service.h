@@ -1,5 +1,5 @@
 // The Kv service over gRPC: streams of batches for the cluster's own programs, and unary calls for
-// other clients. Both pass their commands to the same handler.
+// other clients. Both check the permissions for each command, and pass it to the same handler.
 //
 // All resources that clients can use are limited: streams, calls, unanswered commands of a stream,
 // and unread responses, both for each stream and for all clients together.
@@ -10,6 +10,7 @@
 
 #include "engine/base/clock.h"
 #include "proto/net/completion_loop.h"
+#include "proto/net/gate.h"
 #include "raftstore/rpc/kv_handler.h"
 
 #include <absl/time/time.h>
@@ -37,6 +38,7 @@ struct KvLimits {
   // this long.
   absl::Duration idle_time_max = absl::Minutes(10);
   size_t calls_max = 4096;     // Unary calls in progress.
+  size_t sign_ins_max = 256;   // Streams and calls that wait for the hash of a password.
   size_t commands_max = 4096;  // Unanswered commands of a stream. Above this, it is not read.
 
   // Unread responses of a stream, and of all streams and calls. Above either limit, reads are
@@ -53,7 +55,7 @@ struct KvCore;
 
 class KvService {
  public:
-  KvService(KvHandler& handler, Clock& clock, const KvLimits& limits);
+  KvService(KvHandler& handler, Clock& clock, const KvLimits& limits, net::Gate gate = {});
   ~KvService();
 
   // The gRPC service. The caller registers it with the server.

@@ -1,7 +1,9 @@
 #include "raftstore/rpc/kv_stream.h"
 
+#include "proto/net/admission.h"
 #include "proto/net/channel.h"
 #include "proto/net/checked_message.h"
+#include "raftstore/access/command_access.h"
 #include "raftstore/rpc/batch_shape.h"
 
 #include <grpcpp/completion_queue.h>
@@ -32,6 +34,14 @@ void KvStream::AcceptNext(const std::shared_ptr<KvCore>& core) {
 void KvStream::OnAccepted(bool ok) {
   if (!ok) return;  // The server is shutting down.
   AcceptNext(core_);
+  net::AdmitCall(*core_, context_, "nokv.kv.v1.Kv/KvBatch",
+                 [self = shared_from_this()](auto pass) { self->OnAdmitted(std::move(pass)); });
+}
+
+// Only admitted callers get a place, or end the idle streams of others.
+void KvStream::OnAdmitted(absl::StatusOr<net::Pass> pass) {
+  if (!pass.ok()) return End(pass.status());
+  pass_ = *std::move(pass);
   const uint64_t now_nanos = core_->clock.MonotonicNanos();
   for (const std::shared_ptr<KvStream>& idle : core_->stream_limit.Idle(now_nanos)) idle->EndIdle();
   const absl::StatusOr<StreamLimit::Place> place =
@@ -54,7 +64,15 @@ void KvStream::OnRead(bool ok) {
     return;
   }
   core_->stream_limit.NoteSpoken(*place_, core_->clock.MonotonicNanos());
+  refusal_ = pass_.Renew();
+  if (absl::IsUnavailable(refusal_)) return End(refusal_);
   if (const absl::Status status = TakeBatch(); !status.ok()) return End(status);
+  if (!refusal_.ok()) {
+    // Commands that were admitted still get their results, so that their outcome is known.
+    is_read_over_ = true;
+    if (unanswered_ == 0) End(refusal_);
+    return;
+  }
   is_paused_ = unanswered_ >= core_->limits.commands_max;
   if (!is_paused_) Read();
 }
@@ -67,23 +85,25 @@ absl::Status KvStream::TakeBatch() {
   kv::v1::KvBatchRequest batch;
   RETURN_IF_ERROR(net::ParseChecked(received_, &CheckShape, &batch));
   unanswered_ += static_cast<size_t>(batch.commands_size());
-  for (kv::v1::Command& command : *batch.mutable_commands()) {
-    const uint64_t id = command.id();
-    core_->handler.Submit(std::move(command), [self = shared_from_this(), id](auto answer) {
-      self->Answer(id, std::move(answer));
-    });
-  }
+  for (kv::v1::Command& command : *batch.mutable_commands()) Run(std::move(command));
   return absl::OkStatus();
 }
 
-void KvStream::Answer(uint64_t id, absl::StatusOr<kv::v1::CommandResult> answer) {
-  Result result;
-  if (answer.ok()) {
-    result.result = *std::move(answer);
-  } else {
-    const std::string_view why = StdView(answer.status().message());
-    result.result.mutable_unknown()->set_message(why.data(), why.size());
+void KvStream::Run(kv::v1::Command command) {
+  const uint64_t id = command.id();
+  if (!refusal_.ok()) return Answer(id, access::DeniedResult(refusal_));
+  if (const absl::Status refusal = access::CheckCommand(pass_.caller(), command); !refusal.ok()) {
+    pass_.NoteRefusal(refusal);
+    return Answer(id, access::DeniedResult(refusal));
   }
+  core_->handler.Submit(std::move(command),
+                        [self = shared_from_this(), id, caller = pass_.caller()](auto answer) {
+                          self->Answer(id, ResultFor(caller, std::move(answer)));
+                        });
+}
+
+void KvStream::Answer(uint64_t id, kv::v1::CommandResult answer) {
+  Result result{.result = std::move(answer)};
   result.result.set_id(id);
   const bool is_first = Keep(std::move(result));
   core_->EndThoseWhoTakeNothing();
@@ -122,7 +142,7 @@ void KvStream::OnWritten(bool ok) {
   }
   Write();
   const bool is_done = is_read_over_ && unanswered_ == 0 && !is_finishing_;
-  if (is_done) End(absl::OkStatus());
+  if (is_done) End(refusal_);
 }
 
 // Sends the next message, unless a message is being sent. `is_awake_` stays true while a message is

@@ -44,6 +44,7 @@ class KvStream final : public std::enable_shared_from_this<KvStream> {
   };
 
   void OnAccepted(bool ok);
+  void OnAdmitted(absl::StatusOr<net::Pass> pass);
   void OnRead(bool ok);
   void OnWoken(bool ok);
   void OnWritten(bool ok);
@@ -52,7 +53,8 @@ class KvStream final : public std::enable_shared_from_this<KvStream> {
 
   void Read();
   absl::Status TakeBatch();
-  void Answer(uint64_t id, absl::StatusOr<kv::v1::CommandResult> answer);
+  void Run(kv::v1::Command command);
+  void Answer(uint64_t id, kv::v1::CommandResult answer);
   bool Keep(Result result);
   void Write();
   kv::v1::KvBatchResponse TakeResultsLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -67,8 +69,11 @@ class KvStream final : public std::enable_shared_from_this<KvStream> {
 
   // Used on the loop's thread only.
   grpc::ByteBuffer received_;
+  net::Pass pass_;
+  // Why the caller is no longer admitted. The stream ends with this when all results are sent.
+  absl::Status refusal_;
   std::optional<StreamLimit::Place> place_;
-  bool is_read_over_ = false;  // The client will send nothing more.
+  bool is_read_over_ = false;  // No more messages are read.
   bool is_paused_ = false;     // Not reading: too many commands are unanswered.
   bool is_finishing_ = false;
   size_t unanswered_ = 0;  // Commands whose results are not sent yet.

@@ -22,11 +22,11 @@ constexpr const char* kMethod = "/nokv.raft.v1.RaftTransport/Stream";
 // Events run as steps of the loop. Send() and Close() may be called on any thread.
 class RaftNetwork::Stream final : public Connection, public std::enable_shared_from_this<Stream> {
  public:
-  Stream(std::shared_ptr<net::CompletionLoop> loop, const std::string& address,
-         const net::ChannelOptions& options, std::shared_ptr<ConnectionEvents> events)
-      : loop_(std::move(loop)),
+  Stream(RaftNetwork& network, const std::string& address, std::shared_ptr<ConnectionEvents> events)
+      : loop_(network.loop_),
+        refusals_(network.refusals_),
         address_(address),
-        stub_(net::NewChannel(address, options)),
+        stub_(net::NewChannel(address, network.options_)),
         events_(std::move(events)) {}
 
   void Start() {
@@ -73,8 +73,9 @@ class RaftNetwork::Stream final : public Connection, public std::enable_shared_f
     const std::shared_ptr<ConnectionEvents> events = std::exchange(events_, nullptr);
     if (is_closed_) return;
     if (!damage_.ok()) return events->OnClosed(damage_);
-    events->OnClosed(UnavailableError(
-        "{}: {}", address_, status_.ok() ? "ended by the other store" : status_.error_message()));
+    const absl::Status why = status_.ok() ? absl::UnavailableError("ended by the other store")
+                                          : refusals_.Explain(address_, net::FromGrpc(status_));
+    events->OnClosed(UnavailableError("{}: {}", address_, StdView(why.message())));
   }
 
   void Read() {
@@ -88,6 +89,7 @@ class RaftNetwork::Stream final : public Connection, public std::enable_shared_f
   }
 
   const std::shared_ptr<net::CompletionLoop> loop_;
+  net::Refusals& refusals_;  // Only steps use it, and they end before the network.
   const std::string address_;
   grpc::GenericStub stub_;
   grpc::ClientContext context_;
@@ -106,9 +108,10 @@ class RaftNetwork::Stream final : public Connection, public std::enable_shared_f
   net::Step<Stream> finish_{&Stream::OnFinished};
 };
 
-RaftNetwork::RaftNetwork(std::shared_ptr<net::Poller> poller, std::optional<net::Tls> tls)
+RaftNetwork::RaftNetwork(std::shared_ptr<net::Poller> poller, const net::Credentials& credentials)
     : options_{.message_bytes_max = transport::kFrameBytesMax + kFrameWrapBytesMax,
-               .tls = std::move(tls)},
+               .credentials = credentials},
+      refusals_(credentials),
       loop_(std::make_shared<net::CompletionLoop>(std::move(poller))) {}
 
 RaftNetwork::~RaftNetwork() {
@@ -124,7 +127,7 @@ RaftNetwork::~RaftNetwork() {
 
 std::shared_ptr<Connection> RaftNetwork::Open(const std::string& address, transport::Lane,
                                               std::shared_ptr<ConnectionEvents> events) {
-  auto stream = std::make_shared<Stream>(loop_, address, options_, std::move(events));
+  auto stream = std::make_shared<Stream>(*this, address, std::move(events));
   {
     MutexLock lock(mutex_);
     std::erase_if(streams_, [](const auto& weak) { return weak.expired(); });

@@ -10,10 +10,10 @@
 #include "proto/net/channel.h"
 #include "proto/net/completion_loop.h"
 #include "proto/net/poller.h"
+#include "proto/net/refusals.h"
 #include "raftstore/transport/network.h"
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,7 +22,8 @@ namespace nokv::rpc {
 class RaftNetwork final : public transport::Network {
  public:
   // The whole process shares `poller`.
-  explicit RaftNetwork(std::shared_ptr<net::Poller> poller, std::optional<net::Tls> tls = {});
+  explicit RaftNetwork(std::shared_ptr<net::Poller> poller,
+                       const net::Credentials& credentials = {});
   ~RaftNetwork() override;
 
   std::shared_ptr<transport::Connection> Open(
@@ -33,6 +34,7 @@ class RaftNetwork final : public transport::Network {
   class Stream;
 
   const net::ChannelOptions options_;
+  net::Refusals refusals_;
 
   Mutex mutex_;
   std::vector<std::weak_ptr<Stream>> streams_ ABSL_GUARDED_BY(mutex_);

@@ -1,6 +1,7 @@
 #include "raftstore/rpc/raft_service.h"
 
 #include "engine/base/mutex.h"
+#include "proto/net/admission.h"
 #include "proto/raft.grpc.pb.h"
 #include "raftstore/rpc/frame_buffer.h"
 
@@ -19,10 +20,15 @@ using Service = raft::v1::RaftTransport::WithRawMethod_Stream<raft::v1::RaftTran
 // should be read for the same round.
 constexpr size_t kLoneFrameBytesMax = 160;
 
+// Nodes have no passwords, so only callers that will be refused wait for a hash.
+constexpr size_t kRaftSignInsMax = 8;
+
 }  // namespace
 
 struct RaftService::Core {
   Service service;
+  net::Gate gate;
+  net::SignInRoom sign_ins = net::SignInRoom(kRaftSignInsMax);
   std::shared_ptr<transport::Acceptor> acceptor;
   std::shared_ptr<net::CompletionLoop> loop;
   grpc::ServerCompletionQueue* queue = nullptr;
@@ -65,6 +71,13 @@ class RaftService::Stream final : public Connection, public std::enable_shared_f
   void OnAccepted(bool ok) {
     if (!ok) return;  // The server is shutting down.
     AcceptNext(core_);
+    net::AdmitCall(*core_, context_, "nokv.raft.v1.RaftTransport/Stream",
+                   [self = shared_from_this()](auto pass) { self->OnAdmitted(std::move(pass)); });
+  }
+
+  void OnAdmitted(absl::StatusOr<net::Pass> pass) {
+    if (!pass.ok()) return Finish(pass.status());
+    pass_ = *std::move(pass);
     events_ = core_->acceptor->Accept(shared_from_this());
     Read();
     if (events_ != nullptr && !is_closed()) events_->OnWritable();
@@ -84,6 +97,7 @@ class RaftService::Stream final : public Connection, public std::enable_shared_f
   void OnRead(bool ok) {
     if (is_closed()) return Forget();
     if (!ok) return End(UnavailableError("ended by the other store"));
+    if (const absl::Status refusal = pass_.Renew(); !refusal.ok()) return End(refusal);
     const absl::StatusOr<Unwrapped> frame = Unwrap(received_);
     if (!frame.ok()) return End(frame.status());
     events_->OnReceived(frame->pieces);
@@ -122,9 +136,9 @@ class RaftService::Stream final : public Connection, public std::enable_shared_f
     stream_.Read(&received_, tag);
   }
 
-  void Finish() {
+  void Finish(const absl::Status& status = absl::OkStatus()) {
     void* const tag = finish_.Begin(core_->loop, shared_from_this());
-    if (tag != nullptr) stream_.Finish(grpc::Status::OK, tag);
+    if (tag != nullptr) stream_.Finish(net::ToGrpc(status), tag);
   }
 
   bool is_closed() {
@@ -141,6 +155,7 @@ class RaftService::Stream final : public Connection, public std::enable_shared_f
   bool is_writing_ ABSL_GUARDED_BY(mutex_) = false;
 
   // Used on the loop's thread only.
+  net::Pass pass_;
   std::shared_ptr<ConnectionEvents> events_;
   grpc::ByteBuffer received_;
   bool is_catching_up_ = false;  // True from a late read until the poller runs its next tasks.
@@ -153,9 +168,10 @@ class RaftService::Stream final : public Connection, public std::enable_shared_f
   net::Step<Stream> finish_{&Stream::OnFinished};
 };
 
-RaftService::RaftService(std::shared_ptr<transport::Acceptor> acceptor)
+RaftService::RaftService(std::shared_ptr<transport::Acceptor> acceptor, net::Gate gate)
     : core_(std::make_shared<Core>()) {
   core_->acceptor = std::move(acceptor);
+  core_->gate = gate;
 }
 
 RaftService::~RaftService() = default;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "proto/net/completion_loop.h"
+#include "proto/net/gate.h"
 #include "raftstore/transport/network.h"
 
 #include <memory>
@@ -17,7 +18,7 @@ namespace nokv::rpc {
 
 class RaftService {
  public:
-  explicit RaftService(std::shared_ptr<transport::Acceptor> acceptor);
+  explicit RaftService(std::shared_ptr<transport::Acceptor> acceptor, net::Gate gate = {});
   ~RaftService();
 
   // The gRPC service. The caller registers it with the server.

@@ -2,6 +2,7 @@
 
 #include "proto/net/completion_loop.h"
 #include "proto/net/health.h"
+#include "proto/net/port.h"
 #include "raftstore/rpc/frame_buffer.h"
 #include "raftstore/rpc/kv_service.h"
 #include "raftstore/rpc/raft_service.h"
@@ -19,56 +20,56 @@ class GrpcServer final : public Server {
   GrpcServer(const ServerOptions& options, const ServerDependencies& dependencies,
              std::shared_ptr<net::Poller> poller)
       : poller_(std::move(poller)),
-        kv_(dependencies.handler, dependencies.clock, options.kv),
-        raft_(dependencies.acceptor),
+        kv_(dependencies.handler, dependencies.clock, options.kv, net::Gate(dependencies.guard)),
+        raft_(dependencies.acceptor, net::Gate(dependencies.guard)),
         others_(dependencies.services),
         health_(NamesOf(dependencies.services)) {}
 
   ~GrpcServer() override {
     if (server_ == nullptr) return;
     Drain(absl::ZeroDuration());
-    loop_->Stop();
+    if (loop_ != nullptr) loop_->Stop();
   }
 
-  absl::Status Listen(const ServerOptions& options) {
+  absl::Status Listen(const ServerOptions& options, const users::Guard* guard) {
     const std::unique_ptr<grpc::ServerBuilder> builder = poller_->TakeBuilder();
-    int port = 0;
     // gRPC has one limit for all services, so use the largest. A service with a lower limit checks
     // its messages itself.
     size_t message_bytes_max = kMessageBytesMax;
     for (const net::HostedService* const other : others_) {
       message_bytes_max = std::max(message_bytes_max, other->message_bytes_max());
     }
-    net::Listen(*builder, options.address,
-                {.message_bytes_max = static_cast<int>(message_bytes_max), .tls = options.tls},
-                &port);
+    ASSIGN_OR_RETURN(
+        port_, net::Port::Open(*builder, options.address,
+                               {.message_bytes_max = static_cast<int>(message_bytes_max)}, guard));
     builder->RegisterService(&kv_.service());
     builder->RegisterService(&raft_.service());
     builder->RegisterService(&health_.service());
     for (net::HostedService* const other : others_) builder->RegisterService(&other->service());
     server_ = builder->BuildAndStart();
-    if (server_ == nullptr || port == 0) {
+    if (server_ == nullptr || port_->number() == 0) {
       return AlreadyExistsError(
           "cannot listen on {}: another program uses it, or the address does not belong to this "
           "machine",
           options.address);
     }
-    port_ = static_cast<uint16_t>(port);
     grpc::ServerCompletionQueue* const queue = poller_->server_queue();
     loop_ = std::make_shared<net::CompletionLoop>(poller_);
     kv_.Start(loop_, queue);
     raft_.Start(loop_, queue);
     health_.Start(loop_, queue);
     for (net::HostedService* const other : others_) other->Start(loop_, queue);
+    port_->Start();
     return absl::OkStatus();
   }
 
-  uint16_t port() const override { return port_; }
+  uint16_t port() const override { return port_->number(); }
 
   void SetServing(bool is_serving) override { health_.Set(is_serving); }
 
   void Drain(absl::Duration time) override {
     SetServing(false);
+    port_->Close();
     server_->Shutdown(gpr_time_from_micros(absl::ToInt64Microseconds(time), GPR_TIMESPAN));
   }
 
@@ -85,8 +86,8 @@ class GrpcServer final : public Server {
   const std::vector<net::HostedService*> others_;
   net::Health health_;
   std::shared_ptr<net::CompletionLoop> loop_;
+  std::unique_ptr<net::Port> port_;
   std::unique_ptr<grpc::Server> server_;  // Destroyed before `loop_`, which serves it.
-  uint16_t port_ = 0;
 };
 
 }  // namespace
@@ -95,7 +96,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
                                                       const ServerDependencies& dependencies,
                                                       std::shared_ptr<net::Poller> poller) {
   auto server = std::make_unique<GrpcServer>(options, dependencies, std::move(poller));
-  RETURN_IF_ERROR(server->Listen(options));
+  RETURN_IF_ERROR(server->Listen(options, dependencies.guard));
   return server;
 }
 

@@ -9,7 +9,6 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
-#include "proto/net/channel.h"
 #include "proto/net/hosted_service.h"
 #include "proto/net/poller.h"
 #include "raftstore/rpc/kv_handler.h"
@@ -20,7 +19,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,7 +27,6 @@ namespace nokv::rpc {
 struct ServerOptions {
   std::string address = {};  // HOST:PORT. Port 0 selects a free port.
   KvLimits kv = {};
-  std::optional<net::Tls> tls = {};
 };
 
 struct ServerDependencies {
@@ -37,6 +34,8 @@ struct ServerDependencies {
   Clock& clock;
   std::shared_ptr<transport::Acceptor> acceptor;   // For streams that other stores open.
   std::vector<net::HostedService*> services = {};  // More services. They must outlive the server.
+  // Null admits everybody, without TLS. Each of `services` needs a gate of its own.
+  const users::Guard* guard = nullptr;
 };
 
 class Server {

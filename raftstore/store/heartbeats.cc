@@ -139,6 +139,7 @@ pd::v1::StoreStats Heartbeats::MakeStats() {
   stats.set_is_disk_slow(shared_.disk_pace.is_slow());
   stats.set_copied_bytes(shared_.statistics.copied_in_bytes);
   stats.set_clock_ms(shared_.clock.WallMillis());
+  if (orders_.security != nullptr) *stats.mutable_security() = orders_.security();
   AddHotKeys(stats);
   if (commits_.has_value()) {
     const mvcc::Timestamp now(shared_.last_timestamp);

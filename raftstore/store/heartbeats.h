@@ -32,6 +32,8 @@ struct Orders {
   std::function<RegionId()> highest_region;
   // Returns the region that has the key on this store, or 0.
   std::function<RegionId(const std::string& key)> region_of;
+  // See Dependencies::security. May be empty.
+  std::function<meta::v1::ProcessSecurity()> security;
   // Returns RestoreFence::confirmed_id().
   std::function<uint64_t()> confirmed_restore;
   // PD names the running restore, or 0. Called for each reply that accepts the store, before

@@ -15,10 +15,10 @@ constexpr absl::Duration kProbeTimeout = absl::Seconds(1);
 constexpr absl::Duration kRoutesInterval = absl::Milliseconds(500);
 
 // No version is as old as timestamp 1, so the answer is small.
-kv::v1::Command ProbeOf(const Target& target, const Environment& environment) {
+kv::v1::Command ProbeOf(const Target& target, const std::string& key,
+                        const Environment& environment) {
   kv::v1::Command command;
-  const std::string& start = target.region->start_key();
-  command.mutable_get()->set_key(start.empty() ? std::string(1, '\0') : start);
+  command.mutable_get()->set_key(key.empty() ? std::string(1, '\0') : key);
   command.mutable_get()->set_read_ts(1);
   kv::v1::Context& context = ContextOf(command);
   context.set_cluster_id(environment.cluster_id);
@@ -26,7 +26,7 @@ kv::v1::Command ProbeOf(const Target& target, const Environment& environment) {
   *context.mutable_epoch() = target.region->epoch();
   *context.mutable_peer() = target.peer;
   context.set_timeout_ms(static_cast<uint32_t>(absl::ToInt64Milliseconds(kProbeTimeout)));
-  context.set_may_use_system_keys(true);
+  context.set_may_use_system_keys(key.starts_with('\xff'));
   context.set_restore_id(environment.options.restore_id);
   return command;
 }
@@ -75,8 +75,9 @@ void LeaderSearch::ProbeLate() {
     if (next == late.end()) next = late.begin();
     last_probed_ = next->first;
     const Attempt& attempt = *next->second;
-    if (asks_pd) AskPd(*attempt.region);
-    const std::optional<Target> cached = cache_.Find(attempt.region->start_key());
+    const std::string& key = attempt.caller->key_in_region();
+    if (asks_pd) AskPd(key);
+    const std::optional<Target> cached = cache_.Find(key);
     const auto& region = cached.has_value() ? cached->region : attempt.region;
     for (const meta::v1::Peer& peer : region->peers()) {
       const bool is_voter = peer.role() != meta::v1::PEER_ROLE_LEARNER;
@@ -86,11 +87,11 @@ void LeaderSearch::ProbeLate() {
 }
 
 // Takes only a newer epoch from PD. The cache may know the leader better.
-void LeaderSearch::AskPd(const meta::v1::Region& region) {
+void LeaderSearch::AskPd(const std::string& key) {
   using Response = absl::StatusOr<pd::v1::GetRegionByKeyResponse>;
   pd::v1::GetRegionByKeyRequest request;
   request.set_cluster_id(environment_.cluster_id);
-  request.set_key(region.start_key());
+  request.set_key(key);
   const auto take = [this](const Response& response) {
     if (!response.ok() || !IsUsable(response->route().region())) return;
     const pd::v1::Route& route = response->route();
@@ -116,8 +117,9 @@ void LeaderSearch::Probe(const Attempt& late, const std::shared_ptr<const meta::
     cache_.NoteAnswer(asked.peer.store_id());
     if (Learn(asked, *reply)) AbandonUpTo(last_attempt, suspect);
   };
-  environment_.dependencies.network.Call(asked.address, ProbeOf(asked, environment_), kProbeTimeout,
-                                         environment_.gate->Wrap<Reply>(take));
+  environment_.dependencies.network.Call(asked.address,
+                                         ProbeOf(asked, late.caller->key_in_region(), environment_),
+                                         kProbeTimeout, environment_.gate->Wrap<Reply>(take));
 }
 
 // Returns true if the answer to a probe has given the cache a better route. A hint at a known voter

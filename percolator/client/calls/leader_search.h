@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
 #include <utility>
 
 namespace nokv::client {
@@ -36,6 +37,9 @@ class LeaderSearch {
 
     // Another store than `store_id` leads. The cache has the news, so a retry needs no wait.
     virtual void Abandon(uint64_t store_id) = 0;
+
+    // A key of the attempt, for probes. A user may not name others, such as the region's first key.
+    virtual const std::string& key_in_region() const = 0;
   };
 
   LeaderSearch(Environment& environment, RegionCache& cache)
@@ -61,7 +65,7 @@ class LeaderSearch {
 
   void Arm();
   void ProbeLate();
-  void AskPd(const meta::v1::Region& region);
+  void AskPd(const std::string& key);
   void Probe(const Attempt& late, const std::shared_ptr<const meta::v1::Region>& region,
              const meta::v1::Peer& peer);
   bool Learn(const Target& asked, const kv::v1::CommandResult& result);

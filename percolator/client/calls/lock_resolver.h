@@ -4,12 +4,16 @@
 // wait for live transactions: see "A reader meets a lock" in percolator/README.md. A writer must
 // wait until the lock is gone.
 //
+// A user may not ask for the status of others' transactions. It lets the store do that, also if it
+// has met the lock before checking was turned on.
+//
 // Thread-safety: none; used only under the client's lock (gate.h).
 #pragma once
 
 #include "percolator/client/backoff.h"
 #include "percolator/client/calls/lock_cleaner.h"
 #include "percolator/client/calls/status_source.h"
+#include "percolator/mvcc/ignored.h"
 #include "percolator/mvcc/timestamp.h"
 
 #include <cstddef>
@@ -24,12 +28,21 @@ struct ReadPoint {
   // Max() reads the newest versions. Pass() replaces Max() with a timestamp from PD.
   mvcc::Timestamp at = {};
   bool is_of_many_keys = false;
-  std::vector<uint64_t> ignored = {};  // Start timestamps, sent as `ignored_start_ts`.
+  std::vector<mvcc::TransactionName> ignored = {};  // A hidden hash is 0.
 
   template <typename Request>
   void Fill(Request& request) const {
     request.set_read_ts(at.bits());
-    for (const uint64_t start : ignored) request.add_ignored_start_ts(start);
+    FillIgnored(request);
+  }
+
+  template <typename Request>
+  void FillIgnored(Request& request) const {
+    for (const mvcc::TransactionName& transaction : ignored) {
+      request.add_ignored_start_ts(transaction.start.bits());
+      if (transaction.mutations_hash == 0) continue;
+      request.add_ignored_start_ts(mvcc::HashEntry(transaction.mutations_hash));
+    }
   }
 };
 
@@ -48,7 +61,17 @@ class LockResolver {
   // and kLocked if the write must wait for the lock.
   void Clear(const errors::v1::KeyError& error, uint64_t deadline_nanos, Next next);
 
+  // Implements Client::SettleLock().
+  void Settle(const MetLock& lock, const SettleRequest& request, Done<SettledLock> done);
+
  private:
+  void PassThroughStore(const MetLock& lock, ReadPoint& read, uint64_t deadline_nanos, Next next);
+  void ClearThroughStore(const MetLock& lock, uint64_t deadline_nanos, Next next);
+
+  // Sends KvSettleLock.
+  void AskStore(const MetLock& lock, mvcc::Timestamp reader, bool is_of_many_keys,
+                uint64_t deadline_nanos, Done<SettledLock> done);
+
   void PassOver(const MetLock& lock, const OtherStatus& status, ReadPoint& read, const Next& next);
 
   // Commits or removes the lock. With `is_of_many_keys`, does the same for all locks of the

@@ -47,6 +47,8 @@ class RangeCall : public RegionCall {
   void Build(const meta::v1::Region& region, kv::v1::Command* command) final;
   void Sent() final;
 
+  const std::string& key_in_region() const final { return range_.start; }
+
   // Cuts `range` at `key`, and returns the part that comes later. Returns nullopt and changes
   // nothing if that part would be empty.
   std::optional<KeyRange> CutAt(const std::string& key, KeyRange& range) const;

@@ -17,6 +17,12 @@ constexpr int kBusyInARowMax = 2;
 constexpr absl::Duration kSearchWait = absl::Milliseconds(5);
 constexpr int kSearchTimePerWait = 8;
 
+absl::Status DeniedError(const kv::v1::Denied& denied) {
+  return {denied.is_signed_in() ? absl::StatusCode::kPermissionDenied
+                                : absl::StatusCode::kUnauthenticated,
+          denied.message()};
+}
+
 }  // namespace
 
 using kv::v1::Command;
@@ -91,6 +97,9 @@ void RegionCall::Send(const Target& target) {
 void RegionCall::TakeReply(const Target& target, absl::StatusOr<CommandResult> reply) {
   if (!reply.ok()) {
     has_open_attempt_ |= is_write() && !WasNotSent(reply.status());
+    if (absl::IsUnauthenticated(reply.status()) || absl::IsPermissionDenied(reply.status())) {
+      return GiveUp(reply.status());
+    }
     // The network's message has the address.
     last_failure_ =
         fmt::format("store {}: {}", target.peer.store_id(), StdView(reply.status().message()));
@@ -98,6 +107,7 @@ void RegionCall::TakeReply(const Target& target, absl::StatusOr<CommandResult> r
     return Pause(reaction.wait, reaction.wait_min);
   }
   core_.cache.NoteAnswer(target.peer.store_id());
+  if (reply->has_denied()) return GiveUp(DeniedError(reply->denied()));
   if (reply->has_unknown()) {
     has_open_attempt_ |= is_write();
     last_failure_ = fmt::format("store {} at {}: {}", target.peer.store_id(), target.address,

@@ -99,6 +99,9 @@ class RegionCall : public LeaderSearch::Caller, public std::enable_shared_from_t
   void Send(const Target& target);
   void TakeReply(const Target& target, absl::StatusOr<kv::v1::CommandResult> reply);
   void Abandon(uint64_t store_id) override;
+
+  const std::string& key_in_region() const override { return goal_.key; }
+
   void FollowBusy(const errors::v1::RegionError& error, const Target& target);
   void Pause(Wait wait, absl::Duration delay_min = absl::ZeroDuration());
   absl::Duration WaitLimit(Wait wait);

@@ -35,7 +35,8 @@ MetLock::MetLock(const errors::v1::KeyError& error)
       transaction{.start = mvcc::Timestamp(error.locked().start_ts()),
                   .mutations_hash = error.locked().mutations_hash()},
       ttl_ms(error.locked().ttl_ms()),
-      txn_size(error.locked().txn_size()) {}
+      txn_size(error.locked().txn_size()),
+      is_hidden(error.locked().is_hidden()) {}
 
 void StatusSource::Ask(const MetLock& lock, mvcc::Timestamp reader, uint64_t deadline_nanos,
                        Done done) {

@@ -45,7 +45,9 @@ void Client::Add(AddRequest request, Done<AddOutcome> done) {
 void Client::Commit(CommitRequest request, Done<CommitOutcome> done) {
   // Sorting and hashing a large transaction takes long, so do it without the client's lock.
   const absl::Status check = Prepare(request, core_->environment.options.key_owner);
-  const uint64_t hash = check.ok() ? HashOf(request.mutations) : 0;
+  const bool is_secret = request.is_only_call || request.has_secret_hash;
+  const uint64_t seed = is_secret ? core_->environment.options.seed : 0;
+  const uint64_t hash = check.ok() ? HashOf(request.mutations, seed) : 0;
   gate_->EnterFromUser(
       [&] { StartCommit(*core_, check, std::move(request), hash, std::move(done)); });
 }
@@ -120,6 +122,17 @@ void Client::InspectKey(InspectRequest request, Done<kv::v1::KeyHistory> done) {
 
 void Client::ResolveOldLocks(OldLocksRequest request, Done<size_t> done) {
   gate_->EnterFromUser([&] { StartResolveOldLocks(*core_, std::move(request), std::move(done)); });
+}
+
+void Client::SettleLock(const errors::v1::KeyError& locked, const SettleRequest& request,
+                        Done<SettledLock> done) {
+  gate_->EnterFromUser([&] {
+    if (!Begin(*core_, absl::OkStatus(), done)) return;
+    core_->locks.Settle(MetLock(locked), request,
+                        [&core = *core_, done = std::move(done)](absl::StatusOr<SettledLock> lock) {
+                          End<SettledLock>(core, done, std::move(lock));
+                        });
+  });
 }
 
 void Client::GetTimestamp(absl::Duration timeout, Done<mvcc::Timestamp> done) {

@@ -154,8 +154,10 @@ void CommitCall::TakeDone(Part& part, const kv::v1::PrewriteDone& done) {
 void CommitCall::MeetLock(const std::shared_ptr<Part>& part, const errors::v1::KeyError& error) {
   const errors::v1::Locked& lock = error.locked();
   if (lock.start_ts() == transaction_.start.bits()) {
-    if (lock.mutations_hash() == transaction_.mutations_hash) {
-      has_own_locks_ = true;  // Another process is committing this transaction in two phases.
+    // Another process is committing this transaction in two phases. If the hash is hidden, the
+    // store compares it in the next attempt.
+    if (lock.is_hidden() || lock.mutations_hash() == transaction_.mutations_hash) {
+      has_own_locks_ = true;
       return part->TryAgain(Wait::kHint);
     }
     errors::v1::KeyError other;

@@ -29,7 +29,7 @@ namespace nokv::client {
 
 class CommitCall final : public PartedCall {
  public:
-  // `request` must have passed Prepare(). `mutations_hash` must be `HashOf(request.mutations)`.
+  // `request` must have passed Prepare(). `mutations_hash` must come from HashOf().
   CommitCall(Core& core, CommitRequest request, uint64_t mutations_hash, Done<CommitOutcome> done);
 
   void Begin();

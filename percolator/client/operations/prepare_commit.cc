@@ -120,9 +120,9 @@ absl::Status Prepare(CommitRequest& request, mvcc::KeyOwner owner) {
                               mvcc::ShowKey(twice->key));
 }
 
-uint64_t HashOf(const std::vector<Mutation>& mutations) {
+uint64_t HashOf(const std::vector<Mutation>& mutations, uint64_t seed) {
   XXH64_state_t* const state = XXH64_createState();
-  XXH64_reset(state, 0);
+  XXH64_reset(state, seed);
   std::string head;
   for (const Mutation& mutation : mutations) {
     head.clear();

@@ -19,6 +19,7 @@ absl::Status Prepare(CommitRequest& request, mvcc::KeyOwner owner);
 
 // The hash that identifies a transaction together with its start. Every program must compute the
 // same number (../README.md, "The hash of a transaction"). Never 0. `mutations` must be sorted.
-uint64_t HashOf(const std::vector<Mutation>& mutations);
+// A secret hash has another seed than 0.
+uint64_t HashOf(const std::vector<Mutation>& mutations, uint64_t seed = 0);
 
 }  // namespace nokv::client

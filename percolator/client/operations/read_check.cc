@@ -37,7 +37,7 @@ using CheckPointer = std::shared_ptr<ReadsCheck>;
 void Fill(const ReadsCheck& check, kv::v1::CheckReadsRequest& request) {
   request.set_start_ts(check.request.start.bits());
   request.set_commit_ts(check.request.commit.bits());
-  for (const uint64_t start : check.point.ignored) request.add_ignored_start_ts(start);
+  check.point.FillIgnored(request);
 }
 
 // Handles a key error. If the reads may be unchanged, calls `next` with the wait before the retry.

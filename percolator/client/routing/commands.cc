@@ -43,7 +43,10 @@ bool VisitResponse(const CommandResult& result, Visit&& visit) {
       return visit(result.scan_locks());
     case CommandResult::kInspectKey:
       return visit(result.inspect_key());
+    case CommandResult::kSettleLock:
+      return visit(result.settle_lock());
     case CommandResult::kUnknown:
+    case CommandResult::kDenied:
     case CommandResult::RESPONSE_NOT_SET:
       break;
   }
@@ -82,6 +85,8 @@ kv::v1::Context& ContextOf(Command& command) {
       return *command.mutable_scan_locks()->mutable_context();
     case Command::kInspectKey:
       return *command.mutable_inspect_key()->mutable_context();
+    case Command::kSettleLock:
+      return *command.mutable_settle_lock()->mutable_context();
     case Command::REQUEST_NOT_SET:
       break;
   }

@@ -119,8 +119,9 @@ Reaction ReactTo(const RegionError& error, const Target& target, RegionCache& ca
     case RegionError::REASON_NOT_SET:
       break;
   }
-  return {.failure = InvalidArgumentError("store {} refused the request: {}",
-                                          target.peer.store_id(), Describe(error))};
+  return {.failure = WithCause(Cause::kRefusedByStore,
+                               InvalidArgumentError("store {} refused the request: {}",
+                                                    target.peer.store_id(), Describe(error)))};
 }
 
 Reaction ReactToSilence(const Target& target, RegionCache& cache) {

@@ -51,6 +51,11 @@ EpochValue EpochOf(const Region& region) {
   return {region.epoch().version(), region.epoch().conf_version()};
 }
 
+// PD hides borders from users. So the borders of one epoch change with the user's permissions.
+bool IsSameRoute(const Region& a, const Region& b) {
+  return EpochOf(a) == EpochOf(b) && a.start_key() == b.start_key() && a.end_key() == b.end_key();
+}
+
 // Returns true if `known` is newer than `offered`. The regions must have the same ID or overlap.
 bool IsNewer(const Region& known, const Region& offered) {
   if (known.id() == offered.id()) return EpochOf(known) > EpochOf(offered);
@@ -158,14 +163,14 @@ std::string_view RegionCache::CachedEndBefore(std::string_view end) const {
 
 bool RegionCache::Has(const Region& region) const {
   const auto found = by_id_.find(region.id());
-  return found != by_id_.end() && EpochOf(*found->second->second.region) == EpochOf(region);
+  return found != by_id_.end() && IsSameRoute(*found->second->second.region, region);
 }
 
 RegionCache::News RegionCache::Insert(const Region& region, uint64_t leader_peer_id) {
   if (const auto same = by_id_.find(region.id()); same != by_id_.end()) {
     Entry& entry = same->second->second;
     if (IsNewer(*entry.region, region)) return News::kOlder;
-    if (EpochOf(*entry.region) == EpochOf(region)) {
+    if (IsSameRoute(*entry.region, region)) {
       const std::optional<int> leader = FindVoter(*entry.region, leader_peer_id);
       if (leader) entry.target = *leader;
       entry.is_leader_known |= leader.has_value();

@@ -219,6 +219,14 @@ kv::v1::CommandResult TestData::Serve(const kv::v1::Command& command, const Scen
     case Command::kEndTurns:
       result.mutable_end_turns()->mutable_done();
       break;
+    case Command::kInspectKey: {  // Only the lock is shown.
+      const std::string& key = command.inspect_key().key();
+      kv::v1::KeyHistory& history = *result.mutable_inspect_key()->mutable_history();
+      if (const auto lock = Unwrap(mvcc::GetLock(store, key))) {
+        *history.mutable_lock() = ErrorOf(mvcc::Blocked{.key = key, .lock = *lock}).locked();
+      }
+      break;
+    }
     default:
       FAIL("the test world does not serve command " << command.request_case());
   }

@@ -52,6 +52,8 @@ std::vector<std::string> KeysOf(const Command& command) {
       return {command.check_txn_status().primary_key()};
     case Command::kTxnHeartBeat:
       return {command.txn_heart_beat().primary_key()};
+    case Command::kInspectKey:
+      return {command.inspect_key().key()};
     case Command::kCheckReads:
       return All(command.check_reads().keys());
     default:

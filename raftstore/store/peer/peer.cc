@@ -238,6 +238,9 @@ void Peer::Submit(std::unique_ptr<Pending> pending) {
     case Command::kInspectKey:
       reads_.Add(std::move(pending));
       return;
+    case Command::kSettleLock:  // It needs a client, so the process takes it before the store.
+      pending->Answer(store::Refuse(command, NotServed("this store can't settle locks")));
+      return;
     default:
       writes_.Add(std::move(pending));
   }

@@ -66,6 +66,9 @@ CommandResult Respond(const Command& command, Fill&& fill) {
     case Command::kInspectKey:
       fill(*result.mutable_inspect_key());
       break;
+    case Command::kSettleLock:
+      fill(*result.mutable_settle_lock());
+      break;
     case Command::REQUEST_NOT_SET:
       break;  // An empty command gets an empty result.
   }

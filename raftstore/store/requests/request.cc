@@ -1,5 +1,7 @@
 #include "raftstore/store/requests/request.h"
 
+#include "percolator/mvcc/ignored.h"
+
 #include <algorithm>
 #include <span>
 #include <string>
@@ -16,8 +18,6 @@ constexpr std::string_view kSystemKeys = "\xff";  // The first system key.
 // Records that one page of a scan may read. This limits its time.
 constexpr uint64_t kRecordsMax = 16 << 10;
 
-constexpr size_t kIgnoredMax = 1024;
-
 mvcc::KeyOwner OwnerOf(const Context& context) {
   return context.may_use_system_keys() ? mvcc::KeyOwner::kSystem : mvcc::KeyOwner::kClient;
 }
@@ -29,7 +29,15 @@ Refusal CheckTimestamp(uint64_t read_ts) {
   return NotServed("read_ts is 0; it must be a timestamp, or 2^64-1 for the newest versions");
 }
 
-// A scan must start in the region. It may end outside.
+Refusal CheckWholeRange(const kv::v1::ScanRequest& request, const Region& region) {
+  const std::string& end = request.end_key();
+  if (!region.Contains(request.start_key())) return KeyNotInRegion(region, request.start_key());
+  const bool ends_inside = region.end_key.empty() || (!end.empty() && end <= region.end_key);
+  if (!ends_inside) return KeyNotInRegion(region, end);
+  return std::nullopt;
+}
+
+// A scan must start in the region. It may end outside, unless it has kWholeRangeEntry.
 Refusal CheckRange(const kv::v1::ScanRequest& request, const Region& region) {
   const std::string& start = request.start_key();
   const std::string& end = request.end_key();
@@ -43,6 +51,10 @@ Refusal CheckRange(const kv::v1::ScanRequest& request, const Region& region) {
   const bool may_use_system_keys = request.context().may_use_system_keys();
   if (!may_use_system_keys && start >= kSystemKeys) {
     return NotServed("keys from byte FF on belong to the system");
+  }
+  if (request.ignored_start_ts_size() > 0 &&
+      request.ignored_start_ts(0) == mvcc::kWholeRangeEntry) {
+    return CheckWholeRange(request, region);
   }
   if (!request.reverse()) {
     if (!region.Contains(start)) return KeyNotInRegion(region, start);
@@ -142,6 +154,8 @@ const Context* ContextOf(const Command& command) {
       return &command.scan_locks().context();
     case Command::kInspectKey:
       return &command.inspect_key().context();
+    case Command::kSettleLock:
+      return &command.settle_lock().context();
     case Command::REQUEST_NOT_SET:
       break;
   }
@@ -168,9 +182,9 @@ Refusal CheckRegion(const Context& context, const Region& region, PeerId peer) {
 
 Refusal CheckRead(const Command& command, const Region& region, const StoreOptions& options) {
   if (Refusal refusal = CheckTimestamp(ReadTimestamp(command).bits())) return refusal;
-  if (const size_t count = IgnoredTransactions(command).size(); count > kIgnoredMax) {
-    return NotServed(
-        fmt::format("{} transactions to ignore; at most {} are allowed", count, kIgnoredMax));
+  if (const size_t count = IgnoredTransactions(command).size(); count > mvcc::kIgnoredEntriesMax) {
+    return NotServed(fmt::format("{} transactions to ignore; at most {} are allowed", count,
+                                 mvcc::kIgnoredEntriesMax));
   }
   switch (command.request_case()) {
     case Command::kGet:

@@ -10,6 +10,7 @@
 #include "engine/base/executor.h"
 #include "engine/base/random.h"
 #include "engine/base/status.h"
+#include "proto/meta.pb.h"
 #include "proto/raft.pb.h"
 #include "raftstore/transport/envelope.h"
 
@@ -70,6 +71,9 @@ struct Dependencies {
   // Returns the free disk space. Called about once a second, on the loop. If empty, the disk counts
   // as never full.
   std::function<DiskSpace()> disk = {};
+
+  // Tells how the process protects its ports, for PD. Called on the loop for each heartbeat.
+  std::function<meta::v1::ProcessSecurity()> security = {};
 
   // Called on the loop with each problem that an operator must solve, and again once a minute while
   // the problem lasts.

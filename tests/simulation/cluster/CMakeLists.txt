@@ -19,7 +19,7 @@ nokv_library(cluster_simulation
   SOURCES administrator.cc client_host.cc cluster.cc cluster_run.cc cluster_simulation.cc machine.cc
     nemesis.cc pd_host.cc recorder.cc reshaper.cc store_host.cc worker.cc
   DEPS nokv::simulation_services nokv::checker nokv::store nokv::transport nokv::db nokv::vfs
-    nokv::region_proto)
+    nokv::region_proto nokv::command_access)
 
 nokv_test(cluster_simulation_test
   SOURCES bad_disk_test.cc closed_cluster_test.cc cluster_simulation_test.cc cold_scan_test.cc
@@ -40,7 +40,7 @@ if(NOT NOKV_SANITIZE)
     MODULES cluster_simulation raft transport log_store store simulation simulation_calls
       simulation_services pd_id pd_tso pd_storage pd pd_service pd_group
     DEPS nokv::base nokv::vfs nokv::db nokv::mvcc nokv::command nokv::client nokv::checker
-         nokv::hot nokv::pd_gc nokv::pd_schedule nokv::region_proto absl::core_headers absl::function_ref
+         nokv::command_access nokv::hot nokv::pd_gc nokv::pd_schedule nokv::region_proto absl::core_headers absl::function_ref
          absl::flat_hash_map absl::inlined_vector absl::time)
 
   nokv_test(cluster_injected_faults_test

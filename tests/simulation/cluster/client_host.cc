@@ -1,5 +1,6 @@
 #include "tests/simulation/cluster/client_host.h"
 
+#include "percolator/client/testing/as_user.h"
 #include "tests/simulation/cluster/watched_network.h"
 
 #include <algorithm>
@@ -17,10 +18,24 @@ struct ClientHost::Process : Machine::Process {
         client({.network = network, .pd = pd, .timer = timer, .clock = clock, .executor = executor},
                {.seed = random.Next(), .attempt_timeout = attempt_timeout}) {}
 
+  // Returns the client of a user. `client` then stands for the stores' clients, which settle locks.
+  client::Client& SignIn(absl::Duration attempt_timeout) {
+    door = std::make_unique<client::AsUser>(
+        client::Dependencies{
+            .network = network, .pd = pd, .timer = timer, .clock = clock, .executor = executor},
+        client, client::UserWith({{.prefix = "", .may_read = true, .may_write = true}}));
+    restricted = std::make_unique<client::Client>(
+        door->dependencies(),
+        client::ClientOptions{.seed = random.Next(), .attempt_timeout = attempt_timeout});
+    return *restricted;
+  }
+
   WatchedNetwork network;
   SimPdClient pd;
   SimTimer timer;
   client::Client client;
+  std::unique_ptr<client::AsUser> door = {};
+  std::unique_ptr<client::Client> restricted = {};
   std::vector<std::unique_ptr<User>> users = {};
 };
 
@@ -33,10 +48,12 @@ ClientHost::~ClientHost() = default;
 
 void ClientHost::Make() {
   running_ = std::make_unique<Process>(machine_, options_.attempt_timeout);
+  client::Client& used =
+      options_.is_restricted ? running_->SignIn(options_.attempt_timeout) : running_->client;
   for (uint64_t i = 0; i < options_.users; ++i) {
     running_->users.push_back(options_.new_user({.world = machine_.world(),
                                                  .host = machine_.host(),
-                                                 .client = running_->client,
+                                                 .client = used,
                                                  .number = number_ * 100 + i}));
   }
 }

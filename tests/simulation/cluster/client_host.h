@@ -17,6 +17,7 @@ struct ClientHostOptions {
   uint64_t users = 2;
   absl::Duration attempt_timeout = absl::Seconds(3);  // For each attempt of the client library.
   NewUser new_user = {};
+  bool is_restricted = false;  // The client is a user with all keys, so locks are hidden from it.
 };
 
 class ClientHost {

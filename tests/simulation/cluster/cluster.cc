@@ -82,7 +82,8 @@ Cluster::Cluster(ClusterOptions options)
         world_, number,
         ClientHostOptions{.users = options_.workload.workers,
                           .attempt_timeout = options_.workload.attempt_timeout,
-                          .new_user = options_.new_user}));
+                          .new_user = options_.new_user,
+                          .is_restricted = number <= options_.restricted_clients}));
   }
 }
 

@@ -35,7 +35,8 @@ struct ClusterOptions {
   uint64_t pds = 1;
   uint64_t regions = 1;  // Each region is on three stores.
   uint64_t clients = 2;
-  uint64_t registers = 4;  // Number of keys of each kind.
+  uint64_t restricted_clients = 0;  // So many of them sign in as a user.
+  uint64_t registers = 4;           // Number of keys of each kind.
   uint64_t counters = 2;
   WorkloadOptions workload = {};  // The cluster sets its keys.
   NewUser new_user = {};          // Creates the users of the clients; Worker by default.

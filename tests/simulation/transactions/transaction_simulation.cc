@@ -30,6 +30,7 @@ ClusterOptions DrawTransactionCluster(uint64_t seed) {
   options.clients = 3 + random.Uniform(3);
   options.registers = 8 + random.Uniform(17);
   options.counters = 0;
+  options.restricted_clients = seed % 3;
   options.workload.workers = 3 + random.Uniform(4);
   options.disk_delay_max = absl::Milliseconds(1 << random.Uniform(4));
   options.gc_lag = absl::Milliseconds(1000 + random.Uniform(2000));

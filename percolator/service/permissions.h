@@ -1,0 +1,21 @@
+// The permissions that each call needs. The store's own client is a node, so nothing behind the
+// service checks them.
+//
+// Thread-safety: pure functions.
+#pragma once
+
+#include "engine/base/status.h"
+#include "proto/txn.pb.h"
+#include "security/users/caller.h"
+
+namespace nokv::txn {
+
+// A refusal has a typed detail, with the key that the caller may not use.
+absl::Status CheckPermitted(const users::Caller& caller, const v1::BeginRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::GetRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::BatchGetRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::ScanRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::CommitRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::GetStatusRequest& request);
+
+}  // namespace nokv::txn
