@@ -45,7 +45,8 @@ absl::Status GatewayList::Renew(mvcc::Timestamp now) {
   // Write the format first. A record without it would look like that of an older gateway.
   RETURN_IF_ERROR(client_
                       .Write({.key = FormatKeyOf(own_.id),
-                              .value = std::string(1, static_cast<char>(own_.format_max)),
+                              .value = std::string{static_cast<char>(own_.format_max),
+                                                   static_cast<char>(own_.knows_users ? 1 : 0)},
                               .expiry_ms = now.millis() + lease_ms,
                               .timeout = kRecordTimeout})
                       .status());
@@ -75,8 +76,10 @@ absl::StatusOr<std::vector<GatewayRecord>> GatewayList::Meet() {
     if (!record || record->id == own_.id) continue;
     const uint64_t id = record->id;
     if (i + 1 < page.rows.size() && page.rows[i + 1].key == FormatKeyOf(id)) {
-      uint8_t version = 0;
-      if (Decoder(page.rows[i + 1].value.bytes).Fixed(&version)) record->format_max = version;
+      Decoder decoder(page.rows[i + 1].value.bytes);
+      uint8_t byte = 0;
+      if (decoder.Fixed(&byte)) record->format_max = byte;
+      record->knows_users = decoder.Fixed(&byte) && (byte & 1) != 0;
     }
     known_[id] = {.record = *std::move(record), .seen_nanos = now_nanos};
   }

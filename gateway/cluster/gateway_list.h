@@ -5,7 +5,8 @@
 // For stores and PD these are ordinary keys, so all of their versions support this.
 //
 //   record = FF 'm' id -> 1 token address        id: 8 bytes; token: kTokenBytes
-//   format = FF 'm' id 'f' -> version:u8         the newest format of Redis data that it reads
+//   format = FF 'm' id 'f' -> version:u8 flags:u8   the newest format of Redis data that it reads
+//   flags  = 1 if it checks the stored users     older gateways neither write nor read this byte
 //
 // A gateway without a record of its format reads format 3. Such gateways ignore these records.
 //
@@ -34,6 +35,7 @@ struct GatewayRecord {
   std::string token;     // kTokenBytes long. Gateways that connect to this one must send it.
   bool is_there = true;  // False: the record vanished less than kLease ago.
   int format_max = backend::kFormatWithJournals;  // The newest format of Redis data that it reads.
+  bool knows_users = false;
 
   bool operator==(const GatewayRecord&) const = default;
 };

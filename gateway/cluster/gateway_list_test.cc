@@ -9,7 +9,8 @@ namespace {
 GatewayRecord RecordOf(uint64_t id) {
   return {.id = id,
           .address = "10.0.0." + std::to_string(id) + ":6380",
-          .token = std::string(GatewayList::kTokenBytes, static_cast<char>('a' + id))};
+          .token = std::string(GatewayList::kTokenBytes, static_cast<char>('a' + id)),
+          .knows_users = id % 2 == 0};
 }
 
 struct Gateways {

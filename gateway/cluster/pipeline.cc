@@ -1,8 +1,10 @@
 #include "gateway/cluster/pipeline.h"
 
+#include "gateway/backend/hot_key_error.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/loading_error.h"
 #include "gateway/cluster/committer.h"
+#include "gateway/cluster/hidden_keys.h"
 #include "gateway/cluster/stored_object.h"
 
 #include <algorithm>
@@ -101,7 +103,12 @@ void Pipeline::NoteDone(size_t commands) {
 // Clients send a whole pipeline again if a command was not done. So no later one may be done.
 void Pipeline::Fail(size_t commands, const absl::Status& cause) {
   const bool is_loading = client::IsBeingRestored(cause);
-  const absl::Status shown = is_loading ? backend::AsLoadingError(cause) : cause;
+  absl::Status shown = cause;
+  // An error about a hot key is final only for a single command, and names that command's key.
+  if (!backend::IsHotKeyError(cause)) {
+    shown = absl::Status(cause.code(), AbslView(WithoutStoredKeys(StdView(cause.message()))));
+  }
+  if (is_loading || backend::IsLoadingError(cause)) shown = backend::AsLoadingError(shown);
   for (const size_t index : Next(commands)) batch_.Fail(index, shown);
   if (is_loading) refusal_ = shown;
   if (absl::IsUnavailable(cause) || absl::IsUnknown(cause)) refusal_ = EarlierFailure();
