@@ -3,8 +3,9 @@ nokv_library(backup_follow
   SOURCES command_applier.cc command_queue.cc command_runner.cc connection.cc copy_directory.cc
     follower.cc full_copy.cc outbox.cc receiver.cc records.cc replica.cc shipper.cc skipped_keys.cc
     source_address.cc source_link.cc source_watch.cc spool.cc stream_translation.cc translation.cc
+    tls_connection.cc
   DEPS nokv::backup_embedded nokv::backup_import nokv::backup_rows nokv::engine
-    nokv::gateway_backend nokv::gateway_command nokv::resp nokv::vfs
+    nokv::gateway_backend nokv::gateway_command nokv::resp nokv::tls nokv::vfs
   PRIVATE_DEPS absl::strings)
 
 nokv_test(backup_follow_test

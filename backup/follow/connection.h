@@ -16,7 +16,7 @@
 
 namespace nokv::backup {
 
-// All failures are Unavailable.
+// Failures are Unavailable, except for those of TLS that a new connection would have too.
 class Connection {
  public:
   virtual ~Connection() = default;

@@ -312,8 +312,10 @@ TEST_CASE("addresses are parsed, and errors don't show the password", "[follow]"
   REQUIRE(full.user + " " + *full.password + " " + full.Name() == "me p@s:s [::1]:7000");
   REQUIRE(ParseSourceAddress("redis://secret@host")->password == "secret");
   REQUIRE(ParseSourceAddress("redis://host")->Name() == "host:6379");
+  REQUIRE_FALSE(full.uses_tls);
+  REQUIRE(ParseSourceAddress("rediss://host")->uses_tls);
   for (const char* url :
-       {"rediss://:secret@h", ":secret@h", "redis://:secret@", "redis://:secret",
+       {"http://:secret@h", ":secret@h", "redis://:secret@", "redis://:secret",
         "redis://:secret@h:70000", "redis://:secret%4@h", "redis://:secret@h/2"}) {
     REQUIRE(absl::IsInvalidArgument(ParseSourceAddress(url).status()));
     REQUIRE_THAT(ErrorOf(ParseSourceAddress(url)), !Contains("secret"));

@@ -60,8 +60,10 @@ absl::Status Receiver::Recover(const absl::Status& failure) {
   is_connected_.store(false);
   const std::string cause(StdView(failure.message()));
   if (!was_accepted_ || (!options_.follows && ++failed_attempts_ == kAttemptsMax)) {
-    return UnavailableError("cannot copy {}: {}\ncheck the address, and that the server is ready",
-                            name_, cause);
+    // A server with TLS closes a connection without it, and gives no reason.
+    const bool may_need_tls = !was_accepted_ && !options_.source.address.uses_tls;
+    return UnavailableError("cannot copy {}: {}\ncheck the address, and that the server is ready{}",
+                            name_, cause, may_need_tls ? "; for TLS, write rediss://" : "");
   }
   if (std::exchange(last_cause_, cause) != cause) {
     progress_.Say(fmt::format("no connection to {}: {}; trying again", name_, cause));

@@ -57,16 +57,12 @@ std::string SourceAddress::Name() const {
 }
 
 absl::StatusOr<SourceAddress> ParseSourceAddress(std::string_view url) {
-  if (url.starts_with("rediss://") || url.starts_with("valkeys://")) {
-    return InvalidArgumentError(
-        "the import doesn't support TLS\nconnect through a local TLS tunnel such as stunnel, or "
-        "get a file with `redis-cli --tls --rdb FILE` and import it with --rdb");
-  }
-  if (!url.starts_with("redis://") && !url.starts_with("valkey://")) {
-    return BadUrl("doesn't begin with redis://");
+  SourceAddress address;
+  address.uses_tls = url.starts_with("rediss://") || url.starts_with("valkeys://");
+  if (!address.uses_tls && !url.starts_with("redis://") && !url.starts_with("valkey://")) {
+    return BadUrl("doesn't begin with redis:// or rediss://");
   }
   url.remove_prefix(url.find("//") + 2);
-  SourceAddress address;
   if (const size_t at = url.rfind('@'); at != std::string_view::npos) {
     std::string_view password = url.substr(0, at);
     if (const size_t colon = password.find(':'); colon != std::string_view::npos) {

@@ -17,13 +17,15 @@ struct SourceAddress {
   uint16_t port = 6379;
   std::string user = {};  // Empty for the default user.
   std::optional<std::string> password = {};
+  bool uses_tls = false;
 
   // Returns HOST:PORT, for messages.
   std::string Name() const;
 };
 
-// Parses redis://[[USER]:PASSWORD@]HOST[:PORT]. As in redis-cli, a single word before the @ is a
-// password, and %HH stands for any byte. Errors don't quote the text, which may have a password.
+// Parses redis://[[USER]:PASSWORD@]HOST[:PORT], or rediss:// for TLS. As in redis-cli, a single
+// word before the @ is a password, and %HH stands for any byte. Errors don't quote the text, which
+// may have a password.
 absl::StatusOr<SourceAddress> ParseSourceAddress(std::string_view url);
 
 }  // namespace nokv::backup

@@ -137,7 +137,7 @@ absl::Status SourceLink::Refusal(std::string_view command, std::string_view line
 }
 
 absl::Status SourceLink::NoRedis() const {
-  return DataLossError("{} doesn't answer as Redis does\ncheck the port; it must not use TLS",
+  return DataLossError("{} doesn't answer as Redis does\ncheck the port; for TLS, write rediss://",
                        address_.Name());
 }
 

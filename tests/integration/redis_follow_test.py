@@ -18,7 +18,7 @@ import unittest.mock
 import cluster_case
 import cluster_processes as processes
 import redis_server
-from cluster_case import FAILURE, USAGE
+from cluster_case import FAILURE
 from follow_case import PATIENCE, SEED, Case, read, redis, redis_data, wait_until
 
 IS_LONG = os.environ.get("NOKV_TEST_SCALE") == "long"
@@ -347,8 +347,6 @@ class Refusals(Case):
         self.start_source("redis-server", "--cluster-enabled", "yes",
                           "--cluster-port", str(redis_server.free_port()))
         self.refused(self.command(), "Redis Cluster")
-        self.refused([word.replace("redis://", "rediss://") for word in self.command()], "TLS",
-                     codes=(USAGE,))
         self.port = redis_server.free_port()
         self.refused(self.command(), "refused", "check the address")
         self.assertFalse(os.path.exists(self.workdir))
