@@ -7,13 +7,13 @@ nokv_binary(nokv-redis
   SOURCES descriptors.cc embedded_mode.cc flags.cc main.cc metrics.cc process_figures.cc
     serve_clients.cc variables.cc watch.cc
   DEPS nokv::config nokv::engine nokv::directory_owner nokv::gateway_backend nokv::gateway_server
-    nokv::daemon nokv::hot nokv::online_copy
+    nokv::daemon nokv::hot nokv::online_copy nokv::sign_in
     CLI11::CLI11 nlohmann_json::nlohmann_json spdlog::spdlog)
 target_compile_definitions(nokv-redis PRIVATE NOKV_VERSION="${PROJECT_VERSION}")
 if(TARGET nokv::client_grpc)
-  target_sources(nokv-redis PRIVATE cluster_mode.cc gateways.cc)
+  target_sources(nokv-redis PRIVATE cluster_mode.cc gateways.cc user_poll.cc)
   target_link_libraries(nokv-redis PRIVATE nokv::client_grpc nokv::gateway_cluster
-    nokv::vfs absl::synchronization)
+    nokv::pd_client nokv::vfs absl::synchronization)
   target_compile_definitions(nokv-redis PRIVATE NOKV_CLUSTER)
 else()
   target_sources(nokv-redis PRIVATE no_cluster_mode.cc)

@@ -2,11 +2,13 @@
 #include "cmd/config/topology.h"
 #include "cmd/nokv-redis/gateways.h"
 #include "cmd/nokv-redis/modes.h"
+#include "cmd/nokv-redis/user_poll.h"
 #include "engine/vfs/file_system.h"
 #include "gateway/cluster/cluster_backend.h"
 #include "gateway/cluster/collection_sweep.h"
 #include "gateway/cluster/region_watch.h"
 #include "percolator/client/grpc/connection.h"
+#include "proto/net/log.h"
 
 #include <absl/synchronization/mutex.h>
 #include <spdlog/spdlog.h>
@@ -18,9 +20,12 @@ namespace {
 
 constexpr absl::Duration kRegionWatchPeriod = absl::Seconds(1);
 
-std::vector<daemon::Problem> ProblemsOf(const cluster::ClusterState& state) {
+std::vector<daemon::Problem> ProblemsOf(const cluster::ClusterState& state, const UserPoll& poll) {
   std::vector<daemon::Problem> problems;
   if (!state.has_pd) problems.push_back({.text = "PD can't be reached"});
+  if (const std::string_view text = poll.problem(state.has_pd); !text.empty()) {
+    problems.push_back({.text = std::string(text)});
+  }
   if (state.is_closed) {
     problems.push_back({.text = "the cluster is closed until a restore or an import is complete"});
   }
@@ -32,22 +37,27 @@ std::vector<daemon::Problem> ProblemsOf(const cluster::ClusterState& state) {
 
 }  // namespace
 
-absl::Status ServeCluster(const Settings& settings) {
+absl::Status ServeCluster(const Settings& settings, daemon::Security& security) {
   // Debian's Abseil detects deadlocks, which slows down every lock in gRPC. Switch this off.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  net::SendLogTo([](std::string_view line) { spdlog::debug("grpc: {}", line); });
+  net::SendWarningsTo([](std::string_view line) { spdlog::warn("{}", line); });
   ASSIGN_OR_RETURN(const std::unique_ptr<client::Connection> connection,
                    client::Connection::Open({.pd_address = settings.cluster->pd_address,
-                                             .key_owner = mvcc::KeyOwner::kSystem}));
+                                             .key_owner = mvcc::KeyOwner::kSystem,
+                                             .certificates = security.guard().certificates}));
+  UserPoll user_poll(connection->pd(), security.guard().directory);
+  user_poll.AwaitFirstUsers();
   cluster::ClusterBackend backend(connection->client(), connection->executor(), SystemClock(),
                                   {.command_timeout = settings.cluster->command_timeout,
                                    .read_bytes_max = settings.command_limits.command_bytes_max});
   cluster::RegionWatch regions(connection->client(), connection->pd(), SystemClock());
   std::atomic<uint64_t> closed_looks = 0;
   Watch watch(
-      [&regions, &closed_looks](const auto& is_stopping) {
+      [&regions, &closed_looks, &user_poll](const auto& is_stopping) {
         const cluster::ClusterState state = regions.Look(is_stopping);
         if (state.is_closed) ++closed_looks;
-        return ProblemsOf(state);
+        return ProblemsOf(state, user_poll);
       },
       kRegionWatchPeriod);
   cluster::CollectionSweep sweep(connection->client(), connection->executor());
@@ -65,6 +75,8 @@ absl::Status ServeCluster(const Settings& settings) {
       cluster::CollectionSweep::kPeriod);
   RETURN_IF_ERROR(ServeClients(
       settings, {.backend = backend,
+                 .security = security,
+                 .user_store = user_poll.store(),
                  .db = nullptr,
                  .durability = "L2",
                  .ready = fmt::format("placement driver at {}", settings.cluster->pd_address),
@@ -72,19 +84,20 @@ absl::Status ServeCluster(const Settings& settings) {
                  .readiness = [&watch] { return watch.status(); },
                  .join =
                      [&](server::Server& server, command::Host& host) {
-                       return JoinGateways(*connection, settings, backend, server, host);
+                       return JoinGateways(
+                           {*connection, settings, backend, security.guard().directory}, server,
+                           host);
                      }}));
   spdlog::info("stopping: all received commands have been answered");
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> PdAddressOf(const std::string& config, const std::string& scope) {
+absl::StatusOr<ClusterSettings> ReadTopology(const std::string& config, const std::string& scope) {
   ASSIGN_OR_RETURN(const config::Topology topology,
                    config::LoadFile(vfs::PosixFileSystem(), config));
-  if (topology.tls) {
-    return UnimplementedError("{}: \"tls\" is not supported by the gateway yet", config);
-  }
-  return topology.PdAddresses(scope == "docker" ? config::Scope::kDocker : config::Scope::kHost);
+  return ClusterSettings{.pd_address = topology.PdAddresses(
+                             scope == "docker" ? config::Scope::kDocker : config::Scope::kHost),
+                         .tls = config::TlsSettingsOf(topology)};
 }
 
 }  // namespace nokv::redis

@@ -10,6 +10,10 @@ size_t ClientsWithin(uint64_t descriptors_max, size_t wanted) {
   return std::clamp<uint64_t>(descriptors_max - reserved, 1, wanted);
 }
 
+size_t HandshakesWithin(uint64_t descriptors_max, size_t wanted) {
+  return std::clamp<uint64_t>(descriptors_max / 8, 1, wanted);
+}
+
 uint64_t DescriptorLimit() {
   rlimit limit{};
   return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : UINT64_MAX;

@@ -15,6 +15,9 @@ inline constexpr uint64_t kReservedDescriptors = 1024;
 // descriptors, clients get only half of them, because the database also needs files.
 size_t ClientsWithin(uint64_t descriptors_max, size_t wanted);
 
+// Returns how many of the `wanted` TLS handshakes may be unfinished at the same time.
+size_t HandshakesWithin(uint64_t descriptors_max, size_t wanted);
+
 // Returns the limit for this process.
 uint64_t DescriptorLimit();
 

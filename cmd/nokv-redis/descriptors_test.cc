@@ -15,5 +15,10 @@ TEST_CASE("clients leave descriptors for the data", "[nokv-redis]") {
   CHECK(ClientsWithin(1, 10) == 1);
 }
 
+TEST_CASE("unfinished handshakes get at most an eighth of the descriptors", "[redis]") {
+  CHECK(HandshakesWithin(1024, 1024) == 128);
+  CHECK(HandshakesWithin(1 << 20, 1024) == 1024);
+}
+
 }  // namespace
 }  // namespace nokv::redis::descriptors_test

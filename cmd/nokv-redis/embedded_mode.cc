@@ -3,6 +3,7 @@
 #include "cmd/nokv-redis/modes.h"
 #include "cmd/online_copy/checkpoint_server.h"
 #include "gateway/backend/embedded.h"
+#include "gateway/backend/embedded_user_store.h"
 
 #include <spdlog/spdlog.h>
 
@@ -82,7 +83,7 @@ std::vector<daemon::Problem> ProblemsOf(DB& db) {
 
 }  // namespace
 
-absl::Status ServeEmbedded(const Settings& settings) {
+absl::Status ServeEmbedded(const Settings& settings, daemon::Security& security) {
   RecoveryReport report;
   ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, OpenDatabase(settings, &report));
   if (report.bytes_cut > 0) {
@@ -94,8 +95,12 @@ absl::Status ServeEmbedded(const Settings& settings) {
   ASSIGN_OR_RETURN(const std::unique_ptr<backend::EmbeddedBackend> backend,
                    backend::EmbeddedBackend::Create(*db, SystemClock(), RowCacheBytes(settings)));
   backend->set_kept_bytes_max(settings.command_limits.command_bytes_max);
+  ASSIGN_OR_RETURN(const std::unique_ptr<users::UserStore> user_store,
+                   backend::OpenEmbeddedUserStore(*db, security.guard().directory));
   Watch watch([&db](const auto&) { return ProblemsOf(*db); }, kLookPeriod);
   Service service{.backend = *backend,
+                  .security = security,
+                  .user_store = *user_store,
                   .db = db.get(),
                   .durability = settings.durability == Durability::kPower ? "L2" : "L1",
                   .ready = ReadyText(settings, report),
@@ -106,7 +111,8 @@ absl::Status ServeEmbedded(const Settings& settings) {
                   }};
   const online_copy::CheckpointServer checkpoints(
       *db, settings.workdir, SystemClock(),
-      [](const std::string& text) { spdlog::warn("{}", text); });
+      [](const std::string& text) { spdlog::warn("{}", text); },
+      {.store = user_store.get(), .audit = &security.guard().audit});
   service.last_backup_ms = &checkpoints.last_backup_ms();
   if (settings.durability == Durability::kProcess) {
     service.sync_writes = [&backend](bool each) {

@@ -3,6 +3,7 @@
 #include "cmd/config/address.h"
 #include "cmd/daemon/flags.h"
 #include "cmd/daemon/memory_limit.h"
+#include "cmd/daemon/password_source.h"
 #include "cmd/nokv-redis/modes.h"
 #include "engine/base/machine_memory.h"
 #include "engine/vfs/file_system.h"
@@ -33,6 +34,8 @@ struct Words {
   std::string durability = "L1";
   std::string memory;
   std::string password;
+  std::string password_file;
+  daemon::TlsFlags tls;
   std::string log_level = "info";
   size_t clients_max = 10'000;
   uint64_t key_writes_max = 0;
@@ -84,6 +87,20 @@ void DescribeDiscovery(CLI::App& app, Words& words) {
                "of this gateway");
 }
 
+void DescribeSecurity(CLI::App& app, Words& words) {
+  app.add_option("--requirepass-file", words.password_file,
+                 "File with the password that clients must send with AUTH")
+      ->type_name("FILE")
+      ->envname("NOKV_REQUIREPASS_FILE");
+  app.add_option("--requirepass", words.password,
+                 "That password itself. Other users of the machine can see a command line")
+      ->type_name("TEXT")
+      ->envname("NOKV_REQUIREPASS");
+  app.add_flag("--insecure", words.is_insecure,
+               "Accept clients from other machines without a password");
+  daemon::AddDaemonTlsFlags(app, words.tls);
+}
+
 void Describe(CLI::App& app, Words& words) {
   app.set_help_flag("--help,-h", "Print this help and exit");
   app.set_version_flag("--version", "nokv-redis " NOKV_VERSION);
@@ -105,9 +122,7 @@ void Describe(CLI::App& app, Words& words) {
                  "Memory for write buffers and caches. Default: 512MiB, or half of the machine's "
                  "memory if that is less")
       ->type_name("BYTES");
-  app.add_option("--requirepass", words.password, "Password that clients must send with AUTH")
-      ->type_name("TEXT")
-      ->envname("NOKV_REQUIREPASS");
+  DescribeSecurity(app, words);
   app.add_flag("--no-io-uring", words.avoids_io_uring,
                "Use one system call for each read and write of a socket");
   app.add_option("--maxclients", words.clients_max, "Largest number of clients at the same time")
@@ -121,8 +136,6 @@ void Describe(CLI::App& app, Words& words) {
                  "Address for /metrics, /debug/vars, /healthz and /readyz. Without this flag they "
                  "are not served")
       ->type_name("HOST:PORT");
-  app.add_flag("--insecure", words.is_insecure,
-               "Accept clients from other machines without a password");
   app.add_option("--log-level", words.log_level,
                  "Log level: trace, debug, info, warning, error or off")
       ->type_name("LEVEL");
@@ -157,11 +170,13 @@ absl::StatusOr<std::optional<ClusterSettings>> ClusterOf(const CLI::App& app, co
         "{} works only with an embedded database: remove it, or remove --config and --pd-addr",
         flag);
   }
-  ClusterSettings cluster{.pd_address = words.pd_address};
-  if (cluster.pd_address.empty()) {
-    ASSIGN_OR_RETURN(cluster.pd_address, PdAddressOf(words.config, words.scope));
-  } else {
+  ClusterSettings cluster;
+  if (!words.config.empty()) {
+    ASSIGN_OR_RETURN(cluster, ReadTopology(words.config, words.scope));
+  }
+  if (!words.pd_address.empty()) {
     RETURN_IF_ERROR(config::CheckAddressList("--pd-addr", words.pd_address));
+    cluster.pd_address = words.pd_address;
   }
   if (!absl::ParseDuration(AbslView(words.timeout), &cluster.command_timeout) ||
       cluster.command_timeout < absl::Milliseconds(1) || cluster.command_timeout > absl::Hours(1)) {
@@ -239,6 +254,30 @@ void FitLimitsTo(uint64_t memory_limit, Settings& settings) {
       std::max(limits.clients_bytes_max, commands.read_string_bytes_max / 8 * 9);
 }
 
+absl::Status ReadSecurity(const Words& words, Settings& settings) {
+  if (!words.password_file.empty()) {
+    if (!words.password.empty()) {
+      return InvalidArgumentError(
+          "there are two passwords: remove --requirepass-file, or --requirepass and "
+          "NOKV_REQUIREPASS");
+    }
+    ASSIGN_OR_RETURN(settings.password, daemon::ReadPasswordFile(words.password_file));
+  }
+  ASSIGN_OR_RETURN(settings.tls,
+                   daemon::DaemonTlsSettings(
+                       words.tls, settings.cluster ? settings.cluster->tls : std::nullopt));
+  if (server::IsLoopback(settings.address) || !settings.password.empty() || words.is_insecure) {
+    return absl::OkStatus();
+  }
+  // The stored users may protect the port. They are known only later, and can change.
+  settings.server.needs_password_for_others = true;
+  if (settings.tls) return absl::OkStatus();
+  return InvalidArgumentError(
+      "--addr {} accepts clients from other machines, but there is no password: add "
+      "--requirepass-file, or TLS and users (docs/security.md), or --insecure to allow this",
+      words.address);
+}
+
 absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
   Settings settings{
       .cluster = std::nullopt,
@@ -270,12 +309,7 @@ absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
   } else if (words.durability != "L1") {
     return InvalidArgumentError("--durability {} is neither L1 nor L2", words.durability);
   }
-  if (!server::IsLoopback(settings.address) && settings.password.empty() && !words.is_insecure) {
-    return InvalidArgumentError(
-        "--addr {} accepts clients from other machines, but there is no password: add "
-        "--requirepass, or --insecure to allow this",
-        words.address);
-  }
+  RETURN_IF_ERROR(ReadSecurity(words, settings));
   return settings;
 }
 

@@ -8,6 +8,7 @@
 #include "gateway/command/host/memory_limits.h"
 #include "gateway/server/options.h"
 #include "gateway/server/socket.h"
+#include "security/tls/certificates.h"
 
 #include <absl/time/time.h>
 
@@ -20,6 +21,7 @@ namespace nokv::redis {
 struct ClusterSettings {
   std::string pd_address;  // One, or a list: "A,B,C".
   absl::Duration command_timeout = absl::Milliseconds(2400);
+  std::optional<tls::Settings> tls = {};  // Of the topology file, without the flags.
 };
 
 struct Settings {
@@ -36,6 +38,7 @@ struct Settings {
   size_t script_bytes_max = 256 << 20;  // Memory of one Lua script.
   command::MemoryLimits command_limits = {};
   std::string password;
+  std::optional<tls::Settings> tls = {};
   server::ServerOptions server;
   std::string log_level = "info";
   uint64_t key_writes_max = 0;  // A second, for one key. 0: no limit.

@@ -8,11 +8,14 @@
 #include "gateway/cluster/expired_keys.h"
 #include "gateway/cluster/gateway_list.h"
 
+#include <spdlog/spdlog.h>
+
 #include <atomic>
 #include <functional>
 #include <memory>
 #include <netdb.h>
 #include <optional>
+#include <set>
 #include <sys/socket.h>
 #include <unistd.h>
 #include <utility>
@@ -66,14 +69,14 @@ std::optional<std::string> OwnAddressTowards(const std::string& address) {
 // Regularly tells the server which other gateways there are, and which keys have expired.
 class Gateways {
  public:
-  Gateways(client::Connection& connection, const Settings& settings,
-           cluster::ClusterBackend& backend, server::Server& server, const command::Host& host)
-      : connection_(connection),
-        settings_(settings),
-        backend_(backend),
+  Gateways(const ClusterParts& parts, server::Server& server, const command::Host& host)
+      : connection_(parts.connection),
+        settings_(parts.settings),
+        backend_(parts.backend),
+        directory_(parts.directory),
         server_(server),
         host_(host),
-        expired_(connection.client(), connection.executor()),
+        expired_(connection_.client(), connection_.executor()),
         watch_(
             std::in_place, [this](const auto& is_stopping) { return Look(is_stopping); }, kPeriod),
         expiry_watch_(
@@ -108,6 +111,7 @@ class Gateways {
     }
     if (!others.ok()) return {};
     backend_.set_format_max(list_->CommonFormat());
+    WarnOfOlderGateways(*others);
     std::vector<server::PeerGateway> peers;
     for (const cluster::GatewayRecord& other : *others) {
       const absl::StatusOr<server::HostAndPort> address = server::ParseAddress(other.address);
@@ -120,6 +124,22 @@ class Gateways {
     server_.SetPeers(std::move(peers), own_host_);
     has_list_ = true;
     return {};
+  }
+
+  void WarnOfOlderGateways(const std::vector<cluster::GatewayRecord>& others) {
+    const std::shared_ptr<const users::UserSet> known = directory_.Current();
+    if (known == nullptr || known->accounts().empty()) return;
+    std::set<uint64_t> older;
+    for (const cluster::GatewayRecord& other : others) {
+      if (other.knows_users || !other.is_there) continue;
+      older.insert(other.id);
+      if (older_.contains(other.id)) continue;
+      spdlog::warn(
+          "the gateway at {} runs an older program, which ignores users and their permissions; "
+          "upgrade it",
+          users::Quoted(other.address));
+    }
+    older_ = std::move(older);
   }
 
   // Reports expired keys. After a failure, a later call reports them.
@@ -154,17 +174,20 @@ class Gateways {
                   cluster::GatewayRecord{.id = host_.peers.gateway_id,
                                          .address = server::ToText(own),
                                          .token = host_.peers.token,
-                                         .format_max = backend::kNewestFormat});
+                                         .format_max = backend::kNewestFormat,
+                                         .knows_users = true});
     return true;
   }
 
   client::Connection& connection_;
   const Settings& settings_;
   cluster::ClusterBackend& backend_;
+  const users::Directory& directory_;
   server::Server& server_;
   const command::Host& host_;
   std::string own_host_;  // Where the other gateways reach this one.
   std::optional<cluster::GatewayList> list_;
+  std::set<uint64_t> older_;  // The log has named these gateways.
   std::atomic<bool> has_list_ = false;
   cluster::ExpiredKeys expired_;
   // These must be the last members, because their threads use the others.
@@ -174,12 +197,11 @@ class Gateways {
 
 }  // namespace
 
-std::shared_ptr<void> JoinGateways(client::Connection& connection, const Settings& settings,
-                                   cluster::ClusterBackend& backend, server::Server& server,
+std::shared_ptr<void> JoinGateways(const ClusterParts& parts, server::Server& server,
                                    command::Host& host) {
   host.peers.token = NewRunId();
   host.peers.gateway_id = EntropySeed();
-  auto gateways = std::make_shared<Gateways>(connection, settings, backend, server, host);
+  auto gateways = std::make_shared<Gateways>(parts, server, host);
   gateways->AwaitFirstList();
   return gateways;
 }

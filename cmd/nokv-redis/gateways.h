@@ -10,16 +10,23 @@
 #include "gateway/command/host.h"
 #include "gateway/server/server.h"
 #include "percolator/client/grpc/connection.h"
+#include "security/users/user_set.h"
 
 #include <memory>
 
 namespace nokv::redis {
 
+struct ClusterParts {
+  client::Connection& connection;
+  const Settings& settings;
+  cluster::ClusterBackend& backend;
+  const users::Directory& directory;
+};
+
 // Call this before the server runs. Waits a moment for the list of gateways, so that the backend
 // knows its format before the first command. The connection lasts as long as the result exists. All
 // arguments must outlive it.
-std::shared_ptr<void> JoinGateways(client::Connection& connection, const Settings& settings,
-                                   cluster::ClusterBackend& backend, server::Server& server,
+std::shared_ptr<void> JoinGateways(const ClusterParts& parts, server::Server& server,
                                    command::Host& host);
 
 }  // namespace nokv::redis

@@ -203,6 +203,7 @@ std::vector<MetricFamily> Metrics::Collect() const {
   AddKeyspace(sources_, out);
   AddSaves(sources_.statistics, out);
   AddProblems(sources_.watch.problems(), out);
+  for (MetricFamily& family : sources_.security.Metrics()) out.push_back(std::move(family));
   if (sources_.db == nullptr) return out;
   out.push_back(Gauge({"nokv_gateway_last_backup_timestamp_seconds",
                        "Time of the data in the last `nokv backup create`; 0 without one"},

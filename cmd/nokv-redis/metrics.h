@@ -3,6 +3,7 @@
 // Thread-safety: safe, because all sources may be read from any thread.
 #pragma once
 
+#include "cmd/daemon/security.h"
 #include "cmd/nokv-redis/watch.h"
 #include "engine/db.h"
 #include "gateway/backend/backend.h"
@@ -23,6 +24,7 @@ struct Sources {
   const command::Statistics& statistics;
   const backend::Backend& backend;
   Watch& watch;
+  const daemon::Security& security;
   DB* db;  // These three are null if the data is in a cluster.
   const command::KeyTraffic* key_traffic;
   const std::atomic<uint64_t>* last_backup_ms;
@@ -38,7 +40,12 @@ class Metrics final : public prometheus::Collectable {
   // database.
   std::string ToJson() const;
 
+  // The same without "NoKV.HotKeys".
+  std::string ToJsonWithoutKeys() const;
+
  private:
+  std::string JsonText(const command::KeyTraffic* key_traffic) const;
+
   const Sources sources_;
 };
 

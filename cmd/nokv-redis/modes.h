@@ -3,12 +3,14 @@
 // Thread-safety: none. Call these functions on the program's first thread.
 #pragma once
 
+#include "cmd/daemon/security.h"
 #include "cmd/nokv-redis/flags.h"
 #include "cmd/nokv-redis/metrics.h"
 #include "cmd/nokv-redis/watch.h"
 #include "gateway/backend/backend.h"
 #include "gateway/command/host.h"
 #include "gateway/server/server.h"
+#include "security/users/user_store.h"
 
 #include <atomic>
 #include <cstdint>
@@ -26,16 +28,18 @@ inline constexpr bool kHasCluster = false;
 
 // These functions serve until the process gets a signal to stop. If they can't serve, they return
 // an error.
-absl::Status ServeEmbedded(const Settings& settings);
-absl::Status ServeCluster(const Settings& settings);
+absl::Status ServeEmbedded(const Settings& settings, daemon::Security& security);
+absl::Status ServeCluster(const Settings& settings, daemon::Security& security);
 
-// Returns PD's addresses from a topology file. Returns InvalidArgument with all problems of the
-// file if it isn't valid. `scope` is "host" or "docker".
-absl::StatusOr<std::string> PdAddressOf(const std::string& config, const std::string& scope);
+// Returns PD's addresses and the TLS of a topology file. Returns InvalidArgument with all problems
+// of the file if it isn't valid. `scope` is "host" or "docker".
+absl::StatusOr<ClusterSettings> ReadTopology(const std::string& config, const std::string& scope);
 
 // The arguments of ServeClients() that differ between the modes.
 struct Service {
   backend::Backend& backend;
+  daemon::Security& security;
+  users::UserStore& user_store;
   DB* db = nullptr;        // For the metrics. Null for a cluster.
   std::string durability;  // "L1" or "L2".
   std::string ready;       // The end of the line that the program prints when it is ready.

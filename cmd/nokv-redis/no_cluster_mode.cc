@@ -3,12 +3,12 @@
 
 namespace nokv::redis {
 
-absl::Status ServeCluster(const Settings& /*settings*/) {
+absl::Status ServeCluster(const Settings& /*settings*/, daemon::Security& /*security*/) {
   return UnimplementedError("this build serves no clusters");
 }
 
-absl::StatusOr<std::string> PdAddressOf(const std::string& /*config*/,
-                                        const std::string& /*scope*/) {
+absl::StatusOr<ClusterSettings> ReadTopology(const std::string& /*config*/,
+                                             const std::string& /*scope*/) {
   return UnimplementedError("this build serves no clusters");
 }
 

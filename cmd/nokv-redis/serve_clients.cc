@@ -64,7 +64,9 @@ absl::StatusOr<std::unique_ptr<daemon::AdminServer>> StartAdmin(const server::Ho
       address.host, address.port,
       {.metrics = [&metrics] { return daemon::ToPrometheusText(metrics); },
        .variables = [&metrics] { return metrics.ToJson(); },
-       .readiness = service.readiness});
+       .readiness = service.readiness,
+       .variables_without_keys = [&metrics] { return metrics.ToJsonWithoutKeys(); }},
+      &service.security.guard());
 }
 
 // Prints the line that tells a parent process that the server is ready.
@@ -81,24 +83,35 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
   command::Host host(SystemClock(), service.backend);
   if (service.db != nullptr) host.key_traffic = &key_traffic;
   DescribeTo(host, settings, service);
+  server::ServerOptions options = settings.server;
+  options.guard = &service.security.guard();
+  options.user_store = &service.user_store;
   ASSIGN_OR_RETURN(
       const std::unique_ptr<server::Server> server,
-      server::Server::Create(settings.address, settings.server, host, service.backend,
+      server::Server::Create(settings.address, options, host, service.backend,
                              [](const std::string& line) { spdlog::warn("{}", line); }));
   server->SetRdbFile(vfs::PosixFileSystem(), settings.rdb_file);
   host.config.settings["port"] = std::to_string(server->port());
+  if (settings.tls) {
+    host.config.settings["tls-port"] = std::to_string(server->port());
+    host.config.settings["tls-auth-clients"] = "optional";
+  }
+  service.security.NoteListening(server::ToText({settings.address.host, server->port()}));
   host.roster.SetOwn(OwnCard(settings, host));
 
   const Metrics metrics({.statistics = host.statistics,
                          .backend = service.backend,
                          .watch = service.watch,
+                         .security = service.security,
                          .db = service.db,
                          .key_traffic = host.key_traffic,
                          .last_backup_ms = service.last_backup_ms});
   std::unique_ptr<daemon::AdminServer> admin;
   if (settings.metrics_address) {
     ASSIGN_OR_RETURN(admin, StartAdmin(*settings.metrics_address, metrics, service));
-    spdlog::info("metrics on {}", server::ToText({settings.metrics_address->host, admin->port()}));
+    const std::string address = server::ToText({settings.metrics_address->host, admin->port()});
+    spdlog::info("metrics on {}", address);
+    service.security.NoteListening(address);
   }
   const std::shared_ptr<void> others = service.join ? service.join(*server, host) : nullptr;
   daemon::SetUpSignals([&server] { server->Stop(); });

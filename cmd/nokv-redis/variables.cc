@@ -89,7 +89,11 @@ Json HotKeysJson(const std::vector<hot::KeyRates>& keys) {
 
 }  // namespace
 
-std::string Metrics::ToJson() const {
+std::string Metrics::ToJson() const { return JsonText(sources_.key_traffic); }
+
+std::string Metrics::ToJsonWithoutKeys() const { return JsonText(nullptr); }
+
+std::string Metrics::JsonText(const command::KeyTraffic* key_traffic) const {
   Json json = Json::object();
   if (sources_.db != nullptr) {
     uint64_t keys = 0;
@@ -99,9 +103,9 @@ std::string Metrics::ToJson() const {
   json["redis"] = RedisJson(sources_.statistics);
   Json all = Json::object();
   all["NoKV.Stats"] = std::move(json);
-  if (sources_.key_traffic != nullptr) {
+  if (key_traffic != nullptr) {
     constexpr size_t kHotKeysShown = 32;
-    const hot::Hottest hottest = sources_.key_traffic->List(kHotKeysShown);
+    const hot::Hottest hottest = key_traffic->List(kHotKeysShown);
     all["NoKV.HotKeys"]["most_read"] = HotKeysJson(hottest.most_read);
     all["NoKV.HotKeys"]["most_written"] = HotKeysJson(hottest.most_written);
   }

@@ -3,13 +3,15 @@ nokv_library(gateway_server
   SOURCES announcer.cc batch_report.cc batch_sharing.cc batch_waits.cc batches.cc client_batch.cc
     connection.cc delivery.cc followers.cc invalidations.cc peer_links.cc reply_sender.cc server.cc
     shared_calls.cc socket.cc socket_calls.cc transfers.cc wakeups.cc exports.cc rdb_file.cc
-    rdb_stream.cc
-  DEPS nokv::gateway_command nokv::resp nokv::base nokv::vfs PkgConfig::URING)
+    tls/admission.cc tls/handshakes.cc tls/tls_filter.cc
+    rdb_stream.cc users/user_work.cc
+  DEPS nokv::gateway_command nokv::resp nokv::base nokv::sign_in nokv::tls nokv::users nokv::vfs
+    PkgConfig::URING)
 
 nokv_test(gateway_server_test
   SOURCES announcer_test.cc batch_report_test.cc client_batch_test.cc handovers_test.cc
     messages_test.cc migrate_test.cc server_test.cc shared_calls_test.cc tracking_test.cc wakeups_test.cc
-    exports_test.cc
+    exports_test.cc users/user_work_test.cc tls/tls_test.cc
   DEPS nokv::gateway_backend nokv::gateway_server)
 if(TARGET gateway_server_test)
   nokv_skippable_test(gateway_server_test io_uring)

@@ -13,6 +13,7 @@ namespace nokv::server {
 namespace {
 
 constexpr size_t kReadBytes = 32 << 10;  // Minimum space for one read.
+constexpr size_t kLargeReadBytes = 256 << 10;
 constexpr size_t kBufferBytesKept = 64 << 10;
 constexpr size_t kOutputBytesKept = 64 << 10;
 
@@ -34,7 +35,27 @@ Connection::Connection(int file_descriptor, const ServerOptions& options,
 
 Connection::~Connection() {
   if (has_sender_) reply_.Wait();
+  if (tls_ != nullptr) EndOutput();
   close(file_descriptor_);
+}
+
+void Connection::UseTls(std::unique_ptr<TlsFilter> tls, std::string_view input) {
+  tls_ = std::move(tls);
+  buffer_.assign(input.begin(), input.end());
+  end_ = buffer_.size();
+  has_unparsed_commands_ = end_ > 0;
+  peer_closed_ = peer_may_have_closed_ = tls_->stream().has_peer_closed();
+}
+
+Connection::Rest Connection::TakeRest() {
+  Flush();
+  return {.unsent = session_.output.substr(sent_), .tls = std::move(tls_)};
+}
+
+void Connection::EndOutput() {
+  TakeUnsent();
+  if (tls_ != nullptr) tls_->End(file_descriptor_);
+  shutdown(file_descriptor_, SHUT_WR);
 }
 
 resp::Limits Connection::limits() const {
@@ -47,7 +68,7 @@ void Connection::TakeInput(backend::Arena& arena) {
   if (!may_receive() || has_enough) {
     input_ = {buffer_.data() + begin_, end_ - begin_};
     input_is_own_ = true;
-  } else if (has_large_input()) {
+  } else if (has_large_input() || tls_ != nullptr) {
     ReadIntoOwnBuffer();
   } else {
     ReadIntoArena(arena);
@@ -69,6 +90,8 @@ bool Connection::ReadAhead() {
   ReadIntoOwnBuffer();
   input_ = {};
   has_unparsed_commands_ |= end_ > begin_;
+  // TLS can end while the socket stays open, and then epoll reports no hang-up.
+  if (tls_ != nullptr && peer_closed_ && session_.is_blocked()) Break("");
   LimitInput(end_ - begin_);
   return may_read_ && !is_broken_;
 }
@@ -85,6 +108,7 @@ void Connection::ReadIntoArena(backend::Arena& arena) {
 }
 
 void Connection::ReadIntoOwnBuffer() {
+  if (tls_ != nullptr) return ReadRecords();
   const size_t missing =
       std::clamp(parser_.missing_bytes_hint(), kReadBytes, options_.read_bytes_per_batch);
   // The buffer grows with the bytes received, not to the length that the client announces. Only
@@ -95,6 +119,25 @@ void Connection::ReadIntoOwnBuffer() {
   end_ += ReadInto(buffer_.data() + end_, buffer_.size() - end_);
   input_ = {buffer_.data() + begin_, end_ - begin_};
   input_is_own_ = true;
+}
+
+void Connection::ReadRecords() {
+  thread_local std::vector<char> room(kLargeReadBytes);
+  const size_t size = ReadInto(room.data(), has_large_input() ? room.size() : kReadBytes);
+  if (size > 0) Decrypt({room.data(), size});
+  input_ = {buffer_.data() + begin_, end_ - begin_};
+  input_is_own_ = true;
+}
+
+void Connection::Decrypt(std::string_view received) {
+  const absl::StatusOr<std::string_view> plain = tls_->Decrypt(received);
+  if (!plain.ok()) return Break(StdView(plain.status().message()));
+  buffer_.resize(end_);
+  buffer_.insert(buffer_.end(), plain->begin(), plain->end());
+  end_ = buffer_.size();
+  if (!tls_->stream().has_peer_closed()) return;
+  peer_closed_ = peer_may_have_closed_ = true;
+  may_read_ = false;
 }
 
 size_t Connection::ReadInto(char* room, size_t size) {
@@ -136,8 +179,12 @@ std::optional<SocketCall> Connection::PlanReceive(std::span<char> room) const {
 void Connection::FinishReceive(const SocketCall& call) {
   NoteReceived(call.result, call.bytes.size());
   if (call.result <= 0) return;
-  buffer_.assign(call.bytes.begin(), call.bytes.begin() + call.result);
-  end_ = buffer_.size();
+  if (tls_ == nullptr) {
+    buffer_.assign(call.bytes.begin(), call.bytes.begin() + call.result);
+    end_ = buffer_.size();
+  } else {
+    Decrypt({call.bytes.data(), static_cast<size_t>(call.result)});
+  }
   // If the socket has more, the batch reads that too.
   has_unparsed_commands_ = !may_read_;
 }
@@ -213,14 +260,21 @@ void Connection::FlushWith(ReplySender& sender) {
   TakeUnsent();
   std::string& output = session_.output;
   const bool is_simple = may_write_ && sent_ == 0 && !is_finished();
-  if (!is_simple || output.empty() || output.size() > kSenderBytesMax) return Flush();
-  reply_.bytes.swap(output);
+  if (!is_simple || output.empty() || unsent_bytes() > kSenderBytesMax) return Flush();
+  if (tls_ != nullptr) {
+    if (const absl::Status status = tls_->Encrypt(output); !status.ok()) {
+      return Break(StdView(status.message()));
+    }
+    output.clear();
+  }
+  std::string& bytes = tls_ == nullptr ? output : tls_->unsent();
+  reply_.bytes.swap(bytes);
   has_sender_ = sender.Send(file_descriptor_, reply_);
   if (has_sender_) {
     statistics_.writes.Add();
     statistics_.bytes_sent.Add(reply_.bytes.size());
   } else {
-    reply_.bytes.swap(output);
+    reply_.bytes.swap(bytes);
     Flush();
   }
 }
@@ -232,7 +286,7 @@ void Connection::TakeUnsent() {
   const size_t unsent = reply_.bytes.size() - reply_.sent_bytes;
   if (unsent > 0) {
     counted_ += unsent;
-    session_.output.insert(0, reply_.bytes, reply_.sent_bytes);
+    (tls_ == nullptr ? session_.output : tls_->unsent()).insert(0, reply_.bytes, reply_.sent_bytes);
     // If the socket was full, may_write_ stays true: it may have room since then, and epoll reports
     // that only once.
     if (reply_.error != 0 && reply_.error != EAGAIN && reply_.error != EWOULDBLOCK) Break("");
@@ -242,15 +296,31 @@ void Connection::TakeUnsent() {
 
 std::optional<SocketCall> Connection::PlanSend() {
   if (has_sender_ || !may_write_ || unsent_bytes() == 0) return std::nullopt;
-  const size_t size = std::min(unsent_bytes(), kSharedSendBytesMax);
+  const std::span<char> bytes = NextToSend(session_.output.size());
   return SocketCall{.file_descriptor = file_descriptor_,
-                    .bytes = {session_.output.data() + sent_, size}};
+                    .bytes = bytes.first(std::min(bytes.size(), kSharedSendBytesMax))};
+}
+
+std::span<char> Connection::NextToSend(size_t end) {
+  const std::span<char> plain(session_.output.data() + sent_, std::max(end, sent_) - sent_);
+  if (tls_ == nullptr) return plain;
+  if (tls_->unsent_bytes() == 0 && !plain.empty()) {
+    const size_t size = std::min(plain.size(), TlsFilter::kPieceBytes);
+    const absl::Status status = tls_->Encrypt({plain.data(), size});
+    if (!status.ok()) Break(StdView(status.message()));
+    sent_ += size;
+  }
+  return tls_->unsent();
 }
 
 void Connection::NoteSent(ssize_t result) {
   if (result >= 0) {
     const auto sent = static_cast<size_t>(result);
-    sent_ += sent;
+    if (tls_ == nullptr) {
+      sent_ += sent;
+    } else {
+      tls_->unsent().erase(0, sent);
+    }
     statistics_.writes.Add();
     const size_t known = std::min(counted_, sent);
     counted_ -= known;
@@ -266,9 +336,10 @@ void Connection::FlushUpTo(size_t end) {
     reply_.Wait();
     if (reply_.sent_bytes < reply_.bytes.size()) return;
   }
-  while (may_write_ && sent_ < end) {
-    NoteSent(ResultOf(
-        send(file_descriptor_, session_.output.data() + sent_, end - sent_, MSG_NOSIGNAL)));
+  while (may_write_) {
+    const std::span<char> bytes = NextToSend(end);
+    if (bytes.empty()) break;
+    NoteSent(ResultOf(send(file_descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL)));
   }
 }
 
@@ -280,6 +351,7 @@ void Connection::Flush() {
     output.clear();
     sent_ = 0;
     if (output.capacity() > kOutputBytesKept) output.shrink_to_fit();
+    if (tls_ != nullptr) tls_->Shrink();
   } else if (sent_ > output.size() / 2) {
     output.erase(0, sent_);
     sent_ = 0;

@@ -11,6 +11,9 @@
 // from a client that doesn't read its replies. The client's commands wait in its buffer until it
 // does.
 //
+// With TLS, input is decrypted into the own buffer as soon as it is read. Output is encrypted piece
+// by piece, when the socket has taken the piece before.
+//
 // Readiness is edge-triggered: may_read_ stays true until the socket has been read empty.
 //
 // Thread-safety: none; the event loop's thread owns it. ReplySender uses only the socket and
@@ -24,8 +27,10 @@
 #include "gateway/server/options.h"
 #include "gateway/server/reply_sender.h"
 #include "gateway/server/socket_calls.h"
+#include "gateway/server/tls/tls_filter.h"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -43,6 +48,20 @@ class Connection {
   Connection& operator=(const Connection&) = delete;
 
   command::Session& session() { return session_; }
+
+  // Call this first. `input` has come with the handshake.
+  void UseTls(std::unique_ptr<TlsFilter> tls, std::string_view input);
+
+  // The parts that another thread needs to go on with the output. Drop the connection afterwards.
+  struct Rest {
+    std::string unsent;
+    std::unique_ptr<TlsFilter> tls;  // Null for plain text. Its bytes come before `unsent`.
+  };
+
+  Rest TakeRest();
+
+  // Tells the client that no more output follows.
+  void EndOutput();
 
   // Note the events that epoll reported.
   void NoteReadable() { may_read_ = true; }
@@ -114,14 +133,17 @@ class Connection {
   // Why the connection ended, for the log. Empty if the client closed it.
   const std::string& reason() const { return reason_; }
 
-  size_t unsent_bytes() const { return session_.output.size() - sent_; }
+  size_t unsent_bytes() const {
+    return session_.output.size() - sent_ + (tls_ == nullptr ? 0 : tls_->unsent_bytes());
+  }
 
   // Bytes of commands that have not run, of replies in memory, of keys that the client watches or
-  // waits for, and of its subscriptions.
+  // waits for, of its subscriptions, and of the buffers of TLS.
   size_t held_bytes() const {
     const size_t queued = session_.block == nullptr ? 0 : session_.block->bytes;
     return buffer_.size() + session_.output.size() + queued + session_.watched_bytes +
-           session_.waiting_bytes + session_.subscription_bytes + session_.prefix_bytes;
+           session_.waiting_bytes + session_.subscription_bytes + session_.prefix_bytes +
+           (tls_ == nullptr ? 0 : tls_->held_bytes());
   }
 
   // Used only by the event loop.
@@ -142,9 +164,10 @@ class Connection {
   }
 
   // Input after a protocol error is not read. A client that has not authenticated is not read while
-  // it is paused, so that its commands don't take up memory.
+  // it is paused or asleep, so that its commands don't take up memory.
   bool may_receive() const {
-    return may_read_ && protocol_error_.empty() && (session_.is_authenticated || !is_paused());
+    return may_read_ && protocol_error_.empty() &&
+           (session_.is_authenticated || (!is_paused() && !session_.is_asleep));
   }
 
   bool is_paused() const { return unsent_bytes() > options_.output_pause_bytes; }
@@ -159,6 +182,11 @@ class Connection {
   void TakeInput(backend::Arena& arena);
   void ReadIntoArena(backend::Arena& arena);
   void ReadIntoOwnBuffer();
+  void ReadRecords();
+  // Appends the plain text to the own buffer.
+  void Decrypt(std::string_view received);
+  // Returns the next bytes for the socket, from the output up to `end`. May be empty.
+  std::span<char> NextToSend(size_t end);
   void LimitInput(size_t bytes);
   void KeepInput();
   void KeepInputBehind(const std::string& postponed);
@@ -169,6 +197,7 @@ class Connection {
   command::Statistics& statistics_;
   command::Session session_;
   resp::Parser parser_;
+  std::unique_ptr<TlsFilter> tls_;  // Null for plain text.
 
   // [begin_, end_) of buffer_ is the unparsed input. During a batch, input_ is a view of all input,
   // in buffer_ or in the arena.
@@ -180,7 +209,7 @@ class Connection {
   size_t parsed_ = 0;               // Bytes of input_ that are already parsed.
   size_t last_received_bytes_ = 0;  // The next input is probably as long.
 
-  size_t sent_ = 0;          // Bytes of session_.output that are sent.
+  size_t sent_ = 0;          // Bytes of session_.output that are sent, or encrypted.
   size_t counted_ = 0;       // Unsent bytes that the statistics already have.
   SentReply reply_;          // Earlier output, which the sender sends.
   bool has_sender_ = false;  // Since FlushWith(), until TakeUnsent().

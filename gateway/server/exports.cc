@@ -55,10 +55,11 @@ void Exports::BeginSave(uint64_t client) {
 }
 
 void Exports::BeginSync(const command::Session& session, const command::SyncRequest& request,
-                        int socket, std::string unsent) {
+                        int socket, std::string unsent, std::shared_ptr<TlsFilter> tls) {
   saves_.set_running_syncs(++running_syncs_);
   RdbStream stream{
       .socket = socket,
+      .tls = std::move(tls),
       .unsent = std::move(unsent),
       .content = {.has_keys = request.wants_keys, .has_functions = request.wants_functions},
       .stall_ms_max = kSyncStallMsMax};

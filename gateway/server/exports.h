@@ -20,6 +20,7 @@
 namespace nokv::server {
 
 class RdbFile;
+class TlsFilter;
 
 class Exports {
  public:
@@ -41,8 +42,9 @@ class Exports {
   void BeginSave(uint64_t client);
 
   // Sends a file to a client. Closes `socket` afterwards. `unsent` has its earlier replies.
+  // `tls` is null for plain text.
   void BeginSync(const command::Session& session, const command::SyncRequest& request, int socket,
-                 std::string unsent);
+                 std::string unsent, std::shared_ptr<TlsFilter> tls);
 
   // Ends the exports whose threads are done, and wakes the clients that wait for them.
   void Advance();

@@ -6,10 +6,28 @@
 #include <cstddef>
 #include <cstdint>
 
+namespace nokv::users {
+struct Guard;
+class UserStore;
+}  // namespace nokv::users
+
 namespace nokv::server {
 
 struct ServerOptions {
+  // The certificates and the users, and the place where ACL SETUSER stores users. Each may be null,
+  // and must outlive the server.
+  const users::Guard* guard = nullptr;
+  users::UserStore* user_store = nullptr;
+
+  // Refuses clients of other machines, except nodes, while anybody could use the default user.
+  bool needs_password_for_others = false;
+
   size_t clients_max = 10'000;
+
+  // A connection is closed if its TLS handshake takes longer. If more handshakes are unfinished,
+  // the oldest one of the host with the most is closed. They don't count as clients.
+  uint64_t handshake_ms_max = 10'000;
+  size_t handshakes_max = 1024;
 
   // Limits for one client in one batch of commands. The rest of its input waits for the next batch,
   // so that a busy client doesn't starve the others.

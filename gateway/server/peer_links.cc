@@ -19,6 +19,7 @@ namespace {
 
 constexpr uint64_t kRetryMs = 500;
 constexpr uint64_t kPatienceMs = 3000;
+constexpr uint64_t kLinkHandshakeMs = 10'000;
 // The record of a killed gateway stays for 15 s, and its successor at that address refuses the
 // link.
 constexpr uint64_t kRefusalPatienceMs = 20'000;
@@ -37,7 +38,9 @@ void AddCleared(command::Host& host) {
 }  // namespace
 
 // Until the first Set(), there may be gateways that this one doesn't know, so it may miss changes.
-PeerLinks::PeerLinks(command::Host& host, Log log) : host_(host), log_(std::move(log)) {
+PeerLinks::PeerLinks(command::Host& host, std::shared_ptr<const tls::Certificates> certificates,
+                     Log log)
+    : host_(host), certificates_(std::move(certificates)), log_(std::move(log)) {
   host_.peers.misses_changes = host_.backend.has_other_writers();
 }
 
@@ -109,6 +112,9 @@ void PeerLinks::TellRoster(const std::vector<PeerGateway>& peers, std::string ow
 void PeerLinks::Maintain() {
   TakePeers();
   for (auto& [id, link] : links_) {
+    if (link.tls != nullptr && !link.is_connected && host_.now_ms() >= link.handshake_end_ms) {
+      Close(link, "it doesn't answer the TLS handshake; start it with certificates");
+    }
     if (link.failed_ms != 0 && !link.is_told) TellFailure(link);
     if (link.socket < 0 && host_.now_ms() >= link.retry_ms) Connect(link);
   }
@@ -130,22 +136,54 @@ void PeerLinks::FinishConnect(Link& link) {
   socklen_t size = sizeof(error);
   getsockopt(link.socket, SOL_SOCKET, SO_ERROR, &error, &size);
   if (error != 0) return Close(link, std::strerror(error));
+  epoll_event event{};
+  event.events = EPOLLIN;
+  event.data.u64 = link.peer.id;
+  epoll_ctl(poller_, EPOLL_CTL_MOD, link.socket, &event);
+  if (certificates_ == nullptr || !certificates_->connects_with_tls()) return Follow(link);
+  auto stream = tls::Stream::OfClient(*certificates_->Current(), "");
+  if (!stream.ok()) return Close(link, StdView(stream.status().message()));
+  link.tls = std::make_unique<TlsFilter>(*std::move(stream));
+  link.handshake_end_ms = host_.now_ms() + kLinkHandshakeMs;
+  Decrypt(link, {});
+}
+
+// Appends the plain text to the link's input, and goes on with the handshake.
+void PeerLinks::Decrypt(Link& link, std::string_view received) {
+  const absl::StatusOr<std::string_view> plain = link.tls->Decrypt(received);
+  if (!plain.ok()) return Close(link, StdView(plain.status().message()));
+  link.input.resize(std::max(link.input.size(), link.received + plain->size()));
+  std::copy(plain->begin(), plain->end(),
+            link.input.begin() + static_cast<ptrdiff_t>(link.received));
+  link.received += plain->size();
+  // A link sends little, so the socket has room for all of it.
+  if (!link.tls->SendTo(link.socket) || link.tls->unsent_bytes() > 0) {
+    return Close(link, "it has closed the connection");
+  }
+  if (link.is_connected || !link.tls->stream().is_established()) return;
+  const std::optional<tls::Identity> identity = link.tls->stream().peer();
+  if (identity && certificates_->IsNode(*identity)) return Follow(link);
+  Close(link, "its certificate is not a node's; give it one of `nokv certs node`");
+}
+
+void PeerLinks::Follow(Link& link) {
   std::string request;
   resp::Writer writer(&request, resp::Protocol::kResp2);
   writer.Array(3);
   writer.Bulk("NOKV.FOLLOW");
   writer.Bulk(link.peer.token);
   writer.BulkInteger(static_cast<int64_t>(host_.peers.gateway_id));
+  if (link.tls != nullptr) {
+    const absl::Status status = link.tls->Encrypt(request);
+    if (!status.ok()) return Close(link, StdView(status.message()));
+    request = std::exchange(link.tls->unsent(), {});
+  }
   // The socket is new, so its buffer has room for these few bytes.
   if (send(link.socket, request.data(), request.size(), MSG_NOSIGNAL) !=
       static_cast<ssize_t>(request.size())) {
     return Close(link, std::strerror(errno));
   }
   link.is_connected = true;
-  epoll_event event{};
-  event.events = EPOLLIN;
-  event.data.u64 = link.peer.id;
-  epoll_ctl(poller_, EPOLL_CTL_MOD, link.socket, &event);
 }
 
 void PeerLinks::Handle() {
@@ -154,7 +192,8 @@ void PeerLinks::Handle() {
   for (int i = 0; i < count; ++i) {
     const auto found = links_.find(events[static_cast<size_t>(i)].data.u64);
     if (found == links_.end() || found->second.socket < 0) continue;
-    found->second.is_connected ? Read(found->second) : FinishConnect(found->second);
+    Link& link = found->second;
+    link.is_connected || link.tls != nullptr ? Read(link) : FinishConnect(link);
   }
 }
 
@@ -169,7 +208,12 @@ void PeerLinks::Read(Link& link) {
   if (count < 0 && (errno == EAGAIN || errno == EINTR)) return;
   if (count <= 0)
     return Close(link, count == 0 ? "it has closed the connection" : std::strerror(errno));
-  link.received += static_cast<size_t>(count);
+  if (link.tls == nullptr) {
+    link.received += static_cast<size_t>(count);
+  } else {
+    Decrypt(link, {link.input.data() + link.received, static_cast<size_t>(count)});
+    if (!link.is_connected) return;
+  }
   host_.roster.NoteBytes(link.peer.id);
   Parse(link);
 }
@@ -240,6 +284,8 @@ void PeerLinks::Apply(Link& link, std::span<const std::string_view> words) {
 }
 
 void PeerLinks::Close(Link& link, std::string_view reason) {
+  if (link.tls != nullptr) link.tls->End(link.socket);
+  link.tls.reset();
   if (link.socket >= 0) close(std::exchange(link.socket, -1));
   link.is_connected = false;
   link.parser = {};

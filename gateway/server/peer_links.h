@@ -11,6 +11,9 @@
 //   gateway ...                                          its card (announcer.h)
 // Other arrays are ignored, so that newer gateways can send more.
 //
+// If the process connects with TLS, both gateways show a node's certificate. Links go to IP
+// addresses, so the host names in the certificates don't count.
+//
 // A link that breaks is opened again a moment later. The messages of that time are lost, as for a
 // Redis client that reconnects.
 //
@@ -22,10 +25,12 @@
 #include "gateway/command/host.h"
 #include "gateway/resp/parser.h"
 #include "gateway/server/socket.h"
+#include "gateway/server/tls/tls_filter.h"
 
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -45,8 +50,8 @@ class PeerLinks {
  public:
   using Log = std::function<void(const std::string& line)>;
 
-  // `host` must outlive the links. Messages go to its outbox.
-  PeerLinks(command::Host& host, Log log);
+  // `host` must outlive the links. Messages go to its outbox. `certificates` may be null.
+  PeerLinks(command::Host& host, std::shared_ptr<const tls::Certificates> certificates, Log log);
   ~PeerLinks();
 
   PeerLinks(const PeerLinks&) = delete;
@@ -71,12 +76,14 @@ class PeerLinks {
   struct Link {
     PeerGateway peer;
     int socket = -1;
-    bool is_connected = false;
-    bool is_listed = true;    // Used by TakePeers().
-    uint64_t retry_ms = 0;    // Don't connect before this time (Host::now_ms()).
-    uint64_t failed_ms = 0;   // Since when it doesn't work; 0: it works, or is new.
-    std::string reason = {};  // Why it doesn't work.
-    bool is_told = false;     // The failure was logged.
+    std::unique_ptr<TlsFilter> tls = {};  // Null for plain text.
+    uint64_t handshake_end_ms = 0;        // When an unfinished handshake fails.
+    bool is_connected = false;            // NOKV.FOLLOW is sent.
+    bool is_listed = true;                // Used by TakePeers().
+    uint64_t retry_ms = 0;                // Don't connect before this time (Host::now_ms()).
+    uint64_t failed_ms = 0;               // Since when it doesn't work; 0: it works, or is new.
+    std::string reason = {};              // Why it doesn't work.
+    bool is_told = false;                 // The failure was logged.
     resp::Parser parser = {};
     std::vector<char> input = {};
     size_t received = 0;  // Bytes in `input`.
@@ -88,7 +95,9 @@ class PeerLinks {
   void TellRoster(const std::vector<PeerGateway>& peers, std::string own_host);
   void Connect(Link& link);
   void FinishConnect(Link& link);
+  void Follow(Link& link);
   void Read(Link& link);
+  void Decrypt(Link& link, std::string_view received);
   void Parse(Link& link);
   void Apply(Link& link, std::span<const std::string_view> words);
   void Close(Link& link, std::string_view reason);
@@ -98,6 +107,7 @@ class PeerLinks {
   void CheckNotes(bool has_changed = false);
 
   command::Host& host_;
+  const std::shared_ptr<const tls::Certificates> certificates_;
   const Log log_;
   int poller_ = -1;
   std::map<uint64_t, Link> links_;  // By the peer's ID.

@@ -2,6 +2,7 @@
 
 #include "engine/base/random.h"
 #include "gateway/resp/writer.h"
+#include "gateway/server/tls/tls_filter.h"
 
 #include <cerrno>
 #include <memory>
@@ -19,6 +20,7 @@ class RdbSocket {
 
   // Unread input would make close() reset the connection, and the end of the file could be lost.
   ~RdbSocket() {
+    if (stream_.tls != nullptr) stream_.tls->End(stream_.socket);
     char dropped[16 << 10];
     recv(stream_.socket, dropped, sizeof(dropped), MSG_DONTWAIT);
     close(stream_.socket);
@@ -28,6 +30,22 @@ class RdbSocket {
   RdbSocket& operator=(const RdbSocket&) = delete;
 
   absl::Status Send(std::string_view bytes) {
+    if (stream_.tls == nullptr) return SendAll(bytes);
+    while (!bytes.empty()) {
+      const std::string_view piece = bytes.substr(0, TlsFilter::kPieceBytes);
+      bytes.remove_prefix(piece.size());
+      RETURN_IF_ERROR(stream_.tls->Encrypt(piece));
+      const absl::Status status = SendAll(stream_.tls->unsent());
+      stream_.tls->unsent().clear();
+      RETURN_IF_ERROR(status);
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  static constexpr int kWaitMs = 50;
+
+  absl::Status SendAll(std::string_view bytes) {
     uint64_t sent_nanos = clock_.MonotonicNanos();
     while (!bytes.empty()) {
       if (is_cancelled_.load()) return absl::CancelledError("the server stops");
@@ -46,9 +64,6 @@ class RdbSocket {
     }
     return absl::OkStatus();
   }
-
- private:
-  static constexpr int kWaitMs = 50;
 
   const RdbStream& stream_;
   Clock& clock_;

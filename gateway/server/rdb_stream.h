@@ -15,13 +15,17 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 namespace nokv::server {
 
+class TlsFilter;
+
 struct RdbStream {
-  int socket = -1;          // Doesn't block.
-  std::string unsent = {};  // Earlier replies.
+  int socket = -1;                      // Doesn't block.
+  std::shared_ptr<TlsFilter> tls = {};  // Null for plain text.
+  std::string unsent = {};              // Earlier replies.
   command::RdbContent content = {};
   uint64_t stall_ms_max = 0;  // The stream fails if the reader takes nothing for this long.
 };

@@ -1,6 +1,9 @@
 #include "gateway/server/server.h"
 
+#include "gateway/command/access/sessions.h"
 #include "gateway/command/arguments.h"
+#include "gateway/server/tls/admission.h"
+#include "security/sign_in/guard.h"
 
 #include <algorithm>
 #include <array>
@@ -46,10 +49,14 @@ Server::Server(const ServerOptions& options, command::Host& host, backend::Backe
       backend_(backend),
       log_(std::move(log)),
       wakeups_(host, ready_, [this](uint64_t id) { QueueIfConnected(id); }),
-      peers_(host, log_),
+      peers_(host, options.guard == nullptr ? nullptr : options.guard->certificates, log_),
       announcer_(host.roster, host.messages.outbox),
       transfers_([this] { Wake(); }),
-      exports_(host, backend, log_, [this] { Wake(); }) {
+      exports_(host, backend, log_, [this] { Wake(); }),
+      user_work_(host, options,
+                 {.log = log_,
+                  .wake = [this] { Wake(); },
+                  .queue = [this](uint64_t id) { QueueIfConnected(id); }}) {
   host_.clients.start_transfer = [this](uint64_t client,
                                         std::shared_ptr<command::Transfer> transfer) {
     transfers_.Start(client, std::move(transfer));
@@ -58,7 +65,9 @@ Server::Server(const ServerOptions& options, command::Host& host, backend::Backe
 
 Server::~Server() {
   transfers_.Stop();  // Their threads use `waker_`.
+  user_work_.Stop();
   exports_.Stop();
+  handshakes_.reset();
   backend_.SetWaker({});
   host_.clients.start_transfer = {};
   host_.clients.sessions.clear();
@@ -82,6 +91,9 @@ absl::Status Server::Open(const HostAndPort& address) {
   waker_ = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
   if (waker_ < 0) return ErrnoStatus(errno, "cannot create", "an eventfd");
   backend_.SetWaker([this] { Wake(); });
+  if (options_.guard != nullptr && options_.guard->certificates != nullptr) {
+    ASSIGN_OR_RETURN(handshakes_, Handshakes::Start(options_, host_.clock, [this] { Wake(); }));
+  }
   RETURN_IF_ERROR(Register(listener_, kListenerId, EPOLLIN));
   RETURN_IF_ERROR(peers_.Open());
   RETURN_IF_ERROR(Register(peers_.poller(), kPeersId, EPOLLIN));
@@ -116,6 +128,7 @@ absl::Status Server::Run() {
   while (!is_stopping_.load()) RETURN_IF_ERROR(ServeOnce());
   RETURN_IF_ERROR(SendClientsAway());
   close(std::exchange(listener_, -1));
+  handshakes_.reset();
   exports_.Stop();
   // Nothing reads the links from now on, so they would end each poll at once.
   epoll_ctl(poller_, EPOLL_CTL_DEL, peers_.poller(), nullptr);
@@ -128,9 +141,7 @@ absl::Status Server::Run() {
     RETURN_IF_ERROR(Poll(static_cast<int>(kUpkeepPeriodMs)));
   }
   // The process may need seconds to end. Its clients must not wait for that.
-  for (const auto& [id, connection] : connections_) {
-    shutdown(connection->session().file_descriptor, SHUT_WR);
-  }
+  for (const auto& [id, connection] : connections_) connection->EndOutput();
   return absl::OkStatus();
 }
 
@@ -144,6 +155,8 @@ absl::Status Server::ServeOnce() {
   Announce();
   if (!transfers_.empty()) FinishTransfers();
   exports_.Advance();
+  user_work_.Advance();
+  if (!host_.clients.killed.empty()) DropKilledClients();
   wakeups_.WakeBetweenBatches();
   if (host_.clients.pause.held() > 0) ReleaseHeldClients();
   if (MayStartBatch() && (!ready_.empty() || IsUpkeepDue())) {
@@ -210,6 +223,7 @@ void Server::HandleEvent(uint64_t id, uint32_t events) {
   if (id == kWakerId) {
     uint64_t count = 0;
     [[maybe_unused]] const ssize_t size = read(waker_, &count, sizeof(count));
+    if (handshakes_ != nullptr) AdmitArrivals();
     return;
   }
   if (id == kPeersId) {  // Reported again until the messages are read.
@@ -223,7 +237,7 @@ void Server::HandleEvent(uint64_t id, uint32_t events) {
   if ((events & EPOLLIN) != 0) connection.NoteReadable();
   if ((events & (EPOLLRDHUP | EPOLLHUP)) != 0) connection.NotePeerClosed();
   if ((events & EPOLLOUT) != 0) connection.NoteWritable();
-  if (connection.session().is_asleep && connection.has_peer_closed()) connection.Break("");
+  if (connection.session().is_blocked() && connection.has_peer_closed()) connection.Break("");
   if (connection.is_in_batch) return;
   connection.Flush();
   if (connection.session().is_asleep) ReadWhileAsleep(id, connection);
@@ -260,9 +274,18 @@ void Server::QueueIfConnected(uint64_t id) {
 
 void Server::Accept() {
   for (int i = 0; i < kAcceptsPerPoll; ++i) {
+    if (handshakes_ != nullptr && handshakes_->is_full()) {
+      epoll_ctl(poller_, EPOLL_CTL_DEL, listener_, nullptr);
+      is_listener_polled_ = false;
+      return;
+    }
     const int descriptor = accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (descriptor >= 0 && handshakes_ != nullptr) {
+      handshakes_->Add(descriptor);
+      continue;
+    }
     if (descriptor >= 0) {
-      if (!Admit(descriptor)) close(descriptor);
+      if (Arrival arrival{.socket = descriptor}; !Admit(arrival)) close(descriptor);
       continue;
     }
     if (errno == EINTR || errno == ECONNABORTED) continue;
@@ -302,11 +325,24 @@ void Server::NoteRefusal(std::string_view why) {
   log_(fmt::format("new clients are refused: {}; {} are connected", why, connections_.size()));
 }
 
-bool Server::Admit(int descriptor) {
+void Server::AdmitArrivals() {
+  for (Arrival& arrival : handshakes_->TakeArrivals()) {
+    if (!Admit(arrival)) close(arrival.socket);
+  }
+  if (!is_listener_polled_ && !handshakes_->is_full()) PollListenerAgain();
+}
+
+bool Server::Admit(Arrival& arrival) {
+  const int descriptor = arrival.socket;
   if (connections_.size() >= options_.clients_max) {
-    constexpr std::string_view kRefusal = "-ERR max number of clients reached\r\n";
-    send(descriptor, kRefusal.data(), kRefusal.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+    SendRefusal(arrival, "-ERR max number of clients reached\r\n");
     NoteRefusal("the limit is reached (--maxclients, ulimit -n)");
+    return false;
+  }
+  std::string peer_address = AddressOf(descriptor, End::kPeer);
+  if (IsKeptOut(options_, peer_address, arrival)) {
+    SendRefusal(arrival, kUnprotectedRefusal);
+    NoteRefusal("other machines need a password (nokv auth enable, --requirepass-file)");
     return false;
   }
   const int one = 1;
@@ -321,13 +357,15 @@ bool Server::Admit(int descriptor) {
   auto connection = std::make_unique<Connection>(descriptor, options_, host_.statistics);
   command::Session& session = connection->session();
   session.id = id;
-  session.peer_address = AddressOf(descriptor, End::kPeer);
+  NoteCertificate(options_, arrival, session);
+  if (arrival.tls != nullptr) connection->UseTls(std::move(arrival.tls), arrival.input);
+  session.peer_address = std::move(peer_address);
   session.local_address = AddressOf(descriptor, End::kLocal);
   const absl::StatusOr<HostAndPort> peer = ParseAddress(session.peer_address);
   connection->shares_processor = processors_ == 2 && peer.ok() && IsLoopback(*peer);
   session.connected_ms = session.active_ms = host_.now_ms();
   session.roster_version = host_.roster.version();
-  session.is_authenticated = host_.config.password.empty();
+  command::SignInAtConnect(host_, session);
   host_.clients.sessions[id] = &session;
   connections_[id] = std::move(connection);
   host_.statistics.connections.Add();
@@ -353,12 +391,11 @@ void Server::BeginExports(const OpenBatch& batch) {
     if (!request) continue;
     Connection& connection = *connections_.at(id);
     const command::Session& session = connection.session();
-    connection.Flush();
     epoll_ctl(poller_, EPOLL_CTL_DEL, session.file_descriptor, nullptr);
     const int socket = fcntl(session.file_descriptor, F_DUPFD_CLOEXEC, 0);
     if (socket >= 0) {
-      exports_.BeginSync(session, *request, socket,
-                         session.output.substr(session.output.size() - connection.unsent_bytes()));
+      Connection::Rest rest = connection.TakeRest();
+      exports_.BeginSync(session, *request, socket, std::move(rest.unsent), std::move(rest.tls));
     } else {
       connection.Break("no file descriptor is free for its SYNC (ulimit -n)");
     }

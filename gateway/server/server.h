@@ -32,7 +32,9 @@
 #include "gateway/server/recent_changes.h"
 #include "gateway/server/shared_calls.h"
 #include "gateway/server/socket.h"
+#include "gateway/server/tls/handshakes.h"
 #include "gateway/server/transfers.h"
+#include "gateway/server/users/user_work.h"
 #include "gateway/server/wakeups.h"
 
 #include <atomic>
@@ -98,7 +100,8 @@ class Server {
   void Accept();
   void RefuseWithSpareDescriptor();
   void PollListenerAgain();
-  bool Admit(int descriptor);
+  void AdmitArrivals();
+  bool Admit(Arrival& arrival);
   void NoteRefusal(std::string_view why);
   bool MayStartBatch() const;
   std::unique_ptr<OpenBatch> NewBatch(uint64_t now_nanos);
@@ -214,8 +217,10 @@ class Server {
   std::vector<OpenBatch*> done_ ABSL_GUARDED_BY(mutex_);  // For FinishBatch().
   std::atomic<bool> is_stopping_{false};
   // The last members, because their threads wake the loop.
+  std::unique_ptr<Handshakes> handshakes_;  // Null without TLS.
   Transfers transfers_;
   Exports exports_;
+  UserWork user_work_;
 };
 
 }  // namespace nokv::server

@@ -128,12 +128,12 @@ class Topologies(Case):
                 self.refused([*command, "--config", path], path, codes=(FAILURE, USAGE))
         self.assertFalse(os.path.exists(self.directory(1)))
 
-    def test_tls_is_refused_and_not_left_out(self):
+    def test_tls_without_its_files_is_refused_and_not_left_out(self):
         self.cluster.topology["tls"] = {"ca_file": "a", "cert_file": "b", "key_file": "c"}
         self.cluster.write_config()
         for command in (self.pd(self.pd_directory()), self.cluster.serve(1),
                         ["nokv-redis", "--config", self.cluster.config]):
-            self.refused(command, '"tls" is not supported', codes=(FAILURE, USAGE))
+            self.refused(command, "does not exist", codes=(FAILURE, USAGE))
 
 
 class Keys(Case):

@@ -1,0 +1,63 @@
+#include "cmd/nokv-redis/user_poll.h"
+
+#include "engine/base/clock.h"
+#include "pd/client/pd_user_store.h"
+
+#include <spdlog/spdlog.h>
+
+#include <utility>
+
+namespace nokv::redis {
+namespace {
+
+constexpr absl::Duration kUserPollPeriod = absl::Seconds(1);
+constexpr absl::Duration kFirstUsersPause = absl::Milliseconds(5);
+constexpr absl::Duration kFirstUsersWaitMax = absl::Milliseconds(500);
+constexpr uint64_t kPollFailuresIgnored = 2;  // An election in PD causes some.
+
+}  // namespace
+
+UserPoll::UserPoll(pd::PdClient& pd, users::Directory& directory)
+    : directory_(directory),
+      store_(pd::NewPdUserStore(pd, directory)),
+      watch_(
+          [this](const auto& is_stopping) {
+            Poll(is_stopping);
+            return std::vector<daemon::Problem>();
+          },
+          kUserPollPeriod) {}
+
+void UserPoll::AwaitFirstUsers() const {
+  for (absl::Duration slept; !has_tried_ && slept < kFirstUsersWaitMax; slept += kFirstUsersPause) {
+    SystemClock().SleepFor(kFirstUsersPause);
+  }
+}
+
+// Clients can't sign in before the first users. So the poll doesn't wait a whole period for those.
+void UserPoll::Poll(const std::function<bool()>& is_stopping) {
+  NoteOutcome(store_->Read().status());
+  while (directory_.Current() == nullptr) {
+    SystemClock().SleepFor(10 * kFirstUsersPause);
+    if (is_stopping()) return;
+    NoteOutcome(store_->Read().status());
+  }
+}
+
+void UserPoll::NoteOutcome(const absl::Status& status) {
+  failures_ = status.ok() ? 0 : failures_ + 1;
+  has_tried_ = true;
+  if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) return;
+  is_refused_ = absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status);
+  if (std::exchange(logged_code_, status.code()) == status.code() || status.ok()) return;
+  spdlog::warn("cannot read the users from PD: {}", StdView(status.message()));
+}
+
+std::string_view UserPoll::problem(bool has_pd) const {
+  if (is_refused_) return "PD refuses to tell this gateway the users, so nobody can sign in";
+  if (!has_pd) return {};
+  if (directory_.Current() == nullptr) return "the users have not been read from PD yet";
+  if (failures_ <= kPollFailuresIgnored) return {};
+  return "the users can't be read from PD, so their changes don't take effect here";
+}
+
+}  // namespace nokv::redis

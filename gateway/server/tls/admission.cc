@@ -1,0 +1,60 @@
+#include "gateway/server/tls/admission.h"
+
+#include "gateway/server/socket.h"
+#include "security/sign_in/guard.h"
+
+#include <memory>
+#include <optional>
+#include <sys/socket.h>
+
+namespace nokv::server {
+namespace {
+
+std::optional<tls::Identity> CertificateOf(const Arrival& arrival) {
+  if (arrival.tls == nullptr) return std::nullopt;
+  return arrival.tls->stream().peer();
+}
+
+bool IsOfNode(const users::Guard& guard, const Arrival& arrival) {
+  const std::optional<tls::Identity> identity = CertificateOf(arrival);
+  return identity && guard.certificates->IsNode(*identity);
+}
+
+}  // namespace
+
+bool IsKeptOut(const ServerOptions& options, std::string_view address, const Arrival& arrival) {
+  if (!options.needs_password_for_others) return false;
+  const absl::StatusOr<HostAndPort> peer = ParseAddress(address);
+  if (peer.ok() && IsLoopback(*peer)) return false;
+  if (options.guard == nullptr) return true;
+  if (IsOfNode(*options.guard, arrival)) return false;
+  const std::shared_ptr<const users::UserSet> known = options.guard->directory.Current();
+  if (known == nullptr) return true;
+  if (known->is_checking()) return false;
+  const std::shared_ptr<const users::Account> account = known->Find("default");
+  return account == nullptr || (account->user.is_enabled && account->user.needs_no_password);
+}
+
+void SendRefusal(Arrival& arrival, std::string_view reply) {
+  if (arrival.tls == nullptr) {
+    send(arrival.socket, reply.data(), reply.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+  } else if (arrival.tls->Encrypt(reply).ok()) {
+    arrival.tls->End(arrival.socket);
+  }
+  // Unread input would make close() reset the connection, and the reply could be lost.
+  char dropped[4 << 10];
+  recv(arrival.socket, dropped, sizeof(dropped), MSG_DONTWAIT);
+}
+
+void NoteCertificate(const ServerOptions& options, const Arrival& arrival,
+                     command::Session& session) {
+  if (options.guard == nullptr || options.guard->certificates == nullptr) return;
+  if (const std::optional<tls::Identity> identity = CertificateOf(arrival)) {
+    // A node is no user, even if a user has its name.
+    if (!IsOfNode(*options.guard, arrival)) session.certificate_name = identity->common_name;
+  }
+  session.may_follow =
+      options.guard->certificates->accepts_plain_text() || IsOfNode(*options.guard, arrival);
+}
+
+}  // namespace nokv::server
