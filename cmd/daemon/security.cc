@@ -221,8 +221,10 @@ absl::StatusOr<std::unique_ptr<Security>> Security::Start(
         "--tls-ca is missing\nthe processes of a cluster need the authority to check each other; "
         "`nokv certs ca` calls its file ca.pem");
   }
+  tls::Settings of_server = *settings;
+  of_server.is_server = !is_node;  // CheckIsNode() has the better message for nodes.
   ASSIGN_OR_RETURN(std::shared_ptr<tls::Certificates> certificates,
-                   tls::Certificates::Load(*settings, vfs::PosixFileSystem(), SystemClock()));
+                   tls::Certificates::Load(of_server, vfs::PosixFileSystem(), SystemClock()));
   if (is_node) RETURN_IF_ERROR(CheckIsNode(*certificates));
   return std::make_unique<DaemonSecurity>(std::move(certificates));
 }
