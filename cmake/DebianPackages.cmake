@@ -36,7 +36,7 @@ set(of_cluster "--config /etc/nokv/topology.json --workdir /var/lib/nokv")
 add_service(nokv-pd "Placement driver of a NoKV cluster" "/usr/bin/nokv pd ${of_cluster}/pd" nokv-pd "")
 add_service(nokv-serve@ "Store %i of a NoKV cluster"
   "/usr/bin/nokv serve ${of_cluster}/store-%i --store-id %i" nokv-serve "nokv-pd.service")
-foreach(options IN ITEMS nokv-redis nokv-pd nokv-serve nokv-serve-2 nokv-serve-3)
+foreach(options IN ITEMS nokv-redis nokv-pd nokv-serve nokv-serve-2 nokv-serve-3 tls)
   install_config(${debian}/${options}.env)
 endforeach()
 
@@ -88,5 +88,6 @@ cluster, as static libraries with headers and CMake's package.")
 # What nokvConfig.cmake looks for. The client also needs gRPC.
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS
   "libabsl-dev, libfmt-dev, liblz4-dev, libxxhash-dev, pkg-config")
-set(CPACK_DEBIAN_DEV_PACKAGE_RECOMMENDS "libgrpc++-dev, libprotobuf-dev, protobuf-compiler")
+set(CPACK_DEBIAN_DEV_PACKAGE_RECOMMENDS
+  "libgrpc++-dev, libprotobuf-dev, libssl-dev, protobuf-compiler")
 include(CPack)

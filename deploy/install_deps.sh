@@ -63,6 +63,7 @@ test_packages=(
   librocksdb-dev
   mypy
   nftables
+  openssl
   procps
   prometheus
   python3

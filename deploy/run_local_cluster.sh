@@ -19,6 +19,8 @@ Redis gateway of a topology file. Ctrl-C or TERM stops the cluster. The next sta
 If a process is killed, the script starts it again, so you can try `kill -9`. If a process ends by
 itself, the script prints the end of its log and does not start it again.
 
+If the topology has a `tls` block, all processes use its certificates.
+
   --config FILE         topology file (default: deploy/raft_config.example.json)
   --pds N               run 1, 3 or 5 PDs for a topology that names one. The others join it. They use
                         the next ports, and its directory with -2, -3, ... (default: 3 for the default
@@ -154,7 +156,7 @@ start() {
       ;;
     gateway)
       offset=0
-      command=("$bin/nokv-redis" --pd-addr "$pd_list" --addr "$redis_addr")
+      command=("$bin/nokv-redis" --config "$config" --pd-addr "$pd_list" --addr "$redis_addr")
       ;;
   esac
   if [[ -n $dir ]]; then
@@ -265,13 +267,13 @@ check_addresses() {
 # at first.
 pds_vote() {
   local members
-  members=$("$bin/nokv" pd-member list --pd-addr "$pd_list" 2>/dev/null) || return
+  members=$("$bin/nokv" pd-member list --config "$config" --pd-addr "$pd_list" 2>/dev/null) || return
   (($(grep -cE ' (leader|follower) +up' <<<"$members") >= pd_count))
 }
 
 # Succeeds if the cluster is ready: each process has written this to its log, the PDs are a group,
-# and the gateway returns a reply from a store or asks for a password. The reply alone is not enough,
-# because it may come from another cluster.
+# and the gateway returns a reply from a store, or asks for a password or for TLS. The reply alone is
+# not enough, because it may come from another cluster.
 serves() {
   local name reply
   for name in "${names[@]}"; do
@@ -280,7 +282,7 @@ serves() {
   ((pd_count < 3)) || pds_vote || return
   [[ -n $redis_addr ]] || return 0
   reply=$(ask "$redis_addr" GET ready) || return
-  [[ $reply == [$]* || $reply == -NOAUTH* ]]
+  [[ $reply == [$]* || $reply == -NOAUTH* || $reply == -*TLS* ]]
 }
 
 # If a process has ended while the cluster starts, stops all others. Starting the process again

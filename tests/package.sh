@@ -3,9 +3,10 @@
 #
 # 1. Installing nokv starts no service. The service nokv-redis keeps its data through kill -9.
 # 2. PD, three stores and the gateway run as services.
-# 3. Removing nokv stops its services and keeps the data.
-# 4. libnokv-dev is enough to build the C++ example of docs/embedded.md.
-# 5. The README's commands build and install the library from the sources, with only the packages that it
+# 3. The commands of README.Debian turn on TLS and users, and renew the certificate.
+# 4. Removing nokv stops its services and keeps the data.
+# 5. libnokv-dev is enough to build the C++ example of docs/embedded.md.
+# 6. The README's commands build and install the library from the sources, with only the packages that it
 #    needs.
 set -euo pipefail
 
@@ -63,7 +64,8 @@ expect() {
   [[ $answer == "$expected" ]] || fail "$* answered '$answer' and not '$expected'"
 }
 
-redis() { redis-cli -p 6380 "$@"; }
+credentials=()
+redis() { redis-cli -p 6380 "${credentials[@]}" "$@"; }
 serves() { [[ $(redis PING) == PONG ]]; }
 is_ready() { [[ $(redis SET ready yes) == OK ]]; }
 
@@ -110,6 +112,33 @@ expect "hello, all" redis GET greeting
 for port in 9109 9101 9102 9103 9110; do
   wait_for "port $port is ready" curl --fail --silent "http://127.0.0.1:$port/readyz"
 done
+
+say "TLS and users"
+# as_told START: runs the line of README.Debian that begins with START, with the variables of tls.env.
+as_told() {
+  local command
+  command=$(grep --max-count 1 "^    $1" "$source/deploy/debian/README.md") || return
+  on env NOKV_NEW_PASSWORD=secret bash -c "set -a; . /etc/nokv/tls.env; $command"
+}
+# Succeeds if the gateway shows the certificate that is in the file.
+shows_certificate() {
+  [[ $(openssl s_client -connect 127.0.0.1:6380 </dev/null | openssl x509) == "$(<"$tls/node.pem")" ]]
+}
+asks_for_user() { [[ $(redis GET greeting) == NOAUTH* ]]; }
+tls=$machine/etc/nokv/tls
+[[ $(on dpkg-query --show --showformat "\${Depends}" nokv) == *libssl3* ]] || fail "nokv lacks libssl3"
+for start in "nokv certs ca" "nokv certs node" install; do quietly as_told "$start"; done
+sed -i 's/^#\(NOKV_TLS_\(CA\|CERT\|KEY\)=\)/\1/' "$machine/etc/nokv/tls.env"
+quietly on systemctl restart nokv-pd nokv-serve@1 nokv-serve@2 nokv-serve@3 nokv-redis
+credentials=(--tls --cacert "$tls/ca.pem")
+wait_for "the cluster serves with TLS" is_ready
+quietly as_told "nokv user add"
+wait_for "checking is on" as_told "nokv auth enable"
+wait_for "the gateway asks for a user" asks_for_user
+credentials+=(--user admin --pass secret --no-auth-warning)
+expect "hello, all" redis GET greeting
+for start in "nokv certs node" install; do quietly as_told "$start"; done
+wait_for "the gateway shows the renewed certificate" shows_certificate
 
 say "apt-get remove nokv"
 quietly on apt-get -q -y remove nokv

@@ -18,6 +18,7 @@ import unittest
 
 import cluster_processes as processes
 import redis_server
+import secured_cluster
 
 PROGRAMS = None  # Both set below from the command line.
 SCRIPTS = None
@@ -268,6 +269,27 @@ class Scripts(Case):
         self.assertEqual(refused.returncode, FAILURE)
         self.assertIn("names 3 PDs", refused.stderr)
         self.check_that_it_works_without_the_first_pd(LocalCluster(self))
+
+    def test_a_topology_with_tls_starts_also_while_checking_is_on(self):
+        node = secured_cluster.Authority(PROGRAMS, self.data("tls")).node()
+        self.write_topology({**processes.topology(self.data("topology"), pds=3),
+                             "tls": {"ca_file": node.ca, "cert_file": node.cert, "key_file": node.key}})
+
+        def manage(*words, variables=None):
+            return secured_cluster.run_nokv(PROGRAMS, *words, "--config", self.config,
+                                            "--timeout", "30s", variables=variables)
+
+        cluster = LocalCluster(self)
+        self.assertIn(b"TLS", cluster.ask("GET", "k"))
+        admin = secured_cluster.add_user(manage, node.ca, "admin", ["admin"])
+        self.wait_until(lambda: manage("auth", "enable").returncode == OK, "checking stays off")
+        self.assertEqual(cluster.stop(), OK, cluster.text())
+
+        cluster = LocalCluster(self)
+        client = admin.redis(cluster.port)
+        self.addCleanup(client.close)
+        self.wait_until(lambda: client.ask("SET", "k", "v") == b"+OK\r\n", "no write succeeds")
+        self.assertEqual(cluster.stop(), OK, cluster.text())
 
     def test_nothing_is_left_when_the_script_itself_is_killed(self):
         cluster = LocalCluster(self)
