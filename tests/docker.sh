@@ -10,6 +10,8 @@
 #    CLUSTER NODES must name the published ports.
 # 7. Checks that Prometheus reaches every daemon and has the alerts.
 # 8. Stops everything. All exit codes must be 0, and only named volumes may remain.
+# 9. Adds docker-compose.secure.yml, first to this cluster and then to a new one. Only users with TLS get
+#    data, also after a renewal of the certificates and after all containers were killed.
 #
 # usage: tests/docker.sh [COMMIT]
 #
@@ -44,10 +46,19 @@ pds=127.0.0.1:2379,127.0.0.1:2380,127.0.0.1:2381
 port=6380  # Of the gateway that `expect` calls.
 healthy_seconds=180
 name=nokv-test-$$
+credentials=()  # For redis-cli in `expect`.
+secrets=$(mktemp --directory)
+export NOKV_ADMIN_PASSWORD_FILE=$secrets/password
+(umask 077 && echo "first secret" >"$NOKV_ADMIN_PASSWORD_FILE")
 
 # use_files_in FOLDER: sets `project` to the command for the compose file in that folder.
 use_files_in() { project=("${compose[@]}" --file "$1/docker-compose.yml" --project-name "$name"); }
 use_files_in deploy
+
+use_secure_files() {
+  use_files_in deploy
+  project+=(--file deploy/docker-compose.secure.yml)
+}
 
 say() { echo "==> $(date +%T) $*"; }
 
@@ -83,7 +94,7 @@ wait_for() {
 }
 
 up() {
-  services=$("${project[@]}" config --services | wc -l)
+  services=$("${project[@]}" config --services | grep -cvxE 'nokv-(certs|users)')  # These two end.
   timeout "$healthy_seconds" "${project[@]}" up --detach --no-build || fail "up ends with $?"
   wait_for "all containers are healthy" is_healthy
 }
@@ -98,7 +109,8 @@ prometheus_has() {
 expect() {
   local expected=$1 answer
   shift
-  answer=$(timeout 30 redis-cli -p "$port" "$@") || fail "redis-cli -p $port $* ends with $?"
+  answer=$(timeout 30 redis-cli -p "$port" "${credentials[@]}" "$@") ||
+    fail "redis-cli -p $port $* ends with $?"
   [[ $answer == "$expected" ]] || fail "$* answered '$answer' and not '$expected'"
 }
 
@@ -158,9 +170,26 @@ write_first_keys() {
   expect 1 INCR counter
 }
 
+# says TEXT COMMAND...: succeeds if the output of the command, or its error, contains the text.
+says() { [[ $(timeout 30 "${@:2}" 2>&1) == *"$1"* ]]; }
+
+# Prints the certificate that the server on this port shows.
+certificate_of() { openssl s_client -connect "127.0.0.1:$1" </dev/null 2>/dev/null | openssl x509; }
+
+has_other_certificate() { [[ $(certificate_of "$1") == -----* && $(certificate_of "$1") != "$2" ]]; }
+
+# Starts the secured variant, and lets redis-cli and nokv sign in as admin.
+up_secured() {
+  up
+  "${project[@]}" exec -T nokv-pd cat /etc/nokv/tls/ca.pem >"$secrets/ca.pem"
+  credentials=(--tls --cacert "$secrets/ca.pem" --user admin --pass "$1" --no-auth-warning)
+  as_admin=(env NOKV_TLS_CA="$secrets/ca.pem" NOKV_USER=admin NOKV_PASSWORD="$1")
+}
+
 clean_up() {
-  use_files_in deploy
+  use_secure_files
   "${project[@]}" down --volumes --timeout 5 >/dev/null 2>&1
+  rm -r "$secrets"
   [[ -z $old_files ]] || rm -r "$old_files"
 }
 
@@ -253,4 +282,47 @@ for container in $(containers); do
     [[ $volume == "$name"_* ]] || fail "container $container has an unnamed volume: $volume"
   done
 done
+
+say "TLS and users for this cluster"
+unset NOKV_GATEWAY_OPTIONS
+use_secure_files
+"${project[@]}" build nokv-certs
+up_secured "first secret"
+expect "hello, all" GET greeting
+
+say "a new cluster with TLS and users"
+"${project[@]}" down --volumes --timeout 5
+up_secured "first secret"
+write_first_keys
+printf 'put alice 70\nput zoe 130\n' | "${as_admin[@]}" "$nokv" txn || fail "$nokv txn ends with $?"
+for port in 6380 6381; do
+  says TLS redis-cli -p "$port" GET greeting || fail "port $port takes plain text"
+  says NOAUTH redis-cli -p "$port" --tls --cacert "$secrets/ca.pem" GET greeting ||
+    fail "port $port needs no user"
+done
+says TLS "$nokv" kv get zoe || fail "PD takes plain text"
+says "sign in" "$nokv" kv get --tls-ca "$secrets/ca.pem" zoe || fail "PD needs no user"
+says 401 curl --silent --include --cacert "$secrets/ca.pem" https://127.0.0.1:9101/metrics ||
+  fail "metrics need no user"
+wait_for "Prometheus signs in to eight daemons" prometheus_has 'query?query=sum(nokv_checks_users)' '"8"'
+for container in $(containers); do
+  [[ $(docker inspect --format '{{range .Mounts}}{{.Name}} {{end}}' "$container") != *_authority* ||
+    $(container_of nokv-certs) == "$container" ]] || fail "$container has the authority's key"
+done
+
+say "the certificates are renewed, and a lost password is replaced"
+old_certificate=$(certificate_of 6380)
+"${project[@]}" run -T --rm nokv-certs
+for published in 2379 20170 6380 9101; do
+  wait_for "port $published has a new certificate" has_other_certificate "$published" "$old_certificate"
+done
+expect 2 INCR counter
+"${project[@]}" exec -T -e NOKV_NEW_PASSWORD="second secret" nokv-pd \
+  nokv user passwd admin --pd-addr nokv-pd:2379
+
+say "all secured containers are killed"
+"${project[@]}" kill
+up_secured "second secret"
+expect 3 INCR counter
+[[ $("${as_admin[@]}" "$nokv" kv get zoe) == 130 ]] || fail "zoe is lost"
 say "done"
