@@ -1,17 +1,24 @@
 # The program `nokv`: tools for database directories and clusters, and the servers of a cluster.
 # Each command has its own file.
 find_package(PkgConfig REQUIRED)
-pkg_check_modules(CPP_HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
 
 # Code that needs no database, and has its own tests.
 nokv_library(cli_text
-  SOURCES expvar.cc layout.cc transfer/progress_meter.cc text.cc
+  SOURCES layout.cc transfer/progress_meter.cc text.cc
+  DEPS nokv::base nlohmann_json::nlohmann_json)
+nokv_library(cli_access
+  SOURCES credential_flags.cc expvar.cc
   DEPS nokv::base nlohmann_json::nlohmann_json
-  PRIVATE_DEPS PkgConfig::CPP_HTTPLIB)
+  PRIVATE_DEPS nokv::cli_text nokv::config nokv::daemon nokv::sign_in nokv::tls nokv::users
+    nokv::vfs CLI11::CLI11)
 
 nokv_test(nokv_cli_test
   SOURCES expvar_test.cc layout_test.cc transfer/progress_meter_test.cc text_test.cc
-  DEPS nokv::cli_text)
+  DEPS nokv::cli_access nokv::cli_text)
+
+nokv_test(nokv_user_edits_test
+  SOURCES users/user_edits.cc users/user_edits_test.cc
+  DEPS nokv::cli_text nokv::users)
 
 if(NOT TARGET nokv::engine)
   return()
@@ -20,27 +27,31 @@ endif()
 nokv_binary(nokv
   SOURCES command.cc compact.cc del.cc get.cc hot.cc hot_text.cc main.cc manifest.cc redis_keys.cc
     scan.cc set.cc stats.cc verify.cc vlog.cc
+    certs/certs.cc certs/pem_files.cc
     transfer/backup.cc transfer/backup_counted_files.cc transfer/backup_create.cc
     transfer/backup_directory.cc transfer/backup_restore.cc transfer/checkpoint.cc
     transfer/copy_source.cc transfer/import.cc transfer/import_file.cc transfer/import_input.cc
     transfer/import_server.cc transfer/progress_line.cc
+    users/auth.cc users/user.cc users/user_command.cc users/user_edits.cc
   DEPS nokv::backup_archive nokv::backup_embedded nokv::backup_follow nokv::backup_import
-    nokv::cli_text nokv::config nokv::daemon nokv::directory_owner nokv::engine
-    nokv::gateway_backend nokv::online_copy nokv::vfs
+    nokv::cli_access nokv::cli_text nokv::config nokv::daemon nokv::directory_owner nokv::engine
+    nokv::gateway_backend nokv::online_copy nokv::sign_in nokv::tls nokv::vfs
     CLI11::CLI11 PkgConfig::XXHASH absl::strings absl::synchronization)
 if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   target_sources(nokv PRIVATE balance_text.cc cluster.cc cluster_flags.cc hot_cluster.cc kv.cc
     mvcc.cc pd.cc pd_call.cc pd_member.cc pd_member_text.cc region.cc region_balance.cc region_borders.cc
     region_compare.cc region_recover.cc region_routes.cc region_text.cc regions.cc serve.cc
-    status.cc status_text.cc store.cc store_text.cc txn.cc
-    transfer/backup_cluster.cc transfer/cluster_target.cc)
+    status/security_text.cc status/status.cc status/status_text.cc store.cc store_text.cc txn.cc
+    transfer/backup_cluster.cc transfer/cluster_target.cc users/users_cluster.cc)
   target_link_libraries(nokv PRIVATE
     nokv::backup_cluster nokv::client_grpc nokv::placement nokv::serve nokv::store
     nokv::store_rpc spdlog::spdlog)
   nokv_test(nokv_status_test
     SOURCES balance_text.cc balance_text_test.cc hot_text.cc hot_text_test.cc region_text.cc
-            region_text_test.cc status_text.cc status_text_test.cc store_text.cc store_text_test.cc
+            region_text_test.cc store_text.cc store_text_test.cc
             pd_member_text.cc pd_member_text_test.cc ../pd/member_health.cc
+            status/security_text.cc status/security_text_test.cc status/status_text.cc
+            status/status_text_test.cc
     DEPS nokv::cli_text nokv::config nokv::gateway_backend nokv::proto)
   nokv_test(nokv_pd_test
     SOURCES pd_test.cc ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
@@ -53,7 +64,8 @@ if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   endif()
 else()
   target_sources(nokv PRIVATE
-    no_cluster.cc transfer/backup_no_cluster.cc transfer/no_cluster_target.cc)
+    no_cluster.cc transfer/backup_no_cluster.cc transfer/no_cluster_target.cc
+    users/users_no_cluster.cc)
 endif()
 target_compile_definitions(nokv PRIVATE NOKV_VERSION="${PROJECT_VERSION}")
 if(NOT NOKV_SANITIZE)  # Sanitizers have their own allocator.

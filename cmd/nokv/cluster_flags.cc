@@ -17,6 +17,7 @@ void AddClusterFlags(CLI::App& command, ClusterFlags& flags) {
       ->capture_default_str()
       ->type_name("TIME");
   command.add_flag("--hex", flags.hex, "Read and print keys and values as hex digits");
+  AddCredentialFlags(command, flags.credentials);
 }
 
 absl::StatusOr<absl::Duration> TimeOf(std::string_view flag, const std::string& text) {
@@ -34,14 +35,24 @@ absl::Status CheckPdAddresses(std::string_view list) {
   return is_grpc_target ? absl::OkStatus() : config::CheckAddressList("--pd-addr", list);
 }
 
+client::ConnectionOptions ConnectionOptionsOf(const std::string& pd_address,
+                                              const net::Credentials& credentials) {
+  return {.pd_address = pd_address,
+          .certificates = credentials.certificates,
+          .user = credentials.user,
+          .password = credentials.password};
+}
+
 absl::Status WithCluster(const ClusterFlags& flags,
                          const std::function<absl::Status(client::Connection& connection,
                                                           absl::Duration timeout)>& act) {
   ASSIGN_OR_RETURN(const absl::Duration timeout, TimeOf("--timeout", flags.timeout));
   RETURN_IF_ERROR(CheckPdAddresses(flags.pd_address));
-  ASSIGN_OR_RETURN(
-      const std::unique_ptr<client::Connection> connection,
-      client::Connection::Open({.pd_address = flags.pd_address, .key_owner = flags.key_owner}));
+  ASSIGN_OR_RETURN(const net::Credentials credentials, CredentialsOf(flags.credentials, ""));
+  client::ConnectionOptions options = ConnectionOptionsOf(flags.pd_address, credentials);
+  options.key_owner = flags.key_owner;
+  ASSIGN_OR_RETURN(const std::unique_ptr<client::Connection> connection,
+                   client::Connection::Open(options));
   const absl::Status status = act(*connection, timeout);
   if (absl::IsUnknown(status)) {
     return WithHint(status, "read the keys to find out");

@@ -20,7 +20,7 @@ struct ClusterFlags : CommonFlags {
   mvcc::KeyOwner key_owner = mvcc::KeyOwner::kClient;  // Decides which keys the command may use.
 };
 
-// Adds --pd-addr, --timeout and --hex.
+// Adds --pd-addr, --timeout, --hex and the flags for credentials.
 void AddClusterFlags(CLI::App& command, ClusterFlags& flags);
 
 // Parses a duration. If `text` is invalid, returns InvalidArgument with the name of the flag.
@@ -28,6 +28,10 @@ absl::StatusOr<absl::Duration> TimeOf(std::string_view flag, const std::string& 
 
 // Checks the value of --pd-addr: a list of addresses, or one target in gRPC's own syntax.
 absl::Status CheckPdAddresses(std::string_view list);
+
+// Returns the options with which the client library reaches `pd_address`.
+client::ConnectionOptions ConnectionOptionsOf(const std::string& pd_address,
+                                              const net::Credentials& credentials);
 
 // Connects to the cluster and calls `act` with the connection and the timeout.
 absl::Status WithCluster(

@@ -8,6 +8,7 @@
 // Thread-safety: none. Only the program's main thread uses this.
 #pragma once
 
+#include "cmd/nokv/credential_flags.h"
 #include "engine/base/status.h"
 #include "engine/db.h"
 
@@ -41,6 +42,7 @@ void AddDel(CLI::App& app, Action& chosen);
 void AddCheckpoint(CLI::App& app, Action& chosen);
 void AddBackup(CLI::App& app, Action& chosen);
 void AddCompact(CLI::App& app, Action& chosen);
+void AddCerts(CLI::App& app, Action& chosen);
 
 // Adds all commands for clusters. A build without cluster support gets only `hot`, for one process.
 void AddClusterCommands(CLI::App& app, Action& chosen);
@@ -71,6 +73,7 @@ struct CommonFlags {
   bool system = false;
   bool redis = false;      // See redis_keys.h.
   int redis_database = 0;  // Used only with `redis`.
+  CredentialFlags credentials = {};
 };
 
 struct CommandText {

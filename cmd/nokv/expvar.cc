@@ -1,70 +1,106 @@
 #include "cmd/nokv/expvar.h"
 
-#include <httplib.h>
+#include "cmd/daemon/http_client.h"
+#include "cmd/nokv/text.h"
+#include "engine/base/clock.h"
+#include "engine/vfs/file_system.h"
+#include "security/sign_in/passwords.h"
+#include "security/tls/certificates.h"
+
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <string_view>
+#include <utility>
 
 namespace nokv::cli {
 namespace {
 
-constexpr std::string_view kScheme = "http://";
-constexpr int kTimeoutSeconds = 5;
-constexpr size_t kBodyBytesMax = 16 << 20;
+constexpr size_t kReasonBytesMax = 300;
 
-absl::StatusOr<std::string> Fetch(const HttpAddress& address) {
-  httplib::Client client(address.origin);
-  client.set_connection_timeout(kTimeoutSeconds);
-  client.set_read_timeout(kTimeoutSeconds);
-  std::string body;
-  const httplib::Result result =
-      client.Get(address.path.c_str(), [&](const char* data, size_t size) {
-        body.append(data, size);
-        return body.size() <= kBodyBytesMax;
-      });
-  if (body.size() > kBodyBytesMax) {
-    return InvalidArgumentError("{}{} answers with more than {} bytes", address.origin,
-                                address.path, kBodyBytesMax);
+absl::StatusOr<daemon::PageRequest> PageRequestOf(const HttpAddress& address,
+                                                  const CredentialFlags& flags) {
+  net::Credentials credentials;
+  if (address.scheme != "http") {
+    ASSIGN_OR_RETURN(credentials, CredentialsOf(flags, ""));
   }
-  if (!result) {
-    const bool is_mute = result.error() == httplib::Error::Connection;
-    return UnavailableError(
-        "{}{}: {}\ncheck that the process is running, and that this is its --metrics-addr",
-        address.origin, address.path, is_mute ? "cannot connect" : "the answer is not HTTP");
+  if (address.scheme == "https" && credentials.certificates == nullptr) {
+    ASSIGN_OR_RETURN(credentials.certificates,
+                     tls::Certificates::Load({}, vfs::PosixFileSystem(), SystemClock()));
   }
-  if (result->status != 200) {
-    return UnavailableError("{}{} answers with HTTP status {}", address.origin, address.path,
-                            result->status);
+  daemon::PageRequest request{.host = address.host, .port = address.port, .path = address.path};
+  if (credentials.certificates != nullptr) request.tls = credentials.certificates->Current();
+  if (request.port.empty()) request.port = request.tls == nullptr ? "80" : "443";
+  if (!credentials.user.empty()) {
+    request.authorization = users::ToAuthorization({credentials.user, credentials.password});
   }
-  return body;
+  return request;
+}
+
+std::string UrlOf(const daemon::PageRequest& request) {
+  const bool is_ipv6 = request.host.find(':') != std::string::npos;
+  return fmt::format("{}://{}:{}{}", request.tls == nullptr ? "http" : "https",
+                     is_ipv6 ? "[" + request.host + "]" : request.host, request.port, request.path);
+}
+
+absl::StatusOr<std::string> FetchBody(const daemon::PageRequest& request) {
+  absl::StatusOr<daemon::HttpResponse> page = daemon::FetchPage(request);
+  if (!page.ok()) {
+    const std::string_view hint =
+        absl::IsUnavailable(page.status())
+            ? "\ncheck that the process is running, and that this is its --metrics-addr"
+            : "";
+    return absl::Status(page.status().code(), fmt::format("{}: {}{}", UrlOf(request),
+                                                          StdView(page.status().message()), hint));
+  }
+  if (page->status == 200) return std::move(page->body);
+  std::string text = fmt::format("{} answers with HTTP status {}", UrlOf(request), page->status);
+  const std::string reason = page->body.substr(0, std::min(page->body.find('\n'), kReasonBytesMax));
+  if (!reason.empty()) text += ": " + Escape(reason);
+  const bool is_refused = page->status == 401 || page->status == 403;
+  return is_refused ? absl::UnauthenticatedError(text) : absl::UnavailableError(text);
 }
 
 }  // namespace
 
 absl::StatusOr<HttpAddress> ParseExpvarUrl(const std::string& url) {
-  std::string_view rest = url;
-  if (rest.starts_with(kScheme)) rest.remove_prefix(kScheme.size());
-  const size_t slash = rest.find('/');
-  const std::string_view host = rest.substr(0, slash);
-  if (host.empty() || rest.find("://") != std::string_view::npos) {
-    return InvalidArgumentError("--expvar {} is not an address such as http://127.0.0.1:9100", url);
-  }
   HttpAddress address;
-  address.origin = std::string(kScheme) + std::string(host);
-  const std::string_view path =
-      slash == std::string_view::npos ? std::string_view() : rest.substr(slash);
-  address.path = path.size() <= 1 ? "/debug/vars" : std::string(path);
+  std::string_view rest = url;
+  for (const std::string_view scheme : {"http://", "https://"}) {
+    if (!url.starts_with(scheme)) continue;
+    address.scheme = scheme.substr(0, scheme.find(':'));
+    rest.remove_prefix(scheme.size());
+  }
+  const size_t slash = std::min(rest.find('/'), rest.size());
+  std::string_view host = rest.substr(0, slash);
+  if (rest.find('@') != std::string_view::npos) {  // The error must not repeat the password.
+    return InvalidArgumentError("--expvar takes no user or password\nadd --user NAME instead");
+  }
+  if (const size_t colon = host.rfind(':'); colon != std::string_view::npos && host.back() != ']') {
+    address.port = host.substr(colon + 1);
+    host = host.substr(0, colon);
+  }
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  if (host.empty() || rest.find("://") != std::string_view::npos ||
+      rest.find_first_of(" \r\n") != std::string_view::npos) {
+    return InvalidArgumentError("--expvar {} is not an address such as http://127.0.0.1:9100",
+                                Escape(url));
+  }
+  address.host = host;
+  address.path = rest.size() - slash <= 1 ? "/debug/vars" : rest.substr(slash);
   return address;
 }
 
-absl::StatusOr<nlohmann::ordered_json> FetchVariables(const std::string& url) {
+absl::StatusOr<nlohmann::ordered_json> FetchVariables(const std::string& url,
+                                                      const CredentialFlags& flags) {
   ASSIGN_OR_RETURN(const HttpAddress address, ParseExpvarUrl(url));
-  ASSIGN_OR_RETURN(const std::string body, Fetch(address));
+  ASSIGN_OR_RETURN(const daemon::PageRequest request, PageRequestOf(address, flags));
+  ASSIGN_OR_RETURN(const std::string body, FetchBody(request));
   auto vars = nlohmann::ordered_json::parse(body, nullptr, /*allow_exceptions=*/false);
   if (!vars.is_object() || !vars.contains(kStatsVariable) || !vars[kStatsVariable].is_object()) {
     return UnavailableError(
-        "{}{}: there is no \"{}\" in the answer, so this is probably not a NoKV process",
-        address.origin, address.path, kStatsVariable);
+        "{}: there is no \"{}\" in the answer, so this is probably not a NoKV process",
+        UrlOf(request), kStatsVariable);
   }
   return vars;
 }

@@ -19,7 +19,7 @@ struct ProcessHotFlags : CommonFlags {
 };
 
 absl::Status ShowHotOfProcess(const ProcessHotFlags& flags) {
-  ASSIGN_OR_RETURN(const nlohmann::ordered_json lists, HotOfProcess(flags.hot));
+  ASSIGN_OR_RETURN(const nlohmann::ordered_json lists, HotOfProcess(flags.hot, flags.credentials));
   PrintHot(flags, lists);
   return absl::OkStatus();
 }
@@ -35,12 +35,16 @@ void AddHotFlags(CLI::App& command, HotFlags& flags) {
       ->type_name("N");
 }
 
-absl::StatusOr<nlohmann::ordered_json> HotOfProcess(const HotFlags& flags) {
-  ASSIGN_OR_RETURN(const nlohmann::ordered_json variables, FetchVariables(flags.expvar));
+absl::StatusOr<nlohmann::ordered_json> HotOfProcess(const HotFlags& flags,
+                                                    const CredentialFlags& credentials) {
+  ASSIGN_OR_RETURN(const nlohmann::ordered_json variables,
+                   FetchVariables(flags.expvar, credentials));
   const auto lists = variables.find(kHotKeysVariable);
   if (lists == variables.end()) {
-    return WithHint(NotFoundError("the process at {} counts no hot keys", flags.expvar),
-                    "for a cluster use --pd-addr; an embedded nokv-redis may need an upgrade");
+    return WithHint(
+        NotFoundError("the process at {} counts no hot keys, or hides them", flags.expvar),
+        "for a cluster use --pd-addr; while users are checked, only administrators see keys; an "
+        "embedded nokv-redis may need an upgrade");
   }
   return FirstHotRows(*lists, flags.limit);
 }
@@ -59,6 +63,7 @@ void AddHotWithoutCluster(CLI::App& app, Action& chosen) {
       [flags, &chosen] { chosen = [flags] { return ShowHotOfProcess(*flags); }; });
   AddHotFlags(command, flags->hot);
   AddJsonFlag(command, *flags);
+  AddCredentialFlags(command, flags->credentials);
   command.get_option("--expvar")->required();
 }
 

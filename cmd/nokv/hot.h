@@ -22,7 +22,8 @@ struct HotFlags {
 void AddHotFlags(CLI::App& command, HotFlags& flags);
 
 // Returns the lists of the process at `flags.expvar`, in the form of hot_text.h.
-absl::StatusOr<nlohmann::ordered_json> HotOfProcess(const HotFlags& flags);
+absl::StatusOr<nlohmann::ordered_json> HotOfProcess(const HotFlags& flags,
+                                                    const CredentialFlags& credentials);
 
 void PrintHot(const CommonFlags& flags, const nlohmann::ordered_json& lists);
 

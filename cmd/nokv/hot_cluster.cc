@@ -58,8 +58,9 @@ absl::StatusOr<Json> HotOfCluster(const ClusterHotFlags& flags) {
 }
 
 absl::Status ShowHot(const ClusterHotFlags& flags) {
-  ASSIGN_OR_RETURN(const Json lists,
-                   flags.hot.expvar.empty() ? HotOfCluster(flags) : HotOfProcess(flags.hot));
+  ASSIGN_OR_RETURN(const Json lists, flags.hot.expvar.empty()
+                                         ? HotOfCluster(flags)
+                                         : HotOfProcess(flags.hot, flags.credentials));
   PrintHot(flags, lists);
   return absl::OkStatus();
 }

@@ -73,10 +73,10 @@ absl::StatusOr<std::optional<std::string>> GetRedis(BlockingClient& client, int 
 absl::Status Get(const KvFlags& flags) {
   ASSIGN_OR_RETURN(const std::string key, KeyFromText(flags, flags.key));
   if (!flags.redis) RETURN_IF_ERROR(mvcc::CheckKey(key, mvcc::KeyOwner::kClient));
-  // Redis keys are system keys, so the command must be allowed to use those.
-  KvFlags as_system = flags;
-  as_system.key_owner = mvcc::KeyOwner::kSystem;
-  return WithClient(as_system, [&](BlockingClient& client, absl::Duration timeout) -> absl::Status {
+  // Redis keys are system keys, which stores refuse to ordinary users.
+  KvFlags as_owner = flags;
+  if (flags.redis) as_owner.key_owner = mvcc::KeyOwner::kSystem;
+  return WithClient(as_owner, [&](BlockingClient& client, absl::Duration timeout) -> absl::Status {
     std::optional<std::string> bytes;
     if (flags.redis) {
       ASSIGN_OR_RETURN(bytes, GetRedis(client, flags.redis_database, key, timeout));

@@ -4,6 +4,7 @@
 #include "cmd/daemon/process_setup.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/transfer/import.h"
+#include "cmd/nokv/users/user_command.h"
 
 #include <CLI/CLI.hpp>
 #include <absl/synchronization/mutex.h>
@@ -61,11 +62,14 @@ int Main(int argc, char** argv) {
   AddBackup(app, chosen);
   AddImport(app, chosen);
   AddCompact(app, chosen);
+  AddUser(app, chosen);
+  AddAuth(app, chosen);
+  AddCerts(app, chosen);
   AddClusterCommands(app, chosen);
 
   if (const std::optional<int> code = daemon::Parse(app, argc, argv)) return *code;
 
-  const absl::Status status = chosen();
+  const absl::Status status = WithCredentialHint(chosen());
   if (!status.ok()) PrintError(status);
   // Report a failure if the output could not be written, for example to a file on a full disk.
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {

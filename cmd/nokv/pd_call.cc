@@ -33,6 +33,7 @@ void AddPdFlags(CLI::App& command, PdFlags& flags) {
       ->capture_default_str()
       ->type_name("TIME");
   AddJsonFlag(command, flags);
+  AddCredentialFlags(command, flags.credentials);
 }
 
 absl::StatusOr<std::string> PdAddressOf(const PdFlags& flags) {
@@ -47,15 +48,21 @@ absl::StatusOr<std::string> PdAddressOf(const PdFlags& flags) {
                                                       : config::Scope::kHost);
 }
 
-PdCaller::PdCaller(const std::string& address, absl::Duration timeout)
-    : executor_(NewThreadPool(1)),
-      client_({.address = address, .timeout = timeout}, *executor_, SystemClock(),
-              net::Poller::OfCalls()) {}
+PdCaller::PdCaller(const std::string& address, absl::Duration timeout, net::Credentials credentials)
+    : credentials_(std::move(credentials)),
+      executor_(NewThreadPool(1)),
+      client_({.address = address, .timeout = timeout, .credentials = credentials_}, *executor_,
+              SystemClock(), net::Poller::OfCalls()) {}
 
 absl::StatusOr<std::unique_ptr<PdCaller>> ConnectToPd(const PdFlags& flags) {
   ASSIGN_OR_RETURN(const absl::Duration timeout, TimeOf("--timeout", flags.timeout));
   ASSIGN_OR_RETURN(const std::string address, PdAddressOf(flags));
-  return std::make_unique<PdCaller>(address, timeout);
+  ASSIGN_OR_RETURN(net::Credentials credentials, CredentialsOf(flags.credentials, flags.config));
+  return std::make_unique<PdCaller>(address, timeout, std::move(credentials));
+}
+
+bool IsRefusalOfCaller(const absl::Status& status) {
+  return absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status);
 }
 
 absl::Status WithPdHint(const absl::Status& status) {

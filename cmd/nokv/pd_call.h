@@ -21,7 +21,7 @@ struct PdFlags : CommonFlags {
   std::string timeout = "2s";
 };
 
-// Adds --pd-addr, --config, --scope, --timeout and --json.
+// Adds --pd-addr, --config, --scope, --timeout, --json and the flags for credentials.
 void AddPdFlags(CLI::App& command, PdFlags& flags);
 
 // Adds a subcommand that calls `run` and has the flags of AddPdFlags(). Several commands may share
@@ -41,7 +41,12 @@ absl::StatusOr<std::string> PdAddressOf(const PdFlags& flags);
 // A connection to PD. Each call blocks until PD has answered.
 class PdCaller {
  public:
-  PdCaller(const std::string& address, absl::Duration timeout);
+  PdCaller(const std::string& address, absl::Duration timeout, net::Credentials credentials);
+
+  pd::PdClient& client() { return client_; }
+
+  // For calls to stores.
+  const net::Credentials& credentials() const { return credentials_; }
 
   template <typename Request, typename Response>
   absl::StatusOr<Response> Call(void (pd::PdClient::*call)(Request, pd::Done<Response>),
@@ -54,11 +59,16 @@ class PdCaller {
   }
 
  private:
+  const net::Credentials credentials_;
   const std::unique_ptr<Executor> executor_;
   pd::GrpcPdClient client_;
 };
 
 absl::StatusOr<std::unique_ptr<PdCaller>> ConnectToPd(const PdFlags& flags);
+
+// True if a server has refused the credentials, or the caller lacks a permission. Waiting won't
+// help.
+bool IsRefusalOfCaller(const absl::Status& status);
 
 // If PD doesn't answer, or is too old for the command, adds a hint to the error.
 absl::Status WithPdHint(const absl::Status& status);

@@ -1,6 +1,6 @@
 #include "cmd/nokv/pd_member_text.h"
 
-#include "cmd/nokv/status_text.h"
+#include "cmd/nokv/status/status_text.h"
 
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>

@@ -48,8 +48,8 @@ class Comparer {
  public:
   Comparer(PdCaller& pd, uint64_t cluster_id) : pd_(pd), cluster_id_(cluster_id) {}
 
-  // Returns an error only if PD doesn't answer or doesn't know the region. `start_key` is
-  // as in FindRoute().
+  // Returns an error only if PD doesn't answer or doesn't know the region, or if the caller is
+  // refused. `start_key` is as in FindRoute().
   absl::StatusOr<raft::v1::ComparisonResult> Compare(uint64_t region, std::string start_key);
 
  private:
@@ -69,7 +69,7 @@ absl::StatusOr<raft::v1::Comparison> Comparer::Ask(const Route& route, uint64_t 
   }
   if (leader == 0 || address.empty()) return UnavailableError("it has no leader");
   std::shared_ptr<grpc::Channel>& channel = channels_[address];
-  if (channel == nullptr) channel = net::NewChannel(address, {});
+  if (channel == nullptr) channel = net::NewChannel(address, {.credentials = pd_.credentials()});
   raft::v1::CopyRequest request;
   request.set_cluster_id(cluster_id_);
   request.set_region_id(route.region().id());
@@ -85,6 +85,7 @@ absl::StatusOr<raft::v1::Comparison> Comparer::Ask(const Route& route, uint64_t 
   absl::Status status =
       net::FromGrpc(raft::v1::RegionCopies::NewStub(channel)->Copy(&context, sent, &received));
   if (status.ok()) status = rpc::DecodeCopy(received, sent.checksum(), &response);
+  if (IsRefusalOfCaller(status)) return status;
   if (!status.ok()) {
     return UnavailableError("store {} at {}: {}", leader, address, StdView(status.message()));
   }
@@ -105,6 +106,7 @@ absl::StatusOr<raft::v1::ComparisonResult> Comparer::Compare(uint64_t region,
       ASSIGN_OR_RETURN(route, FindRoute(pd_, region, start_key));
     }
     const absl::StatusOr<raft::v1::Comparison> answer = Ask(*route, index_min);
+    if (IsRefusalOfCaller(answer.status())) return answer.status();
     // The store that has begun the comparison returns the result, even if it is no longer the
     // leader. So look for the leader again only after an error.
     if (!answer.ok()) route.reset();

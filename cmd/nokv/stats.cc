@@ -60,7 +60,7 @@ absl::StatusOr<Json> Collect(const StatsFlags& flags) {
     return InvalidArgumentError("add a directory with --workdir, or an address with --expvar");
   }
   if (!flags.expvar.empty()) {
-    ASSIGN_OR_RETURN(const Json variables, FetchVariables(flags.expvar));
+    ASSIGN_OR_RETURN(const Json variables, FetchVariables(flags.expvar, flags.credentials));
     Json stats = variables[kStatsVariable];
     if (variables.contains(kHotKeysVariable)) {
       stats["hot_keys"] = FirstHotRows(variables[kHotKeysVariable], kHotRowsInStats);
@@ -103,6 +103,7 @@ void AddStats(CLI::App& app, Action& chosen) {
   AddJsonFlag(command, *flags);
   command.add_flag("--no-region-metrics", flags->no_region_metrics,
                    "Leave out the metrics of regions and Raft, which stores have");
+  AddCredentialFlags(command, flags->credentials);
 }
 
 }  // namespace nokv::cli

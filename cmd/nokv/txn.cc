@@ -165,6 +165,8 @@ void PrintOutcome(const TxnFlags& flags, mvcc::Timestamp start,
 }
 
 absl::Status Txn(const TxnFlags& flags) {
+  // A password on standard input comes before the transaction.
+  RETURN_IF_ERROR(CredentialsOf(flags.credentials, "").status());
   const absl::StatusOr<std::vector<NumberedLine>> lines = ReadLines(flags);
   if (!lines.ok()) {
     PrintOutcome(flags, {}, lines.status(), {});

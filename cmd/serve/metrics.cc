@@ -238,8 +238,7 @@ Families Metrics::Collect() const {
 }
 
 std::string Metrics::MakeJson(bool has_keys) const {
-  Overview overview = sources_.overview();
-  if (!has_keys) overview.hot_keys = {};
+  const Overview overview = sources_.overview();
   Json store = Json::object();
   for (const Figure& figure : StoreCounters(overview.statistics)) store[figure.name] = figure.value;
   for (const Figure& figure : StoreGauges(overview)) store[figure.name] = figure.value;
@@ -269,12 +268,13 @@ std::string Metrics::MakeJson(bool has_keys) const {
   Json hot_keys = Json::object();
   hot_keys["most_read"] = HotKeyRows(overview.hot_keys.most_read);
   hot_keys["most_written"] = HotKeyRows(overview.hot_keys.most_written);
-  return Json{{"NoKV.Store", store},
+  Json all = {{"NoKV.Store", store},
               {"NoKV.Stats", engine},
               {"NoKV.HotKeys", hot_keys},
               {"NoKV.Regions", regions},
-              {"NoKV.Lanes", lanes}}
-      .dump(-1, ' ', false, Json::error_handler_t::replace);
+              {"NoKV.Lanes", lanes}};
+  if (!has_keys) all.erase("NoKV.HotKeys");  // Empty lists would say that no key is hot.
+  return all.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
 }  // namespace nokv::serve

@@ -521,7 +521,7 @@ class Expvar(unittest.TestCase):
             result = run("stats", "--expvar", self.address)
             self.assertEqual(result.returncode, FAILURE, body)
             self.assertIn(self.address.encode(), result.stderr)
-        self.assertEqual(run("stats", "--expvar", "https://x").returncode, USAGE)
+        self.assertEqual(run("stats", "--expvar", "ftp://x").returncode, USAGE)
         self.assertEqual(run("stats", "--expvar", "x", "--workdir", "y").returncode, USAGE)
         result = run("stats", "--expvar", "127.0.0.1:1")
         self.assertEqual(result.returncode, FAILURE)

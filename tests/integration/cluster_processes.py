@@ -56,31 +56,34 @@ def pd_places(topology_of_cluster):
     return topology_of_cluster["pd"].get("members", [topology_of_cluster["pd"]])
 
 
-def pd_view(programs, addresses):
+def pd_view(programs, addresses, flags=()):
     """The answer of `nokv pd-member list`. Empty if no PD of the list gives one."""
     shown = subprocess.run([os.path.join(programs, "nokv"), "pd-member", "list", "--json",
-                            "--pd-addr", addresses], stdin=subprocess.DEVNULL, capture_output=True,
-                           text=True, timeout=PATIENCE_SECONDS, check=False)
+                            "--pd-addr", addresses, *flags], stdin=subprocess.DEVNULL,
+                           capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False)
     return json.loads(shown.stdout) if shown.returncode == 0 else {}
 
 
-def pd_members(programs, addresses):
-    return pd_view(programs, addresses).get("members")
+def pd_members(programs, addresses, flags=()):
+    return pd_view(programs, addresses, flags).get("members")
 
 
 class PdGroup:
     """Questions about the members of PD, for a cluster with `programs`, `pds`, `pd_addresses` and
     ends_of_logs()."""
 
+    client_flags = ()  # The TLS flags of a node.
+
     def cluster_id(self):
-        return int(pd_view(self.programs, ",".join(self.pd_addresses.values()))["cluster_id"], 16)
+        view = pd_view(self.programs, ",".join(self.pd_addresses.values()), self.client_flags)
+        return int(view["cluster_id"], 16)
 
     def wait_for_pd_members(self, what, holds):
         """Waits until the list of members satisfies `holds`, and returns it."""
         deadline = time.monotonic() + PATIENCE_SECONDS
         while True:
             running = [self.pd_addresses[number] for number, pd in self.pds.items() if pd.runs()]
-            members = pd_members(self.programs, ",".join(running))
+            members = pd_members(self.programs, ",".join(running), self.client_flags)
             if members and holds(members):
                 return members
             if time.monotonic() > deadline:
@@ -229,12 +232,15 @@ class Cluster(PdGroup):
         # One key for each region of slots.
         self.keys = [self.key_in(region) for region in self.topology["regions"][1 + len(borders):]]
 
+    # A cluster with TLS replaces these.
+    page, metric, variables = staticmethod(page), staticmethod(metric), staticmethod(variables)
+
     def define_pd(self, address, *flags):
         """Adds a PD to `pds` without starting it. Returns its number."""
         number = len(self.pds) + 1
         self.pd_addresses[number], self.metrics_of_pds[number] = address, redis_server.free_port()
         self.pds[number] = self.daemon(pd_name(number), [
-            "nokv", "pd", *flags, "--addr", address,
+            "nokv", "pd", *flags, *self.client_flags, "--addr", address,
             "--workdir", os.path.join(self.folder, pd_name(number)),
             "--metrics-addr", f"127.0.0.1:{self.metrics_of_pds[number]}"])
         return number
@@ -277,7 +283,7 @@ class Cluster(PdGroup):
         self.metrics_of_store[store] = metrics
         self.stores[store] = self.daemon(f"store-{store}", [
             "nokv", "serve", "--store-id", str(store), "--pd-addr", self.pd_address,
-            "--workdir", os.path.join(self.folder, f"store-{store}"),
+            "--workdir", os.path.join(self.folder, f"store-{store}"), *self.client_flags,
             "--addr", address or f"127.0.0.1:{port}", "--metrics-addr", f"127.0.0.1:{metrics}"])
         self.stores[store].start()
 
@@ -332,7 +338,7 @@ class Cluster(PdGroup):
         cluster version, which comes after the last store has reported to PD."""
         deadline = time.monotonic() + PATIENCE_SECONDS
         for store in self.stores:
-            while metric(self.metrics_of_store[store], "nokv_store_cluster_version") < version:
+            while self.metric(self.metrics_of_store[store], "nokv_store_cluster_version") < version:
                 if time.monotonic() > deadline:
                     raise RuntimeError(f"store {store} lacks version {version}\n{self.ends_of_logs()}")
                 time.sleep(0.05)
@@ -341,7 +347,7 @@ class Cluster(PdGroup):
         """Then any one of them may be killed."""
         deadline = time.monotonic() + PATIENCE_SECONDS
         for store, port in self.metrics_of_store.items():
-            while page(port, "/readyz")[0] != 200:
+            while self.page(port, "/readyz")[0] != 200:
                 if time.monotonic() > deadline:
                     raise RuntimeError(f"store {store} does not become ready\n{self.ends_of_logs()}")
                 time.sleep(0.05)
@@ -355,7 +361,7 @@ class Cluster(PdGroup):
         deadline = time.monotonic() + PATIENCE_SECONDS
         while True:
             claims = [(claim["term"], store) for store, port in self.metrics_of_store.items()
-                      for claim in variables(port).get("NoKV.Regions", [])
+                      for claim in self.variables(port).get("NoKV.Regions", [])
                       if claim["id"] == region and claim["leader"] == claim["peer"]]
             if claims:
                 return max(claims)[1]

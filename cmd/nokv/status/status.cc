@@ -4,7 +4,7 @@
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/pd_member_text.h"
-#include "cmd/nokv/status_text.h"
+#include "cmd/nokv/status/status_text.h"
 #include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
 #include "proto/net/channel.h"
@@ -28,11 +28,13 @@ constexpr absl::Duration kConnectTimeMax = absl::Seconds(1);  // Timeout for con
 struct Places {
   std::string pd_address;
   std::vector<std::pair<uint64_t, std::string>> stores = {};
+  net::Credentials credentials = {};
 };
 
 absl::StatusOr<Places> PlacesOf(const PdFlags& flags) {
   Places places;
   ASSIGN_OR_RETURN(places.pd_address, PdAddressOf(flags));
+  ASSIGN_OR_RETURN(places.credentials, CredentialsOf(flags.credentials, flags.config));
   if (flags.config.empty()) return places;
   ASSIGN_OR_RETURN(const config::Topology topology,
                    config::LoadFile(vfs::PosixFileSystem(), flags.config));
@@ -48,7 +50,7 @@ absl::StatusOr<Places> PlacesOf(const PdFlags& flags) {
 std::vector<bool> Connect(const Places& places, absl::Duration timeout) {
   std::vector<std::shared_ptr<grpc::Channel>> channels;
   for (const auto& [id, address] : places.stores) {
-    channels.push_back(net::NewChannel(address, {}));
+    channels.push_back(net::NewChannel(address, {.credentials = places.credentials}));
     channels.back()->GetState(/*try_to_connect=*/true);
   }
   const gpr_timespec deadline =
@@ -96,8 +98,8 @@ struct PdAnswers {
   bool is_reached = false;               // A member has answered, perhaps without a leader.
 };
 
-PdAnswers AskPd(const std::string& address, absl::Duration timeout) {
-  PdCaller caller(address, timeout);
+PdAnswers AskPd(const Places& places, absl::Duration timeout) {
+  PdCaller caller(places.pd_address, timeout, places.credentials);
   const auto first = caller.Call(&pd::PdClient::GetMembers, pd::v1::MembersRequest());
   if (!first.ok() && !absl::IsUnimplemented(first.status())) return {.status = first.status()};
   PdAnswers answers{.status = caller.Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest())};
@@ -114,7 +116,8 @@ PdAnswers AskPd(const std::string& address, absl::Duration timeout) {
 absl::Status ShowStatus(const PdFlags& flags) {
   ASSIGN_OR_RETURN(const absl::Duration timeout, TimeOf("--timeout", flags.timeout));
   ASSIGN_OR_RETURN(const Places places, PlacesOf(flags));
-  const auto [status, members, is_reached] = AskPd(places.pd_address, timeout);
+  const auto [status, members, is_reached] = AskPd(places, timeout);
+  if (IsRefusalOfCaller(status.status())) return status.status();
   if (absl::IsUnimplemented(status.status())) {
     return UnimplementedError(
         "the program at {} does not support `nokv status`\nif it is a store, correct --pd-addr; if "

@@ -1,4 +1,4 @@
-#include "cmd/nokv/status_text.h"
+#include "cmd/nokv/status/status_text.h"
 
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>

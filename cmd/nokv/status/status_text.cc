@@ -1,8 +1,9 @@
-#include "cmd/nokv/status_text.h"
+#include "cmd/nokv/status/status_text.h"
 
 #include "cmd/nokv/balance_text.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_member_text.h"
+#include "cmd/nokv/status/security_text.h"
 #include "cmd/nokv/text.h"
 #include "pd/timestamp.h"
 
@@ -258,6 +259,10 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
   const std::vector<std::string> problems = StatusProblems(status, members, now_ms);
   if (problems.empty()) text += "all is well\n";
   for (const std::string& problem : problems) text += "PROBLEM: " + problem + "\n";
+  for (const std::string& warning : SecurityWarnings(status, members, now_ms)) {
+    text += "WARNING: " + warning + "\n";
+  }
+  text += SecurityText(status, members);
   text += SingleReplicasText(status);
   if (status.regions_in_repair() > 0) {
     text += fmt::format("PD repairs {}; `nokv region list` shows their replicas\n",
@@ -282,6 +287,8 @@ Json StatusJson(const StatusResponse& status, const std::string& pd_address,
   const std::vector<std::string> problems = StatusProblems(status, members, now_ms);
   Json out = {{"is_well", problems.empty()},
               {"problems", problems},
+              {"warnings", SecurityWarnings(status, members, now_ms)},
+              {"security", SecurityJson(status, members)},
               {"cluster_id", fmt::format("{:016x}", status.cluster_id())},
               {"cluster_version", status.cluster_version()},
               {"pd",

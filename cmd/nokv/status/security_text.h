@@ -1,0 +1,28 @@
+// Formats the state of TLS and of the users for `nokv status`.
+//
+// Thread-safety: pure functions.
+#pragma once
+
+#include "proto/pd.pb.h"
+#include "proto/pd_group.pb.h"
+
+#include <nlohmann/json_fwd.hpp>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace nokv::cli {
+
+// A warning is no problem: the cluster works, and the exit code stays 0.
+std::vector<std::string> SecurityWarnings(const pd::v1::StatusResponse& status,
+                                          const pd::v1::MembersResponse& members, uint64_t now_ms);
+
+// Returns one line with the TLS mode, and whether checking is on.
+std::string SecurityText(const pd::v1::StatusResponse& status,
+                         const pd::v1::MembersResponse& members);
+
+nlohmann::ordered_json SecurityJson(const pd::v1::StatusResponse& status,
+                                    const pd::v1::MembersResponse& members);
+
+}  // namespace nokv::cli
