@@ -29,7 +29,6 @@ absl::Status Serve(const serve::Words& words) {
   RETURN_IF_ERROR(daemon::SetUpLogging(words.log_level));
   net::SendLogTo([](std::string_view line) { spdlog::debug("grpc: {}", line); });
   net::SendWarningsTo([](std::string_view line) { spdlog::warn("{}", line); });
-  net::SendWarningsTo([](std::string_view line) { spdlog::warn("{}", line); });
   std::optional<config::Topology> topology;
   if (!words.config.empty()) {
     ASSIGN_OR_RETURN(topology, config::LoadFile(vfs::PosixFileSystem(), words.config));
