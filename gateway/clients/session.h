@@ -17,10 +17,15 @@
 #include <utility>
 #include <vector>
 
+namespace nokv::acl {
+class Permissions;
+}
+
 namespace nokv::command {
 
 struct Command;
 struct Transfer;
+struct UserJob;
 
 // A command that waits for EXEC. It must not move, because `words` points into `bytes`.
 struct QueuedCommand {
@@ -56,7 +61,13 @@ struct Referral {
   uint64_t moved_ms = 0;
 };
 
+// How a client has shown that it is its user.
+enum class Proof : uint8_t { kNone, kPassword, kGatewayPassword, kCertificate };
+
 struct Session {
+  // True if the client sleeps for as long as others decide. It is dropped if it stops sending.
+  bool is_blocked() const { return is_asleep && user_job == nullptr && !is_held_for_users; }
+
   uint64_t id = 0;
   int file_descriptor = -1;
   std::string peer_address;
@@ -67,6 +78,11 @@ struct Session {
   int database = 0;
   resp::Protocol protocol = resp::Protocol::kResp2;
   bool is_authenticated = false;
+  Proof proof = Proof::kNone;
+  std::string user = "default";
+  std::shared_ptr<const acl::Permissions> permissions;  // Null allows everything.
+
+  std::string certificate_name;     // The CN of the verified certificate that the client has shown.
   bool closes_after_reply = false;  // No later command runs.
   std::shared_ptr<Block> block;     // Null outside MULTI.
   WatchedKeys watched;
@@ -93,10 +109,16 @@ struct Session {
   std::shared_ptr<Transfer> transfer;  // The values that its MIGRATE sends, or null.
   std::string next_part;  // Where its FLUSHALL or FLUSHDB goes on. Empty if none is half done.
 
+  // For command/access/sessions.h.
+  std::shared_ptr<UserJob> user_job;  // The slow part of its AUTH or ACL, or null.
+  bool is_held_for_users = false;     // It sleeps, because the gateway doesn't know the users yet.
+  bool has_waited_for_users = false;
+
   bool is_subscriber = false;     // The client has subscriptions (subscriptions.h).
   size_t subscription_bytes = 0;  // The memory for its subscriptions.
   size_t prefix_bytes = 0;        // The memory for its tracked prefixes (tracking.h).
   bool is_follower = false;       // Another gateway, which gets all messages.
+  bool may_follow = true;         // False if the client needs a node's certificate for that.
   uint64_t gateway_id = 0;        // If the client is another gateway: its ID.
 
   // For cluster mode (command/referrals.h).

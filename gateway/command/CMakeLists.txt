@@ -4,6 +4,8 @@ nokv_library(gateway_command
     arguments.cc basic_family.cc blocking.cc dispatch.cc elements.cc host.cc key_events.cc
     key_specs.cc key_traffic.cc memory_budget.cc objects.cc pop_request.cc referrals.cc
     scan_options.cc shown_words.cc strings.cc table.cc trace.cc write_check.cc
+    access/acl_commands.cc access/acl_family.cc access/checks.cc access/command_catalog.cc
+    access/sessions.cc access/user_commands.cc
     admin/argument_syntax.cc admin/command_commands.cc admin/command_tips.cc admin/docs_command.cc
     admin/get_keys_command.cc admin/info_command.cc admin/latency_commands.cc
     admin/memory_commands.cc admin/server_commands.cc admin/server_family.cc
@@ -32,8 +34,8 @@ nokv_library(gateway_command
     strings/bit_commands.cc strings/bitfield_command.cc strings/bits.cc strings/counter_commands.cc
     strings/expiry_options.cc strings/hyperloglog_commands.cc strings/hyperloglog_family.cc
     strings/lcs_command.cc strings/set_command.cc strings/string_commands.cc
-  DEPS nokv::base nokv::gateway_clients nokv::gateway_keys nokv::gateway_rdb nokv::gateway_text
-    nokv::gateway_types nokv::hot nokv::resp nokv::script
+  DEPS nokv::base nokv::gateway_acl nokv::gateway_clients nokv::gateway_keys nokv::gateway_rdb nokv::gateway_text
+    nokv::gateway_types nokv::hot nokv::resp nokv::script nokv::sign_in nokv::users
     absl::btree absl::flat_hash_map absl::flat_hash_set)
 
 # One program also has the tests of the small folders beside this one. Some of them run commands.
@@ -41,6 +43,7 @@ nokv_test(gateway_command_test
   SOURCES
     command_test.cc key_traffic_test.cc long_elements_test.cc memory_budget_test.cc table_test.cc
     ../clients/waiters_test.cc ../rdb/dump_format_test.cc ../text/words_test.cc
+    ../acl/acl_test.cc access/checks_test.cc
     admin/server_commands_test.cc
     connection/block_commands_test.cc connection/tracking_commands_test.cc
     discovery/discovery_commands_test.cc

@@ -97,7 +97,7 @@ constexpr std::array kObject = {
 constexpr std::array kBasicCommands = {
     Command{"append", 3, kGrowFast, 1, 1, 1, Append, kString, "2.0.0",
             "Appends to the string at a key"},
-    Command{"auth", -2, kSession, 0, 0, 0, Auth, kConnection, "1.0.0", "Sends the password"},
+    Command{"auth", -2, kSession, 0, 0, 0, Auth, kConnection, "1.0.0", "Signs in with a password"},
     Command{"bitcount", -2, kReadOnly, 1, 1, 1, BitCount, kBitmap, "2.6.0",
             "Counts the ones among the bits of a string"},
     Command{"bitfield", -2, kGrow, 1, 1, 1, BitField, kBitmap, "3.2.0",

@@ -27,7 +27,8 @@ struct Host;
 struct Trace;
 struct Transfer;
 
-// What a blocked client waits for: one of these keys (waiters.h), or the end of a transfer.
+// What a blocked client waits for: one of these keys (waiters.h), or the end of a transfer or
+// of a job.
 struct KeyWait {
   backend::ObjectType type = backend::ObjectType::kList;
   uint64_t timeout_ms = 0;  // 0: it waits for ever.
@@ -40,6 +41,7 @@ struct KeyWait {
   // If set, the command has done a part of its work. It runs again as soon as that is written, and
   // finds this place in Session::next_part.
   std::string next_part = {};
+  std::shared_ptr<UserJob> user_job = {};  // Of AUTH and ACL (access/user_job.h).
 };
 
 // A change by a stream command for which Redis sends a keyspace event (key_events.h).
@@ -69,6 +71,8 @@ struct Call {
   bool is_scripted = false;     // A script runs the call.
   Trace* trace = nullptr;       // Set if MONITOR or SLOWLOG needs the commands that run.
   std::string_view guess = {};  // If set, a script in a trial gets this instead of each nil.
+  // The session's permissions when the call first ran. Null allows everything.
+  const acl::Permissions* permissions = nullptr;
   Session& session;
   Host& host;
   backend::Keyspace& keyspace;
@@ -169,8 +173,8 @@ struct KeyPlaces {
 
 KeyPlaces PlacesOfKeys(const Command& command, std::span<const std::string_view> arguments);
 
-// Makes the same checks as Redis (known command, enough arguments, authenticated client), then runs
-// the command. Between MULTI and EXEC or DISCARD, queues it instead.
+// Makes the same checks as Redis (known command, enough arguments, authenticated client,
+// permissions), then runs the command. Between MULTI and EXEC or DISCARD, queues it instead.
 absl::Status Dispatch(Call& call);
 
 // Counts the call and runs the handler of `call.command`. Adds the call to `call.trace`, if that is

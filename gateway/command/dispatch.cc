@@ -1,12 +1,17 @@
 // Finds the command that a client's words name, checks the call, and runs the handler.
 #include "gateway/backend/hot_key_error.h"
 #include "gateway/backend/key_encoding.h"
+#include "gateway/command/access/acl_commands.h"
+#include "gateway/command/access/checks.h"
+#include "gateway/command/access/sessions.h"
+#include "gateway/command/access/user_job.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
 #include "gateway/command/key_events.h"
 #include "gateway/command/key_traffic.h"
 #include "gateway/command/referrals.h"
+#include "gateway/command/shown_words.h"
 #include "gateway/command/trace.h"
 #include "gateway/resp/integer.h"
 
@@ -22,7 +27,7 @@ std::string_view BeforeZero(std::string_view text) { return text.substr(0, text.
 
 void AnswerUnknownCommand(Call& call) {
   std::string echoed;
-  for (const std::string_view argument : call.arguments.subspan(1)) {
+  for (const std::string_view argument : ShownArgumentsOfUnknown(call.arguments)) {
     if (echoed.size() >= kEchoedBytesMax) break;
     echoed += '\'';
     echoed += BeforeZero(argument).substr(0, kEchoedBytesMax - (echoed.size() - 1));
@@ -58,6 +63,30 @@ bool MaySubscriberCall(const Call& call, const Command& command) {
          command.handler == Ping || command.handler == Quit || command.handler == Reset;
 }
 
+// True if the call only fetches the outcome of its change, which may have taken the client's own
+// permissions away.
+bool HasChangedUsers(const Call& call) {
+  return call.has_waited && call.session.user_job != nullptr && call.session.user_job->edit;
+}
+
+// Replies with an error and returns false if the command can't be queued.
+bool CheckMayQueue(Call& call, const Command& command) {
+  if ((command.flags & kNoMulti) != 0) {
+    Reject(call, command, "ERR Command not allowed inside a transaction");
+    return false;
+  }
+  if (command.handler != AclSetUser && command.handler != AclDelUser) return true;
+  Reject(call, command, "ERR NoKV: users can't be changed between MULTI and EXEC");
+  return false;
+}
+
+bool CheckPermissions(Call& call, const Command& command) {
+  if (HasChangedUsers(call)) return true;
+  const std::string error = WhyDenied(call, command);
+  if (!error.empty()) Reject(call, command, error);
+  return error.empty();
+}
+
 // Finds and checks the command. Returns null if it has replied with an error.
 const Command* Resolve(Call& call) {
   const Command* command = call.named;
@@ -79,14 +108,12 @@ const Command* Resolve(Call& call) {
            fmt::format("ERR wrong number of arguments for '{}' command", command->name));
     return nullptr;
   }
-  if (!call.is_authenticated && (command->flags & kNoAuth) == 0) {
+  if (!call.is_authenticated && (command->flags & kNoAuth) == 0 && !HasChangedUsers(call)) {
     Reject(call, *command, "NOAUTH Authentication required.");
     return nullptr;
   }
-  if (call.is_in_block && (command->flags & kNoMulti) != 0) {
-    Reject(call, *command, "ERR Command not allowed inside a transaction");
-    return nullptr;
-  }
+  if (call.is_in_block && !CheckMayQueue(call, *command)) return nullptr;
+  if (call.permissions != nullptr && !CheckPermissions(call, *command)) return nullptr;
   // If EXEC runs again, its first run may have made the client a subscriber.
   if (call.session.is_subscriber && !call.is_repeated && !MaySubscriberCall(call, *command)) {
     Reject(call, *command,
@@ -203,7 +230,8 @@ absl::Status Dispatch(Call& call) {
   }
   call.session.last_command = command;
   if (call.is_in_block && (command->flags & kRunsInBlock) == 0) {
-    Enqueue(call, *command);
+    if ((command->flags & kNoAuth) != 0) PrepareQueuedSignIn(call, *command);
+    if (!call.wait) Enqueue(call, *command);
     return absl::OkStatus();
   }
   if (!AdmitWrites(call, *command)) return absl::OkStatus();
@@ -216,6 +244,9 @@ absl::Status RunHandler(Call& call) {
     call.host.statistics.commands.Add();
     FiguresOf(call, *call.command).calls.Add();
     if (call.host.key_traffic != nullptr) call.host.key_traffic->Note(call);
+    const bool may_be_audited = (call.command->flags & (kAdmin | kDangerous)) != 0 ||
+                                call.command->group == Group::kScripting;
+    if (may_be_audited && (call.command->flags & kCountsKeys) == 0) AuditCommand(call);
   }
   if (call.trace != nullptr) return RunTraced(call);
   return RunCommand(call);

@@ -13,6 +13,7 @@
 namespace nokv::command {
 
 // Each table is in alphabetical order.
+std::span<const Command> AclCommands();        // acl_family.cc
 std::span<const Command> BasicCommands();      // basic_family.cc
 std::span<const Command> DiscoveryCommands();  // discovery_family.cc
 std::span<const Command> GeoCommands();        // geo_family.cc

@@ -223,6 +223,14 @@ absl::Status BitFieldRo(Call& call);
 // "Client names cannot contain spaces ...".
 bool CheckClientName(Call& call, std::string_view name);
 
+// Returns the client's line for CLIENT LIST, without the line end. `running_bytes` is the size of
+// the command that the client is running.
+std::string DescribeClient(const Host& host, const Session& session, size_t running_bytes);
+
+// Compares in a time that doesn't depend on where the texts differ. So the time reveals nothing
+// about a password.
+bool IsSameSecret(std::string_view a, std::string_view b);
+
 // The types of clients for the option TYPE of CLIENT LIST and CLIENT KILL.
 enum class ClientType : uint8_t {
   kNormal,

@@ -7,6 +7,7 @@
 #include "engine/base/random.h"
 #include "gateway/backend/backend.h"
 #include "gateway/clients/statistics.h"
+#include "gateway/command/host/access.h"
 #include "gateway/command/host/client_registry.h"
 #include "gateway/command/host/command_times.h"
 #include "gateway/command/host/configuration.h"
@@ -48,6 +49,7 @@ struct Host {
   Configuration config;
   MemoryLimits limits;
   ClientRegistry clients;
+  Access access;
   Messaging messages;
   PeerState peers;
   GatewayRoster roster;

@@ -328,6 +328,7 @@ absl::Status RunWithEvents(Call& call) {
                 .random = call.random,
                 .has_waited = call.has_waited,
                 .is_scripted = call.is_scripted,
+                .permissions = call.permissions,
                 .session = call.session,
                 .host = call.host,
                 .keyspace = keyspace,

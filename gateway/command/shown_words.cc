@@ -14,12 +14,38 @@ bool IsSecretSetting(std::string_view name) {
          IsWord(name, "tls-key-file-pass") || IsWord(name, "tls-client-key-file-pass");
 }
 
+// True for AUTH with a wrong, a missing or an extra letter.
+bool ResemblesAuth(std::string_view name) {
+  const std::string lowered = Lowered(name.substr(0, 16));
+  if (lowered.find("auth") != std::string::npos) return true;
+  const std::string_view letters = "auth";
+  const auto is_there = [&](char letter) { return lowered.find(letter) != std::string::npos; };
+  return name.size() <= 5 && std::count_if(letters.begin(), letters.end(), is_there) >= 3;
+}
+
 }  // namespace
+
+std::vector<std::string_view> ShownArgumentsOfUnknown(std::span<const std::string_view> words) {
+  constexpr size_t kWordsMax = 128;  // An error has room for fewer.
+  std::vector<std::string_view> shown;
+  bool hides = ResemblesAuth(words[0]) || IsWord(words[0], "setuser");
+  for (const std::string_view word : words.subspan(1, std::min(words.size() - 1, kWordsMax))) {
+    shown.push_back(hides ? kHidden : word);
+    hides |= IsWord(word, "auth") || IsWord(word, "auth2") || IsWord(word, "setuser") ||
+             IsSecretSetting(word);
+  }
+  return shown;
+}
 
 std::vector<std::string_view> ShownWords(std::span<const std::string_view> words) {
   std::vector<std::string_view> shown(words.begin(), words.end());
-  if (IsWord(words[0], "auth")) {
+  const bool is_acl = IsWord(words[0], "acl") && words.size() > 3;
+  if (IsWord(words[0], "auth") || IsWord(words[0], "nokv.follow")) {
     std::fill(shown.begin() + 1, shown.end(), kHidden);
+  } else if (is_acl && IsWord(words[1], "setuser")) {
+    std::fill(shown.begin() + 2, shown.end(), kHidden);
+  } else if (is_acl && IsWord(words[1], "dryrun")) {
+    std::fill(shown.begin() + 4, shown.end(), kHidden);  // The tried command may have a password.
   } else if (IsWord(words[0], "hello")) {
     for (size_t i = 2; i < words.size(); ++i) {
       if (!IsWord(words[i], "auth")) continue;

@@ -13,9 +13,9 @@ namespace nokv::command {
 namespace {
 
 constexpr std::array kFamilies = {
-    BasicCommands,  DiscoveryCommands, GeoCommands,       HashCommands,
-    ListCommands,   PfCommands,        PubSubCommands,    ScriptCommands,
-    ServerCommands, SetCommands,       SortedSetCommands, StreamCommands,
+    AclCommands,  BasicCommands,     DiscoveryCommands, GeoCommands,    HashCommands,
+    ListCommands, PfCommands,        PubSubCommands,    ScriptCommands, ServerCommands,
+    SetCommands,  SortedSetCommands, StreamCommands,
 };
 
 constexpr size_t kNameBytesMax = 32;

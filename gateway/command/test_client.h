@@ -62,12 +62,14 @@ class Client {
   std::string Run(const std::vector<std::string_view>& arguments) {
     std::string out;
     resp::Writer reply(&out, session.protocol);
+    const std::shared_ptr<const acl::Permissions> permissions = session.permissions;
     Call call{.arguments = arguments,
               .named = FindCommand(arguments[0]),
               .database = session.database,
               .is_authenticated = session.is_authenticated,
               .is_in_block = session.block != nullptr,
               .random = random,
+              .permissions = permissions.get(),
               .session = session,
               .host = host,
               .keyspace = keyspace,

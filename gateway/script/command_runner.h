@@ -42,6 +42,9 @@ class CommandRunner {
   // True if the words name a command.
   virtual bool HasCommand(std::span<const std::string_view> words) const = 0;
 
+  // True if the script's user may run the command, which exists.
+  virtual bool MayRun(std::span<const std::string_view> /*words*/) const { return true; }
+
   virtual void Log(LogLevel level, std::string_view text) = 0;
 };
 

@@ -147,7 +147,7 @@ int SetReplication(lua_State* lua) {
       lua, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
 }
 
-// redis.acl_check_cmd(): true for every command that exists, because the only user may run all.
+// redis.acl_check_cmd(): true if the user may run the command.
 int MayRunCommand(lua_State* lua) {
   RunState& run = RunOf(lua);
   if (const std::string_view error = CollectWords(lua, &run.words); !error.empty()) {
@@ -156,7 +156,7 @@ int MayRunCommand(lua_State* lua) {
   if (!run.commands->HasCommand(run.words)) {
     RaiseRedisError(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
   }
-  lua_pushboolean(lua, 1);
+  lua_pushboolean(lua, run.commands->MayRun(run.words) ? 1 : 0);
   return 1;
 }
 

@@ -1,5 +1,6 @@
 // The part of ClientBatch that tells which commands can share a transaction, and that tries them.
 #include "gateway/backend/key_encoding.h"
+#include "gateway/command/access/checks.h"
 #include "gateway/command/handlers.h"
 #include "gateway/server/client_batch.h"
 
@@ -86,6 +87,10 @@ void ClientBatch::TryCommand(const Entry& entry, const command::Command& named,
   for (size_t i = places.first; i < places.end; i += places.step) {
     if (!backend::KeyFits(words[i])) return;
   }
+  // A function can keep data in its variables, so even a trial must not read the keys of others.
+  const acl::Permissions* const permissions =
+      (entry.has_run ? entry.permissions : entry.session->permissions).get();
+  if (permissions != nullptr && command::FindDenial(host_, *permissions, named, words)) return;
   command::Session session;
   session.id = entry.session->id;
   session.is_authenticated = true;
@@ -99,6 +104,7 @@ void ClientBatch::TryCommand(const Entry& entry, const command::Command& named,
                      .is_executed = true,
                      .is_repeated = true,
                      .random = entry.random,
+                     .permissions = permissions,
                      .session = session,
                      .host = host_,
                      .keyspace = keyspace,

@@ -49,6 +49,7 @@ std::vector<command::WaitedKey> ClientBatch::SettleWaits(uint64_t began_ms) {
       waiters.Remove(session.id, entry.elements_left > 0);
       session.waiting_bytes = 0;
       session.next_part.clear();
+      session.user_job.reset();
       EndTransfer(session);
     }
     if (!entry.wait) continue;
@@ -71,6 +72,8 @@ std::vector<command::WaitedKey> ClientBatch::SettleWaits(uint64_t began_ms) {
     session.is_asleep = true;
     session.next_part = entry.wait->next_part;
     if (!session.next_part.empty()) waiters.Interrupt(session.id, command::WaitEnd::kNone);
+    session.user_job = entry.wait->user_job;
+    if (session.user_job != nullptr) host_.access.start_job(session.id, session.user_job);
     if (entry.wait->transfer != nullptr) {
       for (const auto& value : entry.wait->transfer->values) {
         session.waiting_bytes += value.key.size() + value.dump.size();

@@ -257,7 +257,7 @@ void Server::SendReplies(const OpenBatch& batch, uint64_t now_nanos) {
     Connection& connection = *connections_.at(id);
     connection.EndBatch();
     if (connection.session().is_follower && !connection.is_follower) AddFollower(id, connection);
-    if (connection.session().is_asleep && connection.has_peer_closed()) connection.Break("");
+    if (connection.session().is_blocked() && connection.has_peer_closed()) connection.Break("");
     NoteFailure(batch, now_nanos, connection);
     if (UsesSender(batch, now_nanos, connection)) {
       connection.FlushWith(*sender_);

@@ -4,6 +4,7 @@
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/loading_error.h"
 #include "gateway/clients/transfer.h"
+#include "gateway/command/access/sessions.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/effects/member_words.h"
 #include "gateway/command/handlers.h"
@@ -159,6 +160,10 @@ void ClientBatch::NameBlockKeys(size_t index, std::vector<backend::KeyUse>* keys
 absl::Status ClientBatch::Run(size_t index, backend::Keyspace& keyspace) {
   Entry& entry = entries_[index];
   if (IsPoll(entry)) return Poll(keyspace);
+  if (!host_.access.knows_users() && !entry.has_run && !entry.session->postpones) {
+    command::HoldForUsers(host_, *entry.session, entry.named,
+                          std::span(words_).subspan(entry.first_word, entry.words));
+  }
   if (Postpones(entry)) return absl::OkStatus();
   const absl::Status status = entry.has_run ? RunAgain(index, keyspace) : RunFirst(entry, keyspace);
   has_enough_ |= keyspace.computed_bytes() > kValueBytesMax;
@@ -262,6 +267,7 @@ absl::Status ClientBatch::RunFirst(Entry& entry, backend::Keyspace& keyspace) {
   entry.database = session.database;
   entry.protocol = session.protocol;
   entry.is_authenticated = session.is_authenticated;
+  entry.permissions = session.permissions;
   entry.is_in_block = session.block != nullptr;
   entry.random = host_.random.Next();
   entry.is_tracked =
@@ -319,6 +325,7 @@ absl::Status ClientBatch::Dispatch(Entry& entry, backend::Keyspace& keyspace, st
                      .is_tracked = entry.is_tracked,
                      .has_waited = entry.was_woken,
                      .trace = entry.trace.get(),
+                     .permissions = entry.permissions.get(),
                      .session = *entry.session,
                      .host = host_,
                      .keyspace = keyspace,

@@ -131,6 +131,7 @@ class ClientBatch final : public backend::CommandBatch {
     resp::Protocol protocol = resp::Protocol::kResp2;
     bool is_authenticated = false;
     bool is_in_block = false;
+    std::shared_ptr<const acl::Permissions> permissions = {};
     uint64_t random = 0;
     bool is_tracked = false;
     std::shared_ptr<command::Block> executed = {};      // The block that EXEC runs.

@@ -1,4 +1,5 @@
 // COMMAND: shows the command table to clients.
+#include "gateway/command/access/command_catalog.h"
 #include "gateway/command/admin/command_tips.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
@@ -33,49 +34,6 @@ constexpr std::array<std::pair<uint32_t, std::string_view>, 18> kFlagNames = {{
     {kMovableKeys, "movablekeys"},
     {kAllowBusy, "allow_busy"},
 }};
-
-// Returns the command's categories in the same order as Redis.
-std::vector<std::string_view> Categories(const Command& command) {
-  if (command.handler == nullptr) return {"@slow"};  // The command has only subcommands.
-  const uint32_t flags = command.flags;
-  const Group group = command.group;
-  const bool is_sort = command.handler == Sort || command.handler == SortRo;
-  const bool is_admin =
-      (flags & kAdmin) != 0 || command.handler == LastSave || command.handler == Role;
-  const bool is_for_database =
-      group == Group::kServer && (flags & (kWrite | kReadOnly)) != 0 && command.first_key == 0;
-  const bool is_for_connection = group == Group::kConnection ||
-                                 command.name.starts_with("command") ||
-                                 (group == Group::kCluster && !command.name.starts_with("cluster"));
-  const std::array<std::pair<bool, std::string_view>, 21> candidates = {{
-      {(group == Group::kGeneric && !is_sort) || is_for_database, "@keyspace"},
-      {(flags & kReadOnly) != 0 && group != Group::kScripting, "@read"},
-      {(flags & kWrite) != 0, "@write"},
-      {group == Group::kSet || is_sort, "@set"},
-      {group == Group::kSortedSet || is_sort, "@sortedset"},
-      {group == Group::kList || is_sort, "@list"},
-      {group == Group::kHash, "@hash"},
-      {group == Group::kString, "@string"},
-      {group == Group::kBitmap, "@bitmap"},
-      {group == Group::kHyperLogLog, "@hyperloglog"},
-      {group == Group::kGeo, "@geo"},
-      {group == Group::kStream, "@stream"},
-      {(flags & Flags::kPubSub) != 0, "@pubsub"},
-      {is_admin, "@admin"},
-      {(flags & kFast) != 0, "@fast"},
-      {(flags & kFast) == 0, "@slow"},
-      {(flags & kBlocking) != 0, "@blocking"},
-      {is_admin || (flags & kDangerous) != 0, "@dangerous"},
-      {is_for_connection, "@connection"},
-      {group == Group::kTransactions, "@transaction"},
-      {group == Group::kScripting, "@scripting"},
-  }};
-  std::vector<std::string_view> categories;
-  for (const auto& [is_in, name] : candidates) {
-    if (is_in) categories.push_back(name);
-  }
-  return categories;
-}
 
 void AddNames(const std::vector<std::string_view>& names, resp::Writer& reply) {
   reply.Set(names.size());
@@ -150,7 +108,7 @@ void DescribeCommand(const Command& command, resp::Writer& reply) {
     reply.Integer(command.key_step);
   }
 
-  AddNames(Categories(command), reply);
+  AddNames(CategoriesOf(command), reply);
   const std::vector<std::string_view> tips = TipsOf(command.name);
   reply.Set(tips.size());
   for (const std::string_view tip : tips) reply.Bulk(tip);
@@ -231,7 +189,7 @@ absl::Status CommandList(Call& call) {
   for (const Command* const command : AllCommands()) {
     bool is_wanted = GlobMatches(pattern, command->name, {.ignores_case = true});
     if (!category.empty()) {
-      const std::vector<std::string_view> categories = Categories(*command);
+      const std::vector<std::string_view> categories = CategoriesOf(*command);
       is_wanted = std::find(categories.begin(), categories.end(), category) != categories.end();
     }
     if (is_wanted) names.push_back(command->name);

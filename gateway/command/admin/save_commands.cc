@@ -1,5 +1,6 @@
 #include "gateway/command/admin/save_commands.h"
 
+#include "gateway/command/access/checks.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/host.h"
 #include "gateway/command/host/saves.h"
@@ -127,7 +128,9 @@ absl::Status PSync(Call& call) {
 absl::Status Sync(Call& call) {
   if (!CheckHasSaves(call)) return absl::OkStatus();
   SyncRequest& request = call.host.saves->SyncOf(call.session.id);
-  if (!request.is_rdb_only) {
+  if (!MayReadAllKeys(call)) {
+    call.reply.Error("NOPERM NoKV: SYNC sends all data, but this user may not read all keys");
+  } else if (!request.is_rdb_only) {
     call.reply.Error(kNoReplicas);
   } else if (!request.accepts_end_mark) {
     call.reply.Error("ERR NoKV: the size of the file is not known yet; send REPLCONF capa eof");

@@ -27,7 +27,11 @@ struct NumberSetting {
   void (*apply)(Host& host, int64_t value);
 };
 
-constexpr std::array<NumberSetting, 8> kNumbers = {{
+constexpr std::array<NumberSetting, 9> kNumbers = {{
+    {"acllog-max-len", 0, INT64_MAX,
+     [](Host& host, int64_t value) {
+       host.access.denials.set_entries_max(static_cast<size_t>(value));
+     }},
     {"hll-sparse-max-bytes", 0, INT64_MAX, [](Host&, int64_t) {}},  // Read by PFADD and PFMERGE.
     {"latency-monitor-threshold", 0, INT64_MAX,
      [](Host& host, int64_t value) {

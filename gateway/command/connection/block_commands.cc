@@ -2,6 +2,7 @@
 //
 // Dispatch() queues the commands after MULTI. EXEC then runs them as parts of itself. So their
 // changes are written together or not at all.
+#include "gateway/command/access/checks.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
 #include "gateway/command/memory_budget.h"
@@ -31,6 +32,8 @@ absl::Status RunQueued(Call& call) {
   int database = call.database;
   uint64_t random = call.random;
   bool is_tracked = call.is_tracked;
+  const acl::Permissions* permissions = call.permissions;
+  std::shared_ptr<const acl::Permissions> after_sign_in;
   for (const QueuedCommand& queued : commands) {
     Call inner{.arguments = queued.words,
                .named = queued.named,
@@ -43,11 +46,22 @@ absl::Status RunQueued(Call& call) {
                .executed = call.executed,
                .is_tracked = is_tracked,
                .trace = call.trace,
+               .permissions = permissions,
                .session = call.session,
                .host = call.host,
                .keyspace = call.keyspace,
                .reply = call.reply};
+    if (permissions != nullptr) {
+      if (const std::string error = WhyDenied(inner, *queued.command); !error.empty()) {
+        call.reply.Error(error);
+        continue;
+      }
+    }
     RETURN_IF_ERROR(RunHandler(inner));
+    if (queued.command->handler == Auth || queued.command->handler == Hello) {
+      after_sign_in = call.session.permissions;
+      permissions = after_sign_in.get();
+    }
     database = inner.database;
     const bool is_client = queued.named != nullptr && queued.named->name == "client";
     if (is_client) is_tracked = call.host.messages.tracking.RemembersReadsOf(call.session.id);

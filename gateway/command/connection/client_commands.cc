@@ -24,8 +24,8 @@ size_t RunningBytes(const Call& call) {
   return bytes.size();
 }
 
-// Returns the client's line for CLIENT LIST, without the line end. `running_bytes` is the size of
-// the command that the client is running.
+}  // namespace
+
 std::string DescribeClient(const Host& host, const Session& session, size_t running_bytes) {
   const ClientRegistry& clients = host.clients;
   const Subscriptions& subscriptions = host.messages.subscriptions;
@@ -43,7 +43,7 @@ std::string DescribeClient(const Host& host, const Session& session, size_t runn
   return fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
       "multi={} qbuf={} qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem={} "
-      "tot-mem={} events=r cmd={} user=default redir={} resp={} lib-name={} lib-ver={}",
+      "tot-mem={} events=r cmd={} user={} redir={} resp={} lib-name={} lib-ver={}",
       session.id, session.peer_address, session.local_address, session.file_descriptor,
       session.name, (host.now_ms() - session.connected_ms) / 1000,
       (host.now_ms() - session.active_ms) / 1000, flags.empty() ? "N" : flags, session.database,
@@ -52,12 +52,10 @@ std::string DescribeClient(const Host& host, const Session& session, size_t runn
       subscriptions.CountOf(session.id, Topic::kShardChannel),
       session.block == nullptr ? -1 : static_cast<int64_t>(session.block->commands.size()),
       running_bytes, session.output.size(), sizeof(session) + session.output.capacity(),
-      session.last_command == nullptr ? "NULL" : session.last_command->name,
+      session.last_command == nullptr ? "NULL" : session.last_command->name, session.user,
       tracked == nullptr ? -1 : static_cast<int64_t>(tracked->options.redirect),
       static_cast<int>(session.protocol), session.library_name, session.library_version);
 }
-
-}  // namespace
 
 bool CheckClientName(Call& call, std::string_view name) {
   if (IsPrintableWord(name)) return true;

@@ -1,4 +1,5 @@
 // CLIENT KILL, CLIENT PAUSE, CLIENT UNPAUSE and MONITOR.
+#include "gateway/command/access/sessions.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
@@ -12,6 +13,7 @@ namespace {
 struct KillFilter {
   std::optional<std::string_view> peer_address = {};
   std::optional<std::string_view> local_address = {};
+  std::optional<std::string_view> user = {};
   std::optional<uint64_t> id = {};
   std::optional<ClientType> type = {};
   bool skips_caller = true;
@@ -20,7 +22,7 @@ struct KillFilter {
     return (!type || TypeOf(session) == *type) &&
            (!peer_address || session.peer_address == *peer_address) &&
            (!local_address || session.local_address == *local_address) &&
-           (!id || session.id == *id);
+           (!user || session.user == *user) && (!id || session.id == *id);
   }
 };
 
@@ -41,7 +43,8 @@ bool ReadKillOption(Call& call, std::string_view name, std::string_view value, K
   } else if (IsWord(name, "laddr")) {
     filter->local_address = value;
   } else if (IsWord(name, "user")) {
-    if (value == "default") return true;
+    filter->user = value;
+    if (FindAccount(call.host, value) != nullptr) return true;
     call.reply.Error(fmt::format("ERR No such user '{}'", value));
     return false;
   } else if (IsWord(name, "skipme") && (IsWord(value, "yes") || IsWord(value, "no"))) {

@@ -1,4 +1,7 @@
 // PING, ECHO, QUIT, RESET, HELLO, AUTH, SELECT, WAIT, NOKV.FOLLOW.
+#include "gateway/acl/user_edit.h"
+#include "gateway/command/access/checks.h"
+#include "gateway/command/access/sessions.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
@@ -8,30 +11,6 @@
 
 namespace nokv::command {
 namespace {
-
-constexpr std::string_view kOnlyUser = "default";
-
-// Compares in a time that doesn't depend on where the texts differ. So the time reveals nothing
-// about the password.
-bool IsSame(std::string_view a, std::string_view b) {
-  unsigned difference = a.size() == b.size() ? 0 : 1;
-  for (size_t i = 0; i < a.size(); ++i) {
-    difference |= static_cast<unsigned char>(a[i]) ^
-                  static_cast<unsigned char>(b.empty() ? '\0' : b[i % b.size()]);
-  }
-  return difference == 0;
-}
-
-// Checks the password. As in Redis, any password is accepted if none is configured.
-bool Authenticate(Call& call, std::string_view user, std::string_view password) {
-  const std::string& expected = call.host.config.password;
-  if (user != kOnlyUser || (!expected.empty() && !IsSame(password, expected))) {
-    call.reply.Error("WRONGPASS invalid username-password pair or user is disabled.");
-    return false;
-  }
-  call.session.is_authenticated = true;
-  return true;
-}
 
 struct HelloOptions {
   std::optional<resp::Protocol> protocol;
@@ -64,7 +43,9 @@ std::optional<HelloOptions> ReadHelloOptions(Call& call) {
       options.name = arguments[++i];
       if (!CheckClientName(call, *options.name)) return std::nullopt;
     } else {
-      call.reply.Error(fmt::format("ERR Syntax error in HELLO option '{}'", arguments[i]));
+      // A word after a password may be a part of it.
+      call.reply.Error(fmt::format("ERR Syntax error in HELLO option '{}'",
+                                   options.user ? "(redacted)" : arguments[i]));
       return std::nullopt;
     }
   }
@@ -72,6 +53,15 @@ std::optional<HelloOptions> ReadHelloOptions(Call& call) {
 }
 
 }  // namespace
+
+bool IsSameSecret(std::string_view a, std::string_view b) {
+  unsigned difference = a.size() == b.size() ? 0 : 1;
+  for (size_t i = 0; i < a.size(); ++i) {
+    difference |= static_cast<unsigned char>(a[i]) ^
+                  static_cast<unsigned char>(b.empty() ? '\0' : b[i % b.size()]);
+  }
+  return difference == 0;
+}
 
 absl::Status Ping(Call& call) {
   if (call.arguments.size() > 2) {
@@ -96,7 +86,7 @@ absl::Status Echo(Call& call) {
 absl::Status Follow(Call& call) {
   const std::string& token = call.host.peers.token;
   const std::optional<int64_t> id = resp::ParseInteger(call.arguments[2]);
-  if (token.empty() || !IsSame(call.arguments[1], token) || !id) {
+  if (token.empty() || !IsSameSecret(call.arguments[1], token) || !id || !call.session.may_follow) {
     call.reply.Error("ERR NoKV: this is not a gateway of your cluster");
   } else {
     call.session.is_follower = true;  // There is no reply: the messages follow.
@@ -121,7 +111,7 @@ absl::Status Reset(Call& call) {
   call.host.messages.tracking.Stop(call.session.id);
   call.session.prefix_bytes = 0;
   call.session.wants_replies = true;
-  call.session.is_authenticated = call.host.config.password.empty();
+  SignInAtConnect(call.host, call.session);
   call.reply.Simple("RESET");
   return absl::OkStatus();
 }
@@ -130,12 +120,15 @@ absl::Status Auth(Call& call) {
   const auto& arguments = call.arguments;
   if (arguments.size() > 3) {
     call.reply.Error(kSyntaxError);
-  } else if (arguments.size() == 2 && call.host.config.password.empty()) {
-    call.reply.Error(
-        "ERR AUTH <password> called without any password configured for the default user. Are you "
-        "sure your configuration is correct?");
-  } else if (Authenticate(call, arguments.size() == 2 ? kOnlyUser : arguments[1],
-                          arguments.back())) {
+  } else if (arguments.size() == 2 &&
+             NeedsNoPassword(call.host, FindAccount(call.host, acl::kDefaultUser)->user)) {
+    call.reply.Error(!call.host.access.knows_users()
+                         ? kUsersUnknown
+                         : "ERR AUTH <password> called without any password configured for the "
+                           "default user. Are you "
+                           "sure your configuration is correct?");
+  } else if (SignInWithPassword(call, arguments.size() == 2 ? acl::kDefaultUser : arguments[1],
+                                arguments.back())) {
     call.reply.Ok();
   }
   return absl::OkStatus();
@@ -145,7 +138,7 @@ absl::Status Hello(Call& call) {
   const std::optional<HelloOptions> options = ReadHelloOptions(call);
   if (!options) return absl::OkStatus();
   Session& session = call.session;
-  if (options->user && !Authenticate(call, *options->user, options->password)) {
+  if (options->user && !SignInWithPassword(call, *options->user, options->password)) {
     return absl::OkStatus();
   }
   if (!session.is_authenticated) {

@@ -30,11 +30,16 @@ std::string NodeLine(const Call& call, const GatewayCard& gateway) {
 void DescribeShardNode(Call& call, const GatewayCard& gateway) {
   resp::Writer& reply = call.reply;
   const std::string host = HostFor(call, gateway);
-  reply.Map(7);
+  const bool has_tls = call.host.config.settings.contains("tls-port");
+  reply.Map(has_tls ? 8 : 7);
   reply.Bulk("id");
   reply.Bulk(gateway.id);
   reply.Bulk("port");
   reply.Integer(gateway.port);
+  if (has_tls) {
+    reply.Bulk("tls-port");
+    reply.Integer(gateway.port);
+  }
   reply.Bulk("ip");
   reply.Bulk(host);
   reply.Bulk("endpoint");

@@ -8,6 +8,9 @@ namespace nokv::command {
 
 Configuration::Configuration()
     : settings{
+          {"acl-pubsub-default", "resetchannels"},
+          {"aclfile", ""},
+          {"acllog-max-len", "128"},
           {"appendfsync", "everysec"},
           {"appendonly", "yes"},
           {"bind", "127.0.0.1"},

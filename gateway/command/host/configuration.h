@@ -21,7 +21,7 @@ struct Configuration {
   std::map<std::string, std::string, std::less<>> settings;  // For CONFIG; names in lower case.
   types::NodeLimits node_limits;                             // As in `settings`.
   uint32_t event_classes = 0;  // As notify-keyspace-events in `settings` (event_classes.h).
-  std::string password;        // If empty, clients need no password.
+  std::string password;        // This gateway's own one for the user `default`, or empty.
   std::string durability = "L1";
 
   // Turns the sync after each write on or off. Null if that can't be changed.

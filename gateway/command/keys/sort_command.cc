@@ -1,4 +1,5 @@
 // SORT and SORT_RO.
+#include "gateway/command/access/checks.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/objects.h"
@@ -33,6 +34,15 @@ struct SortOptions {
   bool keeps_order() const { return by && by->find('*') == std::string_view::npos; }
 };
 
+// Patterns can lead to any key. Replies with an error and returns false if the client may not read
+// all keys.
+bool CheckMayUsePattern(Call& call, std::string_view option) {
+  if (MayReadAllKeys(call)) return true;
+  call.reply.Error(
+      fmt::format("ERR {} option of SORT denied due to insufficient ACL permissions.", option));
+  return false;
+}
+
 // Returns nullopt if it has replied with an error.
 std::optional<SortOptions> ReadSortOptions(Call& call, bool may_store) {
   SortOptions options;
@@ -56,7 +66,9 @@ std::optional<SortOptions> ReadSortOptions(Call& call, bool may_store) {
       options.target = arguments[++i];
     } else if (IsWord(word, "by") && more >= 1) {
       options.by = arguments[++i];
+      if (!options.keeps_order() && !CheckMayUsePattern(call, "BY")) return std::nullopt;
     } else if (IsWord(word, "get") && more >= 1) {
+      if (options.gets.empty() && !CheckMayUsePattern(call, "GET")) return std::nullopt;
       options.gets.push_back(arguments[++i]);
     } else {
       call.reply.Error(kSyntaxError);

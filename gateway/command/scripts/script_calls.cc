@@ -1,5 +1,6 @@
 #include "gateway/command/scripts/script_calls.h"
 
+#include "gateway/command/access/checks.h"
 #include "gateway/command/effects/additions.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
@@ -19,16 +20,23 @@ const Command* FindCalled(const Command* named, std::span<const std::string_view
 }
 
 // Redis's error if a script may not call the command like this; empty if it may.
-std::string_view WhyNotCalled(const Command* command, size_t words, bool is_read_only) {
+std::string_view WhyNotCalled(const Command* command, size_t words) {
   if (command == nullptr) return "ERR Unknown Redis command called from script";
   if (!HasArity(*command, words)) {
     return "ERR Wrong number of args calling Redis command from script";
   }
   if ((command->flags & kNoScript) != 0) return "ERR This Redis command is not allowed from script";
-  if (is_read_only && IsWrite(*command)) {
-    return "ERR Write commands are not allowed from read-only scripts.";
-  }
   return {};
+}
+
+// Replies with an error and returns false if the user or the kind of script forbids the call.
+bool CheckScriptMayCall(Call& call, bool is_read_only) {
+  std::string error = call.permissions == nullptr ? "" : WhyDenied(call, *call.command);
+  if (error.empty() && is_read_only && IsWrite(*call.command)) {
+    error = "ERR Write commands are not allowed from read-only scripts.";
+  }
+  if (!error.empty()) call.reply.Error(error);
+  return error.empty();
 }
 
 // Runs only the handler, so there are no keyspace events and no statistics.
@@ -79,7 +87,7 @@ absl::Status ScriptCalls::Run(std::span<const std::string_view> words, resp::Pro
   resp::Writer writer(reply, protocol);
   const Command* const named = FindCommand(words[0]);
   const Command* const command = FindCalled(named, words);
-  const std::string_view error = WhyNotCalled(command, words.size(), is_read_only_);
+  const std::string_view error = WhyNotCalled(command, words.size());
   if (!error.empty()) {
     writer.Error(error);
     return absl::OkStatus();
@@ -104,11 +112,13 @@ absl::Status ScriptCalls::Run(std::span<const std::string_view> words, resp::Pro
              .random = random_++,
              .is_scripted = true,
              .trace = is_trial ? nullptr : call_.trace,
+             .permissions = call_.permissions,
              .session = session_,
              .host = call_.host,
              .keyspace = call_.keyspace,
              .reply = writer};
-  if (!CheckKeysFit(inner, *command)) return absl::OkStatus();
+  if (!CheckScriptMayCall(inner, is_read_only_) || !CheckKeysFit(inner, *command))
+    return absl::OkStatus();
   RETURN_IF_ERROR(is_trial ? RunInTrial(inner) : RunHandler(inner));
   if (!call_.guess.empty()) ReplaceNils(call_.guess, protocol, reply);
   if (!is_trial) {
@@ -122,6 +132,12 @@ absl::Status ScriptCalls::Run(std::span<const std::string_view> words, resp::Pro
 
 bool ScriptCalls::HasCommand(std::span<const std::string_view> words) const {
   return FindCalled(FindCommand(words[0]), words) != nullptr;
+}
+
+bool ScriptCalls::MayRun(std::span<const std::string_view> words) const {
+  if (call_.permissions == nullptr) return true;
+  const Command* const command = FindCalled(FindCommand(words[0]), words);
+  return !FindDenial(call_.host, *call_.permissions, *command, words);
 }
 
 // As in Redis with its default settings, only notices and warnings are logged.

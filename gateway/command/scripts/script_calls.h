@@ -33,6 +33,8 @@ class ScriptCalls final : public script::CommandRunner {
 
   bool HasCommand(std::span<const std::string_view> words) const override;
 
+  bool MayRun(std::span<const std::string_view> words) const override;
+
   void Log(script::LogLevel level, std::string_view text) override;
 
  private:

@@ -1,0 +1,259 @@
+#include "gateway/command/access/sessions.h"
+
+#include "gateway/acl/permissions.h"
+#include "gateway/acl/user_edit.h"
+#include "gateway/command/access/checks.h"
+#include "gateway/command/access/command_catalog.h"
+#include "gateway/command/access/user_job.h"
+#include "gateway/command/handlers.h"
+#include "gateway/command/host.h"
+#include "gateway/text/words.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace nokv::command {
+namespace {
+
+using AccountPointer = std::shared_ptr<const users::Account>;
+using PermissionsPointer = std::shared_ptr<const acl::Permissions>;
+
+// Clients can find a gateway with these commands, even if it has never reached PD.
+constexpr std::string_view kRulesWithoutUsers =
+    "&+switch-master +@connection -@dangerous -client|tracking +cluster +discard +exec +info "
+    "+multi +role +sentinel +subscribe +time +unsubscribe";
+
+const PermissionsPointer& PermissionsWithoutUsers() {
+  static const auto* const permissions = new PermissionsPointer(std::make_shared<acl::Permissions>(
+      CommandCatalog(), users::User{.redis_rules = std::string(kRulesWithoutUsers)}));
+  return *permissions;
+}
+
+const PermissionsPointer& NoPermissions() {
+  static const auto* const permissions =
+      new PermissionsPointer(std::make_shared<acl::Permissions>(CommandCatalog(), users::User()));
+  return *permissions;
+}
+
+PermissionsPointer PermissionsOf(Access& access, const AccountPointer& account) {
+  if (!access.knows_users()) return PermissionsWithoutUsers();
+  Access::Compiled& compiled = access.compiled[account->user.name];
+  if (compiled.account != account) {
+    compiled = {.account = account,
+                .permissions = std::make_shared<acl::Permissions>(CommandCatalog(), account->user)};
+    if (compiled.permissions->allows_everything()) compiled.permissions = nullptr;
+  }
+  return compiled.permissions;
+}
+
+void SignInAs(Host& host, Session& session, const AccountPointer& account, Proof proof) {
+  session.is_authenticated = true;
+  session.user = account->user.name;
+  session.proof = proof;
+  session.permissions = PermissionsOf(host.access, account);
+}
+
+// Returns the proof if the password is right without a stored hash.
+std::optional<Proof> ProofWithoutHash(const Host& host, const users::Account* account,
+                                      std::string_view password) {
+  if (account == nullptr || !account->user.is_enabled) return std::nullopt;
+  if (NeedsNoPassword(host, account->user)) return Proof::kNone;
+  const std::string& own = host.config.password;
+  const bool is_own = account->user.name == acl::kDefaultUser && !own.empty();
+  if (is_own && IsSameSecret(password, own)) return Proof::kGatewayPassword;
+  return std::nullopt;
+}
+
+// Returns nothing if the password needs a slow hash first.
+std::optional<users::Verdict> KnownVerdict(const Call& call, const AccountPointer& account,
+                                           std::string_view name, std::string_view password) {
+  const Access& access = call.host.access;
+  // The time of these answers tells nobody which users exist.
+  const bool has_no_hash = name == acl::kDefaultUser && account->user.passwords.hashes.empty();
+  if (access.sign_in == nullptr || access.user_set->accounts().empty() || has_no_hash ||
+      !users::CheckName(name).ok()) {
+    return users::Verdict::kWrong;
+  }
+  const UserJob* const job = call.has_waited ? call.session.user_job.get() : nullptr;
+  if (job != nullptr && job->is_done && job->account == account) return job->verdict;
+  return access.sign_in->CheckQuickly(account == nullptr ? nullptr : &account->user, name,
+                                      users::DigestOf(password));
+}
+
+void AwaitVerdict(Call& call, const AccountPointer& account, std::string_view name,
+                  std::string_view password) {
+  std::shared_ptr<UserJob> job = call.has_waited ? call.session.user_job : nullptr;
+  if (job == nullptr || job->is_done) {
+    job = std::make_shared<UserJob>();
+    job->name = name;
+    job->account = account;
+    job->digest = users::DigestOf(password);
+    job->address = call.session.peer_address;
+  }
+  call.wait.emplace().user_job = std::move(job);
+}
+
+struct NameAndSecret {
+  std::string_view name;
+  std::string_view password;
+};
+
+std::optional<NameAndSecret> CredentialsIn(const Command& command,
+                                           std::span<const std::string_view> words) {
+  if (command.handler == Auth && (words.size() == 2 || words.size() == 3)) {
+    return NameAndSecret{words.size() == 2 ? acl::kDefaultUser : words[1], words.back()};
+  }
+  for (size_t i = 2; command.handler == Hello && i + 2 < words.size(); i += 2) {
+    if (IsWord(words[i], "auth")) return NameAndSecret{words[i + 1], words[i + 2]};
+  }
+  return std::nullopt;
+}
+
+// Returns false if the client can't stay the user that it is. `before` is null for the first users.
+bool RenewSignIn(Host& host, Session& session, const users::UserSet* before) {
+  const bool is_checking = host.access.user_set->is_checking();
+  const AccountPointer account = FindAccount(host, session.user);
+  if (account == nullptr) return false;
+  const bool was_guessed =
+      before == nullptr && (session.proof == Proof::kNone || !account->user.is_enabled);
+  if (!session.is_authenticated || was_guessed || (is_checking && session.proof == Proof::kNone)) {
+    SignInAtConnect(host, session);
+    return true;
+  }
+  if (is_checking && !account->user.is_enabled) return false;
+  if (session.proof == Proof::kPassword && before != nullptr) {
+    // With another salt, the user may have been removed and added again.
+    const AccountPointer old = FindAccount(*before, session.user);
+    if (old == nullptr || old->user.passwords.salt != account->user.passwords.salt) return false;
+  }
+  session.permissions = PermissionsOf(host.access, account);
+  return true;
+}
+
+// Returns false if the client would go on getting messages that it may no longer ask for.
+bool MayKeepListening(Host& host, const Session& session) {
+  if (session.permissions == nullptr) return true;
+  const acl::Permissions& permissions = *session.permissions;
+  if (!session.is_authenticated && host.messages.tracking.Find(session.id) != nullptr) return false;
+  if (host.clients.monitors.contains(session.id)) {
+    const std::string_view name = "monitor";
+    if (FindDenial(host, permissions, *FindCommand(name), {&name, 1})) return false;
+  }
+  if (!session.is_subscriber) return true;
+  for (const Topic kind : {Topic::kChannel, Topic::kPattern, Topic::kShardChannel}) {
+    for (const std::string& name : host.messages.subscriptions.NamesOf(session.id, kind)) {
+      if (!permissions.KeepsSubscription(name, kind == Topic::kPattern)) return false;
+    }
+  }
+  return true;
+}
+
+void Dismiss(Host& host, Session& session) {
+  session.permissions = NoPermissions();
+  if (session.user_job != nullptr && session.user_job->edit) {
+    session.user_job->ends_connection = true;
+    return;
+  }
+  session.closes_after_reply = true;
+  host.clients.killed.push_back(session.id);
+}
+
+}  // namespace
+
+AccountPointer FindAccount(const users::UserSet& users, std::string_view name) {
+  static const auto* const implicit =
+      new AccountPointer(std::make_shared<users::Account>(acl::ImplicitDefaultUser()));
+  AccountPointer account = users.Find(name);
+  if (account == nullptr && name == acl::kDefaultUser) return *implicit;
+  return account;
+}
+
+AccountPointer FindAccount(const Host& host, std::string_view name) {
+  if (host.access.knows_users()) return FindAccount(*host.access.user_set, name);
+  return FindAccount(users::UserSet(), name);
+}
+
+bool NeedsNoPassword(const Host& host, const users::User& user) {
+  if (host.access.knows_users() && host.access.user_set->is_checking()) return false;
+  return user.needs_no_password && (user.name != acl::kDefaultUser || host.config.password.empty());
+}
+
+void SignInAtConnect(Host& host, Session& session) {
+  if (!session.certificate_name.empty() && host.access.knows_users()) {
+    const AccountPointer named = host.access.user_set->Find(session.certificate_name);
+    if (named != nullptr && named->user.is_enabled) {
+      return SignInAs(host, session, named, Proof::kCertificate);
+    }
+  }
+  const AccountPointer account = FindAccount(host, acl::kDefaultUser);
+  SignInAs(host, session, account, Proof::kNone);
+  if (account->user.is_enabled && NeedsNoPassword(host, account->user)) return;
+  session.is_authenticated = false;
+  session.permissions = NoPermissions();
+}
+
+bool SignInWithPassword(Call& call, std::string_view name, std::string_view password) {
+  const AccountPointer account = FindAccount(call.host, name);
+  if (const std::optional<Proof> proof = ProofWithoutHash(call.host, account.get(), password)) {
+    SignInAs(call.host, call.session, account, *proof);
+    return true;
+  }
+  if (!call.host.access.knows_users()) {
+    call.reply.Error(kUsersUnknown);
+    return false;
+  }
+  const std::optional<users::Verdict> verdict = KnownVerdict(call, account, name, password);
+  if (verdict == users::Verdict::kRight) {
+    SignInAs(call.host, call.session, account, Proof::kPassword);
+    return true;
+  }
+  if (verdict == users::Verdict::kWrong) {
+    NoteFailedSignIn(call, name);
+    call.reply.Error("WRONGPASS invalid username-password pair or user is disabled.");
+  } else if (verdict || call.is_executed) {
+    call.reply.Error("TRYAGAIN NoKV: the password was not checked, because too many others wait");
+  } else {
+    AwaitVerdict(call, account, name, password);
+  }
+  return false;
+}
+
+void PrepareQueuedSignIn(Call& call, const Command& command) {
+  const std::optional<NameAndSecret> shown = CredentialsIn(command, call.arguments);
+  if (!shown || !call.host.access.knows_users()) return;
+  const AccountPointer account = FindAccount(call.host, shown->name);
+  if (ProofWithoutHash(call.host, account.get(), shown->password)) return;
+  if (KnownVerdict(call, account, shown->name, shown->password)) return;
+  AwaitVerdict(call, account, shown->name, shown->password);
+}
+
+void HoldForUsers(Host& host, Session& session, const Command* named,
+                  std::span<const std::string_view> words) {
+  if (named == nullptr || session.has_waited_for_users) return;
+  const bool has_subcommand = !named->subcommands.empty() && words.size() > 1;
+  const Command* const command = has_subcommand ? FindSubcommand(*named, words[1]) : named;
+  if (command == nullptr) return;
+  // The users may show that a client with a certificate needs no password.
+  const bool may_sign_in = CredentialsIn(*command, words) || !session.certificate_name.empty();
+  if (!may_sign_in && !FindDenial(host, *PermissionsWithoutUsers(), *command, words)) return;
+  if (command->handler == Follow) return;
+  session.is_asleep = session.is_held_for_users = session.has_waited_for_users = true;
+  host.access.held.push_back({.id = session.id, .end_ms = host.now_ms() + kUsersWaitMs});
+}
+
+void UseUsers(Host& host, std::shared_ptr<const users::UserSet> users) {
+  Access& access = host.access;
+  const std::shared_ptr<const users::UserSet> before =
+      std::exchange(access.user_set, std::move(users));
+  std::erase_if(access.compiled, [&](const auto& entry) {
+    return FindAccount(host, entry.first) != entry.second.account;
+  });
+  for (const auto& [id, session] : host.clients.sessions) {
+    if (!RenewSignIn(host, *session, before.get()) || !MayKeepListening(host, *session)) {
+      Dismiss(host, *session);
+    }
+  }
+}
+
+}  // namespace nokv::command

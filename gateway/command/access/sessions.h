@@ -1,0 +1,51 @@
+// Decides which user a client is, when it connects, when it signs in, and when the users change.
+//
+// `--requirepass` is this gateway's own password of the user `default`, and cancels its `nopass`.
+//
+// Until a gateway knows the users, its clients may run only commands that show no data. Another
+// command waits once for the users, for kUsersWaitMs at most, and then fails with TRYAGAIN.
+//
+// Thread-safety: as Call.
+#pragma once
+
+#include "gateway/command/command.h"
+#include "security/users/user_set.h"
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string_view>
+
+namespace nokv::command {
+
+inline constexpr uint64_t kUsersWaitMs = 2000;
+
+// Returns null if there is no such user. The user `default` always exists.
+std::shared_ptr<const users::Account> FindAccount(const users::UserSet& users,
+                                                  std::string_view name);
+
+// The same with the gateway's users, which may be unknown.
+std::shared_ptr<const users::Account> FindAccount(const Host& host, std::string_view name);
+
+// True if the user has `nopass`, and that has an effect at this gateway now.
+bool NeedsNoPassword(const Host& host, const users::User& user);
+
+// Makes the client the user of its certificate, or else `default` if that needs no password.
+// Otherwise the client must authenticate.
+void SignInAtConnect(Host& host, Session& session);
+
+// Returns false if it has replied with an error, or has set `call.wait`.
+bool SignInWithPassword(Call& call, std::string_view name, std::string_view password);
+
+// EXEC can't wait for a slow hash. So call this before AUTH or HELLO is queued: it sets `call.wait`
+// unless the password's hash is known.
+void PrepareQueuedSignIn(Call& call, const Command& command);
+
+// Makes the client sleep if the command needs the users. Call this only while they are unknown.
+void HoldForUsers(Host& host, Session& session, const Command* named,
+                  std::span<const std::string_view> words);
+
+// Gives all clients their new permissions. Adds those that must go to `host.clients.killed`.
+void UseUsers(Host& host, std::shared_ptr<const users::UserSet> users);
+
+}  // namespace nokv::command
