@@ -160,6 +160,7 @@ void AddDaemonTlsFlags(CLI::App& app, TlsFlags& flags) {
                  "Names that mark a certificate as a node's, instead of nokv-node. Variable: "
                  "NOKV_TLS_NODE_NAME")
       ->delimiter(',')
+      ->default_str("")
       ->group("TLS")
       ->type_name("NAME[,...]");
 }
