@@ -1,5 +1,7 @@
 // Fetches one page from the HTTP port of a daemon, with or without TLS.
 //
+// cpp-httplib is not used here: it reports only that TLS has failed, and not why.
+//
 // Thread-safety: safe. The function blocks.
 #pragma once
 
