@@ -47,7 +47,9 @@ meta::v1::ProcessSecurity Protection::Describe() const {
 void Protection::AddProblems(std::vector<daemon::Problem>& problems,
                              std::vector<daemon::Problem>& notices) const {
   if (!requires_tls()) return;
-  if (guard()->directory.Current() == nullptr) {
+  // UserSet::Closed() is the only set that checks without any user.
+  const std::shared_ptr<const users::UserSet> users = guard()->directory.Current();
+  if (users == nullptr || (users->is_checking() && users->accounts().empty())) {
     problems.push_back(
         {.text = "this store has not got the users from PD, so it admits no client"});
   } else if (std::optional<daemon::Problem> stale = watch_->problem()) {

@@ -1,0 +1,31 @@
+#include "raftstore/store/requests/request.h"
+
+#include "percolator/mvcc/ignored.h"
+
+#include <catch2/catch.hpp>
+
+namespace nokv::store {
+namespace {
+
+TEST_CASE("a scan may end outside its region, unless it asks for the whole range", "[store]") {
+  const Region region{.id = 1, .start_key = "h", .end_key = "p"};
+  const bool wants_whole = GENERATE(false, true);
+  const auto is_served = [&](const char* start, const char* end, bool is_reverse) {
+    kv::v1::Command command;
+    kv::v1::ScanRequest& scan = *command.mutable_scan();
+    scan.set_start_key(start);
+    scan.set_end_key(end);
+    scan.set_reverse(is_reverse);
+    scan.set_read_ts(5);
+    if (wants_whole) scan.add_ignored_start_ts(mvcc::kWholeRangeEntry);
+    return !CheckRead(command, region, StoreOptions()).has_value();
+  };
+  CHECK(is_served("h", "p", false));
+  CHECK(is_served("h", "p", true));
+  CHECK(is_served("h", "q", false) == !wants_whole);
+  CHECK(is_served("h", "", false) == !wants_whole);
+  CHECK(is_served("g", "p", true) == !wants_whole);
+}
+
+}  // namespace
+}  // namespace nokv::store
