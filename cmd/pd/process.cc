@@ -194,7 +194,17 @@ class PdProcess final : public Process {
                    .gc_lag_ms = stats.gc.lag_ms};
   }
 
+  void WarnOfLostUsers() const {
+    const std::shared_ptr<const users::UserSet> all = member_->user_directory().Current();
+    if (all == nullptr || !all->is_checking() || !all->accounts().empty()) return;
+    spdlog::warn(
+        "PD began with an empty directory and --cluster-id, so it has no users and admits only "
+        "nodes; with a node's certificate, run `nokv user add NAME --admin` or `nokv auth "
+        "disable`");
+  }
+
   void Serve(const ShouldStop& should_stop) {
+    WarnOfLostUsers();
     for (int pauses = 1; !should_stop(); ++pauses) {
       clock_.SleepFor(kPause);
       if (!member_->health().ok()) return;

@@ -94,6 +94,7 @@ struct Relay::Core {
   pd::Member* member = nullptr;
   net::Gate gate;
   net::SignInRoom sign_ins{kRelayedCallsMax / 4};
+  net::UserRoom user_calls{kRelayedCallsMax / 2};
   relay::v1::Relay::AsyncService calls;
   std::shared_ptr<net::CompletionLoop> loop;
   grpc::ServerCompletionQueue* queue = nullptr;

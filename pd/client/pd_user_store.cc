@@ -69,6 +69,11 @@ class PdUserStore final : public users::UserStore {
           "an older program. This process keeps its users until they are changed in PD",
           response->version(), known->version());
     }
+    // PD has lost its users with its directory, and waits for a new administrator.
+    if (response->version() == 0 && response->is_checking()) {
+      Close();
+      return std::make_shared<const users::UserSet>(users::UserSet::Closed());
+    }
     if (response->version() == known->version()) return Adopt(known);
     ASSIGN_OR_RETURN(const users::Change change, ChangeSince(*known, *response));
     ASSIGN_OR_RETURN(users::UserSet next, known->With(change, response->version()));
@@ -93,7 +98,7 @@ class PdUserStore final : public users::UserStore {
     }
     RETURN_IF_ERROR(response.status());
     // The change is durable, whatever happens below. It may have taken the right to read users.
-    if (known->version() != version) {
+    if (known->version() != version || IsClosed()) {
       Read().IgnoreError();
     } else if (auto next = known->With(change, response->version()); next.ok()) {
       Adopt(std::make_shared<const users::UserSet>(*std::move(next)));
@@ -115,6 +120,11 @@ class PdUserStore final : public users::UserStore {
     if (is_newer || published_ != Published::kKnown) directory_.Publish(known_);
     published_ = Published::kKnown;
     return known_;
+  }
+
+  bool IsClosed() {
+    MutexLock lock(mutex_);
+    return published_ == Published::kClosed;
   }
 
   void Close() {

@@ -5,7 +5,8 @@
 // own. That is cheap, because PD sends only changes.
 //
 // A PD that is too old to know users has none. If PD refuses to tell the users, the directory gets
-// UserSet::Closed(). After other failures it keeps the last set.
+// UserSet::Closed(). After other failures it keeps the last set. If PD has lost its users, the
+// directory keeps those that it has, or else gets UserSet::Closed().
 //
 // Thread-safety: safe. Calls block, so the thread that runs the callbacks of `pd` must make none.
 #pragma once

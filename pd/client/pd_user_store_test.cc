@@ -99,6 +99,17 @@ TEST_CASE_METHOD(Scene, "users stay if PD fails or forgets them, but not if it r
   REQUIRE(Names() == "a");
 }
 
+TEST_CASE_METHOD(Scene, "a process that starts after PD has lost its users admits no user",
+                 "[pd][users]") {
+  pd.List(0, false, {});
+  pd.list->set_is_checking(true);
+  REQUIRE((*store->Read())->is_checking());
+  REQUIRE(directory.Current()->is_checking());
+  pd.changes = {v1::ChangeUsersResponse()};
+  REQUIRE(store->Write({.users = {{.name = "a", .is_administrator = true}}}, 0).ok());
+  REQUIRE(directory.Current()->is_checking());
+}
+
 TEST_CASE_METHOD(Scene, "a change whose reply is lost is repeated, and then published",
                  "[pd][users]") {
   v1::ChangeUsersResponse made;

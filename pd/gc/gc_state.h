@@ -37,9 +37,9 @@ inline constexpr size_t kGcHoldNameBytesMax = 128;
 inline constexpr uint64_t kGcHoldTtlMsMin = 1000;
 inline constexpr uint64_t kGcHoldTtlMsMax = 24 * 3600 * 1000;
 
-// The holds of ordinary users are named "user/OWNER/NAME". They have limits of their own, and don't
-// count against kGcHoldsMax.
-inline constexpr std::string_view kUserHoldPrefix = "user/";
+// The holds of ordinary users are named "nokv-user/OWNER/NAME". They have limits of their own, and
+// don't count against kGcHoldsMax. Other callers choose any names, so the prefix is an unusual one.
+inline constexpr std::string_view kUserHoldPrefix = "nokv-user/";
 inline constexpr size_t kUserHoldsMax = 4096;
 inline constexpr size_t kHoldsOfOneUserMax = 256;
 inline constexpr uint64_t kUserHoldTtlMsMax = 10 * 60 * 1000;

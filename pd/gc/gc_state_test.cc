@@ -136,10 +136,11 @@ TEST_CASE("holds are bounded in number, name and time", "[pd][gc]") {
 TEST_CASE("users can't use up the holds of others", "[pd][gc]") {
   GcState gc({});
   for (size_t i = 0; i < kUserHoldsMax; ++i) {
-    REQUIRE(gc.Hold(HoldAt(fmt::format("user/{}/{}", i / kHoldsOfOneUserMax, i), 1), 0).ok());
+    REQUIRE(gc.Hold(HoldAt(fmt::format("nokv-user/{}/{}", i / kHoldsOfOneUserMax, i), 1), 0).ok());
   }
-  REQUIRE(absl::IsResourceExhausted(gc.Hold(HoldAt("user/new/1", 1), 0).status()));
-  for (size_t i = 0; i < kGcHoldsMax; ++i) REQUIRE(gc.Hold(HoldAt(std::to_string(i), 1), 0).ok());
+  REQUIRE(absl::IsResourceExhausted(gc.Hold(HoldAt("nokv-user/new/1", 1), 0).status()));
+  for (size_t i = 0; i < kGcHoldsMax; ++i)
+    REQUIRE(gc.Hold(HoldAt(fmt::format("user/a/{}", i), 1), 0).ok());
 }
 
 TEST_CASE("a loaded hold lives for its whole time again", "[pd][gc]") {

@@ -78,6 +78,7 @@ absl::Status Member::Start() {
   RETURN_IF_ERROR(joiner_.CheckTargets(storage_->cluster_id(),
                                        state ? state->roster() : RosterOfOne(options_.address)));
   if (state.has_value()) {
+    users_.AwaitComparison();
     RETURN_IF_ERROR(OpenGroup());
   } else {
     is_single_ = true;
@@ -191,7 +192,14 @@ absl::Status Member::Step() {
 absl::Status Member::Enter(const v1::JoinGroupResponse& admission) {
   if (admission.cluster_id() == 0) {
     const uint64_t chosen = options_.placement.cluster_id;
-    RETURN_IF_ERROR(storage_->SetClusterId(chosen != 0 ? chosen : NewIdentity(env_.random)));
+    // The stores of an existing cluster may check users. If PD didn't, anybody could reach their
+    // data through its relay, or give them new users.
+    WriteBatch first;
+    if (chosen != 0 && Security().tls_mode() == meta::v1::TLS_MODE_REQUIRE) {
+      first.Set(kUserSettingsKey, EncodeUserSettings({.is_checking = true}));
+    }
+    RETURN_IF_ERROR(
+        storage_->SetClusterId(chosen != 0 ? chosen : NewIdentity(env_.random), std::move(first)));
     is_single_ = true;
     return absl::OkStatus();
   }
@@ -346,9 +354,11 @@ absl::Status Member::CheckKnowsUsers() {
   if (users_.is_current()) return absl::OkStatus();
   RETURN_IF_ERROR(CheckJoined());
   if (users_.is_current()) return absl::OkStatus();
+  MutexLock lock(mutex_);
+  RETURN_IF_ERROR(LeadershipLocked().refusal);
   return UnavailableError(
-      "the PD at {} lacks the last change of the users, because it has just started or its disk is "
-      "slow; ask another member",
+      "the PD at {} may lack the last change of the users, because it has just started or its disk "
+      "is slow; ask another member",
       options_.address);
 }
 

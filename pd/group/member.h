@@ -71,7 +71,8 @@ class Member {
   const users::Directory& user_directory() const { return users_.directory(); }
 
   // OK if callers can be checked against the directory. Otherwise Unavailable with the cause. The
-  // leader trusts each call that a member passes on, so make this check before Call().
+  // leader trusts each call that a member passes on, so make this check before Call(), unless the
+  // caller is a node.
   absl::Status CheckKnowsUsers();
 
   // OK if calls can be answered. Otherwise Unavailable with the cause.

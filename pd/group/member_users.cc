@@ -21,7 +21,8 @@ absl::Status MemberUsers::Load() {
     change.users.push_back(std::move(one.user));
   }
   for (const auto& [name, account] : missing) change.removed_names.push_back(name);
-  absl::StatusOr<users::UserSet> next = before->With(change, saved.settings.version);
+  absl::StatusOr<users::UserSet> next = users::UserSet::Closed();
+  if (!saved.settings.is_closed()) next = before->With(change, saved.settings.version);
   // Records of different moments may lack an administrator. Later writes complete them.
   if (!next.ok()) return absl::OkStatus();
   directory_.Publish(std::make_shared<const users::UserSet>(*std::move(next)));

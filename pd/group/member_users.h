@@ -32,6 +32,10 @@ class MemberUsers {
   // Waits for the disk. Call it only once the member has the records of its cluster.
   absl::Status Load();
 
+  // Call this when a member restarts. It may have missed changes, so it counts as behind until
+  // Compare() gets a version.
+  void AwaitComparison() { is_behind_ = true; }
+
   // `newest` is the highest version that another member has reported, if one has.
   void Compare(std::optional<uint64_t> newest, uint64_t now_ms);
 

@@ -383,10 +383,12 @@ v1::MembersResponse Replica::members() const {
 
 std::optional<uint64_t> Replica::newest_users_version() const {
   std::optional<uint64_t> newest;
+  if (raft_->may_evaluate()) newest = 0;  // It may be the only member.
   for (const v1::Member& member : roster_.members()) {
     const Link* const link = links_.Find(member.id());
-    if (link == nullptr || !link->security.has_value()) continue;
-    newest = std::max(newest.value_or(0), link->security->users_version());
+    if (link == nullptr || !link->clock_offset_ms.has_value()) continue;  // It was never heard.
+    // An older program reports no version, and has no users.
+    newest = std::max(newest.value_or(0), link->security ? link->security->users_version() : 0);
   }
   return newest;
 }

@@ -100,7 +100,8 @@ class Replica {
   Leadership leadership() const;
   v1::MembersResponse members() const;
 
-  // The highest version of the users that another member has reported, if one has.
+  // The highest version of the users that another member has reported. Unset until this member
+  // has heard another one, or leads.
   std::optional<uint64_t> newest_users_version() const;
 
   raft::Term term() const { return raft_->term(); }

@@ -6,6 +6,7 @@
 
 #include "pd/group/member.h"
 #include "pd/rpc/server.h"
+#include "pd/rpc/user_share.h"
 #include "proto/net/completion_loop.h"
 #include "proto/net/gate.h"
 #include "proto/net/unary_call.h"
@@ -21,8 +22,11 @@ namespace nokv::pd {
 
 using PdAsyncService = v1::Pd::AsyncService;
 
-// Calls and streams that wait for the check of a password get a quarter of the room for calls.
+// Calls and streams that wait for the check of a password get a quarter of the room for calls, and
+// ordinary users get half. So nodes and administrators always have the last quarter.
 inline size_t SignInsMax(const ServerLimits& limits) { return (limits.calls_max + 3) / 4; }
+
+inline size_t UserCallsMax(const ServerLimits& limits) { return (limits.calls_max + 1) / 2; }
 
 struct Core {
   Member& member;
@@ -35,6 +39,9 @@ struct Core {
   std::atomic<size_t> calls_under_way{0};
   std::atomic<size_t> streams_open{0};
   net::SignInRoom sign_ins{SignInsMax(limits)};
+  net::UserRoom user_calls{UserCallsMax(limits)};
+  net::Room user_streams{limits.streams_max - limits.streams_max / 4, "streams of users are open"};
+  UserShare user_share{SystemClock()};
 
   absl::Status CheckRoom() const {
     if (calls_under_way < limits.calls_max) return absl::OkStatus();
@@ -53,6 +60,7 @@ struct GroupCore {
 
   std::atomic<size_t> calls_under_way{0};
   net::SignInRoom sign_ins{SignInsMax(limits)};
+  net::UserRoom user_calls{UserCallsMax(limits)};
 
   // The limit depends on the request, so the handlers apply it.
   static absl::Status CheckRoom() { return absl::OkStatus(); }

@@ -6,9 +6,11 @@
 #include "pd/service/heartbeat_session.h"
 #include "proto/net/unary_call.h"
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <utility>
 
 namespace nokv::pd {
 namespace {
@@ -25,13 +27,22 @@ std::string ActionToLog(const Member& member, const Request& request) {
 }
 
 // Takes a request to the leader. The caller must have passed Readmit().
-template <typename Part, typename Request, typename Response>
-void Dispatch(Member& member, const net::Pass& pass, void (Part::*handle)(Request, Reply<Response>),
+// `reply` must keep `core` alive.
+template <typename AnyCore, typename Part, typename Request, typename Response>
+void Dispatch(AnyCore& core, const net::Pass& pass, void (Part::*handle)(Request, Reply<Response>),
               Request request, std::type_identity_t<Reply<Response>> reply) {
+  Member& member = core.member;
   const users::Caller& caller = pass.caller();
   if (caller.is_restricted()) {
     if constexpr (requires { CallAsUser(member, caller, request, reply); }) {
-      return CallAsUser(member, caller, std::move(request), std::move(reply));
+      absl::StatusOr<UserShare::Place> place = core.user_share.Take(request);
+      if (!place.ok()) return reply(place.status());
+      // A pair destroys the place before the reply. The captures of a lambda have no such order.
+      auto both = std::make_shared<std::pair<Reply<Response>, UserShare::Place>>(std::move(reply),
+                                                                                 *std::move(place));
+      return CallAsUser(
+          member, caller, std::move(request),
+          [both](absl::StatusOr<Response> answer) { both->first(std::move(answer)); });
     } else {
       return reply(caller.Check(users::Access::kAdministratorsAndNodes));
     }
@@ -56,7 +67,7 @@ void DispatchUnary(const std::shared_ptr<Call>& call, Handle handle) {
   if (const absl::Status status = Readmit(member, call->pass()); !status.ok()) {
     return call->Answer(status);
   }
-  Dispatch(member, call->pass(), handle, std::move(call->request()),
+  Dispatch(*call->core(), call->pass(), handle, std::move(call->request()),
            [call](const auto& answer) { call->Answer(answer); });
 }
 
@@ -76,9 +87,9 @@ template <typename Request, typename Response>
 void AcceptStream(const std::shared_ptr<Core>& core, std::string_view name,
                   decltype(StreamCall<Request, Response>::Method::accept) accept,
                   void (Service::*handle)(Request, Reply<Response>)) {
-  const auto open = [handle](Member& member) {
-    return [&member, handle](const net::Pass& pass, Request request, Reply<Response> reply) {
-      Dispatch(member, pass, handle, std::move(request), std::move(reply));
+  const auto open = [handle](Core& shared) {
+    return [&shared, handle](const net::Pass& pass, Request request, Reply<Response> reply) {
+      Dispatch(shared, pass, handle, std::move(request), std::move(reply));
     };
   };
   StreamCall<Request, Response>::AcceptNext(core, {.name = name, .accept = accept, .open = open});
@@ -86,8 +97,8 @@ void AcceptStream(const std::shared_ptr<Core>& core, std::string_view name,
 
 void AcceptHeartbeats(const std::shared_ptr<Core>& core) {
   using Call = StreamCall<v1::HeartbeatRequest, v1::HeartbeatResponse>;
-  const auto open = [](Member& member) -> Call::Handler {
-    return [session = std::make_shared<HeartbeatSession>(member.heartbeat_calls())](
+  const auto open = [](Core& shared) -> Call::Handler {
+    return [session = std::make_shared<HeartbeatSession>(shared.member.heartbeat_calls())](
                const net::Pass&, v1::HeartbeatRequest request, Reply<v1::HeartbeatResponse> reply) {
       session->Handle(std::move(request), std::move(reply));
     };

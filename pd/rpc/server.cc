@@ -78,8 +78,12 @@ class GrpcServer final : public Server {
 }  // namespace
 
 absl::Status Readmit(Member& member, net::Pass& pass) {
-  RETURN_IF_ERROR(member.CheckKnowsUsers());
-  return pass.Renew();
+  const absl::Status knows = member.CheckKnowsUsers();
+  if (knows.ok()) return pass.Renew();
+  // No change of the users takes anything from a node, so old users are good enough for it.
+  const bool is_node =
+      member.user_directory().Current() != nullptr && pass.Renew().ok() && pass.caller().is_node();
+  return is_node ? absl::OkStatus() : knows;
 }
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& options, Member& member,

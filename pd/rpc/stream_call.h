@@ -31,13 +31,14 @@ class StreamCall final : public std::enable_shared_from_this<StreamCall<Request,
     std::string_view name = {};  // As in door_rules.h.
     void (PdAsyncService::*accept)(grpc::ServerContext*, Stream*, grpc::CompletionQueue*,
                                    grpc::ServerCompletionQueue*, void*);
-    std::function<Handler(Member&)> open;  // Creates the handler of one stream.
+    std::function<Handler(Core&)> open;  // Creates the handler of one stream.
   };
 
   StreamCall(std::shared_ptr<Core> core, const Method& method)
       : core_(std::move(core)), method_(method), stream_(&context_) {}
 
   ~StreamCall() {
+    LeaveRoom();
     if (is_counted_) --core_->streams_open;
   }
 
@@ -62,22 +63,33 @@ class StreamCall final : public std::enable_shared_from_this<StreamCall<Request,
                         self->OnDecided(std::move(pass));
                       });
     if (is_decided_) return;
-    const absl::Status room = core_->sign_ins.Enter();
-    is_waiting_ = room.ok();
-    if (!room.ok()) OnDecided(room);
+    if (const absl::Status room = Enter(core_->sign_ins); !room.ok()) OnDecided(room);
   }
 
   void OnDecided(absl::StatusOr<net::Pass> pass) {
     if (std::exchange(is_decided_, true)) return;
-    if (std::exchange(is_waiting_, false)) core_->sign_ins.Leave();
+    LeaveRoom();
+    if (pass.ok() && pass->caller().is_restricted()) {
+      if (const absl::Status room = Enter(core_->user_streams); !room.ok()) pass = room;
+    }
     if (!pass.ok()) {
       is_counted_ = false;
       --core_->streams_open;
       return Finish(pass.status());
     }
     pass_ = *std::move(pass);
-    handler_ = method_.open(core_->member);
+    handler_ = method_.open(*core_);
     Read();
+  }
+
+  absl::Status Enter(net::Room& room) {
+    RETURN_IF_ERROR(room.Enter());
+    room_ = &room;
+    return absl::OkStatus();
+  }
+
+  void LeaveRoom() {
+    if (room_ != nullptr) std::exchange(room_, nullptr)->Leave();
   }
 
   void Read() {
@@ -117,8 +129,8 @@ class StreamCall final : public std::enable_shared_from_this<StreamCall<Request,
   const std::shared_ptr<Core> core_;
   const Method method_;
   bool is_counted_ = false;
-  bool is_waiting_ = false;  // It has a place in `sign_ins`.
   bool is_decided_ = false;
+  net::Room* room_ = nullptr;  // The stream has a place there.
   net::Pass pass_;
   grpc::ServerContext context_;
   Stream stream_;

@@ -3,6 +3,7 @@
 
 #include "pd/rpc/actions.h"
 #include "pd/rpc/test_pd.h"
+#include "pd/rpc/user_share.h"
 #include "pd/timestamp.h"
 #include "proto/net/channel.h"
 #include "proto/pd.grpc.pb.h"
@@ -12,6 +13,7 @@
 #include <atomic>
 #include <future>
 #include <grpcpp/client_context.h>
+#include <list>
 #include <thread>
 
 namespace nokv::pd::user_calls_test {
@@ -191,6 +193,98 @@ TEST_CASE("calls that wait for the check of a password leave room for others", "
   std::promise<void> is_idle;
   hasher->Submit(Priority::kLow, [&is_idle] { is_idle.set_value(); });
   is_idle.get_future().wait();
+}
+
+TEST_CASE("users can't outrun the clock with timestamps, or fill the queue of the disk",
+          "[pd][users]") {
+  ManualClock clock;
+  UserShare share(clock);
+  v1::TsoRequest large;
+  large.set_count(kSmallCallMax);
+  uint64_t taken = 0;
+  while (share.Take(large).ok()) taken += kSmallCallMax;
+  REQUIRE(kMembersMax * taken < kTimestampsPerMs * UserShare::kPeriodMs / 2);
+  REQUIRE(share.Take(v1::TsoRequest()).ok());
+  clock.Advance(absl::Milliseconds(UserShare::kPeriodMs));
+  REQUIRE(share.Take(large).ok());
+
+  std::vector<UserShare::Place> places;
+  const auto fill = [&](const auto& request) {
+    for (auto place = share.Take(request); place.ok(); place = share.Take(request)) {
+      places.push_back(*place);
+    }
+    return places.size();
+  };
+  REQUIRE(kMembersMax * fill(v1::HoldGcRequest()) < ServiceOptions().waiting_calls_max);
+  REQUIRE(kMembersMax * fill(v1::RoutesRequest()) < ServerLimits().calls_max);
+  places.clear();
+  REQUIRE(share.Take(v1::HoldGcRequest()).ok());
+}
+
+TEST_CASE("calls and streams of users leave room for others", "[pd][users]") {
+  users::Directory directory;
+  ManualExecutor hasher;
+  users::SignIn sign_in(hasher);
+  users::AuditLog audit(SystemClock(), [](const std::string&) {});
+  const users::Guard guard{
+      .certificates = {}, .directory = directory, .sign_in = sign_in, .audit = audit};
+  users::Change change{.users = {{.name = "al"}, {.name = "root", .is_administrator = true}},
+                       .is_checking = true};
+  for (users::User& user : change.users) {
+    user.passwords.cost = {.log2_blocks = 4, .passes = 1};
+    REQUIRE(users::AddPassword(user.passwords, "p").ok());
+    sign_in.Check(&user, user.name, users::DigestOf("p"), "", [](users::Verdict) {});
+  }
+  hasher.RunUntilIdle();
+  TestPd pd;
+  Found(pd);
+  REQUIRE(pd.driver()->ChangeUsers(change, 0, {}).ok());
+  pd.Stop();
+  pd.limits = {.calls_max = 4, .streams_max = 4};
+  pd.guard = &guard;
+  pd.Start();
+
+  const auto stub = v1::Pd::NewStub(net::NewChannel(pd.address(), {}));
+  std::list<grpc::ClientContext> contexts;
+  const auto as = [&contexts](const std::string& name) {
+    contexts.emplace_back().AddMetadata("authorization", users::ToAuthorization({name, "p"}));
+    return &contexts.back();
+  };
+  v1::RoutesRequest routes;
+  routes.set_cluster_id(pd.cluster_id());
+  std::vector<decltype(stub->RouteStream(nullptr))> streams;
+  const auto opens = [&](const std::string& name) {
+    const auto& stream = streams.emplace_back(stub->RouteStream(as(name)));
+    v1::RoutesResponse response;
+    return stream->Write(routes) && stream->Read(&response);
+  };
+  CHECK((opens("al") && opens("al") && opens("al")));
+  CHECK_FALSE(opens("al"));
+  CHECK(opens("root"));
+
+  // Holds wait for the executor, which is busy.
+  std::promise<void> may_work;
+  const std::shared_future<void> wait = may_work.get_future().share();
+  for (int i = 0; i < 2; ++i) pd.executor->Submit(Priority::kHigh, [wait] { wait.wait(); });
+  std::atomic<int> without_room = 0;
+  std::vector<std::thread> callers(4);
+  for (std::thread& caller : callers) {
+    caller = std::thread([&, context = as("al")] {
+      v1::HoldGcRequest request;
+      request.set_cluster_id(routes.cluster_id());
+      request.set_name("x");
+      v1::HoldGcResponse response;
+      const absl::Status status = net::FromGrpc(stub->HoldGc(context, request, &response));
+      without_room += absl::IsUnavailable(status) ? 1 : 0;
+    });
+  }
+  AwaitThat([&] { return without_room == 2; });
+  v1::StatusResponse status;
+  CHECK(stub->GetStatus(as("root"), {}, &status).ok());
+  may_work.set_value();
+  for (std::thread& caller : callers) caller.join();
+  for (grpc::ClientContext& context : contexts) context.TryCancel();
+  for (const auto& stream : streams) static_cast<void>(stream->Finish());
 }
 
 TEST_CASE("a group takes all users that there can be in one change", "[pd][users]") {

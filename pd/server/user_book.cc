@@ -44,7 +44,8 @@ UserBook::UserBook(const SavedUsers& saved, StateWriter& writer) : writer_(write
     all.users.push_back(one.user);
     state.versions.emplace_hint(state.versions.end(), one.user.name, one.version);
   }
-  absl::StatusOr<users::UserSet> set = users::UserSet().With(all, saved.settings.version);
+  absl::StatusOr<users::UserSet> set = users::UserSet::Closed();
+  if (!saved.settings.is_closed()) set = users::UserSet().With(all, saved.settings.version);
   if (set.ok()) {
     state.set = *std::move(set);
   } else {

@@ -39,7 +39,7 @@ class UserBook {
   // `writer` must outlive the book.
   UserBook(const SavedUsers& saved, StateWriter& writer);
 
-  // Returns UserSet::Closed() if the saved users are invalid.
+  // Returns UserSet::Closed() if the saved users are invalid, or were lost with a directory.
   std::shared_ptr<const users::UserSet> Current();
 
   absl::StatusOr<UserNews> Since(uint64_t known_version);

@@ -42,9 +42,11 @@ absl::Status CheckNoneLacksTls(const std::vector<std::string>& names) {
 absl::StatusOr<uint64_t> PlacementDriver::ChangeUsers(
     const users::Change& change, uint64_t version, std::vector<std::string> members_without_tls) {
   std::vector<std::string> without_tls = std::move(members_without_tls);
+  // After the loss of the directory, the cluster may need an administrator to raise its version.
+  const bool is_checking = user_book_.Current()->is_checking();
   {
     MutexLock lock(mutex_);
-    RETURN_IF_ERROR(CheckMayGrowLocked("users can't be changed"));
+    if (!is_checking) RETURN_IF_ERROR(CheckMayGrowLocked("users can't be changed"));
     AddStoresWithoutTls(cluster_, NowMs(), without_tls);
   }
   const auto may_begin_checking = [&without_tls] { return CheckNoneLacksTls(without_tls); };

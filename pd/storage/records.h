@@ -25,7 +25,8 @@
 //   store    := identity intent address [ incarnation ]      (identity 0: unknown)
 //
 // "g" and "h" exist only from cluster version 2 on, and "f", "p", "x", "n", "b", "m", "u" and "w"
-// from version 4 on. `wanted` is the number of voters that PD wants.
+// from version 4 on. Only a PD that replaces a lost directory and requires TLS has "w" earlier.
+// `wanted` is the number of voters that PD wants.
 // Cluster IDs, identities and the IDs of restores have 8 bytes, little-endian. All other numbers
 // are varints. A varint length precedes each string.
 //

@@ -29,7 +29,7 @@ bool DecodeSettings(Decoder& from, UserSettings& settings) {
     if (!from.Varint(&mark.version) || !from.Varint32(&mark.checksum)) return false;
     settings.last_changes.push_back(mark);
   }
-  return from.done() && checking <= 1 && settings.version != 0;
+  return from.done() && checking <= 1 && (settings.version != 0 || settings.is_checking);
 }
 
 }  // namespace

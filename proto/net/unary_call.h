@@ -8,6 +8,7 @@
 //   gate             a Gate, which admits each call before its handler runs.
 // These are optional:
 //   sign_ins         a SignInRoom. Without it, calls that sign in may use all of the room.
+//   user_calls       a UserRoom. Without it, ordinary users may use all of the room.
 //   Refusal(status)  returns the answer to a call that is not admitted: a status or a response.
 //
 // Thread-safety: steps run on the loop's thread; Answer() may be called from any.
@@ -29,26 +30,39 @@
 
 namespace nokv::net {
 
-// Limits the calls that wait for the hash of a password. Anybody can make such calls, so they get
-// only a part of a service's room. The hash of a refused call is still computed, so the next
-// attempt with a right password doesn't wait.
-class SignInRoom {
+// Limits one kind of calls to a part of a service's room.
+class Room {
  public:
-  explicit SignInRoom(size_t calls_max) : calls_max_(calls_max) {}
+  // `crowd` is a constant that follows the limit in the error.
+  Room(size_t calls_max, std::string_view crowd) : calls_max_(calls_max), crowd_(crowd) {}
 
   // Call Leave() once after a success.
   absl::Status Enter() {
     if (++calls_ <= calls_max_) return absl::OkStatus();
     Leave();
-    return UnavailableError("{} calls already wait for the check of a password; try again",
-                            calls_max_);
+    return UnavailableError("{} {}; try again", calls_max_, crowd_);
   }
 
   void Leave() { --calls_; }
 
  private:
   const size_t calls_max_;
+  const std::string_view crowd_;
   std::atomic<size_t> calls_ = 0;
+};
+
+// Limits the calls that wait for the hash of a password, which anybody can make. The hash of a
+// refused call is still computed, so the next attempt with a right password doesn't wait.
+class SignInRoom : public Room {
+ public:
+  explicit SignInRoom(size_t calls_max)
+      : Room(calls_max, "calls already wait for the check of a password") {}
+};
+
+// Limits the calls of ordinary users, so that nodes and administrators always find room.
+class UserRoom : public Room {
+ public:
+  explicit UserRoom(size_t calls_max) : Room(calls_max, "calls of users are in progress") {}
 };
 
 template <typename Core, typename Request, typename Response>
@@ -68,7 +82,7 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
       : core_(std::move(core)), method_(method), writer_(&context_) {}
 
   ~UnaryCall() {
-    EndWait();
+    LeaveRoom();
     if (is_counted_) --core_->calls_under_way;
   }
 
@@ -112,8 +126,6 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
   }
 
  private:
-  static constexpr bool kLimitsSignIns = requires(Core & core) { core.sign_ins; };
-
   void OnAccepted(bool ok) {
     if (!ok) return;  // The server is shutting down.
     end_.Expect(core_->loop, this->shared_from_this());
@@ -126,17 +138,20 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
                       [weak = this->weak_from_this()](absl::StatusOr<Pass> pass) {
                         if (const auto call = weak.lock()) call->OnDecided(std::move(pass));
                       });
-    if constexpr (kLimitsSignIns) {
+    if constexpr (requires { core_->sign_ins; }) {
       if (is_decided_) return;
-      const absl::Status room = core_->sign_ins.Enter();
-      is_waiting_ = room.ok();
-      if (!room.ok()) OnDecided(room);
+      if (const absl::Status room = Enter(core_->sign_ins); !room.ok()) OnDecided(room);
     }
   }
 
   void OnDecided(absl::StatusOr<Pass> pass) {
     if (std::exchange(is_decided_, true)) return;
-    EndWait();
+    LeaveRoom();
+    if constexpr (requires { core_->user_calls; }) {
+      if (pass.ok() && pass->caller().is_restricted()) {
+        if (const absl::Status room = Enter(core_->user_calls); !room.ok()) pass = room;
+      }
+    }
     if (pass.ok()) {
       pass_ = *std::move(pass);
       return method_.handle(this->shared_from_this());
@@ -150,10 +165,14 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
     }
   }
 
-  void EndWait() {
-    if constexpr (kLimitsSignIns) {
-      if (std::exchange(is_waiting_, false)) core_->sign_ins.Leave();
-    }
+  absl::Status Enter(Room& room) {
+    RETURN_IF_ERROR(room.Enter());
+    room_ = &room;
+    return absl::OkStatus();
+  }
+
+  void LeaveRoom() {
+    if (room_ != nullptr) std::exchange(room_, nullptr)->Leave();
   }
 
   void OnFinished(bool) { held_.reset(); }
@@ -163,8 +182,8 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
   const std::shared_ptr<Core> core_;
   const Method method_;
   bool is_counted_ = false;
-  bool is_waiting_ = false;  // It has a place in `sign_ins`.
   bool is_decided_ = false;
+  Room* room_ = nullptr;  // The call has a place there.
   Pass pass_;
   grpc::ServerContext context_;
   grpc::ServerAsyncResponseWriter<Response> writer_;

@@ -6,8 +6,10 @@ usage: pd_users_test.py FOLDER_OF_PROGRAMS [unittest arguments]
 
 import glob
 import importlib
+import json
 import os
 import queue
+import shutil
 import subprocess
 import sys
 import unittest
@@ -179,6 +181,43 @@ class PdUsers(unittest.TestCase):
         for member in (*self.members, cluster.pd_addresses[joiner]):
             self.check_sign_ins(member)
         self.assertIn("carol", output_of(cluster.manage("user", "list")))
+
+
+class LostDirectory(unittest.TestCase):
+    def test_a_pd_that_has_lost_its_users_admits_only_nodes_until_it_has_an_administrator(self):
+        folder = self.enterContext(redis_server.scratch())
+        cluster = self.enterContext(SecuredCluster(PROGRAMS, folder))
+        cluster.start()
+        cluster.enable_checking()
+        output_of(cluster.run(cluster.admin, "kv", "put", "key", "value"))
+        cluster_id = json.loads(cluster.run(cluster.admin, "status", "--json").stdout)["cluster_id"]
+        for daemon in (cluster.gateway, cluster.pd, *cluster.stores.values()):
+            daemon.kill()
+        shutil.rmtree(cluster.topology["pd"]["work_dir"])
+        cluster.pd.command += ["--cluster-id", cluster_id, "--id-start", "1000000"]
+
+        def checking():
+            return cluster.run(cluster.node, "auth", "status").stdout
+        for _ in range(2):  # The state outlasts a restart.
+            cluster.pd.kill()
+            cluster.pd.start()
+            cluster.wait_until("PD answers", lambda: "checking is on; 0 users" in checking())
+        for words in (("user", "add", "eve", "--admin", "--no-password"), ("auth", "disable")):
+            self.assertIn("sign in", cluster.run(cluster.anonymous, *words).stderr)
+        self.assertIn("admits only nodes", cluster.logs())
+
+        # Store 3 stays away, so the cluster has version 1.
+        for store in (1, 2):
+            cluster.stores[store].start()
+            port = cluster.metrics_of_store[store]
+            cluster.wait_until("a store checks", lambda at=port: cluster.metric(at, "nokv_checks_users"))
+        cluster.admin = None
+        root = cluster.add_user("root", "admin")
+        self.assertIn("checking is on; 1 user", checking())
+        cluster.stores[3].start()
+        cluster.wait_until("the data is back",
+                           lambda: "value" in cluster.run(root, "kv", "get", "key").stdout)
+        self.assertIn("sign in", cluster.run(cluster.anonymous, "kv", "get", "key").stderr)
 
 
 if __name__ == "__main__":

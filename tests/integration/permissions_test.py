@@ -190,6 +190,33 @@ class Permissions(unittest.TestCase):
     def test_clients_with_credentials_notice_nothing_when_checking_begins(self):
         self.assertTrue(all(self.commits_while_enabling))
 
+    def test_a_library_client_misses_no_rows_with_routes_from_before_a_change_of_grants(self):
+        gina = self.cluster.add_user("gina", ("read", "m/"))
+        admin = self.store(self.cluster.admin)
+        admin.write(**dict.fromkeys(("a", "a-z", "g", "m/1g", "m/9g", "o", "p", "p-z"), "v"))
+        client = self.enterContext(subprocess.Popen(
+            self.user_client(gina, "each", "", "q"), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            text=True))
+
+        def scan(prefix):
+            print(prefix, file=client.stdin, flush=True)
+            return client.stdout.readline().split()
+
+        def check(*prefixes):
+            self.cluster.wait_for_users()
+            for prefix in prefixes:
+                rows = admin.scan(prefix, prefix + "~" if prefix else "q")
+                keys = [pair.key.decode() for pair in rows]
+                self.assertEqual(scan(prefix), keys + keys[::-1])
+        check("m/")
+        output_of(self.cluster.manage("user", "grant", "gina", "read", "p"))
+        check("p", "m/")
+        output_of(self.cluster.manage("user", "grant", "gina", "read", ""))
+        check("", "a")
+        output_of(self.cluster.manage("user", "revoke", "gina", "read", ""))
+        check("m/", "p")
+        self.assertEqual(scan(""), ["denied", "denied"])
+
     def test_a_user_works_in_its_prefix_across_regions(self):
         store = self.store(self.alice)
         reads = grpc_client.txn.Reads(ranges=[{"start_key": b"m/", "end_key": b"m0"}])

@@ -1,13 +1,17 @@
 // A user of the C++ library, for tests/integration/permissions_test.py.
 //
 //   user_client PD CA USER PASSWORD scan|reverse START END  prints the keys
+//   user_client PD CA USER PASSWORD each START END          scans the prefix in each line of input
+//                                                           both ways; the range for an empty line
 //   user_client PD CA USER PASSWORD load KEY OTHER_KEY      changes and scans both keys in four
 //                                                           threads, until standard input ends
 #include "percolator/client/grpc/connection.h"
 #include "tests/integration/stop.h"
 
+#include <array>
 #include <atomic>
 #include <cstdio>
+#include <cstring>
 #include <string>
 #include <thread>
 #include <vector>
@@ -19,6 +23,27 @@ void PrintKeys(Connection& connection, const RangeRequest& range) {
   const auto page = connection.Begin().Scan(range);
   if (!page.ok()) Stop("scan", page.status());
   for (const auto& row : page->rows) std::puts(row.key.c_str());
+}
+
+// The connection keeps its routes from one scan to the next.
+void ScanForEachLine(Connection& connection, const std::string& start, const std::string& end) {
+  for (std::array<char, 256> input{}; std::fgets(input.data(), input.size(), stdin) != nullptr;) {
+    const std::string line(input.data(), std::strcspn(input.data(), "\n"));
+    for (const bool is_reverse : {false, true}) {
+      const RangeRequest range{.start = line.empty() ? start : line,
+                               .end = line.empty() ? end : line + "~",
+                               .is_reverse = is_reverse};
+      const auto page = connection.Begin().Scan(range);
+      if (absl::IsPermissionDenied(page.status())) {
+        std::fputs("denied ", stdout);
+        continue;
+      }
+      if (!page.ok()) Stop("scan", page.status());
+      for (const auto& row : page->rows) std::fputs((row.key + " ").c_str(), stdout);
+    }
+    std::puts("");
+    std::fflush(stdout);
+  }
 }
 
 // The threads meet each other's locks all the time.
@@ -56,6 +81,8 @@ int main(int count, char** words) {
   const std::string work = words[5];
   if (work == "load") {
     client::Load(**connection, words[6], words[7]);
+  } else if (work == "each") {
+    client::ScanForEachLine(**connection, words[6], words[7]);
   } else {
     client::PrintKeys(**connection,
                       {.start = words[6], .end = words[7], .is_reverse = work == "reverse"});

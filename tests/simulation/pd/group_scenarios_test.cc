@@ -125,15 +125,20 @@ TEST_CASE("each member has the users without a leader, and knows when it lacks t
   const HostId slow = 1 + scene.Leader() % 3;
   scene.host(slow).StallDisk(absl::InfiniteDuration());
   REQUIRE(scene.RunUntil(kPatience, [&] { return !check(slow).ok(); }));
-  REQUIRE_THAT(check(slow).ToString(), Contains("lacks the last change of the users"));
+  REQUIRE_THAT(check(slow).ToString(), Contains("may lack the last change of the users"));
   scene.host(slow).Spare();
   REQUIRE(scene.RunUntil(kPatience, [&] { return check(slow).ok(); }));
 
   const uint64_t version = known(2)->version();
   for (HostId id = 1; id <= 3; ++id) scene.host(id).TurnOff(Ending::kPowerCut);
   scene.host(2).Start({});
-  REQUIRE_OK(check(2));
   REQUIRE(known(2)->version() >= version);
+  // Its users may be old, so it must not keep a call for the moment when it finds the leader.
+  REQUIRE(absl::IsUnavailable(check(2)));
+  scene.Run(absl::Seconds(2));
+  REQUIRE_THAT(check(2).ToString(), Contains("no majority"));
+  scene.host(3).Start({});
+  REQUIRE(scene.RunUntil(kPatience, [&] { return check(2).ok(); }));
 }
 
 TEST_CASE("timestamps pause for less than 0.3 s when PD's leader is killed", "[simulation][pd]") {
