@@ -40,6 +40,10 @@ std::vector<daemon::Problem> ProblemsOf(const cluster::ClusterState& state, cons
 absl::Status ServeCluster(const Settings& settings, daemon::Security& security) {
   // Debian's Abseil detects deadlocks, which slows down every lock in gRPC. Switch this off.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  if (const absl::Status& error = settings.cluster->topology_error; !error.ok()) {
+    spdlog::warn("starting with --pd-addr, and without the \"tls\" that --config may have: {}",
+                 StdView(error.message()));
+  }
   net::SendLogTo([](std::string_view line) { spdlog::debug("grpc: {}", line); });
   net::SendWarningsTo([](std::string_view line) { spdlog::warn("{}", line); });
   ASSIGN_OR_RETURN(const std::unique_ptr<client::Connection> connection,

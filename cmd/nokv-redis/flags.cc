@@ -172,7 +172,9 @@ absl::StatusOr<std::optional<ClusterSettings>> ClusterOf(const CLI::App& app, co
   }
   ClusterSettings cluster;
   if (!words.config.empty()) {
-    ASSIGN_OR_RETURN(cluster, ReadTopology(words.config, words.scope));
+    absl::StatusOr<ClusterSettings> read = ReadTopology(words.config, words.scope);
+    if (!read.ok() && words.pd_address.empty()) return read.status();
+    cluster = read.ok() ? *std::move(read) : ClusterSettings{.topology_error = read.status()};
   }
   if (!words.pd_address.empty()) {
     RETURN_IF_ERROR(config::CheckAddressList("--pd-addr", words.pd_address));

@@ -19,9 +19,10 @@ namespace nokv::redis {
 
 // The cluster to serve, if the data isn't in an embedded database.
 struct ClusterSettings {
-  std::string pd_address;  // One, or a list: "A,B,C".
+  std::string pd_address = {};  // One, or a list: "A,B,C".
   absl::Duration command_timeout = absl::Milliseconds(2400);
   std::optional<tls::Settings> tls = {};  // Of the topology file, without the flags.
+  absl::Status topology_error = {};       // With --pd-addr, the gateway starts without that file.
 };
 
 struct Settings {

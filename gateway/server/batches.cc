@@ -74,6 +74,7 @@ void Server::StartBatches() {
     connection.is_queued = false;
     if (IsFull(*batch)) {
       Queue(id, connection, connection.waiting_since_nanos);
+      DropIfDone(id, connection);  // ReceiveTogether() may have found a damaged TLS record.
       continue;
     }
     Collect(id, connection, *batch);

@@ -151,6 +151,7 @@ class Connection {
   uint64_t waiting_since_nanos = 0;  // Valid while it is queued.
   bool is_reached = false;           // It has unsent messages.
   bool is_follower = false;          // Another gateway, which gets all messages.
+  bool is_outsider = false;          // It may stay only while the users protect the port.
   bool shares_processor = false;     // The client needs the processor that the sender would use.
   bool is_in_batch = false;          // The batch may still change its replies.
   size_t counted_bytes = 0;          // This connection's share of Server::held_bytes_.

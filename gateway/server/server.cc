@@ -57,6 +57,7 @@ Server::Server(const ServerOptions& options, command::Host& host, backend::Backe
                  {.log = log_,
                   .wake = [this] { Wake(); },
                   .queue = [this](uint64_t id) { QueueIfConnected(id); }}) {
+  outsider_refusal_ = RefusalOfOutsiders(host_.access.user_set.get());
   host_.clients.start_transfer = [this](uint64_t client,
                                         std::shared_ptr<command::Transfer> transfer) {
     transfers_.Start(client, std::move(transfer));
@@ -156,6 +157,7 @@ absl::Status Server::ServeOnce() {
   if (!transfers_.empty()) FinishTransfers();
   exports_.Advance();
   user_work_.Advance();
+  if (options_.needs_password_for_others) JudgeOutsiders();
   if (!host_.clients.killed.empty()) DropKilledClients();
   wakeups_.WakeBetweenBatches();
   if (host_.clients.pause.held() > 0) ReleaseHeldClients();
@@ -340,8 +342,9 @@ bool Server::Admit(Arrival& arrival) {
     return false;
   }
   std::string peer_address = AddressOf(descriptor, End::kPeer);
-  if (IsKeptOut(options_, peer_address, arrival)) {
-    SendRefusal(arrival, kUnprotectedRefusal);
+  const bool is_outsider = IsOutsider(options_, peer_address, arrival);
+  if (is_outsider && !outsider_refusal_.empty()) {
+    SendRefusal(arrival, outsider_refusal_);
     NoteRefusal("other machines need a password (nokv auth enable, --requirepass-file)");
     return false;
   }
@@ -357,6 +360,7 @@ bool Server::Admit(Arrival& arrival) {
   auto connection = std::make_unique<Connection>(descriptor, options_, host_.statistics);
   command::Session& session = connection->session();
   session.id = id;
+  connection->is_outsider = is_outsider;
   NoteCertificate(options_, arrival, session);
   if (arrival.tls != nullptr) connection->UseTls(std::move(arrival.tls), arrival.input);
   session.peer_address = std::move(peer_address);
@@ -371,6 +375,20 @@ bool Server::Admit(Arrival& arrival) {
   host_.statistics.connections.Add();
   host_.statistics.connections_accepted.Add();
   return true;
+}
+
+// Follows the users with which sessions sign in. If these stop protecting the port, a connected
+// outsider would become the default user, so it must go before its next command.
+void Server::JudgeOutsiders() {
+  const bool was_protected = outsider_refusal_.empty();
+  outsider_refusal_ = RefusalOfOutsiders(host_.access.user_set.get());
+  if (!was_protected || outsider_refusal_.empty()) return;
+  log_("no password protects the default user, so clients of other machines are disconnected");
+  for (const auto& [id, connection] : connections_) {
+    if (!connection->is_outsider) continue;
+    connection->session().closes_after_reply = true;
+    host_.clients.killed.push_back(id);
+  }
 }
 
 void Server::DropKilledClients() {

@@ -102,6 +102,7 @@ class Server {
   void PollListenerAgain();
   void AdmitArrivals();
   bool Admit(Arrival& arrival);
+  void JudgeOutsiders();
   void NoteRefusal(std::string_view why);
   bool MayStartBatch() const;
   std::unique_ptr<OpenBatch> NewBatch(uint64_t now_nanos);
@@ -180,7 +181,8 @@ class Server {
   int spare_descriptor_ = -1;  // For RefuseWithSpareDescriptor().
   bool is_listener_polled_ = true;
 
-  uint64_t refusal_told_nanos_ = 0;  // When a refusal was last logged; 0: never.
+  uint64_t refusal_told_nanos_ = 0;    // When a refusal was last logged; 0: never.
+  std::string_view outsider_refusal_;  // Empty while the users protect the port.
 
   std::thread::id loop_thread_;
   uint64_t next_id_ = 1;

@@ -114,7 +114,9 @@ absl::StatusOr<HostAndPort> ParseAddress(std::string_view text) {
 }
 
 bool IsLoopback(const HostAndPort& address) {
-  return address.host.starts_with("127.") || address.host == "::1";
+  // A listener on [::] sees the clients of IPv4 with the prefix ::ffff:.
+  return address.host.starts_with("127.") || address.host.starts_with("::ffff:127.") ||
+         address.host == "::1";
 }
 
 std::string ToText(const HostAndPort& address) {

@@ -461,6 +461,9 @@ class Process(Case):
                                   "--addr", "127.0.0.1:6380")
         self.assertEqual(result.returncode, 2)
         self.assertIn(config, result.stderr)
+        # With --pd-addr, the file need not exist. The timeout 0 is refused, so nothing connects.
+        result = self.run_briefly("--config", config, "--pd-addr", "127.0.0.1:1", "--timeout", "0")
+        self.assertIn("--timeout 0", result.stderr)
 
     def test_help(self):
         result = self.run_briefly("--help")

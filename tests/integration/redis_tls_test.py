@@ -4,16 +4,20 @@
 usage: redis_tls_test.py FOLDER_OF_PROGRAMS [unittest's arguments]
 """
 
+import ctypes
+import fcntl
 import os
 import resource
 import shutil
 import socket
 import ssl
+import struct
 import subprocess
 
 import cluster_case
 import follow_case
 import npm_packages
+import port_forward
 import redis_server
 from follow_case import PATIENCE, read, wait_until
 from redis_server import bulk, encode
@@ -22,6 +26,7 @@ from secured_cluster import Authority, Caller, SecuredCluster, SecuredDatabase
 import redis  # follow_case skips the test without this module.
 
 OK = b"+OK\r\n"
+SIOCSIFADDR = 0x8916
 
 
 def settings_of(caller):
@@ -207,6 +212,56 @@ class Embedded(Case):
         print(f"(memory grew by {grown >> 20} MiB) ", end="", flush=True)
         self.assertLess(grown, 100 << 20)
         self.wait_for_log("TLS handshake")
+
+
+class OtherMachines(Case):
+    """The gateway listens on all addresses of a network that only this test is in."""
+
+    OUTSIDE = "192.0.2.1"
+
+    def setUp(self):
+        super().setUp()
+        libc = ctypes.CDLL(None)
+        home = self.enter(open("/proc/thread-self/ns/net", "rb"))
+        if libc.unshare(port_forward.CLONE_NEWNET) != 0:
+            self.skipTest("this process may not have a network of its own")
+        self.addCleanup(libc.setns, home.fileno(), port_forward.CLONE_NEWNET)
+        with socket.socket() as control:
+            fcntl.ioctl(control, port_forward.SIOCSIFFLAGS,
+                        struct.pack("16sH22x", b"lo", port_forward.IFF_UP))
+            fcntl.ioctl(control, SIOCSIFADDR, struct.pack("16sH2x4s16x", b"lo:1", socket.AF_INET,
+                                                          socket.inet_aton(self.OUTSIDE)))
+        self.db = self.enter(SecuredDatabase(cluster_case.PROGRAMS, self.scratch))
+        command = self.db.gateway.command
+        host = "[::]" if os.path.exists("/proc/net/if_inet6") else "0.0.0.0"
+        command[command.index("--addr") + 1] = f"{host}:{self.db.port}"
+        self.db.start()
+
+    def outsider(self, caller=None):
+        plain = socket.create_connection(("127.0.0.1", self.db.port), PATIENCE, (self.OUTSIDE, 0))
+        context = (caller or self.db.anonymous).context()
+        return self.enter(context.wrap_socket(plain, server_hostname="127.0.0.1"))
+
+    @staticmethod
+    def ask(connection, *words):
+        """Returns a short reply, or no bytes if the connection has ended."""
+        try:
+            connection.sendall(encode(*words))
+            return connection.recv(1000)
+        except (ConnectionError, ssl.SSLError):
+            return b""
+
+    def test_they_are_served_only_while_a_password_protects_the_port(self):
+        self.assertRegex(self.outsider().recv(1000), b"^-DENIED .*nokv auth enable")
+        self.assertEqual(self.ask(self.outsider(self.db.node), "PING"), b"+PONG\r\n")
+        local = self.connect(self.db.anonymous, self.db.port)
+        self.assertEqual(local.ask("ACL", "SETUSER", "default", ">secret"), OK)
+        waiting = self.outsider()
+        self.assertIn(b"NOAUTH", self.ask(waiting, "GET", "k"))
+        self.assertEqual(self.ask(self.outsider(), "AUTH", "secret"), OK)
+        self.assertEqual(local.ask("ACL", "SETUSER", "default", "nopass"), OK)
+        self.assertEqual(self.ask(waiting, "GET", "k"), b"")
+        self.assertIn(b"-DENIED", self.outsider().recv(1000))
 
 
 class Cluster(Case):

@@ -22,17 +22,25 @@ bool IsOfNode(const users::Guard& guard, const Arrival& arrival) {
 
 }  // namespace
 
-bool IsKeptOut(const ServerOptions& options, std::string_view address, const Arrival& arrival) {
+bool IsOutsider(const ServerOptions& options, std::string_view address, const Arrival& arrival) {
   if (!options.needs_password_for_others) return false;
   const absl::StatusOr<HostAndPort> peer = ParseAddress(address);
   if (peer.ok() && IsLoopback(*peer)) return false;
-  if (options.guard == nullptr) return true;
-  if (IsOfNode(*options.guard, arrival)) return false;
-  const std::shared_ptr<const users::UserSet> known = options.guard->directory.Current();
-  if (known == nullptr) return true;
-  if (known->is_checking()) return false;
+  return options.guard == nullptr || !IsOfNode(*options.guard, arrival);
+}
+
+std::string_view RefusalOfOutsiders(const users::UserSet* known) {
+  if (known == nullptr) {
+    return "-DENIED NoKV: this gateway has not read the users from PD yet, so it serves only its "
+           "own machine; try again later\r\n";
+  }
+  if (known->is_checking()) return {};
   const std::shared_ptr<const users::Account> account = known->Find("default");
-  return account == nullptr || (account->user.is_enabled && account->user.needs_no_password);
+  if (account != nullptr && !(account->user.is_enabled && account->user.needs_no_password)) {
+    return {};
+  }
+  return "-DENIED NoKV: this server has no password yet, so it serves only its own machine; run "
+         "`nokv auth enable`, or start it with --requirepass-file or --insecure\r\n";
 }
 
 void SendRefusal(Arrival& arrival, std::string_view reply) {

@@ -6,17 +6,18 @@
 #include "gateway/clients/session.h"
 #include "gateway/server/options.h"
 #include "gateway/server/tls/handshakes.h"
+#include "security/users/user_set.h"
 
 #include <string_view>
 
 namespace nokv::server {
 
-inline constexpr std::string_view kUnprotectedRefusal =
-    "-DENIED NoKV: this server has no password yet, so it serves only its own machine; run `nokv "
-    "auth enable`, or start it with --requirepass-file or --insecure\r\n";
+// True if ServerOptions::needs_password_for_others applies to the client at HOST:PORT.
+bool IsOutsider(const ServerOptions& options, std::string_view address, const Arrival& arrival);
 
-// True if ServerOptions::needs_password_for_others keeps the client at HOST:PORT out.
-bool IsKeptOut(const ServerOptions& options, std::string_view address, const Arrival& arrival);
+// Returns the error reply for an outsider, or an empty text if these users protect the port.
+// `known` must be the set with which sessions sign in. It is null until the users are known.
+std::string_view RefusalOfOutsiders(const users::UserSet* known);
 
 // Sends an error reply if the socket takes it at once. The caller then closes the socket.
 void SendRefusal(Arrival& arrival, std::string_view reply);

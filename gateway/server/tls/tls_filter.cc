@@ -18,6 +18,11 @@ absl::StatusOr<std::string_view> TlsFilter::Decrypt(std::string_view received) {
 
 absl::Status TlsFilter::Encrypt(std::string_view plain) {
   if (has_ended_) return UnavailableError("the TLS connection has ended");
+  // Growing record by record would copy long output several times.
+  if (plain.size() > kRecordBytes) {
+    const size_t records = plain.size() / kRecordBytes + 1;
+    unsent_.reserve(unsent_.size() + plain.size() + records * kRecordOverheadBytes);
+  }
   absl::Status status = stream_->Send(plain, unsent_);
   has_ended_ = !status.ok();
   return status;

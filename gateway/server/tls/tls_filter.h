@@ -52,6 +52,7 @@ class TlsFilter {
 
  private:
   static constexpr size_t kRecordBytes = 16 << 10;
+  static constexpr size_t kRecordOverheadBytes = 32;
 
   const std::unique_ptr<tls::Stream> stream_;
   std::string unsent_;

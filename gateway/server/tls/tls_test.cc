@@ -125,6 +125,28 @@ TEST_CASE("a damaged record ends the connection, and its command doesn't run", "
   CHECK(server.Connect().Ask("EXISTS k\r\n", 4) == ":0\r\n");
 }
 
+TEST_CASE("a damaged record ends the connection also if the batch is full", "[tls]") {
+  ServerOptions options;
+  options.batch_commands_max = 1;
+  Secured server(options);
+  std::deque<TlsPeer> clients;
+  std::vector<std::string> wires;
+  for (size_t i = 0; i < 40; ++i) {
+    TlsPeer& client = clients.emplace_back(server.fixture.port(), server.anonymous);
+    REQUIRE(client.Ask("PING\r\n", kPong.size()) == kPong);
+    wires.push_back(client.Encrypt("PING\r\n"));
+    if (i % 2 == 1) wires.back().back() ^= 1;
+  }
+  // The script keeps the loop busy, so that one poll reports many clients.
+  TlsPeer busy = server.Connect();
+  busy.Send("EVAL \"for i = 1, 3000000 do end\" 0\r\n");
+  for (size_t i = 0; i < clients.size(); ++i) clients[i].socket.Send(wires[i]);
+  for (size_t i = 0; i < clients.size(); ++i) {
+    CHECK(clients[i].Receive(kPong.size()) == (i % 2 == 1 ? "" : kPong));
+    CHECK(clients[i].status.ok() == (i % 2 == 0));
+  }
+}
+
 TEST_CASE("a waiting TLS client is woken, but takes nothing after its end", "[tls]") {
   Secured server;
   TlsPeer gone = server.Connect();
@@ -233,14 +255,17 @@ TEST_CASE("other machines are kept out until a password protects the default use
   TestGuard guard(TestAuthority().Node());
   const ServerOptions options = guard.In({.needs_password_for_others = true});
   const auto is_kept_out = [&](const users::Change& change) {
-    guard.directory.Publish(
-        std::make_shared<const users::UserSet>(*users::UserSet().With(change, 1)));
-    return IsKeptOut(options, "192.0.2.1:5000", {});
+    const users::UserSet known = *users::UserSet().With(change, 1);
+    return !RefusalOfOutsiders(&known).empty();
   };
   const users::User admin{.name = "admin", .is_administrator = true};
   CHECK(is_kept_out({.users = {admin}}));
-  CHECK_FALSE(IsKeptOut(options, "127.0.0.1:5000", {}));
-  CHECK_FALSE(IsKeptOut(guard.In(), "192.0.2.1:5000", {}));
+  CHECK_THAT(std::string(RefusalOfOutsiders(nullptr)), Catch::Contains("from PD"));
+  CHECK(IsOutsider(options, "192.0.2.1:5000", {}));
+  CHECK(IsOutsider(options, "[::ffff:192.0.2.1]:5000", {}));
+  CHECK_FALSE(IsOutsider(options, "127.0.0.1:5000", {}));
+  CHECK_FALSE(IsOutsider(options, "[::ffff:127.0.0.1]:5000", {}));
+  CHECK_FALSE(IsOutsider(guard.In(), "192.0.2.1:5000", {}));
   CHECK(is_kept_out({.users = {{.name = "default", .needs_no_password = true}}}));
   CHECK_FALSE(is_kept_out({.users = {{.name = "default"}}}));
   CHECK_FALSE(is_kept_out({.users = {admin}, .is_checking = true}));
