@@ -35,7 +35,9 @@ else
   skip "this docker has no compose"
 fi
 docker info >/dev/null 2>&1 || skip "docker has no daemon, or not for this user"
-command -v redis-cli >/dev/null || skip "there is no redis-cli; see deploy/install_deps.sh"
+for tool in openssl redis-cli; do
+  command -v "$tool" >/dev/null || skip "there is no $tool; see deploy/install_deps.sh"
+done
 
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 unset NOKV_GATEWAY_OPTIONS

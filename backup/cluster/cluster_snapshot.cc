@@ -105,6 +105,8 @@ class HeldSnapshot final : public ClusterSnapshot {
         calls_,
         {.range = range, .at = hold_->timestamp(), .may_retry = [this] { return MayRetry(); }},
         visit);
+    // The caller may have lost its permission, or `visit` may be unable to write a file.
+    if (absl::IsPermissionDenied(status)) RETURN_IF_ERROR(CheckIsAdministrator(calls_, "a backup"));
     return client::CauseOf(status) == client::Cause::kSnapshotTooOld ? LostHoldError() : status;
   }
 

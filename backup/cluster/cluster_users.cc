@@ -166,8 +166,9 @@ absl::StatusOr<RestoredUsers> RestoreUsers(const ClusterCalls& calls, RowSource&
   RETURN_IF_ERROR(users::Edit(
       store, [&](const users::UserSet& present) { return AddMissing(saved, present, result); }));
   absl::Status status;
-  if (saved.is_checking.value_or(false) && !result.is_checking)
+  if (saved.is_checking.value_or(false) && !result.is_checking) {
     status = TurnCheckingOn(store, result);
+  }
   if (status.ok()) status = AwaitUsersEverywhere(calls, store);
   // PD's own doors learn of a change a moment later too, so this comes after the wait.
   if (status.ok()) status = AskAsAdministrator(calls);

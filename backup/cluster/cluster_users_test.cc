@@ -67,6 +67,17 @@ TEST_CASE("a backup and a restore refuse other callers than administrators", "[b
   CHECK(Says(ClusterRestore::Check(cluster.Access(), {}), "needs an administrator"));
 }
 
+TEST_CASE("a backup tells a revoked permission from that of a file", "[backup][users]") {
+  TestCluster cluster;
+  cluster.Put({{"key", {"value", 0}}});
+  cluster.pd.all_users = SavedUsers(true);
+  const auto snapshot = ClusterSnapshot::Take(cluster.Access()).value();
+  const auto deny = [](const Row&) -> absl::StatusOr<bool> { return PermissionDeniedError("no"); };
+  CHECK(snapshot->Scan({}, deny) == PermissionDeniedError("no"));
+  cluster.pd.caller = "alice";
+  CHECK(Says(snapshot->Scan({}, deny), "a backup needs an administrator"));
+}
+
 TEST_CASE("a restore gives users to PD, and keeps those that it has", "[backup][users]") {
   const bool source_checks = GENERATE(false, true);
   const bool target_checks = GENERATE(false, true);

@@ -3,8 +3,10 @@
 #include "gateway/backend/engine_expiry.h"
 #include "gateway/backend/format_record.h"
 #include "gateway/backend/key_encoding.h"
+#include "security/users/user_store.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace nokv::backend {
@@ -38,8 +40,16 @@ absl::Status EmbeddedBackend::LoadFormat() {
   std::string record;
   ASSIGN_OR_RETURN(const bool has_format, db_.Get(ReadOptions{}, FormatKey(), &record));
   if (!has_format) return db_.Set(FormatKey(), EncodeFormat({}));
-  ASSIGN_OR_RETURN(const FormatRecord format, DecodeFormat(record));
-  changes_.set_format(format, /*is_old=*/record != EncodeFormat(format));
+  ASSIGN_OR_RETURN(FormatRecord format, DecodeFormat(record));
+  bool is_old = record != EncodeFormat(format);
+  ASSIGN_OR_RETURN(const std::optional<std::string> user_settings, db_.Get(users::kRowsStart));
+  if (user_settings.has_value() && !format.has_pieces_or_users) {
+    // A batch has overwritten the format of the first user, and a crash has prevented the repair in
+    // PendingChanges::NoteWritten(). A full disk must not prevent the start.
+    format.has_pieces_or_users = true;
+    is_old = !db_.Set(FormatKey(), EncodeFormat(format), {Durability::kPower}).ok();
+  }
+  changes_.set_format(format, is_old);
   if (format.next_collection > 1) dropped_.ExpectNotes();
   return absl::OkStatus();
 }

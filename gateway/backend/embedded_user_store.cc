@@ -40,8 +40,9 @@ class EmbeddedUserStore final : public users::UserStore {
   absl::Status Write(const users::Change& change, uint64_t version) override {
     MutexLock lock(mutex_);
     const std::shared_ptr<const users::UserSet> before = directory_.Current();
-    if (before->version() != version)
+    if (before->version() != version) {
       return absl::AbortedError("somebody else has changed the users");
+    }
     if (change.empty()) return absl::OkStatus();
     ASSIGN_OR_RETURN(users::UserSet after, before->With(change, version + 1));
     if (is_marked_) {

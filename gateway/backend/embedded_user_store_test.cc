@@ -88,6 +88,16 @@ TEST_CASE("a running backend keeps the format of a database with users", "[backe
   CHECK(StoredFormat(*fixture.db) == EncodeFormat({collections_before + 2, true}));
 }
 
+TEST_CASE("a start raises the format that a crash has left too low for users", "[backend][users]") {
+  Fixture fixture;
+  fixture.Run({AddCollection});
+  const std::string without_users = StoredFormat(*fixture.db);
+  REQUIRE(OpenUsers(*fixture.db).Write({.users = {Alice()}}).ok());
+  REQUIRE(fixture.db->Set(FormatKey(), without_users).ok());
+  fixture.Reopen();
+  CHECK(StoredFormat(*fixture.db) == EncodeFormat({2, true}));
+}
+
 TEST_CASE("the first user and new collections may come at the same time", "[backend][users]") {
   for (int run = 0; run < 20; ++run) {
     vfs::MemFileSystem files;

@@ -29,6 +29,21 @@ std::vector<std::string> PeerProperty(const grpc::AuthContext& context, const ch
   return values;
 }
 
+// gRPC reports only the first common name, but the authority may have checked another one. The
+// subject has the syntax of RFC 2253.
+bool HasSeveralCommonNames(const grpc::AuthContext& peer) {
+  int count = 0;
+  for (const grpc::string_ref value : peer.FindPropertyValues(GRPC_X509_SUBJECT_PROPERTY_NAME)) {
+    const std::string_view subject(value.data(), value.size());
+    bool begins_field = true;
+    for (size_t at = 0; at < subject.size(); at += subject[at] == '\\' ? 2U : 1U) {
+      if (begins_field && subject.substr(at).starts_with("CN=")) ++count;
+      begins_field = subject[at] == ',' || subject[at] == '+';
+    }
+  }
+  return count > 1;
+}
+
 void ReadConnection(const grpc::ServerContext& context, users::Presented& presented) {
   const std::shared_ptr<const grpc::AuthContext> peer = context.auth_context();
   if (peer == nullptr) return;
@@ -40,7 +55,9 @@ void ReadConnection(const grpc::ServerContext& context, users::Presented& presen
   }
   tls::Identity& identity = presented.certificate.emplace();
   const auto common_names = PeerProperty(*peer, GRPC_X509_CN_PROPERTY_NAME);
-  if (common_names.size() == 1) identity.common_name = common_names[0];
+  if (!common_names.empty() && !HasSeveralCommonNames(*peer)) {
+    identity.common_name = common_names[0];
+  }
   identity.other_names = PeerProperty(*peer, GRPC_PEER_DNS_PROPERTY_NAME);
   for (std::string& uri : PeerProperty(*peer, GRPC_PEER_URI_PROPERTY_NAME)) {
     identity.other_names.push_back(std::move(uri));

@@ -2,6 +2,8 @@
 """Runs `nokv user` and `nokv auth` in both modes, and carries users through backups.
 
 usage: users_test.py FOLDER_OF_PROGRAMS [TEST...]
+
+NOKV_TEST_SCALE=long has more users, and more restores.
 """
 
 import json
@@ -19,7 +21,8 @@ import secured_cluster as secured
 from cluster_case import FAILURE, USAGE
 
 OK = b"+OK\r\n"
-MANY_USERS = 2000
+IS_LONG = os.environ.get("NOKV_TEST_SCALE") == "long"
+MANY_USERS = 2000 if IS_LONG else 100
 NOBODY = 65534
 
 
@@ -114,7 +117,8 @@ class Embedded(UsersCase):
         self.assertEqual([list(grant.values()) for grant in revoked["user"]["grants"]],
                          [["", True, False], [r"a\x00", False, True], ["b*", True, True]])
         self.assertIn("still has read all keys", revoked["notes"][0])
-        self.says(manage("user", "revoke", "backup", "write", "c"), 0, "nothing was revoked")
+        self.says(manage("user", "revoke", "backup", "write", "c"), FAILURE, "nothing was revoked")
+        self.says(manage("user", "revoke", "backup", "admin"), FAILURE, "nothing was revoked")
 
         self.says(manage("user", "grant", "list", "admin"), 0)
         self.says(manage("auth", "enable"), 0, "only a certificate")
@@ -183,6 +187,16 @@ class Embedded(UsersCase):
 
 
 class Cluster(UsersCase):
+    @staticmethod
+    def holder_of(authority, subject):
+        """A caller whose certificate has a subject that `nokv certs` would not write."""
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                        "ec_paramgen_curve:P-256", "-noenc", "-keyout", "odd-key.pem", "-out", "odd.pem",
+                        "-subj", subject, "-CA", "ca.pem", "-CAkey", "ca-key.pem",
+                        "-addext", "basicConstraints=CA:FALSE"],
+                       cwd=authority.folder, capture_output=True, check=True)
+        return authority.holder("odd")
+
     def test_only_administrators_and_nodes_manage_users(self):
         cluster = self.empty_cluster("cluster")
         alice = cluster.add_user("alice", ("read", "a/"))
@@ -191,6 +205,10 @@ class Cluster(UsersCase):
         self.says(cluster.run(alice, "user", "grant", "alice", "admin"), FAILURE, "administrator")
         self.says(cluster.run(cluster.anonymous, "auth", "disable"), FAILURE, "--user")
         self.says(cluster.run(alice.but(password="x"), "user", "list"), FAILURE, "wrong password")
+        for subject, code in [("/CN=admin/CN=alice", FAILURE), ("/CN=nokv-node/CN=alice", FAILURE),
+                              ("/CN=admin+CN=alice", FAILURE), ("/O=a,CN=b/CN=admin", 0)]:
+            self.says(cluster.run(self.holder_of(cluster.authority, subject), "user", "list"), code,
+                      "neither a node nor" if code else "alice")
 
         self.says(cluster.run(cluster.node, "user", "passwd", "admin",
                               variables=new_password("found")), 0)
@@ -284,10 +302,11 @@ class Backups(UsersCase):
         self.says(database.manage("backup", "create", "--backups", self.path("backups")), 0)
         plain = self.empty_cluster("plain", processes.Cluster)
         restore = ["backup", "restore", "--backups", self.path("backups"), 1, *plain.pd_flags]
-        result = self.json(self.nokv(*restore, "--json"))
-        self.assertEqual(result["users"], {"restored": 1, "kept": [], "is_checking": False})
-        self.assertIn("nokv auth enable", result["warning"])
-        self.says(self.nokv(*restore), 0, "WARNING", "WITHOUT checking")
+        self.says(self.nokv(*restore), 0, "restored 1 user; checking is off", "WITHOUT checking")
+        if IS_LONG:
+            result = self.json(self.nokv(*restore, "--json"))
+            self.assertEqual(result["users"], {"restored": 1, "kept": [], "is_checking": False})
+            self.assertIn("nokv auth enable", result["warning"])
         self.says(self.nokv("auth", "enable", *plain.pd_flags), FAILURE, "--tls-mode require")
 
 

@@ -170,8 +170,7 @@ std::string UncheckedWarning(const RestoredUsers& users) {
   const std::string_view reason = users.why_not_checking;
   return fmt::format(
       "the backup had checking on, but the cluster is open WITHOUT checking: {}; correct this, "
-      "then "
-      "run `nokv auth enable`",
+      "then run `nokv auth enable`",
       reason.substr(0, reason.find('\n')));
 }
 

@@ -165,10 +165,11 @@ absl::Status RunUserPasswd(const UserFlags& flags) {
     return password.AddTo(user->passwords);
   };
   ASSIGN_OR_RETURN(UserOutcome outcome, EditUser(flags, name, UsersUse::kChange, change));
-  if (!outcome.user->is_enabled) {
+  const users::User& user = outcome.user.value();
+  if (!user.is_enabled) {
     outcome.notes.emplace_back("the user is disabled; `ACL SETUSER NAME on` in Redis enables it");
   }
-  const size_t count = outcome.user->passwords.hashes.size();
+  const size_t count = user.passwords.hashes.size();
   PrintOutcome(
       flags,
       count == 1 && !flags.keeps_old
@@ -243,6 +244,17 @@ absl::Status RunUserGrant(const UserFlags& flags) {
   return absl::OkStatus();
 }
 
+// This is an error, so that a script with a mistyped prefix doesn't take the keys for closed.
+absl::Status NothingRevokedError(const UserFlags& flags, const std::optional<users::Grant>& grant,
+                                 const UserOutcome& outcome) {
+  Notes hints = outcome.notes;
+  if (grant && grant->prefix.ends_with('*')) hints.emplace_back("a prefix is no pattern");
+  hints.emplace_back("`nokv user list` shows the grants; give one of their prefixes exactly");
+  return NotFoundError("nothing was revoked, because {} has no grant {}\n{}",
+                       NameText(outcome.user->name), grant ? GrantText(*grant, flags.hex) : "admin",
+                       fmt::join(hints, "\n"));
+}
+
 absl::Status RunUserRevoke(const UserFlags& flags) {
   ASSIGN_OR_RETURN(const std::string name, Unescape(flags.name));
   ASSIGN_OR_RETURN(const std::optional<users::Grant> grant, GrantOfFlags(flags));
@@ -255,16 +267,11 @@ absl::Status RunUserRevoke(const UserFlags& flags) {
     return absl::OkStatus();
   };
   ASSIGN_OR_RETURN(UserOutcome outcome, EditUser(flags, name, UsersUse::kChange, remove));
-  if (!outcome.is_changed) {
-    const bool is_pattern = grant && grant->prefix.ends_with('*');
-    outcome.notes.push_back(fmt::format("nothing was revoked, because the user has no grant {}{}",
-                                        grant ? GrantText(*grant, flags.hex) : "admin",
-                                        is_pattern ? "; a prefix is no pattern" : ""));
-  }
   if (grant) {
     const Notes remaining = NotesAfterRevoke(*outcome.user, *grant, flags.hex);
     outcome.notes.insert(outcome.notes.end(), remaining.begin(), remaining.end());
   }
+  if (!outcome.is_changed) return NothingRevokedError(flags, grant, outcome);
   PrintPermissions(flags, outcome);
   return absl::OkStatus();
 }
@@ -272,8 +279,9 @@ absl::Status RunUserRevoke(const UserFlags& flags) {
 void PrintUsers(const UserFlags& flags, const users::UserSet& all) {
   if (flags.json) {
     nlohmann::ordered_json list = nlohmann::ordered_json::array();
-    for (const auto& [name, account] : all.accounts())
+    for (const auto& [name, account] : all.accounts()) {
       list.push_back(UserJson(flags, account->user));
+    }
     return PrintLine(JsonText({{"is_checking", all.is_checking()}, {"users", std::move(list)}}));
   }
   if (all.accounts().empty()) return PrintLine("no users");
