@@ -13,11 +13,14 @@ absl::StatusOr<RollbackAnswer> EvaluateRollback(const Snapshot& snapshot, const 
   RollbackChanges answer;
   uint64_t records = 0;
   for (const std::string_view key : request.keys) {
-    const bool gets_mark = request.primary.empty() || key == request.primary;
+    bool gets_mark = request.primary.empty() || key == request.primary;
     ASSIGN_OR_RETURN(const std::optional<LockRecord> lock, GetLock(snapshot, key));
     const bool has_lock = lock.has_value() && lock->start == transaction.start;
     if (has_lock && lock->IsOf(transaction)) {
       AppendUnlock(key, *lock, answer.changes);
+      // The lock of a primary key always leaves a record, whatever the request calls its primary.
+      // EvaluateStatus() relies on this when it ends another transaction with the same start.
+      gets_mark |= lock->primary == key;
     } else if (has_lock && gets_mark && lock->primary == key) {
       return OtherMutations{std::string(key)};
     }
