@@ -12,6 +12,7 @@ using kv::v1::CommandResult;
 using users::Caller;
 
 constexpr std::string_view kFirstSystemKey = "\xff";
+constexpr std::string_view kReadSystemKeys = "read the system's keys; end the range at byte FF";
 
 // No version is this old. Clients read at this timestamp to find a region's leader.
 constexpr uint64_t kProbeTs = 1;
@@ -25,9 +26,11 @@ absl::Status CheckAnyUse(const Caller& caller, std::string_view key) {
 }
 
 // The store tells whether a bound lies in its region. So even the bounds of an empty range must be
-// the caller's, or a search with such ranges would find the borders.
+// the caller's, and none may lie among the system's keys. Otherwise a search with such ranges would
+// find the borders.
 absl::Status CheckRange(const Caller& caller, std::string_view start, std::string_view end) {
   RETURN_IF_ERROR(caller.CheckRead(start, end));
+  if (end > kFirstSystemKey) return NotForUsers(caller, kReadSystemKeys);
   return caller.CheckRead(start);
 }
 
@@ -120,9 +123,7 @@ absl::Status CheckRequest(const Caller& caller, const kv::v1::TxnHeartBeatReques
 absl::Status CheckRequest(const Caller& caller, const kv::v1::CheckReadsRequest& request) {
   for (const kv::v1::KeyRange& range : request.ranges()) {
     RETURN_IF_ERROR(CheckRange(caller, range.start_key(), range.end_key()));
-    if (range.end_key().empty() || range.end_key() > kFirstSystemKey) {
-      return NotForUsers(caller, "check the system's keys; end the range at byte FF");
-    }
+    if (range.end_key().empty()) return NotForUsers(caller, kReadSystemKeys);
   }
   return CheckReadKeys(caller, request);
 }

@@ -96,13 +96,15 @@ TEST_CASE("a user may run no command that reaches beyond its permissions", "[acc
   }
 }
 
-TEST_CASE("a reader of all keys may not check the reads of the system's keys", "[access]") {
+TEST_CASE("a reader of all keys may name no range that ends among the system's keys", "[access]") {
   const auto reader = users::Caller::Of(std::make_shared<const users::Account>(
       users::User{.name = "all", .grants = {{.prefix = "", .may_read = true}}}));
   const auto may = [&](const char* text) {
     return CheckCommand(reader, FromText<kv::v1::Command>(text)).ok();
   };
   CHECK(may("scan {}"));
+  CHECK(may(R"(scan {end_key: '\xff'})"));
+  CHECK_FALSE(may(R"(scan {end_key: '\xffv' reverse: true})"));
   CHECK(may(R"(check_reads {ranges {end_key: '\xff'}})"));
   CHECK_FALSE(may("check_reads {ranges {}}"));
   CHECK_FALSE(may(R"(check_reads {ranges {end_key: '\xffv'}})"));
