@@ -85,7 +85,8 @@ absl::StatusOr<ExpiredPage> ExpiredKeys::Take() {
 }
 
 absl::StatusOr<bool> ExpiredKeys::Remove(const Removal& removal) {
-  client::CommitRequest request{.start = removal.start, .timeout = kStepTimeout};
+  client::CommitRequest request{
+      .start = removal.start, .timeout = kStepTimeout, .has_secret_hash = true};
   for (const std::string& key : removal.due_keys) {
     request.mutations.push_back({.kind = client::Mutation::Kind::kDelete, .key = key});
   }
