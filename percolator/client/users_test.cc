@@ -176,7 +176,7 @@ TEST_CASE("a user finds the new leader while the old one is silent", "[client][u
 
 TEST_CASE("a lock with the start of another transaction doesn't hide its commit from readers",
           "[client][users]") {
-  Wide f;
+  WithUser f({ReadOf("")});
   f.DieAt([](const kv::v1::Command& command) { return command.has_resolve_lock(); });
   kv::v1::Command twin;
   kv::v1::PrewriteRequest& prewrite = *twin.mutable_prewrite();
@@ -187,7 +187,39 @@ TEST_CASE("a lock with the start of another transaction doesn't hide its commit 
   prewrite.set_mutations_hash(5);
   prewrite.set_lock_ttl_ms(60'000);
   REQUIRE(f.world.data.Serve(twin, {}).prewrite().has_done());
-  REQUIRE(f.blocking.Scan({.at = f.Now()})->rows.size() == 3);
+  SECTION("a node") { REQUIRE(f.blocking.Scan({.at = f.Now()})->rows.size() == 3); }
+  SECTION("a user") { REQUIRE(f.Keys({}) == "amz"); }
+}
+
+// Store 1 refuses the connection, for example because its certificate has expired.
+struct WithRefusingStore final : KvNetwork {
+  explicit WithRefusingStore(TestWorld& inner) : world(inner) {}
+
+  void Call(const std::string& address, kv::v1::Command command, absl::Duration timeout,
+            Done done) override {
+    if (address != TestWorld::AddressOf(1)) {
+      return world.Call(address, std::move(command), timeout, std::move(done));
+    }
+    world.time.Submit(Priority::kHigh, [done] { done(absl::UnauthenticatedError("expired")); });
+  }
+
+  TestWorld& world;
+};
+
+TEST_CASE("a store's refusal does not keep later operations from the other stores",
+          "[client][users]") {
+  TestWorld world;
+  WithRefusingStore network(world);
+  Client client({.network = network,
+                 .pd = world,
+                 .timer = world.time,
+                 .clock = world.time,
+                 .executor = world.time},
+                {.seed = 3});
+  BlockingClient blocking(client, world.time);
+  REQUIRE(absl::IsUnauthenticated(blocking.Get({.key = "a"}).status()));
+  world.RegionOf("a").leader_store = 2;
+  REQUIRE(blocking.Get({.key = "a"}).ok());
 }
 
 TEST_CASE("the hash of a transaction that nobody repeats can't be computed by others",

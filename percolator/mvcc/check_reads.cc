@@ -18,7 +18,10 @@ class Checker {
   Checker(const Snapshot& snapshot, const ReadCheck& check)
       : snapshot_(snapshot),
         check_(check),
-        view_{.at = check.commit, .now_ms = check.commit.millis(), .ignored = check.ignored} {}
+        view_{.at = check.commit,
+              .now_ms = check.commit.millis(),
+              .ignored = check.ignored,
+              .ignored_tags = check.ignored_tags} {}
 
   absl::StatusOr<ReadCheckAnswer> Run();
 

@@ -28,7 +28,8 @@ struct KeyRange {
 struct ReadCheck {
   Timestamp start = {};  // Locks with this start are ignored.
   Timestamp commit = {};
-  std::span<const uint64_t> ignored = {};  // Same as `ReadView::ignored`.
+  std::span<const uint64_t> ignored = {};  // These two are the same as in ReadView.
+  std::span<const uint64_t> ignored_tags = {};
   std::vector<std::string_view> keys = {};
   std::vector<KeyRange> ranges = {};
   uint64_t records_max = 64 << 10;  // Approximate limit of records to read.

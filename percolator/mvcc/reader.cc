@@ -1,7 +1,7 @@
 #include "percolator/mvcc/reader.h"
 
-#include "percolator/mvcc/ignored.h"
 #include "percolator/mvcc/injected_fault.h"
+#include "percolator/mvcc/lock_tag.h"
 
 #include <algorithm>
 #include <memory>
@@ -267,7 +267,15 @@ absl::StatusOr<Page> Scanner::Run() {
 
 bool ReadView::IsBlockedBy(const LockRecord& lock) const {
   if (Injected(Fault::kReadsIgnoreLocks)) return false;
-  return lock.Blocks(at) && !IsIgnored(lock, ignored);
+  if (!lock.Blocks(at)) return false;
+  uint64_t tag = 0;  // It is computed once, because a request may repeat a start many times.
+  for (size_t i = 0; i < ignored.size(); ++i) {
+    if (ignored[i] != lock.start.bits()) continue;
+    if (i >= ignored_tags.size() || ignored_tags[i] == 0) return false;
+    if (tag == 0) tag = TagOf(lock);
+    if (ignored_tags[i] == tag) return false;
+  }
+  return true;
 }
 
 absl::StatusOr<std::optional<LockRecord>> GetLock(const Snapshot& snapshot,

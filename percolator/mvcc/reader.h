@@ -24,6 +24,8 @@
 
 namespace nokv::mvcc {
 
+inline constexpr size_t kIgnoredMax = 1024;  // Transactions that one read may ignore.
+
 // The timestamp of a read, and the time that decides which values have expired. A snapshot read
 // uses the snapshot's time, so that repeated reads agree. For a read of the newest versions the
 // caller passes PD's current time, if the caller knows it.
@@ -33,6 +35,9 @@ struct ReadView {
   // Start timestamps of transactions whose locks are ignored, because they commit above `at` or
   // never. The caller owns the memory.
   std::span<const uint64_t> ignored = {};
+  // Limits the entry of `ignored` at the same position to locks with this tag (lock_tag.h). A
+  // missing tag, or 0, matches all.
+  std::span<const uint64_t> ignored_tags = {};
 
   static ReadView At(Timestamp at) { return {.at = at, .now_ms = at.millis()}; }
 

@@ -2,6 +2,7 @@
 #include "percolator/mvcc/check_reads.h"
 #include "percolator/mvcc/commit.h"
 #include "percolator/mvcc/heartbeat.h"
+#include "percolator/mvcc/lock_tag.h"
 #include "percolator/mvcc/one_phase.h"
 #include "percolator/mvcc/prewrite.h"
 #include "percolator/mvcc/resolve.h"
@@ -152,6 +153,40 @@ TEST_CASE("a transaction that was rolled back can neither lock nor commit", "[mv
   // Only the primary has a rollback record. On a secondary key a late prewrite can still leave a
   // lock, which readers remove.
   Lock(store, Puts(10, {"b"}));
+}
+
+TEST_CASE("a transaction that was ended for another one with its start stays ended",
+          "[mvcc][two-phase]") {
+  TestStore store;
+  Prewrite twin = Puts(10, {"a"});
+  twin.transaction = Name(10, 5);
+  Lock(store, twin);
+  Apply<Ended>(store, Unwrap(EvaluateStatus(store, {.primary = "a", .transaction = Name(10)})));
+  const Rollback disguised{.transaction = twin.transaction, .primary = "other", .keys = {"a"}};
+  Apply<RollbackChanges>(store, Unwrap(EvaluateRollback(store, disguised)));
+  REQUIRE(std::holds_alternative<RolledBack>(Unwrap(EvaluatePrewrite(store, Puts(10, {"a"})))));
+}
+
+TEST_CASE("a tag limits an ignored start to one transaction", "[mvcc][two-phase]") {
+  const LockRecord own{.primary = "a", .start = Ts(10), .mutations_hash = kHash};
+  const LockRecord other_hash{.primary = "a", .start = Ts(10), .mutations_hash = 5};
+  const LockRecord other_primary{.primary = "b", .start = Ts(10), .mutations_hash = kHash};
+  const auto blocks = [](const LockRecord& lock, const std::vector<uint64_t>& tags) {
+    const std::vector<uint64_t> starts = {9, 10};
+    const ReadView view{.at = Ts(20), .now_ms = 0, .ignored = starts, .ignored_tags = tags};
+    return view.IsBlockedBy(lock);
+  };
+  REQUIRE_FALSE(blocks(own, {0, TagOf(own)}));
+  REQUIRE(blocks(other_hash, {0, TagOf(own)}));
+  REQUIRE(blocks(other_primary, {0, TagOf(own)}));
+  REQUIRE_FALSE(blocks(other_hash, {}));      // An older client sends no tags.
+  REQUIRE_FALSE(blocks(other_hash, {1, 0}));  // The client has met the lock on an older store.
+}
+
+TEST_CASE("SipHash gives the result in its paper", "[mvcc]") {
+  std::string message;
+  for (char byte = 0; byte < 15; ++byte) message.push_back(byte);
+  REQUIRE(SipHash({0x0706050403020100, 0x0f0e0d0c0b0a0908}, message) == 0xa129ca6149be45e5);
 }
 
 TEST_CASE("what was committed since the start, or is locked, stands in the way",

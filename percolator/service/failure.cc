@@ -168,8 +168,9 @@ absl::Status TranslateRefusal(const absl::Status& refusal, std::string_view key)
   if (refusal.ok()) return refusal;
   const std::string_view message = StdView(refusal.message());
   if (absl::IsUnauthenticated(refusal)) return Failure(v1::ERROR_REASON_NOT_SIGNED_IN, message);
-  if (absl::IsPermissionDenied(refusal))
+  if (absl::IsPermissionDenied(refusal)) {
     return Failure(v1::ERROR_REASON_NOT_PERMITTED, message, key);
+  }
   return Failure(ReasonOf(refusal), message);
 }
 

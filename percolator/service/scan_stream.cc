@@ -64,9 +64,8 @@ void ScanStream::ReadPage() {
   core_->dependencies.client.Scan(
       scan_.NextPage(core_->TimeFor(context_)),
       [self = shared_from_this()](absl::StatusOr<client::ScanPage> page) {
-        if (!page.ok())
-          return self->Finish(FailureFor(self->pass_.caller(), Translate(page.status())));
-        self->Write(*std::move(page));
+        if (page.ok()) return self->Write(*std::move(page));
+        self->Finish(FailureFor(self->pass_.caller(), Translate(page.status())));
       });
 }
 

@@ -4,15 +4,13 @@
 #include "percolator/client/calls/key_call.h"
 #include "percolator/client/calls/operation.h"
 #include "percolator/client/cause.h"
+#include "percolator/mvcc/reader.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace nokv::client {
 namespace {
-
-// Each transaction has two entries, and a scan has one more.
-constexpr size_t kIgnoredMax = (mvcc::kIgnoredEntriesMax - 1) / 2;
 
 // Decides what to do if the status request has failed. If the transaction's outcome is no longer
 // known, the operation waits until garbage collection has removed the lock.
@@ -54,14 +52,15 @@ void LockResolver::Pass(const errors::v1::KeyError& error, ReadPoint& read, uint
 
 void LockResolver::PassOver(const MetLock& lock, const OtherStatus& status, ReadPoint& read,
                             const Next& next) {
+  const ReadPoint::Ignored transaction{.start = lock.transaction.start, .tag = lock.tag};
   const bool is_known =
-      std::find(read.ignored.begin(), read.ignored.end(), lock.transaction) != read.ignored.end();
+      std::find(read.ignored.begin(), read.ignored.end(), transaction) != read.ignored.end();
   // Another command of the same read has already found out the status, after this one was sent. So
   // send this one again without a wait. If the store refuses it again, kHint waits from the second
   // time on.
   if (is_known) return next(Wait::kHint);
-  if (read.ignored.size() == kIgnoredMax) read.ignored.erase(read.ignored.begin());
-  read.ignored.push_back(lock.transaction);
+  if (read.ignored.size() == mvcc::kIgnoredMax) read.ignored.erase(read.ignored.begin());
+  read.ignored.push_back(transaction);
   // A live owner removes its locks itself, so clean up only expired locks.
   const std::optional<uint64_t> now_ms =
       core_.environment.pd_clock.Millis(core_.environment.now_nanos());

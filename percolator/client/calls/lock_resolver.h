@@ -13,7 +13,6 @@
 #include "percolator/client/backoff.h"
 #include "percolator/client/calls/lock_cleaner.h"
 #include "percolator/client/calls/status_source.h"
-#include "percolator/mvcc/ignored.h"
 #include "percolator/mvcc/timestamp.h"
 
 #include <cstddef>
@@ -25,10 +24,17 @@ namespace nokv::client {
 
 // The timestamp of a read, and the transactions whose locks the read ignores.
 struct ReadPoint {
+  struct Ignored {
+    mvcc::Timestamp start;
+    uint64_t tag;
+
+    bool operator==(const Ignored&) const = default;
+  };
+
   // Max() reads the newest versions. Pass() replaces Max() with a timestamp from PD.
   mvcc::Timestamp at = {};
   bool is_of_many_keys = false;
-  std::vector<mvcc::TransactionName> ignored = {};  // A hidden hash is 0.
+  std::vector<Ignored> ignored = {};
 
   template <typename Request>
   void Fill(Request& request) const {
@@ -38,10 +44,9 @@ struct ReadPoint {
 
   template <typename Request>
   void FillIgnored(Request& request) const {
-    for (const mvcc::TransactionName& transaction : ignored) {
+    for (const Ignored& transaction : ignored) {
       request.add_ignored_start_ts(transaction.start.bits());
-      if (transaction.mutations_hash == 0) continue;
-      request.add_ignored_start_ts(mvcc::HashEntry(transaction.mutations_hash));
+      request.add_ignored_tags(transaction.tag);
     }
   }
 };

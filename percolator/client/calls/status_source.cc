@@ -36,6 +36,7 @@ MetLock::MetLock(const errors::v1::KeyError& error)
                   .mutations_hash = error.locked().mutations_hash()},
       ttl_ms(error.locked().ttl_ms()),
       txn_size(error.locked().txn_size()),
+      tag(error.locked().tag()),
       is_hidden(error.locked().is_hidden()) {}
 
 void StatusSource::Ask(const MetLock& lock, mvcc::Timestamp reader, uint64_t deadline_nanos,

@@ -34,6 +34,7 @@ struct MetLock {
   mvcc::TransactionName transaction;
   uint64_t ttl_ms = 0;
   uint64_t txn_size = 0;
+  uint64_t tag = 0;
   bool is_hidden = false;  // Then the primary and the hash are not known.
 
   // Returns true if the lock has expired by PD's time. Then its owner counts as dead.

@@ -5,7 +5,6 @@
 // and wait with their rows or their failure until they are the first one.
 #include "percolator/client/calls/operation.h"
 #include "percolator/client/calls/range_call.h"
-#include "percolator/mvcc/ignored.h"
 
 #include <algorithm>
 #include <cmath>
@@ -240,7 +239,7 @@ void PageScan::FillRequest(Pieces::iterator piece, kv::v1::ScanRequest& request)
   const size_t bytes = std::min(kScanBytesPerCommand, request_.bytes_max - bytes_);
   request.set_limit(static_cast<uint32_t>((rows + sharers - 1) / sharers));
   request.set_bytes_max(static_cast<uint32_t>((bytes + sharers - 1) / sharers));
-  request.add_ignored_start_ts(mvcc::kWholeRangeEntry);
+  request.set_needs_whole_range(true);
   point_.Fill(request);
   request.set_reverse(request_.is_reverse);
   request.set_key_only(request_.is_keys_only);

@@ -3,6 +3,7 @@
 #include "percolator/mvcc/check_reads.h"
 #include "percolator/mvcc/commit.h"
 #include "percolator/mvcc/heartbeat.h"
+#include "percolator/mvcc/lock_tag.h"
 #include "percolator/mvcc/one_phase.h"
 #include "percolator/mvcc/prewrite.h"
 #include "percolator/mvcc/reader.h"
@@ -32,9 +33,9 @@ std::vector<std::string_view> KeysOf(const Request& request) {
   return {request.keys().begin(), request.keys().end()};
 }
 
-template <typename Request>
-std::span<const uint64_t> IgnoredOf(const Request& request) {
-  return {request.ignored_start_ts().data(), static_cast<size_t>(request.ignored_start_ts_size())};
+template <typename Numbers>
+std::span<const uint64_t> SpanOf(const Numbers& numbers) {
+  return {numbers.data(), static_cast<size_t>(numbers.size())};
 }
 
 template <typename Request>
@@ -42,7 +43,8 @@ mvcc::ReadView ViewOf(const Request& request, const TestData::Scene& scene) {
   const Timestamp at(request.read_ts());
   mvcc::ReadView view = mvcc::ReadView::At(at);
   if (at == Timestamp::Max()) view.now_ms = scene.now_ms;
-  view.ignored = IgnoredOf(request);
+  view.ignored = SpanOf(request.ignored_start_ts());
+  view.ignored_tags = SpanOf(request.ignored_tags());
   return view;
 }
 
@@ -56,6 +58,7 @@ KeyError ErrorOf(const mvcc::Blocked& blocked) {
   locked.set_min_commit_ts(blocked.lock.min_commit.bits());
   locked.set_txn_size(blocked.lock.txn_size);
   locked.set_mutations_hash(blocked.lock.mutations_hash);
+  locked.set_tag(mvcc::TagOf(blocked.lock));
   return error;
 }
 
@@ -397,7 +400,8 @@ kv::v1::CheckReadsResponse TestData::CheckReads(const kv::v1::CheckReadsRequest&
                                                 const Scene& scene) {
   mvcc::ReadCheck check{.start = Timestamp(request.start_ts()),
                         .commit = Timestamp(request.commit_ts()),
-                        .ignored = IgnoredOf(request),
+                        .ignored = SpanOf(request.ignored_start_ts()),
+                        .ignored_tags = SpanOf(request.ignored_tags()),
                         .keys = KeysOf(request),
                         .records_max = 7};  // Small, so that results often have a second page.
   for (const kv::v1::KeyRange& range : request.ranges()) {

@@ -318,7 +318,9 @@ mvcc::ReadView ReadQueue::ViewOf(const Command& command) {
   } else {
     shared_.pd_clock.Follow(at.bits(), shared_.now_nanos);
   }
-  view.ignored = IgnoredTransactions(command);
+  const Ignored ignored = IgnoredTransactions(command);
+  view.ignored = ignored.starts;
+  view.ignored_tags = ignored.tags;
   return view;
 }
 

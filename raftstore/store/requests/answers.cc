@@ -1,5 +1,6 @@
 #include "raftstore/store/requests/answers.h"
 
+#include "percolator/mvcc/lock_tag.h"
 #include "region/region_proto.h"
 
 #include <utility>
@@ -215,6 +216,7 @@ KeyError Locked(const mvcc::Blocked& blocked) {
   locked.set_min_commit_ts(blocked.lock.min_commit.bits());
   locked.set_txn_size(blocked.lock.txn_size);
   locked.set_mutations_hash(blocked.lock.mutations_hash);
+  locked.set_tag(mvcc::TagOf(blocked.lock));
   return error;
 }
 

@@ -1,7 +1,5 @@
 #include "raftstore/store/requests/request.h"
 
-#include "percolator/mvcc/ignored.h"
-
 #include <algorithm>
 #include <span>
 #include <string>
@@ -37,7 +35,7 @@ Refusal CheckWholeRange(const kv::v1::ScanRequest& request, const Region& region
   return std::nullopt;
 }
 
-// A scan must start in the region. It may end outside, unless it has kWholeRangeEntry.
+// A scan must start in the region. It may end outside, unless it has `needs_whole_range`.
 Refusal CheckRange(const kv::v1::ScanRequest& request, const Region& region) {
   const std::string& start = request.start_key();
   const std::string& end = request.end_key();
@@ -52,10 +50,7 @@ Refusal CheckRange(const kv::v1::ScanRequest& request, const Region& region) {
   if (!may_use_system_keys && start >= kSystemKeys) {
     return NotServed("keys from byte FF on belong to the system");
   }
-  if (request.ignored_start_ts_size() > 0 &&
-      request.ignored_start_ts(0) == mvcc::kWholeRangeEntry) {
-    return CheckWholeRange(request, region);
-  }
+  if (request.needs_whole_range()) return CheckWholeRange(request, region);
   if (!request.reverse()) {
     if (!region.Contains(start)) return KeyNotInRegion(region, start);
     return std::nullopt;
@@ -182,10 +177,7 @@ Refusal CheckRegion(const Context& context, const Region& region, PeerId peer) {
 
 Refusal CheckRead(const Command& command, const Region& region, const StoreOptions& options) {
   if (Refusal refusal = CheckTimestamp(ReadTimestamp(command).bits())) return refusal;
-  if (const size_t count = IgnoredTransactions(command).size(); count > mvcc::kIgnoredEntriesMax) {
-    return NotServed(fmt::format("{} transactions to ignore; at most {} are allowed", count,
-                                 mvcc::kIgnoredEntriesMax));
-  }
+  if (Refusal refusal = CheckIgnored(command)) return refusal;
   switch (command.request_case()) {
     case Command::kGet:
       return CheckKey(command.get().key(), command.get().context(), region);
@@ -198,14 +190,26 @@ Refusal CheckRead(const Command& command, const Region& region, const StoreOptio
   }
 }
 
-std::span<const uint64_t> IgnoredTransactions(const Command& command) {
-  const auto all = [](const auto& starts) {
-    return std::span<const uint64_t>(starts.data(), static_cast<size_t>(starts.size()));
+Ignored IgnoredTransactions(const Command& command) {
+  const auto of = [](const auto& request) {
+    const auto& starts = request.ignored_start_ts();
+    const auto& tags = request.ignored_tags();
+    return Ignored{.starts = {starts.data(), static_cast<size_t>(starts.size())},
+                   .tags = {tags.data(), static_cast<size_t>(tags.size())}};
   };
-  if (command.has_get()) return all(command.get().ignored_start_ts());
-  if (command.has_batch_get()) return all(command.batch_get().ignored_start_ts());
-  if (command.has_scan()) return all(command.scan().ignored_start_ts());
+  if (command.has_get()) return of(command.get());
+  if (command.has_batch_get()) return of(command.batch_get());
+  if (command.has_scan()) return of(command.scan());
+  if (command.has_check_reads()) return of(command.check_reads());
   return {};
+}
+
+Refusal CheckIgnored(const Command& command) {
+  const Ignored ignored = IgnoredTransactions(command);
+  const size_t count = std::max(ignored.starts.size(), ignored.tags.size());
+  if (count <= mvcc::kIgnoredMax) return std::nullopt;
+  return NotServed(
+      fmt::format("{} transactions to ignore; at most {} are allowed", count, mvcc::kIgnoredMax));
 }
 
 mvcc::Timestamp ReadTimestamp(const Command& command) {

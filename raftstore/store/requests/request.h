@@ -54,8 +54,16 @@ Refusal CheckRead(const Command& command, const Region& region, const StoreOptio
 // Returns Timestamp::Max() for a read of the newest state.
 mvcc::Timestamp ReadTimestamp(const Command& command);
 
-// Start timestamps of transactions whose locks the read ignores. Points into the command.
-std::span<const uint64_t> IgnoredTransactions(const Command& command);
+// The transactions whose locks a read ignores. The lists point into the command.
+struct Ignored {
+  std::span<const uint64_t> starts;
+  std::span<const uint64_t> tags;
+};
+
+Ignored IgnoredTransactions(const Command& command);
+
+// Refuses a read that ignores too many transactions.
+Refusal CheckIgnored(const Command& command);
 
 // Converts a scan that CheckRead() accepted, and limits its range to the region.
 mvcc::ScanRequest ScanWithin(const kv::v1::ScanRequest& request, const Region& region,

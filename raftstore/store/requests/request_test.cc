@@ -1,7 +1,5 @@
 #include "raftstore/store/requests/request.h"
 
-#include "percolator/mvcc/ignored.h"
-
 #include <catch2/catch.hpp>
 
 namespace nokv::store {
@@ -17,7 +15,7 @@ TEST_CASE("a scan may end outside its region, unless it asks for the whole range
     scan.set_end_key(end);
     scan.set_reverse(is_reverse);
     scan.set_read_ts(5);
-    if (wants_whole) scan.add_ignored_start_ts(mvcc::kWholeRangeEntry);
+    scan.set_needs_whole_range(wants_whole);
     return !CheckRead(command, region, StoreOptions()).has_value();
   };
   CHECK(is_served("h", "p", false));
@@ -25,6 +23,18 @@ TEST_CASE("a scan may end outside its region, unless it asks for the whole range
   CHECK(is_served("h", "q", false) == !wants_whole);
   CHECK(is_served("h", "", false) == !wants_whole);
   CHECK(is_served("g", "p", true) == !wants_whole);
+}
+
+TEST_CASE("a read may ignore 1,024 transactions with their tags, and no more", "[store]") {
+  kv::v1::Command command;
+  kv::v1::CheckReadsRequest& request = *command.mutable_check_reads();
+  for (uint64_t i = 1; i <= 1024; ++i) {
+    request.add_ignored_start_ts(i);
+    request.add_ignored_tags(i);
+  }
+  CHECK_FALSE(CheckIgnored(command).has_value());
+  request.add_ignored_start_ts(1025);
+  CHECK(CheckIgnored(command).has_value());
 }
 
 }  // namespace

@@ -47,13 +47,15 @@ Refusal CheckReadsToCheck(const kv::v1::CheckReadsRequest& request, const Region
   return CheckRanges(request, region, options);
 }
 
-absl::StatusOr<CommandResult> CheckReads(const kv::v1::CheckReadsRequest& request,
-                                         const RegionMeta& region, const mvcc::Snapshot& snapshot,
+absl::StatusOr<CommandResult> CheckReads(const Command& command, const RegionMeta& region,
+                                         const mvcc::Snapshot& snapshot,
                                          std::span<const mvcc::EmptyRange> empty) {
-  const auto& ignored = request.ignored_start_ts();
+  const kv::v1::CheckReadsRequest& request = command.check_reads();
+  const Ignored ignored = IgnoredTransactions(command);
   mvcc::ReadCheck check{.start = Timestamp(request.start_ts()),
                         .commit = Timestamp(request.commit_ts()),
-                        .ignored = {ignored.data(), static_cast<size_t>(ignored.size())},
+                        .ignored = ignored.starts,
+                        .ignored_tags = ignored.tags,
                         .keys = {request.keys().begin(), request.keys().end()},
                         .locks_max = kLocksReadMax,
                         .empty = empty};
@@ -159,6 +161,7 @@ Refusal CheckTxnRead(const Command& command, const RegionMeta& region,
                      const StoreOptions& options) {
   switch (command.request_case()) {
     case Command::kCheckReads:
+      if (Refusal refusal = CheckIgnored(command)) return refusal;
       return CheckReadsToCheck(command.check_reads(), region, options);
     case Command::kScanLocks: {
       const std::string& start = command.scan_locks().start_key();
@@ -175,7 +178,7 @@ Refusal CheckTxnRead(const Command& command, const RegionMeta& region,
 absl::StatusOr<CommandResult> ServeTxnRead(const Command& command, const RegionMeta& region,
                                            const mvcc::Snapshot& snapshot,
                                            std::span<const mvcc::EmptyRange> empty) {
-  if (command.has_check_reads()) return CheckReads(command.check_reads(), region, snapshot, empty);
+  if (command.has_check_reads()) return CheckReads(command, region, snapshot, empty);
   if (command.has_scan_locks()) return ScanLocks(command.scan_locks(), region, snapshot);
   return InspectKey(command.inspect_key(), region, snapshot);
 }
