@@ -3,6 +3,7 @@
 #include "engine/base/clock.h"
 #include "proto/net/channel.h"
 #include "proto/net/log.h"
+#include "security/sign_in/busy.h"
 #include "security/tls/certificates.h"
 #include "security/tls/probe.h"
 
@@ -18,12 +19,17 @@ constexpr uint64_t kFindingLifeNanos = 3'000'000'000;
 constexpr size_t kFindingsMax = 1'024;
 constexpr absl::Duration kProbeTimeout = absl::Seconds(2);
 
-// A probe would ask the name server again, and that has no timeout.
+// A probe would only ask the name server again, and delay the probes of other addresses.
 bool IsNameUnknown(const absl::Status& failure) {
   return absl::StrContains(failure.message(), "DNS resolution failed");
 }
 
 }  // namespace
+
+bool IsSignInBusy(const absl::Status& status) {
+  return absl::IsResourceExhausted(status) &&
+         StdView(status.message()).starts_with(users::kSignInBusy);
+}
 
 Refusals::Refusals(const Credentials& credentials)
     : certificates_(UsesTls(credentials) ? credentials.certificates : nullptr) {}

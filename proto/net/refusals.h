@@ -3,7 +3,7 @@
 // After a failure, a thread makes a handshake of its own with the server, at most once a second for
 // each address. It logs a refusal with Warn(). The thread exists only from the first failure on.
 //
-// Thread-safety: safe. No call blocks, but the destructor waits for a running handshake.
+// Thread-safety: safe. No call blocks, but the destructor waits up to 2 s for a running handshake.
 #pragma once
 
 #include "engine/base/mutex.h"
@@ -29,10 +29,7 @@ inline bool IsRefusal(const absl::Status& status) {
 }
 
 // True if a server has not begun a call because too many passwords wait for their check.
-inline bool IsSignInBusy(const absl::Status& status) {
-  return absl::IsResourceExhausted(status) &&
-         StdView(status.message()).starts_with("too many sign-ins");
-}
+bool IsSignInBusy(const absl::Status& status);
 
 class Refusals {
  public:

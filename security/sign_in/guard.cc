@@ -1,5 +1,7 @@
 #include "security/sign_in/guard.h"
 
+#include "security/sign_in/busy.h"
+
 #include <utility>
 
 namespace nokv::users {
@@ -90,8 +92,8 @@ void Guard::Prepare(const Presented& presented, std::function<void(absl::Status)
                 [&log = audit, name = presented.name, address = presented.address,
                  done = std::move(done)](Verdict verdict) {
                   if (verdict != Verdict::kBusy) return done(absl::OkStatus());
-                  log.SignInFailed(name, address, "too many sign-ins wait");
-                  done(ResourceExhaustedError("too many sign-ins wait; try again in a moment"));
+                  log.SignInFailed(name, address, kSignInBusy);
+                  done(SignInBusyError());
                 });
 }
 

@@ -1,16 +1,21 @@
 #include "security/tls/probe.h"
 
+#include "engine/base/mutex.h"
 #include "security/tls/description.h"
 #include "security/tls/reasons.h"
 #include "security/tls/stream.h"
 
 #include <algorithm>
 #include <cerrno>
+#include <memory>
 #include <netdb.h>
+#include <optional>
 #include <poll.h>
 #include <sys/socket.h>
 #include <system_error>
+#include <thread>
 #include <unistd.h>
+#include <utility>
 
 namespace nokv::tls {
 namespace {
@@ -24,6 +29,46 @@ struct Target {
   const addrinfo* addresses;
   uint64_t deadline_nanos;
 };
+
+using FoundAddresses = absl::StatusOr<Owned<addrinfo, freeaddrinfo>>;
+
+FoundAddresses LookUpHost(const std::string& host, const std::string& port, int flags) {
+  addrinfo hints = {};
+  hints.ai_socktype = SOCK_STREAM;
+  hints.ai_flags = AI_NUMERICSERV | flags;
+  addrinfo* found = nullptr;
+  if (const int error = getaddrinfo(host.c_str(), port.c_str(), &hints, &found)) {
+    return UnavailableError("{}", gai_strerror(error));
+  }
+  return Owned<addrinfo, freeaddrinfo>(found);
+}
+
+// The system's lookup can't be cancelled, and a silent name server would delay the end of the
+// process. So a name gets a thread, which may outlive this call until the system gives up.
+FoundAddresses LookUpHostUntil(const std::string& host, const std::string& port,
+                               uint64_t deadline_nanos) {
+  struct Answer {
+    Mutex mutex;
+    CondVar arrived;
+    std::optional<FoundAddresses> found ABSL_GUARDED_BY(mutex);
+  };
+
+  if (FoundAddresses numeric = LookUpHost(host, port, AI_NUMERICHOST); numeric.ok()) return numeric;
+  const auto answer = std::make_shared<Answer>();
+  std::thread([answer, host, port] {
+    FoundAddresses found = LookUpHost(host, port, /*flags=*/0);
+    MutexLock lock(answer->mutex);
+    answer->found = std::move(found);
+    answer->arrived.SignalAll();
+  }).detach();
+  MutexLock lock(answer->mutex);
+  while (!answer->found) {
+    const uint64_t now_nanos = SystemClock().MonotonicNanos();
+    if (now_nanos >= deadline_nanos) return UnavailableError("no answer in time");
+    answer->arrived.WaitFor(answer->mutex, std::chrono::nanoseconds(deadline_nanos - now_nanos));
+  }
+  return *std::move(answer->found);
+}
 
 // A socket whose calls wait until the deadline. All errors are Unavailable.
 class ProbeSocket {
@@ -163,7 +208,11 @@ absl::Status ProbeTarget(const Material& material, const Target& target) {
   if (second == Outcome::kAnswered) return absl::OkStatus();
   if (first == second && first == Outcome::kClosedLater) return SilentRefusal(material);
   if (first == second && AnswersPlainText(target)) {
-    return absl::UnauthenticatedError(AbslView(kServerWithoutTls));
+    // A proxy closes connections until its server has started, and ports with TLS answer plain
+    // text.
+    ASSIGN_OR_RETURN(const Outcome third, GreetWithTls(material, target));
+    if (third == Outcome::kAnswered) return absl::OkStatus();
+    if (third == first) return absl::UnauthenticatedError(AbslView(kServerWithoutTls));
   }
   return UnavailableError("the server closes connections without an answer");
 }
@@ -181,16 +230,13 @@ absl::Status Probe(const Material& material, const std::string& address, absl::D
   std::string host = address.substr(0, colon);
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
 
-  addrinfo hints = {};
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_NUMERICSERV;
-  addrinfo* found = nullptr;
-  if (const int error = getaddrinfo(host.c_str(), address.c_str() + colon + 1, &hints, &found)) {
-    return UnavailableError("cannot resolve {}: {}", Printable(address), gai_strerror(error));
+  const FoundAddresses found = LookUpHostUntil(host, address.substr(colon + 1), deadline_nanos);
+  if (!found.ok()) {
+    return UnavailableError("cannot resolve {}: {}", Printable(address),
+                            StdView(found.status().message()));
   }
-  const Owned<addrinfo, freeaddrinfo> addresses(found);
-  const absl::Status status =
-      ProbeTarget(material, {.host = host, .addresses = found, .deadline_nanos = deadline_nanos});
+  const absl::Status status = ProbeTarget(
+      material, {.host = host, .addresses = found->get(), .deadline_nanos = deadline_nanos});
   if (status.ok()) return status;
   return absl::Status(
       status.code(), fmt::format("TLS with {}: {}", Printable(address), StdView(status.message())));

@@ -1,6 +1,6 @@
 // Finds out why a connection to a server fails, because gRPC doesn't tell.
 //
-// Thread-safety: safe. The function blocks. The timeout does not cover the lookup of a host name.
+// Thread-safety: safe. The function blocks for at most its timeout.
 #pragma once
 
 #include "engine/base/status.h"

@@ -2,11 +2,35 @@
 
 #include "security/tls/test_certificates.h"
 
+#include <atomic>
+#include <dlfcn.h>
 #include <functional>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <thread>
 #include <unistd.h>
+
+namespace nokv::tls {
+namespace {
+
+constexpr std::string_view kStuckHost = "stuck.invalid";
+std::atomic<bool> is_lookup_stuck = true;
+
+}  // namespace
+}  // namespace nokv::tls
+
+// Replaces the system's function in this program, and plays a silent name server for kStuckHost.
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): the system's are reserved.
+extern "C" int getaddrinfo(const char* host, const char* port, const addrinfo* hints,
+                           addrinfo** found) {
+  if (host == nullptr || host != nokv::tls::kStuckHost) {
+    const auto real = reinterpret_cast<decltype(&getaddrinfo)>(dlsym(RTLD_NEXT, "getaddrinfo"));
+    return real(host, port, hints, found);
+  }
+  if ((hints->ai_flags & AI_NUMERICHOST) == 0) nokv::tls::is_lookup_stuck.wait(true);
+  return EAI_NONAME;
+}
 
 namespace nokv::tls {
 namespace {
@@ -44,6 +68,8 @@ class ProbedServer {
     return Probe(*material, address_, timeout);
   }
 
+  std::string named_address() const { return "localhost" + address_.substr(address_.find(':')); }
+
  private:
   const int listener_ = socket(AF_INET, SOCK_STREAM, 0);
   std::string address_;
@@ -74,6 +100,7 @@ TEST_CASE("a probe finds a refusal that comes after the handshake", "[tls]") {
   const ProbedServer server([&](int connection) { ServeLikeGrpc(*own, connection); });
   REQUIRE_OK(server.ProbeWith(authority.Trusting(authority.Client())));
   REQUIRE_OK(server.ProbeWith(authority.Trusting({})));
+  REQUIRE_OK(Probe(*authority.Trusting({}), server.named_address(), absl::Minutes(2)));
 
   const absl::Status foreign = server.ProbeWith(authority.Trusting(TestAuthority().Client()));
   CHECK(absl::IsUnauthenticated(foreign));
@@ -96,6 +123,30 @@ TEST_CASE("a probe finds a server without TLS", "[tls]") {
   const absl::Status status = server.ProbeWith(TestAuthority().Trusting({}));
   CHECK(absl::IsUnauthenticated(status));
   CHECK_THAT(MessageOf(status), Contains("does not speak TLS"));
+}
+
+TEST_CASE("a server that starts behind a proxy is not taken for one without TLS", "[tls]") {
+  const TestAuthority authority;
+  const auto own = authority.Trusting(authority.Node());
+  int connections = 0;
+  const ProbedServer server([&](int connection) {
+    if (++connections <= 2) return;
+    char first = 0;
+    recv(connection, &first, 1, MSG_PEEK);
+    if (BeginsHandshake(first)) return ServeLikeGrpc(*own, connection);
+    ReceiveSome(connection);
+    send(connection, "settings", 8, MSG_NOSIGNAL);
+  });
+  REQUIRE_OK(server.ProbeWith(authority.Trusting({})));
+}
+
+TEST_CASE("a silent name server does not hold a probe beyond its timeout", "[tls]") {
+  const absl::Status status =
+      Probe(*TestAuthority().Trusting({}), fmt::format("{}:1", kStuckHost), absl::Milliseconds(20));
+  is_lookup_stuck = false;
+  is_lookup_stuck.notify_all();
+  CHECK(absl::IsUnavailable(status));
+  CHECK_THAT(MessageOf(status), Contains("cannot resolve") && Contains("no answer in time"));
 }
 
 TEST_CASE("a server that is silent or closes at once is unavailable", "[tls]") {

@@ -97,13 +97,14 @@ void RegionCall::Send(const Target& target) {
 void RegionCall::TakeReply(const Target& target, absl::StatusOr<CommandResult> reply) {
   if (!reply.ok()) {
     has_open_attempt_ |= is_write() && !WasNotSent(reply.status());
+    // A refusal also changes the target, because the other stores may accept the next operation.
+    const Reaction reaction = ReactToSilence(target, core_.cache);
     if (absl::IsUnauthenticated(reply.status()) || absl::IsPermissionDenied(reply.status())) {
       return GiveUp(reply.status());
     }
     // The network's message has the address.
     last_failure_ =
         fmt::format("store {}: {}", target.peer.store_id(), StdView(reply.status().message()));
-    const Reaction reaction = ReactToSilence(target, core_.cache);
     return Pause(reaction.wait, reaction.wait_min);
   }
   core_.cache.NoteAnswer(target.peer.store_id());
