@@ -23,7 +23,7 @@ std::string PeerAddress(const grpc::ServerContext& context) {
 
 std::vector<std::string> PeerProperty(const grpc::AuthContext& context, const char* name) {
   std::vector<std::string> values;
-  for (const grpc::string_ref value : context.FindPropertyValues(name)) {
+  for (const grpc::string_ref& value : context.FindPropertyValues(name)) {
     values.emplace_back(value.data(), value.size());
   }
   return values;
@@ -33,7 +33,7 @@ std::vector<std::string> PeerProperty(const grpc::AuthContext& context, const ch
 // subject has the syntax of RFC 2253.
 bool HasSeveralCommonNames(const grpc::AuthContext& peer) {
   int count = 0;
-  for (const grpc::string_ref value : peer.FindPropertyValues(GRPC_X509_SUBJECT_PROPERTY_NAME)) {
+  for (const grpc::string_ref& value : peer.FindPropertyValues(GRPC_X509_SUBJECT_PROPERTY_NAME)) {
     const std::string_view subject(value.data(), value.size());
     bool begins_field = true;
     for (size_t at = 0; at < subject.size(); at += subject[at] == '\\' ? 2U : 1U) {
