@@ -89,12 +89,11 @@ class Ports(unittest.TestCase):
 
     def test_a_refused_client_learns_the_cause(self):
         other = secured_cluster.Authority(cluster_case.PROGRAMS, os.path.join(self.folder, "other"))
-        both = trusting(self.folder, self.alice.ca, other.ca)
         causes = {"requires TLS": Caller(),
                   "sign in": self.cluster.anonymous,
                   "wrong password": self.alice.but(password="wrong"),
                   "unknown authority": other.anonymous,
-                  "refuses the client's certificate": other.client("alice").but(ca=both)}
+                  "refuses the client's certificate": other.client("alice").but(ca=self.alice.ca)}
         for address in (self.cluster.pd_addresses[1], self.cluster.pd_address):
             for cause, caller in causes.items():
                 with self.subTest(cause=cause, address=address):
@@ -127,6 +126,10 @@ class Ports(unittest.TestCase):
             # The store's refusal is final after half a second, which a busy PD may exceed.
             cluster.wait_until("bob writes", lambda: self.put(bob, cluster.pd_address).returncode == 0)
             self.assertNotIn('refused user "bob"', cluster.logs())
+            # A client need not trust the authority of its own certificate.
+            certified = foreign.client("bob").but(ca=own.ca)
+            cluster.wait_until("bob writes with a certificate",
+                               lambda: self.put(certified, cluster.pd_address).returncode == 0)
 
     def test_unfinished_handshakes_are_bounded(self):
         limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]

@@ -8,6 +8,7 @@ usage: tls_refusals_test.py FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import collections
+import concurrent.futures
 import contextlib
 import itertools
 import json
@@ -119,6 +120,25 @@ def server_with(caller):
         listener.shutdown(socket.SHUT_RDWR)
 
 
+@contextlib.contextmanager
+def grpc_server_with(caller, headers):
+    """The address of a gRPC server that has no methods. It adds each call's headers to the list."""
+    import grpc
+
+    class Recorder(grpc.GenericRpcHandler):
+        def service(self, handler_call_details):
+            headers.extend(map(tuple, handler_call_details.invocation_metadata))
+
+    server = grpc.server(concurrent.futures.ThreadPoolExecutor(1), [Recorder()])
+    pair = [read_bytes(path).decode("utf-8-sig").encode() for path in (caller.key, caller.cert)]
+    port = server.add_secure_port("127.0.0.1:0", grpc.ssl_server_credentials([pair]))
+    server.start()
+    try:
+        yield f"127.0.0.1:{port}"
+    finally:
+        server.stop(0).wait()
+
+
 class Case(unittest.TestCase):
     def refused(self, result, *words, code=1):
         self.assertEqual((result.returncode, result.stdout), (code, ""), result.stderr)
@@ -173,6 +193,44 @@ class Certificates(Case):
             status, reason = expired.page(port, "/metrics")
             self.assertEqual((status, "certificate expired" in reason), (None, True), reason)
         self.assertIn("has expired", cluster.gateway.end_of_log())
+
+    @unittest.skipIf(grpc_client.missing(), grpc_client.missing())
+    def test_grpc_ports_refuse_an_expired_certificate(self):
+        """`nokv` would not even load it."""
+        import grpc
+
+        def outcome(caller, address, method):
+            key, cert, ca = (read_bytes(path).decode("utf-8-sig").encode()
+                             for path in (caller.key, caller.cert, caller.ca))
+            with grpc.secure_channel(address, grpc.ssl_channel_credentials(ca, key, cert),
+                                     [("grpc.enable_http_proxy", 0)]) as channel:
+                return channel.unary_unary(method).future(b"", PATIENCE_SECONDS).code()
+
+        valid, expired = chain.issue("valid", "alice"), chain.issue("expired", "alice", days=-1)
+        for place in [(cluster.pd_address, "/nokv.pd.v1.PdGroup/GetMembers"),
+                      (cluster.store_address(1), "/nokv.txn.v1.Transactions/Begin")]:
+            self.assertEqual(outcome(valid, *place), grpc.StatusCode.OK)
+            self.assertEqual(outcome(expired, *place), grpc.StatusCode.UNAVAILABLE)
+
+    @unittest.skipIf(grpc_client.missing(), grpc_client.missing())
+    def test_only_a_verified_server_gets_the_password(self):
+        other = Authority(cluster_case.PROGRAMS, os.path.join(scratch, "foreign"))
+        chain.sign("user", "leaf", "middle", "/CN=localhost", "extendedKeyUsage=clientAuth", 10)
+        user = cluster.node.but(cert=chain.save_as_on_windows("user-chain.pem", "user.pem", "middle.pem"))
+        for server, host, cause in [
+                (chain.issue("expired", "nokv-node", days=-1), "127.0.0.1", "has expired"),
+                (chain.issue("misnamed", "nokv-node", "DNS:db.invalid"), "127.0.0.1", "for the host"),
+                (other.node(), "127.0.0.1", "unknown authority"),
+                (user, "localhost", "server's certificate"),
+                (cluster.node, "127.0.0.1", None)]:
+            headers = []
+            with self.subTest(cause=cause), grpc_server_with(server, headers) as address:
+                result = nokv(alice, "status", "--pd-addr", address.replace("127.0.0.1", host), *PATIENT)
+                if cause:
+                    self.refused(result, cause)
+                    self.assertEqual(headers, [])
+                else:
+                    self.assertIn(("authorization", alice.authorization()), headers)
 
     def test_a_wrong_host_name(self):
         self.refused_everywhere(alice, "not valid for the host localhost", host="localhost")

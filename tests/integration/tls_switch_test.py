@@ -5,7 +5,6 @@ without a restart. Clients must see no error, and lose no write.
 usage: tls_switch_test.py FOLDER_OF_PROGRAMS STEADY_WRITER [unittest arguments]
 """
 
-import contextlib
 import os
 import subprocess
 import sys
@@ -46,10 +45,27 @@ class Files(Caller):
         self.replace(self.key, holder.key)
 
 
+class TwoGateways(processes.Cluster):
+    """`gateways` has the daemons by their Redis ports. `http_ports` is in the order of daemons()."""
+
+    def __init__(self, folder):
+        super().__init__(cluster_case.PROGRAMS, folder, borders=("m",), pds=3)
+        port, *metrics = processes.free_ports(3)
+        second = self.daemon("gateway-2", ["nokv-redis", "--config", self.config,
+                                           "--addr", f"127.0.0.1:{port}"])
+        self.gateways = {self.port: self.gateway, port: second}
+        for gateway, own in zip(self.gateways.values(), metrics):
+            gateway.command += ["--metrics-addr", f"127.0.0.1:{own}"]
+        self.http_ports = [*self.metrics_of_pds.values(), *self.metrics_of_store.values(), *metrics]
+
+    def daemons(self):
+        return [*self.pds.values(), *self.stores.values(), *self.gateways.values()]
+
+
 class Clients:
     """One client of the C++ library, one of Python's gRPC and one of Redis.
 
-    The last two know one server each. So they pause while that one restarts, and then connect anew.
+    The last two use one server each. Before that one restarts, they move to another one.
     """
 
     def __init__(self, cluster, name, caller):
@@ -64,6 +80,7 @@ class Clients:
         self.written = {"grpc": [], "redis": []}
         self.errors = []
         self.store = self.store_id = self.redis = None
+        self.redis_port = cluster.port
         self.use_store(1)
         self.is_stopping = False
         self.threads = [threading.Thread(target=self.repeat, args=pair, daemon=True)
@@ -79,16 +96,13 @@ class Clients:
             self.store = grpc_client.Store(None, self.caller.channel(
                 self.cluster.topology["stores"][store_id - 1]["addr"]))
 
-    @contextlib.contextmanager
-    def avoiding(self, daemon):
+    def avoid(self, daemon):
         if daemon is self.cluster.stores[self.store_id]:
             self.use_store(self.store_id % len(self.cluster.stores) + 1)
-        if daemon is not self.cluster.gateway:
-            yield
-            return
-        with self.locks["redis"]:
-            self.close_redis()
-            yield
+        if daemon is self.cluster.gateways[self.redis_port]:
+            with self.locks["redis"]:
+                self.close_redis()
+                (self.redis_port,) = self.cluster.gateways.keys() - {self.redis_port}
 
     def close_redis(self):
         if self.redis:
@@ -99,7 +113,7 @@ class Clients:
         self.store.write(**{key: key})
 
     def set(self, key):
-        self.redis = self.redis or self.caller.redis(self.cluster.port)
+        self.redis = self.redis or self.caller.redis(self.redis_port)
         if (reply := self.redis.ask("SET", key, key)) != b"+OK\r\n":
             raise OSError(reply)
 
@@ -154,12 +168,7 @@ class Switch(cluster_case.Case):
             self.skipTest(reason)
         self.scratch = self.enter(redis_server.scratch())
         grpc_client.load(self.scratch)
-        self.cluster = self.enter(processes.Cluster(
-            cluster_case.PROGRAMS, os.path.join(self.scratch, "own"), borders=("m",), pds=3))
-        gateway_port = redis_server.free_port()
-        self.cluster.gateway.command += ["--metrics-addr", f"127.0.0.1:{gateway_port}"]
-        self.http_ports = [*self.cluster.metrics_of_pds.values(),
-                           *self.cluster.metrics_of_store.values(), gateway_port]
+        self.cluster = self.enter(TwoGateways(os.path.join(self.scratch, "own")))
         self.commands = {daemon: daemon.command for daemon in self.cluster.daemons()}
         self.nodes, self.users = (Files(os.path.join(self.scratch, name)) for name in "nu")
         self.clients = []
@@ -187,17 +196,19 @@ class Switch(cluster_case.Case):
                       lambda: all(now > then + 1 for now, then in zip(counts(), before)))
 
     def restart(self, daemon, mode):
-        with contextlib.ExitStack() as stack:
-            for clients in self.clients:
-                stack.enter_context(clients.avoiding(daemon))
-            self.assertEqual(daemon.stop(), 0, daemon.end_of_log())
-            daemon.command = [*self.commands[daemon], *self.nodes.flags(), "--tls-mode", mode]
-            daemon.start()
-            port = self.http_ports[self.cluster.daemons().index(daemon)]
-            self.wait_for(f"{daemon.name} is ready", lambda: processes.page(port, "/readyz")[0] == 200)
-            if daemon in self.cluster.pds.values():
-                self.cluster.wait_for_pd_voters(len(self.cluster.pds))
+        for clients in self.clients:
+            clients.avoid(daemon)
+        self.assertEqual(daemon.stop(), 0, daemon.end_of_log())
+        daemon.command = [*self.commands[daemon], *self.nodes.flags(), "--tls-mode", mode]
+        daemon.start()
+        self.wait_until_ready(daemon)
+        if daemon in self.cluster.pds.values():
+            self.cluster.wait_for_pd_voters(len(self.cluster.pds))
         self.wait_for_writes()
+
+    def wait_until_ready(self, daemon):
+        port = self.cluster.http_ports[self.cluster.daemons().index(daemon)]
+        self.wait_for(f"{daemon.name} is ready", lambda: processes.page(port, "/readyz")[0] == 200)
 
     def switch_to(self, mode):
         for daemon in self.cluster.daemons():
@@ -205,7 +216,7 @@ class Switch(cluster_case.Case):
 
     def wait_until_all(self, what, caller, status):
         """A process has the same certificates on all its ports."""
-        for port in self.http_ports:
+        for port in self.cluster.http_ports:
             self.wait_for(what, lambda at=port: caller.page(at, "/healthz")[0] == status)
         self.wait_for_writes()
 
@@ -227,7 +238,8 @@ class Switch(cluster_case.Case):
             files.trust(old)
             files.become(holder)
         cluster.start()
-        cluster.wait_until_stores_are_ready()
+        for daemon in cluster.daemons():
+            self.wait_until_ready(daemon)
         self.add_clients("plain", Caller())
         self.switch_to("accept")
 
@@ -243,8 +255,8 @@ class Switch(cluster_case.Case):
         for daemon in (cluster.pds[1], cluster.pds[2], cluster.stores[1], cluster.stores[2]):
             self.restart(daemon, "require")
         cluster.pds[3].stop()
-        with self.clients[0].avoiding(cluster.stores[3]):
-            cluster.stores[3].stop()
+        self.clients[0].avoid(cluster.stores[3])
+        cluster.stores[3].stop()
         self.wait_for_writes()
         self.clients[0].finish()
 
