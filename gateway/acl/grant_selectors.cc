@@ -14,8 +14,8 @@ namespace {
 
 // tests/data/redis_permissions.txt shows the result for each command.
 constexpr std::string_view kGeneralRules =
-    "&+switch-master &__redis__:invalidate "
-    "+@all -@dangerous +info +keys +restore +role +sentinel +sort +sort_ro "
+    "&__redis__:invalidate "
+    "+@all -@dangerous +client|list +info +keys +restore +role +sentinel +sort +sort_ro "
     "-function -memory +memory|usage -script|debug -script|flush -script|kill "
     "-publish -spublish -xautoclaim -xclaim -xreadgroup";
 constexpr std::string_view kWritingRules = "+publish +spublish +xautoclaim +xclaim +xreadgroup";
@@ -69,8 +69,11 @@ bool ReachesServerChannels(std::string_view prefix) {
 GrantSelectors SelectorsOfGrants(const Catalog& catalog, const users::User& user) {
   if (user.is_administrator) return {.general = SelectorOf(catalog, "~* &* +@all")};
   if (user.grants.empty()) return {};
-  Selector general = SelectorOf(catalog, kGeneralRules);
+  Selector general =
+      SelectorOf(catalog, fmt::format("{} {}", kSentinelChannelRules, kGeneralRules));
+  general.MarkAsGranted();
   Selector writing = SelectorOf(catalog, kWritingRules);
+  writing.MarkAsGranted();
   bool may_write = false;
   for (const auto& [prefix, rights] : RightsByPrefix(user.grants)) {
     const std::string glob = GlobOfPrefix(prefix);

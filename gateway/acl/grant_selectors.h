@@ -13,8 +13,14 @@
 #include "security/users/user.h"
 
 #include <optional>
+#include <string_view>
 
 namespace nokv::acl {
+
+// Sentinel clients subscribe to these channels and patterns, and some fail if one is refused.
+inline constexpr std::string_view kSentinelChannelRules =
+    "&+switch-master &switch-master &[-+]sdown &[-+]odown &+sentinel &+slave &+slave-reconf-done "
+    "&+replica-reconf-done";
 
 struct GrantSelectors {
   std::optional<Selector> general = {};  // It allows everything for an administrator.

@@ -32,6 +32,11 @@ bool Permissions::MayReadAllKeys(const Request& request) const {
   });
 }
 
+bool Permissions::AllowsWithoutGrants(const Request& request) const {
+  return std::any_of(rules_.selectors.begin(), rules_.selectors.end(),
+                     [&](const Selector& one) { return !one.is_granted() && !one.Check(request); });
+}
+
 bool Permissions::KeepsSubscription(std::string_view name, bool is_pattern) const {
   const std::span<const Selector> subscribing = selectors().first(subscribing_selectors_);
   return std::any_of(subscribing.begin(), subscribing.end(),

@@ -26,6 +26,9 @@ class Permissions {
   // True if a selector allows the request and may read any key. SORT with patterns needs that.
   bool MayReadAllKeys(const Request& request) const;
 
+  // True if a selector allows the request that is not one of a grant.
+  bool AllowsWithoutGrants(const Request& request) const;
+
   // True if a subscription may go on. As in Redis, only the channel matters.
   bool KeepsSubscription(std::string_view name, bool is_pattern) const;
 

@@ -80,6 +80,13 @@ bool Patterns::Has(std::string_view glob, Rights rights) const {
   return found != places_.end() && (list_[found->second].rights & rights) == rights;
 }
 
+bool Patterns::Covers(std::string_view glob) const {
+  return std::any_of(list_.begin(), list_.end(), [&](const Pattern& pattern) {
+    const std::string_view wider = pattern.glob;
+    return wider.ends_with('*') && glob.starts_with(wider.substr(0, wider.size() - 1));
+  });
+}
+
 absl::Status Selector::Apply(std::string_view rule) {
   if (IsWord(rule, "allkeys") || rule == "~*" || IsWord(rule, "resetkeys")) {
     has_all_keys_ = !IsWord(rule, "resetkeys");
@@ -189,7 +196,9 @@ bool Selector::AllowsCommand(const Request& request) const {
 }
 
 bool Selector::AllowsChannel(std::string_view name, bool is_pattern) const {
-  return has_all_channels_ || (is_pattern ? channels_.Has(name, 0) : channels_.Match(name, 0));
+  if (has_all_channels_) return true;
+  if (!is_pattern) return channels_.Match(name, 0);
+  return channels_.Has(name, 0) || (is_granted_ && channels_.Covers(name));
 }
 
 std::optional<Denial> Selector::Check(const Request& request) const {

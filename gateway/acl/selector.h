@@ -65,6 +65,9 @@ class Patterns {
   // True if this very glob has all of the rights.
   bool Has(std::string_view glob, Rights rights) const;
 
+  // True if `glob` begins like a glob here that ends with '*'. It then matches nothing else.
+  bool Covers(std::string_view glob) const;
+
   const std::vector<Pattern>& list() const { return list_; }
 
  private:
@@ -86,9 +89,15 @@ class Selector {
 
   void AddChannels(std::string_view glob);
 
+  // Marks a selector that follows from the prefixes of grants.
+  void MarkAsGranted() { is_granted_ = true; }
+
+  bool is_granted() const { return is_granted_; }
+
   std::optional<Denial> Check(const Request& request) const;
 
-  // A subscription to a pattern needs a rule with the same pattern.
+  // As in Redis, a subscription to a pattern needs a rule with the same pattern. A grant allows all
+  // patterns that begin with its prefix.
   bool AllowsChannel(std::string_view name, bool is_pattern) const;
 
   bool reads_all_keys() const { return has_all_keys_ || keys_.Has("*", kRead); }
@@ -120,6 +129,7 @@ class Selector {
   bool allows_new_commands_ = false;  // The rules begin with +@all.
   // A command that `commands_` lacks is still allowed with one of these first arguments.
   std::map<size_t, std::vector<std::string>> first_arguments_;
+  bool is_granted_ = false;
   bool has_all_keys_ = false;
   bool has_all_channels_ = false;
   Patterns keys_;

@@ -34,9 +34,9 @@ nokv_library(gateway_command
     strings/bit_commands.cc strings/bitfield_command.cc strings/bits.cc strings/counter_commands.cc
     strings/expiry_options.cc strings/hyperloglog_commands.cc strings/hyperloglog_family.cc
     strings/lcs_command.cc strings/set_command.cc strings/string_commands.cc
-  DEPS nokv::base nokv::gateway_acl nokv::gateway_clients nokv::gateway_keys nokv::gateway_rdb nokv::gateway_text
-    nokv::gateway_types nokv::hot nokv::resp nokv::script nokv::sign_in nokv::users
-    absl::btree absl::flat_hash_map absl::flat_hash_set)
+  DEPS nokv::base nokv::gateway_acl nokv::gateway_clients nokv::gateway_keys nokv::gateway_rdb
+    nokv::gateway_text nokv::gateway_types nokv::hot nokv::resp nokv::script nokv::sign_in
+    nokv::users absl::btree absl::flat_hash_map absl::flat_hash_set)
 
 # One program also has the tests of the small folders beside this one. Some of them run commands.
 nokv_test(gateway_command_test

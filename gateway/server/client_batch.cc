@@ -344,6 +344,9 @@ absl::Status ClientBatch::Dispatch(Entry& entry, backend::Keyspace& keyspace, st
   entry.stamps = std::move(call.stamps);
   entry.wait = status.ok() ? std::move(call.wait) : std::nullopt;
   entry.elements_left = call.elements_left;
+  if (entry.executed != nullptr && entry.permissions != entry.session->permissions) {
+    command::RecheckListener(host_, *entry.session);
+  }
   return status;
 }
 
@@ -368,7 +371,10 @@ void ClientBatch::Fail(size_t index, const absl::Status& cause) {
   }
   host_.messages.outbox.Drop(entry.run);
   if (absl::IsUnknown(cause) && host_.notes_changes()) command::NoteUnknownChange(host_);
-  if (entry.executed != nullptr) command::UndoSubscriptions(host_, session, *entry.executed);
+  if (entry.executed != nullptr) {
+    command::UndoSubscriptions(host_, session, *entry.executed);
+    if (entry.permissions != session.permissions) command::RecheckListener(host_, session);
+  }
   std::string reply;
   const bool is_half_done = !session.next_part.empty() && (entry.was_woken || session.was_woken);
   resp::Writer(&reply, entry.protocol)

@@ -1,11 +1,13 @@
 // Tests commands that run again, or that fail after they have run.
 #include "gateway/server/client_batch.h"
 
+#include "gateway/command/access/sessions.h"
 #include "gateway/command/test_client.h"
 
 #include <catch2/catch.hpp>
 
 #include <initializer_list>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -70,6 +72,23 @@ TEST_CASE("if EXEC runs again and does nothing, SELECT of its block has no effec
   CHECK(pipeline.batch.Run(3, pipeline.client.keyspace).ok());
   CHECK_THAT(pipeline.client.session.output, Catch::Contains("*-1\r\n"));
   CHECK(pipeline.client.session.database == (selects_again ? 5 : 0));
+}
+
+TEST_CASE("an EXEC that runs again can't subscribe for good after a revoke", "[server][acl]") {
+  Pipeline pipeline;
+  command::Host& host = pipeline.client.host;
+  pipeline.Add({"MULTI"});
+  pipeline.Add({"SUBSCRIBE", "news"});
+  pipeline.Add({"EXEC"});
+  pipeline.Run();
+  pipeline.batch.Fail(2, UnavailableError("no leader"));
+  const absl::StatusOr<users::UserSet> revoked =
+      users::UserSet().With({.users = {{.name = "default", .redis_rules = "+@all"}}}, 1);
+  REQUIRE(revoked.ok());
+  command::UseUsers(host, std::make_shared<users::UserSet>(*revoked));
+  CHECK(host.clients.killed.empty());
+  CHECK(pipeline.batch.Run(2, pipeline.client.keyspace).ok());
+  CHECK(host.clients.killed.size() == 1);
 }
 
 TEST_CASE("a WATCH that runs again replaces the stamps of its first run", "[server]") {

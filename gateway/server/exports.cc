@@ -1,5 +1,6 @@
 #include "gateway/server/exports.h"
 
+#include "gateway/command/access/sessions.h"
 #include "gateway/server/rdb_file.h"
 #include "gateway/server/rdb_stream.h"
 
@@ -32,14 +33,16 @@ void Exports::SetFile(vfs::FileSystem& files, const std::string& path) {
   file_->RemoveUnfinished();
 }
 
-void Exports::Begin(std::string client, std::function<absl::Status(Export&)> work) {
+Exports::Export& Exports::Begin(std::string client, std::function<absl::Status(Export&)> work) {
   Export& begun = running_.emplace_back();
   begun.client = std::move(client);
+  begun.is_cancelled.store(is_stopping_);
   begun.thread = std::thread([this, &begun, work = std::move(work)] {
     begun.outcome = work(begun);
     begun.is_done.store(true);
     wake_();
   });
+  return begun;
 }
 
 void Exports::BeginSave(uint64_t client) {
@@ -47,7 +50,7 @@ void Exports::BeginSave(uint64_t client) {
   Begin({}, [this](Export& save) -> absl::Status {
     if (file_ == nullptr) return FailedPreconditionError("this server has no path for it");
     ASSIGN_OR_RETURN(const std::shared_ptr<backend::Snapshot> snapshot,
-                     backend_.OpenSnapshot(is_stopping_));
+                     backend_.OpenSnapshot(save.is_cancelled));
     save.has_snapshot.store(true);
     wake_();
     return file_->Replace(*snapshot);
@@ -63,14 +66,25 @@ void Exports::BeginSync(const command::Session& session, const command::SyncRequ
       .unsent = std::move(unsent),
       .content = {.has_keys = request.wants_keys, .has_functions = request.wants_functions},
       .stall_ms_max = kSyncStallMsMax};
-  Begin(fmt::format("client {} at {}", session.id, session.peer_address),
-        [this, stream = std::move(stream)](Export&) {
-          return SendRdb(stream, backend_, host_.clock, is_stopping_);
-        });
+  Export& begun = Begin(fmt::format("client {} at {}", session.id, session.peer_address),
+                        [this, stream = std::move(stream)](Export& sync) {
+                          return SendRdb(stream, backend_, host_.clock, sync.is_cancelled);
+                        });
+  begun.sign_in = command::CopySignIn(session);
+  begun.user_set = host_.access.user_set;
+  CheckSignIn(begun);  // The users may have changed while its batch was open.
+}
+
+void Exports::CheckSignIn(Export& sync) {
+  if (!command::MayContinueSync(host_, *sync.sign_in, sync.user_set.get())) {
+    sync.is_cancelled.store(true);
+  }
+  sync.user_set = host_.access.user_set;
 }
 
 void Exports::Advance() {
   for (auto next = running_.begin(); next != running_.end();) {
+    if (next->sign_in != nullptr && next->user_set != host_.access.user_set) CheckSignIn(*next);
     const bool is_done = next->is_done.load();  // First, so that no snapshot is missed.
     if (next->has_snapshot.exchange(false)) saves_.NoteSnapshot();
     if (is_done) End(*next);
@@ -87,14 +101,17 @@ void Exports::End(Export& ended) {
   const bool is_save = ended.client.empty();
   is_save ? saves_.NoteEnd(ended.outcome) : saves_.set_running_syncs(--running_syncs_);
   if (ended.outcome.ok()) return;
-  const std::string_view cause =
-      is_stopping_.load() ? "the server stops" : StdView(ended.outcome.message());
+  std::string_view cause = StdView(ended.outcome.message());
+  if (ended.is_cancelled.load()) {
+    cause = is_stopping_ ? "the server stops" : "its user has lost the permission";
+  }
   log_(fmt::format("the RDB file was not {}: {}", is_save ? "saved" : "sent to " + ended.client,
                    cause));
 }
 
 void Exports::Stop() {
-  is_stopping_.store(true);
+  is_stopping_ = true;
+  for (Export& stopped : running_) stopped.is_cancelled.store(true);
   for (Export& stopped : running_) End(stopped);
   running_.clear();
 }

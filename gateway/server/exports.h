@@ -46,7 +46,8 @@ class Exports {
   void BeginSync(const command::Session& session, const command::SyncRequest& request, int socket,
                  std::string unsent, std::shared_ptr<TlsFilter> tls);
 
-  // Ends the exports whose threads are done, and wakes the clients that wait for them.
+  // Ends the exports whose threads are done, and wakes the clients that wait for them. Cancels a
+  // SYNC whose user has lost the permission for it.
   void Advance();
 
   // Ends all exports early, also later ones, and waits for their threads.
@@ -54,14 +55,18 @@ class Exports {
 
  private:
   struct Export {
-    std::string client = {};  // For the log; empty for a save.
+    std::string client = {};                              // For the log; empty for a save.
+    std::unique_ptr<command::Session> sign_in = {};       // Null for a save.
+    std::shared_ptr<const users::UserSet> user_set = {};  // The sign-in is valid for these users.
     std::thread thread = {};
     absl::Status outcome = {};  // Belongs to the thread until `is_done`.
     std::atomic<bool> has_snapshot = false;
     std::atomic<bool> is_done = false;
+    std::atomic<bool> is_cancelled = false;
   };
 
-  void Begin(std::string client, std::function<absl::Status(Export&)> work);
+  Export& Begin(std::string client, std::function<absl::Status(Export&)> work);
+  void CheckSignIn(Export& sync);
   void End(Export& ended);
 
   command::Host& host_;
@@ -72,7 +77,7 @@ class Exports {
   std::unique_ptr<RdbFile> file_;
   std::list<Export> running_;
   size_t running_syncs_ = 0;
-  std::atomic<bool> is_stopping_ = false;
+  bool is_stopping_ = false;
 };
 
 }  // namespace nokv::server

@@ -14,6 +14,7 @@ import unittest
 
 import cluster_case
 import cluster_processes as processes
+import job_queues
 import redis_acl_rules
 import redis_server
 import secured_cluster
@@ -32,6 +33,7 @@ TABLE_HEAD = """# Who may run each Redis command while checking is on. All keys 
 """
 GRANTS = {"other": ("readwrite", "other/"), "reader": ("read", "app/"), "writer": ("write", "app/"),
           "both": ("readwrite", "app/")}
+QUEUE_PREFIXES = {"BullMQ": "bull:", "Celery": "celery", "RQ": "rq:", "Sidekiq": ""}
 # After these commands, a connection is of no use for the next one.
 LAST_COMMANDS = {"monitor", "multi", "psubscribe", "quit", "reset", "ssubscribe", "subscribe"}
 IS_LONG = os.environ.get("NOKV_TEST_SCALE") == "long"
@@ -167,6 +169,45 @@ class Embedded(Case):
             self.assertEqual(client.ask("INCR", "n"), b":%d\r\n" % i)
         # If each command had waited for a hash, there would be more failures than commands.
         self.assertLess(fields(decode(client.ask("ACL", "LOG"))[0])["count"], 500)
+
+    def test_a_revoke_ends_a_running_sync(self):
+        plain = secured_cluster.Caller()
+        gateway, port = self.start_plain()
+        admin = self.connect(plain, port)
+        admin.ask("SET", "large", os.urandom(48 << 20))  # The sockets have room for less.
+        readers = {}
+        for name in ("kept", "narrowed", "removed"):
+            admin.ask("ACL", "SETUSER", name, "on", "nopass", "~*", "+@all")
+            readers[name] = self.connect(plain.but(user=name, password="any"), port)
+            readers[name].ask("REPLCONF", "capa", "eof", "rdb-only", 1)
+            readers[name].send(encode("SYNC"))
+            self.assertEqual(readers[name].socket.recv(1), b"$")
+        admin.ask("ACL", "SETUSER", "narrowed", "resetkeys", "~a")
+        admin.ask("ACL", "DELUSER", "removed")
+        self.wait_for("two end", lambda: secured_cluster.read_bytes(gateway.log).count(
+            b"its user has lost the permission") == 2)
+        self.assertEqual([name for name, one in readers.items() if len(one.rest()) > 48 << 20], ["kept"])
+
+    def test_job_queues_need_only_a_grant(self):
+        modules = os.path.join(os.path.dirname(cluster_case.PROGRAMS), "npm")
+        database = self.enter(secured_cluster.SecuredDatabase(cluster_case.PROGRAMS, self.scratch))
+        callers = {name: database.add_user(name, ("readwrite", prefix))
+                   for name, prefix in QUEUE_PREFIXES.items() if not job_queues.missing(name, modules)}
+        database.enable_checking()
+        database.start()
+        queues = []
+        for name, caller in callers.items():
+            url = f"rediss://{name}:{caller.password}@127.0.0.1:{database.port}/0"
+            if name in ("Celery", "RQ"):
+                url += f"?ssl_ca_certs={caller.ca}&ssl_cert_reqs=required"
+            queues.append(self.enter(job_queues.JobQueue(name, os.path.join(self.scratch, name), database.port, [
+                f"REDIS_URL={url}", f"NODE_PATH={modules}/node_modules", f"NODE_EXTRA_CA_CERTS={caller.ca}",
+                f"SSL_CERT_FILE={caller.ca}", "CELERY_KEY_PREFIX=celery:"])))
+            queues[-1].workers[0].start()
+            queues[-1].want(4)
+        for queue in queues:
+            queue.wait("done")
+        self.assertEqual(decode(self.connect(database.admin, database.port).ask("ACL", "LOG")), [])
 
     def test_each_command_has_a_rule_and_no_reply_shows_the_values_of_others(self):
         database = self.enter(secured_cluster.SecuredDatabase(cluster_case.PROGRAMS, self.scratch))

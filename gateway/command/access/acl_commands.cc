@@ -6,6 +6,7 @@
 #include "gateway/command/access/checks.h"
 #include "gateway/command/access/command_catalog.h"
 #include "gateway/command/access/sessions.h"
+#include "gateway/command/access/user_job.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/host.h"
 
@@ -17,12 +18,13 @@
 namespace nokv::command {
 namespace {
 
+constexpr size_t kUsersListedAtOnceMax = 100;  // Another thread describes more.
+
 std::string_view UpToZero(std::string_view text) { return text.substr(0, text.find('\0')); }
 
 // The order is that of the names.
-std::vector<const users::User*> AllUsers(const Host& host) {
+std::vector<const users::User*> AllUsers(const users::UserSet& stored) {
   std::vector<const users::User*> all;
-  const users::UserSet& stored = *host.access.user_set;
   for (const auto& [name, account] : stored.accounts()) all.push_back(&account->user);
   if (stored.Find(acl::kDefaultUser) != nullptr) return all;
   const auto later = std::find_if(all.begin(), all.end(), [](const users::User* user) {
@@ -32,13 +34,38 @@ std::vector<const users::User*> AllUsers(const Host& host) {
   return all;
 }
 
-std::vector<std::string_view> FlagsOfUser(const Host& host, const users::User& user,
-                                          const acl::Permissions& permissions) {
+bool HasOwnPassword(const Host& host) { return !host.config.password.empty(); }
+
+std::vector<std::string_view> FlagsOfUser(const users::User& user,
+                                          const acl::Permissions& permissions,
+                                          bool gateway_has_password) {
   std::vector<std::string_view> flags = {user.is_enabled ? "on" : "off"};
-  const bool has_own_password = user.name == acl::kDefaultUser && !host.config.password.empty();
+  const bool has_own_password = user.name == acl::kDefaultUser && gateway_has_password;
   if (user.needs_no_password && !has_own_password) flags.emplace_back("nopass");
   if (!permissions.payload_flag().empty()) flags.push_back(permissions.payload_flag());
   return flags;
+}
+
+std::vector<std::string> DescribeUsers(const users::UserSet& stored, bool gateway_has_password) {
+  std::vector<std::string> lines;
+  for (const users::User* const user : AllUsers(stored)) {
+    const acl::Permissions permissions(CommandCatalog(), *user);
+    std::string& line = lines.emplace_back("user " + user->name);
+    for (const std::string_view flag : FlagsOfUser(*user, permissions, gateway_has_password)) {
+      acl::AppendWord(flag, line);
+    }
+    for (const users::PasswordHash& hash : user->passwords.hashes) line += " #" + acl::ToHex(hash);
+    acl::AppendWord(permissions.selectors()[0].Describe(), line);
+    for (const acl::Selector& selector : permissions.selectors().subspan(1)) {
+      line += fmt::format(" ({})", selector.Describe());
+    }
+  }
+  return lines;
+}
+
+void AddLines(const std::vector<std::string>& lines, resp::Writer& reply) {
+  reply.Array(lines.size());
+  for (const std::string& line : lines) reply.Bulk(line);
 }
 
 void AddSelectorFields(const acl::Selector& selector, resp::Writer& reply) {
@@ -159,7 +186,8 @@ absl::Status AclGetUser(Call& call) {
   const acl::Permissions permissions(CommandCatalog(), user);
   reply.Map(6);
   reply.Bulk("flags");
-  const std::vector<std::string_view> flags = FlagsOfUser(call.host, user, permissions);
+  const std::vector<std::string_view> flags =
+      FlagsOfUser(user, permissions, HasOwnPassword(call.host));
   reply.Set(flags.size());
   for (const std::string_view flag : flags) reply.Bulk(flag);
   reply.Bulk("passwords");
@@ -176,20 +204,23 @@ absl::Status AclGetUser(Call& call) {
 }
 
 absl::Status AclList(Call& call) {
-  const std::vector<const users::User*> all = AllUsers(call.host);
-  call.reply.Array(all.size());
-  for (const users::User* const user : all) {
-    const acl::Permissions permissions(CommandCatalog(), *user);
-    std::string line = "user " + user->name;
-    for (const std::string_view flag : FlagsOfUser(call.host, *user, permissions)) {
-      acl::AppendWord(flag, line);
-    }
-    for (const users::PasswordHash& hash : user->passwords.hashes) line += " #" + acl::ToHex(hash);
-    acl::AppendWord(permissions.selectors()[0].Describe(), line);
-    for (const acl::Selector& selector : permissions.selectors().subspan(1)) {
-      line += fmt::format(" ({})", selector.Describe());
-    }
-    call.reply.Bulk(line);
+  const Access& access = call.host.access;
+  const auto describe = [stored = access.user_set, has_own = HasOwnPassword(call.host)] {
+    return DescribeUsers(*stored, has_own);
+  };
+  const std::shared_ptr<UserJob> job = call.has_waited ? call.session.user_job : nullptr;
+  const bool may_wait = !call.is_executed && access.start_job;
+  if (job == nullptr && may_wait && access.user_set->accounts().size() > kUsersListedAtOnceMax) {
+    call.wait.emplace().user_job = std::make_shared<UserJob>();
+    call.wait->user_job->describe = describe;
+  } else if (job == nullptr) {
+    AddLines(describe(), call.reply);
+  } else if (!job->is_done) {  // CLIENT UNBLOCK can't stop the job.
+    call.wait.emplace().user_job = job;
+  } else if (job->status.ok()) {
+    AddLines(job->lines, call.reply);
+  } else {
+    call.reply.Error(fmt::format("TRYAGAIN NoKV: {}", StdView(job->status.message())));
   }
   return absl::OkStatus();
 }
@@ -217,7 +248,7 @@ absl::Status AclLog(Call& call) {
 }
 
 absl::Status AclUsers(Call& call) {
-  const std::vector<const users::User*> all = AllUsers(call.host);
+  const std::vector<const users::User*> all = AllUsers(*call.host.access.user_set);
   call.reply.Array(all.size());
   for (const users::User* const user : all) call.reply.Bulk(user->name);
   return absl::OkStatus();

@@ -22,7 +22,7 @@ constexpr std::string_view kAuditedCommands =
 constexpr uint64_t kRepeatedActionMs = 60'000;
 constexpr size_t kLoggedActionsMax = 1024;
 
-// These are by acl::Reason. The first text for a client has the command's name.
+// The index of these texts is an acl::Reason.
 constexpr std::array<std::string_view, 3> kDeniedObjects = {"command", "key", "channel"};
 constexpr std::array<std::string_view, 3> kDenialsInScripts = {
     "run this command or subcommand",
@@ -135,6 +135,11 @@ std::string WhyDenied(Call& call, const Command& command) {
 bool MayReadAllKeys(Call& call) {
   return call.permissions == nullptr || call.permissions->MayReadAllKeys(RequestOf(
                                             *call.command, call.arguments, call.host.access.keys));
+}
+
+bool MaySeeOtherUsers(Call& call) {
+  if (call.permissions == nullptr) return true;
+  return call.permissions->AllowsWithoutGrants({.command = PlaceOf(*call.command)});
 }
 
 void NoteFailedSignIn(Call& call, std::string_view user) {

@@ -30,6 +30,9 @@ std::string WhyDenied(Call& call, const Command& command);
 // True if the call may read keys that it doesn't name.
 bool MayReadAllKeys(Call& call);
 
+// False if only a grant allows the call. CLIENT LIST then shows only the clients of the same user.
+bool MaySeeOtherUsers(Call& call);
+
 // Adds a failed AUTH or HELLO to ACL LOG and to the audit log.
 void NoteFailedSignIn(Call& call, std::string_view user);
 

@@ -111,6 +111,38 @@ TEST_CASE("a subscriber that may only publish any more is disconnected", "[comma
   CHECK(client.host.clients.killed.size() == 1);
 }
 
+TEST_CASE("a grant allows the patterns within its prefix, and those of Sentinel",
+          "[command][acl]") {
+  ClientOfUser client({.grants = {{"a*", true, false}}, .redis_rules = "&b* +psubscribe"});
+  for (const char* line : {"psubscribe a*", "psubscribe a*b", "psubscribe a\\", "psubscribe bc*"}) {
+    CAPTURE(line);
+    CHECK(client.IsRefused(line));
+  }
+  CHECK_FALSE(client.IsRefused("psubscribe a\\*b? a\\* switch-master [-+]sdown +slave"));
+  client.Change({.grants = {{"a", true, false}, {"a*", true, false}}});
+  CHECK(client.host.clients.killed.empty());
+}
+
+TEST_CASE("a grant shows only the user's own clients", "[command][acl]") {
+  ClientOfUser client({.grants = {{"a", true, true}}});
+  Session other;
+  other.id = client.session.id + 1;
+  client.host.clients.sessions[other.id] = &other;
+  CHECK_THAT(client.Ask("client list"),
+             Catch::Contains("user=u") && !Catch::Contains("user=default"));
+  client.Change({.grants = {{"a", true, true}}, .redis_rules = "+client|list"});
+  CHECK_THAT(client.Ask("client list"), Catch::Contains("user=default"));
+}
+
+TEST_CASE("a revoked user no longer learns which keys change", "[command][acl]") {
+  ClientOfUser client({.grants = {{"a", true, false}}});
+  CHECK(client.Ask("client tracking on bcast") == "+OK\r\n");
+  client.Change({.grants = {{"b", true, false}}});
+  CHECK(client.host.clients.killed.empty());
+  client.Change({});
+  CHECK(client.host.clients.killed.size() == 1);
+}
+
 TEST_CASE("a client that came before the users is not let in by that", "[command][acl]") {
   Client client;
   client.host.access.user_set = nullptr;

@@ -1,5 +1,6 @@
 #include "gateway/command/access/sessions.h"
 
+#include "gateway/acl/grant_selectors.h"
 #include "gateway/acl/permissions.h"
 #include "gateway/acl/user_edit.h"
 #include "gateway/command/access/checks.h"
@@ -21,12 +22,13 @@ using PermissionsPointer = std::shared_ptr<const acl::Permissions>;
 
 // Clients can find a gateway with these commands, even if it has never reached PD.
 constexpr std::string_view kRulesWithoutUsers =
-    "&+switch-master +@connection -@dangerous -client|tracking +cluster +discard +exec +info "
+    "+@connection -@dangerous -client|tracking +cluster +discard +exec +info "
     "+multi +role +sentinel +subscribe +time +unsubscribe";
 
 const PermissionsPointer& PermissionsWithoutUsers() {
   static const auto* const permissions = new PermissionsPointer(std::make_shared<acl::Permissions>(
-      CommandCatalog(), users::User{.redis_rules = std::string(kRulesWithoutUsers)}));
+      CommandCatalog(), users::User{.redis_rules = fmt::format("{} {}", acl::kSentinelChannelRules,
+                                                               kRulesWithoutUsers)}));
   return *permissions;
 }
 
@@ -131,15 +133,20 @@ bool RenewSignIn(Host& host, Session& session, const users::UserSet* before) {
   return true;
 }
 
+acl::Request RequestWithoutArguments(std::string_view name) {
+  return {.command = CommandCatalog().Find(name).value_or(0)};
+}
+
 // Returns false if the client would go on getting messages that it may no longer ask for.
 bool MayKeepListening(Host& host, const Session& session) {
   if (session.permissions == nullptr) return true;
   const acl::Permissions& permissions = *session.permissions;
-  if (!session.is_authenticated && host.messages.tracking.Find(session.id) != nullptr) return false;
-  if (host.clients.monitors.contains(session.id)) {
-    const std::string_view name = "monitor";
-    if (FindDenial(host, permissions, *FindCommand(name), {&name, 1})) return false;
-  }
+  const auto has_lost = [&](std::string_view name) {
+    return permissions.Check(RequestWithoutArguments(name)).has_value();
+  };
+  if (host.messages.tracking.Find(session.id) != nullptr && has_lost("client|tracking"))
+    return false;
+  if (host.clients.monitors.contains(session.id) && has_lost("monitor")) return false;
   if (!session.is_subscriber) return true;
   for (const Topic kind : {Topic::kChannel, Topic::kPattern, Topic::kShardChannel}) {
     for (const std::string& name : host.messages.subscriptions.NamesOf(session.id, kind)) {
@@ -254,6 +261,26 @@ void UseUsers(Host& host, std::shared_ptr<const users::UserSet> users) {
       Dismiss(host, *session);
     }
   }
+}
+
+void RecheckListener(Host& host, Session& session) {
+  if (!MayKeepListening(host, session)) Dismiss(host, session);
+}
+
+std::unique_ptr<Session> CopySignIn(const Session& session) {
+  auto copy = std::make_unique<Session>();
+  copy->is_authenticated = session.is_authenticated;
+  copy->proof = session.proof;
+  copy->user = session.user;
+  copy->permissions = session.permissions;
+  copy->certificate_name = session.certificate_name;
+  return copy;
+}
+
+bool MayContinueSync(Host& host, Session& sign_in, const users::UserSet* before) {
+  if (before != host.access.user_set.get() && !RenewSignIn(host, sign_in, before)) return false;
+  return sign_in.permissions == nullptr ||
+         sign_in.permissions->MayReadAllKeys(RequestWithoutArguments("sync"));
 }
 
 }  // namespace nokv::command

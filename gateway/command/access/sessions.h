@@ -48,4 +48,15 @@ void HoldForUsers(Host& host, Session& session, const Command* named,
 // Gives all clients their new permissions. Adds those that must go to `host.clients.killed`.
 void UseUsers(Host& host, std::shared_ptr<const users::UserSet> users);
 
+// Adds the client to `host.clients.killed` if it listens to something that it may no longer ask
+// for. Call this after an EXEC with older permissions, which may have subscribed since UseUsers().
+void RecheckListener(Host& host, Session& session);
+
+// Returns a session that has only the sign-in of `session`.
+std::unique_ptr<Session> CopySignIn(const Session& session);
+
+// Renews the copied sign-in of a client that has left the event loop with SYNC. `before` has the
+// users of the last call. Returns false if the client may not read the rest of its file.
+bool MayContinueSync(Host& host, Session& sign_in, const users::UserSet* before);
+
 }  // namespace nokv::command

@@ -1,4 +1,5 @@
 // ACL SETUSER and ACL DELUSER. Each runs twice: to start a job, and to reply with its outcome.
+#include "gateway/acl/permissions.h"
 #include "gateway/acl/user_edit.h"
 #include "gateway/command/access/acl_commands.h"
 #include "gateway/command/access/checks.h"
@@ -22,8 +23,21 @@ constexpr size_t kUserWordsBytesMax = users::kUserBytesMax;
 
 // A job decides with the newest users whether its client may make a change.
 struct UserChanger {
-  explicit UserChanger(const Session& session)
-      : name(session.user), has_proof(session.proof != Proof::kNone) {}
+  explicit UserChanger(const Call& call)
+      : name(call.session.user),
+        has_proof(call.session.proof != Proof::kNone),
+        command(PlaceOf(*call.command)) {}
+
+  // Without this check, a user could undo its own removal with a job that was already waiting.
+  absl::Status CheckMayStillRun(const users::UserSet& users) const {
+    const std::shared_ptr<const users::Account> own = FindAccount(users, name);
+    if (own != nullptr && (own->user.is_enabled || !users.is_checking()) &&
+        !acl::Permissions(CommandCatalog(), own->user).Check({.command = command})) {
+      return absl::OkStatus();
+    }
+    return PermissionDeniedError("user {} has lost the permission for this command",
+                                 users::Quoted(name));
+  }
 
   absl::Status CheckMayChange(const users::UserSet& users, const users::User& changed) const {
     if (!users.is_checking()) return absl::OkStatus();
@@ -40,6 +54,7 @@ struct UserChanger {
 
   std::string name;
   bool has_proof;
+  size_t command;  // Its place in the catalog.
 };
 
 std::string_view CodeOfUserFailure(const absl::Status& status) {
@@ -119,9 +134,10 @@ absl::Status AclSetUser(Call& call) {
   UserJob* const job = BeginUserChange(call);
   if (job == nullptr) return absl::OkStatus();
   job->name = name;
-  job->edit = [job, changer = UserChanger(call.session), sign_in = call.host.access.sign_in,
+  job->edit = [job, changer = UserChanger(call), sign_in = call.host.access.sign_in,
                words = std::vector<std::string>(call.arguments.begin() + 3, call.arguments.end())](
                   const users::UserSet& users) -> absl::StatusOr<users::Change> {
+    RETURN_IF_ERROR(changer.CheckMayStillRun(users));
     const std::shared_ptr<const users::Account> account = FindAccount(users, job->name);
     const users::User before =
         account != nullptr ? account->user : users::User{.name = job->name, .is_enabled = false};
@@ -146,9 +162,10 @@ absl::Status AclDelUser(Call& call) {
   }
   UserJob* const job = BeginUserChange(call);
   if (job == nullptr) return absl::OkStatus();
-  job->edit = [job, changer = UserChanger(call.session),
+  job->edit = [job, changer = UserChanger(call),
                unique = std::set<std::string>(names.begin(), names.end())](
                   const users::UserSet& users) -> absl::StatusOr<users::Change> {
+    RETURN_IF_ERROR(changer.CheckMayStillRun(users));
     users::Change change;
     for (const std::string& name : unique) {
       const std::shared_ptr<const users::Account> account = users.Find(name);

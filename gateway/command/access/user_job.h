@@ -1,5 +1,5 @@
-// The slow part of AUTH, HELLO, ACL SETUSER or ACL DELUSER. The client sleeps while another thread
-// does it. Then the command runs again, and finds the job in its session.
+// The slow part of AUTH, HELLO or ACL. The client sleeps while another thread does it. Then the
+// command runs again, and finds the job in its session.
 //
 // Thread-safety: the other thread owns the results until the event loop has set `is_done`.
 #pragma once
@@ -13,12 +13,17 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace nokv::command {
 
 struct UserJob {
-  // If this is set, the job changes users (users::Edit()). Otherwise it checks a password.
+  bool checks_password() const { return !edit && !describe; }
+
+  // If this is set, the job changes users (users::Edit()).
   std::function<absl::StatusOr<users::Change>(const users::UserSet&)> edit;
+  // If this is set, the job makes the lines of ACL LIST.
+  std::function<std::vector<std::string>()> describe;
   std::string name;
   std::shared_ptr<const users::Account> account;  // Null if no user has that name.
   users::PasswordDigest digest;
@@ -28,6 +33,7 @@ struct UserJob {
   users::Verdict verdict = users::Verdict::kBusy;
   absl::Status status;
   int64_t removed_users = 0;
+  std::vector<std::string> lines;
 
   // Only the event loop uses these.
   bool is_started = false;

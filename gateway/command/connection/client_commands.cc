@@ -1,4 +1,5 @@
 // CLIENT ID, INFO, LIST, GETNAME, SETNAME, SETINFO, NO-EVICT, REPLY and UNBLOCK.
+#include "gateway/command/access/checks.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
@@ -161,7 +162,9 @@ absl::Status ClientList(Call& call) {
   const auto& arguments = call.arguments;
   const auto& sessions = call.host.clients.sessions;
   std::string lines;
+  const bool shows_all = MaySeeOtherUsers(call);
   const auto add = [&](const Session& session) {
+    if (!shows_all && session.user != call.session.user) return;
     lines += DescribeClient(call.host, session, &session == &call.session ? RunningBytes(call) : 0);
     lines += '\n';
   };

@@ -12,6 +12,10 @@
 namespace nokv::command {
 namespace {
 
+constexpr std::string_view kNeedlessPassword =
+    "ERR AUTH <password> called without any password configured for the default user. Are you sure "
+    "your configuration is correct?";
+
 struct HelloOptions {
   std::optional<resp::Protocol> protocol;
   std::optional<std::string_view> user;
@@ -122,11 +126,7 @@ absl::Status Auth(Call& call) {
     call.reply.Error(kSyntaxError);
   } else if (arguments.size() == 2 &&
              NeedsNoPassword(call.host, FindAccount(call.host, acl::kDefaultUser)->user)) {
-    call.reply.Error(!call.host.access.knows_users()
-                         ? kUsersUnknown
-                         : "ERR AUTH <password> called without any password configured for the "
-                           "default user. Are you "
-                           "sure your configuration is correct?");
+    call.reply.Error(call.host.access.knows_users() ? kNeedlessPassword : kUsersUnknown);
   } else if (SignInWithPassword(call, arguments.size() == 2 ? acl::kDefaultUser : arguments[1],
                                 arguments.back())) {
     call.reply.Ok();

@@ -117,8 +117,9 @@ absl::Status ScriptCalls::Run(std::span<const std::string_view> words, resp::Pro
              .host = call_.host,
              .keyspace = call_.keyspace,
              .reply = writer};
-  if (!CheckScriptMayCall(inner, is_read_only_) || !CheckKeysFit(inner, *command))
+  if (!CheckScriptMayCall(inner, is_read_only_) || !CheckKeysFit(inner, *command)) {
     return absl::OkStatus();
+  }
   RETURN_IF_ERROR(is_trial ? RunInTrial(inner) : RunHandler(inner));
   if (!call_.guess.empty()) ReplaceNils(call_.guess, protocol, reply);
   if (!is_trial) {

@@ -127,7 +127,7 @@ void UserWork::Start(uint64_t client, const std::shared_ptr<command::UserJob>& j
   if (job->is_done) host_.clients.waiters.Interrupt(client, command::WaitEnd::kNone);
   if (std::exchange(job->is_started, true)) return;
   ++running_jobs_;
-  if (job->edit) return StartChange(client, job);
+  if (!job->checks_password()) return StartChange(client, job);
   host_.access.sign_in->Check(job->account == nullptr ? nullptr : &job->account->user, job->name,
                               job->digest, job->address,
                               [inbox = inbox_, client, job](users::Verdict verdict) {
@@ -139,13 +139,14 @@ void UserWork::Start(uint64_t client, const std::shared_ptr<command::UserJob>& j
 void UserWork::StartChange(uint64_t client, const std::shared_ptr<command::UserJob>& job) {
   if (++running_changes_ > kWaitingChangesMax) {
     job->status =
-        UnavailableError("not executed: {} other changes of users are waiting", kWaitingChangesMax);
+        UnavailableError("not executed: {} other ACL commands are waiting", kWaitingChangesMax);
     return inbox_->Add(client, job);
   }
   if (changer_ == nullptr) changer_ = NewThreadPool(1);
   changer_->Submit(Priority::kLow, [this, client, job] {
     if (inbox_->is_closed()) return;
-    job->status = users::Edit(*store_, job->edit);
+    if (job->edit) job->status = users::Edit(*store_, job->edit);
+    if (job->describe) job->lines = job->describe();
     inbox_->Add(client, job);
   });
 }
@@ -157,7 +158,7 @@ void UserWork::Advance() {
   for (const auto& [client, job] : done) {
     job->is_done = true;
     --running_jobs_;
-    if (job->edit) --running_changes_;
+    if (!job->checks_password()) --running_changes_;
     const auto found = host_.clients.sessions.find(client);
     if (found == host_.clients.sessions.end() || found->second->user_job != job) continue;
     host_.clients.waiters.Interrupt(client, command::WaitEnd::kNone);

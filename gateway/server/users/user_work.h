@@ -1,8 +1,8 @@
 // Does the slow work of AUTH and ACL on other threads, and tells the clients' sessions when the
 // users have changed.
 //
-// Passwords are checked by users::SignIn. Changes of users run one at a time on a thread of this
-// class, which the first change starts.
+// Passwords are checked by users::SignIn. Changes and long lists of users run one at a time on a
+// thread of this class, which the first of them starts.
 //
 // Thread-safety: none; the event loop's thread owns it.
 #pragma once

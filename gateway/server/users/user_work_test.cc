@@ -53,6 +53,29 @@ TEST_CASE("the gateway's own password holds beside the stored ones", "[server][a
                 "+OK\r\n+RESET\r\n-NOAUTH");
 }
 
+TEST_CASE("a user can't undo its removal with a change that was waiting", "[server][acl]") {
+  Fixture fixture;
+  Peer admin(fixture.port());
+  Peer user(fixture.port());
+  ExpectReplies(admin, "ACL SETUSER u on nopass +@all\r\n", "+OK\r\n");
+  ExpectReplies(user, "AUTH u any\r\n", "+OK\r\n");
+  // The hashes keep the thread busy while the second change arrives.
+  ExpectReplies(admin, "PING\r\nACL SETUSER u >1 >2 >3 -@all\r\n", "+PONG\r\n");
+  CHECK(user.Ask("ACL SETUSER u +@all\r\n", 7) == "-NOPERM");
+}
+
+TEST_CASE("a long list of users keeps its place in a pipeline", "[server][acl]") {
+  Fixture fixture;
+  Peer peer(fixture.port());
+  std::string list = "*201\r\n$34\r\nuser default on nopass ~* &* +@all\r\n";
+  for (int i = 100; i < 300; ++i) {
+    ExpectReplies(peer, fmt::format("ACL SETUSER u{}\r\n", i), "+OK\r\n");
+    list += fmt::format("$33\r\nuser u{} off resetchannels -@all\r\n", i);
+  }
+  ExpectReplies(peer, "ACL LIST\r\nMULTI\r\nACL LIST\r\nEXEC\r\n",
+                list + "+OK\r\n+QUEUED\r\n*1\r\n" + list);
+}
+
 TEST_CASE("a command that is repeated all the time is logged once", "[server][acl]") {
   Fixture fixture;
   Peer peer(fixture.port());

@@ -13,6 +13,7 @@ import kombu.exceptions
 import jobs
 
 app = celery.Celery("jobs", broker=os.environ["REDIS_URL"], backend=os.environ["REDIS_URL"])
+app.conf.broker_transport_options = {"global_keyprefix": os.environ.get("CELERY_KEY_PREFIX", "")}
 
 
 @app.task(name="run", autoretry_for=(jobs.FirstAttempt,), max_retries=1, default_retry_delay=1)
