@@ -1,5 +1,7 @@
 #include "backup/cluster/cluster_users.h"
 
+#include "security/users/refusal.h"
+
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -11,10 +13,6 @@ namespace {
 // Gateways ask PD for the users every second, and don't report which ones they have.
 constexpr absl::Duration kGatewaysLearnUsersTime = absl::Seconds(2);
 constexpr absl::Duration kStoresLearnUsersTimeMax = absl::Seconds(60);
-
-bool IsRefusedCaller(const absl::Status& status) {
-  return absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status);
-}
 
 // Only administrators may send this request, which only reads.
 absl::Status AskAsAdministrator(const ClusterCalls& calls) {
@@ -145,7 +143,7 @@ absl::Status AwaitUsersEverywhere(const ClusterCalls& calls, users::UserStore& u
 absl::Status CheckIsAdministrator(const ClusterCalls& calls, std::string_view work) {
   const absl::Status status = AskAsAdministrator(calls);
   if (absl::IsUnimplemented(status)) return absl::OkStatus();
-  if (!IsRefusedCaller(status)) return status;
+  if (!users::IsRefusal(status)) return status;
   return PermissionDeniedError(
       "{} needs an administrator: {}\n"
       "sign in as one with --user, or with its certificate; a node's certificate is not enough",
@@ -172,7 +170,7 @@ absl::StatusOr<RestoredUsers> RestoreUsers(const ClusterCalls& calls, RowSource&
   if (status.ok()) status = AwaitUsersEverywhere(calls, store);
   // PD's own doors learn of a change a moment later too, so this comes after the wait.
   if (status.ok()) status = AskAsAdministrator(calls);
-  if (IsRefusedCaller(status)) return SignInAgainError(saved, status);
+  if (users::IsRefusal(status)) return SignInAgainError(saved, status);
   RETURN_IF_ERROR(status);
   return result;
 }

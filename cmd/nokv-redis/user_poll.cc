@@ -2,6 +2,7 @@
 
 #include "engine/base/clock.h"
 #include "pd/client/pd_user_store.h"
+#include "security/users/refusal.h"
 
 #include <spdlog/spdlog.h>
 
@@ -47,7 +48,7 @@ void UserPoll::NoteOutcome(const absl::Status& status) {
   failures_ = status.ok() ? 0 : failures_ + 1;
   has_tried_ = true;
   if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) return;
-  is_refused_ = absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status);
+  is_refused_ = users::IsRefusal(status);
   if (std::exchange(logged_code_, status.code()) == status.code() || status.ok()) return;
   spdlog::warn("cannot read the users from PD: {}", StdView(status.message()));
 }

@@ -61,10 +61,6 @@ absl::StatusOr<std::unique_ptr<PdCaller>> ConnectToPd(const PdFlags& flags) {
   return std::make_unique<PdCaller>(address, timeout, std::move(credentials));
 }
 
-bool IsRefusalOfCaller(const absl::Status& status) {
-  return absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status);
-}
-
 absl::Status WithPdHint(const absl::Status& status) {
   if (absl::IsUnimplemented(status)) {
     return WithHint(UnimplementedError("the program at PD's address does not know this call"),

@@ -66,10 +66,6 @@ class PdCaller {
 
 absl::StatusOr<std::unique_ptr<PdCaller>> ConnectToPd(const PdFlags& flags);
 
-// True if a server has refused the credentials, or the caller lacks a permission. Waiting won't
-// help.
-bool IsRefusalOfCaller(const absl::Status& status);
-
 // If PD doesn't answer, or is too old for the command, adds a hint to the error.
 absl::Status WithPdHint(const absl::Status& status);
 

@@ -11,6 +11,7 @@
 #include "proto/net/channel.h"
 #include "proto/raft.grpc.pb.h"
 #include "raftstore/rpc/copy_message.h"
+#include "security/users/refusal.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/ranges.h>
@@ -85,7 +86,7 @@ absl::StatusOr<raft::v1::Comparison> Comparer::Ask(const Route& route, uint64_t 
   absl::Status status =
       net::FromGrpc(raft::v1::RegionCopies::NewStub(channel)->Copy(&context, sent, &received));
   if (status.ok()) status = rpc::DecodeCopy(received, sent.checksum(), &response);
-  if (IsRefusalOfCaller(status)) return status;
+  if (users::IsRefusal(status)) return status;
   if (!status.ok()) {
     return UnavailableError("store {} at {}: {}", leader, address, StdView(status.message()));
   }
@@ -106,7 +107,7 @@ absl::StatusOr<raft::v1::ComparisonResult> Comparer::Compare(uint64_t region,
       ASSIGN_OR_RETURN(route, FindRoute(pd_, region, start_key));
     }
     const absl::StatusOr<raft::v1::Comparison> answer = Ask(*route, index_min);
-    if (IsRefusalOfCaller(answer.status())) return answer.status();
+    if (users::IsRefusal(answer.status())) return answer.status();
     // The store that has begun the comparison returns the result, even if it is no longer the
     // leader. So look for the leader again only after an error.
     if (!answer.ok()) route.reset();

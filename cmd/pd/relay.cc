@@ -11,6 +11,7 @@
 #include "proto/relay.grpc.pb.h"
 #include "raftstore/access/command_access.h"
 #include "security/sign_in/guard.h"
+#include "security/users/refusal.h"
 
 #include <algorithm>
 #include <atomic>
@@ -32,7 +33,7 @@ relay::v1::RelayResponse NotSentBecause(std::string_view why) {
 absl::StatusOr<relay::v1::RelayResponse> ResponseOf(const users::Caller& caller,
                                                     absl::StatusOr<kv::v1::CommandResult> result) {
   // The client must not take a refusal of PD for one of its own credentials.
-  if (net::IsRefusal(result.status())) {
+  if (users::IsRefusal(result.status())) {
     return UnavailableError("the store refuses PD: {}", StdView(result.status().message()));
   }
   if (client::WasNotSent(result.status()))
@@ -53,7 +54,7 @@ struct Relay::Core {
   static absl::Status CheckRoom() { return absl::OkStatus(); }
 
   static absl::StatusOr<relay::v1::RelayResponse> Refusal(const absl::Status& status) {
-    if (net::IsRefusal(status)) return status;
+    if (users::IsRefusal(status)) return status;
     return NotSentBecause(StdView(status.message()));
   }
 

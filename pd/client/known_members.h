@@ -8,6 +8,7 @@
 
 #include "engine/base/status.h"
 #include "proto/pd_group.pb.h"
+#include "security/users/refusal.h"
 
 #include <absl/time/time.h>
 
@@ -31,9 +32,7 @@ struct Contact {
 
   bool leads() const { return knows_leader() && view.leader_id() == view.member_id(); }
 
-  bool refuses() const {
-    return absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status);
-  }
+  bool refuses() const { return users::IsRefusal(status); }
 
   std::string address = {};
   bool is_given = false;

@@ -1,6 +1,7 @@
 #include "pd/client/pd_user_store.h"
 
 #include "engine/base/mutex.h"
+#include "security/users/refusal.h"
 
 #include <optional>
 #include <string>
@@ -59,7 +60,7 @@ class PdUserStore final : public users::UserStore {
     absl::StatusOr<v1::GetUsersResponse> response =
         CallAndWait(pd_, &PdClient::GetUsers, std::move(request));
     if (absl::IsUnimplemented(response.status())) response = v1::GetUsersResponse();
-    if (absl::IsUnauthenticated(response.status()) || absl::IsPermissionDenied(response.status())) {
+    if (users::IsRefusal(response.status())) {
       Close();
     }
     RETURN_IF_ERROR(response.status());

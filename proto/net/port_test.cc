@@ -7,6 +7,7 @@
 #include "security/sign_in/guard.h"
 #include "security/tls/authority.h"
 #include "security/tls/stream.h"
+#include "security/users/refusal.h"
 #include "tests/support/require_ok.h"
 
 #include <catch2/catch.hpp>
@@ -121,7 +122,7 @@ std::string RefusalOf(const std::string& address, const Credentials& credentials
   Refusals refusals(credentials);
   const absl::Status failure = Ask(NewChannel(address, {.credentials = credentials}));
   REQUIRE(absl::IsUnavailable(failure));
-  while (!IsRefusal(refusals.Explain(address, failure))) {
+  while (!users::IsRefusal(refusals.Explain(address, failure))) {
     SystemClock().SleepFor(absl::Milliseconds(5));
   }
   return refusals.Known(address).ToString();

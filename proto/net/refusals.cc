@@ -6,6 +6,7 @@
 #include "security/sign_in/busy.h"
 #include "security/tls/certificates.h"
 #include "security/tls/probe.h"
+#include "security/users/refusal.h"
 
 #include <absl/strings/match.h>
 
@@ -44,7 +45,7 @@ Refusals::~Refusals() {
 }
 
 absl::Status Refusals::Explain(const std::string& address, const absl::Status& failure) {
-  if (IsRefusal(failure)) {
+  if (users::IsRefusal(failure)) {
     Warn(address, fmt::format("{} refuses this process: {}", address, StdView(failure.message())));
   }
   if (certificates_ == nullptr || !absl::IsUnavailable(failure)) return failure;

@@ -23,11 +23,6 @@ struct Material;
 
 namespace nokv::net {
 
-// True if a server or a handshake has refused the caller, so that a quick retry can't help.
-inline bool IsRefusal(const absl::Status& status) {
-  return absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status);
-}
-
 // True if a server has not begun a call because too many passwords wait for their check.
 bool IsSignInBusy(const absl::Status& status);
 

@@ -2,6 +2,7 @@
 
 #include "proto/raft.grpc.pb.h"
 #include "raftstore/rpc/copy_message.h"
+#include "security/users/refusal.h"
 
 #include <grpcpp/alarm.h>
 #include <grpcpp/channel.h>
@@ -85,7 +86,7 @@ class CopyClient::Call final : public std::enable_shared_from_this<Call> {
     // gRPC reports Cancelled or Unknown for some broken connections, and if either side shuts down.
     // A refusal ends when the certificates are right again.
     const bool is_broken =
-        absl::IsCancelled(status) || absl::IsUnknown(status) || net::IsRefusal(status);
+        absl::IsCancelled(status) || absl::IsUnknown(status) || users::IsRefusal(status);
     done_(absl::Status(
         is_broken ? absl::StatusCode::kUnavailable : status.code(),
         AbslView(fmt::format("store {} at {}: {}", to_, place_, StdView(status.message())))));

@@ -8,6 +8,7 @@
 #include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
 #include "proto/net/channel.h"
+#include "security/users/refusal.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/ranges.h>
@@ -117,7 +118,7 @@ absl::Status ShowStatus(const PdFlags& flags) {
   ASSIGN_OR_RETURN(const absl::Duration timeout, TimeOf("--timeout", flags.timeout));
   ASSIGN_OR_RETURN(const Places places, PlacesOf(flags));
   const auto [status, members, is_reached] = AskPd(places, timeout);
-  if (IsRefusalOfCaller(status.status())) return status.status();
+  if (users::IsRefusal(status.status())) return status.status();
   if (absl::IsUnimplemented(status.status())) {
     return UnimplementedError(
         "the program at {} does not support `nokv status`\nif it is a store, correct --pd-addr; if "

@@ -12,6 +12,7 @@
 #include "proto/net/channel.h"
 #include "proto/net/completion_loop.h"
 #include "proto/net/refusals.h"
+#include "security/users/refusal.h"
 
 #include <cstdint>
 #include <deque>
@@ -194,7 +195,7 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
       next.answer(why);
       // Unless PD refuses the caller, its status refers only to the oldest request.
       // The others get `broken`.
-      if (!is_overdue && !net::IsRefusal(why)) why = broken;
+      if (!is_overdue && !users::IsRefusal(why)) why = broken;
     }
   }
 

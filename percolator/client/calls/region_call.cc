@@ -2,6 +2,7 @@
 
 #include "percolator/client/routing/commands.h"
 #include "percolator/client/routing/reactions.h"
+#include "security/users/refusal.h"
 
 #include <algorithm>
 #include <utility>
@@ -99,7 +100,7 @@ void RegionCall::TakeReply(const Target& target, absl::StatusOr<CommandResult> r
     has_open_attempt_ |= is_write() && !WasNotSent(reply.status());
     // A refusal also changes the target, because the other stores may accept the next operation.
     const Reaction reaction = ReactToSilence(target, core_.cache);
-    if (absl::IsUnauthenticated(reply.status()) || absl::IsPermissionDenied(reply.status())) {
+    if (users::IsRefusal(reply.status())) {
       return GiveUp(reply.status());
     }
     // The network's message has the address.

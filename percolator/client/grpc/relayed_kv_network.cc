@@ -7,6 +7,7 @@
 #include "proto/net/kept_channel.h"
 #include "proto/net/refusals.h"
 #include "proto/relay.grpc.pb.h"
+#include "security/users/refusal.h"
 
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
@@ -173,7 +174,7 @@ class RelayedKvNetwork::Core final : public std::enable_shared_from_this<Core> {
     if (call.status.ok()) return Answer(call, NotSent(UnavailableError("{}", why)));
     // Another member may still take plain text.
     const absl::Status status = net::FromGrpc(call.status);
-    if (net::IsRefusal(status) && net::UsesTls(dependencies_.credentials)) {
+    if (users::IsRefusal(status) && net::UsesTls(dependencies_.credentials)) {
       return Answer(call, absl::Status(status.code(), why));
     }
     const bool is_late = call.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;

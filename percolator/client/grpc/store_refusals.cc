@@ -1,6 +1,7 @@
 #include "percolator/client/grpc/store_refusals.h"
 
 #include "proto/net/channel.h"
+#include "security/users/refusal.h"
 
 namespace nokv::client {
 namespace {
@@ -31,8 +32,8 @@ absl::Status StoreRefusals::NoteEnd(const std::string& address, const absl::Stat
     return error(absl::StatusCode::kUnavailable, status);
   }
   const absl::Status cause = refusals_.Explain(address, status);
-  if (!net::IsRefusal(cause)) return error(absl::StatusCode::kUnavailable, cause);
-  const bool is_from_store = net::IsRefusal(status);
+  if (!users::IsRefusal(cause)) return error(absl::StatusCode::kUnavailable, cause);
+  const bool is_from_store = users::IsRefusal(status);
   if (is_from_store && uses_tls_) return error(cause.code(), cause);
 
   const uint64_t now_nanos = clock_.MonotonicNanos();
