@@ -157,6 +157,25 @@ class Embedded(UsersCase):
         for caller in (alice, second):
             self.assertRaises(PermissionError, caller.redis, database.port)
 
+    def test_a_rotation_keeps_connections_and_a_new_password_ends_them(self):
+        database = self.database().start()
+        old = database.add_user("alice", ("read", "a/"))
+        database.enable_checking()
+        new = old.but(password="second")
+
+        def passwd(password, *flags):
+            self.says(database.manage("user", "passwd", "alice", *flags,
+                                      variables=new_password(password)), 0)
+
+        passwd("second", "--keep-old")
+        client = self.connect(new, database.port)
+        passwd("second")
+        self.assertRaises(PermissionError, old.redis, database.port)
+        self.assertEqual(client.ask("GET", "a/1"), b"$-1\r\n")
+        passwd("third")
+        self.assertRaises(PermissionError, new.redis, database.port)
+        self.assertRaises((OSError, EOFError), client.ask, "GET", "a/1")
+
     def test_a_user_named_default_replaces_that_of_redis(self):
         database = self.database().start()
         self.says(database.manage("user", "add", "default", variables=new_password("secret")),

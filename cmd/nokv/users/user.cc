@@ -63,6 +63,21 @@ class NewPassword {
     return password_ ? users::AddPassword(passwords, *password_) : absl::OkStatus();
   }
 
+  // A new salt disconnects the user's Redis clients. So the salt stays if the password is one of
+  // the present ones, as at the end of a rotation.
+  absl::Status Replace(users::Passwords& passwords) {
+    if (!passwords.hashes.empty()) {
+      users::Passwords only{.cost = passwords.cost, .salt = passwords.salt};
+      RETURN_IF_ERROR(AddTo(only));
+      if (!only.hashes.empty() && users::HasHash(passwords, only.hashes.front())) {
+        passwords = std::move(only);
+        return absl::OkStatus();
+      }
+    }
+    passwords = {};
+    return AddTo(passwords);
+  }
+
  private:
   absl::Status Read() {
     if (flags_.has_no_password || password_) return absl::OkStatus();
@@ -161,8 +176,7 @@ absl::Status RunUserPasswd(const UserFlags& flags) {
   RETURN_IF_ERROR(password.ReadIfEmbedded());
   const auto change = [&](std::optional<users::User>& user) {
     user->needs_no_password = false;
-    if (!flags.keeps_old) user->passwords = {};
-    return password.AddTo(user->passwords);
+    return flags.keeps_old ? password.AddTo(user->passwords) : password.Replace(user->passwords);
   };
   ASSIGN_OR_RETURN(UserOutcome outcome, EditUser(flags, name, UsersUse::kChange, change));
   const users::User& user = outcome.user.value();
