@@ -72,6 +72,28 @@ TEST_CASE("once the primary is committed, readers see all keys, whoever is dead"
   REQUIRE(f.Get("n7") == "v");
 }
 
+TEST_CASE("a lock with another transaction's start and hash decides nothing about it",
+          "[client][txn]") {
+  Wide f;
+  kv::v1::Command forged;
+  f.DieAt([&forged](const kv::v1::Command& command) {
+    if (command.has_prewrite()) forged = command;
+    return command.has_resolve_lock();
+  });
+  REQUIRE(f.world.data.Locked().size() == 2);
+  kv::v1::PrewriteRequest& prewrite = *forged.mutable_prewrite();
+  REQUIRE(prewrite.mutations_size() == 1);
+  prewrite.mutable_mutations(0)->set_key("m-forged");
+  prewrite.set_primary_key("m-forged");
+  REQUIRE(f.world.data.Serve(forged, {}).prewrite().has_done());
+  // The forged lock expires, so the reader rolls it back and cleans its region.
+  f.world.time.RunFor(absl::Seconds(5));
+  f.Get("m-forged");
+  f.world.time.RunFor(absl::Seconds(1));
+  REQUIRE(f.world.data.Locked().size() == 2);
+  REQUIRE(f.All(f.Now()) == "123");
+}
+
 TEST_CASE("a client that dies while it locks leaves nothing behind", "[client][txn]") {
   Wide f;
   int prewrites = 0;

@@ -41,8 +41,9 @@ absl::StatusOr<LockPage> ScanLocks(const Snapshot& snapshot, const LockScan& sca
     absl::StatusOr<LockRecord> lock = DecodeLock(rows->value());
     RETURN_IF_ERROR(rows->status());
     RETURN_IF_ERROR(lock.status());
-    const bool is_wanted =
-        lock->start <= scan.start_max && (!scan.transaction || lock->IsOf(*scan.transaction));
+    const bool is_wanted = lock->start <= scan.start_max &&
+                           (!scan.transaction || lock->IsOf(*scan.transaction)) &&
+                           (scan.primary.empty() || lock->primary == scan.primary);
     if (is_wanted) page.locks.push_back({.key = std::move(key), .lock = *std::move(lock)});
   }
   RETURN_IF_ERROR(rows->status());

@@ -37,6 +37,7 @@ struct LockScan {
   std::string start = {};
   std::string end = {};
   std::optional<TransactionName> transaction = {};  // If set, only locks of this transaction.
+  std::string primary = {};  // If not empty, only locks with this primary key.
   // Only locks of transactions that started at or before this timestamp.
   Timestamp start_max = Timestamp::Max();
   size_t locks_max = 1024;

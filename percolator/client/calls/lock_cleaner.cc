@@ -3,6 +3,7 @@
 #include "percolator/client/calls/core.h"
 #include "percolator/client/calls/key_call.h"
 #include "percolator/client/calls/parted_call.h"
+#include "percolator/client/calls/status_source.h"
 
 #include <memory>
 #include <utility>
@@ -97,29 +98,29 @@ void LockCleaner::EndOne() {
   Begin(std::move(next));
 }
 
-void LockCleaner::CleanRegion(const mvcc::TransactionName& transaction, mvcc::Timestamp commit,
-                              const std::string& key) {
+void LockCleaner::CleanRegion(const MetLock& lock, mvcc::Timestamp commit) {
   if (in_regions_.size() >= kRegionsMax) return;
-  if (!in_regions_.insert(transaction.start.bits()).second) return;
-  SendRegion(transaction, commit, key, core_.environment.DeadlineAfter(kTimeout));
+  if (!in_regions_.insert(lock.transaction.start.bits()).second) return;
+  SendRegion(lock, commit, core_.environment.DeadlineAfter(kTimeout));
 }
 
-void LockCleaner::SendRegion(const mvcc::TransactionName& transaction, mvcc::Timestamp commit,
-                             const std::string& key, uint64_t deadline_nanos) {
-  KeyCommand call{.goal = {.key = key, .deadline_nanos = deadline_nanos},
-                  .command = {},
-                  .what = fmt::format("cleaning after transaction {}", transaction.start.bits())};
+void LockCleaner::SendRegion(const MetLock& lock, mvcc::Timestamp commit, uint64_t deadline_nanos) {
+  KeyCommand call{
+      .goal = {.key = lock.key, .deadline_nanos = deadline_nanos},
+      .command = {},
+      .what = fmt::format("cleaning after transaction {}", lock.transaction.start.bits())};
   kv::v1::ResolveLockRequest& request = *call.command.mutable_resolve_lock();
-  request.set_start_ts(transaction.start.bits());
-  request.set_mutations_hash(transaction.mutations_hash);
+  request.set_start_ts(lock.transaction.start.bits());
+  request.set_mutations_hash(lock.transaction.mutations_hash);
+  request.set_primary_key(lock.primary);
   request.set_commit_ts(commit.bits());
   Send(core_, std::move(call), [=, this](const absl::StatusOr<kv::v1::CommandResult>& result) {
     const bool goes_on = result.ok() && result->resolve_lock().done().has_more() &&
                          result->resolve_lock().done().resolved_locks() > 0;
     if (goes_on) {
-      return SendRegion(transaction, commit, key, deadline_nanos);
+      return SendRegion(lock, commit, deadline_nanos);
     }
-    in_regions_.erase(transaction.start.bits());
+    in_regions_.erase(lock.transaction.start.bits());
   });
 }
 

@@ -20,6 +20,7 @@
 namespace nokv::client {
 
 struct Core;
+struct MetLock;
 
 // Locks of one transaction.
 struct Cleaning {
@@ -35,9 +36,8 @@ class LockCleaner {
 
   void Clean(Cleaning cleaning);
 
-  // Cleans all locks of the transaction in the region of `key`.
-  void CleanRegion(const mvcc::TransactionName& transaction, mvcc::Timestamp commit,
-                   const std::string& key);
+  // Cleans all locks of the lock's transaction in its region.
+  void CleanRegion(const MetLock& lock, mvcc::Timestamp commit);
 
  private:
   class Call;
@@ -48,8 +48,7 @@ class LockCleaner {
 
   void Begin(Cleaning cleaning);
   void EndOne();
-  void SendRegion(const mvcc::TransactionName& transaction, mvcc::Timestamp commit,
-                  const std::string& key, uint64_t deadline_nanos);
+  void SendRegion(const MetLock& lock, mvcc::Timestamp commit, uint64_t deadline_nanos);
 
   Core& core_;
   std::deque<Cleaning> waiting_;

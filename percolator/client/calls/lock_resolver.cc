@@ -65,7 +65,7 @@ void LockResolver::PassOver(const MetLock& lock, const OtherStatus& status, Read
   const std::optional<uint64_t> now_ms =
       core_.environment.pd_clock.Millis(core_.environment.now_nanos());
   if (status.is_final() && now_ms && lock.HasExpired(*now_ms)) {
-    cleaner_.CleanRegion(lock.transaction, status.commit, lock.key);
+    cleaner_.CleanRegion(lock, status.commit);
   }
   next(Wait::kNone);
 }
@@ -151,7 +151,11 @@ void LockResolver::Resolve(const MetLock& lock, const OtherStatus& status, bool 
   request.set_start_ts(lock.transaction.start.bits());
   request.set_mutations_hash(lock.transaction.mutations_hash);
   request.set_commit_ts(status.commit.bits());
-  if (!is_of_many_keys || lock.txn_size <= 1) request.add_keys(lock.key);
+  if (is_of_many_keys && lock.txn_size > 1) {
+    request.set_primary_key(lock.primary);
+  } else {
+    request.add_keys(lock.key);
+  }
   Send(core_, std::move(call),
        [this, lock, deadline_nanos,
         next = std::move(next)](const absl::StatusOr<kv::v1::CommandResult>& result) {

@@ -3,6 +3,7 @@
 #include "percolator/client/calls/key_call.h"
 #include "percolator/client/calls/operation.h"
 #include "percolator/mvcc/injected_fault.h"
+#include "percolator/mvcc/lock_tag.h"
 
 #include <algorithm>
 #include <utility>
@@ -41,14 +42,14 @@ MetLock::MetLock(const errors::v1::KeyError& error)
 
 void StatusSource::Ask(const MetLock& lock, mvcc::Timestamp reader, uint64_t deadline_nanos,
                        Done done) {
-  const mvcc::TransactionName& name = lock.transaction;
-  if (const OtherStatus* known = known_.Find(name)) {
+  const uint64_t id = mvcc::TagOf(lock.transaction, lock.primary);
+  if (const OtherStatus* known = known_.Find(id)) {
     const bool is_reader = reader != mvcc::Timestamp();
     if (known->is_final() || (is_reader && known->IsInvisibleAt(reader))) return done(*known);
   }
   Waiter waiter{.reader = reader, .deadline_nanos = deadline_nanos, .done = std::move(done)};
   const auto [entry, is_new] = questions_.try_emplace(
-      name, Question{.lock = lock, .first_reader = reader, .deadline_nanos = deadline_nanos});
+      id, Question{.lock = lock, .first_reader = reader, .deadline_nanos = deadline_nanos});
   Question& question = entry->second;
   question.lock.ttl_ms = std::max(question.lock.ttl_ms, lock.ttl_ms);
   question.waiters.push_back(std::move(waiter));
@@ -58,15 +59,16 @@ void StatusSource::Ask(const MetLock& lock, mvcc::Timestamp reader, uint64_t dea
     const uint64_t now_nanos = environment.now_nanos();
     const uint64_t left_nanos = deadline_nanos > now_nanos ? deadline_nanos - now_nanos : 0;
     return environment.After(absl::Nanoseconds(static_cast<int64_t>(left_nanos)),
-                             [this, name] { EndLate(name); });
+                             [this, id] { EndLate(id); });
   }
-  core_.timestamps.Get(deadline_nanos, [this, name](const absl::StatusOr<mvcc::Timestamp>& now) {
-    now.ok() ? AskPrimary(name, *now) : Take(name, now.status());
+  core_.timestamps.Get(deadline_nanos, [this, id](const absl::StatusOr<mvcc::Timestamp>& now) {
+    now.ok() ? AskPrimary(id, *now) : Take(id, now.status());
   });
 }
 
-void StatusSource::AskPrimary(const mvcc::TransactionName& name, mvcc::Timestamp now) {
-  Question& question = questions_.at(name);
+void StatusSource::AskPrimary(uint64_t id, mvcc::Timestamp now) {
+  Question& question = questions_.at(id);
+  const mvcc::TransactionName& name = question.lock.transaction;
   question.now = now;
   for (const Waiter& waiter : question.waiters) {
     // Leave out readers with a timestamp from the future. They would raise the transaction's
@@ -87,21 +89,20 @@ void StatusSource::AskPrimary(const mvcc::TransactionName& name, mvcc::Timestamp
   // transaction may still lock its primary key.
   request.set_rollback_if_missing(question.lock.HasExpired(now.millis()));
   Send(core_, std::move(call),
-       [this, name, now](const absl::StatusOr<kv::v1::CommandResult>& result) {
-         if (!result.ok()) return Take(name, result.status());
-         Take(name, Read(result->check_txn_status(), now));
+       [this, id, now](const absl::StatusOr<kv::v1::CommandResult>& result) {
+         if (!result.ok()) return Take(id, result.status());
+         Take(id, Read(result->check_txn_status(), now));
        });
 }
 
 // Answers the waiters. Two kinds of waiters need another request: readers with a higher timestamp
 // that arrived during this request, and waiters that still have time after this request has timed
 // out.
-void StatusSource::Take(const mvcc::TransactionName& name,
-                        const absl::StatusOr<OtherStatus>& answer) {
-  const auto entry = questions_.extract(name);
+void StatusSource::Take(uint64_t id, const absl::StatusOr<OtherStatus>& answer) {
+  const auto entry = questions_.extract(id);
   if (entry.empty()) return;
   const Question& question = entry.mapped();
-  if (answer.ok()) known_.Set(name, *answer);
+  if (answer.ok()) known_.Set(id, *answer);
   const uint64_t now_nanos = core_.environment.now_nanos();
   for (const Waiter& waiter : question.waiters) {
     const bool came_too_late = answer.ok() && !answer->is_final() &&
@@ -118,10 +119,11 @@ void StatusSource::Take(const mvcc::TransactionName& name,
   }
 }
 
-void StatusSource::EndLate(const mvcc::TransactionName& name) {
-  const auto found = questions_.find(name);
+void StatusSource::EndLate(uint64_t id) {
+  const auto found = questions_.find(id);
   if (found == questions_.end()) return;
   const uint64_t now_nanos = core_.environment.now_nanos();
+  const mvcc::Timestamp start = found->second.lock.transaction.start;
   std::vector<Waiter> late;
   std::erase_if(found->second.waiters, [&](Waiter& waiter) {
     if (waiter.deadline_nanos > now_nanos) return false;
@@ -129,7 +131,7 @@ void StatusSource::EndLate(const mvcc::TransactionName& name) {
     return true;
   });
   for (const Waiter& waiter : late) {
-    waiter.done(UnavailableError("no status of transaction {} in time", name.start.bits()));
+    waiter.done(UnavailableError("no status of transaction {} in time", start.bits()));
   }
 }
 

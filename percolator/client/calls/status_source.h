@@ -75,12 +75,6 @@ class StatusSource {
   void Ask(const MetLock& lock, mvcc::Timestamp reader, uint64_t deadline_nanos, Done done);
 
  private:
-  struct NameHash {
-    size_t operator()(const mvcc::TransactionName& name) const {
-      return std::hash<uint64_t>()(name.start.bits() ^ name.mutations_hash);
-    }
-  };
-
   struct Waiter {
     mvcc::Timestamp reader;
     uint64_t deadline_nanos;
@@ -99,13 +93,15 @@ class StatusSource {
 
   static constexpr size_t kKnownMax = 16 << 10;
 
-  void AskPrimary(const mvcc::TransactionName& name, mvcc::Timestamp now);
-  void Take(const mvcc::TransactionName& name, const absl::StatusOr<OtherStatus>& answer);
-  void EndLate(const mvcc::TransactionName& name);
+  void AskPrimary(uint64_t id, mvcc::Timestamp now);
+  void Take(uint64_t id, const absl::StatusOr<OtherStatus>& answer);
+  void EndLate(uint64_t id);
 
   Core& core_;
-  std::unordered_map<mvcc::TransactionName, Question, NameHash> questions_;
-  RecentMap<mvcc::TransactionName, OtherStatus, NameHash> known_{kKnownMax};
+  // The IDs are this process's tags of the transactions. They cover the primary key, because
+  // anybody can use the start and the hash of another transaction with a primary key of its own.
+  std::unordered_map<uint64_t, Question> questions_;
+  RecentMap<uint64_t, OtherStatus> known_{kKnownMax};
 };
 
 }  // namespace nokv::client

@@ -341,6 +341,7 @@ kv::v1::ResolveLockResponse TestData::Resolve(const kv::v1::ResolveLockRequest& 
     const mvcc::LockPage page = Unwrap(mvcc::ScanLocks(store, {.start = scene.region_start,
                                                                .end = scene.region_end,
                                                                .transaction = NameOf(request),
+                                                               .primary = request.primary_key(),
                                                                .locks_max = kLocksMax}));
     for (const mvcc::FoundLock& lock : page.locks) found.push_back(lock.key);
   }

@@ -119,6 +119,7 @@ absl::Status FindLocks(kv::v1::ResolveLockRequest& request, const RegionMeta& re
                    mvcc::ScanLocks(snapshot, {.start = region.start_key,
                                               .end = region.end_key,
                                               .transaction = NameOf(request),
+                                              .primary = request.primary_key(),
                                               .locks_max = kResolvedKeysMax,
                                               .records_max = kLocksSeenMax}));
   for (const mvcc::FoundLock& found : page.locks) request.add_keys(found.key);
