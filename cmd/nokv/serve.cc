@@ -16,6 +16,7 @@
 #include <cstdio>
 #include <memory>
 #include <optional>
+#include <utility>
 
 namespace nokv::cli {
 namespace {
@@ -37,8 +38,10 @@ absl::Status Serve(const serve::Words& words) {
                    serve::Interpret(words, topology ? &*topology : nullptr));
   daemon::SetUpSignals([] { is_stopping = true; });
 
+  ASSIGN_OR_RETURN(std::unique_ptr<daemon::Security> security,
+                   daemon::Security::Start(settings.tls, /*is_node=*/true));
   absl::StatusOr<std::unique_ptr<serve::Process>> process =
-      serve::Process::Open(settings, ShouldStop);
+      serve::Process::Open(settings, std::move(security), ShouldStop);
   if (absl::IsCancelled(process.status())) return absl::OkStatus();
   if (!process.ok()) {
     return WithDaemonHint(

@@ -482,8 +482,8 @@ class StoreProcess final : public Process {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Process>> Process::Open(const Settings& settings,
+                                                       std::unique_ptr<daemon::Security> security,
                                                        const ShouldStop& should_stop) {
-  ASSIGN_OR_RETURN(auto security, daemon::Security::Start(settings.tls, /*is_node=*/true));
   RETURN_IF_ERROR(vfs::CreateDirectories(vfs::PosixFileSystem(), settings.workdir));
   auto process = std::make_unique<StoreProcess>(settings, std::move(security));
   RETURN_IF_ERROR(process->Open(should_stop));

@@ -3,6 +3,7 @@
 // Thread-safety: none. Call all functions on the same thread. Run() calls the store's ticks on it.
 #pragma once
 
+#include "cmd/daemon/security.h"
 #include "cmd/serve/settings.h"
 #include "engine/base/status.h"
 
@@ -32,6 +33,7 @@ class Process {
   // is new, first asks PD for the IDs that are not known. Returns Cancelled if `should_stop`
   // returns true before this is done.
   static absl::StatusOr<std::unique_ptr<Process>> Open(const Settings& settings,
+                                                       std::unique_ptr<daemon::Security> security,
                                                        const ShouldStop& should_stop);
 
   virtual Summary summary() const = 0;

@@ -261,6 +261,7 @@ class Certificates(Case):
                                   "--addr", f"127.0.0.1:{redis_server.free_port()}")
                     self.assertNotEqual(result.returncode, 0)
                     self.assertIn(cause, result.stderr)
+                    self.assertNotIn("--workdir", result.stderr)
 
     def test_a_certificate_signs_in_as_its_user(self):
         self.assertEqual(output_of(cluster.run(chain.issue("alice", "alice"), "kv", "get", KEY)),
