@@ -122,7 +122,7 @@ void Handshakes::BeginAdded() {
 
 void Handshakes::Begin(int socket) {
   if (unfinished_.size() >= options_.handshakes_max && !by_host_.empty()) {
-    // Of hosts with equally many, the one with the oldest connection gives way.
+    // If hosts have equally many, the one with the oldest connection gives way.
     const auto most =
         std::max_element(by_host_.begin(), by_host_.end(), [](const auto& a, const auto& b) {
           return std::pair(a.second.size(), *b.second.begin()) <
