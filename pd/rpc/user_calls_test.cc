@@ -12,6 +12,7 @@
 
 #include <atomic>
 #include <future>
+#include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 #include <list>
 #include <thread>
