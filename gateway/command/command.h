@@ -27,8 +27,8 @@ struct Host;
 struct Trace;
 struct Transfer;
 
-// What a blocked client waits for: one of these keys (waiters.h), or the end of a transfer or
-// of a job.
+// The reason why a client is blocked. It waits for one of these keys (waiters.h), or for the end of
+// a transfer or a job.
 struct KeyWait {
   backend::ObjectType type = backend::ObjectType::kList;
   uint64_t timeout_ms = 0;  // 0: it waits for ever.
