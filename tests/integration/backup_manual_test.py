@@ -80,15 +80,7 @@ def main():
         printed = [run(command, clusters, programs, scratch) for command, _, _ in found]
         for cluster in clusters.values():
             wait_for_reply(cluster.port, b"$5\r\nhello\r\n", "GET", "greeting")
-    if "--update" in sys.argv:
-        with open(manual, "w", encoding="utf-8") as file:
-            file.write(manual_test.update(text, found, printed))
-        return
-    wrong = [difference for (command, documented, _), output in zip(found, printed)
-             for difference in manual_test.differences(command, documented, output)]
-    print(f"{len(found)} commands of {os.path.basename(manual)}, {len(wrong)} differences")
-    if wrong:
-        sys.exit("\n".join(wrong))
+    manual_test.check_or_update(manual, text, found, printed)
 
 
 if __name__ == "__main__":

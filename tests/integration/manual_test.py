@@ -103,6 +103,18 @@ def update(text, found, printed):
     return "\n".join(lines)
 
 
+def check_or_update(manual, text, found, printed):
+    if "--update" in sys.argv:
+        with open(manual, "w", encoding="utf-8") as file:
+            file.write(update(text, found, printed))
+        return
+    wrong = [difference for (command, documented, _), output in zip(found, printed)
+             for difference in differences(command, documented, output)]
+    print(f"{len(found)} commands of {os.path.basename(manual)}, {len(wrong)} differences")
+    if wrong:
+        sys.exit("\n".join(wrong) + f"\nto write what is printed: {' '.join(sys.argv)} --update")
+
+
 def main():
     if len(sys.argv) < 3:
         sys.exit(__doc__)
@@ -116,15 +128,7 @@ def main():
     printed = run_all([command for command, _, _ in found], folder, deploy)
     if len(printed) != len(found):
         sys.exit(f"{len(found)} commands, {len(printed)} outputs; the last: {printed[-1:]}")
-    if "--update" in sys.argv:
-        with open(manual, "w", encoding="utf-8") as file:
-            file.write(update(text, found, printed))
-        return
-    wrong = [difference for (command, documented, _), output in zip(found, printed)
-             for difference in differences(command, documented, output)]
-    print(f"{len(found)} commands of {os.path.basename(manual)}, {len(wrong)} differences")
-    if wrong:
-        sys.exit("\n".join(wrong) + f"\nto write what is printed: {' '.join(sys.argv)} --update")
+    check_or_update(manual, text, found, printed)
 
 
 if __name__ == "__main__":

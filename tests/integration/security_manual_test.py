@@ -89,15 +89,7 @@ def main():
     found = manual_test.examples(text)
     with redis_server.scratch() as scratch:
         printed = run_steps([command for command, _, _ in found], programs, scratch)
-    if "--update" in sys.argv:
-        with open(manual, "w", encoding="utf-8") as file:
-            file.write(manual_test.update(text, found, printed))
-        return
-    wrong = [difference for (command, documented, _), output in zip(found, printed)
-             for difference in manual_test.differences(command, documented, output)]
-    print(f"{len(found)} commands of {os.path.basename(manual)}, {len(wrong)} differences")
-    if wrong:
-        sys.exit("\n".join(wrong))
+    manual_test.check_or_update(manual, text, found, printed)
 
 
 if __name__ == "__main__":
