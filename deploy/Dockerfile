@@ -27,6 +27,7 @@ COPY pd pd
 COPY percolator percolator
 COPY gateway gateway
 COPY backup backup
+COPY web web
 COPY cmd cmd
 RUN cmake --preset cluster -DNOKV_INSTALL=OFF \
     && cmake --build --preset cluster --target nokv nokv-config nokv-redis \
@@ -45,6 +46,7 @@ RUN apt-get -q update \
     && useradd --system --home-dir /var/lib/nokv --create-home nokv
 COPY --from=build /usr/local/bin/nokv* /usr/local/bin/
 COPY --from=build /usr/share/doc/liblua5.1-0-dev/copyright /usr/share/doc/nokv/copyright.lua
+COPY --from=build /usr/share/doc/libjs-chart.js/copyright /usr/share/doc/nokv/copyright.chart.js
 RUN nokv --version && nokv-config --version && nokv-redis --version
 USER nokv
 WORKDIR /var/lib/nokv

@@ -22,6 +22,7 @@ run_packages=(
   libcli11-dev
   libcpp-httplib-dev
   libjemalloc-dev
+  libjs-chart.js
   liblua5.1-0-dev
   libspdlog-dev
   libssl-dev
@@ -50,11 +51,14 @@ deb_packages=(
 test_packages=(
   btrfs-progs
   catch2
+  chromium
+  chromium-driver
   clang
   clang-format
   clang-tidy
   debootstrap
   flake8
+  fonts-liberation
   git
   iproute2
   libclang-rt-dev
@@ -72,6 +76,8 @@ test_packages=(
   python3-grpcio
   python3-redis
   python3-rq
+  python3-selenium
+  python3-yaml
   redis-server
   redis-tools
   ruby-sidekiq

@@ -83,20 +83,28 @@ uint16_t PortOf(int socket) {
   return static_cast<uint16_t>(std::atoi(port));
 }
 
-const PathRule* RuleOfPath(std::string_view path) {
+bool IsServed(const PathRule& rule, const AdminPages& pages) {
+  return !rule.is_of_site || pages.site != nullptr;
+}
+
+const PathRule* RuleOfPath(std::string_view path, const AdminPages& pages) {
   for (const PathRule& rule : kPathRules) {
-    if (rule.path == path) return &rule;
+    const bool matches = rule.path.ends_with('*')
+                             ? path.starts_with(rule.path.substr(0, rule.path.size() - 1))
+                             : path == rule.path;
+    if (matches && IsServed(rule, pages)) return &rule;
   }
   return nullptr;
 }
 
-HttpResponse UnknownPathPage() {
-  std::string text = "unknown path; this server has ";
+HttpResponse UnknownPathPage(const AdminPages& pages) {
+  std::string list;
   for (const PathRule& rule : kPathRules) {
-    if (&rule != &kPathRules.front()) text += &rule == &kPathRules.back() ? " and " : ", ";
-    text += rule.path;
+    if (!IsServed(rule, pages)) continue;
+    if (!list.empty()) list += &rule == &kPathRules.back() ? " and " : ", ";
+    list += rule.path;
   }
-  return {.status = 404, .body = text + "\n"};
+  return {.status = 404, .body = fmt::format("unknown path; this server has {}\n", list)};
 }
 
 HttpResponse RefusalPage(const absl::Status& refusal) {
@@ -164,7 +172,7 @@ class HttpServer final : public AdminServer {
 
   // Returns nothing if the visit will be submitted again, after its password was hashed.
   std::optional<HttpResponse> Answer(Visit& visit) {
-    const PathRule* const rule = RuleOfPath(visit.request.path);
+    const PathRule* const rule = RuleOfPath(visit.request.path, pages_);
     if (guard_ == nullptr) return PageFor(visit.request, users::Caller::Unchecked(false));
     if (rule != nullptr && rule->access == users::Access::kAnybody) {
       return PageFor(visit.request, users::Caller());
@@ -210,7 +218,9 @@ class HttpServer final : public AdminServer {
     if (request.method != "GET" && request.method != "HEAD") {
       return {.status = 405, .body = "only GET and HEAD are supported\n"};
     }
-    if (RuleOfPath(request.path) == nullptr) return UnknownPathPage();
+    const PathRule* const rule = RuleOfPath(request.path, pages_);
+    if (rule == nullptr) return UnknownPathPage(pages_);
+    if (rule->is_of_site) return pages_.site(request);
     if (request.path == "/metrics") {
       return {.type = "text/plain; version=0.0.4; charset=utf-8",
               .body = pages_.metrics() + ReadyMetric(pages_.readiness().ok())};

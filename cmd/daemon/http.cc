@@ -14,6 +14,8 @@ std::string_view ReasonOf(int status) {
   switch (status) {
     case 200:
       return "OK";
+    case 304:
+      return "Not Modified";
     case 400:
       return "Bad Request";
     case 401:
@@ -34,6 +36,16 @@ bool Has(std::string_view headers, std::string_view header) {
   return headers.find(header) != std::string_view::npos;
 }
 
+// `head` has the header lines, and `lower_head` the same in lower case. `name` is like "\r\nhost:".
+std::string HeaderValue(std::string_view head, std::string_view lower_head, std::string_view name) {
+  const size_t at = lower_head.find(name);
+  if (at == std::string_view::npos) return "";
+  const size_t start = at + name.size();
+  std::string value(head.substr(start, head.find("\r\n", start) - start));
+  absl::StripAsciiWhitespace(&value);
+  return value;
+}
+
 }  // namespace
 
 absl::StatusOr<std::optional<HttpRequest>> TakeRequest(std::string& input) {
@@ -52,7 +64,8 @@ absl::StatusOr<std::optional<HttpRequest>> TakeRequest(std::string& input) {
     return InvalidArgumentError("this is not an HTTP/1.1 request");
   }
   const std::string_view target = line.substr(method_end + 1, target_end - method_end - 1);
-  std::string headers = input.substr(line_end, end - line_end);
+  const std::string_view head = std::string_view(input).substr(line_end, end - line_end);
+  std::string headers(head);
   for (char& c : headers) c = absl::ascii_tolower(static_cast<unsigned char>(c));
   // Request bodies are not parsed, so a connection can't be reused after a request with a body.
   const bool has_body =
@@ -62,23 +75,21 @@ absl::StatusOr<std::optional<HttpRequest>> TakeRequest(std::string& input) {
       .method = std::string(line.substr(0, method_end)),
       .path = std::string(target.substr(0, target.find('?'))),
       .keeps_open = version != "HTTP/1.0" && !has_body && !Has(headers, "\r\nconnection: close")};
-  constexpr std::string_view kAuthorization = "\r\nauthorization:";
-  if (const size_t at = headers.find(kAuthorization); at != std::string::npos) {
-    const size_t start = line_end + at + kAuthorization.size();
-    const std::string value = input.substr(start, input.find("\r\n", start) - start);
-    request.authorization = std::string(absl::StripAsciiWhitespace(value));
-  }
+  request.authorization = HeaderValue(head, headers, "\r\nauthorization:");
+  request.known_tag = HeaderValue(head, headers, "\r\nif-none-match:");
+  if (request.path.size() < target.size()) request.query = target.substr(request.path.size() + 1);
   input.erase(0, end + kHeadEnd.size());
   return request;
 }
 
 std::string ToText(const HttpRequest& request, const HttpResponse& response) {
   return fmt::format(
-      "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\n{}{}\r\n{}", response.status,
-      ReasonOf(response.status), response.type, response.body.size(),
+      "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\n{}{}{}\r\n{}", response.status,
+      ReasonOf(response.status), response.type, response.body.size(), response.headers,
       response.status == 401 ? "WWW-Authenticate: Basic realm=\"NoKV\", charset=\"UTF-8\"\r\n" : "",
       request.keeps_open ? "" : "Connection: close\r\n",
-      request.method == "HEAD" ? std::string_view() : std::string_view(response.body));
+      request.method == "HEAD" || response.status == 304 ? std::string_view()
+                                                         : std::string_view(response.body));
 }
 
 std::optional<HttpResponse> ParseResponse(std::string_view text) {

@@ -19,12 +19,15 @@ struct HttpRequest {
   std::string path;                // Without a query.
   bool keeps_open = true;          // The client may send another request on this connection.
   std::string authorization = {};  // The value of this header, which may have a password.
+  std::string query = {};          // The text after "?", not decoded.
+  std::string known_tag = {};      // The value of If-None-Match.
 };
 
 struct HttpResponse {
   int status = 200;
   std::string type = "text/plain";
   std::string body;
+  std::string headers = {};  // More header lines. Each ends with CR LF.
 };
 
 // Removes the first request from `input` and returns it. Returns nullopt if the request isn't

@@ -3,7 +3,7 @@
 #include "cmd/config/key_text.h"
 #include "cmd/config/topology.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

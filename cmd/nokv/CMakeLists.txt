@@ -4,8 +4,8 @@ find_package(PkgConfig REQUIRED)
 
 # Code that needs no database, and has its own tests.
 nokv_library(cli_text
-  SOURCES layout.cc transfer/progress_meter.cc text.cc
-  DEPS nokv::base nlohmann_json::nlohmann_json)
+  SOURCES layout.cc transfer/progress_meter.cc
+  DEPS nokv::base nokv::text nlohmann_json::nlohmann_json)
 nokv_library(cli_access
   SOURCES credential_flags.cc expvar.cc
   DEPS nokv::base nlohmann_json::nlohmann_json
@@ -13,7 +13,7 @@ nokv_library(cli_access
     nokv::vfs CLI11::CLI11)
 
 nokv_test(nokv_cli_test
-  SOURCES expvar_test.cc layout_test.cc transfer/progress_meter_test.cc text_test.cc
+  SOURCES expvar_test.cc layout_test.cc transfer/progress_meter_test.cc
   DEPS nokv::cli_access nokv::cli_text)
 
 nokv_test(nokv_user_edits_test
@@ -35,7 +35,7 @@ nokv_binary(nokv
     users/auth.cc users/user.cc users/user_command.cc users/user_edits.cc
   DEPS nokv::backup_archive nokv::backup_embedded nokv::backup_follow nokv::backup_import
     nokv::cli_access nokv::cli_text nokv::config nokv::daemon nokv::directory_owner nokv::engine
-    nokv::gateway_backend nokv::online_copy nokv::sign_in nokv::tls nokv::vfs
+    nokv::gateway_backend nokv::online_copy nokv::sign_in nokv::stored_key nokv::tls nokv::vfs
     CLI11::CLI11 PkgConfig::XXHASH absl::strings absl::synchronization)
 if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   target_sources(nokv PRIVATE balance_text.cc cluster.cc cluster_flags.cc hot_cluster.cc kv.cc
@@ -52,7 +52,7 @@ if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
             pd_member_text.cc pd_member_text_test.cc ../pd/member_health.cc
             status/security_text.cc status/security_text_test.cc status/status_text.cc
             status/status_text_test.cc
-    DEPS nokv::cli_text nokv::config nokv::gateway_backend nokv::proto)
+    DEPS nokv::cli_text nokv::config nokv::gateway_backend nokv::proto nokv::stored_key)
   nokv_test(nokv_pd_test
     SOURCES pd_test.cc ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
     DEPS nokv::pd_rpc nokv::pd_client_grpc nokv::vfs LABELS integration)

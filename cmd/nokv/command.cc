@@ -1,7 +1,7 @@
 #include "cmd/nokv/command.h"
 
 #include "cmd/directory_owner.h"
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 #include "engine/vfs/file_system.h"
 
 #include <CLI/CLI.hpp>

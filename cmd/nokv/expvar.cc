@@ -1,7 +1,7 @@
 #include "cmd/nokv/expvar.h"
 
 #include "cmd/daemon/http_client.h"
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 #include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
 #include "security/sign_in/passwords.h"

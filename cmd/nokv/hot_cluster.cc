@@ -5,6 +5,7 @@
 #include "cmd/nokv/hot_text.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/region_text.h"
+#include "cmd/text/stored_key.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

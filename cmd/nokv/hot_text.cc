@@ -1,14 +1,12 @@
 #include "cmd/nokv/hot_text.h"
 
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/text.h"
-#include "gateway/backend/key_encoding.h"
+#include "cmd/text/text.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -66,26 +64,6 @@ std::vector<HotColumn> HotKeyColumns(const char* title) {
 }
 
 }  // namespace
-
-Json StoredKeyJson(std::string_view key) {
-  if (const std::optional<backend::DecodedKey> redis = backend::DecodeObjectKey(key)) {
-    return {{"key", Escape(redis->key)}, {"redis_database", redis->database}};
-  }
-  // Stores report only the beginning of a long key, which lacks the end mark.
-  const std::string completed = std::string(key) + std::string("\0\1", 2);
-  if (const std::optional<backend::DecodedKey> redis = backend::DecodeObjectKey(completed)) {
-    return {{"key", Escape(redis->key) + "..."}, {"redis_database", redis->database}};
-  }
-  Json out = Json::object();
-  out["key"] = Escape(key);
-  if (key.size() >= backend::kRecordPrefixBytes && key[0] == backend::kSystemByte &&
-      key[1] == backend::kObjectSpace && backend::IsRecordKey(key)) {
-    const backend::Collection collection = backend::CollectionOf(key);
-    out["redis_database"] = static_cast<int>(collection.database);
-    out["redis_slot"] = collection.slot;
-  }
-  return out;
-}
 
 Json FirstHotRows(const Json& lists, size_t limit) {
   Json out = Json::object();

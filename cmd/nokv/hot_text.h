@@ -10,13 +10,8 @@
 
 #include <cstddef>
 #include <string>
-#include <string_view>
 
 namespace nokv::cli {
-
-// Returns an object with "key" for a key as stores have it. For a Redis key this is its name, and
-// there is "redis_database". For an element of a large collection there also is "redis_slot".
-nlohmann::ordered_json StoredKeyJson(std::string_view key);
 
 // Returns the lists of a process's "NoKV.HotKeys", each with at most `limit` rows. Leaves out
 // everything that is not a list of objects.

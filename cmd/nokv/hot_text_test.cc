@@ -1,5 +1,6 @@
 #include "cmd/nokv/hot_text.h"
 
+#include "cmd/text/stored_key.h"
 #include "gateway/backend/key_encoding.h"
 
 #include <catch2/catch.hpp>

@@ -2,7 +2,7 @@
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/redis_keys.h"
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 #include "gateway/backend/key_encoding.h"
 #include "percolator/client/blocking_client.h"
 

@@ -1,6 +1,6 @@
 #include "cmd/nokv/layout.h"
 
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 #include "engine/base/check.h"
 
 #include <fmt/format.h>

@@ -5,7 +5,7 @@
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/region_text.h"
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 #include "raftstore/store/storage/ident.h"
 #include "raftstore/store/storage/recover_region.h"
 #include "region/region_proto.h"

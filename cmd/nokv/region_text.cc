@@ -2,7 +2,7 @@
 
 #include "cmd/config/key_text.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

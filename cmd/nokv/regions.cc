@@ -2,7 +2,7 @@
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/region_text.h"
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 #include "raftstore/log_store/log_store.h"
 #include "raftstore/store/storage/records.h"
 

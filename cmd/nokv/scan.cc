@@ -1,7 +1,7 @@
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/redis_keys.h"
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 #include "engine/base/codec.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/pending_changes.h"

@@ -4,8 +4,8 @@
 #include "cmd/daemon/signals.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/text.h"
 #include "cmd/serve/process.h"
+#include "cmd/text/text.h"
 #include "engine/vfs/file_system.h"
 #include "proto/net/log.h"
 

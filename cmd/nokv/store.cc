@@ -3,7 +3,7 @@
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/store_text.h"
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 #include "engine/base/clock.h"
 
 #include <CLI/CLI.hpp>

@@ -2,7 +2,7 @@
 #include "cmd/config/saved_text.h"
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 #include "percolator/client/commit.h"
 #include "percolator/client/transaction.h"
 

@@ -91,6 +91,16 @@ class PdClient {
     done(UnimplementedError("this client does not report backups"));
   }
 
+  // --- Monitoring. An older PD answers Unimplemented, and so do the defaults for fake clients.
+  virtual void CheckStoreStop(v1::StoreStopRequest /*request*/, Done<v1::StoreStopResponse> done) {
+    done(UnimplementedError("this client does not check stores"));
+  }
+
+  virtual void GatewayHeartbeat(v1::GatewayHeartbeatRequest /*request*/,
+                                Done<v1::GatewayHeartbeatResponse> done) {
+    done(UnimplementedError("this client does not report gateways"));
+  }
+
   // --- Users. An older PD answers Unimplemented, and so do the defaults for fake clients.
   virtual void GetUsers(v1::GetUsersRequest /*request*/, Done<v1::GetUsersResponse> done) {
     done(UnimplementedError("this client does not know users"));

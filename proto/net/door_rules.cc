@@ -55,6 +55,8 @@ constexpr DoorRule kDoorRules[] = {
     {"nokv.pd.v1.Pd/Diagnose", Access::kAdministratorsAndNodes},
     {"nokv.pd.v1.Pd/GetStatus", Access::kAdministratorsAndNodes},
     {"nokv.pd.v1.Pd/GetHot", Access::kAdministratorsAndNodes},
+    {"nokv.pd.v1.Pd/GetOverview", Access::kAdministratorsAndNodes},
+    {"nokv.pd.v1.Pd/CheckStoreStop", Access::kAdministratorsAndNodes},
     {"nokv.pd.v1.Pd/GetUsers", Access::kAdministratorsAndNodes},
     {"nokv.pd.v1.Pd/ChangeUsers", Access::kAdministratorsAndNodes},
 
@@ -72,6 +74,7 @@ constexpr DoorRule kDoorRules[] = {
     {"nokv.pd.v1.Pd/RegionHeartbeat", Access::kNodes},
     {"nokv.pd.v1.Pd/Heartbeats", Access::kNodes},
     {"nokv.pd.v1.Pd/JoinStore", Access::kNodes},
+    {"nokv.pd.v1.Pd/GatewayHeartbeat", Access::kNodes},
     {"nokv.pd.v1.PdGroup/CallMember", Access::kNodes},
 };
 

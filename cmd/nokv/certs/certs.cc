@@ -3,7 +3,7 @@
 #include "cmd/nokv/certs/pem_files.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 #include "engine/vfs/directories.h"
 #include "security/tls/description.h"
 

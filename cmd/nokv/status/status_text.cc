@@ -4,7 +4,7 @@
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_member_text.h"
 #include "cmd/nokv/status/security_text.h"
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 #include "pd/timestamp.h"
 
 #include <absl/time/time.h>

@@ -1,9 +1,9 @@
 // `nokv backup list`, `verify` and `delete`, and the other uses of a directory of backups.
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/text.h"
 #include "cmd/nokv/transfer/backup.h"
 #include "cmd/nokv/transfer/backup_counted_files.h"
 #include "cmd/nokv/transfer/progress_line.h"
+#include "cmd/text/text.h"
 
 #include <nlohmann/json.hpp>
 

@@ -7,11 +7,11 @@
 #include "backup/embedded/new_directory.h"
 #include "backup/embedded/stored_backup.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/text.h"
 #include "cmd/nokv/transfer/backup.h"
 #include "cmd/nokv/transfer/backup_counted_files.h"
 #include "cmd/nokv/transfer/cluster_target.h"
 #include "cmd/nokv/transfer/progress_line.h"
+#include "cmd/text/text.h"
 
 #include <nlohmann/json.hpp>
 

@@ -1,7 +1,7 @@
 #include "cmd/nokv/transfer/cluster_target.h"
 
 #include "cmd/nokv/cluster_flags.h"
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 #include "engine/base/clock.h"
 #include "engine/base/random.h"
 #include "percolator/client/grpc/connection.h"

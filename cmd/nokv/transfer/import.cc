@@ -3,8 +3,8 @@
 
 #include "cmd/config/topology.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/text.h"
 #include "cmd/nokv/transfer/progress_line.h"
+#include "cmd/text/text.h"
 #include "engine/vfs/file_system.h"
 
 #include <CLI/CLI.hpp>

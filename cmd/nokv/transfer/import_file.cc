@@ -3,11 +3,11 @@
 #include "backup/embedded/new_directory.h"
 #include "backup/import/rdb_import.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/text.h"
 #include "cmd/nokv/transfer/cluster_target.h"
 #include "cmd/nokv/transfer/import.h"
 #include "cmd/nokv/transfer/import_input.h"
 #include "cmd/nokv/transfer/progress_line.h"
+#include "cmd/text/text.h"
 
 #include <nlohmann/json.hpp>
 

@@ -2,11 +2,11 @@
 #include "backup/follow/follower.h"
 #include "backup/follow/tls_connection.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/text.h"
 #include "cmd/nokv/transfer/cluster_target.h"
 #include "cmd/nokv/transfer/import.h"
 #include "cmd/nokv/transfer/progress_line.h"
 #include "cmd/nokv/transfer/progress_meter.h"
+#include "cmd/text/text.h"
 #include "engine/base/random.h"
 
 #include <nlohmann/json.hpp>

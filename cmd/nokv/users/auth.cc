@@ -1,7 +1,7 @@
 // `nokv auth`: turns the checking of users on and off.
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/text.h"
 #include "cmd/nokv/users/user_command.h"
+#include "cmd/text/text.h"
 #include "engine/vfs/file_system.h"
 
 #include <CLI/CLI.hpp>

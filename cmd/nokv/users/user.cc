@@ -1,8 +1,8 @@
 // `nokv user`: adds, lists, changes and removes users.
 #include "cmd/daemon/password_source.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/nokv/text.h"
 #include "cmd/nokv/users/user_command.h"
+#include "cmd/text/text.h"
 #include "security/sign_in/passwords.h"
 
 #include <CLI/CLI.hpp>

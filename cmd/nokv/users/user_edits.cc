@@ -1,6 +1,6 @@
 #include "cmd/nokv/users/user_edits.h"
 
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 #include "security/tls/certificates.h"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-#include "cmd/nokv/text.h"
+#include "cmd/text/text.h"
 
 #include "engine/base/random.h"
 

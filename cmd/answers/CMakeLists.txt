@@ -1,0 +1,1 @@
+# Judges the status of a cluster, for `nokv status` and for the page.
