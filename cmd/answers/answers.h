@@ -6,38 +6,17 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include "cmd/answers/answer.h"
 #include "proto/pd.pb.h"
 #include "proto/pd_group.pb.h"
 
 #include <nlohmann/json_fwd.hpp>
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
 namespace nokv::answers {
-
-enum class Level : uint8_t {
-  kOk,
-  kWarning,  // The cluster works, but somebody should look. The exit code stays 0.
-  kProblem,  // A part has failed, or will soon.
-  kOutage,   // Some keys can't be read or written now.
-};
-
-struct Finding {
-  Level level = Level::kProblem;
-  std::string text = {};       // "store 3 is silent"
-  std::string next_step = {};  // Never empty. Commands stand in backquotes.
-};
-
-struct Answer {
-  Level level = Level::kOk;
-  std::string value = {};   // At most 24 characters: "All is well", "1", "63 %", "2 h ago".
-  std::string detail = {};  // One short line: "store 2 has 41.0 GiB free".
-  // The value for programs: findings above kWarning, stores, a fraction of 1, or seconds.
-  std::optional<double> number = {};
-};
 
 struct Answers {
   Answer health = {};                  // Is all well?
