@@ -3,3 +3,15 @@ nokv_library(answer
   SOURCES answer.cc
   DEPS nlohmann_json::nlohmann_json
   PRIVATE_DEPS nokv::base nokv::text)
+nokv_test(answer_test SOURCES answer_test.cc DEPS nokv::answer)
+
+if(NOT TARGET nokv::pd_rpc)
+  return()
+endif()
+
+# Judges the status of a cluster, for `nokv status` and for the page.
+nokv_library(answers
+  SOURCES answers.cc findings.cc member_health.cc security.cc
+  DEPS nokv::answer nokv::base nokv::proto
+  PRIVATE_DEPS nokv::daemon nokv::text)
+nokv_test(answers_test SOURCES answers_test.cc security_test.cc DEPS nokv::answers)

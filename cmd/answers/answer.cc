@@ -77,9 +77,8 @@ Answer DiskAnswer(uint64_t capacity_bytes, uint64_t available_bytes) {
 
 Answer BackupAnswer(uint64_t last_backup_ms, uint64_t now_ms) {
   if (last_backup_ms == 0) {
-    return {.level = Level::kWarning,
-            .value = "Never",
-            .detail = "make one with `nokv backup create`"};
+    return {
+        .level = Level::kWarning, .value = "Never", .detail = "make one with `nokv backup create`"};
   }
   const uint64_t age_ms = now_ms - std::min(now_ms, last_backup_ms);
   const uint64_t age_seconds = age_ms / 1'000;

@@ -13,7 +13,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include <cstdint>
-#include <string>
+#include <string_view>
 #include <vector>
 
 namespace nokv::answers {
@@ -32,6 +32,9 @@ Answers Judge(const pd::v1::StatusResponse& status, const pd::v1::MembersRespons
 
 // The answers while PD has no leader, so that only the members are known.
 Answers JudgeWithoutLeader(const pd::v1::MembersResponse& members);
+
+// The answers while no member of PD can be reached.
+Answers JudgeWithoutPd(std::string_view pd_address);
 
 // Returns the object "answers" of docs/page-api.md.
 nlohmann::ordered_json ToJson(const Answers& answers);

@@ -41,18 +41,19 @@ if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   target_sources(nokv PRIVATE balance_text.cc cluster.cc cluster_flags.cc hot_cluster.cc kv.cc
     mvcc.cc pd.cc pd_call.cc pd_member.cc pd_member_text.cc region.cc region_balance.cc region_borders.cc
     region_compare.cc region_recover.cc region_routes.cc region_text.cc regions.cc serve.cc
-    status/security_text.cc status/status.cc status/status_text.cc store.cc store_text.cc txn.cc
+    status/security_text.cc status/status.cc status/status_text.cc status/watch.cc store.cc store_text.cc txn.cc
     transfer/backup_cluster.cc transfer/cluster_target.cc users/users_cluster.cc)
   target_link_libraries(nokv PRIVATE
-    nokv::backup_cluster nokv::client_grpc nokv::placement nokv::serve nokv::store
+    nokv::answers nokv::backup_cluster nokv::client_grpc nokv::placement nokv::serve nokv::store
     nokv::store_rpc spdlog::spdlog)
   nokv_test(nokv_status_test
     SOURCES balance_text.cc balance_text_test.cc hot_text.cc hot_text_test.cc region_text.cc
             region_text_test.cc store_text.cc store_text_test.cc
-            pd_member_text.cc pd_member_text_test.cc ../pd/member_health.cc
-            status/security_text.cc status/security_text_test.cc status/status_text.cc
-            status/status_text_test.cc
-    DEPS nokv::cli_text nokv::config nokv::gateway_backend nokv::proto nokv::stored_key)
+            pd_member_text.cc pd_member_text_test.cc
+            status/security_text.cc status/status_text.cc
+            status/status_text_test.cc status/watch.cc status/watch_test.cc
+    DEPS nokv::answers nokv::cli_text nokv::config nokv::daemon nokv::gateway_backend
+         nokv::proto nokv::stored_key absl::strings)
   nokv_test(nokv_pd_test
     SOURCES pd_test.cc ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
     DEPS nokv::pd_rpc nokv::pd_client_grpc nokv::vfs LABELS integration)

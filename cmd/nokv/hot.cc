@@ -12,8 +12,6 @@
 namespace nokv::cli {
 namespace {
 
-constexpr int kHotRowsMax = 100;  // As in pd.proto.
-
 struct ProcessHotFlags : CommonFlags {
   HotFlags hot;
 };

@@ -13,6 +13,8 @@
 
 namespace nokv::cli {
 
+inline constexpr int kHotRowsMax = 100;  // As in pd.proto.
+
 struct HotFlags {
   std::string expvar;
   uint32_t limit = 10;

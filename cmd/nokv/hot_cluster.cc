@@ -43,7 +43,7 @@ Json HotRegionRow(const pd::v1::Route& route) {
 absl::StatusOr<Json> HotOfCluster(const ClusterHotFlags& flags) {
   ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> pd, ConnectToPd(flags));
   pd::v1::HotRequest request;
-  request.set_limit(flags.hot.limit);
+  request.set_limit(kHotRowsMax);  // Some rows may be left out.
   const absl::StatusOr<pd::v1::HotResponse> hot =
       pd->Call(&pd::PdClient::GetHot, std::move(request));
   if (!hot.ok()) return WithPdHint(hot.status());
@@ -55,7 +55,7 @@ absl::StatusOr<Json> HotOfCluster(const ClusterHotFlags& flags) {
   for (const auto& route : hot->busiest_regions()) {
     lists["busiest_regions"].push_back(HotRegionRow(route));
   }
-  return lists;
+  return FirstHotRows(lists, flags.hot.limit);
 }
 
 absl::Status ShowHot(const ClusterHotFlags& flags) {

@@ -63,6 +63,22 @@ std::vector<HotColumn> HotKeyColumns(const char* title) {
           {title, "key", Align::kLeft}};
 }
 
+// A rate that would be shown as 0 is the fading rest of earlier traffic.
+bool IsZeroRate(const Json& row, const char* field) {
+  const auto rate = row.find(field);
+  return rate != row.end() && rate->is_number() && rate->get<double>() <= 0.5;
+}
+
+bool IsWorthShowing(const std::string& list, const Json& row) {
+  if ((list == "most_written" || IsZeroRate(row, "reads_per_second")) &&
+      (list == "most_read" || IsZeroRate(row, "writes_per_second"))) {
+    return false;
+  }
+  // Gateways find each other through these raw keys, also while no client does anything.
+  const bool is_redis_key = row.contains("redis_database") || row.contains("database");
+  return is_redis_key || !HotCell(row, "key").starts_with("\\xffm");
+}
+
 }  // namespace
 
 Json FirstHotRows(const Json& lists, size_t limit) {
@@ -72,7 +88,8 @@ Json FirstHotRows(const Json& lists, size_t limit) {
     if (!list.value().is_array()) continue;
     Json rows = Json::array();
     for (const Json& row : list.value()) {
-      if (row.is_object() && rows.size() < limit) rows.push_back(row);
+      if (row.is_object() && rows.size() < limit && IsWorthShowing(list.key(), row))
+        rows.push_back(row);
     }
     out[list.key()] = std::move(rows);
   }

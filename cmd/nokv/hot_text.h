@@ -13,8 +13,8 @@
 
 namespace nokv::cli {
 
-// Returns the lists of a process's "NoKV.HotKeys", each with at most `limit` rows. Leaves out
-// everything that is not a list of objects.
+// Returns the lists of PD, or of a process's "NoKV.HotKeys", each with at most `limit` rows. Leaves
+// out idle rows, the gateways' own keys, and everything that is not a list of objects.
 nlohmann::ordered_json FirstHotRows(const nlohmann::ordered_json& lists, size_t limit);
 
 // Returns a table for each of the lists "most_read", "most_written" and "busiest_regions".

@@ -32,6 +32,20 @@ TEST_CASE("the tables of hot keys have only the columns that the rows have", "[c
         "   1200         0  a\n");
 }
 
+TEST_CASE("idle rows and the gateways' own keys are not hot", "[cli]") {
+  const auto lists = nlohmann::ordered_json::parse(R"({
+    "most_read": [{"key": "\\xffm1", "reads_per_second": 9},
+                  {"key": "a", "reads_per_second": 0.4, "writes_per_second": 7},
+                  {"key": "\\xffm", "redis_database": 0, "reads_per_second": 1}],
+    "most_written": [{"key": "b", "reads_per_second": 5, "writes_per_second": 0}],
+    "busiest_regions": [{"id": 1, "reads_per_second": 0, "writes_per_second": 0},
+                        {"id": 2, "reads_per_second": 0, "writes_per_second": 1}]})");
+  const nlohmann::ordered_json shown = FirstHotRows(lists, 1);
+  CHECK(shown["most_read"].at(0).contains("redis_database"));
+  CHECK(shown["most_written"].empty());
+  CHECK(shown["busiest_regions"].at(0)["id"] == 2);
+}
+
 TEST_CASE("lists of hot keys in another form are left out", "[cli]") {
   for (const char* text : {"3", "[]", R"({"most_read": 3})", R"({"most_read": [3, []]})"}) {
     CAPTURE(text);

@@ -1,7 +1,8 @@
 #include "cmd/nokv/pd_member_text.h"
 
+#include "cmd/answers/member_health.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/pd/member_health.h"
+#include "cmd/text/text.h"
 
 #include <absl/time/time.h>
 #include <fmt/format.h>
@@ -20,14 +21,15 @@ std::string MemberRoleText(const MembersResponse& view, const MemberStatus& memb
 
 std::string MemberStateText(const MemberStatus& member) {
   if (member.is_silent()) return "silent";
-  return placement::IsCurrent(member) ? "up" : "catching up";
+  return answers::IsCurrent(member) ? "up" : "catching up";
 }
 
 }  // namespace
 
 std::vector<std::string> MemberProblems(const MembersResponse& view) {
   std::vector<std::string> lines;
-  for (const daemon::Problem& problem : placement::ProblemsOf(view)) lines.push_back(problem.text);
+  for (const answers::Finding& finding : answers::MemberFindings(view))
+    lines.push_back(finding.text);
   return lines;
 }
 
@@ -44,13 +46,13 @@ std::string MembersText(const MembersResponse& view) {
     const auto silent_seconds = static_cast<int64_t>(member.silent_ms() / 1'000);
     const int64_t clock_tenths = member.clock_ahead_ms() / 100;
     table.AddRow(
-        {std::to_string(member.member().id()), member.member().address(),
+        {std::to_string(member.member().id()), Escape(member.member().address()),
          MemberRoleText(view, member), MemberStateText(member),
          is_silent ? absl::FormatDuration(absl::Seconds(silent_seconds)) : "",
          is_silent ? "" : std::to_string(member.entries_behind()),
          is_silent ? "" : fmt::format("{:+.1f}s", static_cast<double>(clock_tenths) / 10)});
   }
-  const bool has_learner = placement::CountVoters(view) < view.members_size();
+  const bool has_learner = answers::CountVoters(view) < view.members_size();
   if (!has_learner) return table.ToString();
   return table.ToString() +
          "a learner gets its vote when it has all records and the number of voters becomes odd\n";
@@ -64,7 +66,7 @@ nlohmann::ordered_json MembersJson(const MembersResponse& view) {
                     {"is_leader", member.member().id() == view.leader_id()},
                     {"is_voter", !member.member().is_learner()},
                     {"is_silent", member.is_silent()},
-                    {"is_current", placement::IsCurrent(member)},
+                    {"is_current", answers::IsCurrent(member)},
                     {"silent_seconds", member.silent_ms() / 1'000},
                     {"entries_behind", member.entries_behind()},
                     {"clock_ahead_milliseconds", member.clock_ahead_ms()},

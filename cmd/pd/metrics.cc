@@ -1,7 +1,7 @@
 #include "cmd/pd/metrics.h"
 
+#include "cmd/answers/member_health.h"
 #include "cmd/daemon/metrics.h"
-#include "cmd/pd/member_health.h"
 #include "pd/timestamp.h"
 
 #include <nlohmann/json.hpp>
@@ -199,9 +199,9 @@ std::vector<Figure> MemberGauges(const pd::v1::MembersResponse& view, bool leads
       {"term", "Raft term of this member; each election raises it", view.term()},
       {"members", "Members of PD", static_cast<uint64_t>(view.members_size())},
       {"members_silent", "Members that this one can't reach", static_cast<uint64_t>(silent)},
-      {"voters", "Members that have a vote", static_cast<uint64_t>(CountVoters(view))},
+      {"voters", "Members that have a vote", static_cast<uint64_t>(answers::CountVoters(view))},
       {"spare_voters", "How many more voters may fail",
-       static_cast<uint64_t>(std::max(0, CountSpareVoters(view)))},
+       static_cast<uint64_t>(std::max(0, answers::CountSpareVoters(view)))},
   };
 }
 

@@ -1,11 +1,11 @@
 #include "cmd/pd/process.h"
 
+#include "cmd/answers/member_health.h"
 #include "cmd/daemon/admin_server.h"
 #include "cmd/daemon/metrics.h"
 #include "cmd/daemon/problems.h"
 #include "cmd/daemon/security.h"
 #include "cmd/pd/health_text.h"
-#include "cmd/pd/member_health.h"
 #include "cmd/pd/metrics.h"
 #include "cmd/pd/relay.h"
 #include "cmd/pd/store_addresses.h"
@@ -217,7 +217,7 @@ class PdProcess final : public Process {
       const bool is_new_leader = driver != nullptr && view.members_size() > 1 &&
                                  view.term() != std::exchange(ticked_term_, view.term());
       if (pauses % kPausesPerTick != 0 && !is_new_leader) continue;
-      std::vector<daemon::Problem> problems = ProblemsOf(view);
+      std::vector<daemon::Problem> problems = answers::ProblemsOf(view);
       if (driver != nullptr) {
         driver->Tick();
         const std::vector<daemon::Problem> of_cluster = ProblemsOf(driver->GetHealth());

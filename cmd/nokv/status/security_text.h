@@ -8,15 +8,9 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include <cstdint>
 #include <string>
-#include <vector>
 
 namespace nokv::cli {
-
-// A warning is no problem: the cluster works, and the exit code stays 0.
-std::vector<std::string> SecurityWarnings(const pd::v1::StatusResponse& status,
-                                          const pd::v1::MembersResponse& members, uint64_t now_ms);
 
 // Returns one line with the TLS mode, and whether checking is on.
 std::string SecurityText(const pd::v1::StatusResponse& status,

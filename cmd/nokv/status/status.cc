@@ -1,3 +1,4 @@
+#include "cmd/answers/answers.h"
 #include "cmd/config/topology.h"
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/command.h"
@@ -5,6 +6,7 @@
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/pd_member_text.h"
 #include "cmd/nokv/status/status_text.h"
+#include "cmd/nokv/status/watch.h"
 #include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
 #include "proto/net/channel.h"
@@ -16,6 +18,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <cstdio>
 #include <grpcpp/channel.h>
 
 namespace nokv::cli {
@@ -24,6 +27,11 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr absl::Duration kConnectTimeMax = absl::Seconds(1);  // Timeout for connecting to a store.
+
+struct StatusFlags : PdFlags {
+  bool watch = false;
+  std::string interval = "2s";
+};
 
 // PD's address, and the stores in the topology file. The stores are used if PD can't be reached.
 struct Places {
@@ -62,45 +70,13 @@ std::vector<bool> Connect(const Places& places, absl::Duration timeout) {
   return are_up;
 }
 
-// If PD doesn't serve, prints its members and which stores accept connections. Nothing else is
-// known.
-void PrintWithoutPd(const PdFlags& flags, const Places& places,
-                    const std::vector<std::string>& problems,
-                    const pd::v1::MembersResponse& members, absl::Duration timeout) {
-  const std::vector<bool> are_up = Connect(places, timeout);
-  if (flags.json) {
-    Json out = {
-        {"is_well", false},
-        {"problems", problems},
-        {"pd",
-         {{"address", places.pd_address}, {"is_up", false}, {"members", MembersJson(members)}}},
-        {"stores", Json::array()}};
-    for (size_t i = 0; i < are_up.size(); ++i) {
-      out["stores"].push_back({{"id", places.stores[i].first},
-                               {"address", places.stores[i].second},
-                               {"state", are_up[i] ? "answers" : "silent"}});
-    }
-    return PrintLine(JsonText(out));
-  }
-  for (const std::string& problem : problems) PrintLine("PROBLEM: " + problem);
-  if (members.members_size() > 1) Print("\n" + MembersText(members));
-  if (places.stores.empty()) return;
-  TextTable table({{"STORE"}, {"ADDRESS", Align::kLeft}, {"STATE", Align::kLeft}});
-  for (size_t i = 0; i < are_up.size(); ++i) {
-    table.AddRow({std::to_string(places.stores[i].first), places.stores[i].second,
-                  are_up[i] ? "answers" : "silent"});
-  }
-  Print("\n" + table.ToString());
-}
-
 struct PdAnswers {
   absl::StatusOr<pd::v1::StatusResponse> status;
   pd::v1::MembersResponse members = {};  // Empty if no member answers, or if PD is too old.
   bool is_reached = false;               // A member has answered, perhaps without a leader.
 };
 
-PdAnswers AskPd(const Places& places, absl::Duration timeout) {
-  PdCaller caller(places.pd_address, timeout, places.credentials);
+PdAnswers AskPd(PdCaller& caller) {
   const auto first = caller.Call(&pd::PdClient::GetMembers, pd::v1::MembersRequest());
   if (!first.ok() && !absl::IsUnimplemented(first.status())) return {.status = first.status()};
   PdAnswers answers{.status = caller.Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest())};
@@ -114,58 +90,122 @@ PdAnswers AskPd(const Places& places, absl::Duration timeout) {
   return answers;
 }
 
-absl::Status ShowStatus(const PdFlags& flags) {
+struct StatusReport {
+  std::string output = {};
+  absl::Status verdict = {};  // The error that a single `nokv status` ends with.
+};
+
+// Makes reports, all with the same connection to PD.
+class StatusReporter {
+ public:
+  StatusReporter(const StatusFlags& flags, Places places, absl::Duration timeout)
+      : flags_(flags),
+        places_(std::move(places)),
+        timeout_(timeout),
+        caller_(places_.pd_address, timeout, places_.credentials) {}
+
+  // Fails only if asking again would not help. An outage of PD is a report.
+  absl::StatusOr<StatusReport> Report() {
+    const auto [status, members, is_reached] = AskPd(caller_);
+    if (users::IsRefusal(status.status())) return status.status();
+    if (absl::IsUnimplemented(status.status())) {
+      return UnimplementedError(
+          "the program at {} does not support `nokv status`\nif it is a store, correct --pd-addr; "
+          "if PD has an older version, upgrade it first: see docs/upgrade.md",
+          places_.pd_address);
+    }
+    if (!status.ok()) {
+      const answers::Answers judged = is_reached ? answers::JudgeWithoutLeader(members)
+                                                 : answers::JudgeWithoutPd(places_.pd_address);
+      const answers::Finding& worst = judged.findings.front();
+      return StatusReport{WithoutPd(judged, members),
+                          UnavailableError("{}: {}\n{}", worst.text,
+                                           StdView(status.status().message()), worst.next_step)};
+    }
+    const uint64_t now_ms = SystemClock().WallMillis();
+    StatusReport report{flags_.json
+                            ? JsonOutput(StatusJson(*status, places_.pd_address, members, now_ms))
+                            : StatusText(*status, places_.pd_address, members, now_ms)};
+    const std::vector<std::string> problems =
+        ProblemTexts(answers::Judge(*status, members, now_ms));
+    if (!problems.empty()) report.verdict = UnavailableError("{}", fmt::join(problems, "; "));
+    return report;
+  }
+
+ private:
+  std::string JsonOutput(const Json& tree) const {
+    return JsonText(tree, flags_.watch ? -1 : 2) + "\n";
+  }
+
+  // Shows the members of PD, and which stores accept connections. Nothing else is known.
+  std::string WithoutPd(const answers::Answers& judged,
+                        const pd::v1::MembersResponse& members) const {
+    const std::vector<bool> are_up = Connect(places_, std::min(timeout_, kConnectTimeMax));
+    Json rows = Json::array();
+    TextTable table({{"STORE"}, {"ADDRESS", Align::kLeft}, {"STATE", Align::kLeft}});
+    for (size_t i = 0; i < are_up.size(); ++i) {
+      const auto& [id, address] = places_.stores[i];
+      const char* const state = are_up[i] ? "answers" : "silent";
+      rows.push_back({{"id", id}, {"address", address}, {"state", state}});
+      table.AddRow({std::to_string(id), address, state});
+    }
+    if (flags_.json) {
+      Json out = AnswersJson(judged, SystemClock().WallMillis());
+      out["pd"] = {
+          {"address", places_.pd_address}, {"is_up", false}, {"members", MembersJson(members)}};
+      out["stores"] = std::move(rows);
+      out["gateways"] = Json::array();
+      return JsonOutput(out);
+    }
+    std::string text = AnswersText(judged);
+    if (members.members_size() > 1) text += "\n" + MembersText(members);
+    if (!are_up.empty()) text += "\n" + table.ToString();
+    return text;
+  }
+
+  const StatusFlags& flags_;
+  const Places places_;
+  const absl::Duration timeout_;
+  PdCaller caller_;
+};
+
+absl::Status ShowStatus(const StatusFlags& flags) {
   ASSIGN_OR_RETURN(const absl::Duration timeout, TimeOf("--timeout", flags.timeout));
-  ASSIGN_OR_RETURN(const Places places, PlacesOf(flags));
-  const auto [status, members, is_reached] = AskPd(places, timeout);
-  if (users::IsRefusal(status.status())) return status.status();
-  if (absl::IsUnimplemented(status.status())) {
-    return UnimplementedError(
-        "the program at {} does not support `nokv status`\nif it is a store, correct --pd-addr; if "
-        "PD has an older version, upgrade it first: see docs/upgrade.md",
-        places.pd_address);
+  ASSIGN_OR_RETURN(const absl::Duration interval, TimeOf("--interval", flags.interval));
+  ASSIGN_OR_RETURN(Places places, PlacesOf(flags));
+  StatusReporter reporter(flags, std::move(places), timeout);
+  if (flags.watch) {
+    return RepeatReport({.interval = interval, .is_json = flags.json},
+                        [&reporter]() -> absl::StatusOr<std::string> {
+                          ASSIGN_OR_RETURN(StatusReport report, reporter.Report());
+                          return std::move(report.output);
+                        });
   }
-  if (!status.ok() && is_reached) {
-    std::vector<std::string> problems = MemberProblems(members);
-    problems.insert(problems.begin(), "PD does not serve, so nothing can be written");
-    PrintWithoutPd(flags, places, problems, members, std::min(timeout, kConnectTimeMax));
-    return UnavailableError(
-        "{}: {}\nstart the members of PD that don't run; if a majority is lost for good, see "
-        "docs/pd.md",
-        problems.front(), StdView(status.status().message()));
-  }
-  if (!status.ok()) {
-    const std::string why =
-        fmt::format("PD at {} does not answer; while no member of PD runs, nothing can be written",
-                    places.pd_address);
-    PrintWithoutPd(flags, places, {why}, members, std::min(timeout, kConnectTimeMax));
-    return UnavailableError("{}: {}\nstart PD, or correct its address (--pd-addr)", why,
-                            StdView(status.status().message()));
-  }
-  const uint64_t now_ms = SystemClock().WallMillis();
-  if (flags.json) {
-    PrintLine(JsonText(StatusJson(*status, places.pd_address, members, now_ms)));
-  } else {
-    Print(StatusText(*status, places.pd_address, members, now_ms));
-  }
-  const std::vector<std::string> problems = StatusProblems(*status, members, now_ms);
-  if (problems.empty()) return absl::OkStatus();
-  return UnavailableError("{}", fmt::join(problems, "; "));
+  ASSIGN_OR_RETURN(const StatusReport report, reporter.Report());
+  Print(report.output);
+  std::fflush(stdout);  // If both outputs go to one pipe, the answers still come first.
+  return report.verdict;
 }
 
 }  // namespace
 
 void AddStatus(CLI::App& app, Action& chosen) {
-  const auto flags = std::make_shared<PdFlags>();
-  AddPdCommand(
+  const auto flags = std::make_shared<StatusFlags>();
+  CLI::App& command = AddPdCommand(
       app, chosen, flags,
       {.name = "status",
        .description =
-           "Show the problems of a cluster, such as silent stores or members of PD, full disks and "
-           "regions without a leader, and the progress of balancing. The exit code is 1 "
-           "if there are problems",
-       .example = "nokv status --pd-addr 127.0.0.1:2379"},
+           "Show whether a cluster is well, how many stores may fail, its fullest disk, its last "
+           "backup, and each problem with its next step. The exit code is 1 if there are problems",
+       .example = "nokv status --pd-addr 127.0.0.1:2379\n"
+                  "  nokv status --watch --interval 5s"},
       ShowStatus);
+  CLI::Option* const watch =
+      command.add_flag("--watch", flags->watch, "Repeat the report until Ctrl-C");
+  command.add_option("--interval", flags->interval, "Pause between the reports of --watch")
+      ->capture_default_str()
+      ->needs(watch)
+      ->type_name("TIME");
 }
 
 }  // namespace nokv::cli

@@ -1,5 +1,6 @@
 #include "cmd/nokv/status/status_text.h"
 
+#include "cmd/answers/findings.h"
 #include "cmd/nokv/balance_text.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_member_text.h"
@@ -7,65 +8,29 @@
 #include "cmd/text/text.h"
 #include "pd/timestamp.h"
 
+#include <absl/strings/ascii.h>
 #include <absl/time/time.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <cstdint>
-#include <set>
 #include <utility>
 
 namespace nokv::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
+using answers::Level;
 using pd::v1::MembersResponse;
 using pd::v1::StatusResponse;
 using pd::v1::StoreStatus;
 
-constexpr size_t kIdsShownMax = 10;           // Maximum number of IDs in one line.
 constexpr int kRowsShownMax = 10;             // Maximum number of rows in a table of regions.
 constexpr uint64_t kRowsReportedMax = 1'000;  // As in pd.proto.
-// A disk is nearly full if less than one tenth of it is free, or less than twice the reserve.
-constexpr uint64_t kNearlyFullPart = 10;
-// A restart of PD puts timestamps a few seconds ahead.
-constexpr uint64_t kLeadShownMs = 10'000;
 
 std::string AgeText(uint64_t ms) {
   return absl::FormatDuration(absl::Seconds(static_cast<int64_t>(ms / 1'000)));
-}
-
-// Returns a list of IDs: "store 3", "stores 3, 4" or "stores 1, 2, ... and 90 more". `count` is the
-// total number, which may be larger than the list.
-std::string IdsText(std::string_view noun, const std::vector<uint64_t>& ids, uint64_t count) {
-  const size_t shown = std::min(ids.size(), kIdsShownMax);
-  std::string text = fmt::format("{}{} {}", noun, count == 1 ? "" : "s",
-                                 fmt::join(ids.data(), ids.data() + shown, ", "));
-  if (count > shown) text += fmt::format(" and {} more", count - shown);
-  return text;
-}
-
-// Returns the IDs of the stores for which `holds` returns true.
-template <typename Predicate>
-std::vector<uint64_t> StoresThat(const StatusResponse& status, const Predicate& holds) {
-  std::vector<uint64_t> ids;
-  for (const StoreStatus& store : status.stores()) {
-    if (holds(store)) ids.push_back(store.store().id());
-  }
-  return ids;
-}
-
-bool IsFull(const StoreStatus& store) { return !store.is_silent() && store.stats().is_disk_full(); }
-
-bool IsSlow(const StoreStatus& store) { return !store.is_silent() && store.stats().is_disk_slow(); }
-
-bool IsNearlyFull(const StoreStatus& store) {
-  const pd::v1::StoreStats& stats = store.stats();
-  if (store.is_silent() || !store.has_stats() || stats.is_disk_full()) return false;
-  return stats.available_bytes() <
-         std::max(2 * stats.disk_reserve_bytes(), stats.capacity_bytes() / kNearlyFullPart);
 }
 
 std::string StateText(const StoreStatus& store) {
@@ -75,9 +40,9 @@ std::string StateText(const StoreStatus& store) {
 }
 
 std::string DiskText(const StoreStatus& store) {
-  if (IsFull(store)) return "full";
-  if (IsSlow(store)) return "slow";
-  return IsNearlyFull(store) ? "nearly full" : "";
+  if (answers::IsFull(store)) return "full";
+  if (answers::IsSlow(store)) return "slow";
+  return answers::IsNearlyFull(store) ? "nearly full" : "";
 }
 
 std::string BytesText(const StoreStatus& store, uint64_t bytes) {
@@ -96,8 +61,8 @@ std::string StoresText(const StatusResponse& status) {
                    {"REPLICAS"},
                    {"DATA"}});
   for (const StoreStatus& store : status.stores()) {
-    table.AddRow({std::to_string(store.store().id()), store.store().address(), StateText(store),
-                  store.is_silent() ? AgeText(store.silent_ms()) : "",
+    table.AddRow({std::to_string(store.store().id()), Escape(store.store().address()),
+                  StateText(store), store.is_silent() ? AgeText(store.silent_ms()) : "",
                   BytesText(store, store.stats().available_bytes()),
                   BytesText(store, store.stats().capacity_bytes()), DiskText(store),
                   std::to_string(store.leaders()), std::to_string(store.peers()),
@@ -145,21 +110,6 @@ std::string SingleReplicasText(const StatusResponse& status) {
 
 uint64_t MsSince(uint64_t then_ms, uint64_t now_ms) { return now_ms - std::min(now_ms, then_ms); }
 
-std::string ClosedText(const pd::v1::Restore& restore, uint64_t now_ms) {
-  return fmt::format(
-      "the cluster has been closed for {}, because a restore or an import is not complete: {}; if "
-      "its command has ended, run it again",
-      AgeText(MsSince(restore.began_ms(), now_ms)), Escape(restore.description()));
-}
-
-std::string LastBackupText(const StatusResponse& status, uint64_t now_ms) {
-  if (!status.has_last_backup()) return "";
-  const pd::v1::BackupNote& backup = status.last_backup();
-  return fmt::format("the last backup is {} old, and has {}\n",
-                     AgeText(MsSince(pd::PhysicalMs(backup.snapshot_ts()), now_ms)),
-                     HumanBytes(backup.size_bytes()));
-}
-
 Json RestoreJson(const StatusResponse& status, uint64_t now_ms) {
   if (!status.has_restore()) return nullptr;
   const pd::v1::Restore& restore = status.restore();
@@ -179,68 +129,93 @@ Json LastBackupJson(const StatusResponse& status, uint64_t now_ms) {
           {"duration_ms", backup.duration_ms()}};
 }
 
-void AddTimeProblems(const StatusResponse& status, std::vector<std::string>& problems) {
-  if (status.short_gc_lag_ms() > 0) {
-    problems.push_back(
-        fmt::format("old versions are kept for only {} while a disk is full, so that deletes free "
-                    "space; older snapshots need a hold",
-                    AgeText(status.short_gc_lag_ms())));
+std::string GatewaysText(const StatusResponse& status) {
+  TextTable table({{"GATEWAY", Align::kLeft},
+                   {"HOST", Align::kLeft},
+                   {"STATE", Align::kLeft},
+                   {"SILENT"},
+                   {"CLIENTS"},
+                   {"COMMANDS/S"},
+                   {"VERSION", Align::kLeft}});
+  for (const pd::v1::GatewayStatus& gateway : status.gateways()) {
+    const pd::v1::GatewayReport& report = gateway.report();
+    const bool is_silent = gateway.is_silent();
+    std::string state(answers::GatewayState(gateway));
+    std::replace(state.begin(), state.end(), '_', ' ');
+    table.AddRow({Escape(report.address()), Escape(report.host()), state,
+                  is_silent ? AgeText(gateway.silent_ms()) : "",
+                  is_silent ? "" : std::to_string(report.clients()),
+                  is_silent ? "" : fmt::format("{:.0f}", report.commands_per_second()),
+                  Escape(report.version())});
   }
-  if (!status.gives_timestamps()) {
-    problems.emplace_back("PD gives no timestamps, because its disk hangs");
+  return table.ToString();
+}
+
+Json GatewaysJson(const StatusResponse& status) {
+  Json rows = Json::array();
+  for (const pd::v1::GatewayStatus& gateway : status.gateways()) {
+    const pd::v1::GatewayReport& report = gateway.report();
+    rows.push_back({{"address", Escape(report.address())},
+                    {"host", Escape(report.host())},
+                    {"version", Escape(report.version())},
+                    {"state", answers::GatewayState(gateway)},
+                    {"problem", Escape(report.problem())},
+                    {"silent_seconds", gateway.silent_ms() / 1'000},
+                    {"uptime_seconds", report.uptime_ms() / 1'000},
+                    {"clients", report.clients()},
+                    {"commands_per_second", report.commands_per_second()}});
   }
-  if (status.timestamp_lead_ms() >= kLeadShownMs) {
-    problems.push_back(
-        fmt::format("timestamps are {} ahead of PD's clock; writes work, but keys that expire at a "
-                    "given date do so that much too early",
-                    AgeText(status.timestamp_lead_ms())));
+  return rows;
+}
+
+// The terminal begins its lines in lower case, but "PD" stays.
+std::string ValueText(const answers::Answer& answer) {
+  std::string value = answer.value;
+  if (value.size() > 1 && !absl::ascii_isupper(static_cast<unsigned char>(value[1]))) {
+    value[0] = absl::ascii_tolower(static_cast<unsigned char>(value[0]));
   }
-  if (status.clock_ahead_ms() > 0) {
-    problems.push_back(fmt::format("PD's clock is {} ahead of the cluster's time; check it",
-                                   AgeText(status.clock_ahead_ms())));
-  }
+  return value;
 }
 
 }  // namespace
 
-std::vector<std::string> StatusProblems(const StatusResponse& status,
-                                        const MembersResponse& members, uint64_t now_ms) {
-  std::vector<std::string> problems;
-  if (status.regions_without_leader() > 0) {
-    std::vector<uint64_t> regions;
-    for (const auto& region : status.without_leader()) regions.push_back(region.region_id());
-    const uint64_t count = status.regions_without_leader();
-    problems.push_back(fmt::format("{} {} no leader", IdsText("region", regions, count),
-                                   count == 1 ? "has" : "have"));
+std::vector<std::string> ProblemTexts(const answers::Answers& answers) {
+  std::vector<std::string> texts;
+  for (const answers::Finding& finding : answers.findings) {
+    if (finding.level > Level::kWarning) texts.push_back(finding.text);
   }
-  if (status.has_restore()) problems.push_back(ClosedText(status.restore(), now_ms));
-  const auto add_stores = [&](const std::vector<uint64_t>& stores, const char* one,
-                              const char* many) {
-    if (stores.empty()) return;
-    problems.push_back(fmt::format("{} {}", IdsText("store", stores, stores.size()),
-                                   stores.size() == 1 ? one : many));
+  return texts;
+}
+
+std::string AnswersText(const answers::Answers& answers) {
+  // The detail of the health would repeat the first finding.
+  std::string text = fmt::format("{:<22}{}\n", "health", ValueText(answers.health));
+  const auto add = [&text](const char* question, const answers::Answer& answer) {
+    text += fmt::format("{:<22}{} ({})\n", question, ValueText(answer), answer.detail);
   };
-  const auto is_missed = [](const StoreStatus& store) {
-    return store.is_silent() && store.peers() > 0;
-  };
-  add_stores(StoresThat(status, is_missed), "is silent", "are silent");
-  add_stores(StoresThat(status, IsFull), "has a full disk", "have full disks");
-  add_stores(StoresThat(status, IsSlow),
-             "has a disk that hangs or is slow, so others lead its regions",
-             "have disks that hang or are slow, so others lead their regions");
-  std::set<uint64_t> left;
-  for (const auto& replica : status.replicas_behind()) {
-    if (replica.is_left_behind()) left.insert(replica.store_id());
+  add("stores that may fail", answers.spare_stores);
+  add("fullest disk", answers.fullest_disk);
+  add("last backup", answers.last_backup);
+  if (!answers.findings.empty()) text += "\n";
+  for (const answers::Finding& finding : answers.findings) {
+    text += fmt::format("{}: {}\n   next: {}\n",
+                        finding.level > Level::kWarning ? "PROBLEM" : "WARNING", finding.text,
+                        finding.next_step);
   }
-  add_stores({left.begin(), left.end()}, "has replicas that need a new copy",
-             "have replicas that need a new copy");
-  if (status.regions_not_heard() > 0) {
-    problems.push_back(fmt::format("PD has just started, and does not know the leaders of {} yet",
-                                   Counted(status.regions_not_heard(), "region", "regions")));
+  return text;
+}
+
+Json AnswersJson(const answers::Answers& answers, uint64_t now_ms) {
+  const std::vector<std::string> problems = ProblemTexts(answers);
+  std::vector<std::string> warnings;
+  for (const answers::Finding& finding : answers.findings) {
+    if (finding.level == Level::kWarning) warnings.push_back(finding.text);
   }
-  for (std::string& problem : MemberProblems(members)) problems.push_back(std::move(problem));
-  AddTimeProblems(status, problems);
-  return problems;
+  return {{"is_well", problems.empty()},
+          {"problems", problems},
+          {"warnings", warnings},
+          {"answers", answers::ToJson(answers)},
+          {"now_ms", now_ms}};
 }
 
 std::string StatusText(const StatusResponse& status, const std::string& pd_address,
@@ -250,28 +225,19 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
   if (is_group) {
     pd = fmt::format("member {} of PD has led", members.leader_id());
   } else if (members.members_size() == 1 && pd_address.find(',') != std::string::npos) {
-    pd = fmt::format("PD's only member, at {}, is up", members.members(0).member().address());
+    pd = fmt::format("PD's only member, at {}, is up",
+                     Escape(members.members(0).member().address()));
   }
-  std::string text =
-      fmt::format("cluster {:016x} of version {}, {}; {} for {}\n", status.cluster_id(),
-                  status.cluster_version(), Counted(status.regions(), "region", "regions"), pd,
-                  AgeText(status.uptime_ms()));
-  const std::vector<std::string> problems = StatusProblems(status, members, now_ms);
-  if (problems.empty()) text += "all is well\n";
-  for (const std::string& problem : problems) text += "PROBLEM: " + problem + "\n";
-  for (const std::string& warning : SecurityWarnings(status, members, now_ms)) {
-    text += "WARNING: " + warning + "\n";
-  }
+  std::string text = AnswersText(answers::Judge(status, members, now_ms));
+  text += fmt::format("\ncluster {:016x} of version {}, {}; {} for {}\n", status.cluster_id(),
+                      status.cluster_version(), Counted(status.regions(), "region", "regions"), pd,
+                      AgeText(status.uptime_ms()));
   text += SecurityText(status, members);
   text += SingleReplicasText(status);
-  if (status.regions_in_repair() > 0) {
-    text += fmt::format("PD repairs {}; `nokv region list` shows their replicas\n",
-                        Counted(status.regions_in_repair(), "region", "regions"));
-  }
   text += BalanceText(status.balance());
-  text += LastBackupText(status, now_ms);
   if (is_group) text += "\n" + MembersText(members);
   text += "\n" + StoresText(status);
+  if (status.gateways_size() > 0) text += "\n" + GatewaysText(status);
   if (status.regions_without_leader() > 0) {
     text += "\n" + WithoutLeaderText(status) + MoreText(status.regions_without_leader());
   }
@@ -284,29 +250,27 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
 
 Json StatusJson(const StatusResponse& status, const std::string& pd_address,
                 const MembersResponse& members, uint64_t now_ms) {
-  const std::vector<std::string> problems = StatusProblems(status, members, now_ms);
-  Json out = {{"is_well", problems.empty()},
-              {"problems", problems},
-              {"warnings", SecurityWarnings(status, members, now_ms)},
-              {"security", SecurityJson(status, members)},
-              {"cluster_id", fmt::format("{:016x}", status.cluster_id())},
-              {"cluster_version", status.cluster_version()},
-              {"pd",
-               {{"address", pd_address},
-                {"is_up", true},
-                {"uptime_seconds", status.uptime_ms() / 1'000},
-                {"gives_timestamps", status.gives_timestamps()},
-                {"members", MembersJson(members)}}},
-              {"regions", status.regions()},
-              {"regions_without_leader", status.regions_without_leader()},
-              {"regions_not_heard", status.regions_not_heard()},
-              {"regions_in_repair", status.regions_in_repair()},
-              {"balance", BalanceJson(status.balance())},
-              {"restore", RestoreJson(status, now_ms)},
-              {"last_backup", LastBackupJson(status, now_ms)},
-              {"stores", Json::array()},
-              {"without_leader", Json::array()},
-              {"replicas_behind", Json::array()}};
+  Json out = AnswersJson(answers::Judge(status, members, now_ms), now_ms);
+  out.update(Json{{"security", SecurityJson(status, members)},
+                  {"cluster_id", fmt::format("{:016x}", status.cluster_id())},
+                  {"cluster_version", status.cluster_version()},
+                  {"pd",
+                   {{"address", pd_address},
+                    {"is_up", true},
+                    {"uptime_seconds", status.uptime_ms() / 1'000},
+                    {"gives_timestamps", status.gives_timestamps()},
+                    {"members", MembersJson(members)}}},
+                  {"regions", status.regions()},
+                  {"regions_without_leader", status.regions_without_leader()},
+                  {"regions_not_heard", status.regions_not_heard()},
+                  {"regions_in_repair", status.regions_in_repair()},
+                  {"balance", BalanceJson(status.balance())},
+                  {"restore", RestoreJson(status, now_ms)},
+                  {"last_backup", LastBackupJson(status, now_ms)},
+                  {"stores", Json::array()},
+                  {"gateways", GatewaysJson(status)},
+                  {"without_leader", Json::array()},
+                  {"replicas_behind", Json::array()}});
   for (const StoreStatus& store : status.stores()) {
     Json row = {{"id", store.store().id()},
                 {"address", store.store().address()},
@@ -321,7 +285,7 @@ Json StatusJson(const StatusResponse& status, const std::string& pd_address,
                      {"available_bytes", store.stats().available_bytes()},
                      {"reserve_bytes", store.stats().disk_reserve_bytes()},
                      {"is_full", store.stats().is_disk_full()},
-                     {"is_nearly_full", IsNearlyFull(store)},
+                     {"is_nearly_full", answers::IsNearlyFull(store)},
                      {"is_slow", store.stats().is_disk_slow()},
                      {"sync_milliseconds", store.stats().sync_ms()}};
     }

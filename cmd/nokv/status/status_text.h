@@ -1,8 +1,9 @@
-// Formats PD's status report for `nokv status`: as a list of problems, as text, or as JSON.
+// Formats PD's status report and its answers for `nokv status`, as text or as JSON.
 //
 // Thread-safety: pure functions.
 #pragma once
 
+#include "cmd/answers/answers.h"
 #include "proto/pd.pb.h"
 #include "proto/pd_group.pb.h"
 
@@ -14,15 +15,19 @@
 
 namespace nokv::cli {
 
-// `now_ms` is the wall clock, for the ages of a restore and of the last backup.
+// Returns the texts of the findings that make the exit code 1.
+std::vector<std::string> ProblemTexts(const answers::Answers& answers);
 
-// Returns one line for each kind of problem, the worst first: "regions 1, 4 have no leader". Empty
-// if there is none. `members` is empty if PD is too old to have any.
-std::vector<std::string> StatusProblems(const pd::v1::StatusResponse& status,
-                                        const pd::v1::MembersResponse& members = {},
-                                        uint64_t now_ms = 0);
+// Returns the four answers, and then each finding with its next step.
+std::string AnswersText(const answers::Answers& answers);
 
-// Returns a report for the terminal. It lists all stores, but at most 10 regions and 10 replicas.
+// Returns the fields "is_well", "problems", "warnings", "answers" and "now_ms".
+nlohmann::ordered_json AnswersJson(const answers::Answers& answers, uint64_t now_ms);
+
+// In the next two, `members` is empty if PD is too old to have any, and `now_ms` is the wall clock.
+
+// Returns a report for the terminal. It lists all stores and gateways, but at most 10 regions and
+// 10 replicas.
 std::string StatusText(const pd::v1::StatusResponse& status, const std::string& pd_address,
                        const pd::v1::MembersResponse& members = {}, uint64_t now_ms = 0);
 

@@ -28,6 +28,10 @@ pd::v1::StatusResponse MakeStatus() {
   return status;
 }
 
+Lines StatusProblems(const pd::v1::StatusResponse& status, uint64_t now_ms = 0) {
+  return ProblemTexts(answers::Judge(status, {}, now_ms));
+}
+
 void LoseLeader(pd::v1::StatusResponse& status, uint64_t region) {
   pd::v1::RegionWithoutLeader& lost = *status.add_without_leader();
   lost.set_region_id(region);
@@ -42,6 +46,40 @@ TEST_CASE("a cluster in which all is well says so", "[cli]") {
   CHECK(StatusJson(status, "pd:2379")["is_well"] == true);
 }
 
+TEST_CASE("the status begins with the answers, and then has each next step", "[cli]") {
+  pd::v1::StatusResponse status = MakeStatus();
+  status.mutable_tolerance()->set_spare_stores(1);
+  status.mutable_stores(0)->mutable_stats()->mutable_security()->set_listens_beyond_loopback(true);
+  status.mutable_stores(3)->set_is_silent(true);
+  CHECK_THAT(
+      StatusText(status, "pd:2379"),
+      Catch::StartsWith("health                1 problem\n"
+                        "stores that may fail  1 (3 of 4 stores are up; no member of PD may fail)\n"
+                        "fullest disk          50 % (store 1 has 50.0 GiB free of 100.0 GiB)\n"
+                        "last backup           never (make one with `nokv backup create`)\n\n"
+                        "PROBLEM: store 4 is silent\n   next: start it") &&
+          Contains("\nWARNING: store 1 listens beyond the loopback without TLS\n   next: ") &&
+          Contains("\nthe TLS mode is off, and users are not checked\n"));
+  const nlohmann::ordered_json json = StatusJson(status, "pd:2379");
+  CHECK(json["problems"].size() == 1);
+  CHECK(json["warnings"].size() == 1);
+  CHECK(json["security"]["tls_mode"] == "off");
+  CHECK(json["answers"]["spare_stores"]["number"] == 1);
+}
+
+TEST_CASE("gateways have a table, in which their names are escaped", "[cli]") {
+  pd::v1::StatusResponse status = MakeStatus();
+  CHECK_THAT(StatusText(status, "pd:2379"), !Contains("GATEWAY"));
+  pd::v1::GatewayReport& report = *status.add_gateways()->mutable_report();
+  report.set_address("a:1");
+  report.set_host("h\x1b");
+  report.set_problem("no PD");
+  CHECK_THAT(StatusText(status, "pd:2379"), Contains("a:1      h\\x1b  not ready"));
+  const nlohmann::ordered_json json = StatusJson(status, "pd:2379");
+  CHECK(json["gateways"][0]["state"] == "not_ready");
+  CHECK(json["is_well"] == true);
+}
+
 TEST_CASE("the status tells of regions that have only one replica", "[cli]") {
   pd::v1::StatusResponse status = MakeStatus();
   CHECK_THAT(StatusText(status, "pd:2379"), !Contains("only one replica"));
@@ -54,21 +92,23 @@ TEST_CASE("a closed cluster is a problem, with its age and the next step", "[cli
   CHECK(StatusJson(status, "pd:2379")["restore"].is_null());
   status.mutable_restore()->set_description("backup 3 of /b\n");
   status.mutable_restore()->set_began_ms(10'000);
-  CHECK(StatusProblems(status, {}, 135'000) ==
+  CHECK(StatusProblems(status, 135'000) ==
         Lines{"the cluster has been closed for 2m5s, because a restore or an import is not "
-              "complete: backup 3 of /b\\x0a; if its command has ended, run it again"});
+              "complete: backup 3 of /b\\x0a"});
+  CHECK_THAT(StatusText(status, "pd:2379"), Contains("closed for a restore\n") &&
+                                                Contains("if its command has ended, run it again"));
   CHECK(StatusJson(status, "pd:2379", {}, 135'000)["restore"]["age_seconds"] == 125);
   CHECK(StatusJson(status, "pd:2379", {}, 5'000)["restore"]["age_seconds"] == 0);
 }
 
 TEST_CASE("the status has the age of the last backup, which is no problem", "[cli]") {
   pd::v1::StatusResponse status = MakeStatus();
-  CHECK_THAT(StatusText(status, "pd:2379"), !Contains("backup"));
+  CHECK_THAT(StatusText(status, "pd:2379"), Contains("last backup           never"));
   CHECK(StatusJson(status, "pd:2379")["last_backup"].is_null());
   status.mutable_last_backup()->set_snapshot_ts(uint64_t{1'000} << 18);
   status.mutable_last_backup()->set_size_bytes(3 << 20);
   CHECK_THAT(StatusText(status, "pd:2379", {}, 7'201'000),
-             Contains("all is well") && Contains("the last backup is 2h old, and has 3.0 MiB"));
+             Contains("all is well") && Contains("2 h ago (1970-01-01 00:00 UTC, 3.0 MiB)"));
   CHECK(StatusJson(status, "pd:2379", {}, 7'201'000)["last_backup"]["age_seconds"] == 7'200);
 }
 

@@ -1,15 +1,16 @@
-// Judges one member's view of PD's group, for its log, its metrics and `nokv status`.
+// Judges one member's view of PD's group, for its log, its metrics, its page and `nokv status`.
 //
 // Thread-safety: pure functions.
 #pragma once
 
+#include "cmd/answers/answer.h"
 #include "cmd/daemon/problems.h"
 #include "proto/pd_group.pb.h"
 
 #include <cstdint>
 #include <vector>
 
-namespace nokv::placement {
+namespace nokv::answers {
 
 // Returns null if the group has no member with this ID.
 const pd::v1::MemberStatus* FindMember(const pd::v1::MembersResponse& view, uint64_t id);
@@ -24,6 +25,9 @@ bool IsCurrent(const pd::v1::MemberStatus& member);
 
 // Returns a missing leader first, then silent members, then wrong clocks and slow disks. Empty for
 // a process that belongs to no cluster yet.
+std::vector<Finding> MemberFindings(const pd::v1::MembersResponse& view);
+
+// Returns the same texts with their ages, for PD's log and for /readyz.
 std::vector<daemon::Problem> ProblemsOf(const pd::v1::MembersResponse& view);
 
-}  // namespace nokv::placement
+}  // namespace nokv::answers

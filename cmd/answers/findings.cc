@@ -1,0 +1,292 @@
+#include "cmd/answers/findings.h"
+
+#include "cmd/answers/member_health.h"
+#include "cmd/answers/security.h"
+#include "cmd/text/text.h"
+#include "pd/timestamp.h"
+
+#include <absl/time/time.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace nokv::answers {
+namespace {
+
+using Findings = std::vector<Finding>;
+using pd::v1::GatewayStatus;
+using pd::v1::StatusResponse;
+using pd::v1::StoreStatus;
+
+constexpr size_t kIdsShownMax = 10;
+constexpr size_t kGatewaysNamedMax = 3;
+// A restart of PD puts timestamps a few seconds ahead.
+constexpr uint64_t kLeadShownMs = 10'000;
+// With fewer stores, no placement of the replicas survives a failure.
+constexpr int kStoresForASpare = 3;
+
+std::string ExactTime(uint64_t ms) {
+  return absl::FormatDuration(absl::Seconds(static_cast<int64_t>(ms / 1'000)));
+}
+
+// Returns "store 3", "stores 3, 4" or "stores 1, 2, ... and 90 more". `count` is the total number,
+// which may be larger than the list.
+std::string IdsText(std::string_view noun, const std::vector<uint64_t>& ids, uint64_t count) {
+  const size_t shown = std::min(ids.size(), kIdsShownMax);
+  std::string text = fmt::format("{}{} {}", noun, count == 1 ? "" : "s",
+                                 fmt::join(ids.data(), ids.data() + shown, ", "));
+  if (count > shown) text += fmt::format(" and {} more", count - shown);
+  return text;
+}
+
+std::vector<uint64_t> StoresThat(const StatusResponse& status, bool (*holds)(const StoreStatus&)) {
+  std::vector<uint64_t> ids;
+  for (const StoreStatus& store : status.stores()) {
+    if (holds(store)) ids.push_back(store.store().id());
+  }
+  return ids;
+}
+
+// The cluster doesn't need a store without replicas.
+bool IsMissed(const StoreStatus& store) { return store.is_silent() && store.peers() > 0; }
+
+struct StoreTrouble {
+  Level level = Level::kProblem;
+  std::string_view one = {};   // "is silent"
+  std::string_view many = {};  // "are silent"
+  std::string next_step = {};
+};
+
+void AddStores(const std::vector<uint64_t>& ids, StoreTrouble trouble, Findings& out) {
+  if (ids.empty()) return;
+  out.push_back({trouble.level,
+                 fmt::format("{} {}", IdsText("store", ids, ids.size()),
+                             ids.size() == 1 ? trouble.one : trouble.many),
+                 std::move(trouble.next_step)});
+}
+
+void AddLostRegions(const StatusResponse& status, Findings& out) {
+  const std::vector<uint64_t> missed = StoresThat(status, IsMissed);
+  const std::string next_step =
+      missed.empty()
+          ? "wait a few seconds for an election; then read the stores' logs, and check the network "
+            "between them"
+          : fmt::format(
+                "start {}; if the data there is lost for good, see \"If a majority is "
+                "lost\" in docs/cluster.md",
+                IdsText("store", missed, missed.size()));
+  if (const uint64_t count = status.regions_without_leader(); count > 0) {
+    std::vector<uint64_t> regions;
+    for (const auto& region : status.without_leader()) regions.push_back(region.region_id());
+    out.push_back({Level::kOutage,
+                   fmt::format("{} {} no leader", IdsText("region", regions, count),
+                               count == 1 ? "has" : "have"),
+                   next_step});
+  } else if (status.tolerance().spare_stores() < 0 && !missed.empty()) {
+    // PD notices the silent stores a little earlier than the missing leaders.
+    out.push_back(
+        {Level::kOutage,
+         fmt::format("region {} has lost its majority", status.tolerance().weakest_region_id()),
+         next_step});
+  }
+}
+
+void AddRestore(const StatusResponse& status, uint64_t now_ms, Findings& out) {
+  if (!status.has_restore()) return;
+  const pd::v1::Restore& restore = status.restore();
+  out.push_back(
+      {Level::kProblem,
+       fmt::format(
+           "the cluster has been closed for {}, because a restore or an import is not complete: {}",
+           ExactTime(now_ms - std::min(now_ms, restore.began_ms())),
+           cli::Escape(restore.description())),
+       "wait: the cluster opens when it is complete; if its command has ended, run it again"});
+}
+
+std::string StepForSilentStores(const std::vector<uint64_t>& ids) {
+  const bool is_one = ids.size() == 1;
+  return fmt::format(
+      "start {}, or repair the network; if {} lost for good, add a store and run `nokv store "
+      "decommission "
+      "{}`",
+      is_one ? "it" : "them", is_one ? "it is" : "one is",
+      is_one ? std::to_string(ids.front()) : "ID");
+}
+
+void AddStoreTroubles(const StatusResponse& status, Findings& out) {
+  const std::vector<uint64_t> missed = StoresThat(status, IsMissed);
+  AddStores(missed,
+            {.one = "is silent", .many = "are silent", .next_step = StepForSilentStores(missed)},
+            out);
+  AddStores(StoresThat(status, IsFull),
+            {.one = "has a full disk",
+             .many = "have full disks",
+             .next_step = "make room there, delete keys, or add a store with `nokv serve`"},
+            out);
+  AddStores(StoresThat(status, IsSlow),
+            {.one = "has a disk that hangs or is slow, so others lead its regions",
+             .many = "have disks that hang or are slow, so others lead their regions",
+             .next_step = "read the system's log there, and look for other load on the disk; if it "
+                          "does not recover, run `nokv store decommission ID`"},
+            out);
+  std::set<uint64_t> left;
+  for (const auto& replica : status.replicas_behind()) {
+    if (replica.is_left_behind()) left.insert(replica.store_id());
+  }
+  AddStores({left.begin(), left.end()},
+            {.one = "has replicas that need a new copy",
+             .many = "have replicas that need a new copy",
+             .next_step = "keep all stores running until the copies are done; they begin by "
+                          "themselves"},
+            out);
+  AddStores(StoresThat(status, IsNearlyFull),
+            {.level = Level::kWarning,
+             .one = "has a nearly full disk",
+             .many = "have nearly full disks",
+             .next_step = "make room there, or add a store with `nokv serve`, before writes fail"},
+            out);
+}
+
+void AddTimeTroubles(const StatusResponse& status, Findings& out) {
+  if (status.short_gc_lag_ms() > 0) {
+    out.push_back({Level::kProblem,
+                   fmt::format("old versions are kept for only {} while a disk is full, so that "
+                               "deletes free space; older snapshots need a hold",
+                               ExactTime(status.short_gc_lag_ms())),
+                   "make room on the full disk; then the usual time applies again"});
+  }
+  if (!status.gives_timestamps()) {
+    out.push_back({Level::kOutage, "PD gives no timestamps, because its disk hangs",
+                   "read the system's log on PD's leader; if PD has other members, stop this one"});
+  }
+  if (status.timestamp_lead_ms() >= kLeadShownMs) {
+    out.push_back({Level::kProblem,
+                   fmt::format("timestamps are {} ahead of PD's clock; writes work, but keys that "
+                               "expire at a given date do so that much too early",
+                               ExactTime(status.timestamp_lead_ms())),
+                   "check NTP on PD's machines; see \"Wrong clocks\" in docs/cluster.md"});
+  }
+  if (status.clock_ahead_ms() > 0) {
+    out.push_back({Level::kProblem,
+                   fmt::format("PD's clock is {} ahead of the cluster's time; check it",
+                               ExactTime(status.clock_ahead_ms())),
+                   "check NTP on the machines of PD and of the stores"});
+  }
+}
+
+void AddRedundancy(const StatusResponse& status, Findings& out) {
+  if (status.has_tolerance() && status.tolerance().spare_stores() == 0 &&
+      status.stores_size() >= kStoresForASpare) {
+    out.push_back({Level::kWarning, "no more stores may fail, or some keys become unavailable",
+                   StoresThat(status, IsMissed).empty()
+                       ? fmt::format("stop no store until region {} has three replicas that are up "
+                                     "to date; `nokv region list` shows them",
+                                     status.tolerance().weakest_region_id())
+                       : "stop no other store until the silent ones are back or replaced"});
+  }
+  if (status.regions_in_repair() > 0) {
+    out.push_back(
+        {Level::kWarning,
+         "PD repairs " + cli::Counted(status.regions_in_repair(), "region", "regions"),
+         "wait; `nokv region list` shows the replicas; if nothing changes, add a store or disk "
+         "space"});
+  }
+}
+
+// Returns "gateway a:1 on x", or "gateways a:1 on x, b:1 on y and 5 more".
+std::string GatewayNames(const std::vector<const GatewayStatus*>& gateways) {
+  std::vector<std::string> names;
+  for (size_t i = 0; i < std::min(gateways.size(), kGatewaysNamedMax); ++i) {
+    const pd::v1::GatewayReport& report = gateways[i]->report();
+    names.push_back(cli::Escape(report.address()) +
+                    (report.host().empty() ? "" : " on " + cli::Escape(report.host())));
+  }
+  std::string text =
+      fmt::format("gateway{} {}", gateways.size() == 1 ? "" : "s", fmt::join(names, ", "));
+  if (gateways.size() > names.size()) {
+    text += fmt::format(" and {} more", gateways.size() - names.size());
+  }
+  return text;
+}
+
+void AddGateways(const StatusResponse& status, Findings& out) {
+  std::vector<const GatewayStatus*> silent;
+  std::vector<const GatewayStatus*> unready;
+  for (const GatewayStatus& gateway : status.gateways()) {
+    if (gateway.is_silent()) {
+      silent.push_back(&gateway);
+    } else if (!gateway.report().problem().empty()) {
+      unready.push_back(&gateway);
+    }
+  }
+  if (!silent.empty()) {
+    const bool is_one = silent.size() == 1;
+    out.push_back({Level::kWarning, GatewayNames(silent) + (is_one ? " is silent" : " are silent"),
+                   fmt::format("start {}, or send the clients to another gateway; PD forgets a "
+                               "silent gateway after 5 minutes",
+                               is_one ? "it" : "them")});
+  }
+  // No gateway is ready while the cluster is closed, and that has its own finding.
+  if (unready.empty() || status.has_restore()) return;
+  out.push_back(
+      {Level::kWarning,
+       fmt::format("{} {} not ready: {}", GatewayNames(unready), unready.size() == 1 ? "is" : "are",
+                   cli::Escape(unready.front()->report().problem())),
+       "solve the cluster's problems first; the gateway's /readyz and its log say more"});
+}
+
+void AddOldBackup(const StatusResponse& status, uint64_t now_ms, Findings& out) {
+  if (!status.has_last_backup()) return;
+  const uint64_t backup_ms = pd::PhysicalMs(status.last_backup().snapshot_ts());
+  if (now_ms <= backup_ms + kOldBackupMs) return;
+  out.push_back({Level::kWarning, "the last backup is older than " + RoughTime(kOldBackupMs),
+                 "run `nokv backup create`, and repair the job that should have run it"});
+}
+
+}  // namespace
+
+bool IsFull(const StoreStatus& store) { return !store.is_silent() && store.stats().is_disk_full(); }
+
+bool IsNearlyFull(const StoreStatus& store) {
+  const pd::v1::StoreStats& stats = store.stats();
+  if (store.is_silent() || !store.has_stats() || stats.is_disk_full()) return false;
+  return stats.available_bytes() <
+         std::max(2 * stats.disk_reserve_bytes(), stats.capacity_bytes() / kNearlyFullPart);
+}
+
+bool IsSlow(const StoreStatus& store) { return !store.is_silent() && store.stats().is_disk_slow(); }
+
+std::string_view GatewayState(const GatewayStatus& gateway) {
+  if (gateway.is_silent()) return "silent";
+  return gateway.report().problem().empty() ? "up" : "not_ready";
+}
+
+Findings FindingsOf(const StatusResponse& status, const pd::v1::MembersResponse& members,
+                    uint64_t now_ms) {
+  Findings out;
+  AddLostRegions(status, out);
+  AddRestore(status, now_ms, out);
+  AddStoreTroubles(status, out);
+  if (status.regions_not_heard() > 0) {
+    out.push_back({Level::kProblem,
+                   fmt::format("PD has just started, and does not know the leaders of {} yet",
+                               cli::Counted(status.regions_not_heard(), "region", "regions")),
+                   "wait a few seconds until the stores have reported"});
+  }
+  for (Finding& finding : MemberFindings(members)) out.push_back(std::move(finding));
+  AddTimeTroubles(status, out);
+  AddRedundancy(status, out);
+  AddGateways(status, out);
+  AddOldBackup(status, now_ms, out);
+  for (Finding& finding : SecurityFindings(ReportsOf(status, members), now_ms)) {
+    out.push_back(std::move(finding));
+  }
+  SortWorstFirst(out);
+  return out;
+}
+
+}  // namespace nokv::answers

@@ -1,0 +1,28 @@
+// Decides what is wrong with a cluster.
+//
+// Thread-safety: pure functions.
+#pragma once
+
+#include "cmd/answers/answer.h"
+#include "proto/pd.pb.h"
+#include "proto/pd_group.pb.h"
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+namespace nokv::answers {
+
+// These are false for a silent store, because its last report is out of date.
+bool IsFull(const pd::v1::StoreStatus& store);
+bool IsNearlyFull(const pd::v1::StoreStatus& store);  // False if it is full.
+bool IsSlow(const pd::v1::StoreStatus& store);
+
+// Returns "up", "not_ready" or "silent".
+std::string_view GatewayState(const pd::v1::GatewayStatus& gateway);
+
+// Returns one finding for each kind of trouble, the worst first: "regions 1, 4 have no leader".
+std::vector<Finding> FindingsOf(const pd::v1::StatusResponse& status,
+                                const pd::v1::MembersResponse& members, uint64_t now_ms);
+
+}  // namespace nokv::answers
