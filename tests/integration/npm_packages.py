@@ -1,4 +1,4 @@
-"""Installs the packages from npm that tests need, in the versions of applications/package-lock.json."""
+"""Installs the packages from npm that tests need, in the versions of a package-lock.json."""
 
 import os
 import shutil
@@ -14,18 +14,19 @@ def _read(*path):
         return file.read()
 
 
-def install(folder):
-    """Installs the packages in this folder, if they aren't there. Returns why that failed, or None."""
+def install(folder, source=APPLICATIONS):
+    """Installs the packages that the folder `source` names in `folder`, if they aren't there.
+    Returns why that failed, or None."""
     for program in ("node", "npm"):
         if shutil.which(program) is None:
             return f"there is no {program}"
     installed = os.path.join(folder, "installed")  # Has the lock file of a complete installation.
-    if os.path.exists(installed) and _read(installed) == _read(APPLICATIONS, "package-lock.json"):
+    if os.path.exists(installed) and _read(installed) == _read(source, "package-lock.json"):
         return None
     shutil.rmtree(folder, ignore_errors=True)
     os.makedirs(folder)
     for name in FILES:
-        shutil.copy(os.path.join(APPLICATIONS, name), folder)
+        shutil.copy(os.path.join(source, name), folder)
     command = ["npm", "ci", "--omit=optional", "--ignore-scripts", "--no-audit", "--no-fund"]
     try:
         subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
