@@ -1,6 +1,7 @@
 # A store as a process, which `nokv serve` runs.
 nokv_library(serve
-  SOURCES address_file.cc addresses.cc cluster_client.cc command_watch.cc database.cc disk_faults.cc
+  SOURCES address_file.cc addresses.cc client_traffic.cc cluster_client.cc command_watch.cc
+          database.cc disk_faults.cc
           disk_watch.cc first_regions.cc lease_file.cc metrics.cc new_store.cc old_locks.cc overview.cc
           pd_members_file.cc process.cc protection.cc readiness.cc round_executor.cc settings.cc
           thread_priority.cc user_watch.cc
@@ -12,5 +13,5 @@ nokv_test(serve_test
   SOURCES address_file_test.cc addresses_test.cc disk_watch_test.cc first_regions_test.cc
           new_store_test.cc old_locks_test.cc overview_test.cc pd_members_file_test.cc
           lease_file_test.cc readiness_test.cc round_executor_test.cc settings_test.cc
-          thread_priority_test.cc user_watch_test.cc
+          thread_priority_test.cc user_watch_test.cc client_traffic_test.cc
   DEPS nokv::serve spdlog::spdlog)

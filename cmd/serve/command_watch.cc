@@ -7,21 +7,33 @@
 namespace nokv::serve {
 
 void CommandWatch::Submit(kv::v1::Command command, rpc::KvDone done) {
+  const CommandUse use = UseOf(command);
   next_.Submit(std::move(command),
-               [this, done = std::move(done), begun_nanos = clock_.MonotonicNanos()](
+               [this, use, done = std::move(done), begun_nanos = clock_.MonotonicNanos()](
                    absl::StatusOr<kv::v1::CommandResult> result) {
-                 Count(result, clock_.MonotonicNanos() - begun_nanos);
+                 Count(use, result, clock_.MonotonicNanos() - begun_nanos);
                  done(std::move(result));
                });
 }
 
-void CommandWatch::Count(const absl::StatusOr<kv::v1::CommandResult>& result, uint64_t nanos) {
+void CommandWatch::Count(const CommandUse& use, const absl::StatusOr<kv::v1::CommandResult>& result,
+                         uint64_t nanos) {
   const errors::v1::RegionError* const refusal =
       result.ok() ? client::RegionErrorOf(*result) : nullptr;
+  const bool is_conflict = result.ok() && IsConflict(*result);
   MutexLock lock(mutex_);
   latencies_.Add(nanos);
-  if (refusal != nullptr) ++refusals_[refusal->reason_case()];
+  if (refusal != nullptr) {
+    ++refusals_[refusal->reason_case()];
+  } else {
+    traffic_.Add(use, is_conflict, nanos);
+  }
   if (!result.ok() || result->has_unknown()) ++unknown_outcomes_;
+}
+
+ClientTraffic CommandWatch::Traffic() const {
+  MutexLock lock(mutex_);
+  return traffic_;
 }
 
 CommandCounts CommandWatch::Get() const {

@@ -3,6 +3,7 @@
 // Thread-safety: safe.
 #pragma once
 
+#include "cmd/serve/client_traffic.h"
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
 #include "raftstore/rpc/kv_handler.h"
@@ -33,14 +34,18 @@ class CommandWatch final : public rpc::KvHandler {
   // its first error.
   CommandCounts Get() const;
 
+  ClientTraffic Traffic() const;
+
  private:
-  void Count(const absl::StatusOr<kv::v1::CommandResult>& result, uint64_t nanos);
+  void Count(const CommandUse& use, const absl::StatusOr<kv::v1::CommandResult>& result,
+             uint64_t nanos);
 
   rpc::KvHandler& next_;
   Clock& clock_;
 
   mutable Mutex mutex_;
   store::Latencies latencies_ ABSL_GUARDED_BY(mutex_);
+  ClientTraffic traffic_ ABSL_GUARDED_BY(mutex_);
   std::map<int, uint64_t> refusals_ ABSL_GUARDED_BY(mutex_);  // Key: field number of the reason.
   uint64_t unknown_outcomes_ ABSL_GUARDED_BY(mutex_) = 0;
 };

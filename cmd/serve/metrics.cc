@@ -2,6 +2,7 @@
 
 #include "cmd/config/key_text.h"
 #include "cmd/daemon/metrics.h"
+#include "proto/pd.pb.h"
 
 #include <nlohmann/json.hpp>
 
@@ -82,6 +83,8 @@ std::vector<Figure> StoreGauges(const Overview& overview) {
        overview.regions_without_leader},
       {"regions_quarantined", "Replicas here that differ from the others and are copied again",
        overview.regions_quarantined},
+      {"replicas_behind", "Replicas here that have not caught up, so that the store is not ready",
+       overview.catch_up.replicas_behind},
       {"commands_waiting", "Commands that are not answered yet",
        overview.statistics.commands_waiting},
       {"cluster_version", "Which log entries and record formats the store may use",
@@ -163,6 +166,18 @@ void AddCommands(const CommandCounts& commands, const store::Statistics& stages,
   out.push_back(std::move(parts));
 }
 
+void AddClientTraffic(const ClientTraffic& from, Families& out) {
+  pd::v1::StoreTraffic traffic;
+  from.Fill(traffic);
+  out.push_back(Counter({"nokv_store_keys_read_total", "Keys that clients have read"},
+                        Number(traffic.reads())));
+  out.push_back(Counter({"nokv_store_keys_written_total", "Keys that clients have written"},
+                        Number(traffic.writes())));
+  out.push_back(Counter({"nokv_store_conflicts_total",
+                         "Commands that another transaction's write or lock has made fail"},
+                        Number(traffic.conflicts())));
+}
+
 void AddLanes(transport::Transport& transport, Families& out) {
   auto messages = CounterFamily({"nokv_store_lane_messages_total", "Raft messages sent"});
   auto frames = CounterFamily({"nokv_store_lane_frames_total", "Frames that carried them"});
@@ -230,6 +245,7 @@ Families Metrics::Collect() const {
                       Number(overview.pd_silent_ms) * 1e-3));
   AddLags(overview, out);
   AddCommands(sources_.commands.Get(), overview.statistics, out);
+  AddClientTraffic(sources_.commands.Traffic(), out);
   AddLanes(sources_.transport, out);
   for (auto& family : sources_.security.Metrics()) out.push_back(std::move(family));
   out.push_back(daemon::BuildInfo());

@@ -36,6 +36,7 @@ struct Overview {
   store::DiskReport disk = {};
   uint64_t pd_silent_ms = 0;
   hot::Hottest hot_keys = {};
+  store::CatchUpReport catch_up = {};
 
   // These count all peers.
   uint64_t regions = 0;

@@ -249,6 +249,7 @@ class StoreProcess final : public Process {
                 },
             .disk = [this] { return disk_->latest(); },
             .security = [this] { return protection_.Describe(); },
+            .traffic = [this](pd::v1::StoreTraffic& out) { commands_->Traffic().Fill(out); },
             .on_alarm = [](const std::string& text) { spdlog::error("{}", text); },
             .on_failure =
                 [this](const absl::Status& why) {

@@ -3,8 +3,6 @@
 namespace nokv::serve {
 namespace {
 
-// A ready store may lack up to this many committed entries in a region.
-constexpr uint64_t kLagMax = 1'024;
 constexpr uint64_t kDiskWaitMsMax = 5'000;
 constexpr uint64_t kPdSilentMsMax = 5'000;
 
@@ -18,6 +16,29 @@ std::string DiskText(const store::DiskReport& disk) {
       "the disk is full: less than {} MiB are free, so this store refuses writes other than "
       "deletes; free space on it, or make it larger",
       disk.reserve_bytes >> 20);
+}
+
+std::string ShortfallText(const store::CatchUpReport::Replica& replica) {
+  if (replica.shortfall == store::Shortfall::kLeader) {
+    return fmt::format("region {} has no leader that this store knows of", replica.region);
+  }
+  return fmt::format("region {} is catching up: {}", replica.region,
+                     replica.shortfall == store::Shortfall::kCopy
+                         ? "this store needs a copy of it"
+                         : "this store lacks some of its writes");
+}
+
+void AddCatchUpProblems(const store::CatchUpReport& report,
+                        std::vector<daemon::Problem>& problems) {
+  for (const store::CatchUpReport::Replica& replica : report.examples) {
+    problems.push_back({.text = ShortfallText(replica)});
+  }
+  if (report.replicas_behind == report.examples.size()) return;
+  problems.push_back(
+      {.text = report.examples.empty()
+                   ? "this store waits a moment, to learn whether it has missed any regions"
+                   : fmt::format("more than {} replicas have not caught up",
+                                 store::CatchUpReport::kExamplesMax)});
 }
 
 }  // namespace
@@ -35,25 +56,7 @@ std::vector<daemon::Problem> ProblemsOf(const Overview& overview, const std::str
         {.text = "the disk hangs: a write to the log has waited for more than 5 seconds",
          .age = Millis(overview.disk.wait_ms)});
   }
-  if (overview.regions_without_leader > kPeersShownMax) {
-    problems.push_back({.text = fmt::format("more than {} regions have no leader that this store "
-                                            "knows of",
-                                            kPeersShownMax)});
-  }
-  for (const store::PeerStatus& peer : overview.peers) {
-    if (peer.leader == 0) {
-      problems.push_back({.text = fmt::format("region {} has no leader that this store knows of",
-                                              peer.region.id)});
-    } else if (peer.lag > kLagMax) {
-      problems.push_back({.text = fmt::format("region {} is catching up: it lacks more than {} "
-                                              "entries",
-                                              peer.region.id, kLagMax)});
-    } else if (peer.may_need_copy) {
-      problems.push_back({.text = fmt::format("region {} is catching up: its leader has not sent "
-                                              "the entries yet that it lacks",
-                                              peer.region.id)});
-    }
-  }
+  AddCatchUpProblems(overview.catch_up, problems);
   return problems;
 }
 

@@ -57,31 +57,33 @@ TEST_CASE("a store says that PD does not answer, and stays ready", "[serve]") {
   CHECK(NoticesOf(OverviewOf(report), "pd:2379")[0].age == absl::Seconds(6));
 }
 
-TEST_CASE("every region without a leader is named", "[serve]") {
+TEST_CASE("each replica that is behind is named, with its reason", "[serve]") {
   store::Report report = MakeReport();
-  for (store::PeerStatus& peer : report.peers) peer.leader = 0;
-  REQUIRE(TextsOf(report).size() == 2);
+  report.catch_up = {.replicas_behind = 3,
+                     .examples = {{.region = 1, .shortfall = store::Shortfall::kLeader},
+                                  {.region = 2, .shortfall = store::Shortfall::kEntries},
+                                  {.region = 3, .shortfall = store::Shortfall::kCopy}}};
+  REQUIRE(TextsOf(report).size() == 3);
   CHECK_THAT(TextsOf(report)[0], Catch::Contains("region 1 has no leader"));
-  CHECK_THAT(TextsOf(report)[1], Catch::Contains("region 2 has no leader"));
+  CHECK_THAT(TextsOf(report)[1], Catch::Contains("region 2 is catching up: this store lacks"));
+  CHECK_THAT(TextsOf(report)[2], Catch::Contains("region 3 is catching up: this store needs"));
 }
 
-TEST_CASE("a region that catches up has the same text all the time", "[serve]") {
+TEST_CASE("a store is not ready while it has replicas behind that it doesn't name", "[serve]") {
   store::Report report = MakeReport();
-  report.peers[1].lag = 2'000;
-  const std::vector<std::string> texts = TextsOf(report);
-  REQUIRE(texts.size() == 1);
-  CHECK_THAT(texts[0], Catch::Contains("region 2 is catching up"));
-  report.peers[1].lag = 1'500;
-  CHECK(TextsOf(report) == texts);
-}
-
-TEST_CASE("a region that may need a copy is not ready, even if it lacks few entries", "[serve]") {
-  store::Report report = MakeReport();
-  report.peers[1].lag = 1;
-  CHECK(TextsOf(report).empty());
-  report.peers[1].may_need_copy = true;
+  report.catch_up.replicas_behind = 1;
   REQUIRE(TextsOf(report).size() == 1);
-  CHECK_THAT(TextsOf(report)[0], Catch::Contains("region 2 is catching up"));
+  CHECK_THAT(TextsOf(report)[0], Catch::Contains("waits a moment"));
+  report.catch_up.replicas_behind = 1'000;
+  report.catch_up.examples.resize(store::CatchUpReport::kExamplesMax);
+  CHECK(TextsOf(report).back() == "more than 256 replicas have not caught up");
+}
+
+TEST_CASE("an election or a burst of writes leaves a store ready", "[serve]") {
+  store::Report report = MakeReport();
+  report.peers[0].leader = 0;
+  report.peers[1].lag = 2'000;
+  CHECK(TextsOf(report).empty());
 }
 
 }  // namespace

@@ -6,10 +6,12 @@ set(sources
     compare/comparisons.cc compare/peer_comparison.cc compare/region_hashes.cc
     copy/copier.cc copy/copy_server.cc
     merge/merger.cc merge/seals.cc
-    peer/applier.cc peer/peer.cc peer/peer_core.cc peer/peer_gc.cc peer/peer_members.cc
+    peer/applier.cc peer/freshness.cc
+    peer/peer.cc peer/peer_core.cc peer/peer_gc.cc peer/peer_members.cc
     peer/peer_merges.cc peer/peer_sleep.cc peer/peer_splits.cc peer/peer_table.cc
     peer/proposals.cc peer/read_queue.cc
     peer/region_load.cc peer/witnesses.cc peer/write_pipeline.cc peer/write_pipeline_txns.cc
+    replicas/catch_up_watch.cc
     replicas/incoming_copies.cc replicas/invitations.cc replicas/ownerless_rows.cc
     replicas/replicas.cc replicas/stale_replicas.cc
     requests/answers.cc requests/confirmations.cc requests/empty_ranges.cc requests/forgotten.cc
@@ -43,7 +45,7 @@ nokv_test(store_test
     lost_stores_test.cc requests/key_traffic_test.cc requests/request_test.cc sleep/sleepers_test.cc
     split/borders_test.cc split/splitter_test.cc storage/region_ranges_test.cc
     storage/recover_region_test.cc storage/region_meta_test.cc storage/row_ingest_test.cc
-    storage/rows_test.cc
+    storage/rows_test.cc replicas/catch_up_watch_test.cc
   DEPS nokv::store nokv::vfs)
 
 # The same library with the injected faults of runtime/injected_fault.h compiled in.

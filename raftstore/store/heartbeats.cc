@@ -141,6 +141,7 @@ pd::v1::StoreStats Heartbeats::MakeStats() {
   stats.set_clock_ms(shared_.clock.WallMillis());
   if (orders_.security != nullptr) *stats.mutable_security() = orders_.security();
   AddHotKeys(stats);
+  orders_.add_stats(stats);
   if (commits_.has_value()) {
     const mvcc::Timestamp now(shared_.last_timestamp);
     stats.set_oldest_commit_ts(commits_->Continue(shared_.snapshot, now).bits());

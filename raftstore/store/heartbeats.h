@@ -34,6 +34,8 @@ struct Orders {
   std::function<RegionId(const std::string& key)> region_of;
   // See Dependencies::security. May be empty.
   std::function<meta::v1::ProcessSecurity()> security;
+  // Adds the traffic, the running copies and the replicas that are behind.
+  std::function<void(pd::v1::StoreStats& stats)> add_stats;
   // Returns RestoreFence::confirmed_id().
   std::function<uint64_t()> confirmed_restore;
   // PD names the running restore, or 0. Called for each reply that accepts the store, before

@@ -224,6 +224,7 @@ void Loop::RunEvery100Ms() {
   RaiseLineage();
   sizes_.Run();
   if (shared_.fence.Confirm()) heartbeats_.ReportStoreSoon();
+  if (catch_up_.Run()) heartbeats_.ReportStoreSoon();
   heartbeats_.Run();
   CollectGarbage();
   LearnTime();
@@ -239,6 +240,19 @@ void Loop::RunEverySecond() {
   replicas_.CleanUp();
   stale_.Run();
   copy_server_.CloseUnused();
+}
+
+void Loop::AddStats(pd::v1::StoreStats& stats) const {
+  if (dependencies_.traffic != nullptr) {
+    dependencies_.traffic(*stats.mutable_traffic());
+    stats.mutable_traffic()->set_process(shared_.process);
+  }
+  for (const auto& [region, bytes] : incoming_.ReceivedBytes()) {
+    pd::v1::CopyProgress& copy = *stats.add_copies();
+    copy.set_region_id(region);
+    copy.set_received_bytes(bytes);
+  }
+  stats.mutable_catch_up()->set_replicas_behind(catch_up_.report().replicas_behind);
 }
 
 void Loop::CollectGarbage() {
@@ -369,6 +383,7 @@ Report Loop::MakeReport(size_t asleep_max) {
   Report report;
   report.is_admitted = shared_.is_admitted;
   report.cluster_version = shared_.cluster_version;
+  report.catch_up = catch_up_.report();
   report.left_behind = periodic_.left_behind();
   report.disk = {.capacity_bytes = shared_.disk.capacity_bytes,
                  .available_bytes = shared_.disk.available_bytes,

@@ -33,6 +33,7 @@
 #include "raftstore/store/peer/report.h"
 #include "raftstore/store/peer/store_parts.h"
 #include "raftstore/store/periodic_tasks.h"
+#include "raftstore/store/replicas/catch_up_watch.h"
 #include "raftstore/store/replicas/incoming_copies.h"
 #include "raftstore/store/replicas/replicas.h"
 #include "raftstore/store/replicas/stale_replicas.h"
@@ -134,6 +135,7 @@ class Loop {
              uint64_t count);
   void RunEvery100Ms();
   void RunEverySecond();
+  void AddStats(pd::v1::StoreStats& stats) const;
   void CarryOut(const pd::v1::Order& order);
   void TakeSplit(Peer& parent, const RegionMeta& child);
   void TakeAbsorption();
@@ -203,6 +205,7 @@ class Loop {
   Replicas replicas_;
   IncomingCopies incoming_;
   StaleReplicas stale_;
+  CatchUpWatch catch_up_{parts_, replicas_};
   PeriodicTasks periodic_;
   Sleepers sleepers_;
   LostStores lost_stores_{shared_, peers_, sleepers_};

@@ -10,7 +10,6 @@ Prints how long it took until the alerts had fired.
 
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -20,6 +19,7 @@ import unittest
 import cluster_processes as processes
 import redis_server
 from cluster_processes import page
+from prometheus_server import Prometheus, project_config
 
 PROGRAMS = None  # Both set below from the command line.
 SCRIPTS = None
@@ -29,50 +29,6 @@ OK, FAILURE = 0, 1
 # majority.
 ABSENT = {1: 4, 2: 1, 3: 3}
 STOPPED, LOST = (1, 2), (1, 3)
-
-
-class Prometheus:
-    """A real Prometheus with the project's configuration. Only the addresses differ."""
-
-    def __init__(self, folder, targets):
-        self.port = redis_server.free_port()
-        os.makedirs(folder)
-        with open(os.path.join(SCRIPTS, "prometheus", "prometheus.yml"), encoding="utf-8") as file:
-            config = file.read()
-        for job, ports in targets.items():
-            addresses = json.dumps([f"127.0.0.1:{port}" for port in ports])
-            config, count = re.subn(rf"(job_name: {job}\n.*\n.*targets: )\[.*\]", rf"\1{addresses}",
-                                    config)
-            assert count == 1, job
-        with open(os.path.join(folder, "prometheus.yml"), "w", encoding="utf-8") as file:
-            file.write(config)
-        shutil.copy(os.path.join(SCRIPTS, "prometheus", "alerts.yml"), folder)
-        with open(os.path.join(folder, "log"), "w", encoding="utf-8") as log:
-            self.process = subprocess.Popen(
-                ["prometheus", f"--config.file={folder}/prometheus.yml",
-                 f"--storage.tsdb.path={folder}/data",
-                 f"--web.listen-address=127.0.0.1:{self.port}"], stdout=log, stderr=log)
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
-
-    def ask(self, path):
-        status, text = page(self.port, "/api/v1/" + path)
-        return json.loads(text)["data"] if status == 200 else {}
-
-    def is_scraping(self):
-        targets = self.ask("targets").get("activeTargets", [])
-        return bool(targets) and all(target["health"] == "up" for target in targets)
-
-    def firing(self):
-        """Names of the firing alerts, with the region or store of each."""
-        return {(alert["labels"]["alertname"],
-                 alert["labels"].get("region") or alert["labels"].get("store"))
-                for alert in self.ask("alerts").get("alerts", []) if alert["state"] == "firing"}
 
 
 class Monitoring(unittest.TestCase):
@@ -124,7 +80,7 @@ class Monitoring(unittest.TestCase):
         self.wait_for("all is well", self.is_well)
         self.check_metrics()
         prometheus = self.enter(Prometheus(os.path.join(self.scratch, "prometheus"),
-                                           self.metrics_ports()))
+                                           project_config(SCRIPTS, self.metrics_ports())))
         self.wait_for("Prometheus scrapes", prometheus.is_scraping)
         self.assertEqual(prometheus.firing(), set())
 
@@ -187,6 +143,10 @@ class Monitoring(unittest.TestCase):
         self.assertIn("stores 1, 2 are silent", shown.stdout)
         answer = json.loads(self.status("--pd-addr", self.cluster.topology["pd"]["addr"],
                                         "--json").stdout)
+        self.assertEqual([answer["answers"][name]["level"] for name in ("health", "spare_stores")],
+                         ["outage", "outage"])
+        self.assertIn("PROBLEM: regions 1, 3 have no leader\n   next: start stores 1, 2", shown.stdout)
+        self.assertEqual(processes.metric(self.cluster.metrics_of_pd, "nokv_pd_health_level"), 3)
         self.assertEqual([region["region"] for region in answer["without_leader"]], list(LOST))
         self.assertEqual([store["id"] for store in answer["stores"] if store["state"] == "silent"],
                          list(STOPPED))
@@ -194,9 +154,9 @@ class Monitoring(unittest.TestCase):
         code, text = page(self.cluster.metrics_of_pd, "/readyz")
         self.assertEqual(code, 200)  # PD itself serves.
         self.assertIn("region 1 has no leader, since 20", text)
-        code, text = page(self.cluster.metrics_of_store[3], "/readyz")
-        self.assertEqual(code, 503)
-        self.assertIn("region 1 has no leader that this store knows of, since 20", text)
+        self.wait_for("store 3 tells", lambda: "region 1 has no leader that this store knows of, since 20"
+                      in page(self.cluster.metrics_of_store[3], "/readyz")[1])
+        self.assertEqual(page(self.cluster.metrics_of_store[3], "/readyz")[0], 503)
         with open(self.cluster.pd.log, encoding="utf-8") as log:
             lines = log.read().splitlines()
         for words in ("region 1 has no leader", "region 3 has no leader", "store 2 at"):

@@ -62,6 +62,7 @@ void Copier::Begin(RegionId region, StoreId from, const raft::v1::OpenCopy& open
   Stop();
   copy_.region.id = last_region_ = region;
   from_ = from;
+  received_bytes_ = 0;
   step_ = Step::kOpen;
   family_ = 0;
   raft::v1::CopyRequest request;
@@ -246,6 +247,7 @@ absl::Status Copier::TakeRows(raft::v1::Rows& rows) {
   }
   const uint64_t bytes = rows.rows().size();
   shared_.statistics.copied_in_bytes += bytes;
+  received_bytes_ += bytes;
   received_.range = wanted_;
   if (!rows.end_key().empty()) received_.range.end = rows.end_key();
   received_.rows = std::make_shared<const std::string>(std::move(*rows.mutable_rows()));

@@ -61,6 +61,9 @@ class Copier {
   // The region that is being copied; 0: none.
   RegionId region() const { return copy_.region.id; }
 
+  // The size of the rows that have arrived since Begin().
+  uint64_t received_bytes() const { return received_bytes_; }
+
   // The region of the last Begin().
   RegionId last_region() const { return last_region_; }
 
@@ -146,6 +149,7 @@ class Copier {
   RegionId last_region_ = 0;
   StoreId from_ = 0;
   uint64_t copy_id_ = 0;
+  uint64_t received_bytes_ = 0;
   RowRange bounds_;  // Of the region.
   Step step_ = Step::kOpen;
   uint64_t run_ = 0;  // Counts calls of Begin() and Stop(), so that late answers are ignored.

@@ -85,6 +85,25 @@ Peer::Peer(Shared& shared, const RegionMeta& region, std::unique_ptr<raft::Raft>
   Random random(shared.ident.identity ^ shared.ident.incarnation ^ region.id);
   const int64_t interval_nanos = absl::ToInt64Nanoseconds(shared.options.compare_interval);
   compared.due_nanos = shared.now_nanos + 1 + random.Uniform(static_cast<uint64_t>(interval_nanos));
+  // A split or a move has just created this peer, so it gets the time to find its leader.
+  if (shared.has_caught_up || (shared.is_admitted && !IsVoting())) {
+    freshness_.AssumeCurrent(shared.ticks);
+  }
+}
+
+bool Peer::IsVoting() const { return core_.raft->configuration().IsVoter(core_.raft->id()); }
+
+void Peer::ObserveFreshness() {
+  const raft::Raft& raft = *core_.raft;
+  freshness_.Observe(
+      {.tick = shared_.ticks,
+       .has_leader = raft.is_leader() || HasHeard(raft.leader()),
+       .needs_copy = is_frozen_ || core_.is_quarantined || raft.needs_snapshot(),
+       .is_in_term = freshness_.is_behind() && raft.log().Matches(raft.applied(), raft.term()),
+       .leader_committed = raft.committed() + raft.lag(),
+       .committed = raft.committed(),
+       .applied = raft.applied()},
+      shared_.options.election_ticks);
 }
 
 // A store with a slow disk leads only if no other one can.
@@ -104,6 +123,7 @@ void Peer::AdvanceTicks() {
   SetElectionDelay();
   core_.raft->Tick(shared_.ticks - std::exchange(ticks_given_, shared_.ticks));
   peer_states_ = PeerStates();
+  ObserveFreshness();
 }
 
 void Peer::Step(StoreId from, transport::Envelope envelope) {

@@ -7,6 +7,7 @@
 #include "raftstore/command/command.h"
 #include "raftstore/log_store/region_log.h"
 #include "raftstore/raft/raft.h"
+#include "raftstore/store/peer/freshness.h"
 #include "raftstore/store/peer/peer_core.h"
 #include "raftstore/store/peer/read_queue.h"
 #include "raftstore/store/peer/region_load.h"
@@ -336,6 +337,14 @@ class Peer {
 
   PeerStatus status() const;
 
+  const Freshness& freshness() const { return freshness_; }  // As of its last tick.
+
+  // True if the store has not caught up because of this peer. No majority needs a learner. But
+  // after a restart, a learner may have become a voter without knowing it.
+  bool IsBehind() const {
+    return freshness_.is_behind() && (!freshness_.has_been_current() || IsVoting());
+  }
+
   // Call every second. If almost nothing was written since the last call, a leader proposes to
   // truncate the log. Returns true if so.
   bool CutQuietLog();
@@ -373,6 +382,8 @@ class Peer {
        const log_store::RegionLog& log);
 
   // peer.cc
+  bool IsVoting() const;
+  void ObserveFreshness();
   void SetElectionDelay();
   void UpdateLeadership();
   void LoseLeadership();
@@ -411,6 +422,7 @@ class Peer {
   raft::Term marked_term_;  // The last term for which the store has changed its mark.
   bool is_report_due_ = false;
   Sleep sleep_;
+  Freshness freshness_;
 
   // Commands that wait for the first election of a child. Refusals would make their clients pause.
   std::vector<std::unique_ptr<Pending>> early_;

@@ -65,6 +65,7 @@ void Peer::FallAsleep() {
   sleep_.untold.clear();
   const auto leader = shared_.heard_stores.find(StoreOf(core_.raft->leader()));
   sleep_.leader_process = leader == shared_.heard_stores.end() ? 0 : leader->second.process;
+  freshness_.AssumeCurrent(shared_.ticks);  // Only a peer with the leader's whole log sleeps.
   load.Clear();
   ReportSoon();
 }
@@ -108,6 +109,7 @@ void Peer::Wake() {
   sleep_.is_asleep = false;
   sleep_.is_disturbed = false;
   peer_states_ = PeerStates();
+  freshness_.AssumeCurrent(shared_.ticks);  // The time of its sleep is no delay.
   NoteUsed();
   ReportSoon();
 }

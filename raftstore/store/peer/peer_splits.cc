@@ -45,6 +45,7 @@ void Peer::ChangeRange() {
 
 void Peer::DescendFrom(const Peer& parent) {
   deleted_rows = parent.deleted_rows;
+  if (!parent.freshness_.is_behind()) freshness_.AssumeCurrent(shared_.ticks);
   load = parent.load;
   load.Narrow(core_.region);
   core_.expected_leader = parent.raft().leader();

@@ -142,6 +142,7 @@ uint32_t PeerTable::ListsOf(const Peer& peer) const {
   add_if(WorkList::kNeedsCopy, peer.is_frozen() || raft.needs_snapshot());
   add_if(WorkList::kMerging, peer.region().merge.has_value());
   add_if(WorkList::kLoad, !peer.load.empty());
+  add_if(WorkList::kBehind, peer.IsBehind());
   if (!raft.is_leader()) {
     add_if(WorkList::kLeaderless, raft.leader() == raft::kNobody);
     add_if(WorkList::kSilent, is_awake && !peer.HasHeard(raft.leader()));

@@ -46,6 +46,7 @@ enum class WorkList : uint8_t {
   kSize,        // It leads, and is due to be measured.
   kLoad,        // It has had requests recently.
   kMerging,     // It takes part in a merge.
+  kBehind,      // See Peer::IsBehind().
   kCount,
 };
 

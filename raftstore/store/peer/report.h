@@ -8,6 +8,7 @@
 #include "raftstore/store/runtime/latencies.h"
 #include "raftstore/store/storage/region_meta.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -96,6 +97,24 @@ struct SleepReport {
   uint64_t omitted_leaders = 0;  // The leaders among these.
 };
 
+// The thing that a replica lacks, so that it can't stand in for another one.
+enum class Shortfall : uint8_t { kNone, kLeader, kEntries, kCopy };
+
+// See replicas/catch_up_watch.h.
+struct CatchUpReport {
+  static constexpr size_t kExamplesMax = 256;
+
+  struct Replica {
+    RegionId region = 0;
+    Shortfall shortfall = Shortfall::kNone;
+  };
+
+  // 0 if the store has caught up. 1 without an example while it may lack replicas that it doesn't
+  // know of yet.
+  uint64_t replicas_behind = 0;
+  std::vector<Replica> examples = {};
+};
+
 struct Report {
   bool is_admitted = false;                // By PD. Before that the store takes no part in Raft.
   uint32_t cluster_version = 0;            // The version that is durable in this store.
@@ -103,6 +122,7 @@ struct Report {
   Statistics statistics;
   std::vector<PeerStatus> peers;  // Ordered by region.
   SleepReport asleep;
+  CatchUpReport catch_up;
   std::set<StoreId> stores;  // All stores that have a peer of this store's regions.
   hot::Hottest hot_keys;
   DiskReport disk;

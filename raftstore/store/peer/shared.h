@@ -67,6 +67,8 @@ struct Shared {
   // here votes or leads. After a restart, `pd_answer_wait` limits this (options.h).
   bool is_admitted = false;
 
+  bool has_caught_up = false;  // See replicas/catch_up_watch.h.
+
   // The highest lineage that is durable in the directory (records.h). Each heartbeat reports it to
   // PD.
   uint64_t lineage = 0;

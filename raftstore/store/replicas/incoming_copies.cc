@@ -47,6 +47,14 @@ bool IncomingCopies::Stop(RegionId region) {
   return true;
 }
 
+std::map<RegionId, uint64_t> IncomingCopies::ReceivedBytes() const {
+  std::map<RegionId, uint64_t> bytes;
+  for (const std::unique_ptr<Copier>& copier : copiers_) {
+    if (copier->region() != 0) bytes[copier->region()] = copier->received_bytes();
+  }
+  return bytes;
+}
+
 size_t IncomingCopies::CountRunning() const {
   size_t count = arrivals_.size();
   for (const std::unique_ptr<Copier>& copier : copiers_) count += copier->is_free() ? 0 : 1;

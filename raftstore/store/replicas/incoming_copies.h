@@ -43,6 +43,9 @@ class IncomingCopies {
 
   void Forget(RegionId region) { arrivals_.erase(region); }
 
+  // Returns the bytes that each running copy has received.
+  std::map<RegionId, uint64_t> ReceivedBytes() const;
+
  private:
   // A completely copied region that is about to become this store's replica.
   struct Arrival {

@@ -46,4 +46,12 @@ std::map<RegionId, StoreId> Invitations::Sources() const {
   return sources;
 }
 
+std::vector<RegionId> Invitations::FromLeaders() const {
+  std::vector<RegionId> regions;
+  for (const auto& [region, invitation] : by_region_) {
+    if (!invitation.vote.has_value()) regions.push_back(region);
+  }
+  return regions;
+}
+
 }  // namespace nokv::store

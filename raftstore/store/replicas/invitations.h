@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 namespace nokv::store {
 
@@ -41,6 +42,9 @@ class Invitations {
 
   // The stores to copy from.
   std::map<RegionId, StoreId> Sources() const;
+
+  // The regions whose last invitation came from a leader.
+  std::vector<RegionId> FromLeaders() const;
 
  private:
   struct Invitation {

@@ -35,6 +35,8 @@ class OwnerlessRows {
   // After a shortage (runtime/shortage.h), call it again later.
   absl::Status DeleteDue(const RegionRanges& ranges);
 
+  bool empty() const { return by_start_.empty(); }
+
  private:
   struct Waiting {
     std::string end = {};

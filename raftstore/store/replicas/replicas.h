@@ -62,6 +62,8 @@ class Replicas {
     return !ranges_.empty() || !removed_.empty() || shared_.options.has_topology_regions;
   }
 
+  bool has_ownerless_rows() const { return !ownerless_.empty(); }
+
   // True if a region with this ID has a record here, or was removed from this store.
   bool Knows(RegionId region) const {
     return ranges_.Find(region) != nullptr || removed_.contains(region);

@@ -27,6 +27,10 @@ namespace nokv::pd {
 class PdClient;
 }
 
+namespace nokv::pd::v1 {
+class StoreTraffic;
+}
+
 namespace nokv::store {
 
 struct DiskSpace {
@@ -74,6 +78,9 @@ struct Dependencies {
 
   // Tells how the process protects its ports, for PD. Called on the loop for each heartbeat.
   std::function<meta::v1::ProcessSecurity()> security = {};
+
+  // Fills in the counts of the clients' commands, for PD. Called on the loop for each heartbeat.
+  std::function<void(pd::v1::StoreTraffic& traffic)> traffic = {};
 
   // Called on the loop with each problem that an operator must solve, and again once a minute while
   // the problem lasts.
