@@ -118,8 +118,8 @@ void AddFlags(CLI::App& command, placement::Words& words) {
   AddPlaceFlags(command, words);
   command
       .add_option("--metrics-addr", words.metrics_addr,
-                  "Address for /metrics, /debug/vars, /healthz and /readyz. Without this flag they "
-                  "are not served")
+                  "Address for the page, /metrics, /debug/vars, /healthz and /readyz. Without this "
+                  "flag they are not served")
       ->type_name("HOST:PORT");
   command
       .add_option(

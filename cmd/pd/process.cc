@@ -7,10 +7,12 @@
 #include "cmd/daemon/security.h"
 #include "cmd/pd/health_text.h"
 #include "cmd/pd/metrics.h"
+#include "cmd/pd/page/page.h"
 #include "cmd/pd/relay.h"
 #include "cmd/pd/store_addresses.h"
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
+#include "engine/base/periodic_call.h"
 #include "engine/base/random.h"
 #include "engine/vfs/directories.h"
 #include "engine/vfs/file_system.h"
@@ -80,6 +82,18 @@ meta::v1::ProcessSecurity Describe(const daemon::Security& security) {
   return report;
 }
 
+page::Calls CallsOf(pd::Member& member) {
+  return {.members = [&member] { return member.GetMembers().value_or(pd::v1::MembersResponse()); },
+          .overview =
+              [&member](pd::v1::OverviewRequest request, pd::Reply<pd::v1::OverviewResponse> done) {
+                member.Call(&pd::Service::GetOverview, std::move(request), std::move(done));
+              },
+          .status =
+              [&member](pd::v1::StatusRequest request, pd::Reply<pd::v1::StatusResponse> done) {
+                member.Call(&pd::Service::GetStatus, std::move(request), std::move(done));
+              }};
+}
+
 class PdProcess final : public Process {
  public:
   PdProcess(const Settings& settings, std::unique_ptr<daemon::Security> security)
@@ -123,21 +137,7 @@ class PdProcess final : public Process {
         .security = *security_,
         .clock_steps_back = clock_steps_back_,
         .free_bytes = [this] { return vfs::PosixFileSystem().FreeBytes(settings_.workdir); }});
-    if (!settings_.metrics_address) return absl::OkStatus();
-    const config::Address& http = *settings_.metrics_address;
-    const bool is_ipv6 = http.host.find(':') != std::string::npos;
-    security_->NoteListening(
-        fmt::format("{}:{}", is_ipv6 ? "[" + http.host + "]" : http.host, http.port));
-    const auto variables = [this] { return metrics_->ToJson(); };
-    ASSIGN_OR_RETURN(admin_, daemon::AdminServer::Start(
-                                 http.host, http.port,
-                                 {.metrics = [this] { return daemon::ToPrometheusText(*metrics_); },
-                                  .variables = variables,
-                                  .readiness = [this] { return CheckReady(); },
-                                  .details = [this] { return problems_.ToText(); },
-                                  .variables_without_keys = variables},
-                                 &guard));
-    return absl::OkStatus();
+    return settings_.metrics_address ? ServeHttp(*settings_.metrics_address) : absl::OkStatus();
   }
 
   absl::Status Run(const ShouldStop& should_stop, const OnReady& on_ready) override {
@@ -146,6 +146,7 @@ class PdProcess final : public Process {
       on_ready(*summary);
       Serve(should_stop);
     }
+    page_ticker_.reset();
     const absl::Status health = member_->health();
     server_->SetServing(false);
     if (health.ok()) Leave();
@@ -158,6 +159,29 @@ class PdProcess final : public Process {
   }
 
  private:
+  absl::Status ServeHttp(const config::Address& http) {
+    const bool is_ipv6 = http.host.find(':') != std::string::npos;
+    security_->NoteListening(
+        fmt::format("{}:{}", is_ipv6 ? "[" + http.host + "]" : http.host, http.port));
+    const bool uses_tls = settings_.tls && settings_.tls->mode != tls::Mode::kAccept;
+    const std::string url = page::UrlOf(http, settings_.address, uses_tls);
+    page_.emplace(clock_, CallsOf(*member_), url);
+    const auto variables = [this] { return metrics_->ToJson(); };
+    const auto site = [this](const daemon::HttpRequest& request) { return page_->Answer(request); };
+    ASSIGN_OR_RETURN(admin_, daemon::AdminServer::Start(
+                                 http.host, http.port,
+                                 {.metrics = [this] { return daemon::ToPrometheusText(*metrics_); },
+                                  .variables = variables,
+                                  .readiness = [this] { return CheckReady(); },
+                                  .details = [this] { return problems_.ToText(); },
+                                  .variables_without_keys = variables,
+                                  .site = site},
+                                 &security_->guard()));
+    page_ticker_.emplace(page::Page::kTickInterval, [this] { page_->Tick(); });
+    spdlog::info("the cluster's page is at {}", url);
+    return absl::OkStatus();
+  }
+
   pd::v1::MembersResponse Members() {
     return member_->GetMembers().value_or(pd::v1::MembersResponse());
   }
@@ -355,6 +379,8 @@ class PdProcess final : public Process {
   std::optional<Relay> relay_;
   std::unique_ptr<pd::Server> server_;
   std::optional<Metrics> metrics_;
+  std::optional<page::Page> page_;
+  std::optional<PeriodicCall> page_ticker_;
   std::unique_ptr<daemon::AdminServer> admin_;
 };
 

@@ -18,7 +18,7 @@ add_custom_command(OUTPUT ${assets}
 set_source_files_properties(${assets} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 nokv_library(site
-  SOURCES site.cc ${assets}
+  SOURCES series.cc site.cc ${assets}
   DEPS nokv::base nokv::daemon nlohmann_json::nlohmann_json
   PRIVATE_DEPS nokv::text)
-nokv_test(site_test SOURCES site_test.cc DEPS nokv::site)
+nokv_test(site_test SOURCES series_test.cc site_test.cc DEPS nokv::site)
