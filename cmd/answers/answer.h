@@ -16,6 +16,7 @@
 
 namespace nokv::answers {
 
+// The metric nokv_pd_health_level has these values as numbers.
 enum class Level : uint8_t {
   kOk,
   kWarning,  // The system works, but somebody should look. The exit code stays 0.

@@ -1,13 +1,20 @@
 #include "cmd/pd/metrics.h"
 
+#include "cmd/answers/answers.h"
+#include "cmd/answers/findings.h"
 #include "cmd/answers/member_health.h"
 #include "cmd/daemon/metrics.h"
+#include "engine/base/clock.h"
 #include "pd/timestamp.h"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <array>
+#include <chrono>
+#include <future>
+#include <memory>
+#include <string_view>
 #include <utility>
 
 namespace nokv::placement {
@@ -258,6 +265,36 @@ void AddCluster(pd::PlacementDriver& pd, Families& out) {
   AddStores(health, out);
 }
 
+// Adds the answers of `nokv status` that no other metric has, so that a dashboard need not judge.
+void AddAnswers(pd::Member& member, const pd::v1::MembersResponse& view, Families& out) {
+  using Status = absl::StatusOr<pd::v1::StatusResponse>;
+  const auto promise = std::make_shared<std::promise<Status>>();
+  std::future<Status> future = promise->get_future();
+  member.Call(&pd::Service::GetStatus, pd::v1::StatusRequest(),
+              [promise](Status status) { promise->set_value(std::move(status)); });
+  // The call waits only if this member has just lost its leadership.
+  if (future.wait_for(std::chrono::seconds(1)) != std::future_status::ready) return;
+  const Status status = future.get();
+  if (!status.ok()) return;
+  const answers::Answers judged = answers::Judge(*status, view, SystemClock().WallMillis());
+  out.push_back(daemon::Gauge(
+      {"nokv_pd_health_level", "0 if all is well, 1 with a warning, 2 a problem, 3 an outage"},
+      static_cast<int>(judged.health.level)));
+  if (judged.spare_stores.number) {
+    out.push_back(daemon::Gauge(
+        {"nokv_pd_spare_stores", "How many more stores may fail; negative if a majority is lost"},
+        *judged.spare_stores.number));
+  }
+  auto gateways = daemon::GaugeFamily({"nokv_pd_gateways", "Gateways by their state"});
+  for (const std::string_view state : {"up", "not_ready", "silent"}) {
+    const auto count = std::count_if(
+        status->gateways().begin(), status->gateways().end(),
+        [state](const auto& gateway) { return answers::GatewayState(gateway) == state; });
+    daemon::AddValue(gateways, static_cast<double>(count), {{"state", std::string(state)}});
+  }
+  out.push_back(std::move(gateways));
+}
+
 void AddClusterJson(pd::PlacementDriver& pd, Json& out) {
   const pd::PlacementStats stats = pd.GetStats();
   for (const Figure& figure : Counters(stats)) out[figure.name] = figure.value;
@@ -285,6 +322,7 @@ Families Metrics::Collect() const {
     leads = true;
     AddCluster(*driver, out);
   }
+  if (leads) AddAnswers(sources_.member, view, out);
   AddGauges(MemberGauges(view, leads), out);
   AddMembers(view, out);
   out.push_back(

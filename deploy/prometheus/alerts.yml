@@ -26,6 +26,17 @@ groups:
           summary: Store {{ $labels.store }} does not report to PD
           description: Start the store again. Until then, its regions stop working if one more store fails.
 
+      - alert: NokvNoSpareStore
+        expr: >-
+          max without (instance) (last_over_time(nokv_pd_spare_stores[30s])) <= 0
+          and count without (store) (max without (instance) (last_over_time(nokv_pd_store_up[30s]))) >= 3
+        for: 30m  # A silent store has its own alert, and a rolling restart takes some time.
+        labels:
+          severity: ticket
+        annotations:
+          summary: Some keys become unavailable if one more store fails
+          description: Stop no store. `nokv status` says which store to start, or which region lacks a replica.
+
       - alert: NokvStoreDiskFull
         expr: max without (instance) (nokv_pd_store_disk_full) == 1
         labels:

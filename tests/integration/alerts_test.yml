@@ -110,3 +110,18 @@ tests:
         eval_time: 61m
         exp_samples:
           - {labels: '{alertname="NokvClusterClosed"}', value: 1}
+
+  - name: only a cluster of three stores should have one to spare
+    interval: 10s
+    input_series:
+      - {series: 'nokv_pd_spare_stores{namespace="three", instance="a"}', values: 0x200}
+      - {series: 'nokv_pd_store_up{namespace="three", instance="a", store="1"}', values: 1x200}
+      - {series: 'nokv_pd_store_up{namespace="three", instance="a", store="2"}', values: 1x200}
+      - {series: 'nokv_pd_store_up{namespace="three", instance="a", store="3"}', values: 1x200}
+      - {series: 'nokv_pd_spare_stores{namespace="one", instance="b"}', values: 0x200}
+      - {series: 'nokv_pd_store_up{namespace="one", instance="b", store="1"}', values: 1x200}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 31m
+        exp_samples:
+          - {labels: '{alertname="NokvNoSpareStore"}', value: 1}
