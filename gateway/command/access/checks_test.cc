@@ -44,6 +44,21 @@ TEST_CASE("the check knows the keys of each command that has some", "[command][a
   }
 }
 
+TEST_CASE("--requirepass lets nobody in while PD refuses to tell the users", "[command][acl]") {
+  Client client;
+  client.host.config.password = "secret";
+  REQUIRE(client.Run(SplitWords("auth secret")) == "+OK\r\n");
+  UseUsers(client.host, std::make_shared<users::UserSet>(users::UserSet::Closed()));
+  CHECK(client.session.closes_after_reply);
+
+  client.session.closes_after_reply = false;
+  SignInAtConnect(client.host, client.session);
+  CHECK(client.Run(SplitWords("auth secret")).starts_with("-TRYAGAIN"));
+  CHECK(client.Run(SplitWords("get k")).starts_with("-NOAUTH"));
+  UseUsers(client.host, std::make_shared<users::UserSet>());
+  CHECK(client.Run(SplitWords("auth secret")) == "+OK\r\n");
+}
+
 TEST_CASE("a key can't hide behind a word that looks like a keyword", "[command][acl]") {
   ClientOfUser client({.redis_rules = "~[^x]* +@all"});
   CHECK(client.IsRefused("sort a store by store x"));

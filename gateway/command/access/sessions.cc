@@ -56,6 +56,18 @@ void SignInAs(Host& host, Session& session, const AccountPointer& account, Proof
   session.permissions = PermissionsOf(host.access, account);
 }
 
+// True while PD doesn't tell the users (UserSet::Closed()). The stored default user may be limited
+// or disabled, so the implicit one must not stand in for it.
+bool IsClosed(const users::UserSet& users) {
+  return users.is_checking() && users.accounts().empty();
+}
+
+const AccountPointer& DisabledDefaultAccount() {
+  static const auto* const account = new AccountPointer(std::make_shared<users::Account>(
+      users::User{.name = std::string(acl::kDefaultUser), .is_enabled = false}));
+  return *account;
+}
+
 // Returns the proof if the password is right without a stored hash.
 std::optional<Proof> ProofWithoutHash(const Host& host, const users::Account* account,
                                       std::string_view password) {
@@ -172,8 +184,8 @@ AccountPointer FindAccount(const users::UserSet& users, std::string_view name) {
   static const auto* const implicit =
       new AccountPointer(std::make_shared<users::Account>(acl::ImplicitDefaultUser()));
   AccountPointer account = users.Find(name);
-  if (account == nullptr && name == acl::kDefaultUser) return *implicit;
-  return account;
+  if (account != nullptr || name != acl::kDefaultUser) return account;
+  return IsClosed(users) ? DisabledDefaultAccount() : *implicit;
 }
 
 AccountPointer FindAccount(const Host& host, std::string_view name) {
@@ -206,7 +218,7 @@ bool SignInWithPassword(Call& call, std::string_view name, std::string_view pass
     SignInAs(call.host, call.session, account, *proof);
     return true;
   }
-  if (!call.host.access.knows_users()) {
+  if (!call.host.access.knows_users() || IsClosed(*call.host.access.user_set)) {
     call.reply.Error(kUsersUnknown);
     return false;
   }
