@@ -3,17 +3,23 @@ if(NOT TARGET nokv::engine)
   return()
 endif()
 
+# The pure parts of the page.
+nokv_library(redis_page
+  SOURCES page/findings.cc page/traffic.cc
+  DEPS nokv::daemon nokv::gateway_clients nokv::hot nlohmann_json::nlohmann_json
+  PRIVATE_DEPS nokv::answer nokv::base nokv::gateway_command nokv::site nokv::text)
+
 nokv_binary(nokv-redis
-  SOURCES descriptors.cc embedded_mode.cc flags.cc main.cc metrics.cc process_figures.cc
-    serve_clients.cc variables.cc watch.cc
+  SOURCES descriptors.cc embedded_mode.cc flags.cc main.cc metrics.cc page/page.cc
+    process_figures.cc serve_clients.cc variables.cc watch.cc
   DEPS nokv::config nokv::engine nokv::directory_owner nokv::gateway_backend nokv::gateway_server
-    nokv::daemon nokv::hot nokv::online_copy nokv::sign_in
+    nokv::daemon nokv::hot nokv::online_copy nokv::redis_page nokv::sign_in nokv::site
     CLI11::CLI11 nlohmann_json::nlohmann_json spdlog::spdlog)
 target_compile_definitions(nokv-redis PRIVATE NOKV_VERSION="${PROJECT_VERSION}")
 if(TARGET nokv::client_grpc)
-  target_sources(nokv-redis PRIVATE cluster_mode.cc gateways.cc user_poll.cc)
+  target_sources(nokv-redis PRIVATE cluster_mode.cc gateways.cc heartbeat.cc user_poll.cc)
   target_link_libraries(nokv-redis PRIVATE nokv::client_grpc nokv::gateway_cluster
-    nokv::pd_client nokv::vfs absl::synchronization)
+    nokv::pd_client nokv::text nokv::vfs absl::synchronization)
   target_compile_definitions(nokv-redis PRIVATE NOKV_CLUSTER)
 else()
   target_sources(nokv-redis PRIVATE no_cluster_mode.cc)
@@ -29,8 +35,8 @@ if(NOKV_INSTALL)
 endif()
 
 nokv_test(nokv_redis_test
-  SOURCES descriptors.cc descriptors_test.cc
-  DEPS nokv::base)
+  SOURCES descriptors.cc descriptors_test.cc page/page_test.cc
+  DEPS nokv::base nokv::gateway_command nokv::redis_page)
 
 if(NOKV_TESTS)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)

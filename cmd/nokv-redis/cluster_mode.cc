@@ -2,6 +2,7 @@
 #include "cmd/config/topology.h"
 #include "cmd/nokv-redis/gateways.h"
 #include "cmd/nokv-redis/modes.h"
+#include "cmd/nokv-redis/page/findings.h"
 #include "cmd/nokv-redis/user_poll.h"
 #include "engine/vfs/file_system.h"
 #include "gateway/cluster/cluster_backend.h"
@@ -22,12 +23,13 @@ constexpr absl::Duration kRegionWatchPeriod = absl::Seconds(1);
 
 std::vector<daemon::Problem> ProblemsOf(const cluster::ClusterState& state, const UserPoll& poll) {
   std::vector<daemon::Problem> problems;
-  if (!state.has_pd) problems.push_back({.text = "PD can't be reached"});
+  if (!state.has_pd) problems.push_back({.text = std::string(kNoPdText)});
   if (const std::string_view text = poll.problem(state.has_pd); !text.empty()) {
     problems.push_back({.text = std::string(text)});
   }
   if (state.is_closed) {
-    problems.push_back({.text = "the cluster is closed until a restore or an import is complete"});
+    problems.push_back(
+        {.text = fmt::format("{} until a restore or an import is complete", kClosedClusterText)});
   }
   for (const uint64_t region : state.lost_regions) {
     problems.push_back({.text = fmt::format("region {} can't be reached", region)});
@@ -89,8 +91,8 @@ absl::Status ServeCluster(const Settings& settings, daemon::Security& security) 
                  .join =
                      [&](server::Server& server, command::Host& host) {
                        return JoinGateways(
-                           {*connection, settings, backend, security.guard().directory}, server,
-                           host);
+                           {*connection, settings, backend, security.guard().directory, watch},
+                           server, host);
                      }}));
   spdlog::info("stopping: all received commands have been answered");
   return absl::OkStatus();

@@ -133,8 +133,8 @@ void Describe(CLI::App& app, Words& words) {
       ->type_name("N")
       ->check(CLI::Range(0, static_cast<int>(hot::WriteLimit::kWritesPerSecondMax)));
   app.add_option("--metrics-addr", words.metrics_address,
-                 "Address for /metrics, /debug/vars, /healthz and /readyz. Without this flag they "
-                 "are not served")
+                 "Address for a page for browsers, and for /metrics, /debug/vars, /healthz and "
+                 "/readyz. Without this flag they are not served")
       ->type_name("HOST:PORT");
   app.add_option("--log-level", words.log_level,
                  "Log level: trace, debug, info, warning, error or off")

@@ -1,6 +1,7 @@
 #include "cmd/nokv-redis/gateways.h"
 
 #include "cmd/config/address.h"
+#include "cmd/nokv-redis/heartbeat.h"
 #include "cmd/nokv-redis/process_figures.h"
 #include "cmd/nokv-redis/watch.h"
 #include "engine/base/random.h"
@@ -74,6 +75,7 @@ class Gateways {
         settings_(parts.settings),
         backend_(parts.backend),
         directory_(parts.directory),
+        readiness_(parts.readiness),
         server_(server),
         host_(host),
         expired_(connection_.client(), connection_.executor()),
@@ -86,6 +88,7 @@ class Gateways {
   ~Gateways() {
     expiry_watch_.reset();
     watch_.reset();
+    if (heartbeat_) heartbeat_->Leave();
     if (list_) list_->Leave();
   }
 
@@ -176,6 +179,10 @@ class Gateways {
                                          .token = host_.peers.token,
                                          .format_max = backend::kNewestFormat,
                                          .knows_users = true});
+    if (const std::optional<config::Address>& advertised = settings_.advertised_address) {
+      own = {.host = advertised->host, .port = advertised->port};
+    }
+    heartbeat_.emplace(connection_.pd(), server::ToText(own), host_, readiness_);
     return true;
   }
 
@@ -183,10 +190,12 @@ class Gateways {
   const Settings& settings_;
   cluster::ClusterBackend& backend_;
   const users::Directory& directory_;
+  const Watch& readiness_;
   server::Server& server_;
   const command::Host& host_;
   std::string own_host_;  // Where the other gateways reach this one.
   std::optional<cluster::GatewayList> list_;
+  std::optional<Heartbeat> heartbeat_;
   std::set<uint64_t> older_;  // The log has named these gateways.
   std::atomic<bool> has_list_ = false;
   cluster::ExpiredKeys expired_;

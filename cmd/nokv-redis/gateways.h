@@ -1,11 +1,12 @@
 // Connects this gateway with the other gateways of its cluster, so that they share pub/sub
 // messages and agree on the format of the data. Also reports expired keys to the server, for
-// keyspace events.
+// keyspace events, and this gateway to PD.
 //
 // Thread-safety: call this on the program's first thread.
 #pragma once
 
 #include "cmd/nokv-redis/flags.h"
+#include "cmd/nokv-redis/watch.h"
 #include "gateway/cluster/cluster_backend.h"
 #include "gateway/command/host.h"
 #include "gateway/server/server.h"
@@ -21,6 +22,7 @@ struct ClusterParts {
   const Settings& settings;
   cluster::ClusterBackend& backend;
   const users::Directory& directory;
+  const Watch& readiness;
 };
 
 // Call this before the server runs. Waits a moment for the list of gateways, so that the backend

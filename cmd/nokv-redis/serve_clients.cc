@@ -4,6 +4,7 @@
 #include "cmd/daemon/metrics.h"
 #include "cmd/daemon/signals.h"
 #include "cmd/nokv-redis/modes.h"
+#include "cmd/nokv-redis/page/page.h"
 #include "cmd/nokv-redis/process_figures.h"
 #include "engine/base/random.h"
 #include "engine/vfs/file_system.h"
@@ -12,7 +13,9 @@
 
 #include <spdlog/spdlog.h>
 
+#include <atomic>
 #include <cstdio>
+#include <optional>
 #include <unistd.h>
 
 namespace nokv::redis {
@@ -57,16 +60,25 @@ command::GatewayCard OwnCard(const Settings& settings, const command::Host& host
           .is_in_cluster_mode = settings.is_in_cluster_mode};
 }
 
-absl::StatusOr<std::unique_ptr<daemon::AdminServer>> StartAdmin(const server::HostAndPort& address,
-                                                                const Metrics& metrics,
-                                                                const Service& service) {
-  return daemon::AdminServer::Start(
-      address.host, address.port,
-      {.metrics = [&metrics] { return daemon::ToPrometheusText(metrics); },
-       .variables = [&metrics] { return metrics.ToJson(); },
-       .readiness = service.readiness,
-       .variables_without_keys = [&metrics] { return metrics.ToJsonWithoutKeys(); }},
-      &service.security.guard());
+// Load balancers must stop sending new clients to a gateway that stops.
+daemon::AdminPages AdminPagesOf(const Metrics& metrics, const Page& page, const Service& service,
+                                const std::atomic<bool>& is_stopping) {
+  return {.metrics = [&metrics] { return daemon::ToPrometheusText(metrics); },
+          .variables = [&metrics] { return metrics.ToJson(); },
+          .readiness =
+              [&service, &is_stopping] {
+                return is_stopping ? UnavailableError("the gateway is stopping")
+                                   : service.readiness();
+              },
+          .variables_without_keys = [&metrics] { return metrics.ToJsonWithoutKeys(); },
+          .site = [&page](const daemon::HttpRequest& request) { return page.Answer(request); }};
+}
+
+// A browser can't open a wildcard, so the URL then names this machine.
+std::string PageUrl(const server::HostAndPort& address, const Settings& settings) {
+  const bool is_wildcard = config::IsWildcard({.host = address.host, .port = address.port});
+  return fmt::format("{}://{}/", settings.tls ? "https" : "http",
+                     server::ToText({is_wildcard ? "localhost" : address.host, address.port}));
 }
 
 // Prints the line that tells a parent process that the server is ready.
@@ -106,15 +118,26 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
                          .db = service.db,
                          .key_traffic = host.key_traffic,
                          .last_backup_ms = service.last_backup_ms});
+  std::atomic<bool> is_stopping = false;
+  std::optional<Page> page;
   std::unique_ptr<daemon::AdminServer> admin;
   if (settings.metrics_address) {
-    ASSIGN_OR_RETURN(admin, StartAdmin(*settings.metrics_address, metrics, service));
-    const std::string address = server::ToText({settings.metrics_address->host, admin->port()});
-    spdlog::info("metrics on {}", address);
-    service.security.NoteListening(address);
+    server::HostAndPort address = *settings.metrics_address;
+    page.emplace(settings, service, host, is_stopping);
+    ASSIGN_OR_RETURN(admin,
+                     daemon::AdminServer::Start(address.host, address.port,
+                                                AdminPagesOf(metrics, *page, service, is_stopping),
+                                                &service.security.guard()));
+    address.port = admin->port();
+    spdlog::info("page at {} and metrics on {}", PageUrl(address, settings),
+                 server::ToText(address));
+    service.security.NoteListening(server::ToText(address));
   }
   const std::shared_ptr<void> others = service.join ? service.join(*server, host) : nullptr;
-  daemon::SetUpSignals([&server] { server->Stop(); });
+  daemon::SetUpSignals([&server, &is_stopping] {
+    is_stopping = true;
+    server->Stop();
+  });
   AnnounceReady({settings.address.host, server->port()}, service);
   return server->Run();
 }

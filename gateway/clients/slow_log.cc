@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace nokv::command {
@@ -9,6 +10,7 @@ namespace {
 
 constexpr size_t kWordsMax = 32;
 constexpr size_t kWordBytesMax = 128;
+constexpr size_t kClientNameBytesMax = 64;
 
 }  // namespace
 
@@ -29,10 +31,38 @@ SlowCommand DescribeSlow(std::span<const std::string_view> words, const Session&
   return slow;
 }
 
+void SlowLog::set_entries_max(uint64_t entries) {
+  entries_max_ = static_cast<size_t>(std::min<uint64_t>(entries, kEntriesMax));
+  MutexLock lock(mutex_);
+  entries_.resize(std::min(entries_.size(), entries_max_));
+}
+
 void SlowLog::Add(SlowCommand command) {
   command.id = next_id_++;
+  MutexLock lock(mutex_);
   entries_.push_front(std::move(command));
   if (entries_.size() > entries_max_) entries_.pop_back();
+}
+
+void SlowLog::Clear() {
+  MutexLock lock(mutex_);
+  entries_.clear();
+}
+
+std::vector<SlowCommand> SlowLog::Newest(size_t count) const {
+  std::vector<SlowCommand> newest;
+  MutexLock lock(mutex_);
+  for (const SlowCommand& entry : entries_) {
+    if (newest.size() == count) break;
+    newest.push_back({.id = entry.id,
+                      .time_seconds = entry.time_seconds,
+                      .nanos = entry.nanos,
+                      .words = {},
+                      .client_address = entry.client_address,
+                      .client_name = entry.client_name.substr(0, kClientNameBytesMax),
+                      .outline = entry.outline});
+  }
+  return newest;
 }
 
 }  // namespace nokv::command

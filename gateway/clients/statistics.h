@@ -52,11 +52,11 @@ class Histogram {
  public:
   explicit Histogram(uint64_t first_bound) : first_bound_(first_bound) {}
 
-  void Observe(uint64_t value) {
+  void Observe(uint64_t value, uint64_t times = 1) {
     size_t bucket = 0;
     while (bucket + 1 < kBuckets && value > bound(bucket)) ++bucket;
-    counts_[bucket].Add();
-    sum_.Add(value);
+    counts_[bucket].Add(times);
+    sum_.Add(value * times);
   }
 
   // Not valid for the last bucket, which has no bound.
@@ -131,7 +131,8 @@ struct Statistics {
   Counter saves;  // Successful saves of the RDB file.
   Counter failed_saves;
   std::atomic<uint64_t> last_save_ms{0};  // Unix time at which the last of `saves` has ended.
-  std::vector<PerCommand> per_command;    // In the order of AllCommands().
+  std::atomic<bool> has_last_save_failed{false};
+  std::vector<PerCommand> per_command;                          // In the order of AllCommands().
   std::map<std::string, uint64_t, std::less<>> errors_by_code;  // Since the last Reset().
   uint64_t next_sample_ms = 0;
   Rate commands_rate;
@@ -140,6 +141,9 @@ struct Statistics {
 
   Histogram<14> batch_commands{1};
   Histogram<21> batch_nanos{16'000};
+  // Counts each answered command with the duration of its whole batch, which its client has waited
+  // for. A blocked command waits between batches, so that time is not included.
+  Histogram<26> reply_nanos{1'000};
 };
 
 }  // namespace nokv::command

@@ -1,6 +1,7 @@
 // Holds the state of the process that commands use. Each part has one job, and a header in host/.
 //
-// Thread-safety: only the statistics are safe; the event loop's thread owns the rest.
+// Thread-safety: only the statistics and SlowLog::Newest() are safe; the event loop's thread owns
+// the rest.
 #pragma once
 
 #include "engine/base/clock.h"

@@ -1,6 +1,7 @@
 #include "gateway/command/shown_words.h"
 
 #include "gateway/command/arguments.h"
+#include "gateway/command/key_specs.h"
 
 #include <algorithm>
 
@@ -21,6 +22,28 @@ bool ResemblesAuth(std::string_view name) {
   const std::string_view letters = "auth";
   const auto is_there = [&](char letter) { return lowered.find(letter) != std::string::npos; };
   return name.size() <= 5 && std::count_if(letters.begin(), letters.end(), is_there) >= 3;
+}
+
+// `words` must have no passwords, so that the outline doesn't tell their lengths.
+CommandOutline OutlineOf(const Command& command, std::span<const std::string_view> words) {
+  constexpr size_t kKeysMax = 3;
+  constexpr size_t kKeyBytesMax = 128;
+  std::vector<bool> is_key(words.size());
+  for (const FoundKey& key : FindKeys(command, words)) is_key[key.place] = true;
+  CommandOutline outline{.name = command.name};
+  const bool is_subcommand = command.name.find('|') != std::string_view::npos;
+  for (size_t i = is_subcommand ? 2 : 1; i < words.size(); ++i) {
+    if (!is_key[i]) {
+      ++outline.other_arguments;
+      outline.other_bytes += words[i].size();
+    } else if (outline.first_keys.size() == kKeysMax) {
+      ++outline.more_keys;
+    } else {
+      std::string& key = outline.first_keys.emplace_back(words[i].substr(0, kKeyBytesMax));
+      if (words[i].size() > kKeyBytesMax) key += "...";
+    }
+  }
+  return outline;
 }
 
 }  // namespace
@@ -62,6 +85,14 @@ std::vector<std::string_view> ShownWords(std::span<const std::string_view> words
     }
   }
   return shown;
+}
+
+SlowCommand ShownSlowCommand(const Command& command, std::span<const std::string_view> words,
+                             const Session& session) {
+  const std::vector<std::string_view> shown = ShownWords(words);
+  SlowCommand slow = DescribeSlow(shown, session);
+  slow.outline = OutlineOf(command, shown);
+  return slow;
 }
 
 }  // namespace nokv::command

@@ -46,7 +46,7 @@ void AppendLine(const Call& call, Trace* trace) {
 }
 
 void NoteSlow(const Call& call, uint64_t nanos, Trace* trace) {
-  SlowCommand slow = DescribeSlow(ShownWords(call.arguments), call.session);
+  SlowCommand slow = ShownSlowCommand(*call.command, call.arguments, call.session);
   slow.time_seconds = call.host.clock.WallMillis() / 1000;
   slow.nanos = nanos;
   std::vector<SlowCommand>& all = trace->slow;

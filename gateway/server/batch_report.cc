@@ -16,6 +16,7 @@ void ClientBatch::CountReplies(uint64_t batch_nanos) {
       std::min(host_.times.slow_log.threshold_nanos(), host_.times.latency.threshold_nanos());
   const command::Command* command = nullptr;  // Cached, because entries often repeat it.
   command::Statistics::PerCommand* figures = nullptr;
+  uint64_t answered = 0;
   for (const Entry& entry : entries_) {
     const bool is_error = entry.reply_bytes > 0 && entry.session->output[entry.reply_offset] == '-';
     if (is_error) {
@@ -30,8 +31,10 @@ void ClientBatch::CountReplies(uint64_t batch_nanos) {
     figures->nanos.Add(share_nanos);
     figures->durations[duration].Add();
     if (is_error) figures->failed.Add();
+    if (!entry.wait) ++answered;
     if (entry.nanos >= slow_nanos || entry.trace) NoteSlow(entry);
   }
+  statistics.reply_nanos.Observe(batch_nanos, answered);
 }
 
 // Adds the command to SLOWLOG and LATENCY if it was slow. SLOWLOG also gets the slow commands that
@@ -46,7 +49,7 @@ void ClientBatch::NoteSlow(const Entry& entry) {
   if (entry.nanos >= host_.times.slow_log.threshold_nanos() &&
       (flags & command::kSkipSlowlog) == 0) {
     const auto words = std::span(words_).subspan(entry.first_word, entry.words);
-    command::SlowCommand slow = DescribeSlow(command::ShownWords(words), *entry.session);
+    command::SlowCommand slow = command::ShownSlowCommand(*entry.command, words, *entry.session);
     slow.time_seconds = now_seconds;
     slow.nanos = entry.nanos;
     host_.times.slow_log.Add(std::move(slow));

@@ -57,6 +57,15 @@ TEST_CASE("only commands that took long are logged", "[server]") {
   CHECK(client.client.host.times.latency.events().at("fast-command").max_millis == 70);
 }
 
+TEST_CASE("a command that waits has no time of reply yet", "[server]") {
+  ReportingClient client;
+  const command::Statistics& statistics = client.client.host.statistics;
+  client({"PING"});
+  CHECK(statistics.reply_nanos.count(0) == 1);
+  CHECK(client({"BLPOP", "list", "0"}).empty());
+  CHECK(statistics.reply_nanos.count(0) == 1);
+}
+
 TEST_CASE("the commands of a MULTI block are logged once, without EXEC", "[server]") {
   ReportingClient client;
   client.runs_twice = true;

@@ -1,6 +1,6 @@
 // The slow commands that SLOWLOG and LATENCY show.
 //
-// Thread-safety: none; the event loop's thread owns it.
+// Thread-safety: only SlowLog::Newest() is safe; the event loop's thread owns the rest.
 #pragma once
 
 #include "gateway/clients/latency_events.h"

@@ -70,6 +70,7 @@ void Saves::NoteEnd(const absl::Status& outcome) {
   woken_.merge(behind_);
   behind_.clear();
   has_failed_ = !outcome.ok();
+  statistics_.has_last_save_failed.store(has_failed_);
   if (has_failed_) return statistics_.failed_saves.Add();
   const uint64_t now_ms = clock_.WallMillis();
   // Scripts wait for a change of the time, so it must change even within one second.

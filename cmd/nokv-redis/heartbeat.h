@@ -1,0 +1,60 @@
+// Reports this gateway to PD every 2 s, on a thread of its own, so that PD can list it.
+//
+// At most one report is in flight. So no report overtakes the one that says that the gateway
+// leaves.
+//
+// Thread-safety: safe.
+#pragma once
+
+#include "cmd/nokv-redis/watch.h"
+#include "gateway/command/host.h"
+#include "pd/client/pd_client.h"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <thread>
+
+namespace nokv::redis {
+
+class Heartbeat {
+ public:
+  // `address` is the one of the Redis port, and `readiness` has the problems of /readyz. The other
+  // arguments must outlive this object.
+  Heartbeat(pd::PdClient& pd, std::string address, const command::Host& host,
+            const Watch& readiness);
+
+  // Leaves, and waits for PD's answer until 0.5 s after the first Leave(). Doesn't wait if the last
+  // report has failed.
+  ~Heartbeat();
+
+  Heartbeat(const Heartbeat&) = delete;
+  Heartbeat& operator=(const Heartbeat&) = delete;
+
+  // Begins to tell PD that the gateway stops.
+  void Leave();
+
+ private:
+  struct Shared;
+
+  void Run();
+  void Send(bool is_leaving);
+  bool AwaitNextReport();
+  bool AwaitAnswer();
+
+  pd::PdClient& pd_;
+  const std::string address_;
+  const command::Host& host_;
+  const Watch& readiness_;
+  const uint64_t process_;
+  const uint64_t started_ms_;
+  const std::shared_ptr<Shared> shared_;  // PD may answer after this object has ended.
+
+  // These two belong to the thread, and describe the time of the last report.
+  uint64_t sent_ms_;
+  uint64_t sent_commands_ = 0;
+
+  std::thread thread_;
+};
+
+}  // namespace nokv::redis
