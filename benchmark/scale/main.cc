@@ -136,6 +136,14 @@ Json Experiment::MeasureCalls() {
     driver_->GetStats();
     driver_->GetHealth();
   }));
+  out["overview_ms"] = Millis(NanosOf([this] {
+    driver_->GetHealth();
+    driver_->GetStats();
+    driver_->GetOverview({});
+    driver_->GetHot(10);
+  }));
+  out["stop_check_ms"] =
+      Millis(NanosOf([this] { driver_->CheckStoreStop(StoreId{1}).IgnoreError(); }));
   out["diagnosis_ms"] = Millis(NanosOf([this] { driver_->Diagnose(); }));
   return out;
 }

@@ -93,6 +93,7 @@ absl::Status SimulatedStores::ReportStore(pd::PlacementDriver& driver, StoreId i
   const pd::StoreHeartbeat heartbeat{.report = {.id = id,
                                                 .identity = id,
                                                 .address = fmt::format("store-{}:20160", id),
+                                                .stats = {.replicas_behind = 0},
                                                 .cluster_version_max = kClusterVersionMax,
                                                 .incarnation = incarnation}};
   const uint64_t begun_nanos = SystemClock().MonotonicNanos();

@@ -43,7 +43,8 @@ void Router::ServeForwarded(const v1::ForwardedCall& call, Reply<std::string> re
       &Service::AllocId, &Service::SetStoreIntent, &Service::ChangeRegion, &Service::HoldGc,
       &Service::Diagnose, &Service::GetStatus, &Service::JoinStore, &Service::SetBorder,
       &Service::SetScheduling, &Service::GetHot, &Service::SetRestore, &Service::NoteBackup,
-      &Service::GetUsers, &Service::ChangeUsers, &Membership::Join, &Membership::RemoveMember,
+      &Service::GetUsers, &Service::ChangeUsers, &Service::GetOverview, &Service::CheckStoreStop,
+      &Service::GatewayHeartbeat, &Membership::Join, &Membership::RemoveMember,
       &Membership::MoveLeader);
   if (decoded != nullptr) return Add(std::move(decoded), Origin::kMember);
   reply(UnimplementedError("PD's leader can't decode this call; upgrade all members"));

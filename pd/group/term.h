@@ -97,7 +97,10 @@ class Term {
     } else if constexpr (std::is_same_v<Response, v1::GetRegionByKeyResponse> ||
                          std::is_same_v<Response, v1::ScanRegionsResponse> ||
                          std::is_same_v<Response, v1::RoutesResponse> ||
-                         std::is_same_v<Response, v1::StatusResponse>) {
+                         std::is_same_v<Response, v1::StatusResponse> ||
+                         std::is_same_v<Response, v1::OverviewResponse> ||
+                         std::is_same_v<Response, v1::StoreStopResponse> ||
+                         std::is_same_v<Response, v1::GatewayHeartbeatResponse>) {
       return 0;
     } else {
       return writer_->last_index();

@@ -84,6 +84,7 @@ RegionOutcome Cluster::Place(const RegionReport& report, size_t replicas_wanted)
       index_.RemoveState(*known);
       TakeState(report, *known);
       index_.AddState(*known);
+      spare_voters_.Update(*known);
       return Applied{};
     }
   }
@@ -113,6 +114,7 @@ RegionOutcome Cluster::Place(const RegionReport& report, size_t replicas_wanted)
   }
   const KnownRegion& placed = regions_.Insert(std::move(next));
   index_.Add(placed);
+  spare_voters_.Add(*regions_.Find(region.id));
   borders_.Observe(placed.region);
   NoteRepair(placed);
   return applied;
@@ -186,6 +188,7 @@ void Cluster::Erase(RegionId id) {
   const KnownRegion* const known = regions_.Find(id);
   NOKV_CHECK(known != nullptr);
   index_.Remove(*known);
+  spare_voters_.Remove(*known);
   with_few_voters_.erase(id);
   in_repair_.erase(id);
   regions_.Erase(id);
@@ -208,6 +211,7 @@ absl::StatusOr<StoreOutcome> Cluster::Apply(const StoreReport& report, uint64_t 
   store.process = ProcessOf(report, store.process, now_ms);
   store.stats = report.stats;
   store.last_report_ms = now_ms;
+  store.heard_ms = now_ms;
   store.cluster_version_max = SupportedBy(report);
   store.leaderless = report.leaderless;
   store.location = report.location;
@@ -385,6 +389,11 @@ void Cluster::FindLeavingStores(uint64_t now_ms) {
   for (const StoreId store : changed) {
     for (const RegionId region : LoadOf(store).regions) NoteRepair(*regions_.Find(region));
   }
+}
+
+bool Cluster::RecountVoters(std::set<StoreId> absent, size_t limit, uint64_t now_ms) {
+  spare_voters_.SetAbsent(std::move(absent));
+  return spare_voters_.Recount(regions_, index_.loads(), limit, now_ms);
 }
 
 void Cluster::Load(StoreRecord record, uint64_t now_ms) {

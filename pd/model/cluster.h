@@ -17,6 +17,7 @@
 #include "pd/model/region_report.h"
 #include "pd/model/region_tree.h"
 #include "pd/model/scheduling.h"
+#include "pd/model/spare_voters.h"
 #include "pd/model/store.h"
 
 #include <cstdint>
@@ -126,6 +127,10 @@ class Cluster {
   // it once a second. It examines all regions of a store only when the store's state changes.
   void FindLeavingStores(uint64_t now_ms);
 
+  // Brings spare_voters() up to date, given the stores whose voters don't count. Call it once a
+  // second. See SpareVoters::Recount() for `limit` and the result.
+  bool RecountVoters(std::set<StoreId> absent, size_t limit, uint64_t now_ms);
+
   // --- The cluster's version (engine/base/cluster_version.h).
 
   uint32_t version() const { return version_; }
@@ -164,6 +169,8 @@ class Cluster {
 
   const RegionIndex& index() const { return index_; }
 
+  const SpareVoters& spare_voters() const { return spare_voters_; }
+
   const Borders& borders() const { return borders_; }
 
   // 0 if the cluster began with a topology.
@@ -171,6 +178,10 @@ class Cluster {
 
   // True if an earlier PD has admitted stores that this one doesn't know: its directory was lost.
   bool has_predecessor() const { return has_predecessor_; }
+
+  // True if PD's directory was lost, and some keys are in no known region. Otherwise a gap is part
+  // of the topology, or a split has left it for a moment.
+  bool MayLackRegions() const { return has_predecessor_ && regions_.FindHole().has_value(); }
 
   // Regions without a reported leader.
   const std::set<RegionId>& regions_without_leader() const { return index_.without_leader(); }
@@ -215,6 +226,7 @@ class Cluster {
   RegionTree regions_;
   std::map<StoreId, Store> stores_;
   RegionIndex index_;
+  SpareVoters spare_voters_;
   Borders borders_;
   std::map<RegionId, ReplicaMove> moves_;
   StoreId founder_{};

@@ -63,6 +63,7 @@ void RegionIndex::Count(const KnownRegion& known, Change change) {
   if (known.has_stats) list(by_size_, RankedRegion(known.stats.size_bytes, id));
   if (rate != 0) list(by_requests_, RankedRegion(rate, id));
   sum(requests_, rate);
+  sum(bytes_, known.stats.size_bytes);
   if (known.is_asleep) {
     sum(asleep_, 1);
   } else {

@@ -56,6 +56,9 @@ class RegionIndex {
   // The requests a second of all regions together.
   uint64_t requests() const { return requests_; }
 
+  // The sizes of all regions together, each counted once.
+  uint64_t bytes() const { return bytes_; }
+
   uint64_t asleep() const { return asleep_; }
 
  private:
@@ -71,6 +74,7 @@ class RegionIndex {
   RegionRanking by_requests_;
   RegionRanking by_gc_limit_;
   uint64_t requests_ = 0;
+  uint64_t bytes_ = 0;
   uint64_t asleep_ = 0;
 };
 

@@ -95,6 +95,7 @@ void TakeState(const RegionReport& report, KnownRegion& known) {
   known.gc_limit_ts = std::max(known.gc_limit_ts, report.gc_limit_ts);
   // A region that has slept has no locks, and gets none before its leader has PD's answer.
   if (known.is_asleep) known.gc_limit_ts = std::max(known.gc_limit_ts, report.told_gc_limit_ts);
+  known.reported_ms = report.received_ms;
   known.is_merging = report.is_merging;
   known.is_asleep = report.is_asleep && is_of_leader;
 }

@@ -43,6 +43,14 @@ inline constexpr size_t kReplicasUsual = 3;
 // Returns the number of voters, without those that are leaving.
 size_t CountVoters(const Region& region);
 
+// The notes of `SpareVoters` about a region. Nobody else changes them.
+struct VoterCount {
+  uint64_t doubted_until_ms = 0;  // Not 0 while voters count although the leader reports them down.
+  uint32_t position = 0;          // Among the regions with the same `spare`.
+  int8_t spare = 0;
+  bool has_down_voter = false;
+};
+
 struct KnownRegion {
   Region region = {};
   size_t replicas_wanted = 0;  // If the region has fewer voters, PD adds some.
@@ -67,6 +75,8 @@ struct KnownRegion {
   // When PD learned of the region or of its last split, by the monotonic clock. 0 if it was loaded.
   uint64_t split_ms = 0;
   uint64_t rates_since_ms = 0;  // When the leader or the range changed. See kRatesSettleMs.
+  uint64_t reported_ms = 0;     // When the last report arrived.
+  VoterCount voter_count = {};
 
   // The number that PD saves, and gets back with Cluster::Load().
   size_t ReplicasToSave() const {

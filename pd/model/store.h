@@ -11,6 +11,7 @@
 #include "region/region.h"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -70,6 +71,28 @@ struct StoreSecurity {
   uint64_t users_version = 0;
 };
 
+inline constexpr size_t kDurationLimitsMax = 64;
+
+// These three are as in proto/pd.proto. PD only passes them on.
+struct Durations {
+  std::vector<uint64_t> limits_us = {};
+  std::vector<uint64_t> counts = {};  // Empty if the histogram is not known.
+};
+
+struct StoreTraffic {
+  uint64_t process = 0;
+  uint64_t reads = 0;
+  uint64_t writes = 0;
+  uint64_t conflicts = 0;
+  Durations read_durations = {};
+  Durations write_durations = {};
+};
+
+struct CopyProgress {
+  RegionId region{};
+  uint64_t received_bytes = 0;
+};
+
 struct StoreStats {
   uint64_t capacity_bytes = 0;
   uint64_t available_bytes = 0;
@@ -81,7 +104,11 @@ struct StoreStats {
   uint64_t clock_ms = 0;            // Its wall clock at the report. 0 for an old program.
   uint64_t oldest_commit_ts = 0;    // No commit in progress has an older start. 0: not known.
   uint64_t copied_bytes = 0;        // What its process has received in copies of regions.
-  std::optional<StoreSecurity> security = {};  // An old program reports none.
+  std::optional<StoreSecurity> security = {};        // An old program reports none.
+  std::shared_ptr<const StoreTraffic> traffic = {};  // Null for an old program.
+  std::vector<CopyProgress> copies = {};             // The copies that the store receives now.
+  // Replicas that can't stand in for another one yet. An old program doesn't report them.
+  std::optional<uint64_t> replicas_behind = {};
 };
 
 inline constexpr size_t kHotKeysMax = 64;  // In one report.
@@ -116,6 +143,7 @@ struct Store {
   bool may_have_voted = false;
   bool has_regions = false;  // Its directory has a region, or has had one.
   std::vector<HotKey> hot_keys = {};
+  uint64_t heard_ms = 0;  // Like `last_report_ms`, but a pause of PD doesn't excuse the silence.
 };
 
 // The regions of a store. Known even if the store itself has not reported yet. The sets are

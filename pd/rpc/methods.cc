@@ -197,6 +197,11 @@ void AcceptEverything(const std::shared_ptr<Core>& core) {
   AcceptUnary(core, "nokv.pd.v1.Pd/NoteBackup", &Calls::RequestNoteBackup, &Service::NoteBackup);
   AcceptUnary(core, "nokv.pd.v1.Pd/GetUsers", &Calls::RequestGetUsers, &Service::GetUsers);
   AcceptUnary(core, "nokv.pd.v1.Pd/ChangeUsers", &Calls::RequestChangeUsers, &Service::ChangeUsers);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GetOverview", &Calls::RequestGetOverview, &Service::GetOverview);
+  AcceptUnary(core, "nokv.pd.v1.Pd/CheckStoreStop", &Calls::RequestCheckStoreStop,
+              &Service::CheckStoreStop);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GatewayHeartbeat", &Calls::RequestGatewayHeartbeat,
+              &Service::GatewayHeartbeat);
   AcceptStream(core, "nokv.pd.v1.Pd/TsoStream", &Calls::RequestTsoStream, &Service::Tso);
   AcceptStream(core, "nokv.pd.v1.Pd/RouteStream", &Calls::RequestRouteStream, &Service::Routes);
   AcceptHeartbeats(core);

@@ -197,6 +197,14 @@ TEST_CASE("a store joins, and an administrator steers the cluster", "[pd][rpc]")
   REQUIRE(absl::IsInvalidArgument(
       Await(caller.client, &PdClient::SetBorder, v1::SetBorderRequest()).status()));
   REQUIRE(Await(caller.client, &PdClient::GetHot, v1::HotRequest())->most_read_size() == 0);
+  v1::StoreStopRequest stop;
+  stop.set_store_id(1);
+  REQUIRE_FALSE(Await(caller.client, &PdClient::CheckStoreStop, stop)->explanation().empty());
+  v1::GatewayHeartbeatRequest gateway;
+  gateway.mutable_report()->set_process(1);
+  gateway.mutable_report()->set_address("g:1");
+  REQUIRE(Await(caller.client, &PdClient::GatewayHeartbeat, gateway).ok());
+  REQUIRE(Await(caller.client, &PdClient::GetStatus, v1::StatusRequest())->gateways_size() == 1);
 }
 
 TEST_CASE("PD that is away costs a call its time, and a client nothing", "[pd][rpc]") {

@@ -474,6 +474,7 @@ PlacementStats PlacementDriver::GetStats() {
   stats.kept_borders = cluster_.borders().kept().size();
   stats.restore = backups_.restore().running();
   stats.last_backup = backups_.last_backup();
+  stats.tolerance = overview_.tolerance.latest();
   return stats;
 }
 

@@ -21,6 +21,9 @@
 #include "pd/model/cluster.h"
 #include "pd/model/health.h"
 #include "pd/model/joining.h"
+#include "pd/monitor/gateway_list.h"
+#include "pd/monitor/overview.h"
+#include "pd/monitor/store_stop.h"
 #include "pd/schedule/growth.h"
 #include "pd/schedule/leader_balance.h"
 #include "pd/schedule/operator.h"
@@ -213,6 +216,7 @@ struct PlacementStats {
   uint64_t kept_borders = 0;
   std::optional<Restore> restore = {};
   std::optional<BackupNote> last_backup = {};
+  std::optional<Tolerance> tolerance = {};  // As of the last Tick(), if PD knows it.
 };
 
 // Returns InvalidArgument for invalid options.
@@ -327,6 +331,14 @@ class PlacementDriver {
   // Each list has at most `limit` entries, and never more than kHotSpotsMax.
   HotSpots GetHot(size_t limit);
 
+  // Notes the caller's page, if it has one, and returns what the last Tick() has prepared.
+  Overview GetOverview(const MemberPage& page);
+
+  // Holds the lock only for a page of regions at a time. Returns NotFound for an unknown store.
+  absl::StatusOr<StoreStop> CheckStoreStop(StoreId id);
+
+  GatewayList& gateways() { return gateways_; }
+
   // Call this about once a second. Raises the GC limits, and finds silent stores and regions
   // without a leader. Ends expired operators, and adds new ones that repair, split, move and merge
   // regions and move leaders.
@@ -369,10 +381,13 @@ class PlacementDriver {
   void ExcusePause();
   void RaiseGcLimits();
   void BalanceLeaders();
+  void PrepareOverview();
 
   // --- Replacing replicas and changing regions (repair.cc).
   void RepairRegions();
-  std::string ExplainRepairsLocked(uint64_t now_ms) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  RepairDecision PlanRepairsLocked(uint64_t now_ms) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::string ExplainRepairsLocked(const RepairDecision& decision) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status CheckPeersMayChangeLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool IsLedAsWantedLocked(const RegionCommand& command, uint64_t now_ms) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -421,11 +436,13 @@ class PlacementDriver {
   TimestampOracle timestamps_;
   IdAllocator ids_;
   UserBook user_book_;
+  GatewayList gateways_{env_.clock};
 
   Mutex mutex_;
   CondVar saved_;
   Cluster cluster_ ABSL_GUARDED_BY(mutex_);
   HealthWatch health_ ABSL_GUARDED_BY(mutex_);
+  OverviewSources overview_ ABSL_GUARDED_BY(mutex_) = {.keys = KeySweep(process_)};
   OperatorBook operators_ ABSL_GUARDED_BY(mutex_);
   Growth growth_ ABSL_GUARDED_BY(mutex_);
   SchedulingSettings scheduling_ ABSL_GUARDED_BY(mutex_);

@@ -94,8 +94,8 @@ void PlacementDriver::RepairRegions() {
     for (const StoreId host : cluster_.FindHosts(now_ms)) dirty_stores_.insert(host);
     cluster_.FindLeavingStores(now_ms);
     operators_.SetRoomMin(scheduling_.copies_max);
-    RepairDecision decision = PlanRepairs(
-        cluster_, operators_, WithCopies(options_.repair, scheduling_), last_repaired_, now_ms);
+    RepairDecision decision = PlanRepairsLocked(now_ms);
+    overview_.repair_explanation = ExplainRepairsLocked(decision);
     regions_in_repair_ = decision.regions_in_repair;
     replicas_to_replace_ = decision.replicas_to_replace;
     is_repairing_ = decision.is_under_way;
@@ -197,9 +197,12 @@ absl::Status PlacementDriver::ChangeRegion(const RegionCommand& command) {
   return absl::OkStatus();
 }
 
-std::string PlacementDriver::ExplainRepairsLocked(uint64_t now_ms) const {
-  const RepairDecision decision = PlanRepairs(
-      cluster_, operators_, WithCopies(options_.repair, scheduling_), last_repaired_, now_ms);
+RepairDecision PlacementDriver::PlanRepairsLocked(uint64_t now_ms) const {
+  return PlanRepairs(cluster_, operators_, WithCopies(options_.repair, scheduling_), last_repaired_,
+                     now_ms);
+}
+
+std::string PlacementDriver::ExplainRepairsLocked(const RepairDecision& decision) const {
   const absl::Status status = CheckPeersMayChangeLocked();
   if (status.ok() || decision.regions_in_repair == 0) return decision.Explain();
   return fmt::format("regions in repair: {}; {}", decision.regions_in_repair,

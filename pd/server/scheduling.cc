@@ -35,11 +35,13 @@ void PlacementDriver::Tick() {
     MutexLock lock(mutex_);
     const uint64_t now_ms = NowMs();
     health_.Observe(cluster_, now_ms);
+    overview_.tolerance.Observe(cluster_, health_.latest(), now_ms);
     operators_.Expire(now_ms);
   }
   RepairRegions();
   GrowRegions();
   BalanceLeaders();
+  PrepareOverview();
 }
 
 void PlacementDriver::BalanceLeaders() {
@@ -65,7 +67,7 @@ Diagnosis PlacementDriver::Diagnose() {
       .running = {},
       .ended = {operators_.ended().begin(), operators_.ended().end()},
       .now_ms = now_ms,
-      .repair = ExplainRepairsLocked(now_ms),
+      .repair = ExplainRepairsLocked(PlanRepairsLocked(now_ms)),
       .version = VersionLocked(),
       .gc = gc_.StatusAt(pd_ms),
       .gc_holds = gc_.holds(),

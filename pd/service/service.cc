@@ -1,5 +1,6 @@
 #include "pd/service/service.h"
 
+#include "pd/service/monitoring_calls.h"
 #include "pd/service/translate.h"
 
 #include <algorithm>
@@ -433,31 +434,31 @@ void Service::Diagnose(v1::DiagnoseRequest request, Reply<v1::DiagnoseResponse> 
 }
 
 void Service::GetStatus(v1::StatusRequest request, Reply<v1::StatusResponse> reply) {
-  if (request.cluster_id() != 0) {
-    if (absl::Status status = driver_.CheckClusterId(request.cluster_id()); !status.ok()) {
-      reply(std::move(status));
-      return;
-    }
-  }
-  const PlacementStats stats = driver_.GetStats();
-  v1::StatusResponse response;
-  response.set_cluster_id(driver_.cluster_id());
-  response.set_cluster_version(stats.version.version);
-  response.set_uptime_ms(stats.uptime_ms);
-  response.set_timestamp_lead_ms(stats.timestamp_lead_ms);
-  response.set_gives_timestamps(driver_.GivesTimestamps());
-  response.set_clock_ahead_ms(stats.clock_held_back_ms);
-  response.set_short_gc_lag_ms(stats.gc.short_lag_ms);
-  response.set_regions_in_repair(stats.regions_in_repair);
-  response.set_checks_users(driver_.user_book().Current()->is_checking());
-  Fill(stats, response.mutable_balance());
-  if (stats.restore.has_value()) {
-    Fill(*stats.restore, response.mutable_restore());
-    response.mutable_restore()->clear_progress();
-  }
-  if (stats.last_backup.has_value()) Fill(*stats.last_backup, response.mutable_last_backup());
-  Fill(driver_.GetHealth(), &response);
-  reply(std::move(response));
+  reply(MakeStatus(driver_, request));
+}
+
+// This runs on the executor for the same reason as GetHot().
+void Service::GetOverview(v1::OverviewRequest request, Reply<v1::OverviewResponse> reply) {
+  OnExecutor<v1::OverviewResponse>(
+      std::move(reply),
+      [this, request = std::move(request)]() -> absl::StatusOr<v1::OverviewResponse> {
+        ASSIGN_OR_RETURN(v1::OverviewResponse response, MakeOverview(driver_, request));
+        ASSIGN_OR_RETURN(*response.mutable_hot(), FindHot(driver_, v1::HotRequest()));
+        return response;
+      });
+}
+
+// This runs on the executor, because it visits all regions of the store.
+void Service::CheckStoreStop(v1::StoreStopRequest request, Reply<v1::StoreStopResponse> reply) {
+  OnExecutor<v1::StoreStopResponse>(std::move(reply), [this, request = std::move(request)] {
+    return JudgeStoreStop(driver_, request);
+  });
+}
+
+// On the executor, many gateways could take the places of the stores while the disk is slow.
+void Service::GatewayHeartbeat(v1::GatewayHeartbeatRequest request,
+                               Reply<v1::GatewayHeartbeatResponse> reply) {
+  reply(ReportGateway(driver_, request));
 }
 
 }  // namespace nokv::pd

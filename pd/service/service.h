@@ -61,6 +61,10 @@ class Service {
   void HoldGc(v1::HoldGcRequest request, Reply<v1::HoldGcResponse> reply);
   void Diagnose(v1::DiagnoseRequest request, Reply<v1::DiagnoseResponse> reply);
   void GetStatus(v1::StatusRequest request, Reply<v1::StatusResponse> reply);
+  void GetOverview(v1::OverviewRequest request, Reply<v1::OverviewResponse> reply);
+  void CheckStoreStop(v1::StoreStopRequest request, Reply<v1::StoreStopResponse> reply);
+  void GatewayHeartbeat(v1::GatewayHeartbeatRequest request,
+                        Reply<v1::GatewayHeartbeatResponse> reply);
   void JoinStore(v1::JoinStoreRequest request, Reply<v1::JoinStoreResponse> reply);
   void SetBorder(v1::SetBorderRequest request, Reply<v1::SetBorderResponse> reply);
   void SetScheduling(v1::SetSchedulingRequest request, Reply<v1::Scheduling> reply);

@@ -131,6 +131,9 @@ TEST_CASE("every call refuses another cluster's, and most refuse who names none"
     RequireRefused(machine, &Service::SetScheduling, wrong);
   }
   RequireRefused(machine, &Service::JoinStore, machine.cluster_id + 1);
+  RequireRefused(machine, &Service::GetOverview, machine.cluster_id + 1);
+  RequireRefused(machine, &Service::CheckStoreStop, machine.cluster_id + 1);
+  RequireRefused(machine, &Service::GatewayHeartbeat, machine.cluster_id + 1);
   RequireRefused(machine, &Service::GetHot, machine.cluster_id + 1);
   RequireRefused(machine, &Service::GetRegionByKey, machine.cluster_id + 1);
   const auto store =

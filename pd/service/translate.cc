@@ -1,5 +1,6 @@
 #include "pd/service/translate.h"
 
+#include "pd/service/translate_monitoring.h"
 #include "region/region_proto.h"
 
 #include <algorithm>
@@ -138,31 +139,33 @@ uint64_t AgeMs(const Operator& op, uint64_t now_ms) {
 }  // namespace
 
 StoreReport StoreReportFrom(const v1::StoreHeartbeatRequest& proto) {
-  return {.id = StoreId{proto.store_id()},
-          .identity = proto.identity(),
-          .address = proto.address(),
-          .stats = {.capacity_bytes = proto.stats().capacity_bytes(),
-                    .available_bytes = proto.stats().available_bytes(),
-                    .is_busy = proto.stats().is_busy(),
-                    .is_disk_full = proto.stats().is_disk_full(),
-                    .disk_reserve_bytes = proto.stats().disk_reserve_bytes(),
-                    .sync_ms = proto.stats().sync_ms(),
-                    .is_disk_slow = proto.stats().is_disk_slow(),
-                    .clock_ms = proto.stats().clock_ms(),
-                    .oldest_commit_ts = proto.stats().oldest_commit_ts(),
-                    .copied_bytes = proto.stats().copied_bytes(),
-                    .security = SecurityFrom(proto.stats())},
-          .cluster_version_max = proto.cluster_version_max(),
-          .leaderless = IdsFrom<RegionId>(proto.leaderless_region_ids()),
-          .location = {.zone = proto.location().zone(),
-                       .rack = proto.location().rack(),
-                       .host = proto.location().host()},
-          .incarnation = proto.incarnation(),
-          .process = proto.process(),
-          .accepted_for_ms = proto.accepted_for_ms(),
-          .is_leaving = proto.is_leaving(),
-          .has_regions = proto.has_regions(),
-          .hot_keys = HotKeysFrom(proto)};
+  StoreReport report{.id = StoreId{proto.store_id()},
+                     .identity = proto.identity(),
+                     .address = proto.address(),
+                     .stats = {.capacity_bytes = proto.stats().capacity_bytes(),
+                               .available_bytes = proto.stats().available_bytes(),
+                               .is_busy = proto.stats().is_busy(),
+                               .is_disk_full = proto.stats().is_disk_full(),
+                               .disk_reserve_bytes = proto.stats().disk_reserve_bytes(),
+                               .sync_ms = proto.stats().sync_ms(),
+                               .is_disk_slow = proto.stats().is_disk_slow(),
+                               .clock_ms = proto.stats().clock_ms(),
+                               .oldest_commit_ts = proto.stats().oldest_commit_ts(),
+                               .copied_bytes = proto.stats().copied_bytes(),
+                               .security = SecurityFrom(proto.stats())},
+                     .cluster_version_max = proto.cluster_version_max(),
+                     .leaderless = IdsFrom<RegionId>(proto.leaderless_region_ids()),
+                     .location = {.zone = proto.location().zone(),
+                                  .rack = proto.location().rack(),
+                                  .host = proto.location().host()},
+                     .incarnation = proto.incarnation(),
+                     .process = proto.process(),
+                     .accepted_for_ms = proto.accepted_for_ms(),
+                     .is_leaving = proto.is_leaving(),
+                     .has_regions = proto.has_regions(),
+                     .hot_keys = HotKeysFrom(proto)};
+  TakeActivity(proto.stats(), report.stats);
+  return report;
 }
 
 RegionReport RegionReportFrom(const v1::RegionReport& proto) {
@@ -387,6 +390,8 @@ void Fill(const Health& health, v1::StatusResponse* proto) {
     stats->set_sync_ms(store.stats.sync_ms);
     stats->set_is_disk_slow(store.stats.is_disk_slow);
     stats->set_copied_bytes(store.stats.copied_bytes);
+    stats->set_clock_ms(store.stats.clock_ms);  // It says when the store has read its counts.
+    FillActivity(store.stats, stats);
     if (store.stats.security.has_value()) Fill(*store.stats.security, stats->mutable_security());
   }
   for (const RegionWithoutLeader& region : health.without_leader) {

@@ -7,7 +7,7 @@ nokv_test(pd_crash_test
 # faults are errors of logic.
 if(NOT NOKV_SANITIZE)
   nokv_library_with_faults(pd MODULES pd_id pd_tso pd_storage pd
-    DEPS nokv::base nokv::vfs nokv::db nokv::pd_gc nokv::pd_schedule nokv::users)
+    DEPS nokv::base nokv::vfs nokv::db nokv::pd_gc nokv::pd_monitor nokv::pd_schedule nokv::users)
 
   nokv_test(pd_injected_faults_test
     SOURCES injected_faults_test.cc crash_trial.cc

@@ -199,6 +199,19 @@ void GrpcPdClient::GetStatus(v1::StatusRequest request, Done<v1::StatusResponse>
                     connection_->Posting(std::move(done)));
 }
 
+void GrpcPdClient::CheckStoreStop(v1::StoreStopRequest request, Done<v1::StoreStopResponse> done) {
+  if (request.cluster_id() == 0) request.set_cluster_id(connection_->cluster_id());
+  connection_->Call(std::move(request), &v1::Pd::Stub::PrepareAsyncCheckStoreStop,
+                    connection_->Posting(std::move(done)));
+}
+
+void GrpcPdClient::GatewayHeartbeat(v1::GatewayHeartbeatRequest request,
+                                    Done<v1::GatewayHeartbeatResponse> done) {
+  if (request.cluster_id() == 0) request.set_cluster_id(connection_->cluster_id());
+  connection_->Call(std::move(request), &v1::Pd::Stub::PrepareAsyncGatewayHeartbeat,
+                    connection_->Posting(std::move(done)));
+}
+
 void GrpcPdClient::GetUsers(v1::GetUsersRequest request, Done<v1::GetUsersResponse> done) {
   if (request.cluster_id() == 0) request.set_cluster_id(connection_->cluster_id());
   connection_->Call(std::move(request), &v1::Pd::Stub::PrepareAsyncGetUsers,

@@ -73,6 +73,9 @@ class GrpcPdClient final : public PdClient {
   void GetHot(v1::HotRequest request, Done<v1::HotResponse> done) override;
   void SetRestore(v1::SetRestoreRequest request, Done<v1::SetRestoreResponse> done) override;
   void NoteBackup(v1::NoteBackupRequest request, Done<v1::NoteBackupResponse> done) override;
+  void CheckStoreStop(v1::StoreStopRequest request, Done<v1::StoreStopResponse> done) override;
+  void GatewayHeartbeat(v1::GatewayHeartbeatRequest request,
+                        Done<v1::GatewayHeartbeatResponse> done) override;
   void GetUsers(v1::GetUsersRequest request, Done<v1::GetUsersResponse> done) override;
   void ChangeUsers(v1::ChangeUsersRequest request, Done<v1::ChangeUsersResponse> done) override;
   void GetMembers(v1::MembersRequest request, Done<v1::MembersResponse> done) override;

@@ -8,16 +8,12 @@
 namespace nokv::pd {
 namespace {
 
-// A channel that could not connect is not replaced before this age.
-constexpr absl::Duration kFailedChannelAgeMin = absl::Milliseconds(250);
-// The same for a channel that gets no answers. It may still wait for a slow name server.
+// A channel that gets no answers is not replaced before this age. It may still wait for a slow name
+// server.
 constexpr absl::Duration kSilentChannelAgeMin = absl::Seconds(6);
 
 }  // namespace
 
-// Replaces a channel that could not connect. If gRPC can't resolve a host name, it waits up to two
-// minutes before it tries again, even if PD is back earlier. A new channel resolves the name and
-// connects at once.
 const MemberChannels::Stubs& MemberChannels::To(const std::string& address, absl::Time now) {
   auto found = entries_.find(address);
   if (found == entries_.end()) {
@@ -25,10 +21,6 @@ const MemberChannels::Stubs& MemberChannels::To(const std::string& address, absl
         entries_.emplace(address, Entry{.kept = {address, {.credentials = credentials_}}}).first;
   }
   Entry& entry = found->second;
-  if (entry.channel != nullptr && now - entry.created >= kFailedChannelAgeMin &&
-      entry.channel->GetState(false) == GRPC_CHANNEL_TRANSIENT_FAILURE) {
-    entry.kept.Drop();
-  }
   if (const std::shared_ptr<grpc::Channel>& channel = entry.kept.Get(); channel != entry.channel) {
     entry.channel = channel;
     entry.stubs = {.pd = v1::Pd::NewStub(entry.channel),

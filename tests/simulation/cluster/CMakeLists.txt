@@ -40,7 +40,7 @@ if(NOT NOKV_SANITIZE)
     MODULES cluster_simulation raft transport log_store store simulation simulation_calls
       simulation_services pd_id pd_tso pd_storage pd pd_service pd_group
     DEPS nokv::base nokv::vfs nokv::db nokv::mvcc nokv::command nokv::client nokv::checker
-         nokv::command_access nokv::hot nokv::pd_gc nokv::pd_schedule nokv::region_proto absl::core_headers absl::function_ref
+         nokv::command_access nokv::hot nokv::pd_gc nokv::pd_monitor nokv::pd_schedule nokv::region_proto absl::core_headers absl::function_ref
          absl::flat_hash_map absl::inlined_vector absl::time)
 
   nokv_test(cluster_injected_faults_test

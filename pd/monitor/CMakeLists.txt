@@ -1,0 +1,11 @@
+# Tells people about the cluster: its tolerance, tasks, gateways and the load of its keys. No
+# decision of PD depends on it.
+nokv_library(pd_monitor
+  SOURCES gateway_list.cc key_sweep.cc member_pages.cc span_folder.cc store_stop.cc task_list.cc
+          tolerance_watch.cc
+  DEPS nokv::base nokv::pd_model nokv::pd_schedule)
+
+nokv_test(pd_monitor_test
+  SOURCES gateway_list_test.cc key_sweep_test.cc member_pages_test.cc store_stop_test.cc
+          task_list_test.cc tolerance_watch_test.cc
+  DEPS nokv::pd_monitor)

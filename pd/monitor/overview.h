@@ -1,0 +1,38 @@
+// The parts that prepare PD's overview in each tick, so that a call only copies their results.
+//
+// Thread-safety: none. Overview is a value.
+#pragma once
+
+#include "pd/monitor/key_sweep.h"
+#include "pd/monitor/member_pages.h"
+#include "pd/monitor/task_list.h"
+#include "pd/monitor/tolerance_watch.h"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace nokv::pd {
+
+struct OverviewSources {
+  KeySweep keys;
+  ToleranceWatch tolerance = ToleranceWatch();
+  TaskList tasks = {};
+  MemberPages pages = {};
+  std::string repair_explanation = {};  // A fresh one would cost as much as the repairs of a tick.
+};
+
+// See OverviewResponse in proto/pd.proto. The status and the hot keys have calls of their own.
+struct Overview {
+  uint64_t process = 0;
+  RegionTasks tasks = {};
+  uint64_t replicas_to_replace = 0;
+  uint64_t replicas_replaced = 0;
+  std::string repair_explanation = {};
+  std::string balance_explanation = {};
+  std::shared_ptr<const KeyProfile> profile = {};  // Null if there is none yet.
+  std::vector<MemberPage> pages = {};
+};
+
+}  // namespace nokv::pd

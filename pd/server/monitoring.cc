@@ -1,0 +1,52 @@
+// Answers the questions of people and scripts about the cluster. pd/monitor has the rules.
+#include "pd/server/placement_driver.h"
+
+#include <optional>
+
+namespace nokv::pd {
+namespace {
+
+constexpr size_t kStopCheckPageRegions = 2'048;
+// The lock is not fair. Without a pause, the next page would take it before a waiting thread wakes.
+constexpr absl::Duration kStopCheckPause = absl::Microseconds(100);
+
+}  // namespace
+
+void PlacementDriver::PrepareOverview() {
+  MutexLock lock(mutex_);
+  const uint64_t now_ms = NowMs();
+  overview_.tasks.Observe(cluster_, operators_, now_ms);
+  overview_.keys.Continue(cluster_, now_ms);
+}
+
+Overview PlacementDriver::GetOverview(const MemberPage& page) {
+  MutexLock lock(mutex_);
+  const uint64_t now_ms = NowMs();
+  overview_.pages.Note(page, now_ms);
+  return {.process = process_,
+          .tasks = overview_.tasks.latest(),
+          .replicas_to_replace = replicas_to_replace_,
+          .replicas_replaced = operators_.replaced_count(),
+          .repair_explanation = overview_.repair_explanation,
+          .balance_explanation = ExplainGrowthLocked(),
+          .profile = overview_.keys.latest(),
+          .pages = overview_.pages.List(now_ms)};
+}
+
+absl::StatusOr<StoreStop> PlacementDriver::CheckStoreStop(StoreId id) {
+  std::optional<StoreStopCheck> check;
+  for (;; env_.clock.SleepFor(kStopCheckPause)) {
+    MutexLock lock(mutex_);
+    if (!check.has_value()) {
+      if (cluster_.FindStore(id) == nullptr && cluster_.LoadOf(id).regions.empty()) {
+        return NotFoundError("there is no store {}; `nokv status` lists the stores", id);
+      }
+      const StoreStopCheck::Times times{
+          .pd_started_ms = started_ms_, .now_ms = NowMs(), .limits = options_.health};
+      check.emplace(cluster_, id, times);
+    }
+    if (check->Continue(cluster_, kStopCheckPageRegions)) return check->Finish();
+  }
+}
+
+}  // namespace nokv::pd
