@@ -55,6 +55,9 @@ install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/nokv RENAME co
 # nokv-redis contains Lua.
 install(FILES /usr/share/doc/liblua5.1-0-dev/copyright DESTINATION share/doc/nokv RENAME copyright.lua
   COMPONENT programs EXCLUDE_FROM_ALL)
+# nokv and nokv-redis contain Chart.js.
+install(FILES /usr/share/doc/libjs-chart.js/copyright DESTINATION share/doc/nokv
+  RENAME copyright.chart.js COMPONENT programs EXCLUDE_FROM_ALL)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/libnokv-dev RENAME copyright
   COMPONENT dev EXCLUDE_FROM_ALL)
 file(WRITE ${package_files}/conffiles "${conffiles}")

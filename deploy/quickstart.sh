@@ -12,7 +12,8 @@ usage: deploy/quickstart.sh [option...]
 
 Without `cluster`, the script installs missing packages (with apt), builds nokv-redis and nokv in
 build/quickstart, and starts nokv-redis: an embedded database for Redis clients on 127.0.0.1:6380.
-The data is in ./nokv-data. Ctrl-C stops the database. The next start uses the same data.
+The data is in ./nokv-data. Ctrl-C stops the database. The next start uses the same data. A page at
+http://127.0.0.1:9100/ shows the database. If that port is in use, the log names another one.
 
   --addr HOST:PORT   listen on another address
   --workdir DIR      keep the data in another directory
@@ -21,7 +22,7 @@ The data is in ./nokv-data. Ctrl-C stops the database. The next start uses the s
 With `cluster`, the script builds in build/cluster and runs deploy/run_local_cluster.sh. This starts
 the cluster of deploy/raft_config.example.json: three members of the placement driver (PD), three
 stores, and the gateway for Redis clients on 127.0.0.1:6380. The data is in ./artifacts/cluster.
-Ctrl-C stops all.
+A page at http://127.0.0.1:9110/ shows the cluster. Ctrl-C stops all.
 
   option...          any option of deploy/run_local_cluster.sh; its --help lists them
 TEXT
@@ -78,6 +79,12 @@ gives() {
 defaults=()
 gives --addr "$@" || defaults+=(--addr 127.0.0.1:6380)
 gives --workdir "$@" || defaults+=(--workdir ./nokv-data)
+if ! gives --metrics-addr "$@"; then
+  page_port=9100
+  # The port 0 chooses a free one, so that the page never keeps the database from starting.
+  if (: <>"/dev/tcp/127.0.0.1/$page_port") 2>/dev/null; then page_port=0; fi
+  defaults+=(--metrics-addr "127.0.0.1:$page_port")
+fi
 
 echo "==> Starting nokv-redis" "${defaults[@]}" "$@"
 exec "$root/build/quickstart/bin/nokv-redis" "${defaults[@]}" "$@"

@@ -33,13 +33,18 @@ struct GuardedServer {
             .value();
     const users::Change change{.users = {UserOf("admin"), UserOf("alice")}, .is_checking = true};
     directory.Publish(std::make_shared<users::UserSet>(users::UserSet().With(change, 1).value()));
-    server = AdminServer::Start("127.0.0.1", 0,
-                                {.metrics = [] { return std::string(300'000, '#') + "\n"; },
-                                 .variables = [] { return "keys"; },
-                                 .readiness = [] { return absl::OkStatus(); },
-                                 .variables_without_keys = [] { return "figures"; }},
-                                &guard)
-                 .value();
+    server =
+        AdminServer::Start("127.0.0.1", 0,
+                           {.metrics = [] { return std::string(300'000, '#') + "\n"; },
+                            .variables = [] { return "keys"; },
+                            .readiness = [] { return absl::OkStatus(); },
+                            .variables_without_keys = [] { return "figures"; },
+                            .site =
+                                [](const HttpRequest& request) {
+                                  return HttpResponse{.body = request.path + " " + request.query};
+                                }},
+                           &guard)
+            .value();
   }
 
   ~GuardedServer() {
@@ -93,12 +98,23 @@ TEST_CASE("each path admits the callers of its rule", "[daemon]") {
     CHECK(Get(guarded.Plain(), rule.path).status == (is_open ? 200 : 403));
     CHECK(Get(guarded.With(), rule.path).status == (is_open ? 200 : 401));
     CHECK(Get(guarded.As({"alice", "wrong"}), rule.path).status == (is_open ? 200 : 401));
-    CHECK(Get(guarded.As({"alice", "secret"}), rule.path).status == 200);
-    CHECK(Get(guarded.With(*of_alice), rule.path).status == 200);
-    CHECK(Get(guarded.With(guarded.node), rule.path).status == 200);
-    CHECK_THAT(Get(guarded.With(), "/").body, Contains(std::string(rule.path)));
+    const int for_others = rule.access == users::Access::kAdministrators ? 403 : 200;
+    CHECK(Get(guarded.As({"alice", "secret"}), rule.path).status == for_others);
+    CHECK(Get(guarded.With(*of_alice), rule.path).status == for_others);
+    CHECK(Get(guarded.With(guarded.node), rule.path).status == for_others);
+    CHECK(Get(guarded.As({"admin", "secret"}), rule.path).status == 200);
+    CHECK_THAT(Get(guarded.With(), "/none").body, Contains(std::string(rule.path)));
   }
   CHECK_THAT(Get(guarded.With(guarded.node), "/metrics").body, Catch::EndsWith("nokv_ready 1\n"));
+}
+
+TEST_CASE("the page gets all paths below its folders, and no others", "[daemon]") {
+  const GuardedServer guarded;
+  const PageRequest admin = guarded.As({"admin", "secret"});
+  CHECK(Get(admin, "/?a=1").body == "/ a=1");
+  CHECK(Get(admin, "/api/v1/cluster").body == "/api/v1/cluster ");
+  CHECK(Get(admin, "/apiary").status == 404);
+  CHECK(Get(guarded.With(), "/healthz/../api/v1/cluster").status == 404);
 }
 
 TEST_CASE("only administrators see the variables with keys", "[daemon]") {

@@ -155,11 +155,13 @@ class Doors:
     def http_rows(self):
         rows = {}
         for name, port in self.cluster.metrics_ports().items():
-            for path in re.findall(r"/[\w/]+", self.cluster.admin.page(port, "/none")[1]):
+            for path in re.findall(r"/[\w/*]*", self.cluster.admin.page(port, "/none")[1]):
                 statuses = [caller.page(port, path)[0] for caller in self.callers.values()]
-                if not set(statuses) <= {200, 401, 403}:
+                # A path with a star stands for many. Only an admitted caller learns that it is none.
+                admitted = 404 if path.endswith("*") else 200
+                if not set(statuses) <= {admitted, 401, 403}:
                     sys.exit(f"{path} of {name} has the statuses {statuses}")
-                rows[f"HTTP {path} of {name}"] = [status == 200 for status in statuses]
+                rows[f"HTTP {path} of {name}"] = [status == admitted for status in statuses]
         return rows
 
 
