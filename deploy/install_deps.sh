@@ -49,6 +49,7 @@ deb_packages=(
 
 # Needed for the tests, the style checks and the benchmarks of other databases.
 test_packages=(
+  bindfs
   btrfs-progs
   catch2
   chromium
@@ -57,11 +58,13 @@ test_packages=(
   clang-format
   clang-tidy
   debootstrap
+  e2fsprogs
   flake8
   fonts-liberation
   git
   iproute2
   libclang-rt-dev
+  libfaketime
   libleveldb-dev
   liblmdb-dev
   librocksdb-dev

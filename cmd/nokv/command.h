@@ -43,6 +43,8 @@ void AddCheckpoint(CLI::App& app, Action& chosen);
 void AddBackup(CLI::App& app, Action& chosen);
 void AddCompact(CLI::App& app, Action& chosen);
 void AddCerts(CLI::App& app, Action& chosen);
+// Call this after AddClusterCommands(), because the doctor takes the flags of the daemons.
+void AddDoctor(CLI::App& app, Action& chosen);
 
 // Adds all commands for clusters. A build without cluster support gets only `hot`, for one process.
 void AddClusterCommands(CLI::App& app, Action& chosen);

@@ -66,6 +66,7 @@ int Main(int argc, char** argv) {
   AddAuth(app, chosen);
   AddCerts(app, chosen);
   AddClusterCommands(app, chosen);
+  AddDoctor(app, chosen);
 
   if (const std::optional<int> code = daemon::Parse(app, argc, argv)) return *code;
 

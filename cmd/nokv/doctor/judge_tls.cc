@@ -1,0 +1,135 @@
+#include "cmd/daemon/certificate_watch.h"
+#include "cmd/nokv/doctor/judge.h"
+#include "cmd/text/text.h"
+
+#include <absl/strings/ascii.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <arpa/inet.h>
+
+namespace nokv::doctor {
+namespace {
+
+constexpr char kCertificate[] = "certificate";
+
+// Returns an empty string for a name.
+std::string IpBytesOf(const std::string& host) {
+  char bytes[sizeof(in6_addr)] = {};
+  if (inet_pton(AF_INET, host.c_str(), bytes) == 1) return {bytes, sizeof(in_addr)};
+  if (inet_pton(AF_INET6, host.c_str(), bytes) == 1) return {bytes, sizeof(in6_addr)};
+  return {};
+}
+
+bool MatchesName(const std::string& pattern, std::string name) {
+  if (name.ends_with('.')) name.pop_back();
+  const size_t dot = name.find('.');
+  if (pattern.starts_with("*.") && dot != std::string::npos) name = "*" + name.substr(dot);
+  return absl::AsciiStrToLower(pattern) == absl::AsciiStrToLower(name);
+}
+
+// security/tls has one code for all content that it refuses, so its words decide. The integration
+// test causes each case.
+Finding FindingOfLoading(const absl::Status& status) {
+  const std::string_view message = StdView(status.message());
+  const auto says = [message](std::string_view words) {
+    return message.find(words) != std::string_view::npos;
+  };
+  if (absl::IsNotFound(status)) return kTlsFileMissing;
+  if (message.starts_with("cannot read ")) return kTlsFileUnreadable;
+  if (says(" has expired at ")) return kTlsExpired;
+  if (says(" is not yet valid, ")) return kTlsNotYetValid;
+  if (says(" does not match the certificate ")) return kTlsWrongKey;
+  if (says(" is signed by ")) return kTlsOtherAuthority;
+  return kTlsFileUnusable;
+}
+
+std::string DayText(uint64_t millis) {
+  return absl::FormatTime("%Y-%m-%d", absl::FromUnixMillis(static_cast<int64_t>(millis)),
+                          absl::UTCTimeZone());
+}
+
+void JudgeNames(const Plan& plan, const TlsFacts& facts, Lines& lines) {
+  const tls::Settings& settings = *plan.tls;
+  if (plan.is_node() && !facts.is_node) {
+    lines.push_back(
+        {kCertificate, kTlsNotANode,
+         fmt::format("{} is for \"{}\", and has none of the names of nodes: {}", settings.cert_file,
+                     facts.own.identity.common_name, fmt::join(settings.node_names, ", ")),
+         "create one with `nokv certs node`, or add its name with --tls-node-name"});
+    return;
+  }
+  const absl::StatusOr<config::Address> own = config::ParseAddress(plan.own_address);
+  if (!own.ok() || IsValidForHost(facts.own, own->host)) return;
+  lines.push_back(
+      {kCertificate, kTlsWrongHost,
+       fmt::format("{} is not valid for the advertised host {}; its hosts are [{}]",
+                   settings.cert_file, own->host, fmt::join(facts.own.hosts, ", ")),
+       fmt::format("create one with `nokv certs node --host {}`, or change --advertise-addr",
+                   own->host)});
+}
+
+void JudgeExpiry(const tls::Settings& settings, const TlsFacts& facts, uint64_t now_ms,
+                 Lines& lines) {
+  const auto add = [&](const std::string& file, uint64_t expiry_ms, const char* next_step) {
+    const auto warning_ms =
+        static_cast<uint64_t>(absl::ToInt64Milliseconds(daemon::kExpiryWarningTime));
+    if (expiry_ms == 0 || expiry_ms > now_ms + warning_ms) return;
+    lines.push_back({kCertificate, kTlsExpiresSoon,
+                     fmt::format("{} expires on {}", file, DayText(expiry_ms)), next_step});
+  };
+  add(settings.cert_file, facts.certificate_expiry_ms, "renew it, such as with `nokv certs node`");
+  add(settings.ca_file, facts.authority_expiry_ms, "replace the authority: see docs/security.md");
+}
+
+}  // namespace
+
+// The rules are OpenSSL's: the common name counts only if the certificate has no DNS name.
+bool IsValidForHost(const tls::Description& certificate, const std::string& host) {
+  const std::string ip = IpBytesOf(host);
+  bool has_name = false;
+  for (const std::string& listed : certificate.hosts) {
+    const std::string listed_ip = IpBytesOf(listed);
+    has_name = has_name || listed_ip.empty();
+    if (ip.empty() ? MatchesName(listed, host) : listed_ip == ip) return true;
+  }
+  return ip.empty() && !has_name && MatchesName(certificate.identity.common_name, host);
+}
+
+Line LineOfTlsError(const std::string& check, const Finding& finding, std::string_view message,
+                    const std::string& next_step) {
+  // The message has escaped some of its parts already, and the report escapes all of it.
+  const std::string text = cli::Unescape(message).value_or(std::string(message));
+  const size_t cut = text.rfind("; ");
+  if (cut == std::string::npos) return {check, finding, text, next_step};
+  return {check, finding, text.substr(0, cut), text.substr(cut + 2)};
+}
+
+Lines JudgeTls(const Plan& plan, const TlsFacts& facts, uint64_t now_ms) {
+  const tls::Settings& settings = *plan.tls;
+  Lines lines;
+  if (plan.is_node() && settings.ca_file.empty()) {
+    lines.push_back({kCertificate, kTlsFileMissing,
+                     "the processes of a cluster need the authority to check each other",
+                     "add --tls-ca; `nokv certs ca` calls the file ca.pem"});
+  }
+  if (facts.loading.ok()) {
+    JudgeNames(plan, facts, lines);
+    JudgeExpiry(settings, facts, now_ms, lines);
+  } else {
+    lines.push_back(LineOfTlsError(kCertificate, FindingOfLoading(facts.loading),
+                                   StdView(facts.loading.message()),
+                                   "check that it is a PEM file which this user may read"));
+  }
+  if (facts.is_key_public) {
+    lines.push_back({kCertificate, kTlsKeyExposed,
+                     fmt::format("the mode of {} lets every user read the key", settings.key_file),
+                     "take that right away with `chmod o-r`"});
+  }
+  if (!lines.empty()) return lines;
+  return {{kCertificate, kFine,
+           fmt::format("{} is valid until {}", settings.cert_file,
+                       DayText(facts.certificate_expiry_ms))}};
+}
+
+}  // namespace nokv::doctor
