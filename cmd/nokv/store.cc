@@ -1,4 +1,5 @@
-// The commands `nokv store`, which show, drain and remove the stores of a running cluster.
+// The commands `nokv store`, which show, check, drain and remove the stores of a running cluster.
+#include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
@@ -9,8 +10,10 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <cstdio>
 #include <memory>
+#include <optional>
 #include <utility>
 
 namespace nokv::cli {
@@ -25,10 +28,16 @@ constexpr int kCountTriesMax = 5;
 // waiting for.
 constexpr int kPausesUntilReason = 10;
 
+// For 2.5 s after its last report, PD takes a killed store for a running one.
+constexpr absl::Duration kStopConfirmPause = absl::Seconds(3);
+constexpr absl::Duration kStopPause = absl::Milliseconds(250);
+constexpr absl::Duration kStopProgressPause = absl::Seconds(5);
+
 struct StoreFlags : PdFlags {
   uint64_t store = 0;
   bool no_wait = false;
   bool cancel = false;
+  std::optional<std::string> wait;
 };
 
 absl::Status ListStores(const StoreFlags& flags) {
@@ -143,6 +152,67 @@ absl::Status Forget(const StoreFlags& flags) {
   return absl::OkStatus();
 }
 
+// Asks twice before it returns "safe", so that no earlier failure of a store is overlooked.
+absl::StatusOr<pd::v1::StoreStopResponse> AskToStop(PdCaller& pd, uint64_t store) {
+  pd::v1::StoreStopRequest request;
+  request.set_store_id(store);
+  auto answer = pd.Call(&pd::PdClient::CheckStoreStop, request);
+  if (answer.ok() && answer->is_safe()) {
+    SystemClock().SleepFor(kStopConfirmPause);
+    answer = pd.Call(&pd::PdClient::CheckStoreStop, request);
+  }
+  if (answer.ok()) return answer;
+  if (absl::IsNotFound(answer.status())) {
+    return WithHint(answer.status(), "`nokv store list` shows all stores");
+  }
+  return WithPdHint(answer.status());
+}
+
+// Asks until the store is safe to stop, or until `wait` is over. Returns the last answer. Continues
+// to ask while PD restarts or elects a leader.
+absl::StatusOr<pd::v1::StoreStopResponse> AwaitSafeToStop(PdCaller& pd, uint64_t store,
+                                                          absl::Duration wait) {
+  Clock& clock = SystemClock();
+  const uint64_t begun_nanos = clock.MonotonicNanos();
+  absl::Duration progress_due;
+  while (true) {
+    auto answer = AskToStop(pd, store);
+    const absl::Duration waited = absl::Nanoseconds(clock.MonotonicNanos() - begun_nanos);
+    const bool may_change = answer.ok() ? !answer->is_safe() : absl::IsUnavailable(answer.status());
+    if (!may_change || waited >= wait) return answer;
+    if (waited >= progress_due) {
+      progress_due = waited + kStopProgressPause;
+      const std::string_view error = StdView(answer.status().message());
+      PrintProgress(
+          fmt::format("waiting: {}", answer.ok() ? Escape(answer->explanation())
+                                                 : std::string(error.substr(0, error.find('\n')))));
+    }
+    clock.SleepFor(std::min(kStopPause, wait - waited));
+  }
+}
+
+absl::Status CheckSafeToStop(const StoreFlags& flags) {
+  absl::Duration wait;
+  if (flags.wait.has_value()) {
+    ASSIGN_OR_RETURN(wait, TimeOf("--wait", *flags.wait));
+  }
+  ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> pd, ConnectToPd(flags));
+  ASSIGN_OR_RETURN(const pd::v1::StoreStopResponse answer, AwaitSafeToStop(*pd, flags.store, wait));
+  const std::string verdict = StopVerdict(flags.store, answer);
+  if (flags.json) {
+    PrintLine(JsonText(StopJson(flags.store, answer)));
+  } else {
+    Print(answer.is_safe() ? verdict + "\n" : RegionsAtRiskText(answer));
+  }
+  if (answer.is_safe()) return absl::OkStatus();
+  std::fflush(stdout);  // The table comes before the error, also in a pipe.
+  return WithHint(
+      FailedPreconditionError("{}", verdict),
+      flags.wait.has_value()
+          ? "keep it running; the time of --wait is over, and `nokv status` shows what is wrong"
+          : "keep it running; with `--wait 10m` this command waits until it is safe");
+}
+
 void AddStoreArgument(CLI::App& command, StoreFlags& flags) {
   command.add_option("store", flags.store, "ID of the store")
       ->required()
@@ -153,7 +223,8 @@ void AddStoreArgument(CLI::App& command, StoreFlags& flags) {
 }  // namespace
 
 void AddStore(CLI::App& app, Action& chosen) {
-  CLI::App& store = *app.add_subcommand("store", "Show and remove the stores of a running cluster");
+  CLI::App& store =
+      *app.add_subcommand("store", "Show, check and remove the stores of a running cluster");
   store.require_subcommand(1);
   const auto flags = std::make_shared<StoreFlags>();
   AddPdCommand(store, chosen, flags,
@@ -161,6 +232,19 @@ void AddStore(CLI::App& app, Action& chosen) {
                 .description = "Show each store's state, place and number of replicas",
                 .example = "nokv store list --pd-addr 127.0.0.1:2379"},
                ListStores);
+  CLI::App& safe_to_stop = AddPdCommand(
+      store, chosen, flags,
+      {.name = "safe-to-stop",
+       .description = "Say whether a store can stop now without a region losing its majority. The "
+                      "exit code is 1 if it can't",
+       .example = "nokv store safe-to-stop 3 --wait 10m"},
+      CheckSafeToStop);
+  AddStoreArgument(safe_to_stop, *flags);
+  safe_to_stop
+      .add_option_function<std::string>(
+          "--wait", [flags](const std::string& time) { flags->wait = time; },
+          "Wait up to this time until the store can stop")
+      ->type_name("TIME");
   CLI::App& decommission =
       AddPdCommand(store, chosen, flags,
                    {.name = "decommission",

@@ -21,4 +21,12 @@ std::string StoreListText(const pd::v1::StatusResponse& status);
 
 nlohmann::ordered_json StoreListJson(const pd::v1::StatusResponse& status);
 
+// Returns one line: whether the store may stop, and why.
+std::string StopVerdict(uint64_t store, const pd::v1::StoreStopResponse& answer);
+
+// Returns a table of the first regions at risk, or nothing if there is none.
+std::string RegionsAtRiskText(const pd::v1::StoreStopResponse& answer);
+
+nlohmann::ordered_json StopJson(uint64_t store, const pd::v1::StoreStopResponse& answer);
+
 }  // namespace nokv::cli

@@ -31,5 +31,25 @@ TEST_CASE("a store's row shows its state, place and replicas", "[cli]") {
   REQUIRE(FindStore(status, 3) == nullptr);
 }
 
+TEST_CASE("a store that is not safe to stop is shown with the first regions at risk", "[cli]") {
+  pd::v1::StoreStopResponse answer;
+  answer.set_explanation("store 2 is silent\x1b");
+  CHECK(StopVerdict(1, answer) == "store 1 is not safe to stop: store 2 is silent\\x1b");
+  CHECK(RegionsAtRiskText(answer).empty());
+
+  answer.set_regions_at_risk(500);
+  pd::v1::RegionAtRisk& region = *answer.add_at_risk();
+  region.set_region_id(7);
+  region.set_voters(5);
+  region.add_silent_store_ids(2);
+  region.add_silent_store_ids(4);
+  CHECK(RegionsAtRiskText(answer) ==
+        "REGION AT RISK  VOTERS  SILENT STORES  STORES BEHIND\n"
+        "             7       5  2, 4           -\n"
+        "and 499 more\n");
+  CHECK(StopJson(1, answer)["at_risk"][0].dump() ==
+        R"({"region_id":7,"voters":5,"silent_store_ids":[2,4],"behind_store_ids":[]})");
+}
+
 }  // namespace
 }  // namespace nokv::cli::store_text_test
