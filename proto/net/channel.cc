@@ -27,6 +27,8 @@ constexpr int kServerAnswerMillis = 3'000;
 constexpr int kClientAnswerMillis = 60'000;
 constexpr int kReconnectMillisMin = 100;
 constexpr int kReconnectMillisMax = 2'000;
+// The old IP address of a process that has moved may answer nothing. gRPC's own default is 20 s.
+constexpr int kConnectMillisMax = 3'000;
 constexpr int kLookUpMillisMin = 1'000;  // gRPC's own default is 30 s.
 constexpr int kPingsMillisMin = 5'000;   // Callers that ping more often are disconnected.
 
@@ -94,6 +96,8 @@ std::shared_ptr<grpc::Channel> NewChannel(const std::string& address,
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kReconnectMillisMin);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kReconnectMillisMax);
+  // Despite its name, this argument limits an attempt to connect, with its handshakes.
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kConnectMillisMax);
   // Look up names often, because a process that moves keeps its name but gets a new address.
   arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kLookUpMillisMin);
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);

@@ -1,6 +1,8 @@
 #include "proto/net/channel.h"
 
+#include "engine/base/clock.h"
 #include "engine/base/mutex.h"
+#include "proto/net/kept_channel.h"
 
 #include <catch2/catch.hpp>
 #include <grpc/support/time.h>
@@ -128,6 +130,25 @@ TEST_CASE("a process that moved behind its name is found before gRPC's own 30 s"
   while (channel->GetState(false) == GRPC_CHANNEL_READY) std::this_thread::yield();
   const SilentServer moved("127.0.0.3", port);
   REQUIRE(IsConnectedWithin(*channel, 20));
+}
+
+TEST_CASE("a kept channel doesn't call the old address of a process that has moved", "[net]") {
+  NameServer names("127.0.0.2");
+  auto server = std::make_unique<SilentServer>("127.0.0.2", 0);
+  const int port = server->port();
+  KeptChannel kept(fmt::format("dns://127.0.0.1:{}/pd.test:{}", names.port(), port), {});
+  const std::shared_ptr<grpc::Channel> first = kept.Get();
+  REQUIRE(IsConnectedWithin(*first, 20));
+  SystemClock().SleepFor(absl::Milliseconds(250));  // Younger channels are never replaced.
+  CHECK(kept.Get() == first);
+
+  server.reset();
+  while (first->GetState(false) == GRPC_CHANNEL_READY) std::this_thread::yield();
+  names.SetAddress("127.0.0.3");
+  const SilentServer moved("127.0.0.3", port);
+  const std::shared_ptr<grpc::Channel> second = kept.Get();
+  CHECK(second != first);
+  CHECK(IsConnectedWithin(*second, 20));
 }
 
 }  // namespace
