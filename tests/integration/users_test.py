@@ -108,6 +108,7 @@ class Embedded(UsersCase):
         self.says(manage("user", "add", "backup", "--no-password"), 0)
         self.says(manage("user", "add", "list", "--no-password"), 0)
         self.says(manage("user", "add", "backup", "--no-password"), FAILURE, "exists already")
+        self.says(manage("user", "add", "backup", "--no-password", "--update"), 0, "nothing changes")
         self.says(manage("user", "grant", "nobody", "admin"), FAILURE, "does not exist")
         self.says(manage("auth", "enable"), FAILURE, "--admin")
         for words in (["read", ""], ["write", "--hex", "6100"], ["read", r"a\x00"],

@@ -149,7 +149,14 @@ absl::Status RunUserAdd(const UserFlags& flags) {
   RETURN_IF_ERROR(CheckNewUserName(name));
   NewPassword password(flags);
   RETURN_IF_ERROR(password.ReadIfEmbedded());
+  bool has_existed = false;
   const auto add = [&](std::optional<users::User>& user) {
+    has_existed = user.has_value();
+    if (user && flags.may_update) {
+      user->is_administrator |= flags.is_administrator;
+      user->needs_no_password = false;
+      return password.Replace(user->passwords);
+    }
     if (user) {
       return WithHint(AlreadyExistsError("the user {} exists already", NameText(name)),
                       "`nokv user passwd` and `nokv user grant` change it");
@@ -158,6 +165,11 @@ absl::Status RunUserAdd(const UserFlags& flags) {
     return password.AddTo(user->passwords);
   };
   ASSIGN_OR_RETURN(UserOutcome outcome, EditUser(flags, name, UsersUse::kCreate, add));
+  if (has_existed) {
+    const char* const verb = outcome.is_changed ? "updated" : "nothing changes for";
+    PrintOutcome(flags, fmt::format("{} the user {}", verb, NameText(name)), outcome);
+    return absl::OkStatus();
+  }
   if (name == kRedisDefaultUser) {
     outcome.notes.emplace_back(
         "this replaces Redis's default user at once: clients that name no user need its password, "
@@ -374,6 +386,9 @@ void AddUser(CLI::App& app, Action& chosen) {
   WithUserName(add, *flags)
       .add_flag("--admin", flags->is_administrator,
                 "The user may use all keys, and manage the cluster and its users");
+  add.add_flag("--update", flags->may_update,
+               "If the user exists, replace its passwords instead of failing. It keeps its "
+               "permissions");
   AddNewPasswordFlags(add, *flags);
   AddHexPrefixFlag(command({.name = "list",
                             .description = "Show the users and their permissions",

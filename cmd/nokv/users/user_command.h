@@ -32,6 +32,7 @@ struct UserFlags : CommonFlags {
   bool is_administrator = false;
   bool has_no_password = false;
   bool keeps_old = false;
+  bool may_update = false;
 };
 
 void AddUser(CLI::App& app, Action& chosen);
