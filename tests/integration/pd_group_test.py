@@ -268,6 +268,20 @@ class Group(unittest.TestCase):
         self.wait_for("the metric", lambda: any(processes.metric(port, "nokv_pd_restore_running")
                                                 for port in self.cluster.metrics_of_pds.values()))
 
+    def test_each_member_passes_on_the_calls_for_monitoring(self):
+        self.start()
+        for number, address in enumerate(self.running(), 1):
+            report = {"process": number, "address": f"gateway-{number}:6379"}
+            call(address, "/nokv.pd.v1.Pd/GatewayHeartbeat",
+                 messages.GatewayHeartbeatRequest(report=report), messages.GatewayHeartbeatResponse)
+            overview = call(address, "/nokv.pd.v1.Pd/GetOverview", messages.OverviewRequest(),
+                            messages.OverviewResponse)
+            self.assertNotEqual(overview.pd_process, 0)
+            with self.assertRaises(grpc.RpcError) as refusal:
+                call(address, "/nokv.pd.v1.Pd/CheckStoreStop", messages.StoreStopRequest(store_id=9),
+                     messages.StoreStopResponse)
+            self.assertEqual(refusal.exception.code().name, "NOT_FOUND")
+
     def test_a_closed_cluster_and_the_last_backup_outlast_the_leader(self):
         cluster = self.start()
         gateway_metrics = redis_server.free_port()
