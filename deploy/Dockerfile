@@ -43,11 +43,14 @@ COPY --from=build /packages /tmp/packages
 RUN apt-get -q update \
     && xargs apt-get -q -y --no-install-recommends install curl </tmp/packages \
     && rm -r /var/lib/apt/lists/* /tmp/packages \
-    && useradd --system --home-dir /var/lib/nokv --create-home nokv
+    && groupadd --system --gid 999 nokv \
+    && useradd --system --uid 999 --gid 999 --home-dir /var/lib/nokv --create-home nokv
 COPY --from=build /usr/local/bin/nokv* /usr/local/bin/
 COPY --from=build /usr/share/doc/liblua5.1-0-dev/copyright /usr/share/doc/nokv/copyright.lua
 COPY --from=build /usr/share/doc/libjs-chart.js/copyright /usr/share/doc/nokv/copyright.chart.js
 RUN nokv --version && nokv-config --version && nokv-redis --version
-USER nokv
+# Kubernetes needs a number to see that this is not root. Existing volumes belong to this number, so
+# it must never change.
+USER 999:999
 WORKDIR /var/lib/nokv
 CMD ["nokv", "--help"]

@@ -1,0 +1,51 @@
+{{- if .Values.backup.claim }}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  {{- include "nokv.metadata" (list . "backup") | nindent 2 }}
+spec:
+  schedule: {{ quote .Values.backup.schedule }}
+  timeZone: Etc/UTC
+  suspend: {{ .Values.backup.toolbox }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 3
+      template:
+        metadata:
+          labels:
+            {{- include "nokv.labels" (list . "backup") | nindent 12 }}
+        spec:
+          restartPolicy: Never
+          {{- include "nokv.backupPod" . | nindent 10 }}
+              command: [nokv, backup, create]
+              args:
+                - --pd-addr={{ include "nokv.pds" . }}
+                - --backups=/backups/nokv
+                - --keep={{ int .Values.backup.keep }}
+                {{- with .Values.backup.rate }}
+                - --rate={{ . }}
+                {{- end }}
+{{- end }}
+{{- if .Values.backup.toolbox }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "nokv.metadata" (list . "toolbox") | nindent 2 }}
+spec:
+  replicas: 1
+  strategy: {type: Recreate}
+  selector:
+    matchLabels:
+      {{- include "nokv.labels" (list . "toolbox") | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "nokv.labels" (list . "toolbox") | nindent 8 }}
+    spec:
+      {{- /* As process 1, `sleep` ignores TERM. */}}
+      terminationGracePeriodSeconds: 1
+      {{- include "nokv.backupPod" . | nindent 6 }}
+          command: [sleep, infinity]
+{{- end }}

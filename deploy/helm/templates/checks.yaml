@@ -1,0 +1,40 @@
+{{- /* Refuses the mistakes that values.schema.json can't see, or can't explain. */}}
+{{- $name := include "nokv.name" . }}
+{{- if or (gt (len $name) 44) (not (regexMatch "^[a-z][-a-z0-9]*$" $name)) }}
+{{- fail (printf "the names of services and jobs can't begin with %s: choose a release name of at most 39 characters that begins with a letter and has no dot" $name) }}
+{{- end }}
+{{- with .Values }}
+{{- if and .auth.adminSecret (or (not .tls.secret) (ne .tls.mode "require")) }}
+{{- fail "auth.adminSecret needs TLS: set tls.secret, and leave tls.mode at require" }}
+{{- end }}
+{{- if and .auth.monitoringSecret (not .auth.adminSecret) }}
+{{- fail "auth.monitoringSecret has no effect while nobody is checked: set auth.adminSecret too" }}
+{{- end }}
+{{- if and .monitoring.podMonitor .auth.adminSecret (not .auth.monitoringSecret) }}
+{{- fail "Prometheus must sign in: set auth.monitoringSecret" }}
+{{- end }}
+{{- if and .auth.adminSecret .gateway.passwordSecret }}
+{{- fail "gateway.passwordSecret would open all keys beside the users of auth.adminSecret: remove one of them" }}
+{{- end }}
+{{- if and (ne .gateway.serviceType "ClusterIP") (not .auth.adminSecret) (not .gateway.passwordSecret) }}
+{{- fail (printf "gateway.serviceType %s would let everybody in: set auth.adminSecret or gateway.passwordSecret" .gateway.serviceType) }}
+{{- end }}
+{{- if and .backup.toolbox (not .backup.claim) }}
+{{- fail "backup.toolbox needs the volume of the backups: set backup.claim" }}
+{{- end }}
+{{- end }}
+{{- if lt (include "nokv.storeMebibytes" . | atoi) 512 }}
+{{- fail "store.resources.limits.memory is too small: give a store at least 512Mi" }}
+{{- end }}
+
+{{- /* `lookup` finds nothing without a cluster, as in `helm template`. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (print $name "-store") }}
+{{- if lt (add1 $.Values.store.replicas) (int64 .spec.replicas) }}
+{{- fail (printf "store.replicas would fall from %v to %v, and regions could lose their majority: decommission and remove one store at a time (docs/kubernetes.md)" .spec.replicas $.Values.store.replicas) }}
+{{- end }}
+{{- end }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (print $name "-pd") }}
+{{- if lt (int64 $.Values.pd.replicas) (int64 .spec.replicas) }}
+{{- fail (printf "pd.replicas would fall from %v to %v, and PD could lose its majority: remove the members first (docs/kubernetes.md)" .spec.replicas $.Values.pd.replicas) }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,99 @@
+# docs/kubernetes.md is the manual of this chart.
+
+image:
+  # No image is published. Build deploy/Dockerfile, and push it to your own registry.
+  repository: nokv
+  tag: latest
+  pullPolicy: IfNotPresent
+  pullSecrets: []  # Names of secrets.
+
+# The placement driver. The stores and the gateways have most of these settings, too.
+pd:
+  replicas: 3  # 1, 3 or 5.
+  storage: 4Gi  # Kubernetes refuses later changes of this and of storageClass.
+  storageClass: ""  # Empty for the default class.
+  resources:
+    requests: {cpu: 250m, memory: 1Gi}
+    limits: {memory: 1Gi}
+  imageTag: ""  # Replaces image.tag, so that PD can be upgraded first.
+  extraArgs: []  # For example [--gc-lag, 1h].
+  nodeSelector: {}
+  tolerations: []
+  podAnnotations: {}
+
+store:
+  replicas: 3  # Decommission the last store before you lower this.
+  storage: 50Gi
+  storageClass: ""
+  resources:
+    requests: {cpu: "1", memory: 4Gi}
+    # Write buffers and caches (--memory) get half of this limit, which must be in Mi or Gi.
+    limits: {memory: 4Gi}
+  imageTag: ""
+  extraArgs: []
+  nodeSelector: {}
+  tolerations: []
+  podAnnotations: {}
+
+gateway:
+  replicas: 2  # 0 if you have no Redis clients.
+  serviceType: ClusterIP
+  serviceAnnotations: {}
+  # A secret with the key `password`, which Redis clients must send with AUTH. It doesn't protect
+  # the ports of PD and the stores. The settings `tls` and `auth` do.
+  passwordSecret: ""
+  resources:
+    requests: {cpu: 500m, memory: 1Gi}
+    limits: {memory: 1Gi}
+  imageTag: ""
+  extraArgs: []
+  nodeSelector: {}
+  tolerations: []
+  podAnnotations: {}
+
+# Both are `required` or `preferred`. Gateways always only prefer to spread.
+spread:
+  nodes: required  # No two members of PD, and no two stores, share a node.
+  zones: preferred  # With `required`, pods run only on nodes that have a zone.
+
+tls:
+  # A secret with a node's certificate: the keys ca.crt, tls.crt and tls.key, as from cert-manager.
+  secret: ""
+  mode: require  # `accept` and then `prefer` are the steps that switch a running cluster.
+  nodeNames: []  # Names that mark a certificate as a node's, instead of nokv-node.
+
+# Secrets with the keys `username` and `password`. They need TLS. After each install and upgrade, a
+# job sets these passwords and turns checking on.
+auth:
+  adminSecret: ""  # An administrator. Backups sign in as this user.
+  monitoringSecret: ""  # A user without permissions, for Prometheus.
+
+backup:
+  claim: ""  # The name of your PersistentVolumeClaim for backups. Empty for no backups.
+  schedule: "0 3 * * *"  # In UTC.
+  keep: 7
+  rate: ""  # Limits the bytes per second, for example 50MiB.
+  # Pauses the schedule, and runs a pod with the backups in which you can list and restore them.
+  toolbox: false
+  resources:
+    requests: {cpu: 250m, memory: 512Mi}
+    limits: {memory: 1Gi}
+
+# Without podMonitor, the pods have the annotations prometheus.io/*.
+monitoring:
+  podMonitor: false  # For the Prometheus Operator.
+  alerts: ""  # For the operator too: --set-file monitoring.alerts=deploy/prometheus/alerts.yml
+  labels: {}  # The labels by which your Prometheus selects these two objects.
+
+# PD's members keep their names for life, so this can't change later.
+clusterDomain: cluster.local
+
+# How long your cluster's DNS may keep the old IP address of a pod. PD and stores are ready no
+# earlier than this after their start, so the next pod stops only when all clients can reach them.
+dnsCacheSeconds: 30
+
+# Replaces settings of all pods. For example, OpenShift needs null for these three numbers.
+podSecurityContext:
+  runAsUser: 999
+  runAsGroup: 999
+  fsGroup: 999

@@ -1,0 +1,60 @@
+"""The chart, Helm, and what the tests of this folder share."""
+
+import os
+import subprocess
+import time
+
+import yaml
+
+SOURCES = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+CHART = os.path.join(SOURCES, "deploy", "helm")
+ALERTS = os.path.join(SOURCES, "deploy", "prometheus", "alerts.yml")
+HELMS = os.environ.get("NOKV_TEST_HELMS", "helm").split(":")
+PROGRAMS = os.environ.get("NOKV_TEST_PROGRAMS", os.path.join(SOURCES, "build", "release", "bin"))
+NAMESPACE = "data"
+PATIENCE_SECONDS = 180
+
+SECURE = ["--set=tls.secret=nokv-tls,auth.adminSecret=nokv-admin,auth.monitoringSecret=nokv-metrics"]
+BACKUPS = ["--set=backup.claim=nokv-backups,backup.keep=2,backup.rate=50MiB"]
+OPERATOR = ["--set=monitoring.podMonitor=true,monitoring.labels.team=a",
+            f"--set-file=monitoring.alerts={ALERTS}"]
+VARIANTS = {
+    "defaults": [],
+    "everything": [*SECURE, *BACKUPS, *OPERATOR,
+                   "--set=backup.toolbox=true,spread.zones=required,pd.replicas=5,store.replicas=7",
+                   "--set=gateway.serviceType=LoadBalancer,gateway.serviceAnnotations.a=b",
+                   "--set=image.pullSecrets={registry},pd.imageTag=new,store.storageClass=fast",
+                   "--set=store.nodeSelector.disk=ssd,store.tolerations[0].operator=Exists",
+                   "--set=store.extraArgs={--lease-reads},pd.podAnnotations.a=b"],
+    "smallest": ["--set=pd.replicas=1,store.replicas=1,gateway.replicas=0,spread.nodes=preferred"],
+    "password": [*BACKUPS, "--set=gateway.passwordSecret=nokv-redis,gateway.serviceType=NodePort"],
+    "switch to TLS": [*BACKUPS, *OPERATOR, "--set=tls.secret=nokv-tls,tls.mode=accept",
+                      "--set=tls.nodeNames={*.example.com,db}"],
+    "OpenShift": ["--set=podSecurityContext.runAsUser=null,podSecurityContext.runAsGroup=null",
+                  "--set=podSecurityContext.fsGroup=null"],
+}
+
+
+def run(*command, text=None, check=True):
+    done = subprocess.run(command, input=text, capture_output=True, errors="replace", check=False,
+                          timeout=PATIENCE_SECONDS)
+    if check and done.returncode != 0:
+        raise AssertionError(f"{' '.join(command)}:\n{done.stdout}{done.stderr}")
+    return done
+
+
+def render(*values, helm=HELMS[0]):
+    """Returns the objects of the release nokv, by kind and name."""
+    text = run(helm, "template", "nokv", CHART, f"--namespace={NAMESPACE}", *values).stdout
+    return {(each["kind"], each["metadata"]["name"]): each
+            for each in yaml.safe_load_all(text) if each}
+
+
+def wait_until(what, condition):
+    """Returns the first true result of `condition`."""
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while not (result := condition()):
+        if time.monotonic() > deadline:
+            raise AssertionError(f"waited in vain until {what}")
+        time.sleep(0.2)
+    return result

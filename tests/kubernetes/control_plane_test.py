@@ -1,0 +1,189 @@
+"""A real control plane on the loopback installs the chart, and creates, admits and schedules its pods.
+
+The nodes are only objects, so no pod starts.
+"""
+
+import json
+import os
+import secrets
+import socket
+import subprocess
+import tempfile
+import unittest
+
+from chart import CHART, HELMS, PROGRAMS, VARIANTS, run, wait_until
+
+ZONE = "topology.kubernetes.io/zone"
+# Most nodes are in one zone, so pods that spread only over nodes would gather there.
+ZONES = {f"node-{i}": zone for i, zone in enumerate("aaaaabc")}
+CONTROLLERS = "statefulset,deployment,replicaset,job,serviceaccount,persistentvolume-binder"
+
+
+def free_port():
+    with socket.socket() as listener:
+        listener.bind(("127.0.0.1", 0))
+        return listener.getsockname()[1]
+
+
+def kubectl(*words, **options):
+    return run("kubectl", *words, **options)
+
+
+def create(kind, name, version="v1", labels=None, **fields):
+    kubectl("create", "--filename=-", text=json.dumps(
+        {"apiVersion": version, "kind": kind, "metadata": {"name": name, "labels": labels}, **fields}))
+
+
+def start(folder, *command):
+    with open(os.path.join(folder, f"{command[0]}.log"), "wb") as log:
+        process = subprocess.Popen(command, stdout=log, stderr=log)
+    unittest.addModuleCleanup(process.wait)
+    unittest.addModuleCleanup(process.kill)
+    return process
+
+
+def is_serving(folder, server):
+    if server.poll() is not None:
+        with open(f"{folder}/kube-apiserver.log", encoding="utf-8") as log:
+            raise AssertionError(f"the API server has ended:\n{log.read()[-2000:]}")
+    return kubectl("get", "--raw=/readyz", check=False).returncode == 0
+
+
+def start_control_plane(folder):
+    for kind in ("ca", "node"):
+        run(os.path.join(PROGRAMS, "nokv"), "certs", kind, "--dir", folder)
+    token, port, config = secrets.token_hex(), free_port(), f"{folder}/config"
+    etcd, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
+    with open(f"{folder}/tokens", "w", encoding="utf-8") as file:
+        file.write(f"{token},test,test,system:masters\n")
+    # From here on, kubectl and Helm know no other cluster.
+    for name in [name for name in os.environ if name.startswith(("HELM_", "KUBERNETES_"))]:
+        del os.environ[name]
+    os.environ.update(KUBECONFIG=config, KUBECACHEDIR=f"{folder}/cache")
+    kubectl("config", "set-cluster", "test", f"--server=https://127.0.0.1:{port}",
+            f"--certificate-authority={folder}/ca.pem")
+    kubectl("config", "set-credentials", "test", f"--token={token}")
+    kubectl("config", "set-context", "test", "--cluster=test", "--user=test")
+    kubectl("config", "use-context", "test")
+
+    start(folder, "etcd", f"--data-dir={folder}/etcd", f"--listen-client-urls={etcd}",
+          f"--advertise-client-urls={etcd}", f"--listen-peer-urls={peer}")
+    server = start(
+        folder, "kube-apiserver", f"--etcd-servers={etcd}", "--bind-address=127.0.0.1",
+        f"--secure-port={port}", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
+        f"--tls-cert-file={folder}/node.pem", f"--tls-private-key-file={folder}/node-key.pem",
+        f"--token-auth-file={folder}/tokens", "--authorization-mode=RBAC",
+        "--service-cluster-ip-range=10.96.0.0/16", "--service-account-issuer=test",
+        f"--service-account-key-file={folder}/node.pem",
+        f"--service-account-signing-key-file={folder}/node-key.pem",
+        "--disable-admission-plugins=TaintNodesByCondition",
+        "--feature-gates=PodTopologyLabelsAdmission=true")  # This is the default from 1.35 on.
+    wait_until("the API server is ready", lambda: is_serving(folder, server))
+    shared = [f"--kubeconfig={config}", "--leader-elect=false", "--secure-port=0"]
+    start(folder, "kube-controller-manager", *shared, f"--controllers={CONTROLLERS}",
+          f"--flex-volume-plugin-dir={folder}/plugins")
+    start(folder, "kube-scheduler", *shared)
+
+
+def setUpModule():
+    folder = tempfile.TemporaryDirectory()
+    unittest.addModuleCleanup(folder.cleanup)
+    start_control_plane(folder.name)
+    room = {"cpu": "1000", "memory": "4000Gi", "pods": "1000"}
+    for name, zone in ZONES.items():
+        create("Node", name, labels={"kubernetes.io/hostname": name, ZONE: zone},
+               status={"capacity": room, "allocatable": room})
+    # These stand for the kinds of the Prometheus Operator, and accept all fields.
+    for kind in ("PodMonitor", "PrometheusRule"):
+        plural = f"{kind.lower()}s"
+        schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+        create("CustomResourceDefinition", f"{plural}.monitoring.coreos.com", "apiextensions.k8s.io/v1",
+               spec={"group": "monitoring.coreos.com", "scope": "Namespaced",
+                     "names": {"kind": kind, "plural": plural},
+                     "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}]})
+    kubectl("wait", "--for=condition=Established", "customresourcedefinitions", "--all")
+
+
+class ControlPlaneTest(unittest.TestCase):
+    def enter_namespace(self):
+        self.namespace = f"test-{secrets.token_hex(4)}"
+        create("Namespace", self.namespace, labels={
+            f"pod-security.kubernetes.io/{mode}": "restricted" for mode in ("enforce", "warn")})
+
+    def kubectl(self, *words, **options):
+        return kubectl(f"--namespace={self.namespace}", *words, **options)
+
+    def helm(self, helm, verb, *values, **options):
+        return run(helm, verb, "nokv", CHART, f"--namespace={self.namespace}", *values, **options)
+
+    def pods(self, component):
+        return json.loads(self.kubectl("get", "pods", "--output=json",
+                                       f"--selector=app.kubernetes.io/component={component}").stdout)["items"]
+
+    def add_volumes(self, count):
+        for _ in range(count):
+            create("PersistentVolume", f"volume-{secrets.token_hex(4)}", spec={
+                "capacity": {"storage": "50Gi"}, "accessModes": ["ReadWriteOnce"],
+                "hostPath": {"path": "/never-mounted"}})
+
+    def await_scheduled(self, component, count):
+        def scheduled():
+            pods = [pod for pod in self.pods(component) if "nodeName" in pod["spec"]]
+            return pods if len(pods) == count else None
+        return wait_until(f"{count} pods of {component} have nodes", scheduled)
+
+    def test_all_variants_are_valid_and_restricted(self):
+        for name, values in VARIANTS.items():
+            with self.subTest(values=name):
+                self.enter_namespace()
+                objects = self.helm(HELMS[0], "template", *values).stdout
+                self.kubectl("create", "--filename=-", "--dry-run=server", "--validate=strict",
+                             "--warnings-as-errors", text=objects)
+
+    def test_the_namespace_refuses_a_pod_that_is_not_restricted(self):
+        self.enter_namespace()
+        objects = self.helm(HELMS[0], "template", "--set=podSecurityContext.seccompProfile.type=Unconfined")
+        done = self.kubectl("create", "--filename=-", "--dry-run=server", "--warnings-as-errors",
+                            text=objects.stdout, check=False)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("PodSecurity", done.stderr)
+
+    def test_pods_are_admitted_and_spread_and_upgrades_are_checked(self):
+        for helm in HELMS:
+            with self.subTest(helm=helm):
+                self.enter_namespace()
+                self.add_volumes(7)
+                self.assertIn("port-forward service/nokv-pd 9100", self.helm(helm, "install").stdout)
+                for component, count in (("pd", 3), ("store", 3), ("gateway", 2)):
+                    pods = self.await_scheduled(component, count)
+                    zones = [ZONES[pod["spec"]["nodeName"]] for pod in pods]
+                    self.assertEqual(len(set(zones)), count, zones)
+                    self.assertEqual([pod["metadata"]["labels"][ZONE] for pod in pods], zones)
+                    self.assertNotIn("kube-api-access", json.dumps(pods))
+
+                self.helm(helm, "upgrade", "--set=store.replicas=4,image.tag=next")
+                nodes = {pod["spec"]["nodeName"] for pod in self.await_scheduled("store", 4)}
+                self.assertEqual(len(nodes), 4)
+                for values, words in (("store.replicas=2", "from 4 to 2"), ("pd.replicas=1", "from 3 to 1")):
+                    refused = self.helm(helm, "upgrade", f"--set={values}", check=False)
+                    self.assertIn(words, refused.stderr)
+                self.helm(helm, "upgrade", "--set=store.replicas=3")
+                self.kubectl("get", "persistentvolumeclaim", "data-nokv-store-3")
+
+    def test_the_pods_of_the_jobs_and_the_toolbox_are_admitted(self):
+        self.enter_namespace()
+        values = VARIANTS["everything"]
+        self.helm(HELMS[0], "install")
+        # Helm would wait for the hook's pod, which never runs.
+        self.helm(HELMS[0], "upgrade", "--no-hooks", *values, "--set=store.storageClass=")
+        hook = self.helm(HELMS[0], "template", *values, "--show-only=templates/users.yaml").stdout
+        self.kubectl("create", "--filename=-", text=hook)
+        self.kubectl("create", "job", "--from=cronjob/nokv-backup", "backup-now")
+        for component in ("users", "backup", "toolbox"):
+            wait_until(f"there is a pod of {component}", lambda name=component: self.pods(name))
+        # Its claims would take the volumes of other tests.
+        self.kubectl("delete", "statefulsets,persistentvolumeclaims", "--all", "--wait=false")
+
+
+if __name__ == "__main__":
+    unittest.main()
