@@ -297,9 +297,10 @@ nlohmann::ordered_json HeatMap::ColumnJson(Metric metric, size_t first_slot,
 nlohmann::ordered_json HeatMap::ToJson(Metric metric, int minutes, int64_t shift_ms) {
   using Json = nlohmann::ordered_json;
   UpdateRows();
-  const size_t wanted_slots = static_cast<size_t>(minutes) * 60'000 / kSlotMs;
-  const size_t column_slots = (wanted_slots + kColumnsMax - 1) / kColumnsMax;
-  const size_t columns = (std::min(wanted_slots, slots_.size()) + column_slots - 1) / column_slots;
+  // A young process has less than the wanted time, and shows it in shorter columns.
+  const size_t slots = std::min(static_cast<size_t>(minutes) * 60'000 / kSlotMs, slots_.size());
+  const size_t column_slots = std::max<size_t>(1, (slots + kColumnsMax - 1) / kColumnsMax);
+  const size_t columns = (slots + column_slots - 1) / column_slots;
   Json times = Json::array();
   Json values = Json::array();
   for (size_t column = 0; column < columns; ++column) {

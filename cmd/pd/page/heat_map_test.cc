@@ -111,7 +111,7 @@ TEST_CASE("the region that is hot now has a row, however many were hot before", 
 TEST_CASE("a time without an overview, or without a profile of the leader, is a gap", "[page]") {
   HeatMap heat;
   REQUIRE(heat.ToJson(Metric::kReads, 60, 0).dump() ==
-          R"({"metric":"reads","at_ms":[],"step_ms":30000,"rows":[],"values":[]})");
+          R"({"metric":"reads","at_ms":[],"step_ms":10000,"rows":[],"values":[]})");
   pd::v1::OverviewResponse overview;
   overview.mutable_profile()->set_id(9);
   // Two long keys were cut to the same start.
