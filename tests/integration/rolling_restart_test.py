@@ -4,6 +4,7 @@
 usage: rolling_restart_test.py FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
+import concurrent.futures
 import json
 import os
 import subprocess
@@ -39,11 +40,17 @@ class RollingRestart(cluster_operator.OperatorCase):
         return {region["id"]: region[name] for region in shown["NoKV.Regions"]}
 
     def test_a_killed_store_keeps_the_others_running_until_it_has_caught_up(self):
-        cluster = self.cluster
-        self.assertIn("store 1 is safe to stop: it votes in 3 regions", self.await_safe(1).stdout)
         self.check_refusals()
+        self.succeeds("region", "balance", "--copy-rate", "1MiB")
+        self.cluster.stores[3].kill()
+        # PD takes seconds to miss the store, and so do the writes that make it need copies.
+        with concurrent.futures.ThreadPoolExecutor(1) as thread:
+            writing = thread.submit(
+                load.Values(self.cluster.port, "missed", 5 * LOG_BYTES_MAX // 2).write)
+            self.check_store_3_is_missed()
+        self.check_store_3_copies(writing.result())
 
-        cluster.stores[3].kill()
+    def check_store_3_is_missed(self):
         self.unsafe(1)
         self.wait_for("PD names store 3", lambda: [[3]] * 3 == [
             region["silent_store_ids"] for region in self.unsafe(2)["at_risk"]])
@@ -51,15 +58,6 @@ class RollingRestart(cluster_operator.OperatorCase):
         self.assertEqual(waited.returncode, 1)
         self.assertIn("REGION AT RISK", waited.stdout)
         self.assertRegex(waited.stderr, r"store 1 is not safe to stop: .*\n  keep it running")
-
-        load.Values(cluster.port, "few", 24 * MIB).write()
-        rounds = self.metric(1, "rounds_total")
-        self.wait_for("store 1 reports again", lambda: self.metric(1, "rounds_total") > rounds)
-        committed = self.positions(1, "committed")
-        cluster.stores[3].start()
-        cluster.wait_until_stores_are_ready()
-        for region, applied in self.positions(3, "applied").items():
-            self.assertGreaterEqual(applied, committed[region])
 
     def check_refusals(self):
         unknown = self.nokv("store", "safe-to-stop", 9, "--wait", "80s")
@@ -74,11 +72,8 @@ class RollingRestart(cluster_operator.OperatorCase):
         self.assertEqual(older.returncode, 1)
         self.assertIn("if PD has an older version, upgrade it", older.stderr)
 
-    def test_a_store_that_needs_a_copy_keeps_the_others_running(self):
+    def check_store_3_copies(self, missed):
         cluster = self.cluster
-        self.succeeds("region", "balance", "--copy-rate", "1MiB")
-        cluster.stores[3].kill()
-        missed = load.Values(cluster.port, "missed", 5 * LOG_BYTES_MAX // 2).write()
         cluster.stores[3].start()
 
         def is_copying():
@@ -93,10 +88,10 @@ class RollingRestart(cluster_operator.OperatorCase):
             region["behind_store_ids"] for region in self.unsafe(2)["at_risk"]])
 
         self.succeeds("region", "balance", "--copy-rate", "1GiB")
-        self.await_safe(1)
+        self.assertIn("store 1 is safe to stop: it votes in 3 regions", self.await_safe(1).stdout)
         cluster.stores[1].kill()
-        self.wait_for("store 3 is ready", lambda: self.is_ready(3))
-        self.assertEqual(self.metric(3, "replicas_behind"), 0)
+        self.wait_for("store 3 is ready",
+                      lambda: self.is_ready(3) and self.metric(3, "replicas_behind") == 0)
         self.assertGreater(self.metric(3, "region_copies_total"), 0)
         missed.check(lambda key: key.endswith("00"))
 
@@ -108,12 +103,13 @@ class RollingRestart(cluster_operator.OperatorCase):
             self.addCleanup(writer.stop)
         # Each restart waits either only for /readyz, or only for PD's answer.
         for turn in range(RESTARTS):
-            store = 1 + turn % 3
+            store, following = 1 + turn % 3, 1 + (turn + 1) % 3
+            self.stop(store)
             if turn % 2 == 0:
-                cluster.wait_until_stores_are_ready()
+                self.start_until_ready(store, following)
             else:
-                self.await_safe(store)
-            self.restart(store)
+                cluster.stores[store].start()
+                self.await_safe(following)
         client = cluster.connect()
         self.addCleanup(client.close)
         for writer in writers:
@@ -121,12 +117,22 @@ class RollingRestart(cluster_operator.OperatorCase):
             self.assertGreater(writer.acknowledged, 0)
             self.assertEqual(writer.errors + writer.check(client), [])
 
-    def restart(self, store):
+    def stop(self, store):
         self.assertEqual(self.cluster.stores[store].stop(), 0)
         # A write to each region proves its majority, and the store misses it.
         for key in self.cluster.keys:
             self.assertEqual(self.cluster.ask("SET", key, store), b"+OK\r\n")
+
+    def start_until_ready(self, store, other):
+        """The store may say that it is ready only when it has applied the writes that it missed."""
+        rounds = self.metric(other, "rounds_total")
+        self.wait_for("a new report", lambda: self.metric(other, "rounds_total") > rounds)
+        committed = self.positions(other, "committed")
         self.cluster.stores[store].start()
+        self.wait_for(f"store {store} is ready", lambda: self.is_ready(store))
+        applied = self.positions(store, "applied")
+        for region, index in committed.items():
+            self.assertGreaterEqual(applied[region], index)
 
 
 if __name__ == "__main__":
