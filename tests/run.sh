@@ -17,7 +17,7 @@ tidy-changed, asan, tsan and release.
   crash          the engine on a simulated disk that loses power, and real processes that are killed
   integration    real programs, real sockets, real peers; the installed package
   lint           layers, banned words, headers, format, links of the documents; shellcheck, flake8 and mypy for
-                 Python, and the syntax of JavaScript and Ruby
+                 Python, TypeScript and ESLint for the pages, and the syntax of other JavaScript and of Ruby
   bench-smoke    every benchmark, for a moment: that it runs, not how fast
   asan           the engine, Raft, parsers and scripts under the address and undefined-behaviour sanitizers
   asan-all       the same for all of unit, sim and crash that needs no gRPC
@@ -36,6 +36,8 @@ tidy-changed, asan, tsan and release.
   debian-13      both quick starts work and the tests compile on a new Debian 13 in a chroot (needs root)
   arm64          the engine's unit tests for arm64, under qemu-user in a chroot (needs root)
   docker         the compose file: built, up, killed, up again; SKIPPED where there is no Docker
+  kubernetes     the Helm chart: with Helm, with a real control plane, and as processes that restart under load
+                 (not part of a plain run; needs micromamba, or the tools of Kubernetes in PATH)
 
 Builds live in build/<preset>, logs in build/logs. NOKV_SKIP_INSTALL=1 leaves the packages alone.
 TEXT
@@ -112,7 +114,7 @@ for kind in "${kinds[@]}"; do
     release) labels+=("${release_kinds[@]}") ;;
     unit | sim | crash | integration | lint | bench-smoke | long) labels+=("$kind") ;;
     asan | asan-all | tsan | tsan-all | tidy | tidy-changed | headers) ;;
-    fuzz | redis-versions | upgrade | package | fresh-machine | debian-13 | arm64 | docker) ;;
+    fuzz | redis-versions | upgrade | package | fresh-machine | debian-13 | arm64 | docker | kubernetes) ;;
     -h | --help)
       usage
       exit 0
@@ -155,6 +157,10 @@ for kind in "${kinds[@]}"; do
     redis-versions)
       build release nokv nokv-redis nokv-config
       tests/redis_versions.sh
+      ;;
+    kubernetes)
+      build release nokv nokv-redis steady_writer
+      tests/kubernetes/run.sh build/release/bin
       ;;
     upgrade)
       build cluster
