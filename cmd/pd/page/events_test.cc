@@ -87,6 +87,24 @@ TEST_CASE("the life of a store is told", "[page]") {
   REQUIRE(cluster.Step() == "Store 4 left for good");
 }
 
+TEST_CASE("a store that has joined is not joining again", "[page]") {
+  Watched cluster;
+  pd::v1::StoreStatus& store = AddStore(cluster.overview, 4);
+  cluster.Step();
+  pd::v1::Task& task = *cluster.overview.mutable_tasks()->add_running();
+  task.set_kind(pd::v1::TASK_KIND_REPAIR);
+  task.set_to_store_id(4);
+  cluster.Step();
+  REQUIRE(cluster.progress.StateOf(4) == "up");
+
+  store.set_is_silent(true);
+  store.set_peers(0);
+  cluster.Step();
+  cluster.ChangeLeader();
+  cluster.Step();
+  REQUIRE(cluster.progress.StateOf(4) == "silent");
+}
+
 TEST_CASE("a new leader's ignorance is no event", "[page]") {
   Watched cluster;
   cluster.AddGateway("a:1");

@@ -37,6 +37,11 @@ History::History(Now now, std::string url)
 
 void History::Observe(Sample sample) {
   const pd::v1::OverviewResponse& overview = sample.overview;
+  // Until its first tick, a new leader shows a cluster without stores.
+  if (overview.status().stores().empty() && overview.status().uptime_ms() < kYoungLeaderMs &&
+      sample_ && !sample_->overview.status().stores().empty()) {
+    return;
+  }
   heat_map_.Observe(sample.at_ms, overview);
   progress_.Observe(sample.at_ms, overview);
   events_.Observe(sample.at_ms, overview.status(), progress_);

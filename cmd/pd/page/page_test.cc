@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include <malloc.h>
 #include <ctime>
+#include <malloc.h>
 #include <optional>
 #include <utility>
 
@@ -76,6 +76,16 @@ TEST_CASE("a member has one call under way, and says when its data is stale", "[
 
   member.page.reset();
   member.answer(OverviewOf(3));  // A late answer does no harm.
+}
+
+TEST_CASE("the stores don't vanish before a new leader's first tick", "[page]") {
+  Asked member;
+  member.answer(OverviewOf(3));
+  member.Pass(1);
+  member.answer(pd::v1::OverviewResponse());
+  member.Pass(1);
+  REQUIRE(member.Cluster()["stores"].size() == 3);
+  REQUIRE(member.Cluster()["events"].size() == 1);
 }
 
 TEST_CASE("an older leader is asked for its status", "[page]") {
@@ -236,7 +246,7 @@ TEST_CASE("the largest history takes less than 64 MiB", "[page]") {
   history.Observe({.at_ms = now.monotonic_ms, .overview = LargestOverview(1'000, 1'000)});
   history.Tick(now, MembersOf(1));
   history.HeatMapJson(Metric::kSize, 60);
-  CHECK(allocated() - before < size_t{64} << 20);
+  CHECK(allocated() < before + (size_t{64} << 20));
 }
 
 }  // namespace

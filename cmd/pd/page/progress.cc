@@ -10,7 +10,7 @@ constexpr uint64_t kMinuteMs = 60'000;
 constexpr uint64_t kHourMinutes = 60;
 constexpr uint64_t kAnswerDelayMs = 2'000;
 constexpr uint64_t kBetweenMovesMs = 5'000;  // A shorter pause between two moves ends nothing.
-constexpr uint64_t kNewStoreMs = 60'000;     // A store that gets nothing for so long is not new.
+constexpr uint64_t kNewStoreMs = 60'000;     // After so long, an empty store is not new any more.
 
 bool KnowsAllRegions(const pd::v1::StatusResponse& status) {
   return status.regions_not_heard() == 0;
@@ -138,19 +138,19 @@ void Progress::FollowStores(uint64_t now_ms, const pd::v1::OverviewResponse& ove
   std::map<uint64_t, Store> stores;
   for (const pd::v1::StoreStatus& row : overview.status().stores()) {
     const uint64_t id = row.store().id();
-    const auto old = stores_.find(id);
-    Store& store = stores[id] =
-        old != stores_.end()
-            ? old->second
-            : Store{.is_new = observed_ms_.has_value() || row.peers() == 0, .seen_ms = now_ms};
+    Store& store = stores[id];
+    if (const auto old = stores_.find(id); old != stores_.end()) {
+      store = old->second;
+    } else {
+      store = {.is_new = observed_ms_.has_value() || row.peers() == 0, .seen_ms = now_ms};
+      if (observed_ms_ && row.peers() == 0) store.state = "joining";
+    }
     if (filled.contains(id)) store.filled_ms = now_ms;
-    if (now_ms - store.filled_ms.value_or(store.seen_ms) >= kNewStoreMs) store.is_new = false;
-    const bool is_being_filled =
-        row.peers() == 0 || (store.filled_ms && now_ms - *store.filled_ms < kBetweenMovesMs);
-    const bool is_joining = store.is_new && is_being_filled;
+    const uint64_t idle_ms = now_ms - store.filled_ms.value_or(store.seen_ms);
+    store.is_new &=
+        row.peers() == 0 ? idle_ms < kNewStoreMs : store.filled_ms && idle_ms < kBetweenMovesMs;
     // A new leader can't tell at once whether a store runs.
-    const bool is_known = row.has_stats() || row.is_silent() || (is_joining && row.peers() == 0);
-    if (is_known) store.state = StateName(row, is_joining);
+    if (row.has_stats() || row.is_silent()) store.state = StateName(row, store.is_new);
   }
   stores_ = std::move(stores);
 }

@@ -1,6 +1,7 @@
 #include "cmd/pd/page/state_json.h"
 
 #include "cmd/answers/answer.h"
+#include "cmd/answers/findings.h"
 #include "cmd/site/series.h"
 #include "cmd/text/stored_key.h"
 #include "cmd/text/text.h"
@@ -21,7 +22,7 @@ using Json = nlohmann::ordered_json;
 
 constexpr size_t kListedMax = 100;
 constexpr size_t kHotKeysMax = 10;
-constexpr double kHotRateMin = 0.05;  // A lower rate would be shown as 0.
+constexpr double kHotRateMin = 0.5;  // One or two uses of a key give a lower rate.
 
 Json SecondsJson(uint64_t ms) { return static_cast<double>(ms) / 1000; }
 
@@ -100,7 +101,7 @@ Json StoresJson(const pd::v1::StatusResponse& status, const Progress& progress,
                     {"state", progress.StateOf(id)},
                     {"silent_seconds", SecondsJson(store.silent_ms())},
                     {"disk", DiskJson(store)},
-                    {"capacity_bytes", reported(store.stats().capacity_bytes())},
+                    {"capacity_bytes", reported(answers::DiskBytes(store.stats()))},
                     {"available_bytes", reported(store.stats().available_bytes())},
                     {"data_bytes", store.region_bytes()},
                     {"leaders", store.leaders()},

@@ -1,4 +1,6 @@
 // Builds the answers of PD's leader for the tests of this folder.
+//
+// Thread-safety: pure functions.
 #pragma once
 
 #include "proto/pd.pb.h"

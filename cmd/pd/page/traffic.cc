@@ -1,5 +1,7 @@
 #include "cmd/pd/page/traffic.h"
 
+#include "cmd/answers/findings.h"
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -14,8 +16,19 @@ constexpr int64_t kSpanMaxMs = 15'000;  // A mean over a longer time says little
 constexpr int64_t kDelayMaxMs = 2'000;  // The leader's answer may have taken this long.
 constexpr int64_t kUsualSilenceMs = 1'500;
 
+bool Continues(const pd::v1::StoreTraffic& before, const pd::v1::StoreTraffic& after) {
+  return before.process() == after.process() && before.reads() <= after.reads() &&
+         before.writes() <= after.writes() && before.conflicts() <= after.conflicts();
+}
+
+std::optional<double> KnownIf(bool is_known, double value) {
+  return is_known ? std::optional(value) : std::nullopt;
+}
+
+}  // namespace
+
 // The sum of histograms, whose limits may differ.
-class MergedDurations {
+class Traffic::MergedDurations {
  public:
   void AddGrowth(const pd::v1::Durations& before, const pd::v1::Durations& after) {
     const auto& limits = after.limits_us();
@@ -44,17 +57,6 @@ class MergedDurations {
   std::map<uint64_t, uint64_t> counts_;  // By limit.
   uint64_t longer_ = 0;
 };
-
-bool Continues(const pd::v1::StoreTraffic& before, const pd::v1::StoreTraffic& after) {
-  return before.process() == after.process() && before.reads() <= after.reads() &&
-         before.writes() <= after.writes() && before.conflicts() <= after.conflicts();
-}
-
-std::optional<double> KnownIf(bool is_known, double value) {
-  return is_known ? std::optional(value) : std::nullopt;
-}
-
-}  // namespace
 
 struct Traffic::Sums {
   Rates rates = {};
@@ -108,9 +110,9 @@ void Traffic::AddGap(uint64_t at_ms) { series_.Add(at_ms, site::Series::Point(kS
 void Traffic::Advance(Baseline& baseline, const pd::v1::StoreStatus& store, uint64_t sampled_ms,
                       Sums& sums) {
   const pd::v1::StoreStats& stats = store.stats();
-  baseline.capacity_bytes = stats.capacity_bytes();
+  baseline.capacity_bytes = answers::DiskBytes(stats);
   baseline.used_bytes =
-      stats.capacity_bytes() - std::min(stats.available_bytes(), stats.capacity_bytes());
+      baseline.capacity_bytes - std::min(stats.available_bytes(), baseline.capacity_bytes);
   if (!stats.has_traffic()) return;
 
   const pd::v1::StoreTraffic& before = baseline.counts;

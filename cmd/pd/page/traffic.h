@@ -35,6 +35,7 @@ class Traffic {
   const site::Series& series() const { return series_; }
 
  private:
+  class MergedDurations;
   struct Sums;
 
   // The report of a store with which the next one is compared.

@@ -50,6 +50,9 @@ TEST_CASE("the counts from before the first point are no peak", "[page]") {
   REQUIRE(stores.Last("data_bytes") == "200");
   REQUIRE(stores.Last("fullest_disk") == "0.25");
   REQUIRE(stores.Last("read_p50_seconds") == "null");
+  StoreOf(stores.overview, 1).mutable_stats()->set_disk_bytes(3'000);  // It has other files too.
+  stores.Step();
+  REQUIRE(stores.Last("fullest_disk") == "0.75");
 }
 
 TEST_CASE("disturbances make no peak", "[page]") {
