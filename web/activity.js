@@ -9,18 +9,59 @@ const running = new List(byId("running"), { limit: 5 });
 const leaderless = new List(byId("leaderless"), { limit: 6 });
 const events = new List(byId("events"), { limit: 8, empty: "Nothing has happened yet." });
 
+/**
+ * @typedef {object} Work
+ * @property {string} title
+ * @property {string} explanation
+ * @property {string} amount
+ * @property {number | null} part The part that is done, or null if nothing is under way.
+ */
+
+/**
+ * @param {Api.Tasks} tasks
+ * @returns {Work[]}
+ */
+function workOf({ repair, balance }) {
+  const replicas = repair.replicas_done + repair.replicas_left;
+  const size = balance.bytes_done + balance.bytes_left;
+  const repairing = (repair.regions > 0 || repair.replicas_left > 0) && {
+    amount: `${count(repair.replicas_done)} of ${counted(replicas, "replica")}`,
+    part: repair.replicas_done / Math.max(replicas, 1),
+  };
+  const moving = balance.bytes_left > 0 && !balance.is_paused && {
+    amount: `${bytes(balance.bytes_done)} of ${bytes(size)}`,
+    part: balance.bytes_done / size,
+  };
+  return [
+    { title: "Repair", explanation: repair.explanation, ...(repairing || { amount: "Idle", part: null }) },
+    { title: "Balance", explanation: balance.explanation,
+      ...(moving || { amount: balance.is_paused ? "Paused" : "Idle", part: null }) },
+  ];
+}
+
+/**
+ * A store that joins or drains is no finding, but it belongs on the first screen.
+ * @param {Api.Store[]} stores
+ * @param {Work | undefined} work
+ */
+function showUnderWay(stores, work) {
+  const changes = ["joining", "draining"].map((state) => {
+    const ids = stores.filter((store) => store.state === state).map((store) => store.id);
+    return ids.length > 1 ? `${count(ids.length)} stores are ${state}` : ids[0] && `Store ${ids[0]} is ${state}`;
+  });
+  const title = joined(...changes) || (work && "Replicas are moving");
+  byId("under-way").hidden = !title;
+  update(byId("under-way"), icon("busy"), element("b", {}, title),
+    work && element("span", {}, `${work.title}: ${work.amount}`), work && bar(work.part ?? 0));
+}
+
 /** @param {Api.Cluster} cluster */
-export function showActivity({ tasks, regions_without_leader: lost, events: allEvents, now_ms: nowMs }) {
-  const { repair, balance, done } = tasks;
-  const isRepairing = repair.regions > 0 || repair.replicas_left > 0;
-  const isMoving = balance.bytes_left > 0 && !balance.is_paused;
-  update(byId("progress"),
-    progress("Repair", repair.explanation, isRepairing
-      ? { done: repair.replicas_done, left: repair.replicas_left, format: count, unit: " replicas" }
-      : "Nothing to repair"),
-    progress("Balance", balance.explanation, isMoving
-      ? { done: balance.bytes_done, left: balance.bytes_left, format: bytes, unit: "" }
-      : balance.is_paused ? "Paused" : "Nothing to move"));
+export function showActivity(cluster) {
+  const { tasks, regions_without_leader: lost } = cluster;
+  const { done } = tasks;
+  const work = workOf(tasks);
+  showUnderWay(cluster.stores, work.find(({ part }) => part !== null));
+  update(byId("progress"), ...work.map(workItem));
   running.show(tasks.running, taskItem);
   const unlisted = tasks.running_count - tasks.running.length;
   update(byId("unlisted"), unlisted > 0 && `PD lists the oldest of ${counted(tasks.running_count, "task")}.`);
@@ -35,27 +76,20 @@ export function showActivity({ tasks, regions_without_leader: lost, events: allE
       element("small", {}, joined(region.age_seconds !== null && `for ${age(region.age_seconds)}`,
         region.last_store_id && `last led by store ${region.last_store_id}`))));
 
-  events.show(allEvents, (event) =>
+  events.show(cluster.events, (event) =>
     element("li", { "data-key": event.id },
       event.level === "ok" ? icon("note") : icon(event.level, LEVEL_NAMES[event.level]),
       element("p", {}, event.text),
-      element("small", { title: clock(event.at_ms) }, `${age((nowMs - event.at_ms) / 1000)} ago`)));
+      element("small", { title: clock(event.at_ms) }, `${age((cluster.now_ms - event.at_ms) / 1000)} ago`)));
 }
 
-/**
- * @param {string} title
- * @param {string} explanation
- * @param {string | {done: number, left: number, format: import("./format.js").Format, unit: string}} work
- *   A text if there is no work.
- */
-function progress(title, explanation, work) {
-  const isIdle = typeof work === "string";
+/** @param {Work} work */
+function workItem({ title, explanation, amount, part }) {
   return element("li", { "data-key": title },
     element("b", {}, title),
-    element("span", { class: "number" },
-      isIdle ? work : `${work.format(work.done)} of ${work.format(work.done + work.left)}${work.unit}`),
-    !isIdle && bar(work.done / (work.done + work.left), { role: "progressbar", label: title }),
-    element("small", {}, ...withCommands(explanation ?? "")));
+    element("span", { class: "number" }, amount),
+    part !== null && bar(part, { role: "progressbar", label: title }),
+    element("small", {}, ...withCommands(explanation)));
 }
 
 /** @param {Api.Task} task */

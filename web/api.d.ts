@@ -141,7 +141,6 @@ declare namespace Api {
 
   interface HeatRow {
     start: string;
-    end: string;
     regions: number;
     region_id: number | null;
     leader_store_id: number | null;
@@ -153,6 +152,7 @@ declare namespace Api {
     at_ms: number[];
     step_ms: number;
     rows: HeatRow[];
+    unit: number;
     values: (number[] | null)[];
   }
 

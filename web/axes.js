@@ -4,6 +4,7 @@ import { clock } from "./format.js";
 
 const STEPS_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 900, 1200, 1800];
 const LABEL_PIXELS = 76;
+const EDGE_PIXELS = 22; // A label nearer to the right edge would stick out.
 
 /**
  * Returns a round number that is at least `value`. Its half is round too.
@@ -26,7 +27,8 @@ export function timeTicks({ fromMs, toMs, pixels }) {
   const stepMs = 1000 * (STEPS_SECONDS.find((seconds) => seconds * 1000 >= shortestMs) ?? 3600);
   const ticks = [];
   for (let ms = Math.ceil(fromMs / stepMs) * stepMs; ms <= toMs; ms += stepMs) {
-    ticks.push({ value: ms, label: clock(ms).slice(0, stepMs < 60000 ? 8 : 5) });
+    const hasRoom = ((toMs - ms) / (toMs - fromMs)) * pixels > EDGE_PIXELS;
+    if (hasRoom) ticks.push({ value: ms, label: clock(ms).slice(0, stepMs < 60000 ? 8 : 5) });
   }
   return ticks;
 }

@@ -31,7 +31,7 @@ const LAST_PLAN = {
     { series: "disk_available_bytes", label: "Free", colour: "muted", style: "dashed" },
   ] },
   cluster: { title: "Clients", format: count, topMin: 10, lines: [
-    { series: "clients", label: "Connections", colour: "first", style: "area" },
+    { series: "clients", label: "Clients", colour: "first", style: "area" },
   ] },
 };
 

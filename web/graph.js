@@ -21,10 +21,12 @@ import { bytes, clock } from "./format.js";
  * @property {Line[]} lines
  */
 
-const SPAN_MIN_MS = 20000;
+const SPAN_MIN_MS = 10000;
 
 export class Graph {
   #plan;
+  #canvas = document.createElement("canvas");
+  /** @type {import("chart.js").Chart<"line"> | undefined} */
   #chart;
   #legend = element("dl", { class: "legend" });
   #time = element("span", { class: "unit" });
@@ -40,15 +42,13 @@ export class Graph {
    */
   constructor(host, plan) {
     this.#plan = plan;
-    const canvas = document.createElement("canvas");
     this.plot = element("div", {
       class: "plot", tabindex: 0, role: "application",
       "aria-label": `Graph: ${plan.title}. The left and right arrow keys choose a time.`,
-    }, canvas, this.#cursor);
-    this.card = element("figure", { class: "card graph" },
+    }, this.#canvas, this.#cursor);
+    const card = element("figure", { class: "card graph" },
       element("figcaption", {}, element("h3", {}, plan.title), this.#time), this.#legend, this.plot);
-    host.append(this.card);
-    this.#chart = new Chart(canvas, { type: "line", data: { datasets: [] }, options: this.#options() });
+    host.append(card);
   }
 
   /** @param {Api.History} history */
@@ -56,7 +56,8 @@ export class Graph {
     this.#history = history;
     const { lines, format, topMin } = this.#plan;
     const valuesOf = (/** @type {Line} */ line) => history.series[line.series] ?? [];
-    this.#chart.data.datasets = lines.map((line) => {
+    /** @type {import("chart.js").ChartDataset<"line">[]} */
+    const datasets = lines.map((line) => {
       const values = valuesOf(line);
       const colour = themed(line.colour);
       return {
@@ -64,6 +65,7 @@ export class Graph {
         borderColor: colour,
         borderWidth: line.style === "dashed" ? 1.25 : 1.75,
         borderDash: line.style === "dashed" ? [3, 3] : [],
+        clip: 4,
         borderJoinStyle: "round",
         fill: line.style === "area",
         backgroundColor: `${colour}22`,
@@ -76,9 +78,15 @@ export class Graph {
     const max = history.at_ms.at(-1) ?? SPAN_MIN_MS;
     const min = Math.min(history.at_ms[0] ?? 0, max - SPAN_MIN_MS);
     const highest = Math.max(topMin, ...lines.flatMap(valuesOf).map((value) => value ?? 0));
-    Object.assign(this.#chart.options.scales?.x ?? {}, { min, max });
-    Object.assign(this.#chart.options.scales?.y ?? {}, { max: roundUp(highest, format === bytes) });
-    this.#chart.update();
+    const options = this.#options({ min, max, top: roundUp(highest, format === bytes) });
+    if (this.#chart) {
+      this.#chart.data.datasets = datasets;
+      this.#chart.options = options;
+      this.#chart.update();
+    } else {
+      // A chart without data would only delay the first screen.
+      this.#chart = new Chart(this.#canvas, { type: "line", data: { datasets }, options });
+    }
   }
 
   /**
@@ -86,7 +94,7 @@ export class Graph {
    * @param {number} clientX
    */
   timeAt(clientX) {
-    return this.#chart.scales.x.getValueForPixel(clientX - this.plot.getBoundingClientRect().left) ?? 0;
+    return this.#chart?.scales.x.getValueForPixel(clientX - this.plot.getBoundingClientRect().left) ?? 0;
   }
 
   /**
@@ -103,13 +111,16 @@ export class Graph {
     update(this.#time, index === null ? unit : `at ${clock(times[index])}`);
     this.#cursor.toggleAttribute("hidden", index === null);
     if (index === null) return "";
-    this.#cursor.style.left = `${this.#chart.scales.x.getPixelForValue(times[index])}px`;
+    this.#cursor.style.left = `${this.#chart?.scales.x.getPixelForValue(times[index])}px`;
     return `${clock(times[index])}: ${lines.map((line, i) => `${line.label} ${texts[i]}`).join(", ")}`;
   }
 
-  /** @returns {import("chart.js").ChartOptions<"line">} */
-  #options() {
-    const ticks = { color: () => themed("muted"), font: { family: themed("sans"), size: 11 } };
+  /**
+   * @param {{min: number, max: number, top: number}} limits The times, and the highest value.
+   * @returns {import("chart.js").ChartOptions<"line">}
+   */
+  #options({ min, max, top }) {
+    const ticks = { color: themed("muted"), font: { family: themed("sans"), size: 11 } };
     return {
       animation: false,
       events: [],
@@ -119,19 +130,20 @@ export class Graph {
       scales: {
         x: {
           type: "linear",
-          grid: { drawOnChartArea: false, drawBorder: false, tickLength: 4, color: () => themed("line") },
-          ticks: { ...ticks, maxRotation: 0, autoSkip: false, align: "inner",
-            callback: (_, i) => this.#ticks[i]?.label },
+          min,
+          max,
+          grid: { drawOnChartArea: false, drawBorder: false, tickLength: 4, color: themed("line") },
+          ticks: { ...ticks, maxRotation: 0, autoSkip: false, callback: (_, i) => this.#ticks[i]?.label },
           afterBuildTicks: (axis) => {
-            const pixels = this.plot.clientWidth - 50;
-            this.#ticks = this.#history.at_ms.length
-              ? timeTicks({ fromMs: axis.min, toMs: axis.max, pixels }) : [];
+            const pixels = this.#history.at_ms.length ? this.plot.clientWidth - 50 : 0;
+            this.#ticks = timeTicks({ fromMs: axis.min, toMs: axis.max, pixels });
             axis.ticks = this.#ticks.map(({ value }) => ({ value }));
           },
         },
         y: {
           min: 0,
-          grid: { drawBorder: false, drawTicks: false, color: () => themed("line") },
+          max: top,
+          grid: { drawBorder: false, drawTicks: false, color: themed("line") },
           ticks: { ...ticks, padding: 6, callback: (value) => (value ? this.#plan.format(+value) : "0") },
           afterBuildTicks: (axis) => {
             axis.ticks = [0, axis.max / 2, axis.max].map((value) => ({ value }));

@@ -19,7 +19,6 @@ export class Graphs {
   constructor(plans, minutes) {
     this.#graphs = plans.map((plan) => new Graph(byId("graphs"), plan));
     for (const graph of this.#graphs) this.#listen(graph);
-    this.#draw();
     document.addEventListener("themechange", () => this.#draw());
     this.refresh = poll({
       path: () => `history?minutes=${minutes()}`,

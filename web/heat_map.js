@@ -1,7 +1,7 @@
 // Polls the heat map, and describes the cell that the reader points at.
 
 import { byId, choice, element, update } from "./dom.js";
-import { bytes, clock, count, counted } from "./format.js";
+import { bytes, clock, counted } from "./format.js";
 import { drawHeatMap, frameCell } from "./heat_picture.js";
 import { borderName, keyBytes } from "./keys.js";
 import { poll } from "./poll.js";
@@ -10,7 +10,7 @@ import { poll } from "./poll.js";
 
 export class HeatMap {
   /** @type {Api.HeatMap} */
-  #map = { metric: "writes", at_ms: [], step_ms: 0, rows: [], values: [] };
+  #map = { metric: "writes", at_ms: [], step_ms: 0, rows: [], unit: 1, values: [] };
   /**
    * Rows and columns shift with each reply, so the pointed cell is kept as a time and a key.
    * @type {{ms: number, key: string, row: number} | null}
@@ -24,7 +24,10 @@ export class HeatMap {
       path: () => `heatmap?metric=${metric()}&minutes=${minutes()}`,
       everyMs: 10000,
       onData: (/** @type {Api.HeatMap} */ map) => {
-        this.#map = map;
+        // A process has no data for its first seconds, and those need no room.
+        const first = Math.max(0, map.values.findIndex(Boolean));
+        const values = map.values.slice(first).map((column) => column && column.map((n) => n * map.unit));
+        this.#map = { ...map, at_ms: map.at_ms.slice(first), unit: 1, values };
         update(byId("heat-note"), "Time runs to the right, and keys run down");
         this.#draw();
       },
@@ -149,8 +152,9 @@ function moved({ column, row }, key) {
 function factsOf(map, cell, subject) {
   const row = map.rows[cell.row];
   const value = map.values[cell.column]?.[cell.row];
+  const end = map.rows[cell.row + 1]?.start ?? "";
   const endMs = map.at_ms[cell.column];
-  const amount = map.metric === "size" ? bytes(value) : `${count(value)} ${map.metric}/s`;
+  const amount = map.metric === "size" ? bytes(value) : `${counted(value ?? 0, map.metric.slice(0, -1))}/s`;
   const region = row.region_id ? `region ${row.region_id}` : "not known";
   const stores = row.store_ids.map((id) => (id === row.leader_store_id ? `${id} (leader)` : id));
   /** @type {(name: string, title: string, ...content: import("./dom.js").Child[]) => Element} */
@@ -163,6 +167,6 @@ function factsOf(map, cell, subject) {
     fact("time", "Time", `${clock(endMs - map.step_ms)} – ${clock(endMs)}`),
     fact("region", row.regions > 1 ? `Busiest of ${counted(row.regions, "region")}` : "Held by", region),
     fact("stores", "Stores", stores.join(", ") || "not known"),
-    fact("range", "Keys", "from ", border(row.start, "the first key"), " to ", border(row.end, "the end")),
+    fact("range", "Keys", "from ", border(row.start, "the first key"), " to ", border(end, "the end")),
   ];
 }

@@ -9,13 +9,14 @@ import { borderName } from "./keys.js";
 /** @typedef {{column: number, row: number}} Cell */
 
 const LABEL_PIXELS = 22;
+const TOP_RATE_MIN = 40; // An idle cluster must not look hot.
 const canvas = /** @type {HTMLCanvasElement} */ (byId("heat-cells"));
 
 /** @param {Api.HeatMap} map */
 export function drawHeatMap(map) {
   const isSize = map.metric === "size";
-  const highest = Math.max(isSize ? 1024 : 10, ...map.values.map((column) => Math.max(0, ...column ?? [])));
-  const top = roundUp(highest, isSize);
+  const peaks = map.values.map((column) => Math.max(0, ...column ?? []));
+  const top = roundUp(Math.max(isSize ? 1024 : TOP_RATE_MIN, ...peaks), isSize);
   const shades = heatShades(document.documentElement.dataset.theme === "dark");
   drawCells(map, (value) => shadeOf(shades, value / top));
   drawKeys(map.rows);
@@ -93,8 +94,7 @@ function sharedLength(one, other = "") {
 function drawTimes({ at_ms: times, step_ms: stepMs }) {
   const [fromMs, toMs, pixels] = [times[0] - stepMs, times[times.length - 1], canvas.clientWidth];
   const partOf = (/** @type {number} */ ms) => (ms - fromMs) / (toMs - fromMs);
-  const ticks = (times.length ? timeTicks({ fromMs, toMs, pixels: pixels * 0.8 }) : [])
-    .filter(({ value }) => (1 - partOf(value)) * pixels > 20);
+  const ticks = times.length ? timeTicks({ fromMs, toMs, pixels: pixels * 0.9 }) : [];
   place(byId("heat-times"), ticks.map(({ label }) => element("span", {}, label)), "left",
     ticks.map(({ value }) => partOf(value)));
 }

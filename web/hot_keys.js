@@ -16,10 +16,11 @@ export function showHotKeys(hot) {
 
 /**
  * @param {List} list
- * @param {Api.HotKey[]} keys
+ * @param {Api.HotKey[]} all
  * @param {(key: Api.HotKey) => number} rateOf
  */
-function showList(list, keys, rateOf) {
+function showList(list, all, rateOf) {
+  const keys = all.filter((key) => Math.round(rateOf(key)) > 0);
   const highest = Math.max(...keys.map(rateOf));
   list.show(keys, (key) => {
     const place = joined(key.redis_database && `db ${key.redis_database}`,

@@ -1,6 +1,8 @@
 // Asks one path of the API again and again, while the tab is visible.
 
 const TIMEOUT_MS = 4000;
+const PROBE_TIMEOUT_MS = 1500;
+const SIGN_IN_TIMEOUT_MS = 120000;
 
 /**
  * The status is 0 if the server did not answer.
@@ -9,14 +11,15 @@ const TIMEOUT_MS = 4000;
 
 /**
  * @param {string} path
- * @param {AbortSignal} signal
+ * @param {RequestInit} options
  * @returns {Promise<{data: unknown} | Failure>}
  */
-async function ask(path, signal) {
+async function ask(path, options) {
   // fetch() refuses an address with a password. The browser sends the password anyway.
   const url = Object.assign(new URL(`api/v1/${path}`, location.href), { username: "", password: "" });
   try {
-    const reply = await fetch(url, { signal });
+    // With the cache, a request would wait for an earlier one with the same address.
+    const reply = await fetch(url, { ...options, cache: "no-store" });
     const text = await reply.text();
     if (reply.ok) return { data: JSON.parse(text) };
     const isJson = reply.headers.get("Content-Type") === "application/json";
@@ -40,13 +43,30 @@ export function poll({ path, everyMs, onData, onFailure }) {
   let timer = 0;
   let newest = new AbortController();
 
+  /**
+   * A request also hangs while the browser asks for a password, and ending it would close that
+   * dialog. A request without credentials opens no dialog, and shows whether the server wants some.
+   * @param {AbortController} own
+   */
+  async function giveUp(own) {
+    const probe = await ask(path(), { credentials: "omit", signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) });
+    if (own.signal.aborted) return;
+    if ("data" in probe || probe.status !== 401) {
+      own.abort();
+      return;
+    }
+    timer = setTimeout(() => own.abort(), SIGN_IN_TIMEOUT_MS);
+    onFailure(probe);
+  }
+
   async function askNow() {
     clearTimeout(timer);
     newest.abort();
     const own = (newest = new AbortController());
     if (document.hidden) return;
-    timer = setTimeout(() => own.abort(), TIMEOUT_MS);
-    const result = await ask(path(), own.signal);
+    timer = setTimeout(() => giveUp(own), TIMEOUT_MS);
+    const result = await ask(path(), { signal: own.signal });
+    own.abort(); // This tells giveUp() that the request has ended.
     if (own !== newest) return;
     clearTimeout(timer);
     // Each 401 may open the browser's dialog for the password, so only the reader tries again.

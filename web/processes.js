@@ -85,7 +85,7 @@ function diskCell(store) {
   if (part === null) return [percent(part)];
   return [element("div", { class: "disk" },
     bar(part, { role: "meter", label: "Used disk space", tone: CONDITIONS[store.disk ?? ""]?.tone }),
-    element("span", {}, percent(part)),
+    element("span", {}, percent(Math.ceil(part * 100 - 1e-9) / 100)), // `df` rounds up too.
     element("small", {}, `${bytes(store.available_bytes)} free`))];
 }
 

@@ -15,8 +15,9 @@
 
   const apply = () => {
     const theme = chosen ?? systemTheme();
-    document.documentElement.dataset.theme = theme;
     document.getElementById("theme")?.setAttribute("aria-pressed", `${theme === "dark"}`);
+    if (document.documentElement.dataset.theme === theme) return;
+    document.documentElement.dataset.theme = theme;
     document.dispatchEvent(new Event("themechange"));
   };
 
