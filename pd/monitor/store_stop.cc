@@ -60,8 +60,8 @@ StoreStopCheck::StoreStopCheck(const Cluster& cluster, StoreId store, const Time
   if (const Store* const own = cluster.FindStore(store); own != nullptr) {
     const uint64_t limit_ms =
         HasReported(*own) ? times.limits.silent_after_ms : times.limits.unheard_after_ms;
-    if (times.now_ms - own->last_report_ms >= limit_ms) process_ = Process::kSilent;
-    if (own->process.is_leaving) process_ = Process::kLeaving;
+    is_silent_ = times.now_ms - own->last_report_ms >= limit_ms;
+    is_leaving_ = own->process.is_leaving;
   }
   // A saved region may lack the last change of its peers, so the store may vote in any region.
   const bool is_new_pd = times.now_ms - times.pd_started_ms < times.limits.unheard_after_ms;
@@ -101,7 +101,7 @@ void StoreStopCheck::Visit(const Cluster& cluster, const KnownRegion& known) {
   if (own.role == PeerRole::kLearner) return;
   ++found_.regions;
   if (HasLiveLeader(cluster, known)) {
-    is_heard_by_leader_ |= !Names(known.down_peers, own.id);
+    (Names(known.down_peers, own.id) ? is_missed_by_leader_ : is_heard_by_leader_) = true;
   } else if (regions_without_leader_++ == 0) {
     first_without_leader_ = known.region.id;
   }
@@ -161,11 +161,13 @@ StoreStop StoreStopCheck::Finish() const {
                      .explanation = fmt::format("store {} {}", store_, why),
                      .regions = found_.regions};
   };
-  if (process_ == Process::kLeaving) {
+  // A store that is cut off only from PD still votes, also if it has ended and started again.
+  const bool votes_unseen = is_silent_ && is_heard_by_leader_;
+  if (is_leaving_ && !votes_unseen) {
     return safe("has already stopped or is stopping, so stopping it adds no risk");
   }
-  // A store that is cut off only from PD still votes.
-  if (process_ == Process::kSilent && !is_heard_by_leader_) {
+  // Silence alone proves nothing: PD may be cut off from all stores, or the store may lead.
+  if (is_silent_ && is_missed_by_leader_ && !votes_unseen) {
     return safe("is silent and seems to have stopped already, so stopping it adds no risk");
   }
   StoreStop stop = found_;
@@ -173,7 +175,7 @@ StoreStop StoreStopCheck::Finish() const {
     stop.explanation = ignorance_;
   } else if (found_.regions_at_risk > 0) {
     stop.explanation = ExplainRisks();
-  } else if (process_ == Process::kSilent) {
+  } else if (is_silent_) {
     return safe("is silent, and its regions have their majorities without it");
   } else if (regions_without_leader_ > 0) {
     stop.explanation = fmt::format(

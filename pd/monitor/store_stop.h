@@ -59,7 +59,6 @@ class StoreStopCheck {
 
  private:
   enum class Readiness : uint8_t { kReady, kBehind, kSilent };
-  enum class Process : uint8_t { kRunning, kSilent, kLeaving };
 
   Readiness ReadinessOf(StoreId store) const;
   bool HasLiveLeader(const Cluster& cluster, const KnownRegion& known) const;
@@ -68,12 +67,14 @@ class StoreStopCheck {
   std::string ExplainRisks() const;
 
   const StoreId store_;
-  Process process_ = Process::kRunning;
+  bool is_silent_ = false;
+  bool is_leaving_ = false;
   std::map<StoreId, Readiness> readiness_;  // A missing store is silent.
   std::string ignorance_;                   // Why PD knows too little, or empty.
   RegionId last_visited_{};
   StoreStop found_;
-  bool is_heard_by_leader_ = false;  // A leader on another store still gets the store's messages.
+  bool is_heard_by_leader_ = false;   // A leader on another store still gets the store's messages.
+  bool is_missed_by_leader_ = false;  // Such a leader gets none.
   uint64_t regions_without_leader_ = 0;
   RegionId first_without_leader_{};
   RegionAtRisk first_too_small_;  // It needs the store even if all its other voters are well.

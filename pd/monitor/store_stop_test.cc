@@ -88,6 +88,20 @@ TEST_CASE("a stopped store adds no risk, unless a leader still hears it", "[pd][
   REQUIRE_FALSE(world.Check(1).is_safe);
 }
 
+TEST_CASE("a store that PD doesn't hear may still be needed", "[pd][stop]") {
+  World world(3);
+  world.AddRegion({1, 2, 3});
+  SECTION("PD is cut off from all stores") { world.stopped = {1, 2, 3}; }
+  SECTION("it leads, and another store is lost") { world.stopped = {1, 2}; }
+  SECTION("it has ended, and now runs again without PD") {
+    world.stores[3].is_leaving = true;
+    world.PassSeconds(1);
+    world.stopped = {2, 3};
+  }
+  world.PassSeconds(60);
+  for (uint64_t store = 1; store <= 3; ++store) REQUIRE_FALSE(world.Check(store).is_safe);
+}
+
 TEST_CASE("a region with one or two voters needs each of them", "[pd][stop]") {
   World world(4);
   world.AddRegion({1});
