@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace nokv::answers {
@@ -68,8 +69,8 @@ Answer DiskAnswer(uint64_t capacity_bytes, uint64_t available_bytes) {
   const auto used_bytes = static_cast<double>(capacity_bytes - free_bytes);
   const auto capacity = static_cast<double>(capacity_bytes);
   return {.level = free_bytes < capacity_bytes / kNearlyFullPart ? Level::kWarning : Level::kOk,
-          // Rounding down keeps "100 %" for a disk without any room.
-          .value = fmt::format("{} %", static_cast<int>(100 * used_bytes / capacity)),
+          // `df` rounds up too.
+          .value = fmt::format("{} %", static_cast<int>(std::ceil(100 * used_bytes / capacity))),
           .detail = fmt::format("{} free of {}", cli::HumanBytes(free_bytes),
                                 cli::HumanBytes(capacity_bytes)),
           .number = used_bytes / capacity};

@@ -30,7 +30,7 @@ TEST_CASE("a disk is a warning when less than a tenth is free", "[answers]") {
         R"({"level":"ok","value":"75 %","detail":"250 B free of 1000 B","number":0.75})");
   CHECK(DiskAnswer(1000, 100).level == Level::kOk);
   CHECK(DiskAnswer(1000, 99).level == Level::kWarning);
-  CHECK(DiskAnswer(1000, 1).value == "99 %");
+  CHECK(DiskAnswer(1000, 99).value == "91 %");
   CHECK(DiskAnswer(1000, 2000).value == "0 %");
   CHECK(ToJson(DiskAnswer(0, 0))["number"].is_null());
   CHECK(DiskAnswer(UINT64_MAX, UINT64_MAX).value == "Not known");

@@ -41,8 +41,19 @@ std::string SpareMembersText(const pd::v1::MembersResponse& members) {
   return cli::Counted(static_cast<uint64_t>(spare), "member", "members") + " of PD may fail";
 }
 
+// The status doesn't give the reason. See pd/monitor/README.md for the possible ones.
+std::string WhyNoTolerance(const pd::v1::StatusResponse& status) {
+  constexpr uint64_t kFirstReportsMs = 20'000;
+  if (status.regions_without_leader() > 0) {
+    return cli::Counted(status.regions_without_leader(), "region has", "regions have") +
+           " no leader";
+  }
+  if (status.uptime_ms() < kFirstReportsMs) return "PD waits for the first reports of the stores";
+  return "PD is still counting, or is too old to tell";
+}
+
 Answer SpareStores(const pd::v1::StatusResponse& status) {
-  if (!status.has_tolerance()) return NotKnown("PD has just started, or is too old to tell");
+  if (!status.has_tolerance()) return NotKnown(WhyNoTolerance(status));
   const int spare = status.tolerance().spare_stores();
   const uint64_t weakest = status.tolerance().weakest_regions();
   if (spare < 0) {
@@ -69,7 +80,7 @@ Answer SpareStores(const pd::v1::StatusResponse& status) {
 
 Answer DiskOfStore(const pd::v1::StoreStatus& store) {
   const pd::v1::StoreStats& stats = store.stats();
-  Answer answer = DiskAnswer(stats.capacity_bytes(), stats.available_bytes());
+  Answer answer = DiskAnswer(DiskBytes(stats), stats.available_bytes());
   if (!answer.number) return answer;
   answer.detail = fmt::format("store {} has {}", store.store().id(), answer.detail);
   if (IsNearlyFull(store)) answer.level = Level::kWarning;

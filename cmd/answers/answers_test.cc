@@ -125,6 +125,26 @@ TEST_CASE("an older PD leaves the spare stores unknown", "[answers]") {
   CHECK_THAT(answers.spare_stores.detail, Contains("no member of PD may fail"));
 }
 
+TEST_CASE("the files of other programs fill a disk, but change only its own answer", "[answers]") {
+  Cluster cluster;
+  cluster.Stats(3).set_available_bytes(50ull << 30);
+  cluster.Stats(3).set_disk_bytes(1'000ull << 30);
+  const Answers answers = cluster.Judged();
+  CHECK(answers.fullest_disk.value == "95 %");
+  CHECK(answers.fullest_disk.level == Level::kWarning);
+  CHECK(answers.findings.empty());
+}
+
+TEST_CASE("an unknown tolerance has its reason", "[answers]") {
+  Cluster cluster;
+  cluster.status.clear_tolerance();
+  cluster.status.set_uptime_ms(3'000);
+  CHECK_THAT(cluster.Judged().spare_stores.detail, Contains("first reports"));
+  cluster.status.set_uptime_ms(60'000);
+  cluster.status.set_regions_without_leader(2);
+  CHECK_THAT(cluster.Judged().spare_stores.detail, Contains("2 regions have no leader"));
+}
+
 TEST_CASE("a small disk near its reserve is the fullest", "[answers]") {
   Cluster cluster;
   cluster.Stats(3).set_capacity_bytes(1'000ull << 20);

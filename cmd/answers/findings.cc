@@ -54,6 +54,11 @@ std::vector<uint64_t> StoresThat(const StatusResponse& status, bool (*holds)(con
 // The cluster doesn't need a store without replicas.
 bool IsMissed(const StoreStatus& store) { return store.is_silent() && store.peers() > 0; }
 
+// A new leader of PD waits some seconds before it calls a store silent.
+bool IsAwaited(const StoreStatus& store) {
+  return !store.is_silent() && !store.has_stats() && store.peers() > 0;
+}
+
 struct StoreTrouble {
   Level level = Level::kProblem;
   std::string_view one = {};   // "is silent"
@@ -111,8 +116,7 @@ std::string StepForSilentStores(const std::vector<uint64_t>& ids) {
   const bool is_one = ids.size() == 1;
   return fmt::format(
       "start {}, or repair the network; if {} lost for good, add a store and run `nokv store "
-      "decommission "
-      "{}`",
+      "decommission {}`",
       is_one ? "it" : "them", is_one ? "it is" : "one is",
       is_one ? std::to_string(ids.front()) : "ID");
 }
@@ -203,7 +207,7 @@ std::string GatewayNames(const std::vector<const GatewayStatus*>& gateways) {
   for (size_t i = 0; i < std::min(gateways.size(), kGatewaysNamedMax); ++i) {
     const pd::v1::GatewayReport& report = gateways[i]->report();
     names.push_back(cli::Escape(report.address()) +
-                    (report.host().empty() ? "" : " on " + cli::Escape(report.host())));
+                    (report.host().empty() ? "" : " on " + GatewayHost(report)));
   }
   std::string text =
       fmt::format("gateway{} {}", gateways.size() == 1 ? "" : "s", fmt::join(names, ", "));
@@ -260,6 +264,17 @@ bool IsNearlyFull(const StoreStatus& store) {
 
 bool IsSlow(const StoreStatus& store) { return !store.is_silent() && store.stats().is_disk_slow(); }
 
+uint64_t DiskBytes(const pd::v1::StoreStats& stats) {
+  if (stats.disk_bytes() != 0) return stats.disk_bytes();
+  return stats.capacity_bytes() == UINT64_MAX ? 0 : stats.capacity_bytes();
+}
+
+std::string GatewayHost(const pd::v1::GatewayReport& report) {
+  std::string shown;
+  for (const char& byte : report.host()) shown += byte == '\\' ? "\\" : cli::Escape({&byte, 1});
+  return shown;
+}
+
 std::string_view GatewayState(const GatewayStatus& gateway) {
   if (gateway.is_silent()) return "silent";
   return gateway.report().problem().empty() ? "up" : "not_ready";
@@ -276,6 +291,12 @@ Findings FindingsOf(const StatusResponse& status, const pd::v1::MembersResponse&
                    fmt::format("PD has just started, and does not know the leaders of {} yet",
                                cli::Counted(status.regions_not_heard(), "region", "regions")),
                    "wait a few seconds until the stores have reported"});
+  } else {
+    AddStores(StoresThat(status, IsAwaited),
+              {.one = "has not reported since PD's leader started",
+               .many = "have not reported since PD's leader started",
+               .next_step = "wait a few seconds; a store that doesn't run then counts as silent"},
+              out);
   }
   for (Finding& finding : MemberFindings(members)) out.push_back(std::move(finding));
   AddTimeTroubles(status, out);

@@ -8,6 +8,7 @@
 #include "proto/pd_group.pb.h"
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -17,6 +18,14 @@ namespace nokv::answers {
 bool IsFull(const pd::v1::StoreStatus& store);
 bool IsNearlyFull(const pd::v1::StoreStatus& store);  // False if it is full.
 bool IsSlow(const pd::v1::StoreStatus& store);
+
+// Returns the used and the available space of a store's disk, as `df` counts them. An older store
+// leaves out the files of other programs. Returns 0 if the size is not known.
+uint64_t DiskBytes(const pd::v1::StoreStats& stats);
+
+// A gateway escapes its host name itself, because protobuf needs UTF-8. So this escapes only the
+// bytes that still can't be printed.
+std::string GatewayHost(const pd::v1::GatewayReport& report);
 
 // Returns "up", "not_ready" or "silent".
 std::string_view GatewayState(const pd::v1::GatewayStatus& gateway);

@@ -4,9 +4,9 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(CPP_HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
 
 nokv_library(daemon
-  SOURCES admin_server.cc allocator.cc certificate_watch.cc flags.cc http.cc http_client.cc
-    http_connections.cc logging.cc memory_limit.cc metrics.cc password_source.cc problems.cc
-    process_setup.cc security.cc signals.cc suggestion.cc
+  SOURCES admin_server.cc allocator.cc certificate_watch.cc disk_usage.cc flags.cc http.cc
+    http_client.cc http_connections.cc logging.cc memory_limit.cc metrics.cc password_source.cc
+    problems.cc process_setup.cc security.cc signals.cc suggestion.cc
   DEPS nokv::base nokv::sign_in nokv::tls nokv::users CLI11::CLI11 prometheus-cpp::core
   PRIVATE_DEPS nokv::config nokv::vfs absl::strings absl::time spdlog::spdlog)
 target_compile_definitions(nokv_daemon PRIVATE NOKV_VERSION="${PROJECT_VERSION}")

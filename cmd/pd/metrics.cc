@@ -148,6 +148,11 @@ void AddRegions(pd::PlacementDriver& pd, const pd::Health& health, Families& out
   out.push_back(std::move(sizes));
 }
 
+// An older store reports only the free space and its own files.
+double DiskSize(const pd::StoreHealth& store) {
+  return Number(store.stats.disk_bytes != 0 ? store.stats.disk_bytes : store.stats.capacity_bytes);
+}
+
 void AddStores(const pd::Health& health, Families& out) {
   struct Column {
     const char* name;
@@ -184,6 +189,8 @@ void AddStores(const pd::Health& health, Families& out) {
              true},
       Column{"disk_capacity_bytes", "Free space and the store's own files",
              [](const pd::StoreHealth& store) { return Number(store.stats.capacity_bytes); }, true},
+      Column{"disk_size_bytes", "Used and free space of the store's disk, as df counts them",
+             DiskSize, true},
   };
   for (const Column& column : kColumns) {
     auto family = daemon::GaugeFamily({fmt::format("nokv_pd_store_{}", column.name), column.help});
@@ -270,7 +277,9 @@ void AddAnswers(pd::Member& member, const pd::v1::MembersResponse& view, Familie
   using Status = absl::StatusOr<pd::v1::StatusResponse>;
   const auto promise = std::make_shared<std::promise<Status>>();
   std::future<Status> future = promise->get_future();
-  member.Call(&pd::Service::GetStatus, pd::v1::StatusRequest(),
+  pd::v1::StatusRequest request;
+  request.set_lists_gateways(true);
+  member.Call(&pd::Service::GetStatus, std::move(request),
               [promise](Status status) { promise->set_value(std::move(status)); });
   // The call waits only if this member has just lost its leadership.
   if (future.wait_for(std::chrono::seconds(1)) != std::future_status::ready) return;

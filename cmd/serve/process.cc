@@ -1,6 +1,7 @@
 #include "cmd/serve/process.h"
 
 #include "cmd/daemon/admin_server.h"
+#include "cmd/daemon/disk_usage.h"
 #include "cmd/daemon/metrics.h"
 #include "cmd/daemon/problems.h"
 #include "cmd/serve/address_file.h"
@@ -319,9 +320,10 @@ class StoreProcess final : public Process {
   }
 
   absl::StatusOr<store::DiskSpace> LookAtDisk() {
-    ASSIGN_OR_RETURN(const uint64_t free, vfs::PosixFileSystem().FreeBytes(settings_.workdir));
-    return store::DiskSpace{.capacity_bytes = free + db_->GetStats().disk_bytes,
-                            .available_bytes = free};
+    ASSIGN_OR_RETURN(const daemon::DiskUsage disk, daemon::ReadDiskUsage(settings_.workdir));
+    return store::DiskSpace{.capacity_bytes = disk.available_bytes + db_->GetStats().disk_bytes,
+                            .available_bytes = disk.available_bytes,
+                            .disk_bytes = disk.size_bytes};
   }
 
   void WatchDisk() {

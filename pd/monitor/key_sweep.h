@@ -17,7 +17,8 @@
 
 namespace nokv::pd {
 
-inline constexpr size_t kSweptPerTickMax = 32'768;
+inline constexpr size_t kSweepPageRegions = 4'096;
+inline constexpr size_t kSweepPagesPerTickMax = 8;
 inline constexpr uint64_t kProfileIntervalMs = 10'000;
 inline constexpr uint64_t kRatesExpireMs = 15'000;  // A region that is awake reports every 10 s.
 
@@ -29,11 +30,13 @@ struct KeyProfile {
 class KeySweep {
  public:
   // `last_id` must be random, so that the profiles of two leaders have different IDs.
-  explicit KeySweep(uint64_t last_id, size_t page_regions = kSweptPerTickMax)
+  explicit KeySweep(uint64_t last_id, size_t page_regions = kSweepPageRegions)
       : page_regions_(page_regions), last_id_(last_id) {}
 
-  // Call this about once a second.
+  // Visits one page. Call this about once a second, and again while is_under_way().
   void Continue(const Cluster& cluster, uint64_t now_ms);
+
+  bool is_under_way() const { return folder_.has_value(); }
 
   // Returns null before the end of the first sweep.
   const std::shared_ptr<const KeyProfile>& latest() const { return profile_; }

@@ -204,7 +204,10 @@ TEST_CASE("a store joins, and an administrator steers the cluster", "[pd][rpc]")
   gateway.mutable_report()->set_process(1);
   gateway.mutable_report()->set_address("g:1");
   REQUIRE(Await(caller.client, &PdClient::GatewayHeartbeat, gateway).ok());
-  REQUIRE(Await(caller.client, &PdClient::GetStatus, v1::StatusRequest())->gateways_size() == 1);
+  REQUIRE(Await(caller.client, &PdClient::GetStatus, v1::StatusRequest())->gateways_size() == 0);
+  v1::StatusRequest with_gateways;
+  with_gateways.set_lists_gateways(true);
+  REQUIRE(Await(caller.client, &PdClient::GetStatus, with_gateways)->gateways_size() == 1);
 }
 
 TEST_CASE("PD that is away costs a call its time, and a client nothing", "[pd][rpc]") {

@@ -8,15 +8,19 @@ namespace {
 
 constexpr size_t kStopCheckPageRegions = 2'048;
 // The lock is not fair. Without a pause, the next page would take it before a waiting thread wakes.
-constexpr absl::Duration kStopCheckPause = absl::Microseconds(100);
+constexpr absl::Duration kPagePause = absl::Microseconds(100);
 
 }  // namespace
 
+// Routes need the lock, and timestamps wait behind them. So the sweep holds it only for a page.
 void PlacementDriver::PrepareOverview() {
-  MutexLock lock(mutex_);
-  const uint64_t now_ms = NowMs();
-  overview_.tasks.Observe(cluster_, operators_, now_ms);
-  overview_.keys.Continue(cluster_, now_ms);
+  for (size_t page = 1;; ++page, env_.clock.SleepFor(kPagePause)) {
+    MutexLock lock(mutex_);
+    const uint64_t now_ms = NowMs();
+    if (page == 1) overview_.tasks.Observe(cluster_, operators_, now_ms);
+    overview_.keys.Continue(cluster_, now_ms);
+    if (!overview_.keys.is_under_way() || page == kSweepPagesPerTickMax) return;
+  }
 }
 
 Overview PlacementDriver::GetOverview(const MemberPage& page) {
@@ -35,7 +39,7 @@ Overview PlacementDriver::GetOverview(const MemberPage& page) {
 
 absl::StatusOr<StoreStop> PlacementDriver::CheckStoreStop(StoreId id) {
   std::optional<StoreStopCheck> check;
-  for (;; env_.clock.SleepFor(kStopCheckPause)) {
+  for (;; env_.clock.SleepFor(kPagePause)) {
     MutexLock lock(mutex_);
     if (!check.has_value()) {
       if (cluster_.FindStore(id) == nullptr && cluster_.LoadOf(id).regions.empty()) {

@@ -28,6 +28,9 @@ void FillStatus(PlacementDriver& driver, v1::StatusResponse* proto) {
   }
   if (stats.last_backup.has_value()) Fill(*stats.last_backup, proto->mutable_last_backup());
   if (stats.tolerance.has_value()) Fill(*stats.tolerance, proto->mutable_tolerance());
+}
+
+void FillGateways(PlacementDriver& driver, v1::StatusResponse* proto) {
   for (const GatewayStatus& gateway : driver.gateways().List()) {
     Fill(gateway, proto->add_gateways());
   }
@@ -40,6 +43,7 @@ absl::StatusOr<v1::StatusResponse> MakeStatus(PlacementDriver& driver,
   if (request.cluster_id() != 0) RETURN_IF_ERROR(driver.CheckClusterId(request.cluster_id()));
   v1::StatusResponse response;
   FillStatus(driver, &response);
+  if (request.lists_gateways()) FillGateways(driver, &response);
   return response;
 }
 
@@ -48,6 +52,7 @@ absl::StatusOr<v1::OverviewResponse> MakeOverview(PlacementDriver& driver,
   if (request.cluster_id() != 0) RETURN_IF_ERROR(driver.CheckClusterId(request.cluster_id()));
   v1::OverviewResponse response;
   FillStatus(driver, response.mutable_status());
+  FillGateways(driver, response.mutable_status());
   const MemberPage page{.member_id = request.page().member_id(), .url = request.page().url()};
   Fill(driver.GetOverview(page), request.known_profile_id(), &response);
   return response;

@@ -49,8 +49,10 @@ struct Machine {
       report.set_leader_peer_id(1);
       report.set_term(1);
       report.mutable_stats()->set_reads_per_second(5);
+      if (id % 1'000 != 0 && id != region_count) continue;
+      REQUIRE(Call(&Service::RegionHeartbeat, request).ok());
+      request.clear_reports();
     }
-    REQUIRE(Call(&Service::RegionHeartbeat, request).ok());
     Step();
   }
 
@@ -103,12 +105,14 @@ TEST_CASE("the status passes on what stores report, within bounds", "[pd][servic
   SECTION("limits that don't ascend") { writes.set_limits_us(1, 1); }
   for (uint64_t i = 1; i <= 20; ++i) machine.stats.add_copies()->set_received_bytes(i);
   machine.stats.mutable_catch_up()->set_replicas_behind(4);
+  machine.stats.set_disk_bytes(7);
   machine.Step();
   v1::StoreStats shown = machine.Call(&Service::GetStatus)->stores(0).stats();
   REQUIRE(shown.traffic().SerializeAsString() == valid);
   REQUIRE(shown.copies_size() == 16);
   REQUIRE(shown.copies(15).received_bytes() == 16);
   REQUIRE(shown.catch_up().replicas_behind() == 4);
+  REQUIRE(shown.disk_bytes() == 7);
 
   machine.stats.Clear();  // An older program reports none of this.
   machine.Step();
@@ -141,6 +145,14 @@ TEST_CASE("the overview has all its parts, and a profile only once", "[pd][servi
   const v1::OverviewResponse next = *machine.Call(&Service::GetOverview, request);
   REQUIRE_FALSE(next.has_profile());
   REQUIRE(next.status().gateways().empty());
+}
+
+TEST_CASE("one tick sweeps several pages of regions", "[pd][service]") {
+  Machine machine(kSweepPageRegions + 1);
+  const v1::OverviewResponse overview = *machine.Call(&Service::GetOverview);
+  uint64_t regions = 0;
+  for (const v1::KeySpan& span : overview.profile().spans()) regions += span.regions();
+  REQUIRE(regions == kSweepPageRegions + 1);
 }
 
 TEST_CASE("the check of a stop covers more regions than one page has", "[pd][service]") {

@@ -84,8 +84,8 @@ class Case(unittest.TestCase):
         self.assertEqual(set(point), SERIES)
         self.assertGreater(point["commands_per_second"], point["errors_per_second"])
         self.assertLessEqual(point["p50_seconds"], point["p99_seconds"])
-        clients = (1,) if mode == "embedded" else (1, 2)  # Another gateway connects too.
-        self.assertIn(point["clients"], clients)
+        wait_for("one client, and no gateway that counts as one",
+                 lambda: self.api("history")["series"]["clients"][-1] == 1)
         self.assertGreater(point["memory_bytes"], 0)
         history = self.api("history?minutes=1")
         times = history["at_ms"]
@@ -98,7 +98,7 @@ class Case(unittest.TestCase):
         self.assertEqual(list(state), ["now_ms", "version", "uptime_seconds", "mode", "answers",
                                        "clients", "commands", "slow_commands", "hot_keys"])
         self.assertEqual(state["mode"], mode)
-        self.assertIn(state["clients"], clients)
+        self.assertEqual(state["clients"], 1)
         self.assertGreaterEqual(state["now_ms"], times[0])
         self.assertGreaterEqual(state["uptime_seconds"], 5)
         self.assertIn(f":{state['version']}\r\n".encode(), client.ask("INFO", "server"))
@@ -153,7 +153,8 @@ class Embedded(Case):
         hottest = state["hot_keys"]["most_written"][0]
         self.assertEqual((hottest["key"], hottest["redis_database"]), (ODD_KEY_TEXT, 0))
         self.assertGreater(hottest["writes_per_second"], hottest["reads_per_second"])
-        self.assertIsInstance(state["hot_keys"]["most_read"], list)
+        self.connect().ask("GET", "read once")
+        self.assertNotIn("read once", str(self.api("gateway")["hot_keys"]["most_read"]))
 
         secured_cluster.output_of(secured_cluster.run_nokv(
             cluster_case.PROGRAMS, "backup", "create", "--backups", os.path.join(self.scratch, "b"),
@@ -211,7 +212,8 @@ class OnCluster(Case):
         """The reports of the gateways that PD lists, by their addresses."""
         with secured_cluster.Caller().channel(cluster.pd_address) as channel:
             status = cluster_rows.pd_service.PdStub(channel).GetStatus(
-                cluster_rows.pd.StatusRequest(), timeout=grpc_client.CALL_SECONDS)
+                cluster_rows.pd.StatusRequest(lists_gateways=True),
+                timeout=grpc_client.CALL_SECONDS)
         return {gateway.report.address: gateway.report for gateway in status.gateways}
 
     def test_each_field_and_the_reports_to_pd(self):
@@ -235,7 +237,7 @@ class OnCluster(Case):
         def busy_report():
             client.ask("PING")
             report = self.listed(cluster)[other]
-            is_busy = report.clients >= 2 and report.commands_per_second > 0
+            is_busy = report.clients == 2 and report.commands_per_second > 0
             return report if is_busy and not report.problem else None
 
         report = wait_for("a report with traffic", busy_report)

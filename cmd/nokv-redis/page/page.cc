@@ -1,12 +1,12 @@
 #include "cmd/nokv-redis/page/page.h"
 
+#include "cmd/daemon/disk_usage.h"
 #include "cmd/nokv-redis/process_figures.h"
 #include "engine/base/machine_memory.h"
 #include "gateway/command/key_traffic.h"
 
 #include <nlohmann/json.hpp>
 
-#include <sys/statvfs.h>
 #include <utility>
 
 namespace nokv::redis {
@@ -75,7 +75,7 @@ void Page::SampleIfDue() {
   const Counts before = std::exchange(counts_, CountsOf(statistics, now_ms));
   Traffic traffic = before.calls.empty() ? Traffic() : TrafficBetween(statistics, before, counts_);
   std::optional<DatabaseState> database = ReadDatabase();
-  site::Series::Point point = PointOf(traffic, statistics.connections.value(), database);
+  site::Series::Point point = PointOf(traffic, statistics.clients(), database);
 
   MutexLock lock(mutex_);
   series_.Add(point_ms, std::move(point));
@@ -91,11 +91,9 @@ std::optional<DatabaseState> Page::ReadDatabase() const {
                          .is_disk_full = stats.disk_full,
                          .is_read_only = stats.read_only,
                          .read_only_cause = stats.read_only_cause};
-  if (struct statvfs disk = {}; statvfs(settings_.workdir.c_str(), &disk) == 0) {
-    // As in `df`, the blocks that only root may use don't count.
-    database.available_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
-    database.capacity_bytes =
-        uint64_t{disk.f_blocks - disk.f_bfree} * disk.f_frsize + database.available_bytes;
+  if (const auto disk = daemon::ReadDiskUsage(settings_.workdir); disk.ok()) {
+    database.capacity_bytes = disk->size_bytes;
+    database.available_bytes = disk->available_bytes;
   }
   return database;
 }
@@ -126,7 +124,7 @@ nlohmann::ordered_json Page::GatewayJson() const {
           {"uptime_seconds", (host_.now_ms() - started_ms_) / 1000},
           {"mode", state.database ? "embedded" : "cluster"},
           {"answers", AnswersJson(state, now_ms)},
-          {"clients", state.clients},
+          {"clients", statistics.clients()},
           {"commands", CommandsJson(statistics, traffic)},
           {"slow_commands", SlowCommandsJson(host_.times.slow_log.Newest(kCommandsShown))},
           {"hot_keys", host_.key_traffic == nullptr

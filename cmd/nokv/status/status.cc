@@ -79,7 +79,9 @@ struct PdAnswers {
 PdAnswers AskPd(PdCaller& caller) {
   const auto first = caller.Call(&pd::PdClient::GetMembers, pd::v1::MembersRequest());
   if (!first.ok() && !absl::IsUnimplemented(first.status())) return {.status = first.status()};
-  PdAnswers answers{.status = caller.Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest())};
+  pd::v1::StatusRequest request;
+  request.set_lists_gateways(true);
+  PdAnswers answers{.status = caller.Call(&pd::PdClient::GetStatus, std::move(request))};
   if (!first.ok()) return answers;
   answers.is_reached = true;
   answers.members = *first;

@@ -36,6 +36,7 @@ namespace nokv::store {
 struct DiskSpace {
   uint64_t capacity_bytes = 0;
   uint64_t available_bytes = 0;
+  uint64_t disk_bytes = 0;  // See StoreStats in proto/pd.proto.
 };
 
 using CopyReply = std::function<void(absl::StatusOr<raft::v1::CopyResponse>)>;
