@@ -30,6 +30,7 @@ nokv_cluster_test(backup_command_test WAITS)
 nokv_cluster_test(backup_manual_test WAITS ${PROJECT_SOURCE_DIR}/docs/backup.md)
 nokv_cluster_test(security_manual_test WAITS ${PROJECT_SOURCE_DIR}/docs/security.md)
 nokv_cluster_test(doors_test WAITS)
+nokv_cluster_test(page_browser_test WAITS)
 nokv_cluster_test(cluster_repair_test)
 nokv_cluster_test(cluster_restarts_test)
 nokv_cluster_test(cluster_growth_test)
@@ -111,7 +112,10 @@ nokv_cluster_test(cluster_history_test $<TARGET_FILE:nokv_stalled_disk>)
 nokv_cluster_test(cluster_txn_history_test $<TARGET_FILE:nokv_stalled_disk>)
 nokv_cluster_test(cluster_failover_test $<TARGET_FILE:nokv_stalled_disk>)
 if(NOT NOKV_SANITIZE)  # Sanitizers need more address space than its limits leave.
-  nokv_cluster_test(doctor_test WAITS $<TARGET_FILE:nokv_stalled_disk>)
+  add_library(nokv_kernel_clock MODULE kernel_clock.cc)
+  target_link_libraries(nokv_kernel_clock PRIVATE nokv_build_flags)
+  nokv_cluster_test(doctor_test WAITS
+    $<TARGET_FILE:nokv_stalled_disk> $<TARGET_FILE:nokv_kernel_clock>)
 endif()
 
 # The same tests with longer runs.

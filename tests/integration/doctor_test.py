@@ -2,17 +2,17 @@
 """Causes each problem that `nokv doctor` claims to find. Unless a case was skipped, the test fails if
 the program or the manual has a finding that no case has caused.
 
-usage: doctor_test.py FOLDER_OF_PROGRAMS LIBRARY_OF_STALLED_DISK [CASE...]
+usage: doctor_test.py FOLDER_OF_PROGRAMS LIBRARY_OF_STALLED_DISK LIBRARY_OF_KERNEL_CLOCK [CASE...]
 
 Many cases need root. None changes the machine's clock or its settings.
 """
 
 import contextlib
-import ctypes
 import glob
 import json
 import os
 import re
+import select
 import shutil
 import socket
 import subprocess
@@ -26,8 +26,13 @@ import redis_server
 from doctor_case import DoctorCase, enter_namespaces, write
 
 SOURCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
-TIME_ERROR = 5  # The result of adjtimex() for a clock that is not synchronised.
-STALLED_DISK = None  # Set below.
+STALLED_DISK = KERNEL_CLOCK = None  # Set below.
+
+
+class ProcessGroup(memory_group.MemoryGroup):
+    """Limits the number of threads instead of the bytes."""
+
+    CONTROLLER, LIMIT_OF_VERSION_1, LIMIT_OF_VERSION_2 = "pids", "pids.max", "pids.max"
 
 
 def address():
@@ -90,6 +95,12 @@ class CommandLine(Case):
             result = self.run_doctor(*flags)
             self.assertEqual((result.returncode, result.stdout), (2, ""), flags)
 
+    def test_a_topology_file_that_hangs(self):
+        os.mkfifo(self.path("pipe"))
+        result = self.run_doctor("--config", "pipe", "--timeout", "300ms")
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("pipe can't be read within 300ms", result.stderr)
+
     def test_it_takes_every_flag_of_the_daemons(self):
         self.need_cluster()
         for command in ([self.nokv, "serve"], [self.nokv, "pd"],
@@ -98,7 +109,8 @@ class CommandLine(Case):
             flags = []
             for names, value in re.findall(r"^  (--[\w,-]+)( \S)?", shown, re.MULTILINE):
                 for name in set(names.split(",")) - {"--help", "--version"}:
-                    flags += [name, "host" if "scope" in name else "1"] if value else [name]
+                    example = {"--scope": "host", "--timeout": "60s"}.get(name, "1")
+                    flags += [name, example] if value else [name]
             self.assertIn("--log-level", flags)
             flags = [word for i, word in enumerate(flags)
                      if not {"--raft-config", "--addr-scope"} & set(flags[max(i - 1, 0):i + 1])]
@@ -227,6 +239,17 @@ class Machine(Case):
         self.finds("processes_too_low", "--workdir", "own", "--pd-addr", address(),
                    "--addr", f"localhost:{redis_server.free_port()}", prefix=[*stranger, "--nproc=1"])
 
+    def test_a_container_with_few_processes(self):
+        with contextlib.ExitStack() as stack:
+            try:
+                group = stack.enter_context(ProcessGroup("doctor", 9))
+            except OSError as error:
+                self.need(False, f"a control group: {error}")
+            self.finds("processes_low", prefix=group.limited([]))
+            # Two shells wait for the doctor, and take two places of the group.
+            crowded = group.limited(["sh", "-c", 'sh -c \'"$@"; exit\' sh "$@"; exit', "sh"])
+            self.finds("processes_too_low", prefix=crowded)
+
     def test_a_small_container(self):
         self.need(memory_group.missing() is None, "control groups")
         with memory_group.MemoryGroup("doctor", 256 << 20) as group:
@@ -239,9 +262,11 @@ class Machine(Case):
             self.finds("clock_wrong_date", prefix=self.with_clock(date))
 
     def test_a_clock_that_is_not_synchronised(self):
-        state = ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(512))  # Zeros only ask.
-        self.need(state == TIME_ERROR, "a machine without NTP")
-        self.finds("clock_not_synchronised")
+        # adjtimex() returns 0 for a good clock, 1 before a leap second, and 5 without NTP.
+        for state, finding in [(0, None), (1, None), (-1, None), (5, "clock_not_synchronised")]:
+            lines = self.finds(finding or "", variables={"LD_PRELOAD": KERNEL_CLOCK,
+                                                         "NOKV_CLOCK_STATE": str(state)})
+            self.assertEqual(lines_of("clock", lines)[0]["finding"], finding)
 
     def test_ports_in_use(self):
         free = address()
@@ -258,6 +283,10 @@ class Machine(Case):
 
 
 class Certificates(Case):
+    def refuses(self, words, *flags):
+        lines = self.finds("tls_file_unusable", *flags)
+        self.assertIn(words, lines_of("certificate", lines)[0]["text"])
+
     def test_files_that_do_not_fit(self):
         flags = self.new_tls()
         self.new_tls("other")
@@ -265,9 +294,9 @@ class Certificates(Case):
         self.finds("tls_file_missing", *self.tls("absent"))
         self.finds("tls_file_missing", variables={"NOKV_TLS_CERT": "a", "NOKV_TLS_KEY": "b"})
         self.finds("tls_file_missing", *flags[2:], "--pd-addr", address())
-        self.finds("tls_file_unusable", *self.tls(key=write(self.path("letter"), "dear reader")))
-        self.finds("tls_wrong_key", *self.tls(key=self.path("other", "node-key.pem")))
-        self.finds("tls_other_authority", *self.tls(ca="other"))
+        self.refuses("letter", *self.tls(key=write(self.path("letter"), "dear reader")))
+        self.refuses("does not match", *self.tls(key=self.path("other", "node-key.pem")))
+        self.refuses("unknown authority", *self.tls(ca="other"))
         for mode, names in [(0o640, ""), (0o644, "tls_key_exposed")]:
             os.chmod(self.path("tls", "node-key.pem"), mode)
             self.finds(names, *flags)
@@ -276,12 +305,24 @@ class Certificates(Case):
         flags = self.new_tls()
         self.finds("tls_file_unreadable", "--workdir", "own", *flags, prefix=self.as_stranger())
 
+    def test_a_file_that_hangs(self):
+        flags = self.new_tls()
+        os.unlink(self.path("tls", "ca.pem"))
+        os.mkfifo(self.path("tls", "ca.pem"))
+        # A gateway has no disk, which could exceed the short time too.
+        self.finds("tls_file_unreadable", "redis", "--addr", address(), "--pd-addr", address(), *flags,
+                   "--timeout", "300ms")
+
     def test_dates(self):
-        self.certs("ca", prefix=self.with_clock("-30d"))
-        for name, shift, days in [("tls_expired", "-20d", 10), ("tls_not_yet_valid", "+2d", 100),
-                                  ("tls_expires_soon", "-20d", 30), ("", "-20d", 40)]:
+        def certificate(shift, days):
             self.certs("node", "--days", str(days), prefix=self.with_clock(shift))
-            self.finds(name, *self.tls())
+            return self.tls()
+
+        self.certs("ca", prefix=self.with_clock("-30d"))
+        self.refuses("has expired", *certificate("-20d", 10))
+        self.refuses("not yet valid", *certificate("+2d", 100))
+        self.finds("tls_expires_soon", *certificate("-20d", 30))
+        self.finds("", *certificate("-20d", 40))
 
     def test_names(self):
         self.need_cluster()
@@ -292,6 +333,8 @@ class Certificates(Case):
         self.finds("", *pd, *self.tls(), "--advertise-addr", "db1.invalid:1")
         self.finds("tls_wrong_host", *pd, *self.tls(), "--advertise-addr", "db2.invalid:1")
         self.finds("tls_not_a_node", *pd, *self.tls("alice"))
+        # On Kubernetes, a gateway advertises its pod's IP address, which no certificate has.
+        self.finds("", "redis", "--addr", address(), *self.tls(), "--advertise-addr", "192.0.2.1:1")
 
 
 class Peers(Case):
@@ -347,8 +390,21 @@ class Peers(Case):
 
     def test_names_and_routes(self):
         self.need_root()  # In the test's own network, no packet can leave.
-        self.finds("peer_name_unknown", "--pd-addr", "nowhere.invalid:2379")
+        self.finds("peer_name_unknown pd_unreachable", "--pd-addr", "nowhere.invalid:2379")
+        # The first container of a compose file can't look up the others yet.
+        self.finds("peer_name_unknown", "pd", "--workdir", "pd", "--addr", "0.0.0.0:2379",
+                   "--advertise-addr", "pd1.invalid:2379", "--join", "pd1.invalid:2379,pd2.invalid:2379")
         self.finds("peer_no_route", "--pd-addr", "192.0.2.1:2379")
+
+    def test_a_peer_that_drops_packets(self):
+        # While the queue of a listener is full, the kernel drops new attempts as a firewall does.
+        with socket.create_server(("127.0.0.1", 0), backlog=0) as listener:
+            host, port = listener.getsockname()
+            with socket.create_connection((host, port)):
+                self.wait_until(lambda: select.select([listener], [], [], 0)[0])
+                lines = self.finds("peer_silent", "redis", "--addr", address(),
+                                   "--pd-addr", f"{host}:{port}", "--timeout", "300ms")
+        self.assertIn("does not accept the connection", lines_of("PD", lines)[0]["text"])
 
     def test_silent_peers_are_called_at_the_same_time(self):
         with contextlib.ExitStack() as stack:
@@ -409,24 +465,22 @@ def listed(path, pattern):
 
 
 def main():
-    global STALLED_DISK
-    if len(sys.argv) < 3:
+    global STALLED_DISK, KERNEL_CLOCK
+    if len(sys.argv) < 4:
         sys.exit(__doc__)
-    DoctorCase.programs, STALLED_DISK = map(os.path.abspath, sys.argv[1:3])
+    DoctorCase.programs, STALLED_DISK, KERNEL_CLOCK = map(os.path.abspath, sys.argv[1:4])
     with redis_server.scratch() as DoctorCase.scratch:
         os.chmod(DoctorCase.scratch, 0o755)
         DoctorCase.has_namespaces = enter_namespaces(DoctorCase.scratch)
-        result = unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2, exit=False).result
+        result = unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2, exit=False).result
     claimed = listed("cmd/nokv/doctor/findings.h", r'\{"(\w+)",\s+Level::k(\w+)\}')
     documented = listed("docs/cli.md", r"\n\| `(\w+)` \| (problem|warning) \|")
     if claimed != documented:
         sys.exit(f"the program and docs/cli.md differ in {sorted(claimed ^ documented)}")
     missed = sorted(claimed ^ DoctorCase.caused)
     print(f"{len(DoctorCase.caused)} of {len(claimed)} findings were caused; missing: {missed}")
-    # A synchronised clock is the rule, so its skipped case excuses only its own finding.
-    is_complete = len(sys.argv) == 3 and all("NTP" in why for _, why in result.skipped)
-    excused = [("clock_not_synchronised", "warning")] if result.skipped else []
-    sys.exit(not result.wasSuccessful() or (is_complete and missed != excused))
+    is_complete = len(sys.argv) == 4 and not result.skipped
+    sys.exit(not result.wasSuccessful() or (is_complete and bool(missed)))
 
 
 if __name__ == "__main__":

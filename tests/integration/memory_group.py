@@ -24,11 +24,13 @@ def missing():
 class MemoryGroup:
     """A context manager. All processes of the group must end before it does."""
 
+    CONTROLLER, LIMIT_OF_VERSION_1, LIMIT_OF_VERSION_2 = "memory", "memory.limit_in_bytes", "memory.max"
+
     def __init__(self, name, limit_bytes):
-        is_version_1 = os.path.isdir(os.path.join(ROOT, "memory"))
-        self.folder = os.path.join(ROOT, "memory" if is_version_1 else "",
+        is_version_1 = os.path.isdir(os.path.join(ROOT, self.CONTROLLER))
+        self.folder = os.path.join(ROOT, self.CONTROLLER if is_version_1 else "",
                                    f"nokv-{os.getpid()}-{name}")
-        self.limit = "memory.limit_in_bytes" if is_version_1 else "memory.max"
+        self.limit = self.LIMIT_OF_VERSION_1 if is_version_1 else self.LIMIT_OF_VERSION_2
         self.limit_bytes = limit_bytes
 
     def __enter__(self):

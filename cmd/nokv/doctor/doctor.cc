@@ -1,6 +1,7 @@
 // The command line of `nokv doctor`.
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/doctor/examination.h"
+#include "cmd/nokv/doctor/observe.h"
 #include "cmd/nokv/doctor/report.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/text/text.h"
@@ -33,6 +34,8 @@ absl::StatusOr<doctor::Plan> DoctorsPlan(doctor::Words words) {
     words.host_name = name.data();
   }
   if (words.config.empty()) return doctor::PlanOf(words, nullptr);
+  ASSIGN_OR_RETURN(const absl::Duration timeout, doctor::TimeoutOf(words));
+  RETURN_IF_ERROR(doctor::CheckFileAnswers(words.config, timeout));
   ASSIGN_OR_RETURN(const config::Topology topology,
                    config::LoadFile(vfs::PosixFileSystem(), words.config));
   return doctor::PlanOf(words, &topology);
@@ -104,8 +107,7 @@ void AddDoctorsFlags(CLI::App& command, doctor::Words& words) {
       ->check(CLI::Range(1, 1'000'000))
       ->type_name("N");
   AddDoctorsClusterFlags(command, words);
-  command
-      .add_option("--timeout", words.timeout, "Longest wait for an answer of the disk or a peer")
+  command.add_option("--timeout", words.timeout, "Longest wait for an answer of a disk or a peer")
       ->capture_default_str()
       ->type_name("TIME");
   daemon::AddDaemonTlsFlags(command, words.tls);

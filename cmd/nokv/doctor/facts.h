@@ -90,7 +90,8 @@ enum class Reach : uint8_t {
   kNotListening,
   kSilent,
   kOtherProgram,
-  kTlsMismatch,
+  kNeedsTls,
+  kHandshakeFails,
   kDenied,
 };
 

@@ -15,7 +15,7 @@ Line JudgeAbsentPeer(const Plan& plan, const PeerFacts& peer, const std::string&
                "start it; if it runs, compare its --addr with this address"};
   if (peer.reach == Reach::kNameUnknown) {
     line = {check, kPeerNameUnknown, fmt::format("{} is not known: {}", address, peer.detail),
-            "correct the name, or add it to DNS or /etc/hosts"};
+            "correct the name, or add it to DNS; a container has its name only while it runs"};
   } else if (peer.reach == Reach::kNoRoute) {
     line = {check, kPeerNoRoute, fmt::format("{} can't be reached: {}", address, peer.detail),
             "check the address, that its machine runs, and the routes and firewalls on the way"};
@@ -41,11 +41,10 @@ Line JudgePeer(const Plan& plan, const PeerFacts& peer) {
       return {check, kPeerOtherProgram,
               fmt::format("another program listens on {}: {}", address, peer.detail),
               "correct the address, or stop that program"};
-    case Reach::kTlsMismatch:
-      if (peer.detail.starts_with("TLS with ")) {
-        return LineOfTlsError(check, kPeerTlsMismatch, peer.detail,
-                              "compare the TLS flags of both sides");
-      }
+    case Reach::kHandshakeFails:
+      return LineOfTlsError(check, kPeerTlsMismatch, peer.detail,
+                            "compare the TLS flags of both sides");
+    case Reach::kNeedsTls:
       return {check, kPeerTlsMismatch,
               fmt::format("{} does not accept plain text: {}", address, peer.detail),
               "add --tls-ca, --tls-cert and --tls-key, with a --tls-mode other than accept"};

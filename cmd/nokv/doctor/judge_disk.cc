@@ -113,8 +113,7 @@ Line JudgeSpace(const Plan& plan, const DiskProbe& probe) {
             fmt::format("{}; writes need at least {}", amount, HumanBytes(needed)), make_room};
   }
   const bool may_be_store = is_store || plan.program == Program::kAny;
-  const uint64_t wanted =
-      may_be_store ? std::max(kStoreBytesLow, probe.capacity_bytes / 10) : kDatabaseBytesLow;
+  const uint64_t wanted = may_be_store ? kStoreBytesLow : kDatabaseBytesLow;
   if (probe.free_bytes >= wanted) return {check, kFine, amount};
   return {check, kSpaceLow,
           fmt::format("{}; below {} the disk counts as nearly full", amount, HumanBytes(wanted)),

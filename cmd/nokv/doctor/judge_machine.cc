@@ -53,7 +53,6 @@ Line JudgeOpenFiles(const Plan& plan, uint64_t limit) {
 
 Line JudgeFileSize(uint64_t limit) {
   const std::string check = "file size";
-  if (limit == kUnlimited) return {check, kFine, "no limit"};
   const std::string text = "at most " + cli::HumanBytes(limit);
   const std::string raise = RaiseLimit('f', "LimitFSIZE", "unlimited");
   if (limit < kFileBytesMin) {
@@ -64,7 +63,6 @@ Line JudgeFileSize(uint64_t limit) {
 
 Line JudgeThreads(const Plan& plan, uint64_t limit) {
   const std::string check = "processes";
-  if (limit == kUnlimited) return {check, kFine, "no limit"};
   const std::string text = "room for " + cli::Counted(limit, "thread", "threads");
   if (limit >= kThreadsWanted) return {check, kFine, text};
   const std::string raise = fmt::format(
@@ -87,7 +85,6 @@ uint64_t BufferBytes(const Plan& plan, const LimitFacts& facts) {
 Line JudgeAddressSpace(const Plan& plan, const LimitFacts& facts) {
   const std::string check = "address space";
   const uint64_t limit = facts.address_bytes;
-  if (limit == kUnlimited) return {check, kFine, "no limit"};
   const std::string text = "at most " + cli::HumanBytes(limit);
   const std::string raise = RaiseLimit('v', "LimitAS", "unlimited");
   if (limit < kIdleAddressBytes || limit - kIdleAddressBytes < BufferBytes(plan, facts)) {
@@ -149,9 +146,12 @@ Line JudgePort(const Port& port, const PortFacts& facts) {
 
 Lines JudgeLimits(const Plan& plan, const LimitFacts& facts) {
   Lines lines = {JudgeOpenFiles(plan, facts.open_files)};
-  if (!plan.directory.empty()) lines.push_back(JudgeFileSize(facts.file_bytes));
-  lines.push_back(JudgeThreads(plan, facts.threads));
-  lines.push_back(JudgeAddressSpace(plan, facts));
+  // Most machines have none of these three limits, and then the report leaves them out.
+  if (facts.file_bytes != kUnlimited && !plan.directory.empty()) {
+    lines.push_back(JudgeFileSize(facts.file_bytes));
+  }
+  if (facts.threads != kUnlimited) lines.push_back(JudgeThreads(plan, facts.threads));
+  if (facts.address_bytes != kUnlimited) lines.push_back(JudgeAddressSpace(plan, facts));
   lines.push_back(JudgeMemory(plan, facts));
   return lines;
 }

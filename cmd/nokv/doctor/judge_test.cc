@@ -44,6 +44,12 @@ TEST_CASE("each program has its own need of space", "[doctor]") {
   CHECK(judged(Program::kAny, 511) == "space_low");
 }
 
+TEST_CASE("the files of other programs don't make a disk nearly full", "[doctor]") {
+  DiskFacts disk = GoodDisk();
+  disk.probe.capacity_bytes = uint64_t{1} << 40;
+  CHECK(NamesIn(JudgeDisk({.program = Program::kStore}, disk)).empty());
+}
+
 TEST_CASE("syncs are slow by their median or by their worst", "[doctor]") {
   DiskFacts disk = GoodDisk();
   CHECK(NamesIn(JudgeDisk({}, disk)).empty());
@@ -65,14 +71,6 @@ TEST_CASE("a mount is found by its ID, and a network's file system is not local"
   CHECK(NamesIn(JudgeDisk({}, disk)) == "file_system_not_local");
 }
 
-TEST_CASE("only a clock that the kernel calls unsynchronised is reported", "[doctor]") {
-  constexpr uint64_t kNow = 1'800'000'000'000;
-  CHECK(NamesIn({JudgeClock({.now_ms = kNow})}).empty());
-  CHECK(NamesIn({JudgeClock({.now_ms = kNow, .is_synchronised = true})}).empty());
-  CHECK(NamesIn({JudgeClock({.now_ms = kNow, .is_synchronised = false})}) ==
-        "clock_not_synchronised");
-}
-
 TEST_CASE("hosts are matched as TLS clients do it", "[doctor]") {
   const tls::Description listed{.identity = {.common_name = "db"},
                                 .hosts = {"*.stores.test", "Pd.test", "0:0:0:0:0:0:0:1"}};
@@ -84,10 +82,11 @@ TEST_CASE("hosts are matched as TLS clients do it", "[doctor]") {
 }
 
 TEST_CASE("the first member of PD needs no other, but a store does", "[doctor]") {
-  const ClusterFacts facts{.peers = {{.address = "pd:1", .reach = Reach::kNotListening}}};
+  const ClusterFacts facts{.peers = {{.address = "pd:1", .reach = Reach::kNotListening},
+                                     {.address = "pd2:1", .reach = Reach::kNameUnknown}}};
   CHECK_FALSE(HasProblem(JudgeCluster({.program = Program::kPd}, facts)));
   CHECK(NamesIn(JudgeCluster({.program = Program::kStore}, facts)) ==
-        "peer_not_listening pd_unreachable");
+        "peer_not_listening peer_name_unknown pd_unreachable");
 }
 
 TEST_CASE("a peer's words are escaped", "[doctor]") {

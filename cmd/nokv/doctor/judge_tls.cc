@@ -28,20 +28,10 @@ bool MatchesName(const std::string& pattern, std::string name) {
   return absl::AsciiStrToLower(pattern) == absl::AsciiStrToLower(name);
 }
 
-// security/tls has one code for all content that it refuses, so its words decide. The integration
-// test causes each case.
 Finding FindingOfLoading(const absl::Status& status) {
-  const std::string_view message = StdView(status.message());
-  const auto says = [message](std::string_view words) {
-    return message.find(words) != std::string_view::npos;
-  };
   if (absl::IsNotFound(status)) return kTlsFileMissing;
-  if (message.starts_with("cannot read ")) return kTlsFileUnreadable;
-  if (says(" has expired at ")) return kTlsExpired;
-  if (says(" is not yet valid, ")) return kTlsNotYetValid;
-  if (says(" does not match the certificate ")) return kTlsWrongKey;
-  if (says(" is signed by ")) return kTlsOtherAuthority;
-  return kTlsFileUnusable;
+  const bool is_unread = absl::IsPermissionDenied(status) || absl::IsDeadlineExceeded(status);
+  return is_unread ? kTlsFileUnreadable : kTlsFileUnusable;
 }
 
 std::string DayText(uint64_t millis) {

@@ -95,8 +95,8 @@ Knocked Greet(int socket, absl::Duration deadline) {
     if (more <= 0) break;
     size += static_cast<size_t>(more);
   }
-  if (size == 0) return {Reach::kTlsMismatch, "it closes a connection in plain text"};
-  if (bytes[0] == kTlsAlert) return {Reach::kTlsMismatch, "it speaks only TLS"};
+  if (size == 0) return {Reach::kNeedsTls, "it closes a connection in plain text"};
+  if (bytes[0] == kTlsAlert) return {Reach::kNeedsTls, "it speaks only TLS"};
   if (bytes[3] == kSettingsFrame) return {};
   return {Reach::kOtherProgram, "it does not speak gRPC"};
 }

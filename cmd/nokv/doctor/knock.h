@@ -18,7 +18,7 @@ struct Knocked {
 
 // Connects to HOST:PORT, and sends the greeting of HTTP/2. The results are
 //   kAnswers        if the server speaks HTTP/2, as PD and the stores do in each TLS mode,
-//   kTlsMismatch    if it sends an alert of TLS or closes the connection, as a server does that
+//   kNeedsTls       if it sends an alert of TLS or closes the connection, as a server does that
 //                   speaks only TLS,
 //   kOtherProgram   if it sends anything else,
 // or the reason why there is no answer.

@@ -21,6 +21,10 @@ using Tick = std::function<void()>;
 // Gives up when one step has taken `timeout`. It forks, so call it before any thread starts.
 DiskFacts ObserveDisk(const std::string& directory, absl::Duration timeout, const Tick& tick);
 
+// Returns DeadlineExceeded if reading the file would hang, as with a dead NFS server or a named
+// pipe. All other errors are left to the reader of the file. It forks too.
+absl::Status CheckFileAnswers(const std::string& path, absl::Duration timeout);
+
 // `table` is the text of /proc/self/mountinfo.
 std::optional<Mount> FindMount(std::string_view table, int mount_id);
 

@@ -102,13 +102,13 @@ class Visitor {
     const net::Credentials credentials{.certificates = caller_.certificates};
     const bool uses_tls = net::UsesTls(credentials);
     const Knocked knocked = Knock(address, plan_.timeout);
-    const bool may_need_tls = knocked.reach == Reach::kTlsMismatch;
+    const bool may_need_tls = knocked.reach == Reach::kNeedsTls;
     if (knocked.reach != Reach::kAnswers && !(may_need_tls && uses_tls)) return knocked;
     if (uses_tls) {
       const absl::Status shaken =
           tls::Probe(*caller_.certificates->Current(), address, plan_.timeout);
       if (absl::IsUnauthenticated(shaken)) {
-        return {Reach::kTlsMismatch, std::string(shaken.message())};
+        return {Reach::kHandshakeFails, std::string(shaken.message())};
       }
       if (!shaken.ok()) return {Reach::kSilent, std::string(shaken.message())};
     }
@@ -125,7 +125,7 @@ class Visitor {
     if (status.ok()) status = is_store ? CallStore(visit) : CallMember(visit);
     if (absl::IsDeadlineExceeded(status)) return {Reach::kSilent, "it does not answer a call"};
     if (!IsDenial(status)) return {};
-    return {uses_tls ? Reach::kDenied : Reach::kTlsMismatch, std::string(status.message())};
+    return {uses_tls ? Reach::kDenied : Reach::kNeedsTls, std::string(status.message())};
   }
 
   // Anybody may ask for the health. This read names no region, but needs the right to read.

@@ -123,25 +123,29 @@ void TimeSyncs(const std::string& directory, int pipe, DiskProbe& probe) {
   } while (probe.syncs < kSyncsMax && clock.MonotonicNanos() < end_nanos);
 }
 
-[[noreturn]] void RunDiskChild(const std::string& directory, int pipe) {
+void ProbeDirectory(const std::string& directory, int pipe, DiskProbe& probe) {
+  const std::string existing = FindExisting(directory, probe);
+  if (probe.path_error != 0) return;
+  const bool exists = probe.missing_levels == 0;
+  if (::access(existing.c_str(), W_OK | X_OK | (exists ? R_OK : 0)) != 0)
+    probe.access_error = errno;
+  if (exists) LookAtLock(existing, probe);
+  LookAtFileSystem(existing, probe);
+  probe.step = DiskProbe::Step::kSyncing;
+  SendProbe(pipe, probe);
+  if (probe.access_error == 0) TimeSyncs(existing, pipe, probe);
+}
+
+using ChildWork = std::function<void(int pipe, DiskProbe& probe)>;
+
+[[noreturn]] void RunDiskChild(const ChildWork& work, int pipe) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   // A reader of the doctor's output would otherwise wait for this process too.
   const int nowhere = ::open("/dev/null", O_RDWR);
   for (const int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) ::dup2(nowhere, standard);
 
   DiskProbe probe;
-  const std::string existing = FindExisting(directory, probe);
-  if (probe.path_error == 0) {
-    const bool exists = probe.missing_levels == 0;
-    if (::access(existing.c_str(), W_OK | X_OK | (exists ? R_OK : 0)) != 0) {
-      probe.access_error = errno;
-    }
-    if (exists) LookAtLock(existing, probe);
-    LookAtFileSystem(existing, probe);
-    probe.step = DiskProbe::Step::kSyncing;
-    SendProbe(pipe, probe);
-    if (probe.access_error == 0) TimeSyncs(existing, pipe, probe);
-  }
+  work(pipe, probe);
   probe.step = DiskProbe::Step::kDone;
   SendProbe(pipe, probe);
   ::_exit(0);
@@ -163,6 +167,24 @@ DiskProbe AwaitProbe(int pipe, absl::Duration timeout, const Tick& tick) {
     tick();
   }
   return probe;
+}
+
+// Fills in only `start_error` and `probe`.
+DiskFacts ProbeInChild(const ChildWork& work, absl::Duration timeout, const Tick& tick) {
+  int ends[2] = {};
+  if (::pipe2(ends, O_CLOEXEC) != 0) return {.start_error = errno};
+  const vfs::FileDescriptor reading(ends[0]);
+  const pid_t child = ::fork();
+  if (child == 0) RunDiskChild(work, ends[1]);
+  const int fork_error = errno;
+  ::close(ends[1]);
+  if (child < 0) return {.start_error = fork_error};
+
+  const DiskProbe probe = AwaitProbe(reading.get(), timeout, tick);
+  const bool is_done = probe.step == DiskProbe::Step::kDone;
+  if (!is_done) ::kill(child, SIGKILL);
+  ::waitpid(child, nullptr, is_done ? 0 : WNOHANG);
+  return {.probe = probe};
 }
 
 // The kernel writes blanks and backslashes in paths as \ooo.
@@ -198,20 +220,22 @@ std::optional<Mount> FindMount(std::string_view table, int mount_id) {
   return std::nullopt;
 }
 
-DiskFacts ObserveDisk(const std::string& directory, absl::Duration timeout, const Tick& tick) {
-  int ends[2] = {};
-  if (::pipe2(ends, O_CLOEXEC) != 0) return {.start_error = errno};
-  const vfs::FileDescriptor reading(ends[0]);
-  const pid_t child = ::fork();
-  if (child == 0) RunDiskChild(directory, ends[1]);
-  const int fork_error = errno;
-  ::close(ends[1]);
-  if (child < 0) return {.start_error = fork_error};
+absl::Status CheckFileAnswers(const std::string& path, absl::Duration timeout) {
+  // The child makes only system calls, because the lookup of a name may have left a thread.
+  const auto read_a_byte = [&path](int /*pipe*/, DiskProbe& /*probe*/) {
+    char byte = 0;
+    [[maybe_unused]] const ssize_t ignored = ::pread(::open(path.c_str(), O_RDONLY), &byte, 1, 0);
+  };
+  const DiskFacts facts = ProbeInChild(read_a_byte, timeout, [] {});
+  if (facts.start_error != 0 || facts.probe.step == DiskProbe::Step::kDone) return absl::OkStatus();
+  return absl::DeadlineExceededError(
+      fmt::format("{} can't be read within {}; use a plain file on a disk that works", path,
+                  absl::FormatDuration(timeout)));
+}
 
-  DiskFacts facts{.existing = directory, .probe = AwaitProbe(reading.get(), timeout, tick)};
-  const bool is_done = facts.probe.step == DiskProbe::Step::kDone;
-  if (!is_done) ::kill(child, SIGKILL);
-  ::waitpid(child, nullptr, is_done ? 0 : WNOHANG);
+DiskFacts ObserveDisk(const std::string& directory, absl::Duration timeout, const Tick& tick) {
+  DiskFacts facts = ProbeInChild(std::bind_front(ProbeDirectory, directory), timeout, tick);
+  facts.existing = directory;
   for (uint32_t level = 0; level < facts.probe.missing_levels; ++level) {
     facts.existing = ParentOf(facts.existing);
   }

@@ -43,6 +43,18 @@ uint64_t ThreadsLeftForUser() {
   return limit - std::min(limit, used);
 }
 
+// The limit of a control group also counts its other processes, such as those of a container.
+uint64_t ThreadsLeftInGroup() {
+  const auto smallest = [groups = ControlGroups::OfThisProcess()](const char* file) {
+    return groups.Limit(
+        {.version1_controller = "pids", .version1_name = file, .version2_name = file});
+  };
+  const uint64_t limit = smallest("pids.max");
+  const uint64_t used = smallest("pids.current");  // The doctor is one of them.
+  if (limit == kUnlimited || used == kUnlimited) return limit;
+  return limit + 1 - std::min(limit + 1, used);
+}
+
 }  // namespace
 
 std::string SystemFileText(const std::string& path) {
@@ -62,11 +74,9 @@ std::string SystemFileText(const std::string& path) {
 
 // Like the daemons, `nokv` has already raised its limit for open files as far as it may.
 LimitFacts ObserveLimits() {
-  const uint64_t group_threads = ControlGroups::OfThisProcess().Limit(
-      {.version1_controller = "pids", .version1_name = "pids.max", .version2_name = "pids.max"});
   return {.open_files = SoftLimit(RLIMIT_NOFILE),
           .file_bytes = SoftLimit(RLIMIT_FSIZE),
-          .threads = std::min(ThreadsLeftForUser(), group_threads),
+          .threads = std::min(ThreadsLeftForUser(), ThreadsLeftInGroup()),
           .address_bytes = SoftLimit(RLIMIT_AS),
           .memory_bytes = MemoryLimitBytes()};
 }
@@ -84,6 +94,10 @@ TlsFacts ObserveTls(const Plan& plan, std::shared_ptr<tls::Certificates>& certif
   tls::Settings settings = *plan.tls;
   settings.is_server = !plan.is_node();  // daemon::Security loads them in the same way.
   TlsFacts facts;
+  for (const std::string& path : {settings.ca_file, settings.cert_file, settings.key_file}) {
+    facts.loading = CheckFileAnswers(path, plan.timeout);
+    if (!facts.loading.ok()) return facts;
+  }
   struct stat key = {};
   facts.is_key_public = ::stat(settings.key_file.c_str(), &key) == 0 && S_ISREG(key.st_mode) &&
                         (key.st_mode & S_IROTH) != 0;

@@ -76,7 +76,8 @@ absl::Status AddOtherSettings(const Words& words, const config::Topology* topolo
   RETURN_IF_ERROR(AddPort("--metrics-addr", words.metrics_addr, plan));
   if (!words.advertise_addr.empty()) {
     RETURN_IF_ERROR(AddressOfFlag("--advertise-addr", words.advertise_addr).status());
-    plan.own_address = words.advertise_addr;
+    // No process of NoKV calls nokv-redis there. Clients may use another name, as on Kubernetes.
+    if (!is_redis) plan.own_address = words.advertise_addr;
   }
   if (topology != nullptr) plan.tls = config::TlsSettingsOf(*topology);
   ASSIGN_OR_RETURN(plan.tls, daemon::DaemonTlsSettings(words.tls, plan.tls));
@@ -97,14 +98,20 @@ void AddPeersOf(const config::Topology& topology, config::Scope scope, Plan& pla
 
 }  // namespace
 
+absl::StatusOr<absl::Duration> TimeoutOf(const Words& words) {
+  absl::Duration timeout;
+  if (absl::ParseDuration(words.timeout, &timeout) && timeout >= absl::Milliseconds(1) &&
+      timeout <= absl::Hours(1)) {
+    return timeout;
+  }
+  return InvalidArgumentError("--timeout {} is not a time from 1ms to 1h, such as 5s",
+                              words.timeout);
+}
+
 absl::StatusOr<Plan> PlanOf(const Words& words, const config::Topology* topology) {
   Plan plan;
   ASSIGN_OR_RETURN(plan.program, ProgramOf(words));
-  if (!absl::ParseDuration(words.timeout, &plan.timeout) || plan.timeout < absl::Milliseconds(1) ||
-      plan.timeout > absl::Hours(1)) {
-    return InvalidArgumentError("--timeout {} is not a time from 1ms to 1h, such as 5s",
-                                words.timeout);
-  }
+  ASSIGN_OR_RETURN(plan.timeout, TimeoutOf(words));
   if (words.workdir && words.workdir->empty()) {
     return InvalidArgumentError("--workdir is empty: add the directory of the data");
   }

@@ -70,6 +70,8 @@ struct Plan {
   bool is_node() const { return program == Program::kPd || !pd_addresses.empty(); }
 };
 
+absl::StatusOr<absl::Duration> TimeoutOf(const Words& words);
+
 // Returns InvalidArgument for flags that the program would refuse. `topology` is null without
 // --config.
 absl::StatusOr<Plan> PlanOf(const Words& words, const config::Topology* topology);
