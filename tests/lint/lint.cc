@@ -152,6 +152,9 @@ std::vector<SourceFile> LoadSources(const std::string& root) {
       if (IsForeignFolder(walk->path())) walk.disable_recursion_pending();
       continue;
     }
+    if (walk->path().extension() == ".png") {  // Documents link to pictures, which have no text.
+      files.push_back({.path = fs::relative(walk->path(), root).generic_string(), .text = {}});
+    }
     if (!walk->is_regular_file() || !IsOurText(walk->path())) continue;
     std::ifstream in(walk->path(), std::ios::binary);
     files.push_back({.path = fs::relative(walk->path(), root).generic_string(),
