@@ -94,7 +94,7 @@ absl::Status ServeCluster(const Settings& settings, daemon::Security& security) 
                            {*connection, settings, backend, security.guard().directory, watch},
                            server, host);
                      }}));
-  spdlog::info("stopping: all received commands have been answered");
+  spdlog::info("stopping: no more commands run");
   return absl::OkStatus();
 }
 

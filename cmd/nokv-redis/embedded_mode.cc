@@ -120,7 +120,7 @@ absl::Status ServeEmbedded(const Settings& settings, daemon::Security& security)
     };
   }
   RETURN_IF_ERROR(ServeClients(settings, service));
-  spdlog::info("stopping: all received commands have been answered; closing the database");
+  spdlog::info("stopping: no more commands run; closing the database");
   return absl::OkStatus();
 }
 

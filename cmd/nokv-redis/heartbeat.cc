@@ -23,12 +23,12 @@ constexpr uint64_t kLeaveWaitMs = 500;
 constexpr size_t kHostBytesMax = 128;
 constexpr size_t kProblemBytesMax = 256;
 
-// A string of protobuf must be UTF-8, but the name of a machine may have any bytes.
+// A string of protobuf must be UTF-8, but the name of a machine may have any bytes. Readers show
+// the result with answers::GatewayHost().
 std::string MachineName() {
   std::array<char, kHostBytesMax + 1> name = {};
   if (gethostname(name.data(), kHostBytesMax) != 0) return "";
-  const std::string_view bytes = name.data();
-  return cli::IsUtf8(bytes) ? std::string(bytes) : cli::Escape(bytes).substr(0, kHostBytesMax);
+  return cli::Escape(name.data()).substr(0, kHostBytesMax);
 }
 
 std::string SummaryOf(const std::vector<daemon::Problem>& problems) {
@@ -97,7 +97,7 @@ void Heartbeat::Send(bool is_leaving) {
   report.set_host(MachineName());
   report.set_version(NOKV_VERSION);
   report.set_uptime_ms(now_ms - started_ms_);
-  report.set_clients(host_.statistics.connections.value());
+  report.set_clients(host_.statistics.clients());
   report.set_commands_per_second(1e3 * static_cast<double>(new_commands) /
                                  static_cast<double>(period_ms));
   report.set_problem(SummaryOf(readiness_.problems()));

@@ -115,7 +115,14 @@ struct Statistics {
   // After this call, INFO counts from zero.
   void Reset();
 
+  // Returns the open connections without those of other gateways.
+  uint64_t clients() const {
+    const uint64_t all = connections.value();
+    return all - std::min(all, followers.value());
+  }
+
   Counter connections;  // Open connections.
+  Counter followers;    // Those of `connections` that other gateways have opened.
   Counter connections_accepted;
   Counter connections_rejected;
   Counter connections_dropped;  // Closed because of a limit or a protocol error.

@@ -43,6 +43,7 @@ void Server::AddFollower(uint64_t client, Connection& connection) {
   connection.is_follower = true;
   AbandonAfter(connection.session().file_descriptor, kSilenceSeconds);
   followers_.push_back(client);
+  host_.statistics.followers.Add();
   host_.messages.subscriptions.SetIsFollower(connection.session().gateway_id, true);
   host_.peers.has_followers = true;
   host_.messages.subscriptions.set_notes_changes(true);
@@ -56,7 +57,7 @@ void Server::AddFollower(uint64_t client, Connection& connection) {
 }
 
 void Server::RemoveFollower(uint64_t client) {
-  std::erase(followers_, client);
+  host_.statistics.followers.Subtract(std::erase(followers_, client));
   const uint64_t gateway = connections_.at(client)->session().gateway_id;
   // The gateway may have connected again before its old connection was closed.
   const bool is_follower =
