@@ -32,17 +32,28 @@ TEST_CASE("hot keys and their rates are found among many others, with few sample
   }
   CHECK(samples < 50'000);
   const Hottest hottest = keys.List(3);
-  REQUIRE(hottest.most_read.size() == 3);
+  REQUIRE(hottest.most_read.size() == 2);
   CHECK(hottest.most_read[0].key == "read");
   CHECK(hottest.most_read[0].reads_per_second == Approx(10'000).epsilon(0.2));
   CHECK(hottest.most_read[0].writes_per_second == 0);
   CHECK(hottest.most_read[1].key == "both");
-  CHECK(hottest.most_read[2].reads_per_second < 1);
   const KeyRates& written = hottest.most_written.at(0);
   CHECK(written.key == "both");
   CHECK(written.space == 3);
   CHECK(written.reads_per_second == Approx(5'000).epsilon(0.2));
   CHECK(written.writes_per_second == Approx(5'000).epsilon(0.2));
+}
+
+TEST_CASE("an even load has no hot key", "[hot]") {
+  ManualClock clock;
+  HotKeys keys(clock);
+  Random random(3);
+  for (int i = 1; i <= 20'000; ++i) {  // 700,000 reads a second of 100,000 keys.
+    clock.Advance(absl::Microseconds(500));
+    const std::string key = std::to_string(random.Uniform(100'000));
+    keys.Note({.bytes = key}, Use::kRead, 350);
+    if (i % 1000 == 0) REQUIRE(keys.List(1).most_read.empty());
+  }
 }
 
 TEST_CASE("a key that is no longer used gives way to another, and disappears", "[hot]") {

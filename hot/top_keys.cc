@@ -8,6 +8,12 @@ namespace {
 
 constexpr uint64_t kFadeStepNanos = 100'000'000;
 constexpr double kOccurrencesMin = 0.25;  // A key with less has faded.
+constexpr uint64_t kChanceSamplesMax = 3;
+
+// Any key can be sampled a few times. But with the weight 1, nothing is left to chance.
+double SureOccurrences(double weight, uint64_t samples) {
+  return weight <= 1 || samples > kChanceSamplesMax ? weight : 0;
+}
 
 }  // namespace
 
@@ -30,7 +36,7 @@ void TopKeys::Add(const Key& key, double weight, uint64_t now_nanos) {
   for (size_t i = 0; i < counts_.size(); ++i) {
     if (counts_[i].hash == hash) {
       counts_[i].rank += weight;
-      counts_[i].own += weight;
+      counts_[i].own += SureOccurrences(weight, ++counts_[i].samples);
       return;
     }
     if (counts_[i].rank < counts_[place].rank) place = i;
@@ -40,8 +46,10 @@ void TopKeys::Add(const Key& key, double weight, uint64_t now_nanos) {
     counts_.emplace_back();
     names_.emplace_back();
   }
-  // Any key can be sampled once. That proves only one occurrence.
-  counts_[place] = {.hash = hash, .rank = counts_[place].rank + weight, .own = 1};
+  counts_[place] = {.hash = hash,
+                    .rank = counts_[place].rank + weight,
+                    .own = SureOccurrences(weight, 1),
+                    .samples = 1};
   names_[place].key = key.bytes.substr(0, kKeyBytesMax);
   names_[place].space = key.space;
 }

@@ -37,14 +37,16 @@ class TopKeys {
   // Counts a sample that stands for `weight` occurrences. The weight is at least 1.
   void Add(const Key& key, double weight, uint64_t now_nanos);
 
-  // Returns the keys with the highest rate first. Leaves out those that have faded.
+  // Returns the keys with the highest rate first. Leaves out those that have faded, and those that
+  // a few samples may have hit by chance.
   std::vector<Found> List(uint64_t now_nanos) const;
 
  private:
   struct Count {
     uint64_t hash = 0;
     double rank = 0;
-    double own = 0;  // The part of `rank` that belongs to this key.
+    double own = 0;        // The part of `rank` that surely belongs to this key.
+    uint64_t samples = 0;  // Since the key came in.
   };
 
   struct Name {

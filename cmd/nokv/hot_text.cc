@@ -88,8 +88,8 @@ Json FirstHotRows(const Json& lists, size_t limit) {
     if (!list.value().is_array()) continue;
     Json rows = Json::array();
     for (const Json& row : list.value()) {
-      if (row.is_object() && rows.size() < limit && IsWorthShowing(list.key(), row))
-        rows.push_back(row);
+      if (rows.size() == limit) break;
+      if (row.is_object() && IsWorthShowing(list.key(), row)) rows.push_back(row);
     }
     out[list.key()] = std::move(rows);
   }

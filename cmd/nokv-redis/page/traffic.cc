@@ -40,9 +40,11 @@ std::string OutlineText(const command::CommandOutline& outline) {
   return text;
 }
 
-ordered_json KeyRatesJson(const std::vector<hot::KeyRates>& keys) {
+// `keys` are sorted by `rate`. As in `nokv hot`, one or two uses don't make a key hot.
+ordered_json KeyRatesJson(const std::vector<hot::KeyRates>& keys, double hot::KeyRates::*rate) {
   ordered_json list = ordered_json::array();
   for (const hot::KeyRates& key : keys) {
+    if (key.*rate <= 0.5) break;
     list.push_back({{"key", cli::Escape(key.key)},
                     {"redis_database", key.space},
                     {"reads_per_second", site::Rounded(key.reads_per_second)},
@@ -130,8 +132,8 @@ ordered_json SlowCommandsJson(const std::vector<command::SlowCommand>& commands)
 }
 
 ordered_json HottestJson(const hot::Hottest& hottest) {
-  return {{"most_read", KeyRatesJson(hottest.most_read)},
-          {"most_written", KeyRatesJson(hottest.most_written)}};
+  return {{"most_read", KeyRatesJson(hottest.most_read, &hot::KeyRates::reads_per_second)},
+          {"most_written", KeyRatesJson(hottest.most_written, &hot::KeyRates::writes_per_second)}};
 }
 
 }  // namespace nokv::redis
