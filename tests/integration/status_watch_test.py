@@ -81,7 +81,7 @@ class Watch(unittest.TestCase):
     def test_a_pipe_gets_plain_text_and_its_end_is_noticed_during_the_pause(self):
         process = self.watch(interval="1h")
         start = self.read_until(process.stdout.fileno(), b"PROBLEM: ", bool)
-        self.assertRegex(start, rb"^20.* UTC, every 1h\nhealth +outage\n")
+        self.assertRegex(start, rb"^20.* UTC, every 1h\noutage\n")
         process.stdout.close()
         self.ends_cleanly(process)
 
@@ -93,7 +93,7 @@ class Watch(unittest.TestCase):
         process = self.watch(output=terminal)
         for _ in range(2):
             lines = self.read_until(screen, CLEAR, bool).splitlines()
-            self.assertRegex(lines[1], rb"^health +outage$")
+            self.assertEqual(lines[1], b"outage")
             self.assertEqual(lines[5:], [b"(more in a larger window)"])
         process.send_signal(signal.SIGINT)
         self.ends_cleanly(process)

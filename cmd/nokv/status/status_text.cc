@@ -64,7 +64,7 @@ std::string StoresText(const StatusResponse& status) {
     table.AddRow({std::to_string(store.store().id()), Escape(store.store().address()),
                   StateText(store), store.is_silent() ? AgeText(store.silent_ms()) : "",
                   BytesText(store, store.stats().available_bytes()),
-                  BytesText(store, store.stats().capacity_bytes()), DiskText(store),
+                  BytesText(store, answers::DiskBytes(store.stats())), DiskText(store),
                   std::to_string(store.leaders()), std::to_string(store.peers()),
                   HumanBytes(store.region_bytes())});
   }
@@ -142,7 +142,7 @@ std::string GatewaysText(const StatusResponse& status) {
     const bool is_silent = gateway.is_silent();
     std::string state(answers::GatewayState(gateway));
     std::replace(state.begin(), state.end(), '_', ' ');
-    table.AddRow({Escape(report.address()), Escape(report.host()), state,
+    table.AddRow({Escape(report.address()), answers::GatewayHost(report), state,
                   is_silent ? AgeText(gateway.silent_ms()) : "",
                   is_silent ? "" : std::to_string(report.clients()),
                   is_silent ? "" : fmt::format("{:.0f}", report.commands_per_second()),
@@ -156,7 +156,7 @@ Json GatewaysJson(const StatusResponse& status) {
   for (const pd::v1::GatewayStatus& gateway : status.gateways()) {
     const pd::v1::GatewayReport& report = gateway.report();
     rows.push_back({{"address", Escape(report.address())},
-                    {"host", Escape(report.host())},
+                    {"host", answers::GatewayHost(report)},
                     {"version", Escape(report.version())},
                     {"state", answers::GatewayState(gateway)},
                     {"problem", Escape(report.problem())},
@@ -188,8 +188,9 @@ std::vector<std::string> ProblemTexts(const answers::Answers& answers) {
 }
 
 std::string AnswersText(const answers::Answers& answers) {
-  // The detail of the health would repeat the first finding.
-  std::string text = fmt::format("{:<22}{}\n", "health", ValueText(answers.health));
+  // Scripts look for the whole line "all is well". So warnings must not change it.
+  std::string text =
+      answers.health.level > Level::kWarning ? ValueText(answers.health) + "\n" : "all is well\n";
   const auto add = [&text](const char* question, const answers::Answer& answer) {
     text += fmt::format("{:<22}{} ({})\n", question, ValueText(answer), answer.detail);
   };
@@ -228,11 +229,12 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
     pd = fmt::format("PD's only member, at {}, is up",
                      Escape(members.members(0).member().address()));
   }
-  std::string text = AnswersText(answers::Judge(status, members, now_ms));
-  text += fmt::format("\ncluster {:016x} of version {}, {}; {} for {}\n", status.cluster_id(),
-                      status.cluster_version(), Counted(status.regions(), "region", "regions"), pd,
-                      AgeText(status.uptime_ms()));
-  text += SecurityText(status, members);
+  std::string text =
+      fmt::format("cluster {:016x} of version {}, {}; {} for {}\n", status.cluster_id(),
+                  status.cluster_version(), Counted(status.regions(), "region", "regions"), pd,
+                  AgeText(status.uptime_ms()));
+  text += AnswersText(answers::Judge(status, members, now_ms));
+  text += "\n" + SecurityText(status, members);
   text += SingleReplicasText(status);
   text += BalanceText(status.balance());
   if (is_group) text += "\n" + MembersText(members);
@@ -282,6 +284,7 @@ Json StatusJson(const StatusResponse& status, const std::string& pd_address,
                 {"disk", nullptr}};
     if (store.has_stats()) {
       row["disk"] = {{"capacity_bytes", store.stats().capacity_bytes()},
+                     {"size_bytes", answers::DiskBytes(store.stats())},
                      {"available_bytes", store.stats().available_bytes()},
                      {"reserve_bytes", store.stats().disk_reserve_bytes()},
                      {"is_full", store.stats().is_disk_full()},

@@ -46,6 +46,15 @@ TEST_CASE("a cluster in which all is well says so", "[cli]") {
   CHECK(StatusJson(status, "pd:2379")["is_well"] == true);
 }
 
+TEST_CASE("warnings leave the line that scripts look for", "[cli]") {
+  pd::v1::StatusResponse status = MakeStatus();
+  status.add_gateways()->set_is_silent(true);
+  status.set_regions_in_repair(1);
+  CHECK_THAT(StatusText(status, "pd:2379"),
+             Contains(" is up for 0\nall is well\n") && Contains("\nWARNING: PD repairs 1 region"));
+  CHECK(StatusJson(status, "pd:2379")["is_well"] == true);
+}
+
 TEST_CASE("the status begins with the answers, and then has each next step", "[cli]") {
   pd::v1::StatusResponse status = MakeStatus();
   status.mutable_tolerance()->set_spare_stores(1);
@@ -53,11 +62,13 @@ TEST_CASE("the status begins with the answers, and then has each next step", "[c
   status.mutable_stores(3)->set_is_silent(true);
   CHECK_THAT(
       StatusText(status, "pd:2379"),
-      Catch::StartsWith("health                1 problem\n"
-                        "stores that may fail  1 (3 of 4 stores are up; no member of PD may fail)\n"
-                        "fullest disk          50 % (store 1 has 50.0 GiB free of 100.0 GiB)\n"
-                        "last backup           never (make one with `nokv backup create`)\n\n"
-                        "PROBLEM: store 4 is silent\n   next: start it") &&
+      Catch::StartsWith(
+          "cluster 00000000000000ab of version 2, 3 regions; PD at pd:2379 is up for 0\n"
+          "1 problem\n"
+          "stores that may fail  1 (3 of 4 stores are up; no member of PD may fail)\n"
+          "fullest disk          50 % (store 1 has 50.0 GiB free of 100.0 GiB)\n"
+          "last backup           never (make one with `nokv backup create`)\n\n"
+          "PROBLEM: store 4 is silent\n   next: start it") &&
           Contains("\nWARNING: store 1 listens beyond the loopback without TLS\n   next: ") &&
           Contains("\nthe TLS mode is off, and users are not checked\n"));
   const nlohmann::ordered_json json = StatusJson(status, "pd:2379");
