@@ -40,11 +40,12 @@ RUN ldd /usr/local/bin/nokv* | awk '$2 == "=>" { print $3 }' | xargs readlink --
 
 FROM debian:12-slim
 COPY --from=build /packages /tmp/packages
-RUN apt-get -q update \
+# The user comes first, because a package that adds a system user would take the number 999.
+RUN groupadd --system --gid 999 nokv \
+    && useradd --system --uid 999 --gid 999 --home-dir /var/lib/nokv --create-home nokv \
+    && apt-get -q update \
     && xargs apt-get -q -y --no-install-recommends install curl </tmp/packages \
-    && rm -r /var/lib/apt/lists/* /tmp/packages \
-    && groupadd --system --gid 999 nokv \
-    && useradd --system --uid 999 --gid 999 --home-dir /var/lib/nokv --create-home nokv
+    && rm -r /var/lib/apt/lists/* /tmp/packages
 COPY --from=build /usr/local/bin/nokv* /usr/local/bin/
 COPY --from=build /usr/share/doc/liblua5.1-0-dev/copyright /usr/share/doc/nokv/copyright.lua
 COPY --from=build /usr/share/doc/libjs-chart.js/copyright /usr/share/doc/nokv/copyright.chart.js

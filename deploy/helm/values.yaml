@@ -92,6 +92,10 @@ clusterDomain: cluster.local
 # earlier than this after their start, so the next pod stops only when all clients can reach them.
 dnsCacheSeconds: 30
 
+# Allows `helm upgrade` while only some pods of PD or of the stores are ready. A change of the pods
+# can then stop a second one, and cost the majority.
+upgradeWhileDown: false
+
 # Replaces settings of all pods. For example, OpenShift needs null for these three numbers.
 podSecurityContext:
   runAsUser: 999

@@ -102,13 +102,30 @@ class Embedded(UsersCase):
             self.says(self.nokv(*words, "--workdir", workdir), FAILURE, "does not exist")
         self.assertFalse(os.path.exists(workdir))
 
+    def test_add_with_update_replaces_the_password_and_keeps_the_permissions(self):
+        manage = self.database().manage
+
+        def add(password, *words):
+            with open(self.path("password"), "w", encoding="utf-8") as file:
+                file.write(password)
+            return self.json(manage("user", "add", "alice", "--update", "--json", *words,
+                                    "--new-password-file", self.path("password")))
+
+        self.assertTrue(add("the first password")["is_changed"])
+        self.says(manage("user", "grant", "alice", "read", "a/"), 0)
+        self.assertFalse(add("the first password")["is_changed"])
+        self.assertTrue(add("the first password", "--admin")["is_changed"])
+        changed = add("the second password")
+        user = changed["user"]
+        self.assertEqual((changed["is_changed"], user["passwords"], user["is_administrator"],
+                          len(user["grants"])), (True, 1, True, 1))
+
     def test_permissions_merge_and_the_last_administrator_stays(self):
         manage = self.database().manage
         # These names are also those of commands.
         self.says(manage("user", "add", "backup", "--no-password"), 0)
         self.says(manage("user", "add", "list", "--no-password"), 0)
         self.says(manage("user", "add", "backup", "--no-password"), FAILURE, "exists already")
-        self.says(manage("user", "add", "backup", "--no-password", "--update"), 0, "nothing changes")
         self.says(manage("user", "grant", "nobody", "admin"), FAILURE, "does not exist")
         self.says(manage("auth", "enable"), FAILURE, "--admin")
         for words in (["read", ""], ["write", "--hex", "6100"], ["read", r"a\x00"],

@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 import unittest
 
-from chart import CHART, HELMS, PROGRAMS, VARIANTS, run, wait_until
+from chart import CHART, HELMS, PATIENCE_SECONDS, PROGRAMS, VARIANTS, run, wait_until
 
 ZONE = "topology.kubernetes.io/zone"
 # Most nodes are in one zone, so pods that spread only over nodes would gather there.
@@ -169,6 +169,30 @@ class ControlPlaneTest(unittest.TestCase):
                     self.assertIn(words, refused.stderr)
                 self.helm(helm, "upgrade", "--set=store.replicas=3")
                 self.kubectl("get", "persistentvolumeclaim", "data-nokv-store-3")
+
+    def set_ready(self, owner, numbers):
+        """Reports the pods as a kubelet does, and waits until their StatefulSet has counted them."""
+        for number in range(3):
+            status = {"phase": "Running", "conditions": [{"type": "Ready", "status": str(number in numbers)}]}
+            self.kubectl("patch", "pod", f"{owner}-{number}", "--subresource=status",
+                         f"--patch={json.dumps({'status': status})}")
+        self.kubectl("wait", f"statefulset/{owner}", f"--timeout={PATIENCE_SECONDS}s",
+                     f"--for=jsonpath={{.status.readyReplicas}}={len(numbers)}")
+
+    def test_an_upgrade_stops_no_pod_while_another_is_down(self):
+        for helm in HELMS:
+            with self.subTest(helm=helm):
+                self.enter_namespace()
+                self.add_volumes(6)
+                self.helm(helm, "install")
+                for component in ("pd", "store"):
+                    self.await_scheduled(component, 3)
+                    self.set_ready(f"nokv-{component}", {1, 2})
+                    refused = self.helm(helm, "upgrade", "--set=image.tag=next", check=False)
+                    self.assertIn(f"only 2 of 3 pods of nokv-{component} are ready", refused.stderr)
+                    self.helm(helm, "upgrade", "--set=upgradeWhileDown=true")
+                    self.set_ready(f"nokv-{component}", {0, 1, 2})
+                self.helm(helm, "upgrade", "--set=image.tag=next")
 
     def test_the_pods_of_the_jobs_and_the_toolbox_are_admitted(self):
         self.enter_namespace()

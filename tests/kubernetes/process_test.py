@@ -224,6 +224,7 @@ class ProcessTest(unittest.TestCase):
         self.redis_options = {"username": "admin", "password": self.password,
                               "ssl_ca_certs": f"{self.folder}/certs/ca.pem"}
         self.upgrade(*SECURE, *BACKUPS, *OPERATOR, *values)
+        self.cluster.await_ready()  # With --wait, Helm runs the hook only then.
         self.assertIn("checking is on", self.run_hook())
 
     def scrape_config(self):

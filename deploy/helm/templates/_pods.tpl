@@ -52,6 +52,10 @@ labels:
   nokv/peer: "true"
   {{- end }}
 {{- $annotations := deepCopy ((get $values (last .)).podAnnotations | default dict) }}
+{{- /* Otherwise the Cluster Autoscaler would never remove the node of a gateway. */}}
+{{- if eq (last .) "gateway" }}
+{{- $_ := merge $annotations (dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "scratch") }}
+{{- end }}
 {{- if not $values.monitoring.podMonitor }}
 {{- $scheme := $values.tls.secret | empty | ternary "http" "https" }}
 {{- $_ := merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9100" "prometheus.io/scheme" $scheme) }}

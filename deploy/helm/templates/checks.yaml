@@ -38,3 +38,16 @@
 {{- fail (printf "pd.replicas would fall from %v to %v, and PD could lose its majority: remove the members first (docs/kubernetes.md)" .spec.replicas $.Values.pd.replicas) }}
 {{- end }}
 {{- end }}
+
+{{- /*
+Kubernetes may replace a ready pod while one with a lower number is down. If no pod is ready, it
+stops after the first one, and an upgrade may be the repair.
+*/}}
+{{- range $component := ternary list (list "pd" "store") .Values.upgradeWhileDown }}
+{{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace (print $name "-" $component) }}
+{{- $ready := dig "status" "readyReplicas" 0 . | int }}
+{{- if and $ready (lt $ready (int .spec.replicas)) }}
+{{- fail (printf "only %v of %v pods of %s are ready, and an upgrade could stop another one: wait for them, or add --set upgradeWhileDown=true (docs/kubernetes.md)" $ready .spec.replicas .metadata.name) }}
+{{- end }}
+{{- end }}
+{{- end }}
