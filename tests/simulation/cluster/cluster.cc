@@ -343,6 +343,9 @@ std::string Cluster::WhatIsMissing() {
     if (store(number).stray_rows() > 0) {
       return fmt::format("a store {} without rows of other regions", store(number).id());
     }
+    if (report.catch_up.replicas_behind > 0) {
+      return fmt::format("a store {} that says it has caught up", store(number).id());
+    }
     // An alarm lasts for a minute, so only runs in which PD replaces replicas wait for its end.
     if (options_.down_after.has_value() && !report.why_not_ready.empty()) {
       return fmt::format("a ready store {}: {}", store(number).id(), report.why_not_ready.front());

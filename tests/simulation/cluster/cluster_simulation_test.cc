@@ -93,7 +93,7 @@ TEST_CASE("clusters stay correct under harm and recover when it ends", "[simulat
   // With NOKV_TEST_SCALE=long, these are at least 500 of each.
   CHECK(total.merges >= seeds.count / 4);
   CHECK(total.splits >= seeds.count / 2);
-  CHECK(total.moves >= seeds.count / 2);
+  CHECK(total.moves >= seeds.count / 4);  // Only one seed in four moves replicas.
   CHECK(total.sleeps >= seeds.count / 2);
   CHECK(total.pd_elections >= seeds.count / 20);
   for (const auto& [leases, paths] : reads) {
