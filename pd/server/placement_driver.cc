@@ -480,6 +480,8 @@ PlacementStats PlacementDriver::GetStats() {
 
 Health PlacementDriver::GetHealth() {
   MutexLock lock(mutex_);
+  // Before the first tick, the health would show a cluster without stores and problems.
+  if (health_.latest().at_ms == 0) health_.Observe(cluster_, NowMs());
   return health_.latest();
 }
 

@@ -189,6 +189,14 @@ TEST_CASE("a pause of PD does not count as silence of stores", "[pd][server]") {
   }
 }
 
+TEST_CASE("a new PD shows its stores and regions before its first tick", "[pd][server]") {
+  World world;
+  world.Restart();
+  const Health health = world.driver->GetHealth();
+  REQUIRE(health.stores.size() == 4);
+  REQUIRE(health.regions_not_heard == 1);
+}
+
 TEST_CASE("a store that was removed is not shown any more", "[pd][server]") {
   World world;
   REQUIRE(world.driver->GetHealth().stores.size() == 4);

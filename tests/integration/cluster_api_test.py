@@ -128,8 +128,7 @@ class ThreeMembers(Api):
         fields = documented("heatmap")
         self.assertEqual(list(heat), list(fields))
         self.assertEqual(list(heat["rows"][0]), fields["rows"])
-        self.assertEqual((heat["metric"], heat["rows"][0]["start"], heat["rows"][-1]["end"]),
-                         ("writes", "", ""))
+        self.assertEqual((heat["metric"], heat["rows"][0]["start"], heat["unit"]), ("writes", "", 1))
         series = history["series"]["writes_per_second"]
         while series[-1] is None:  # A late point may still replace a gap at the end.
             series.pop()

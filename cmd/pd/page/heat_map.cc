@@ -1,6 +1,7 @@
 #include "cmd/pd/page/heat_map.h"
 
 #include "cmd/text/text.h"
+#include "gateway/backend/key_encoding.h"
 
 #include <nlohmann/json.hpp>
 
@@ -26,9 +27,9 @@ constexpr double kSizeWeight = 0.01;  // Load matters more than size.
 
 constexpr double kPieceRegionsMin = 0.01;
 
-// Escaping and JSON turn one byte into up to five. 256 such keys would exceed the size of an
-// update.
+// These limit the size of a reply. Escaping and JSON turn one byte of a key into up to five.
 constexpr size_t kKeyJsonBytesMax = 320;
+constexpr double kUnitsMax = 1e7;
 
 std::string ShortKeyText(std::string_view key) {
   std::string text;
@@ -44,6 +45,20 @@ std::string ShortKeyText(std::string_view key) {
   return text;
 }
 
+// Each gateway reads and renews the records of gateways, less than once a second. This is no load
+// of clients, and would light the map of an idle cluster.
+pd::v1::KeyProfile LoadOfClients(const pd::v1::OverviewResponse& overview) {
+  const std::string records = {backend::kSystemByte, backend::kGatewaySpace};
+  const auto own_rate = static_cast<uint64_t>(overview.status().gateways_size());
+  pd::v1::KeyProfile profile = overview.profile();
+  int index = profile.spans_size() - 1;
+  while (index > 0 && profile.spans(index).start_key() > records) --index;
+  pd::v1::KeySpan& span = *profile.mutable_spans(index);
+  span.set_reads_per_second(std::max(span.reads_per_second(), own_rate) - own_rate);
+  span.set_writes_per_second(std::max(span.writes_per_second(), own_rate) - own_rate);
+  return profile;
+}
+
 // Rounds so that the sum stays the same.
 std::vector<uint64_t> WholeNumbers(const std::vector<double>& values, double divisor) {
   std::vector<uint64_t> numbers;
@@ -56,6 +71,17 @@ std::vector<uint64_t> WholeNumbers(const std::vector<double>& values, double div
     numbers.push_back(static_cast<uint64_t>(whole));
   }
   return numbers;
+}
+
+// Returns the lowest power of 1024 with which no value has more than kUnitsMax units.
+double UnitOf(const std::vector<std::vector<double>>& columns) {
+  double unit = 1;
+  for (const std::vector<double>& column : columns) {
+    for (const double value : column) {
+      while (value > unit * kUnitsMax) unit *= 1024;
+    }
+  }
+  return unit;
 }
 
 // Returns the mean of each metric for one region.
@@ -119,7 +145,7 @@ void HeatMap::Advance(uint64_t now_ms) {
 void HeatMap::Observe(uint64_t now_ms, const pd::v1::OverviewResponse& overview) {
   Advance(now_ms);
   if (overview.profile().spans_size() > 0) {
-    profile_ = std::make_shared<const Profile>(overview.profile(), borders_);
+    profile_ = std::make_shared<const Profile>(LoadOfClients(overview), borders_);
     profile_id_ = overview.profile().id();
   } else if (overview.pd_process() != pd_process_) {
     profile_ = nullptr;
@@ -269,7 +295,6 @@ nlohmann::ordered_json HeatMap::RowsJson() const {
     const Span& span = busiest[row] == nullptr ? unknown : *busiest[row];
     rows.push_back(
         {{"start", ShortKeyText(row_keys_[row])},
-         {"end", row + 1 < row_keys_.size() ? ShortKeyText(row_keys_[row + 1]) : ""},
          {"regions", std::max<uint64_t>(regions[row], 1)},
          {"region_id", span.region_id == 0 ? Json() : Json(span.region_id)},
          {"leader_store_id", span.leader_store_id == 0 ? Json() : Json(span.leader_store_id)},
@@ -278,8 +303,7 @@ nlohmann::ordered_json HeatMap::RowsJson() const {
   return rows;
 }
 
-nlohmann::ordered_json HeatMap::ColumnJson(Metric metric, size_t first_slot,
-                                           size_t end_slot) const {
+std::vector<double> HeatMap::Column(Metric metric, size_t first_slot, size_t end_slot) const {
   const auto value_of = [metric](const Span& span) {
     return span.values[static_cast<size_t>(metric)];
   };
@@ -290,8 +314,9 @@ nlohmann::ordered_json HeatMap::ColumnJson(Metric metric, size_t first_slot,
     Spread(*slots_[slot], value_of, sums);
     ++profiles;
   }
-  if (profiles == 0) return nullptr;
-  return WholeNumbers(sums, profiles);
+  if (profiles == 0) return {};
+  for (double& sum : sums) sum /= profiles;
+  return sums;
 }
 
 nlohmann::ordered_json HeatMap::ToJson(Metric metric, int minutes, int64_t shift_ms) {
@@ -302,18 +327,24 @@ nlohmann::ordered_json HeatMap::ToJson(Metric metric, int minutes, int64_t shift
   const size_t column_slots = std::max<size_t>(1, (slots + kColumnsMax - 1) / kColumnsMax);
   const size_t columns = (slots + column_slots - 1) / column_slots;
   Json times = Json::array();
-  Json values = Json::array();
+  std::vector<std::vector<double>> means;
   for (size_t column = 0; column < columns; ++column) {
     const size_t age_slots = (columns - 1 - column) * column_slots;
     const size_t end_slot = slots_.size() - age_slots;
     times.push_back((newest_slot_ - age_slots) * kSlotMs + static_cast<uint64_t>(shift_ms));
-    values.push_back(ColumnJson(metric, end_slot - std::min(end_slot, column_slots), end_slot));
+    means.push_back(Column(metric, end_slot - std::min(end_slot, column_slots), end_slot));
+  }
+  const double unit = UnitOf(means);
+  Json values = Json::array();
+  for (const std::vector<double>& column : means) {
+    values.push_back(column.empty() ? Json() : Json(WholeNumbers(column, unit)));
   }
   Json json = Json::object();
   json["metric"] = kMetricNames[static_cast<size_t>(metric)];
   json["at_ms"] = std::move(times);
   json["step_ms"] = column_slots * kSlotMs;
   json["rows"] = RowsJson();
+  json["unit"] = static_cast<uint64_t>(unit);
   json["values"] = std::move(values);
   return json;
 }

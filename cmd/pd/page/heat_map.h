@@ -57,7 +57,9 @@ class HeatMap {
   void Spread(const Profile& profile, ValueOf value_of, std::vector<double>& rows) const;
 
   nlohmann::ordered_json RowsJson() const;
-  nlohmann::ordered_json ColumnJson(Metric metric, size_t first_slot, size_t end_slot) const;
+
+  // Returns the mean of each row, or nothing for a gap.
+  std::vector<double> Column(Metric metric, size_t first_slot, size_t end_slot) const;
 
   Borders borders_;                                   // It must outlive the profiles.
   std::deque<std::shared_ptr<const Profile>> slots_;  // The oldest first. Null for a gap.

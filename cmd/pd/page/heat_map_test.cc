@@ -48,7 +48,7 @@ size_t OwnRowOf(const nlohmann::ordered_json& map, uint64_t region) {
   size_t row = 0;
   while (row + 1 < map["rows"].size() && map["rows"][row]["start"] != KeyOfRegion(region)) ++row;
   REQUIRE(map["rows"][row]["start"] == KeyOfRegion(region));
-  REQUIRE(map["rows"][row]["end"] == KeyOfRegion(region + 1));
+  REQUIRE(map["rows"].at(row + 1)["start"] == KeyOfRegion(region + 1));
   REQUIRE(map["rows"][row]["regions"] == 1);
   REQUIRE(map["rows"][row]["region_id"] == region + 1);
   return row;
@@ -77,13 +77,38 @@ TEST_CASE("a hot region keeps its own row, also half an hour later, and sums sta
   REQUIRE(sizes["rows"] == writes["rows"]);
   REQUIRE(sizes["values"].size() == 30);
   for (const auto& column : sizes["values"]) REQUIRE(SumOf(column) == kRegions * 1'000);
-  for (const auto& row : sizes["rows"]) {
+  for (size_t i = 0; i < sizes["rows"].size(); ++i) {
+    const auto& row = sizes["rows"][i];
     REQUIRE(row["regions"] < 400);
     if (row["region_id"].is_null()) continue;
     const std::string key = KeyOfRegion(row["region_id"].get<uint64_t>() - 1);
     REQUIRE(row["start"].get<std::string>() <= key);
-    REQUIRE((row["end"] == "" || key < row["end"].get<std::string>()));
+    REQUIRE((i == 127 || key < sizes["rows"][i + 1]["start"].get<std::string>()));
   }
+}
+
+TEST_CASE("large values have a larger unit", "[page]") {
+  pd::v1::OverviewResponse overview;
+  overview.mutable_profile()->add_spans()->set_size_bytes(uint64_t{20} << 30);
+  HeatMap heat;
+  heat.Observe(0, overview);
+  const auto map = heat.ToJson(Metric::kSize, 1, 0);
+  REQUIRE(map["unit"] == 1 << 20);
+  REQUIRE(map["values"].dump() == "[[20480]]");
+}
+
+TEST_CASE("the records of gateways don't light the map", "[page]") {
+  pd::v1::OverviewResponse overview;
+  overview.mutable_status()->add_gateways();
+  for (const char* key : {"", "\xff", "\xffr"}) {
+    pd::v1::KeySpan& span = *overview.mutable_profile()->add_spans();
+    span.set_start_key(key);
+    span.set_reads_per_second(1);
+  }
+  HeatMap heat;
+  heat.Observe(0, overview);
+  REQUIRE(heat.ToJson(Metric::kReads, 1, 0)["values"].dump() == "[[1,0,1]]");
+  REQUIRE(heat.ToJson(Metric::kWrites, 1, 0)["values"].dump() == "[[0,0,0]]");
 }
 
 TEST_CASE("rows stay from one update to the next", "[page]") {
@@ -111,7 +136,7 @@ TEST_CASE("the region that is hot now has a row, however many were hot before", 
 TEST_CASE("a time without an overview, or without a profile of the leader, is a gap", "[page]") {
   HeatMap heat;
   REQUIRE(heat.ToJson(Metric::kReads, 60, 0).dump() ==
-          R"({"metric":"reads","at_ms":[],"step_ms":10000,"rows":[],"values":[]})");
+          R"({"metric":"reads","at_ms":[],"step_ms":10000,"rows":[],"unit":1,"values":[]})");
   pd::v1::OverviewResponse overview;
   overview.mutable_profile()->set_id(9);
   // Two long keys were cut to the same start.

@@ -15,17 +15,6 @@ namespace {
 constexpr uint64_t kStaleMs = 5'000;
 constexpr int64_t kClockJumpMs = 250;  // Smaller differences would only make times flicker.
 
-// Frees the parts that the page doesn't show, or keeps in another form.
-void Trim(pd::v1::OverviewResponse& overview) {
-  overview.clear_profile();
-  overview.mutable_hot()->clear_busiest_regions();
-  for (pd::v1::StoreStatus& store : *overview.mutable_status()->mutable_stores()) {
-    if (!store.has_stats()) continue;
-    auto& keys = *store.mutable_stats()->mutable_hot_keys();
-    keys.DeleteSubrange(0, keys.size());
-  }
-}
-
 }  // namespace
 
 History::History(Now now, std::string url)
@@ -37,11 +26,6 @@ History::History(Now now, std::string url)
 
 void History::Observe(Sample sample) {
   const pd::v1::OverviewResponse& overview = sample.overview;
-  // Until its first tick, a new leader shows a cluster without stores.
-  if (overview.status().stores().empty() && overview.status().uptime_ms() < kYoungLeaderMs &&
-      sample_ && !sample_->overview.status().stores().empty()) {
-    return;
-  }
   heat_map_.Observe(sample.at_ms, overview);
   progress_.Observe(sample.at_ms, overview);
   events_.Observe(sample.at_ms, overview.status(), progress_);
@@ -50,7 +34,7 @@ void History::Observe(Sample sample) {
     const bool is_web = page.url().starts_with("http://") || page.url().starts_with("https://");
     if (is_web) page_urls_[page.member_id()] = page.url();
   }
-  Trim(sample.overview);
+  sample.overview.clear_profile();  // The heat map has it in its own form.
   sample_ = std::move(sample);
 }
 

@@ -78,14 +78,17 @@ TEST_CASE("a member has one call under way, and says when its data is stale", "[
   member.answer(OverviewOf(3));  // A late answer does no harm.
 }
 
-TEST_CASE("the stores don't vanish before a new leader's first tick", "[page]") {
+TEST_CASE("the page does not turn green while a new leader waits for a dead store", "[page]") {
+  pd::v1::OverviewResponse overview = OverviewOf(3);
+  overview.mutable_status()->set_uptime_ms(2'000);
+  StoreOf(overview, 3).clear_stats();
   Asked member;
-  member.answer(OverviewOf(3));
+  member.answer(overview);
   member.Pass(1);
-  member.answer(pd::v1::OverviewResponse());
-  member.Pass(1);
-  REQUIRE(member.Cluster()["stores"].size() == 3);
-  REQUIRE(member.Cluster()["events"].size() == 1);
+  REQUIRE(member.Cluster()["answers"]["health"]["level"] == "problem");
+  REQUIRE(member.Cluster()["answers"]["findings"][0]["text"] ==
+          "store 3 has not reported since PD's leader started");
+  REQUIRE(member.Cluster()["stores"][2]["state"] == "silent");
 }
 
 TEST_CASE("an older leader is asked for its status", "[page]") {
@@ -104,6 +107,7 @@ TEST_CASE("an older leader is asked for its status", "[page]") {
 TEST_CASE("names are escaped, and only the hot keys of users are listed", "[page]") {
   pd::v1::OverviewResponse overview = OverviewOf(1);
   StoreOf(overview, 1).mutable_location()->set_host("<i>\"\n");
+  overview.mutable_status()->add_gateways()->mutable_report()->set_host("a\\xff\n");
   for (const char* key : {"\xffm1", "\xff\x64-due", "\xffr\x10-function", "idle", "a\xfe"}) {
     pd::v1::HotKey& hot = *overview.mutable_hot()->add_most_read();
     hot.set_key(key);
@@ -119,6 +123,7 @@ TEST_CASE("names are escaped, and only the hot keys of users are listed", "[page
   member.Pass(1);
   const nlohmann::json cluster = member.Cluster();
   REQUIRE(cluster["stores"][0]["host"] == "<i>\"\\x0a");
+  REQUIRE(cluster["gateways"][0]["host"] == "a\\xff\\x0a");  // The gateway has escaped it.
   REQUIRE(cluster["hot_keys"]["most_read"].size() == 1);
   REQUIRE(cluster["hot_keys"]["most_read"][0]["key"] == "a\\xfe");
   REQUIRE(cluster["members"][0]["page_url"] == "http://one:1/");
@@ -158,7 +163,9 @@ pd::v1::OverviewResponse LargestOverview(uint64_t stores, int gateways) {
   for (pd::v1::StoreStatus& store : *overview.mutable_status()->mutable_stores()) {
     store.mutable_store()->set_address(std::string(256, 'a'));
     store.mutable_location()->set_host(std::string(128, 'h'));
+    store.set_region_bytes(1'234'567'890'123);
     store.mutable_stats()->set_capacity_bytes(12'345'678'901'234);
+    store.mutable_stats()->set_available_bytes(2'345'678'901'234);
     pd::v1::StoreTraffic& traffic = *store.mutable_stats()->mutable_traffic();
     for (uint64_t i = 1; i <= 64; ++i) traffic.mutable_read_durations()->add_limits_us(i * 7);
     traffic.mutable_read_durations()->mutable_counts()->Resize(65, 0);
@@ -184,7 +191,7 @@ pd::v1::OverviewResponse LargestOverview(uint64_t stores, int gateways) {
   return overview;
 }
 
-// Lets more than an hour pass. Each profile has 10,000 regions of 256 MiB, and only new borders.
+// Lets more than an hour pass. Each profile has 10,000 regions, and only new borders.
 Now FillHour(History& history, pd::v1::OverviewResponse overview) {
   Now now;
   for (uint64_t step = 1; step <= 730; ++step) {
@@ -194,7 +201,7 @@ Now FillHour(History& history, pd::v1::OverviewResponse overview) {
       pd::v1::KeySpan& span = *overview.mutable_profile()->add_spans();
       span.set_start_key(std::string(248, '\xfe') + fmt::format("{:04}{:04}", i, step));
       span.set_regions(40);
-      span.set_size_bytes(uint64_t{40} << 28);
+      span.set_size_bytes(1'100'000'000);  // In KiB, each value has the most digits.
       span.set_region_id(1'000'000 + i);
       span.mutable_store_ids()->Resize(16, 1'000);
     }
@@ -210,9 +217,9 @@ Now FillHour(History& history, pd::v1::OverviewResponse overview) {
   return now;
 }
 
-TEST_CASE("an update with a full hour and the longest keys has less than 500 kB", "[page]") {
+TEST_CASE("an update with a full hour, 100 stores and 100 gateways has under 500 kB", "[page]") {
   History history({}, "");
-  const Now now = FillHour(history, LargestOverview(20, 20));
+  const Now now = FillHour(history, LargestOverview(100, 100));
   const auto map = history.HeatMapJson(Metric::kSize, 60);
   REQUIRE(map["rows"].size() * map["values"].size() == 128 * 120);
   REQUIRE(history.ClusterJson(now)["events"].size() == 200);
@@ -223,7 +230,7 @@ TEST_CASE("an update with a full hour and the longest keys has less than 500 kB"
 
 TEST_CASE("measure the updates of a page with a full hour", "[.measure]") {
   History history({}, "");
-  const Now now = FillHour(history, LargestOverview(20, 20));
+  const Now now = FillHour(history, LargestOverview(100, 100));
   const auto print = [](const char* name, const auto& reply) {
     const std::clock_t start = std::clock();
     const size_t bytes = reply().dump().size();

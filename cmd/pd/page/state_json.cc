@@ -138,13 +138,10 @@ Json GatewaysJson(const pd::v1::StatusResponse& status) {
   Json list = Json::array();
   for (const pd::v1::GatewayStatus& row : status.gateways()) {
     const pd::v1::GatewayReport& report = row.report();
-    const std::string_view state = row.is_silent()            ? "silent"
-                                   : report.problem().empty() ? "up"
-                                                              : "not_ready";
     list.push_back({{"address", cli::Escape(report.address())},
-                    {"host", cli::Escape(report.host())},
+                    {"host", answers::GatewayHost(report)},
                     {"version", cli::Escape(report.version())},
-                    {"state", state},
+                    {"state", answers::GatewayState(row)},
                     {"problem", cli::Escape(report.problem())},
                     {"silent_seconds", SecondsJson(row.silent_ms())},
                     {"uptime_seconds", report.uptime_ms() / 1000},
