@@ -8,6 +8,8 @@
 # If Docker was installed from Debian's package, the command is docker-compose instead of docker
 # compose. The file .env sets the name of the project, nokv.
 #
+# Each PD prints the address of the cluster's page: http://127.0.0.1:9110/, 9111 and 9112.
+#
 # Clients on the host need the ports of all three PDs, so that any one may fail:
 #
 #   --pd-addr 127.0.0.1:2379,127.0.0.1:2380,127.0.0.1:2381
@@ -44,7 +46,8 @@ services:
       context: ..
       dockerfile: deploy/Dockerfile
     command: [nokv, pd, --workdir, /var/lib/nokv/pd, --addr, "0.0.0.0:2379",
-      --advertise-addr, "nokv-pd:2379", --join, *pds, --metrics-addr, "0.0.0.0:9100"]
+      --advertise-addr, "nokv-pd:2379", --join, *pds, --metrics-addr, "0.0.0.0:9100",
+      --advertise-metrics-addr, "127.0.0.1:9110"]
     healthcheck: *health
     volumes: ["pd:/var/lib/nokv"]
     ports: ["127.0.0.1:2379:2379", "127.0.0.1:9110:9100"]
@@ -52,7 +55,8 @@ services:
   nokv-pd2:
     <<: *after-build
     command: [nokv, pd, --workdir, /var/lib/nokv/pd, --addr, "0.0.0.0:2379",
-      --advertise-addr, "nokv-pd2:2379", --join, *pds, --metrics-addr, "0.0.0.0:9100"]
+      --advertise-addr, "nokv-pd2:2379", --join, *pds, --metrics-addr, "0.0.0.0:9100",
+      --advertise-metrics-addr, "127.0.0.1:9111"]
     healthcheck: *health
     volumes: ["pd-2:/var/lib/nokv"]
     ports: ["127.0.0.1:2380:2379", "127.0.0.1:9111:9100"]
@@ -60,7 +64,8 @@ services:
   nokv-pd3:
     <<: *after-build
     command: [nokv, pd, --workdir, /var/lib/nokv/pd, --addr, "0.0.0.0:2379",
-      --advertise-addr, "nokv-pd3:2379", --join, *pds, --metrics-addr, "0.0.0.0:9100"]
+      --advertise-addr, "nokv-pd3:2379", --join, *pds, --metrics-addr, "0.0.0.0:9100",
+      --advertise-metrics-addr, "127.0.0.1:9112"]
     healthcheck: *health
     volumes: ["pd-3:/var/lib/nokv"]
     ports: ["127.0.0.1:2381:2379", "127.0.0.1:9112:9100"]

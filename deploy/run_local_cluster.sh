@@ -30,7 +30,8 @@ If the topology has a `tls` block, all processes use its certificates.
   --redis-addr HOST:PORT  address of the gateway (default: 127.0.0.1:6380)
   --no-redis            do not start the gateway
   --metrics-port PORT   serve metrics on 127.0.0.1: the gateway on PORT, store ID on PORT + ID, and
-                        the PDs from PORT + 10 on (default: 9100; 0 for no metrics)
+                        the PDs from PORT + 10 on (default: 9100; 0 for no metrics); each PD
+                        shows the cluster's page there
   --bin DIR             folder of the programs (default: build/cluster/bin, or build/release/bin)
 TEXT
 }
@@ -263,6 +264,9 @@ check_addresses() {
   done
 }
 
+# new_log NAME: prints what the process has logged since its last start.
+new_log() { tail -c "+$((log_from[$1] + 1))" "$logs/$1.log"; }
+
 # Succeeds if all PDs vote and have caught up, so that one may be killed. A PD that joins is a learner
 # at first.
 pds_vote() {
@@ -277,7 +281,7 @@ pds_vote() {
 serves() {
   local name reply
   for name in "${names[@]}"; do
-    tail -c "+$((log_from[$name] + 1))" "$logs/$name.log" | grep -q ' ready on ' || return
+    new_log "$name" | grep -q ' ready on ' || return
   done
   ((pd_count < 3)) || pds_vote || return
   [[ -n $redis_addr ]] || return 0
@@ -318,6 +322,7 @@ mkdir -p "$logs"
 for name in "${names[@]}"; do start "$name"; done
 wait_until_it_serves
 for name in "${names[@]}"; do say "$name: process ${pid_of[$name]}, log $logs/$name.log"; done
+new_log "${pds[0]}" | sed -n "s/.* \(the cluster's page is at \)/==> \1/p"
 say "ready:${redis_addr:+ Redis on $redis_addr,} PD on $pd_list; Ctrl-C stops it"
 
 while ((signals == 0)); do

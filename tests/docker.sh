@@ -218,6 +218,12 @@ up
 wait_until_all_serve
 port=6381 expect "hello, all" GET greeting
 
+say "the page, at the address that PD prints"
+says "page is at http://127.0.0.1:9111/" "${project[@]}" logs nokv-pd2 || fail "PD names no page"
+says "</html>" curl --silent http://127.0.0.1:9111/ || fail "there is no page"
+wait_for "the page links to the other members" \
+  says '"http://127.0.0.1:9112/"' curl --silent http://127.0.0.1:9111/api/v1/cluster
+
 say "nokv txn on the host, which reaches only the published ports"
 printf 'put alice 70\nput zoe 130\n' | "$nokv" txn || fail "$nokv txn ends with $?"
 [[ $("$nokv" kv get zoe) == 130 ]] || fail "the transaction has not written zoe"
@@ -306,6 +312,8 @@ says TLS "$nokv" kv get zoe || fail "PD takes plain text"
 says "sign in" "$nokv" kv get --tls-ca "$secrets/ca.pem" zoe || fail "PD needs no user"
 says 401 curl --silent --include --cacert "$secrets/ca.pem" https://127.0.0.1:9101/metrics ||
   fail "metrics need no user"
+says 401 curl --silent --include --cacert "$secrets/ca.pem" https://127.0.0.1:9110/ ||
+  fail "the page needs no user"
 wait_for "Prometheus signs in to eight daemons" prometheus_has 'query?query=sum(nokv_checks_users)' '"8"'
 for container in $(containers); do
   [[ $(docker inspect --format '{{range .Mounts}}{{.Name}} {{end}}' "$container") != *_authority* ||

@@ -122,6 +122,11 @@ void AddFlags(CLI::App& command, placement::Words& words) {
                   "flag they are not served")
       ->type_name("HOST:PORT");
   command
+      .add_option("--advertise-metrics-addr", words.advertise_metrics_addr,
+                  "Where browsers reach the page, if a container or a proxy changes its address. "
+                  "The log and the other members' pages name it")
+      ->type_name("HOST:PORT");
+  command
       .add_option(
           "--cluster-id", words.cluster_id,
           "ID of the cluster. A new directory gets this ID; an existing directory must have it")

@@ -164,7 +164,8 @@ class PdProcess final : public Process {
     security_->NoteListening(
         fmt::format("{}:{}", is_ipv6 ? "[" + http.host + "]" : http.host, http.port));
     const bool uses_tls = settings_.tls && settings_.tls->mode != tls::Mode::kAccept;
-    const std::string url = page::UrlOf(http, settings_.address, uses_tls);
+    const std::string url =
+        page::UrlOf(settings_.page_address.value_or(http), settings_.address, uses_tls);
     page_.emplace(clock_, CallsOf(*member_), url);
     const auto variables = [this] { return metrics_->ToJson(); };
     const auto site = [this](const daemon::HttpRequest& request) { return page_->Answer(request); };
@@ -237,10 +238,7 @@ class PdProcess final : public Process {
       WatchMembers(view);
       const std::shared_ptr<pd::PlacementDriver> driver = member_->driver();
       WatchClock(driver.get());
-      // Until its first tick, a new leader would show a cluster without stores and problems.
-      const bool is_new_leader = driver != nullptr && view.members_size() > 1 &&
-                                 view.term() != std::exchange(ticked_term_, view.term());
-      if (pauses % kPausesPerTick != 0 && !is_new_leader) continue;
+      if (pauses % kPausesPerTick != 0) continue;
       std::vector<daemon::Problem> problems = answers::ProblemsOf(view);
       if (driver != nullptr) {
         driver->Tick();
@@ -357,7 +355,6 @@ class PdProcess final : public Process {
   bool is_held_back_ = false;
   std::string members_text_;
   uint64_t led_term_ = 0;  // The last term whose leader was logged.
-  uint64_t ticked_term_ = 0;
   std::string version_text_;
   bool is_gc_stalled_ = false;
   bool is_repairing_ = false;

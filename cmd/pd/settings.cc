@@ -155,6 +155,19 @@ absl::Status TakeFrom(const config::Topology& topology, Words& words, Settings& 
   return absl::OkStatus();
 }
 
+absl::Status TakeHttpAddresses(const Words& words, Settings& settings) {
+  if (!words.metrics_addr.empty()) {
+    ASSIGN_OR_RETURN(settings.metrics_address, AddressOf("--metrics-addr", words.metrics_addr));
+  }
+  if (words.advertise_metrics_addr.empty()) return absl::OkStatus();
+  if (!settings.metrics_address) {
+    return InvalidArgumentError("--advertise-metrics-addr needs --metrics-addr");
+  }
+  ASSIGN_OR_RETURN(settings.page_address,
+                   AddressOf("--advertise-metrics-addr", words.advertise_metrics_addr));
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* topology) {
@@ -178,9 +191,7 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   if (words.join) {
     ASSIGN_OR_RETURN(settings.join, JoinListOf(*words.join));
   }
-  if (!words.metrics_addr.empty()) {
-    ASSIGN_OR_RETURN(settings.metrics_address, AddressOf("--metrics-addr", words.metrics_addr));
-  }
+  RETURN_IF_ERROR(TakeHttpAddresses(words, settings));
   ASSIGN_OR_RETURN(settings.gc_lag_ms, GcLagOf(words.gc_lag.value_or("10m")));
   settings.is_gc_lag_fixed = words.gc_lag.has_value();
   ASSIGN_OR_RETURN(settings.store_down_after_ms, DownAfterOf(words.store_down_after));

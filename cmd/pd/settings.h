@@ -28,6 +28,7 @@ struct Words {
   std::optional<std::string> join = {};
   std::optional<uint64_t> member = {};
   std::string metrics_addr = {};
+  std::string advertise_metrics_addr = {};
   std::string cluster_id = {};  // In hexadecimal, as in messages.
   uint64_t id_start = 1;
   uint64_t ts_start = 1;
@@ -47,6 +48,7 @@ struct Settings {
   std::string address = {};  // Where others reach this process.
   std::vector<std::string> join = {};
   std::optional<config::Address> metrics_address = {};
+  std::optional<config::Address> page_address = {};  // Where browsers reach `metrics_address`.
   uint64_t cluster_id = 0;  // 0 uses the ID stored in the directory, or a new one.
   uint64_t id_start = 1;
   uint64_t timestamp_start = 0;

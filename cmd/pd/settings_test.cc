@@ -34,6 +34,17 @@ TEST_CASE("the topology says what the command line does not", "[placement]") {
   REQUIRE(docker->join.empty());
 }
 
+TEST_CASE("the page may have another address than the port for metrics", "[placement]") {
+  Words words{.workdir = "w", .advertise_metrics_addr = "proxy:8080"};
+  REQUIRE_THAT(Interpret(words, nullptr).status().ToString(),
+               Catch::Contains("needs --metrics-addr"));
+  words.metrics_addr = "0.0.0.0:9100";
+  REQUIRE(Interpret(words, nullptr)->page_address.value_or(config::Address()).port == 8080);
+  words.advertise_metrics_addr = "proxy";
+  REQUIRE_THAT(Interpret(words, nullptr).status().ToString(),
+               Catch::Contains("--advertise-metrics-addr proxy"));
+}
+
 TEST_CASE("a member of the topology joins the others", "[placement]") {
   using List = std::vector<std::string>;
   config::Topology topology = MakeTopology();

@@ -15,6 +15,7 @@ import subprocess
 import sys
 import time
 import unittest
+import urllib.request
 
 import cluster_processes as processes
 import redis_server
@@ -202,6 +203,15 @@ class Scripts(Case):
         self.assertEqual(cluster.stop(signal.SIGINT), OK)
         self.assertEqual(sorted(os.listdir(self.data("run"))),
                          ["logs", "pd", "store-1", "store-2", "store-3"])
+
+    def test_the_script_prints_where_the_page_is(self):
+        port = redis_server.free_port(11)
+        cluster = LocalCluster(self, "--metrics-port", str(port))
+        url = f"http://127.0.0.1:{port + 10}/"
+        self.assertIn(f"==> the cluster's page is at {url}", cluster.text())
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with opener.open(url, timeout=processes.PATIENCE_SECONDS) as page:
+            self.assertIn(b"</html>", page.read())
 
     def test_nokv_reads_what_redis_clients_wrote(self):
         cluster = LocalCluster(self)
