@@ -31,15 +31,7 @@ const PLANS = [
   ] },
 ];
 
-const minutes = choice("minutes", refresh);
-const graphs = new Graphs(PLANS, minutes);
-const heatMap = new HeatMap(minutes);
-
-function refresh() {
-  graphs.refresh();
-  heatMap.refresh();
-}
-
+// The first screen asks first, so that it does not wait behind the larger replies.
 watch({
   path: "cluster",
   server: "This member of PD",
@@ -54,3 +46,12 @@ watch({
     showActivity(cluster);
   },
 });
+
+const minutes = choice("minutes", refresh);
+const graphs = new Graphs(PLANS, minutes);
+const heatMap = new HeatMap(minutes);
+
+function refresh() {
+  graphs.refresh();
+  heatMap.refresh();
+}

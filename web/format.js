@@ -5,7 +5,6 @@
 const UNKNOWN = "–";
 const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const SHORT = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
-const CLOCK = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" });
 
 /**
  * @param {number} value
@@ -48,7 +47,7 @@ export const age = (seconds) => {
  * Returns a time of the server's clock in the reader's time zone, such as "14:05:30".
  * @param {number} ms
  */
-export const clock = (ms) => CLOCK.format(ms);
+export const clock = (ms) => new Date(ms).toTimeString().slice(0, 8);
 
 /**
  * Returns a number with its noun, such as "1 store" or "2 stores".

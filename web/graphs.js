@@ -3,6 +3,7 @@
 import { byId, update } from "./dom.js";
 import { age, clock } from "./format.js";
 import { Graph } from "./graph.js";
+import { showNote } from "./marks.js";
 import { poll } from "./poll.js";
 
 export class Graphs {
@@ -25,10 +26,10 @@ export class Graphs {
       everyMs: 5000,
       onData: (/** @type {Api.History} */ history) => {
         this.#history = history;
-        update(byId("graphs-note"), spanText(history.at_ms, Number(minutes())));
+        showNote("graphs", spanText(history.at_ms, Number(minutes())), { isOld: false });
         this.#draw();
       },
-      onFailure: ({ text }) => update(byId("graphs-note"), `Not updated: ${text}`),
+      onFailure: ({ text }) => showNote("graphs", text, { isOld: true }),
     });
   }
 

@@ -4,6 +4,7 @@ import { byId, choice, element, update } from "./dom.js";
 import { bytes, clock, counted } from "./format.js";
 import { drawHeatMap, frameCell } from "./heat_picture.js";
 import { borderName, keyBytes } from "./keys.js";
+import { showNote } from "./marks.js";
 import { poll } from "./poll.js";
 
 /** @typedef {import("./heat_picture.js").Cell} Cell */
@@ -28,10 +29,10 @@ export class HeatMap {
         const first = Math.max(0, map.values.findIndex(Boolean));
         const values = map.values.slice(first).map((column) => column && column.map((n) => n * map.unit));
         this.#map = { ...map, at_ms: map.at_ms.slice(first), unit: 1, values };
-        update(byId("heat-note"), "Time runs to the right, and keys run down");
+        showNote("heat", "Time runs to the right, and keys run down", { isOld: false });
         this.#draw();
       },
-      onFailure: ({ text }) => update(byId("heat-note"), `Not updated: ${text}`),
+      onFailure: ({ text }) => showNote("heat", text, { isOld: true }),
     });
     this.#listen(byId("heat-plot"));
     document.addEventListener("themechange", () => this.#draw());
@@ -89,7 +90,10 @@ export class HeatMap {
     const cell = pointed ?? this.#highestCell();
     frameCell(this.#map, pointed);
     const subject = pointed ? "This cell" : this.#map.metric === "size" ? "Largest now" : "Busiest now";
-    update(byId("heat-cell"), ...(cell ? factsOf(this.#map, cell, subject) : []));
+    const facts = cell ? factsOf(this.#map, cell, subject) : [];
+    // Without any load, the highest cell is merely the first one, so its place is left out.
+    const isIdle = cell && !pointed && !this.#map.values[cell.column]?.[cell.row];
+    update(byId("heat-cell"), ...(isIdle ? facts.slice(0, 2) : facts));
   }
 
   /** @param {HTMLElement} plot */

@@ -1,6 +1,6 @@
 // The small marks that all parts of the pages use: icons, badges, bars and sentences with commands.
 
-import { element } from "./dom.js";
+import { byId, element, update } from "./dom.js";
 
 /** @typedef {Api.Level | "busy" | "unknown" | "note"} Tone */
 
@@ -78,6 +78,17 @@ export function keyLine(key) {
  */
 export function withCommands(text) {
   return text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? element("code", {}, part) : part));
+}
+
+/**
+ * Writes the note of a part that has its own request. That request can fail on a live page.
+ * @param {string} id The part. Its note has the same ID with "-note".
+ * @param {string} text
+ * @param {{isOld: boolean}} options
+ */
+export function showNote(id, text, { isOld }) {
+  byId(id).classList.toggle("old", isOld);
+  update(byId(`${id}-note`), isOld ? badge("warning", `Not updated: ${text}`) : text);
 }
 
 /**

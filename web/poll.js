@@ -1,6 +1,7 @@
 // Asks one path of the API again and again, while the tab is visible.
 
-const TIMEOUT_MS = 4000;
+// A request may take this much longer than its interval. So the large, rare replies get more time.
+const GRACE_MS = 2000;
 const PROBE_TIMEOUT_MS = 1500;
 const SIGN_IN_TIMEOUT_MS = 120000;
 
@@ -64,7 +65,7 @@ export function poll({ path, everyMs, onData, onFailure }) {
     newest.abort();
     const own = (newest = new AbortController());
     if (document.hidden) return;
-    timer = setTimeout(() => giveUp(own), TIMEOUT_MS);
+    timer = setTimeout(() => giveUp(own), everyMs + GRACE_MS);
     const result = await ask(path(), { signal: own.signal });
     own.abort(); // This tells giveUp() that the request has ended.
     if (own !== newest) return;

@@ -68,8 +68,9 @@ export function watch({ path, server, show, onRecovery }) {
  * @param {Api.Member[]} members
  */
 function showNotice({ kind, title, text }, members) {
-  const links = members.flatMap((member) =>
-    (!member.is_self && pageLink(member.page_url, `Member ${member.id}`)) || []);
+  // A silent member keeps its link, because this member may be the one that is cut off.
+  const links = members.filter((member) => !member.is_self).flatMap((member) =>
+    pageLink(member.page_url, `Member ${member.id}${member.is_silent ? " (silent)" : ""}`) ?? []);
   byId("notice").hidden = !title;
   update(byId("notice"),
     icon("warning"),
