@@ -1,10 +1,12 @@
 """Headless Chromium for the tests of the pages. With NOKV_SCREENSHOTS=DIR it saves pictures."""
 
 import base64
+import contextlib
 import importlib.util
 import json
 import os
 import shutil
+import subprocess
 import time
 
 import redis_server
@@ -14,6 +16,9 @@ DESKTOP, PHONE = (1440, 900), (390, 844)
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
          "--disable-background-networking", "--disable-component-update", "--no-proxy-server",
          "--disable-dev-shm-usage", "--hide-scrollbars"]
+# The shell leads a process group of its own. It ends that group when its input closes, so the
+# driver and the browser also end with a test that is killed.
+DRIVER = 'chromedriver --port="$0" & read -r _; kill -s KILL 0'
 
 
 def missing():
@@ -29,29 +34,45 @@ class Browser:
 
     def __init__(self):
         from selenium import webdriver  # Without this module, the tests are skipped.
-        from selenium.webdriver.chrome.service import Service
-        self.profile = redis_server.scratch()
+        self.actions = lambda: webdriver.ActionChains(self.driver, duration=0)
+        self.keys = webdriver.Keys
+        with contextlib.ExitStack() as stack:
+            self.driver = self.start(stack)
+            self.stack = stack.pop_all()
+
+    @staticmethod
+    def start(stack):
+        """Selenium only connects to the driver. If it started one, it might download one."""
+        from selenium import webdriver
+        from selenium.webdriver.chromium.remote_connection import ChromiumRemoteConnection
+        from selenium.webdriver.common.utils import is_connectable
+        profile, port = stack.enter_context(redis_server.scratch()), redis_server.free_port()
+        stack.enter_context(subprocess.Popen(["sh", "-c", DRIVER, str(port)], stdin=subprocess.PIPE,
+                                             stdout=subprocess.DEVNULL, start_new_session=True))
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while not is_connectable(port, "127.0.0.1"):
+            if time.monotonic() > deadline:
+                raise RuntimeError(f"chromedriver does not listen on port {port}")
+            time.sleep(0.05)
+
         options = webdriver.ChromeOptions()
         options.binary_location = shutil.which("chromium")
         options.accept_insecure_certs = True  # The tests make their own authority.
         options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
-        for flag in [*FLAGS, f"--user-data-dir={self.profile.name}",
+        for flag in [*FLAGS, f"--user-data-dir={profile}",
                      *(["--no-sandbox"] if os.geteuid() == 0 else [])]:
             options.add_argument(flag)
-        service = Service(shutil.which("chromedriver"), port=redis_server.free_port())
-        self.driver = webdriver.Chrome(service=service, options=options)
-        self.actions = lambda: webdriver.ActionChains(self.driver, duration=0)
-        self.keys = webdriver.Keys
+        connection = ChromiumRemoteConnection(f"http://127.0.0.1:{port}", "goog", "chrome", ignore_proxy=True)
+        return stack.enter_context(webdriver.Remote(connection, options=options))
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
-        self.driver.quit()
-        self.profile.cleanup()
+        self.stack.close()
 
     def devtools(self, command, **parameters):
-        return self.driver.execute_cdp_cmd(command, parameters)
+        return self.driver.execute("executeCdpCommand", {"cmd": command, "params": parameters})["value"]
 
     def run(self, script, *arguments):
         return self.driver.execute_script(script, *arguments)

@@ -10,6 +10,7 @@ import contextlib
 import json
 import os
 import random
+import re
 import shutil
 import subprocess
 import sys
@@ -42,12 +43,18 @@ STRONGEST_PLACE = """
     const [box, best] = [canvas.getBoundingClientRect(), Math.max(...light)];
     return [box.right - 3, box.top + (light.indexOf(best) + light.lastIndexOf(best) + 1) / 2];"""
 
+# The graphs and the heat map then update every 2 s, so that the tests wait less.
+HURRY = """
+    const later = setTimeout;
+    window.setTimeout = (call, ms) => later(call, ms === 5000 || ms === 10000 ? 2000 : ms);"""
+
 browser = None
 
 
 def setUpModule():
     global browser  # pylint: disable=global-statement
     browser = unittest.enterModuleContext(browsers.Browser())
+    browser.devtools("Page.addScriptToEvaluateOnNewDocument", source=HURRY)
 
 
 def with_host_name(name):
@@ -113,6 +120,21 @@ class Case(unittest.TestCase):
         self.assertIn(notice, browser.text("#announcement"))
         self.assertNotIn("All is well", browser.text("body") + browser.driver.title)
 
+    def wait_for_graph(self, line):
+        browser.wait("a load in the graph", lambda: browser.text(
+            f".graph:first-child .legend div:nth-child({line}) dd") not in ("", "–", "0"))
+
+    def check_no_waterfall(self):
+        """The HTML names exactly the scripts that its page imports."""
+        named = browser.run("return [...document.querySelectorAll('script, [rel=modulepreload]')]"
+                            ".map((e) => e.getAttribute('src') ?? e.getAttribute('href'))")
+        port = urllib.parse.urlsplit(self.origin).port
+        needed = {browser.attribute("script[type=module]", "src"), "assets/theme.js", "assets/chart.min.js"}
+        for path in named:
+            source = processes.page(port, f"/{path}")[1]
+            needed.update(f"assets/{name}" for name in re.findall(r'from "\./(\S+)";', source))
+        self.assertCountEqual(named, needed)
+
     def check_no_markup(self):
         self.assertEqual(browser.run("return document.querySelectorAll('main img, [onerror]').length"), 0)
 
@@ -158,7 +180,16 @@ class Cluster(Case):
         browser.wait("a load in the heat map", lambda: browser.text(
             "#heat-cell [data-key=value] dd").split(" ")[0] not in ("", "0", "no"))
 
-    def test_1_healthy(self):
+    def test_1_gateway_of_a_cluster(self):
+        # This test runs while PD collects its first points.
+        self.open(self.gateway_port)
+        browser.wait_for_text("#commands", "incr")
+        self.assertIn("The page of PD has the hot keys", browser.text("#calls"))
+        browser.look("gateway-of-cluster")
+        self.check_no_waterfall()
+        self.check_quiet_and_private()
+
+    def test_2_healthy_with_odd_names_as_text(self):
         self.open_member()
         browser.wait("one spare store", lambda: browser.text("#spare_stores .value") == "1")
         self.assertRegex(browser.text("#fullest_disk .value"), r"^\d+ %$")
@@ -167,13 +198,11 @@ class Cluster(Case):
         self.assertNotIn("Never", browser.text("#last_backup"))
         for table, rows in (("stores", 3), ("members", 3), ("gateways", 1)):
             browser.wait(table, lambda t=table, n=rows: browser.text(f"#{t} .badge").split() == ["Up"] * n)
-        browser.wait("writes in the graph", lambda: browser.text(".legend dd").split("\n")[1] not in "–0")
+        self.wait_for_graph(line=2)
         self.assertIn("since this process started", browser.text("#graphs-note"))
         browser.look("healthy")
-        self.check_quiet_and_private()
+        self.check_no_waterfall()
 
-    def test_2_odd_names_are_text(self):
-        self.open_member()
         self.assertIn(f"zone {ODD_TEXT} · rack <b>'1'</b> · a&amp;\\\\b", browser.text("#stores"))
         browser.wait_for_text("#most-read", ODD_BYTES_TEXT)
         browser.wait_for_text("#heat-keys", ODD_BYTES_TEXT)
@@ -204,6 +233,13 @@ class Cluster(Case):
         browser.look("hot-range-dark")
         self.check_quiet_and_private()
 
+        # A heat map that alone gets no data must not look live.
+        self.addCleanup(browser.devtools, "Network.setBlockedURLs", urls=[])
+        browser.devtools("Network.setBlockedURLs", urls=["*/heatmap*"])
+        browser.wait_for_text("#keys:has(#heat.old) .badge", "Not updated")
+        self.doCleanups()
+        browser.wait_for_text("#keys:not(:has(.old))", "Time runs")
+
     def test_4_keyboard_and_theme(self):
         self.open_member()
         self.wait_for_heat()
@@ -228,6 +264,7 @@ class Cluster(Case):
         browser.press("LEFT")
         browser.wait("10 minutes", lambda: any("history?minutes=10" in url for url in browser.requests()))
         tab_to(".plot")
+        self.wait_for_graph(line=2)
         browser.press("LEFT")
         self.assertRegex(browser.text("#reading"), r"^\d\d:\d\d:\d\d: Reads")
         tab_to("#metric input")
@@ -272,7 +309,7 @@ class Cluster(Case):
         browser.wait_for_text("#leaderless", "without a leader")
         browser.wait_for_text(".finding", "stores 2, 3 are silent")
         self.wait_for_health("outage")
-        self.assertIn("no leader", browser.text(".finding"))
+        browser.wait_for_text(".finding", "no leader")
         self.assertIn("Outage", browser.driver.title)
         browser.look("region-without-leader")
 
@@ -297,6 +334,7 @@ class Cluster(Case):
         self.kill(self.cluster.pds[(leader + 1) % 3 + 1])
         self.check_stale("has no contact with a leader")
         self.wait_for_health("outage")
+        browser.wait_for_text("#notice a", "(silent)")
         browser.look("pd-without-leader")
         self.doCleanups()
         self.wait_until_well()
@@ -322,14 +360,7 @@ class Cluster(Case):
         self.assertEqual(browser.text("#notice"), "")
         self.check_quiet_and_private(expected=["net::ERR_"])
 
-    def test_8_gateway_of_a_cluster(self):
-        self.open(self.gateway_port)
-        browser.wait_for_text("#commands", "incr")
-        self.assertIn("The page of PD has the hot keys", browser.text("#calls"))
-        browser.look("gateway-of-cluster")
-        self.check_quiet_and_private()
-
-    def test_9_store_joins(self):
+    def test_8_store_joins(self):
         self.open_member()
         for number in range(24):
             for key in self.cluster.keys:
@@ -341,8 +372,7 @@ class Cluster(Case):
         self.assertIn("Store 4 joined", browser.text("#events"))
         browser.wait("a copy that is under way", lambda: browser.run("""
             return [...document.querySelectorAll("#running [role=progressbar]")]
-                .some((bar) => bar.ariaValueNow > 0)"""))
-        browser.wait_for_text("#running", "to store 4")
+                .some((bar) => bar.ariaValueNow > 0 && bar.parentNode.textContent.includes("to store 4"))"""))
         browser.look("store-joins")
         self.check_quiet_and_private()
 
@@ -357,9 +387,11 @@ class Others(Case):
         gateway = redis_server.Nokv(os.path.join(cluster_case.PROGRAMS, "nokv-redis"), self.scratch,
                                     "--metrics-addr", f"127.0.0.1:{port}")
         self.addCleanup(gateway.kill)
-        self.enterContext(Load(gateway.port))
-        processes.ask(gateway.port, "CONFIG", "SET", "slowlog-log-slower-than", "1000")
+        # The load stays out of the log. On a busy machine it would displace the odd key.
+        processes.ask(gateway.port, "CONFIG", "SET", "slowlog-log-slower-than", "0")
         processes.ask(gateway.port, "EVAL", "for i = 1, 3e6 do end", "1", ODD_BYTES)
+        processes.ask(gateway.port, "CONFIG", "SET", "slowlog-log-slower-than", "-1")
+        self.enterContext(Load(gateway.port))
         self.open(port)
         self.wait_until_well()
         browser.wait_for_text("#commands", "incr")
@@ -367,8 +399,7 @@ class Others(Case):
         browser.wait_for_text("#most-read", ODD_BYTES_TEXT)
         self.assertEqual(browser.text(".graph h3"), "Commands\nLatency\nMemory\nDisk space")
         self.assertEqual(browser.text("#answers h3"), "Health\nMemory\nFullest disk\nLast backup")
-        browser.wait("commands in the graph", lambda: browser.text(".legend dd").split("\n")[0] not in "–0")
-        browser.run("document.querySelector('#slow .more').click()")
+        self.wait_for_graph(line=1)
         self.assertIn(ODD_BYTES_TEXT, browser.text("#slow"))
         self.check_no_markup()
         browser.look("gateway")
@@ -410,7 +441,7 @@ class Others(Case):
             look();""")
         self.addCleanup(browser.devtools, "Page.removeScriptToEvaluateOnNewDocument", **script)
         times = []
-        for _ in range(3):
+        for _ in range(5 if os.environ.get("NOKV_TEST_SCALE") == "long" else 1):
             browser.devtools("Network.clearBrowserCache")
             self.open(cluster.metrics_of_pd)
             browser.wait("the whole page", lambda: browser.run("return window.loadedMs"))
