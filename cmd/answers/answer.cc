@@ -48,7 +48,7 @@ Answer HealthOf(const std::vector<Finding>& findings) {
     (finding.level == Level::kWarning ? warnings : problems) += 1;
     if (worst == nullptr || finding.level > worst->level) worst = &finding;
   }
-  if (worst == nullptr) return {.value = "All is well", .detail = "nothing to do", .number = 0};
+  if (worst == nullptr) return {.value = "All is well", .detail = "all parts work", .number = 0};
   Answer answer{
       .level = worst->level, .detail = worst->text, .number = static_cast<double>(problems)};
   if (worst->level == Level::kOutage) {

@@ -42,6 +42,23 @@ double OpenDescriptors() {
   return count;
 }
 
+struct ResidentMemory {
+  uint64_t bytes = 0;
+  uint64_t file_bytes = 0;  // A part of `bytes`.
+};
+
+ResidentMemory ReadResidentMemory() {
+  std::FILE* const file = std::fopen("/proc/self/statm", "re");
+  if (file == nullptr) return {};
+  unsigned long pages = 0;
+  unsigned long file_pages = 0;
+  const int fields = std::fscanf(file, "%*s %lu %lu", &pages, &file_pages);
+  std::fclose(file);
+  if (fields != 2 || file_pages > pages) return {};
+  const auto page_bytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  return {.bytes = pages * page_bytes, .file_bytes = file_pages * page_bytes};
+}
+
 }  // namespace
 
 prometheus::MetricFamily CounterFamily(FamilyName name) {
@@ -112,14 +129,11 @@ std::vector<prometheus::MetricFamily> ProcessMetrics() {
   };
 }
 
-uint64_t ProcessMemoryBytes() {
-  std::FILE* const file = std::fopen("/proc/self/statm", "r");
-  if (file == nullptr) return 0;
-  unsigned long total = 0;
-  unsigned long resident = 0;
-  const int fields = std::fscanf(file, "%lu %lu", &total, &resident);
-  std::fclose(file);
-  return fields == 2 ? resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE)) : 0;
+uint64_t ProcessMemoryBytes() { return ReadResidentMemory().bytes; }
+
+uint64_t OwnMemoryBytes() {
+  const ResidentMemory memory = ReadResidentMemory();
+  return memory.bytes - memory.file_bytes;
 }
 
 std::string ToPrometheusText(const prometheus::Collectable& source) {

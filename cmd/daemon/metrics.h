@@ -1,7 +1,6 @@
 // Creates Prometheus metric families from existing values, and writes them as text.
 //
-// Thread-safety: pure functions, except ProcessMetrics() and ProcessMemoryBytes(), which ask the
-// system.
+// Thread-safety: pure functions, except those about this process, which ask the system.
 #pragma once
 
 #include <prometheus/collectable.h>
@@ -47,7 +46,9 @@ prometheus::MetricFamily BuildInfo();
 // Returns the process_* metrics: memory, CPU time, file descriptors and start time.
 std::vector<prometheus::MetricFamily> ProcessMetrics();
 
+// Return the resident memory with and without the pages of mapped files, or 0 if it is not known.
 uint64_t ProcessMemoryBytes();
+uint64_t OwnMemoryBytes();
 
 std::string ToPrometheusText(const prometheus::Collectable& source);
 

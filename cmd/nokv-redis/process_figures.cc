@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -33,17 +32,6 @@ command::ProcessFigures ReadProcessFigures() {
           .cpu_system_seconds = Seconds(usage.ru_stime),
           .thread_user_seconds = Seconds(thread.ru_utime),
           .thread_system_seconds = Seconds(thread.ru_stime)};
-}
-
-uint64_t OwnMemoryBytes() {
-  std::FILE* const file = std::fopen("/proc/self/statm", "re");
-  if (file == nullptr) return 0;
-  unsigned long resident = 0;
-  unsigned long of_files = 0;
-  const int fields = std::fscanf(file, "%*s %lu %lu", &resident, &of_files);
-  std::fclose(file);
-  if (fields != 2 || of_files > resident) return 0;
-  return (resident - of_files) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
 std::string NewRunId() {

@@ -12,9 +12,6 @@ namespace nokv::redis {
 
 command::ProcessFigures ReadProcessFigures();
 
-// Returns the resident memory without the pages of mapped files, or 0 if it is not known.
-uint64_t OwnMemoryBytes();
-
 // Returns 40 random hexadecimal digits.
 std::string NewRunId();
 

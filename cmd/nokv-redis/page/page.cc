@@ -1,7 +1,7 @@
 #include "cmd/nokv-redis/page/page.h"
 
 #include "cmd/daemon/disk_usage.h"
-#include "cmd/nokv-redis/process_figures.h"
+#include "cmd/daemon/metrics.h"
 #include "engine/base/machine_memory.h"
 #include "gateway/command/key_traffic.h"
 
@@ -29,7 +29,7 @@ site::Series::Point PointOf(const Traffic& traffic, uint64_t clients,
           traffic.p50_seconds,
           traffic.p99_seconds,
           static_cast<double>(clients),
-          static_cast<double>(OwnMemoryBytes()),
+          static_cast<double>(daemon::OwnMemoryBytes()),
           data_bytes,
           available_bytes};
 }
@@ -100,7 +100,7 @@ std::optional<DatabaseState> Page::ReadDatabase() const {
 
 nlohmann::ordered_json Page::GatewayJson() const {
   const command::Statistics& statistics = host_.statistics;
-  GatewayState state{.memory_bytes = OwnMemoryBytes(),
+  GatewayState state{.memory_bytes = daemon::OwnMemoryBytes(),
                      .memory_flag_bytes = settings_.memory_bytes,
                      .machine_memory_bytes = machine_memory_bytes_,
                      .clients = statistics.connections.value(),

@@ -53,6 +53,21 @@ struct Asked {
   nlohmann::json Cluster() const { return nlohmann::json::parse(Get("cluster").body); }
 };
 
+TEST_CASE("an outage blames neither the last store nor says that no repair is needed", "[page]") {
+  pd::v1::OverviewResponse overview = OverviewOf(3);
+  pd::v1::StatusResponse& status = *overview.mutable_status();
+  status.set_regions_without_leader(1);
+  status.mutable_stores(0)->mutable_stats()->mutable_catch_up()->set_replicas_behind(1);
+  status.mutable_stores(1)->set_is_silent(true);
+  status.mutable_stores(1)->set_peers(1);
+  Asked member;
+  member.answer(overview);
+  member.Pass(1);
+  REQUIRE(member.Cluster()["stores"][0]["state"] == "up");
+  REQUIRE_THAT(member.Cluster()["tasks"]["repair"]["explanation"].get<std::string>(),
+               Catch::Contains("--store-down-after"));
+}
+
 TEST_CASE("a member has one call under way, and says when its data is stale", "[page]") {
   Asked member;
   member.Pass(10);

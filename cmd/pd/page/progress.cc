@@ -36,11 +36,14 @@ std::set<uint64_t> StoresBeingFilled(const pd::v1::OverviewResponse& overview) {
   return ids;
 }
 
-std::string_view StateName(const pd::v1::StoreStatus& store, bool is_joining) {
+std::string_view StateName(const pd::v1::StatusResponse& status, const pd::v1::StoreStatus& store,
+                           bool is_joining) {
   if (store.store().state() == meta::v1::STORE_STATE_DOWN) return "down";
   if (store.is_silent()) return "silent";
   if (store.store().state() == meta::v1::STORE_STATE_DRAINING) return "draining";
   if (is_joining) return "joining";
+  // A replica without a leader counts as behind too, but its store is not at fault.
+  if (status.regions_without_leader() > 0 || status.tolerance().spare_stores() < 0) return "up";
   return store.stats().catch_up().replicas_behind() > 0 ? "catching_up" : "up";
 }
 
@@ -150,7 +153,8 @@ void Progress::FollowStores(uint64_t now_ms, const pd::v1::OverviewResponse& ove
     store.is_new &=
         row.peers() == 0 ? idle_ms < kNewStoreMs : store.filled_ms && idle_ms < kBetweenMovesMs;
     // A new leader can't tell at once whether a store runs.
-    if (row.has_stats() || row.is_silent()) store.state = StateName(row, store.is_new);
+    if (row.has_stats() || row.is_silent())
+      store.state = StateName(overview.status(), row, store.is_new);
   }
   stores_ = std::move(stores);
 }

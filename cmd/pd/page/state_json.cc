@@ -80,6 +80,17 @@ Json KeysJson(const Keys& keys, double (pd::v1::HotKey::*rate)() const) {
   return list;
 }
 
+// PD's own text would only say that no region needs a repair.
+std::string RepairExplanation(const pd::v1::OverviewResponse& overview) {
+  const auto& stores = overview.status().stores();
+  const bool waits = overview.status().regions_in_repair() == 0 &&
+                     std::any_of(stores.begin(), stores.end(), [](const auto& store) {
+                       return store.is_silent() && store.peers() > 0;
+                     });
+  return waits ? "PD replaces the replicas of a store once it was silent for `--store-down-after`"
+               : cli::Escape(overview.tasks().repair_explanation());
+}
+
 }  // namespace
 
 Json ClusterIdJson(uint64_t cluster_id) {
@@ -185,7 +196,7 @@ Json TasksJson(const pd::v1::OverviewResponse& overview, const Progress& progres
       {"regions", progress.is_repairing() ? overview.status().regions_in_repair() : 0},
       {"replicas_left", tasks.replicas_to_replace()},
       {"replicas_done", progress.is_repairing() ? progress.replicas_done() : 0},
-      {"explanation", cli::Escape(tasks.repair_explanation())}};
+      {"explanation", RepairExplanation(overview)}};
   json["balance"] = {{"is_paused", balance.scheduling().is_paused()},
                      {"bytes_left", balance.bytes_to_move()},
                      {"bytes_done", progress.is_balancing() ? progress.bytes_done() : 0},
