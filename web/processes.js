@@ -18,6 +18,7 @@ const CONDITIONS = {
   joining: { tone: "busy", text: "Joining" },
   catching_up: { tone: "busy", text: "Catching up" },
   draining: { tone: "busy", text: "Draining" },
+  unknown: { tone: "unknown", text: "Not heard yet" },
   not_ready: { tone: "warning", text: "Not ready" },
   silent: { tone: "problem", text: "Silent" },
   down: { tone: "problem", text: "Down" },

@@ -19,6 +19,7 @@ namespace {
 // if they are the only one.
 Answer ClusterHealth(const pd::v1::StatusResponse& status, const std::vector<Finding>& findings) {
   Answer health = HealthOf(findings);
+  if (health.level == Level::kWarning && status.stores().empty()) health.value = "No stores yet";
   if (health.level != Level::kProblem || health.number != 1.0) return health;
   if (status.has_restore()) {
     const std::string& description = status.restore().description();
@@ -114,12 +115,12 @@ Answer LastBackup(const pd::v1::StatusResponse& status, uint64_t now_ms) {
   return answer;
 }
 
-Answers OnlyFindings(std::vector<Finding> findings, const std::string& why) {
+Answers OnlyFindings(const std::vector<Finding>& findings, const std::string& why) {
   return {.health = HealthOf(findings),
           .spare_stores = NotKnown(why),
           .fullest_disk = NotKnown(why),
           .last_backup = NotKnown(why),
-          .findings = std::move(findings)};
+          .findings = findings};
 }
 
 }  // namespace
@@ -135,6 +136,12 @@ Answers Judge(const pd::v1::StatusResponse& status, const pd::v1::MembersRespons
   return answers;
 }
 
+Answers JudgeBeforeFirstStatus() {
+  Answers answers = OnlyFindings({}, "this member of PD has just started");
+  answers.health = answers.spare_stores;
+  return answers;
+}
+
 Answers JudgeWithoutLeader(const pd::v1::MembersResponse& members) {
   const bool has_majority = members.members().empty() || CountSpareVoters(members) >= 0;
   std::vector<Finding> findings = {
@@ -143,7 +150,7 @@ Answers JudgeWithoutLeader(const pd::v1::MembersResponse& members) {
                     : "start the members of PD that don't run; if a majority is lost for good, see "
                       "docs/pd.md"}};
   for (Finding& finding : MemberFindings(members)) findings.push_back(std::move(finding));
-  Answers answers = OnlyFindings(std::move(findings), "PD does not serve");
+  Answers answers = OnlyFindings(findings, "PD does not serve");
   if (!members.members().empty()) answers.spare_stores.detail += "; " + SpareMembersText(members);
   return answers;
 }

@@ -30,6 +30,9 @@ struct Answers {
 Answers Judge(const pd::v1::StatusResponse& status, const pd::v1::MembersResponse& members,
               uint64_t now_ms);
 
+// The answers of a member that knows PD's leader, but has had no time to ask it.
+Answers JudgeBeforeFirstStatus();
+
 // The answers while PD has no leader, so that only the members are known.
 Answers JudgeWithoutLeader(const pd::v1::MembersResponse& members);
 

@@ -71,6 +71,16 @@ struct Cluster {
   pd::v1::MembersResponse members;
 };
 
+TEST_CASE("a cluster without stores is not called well", "[answers]") {
+  Cluster cluster;
+  cluster.status.clear_stores();
+  cluster.status.clear_tolerance();
+  const Answers answers = cluster.Judged();
+  CHECK(answers.health.value == "No stores yet");
+  CHECK(answers.health.level == Level::kWarning);
+  CHECK_THAT(answers.findings.at(0).next_step, Contains("nokv serve"));
+}
+
 TEST_CASE("all is well in a cluster that has never had a backup", "[answers]") {
   const Answers answers = Cluster().Judged();
   CHECK(answers.health.value == "All is well");

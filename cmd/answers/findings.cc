@@ -283,6 +283,11 @@ std::string_view GatewayState(const GatewayStatus& gateway) {
 Findings FindingsOf(const StatusResponse& status, const pd::v1::MembersResponse& members,
                     uint64_t now_ms) {
   Findings out;
+  if (status.stores().empty()) {
+    // This is no problem, because scripts wait for `nokv status` before they start the stores.
+    out.push_back({Level::kWarning, "no store has joined, so nothing can be read or written",
+                   "start three stores with `nokv serve`"});
+  }
   AddLostRegions(status, out);
   AddRestore(status, now_ms, out);
   AddStoreTroubles(status, out);

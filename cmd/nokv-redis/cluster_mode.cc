@@ -27,6 +27,9 @@ std::vector<daemon::Problem> ProblemsOf(const cluster::ClusterState& state, cons
   if (const std::string_view text = poll.problem(state.has_pd); !text.empty()) {
     problems.push_back({.text = std::string(text)});
   }
+  if (state.lacks_regions) {
+    problems.push_back({.text = "regions are missing, because no store has reported them yet"});
+  }
   if (state.is_closed) {
     problems.push_back(
         {.text = fmt::format("{} until a restore or an import is complete", kClosedClusterText)});

@@ -79,6 +79,7 @@ ClusterState RegionWatch::Look(const std::function<bool()>& is_stopping) {
   absl::Status status = calls.Await<mvcc::Timestamp>(get_timestamp).status();
   if (status.ok() && !was_well_) status = CheckStart(calls, lost);
   if (status.ok()) status = CheckLeaders(calls, lost);
+  if (absl::IsNotFound(status)) return {.lacks_regions = true};
   if (!status.ok()) return {.has_pd = false};
   if (!lost.empty()) Probe(calls, lost);
   was_well_ |= lost.empty() && !is_closed_;
@@ -110,7 +111,7 @@ absl::Status RegionWatch::CheckStart(Calls& calls, std::set<uint64_t>& lost) {
                      calls.Await<pd::v1::GetRegionByKeyResponse>(get_route));
     has_gap = !after.has_route();
   }
-  if (has_gap) return UnavailableError("the stores have not reported all regions yet");
+  if (has_gap) return NotFoundError("the stores have not reported all regions yet");
   const auto read = [&](auto done) {
     client_.Get({.key = keys.start, .timeout = kRegionTimeout}, std::move(done));
   };

@@ -21,9 +21,10 @@
 namespace nokv::cluster {
 
 struct ClusterState {
-  bool has_pd = true;                       // PD gives timestamps and knows the regions.
+  bool has_pd = true;                       // PD gives timestamps.
   std::vector<uint64_t> lost_regions = {};  // Ascending. Empty without PD.
   bool is_closed = false;                   // A restore or an import is not complete.
+  bool lacks_regions = false;               // The stores have not reported all regions yet.
 };
 
 class RegionWatch {
@@ -39,7 +40,7 @@ class RegionWatch {
  private:
   class Calls;
 
-  // These add the IDs of regions to `lost`.
+  // These add the IDs of regions to `lost`. CheckStart() returns NotFound if a key has no region.
   absl::Status CheckStart(Calls& calls, std::set<uint64_t>& lost);
   absl::Status CheckLeaders(Calls& calls, std::set<uint64_t>& lost);
 

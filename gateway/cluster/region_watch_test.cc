@@ -61,7 +61,7 @@ TEST_CASE("a new gateway is not ready before it has routes and reaches a store",
   const auto first = f.world.regions.begin();
   for (const int known : {1, 2, 3}) {
     f.world.stale_routes.emplace(first, first + known);
-    CHECK_FALSE(f.Look().has_pd);
+    CHECK(f.Look().lacks_regions);
   }
   f.world.stale_routes.reset();
   for (const uint64_t store : {1, 2, 3}) f.world.is_down[store] = true;

@@ -74,8 +74,8 @@ TEST_CASE("a move or a repair is one task through all its steps", "[pd][tasks]")
 TEST_CASE("splits and merges are tasks, the oldest first, and transfers are none", "[pd][tasks]") {
   World world;
   for (int i = 0; i < 4; ++i) world.AddRegion({1, 2, 3});
-  const auto order = [&world](uint64_t region, OperatorStep step) {
-    REQUIRE(world.operators.Add({.region = region, .step = std::move(step)}, world.now_ms).ok());
+  const auto order = [&world](uint64_t region, const OperatorStep& step) {
+    REQUIRE(world.operators.Add({.region = region, .step = step}, world.now_ms).ok());
   };
   order(4, SplitRegion{});
   order(3, TransferLeader{.from_store = 1, .to_store = 2});

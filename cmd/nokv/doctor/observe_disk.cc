@@ -82,7 +82,8 @@ void LookAtFileSystem(const std::string& directory, DiskProbe& probe) {
   struct statvfs space = {};
   if (::statvfs(directory.c_str(), &space) != 0) return;
   probe.is_read_only = (space.f_flag & ST_RDONLY) != 0;
-  probe.capacity_bytes = uint64_t{space.f_blocks} * space.f_frsize;
+  // As on the page, the blocks that only root may use don't count.
+  probe.capacity_bytes = uint64_t{space.f_blocks - space.f_bfree + space.f_bavail} * space.f_frsize;
   probe.free_bytes = uint64_t{space.f_bavail} * space.f_frsize;
   probe.inodes = space.f_files;
   probe.free_inodes = space.f_favail;

@@ -85,8 +85,13 @@ std::string ReplicasBehindText(const StatusResponse& status) {
   TextTable table({{"REPLICA BEHIND, OF REGION"}, {"ON STORE"}, {"IT", Align::kLeft}});
   for (int i = 0; i < std::min(status.replicas_behind_size(), kRowsShownMax); ++i) {
     const pd::v1::ReplicaBehind& replica = status.replicas_behind(i);
+    const bool waits =
+        std::any_of(status.stores().begin(), status.stores().end(), [&](const auto& store) {
+          return store.store().id() == replica.store_id() && store.is_silent();
+        });
+    const char* const state = waits ? "waits for its store" : "is catching up";
     table.AddRow({std::to_string(replica.region_id()), std::to_string(replica.store_id()),
-                  replica.is_left_behind() ? "needs a new copy" : "is catching up"});
+                  replica.is_left_behind() ? "needs a new copy" : state});
   }
   return table.ToString();
 }

@@ -161,6 +161,9 @@ TEST_CASE("a store that is catching up or nearly full is shown, and no problem",
   status.add_replicas_behind()->set_region_id(1);
   CHECK(StatusProblems(status).empty());
   CHECK_THAT(StatusText(status, "pd:2379"), Contains("nearly full") && Contains("is catching up"));
+  status.mutable_replicas_behind(0)->set_store_id(status.stores(0).store().id());
+  status.mutable_stores(0)->set_is_silent(true);
+  CHECK_THAT(StatusText(status, "pd:2379"), Contains("waits for its store"));
 }
 
 TEST_CASE("regions in repair are shown, and no problem", "[cli]") {

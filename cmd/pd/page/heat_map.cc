@@ -331,7 +331,7 @@ nlohmann::ordered_json HeatMap::ToJson(Metric metric, int minutes, int64_t shift
   for (size_t column = 0; column < columns; ++column) {
     const size_t age_slots = (columns - 1 - column) * column_slots;
     const size_t end_slot = slots_.size() - age_slots;
-    times.push_back((newest_slot_ - age_slots) * kSlotMs + static_cast<uint64_t>(shift_ms));
+    times.push_back((newest_slot_ + 1 - age_slots) * kSlotMs + static_cast<uint64_t>(shift_ms));
     means.push_back(Column(metric, end_slot - std::min(end_slot, column_slots), end_slot));
   }
   const double unit = UnitOf(means);

@@ -66,7 +66,7 @@ TEST_CASE("a hot region keeps its own row, also half an hour later, and sums sta
   REQUIRE(writes["rows"].size() == 128);
   REQUIRE(writes["values"].size() == 120);
   REQUIRE(writes["step_ms"] == 30'000);
-  REQUIRE(writes["at_ms"].back() == 3'990'007);
+  REQUIRE(writes["at_ms"].back() == 4'000'007);
   REQUIRE(writes["values"][119][OwnRowOf(writes, 7'777)] == kHotWrites);
   REQUIRE(writes["values"][60][OwnRowOf(writes, 1'234)] > kHotWrites / 3 - 2);
   REQUIRE(writes["values"][119][OwnRowOf(writes, 1'234)] <= 2);

@@ -71,13 +71,16 @@ bool History::IsStale(Now now) const {
 }
 
 nlohmann::ordered_json History::AnswersJson(Now now) const {
+  if (!sample_ && members_.leader_id() != 0) {
+    return answers::ToJson(answers::JudgeBeforeFirstStatus());
+  }
   if (!sample_ || IsStale(now)) return answers::ToJson(answers::JudgeWithoutLeader(members_));
   answers::Answers judged = answers::Judge(sample_->overview.status(), members_, now.wall_ms);
   if (sample_->is_of_older_leader) {
     judged.findings.push_back(
         {.level = answers::Level::kWarning,
          .text = "PD's leader runs an older version, so this page lacks load, tasks and hot keys",
-         .next_step = "Upgrade all members of PD."});
+         .next_step = "upgrade all members of PD"});
     answers::SortWorstFirst(judged.findings);
     judged.health = answers::HealthOf(judged.findings);
   }

@@ -75,6 +75,7 @@ TEST_CASE("a member has one call under way, and says when its data is stale", "[
   REQUIRE(member.request.page().url() == "http://one:1/");
   REQUIRE(member.Cluster()["is_stale"] == true);
   REQUIRE(member.Cluster()["sampled_ms"].is_null());
+  REQUIRE(member.Cluster()["answers"]["health"]["value"] == "Not known");
 
   member.answer(OverviewOf(3));
   member.Pass(1);
@@ -103,7 +104,7 @@ TEST_CASE("the page does not turn green while a new leader waits for a dead stor
   REQUIRE(member.Cluster()["answers"]["health"]["level"] == "problem");
   REQUIRE(member.Cluster()["answers"]["findings"][0]["text"] ==
           "store 3 has not reported since PD's leader started");
-  REQUIRE(member.Cluster()["stores"][2]["state"] == "silent");
+  REQUIRE(member.Cluster()["stores"][2]["state"] == "unknown");
 }
 
 TEST_CASE("an older leader is asked for its status", "[page]") {

@@ -53,7 +53,7 @@ class Progress {
 
  private:
   struct Store {
-    std::string_view state = "silent";
+    std::string_view state = "unknown";
     bool is_new = false;
     uint64_t seen_ms = 0;                    // When it first appeared.
     std::optional<uint64_t> filled_ms = {};  // When it last got replicas, or was about to.
