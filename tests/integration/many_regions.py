@@ -74,8 +74,10 @@ class ManyRegions(processes.PlainCluster):
         """Returns when the heat map has all regions."""
         self.pd.start()
         self.calls = PdCalls(self.pd_address, self.folder)
-        self.player.start()
         deadline = time.monotonic() + processes.PATIENCE_SECONDS
+        while self.page(self.metrics_of_pd, "/readyz")[0] != 200 and time.monotonic() < deadline:
+            time.sleep(0.05)
+        self.player.start()
         while True:
             status, text = self.page(self.metrics_of_pd, "/api/v1/heatmap")
             rows = json.loads(text)["rows"] if status == 200 else []
