@@ -111,7 +111,8 @@ class ThreeMembers(Api):
         self.assertCountEqual(state["answers"], fields["answers"])
         self.assertEqual(list(state["regions_without_leader"]), fields["regions_without_leader"][:2])
         hot = next(key for key in state["hot_keys"]["most_written"] if key["key"] == "<hot>\\xff")
-        self.assertCountEqual([*state["hot_keys"], *hot], fields["hot_keys"])
+        # Only an element of a large collection has a slot.
+        self.assertCountEqual([*state["hot_keys"], *hot, "redis_slot"], fields["hot_keys"])
         self.assertEqual(int(state["cluster_id"], 16), self.cluster.cluster_id())
         self.assertCountEqual([member["page_url"] for member in state["members"]], [
             f"http://127.0.0.1:{port}/" for port in self.cluster.metrics_of_pds.values()])
