@@ -51,7 +51,7 @@ export CMAKE_BUILD_PARALLEL_LEVEL=$jobs CTEST_OUTPUT_ON_FAILURE=1
 
 # A commit at which the kind tidy passed. Without a cache, tidy-changed needs some seconds for each file that
 # changed after it. When that becomes too long, run the kind tidy and put its commit here.
-tidy_passed=d910a4d7
+tidy_passed=8d1f0c76
 
 release_kinds=(unit sim crash integration lint bench-smoke)
 kinds=()
