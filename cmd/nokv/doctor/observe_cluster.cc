@@ -1,6 +1,7 @@
 #include "cmd/nokv/doctor/knock.h"
 #include "cmd/nokv/doctor/observe.h"
 #include "engine/base/clock.h"
+#include "pd/timestamp.h"
 #include "proto/health.grpc.pb.h"
 #include "proto/kv.grpc.pb.h"
 #include "proto/net/channel.h"
@@ -23,7 +24,6 @@ namespace nokv::doctor {
 namespace {
 
 constexpr size_t kPeersMax = 4096;
-constexpr int kCounterBits = 18;  // The milliseconds of a timestamp are above them.
 
 struct Visit {
   PeerFacts facts = {};
@@ -192,7 +192,7 @@ class Visitor {
     const auto before_ms = static_cast<int64_t>(SystemClock().WallMillis());
     if (!stub.Tso(NewContext().get(), request, &response).ok()) return;
     const auto after_ms = std::max(before_ms, static_cast<int64_t>(SystemClock().WallMillis()));
-    const auto pd_ms = static_cast<int64_t>((response.first_timestamp() >> kCounterBits) -
+    const auto pd_ms = static_cast<int64_t>(pd::PhysicalMs(response.first_timestamp()) -
                                             status.timestamp_lead_ms() + status.clock_ahead_ms());
     facts_.ahead_of_pd_ms = std::clamp(pd_ms, before_ms, after_ms) - pd_ms;
   }

@@ -29,13 +29,10 @@ Json SecondsJson(uint64_t ms) { return static_cast<double>(ms) / 1000; }
 Json IdJson(uint64_t id) { return id == 0 ? Json() : Json(id); }
 
 Json DiskJson(const pd::v1::StoreStatus& store) {
-  if (!store.has_stats()) return nullptr;
-  const pd::v1::StoreStats& stats = store.stats();
-  if (stats.is_disk_full()) return "full";
-  if (stats.is_disk_slow()) return "slow";
-  const uint64_t low_bytes =
-      std::max(2 * stats.disk_reserve_bytes(), stats.capacity_bytes() / answers::kNearlyFullPart);
-  return stats.available_bytes() < low_bytes ? "nearly_full" : "ok";
+  if (!store.has_stats() || store.is_silent()) return nullptr;
+  if (answers::IsFull(store)) return "full";
+  if (answers::IsSlow(store)) return "slow";
+  return answers::IsNearlyFull(store) ? "nearly_full" : "ok";
 }
 
 Json KindJson(pd::v1::TaskKind kind) {
