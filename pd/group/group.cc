@@ -44,9 +44,11 @@ Group::Group(const MemberOptions& options, const MemberEnvironment& env, PdStora
       replica_(std::move(replica)),
       writes_(env.log_executor) {}
 
-void Group::Tick(const meta::v1::ProcessSecurity& security) {
+void Group::Tick(const meta::v1::ProcessSecurity& security,
+                 const std::optional<meta::v1::ScrubStatus>& scrub) {
   Drive([&](Replica& replica) {
     replica.set_security(security);
+    replica.set_scrub(scrub);
     replica.RunPeriodicTasks();
     clock_.set_offset_ms(replica.clock_offset_ms());
   });

@@ -53,6 +53,7 @@ bool Links::Hear(const v1::Parcel& parcel, uint64_t now_ms) {
   link.write_ms = parcel.write_ms();
   link.security.reset();
   if (parcel.has_security()) link.security = parcel.security();
+  link.scrub = parcel.has_scrub() ? std::optional(parcel.scrub()) : std::nullopt;
   return true;
 }
 

@@ -30,6 +30,7 @@ struct Link {
   raft::Index applied = 0;
   uint64_t write_ms = 0;
   std::optional<meta::v1::ProcessSecurity> security = {};
+  std::optional<meta::v1::ScrubStatus> scrub = {};
 
   bool is_calling = false;
   uint64_t called_ms = 0;

@@ -93,7 +93,7 @@ Group* Member::group() {
 
 absl::Duration Member::Tick() {
   if (Group* const joined = group()) {
-    joined->Tick(Security());
+    joined->Tick(Security(), env_.scrub ? std::optional(env_.scrub()) : std::nullopt);
     users_.Compare(joined->Read(&Replica::newest_users_version),
                    env_.clock.MonotonicNanos() / 1'000'000);
   } else if (storage_->cluster_id() == 0) {
@@ -278,6 +278,7 @@ absl::StatusOr<v1::MembersResponse> Member::GetMembers(const v1::MembersRequest&
   response.set_term(kSingleTerm);
   *response.add_members()->mutable_member() = RosterOfOne(options_.address).members(0);
   *response.mutable_members(0)->mutable_security() = Security();
+  if (env_.scrub) *response.mutable_members(0)->mutable_scrub() = env_.scrub();
   return response;
 }
 

@@ -85,6 +85,9 @@ class Member {
   // After an error, the process must end. NotFound: the member was removed from its group.
   absl::Status health();
 
+  // Only for the scrub.
+  DB& db() { return storage_->db(); }
+
  private:
   Member(const MemberOptions& options, const MemberEnvironment& env,
          std::unique_ptr<PdStorage> storage);

@@ -51,6 +51,8 @@ struct MemberEnvironment {
   users::Directory* directory = nullptr;  // The member publishes its users here.
   // Tells how the process protects its port. It is called often, on any thread. Unset for no TLS.
   std::function<meta::v1::ProcessSecurity()> security = {};
+  // Tells about damage in the directory. Called by Tick() and GetMembers(). May be empty.
+  std::function<meta::v1::ScrubStatus()> scrub = {};
 };
 
 }  // namespace nokv::pd

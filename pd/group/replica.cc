@@ -167,6 +167,7 @@ v1::Parcel Replica::ParcelFor(raft::PeerId to) {
   parcel.set_applied(raft_->applied());
   parcel.set_write_ms(WriteMs());
   if (security_.has_value()) *parcel.mutable_security() = *security_;
+  if (scrub_.has_value()) *parcel.mutable_scrub() = *scrub_;
   links_.Pack(parcel);
   return parcel;
 }
@@ -365,7 +366,8 @@ v1::MembersResponse Replica::members() const {
                   .clock_offset_ms = OwnClockOffset(),
                   .applied = raft_->applied(),
                   .write_ms = WriteMs(),
-                  .security = security_};
+                  .security = security_,
+                  .scrub = scrub_};
   for (const v1::Member& member : roster_.members()) {
     const Link& link = member.id() == raft_->id() ? self : *links_.Find(member.id());
     v1::MemberStatus& status = *response.add_members();
@@ -377,6 +379,7 @@ v1::MembersResponse Replica::members() const {
     status.set_clock_ahead_ms(link.clock_offset_ms.value_or(clock_offset_ms()) - clock_offset_ms());
     status.set_write_ms(link.write_ms);
     if (link.security.has_value()) *status.mutable_security() = *link.security;
+    if (link.scrub.has_value()) *status.mutable_scrub() = *link.scrub;
   }
   return response;
 }

@@ -68,6 +68,8 @@ class Replica {
 
   void set_security(const meta::v1::ProcessSecurity& security) { security_ = security; }
 
+  void set_scrub(const std::optional<meta::v1::ScrubStatus>& scrub) { scrub_ = scrub; }
+
   // Call this about once a tick.
   void RunPeriodicTasks();
 
@@ -145,6 +147,7 @@ class Replica {
   Links links_;
   std::optional<int64_t> clock_offset_ms_;
   std::optional<meta::v1::ProcessSecurity> security_;
+  std::optional<meta::v1::ScrubStatus> scrub_;
 
   HeldAnswers held_;
   raft::Term held_term_ = 0;

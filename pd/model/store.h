@@ -8,6 +8,7 @@
 // Thread-safety: values.
 #pragma once
 
+#include "engine/base/scrub_status.h"
 #include "region/region.h"
 
 #include <cstdint>
@@ -106,6 +107,7 @@ struct StoreStats {
   uint64_t oldest_commit_ts = 0;    // No commit in progress has an older start. 0: not known.
   uint64_t copied_bytes = 0;        // What its process has received in copies of regions.
   std::optional<StoreSecurity> security = {};        // An old program reports none.
+  std::optional<ScrubStatus> scrub = {};             // An old program reports none.
   std::shared_ptr<const StoreTraffic> traffic = {};  // Null for an old program.
   std::vector<CopyProgress> copies = {};             // The copies that the store receives now.
   // Replicas that can't stand in for another one yet. An old program doesn't report them.

@@ -152,7 +152,10 @@ void AcceptEverything(const std::shared_ptr<GroupCore>& core) {
   const auto get_members = [](const std::shared_ptr<MembersCall>& call) {
     absl::StatusOr<v1::MembersResponse> view = call->core()->member.GetMembers(call->request());
     if (view.ok() && call->pass().caller().is_restricted()) {
-      for (v1::MemberStatus& row : *view->mutable_members()) row.clear_security();
+      for (v1::MemberStatus& row : *view->mutable_members()) {
+        row.clear_security();
+        row.clear_scrub();
+      }
     }
     call->Answer(view);
   };

@@ -1,5 +1,6 @@
 #include "pd/service/translate.h"
 
+#include "pd/scrub_report.h"
 #include "pd/service/translate_monitoring.h"
 #include "region/region_proto.h"
 
@@ -57,6 +58,10 @@ std::optional<StoreSecurity> SecurityFrom(const v1::StoreStats& stats) {
                        .listens_beyond_loopback = proto.listens_beyond_loopback(),
                        .certificate_expiry_ms = proto.certificate_expiry_ms(),
                        .users_version = proto.users_version()};
+}
+
+std::optional<ScrubStatus> ScrubFrom(const v1::StoreStats& stats) {
+  return stats.has_scrub() ? std::optional(ScrubStatusOf(stats.scrub())) : std::nullopt;
 }
 
 void Fill(const StoreSecurity& security, meta::v1::ProcessSecurity* proto) {
@@ -153,7 +158,8 @@ StoreReport StoreReportFrom(const v1::StoreHeartbeatRequest& proto) {
                                .clock_ms = proto.stats().clock_ms(),
                                .oldest_commit_ts = proto.stats().oldest_commit_ts(),
                                .copied_bytes = proto.stats().copied_bytes(),
-                               .security = SecurityFrom(proto.stats())},
+                               .security = SecurityFrom(proto.stats()),
+                               .scrub = ScrubFrom(proto.stats())},
                      .cluster_version_max = proto.cluster_version_max(),
                      .leaderless = IdsFrom<RegionId>(proto.leaderless_region_ids()),
                      .location = {.zone = proto.location().zone(),
@@ -395,6 +401,7 @@ void Fill(const Health& health, v1::StatusResponse* proto) {
     stats->set_clock_ms(store.stats.clock_ms);  // It says when the store has read its counts.
     FillActivity(store.stats, stats);
     if (store.stats.security.has_value()) Fill(*store.stats.security, stats->mutable_security());
+    if (store.stats.scrub.has_value()) *stats->mutable_scrub() = ScrubReportOf(*store.stats.scrub);
   }
   for (const RegionWithoutLeader& region : health.without_leader) {
     v1::RegionWithoutLeader* const shown = proto->add_without_leader();

@@ -80,6 +80,9 @@ struct Dependencies {
   // Tells how the process protects its ports, for PD. Called on the loop for each heartbeat.
   std::function<meta::v1::ProcessSecurity()> security = {};
 
+  // Tells what the scrub has found, for PD. Called on the loop for each heartbeat.
+  std::function<meta::v1::ScrubStatus()> scrub = {};
+
   // Fills in the counts of the clients' commands, for PD. Called on the loop for each heartbeat.
   std::function<void(pd::v1::StoreTraffic& traffic)> traffic = {};
 
