@@ -4,8 +4,8 @@
 // Keys are byte strings of 1 byte to 64 KiB, ordered bytewise. Values have up to 1 GiB. A call that
 // exceeds a limit returns InvalidArgument. While the disk is full, writes return ResourceExhausted,
 // but reads and deletes still work; writes work again once there is space. After a failed sync or
-// append, or when background work finds damage, every write returns FailedPrecondition with the
-// cause until the database is opened again.
+// append, or when background work finds damage without Options::repair_damage, every write returns
+// FailedPrecondition with the cause until the database is opened again.
 //
 // Thread-safety: safe, except that the destructor must run alone.
 #pragma once
@@ -31,6 +31,8 @@
 #include <vector>
 
 namespace nokv {
+
+class Integrity;
 
 inline constexpr size_t kKeyBytesMax = 64 << 10;
 inline constexpr size_t kValueBytesMax = 1 << 30;
@@ -250,6 +252,11 @@ class DB {
   // The replicated logs of a database that was opened with Options::groups. Valid as long as the
   // database.
   virtual Groups& groups() = 0;
+
+  // --- Damaged files and the scrub (engine/integrity.h).
+
+  // Valid as long as the database. Null only in a program's own subclass.
+  virtual Integrity* integrity() { return nullptr; }
 };
 
 }  // namespace nokv

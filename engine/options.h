@@ -152,6 +152,10 @@ struct Options {
   // With more than twice as much data as memory, values are read past the page cache (O_DIRECT).
   // False: all reads use the page cache.
   bool direct_reads = true;
+
+  // Background work replaces damaged files (engine/integrity.h), and writes go on meanwhile. False:
+  // damage that background work finds makes the database read-only.
+  bool repair_damage = false;
 };
 
 class Snapshot;

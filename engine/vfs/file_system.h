@@ -224,6 +224,13 @@ class FileSystem {
 
   // Asks the file system of `directory` to count the space of deleted files as free. Doesn't wait.
   virtual void RecountFreeBytes(const std::string& /*directory*/) {}
+
+  // Like OpenRead(), but reads come from the disk and don't fill the page cache, if that is
+  // possible.
+  virtual absl::StatusOr<std::unique_ptr<ReadableFile>> OpenUncached(
+      const std::string& path) const {
+    return OpenRead(path);
+  }
 };
 
 // Reads a whole file of at most `size_max` bytes.
