@@ -12,6 +12,7 @@ const QUESTIONS = /** @type {const} */ ([
   ["memory", "Memory"],
   ["fullest_disk", "Fullest disk"],
   ["last_backup", "Last backup"],
+  ["last_scrub", "Last scrub"],
 ]);
 
 const findings = new List(byId("findings"), { limit: 4 });

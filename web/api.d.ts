@@ -22,6 +22,7 @@ declare namespace Api {
     memory?: Answer | null;
     fullest_disk?: Answer | null;
     last_backup?: Answer | null;
+    last_scrub?: Answer | null;
     findings: Finding[];
   }
 

@@ -1,9 +1,9 @@
 # The parts of a first screen. A gateway needs them also in a build without protobuf.
 nokv_library(answer
-  SOURCES answer.cc
+  SOURCES answer.cc scrub.cc
   DEPS nlohmann_json::nlohmann_json
   PRIVATE_DEPS nokv::base nokv::text)
-nokv_test(answer_test SOURCES answer_test.cc DEPS nokv::answer)
+nokv_test(answer_test SOURCES answer_test.cc scrub_test.cc DEPS nokv::answer)
 
 if(NOT TARGET nokv::pd_rpc)
   return()

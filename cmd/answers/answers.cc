@@ -120,6 +120,7 @@ Answers OnlyFindings(const std::vector<Finding>& findings, const std::string& wh
           .spare_stores = NotKnown(why),
           .fullest_disk = NotKnown(why),
           .last_backup = NotKnown(why),
+          .last_scrub = NotKnown(why),
           .findings = findings};
 }
 
@@ -130,6 +131,7 @@ Answers Judge(const pd::v1::StatusResponse& status, const pd::v1::MembersRespons
   Answers answers{.spare_stores = SpareStores(status),
                   .fullest_disk = FullestDisk(status),
                   .last_backup = LastBackup(status, now_ms),
+                  .last_scrub = ScrubAnswer(ScrubsOf(status, members), now_ms),
                   .findings = FindingsOf(status, members, now_ms)};
   answers.health = ClusterHealth(status, answers.findings);
   answers.spare_stores.detail += "; " + SpareMembersText(members);
@@ -169,6 +171,7 @@ nlohmann::ordered_json ToJson(const Answers& answers) {
           {"spare_stores", ToJson(answers.spare_stores)},
           {"fullest_disk", ToJson(answers.fullest_disk)},
           {"last_backup", ToJson(answers.last_backup)},
+          {"last_scrub", ToJson(answers.last_scrub)},
           {"findings", ToJson(answers.findings)}};
 }
 

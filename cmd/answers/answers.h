@@ -23,6 +23,7 @@ struct Answers {
   Answer spare_stores = {};            // How many more stores may fail?
   Answer fullest_disk = {};            // How full is the fullest disk?
   Answer last_backup = {};             // When was the last backup?
+  Answer last_scrub = {};              // When were all files last checked?
   std::vector<Finding> findings = {};  // The worst first.
 };
 

@@ -3,6 +3,7 @@
 #include "cmd/answers/member_health.h"
 #include "cmd/answers/security.h"
 #include "cmd/text/text.h"
+#include "pd/scrub_report.h"
 #include "pd/timestamp.h"
 
 #include <absl/time/time.h>
@@ -280,6 +281,28 @@ std::string_view GatewayState(const GatewayStatus& gateway) {
   return gateway.report().problem().empty() ? "up" : "not_ready";
 }
 
+std::vector<ProcessScrub> ScrubsOf(const StatusResponse& status,
+                                   const pd::v1::MembersResponse& members) {
+  std::vector<ProcessScrub> scrubs;
+  for (const StoreStatus& store : status.stores()) {
+    if (store.is_silent() || !store.stats().has_scrub()) continue;
+    scrubs.push_back({fmt::format("store {}", store.store().id()),
+                      "keep all stores running: it copies the data from a good replica; if this "
+                      "lasts, read its log",
+                      pd::ScrubStatusOf(store.stats().scrub())});
+  }
+  for (const pd::v1::MemberStatus& member : members.members()) {
+    if (member.is_silent() || !member.has_scrub()) continue;
+    scrubs.push_back(
+        {fmt::format("PD member {}", member.member().id()),
+         members.members_size() > 1
+             ? "see \"Replace a member\" in docs/pd.md"
+             : "note the cluster ID, and see \"If PD's directory is lost\" in docs/cluster.md",
+         pd::ScrubStatusOf(member.scrub())});
+  }
+  return scrubs;
+}
+
 Findings FindingsOf(const StatusResponse& status, const pd::v1::MembersResponse& members,
                     uint64_t now_ms) {
   Findings out;
@@ -304,6 +327,7 @@ Findings FindingsOf(const StatusResponse& status, const pd::v1::MembersResponse&
               out);
   }
   for (Finding& finding : MemberFindings(members)) out.push_back(std::move(finding));
+  AddScrubFindings(ScrubsOf(status, members), now_ms, out);
   AddTimeTroubles(status, out);
   AddRedundancy(status, out);
   AddGateways(status, out);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "cmd/answers/answer.h"
+#include "cmd/answers/scrub.h"
 #include "proto/pd.pb.h"
 #include "proto/pd_group.pb.h"
 
@@ -33,5 +34,9 @@ std::string_view GatewayState(const pd::v1::GatewayStatus& gateway);
 // Returns one finding for each kind of trouble, the worst first: "regions 1, 4 have no leader".
 std::vector<Finding> FindingsOf(const pd::v1::StatusResponse& status,
                                 const pd::v1::MembersResponse& members, uint64_t now_ms);
+
+// Leaves out silent processes and older programs.
+std::vector<ProcessScrub> ScrubsOf(const pd::v1::StatusResponse& status,
+                                   const pd::v1::MembersResponse& members);
 
 }  // namespace nokv::answers

@@ -119,6 +119,31 @@ groups:
           summary: Replicas of a region differ, and nobody knows which one is right
           description: The log of the store at {{ $labels.instance }} names the region and its stores.
 
+      - alert: NokvDamageFound
+        expr: time() - (nokv_scrub_last_damage_timestamp_seconds > 0) < 24 * 3600
+        labels:
+          severity: ticket
+        annotations:
+          summary: The process at {{ $labels.instance }} has found damage in its files
+          description: Its log names the file. Check its disk, and replace it if this happens again.
+
+      - alert: NokvDamageNotRepaired
+        expr: nokv_scrub_damaged_places > 0
+        for: 15m
+        labels:
+          severity: page
+        annotations:
+          summary: The files at {{ $labels.instance }} are damaged in {{ $value }} places
+          description: The dashboard has the next step. A store needs a good replica to repair them.
+
+      - alert: NokvScrubStalled
+        expr: time() - (nokv_scrub_pass_began_timestamp_seconds > 0) > 7 * 24 * 3600
+        labels:
+          severity: ticket
+        annotations:
+          summary: The scrub at {{ $labels.instance }} has not finished in {{ $value | humanizeDuration }}
+          description: Read the log there, and look for other load on the disk.
+
       - alert: NokvRepairStuck
         expr: >-
           max without (instance) (last_over_time(nokv_pd_replicas_to_replace[30s])) > 0

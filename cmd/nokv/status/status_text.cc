@@ -202,6 +202,7 @@ std::string AnswersText(const answers::Answers& answers) {
   add("stores that may fail", answers.spare_stores);
   add("fullest disk", answers.fullest_disk);
   add("last backup", answers.last_backup);
+  add("last scrub", answers.last_scrub);
   if (!answers.findings.empty()) text += "\n";
   for (const answers::Finding& finding : answers.findings) {
     text += fmt::format("{}: {}\n   next: {}\n",

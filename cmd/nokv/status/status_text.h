@@ -18,7 +18,7 @@ namespace nokv::cli {
 // Returns the texts of the findings that make the exit code 1.
 std::vector<std::string> ProblemTexts(const answers::Answers& answers);
 
-// Returns the four answers, and then each finding with its next step.
+// Returns the answers, and then each finding with its next step.
 std::string AnswersText(const answers::Answers& answers);
 
 // Returns the fields "is_well", "problems", "warnings", "answers" and "now_ms".

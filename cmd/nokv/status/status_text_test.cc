@@ -67,7 +67,8 @@ TEST_CASE("the status begins with the answers, and then has each next step", "[c
           "1 problem\n"
           "stores that may fail  1 (3 of 4 stores are up; no member of PD may fail)\n"
           "fullest disk          50 % (store 1 has 50.0 GiB free of 100.0 GiB)\n"
-          "last backup           never (make one with `nokv backup create`)\n\n"
+          "last backup           never (make one with `nokv backup create`)\n"
+          "last scrub            not known (no process reports a scrub)\n\n"
           "PROBLEM: store 4 is silent\n   next: start it") &&
           Contains("\nWARNING: store 1 listens beyond the loopback without TLS\n   next: ") &&
           Contains("\nthe TLS mode is off, and users are not checked\n"));
