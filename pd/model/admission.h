@@ -8,6 +8,8 @@
 // - If the first process has been silent for kTakeoverMs, PD accepts the second one. If the first
 //   one reports again, PD accepts it and refuses the second one, because the first one was running
 //   all the time.
+// - At another address, the second one must also wait while other stores hear the first one, and
+//   for kTakeoverMs after PD's own start.
 //
 // A PD that replaces one whose directory was lost knows some stores only as hosts of regions'
 // peers. It recognises a new directory by its incarnation, and refuses it: the peers on it would
@@ -56,6 +58,7 @@ struct StoreReport {
   bool is_leaving = false;       // The process is about to end.
   bool has_regions = false;      // See Store::has_regions.
   std::vector<HotKey> hot_keys = {};
+  std::vector<StoreId> heard = {};  // Have sent messages to this store since its last report.
 };
 
 // Why PD has refused a store's report. The report had no effect.

@@ -147,6 +147,7 @@ struct Store {
   bool has_regions = false;  // Its directory has a region, or has had one.
   std::vector<HotKey> hot_keys = {};
   uint64_t heard_ms = 0;  // Like `last_report_ms`, but a pause of PD doesn't excuse the silence.
+  uint64_t witnessed_ms = 0;  // When another store last reported messages from this one.
 };
 
 // The regions of a store. Known even if the store itself has not reported yet. The sets are

@@ -82,6 +82,9 @@ class Heartbeats {
   // Reports this region before all others, because a client waits for PD's answer.
   void ReportFirst(RegionId region) { urgent_.insert(region); }
 
+  // The next heartbeat tells PD that this store still runs.
+  void NoteHeard(StoreId store) { heard_.insert(store); }
+
   // Sends these reports now, unless a call is in progress or the last one has failed.
   void SendUrgent();
 
@@ -150,6 +153,7 @@ class Heartbeats {
   bool is_store_call_under_way_ = false;
   uint64_t regions_due_nanos_ = 0;
   bool is_regions_call_under_way_ = false;
+  std::set<StoreId> heard_;
   std::set<RegionId> soon_;
   std::set<RegionId> urgent_;
   bool has_regions_call_failed_ = false;

@@ -42,6 +42,7 @@
 #include "raftstore/store/sleep/sleepers.h"
 #include "raftstore/store/split/size_watch.h"
 #include "raftstore/store/split/splitter.h"
+#include "raftstore/store/storage/home.h"
 
 #include <deque>
 #include <map>
@@ -148,6 +149,7 @@ class Loop {
   // loop_admission.cc
   void AwaitPd();
   void Admit(uint32_t cluster_version);
+  absl::Status RecordHome();
   absl::Status WriteIdent(const Ident& ident, const WriteOptions& options);
   void AfterSync(std::function<void()> then);
   void RaiseClusterVersion(uint32_t version);
@@ -156,6 +158,7 @@ class Loop {
   void RaiseLineage();
   void OutrankCopy(uint64_t known_lineage);
   bool WriteLineage(uint64_t lineage);
+  void CheckRollback();
   void GiveUpDirectory(const std::string& why);
 
   // loop_disk.cc
@@ -225,7 +228,8 @@ class Loop {
   uint64_t slow_looks_ = 0;                  // Since the disk became slow.
   std::optional<uint64_t> disk_test_nanos_;  // When the running TestDisk() began.
   bool is_asking_time_ = false;
-  Ident written_ident_;  // The ident on disk. `shared_` gets its values when they are durable.
+  Ident written_ident_;       // The ident on disk. `shared_` gets its values when they are durable.
+  std::optional<Home> home_;  // As on disk.
   uint64_t pd_awaited_until_nanos_ = 0;  // 0 until the first round sets it.
   uint64_t lineage_due_nanos_ = 0;
   uint64_t writes_at_raise_ = 0;  // Number of writes when the store last raised its lineage.

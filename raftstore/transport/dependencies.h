@@ -57,6 +57,9 @@ struct Dependencies {
   Clock& clock;
   Inbox& inbox;
   Random& random;
+  // Gets the reason why a stream was refused, by this store or by another one. Called on any
+  // thread, for each attempt. May be empty.
+  std::function<void(const absl::Status& why)> on_refusal = {};
 };
 
 }  // namespace nokv::transport

@@ -73,6 +73,9 @@ struct Shared {
   // PD.
   uint64_t lineage = 0;
 
+  // A region whose leader has shown that this directory lacks acknowledged entries, or 0.
+  RegionId rolled_back_region = 0;
+
   // A random number that identifies this process. Each heartbeat reports it to PD.
   uint64_t process = 0;
 

@@ -86,6 +86,10 @@ struct Dependencies {
   // Fills in the counts of the clients' commands, for PD. Called on the loop for each heartbeat.
   std::function<void(pd::v1::StoreTraffic& traffic)> traffic = {};
 
+  // Called on the loop before the directory records a new home (storage/home.h). Must durably
+  // replace the addresses that were saved at the old one. After an error it is called again.
+  std::function<absl::Status()> on_new_home = {};
+
   // Called on the loop with each problem that an operator must solve, and again once a minute while
   // the problem lasts.
   std::function<void(const std::string& text)> on_alarm = {};

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace nokv::store {
 
@@ -27,6 +28,8 @@ struct StoreOptions {
 
   std::string address = {};     // HOST:PORT at which others reach the store. PD gets it.
   StoreLocation location = {};  // Reported to PD.
+  // The addresses of PD as the operator gave them. See storage/home.h.
+  std::vector<std::string> pd_addresses = {};
 
   // The store's topology file names regions, even if none of them is here. So the cluster must not
   // begin with the first regions of PD.
