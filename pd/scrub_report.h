@@ -14,7 +14,7 @@ inline meta::v1::ScrubStatus ScrubReportOf(const ScrubStatus& status) {
   meta::v1::ScrubStatus report;
   report.set_last_pass_ms(status.last_pass_ms);
   report.set_pass_began_ms(status.pass_began_ms);
-  report.set_damaged_places(status.damaged_places);
+  report.set_damaged_files(status.damaged_files);
   report.set_last_damage_ms(status.last_damage_ms);
   report.set_last_damage(status.last_damage);
   return report;
@@ -24,7 +24,7 @@ inline ScrubStatus ScrubStatusOf(const meta::v1::ScrubStatus& report) {
   constexpr size_t kTextBytesMax = 128;
   return {.last_pass_ms = report.last_pass_ms(),
           .pass_began_ms = report.pass_began_ms(),
-          .damaged_places = report.damaged_places(),
+          .damaged_files = report.damaged_files(),
           .last_damage_ms = report.last_damage_ms(),
           .last_damage = report.last_damage().substr(0, kTextBytesMax)};
 }

@@ -5,6 +5,7 @@ set -euo pipefail
 usage="usage: tests/upgrade.sh FOLDER_OF_NEW_PROGRAMS [unittest arguments for the cluster's test]"
 old_commit=a86d210  # The first whose clusters can be upgraded.
 later_commit=a9b168c  # It supports cluster version 3. Its gateway reads up to format 3 of Redis data.
+last_commit=27f36559  # It supports cluster version 4.
 
 (($# > 0)) || { echo "$usage" >&2; exit 2; }
 programs=$(realpath "$1")
@@ -41,3 +42,6 @@ python3 tests/integration/cluster_upgrade_test.py "$programs" "$root/build/$old_
 build "$later_commit" --target nokv nokv-config nokv-redis
 python3 tests/integration/cluster_upgrade_test.py "$programs" "$root/build/$later_commit/build/cluster/bin" 3 "$@"
 python3 tests/integration/gateway_upgrade_test.py "$programs" "$root/build/$later_commit/build/cluster/bin"
+
+build "$last_commit" --target nokv nokv-config nokv-redis
+python3 tests/integration/cluster_upgrade_test.py "$programs" "$root/build/$last_commit/build/cluster/bin" 4 "$@"

@@ -20,7 +20,7 @@ uint64_t AgeMs(uint64_t then_ms, uint64_t now_ms) { return now_ms - std::min(now
 
 std::string DamageText(const ProcessScrub& scrub) {
   return fmt::format("{} has damage in {}", scrub.name,
-                     cli::Counted(scrub.status.damaged_places, "place", "places"));
+                     cli::Counted(scrub.status.damaged_files, "file", "files"));
 }
 
 }  // namespace
@@ -38,9 +38,9 @@ Answer ScrubAnswer(const std::vector<ProcessScrub>& scrubs, uint64_t now_ms) {
               .number = static_cast<double>(age_seconds)};
   }
   const ProcessScrub& worst = *std::ranges::max_element(scrubs, {}, [](const ProcessScrub& scrub) {
-    return std::pair(scrub.status.damaged_places, scrub.status.last_damage_ms);
+    return std::pair(scrub.status.damaged_files, scrub.status.last_damage_ms);
   });
-  if (worst.status.damaged_places > 0) {
+  if (worst.status.damaged_files > 0) {
     answer.level = Level::kProblem;
     answer.detail = DamageText(worst);
   } else if (worst.status.last_damage_ms != 0) {
@@ -57,7 +57,7 @@ void AddScrubFindings(const std::vector<ProcessScrub>& scrubs, uint64_t now_ms,
   for (const ProcessScrub& scrub : scrubs) {
     const ScrubStatus& status = scrub.status;
     const uint64_t pass_ms = status.pass_began_ms == 0 ? 0 : AgeMs(status.pass_began_ms, now_ms);
-    if (status.damaged_places > 0) {
+    if (status.damaged_files > 0) {
       found.push_back({Level::kProblem,
                        DamageText(scrub) + ", last found in " + cli::Escape(status.last_damage),
                        std::string(scrub.repair)});

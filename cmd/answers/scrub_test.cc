@@ -30,11 +30,11 @@ TEST_CASE_METHOD(Scrubs, "the oldest pass is the age of the scrub", "[answers]")
 }
 
 TEST_CASE_METHOD(Scrubs, "damage is a problem until it is repaired", "[answers]") {
-  all[0].status = {.damaged_places = 2, .last_damage_ms = kNow - kHour, .last_damage = "7.sst"};
+  all[0].status = {.damaged_files = 2, .last_damage_ms = kNow - kHour, .last_damage = "7.sst"};
   all[1].status.last_damage_ms = kNow;
   CHECK(ScrubAnswer(all, kNow).level == Level::kProblem);
-  CHECK(Findings().at(0).text == "store 1 has damage in 2 places, last found in 7.sst");
-  all[0].status.damaged_places = 0;
+  CHECK(Findings().at(0).text == "store 1 has damage in 2 files, last found in 7.sst");
+  all[0].status.damaged_files = 0;
   CHECK(Findings().empty());
   CHECK(ScrubAnswer(all, kNow).detail == "store 2 found damage 0 s ago");
   CHECK(ScrubAnswer(all, kNow).level == Level::kWarning);

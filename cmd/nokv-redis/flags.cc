@@ -4,6 +4,7 @@
 #include "cmd/daemon/flags.h"
 #include "cmd/daemon/memory_limit.h"
 #include "cmd/daemon/password_source.h"
+#include "cmd/daemon/scrub.h"
 #include "cmd/nokv-redis/modes.h"
 #include "engine/base/machine_memory.h"
 #include "engine/vfs/file_system.h"
@@ -33,6 +34,7 @@ struct Words {
   std::string metrics_address;
   std::string durability = "L1";
   std::string memory;
+  std::string scrub_interval;
   std::string password;
   std::string password_file;
   daemon::TlsFlags tls;
@@ -50,7 +52,8 @@ struct Words {
   std::string timeout = "2.4s";
 };
 
-constexpr std::array kEmbeddedFlags = {"--workdir", "--durability", "--memory", "--key-writes-max"};
+constexpr std::array kEmbeddedFlags = {"--workdir", "--durability", "--memory", "--key-writes-max",
+                                       "--scrub-interval"};
 constexpr std::array kClusterFlags = {"--scope", "--timeout"};
 
 // Adds the flags for a cluster. The second name of a flag is the one that it had in an earlier
@@ -122,6 +125,9 @@ void Describe(CLI::App& app, Words& words) {
                  "Memory for write buffers and caches. Default: 512MiB, or half of the machine's "
                  "memory if that is less")
       ->type_name("BYTES");
+  app.add_option("--scrub-interval", words.scrub_interval,
+                 "How often to check all files for damage; inf: never. Default: 168h")
+      ->type_name("TIME");
   DescribeSecurity(app, words);
   app.add_flag("--no-io-uring", words.avoids_io_uring,
                "Use one system call for each read and write of a socket");
@@ -311,6 +317,7 @@ absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
   } else if (words.durability != "L1") {
     return InvalidArgumentError("--durability {} is neither L1 nor L2", words.durability);
   }
+  ASSIGN_OR_RETURN(settings.scrub_interval, daemon::ScrubIntervalOf(words.scrub_interval));
   RETURN_IF_ERROR(ReadSecurity(words, settings));
   return settings;
 }

@@ -43,6 +43,7 @@ struct Settings {
   server::ServerOptions server;
   std::string log_level = "info";
   uint64_t key_writes_max = 0;  // A second, for one key. 0: no limit.
+  absl::Duration scrub_interval = absl::InfiniteDuration();
 };
 
 struct CommandLine {

@@ -205,6 +205,7 @@ std::vector<MetricFamily> Metrics::Collect() const {
   AddProblems(sources_.watch.problems(), out);
   for (MetricFamily& family : sources_.security.Metrics()) out.push_back(std::move(family));
   if (sources_.db == nullptr) return out;
+  for (MetricFamily& family : sources_.scrub->Metrics()) out.push_back(std::move(family));
   out.push_back(Gauge({"nokv_gateway_last_backup_timestamp_seconds",
                        "Time of the data in the last `nokv backup create`; 0 without one"},
                       Number(sources_.last_backup_ms->load() / 1000)));

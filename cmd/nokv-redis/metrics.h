@@ -3,6 +3,7 @@
 // Thread-safety: safe, because all sources may be read from any thread.
 #pragma once
 
+#include "cmd/daemon/scrub.h"
 #include "cmd/daemon/security.h"
 #include "cmd/nokv-redis/watch.h"
 #include "engine/db.h"
@@ -25,9 +26,10 @@ struct Sources {
   const backend::Backend& backend;
   Watch& watch;
   const daemon::Security& security;
-  DB* db;  // These three are null if the data is in a cluster.
+  DB* db;  // These four are null if the data is in a cluster.
   const command::KeyTraffic* key_traffic;
   const std::atomic<uint64_t>* last_backup_ms;
+  const daemon::Scrub* scrub;
 };
 
 class Metrics final : public prometheus::Collectable {

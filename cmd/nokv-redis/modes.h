@@ -51,6 +51,7 @@ struct Service {
   // for an embedded database.
   std::function<std::shared_ptr<void>(server::Server& server, command::Host& host)> join = {};
   const std::atomic<uint64_t>* last_backup_ms = nullptr;  // For the metrics. Null for a cluster.
+  const daemon::Scrub* scrub = nullptr;                   // Null for a cluster.
 };
 
 // Serves clients until the process gets a signal to stop.

@@ -117,7 +117,8 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
                          .security = service.security,
                          .db = service.db,
                          .key_traffic = host.key_traffic,
-                         .last_backup_ms = service.last_backup_ms});
+                         .last_backup_ms = service.last_backup_ms,
+                         .scrub = service.scrub});
   std::atomic<bool> is_stopping = false;
   std::optional<Page> page;
   std::unique_ptr<daemon::AdminServer> admin;

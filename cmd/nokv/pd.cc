@@ -158,6 +158,10 @@ void AddFlags(CLI::App& command, placement::Words& words) {
       .add_option("--merge-after", words.merge_after,
                   "Merge small regions only this long after a split, from 1s to 720h; off: never")
       ->type_name("TIME");
+  command
+      .add_option("--scrub-interval", words.scrub_interval,
+                  "How often to check all files for damage; inf: never. Default: 168h")
+      ->type_name("TIME");
   daemon::AddDaemonTlsFlags(command, words.tls);
   command
       .add_option("--log-level", words.log_level,

@@ -91,6 +91,11 @@ void AddTimesAndLimits(CLI::App& command, serve::Words& words) {
                   "How often to compare the replicas of a region that was written to; inf: never")
       ->type_name("TIME");
   command
+      .add_option("--scrub-interval", words.scrub_interval,
+                  "How often to check all files for damage; inf: never. Default: 168h, or a "
+                  "--compare-interval below 24h")
+      ->type_name("TIME");
+  command
       .add_option("--sleep-after", words.sleep_after,
                   "Time without requests after which a region stops its heartbeats; inf: never")
       ->type_name("TIME");

@@ -4,6 +4,7 @@
 // Thread-safety: safe, because all sources may be read from any thread.
 #pragma once
 
+#include "cmd/daemon/scrub.h"
 #include "cmd/daemon/security.h"
 #include "pd/group/member.h"
 
@@ -17,10 +18,11 @@
 
 namespace nokv::placement {
 
-// `member`, `security` and `clock_steps_back` must outlive the Metrics.
+// All references must outlive the Metrics.
 struct Sources {
   pd::Member& member;
   const daemon::Security& security;
+  const daemon::Scrub& scrub;
   const std::atomic<uint64_t>& clock_steps_back;
   std::function<absl::StatusOr<uint64_t>()> free_bytes;  // Free space of PD's disk. May block.
 };

@@ -20,6 +20,7 @@
 #include "pd/rpc/grpc_member_network.h"
 #include "pd/rpc/member_ticker.h"
 #include "pd/rpc/server.h"
+#include "pd/scrub_report.h"
 #include "pd/server/placement_driver.h"
 #include "pd/tso/clock_watch.h"
 #include "pd/tso/followed_clock.h"
@@ -104,20 +105,24 @@ class PdProcess final : public Process {
         executor_(NewThreadPool(kServiceThreads)) {}
 
   absl::Status Open() {
-    ASSIGN_OR_RETURN(member_,
-                     pd::Member::Open({.placement = PlacementOptionsOf(settings_),
-                                       .first_regions = settings_.regions,
-                                       .address = settings_.address,
-                                       .join = settings_.join},
-                                      {.files = vfs::PosixFileSystem(),
-                                       .clock = clock_,
-                                       .random = random_,
-                                       .executor = *executor_,
-                                       .database_executor = *database_executor_,
-                                       .log_executor = *log_executor_,
-                                       .network = network_,
-                                       .directory = &security_->guard().directory,
-                                       .security = [this] { return Describe(*security_); }}));
+    ASSIGN_OR_RETURN(
+        member_,
+        pd::Member::Open({.placement = PlacementOptionsOf(settings_),
+                          .first_regions = settings_.regions,
+                          .address = settings_.address,
+                          .join = settings_.join},
+                         {.files = vfs::PosixFileSystem(),
+                          .clock = clock_,
+                          .random = random_,
+                          .executor = *executor_,
+                          .database_executor = *database_executor_,
+                          .log_executor = *log_executor_,
+                          .network = network_,
+                          .directory = &security_->guard().directory,
+                          .security = [this] { return Describe(*security_); },
+                          .scrub = [this] { return pd::ScrubReportOf(scrub_->status()); }}));
+    scrub_ = daemon::Scrub::Start(member_->db().integrity(), settings_.workdir,
+                                  settings_.scrub_interval);
     return absl::OkStatus();
   }
 
@@ -135,6 +140,7 @@ class PdProcess final : public Process {
     metrics_.emplace(Sources{
         .member = *member_,
         .security = *security_,
+        .scrub = *scrub_,
         .clock_steps_back = clock_steps_back_,
         .free_bytes = [this] { return vfs::PosixFileSystem().FreeBytes(settings_.workdir); }});
     return settings_.metrics_address ? ServeHttp(*settings_.metrics_address) : absl::OkStatus();
@@ -372,6 +378,7 @@ class PdProcess final : public Process {
   pd::GrpcMemberNetwork network_{
       clock_, poller_, {.certificates = security_->guard().certificates}};
   std::unique_ptr<pd::Member> member_;
+  std::unique_ptr<daemon::Scrub> scrub_;
   std::optional<pd::MemberTicker> ticker_;  // The server waits for calls that need its ticks.
   std::optional<Relay> relay_;
   std::unique_ptr<pd::Server> server_;

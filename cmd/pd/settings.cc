@@ -1,6 +1,7 @@
 #include "cmd/pd/settings.h"
 
 #include "cmd/daemon/flags.h"
+#include "cmd/daemon/scrub.h"
 #include "pd/gc/gc_state.h"
 
 #include <absl/time/time.h>
@@ -198,6 +199,7 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   ASSIGN_OR_RETURN(settings.region_bytes, RegionSizeOf(words.region_size));
   ASSIGN_OR_RETURN(settings.split_requests, SplitRequestsOf(words.split_requests));
   ASSIGN_OR_RETURN(settings.merge_after, MergeAfterOf(words.merge_after));
+  ASSIGN_OR_RETURN(settings.scrub_interval, daemon::ScrubIntervalOf(words.scrub_interval));
   ASSIGN_OR_RETURN(settings.cluster_id, ClusterIdOf(words.cluster_id));
   std::optional<tls::Settings> of_topology;
   if (topology != nullptr) of_topology = config::TlsSettingsOf(*topology);

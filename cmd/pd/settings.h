@@ -37,6 +37,7 @@ struct Words {
   std::string region_size = "256MiB";
   std::string split_requests = "200";
   std::string merge_after = "1h";
+  std::string scrub_interval = {};
   std::string log_level = "info";
   std::string host_name = "localhost";  // Of this machine. It is no flag.
   daemon::TlsFlags tls = {};
@@ -60,6 +61,7 @@ struct Settings {
   absl::Duration merge_after = absl::InfiniteDuration();  // Infinite if regions never merge.
   std::vector<Region> regions = {};  // The regions of the topology. Without any, PD creates one.
   uint64_t highest_store_id = 0;     // Of the topology.
+  absl::Duration scrub_interval = absl::InfiniteDuration();
   std::optional<tls::Settings> tls = {};
 };
 

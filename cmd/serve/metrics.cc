@@ -248,6 +248,7 @@ Families Metrics::Collect() const {
   AddClientTraffic(sources_.commands.Traffic(), out);
   AddLanes(sources_.transport, out);
   for (auto& family : sources_.security.Metrics()) out.push_back(std::move(family));
+  for (auto& family : sources_.scrub.Metrics()) out.push_back(std::move(family));
   out.push_back(daemon::BuildInfo());
   for (auto& family : daemon::ProcessMetrics()) out.push_back(std::move(family));
   return out;

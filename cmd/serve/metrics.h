@@ -3,6 +3,7 @@
 // Thread-safety: safe, because all sources may be read from any thread.
 #pragma once
 
+#include "cmd/daemon/scrub.h"
 #include "cmd/daemon/security.h"
 #include "cmd/serve/command_watch.h"
 #include "cmd/serve/overview.h"
@@ -24,6 +25,7 @@ struct Sources {
   transport::Transport& transport;
   DB& db;
   const daemon::Security& security;
+  const daemon::Scrub& scrub;
 };
 
 class Metrics final : public prometheus::Collectable {

@@ -29,6 +29,7 @@
 #include "engine/vfs/directories.h"
 #include "engine/vfs/file_system.h"
 #include "pd/client/grpc/grpc_pd_client.h"
+#include "pd/scrub_report.h"
 #include "percolator/service/transaction_service.h"
 #include "proto/net/poller_executor.h"
 #include "raftstore/rpc/copy_client.h"
@@ -118,6 +119,7 @@ class StoreProcess final : public Process {
   Summary summary() const override { return summary_; }
 
   absl::Status Start() override {
+    scrub_ = daemon::Scrub::Start(db_->integrity(), settings_.workdir, settings_.scrub_interval);
     const store::Ident& ident = store_->ident();
     addresses_ = std::make_shared<Addresses>(
         ident.cluster_id, *pd_, clock_, FirstAddresses(),
@@ -250,6 +252,7 @@ class StoreProcess final : public Process {
                 },
             .disk = [this] { return disk_->latest(); },
             .security = [this] { return protection_.Describe(); },
+            .scrub = [this] { return pd::ScrubReportOf(scrub_->status()); },
             .traffic = [this](pd::v1::StoreTraffic& out) { commands_->Traffic().Fill(out); },
             .on_alarm = [](const std::string& text) { spdlog::error("{}", text); },
             .on_failure =
@@ -355,7 +358,8 @@ class StoreProcess final : public Process {
                              .commands = *commands_,
                              .transport = *transport_,
                              .db = *db_,
-                             .security = protection_.security()});
+                             .security = protection_.security(),
+                             .scrub = *scrub_});
     if (!settings_.metrics_address) return absl::OkStatus();
     const config::Address& address = *settings_.metrics_address;
     protection_.security().NoteListening(fmt::format("{}:{}", address.host, address.port));
@@ -444,6 +448,7 @@ class StoreProcess final : public Process {
   Random random_;
 
   std::unique_ptr<DB> db_;
+  std::unique_ptr<daemon::Scrub> scrub_;
   const std::shared_ptr<net::Poller> poller_ = net::Poller::OfServer();
   std::optional<rpc::RaftNetwork> network_{std::in_place, poller_, protection_.credentials()};
   std::unique_ptr<RoundExecutor> loop_;  // Runs the store.

@@ -2,6 +2,7 @@
 
 #include "cmd/daemon/flags.h"
 #include "cmd/daemon/memory_limit.h"
+#include "cmd/daemon/scrub.h"
 #include "engine/base/machine_memory.h"
 #include "hot/write_limit.h"
 
@@ -189,6 +190,10 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   }
   ASSIGN_OR_RETURN(settings.store.location, LocationOf(words));
   RETURN_IF_ERROR(TakeTimesAndLimits(words, settings.store));
+  ASSIGN_OR_RETURN(settings.scrub_interval, daemon::ScrubIntervalOf(words.scrub_interval));
+  if (words.scrub_interval.empty() && settings.store.compare_interval < absl::Hours(24)) {
+    settings.scrub_interval = settings.store.compare_interval;
+  }
   RETURN_IF_ERROR(store::Validate(settings.store));
   return settings;
 }

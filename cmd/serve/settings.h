@@ -44,6 +44,7 @@ struct Words {
   std::string sleep_after = "5s";
   uint64_t key_writes_max = 0;
   bool lease_reads = false;
+  std::string scrub_interval = {};
   std::string log_level = "info";
   bool is_bootstrap_only = false;
   daemon::TlsFlags tls = {};
@@ -61,6 +62,7 @@ struct Settings {
   uint64_t memory_bytes = 0;
   uint64_t raft_log_bytes_max = 0;  // If 0, DefaultRaftLogBytes() is used.
   bool is_bootstrap_only = false;
+  absl::Duration scrub_interval = absl::InfiniteDuration();
   std::optional<tls::Settings> tls = {};
 };
 

@@ -128,12 +128,12 @@ groups:
           description: Its log names the file. Check its disk, and replace it if this happens again.
 
       - alert: NokvDamageNotRepaired
-        expr: nokv_scrub_damaged_places > 0
+        expr: nokv_scrub_damaged_files > 0
         for: 15m
         labels:
           severity: page
         annotations:
-          summary: The files at {{ $labels.instance }} are damaged in {{ $value }} places
+          summary: The process at {{ $labels.instance }} has {{ $value }} damaged files
           description: The dashboard has the next step. A store needs a good replica to repair them.
 
       - alert: NokvScrubStalled

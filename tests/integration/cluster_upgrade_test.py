@@ -205,7 +205,8 @@ class Upgrade(Case):
         self.assertGreater(clients[-1].done, 10)
         self.check_replicas_can_change()
         self.check_data(writers)
-        self.check_old_programs_are_refused()
+        if OLD_VERSION < NEW_VERSION:
+            self.check_old_programs_are_refused()
 
     def test_one_pd_becomes_three_and_the_first_is_lost(self):
         cluster = self.cluster

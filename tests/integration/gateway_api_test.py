@@ -146,7 +146,7 @@ class Embedded(Case):
         self.assertGreater(point["disk_available_bytes"], 0)
         answers = state["answers"]
         self.assertEqual(list(answers),
-                         ["health", "memory", "fullest_disk", "last_backup", "findings"])
+                         ["health", "memory", "fullest_disk", "last_backup", "last_scrub", "findings"])
         self.assertEqual(answers["health"]["number"], 0)
         self.assertTrue(0 < answers["fullest_disk"]["number"] < 1)
         self.assertIsNone(answers["last_backup"]["number"])

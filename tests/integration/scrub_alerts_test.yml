@@ -8,7 +8,7 @@ tests:
     interval: 1h
     input_series:
       - {series: 'nokv_scrub_last_damage_timestamp_seconds{instance="a"}', values: 0 3600x170}
-      - {series: 'nokv_scrub_damaged_places{instance="a"}', values: 0 1 1 0x170}
+      - {series: 'nokv_scrub_damaged_files{instance="a"}', values: 0 1 1 0x170}
       - {series: 'nokv_scrub_pass_began_timestamp_seconds{instance="a"}', values: 0x170}
       - {series: 'nokv_scrub_pass_began_timestamp_seconds{instance="b"}', values: 1x170}
     promql_expr_test:

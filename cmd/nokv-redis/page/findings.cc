@@ -1,6 +1,7 @@
 #include "cmd/nokv-redis/page/findings.h"
 
 #include "cmd/answers/answer.h"
+#include "cmd/answers/scrub.h"
 #include "cmd/text/text.h"
 
 #include <fmt/format.h>
@@ -139,6 +140,10 @@ nlohmann::ordered_json AnswersJson(const GatewayState& state, uint64_t now_ms) {
   if (state.database) {
     json["fullest_disk"] = answers::ToJson(JudgeDisk(*state.database, findings));
     json["last_backup"] = answers::ToJson(JudgeBackup(*state.database, now_ms, findings));
+    const std::vector<answers::ProcessScrub> scrubs = {
+        {"the database", "Check the disk, and restore a backup.", state.database->scrub}};
+    json["last_scrub"] = answers::ToJson(answers::ScrubAnswer(scrubs, now_ms));
+    answers::AddScrubFindings(scrubs, now_ms, findings);
   }
   answers::SortWorstFirst(findings);
   json["health"] = answers::ToJson(answers::HealthOf(findings));

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "cmd/daemon/problems.h"
+#include "engine/base/scrub_status.h"
 
 #include <nlohmann/json_fwd.hpp>
 
@@ -28,6 +29,7 @@ struct DatabaseState {
   bool is_disk_full = false;
   bool is_read_only = false;
   std::string read_only_cause = {};
+  ScrubStatus scrub = {};
 };
 
 struct GatewayState {

@@ -115,6 +115,7 @@ nlohmann::ordered_json Page::GatewayJson() const {
   }
   if (state.database) {
     state.database->last_backup_ms = service_.last_backup_ms->load();
+    state.database->scrub = service_.scrub->status();
   } else {
     state.cluster_problems = service_.watch.problems();
   }
