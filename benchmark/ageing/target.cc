@@ -99,8 +99,9 @@ absl::StatusOr<std::unique_ptr<Target>> OpenEmbedded(const std::string& director
 
 absl::StatusOr<std::unique_ptr<Target>> OpenCluster(const std::string& pd_address,
                                                     size_t value_bytes) {
-  ASSIGN_OR_RETURN(std::unique_ptr<client::Connection> connection,
-                   client::Connection::Open({.pd_address = pd_address}));
+  ASSIGN_OR_RETURN(
+      std::unique_ptr<client::Connection> connection,
+      client::Connection::Open({.pd_address = pd_address, .has_short_callbacks = true}));
   return std::make_unique<Cluster>(std::move(connection), value_bytes);
 }
 

@@ -13,9 +13,10 @@ namespace nokv::bench {
 namespace {
 
 absl::Status ScanEverything(const std::string& pd_address) {
-  ASSIGN_OR_RETURN(
-      const auto connection,
-      client::Connection::Open({.pd_address = pd_address, .key_owner = mvcc::KeyOwner::kSystem}));
+  ASSIGN_OR_RETURN(const auto connection,
+                   client::Connection::Open({.pd_address = pd_address,
+                                             .key_owner = mvcc::KeyOwner::kSystem,
+                                             .has_short_callbacks = true}));
   client::BlockingClient client(connection->client(), connection->executor());
   ASSIGN_OR_RETURN(const mvcc::Timestamp now, client.GetTimestamp());
   connection->client().KeepSnapshot(now);

@@ -54,7 +54,8 @@ absl::Status ServeCluster(const Settings& settings, daemon::Security& security) 
   ASSIGN_OR_RETURN(const std::unique_ptr<client::Connection> connection,
                    client::Connection::Open({.pd_address = settings.cluster->pd_address,
                                              .key_owner = mvcc::KeyOwner::kSystem,
-                                             .certificates = security.guard().certificates}));
+                                             .certificates = security.guard().certificates,
+                                             .has_short_callbacks = true}));
   UserPoll user_poll(connection->pd(), security.guard().directory);
   user_poll.AwaitFirstUsers();
   cluster::ClusterBackend backend(connection->client(), connection->executor(), SystemClock(),

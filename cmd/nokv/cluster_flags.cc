@@ -40,7 +40,8 @@ client::ConnectionOptions ConnectionOptionsOf(const std::string& pd_address,
   return {.pd_address = pd_address,
           .certificates = credentials.certificates,
           .user = credentials.user,
-          .password = credentials.password};
+          .password = credentials.password,
+          .has_short_callbacks = true};
 }
 
 absl::Status WithCluster(const ClusterFlags& flags,

@@ -58,9 +58,9 @@ absl::StatusOr<net::Credentials> CredentialsOf(const ConnectionOptions& options)
 class Connection::Parts {
  public:
   Parts(const GrpcKvOptions& kv_options, const pd::GrpcPdOptions& pd_options,
-        const ClientOptions& client_options)
+        const ClientOptions& client_options, bool has_short_callbacks)
       : poller_(net::Poller::OfCalls()),
-        executor_(net::NewPollerExecutor(poller_)),
+        executor_(has_short_callbacks ? net::NewPollerExecutor(poller_) : NewThreadPool(1)),
         timer_(SystemClock(), *executor_),
         direct_(kv_options, *executor_, SystemClock(), poller_),
         pd_(pd_options, *executor_, SystemClock(), poller_),
@@ -122,7 +122,8 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const ConnectionOpt
   const pd::GrpcPdOptions pd_options{.address = options.pd_address, .credentials = credentials};
   const ClientOptions client_options{
       .seed = EntropySeed(), .key_owner = options.key_owner, .restore_id = options.restore_id};
-  auto parts = std::make_unique<Parts>(kv_options, pd_options, client_options);
+  auto parts =
+      std::make_unique<Parts>(kv_options, pd_options, client_options, options.has_short_callbacks);
   if (NamesTlsFiles(options)) parts->KeepReloading(credentials.certificates);
   return std::unique_ptr<Connection>(new Connection(std::move(parts)));
 }

@@ -41,6 +41,10 @@ struct ConnectionOptions {
   std::shared_ptr<tls::Certificates> certificates = {};
   std::string user = {};  // A password needs TLS.
   std::string password = {};
+
+  // Runs callbacks on the thread that sends and receives, which saves two wake-ups for each reply.
+  // Nothing is sent while a callback runs, so set this only if no callback ever waits.
+  bool has_short_callbacks = false;
 };
 
 class Connection {
@@ -69,8 +73,7 @@ class Connection {
   // The client's connection to PD, for requests that only PD can answer.
   pd::PdClient& pd();
 
-  // Runs the client's callbacks, on the thread that also sends and receives. So they should be
-  // short.
+  // Runs the client's callbacks, one at a time.
   Executor& executor();
 
  private:
