@@ -136,7 +136,7 @@ absl::Status CollectionSweep::Remove(const std::string& owner,
                                                           .rows_max = kRecordsPerStep,
                                                           .timeout = kTimeout,
                                                           .page_time = kPageTime}));
-    client::CommitRequest request{.start = now, .timeout = kTimeout, .has_secret_hash = true};
+    client::CommitRequest request{.start = now, .timeout = kTimeout, .is_only_call = true};
     for (client::Row& row : page.rows) {
       request.mutations.push_back(
           {.kind = client::Mutation::Kind::kDelete, .key = std::move(row.key)});

@@ -86,7 +86,7 @@ absl::StatusOr<ExpiredPage> ExpiredKeys::Take() {
 
 absl::StatusOr<bool> ExpiredKeys::Remove(const Removal& removal) {
   client::CommitRequest request{
-      .start = removal.start, .timeout = kStepTimeout, .has_secret_hash = true};
+      .start = removal.start, .timeout = kStepTimeout, .is_only_call = true};
   for (const std::string& key : removal.due_keys) {
     request.mutations.push_back({.kind = client::Mutation::Kind::kDelete, .key = key});
   }

@@ -263,8 +263,9 @@ class Client {
 
   void Add(AddRequest request, Done<AddOutcome> done);
 
-  // Commits a transaction that made its reads at `start`. Only a CommitOutcome is final. Any status
-  // except Unknown means that this call has written nothing, and won't.
+  // Commits a transaction that made its reads at `start`. A CommitOutcome is final for all calls
+  // with this request. So is a refusal for a full disk, a hot key or a restore. Other statuses
+  // except Unknown mean only that this call has written nothing (README.md, "Outcomes").
   void Commit(CommitRequest request, Done<CommitOutcome> done);
 
   // If the keys of `request` lie in several regions, returns one key of each region that may have

@@ -284,7 +284,7 @@ absl::StatusOr<mvcc::Timestamp> Transaction::State::Commit() {
                         .is_serializable = is_serializable(),
                         .turn_owner = turn_owner_,
                         .timeout = TimeLeft(),
-                        .has_secret_hash = true};
+                        .is_only_call = true};
   if (is_serializable()) reads_.MoveTo(writes, request);
   {
     MutexLock lock(mutex_);

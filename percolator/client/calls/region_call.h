@@ -92,6 +92,9 @@ class RegionCall : public LeaderSearch::Caller, public std::enable_shared_from_t
   // execute it.
   bool has_open_attempt() const { return has_open_attempt_; }
 
+  // Call this if an earlier call has sent the same write.
+  void NoteOpenAttempt() { has_open_attempt_ = true; }
+
   Core& core_;
 
  private:

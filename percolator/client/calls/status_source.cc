@@ -88,6 +88,8 @@ void StatusSource::AskPrimary(uint64_t id, mvcc::Timestamp now) {
   // Ask for the rollback of a missing transaction only if the lock has expired. Before that, the
   // transaction may still lock its primary key.
   request.set_rollback_if_missing(question.lock.HasExpired(now.millis()));
+  // A restore ends the transactions that it meets. They could otherwise commit into its data.
+  request.set_must_end(core_.environment.options.restore_id != 0);
   Send(core_, std::move(call),
        [this, id, now](const absl::StatusOr<kv::v1::CommandResult>& result) {
          if (!result.ok()) return Take(id, result.status());

@@ -27,6 +27,8 @@ class UsedStarts {
     return true;
   }
 
+  bool Has(mvcc::Timestamp start) { return writes_.Find(start.bits()) != nullptr; }
+
  private:
   RecentMap<uint64_t, uint64_t> writes_{kStartsMax};
 };

@@ -2,7 +2,9 @@
 
 #include "percolator/client/calls/key_call.h"
 #include "percolator/client/calls/operation.h"
+#include "percolator/client/cause.h"
 #include "percolator/mvcc/injected_fault.h"
+#include "security/users/refusal.h"
 
 #include <algorithm>
 #include <utility>
@@ -54,6 +56,13 @@ absl::StatusOr<CommitOutcome> OutcomeOf(const errors::v1::KeyError& error) {
   if (error.has_already_exists()) return CommitOutcome(AlreadyExists{.key = error.key()});
   if (error.has_rolled_back()) return CommitOutcome(Aborted{});
   return StatusOf(error);
+}
+
+// Whether every later attempt gets the same refusal, because the store has derived it from the
+// records of the keys or from the GC limit.
+bool IsLasting(const absl::StatusOr<CommitOutcome>& why) {
+  const Cause cause = CauseOf(why.status());
+  return why.ok() || cause == Cause::kOtherMutations || cause == Cause::kOutcomeForgotten;
 }
 
 }  // namespace
@@ -187,16 +196,26 @@ bool CommitCall::MustGiveWay() {
   return has_own_locks_ && blocked >= kPatienceWithOlder;
 }
 
-// Ends the commit after a refusal. If a one-phase attempt was refused, this is final without a
-// rollback record: see ../README.md, "One phase or two".
 void CommitCall::Refuse(Part& part, const absl::StatusOr<CommitOutcome>& why) {
-  is_commit_open_ |= part.has_open_attempt();
-  if (phase_ == Phase::kPrewriting) {
-    const bool is_rolled_back = why.ok() && std::holds_alternative<Aborted>(*why);
-    const bool is_final = is_one_phase_ && !part.has_open_attempt() && !is_rolled_back;
-    is_final ? Tell(why) : RollBack(why);
-  }
+  Reject(part, why);
   part.Done();
+}
+
+// Ends the commit after any refusal of a prewrite. The primary's rollback record makes the refusal
+// true for all attempts. Only one phase can do without it: see ../README.md, "A refusal is true".
+void CommitCall::Reject(const Part& part, const absl::StatusOr<CommitOutcome>& why) {
+  is_commit_open_ |= part.has_open_attempt();
+  if (phase_ != Phase::kPrewriting) return;
+  const bool may_have_locks = !is_one_phase_ || (why.ok() && std::holds_alternative<Aborted>(*why));
+  if (may_have_locks || is_commit_open_) return RollBack(why);
+  const bool needs_no_record =
+      request_.is_only_call || IsLasting(why) || IsAboutClient(why.status());
+  needs_no_record ? Tell(why) : RollBack(why);
+}
+
+bool CommitCall::IsAboutClient(const absl::Status& status) {
+  return users::IsRefusal(status) ||
+         (absl::IsFailedPrecondition(status) && CauseOf(status) == Cause::kOther);
 }
 
 void CommitCall::Fail(const Part& part, const absl::Status& status) {
@@ -206,8 +225,7 @@ void CommitCall::Fail(const Part& part, const absl::Status& status) {
     // rollback could end that commit.
     return Tell(is_open ? absl::UnknownError(status.message()) : status);
   }
-  is_commit_open_ |= is_open;
-  is_one_phase_ && !is_open ? Tell(status) : RollBack(status);
+  Reject(part, status);
 }
 
 void CommitCall::Ended() {

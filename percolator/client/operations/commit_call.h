@@ -9,7 +9,8 @@
 // processes commit the same transaction.
 //
 // Invariants: the caller gets exactly one answer. If the call has seen the primary's commit or
-// rollback record, the answer agrees with that record.
+// rollback record, the answer agrees with that record. A refusal holds for all attempts of the
+// transaction, in any process: see Reject().
 //
 // Thread-safety: none; used only under the client's lock (gate.h).
 #pragma once
@@ -52,6 +53,7 @@ class CommitCall final : public PartedCall {
   void MeetLock(const std::shared_ptr<Part>& part, const errors::v1::KeyError& error);
   bool MustGiveWay();
   void Refuse(Part& part, const absl::StatusOr<CommitOutcome>& why);
+  void Reject(const Part& part, const absl::StatusOr<CommitOutcome>& why);
   void Fail(const Part& part, const absl::Status& status) override;
   void Ended() override;
   uint64_t LockTtlMs() const;
@@ -80,6 +82,10 @@ class CommitCall final : public PartedCall {
     return request_.is_serializable &&
            !(request_.read_keys.empty() && request_.read_ranges.empty());
   }
+
+  // Whether stores refuse this client itself, for its credentials, cluster or version. That says
+  // nothing about the transaction.
+  static bool IsAboutClient(const absl::Status& status);
 
   CommitRequest request_;
   const mvcc::TransactionName transaction_;

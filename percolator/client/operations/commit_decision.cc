@@ -1,6 +1,7 @@
 // Decides a prewritten transaction: commits or rolls back its primary key.
 #include "percolator/client/calls/key_call.h"
 #include "percolator/client/calls/operation.h"
+#include "percolator/client/cause.h"
 #include "percolator/client/operations/commit_call.h"
 #include "percolator/mvcc/injected_fault.h"
 
@@ -125,12 +126,22 @@ void CommitCall::RollBack(const absl::StatusOr<CommitOutcome>& why) {
 
 void CommitCall::TakeRollback(const absl::StatusOr<CommitOutcome>& why,
                               const absl::StatusOr<kv::v1::CommandResult>& result) {
+  const auto unknown = [this](const absl::Status& cause) {
+    return absl::UnknownError(
+        fmt::format("{}: not known whether it was done: {}", Describe(), StdView(cause.message())));
+  };
   if (!result.ok()) {
-    if (!is_commit_open_) return Tell(result.status());
-    return Tell(absl::UnknownError(result.status().message()));
+    const absl::Status& failure = result.status();
+    const bool looks_final = !absl::IsUnavailable(failure) && !IsAboutClient(failure);
+    const bool would_mislead = is_commit_open_ || (looks_final && !request_.is_only_call);
+    return Tell(would_mislead ? unknown(failure) : failure);
   }
   const kv::v1::BatchRollbackResponse& response = result->batch_rollback();
-  if (response.has_key_error()) return Tell(StatusOf(response.key_error()));
+  if (response.has_key_error()) {
+    const absl::Status failure = StatusOf(response.key_error());
+    const bool is_unknown = is_commit_open_ && response.key_error().has_outcome_forgotten();
+    return Tell(is_unknown ? WithCause(Cause::kOutcomeForgotten, unknown(failure)) : failure);
+  }
   if (response.done().commit_ts() != 0) {
     return TakeCommitted(mvcc::Timestamp(response.done().commit_ts()), 0);
   }

@@ -16,6 +16,8 @@ constexpr uint64_t kLockTtlMs = 3000;
 template <typename Outcome>
 class PrewriteCall : public RegionCall {
  public:
+  using RegionCall::NoteOpenAttempt;
+
   void Start(mvcc::Timestamp start) {
     start_ = start;
     Locate();
@@ -220,6 +222,7 @@ absl::Status TakeSnapshot(Core& core, const WriteRequest& request) {
 }  // namespace
 
 void StartWrite(Core& core, WriteRequest request, Done<WriteOutcome> done) {
+  const bool is_repeat = request.snapshot && core.used_starts.Has(*request.snapshot);
   absl::Status status = CheckWrite(core, request);
   if (status.ok()) status = TakeSnapshot(core, request);
   if (!Begin(core, status, done)) return;
@@ -230,6 +233,7 @@ void StartWrite(Core& core, WriteRequest request, Done<WriteOutcome> done) {
                       .is_write = true,
                       .deadline_nanos = core.environment.DeadlineAfter(request.timeout)},
       std::move(request), std::move(done));
+  if (is_repeat) call->NoteOpenAttempt();
   snapshot ? call->Start(*snapshot) : call->Start();
 }
 
