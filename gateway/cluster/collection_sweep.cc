@@ -39,10 +39,10 @@ absl::Status CollectionSweep::Run(const std::function<bool()>& is_stopping) {
   if (!is_time) return absl::OkStatus();
   Progress progress{.next = backend::SpaceStart(backend::kOwnerSpace, 0)};
   while (progress.next && !is_stopping()) {
-    const absl::StatusOr<std::vector<std::string>> unowned = FindUnowned(progress, is_stopping);
+    const absl::StatusOr<std::vector<client::Row>> unowned = FindUnowned(progress, is_stopping);
     Postpone(now, progress);
     RETURN_IF_ERROR(unowned.status());
-    for (const std::string& owner : *unowned) RETURN_IF_ERROR(Remove(owner, is_stopping));
+    for (const client::Row& owner : *unowned) RETURN_IF_ERROR(Remove(owner, is_stopping));
   }
   if (is_stopping()) return absl::OkStatus();
   due_ms_ = std::min(progress.expiry_ms, now.millis() + SweepMillis(kIdlePeriod));
@@ -58,7 +58,7 @@ void CollectionSweep::Postpone(mvcc::Timestamp begun, const Progress& progress) 
   client_.Write(std::move(request)).IgnoreError();
 }
 
-absl::StatusOr<std::vector<std::string>> CollectionSweep::FindUnowned(
+absl::StatusOr<std::vector<client::Row>> CollectionSweep::FindUnowned(
     Progress& progress, const std::function<bool()>& is_stopping) {
   std::optional<std::string>& next = progress.next;
   // The GC lag may be shorter than the patience, as on a full disk. So keep a snapshot, and wait.
@@ -68,7 +68,7 @@ absl::StatusOr<std::vector<std::string>> CollectionSweep::FindUnowned(
   for (int i = 0; i < kPauses && !is_stopping(); ++i) {
     cluster_.clock().SleepFor(kPatience / kPauses);
   }
-  std::vector<std::string> unowned;
+  std::vector<client::Row> unowned;
   for (size_t seen = 0; next && seen < kOwnersPerSnapshot && !is_stopping();) {
     ASSIGN_OR_RETURN(client::ScanPage page, client_.Scan({.start = *next,
                                                           .end = PeriodKey(),
@@ -82,7 +82,7 @@ absl::StatusOr<std::vector<std::string>> CollectionSweep::FindUnowned(
       if (!is_owned) {
         ASSIGN_OR_RETURN(is_owned, IsOwned(owner, mvcc::Timestamp::Max(), progress));
       }
-      if (!is_owned) unowned.push_back(std::move(owner.key));
+      if (!is_owned) unowned.push_back(std::move(owner));
     }
     seen += page.rows.size();
     next = std::move(page.resume);
@@ -122,13 +122,24 @@ absl::StatusOr<bool> CollectionSweep::IsOwned(const client::Row& owner, mvcc::Ti
   return true;
 }
 
-absl::Status CollectionSweep::Remove(const std::string& owner,
+absl::Status CollectionSweep::Remove(const client::Row& owner,
                                      const std::function<bool()>& is_stopping) {
-  const backend::Collection collection = backend::CollectionOf(owner);
+  const backend::Collection collection = backend::CollectionOf(owner.key);
   std::optional<std::string> next = backend::RecordKey(collection, {});
-  while (next) {
+  while (true) {
     if (is_stopping()) return absl::OkStatus();
     ASSIGN_OR_RETURN(const mvcc::Timestamp now, client_.GetTimestamp(kTimeout));
+    ASSIGN_OR_RETURN(const std::optional<client::Value> present,
+                     client_.Get({.key = owner.key, .at = now, .timeout = kTimeout}));
+    if (!present || present->commit != owner.value.commit) return absl::OkStatus();
+    if (!next) {
+      return client_
+          .Write({.kind = client::WriteRequest::Kind::kDelete,
+                  .key = owner.key,
+                  .snapshot = now,
+                  .timeout = kTimeout})
+          .status();
+    }
     ASSIGN_OR_RETURN(client::ScanPage page, client_.Scan({.start = *next,
                                                           .end = backend::RecordsEnd(collection),
                                                           .is_keys_only = true,
@@ -147,9 +158,6 @@ absl::Status CollectionSweep::Remove(const std::string& owner,
     }
     next = std::move(page.resume);
   }
-  return client_
-      .Write({.kind = client::WriteRequest::Kind::kDelete, .key = owner, .timeout = kTimeout})
-      .status();
 }
 
 }  // namespace nokv::cluster

@@ -72,13 +72,14 @@ class CollectionSweep {
   absl::StatusOr<bool> TakePeriod(mvcc::Timestamp now);
   // Delays the next sweep of any gateway by the time for the regions of this one.
   void Postpone(mvcc::Timestamp begun, const Progress& progress);
-  // Reads the next owner records. Returns the keys of those whose objects have been gone for
+  // Reads the next owner records. Returns those whose objects have been gone for
   // kPatience.
-  absl::StatusOr<std::vector<std::string>> FindUnowned(Progress& progress,
+  absl::StatusOr<std::vector<client::Row>> FindUnowned(Progress& progress,
                                                        const std::function<bool()>& is_stopping);
   // Returns true if the object in the owner record had the collection at time `at`.
   absl::StatusOr<bool> IsOwned(const client::Row& owner, mvcc::Timestamp at, Progress& progress);
-  absl::Status Remove(const std::string& owner, const std::function<bool()>& is_stopping);
+  // Stops if the owner record has changed: a restore can bring the collection back.
+  absl::Status Remove(const client::Row& owner, const std::function<bool()>& is_stopping);
 
   client::Client& cluster_;
   client::BlockingClient client_;

@@ -4,6 +4,7 @@
 #include "gateway/cluster/collection_sweep.h"
 #include "gateway/cluster/expired_keys.h"
 #include "gateway/cluster/stored_object.h"
+#include "percolator/client/cause.h"
 
 #include <absl/container/flat_hash_set.h>
 
@@ -242,8 +243,22 @@ absl::StatusOr<mvcc::Timestamp> Committer::ChooseStart() {
     context_.client.GetTimestamp(deadline_.TimeLeft(), std::move(done));
   };
   ASSIGN_OR_RETURN(const mvcc::Timestamp start, task_.Await<mvcc::Timestamp>(ask));
-  if (snapshot) RETURN_IF_ERROR(CheckReadsAt(start));
+  if (!snapshot) return start;
+  RETURN_IF_ERROR(CheckNoRestoreSince(*snapshot));
+  RETURN_IF_ERROR(CheckReadsAt(start));
   return start;
+}
+
+// A restore deletes the collections that were built for this commit. Stores refuse a transaction
+// from before it, but the new start would hide its age from them.
+absl::Status Committer::CheckNoRestoreSince(mvcc::Timestamp snapshot) {
+  const auto get = [&](auto done) {
+    context_.client.Get(
+        {.key = keyspace_.entries().front().key, .at = snapshot, .timeout = deadline_.TimeLeft()},
+        std::move(done));
+  };
+  const absl::Status status = task_.Await<std::optional<client::Value>>(get).status();
+  return client::CauseOf(status) == client::Cause::kSnapshotTooOld ? absl::OkStatus() : status;
 }
 
 absl::Status Committer::CheckReadsAt(mvcc::Timestamp snapshot) {

@@ -62,6 +62,7 @@ class Committer {
   void AddObject(const Entry& entry, bool notes_expiries, std::vector<client::Mutation>& to) const;
   absl::Status Write(client::Mutation mutation, mvcc::Timestamp start);
   absl::StatusOr<mvcc::Timestamp> ChooseStart();
+  absl::Status CheckNoRestoreSince(mvcc::Timestamp snapshot);
   absl::Status CheckReadsAt(mvcc::Timestamp snapshot);
   absl::Status Conflict(std::string key);
 
