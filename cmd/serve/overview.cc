@@ -40,6 +40,7 @@ Overview OverviewOf(const store::Report& report) {
                     .pd_silent_ms = report.pd_silent_ms,
                     .hot_keys = report.hot_keys,
                     .catch_up = report.catch_up,
+                    .unready = store::UnreadyReasons(report),
                     .regions = report.peers.size() + report.asleep.omitted_peers,
                     .regions_led = report.asleep.omitted_leaders,
                     .regions_asleep = report.asleep.peers,

@@ -6,6 +6,7 @@
 
 #include "hot/hot_keys.h"
 #include "raftstore/store/peer/report.h"
+#include "raftstore/store/replicas/readiness.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -37,6 +38,8 @@ struct Overview {
   uint64_t pd_silent_ms = 0;
   hot::Hottest hot_keys = {};
   store::CatchUpReport catch_up = {};
+
+  std::vector<store::UnreadyReason> unready = {};
 
   // These count all peers.
   uint64_t regions = 0;

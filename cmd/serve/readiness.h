@@ -1,4 +1,4 @@
-// Returns the reasons why a store is not ready, as far as the store knows them.
+// Prepares the lines of /readyz and of the log. raftstore/store/replicas/readiness.h has the rule.
 //
 // Thread-safety: pure functions.
 #pragma once

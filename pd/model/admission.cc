@@ -165,7 +165,11 @@ std::optional<StoreRefused> RefusalOf(const StoreReport& report,
                                "program that the other stores run",
                                report.id, SupportedBy(report), version)};
   }
+  // After its start, PD doesn't know which of two stores with one address has replaced the other.
+  const bool had_address =
+      stores.contains(report.id) && stores.at(report.id).record.address == report.address;
   for (const auto& [id, other] : stores) {
+    if (had_address && !HasReported(other)) continue;
     if (id != report.id && HasAddress(other, report.address, now_ms)) {
       return StoreRefused{
           .reason = StoreRefused::AddressTaken{.by = id},

@@ -1,6 +1,7 @@
 #include "pd/model/cluster.h"
 
 #include "engine/base/check.h"
+#include "pd/model/replacement.h"
 
 #include <algorithm>
 #include <iterator>
@@ -217,6 +218,12 @@ absl::StatusOr<StoreOutcome> Cluster::Apply(const StoreReport& report, uint64_t 
   store.location = report.location;
   store.has_regions = report.has_regions;
   store.hot_keys = report.hot_keys;
+  store.replaced_by = {};
+  for (auto& [id, other] : stores_) {
+    if (Replaces(*this, store, other, now_ms)) other.replaced_by = report.id;
+  }
+  // With this store, regions may want more voters. Its answer depends on that.
+  if (report.stats.awaits_redundancy) FindLeavingStores(now_ms);
   return StoreAdmitted{.is_changed = store.record != before};
 }
 
@@ -269,9 +276,9 @@ std::vector<VersionHolder> Cluster::VersionHolders(uint64_t now_ms) const {
   if (version_ >= kClusterVersionMax) return holders;
   const uint64_t gone_after_ms = std::min(liveness_.gone_after_ms, liveness_.down_after_ms);
   for (const auto& [id, store] : stores_) {
-    const bool is_gone = store.record.intent == StoreIntent::kTombstone || IsJoining(store) ||
-                         (store.record.intent == StoreIntent::kDraining &&
-                          (IsOnlyHost(store) || now_ms - store.last_report_ms >= gone_after_ms));
+    const bool is_gone =
+        !IsMember(store) || (store.record.intent == StoreIntent::kDraining &&
+                             (IsOnlyHost(store) || now_ms - store.last_report_ms >= gone_after_ms));
     if (!is_gone && store.cluster_version_max <= version_) {
       holders.push_back({.store = id, .supports = store.cluster_version_max});
     }
@@ -350,6 +357,12 @@ void Cluster::ExcuseSilence(uint64_t missed_ms, uint64_t now_ms) {
   }
 }
 
+// A replaced store is not expected back once its replicas are restored.
+bool Cluster::IsMember(const Store& store) const {
+  return store.record.intent != StoreIntent::kTombstone && !IsJoining(store) &&
+         !(IsReplaced(store) && LoadOf(store.record.id).regions.empty());
+}
+
 void Cluster::NoteHost(StoreId id, uint64_t now_ms) {
   const auto [found, is_new] = stores_.try_emplace(id);
   Store& store = found->second;
@@ -376,7 +389,7 @@ void Cluster::FindLeavingStores(uint64_t now_ms) {
     if (store.record.intent != StoreIntent::kServing || IsDown(store, liveness_, now_ms)) {
       leaving.insert(id);
     }
-    if (store.record.intent != StoreIntent::kTombstone && !IsJoining(store)) ++members;
+    if (IsMember(store)) ++members;
   }
   std::vector<StoreId> changed;
   std::set_symmetric_difference(leaving.begin(), leaving.end(), leaving_.begin(), leaving_.end(),

@@ -219,6 +219,7 @@ class Cluster {
   void KeepBorders(const Region& region, Applied& applied);
   void Erase(RegionId id);
   void NoteRepair(const KnownRegion& known);
+  bool IsMember(const Store& store) const;
   void NoteHost(StoreId id, uint64_t now_ms);
 
   const LivenessOptions liveness_;

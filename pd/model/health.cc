@@ -52,7 +52,7 @@ void HealthWatch::ObserveStores(const Cluster& cluster, uint64_t now_ms) {
     const uint64_t limit_ms = has_reported ? options_.silent_after_ms : options_.unheard_after_ms;
     // After a pause of PD, a store gets the full time again to report.
     const bool had_time = !resumed_ms_.has_value() || now_ms - *resumed_ms_ >= limit_ms;
-    const bool is_silent = silent_ms >= limit_ms && had_time;
+    const bool is_silent = IsReplaced(store) || (silent_ms >= limit_ms && had_time);
     // The store may be about to report for the first time.
     const bool is_expected = IsOnlyHost(store) && store.record.intent == StoreIntent::kServing;
     if (is_expected && !is_silent) continue;
@@ -69,7 +69,8 @@ void HealthWatch::ObserveStores(const Cluster& cluster, uint64_t now_ms) {
                               .peers_catching_up = load.peers_catching_up,
                               .peers_left_behind = load.peers_left_behind,
                               .region_bytes = load.bytes,
-                              .requests = load.requests});
+                              .requests = load.requests,
+                              .replaced_by = store.replaced_by});
   }
 }
 

@@ -22,12 +22,13 @@ bool IsOnlyHost(const Store& store) { return store.record.identity == 0; }
 
 bool IsJoining(const Store& store) { return !IsOnlyHost(store) && store.record.address.empty(); }
 
+bool IsReplaced(const Store& store) { return store.replaced_by != StoreId{}; }
+
 StoreState StateOf(const Store& store, const LivenessOptions& options, uint64_t now_ms) {
   if (store.record.intent == StoreIntent::kTombstone) return StoreState::kTombstone;
   if (store.record.intent == StoreIntent::kDraining) return StoreState::kDraining;
-  const uint64_t silent_ms = now_ms - store.last_report_ms;
-  if (silent_ms >= options.down_after_ms) return StoreState::kDown;
-  if (silent_ms >= options.disconnected_after_ms || IsOnlyHost(store) || IsJoining(store)) {
+  if (IsDown(store, options, now_ms)) return StoreState::kDown;
+  if (IsSilent(store, options, now_ms) || IsOnlyHost(store) || IsJoining(store)) {
     return StoreState::kDisconnected;
   }
   return StoreState::kUp;
@@ -41,11 +42,11 @@ bool IsAlive(const Store& store, const LivenessOptions& options, uint64_t now_ms
 }
 
 bool IsSilent(const Store& store, const LivenessOptions& options, uint64_t now_ms) {
-  return now_ms - store.last_report_ms >= options.disconnected_after_ms;
+  return IsReplaced(store) || now_ms - store.last_report_ms >= options.disconnected_after_ms;
 }
 
 bool IsDown(const Store& store, const LivenessOptions& options, uint64_t now_ms) {
-  return now_ms - store.last_report_ms >= options.down_after_ms;
+  return IsReplaced(store) || now_ms - store.last_report_ms >= options.down_after_ms;
 }
 
 }  // namespace nokv::pd

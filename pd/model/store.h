@@ -112,6 +112,7 @@ struct StoreStats {
   std::vector<CopyProgress> copies = {};             // The copies that the store receives now.
   // Replicas that can't stand in for another one yet. An old program doesn't report them.
   std::optional<uint64_t> replicas_behind = {};
+  bool awaits_redundancy = false;  // See replacement.h.
 };
 
 inline constexpr size_t kHotKeysMax = 64;  // In one report.
@@ -147,6 +148,7 @@ struct Store {
   bool has_regions = false;  // Its directory has a region, or has had one.
   std::vector<HotKey> hot_keys = {};
   uint64_t heard_ms = 0;  // Like `last_report_ms`, but a pause of PD doesn't excuse the silence.
+  StoreId replaced_by{};  // The store that has taken its place since its last report, or 0.
   uint64_t witnessed_ms = 0;  // When another store last reported messages from this one.
 };
 
@@ -175,6 +177,9 @@ bool IsOnlyHost(const Store& store);
 
 // Whether the store has got its ID from PD, but has never reported. It has no data.
 bool IsJoining(const Store& store);
+
+// A replaced store counts as silent and down, however short its silence is. See replacement.h.
+bool IsReplaced(const Store& store);
 
 StoreState StateOf(const Store& store, const LivenessOptions& options, uint64_t now_ms);
 

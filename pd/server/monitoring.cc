@@ -23,6 +23,13 @@ void PlacementDriver::PrepareOverview() {
   }
 }
 
+Health PlacementDriver::GetHealth() {
+  MutexLock lock(mutex_);
+  // Before the first tick, the health would show a cluster without stores and problems.
+  if (health_.latest().at_ms == 0) health_.Observe(cluster_, NowMs());
+  return health_.latest();
+}
+
 Overview PlacementDriver::GetOverview(const MemberPage& page) {
   MutexLock lock(mutex_);
   const uint64_t now_ms = NowMs();

@@ -1,5 +1,6 @@
 #include "pd/server/placement_driver.h"
 
+#include "pd/model/replacement.h"
 #include "pd/model/store_comparison.h"
 #include "pd/schedule/drain_check.h"
 
@@ -238,6 +239,7 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
     if (reply.cluster_version >= kSplitsVersion) reply.region_bytes = options_.region_bytes;
     reply.scheduling = scheduling_;
     reply.restore_id = backups_.Answer(id, heartbeat.restore);
+    reply.missing_redundancy = MissingRedundancy(cluster_, heartbeat.report, now_ms);
     reply.gc_limits = saved_gc_limits_;
     reply.is_disk_slow = IsMuchSlower(cluster_, id, now_ms);
     reply.wants_oldest_commit = gc_.is_lag_short();
@@ -476,13 +478,6 @@ PlacementStats PlacementDriver::GetStats() {
   stats.last_backup = backups_.last_backup();
   stats.tolerance = overview_.tolerance.latest();
   return stats;
-}
-
-Health PlacementDriver::GetHealth() {
-  MutexLock lock(mutex_);
-  // Before the first tick, the health would show a cluster without stores and problems.
-  if (health_.latest().at_ms == 0) health_.Observe(cluster_, NowMs());
-  return health_.latest();
 }
 
 bool PlacementDriver::GivesTimestamps() {

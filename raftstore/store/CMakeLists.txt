@@ -11,7 +11,7 @@ set(sources
     peer/peer_merges.cc peer/peer_sleep.cc peer/peer_splits.cc peer/peer_table.cc
     peer/proposals.cc peer/read_queue.cc
     peer/region_load.cc peer/witnesses.cc peer/write_pipeline.cc peer/write_pipeline_txns.cc
-    replicas/catch_up_watch.cc
+    replicas/catch_up_watch.cc replicas/readiness.cc replicas/redundancy_wait.cc
     replicas/incoming_copies.cc replicas/invitations.cc replicas/ownerless_rows.cc
     replicas/replicas.cc replicas/stale_replicas.cc
     requests/answers.cc requests/confirmations.cc requests/empty_ranges.cc requests/forgotten.cc

@@ -45,6 +45,8 @@ struct Orders {
   std::function<void(const std::vector<Region>& regions)> on_first_regions;
   // PD orders a change, for example a transfer of leadership.
   std::function<void(const pd::v1::Order& order)> on_order;
+  // See RedundancyWait::Take(). Called before `on_admission`.
+  std::function<void(const std::string& missing)> on_redundancy;
   // PD has accepted the store. Called for each such reply, with the cluster version.
   std::function<void(uint32_t cluster_version)> on_admission;
   // PD has accepted the store and has GC limits. Called for each such reply.

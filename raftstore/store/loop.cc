@@ -385,6 +385,7 @@ Report Loop::MakeReport(size_t asleep_max) {
   report.is_admitted = shared_.is_admitted;
   report.cluster_version = shared_.cluster_version;
   report.catch_up = catch_up_.report();
+  report.missing_redundancy = redundancy_.missing();
   report.left_behind = periodic_.left_behind();
   report.disk = {.capacity_bytes = shared_.disk.capacity_bytes,
                  .available_bytes = shared_.disk.available_bytes,

@@ -35,6 +35,7 @@
 #include "raftstore/store/periodic_tasks.h"
 #include "raftstore/store/replicas/catch_up_watch.h"
 #include "raftstore/store/replicas/incoming_copies.h"
+#include "raftstore/store/replicas/redundancy_wait.h"
 #include "raftstore/store/replicas/replicas.h"
 #include "raftstore/store/replicas/stale_replicas.h"
 #include "raftstore/store/runtime/dependencies.h"
@@ -209,6 +210,7 @@ class Loop {
   IncomingCopies incoming_;
   StaleReplicas stale_;
   CatchUpWatch catch_up_{parts_, replicas_};
+  RedundancyWait redundancy_{parts_};
   PeriodicTasks periodic_;
   Sleepers sleepers_;
   LostStores lost_stores_{shared_, peers_, sleepers_};

@@ -73,6 +73,7 @@ absl::StatusOr<std::unique_ptr<Loop>> Loop::Open(const StoreOptions& options,
   loop->shared_.lineage = loop->written_lineage_ = lineage;
   loop->shared_.process = dependencies.random.Next() | 1;
   loop->shared_.confirmations.Start(loop->shared_.process);
+  RETURN_IF_ERROR(loop->redundancy_.Load());
   RETURN_IF_ERROR(loop->Recover());
   return loop;
 }
@@ -127,6 +128,7 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
            .on_first_regions =
                [this](const std::vector<Region>& regions) { replicas_.CreateFirst(regions); },
            .on_order = [this](const pd::v1::Order& order) { CarryOut(order); },
+           .on_redundancy = [this](const std::string& missing) { redundancy_.Take(missing); },
            .on_admission = [this](uint32_t version) { Admit(version); },
            .on_gc_limits =
                [this](uint64_t limit_ts, uint64_t delete_ts) {

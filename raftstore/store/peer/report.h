@@ -123,7 +123,8 @@ struct Report {
   std::vector<PeerStatus> peers;  // Ordered by region.
   SleepReport asleep;
   CatchUpReport catch_up;
-  std::set<StoreId> stores;  // All stores that have a peer of this store's regions.
+  std::string missing_redundancy;  // See replicas/redundancy_wait.h.
+  std::set<StoreId> stores;        // All stores that have a peer of this store's regions.
   hot::Hottest hot_keys;
   DiskReport disk;
   // Time since PD's last reply to a store heartbeat, or since the store started.

@@ -18,6 +18,7 @@ constexpr char kRefusalTag = 5;
 constexpr char kLineageTag = 6;
 constexpr char kOwnerlessTag = 7;
 constexpr char kJoiningTag = 8;
+constexpr char kRedundancyWaitTag = 0x10;
 
 // Flags in the record of a copy.
 constexpr uint8_t kIsComplete = 1;
@@ -141,6 +142,8 @@ absl::StatusOr<std::optional<std::string>> ReadRefusal(DB& db) {
   if (!is_found) return std::nullopt;
   return bytes.substr(std::min<size_t>(bytes.size(), 1));
 }
+
+std::string RedundancyWaitKey() { return std::string(1, kRedundancyWaitTag); }
 
 std::string LineageKey() { return std::string(1, kLineageTag); }
 

@@ -70,6 +70,9 @@ std::string JoiningKey();
 std::string EncodeJoiningIdentity(uint64_t identity);
 absl::StatusOr<std::optional<uint64_t>> ReadJoiningIdentity(DB& db);
 
+// This record exists while the store waits for redundancy (replicas/redundancy_wait.h).
+std::string RedundancyWaitKey();
+
 // True if the database has any row, in any column family.
 absl::StatusOr<bool> HasRows(DB& db);
 
