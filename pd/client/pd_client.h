@@ -75,6 +75,16 @@ class PdClient {
     done(UnimplementedError("this client does not change borders"));
   }
 
+  virtual void RecoverRegions(v1::RecoverRegionsRequest /*request*/,
+                              Done<v1::RecoverRegionsResponse> done) {
+    done(UnimplementedError("this client does not recover regions"));
+  }
+
+  virtual void GiveUpRegion(v1::GiveUpRegionRequest /*request*/,
+                            Done<v1::GiveUpRegionResponse> done) {
+    done(UnimplementedError("this client does not give up regions"));
+  }
+
   virtual void SetScheduling(v1::SetSchedulingRequest /*request*/, Done<v1::Scheduling> done) {
     done(UnimplementedError("this client does not change the scheduling"));
   }

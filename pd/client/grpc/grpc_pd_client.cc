@@ -172,6 +172,19 @@ void GrpcPdClient::SetBorder(v1::SetBorderRequest request, Done<v1::SetBorderRes
                                                          std::move(done), Repeat::kNever);
 }
 
+void GrpcPdClient::RecoverRegions(v1::RecoverRegionsRequest request,
+                                  Done<v1::RecoverRegionsResponse> done) {
+  CallNamed<v1::RecoverRegionsRequest, v1::RecoverRegionsResponse>(
+      connection_, std::move(request), &v1::Pd::Stub::PrepareAsyncRecoverRegions, std::move(done));
+}
+
+void GrpcPdClient::GiveUpRegion(v1::GiveUpRegionRequest request,
+                                Done<v1::GiveUpRegionResponse> done) {
+  CallNamed<v1::GiveUpRegionRequest, v1::GiveUpRegionResponse>(
+      connection_, std::move(request), &v1::Pd::Stub::PrepareAsyncGiveUpRegion, std::move(done),
+      Repeat::kNever);
+}
+
 void GrpcPdClient::SetScheduling(v1::SetSchedulingRequest request, Done<v1::Scheduling> done) {
   CallNamed<v1::SetSchedulingRequest, v1::Scheduling>(
       connection_, std::move(request), &v1::Pd::Stub::PrepareAsyncSetScheduling, std::move(done));

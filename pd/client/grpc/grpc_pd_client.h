@@ -69,6 +69,9 @@ class GrpcPdClient final : public PdClient {
   void Diagnose(v1::DiagnoseRequest request, Done<v1::DiagnoseResponse> done) override;
   void JoinStore(v1::JoinStoreRequest request, Done<v1::JoinStoreResponse> done) override;
   void SetBorder(v1::SetBorderRequest request, Done<v1::SetBorderResponse> done) override;
+  void RecoverRegions(v1::RecoverRegionsRequest request,
+                      Done<v1::RecoverRegionsResponse> done) override;
+  void GiveUpRegion(v1::GiveUpRegionRequest request, Done<v1::GiveUpRegionResponse> done) override;
   void SetScheduling(v1::SetSchedulingRequest request, Done<v1::Scheduling> done) override;
   void GetHot(v1::HotRequest request, Done<v1::HotResponse> done) override;
   void SetRestore(v1::SetRestoreRequest request, Done<v1::SetRestoreResponse> done) override;
