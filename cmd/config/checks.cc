@@ -84,8 +84,18 @@ std::optional<std::set<uint64_t>> StoreIds(const Topology& topology) {
   return ids;
 }
 
+// A store with a new disk gets a higher ID, and the first regions keep naming the old one. Returns
+// the highest ID of a store without peers, which may be such a replacement, or 0.
+uint64_t LastReplacement(const Topology& topology) {
+  std::set<uint64_t> ids = StoreIds(topology).value_or(std::set<uint64_t>());
+  for (const FirstRegion& region : topology.regions) {
+    for (const Peer& peer : region.peers) ids.erase(peer.store);
+  }
+  return ids.empty() ? 0 : *ids.rbegin();
+}
+
 void CheckPeers(const Value& at, const FirstRegion& region, const Topology& topology,
-                ProblemList& problems) {
+                uint64_t last_replacement, ProblemList& problems) {
   const auto known = StoreIds(topology);
   Claims claims(problems, "at most one peer on a store");
   std::set<uint64_t> on_stores;
@@ -95,7 +105,7 @@ void CheckPeers(const Value& at, const FirstRegion& region, const Topology& topo
     if (store_id == 0) continue;
     const Value& member = Element(at, "peers", i).FindOrSelf("store_id");
     claims.Claim(fmt::format("store {}", store_id), member);
-    if (known && !known->contains(store_id)) {
+    if (known && !known->contains(store_id) && store_id > last_replacement) {
       problems.Add(PlaceOf(member), fmt::format("no store has the id {}; expected one of {}",
                                                 store_id, List(*known)));
     }
@@ -199,6 +209,7 @@ void CheckStores(const Value& root, const Topology& topology, ProblemList& probl
 void CheckRegions(const Value& root, const Topology& topology, ProblemList& problems) {
   Claims ids(problems, "an id of its own");
   Claims peer_ids(problems, "an id that no other peer has, in any region");
+  const uint64_t last_replacement = LastReplacement(topology);
   for (size_t i = 0; i < topology.regions.size(); ++i) {
     const FirstRegion& region = topology.regions[i];
     const Value& at = Element(root, "regions", i);
@@ -208,7 +219,7 @@ void CheckRegions(const Value& root, const Topology& topology, ProblemList& prob
       if (id == 0) continue;
       peer_ids.Claim(fmt::format("peer_id {}", id), Element(at, "peers", j).FindOrSelf("peer_id"));
     }
-    CheckPeers(at, region, topology, problems);
+    CheckPeers(at, region, topology, last_replacement, problems);
   }
 }
 

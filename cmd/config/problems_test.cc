@@ -331,6 +331,13 @@ TEST_CASE("an address or a directory that two would share is refused", "[config]
                 {});
 }
 
+TEST_CASE("regions may name a store that one with a higher ID has replaced", "[config]") {
+  const Edit replaced{R"("store_id": 2, "addr")", R"("store_id": 4, "addr")"};
+  CheckProblems({replaced}, {});
+  CheckProblems({replaced, {R"(1, "peer_id": 31)", R"(5, "peer_id": 31)"}},
+                {"10 /regions/2/peers/0/store_id: no store has the id 5; expected one of 1, 4"});
+}
+
 TEST_CASE("peers live on stores that are there, one on each", "[config]") {
   CheckProblem(R"({"store_id": 1, "peer_id": 31})", R"({"store_id": 3, "peer_id": 31})",
                "10 /regions/2/peers/0/store_id: no store has the id 3; expected one of 1, 2");

@@ -45,7 +45,7 @@ absl::Status CheckNew(const Region& region, const pd::v1::ScanRegionsResponse& n
   return FailedPreconditionError(
       "the topology file has {}, but PD knows {}: PD was started with another file, or without "
       "one. The store created nothing\nstart the store again with the file that the cluster began "
-      "with",
+      "with; for a store with a new disk, change its ID only in `stores`, not in `regions`",
       Describe(region), Describe(known));
 }
 

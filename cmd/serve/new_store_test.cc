@@ -78,12 +78,18 @@ TEST_CASE("a store without an ID waits until PD gives it one", "[serve]") {
 
 TEST_CASE("a store that was refused asks with the same identity at its next start", "[serve]") {
   NewMachine machine;
-  machine.driver.errors = {FailedPreconditionError("store 2 has this address")};
+  machine.driver.errors.assign(100, FailedPreconditionError("store 2 has this address"));
   CHECK_THAT(machine.Start().ToString(), Catch::Contains("store 2 has this address"));
   CHECK(machine.options.store_id == 0);
+  machine.driver.errors.clear();
   REQUIRE(machine.Start().ok());
-  REQUIRE(machine.driver.requests.size() == 2);
-  CHECK(machine.driver.requests[0].identity() == machine.driver.requests[1].identity());
+  CHECK(machine.driver.requests.front().identity() == machine.driver.requests.back().identity());
+}
+
+TEST_CASE("a new store waits for the address of one that has just ended", "[serve]") {
+  NewMachine machine;
+  machine.driver.errors.assign(12, FailedPreconditionError("store 2 has this address"));
+  REQUIRE(machine.Start().ok());
 }
 
 TEST_CASE("an older PD gives out no IDs, and the error says what to do", "[serve]") {

@@ -48,6 +48,14 @@ TEST_CASE("a store whose disk hangs is not ready", "[serve]") {
   CHECK_THAT(TextsOf(report)[0], Catch::Contains("the disk hangs"));
 }
 
+TEST_CASE("a store is not ready while PD misses redundancy", "[serve]") {
+  store::Report report = MakeReport();
+  REQUIRE(store::IsReady(report));
+  report.missing_redundancy = "this store replaces store 1";
+  CHECK_FALSE(store::IsReady(report));
+  CHECK(TextsOf(report) == std::vector{report.missing_redundancy});
+}
+
 TEST_CASE("a store says that PD does not answer, and stays ready", "[serve]") {
   store::Report report = MakeReport();
   REQUIRE(NoticesOf(OverviewOf(report), "pd:2379").empty());

@@ -52,6 +52,7 @@ std::string RegionCount(uint64_t regions) {
 StoreStopCheck::StoreStopCheck(const Cluster& cluster, StoreId store, const Times& times)
     : store_(store) {
   for (const auto& [id, other] : cluster.stores()) {
+    if (IsReplaced(other)) replaced_stores_.insert(id);
     if (!HasReported(other) || other.process.is_leaving) continue;
     if (other.record.intent == StoreIntent::kTombstone) continue;
     if (times.now_ms - other.heard_ms > kFreshReportMs) continue;
@@ -141,6 +142,10 @@ std::string StoreStopCheck::ExplainRisks() const {
         "wait until `nokv region list` shows three voters, or add them with `nokv region "
         "add-peer`; or stop the store anyway, and these keys are unavailable until it is back",
         loss, first_too_small_.id, first_too_small_.voters == 1 ? "one voter" : "two voters");
+  }
+  if (silent_stores_.size() == 1 && replaced_stores_.contains(*silent_stores_.begin())) {
+    return fmt::format("{}: store {} was replaced; wait until PD has restored its replicas", loss,
+                       *silent_stores_.begin());
   }
   if (!silent_stores_.empty()) {
     return fmt::format(

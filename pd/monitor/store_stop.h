@@ -80,6 +80,7 @@ class StoreStopCheck {
   RegionAtRisk first_too_small_;  // It needs the store even if all its other voters are well.
   std::set<StoreId> silent_stores_;
   std::set<StoreId> behind_stores_;
+  std::set<StoreId> replaced_stores_;
 };
 
 }  // namespace nokv::pd
