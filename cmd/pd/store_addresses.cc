@@ -44,7 +44,8 @@ void StoreAddresses::Learn(const absl::StatusOr<pd::v1::DiagnoseResponse>& answe
   if (answer.ok()) {
     for (const pd::v1::StoreDiagnosis& row : answer->stores()) {
       const bool is_removed = row.store().state() == meta::v1::STORE_STATE_TOMBSTONE;
-      if (!is_removed && !row.store().address().empty()) addresses.insert(row.store().address());
+      const bool has_reported = row.cluster_version_max() != 0;  // See pd::ConfirmedAddress().
+      if (!is_removed && has_reported) addresses.insert(row.store().address());
     }
   }
   std::vector<std::pair<std::string, Done>> waiting;

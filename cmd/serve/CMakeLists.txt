@@ -4,7 +4,7 @@ nokv_library(serve
           database.cc disk_faults.cc
           disk_watch.cc first_regions.cc lease_file.cc metrics.cc new_store.cc old_locks.cc overview.cc
           pd_members_file.cc process.cc protection.cc readiness.cc round_executor.cc settings.cc
-          thread_priority.cc user_watch.cc
+          saved_addresses.cc thread_priority.cc user_watch.cc
   DEPS nokv::config nokv::daemon nokv::store nokv::store_rpc nokv::pd_client_grpc nokv::client_grpc
        nokv::txn_service nokv::pd_client nokv::engine nokv::hot nokv::vfs nlohmann_json::nlohmann_json
   PRIVATE_DEPS spdlog::spdlog)
@@ -13,5 +13,5 @@ nokv_test(serve_test
   SOURCES address_file_test.cc addresses_test.cc disk_watch_test.cc first_regions_test.cc
           new_store_test.cc old_locks_test.cc overview_test.cc pd_members_file_test.cc
           lease_file_test.cc readiness_test.cc round_executor_test.cc settings_test.cc
-          thread_priority_test.cc user_watch_test.cc client_traffic_test.cc
+          thread_priority_test.cc user_watch_test.cc client_traffic_test.cc saved_addresses_test.cc
   DEPS nokv::serve spdlog::spdlog)

@@ -73,7 +73,8 @@ void Addresses::OnStores(const absl::StatusOr<pd::v1::StatusResponse>& response)
     MutexLock lock(mutex_);
     for (int i = 0; response.ok() && i < response->stores_size(); ++i) {
       const meta::v1::Store& store = response->stores(i).store();
-      if (store.address().empty()) continue;
+      // Until a store reports, PD has only a saved address. See pd::ConfirmedAddress().
+      if (store.address().empty() || !response->stores(i).has_stats()) continue;
       has_changed |= std::exchange(known_[store.id()], store.address()) != store.address();
     }
     known = known_;

@@ -37,6 +37,7 @@ pd::v1::StatusResponse OneStore(uint64_t store, const std::string& address) {
   meta::v1::Store& where = *response.add_stores()->mutable_store();
   where.set_id(store);
   where.set_address(address);
+  response.mutable_stores(0)->mutable_stats();
   return response;
 }
 
@@ -78,6 +79,12 @@ TEST_CASE("an unknown store waits for PD's answer", "[serve]") {
   }
   SECTION("which does not know it") {
     world.pd.Answer(OneStore(2, "two:1"));
+    CHECK(absl::IsUnavailable(world.answer->status()));
+  }
+  SECTION("which has only a saved address, and may be a copy") {
+    pd::v1::StatusResponse saved = OneStore(3, "three:1");
+    saved.mutable_stores(0)->clear_stats();
+    world.pd.Answer(saved);
     CHECK(absl::IsUnavailable(world.answer->status()));
   }
   SECTION("which is away") {

@@ -4,7 +4,6 @@
 #include "cmd/daemon/disk_usage.h"
 #include "cmd/daemon/metrics.h"
 #include "cmd/daemon/problems.h"
-#include "cmd/serve/address_file.h"
 #include "cmd/serve/addresses.h"
 #include "cmd/serve/cluster_client.h"
 #include "cmd/serve/command_watch.h"
@@ -18,10 +17,10 @@
 #include "cmd/serve/old_locks.h"
 #include "cmd/serve/overview.h"
 #include "cmd/serve/patient_call.h"
-#include "cmd/serve/pd_members_file.h"
 #include "cmd/serve/protection.h"
 #include "cmd/serve/readiness.h"
 #include "cmd/serve/round_executor.h"
+#include "cmd/serve/saved_addresses.h"
 #include "cmd/serve/store_handler.h"
 #include "cmd/serve/thread_priority.h"
 #include "engine/base/mutex.h"
@@ -99,6 +98,12 @@ class StoreProcess final : public Process {
     disk_->Start();
     ASSIGN_OR_RETURN(const std::optional<store::Ident> ident, store::ReadIdent(*db_));
     settings_.store.cluster_id = ident ? ident->cluster_id : 0;
+    ASSIGN_OR_RETURN(const std::optional<store::Home> home, store::ReadHome(*db_));
+    saved_.emplace(
+        vfs::PosixFileSystem(), settings_.workdir,
+        SavedAddresses::Start{.store = ident ? ident->store_id : 0,
+                              .home = home,
+                              .now = {settings_.store.address, settings_.store.pd_addresses}});
     ConnectToPd();
     if (!settings_.is_bootstrap_only) protection_.WatchUsers(*pd_, clock_);
     const PatientPd driver{.client = *pd_,
@@ -122,8 +127,9 @@ class StoreProcess final : public Process {
     scrub_ = daemon::Scrub::Start(db_->integrity(), settings_.workdir, settings_.scrub_interval);
     const store::Ident& ident = store_->ident();
     addresses_ = std::make_shared<Addresses>(
-        ident.cluster_id, *pd_, clock_, FirstAddresses(),
-        [this](const Addresses::Known& known) { SaveAddresses(known); });
+        ident.cluster_id, *pd_, clock_, FirstAddresses(), [this](const Addresses::Known& known) {
+          disk_thread_->Submit(Priority::kLow, [this, known] { saved_->SaveStores(known); });
+        });
     ASSIGN_OR_RETURN(transport_, transport::Transport::Create({.cluster = ident.cluster_id,
                                                                .store = ident.store_id,
                                                                .incarnation = ident.incarnation},
@@ -132,7 +138,7 @@ class StoreProcess final : public Process {
                          rpc::CopyClientOptions{.credentials = protection_.credentials()});
     cluster_client_ = std::make_unique<ClusterClient>(
         ClusterClientOptions{.pd_address = settings_.pd_address,
-                             .remembered_pd_members = pd_members_,
+                             .remembered_pd_members = saved_->pd_members(),
                              .cluster_id = ident.cluster_id,
                              .seed = EntropySeed(),
                              .credentials = protection_.credentials()},
@@ -175,21 +181,15 @@ class StoreProcess final : public Process {
  private:
   void ConnectToPd() {
     const uint64_t cluster_id = settings_.store.cluster_id;
-    const auto saved = ReadPdMembers(vfs::PosixFileSystem(), settings_.workdir);
-    if (!saved.ok()) spdlog::warn("only --pd-addr is used: {}", StdView(saved.status().message()));
-    if (saved.ok() && cluster_id != 0) pd_members_ = *saved;
     const auto save = [this](const std::vector<std::string>& members) {
-      disk_thread_->Submit(Priority::kLow, [directory = settings_.workdir, members] {
-        const absl::Status status = WritePdMembers(vfs::PosixFileSystem(), directory, members);
-        if (!status.ok()) spdlog::warn("cannot save PD's members: {}", StdView(status.message()));
-      });
+      disk_thread_->Submit(Priority::kLow, [this, members] { saved_->SavePdMembers(members); });
     };
     pd_ = std::make_unique<pd::GrpcPdClient>(
         pd::GrpcPdOptions{.address = settings_.pd_address,
                           .cluster_id = cluster_id,
                           .timeout = settings_.pd_timeout,
                           .on_members = save,
-                          .remembered_members = pd_members_,
+                          .remembered_members = saved_->pd_members(),
                           .credentials = protection_.credentials()},
         *edge_, clock_, poller_);
   }
@@ -254,6 +254,8 @@ class StoreProcess final : public Process {
             .security = [this] { return protection_.Describe(); },
             .scrub = [this] { return pd::ScrubReportOf(scrub_->status()); },
             .traffic = [this](pd::v1::StoreTraffic& out) { commands_->Traffic().Fill(out); },
+            .on_new_home = [this] { return saved_->MoveHome(); },
+            .on_accepted = [this] { transport_->ForgetEndedRivals(); },
             .on_alarm = [](const std::string& text) { spdlog::error("{}", text); },
             .on_failure =
                 [this](const absl::Status& why) {
@@ -268,7 +270,10 @@ class StoreProcess final : public Process {
             .executor = *edge_,
             .clock = clock_,
             .inbox = *store_,
-            .random = random_};
+            .random = random_,
+            .on_refusal = [](const absl::Status& why) {
+              spdlog::warn("a connection between stores was refused: {}", StdView(why.message()));
+            }};
   }
 
   // Creates the regions of the topology that this store doesn't have yet, and compares the others
@@ -300,26 +305,11 @@ class StoreProcess final : public Process {
     return absl::OkStatus();
   }
 
-  // The settings win over the saved addresses, so that stores can be moved while PD is down.
-  Addresses::Known FirstAddresses() const {
+  // The settings win over the saved addresses.
+  Addresses::Known FirstAddresses() {
     Addresses::Known known = settings_.addresses;
-    const absl::StatusOr<Addresses::Known> saved =
-        ReadAddresses(vfs::PosixFileSystem(), settings_.workdir);
-    if (saved.ok()) {
-      known.insert(saved->begin(), saved->end());
-    } else {
-      spdlog::warn("this store needs PD to find the others: {}", StdView(saved.status().message()));
-    }
+    known.merge(saved_->stores());
     return known;
-  }
-
-  void SaveAddresses(const Addresses::Known& known) {
-    disk_thread_->Submit(Priority::kLow, [directory = settings_.workdir, known] {
-      const absl::Status saved = WriteAddresses(vfs::PosixFileSystem(), directory, known);
-      if (saved.ok()) return;
-      spdlog::warn("after a restart this store may need PD to find the others: {}",
-                   StdView(saved.message()));
-    });
   }
 
   absl::StatusOr<store::DiskSpace> LookAtDisk() {
@@ -462,7 +452,7 @@ class StoreProcess final : public Process {
   bool is_disk_known_ = true;  // Used only by the main thread.
   uint64_t tick_ = 0;          // Used only by the main thread.
   std::atomic<bool> is_handed_over_ = false;
-  std::vector<std::string> pd_members_;  // As saved before this start.
+  std::optional<SavedAddresses> saved_;
   std::unique_ptr<pd::GrpcPdClient> pd_;
   std::shared_ptr<Addresses> addresses_;
   std::optional<rpc::CopyClient> copy_client_;

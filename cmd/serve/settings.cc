@@ -5,6 +5,7 @@
 #include "cmd/daemon/scrub.h"
 #include "engine/base/machine_memory.h"
 #include "hot/write_limit.h"
+#include "pd/client/known_members.h"
 
 #include <algorithm>
 #include <charconv>
@@ -89,8 +90,11 @@ absl::Status TakeFrom(const config::Topology& topology, Words& words, Settings& 
   if (words.advertise_addr.empty()) words.advertise_addr = place.addr;
   if (words.workdir.empty()) words.workdir = place.work_dir;
   if (words.pd_addr.empty()) words.pd_addr = topology.PdAddresses(scope);
+  // If the flags put the store and PD elsewhere, this may be a copy with the real cluster's file.
+  const bool is_elsewhere =
+      words.advertise_addr != place.addr && words.pd_addr != topology.PdAddresses(scope);
   for (const config::Store& other : topology.stores) {
-    settings.addresses[other.id] = other.At(scope).addr;
+    if (!is_elsewhere) settings.addresses[other.id] = other.At(scope).addr;
   }
   ASSIGN_OR_RETURN(settings.regions, RegionsOf(topology, words.store_id));
   settings.store.has_topology_regions = !topology.regions.empty();
@@ -156,6 +160,7 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   ASSIGN_OR_RETURN(settings.listen_address, CheckAddress("--addr", words.addr));
   RETURN_IF_ERROR(config::CheckAddressList("--pd-addr", words.pd_addr));
   settings.pd_address = words.pd_addr;
+  settings.store.pd_addresses = pd::SplitAddressList(words.pd_addr);
   ASSIGN_OR_RETURN(settings.pd_timeout, DurationOf("--pd-timeout", words.pd_timeout));
   ASSIGN_OR_RETURN(
       settings.memory_bytes,

@@ -36,7 +36,8 @@ absl::StatusOr<v1::MemberState> StateOfSurvivor(DB& db, const std::string& direc
   return *std::move(state);
 }
 
-// Entries that are not known to be committed may have been acknowledged, so they are applied too.
+}  // namespace
+
 absl::Status ApplyWholeLog(PdStorage& storage, v1::MemberState& state) {
   ASSIGN_OR_RETURN(const std::unique_ptr<MemberLog> log, MemberLog::Load(storage.db(), state));
   std::vector<raft::Entry> entries;
@@ -48,8 +49,6 @@ absl::Status ApplyWholeLog(PdStorage& storage, v1::MemberState& state) {
   }
   return batch.empty() ? absl::OkStatus() : storage.Write(batch);
 }
-
-}  // namespace
 
 absl::StatusOr<Survivor> ReadSurvivor(const std::string& directory,
                                       const Environment& environment) {

@@ -14,6 +14,8 @@
 
 namespace nokv::pd {
 
+class PdStorage;
+
 // Timestamps are at most this far ahead of the clocks.
 inline constexpr absl::Duration kRecoveryWait = absl::Seconds(11);
 // The lost members may have allocated IDs that the survivor doesn't know.
@@ -29,6 +31,10 @@ struct Survivor {
 // FailedPrecondition if the directory is in use, belongs to a single PD, or has never got the
 // records of its group. All fields of `environment` must be set, except the executor.
 absl::StatusOr<Survivor> ReadSurvivor(const std::string& directory, const Environment& environment);
+
+// Applies the member's log to its records, and to the roster in `state`. Entries that are not known
+// to be committed may have been acknowledged, so they are applied too.
+absl::Status ApplyWholeLog(PdStorage& storage, v1::MemberState& state);
 
 // Makes the member the only one of its group, under a new ID. The other members must have ended.
 // If they come back and reach it, they learn that they were removed.

@@ -47,12 +47,16 @@ std::optional<StoreRefused> CheckDirectory(const StoreReport& report, const Stor
   if (report.incarnation != 0 && report.incarnation < known.incarnation) {
     return OldDirectoryOf(report, known);
   }
-  if (is_other && !last.is_leaving && now_ms - store.last_report_ms < kTakeoverMs) {
+  // At a new address the directory may be a copy of a store that only PD doesn't hear.
+  const bool has_moved = report.process != 0 && report.accepted_for_ms == 0 &&
+                         !known.address.empty() && report.address != known.address;
+  const uint64_t alive_ms = std::max(store.last_report_ms, has_moved ? store.witnessed_ms : 0);
+  if ((is_other || has_moved) && !last.is_leaving && now_ms < alive_ms + kTakeoverMs) {
     return StoreRefused{
         .reason = StoreRefused::AlreadyRuns{},
         .message = fmt::format(
             "another process with the directory of store {}, or with a copy of it, has just "
-            "reported from {}; one of them must end",
+            "been heard from {}; one of them must end",
             report.id, known.address)};
   }
   return std::nullopt;

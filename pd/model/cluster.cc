@@ -218,6 +218,10 @@ absl::StatusOr<StoreOutcome> Cluster::Apply(const StoreReport& report, uint64_t 
   store.location = report.location;
   store.has_regions = report.has_regions;
   store.hot_keys = report.hot_keys;
+  for (const StoreId id : report.heard) {
+    if (const auto other = stores_.find(id); other != stores_.end())
+      other->second.witnessed_ms = now_ms;
+  }
   store.replaced_by = {};
   for (auto& [id, other] : stores_) {
     if (Replaces(*this, store, other, now_ms)) other.replaced_by = report.id;

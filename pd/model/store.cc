@@ -36,6 +36,10 @@ StoreState StateOf(const Store& store, const LivenessOptions& options, uint64_t 
 
 bool HasReported(const Store& store) { return store.cluster_version_max != 0; }
 
+std::string_view ConfirmedAddress(const Store& store) {
+  return HasReported(store) ? store.record.address : std::string_view();
+}
+
 bool IsAlive(const Store& store, const LivenessOptions& options, uint64_t now_ms) {
   return store.record.intent != StoreIntent::kTombstone && HasReported(store) &&
          !IsSilent(store, options, now_ms);

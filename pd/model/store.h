@@ -186,6 +186,10 @@ StoreState StateOf(const Store& store, const LivenessOptions& options, uint64_t 
 // True if the store has reported since PD started.
 bool HasReported(const Store& store);
 
+// The address to which PD may send clients and other stores. It is empty until the store has
+// reported: if PD runs on a copy of its directory, the saved address leads into the real cluster.
+std::string_view ConfirmedAddress(const Store& store);
+
 // True if the store has reported since PD started, and within the last `disconnected_after_ms`. It
 // may be draining.
 bool IsAlive(const Store& store, const LivenessOptions& options, uint64_t now_ms);

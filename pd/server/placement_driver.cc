@@ -375,7 +375,7 @@ Route PlacementDriver::RouteOfLocked(const KnownRegion& known, uint64_t now_ms) 
   for (const Peer& peer : known.region.peers) {
     PeerAddress address{.peer = peer};
     if (const Store* store = cluster_.FindStore(peer.store); store != nullptr) {
-      address.address = store->record.address;
+      address.address = ConfirmedAddress(*store);
       address.state = cluster_.StateOf(*store, now_ms);
     }
     route.peers.push_back(std::move(address));
@@ -406,7 +406,7 @@ bool PlacementDriver::HasStoreAt(const std::string& address) {
   MutexLock lock(mutex_);
   return std::any_of(cluster_.stores().begin(), cluster_.stores().end(), [&](const auto& item) {
     const StoreRecord& record = item.second.record;
-    return !address.empty() && record.address == address &&
+    return !address.empty() && ConfirmedAddress(item.second) == address &&
            record.intent != StoreIntent::kTombstone;
   });
 }

@@ -172,6 +172,7 @@ StoreReport StoreReportFrom(const v1::StoreHeartbeatRequest& proto) {
                      .has_regions = proto.has_regions(),
                      .hot_keys = HotKeysFrom(proto)};
   TakeActivity(proto.stats(), report.stats);
+  report.heard = IdsFrom<StoreId>(proto.heard_store_ids());
   return report;
 }
 

@@ -24,7 +24,7 @@ set(sources
     split/splitter.cc
     storage/engine_snapshot.cc storage/joining.cc storage/lock_index.cc storage/records.cc
     storage/merge_steps.cc storage/recover_region.cc storage/region_meta.cc
-    storage/region_ranges.cc
+    storage/home.cc storage/region_ranges.cc
     storage/region_removal.cc storage/row_ingest.cc storage/rows.cc storage/version_gap_cache.cc)
 set(uses nokv::base nokv::db nokv::raft nokv::log_store nokv::transport nokv::mvcc nokv::proto
     nokv::region_proto nokv::command nokv::hot absl::flat_hash_map absl::inlined_vector PkgConfig::XXHASH)

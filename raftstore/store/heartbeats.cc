@@ -83,11 +83,11 @@ pd::v1::RegionReport ReportOf(Peer& peer) {
 
 // Returns true if PD may accept the store later. If its address belongs to another store, the
 // address becomes free when that store moves or is silent for long enough. A wrong cluster ID may
-// be temporary if PD has already accepted this process, because a wrong host name can lead to
-// another cluster's PD for a while. If PD has not accepted it yet, the store probably has the wrong
-// directory.
-bool MayPass(const pd::v1::StoreRefusal& refusal, bool has_been_welcome) {
-  return refusal.has_address_taken() || (refusal.has_cluster_id_mismatch() && has_been_welcome);
+// be temporary if PD has already accepted this directory at this address, because a wrong host name
+// can lead to another cluster's PD for a while. If PD has not accepted it yet, the store probably
+// has the wrong directory.
+bool MayPass(const pd::v1::StoreRefusal& refusal, bool is_pd_address_right) {
+  return refusal.has_address_taken() || (refusal.has_cluster_id_mismatch() && is_pd_address_right);
 }
 
 }  // namespace
@@ -171,6 +171,7 @@ void Heartbeats::ReportStore() {
   request.set_supports_restores(true);
   request.set_restore_id(orders_.confirmed_restore());
   *request.mutable_stats() = MakeStats();
+  for (const StoreId store : std::exchange(heard_, {})) request.add_heard_store_ids(store);
   for (const RegionId region : peers_.IdsIn(WorkList::kLeaderless)) {
     if (request.leaderless_region_ids_size() == kLeaderlessMax) break;
     request.add_leaderless_region_ids(region);
@@ -188,8 +189,8 @@ void Heartbeats::TakeStoreReply(const Told& told,
   is_store_call_under_way_ = false;
   // The PD that answered belongs to another cluster.
   if (absl::IsFailedPrecondition(reply.status())) {
-    return has_been_welcome() ? RaiseNotAdmitted(StdView(reply.status().message()))
-                              : orders_.on_refusal(reply.status());
+    return is_pd_address_right_ ? RaiseNotAdmitted(StdView(reply.status().message()))
+                                : orders_.on_refusal(reply.status());
   }
   if (!reply.ok()) {  // The next heartbeat reports everything again.
     has_missed_driver_ = true;
@@ -198,6 +199,7 @@ void Heartbeats::TakeStoreReply(const Told& told,
   answered_nanos_ = shared_.now_nanos;
   if (reply->has_refusal()) return TakeRefusal(reply->refusal());
   if (!accepted_nanos_.has_value()) accepted_nanos_ = shared_.now_nanos;
+  is_pd_address_right_ = true;
   held_since_nanos_.reset();
   if (told.is_leaving) told_end_lineage_ = told.lineage;
   // PD may have restarted. Then it doesn't know the leaders, so report all regions at once.
@@ -244,7 +246,7 @@ void Heartbeats::TakeRefusal(const pd::v1::StoreRefusal& refusal) {
     if (shared_.now_nanos - *held_since_nanos_ < kRestartNanosMax) return;
     return RaiseNotAdmitted(refusal.message());
   }
-  if (MayPass(refusal, has_been_welcome())) return RaiseNotAdmitted(refusal.message());
+  if (MayPass(refusal, is_pd_address_right_)) return RaiseNotAdmitted(refusal.message());
   orders_.on_refusal(FailedPreconditionError("PD does not admit store {}: {}",
                                              shared_.ident.store_id, refusal.message()));
 }

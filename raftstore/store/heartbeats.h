@@ -84,6 +84,10 @@ class Heartbeats {
   // Reports this region before all others, because a client waits for PD's answer.
   void ReportFirst(RegionId region) { urgent_.insert(region); }
 
+  // An earlier process was accepted at this address of PD. So if another cluster's PD answers, the
+  // mistake is PD's, and the store goes on.
+  void TrustPdAddress() { is_pd_address_right_ = true; }
+
   // The next heartbeat tells PD that this store still runs.
   void NoteHeard(StoreId store) { heard_.insert(store); }
 
@@ -155,6 +159,7 @@ class Heartbeats {
   bool is_store_call_under_way_ = false;
   uint64_t regions_due_nanos_ = 0;
   bool is_regions_call_under_way_ = false;
+  bool is_pd_address_right_ = false;
   std::set<StoreId> heard_;
   std::set<RegionId> soon_;
   std::set<RegionId> urgent_;

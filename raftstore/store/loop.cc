@@ -31,6 +31,8 @@ bool Loop::Round(Inputs inputs) {
   if (!failure_.ok()) return false;
   peers_.TouchDue();
   StepAll(std::move(inputs.received));
+  CheckRollback();
+  if (!failure_.ok()) return false;
   for (const transport::Undelivered& lost : inputs.undelivered) {
     Peer* const peer = peers_.Find(lost.region);
     // A sleeping peer expects nothing. The other store notices a lost signal by itself.
@@ -86,6 +88,7 @@ void Loop::StepAll(std::vector<Received> received) {
     is_end ? lost_stores_.NoteLost(from) : lost_stores_.NoteHeard(from);
     if (is_end) shared_.confirmations.NoteLost(from);
     if (!messages.empty()) {
+      heartbeats_.NoteHeard(from);
       shared_.fence.NoteMark(from, messages.back().restore_id, shared_.now_nanos);
     }
     if (!shared_.is_admitted) {

@@ -14,10 +14,18 @@
 #include <string>
 
 namespace nokv::store {
+namespace {
+
+Home HomeOf(const StoreOptions& options) {
+  return {.address = options.address, .pd_addresses = options.pd_addresses};
+}
+
+}  // namespace
 
 // If PD has admitted the store in an earlier run, the store may start without PD. But first it
 // waits for PD's answer for up to `pd_answer_wait`, because its directory may be an old copy. If PD
-// says that another process uses the directory, the store waits until PD accepts it.
+// says that another process uses the directory, or if the directory is away from its home, the
+// store waits until PD accepts it.
 void Loop::AwaitPd() {
   if (shared_.is_admitted || !shared_.ident.is_admitted) return;
   if (pd_awaited_until_nanos_ == 0) {
@@ -25,8 +33,9 @@ void Loop::AwaitPd() {
         shared_.now_nanos +
         static_cast<uint64_t>(absl::ToInt64Nanoseconds(shared_.options.pd_answer_wait));
   }
+  const bool is_away = home_.has_value() && !IsAtHome(*home_, HomeOf(shared_.options));
   const bool has_waited =
-      shared_.now_nanos >= pd_awaited_until_nanos_ && !heartbeats_.must_await_pd();
+      !is_away && shared_.now_nanos >= pd_awaited_until_nanos_ && !heartbeats_.must_await_pd();
   if (has_waited || Injected(Fault::kVoteWithoutAskingPd)) {
     shared_.is_admitted = true;
   } else {
@@ -43,6 +52,10 @@ void Loop::Admit(uint32_t cluster_version) {
         "with the program that the other stores run",
         cluster_version, kClusterVersionMax, shared_.ident.store_id));
   }
+  // After a shortage, the reply to the next heartbeat tries again.
+  if (const absl::Status status = RecordHome(); !status.ok() && !IsShortage(status))
+    return Fail(status);
+  if (dependencies_.on_accepted != nullptr) dependencies_.on_accepted();
   if (written_ident_.is_admitted) {
     shared_.is_admitted = true;
     return RaiseClusterVersion(cluster_version);
@@ -56,6 +69,17 @@ void Loop::Admit(uint32_t cluster_version) {
   if (!status.ok()) return Fail(status);
   shared_.is_admitted = true;
   shared_.cluster_version = ident.cluster_version;
+}
+
+absl::Status Loop::RecordHome() {
+  const Home now = HomeOf(shared_.options);
+  if (home_ == now) return absl::OkStatus();
+  if (dependencies_.on_new_home != nullptr) RETURN_IF_ERROR(dependencies_.on_new_home());
+  WriteBatch batch;
+  batch.Set(HomeKey(), Encode(now), families_.meta);
+  RETURN_IF_ERROR(dependencies_.db.Write(batch, {.never_wait = true}));
+  home_ = now;
+  return absl::OkStatus();
 }
 
 absl::Status Loop::WriteIdent(const Ident& ident, const WriteOptions& options) {
@@ -158,7 +182,19 @@ bool Loop::WriteLineage(uint64_t lineage) {
   return true;
 }
 
-// Called when PD refuses the directory as an old copy. Writes the refusal to the directory.
+// Leaders also notice a copy that is too young for PD, or that has started while PD was down. The
+// other regions of the directory may lack votes and entries too, so the whole store ends.
+void Loop::CheckRollback() {
+  if (shared_.rolled_back_region == 0) return;
+  GiveUpDirectory(fmt::format(
+      "the directory of store {0} is an old copy, or its disk has lost writes: it lacks entries of "
+      "region {1} that the store has acknowledged. Start a store with a new ID and an empty "
+      "directory, and remove store {0} with `nokv store decommission {0}` and `nokv store forget "
+      "{0}`",
+      shared_.ident.store_id, shared_.rolled_back_region));
+}
+
+// Called when the directory has turned out to be an old copy. Writes the refusal to the directory.
 // Otherwise the store would take part in Raft again if it was started while PD is away.
 void Loop::GiveUpDirectory(const std::string& why) {
   WriteBatch batch;

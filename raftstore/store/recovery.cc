@@ -151,6 +151,9 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
       written_ident_(ident) {}
 
 absl::Status Loop::Recover() {
+  ASSIGN_OR_RETURN(home_, ReadHome(dependencies_.db));
+  const Home now{.address = shared_.options.address, .pd_addresses = shared_.options.pd_addresses};
+  if (home_.has_value() && HasSamePd(*home_, now)) heartbeats_.TrustPdAddress();
   RETURN_IF_ERROR(locks_.Load(dependencies_.db, families_.Of(mvcc::Family::kLock)));
   RETURN_IF_ERROR(replicas_.Recover());
   incoming_.Recover();

@@ -49,6 +49,7 @@ absl::Status Admission::TakeHello(const FrameHeader& header, const Hello& hello)
                                   stores_max_);
   }
   Caller& caller = found != callers_.end() ? found->second : callers_[header.store];
+  caller.rival_checks = caller.rival_checks.value_or(0);
   if (header.incarnation < caller.incarnation) {
     return FailedPreconditionError("incarnation {} of store {} is outdated: {} has already called",
                                    header.incarnation, header.store, caller.incarnation);
@@ -60,6 +61,7 @@ absl::Status Admission::TakeHello(const FrameHeader& header, const Hello& hello)
                                    header.store, header.sequence, sequence, ToString(hello.lane));
   }
   sequence = header.sequence;
+  caller.rival_checks.reset();
   return absl::OkStatus();
 }
 
@@ -79,7 +81,14 @@ absl::Status Admission::TakeBatch(const FrameHeader& header, StoreId store, Lane
                          store, ToString(lane), sequence + 1);
   }
   sequence = header.sequence;
+  found->second.rival_checks.reset();
   return absl::OkStatus();
+}
+
+void Admission::ForgetEndedRivals() {
+  for (auto& [store, caller] : callers_) {
+    if (caller.rival_checks.has_value() && ++*caller.rival_checks == kRivalChecks) caller = {};
+  }
 }
 
 }  // namespace nokv::transport

@@ -4,7 +4,7 @@
 // Invariant: for each incarnation of a calling store and each lane, the sequence numbers of
 // accepted frames only increase, even across connections. Once a newer incarnation has called, all
 // frames of older incarnations are refused. So no frame is accepted twice or out of order, and an
-// old connection can't replace a newer one.
+// old connection can't replace a newer one. Only ForgetEndedRivals() starts over.
 //
 // Thread-safety: none.
 #pragma once
@@ -14,6 +14,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <unordered_map>
 
 namespace nokv::transport {
@@ -25,6 +26,8 @@ class Admission {
   // After a restart, this store knows no earlier incarnation, so the limit applies to the first one
   // itself. No store starts so often that it reaches this number.
   static constexpr uint64_t kStartsMax = uint64_t{1} << 40;
+
+  static constexpr int kRivalChecks = 10;
 
   // Remembers at most `stores_max` stores.
   Admission(const Identity& self, size_t stores_max) : self_(self), stores_max_(stores_max) {}
@@ -41,10 +44,16 @@ class Admission {
 
   void Forget(StoreId store) { callers_.erase(store); }
 
+  // Forgets each store that was refused as outdated kRivalChecks calls ago, unless its newer
+  // incarnation has sent a frame since. That one ran on a copy of the directory, and has ended.
+  void ForgetEndedRivals();
+
  private:
   struct Caller {
     uint64_t incarnation = 0;
     std::array<uint64_t, kLanes> sequence = {};  // Sequence number of the last accepted frame.
+    // Calls of ForgetEndedRivals() since a hello was refused. An accepted frame resets it.
+    std::optional<int> rival_checks = {};
   };
 
   const Identity self_;

@@ -58,7 +58,7 @@ struct Dependencies {
   Inbox& inbox;
   Random& random;
   // Gets the reason why a stream was refused, by this store or by another one. Called on any
-  // thread, for each attempt. May be empty.
+  // thread, but not for each repetition. May be empty.
   std::function<void(const absl::Status& why)> on_refusal = {};
 };
 

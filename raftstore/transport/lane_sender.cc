@@ -209,10 +209,14 @@ void LaneSender::OnReceived(uint64_t attempt, Pieces pieces) {
 void LaneSender::Fail(uint64_t attempt, const absl::Status& why) {
   std::shared_ptr<Connection> connection;
   std::vector<Undelivered> undelivered;
+  bool tells_refusal = false;
   {
     MutexLock lock(mutex_);
     if (!IsCurrentLocked(attempt)) return;
     const absl::Time now = Now();
+    tells_refusal = absl::IsFailedPrecondition(why) && state_ == LaneState::kGreeting &&
+                    now >= refusal_told_ + options_.refusal_interval;
+    if (tells_refusal) refusal_told_ = now;
     // Only a connection that lasted for `backoff_max` resets the backoff.
     if (state_ == LaneState::kUp && now - up_since_ >= options_.backoff_max) failures_in_row_ = 0;
     ++failures_in_row_;
@@ -227,6 +231,7 @@ void LaneSender::Fail(uint64_t attempt, const absl::Status& why) {
     status_.last_error = why.ToString();
   }
   if (connection != nullptr) connection->Close();
+  if (tells_refusal && dependencies_.on_refusal != nullptr) dependencies_.on_refusal(why);
   Report(std::move(undelivered));
 }
 

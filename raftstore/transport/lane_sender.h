@@ -115,6 +115,7 @@ class LaneSender final : public std::enable_shared_from_this<LaneSender> {
   bool is_writable_ ABSL_GUARDED_BY(mutex_) = false;  // The network can accept a frame.
   absl::Time deadline_ ABSL_GUARDED_BY(mutex_);  // For the handshake, or for the frame being sent.
   absl::Time up_since_ ABSL_GUARDED_BY(mutex_);
+  absl::Time refusal_told_ ABSL_GUARDED_BY(mutex_) = absl::InfinitePast();
   absl::Time retry_at_ ABSL_GUARDED_BY(mutex_);
   uint32_t failures_in_row_ ABSL_GUARDED_BY(mutex_) = 0;
   bool skips_backoff_ ABSL_GUARDED_BY(mutex_) = false;

@@ -31,6 +31,9 @@ struct TransportOptions {
   // dead.
   absl::Duration send_time_max = absl::Seconds(10);
 
+  // The receiver and each lane report at most one refusal in this time.
+  absl::Duration refusal_interval = absl::Seconds(30);
+
   size_t stores_max = 4'096;   // Number of stores that may call this one.
   size_t strangers_max = 256;  // Incoming streams that have sent no hello yet, or were refused.
 };

@@ -187,6 +187,11 @@ void Receiver::Forget(StoreId store) {
   for (const auto& stream : gone) stream->End();
 }
 
+void Receiver::ForgetEndedRivals() {
+  MutexLock lock(mutex_);
+  admission_.ForgetEndedRivals();
+}
+
 void Receiver::Close() {
   std::vector<std::shared_ptr<Stream>> all;
   {
@@ -250,9 +255,14 @@ absl::Status Receiver::TakeBatch(const ReceivedFrame& frame, StoreId store, Lane
 }
 
 void Receiver::Refuse(const absl::Status& why) {
-  MutexLock lock(mutex_);
-  ++status_.refused;
-  status_.last_error = why.ToString();
+  {
+    MutexLock lock(mutex_);
+    ++status_.refused;
+    status_.last_error = why.ToString();
+    if (absl::IsUnavailable(why) || Now() < refusal_told_ + options_.refusal_interval) return;
+    refusal_told_ = Now();
+  }
+  if (dependencies_.on_refusal != nullptr) dependencies_.on_refusal(why);
 }
 
 void Receiver::Leave(Stream& stream, const absl::Status& why) {

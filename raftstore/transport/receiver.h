@@ -53,6 +53,8 @@ class Receiver final : public Acceptor, public std::enable_shared_from_this<Rece
   // Deletes all state about a store. Call this when PD has removed the store permanently.
   void Forget(StoreId store);
 
+  void ForgetEndedRivals();  // See Admission.
+
   void Close();
 
   ReceiverStatus status();
@@ -75,6 +77,7 @@ class Receiver final : public Acceptor, public std::enable_shared_from_this<Rece
   Mutex mutex_;
   bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
   Admission admission_ ABSL_GUARDED_BY(mutex_);
+  absl::Time refusal_told_ ABSL_GUARDED_BY(mutex_) = absl::InfinitePast();
   uint64_t streams_made_ ABSL_GUARDED_BY(mutex_) = 0;
   std::map<uint64_t, std::shared_ptr<Stream>> strangers_ ABSL_GUARDED_BY(mutex_);  // By number.
   std::map<std::pair<StoreId, Lane>, std::shared_ptr<Stream>> streams_ ABSL_GUARDED_BY(mutex_);

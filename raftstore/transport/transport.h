@@ -43,6 +43,10 @@ class Transport {
   // Deletes all state about a store. Call this when PD has removed the store permanently.
   void Forget(StoreId store);
 
+  // Call this about once a second, but only while PD answers. PD then keeps old copies of
+  // directories out, so a store that was refused because of a copy can be accepted again.
+  void ForgetEndedRivals() { receiver_->ForgetEndedRivals(); }
+
   // The network passes each stream that another store opens to this acceptor.
   std::shared_ptr<Acceptor> acceptor() { return receiver_; }
 

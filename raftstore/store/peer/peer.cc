@@ -149,6 +149,11 @@ void Peer::Step(StoreId from, transport::Envelope envelope) {
     }
     message.commit = 0;  // The peer must not apply anything.
   }
+  // A heartbeat commits only entries that this peer has acknowledged.
+  if (message.type == raft::MessageType::kHeartbeat && message.term >= core_.raft->term() &&
+      message.commit > core_.raft->last_index()) {
+    shared_.rolled_back_region = region().id;
+  }
   heard_ticks_[message.from] = shared_.ticks;
   sleep_.has_lost_leader = false;
   NoteAwake(from);

@@ -87,8 +87,11 @@ struct Dependencies {
   std::function<void(pd::v1::StoreTraffic& traffic)> traffic = {};
 
   // Called on the loop before the directory records a new home (storage/home.h). Must durably
-  // replace the addresses that were saved at the old one. After an error it is called again.
+  // replace the addresses that were saved at the old one.
   std::function<absl::Status()> on_new_home = {};
+
+  // Called on the loop when PD has accepted a heartbeat. See Transport::ForgetEndedRivals().
+  std::function<void()> on_accepted = {};
 
   // Called on the loop with each problem that an operator must solve, and again once a minute while
   // the problem lasts.

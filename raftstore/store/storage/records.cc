@@ -131,7 +131,7 @@ std::string RefusalKey() { return std::string(1, kRefusalTag); }
 std::string EncodeRefusal(std::string_view why) { return std::string(1, '\1').append(why); }
 
 absl::Status RefusedDirectory(std::string_view why) {
-  return FailedPreconditionError("PD has refused this directory for good: {}", why);
+  return FailedPreconditionError("the cluster has refused this directory for good: {}", why);
 }
 
 absl::StatusOr<std::optional<std::string>> ReadRefusal(DB& db) {
