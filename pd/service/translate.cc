@@ -315,6 +315,7 @@ void Fill(const StoreHeartbeatReply& reply, v1::StoreHeartbeatResponse* proto) {
   proto->set_copies_max(reply.scheduling.copies_max);
   for (const Region& region : reply.first_regions) *proto->add_first_regions() = ToProto(region);
   proto->set_pd_process(reply.process);
+  proto->set_missing_redundancy(reply.missing_redundancy);
   proto->set_restore_id(reply.restore_id);
 }
 
@@ -383,6 +384,7 @@ void Fill(const Health& health, v1::StatusResponse* proto) {
     status->mutable_store()->set_address(store.record.address);
     status->mutable_store()->set_state(ProtoOf(store.state));
     status->set_is_silent(store.is_silent);
+    status->set_replaced_by_store_id(store.replaced_by);
     status->set_silent_ms(store.silent_ms);
     status->set_leaders(store.leaders);
     status->set_peers(store.peers);

@@ -97,6 +97,7 @@ void TakeActivity(const v1::StoreStats& proto, StoreStats& stats) {
         {.region = RegionId{copy.region_id()}, .received_bytes = copy.received_bytes()});
   }
   if (proto.has_catch_up()) stats.replicas_behind = proto.catch_up().replicas_behind();
+  stats.awaits_redundancy = proto.catch_up().awaits_redundancy();
 }
 
 void FillActivity(const StoreStats& stats, v1::StoreStats* proto) {
@@ -108,6 +109,7 @@ void FillActivity(const StoreStats& stats, v1::StoreStats* proto) {
   }
   if (stats.replicas_behind.has_value()) {
     proto->mutable_catch_up()->set_replicas_behind(*stats.replicas_behind);
+    proto->mutable_catch_up()->set_awaits_redundancy(stats.awaits_redundancy);
   }
 }
 

@@ -209,6 +209,7 @@ void Heartbeats::TakeStoreReply(const Told& told,
   must_report_sleepers_ |= is_new_process;
   shared_.alarms.Clear({.kind = AlarmTopic::Kind::kNotAdmitted});
   orders_.on_restore(reply->restore_id(), told.nanos);
+  orders_.on_redundancy(reply->missing_redundancy());
   orders_.on_admission(reply->cluster_version());
   TakeSettings(*reply);
   shared_.disk_pace.NoteComparison(reply->is_disk_slow());

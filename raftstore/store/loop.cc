@@ -257,6 +257,7 @@ void Loop::AddStats(pd::v1::StoreStats& stats) const {
     copy.set_received_bytes(bytes);
   }
   stats.mutable_catch_up()->set_replicas_behind(catch_up_.report().replicas_behind);
+  stats.mutable_catch_up()->set_awaits_redundancy(!redundancy_.missing().empty());
 }
 
 void Loop::CollectGarbage() {
