@@ -71,6 +71,22 @@ TEST_CASE("after LOADING, the rest of a pipeline is not done either", "[cluster]
   CHECK(f({"GET", "n"}) == kNil);
 }
 
+TEST_CASE("a large value that was begun before a restore is not published", "[cluster]") {
+  Fixture f;
+  uint64_t opened_ts = 0;
+  f.world.refuse = [&](uint64_t, const kv::v1::Command& command) {
+    if (command.has_prewrite() && opened_ts == 0) opened_ts = f.world.NextTimestamp();
+    std::optional<errors::v1::RegionError> error;
+    if (command.has_get() && command.get().read_ts() < opened_ts)
+      error.emplace().mutable_being_restored();
+    return error;
+  };
+  Words words = {"SADD", "s"};
+  for (int i = 0; i < 25'000; ++i) words.push_back(std::to_string(i));
+  CHECK_THAT(f(words), StartsWith("-LOADING"));
+  CHECK(f({"EXISTS", "s"}) == ":0\r\n");
+}
+
 TEST_CASE("a new gateway finds the cluster closed, and not its regions lost", "[cluster]") {
   Fixture f;
   RegionWatch watch(f.client, f.world, f.world.time);

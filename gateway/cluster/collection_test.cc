@@ -274,6 +274,31 @@ TEST_CASE("the sweep removes the records of objects that are gone", "[cluster]")
   CHECK(types::Strings(f({"HVALS", "other"})).size() == 600);
 }
 
+TEST_CASE("a sweep from before a restore leaves the restored collection alone", "[cluster]") {
+  SeveralRegions f;
+  f.FillLarge("h", 2500);
+  client::BlockingClient admin(f.client, f.world.time);
+  const client::ScanPage backup =
+      admin.Scan({.at = admin.GetTimestamp().value(), .rows_max = 10'000}).value();
+  REQUIRE_FALSE(backup.resume.has_value());
+  CHECK(f({"DEL", "h"}) == ":1\r\n");
+  bool is_restored = false;
+  const auto restore_in_between = [&] {
+    if (is_restored || f.world.data.Versions(backup.rows[10].key).size() == 1) return false;
+    is_restored = true;
+    const uint64_t start = f.world.NextTimestamp();
+    const uint64_t commit = f.world.NextTimestamp();
+    for (const client::Row& row : backup.rows) {
+      f.world.data.Add(row.key, {.commit = commit, .start = start, .value = row.value.bytes});
+    }
+    return false;
+  };
+  CHECK(CollectionSweep(f.client, f.world.time).Run(restore_in_between).ok());
+  REQUIRE(is_restored);
+  CHECK(f.Stored(backend::kObjectSpace) == 2501);
+  CHECK(f.Stored(backend::kOwnerSpace) == 1);
+}
+
 TEST_CASE("the sweep works on a full disk, which has a short GC lag", "[cluster]") {
   SeveralRegions f;
   f.FillLarge("h", 2500);

@@ -160,6 +160,97 @@ TEST_CASE("a hot key doesn't leave a write undetermined whose reply was lost", "
   CHECK(f.Get("z") == "1");
 }
 
+// Stores refuse prewrites for the reason with this number, and with `is_total` all commands.
+void RefuseFor(TestWorld& world, int reason, bool is_total = false) {
+  RegionError error;
+  if (reason != RegionError::REASON_NOT_SET) {
+    RegionError::GetReflection()->MutableMessage(
+        &error, RegionError::GetDescriptor()->FindFieldByNumber(reason));
+  }
+  world.refuse = [error, is_total](uint64_t, const kv::v1::Command& command) {
+    return is_total || command.has_prewrite() ? std::optional(error) : std::nullopt;
+  };
+}
+
+TEST_CASE("a refusal of a commit is true for all its attempts", "[client]") {
+  const int reason =
+      GENERATE(RegionError::kKeyTooHot, RegionError::kDiskFull, RegionError::kBeingRestored,
+               RegionError::kRaftEntryTooLarge, RegionError::REASON_NOT_SET);
+  Wide f;
+  CommitRequest request{.start = f.Now(), .mutations = kAcross};
+  request.mutations.resize(GENERATE(size_t{1}, size_t{3}));
+  SECTION("an earlier attempt has committed") {
+    REQUIRE(Wide::Show(f.blocking.Commit(request)) == "committed");
+    RefuseFor(f.world, reason);
+    CHECK(Wide::Show(f.blocking.Commit(request)) == "committed");
+    RefuseFor(f.world, reason, /*is_total=*/true);
+    CHECK(IsUndetermined(f.blocking.Commit(request).status()));
+  }
+  SECTION("another attempt arrives after the refusal") {
+    RefuseFor(f.world, reason);
+    const absl::Status refusal = f.blocking.Commit(request).status();
+    CHECK((!refusal.ok() && !IsUndetermined(refusal)));
+    f.world.refuse = nullptr;
+    CHECK(Wide::Show(f.blocking.Commit(request)) == "aborted");
+  }
+}
+
+TEST_CASE("a refused commit that nobody repeats costs one command", "[client]") {
+  Fixture f;
+  RefuseFor(f.world, RegionError::kDiskFull, /*is_total=*/true);
+  const auto outcome =
+      f.blocking.Commit({.start = f.Now(), .mutations = kAcross, .is_only_call = true});
+  CHECK(CauseOf(outcome.status()) == Cause::kDiskFull);
+  CHECK(f.world.commands == 1);
+}
+
+TEST_CASE("a repeated write is not refused for a full disk", "[client]") {
+  Fixture f;
+  const WriteRequest request{.key = "k", .snapshot = f.Now()};
+  REQUIRE(f.blocking.Write(request).ok());
+  RefuseFor(f.world, RegionError::kDiskFull);
+  CHECK(IsUndetermined(f.blocking.Write(request).status()));
+}
+
+// Loses the reply to the first command. By the next one, GC has deleted the transaction's records.
+class Forgetting final : public KvNetwork {
+ public:
+  explicit Forgetting(TestWorld& world) : world_(world) {}
+
+  void Call(const std::string&, kv::v1::Command command, absl::Duration, Done done) override {
+    absl::StatusOr<kv::v1::CommandResult> reply = kv::v1::CommandResult();
+    (command.has_prewrite() ? reply->mutable_prewrite()->mutable_key_errors()->add_errors()
+                            : reply->mutable_batch_rollback()->mutable_key_error())
+        ->mutable_outcome_forgotten();
+    if (++world_.commands == 1) reply = UnavailableError("the reply is lost");
+    world_.time.After(absl::Milliseconds(1), [done, reply] { done(reply); });
+  }
+
+ private:
+  TestWorld& world_;
+};
+
+// The gateway would run its commands again after any other status.
+TEST_CASE("a commit without a reply is undetermined once its records are gone", "[client]") {
+  Fixture f;
+  Forgetting network(f.world);
+  TestTime& time = f.world.time;
+  Client client({.network = network, .pd = f.world, .timer = time, .clock = time, .executor = time},
+                {});
+  const auto outcome = BlockingClient(client, time)
+                           .Commit({.start = f.Now(), .mutations = kAcross, .is_only_call = true});
+  CHECK(IsUndetermined(outcome.status()));
+  CHECK(CauseOf(outcome.status()) == Cause::kOutcomeForgotten);
+}
+
+TEST_CASE("the scan of a restore ends transactions that could still commit", "[client]") {
+  Wide f({.restore_id = 7});
+  f.DieAt([](const kv::v1::Command& command) { return command.has_commit(); });
+  CHECK(f.blocking.Scan({.at = f.Now()}).value().rows.empty());
+  f.world.time.RunFor(absl::Milliseconds(500));
+  CHECK(f.world.data.Locked().empty());
+}
+
 TEST_CASE("starts are remembered up to a number", "[client]") {
   UsedStarts starts;
   for (uint64_t i = 1; i <= UsedStarts::kStartsMax + 1; ++i) {

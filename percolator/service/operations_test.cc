@@ -207,10 +207,10 @@ TEST_CASE("a scan passes more empty regions than the time of one page allows", "
 
 TEST_CASE("a commit with a key that is too hot names the key", "[txn]") {
   Calls calls;
-  calls.world.refuse = [](uint64_t, const kv::v1::Command&) {
+  calls.world.refuse = [](uint64_t, const kv::v1::Command& command) {
     errors::v1::RegionError error;
     error.mutable_key_too_hot()->set_key("b");
-    return error;
+    return command.has_prewrite() ? std::optional(error) : std::nullopt;
   };
   const absl::Status failure = calls.Write(calls.Start(), {Put("a", "1"), Put("b", "2")}).status();
   CHECK(absl::IsResourceExhausted(failure));
@@ -220,10 +220,10 @@ TEST_CASE("a commit with a key that is too hot names the key", "[txn]") {
 
 TEST_CASE("a commit on a closed cluster says that a restore is not complete", "[txn]") {
   Calls calls;
-  calls.world.refuse = [](uint64_t, const kv::v1::Command&) {
+  calls.world.refuse = [](uint64_t, const kv::v1::Command& command) {
     errors::v1::RegionError error;
     error.mutable_being_restored();
-    return error;
+    return command.has_prewrite() ? std::optional(error) : std::nullopt;
   };
   const absl::Status failure = calls.Write(calls.Start(), {Put("a", "1")}).status();
   CHECK(absl::IsFailedPrecondition(failure));

@@ -1,9 +1,12 @@
 #include "percolator/client/grpc/grpc_kv_network.h"
 
 #include "engine/base/mutex.h"
+#include "percolator/client/blocking_client.h"
+#include "percolator/client/grpc/connection.h"
 #include "percolator/client/grpc/store_stream.h"
 #include "proto/kv.grpc.pb.h"
 #include "proto/net/poller_executor.h"
+#include "proto/pd.grpc.pb.h"
 
 #include <catch2/catch.hpp>
 #include <fmt/format.h>
@@ -218,6 +221,53 @@ TEST_CASE("a call that is not answered ends with its time, the others go on", "[
   CHECK(absl::IsDeadlineExceeded(caller.Wait(never).status()));
   CHECK_FALSE(WasNotSent(caller.Wait(never).status()));
   CHECK(caller.Ask(store.address(), "a")->get().found().value() == "a");
+}
+
+// A PD whose only region is on the store with this address.
+class OneRegionPd final : public pd::v1::Pd::Service {
+ public:
+  explicit OneRegionPd(const std::string& address) {
+    route_.mutable_region()->set_id(1);
+    route_.mutable_region()->mutable_epoch()->set_version(1);
+    route_.mutable_region()->mutable_epoch()->set_conf_version(1);
+    meta::v1::Peer& peer = *route_.mutable_region()->add_peers();
+    peer.set_id(1);
+    peer.set_store_id(1);
+    peer.set_role(meta::v1::PEER_ROLE_VOTER);
+    route_.add_stores()->set_id(1);
+    route_.mutable_stores(0)->set_address(address);
+  }
+
+  grpc::Status GetRegionByKey(grpc::ServerContext*, const pd::v1::GetRegionByKeyRequest*,
+                              pd::v1::GetRegionByKeyResponse* response) override {
+    response->set_cluster_id(1);
+    *response->mutable_route() = route_;
+    return grpc::Status::OK;
+  }
+
+ private:
+  pd::v1::Route route_;
+};
+
+TEST_CASE("a connection sends while a callback waits", "[client][sockets]") {
+  FakeStore store;
+  OneRegionPd pd(store.address());
+  int port = 0;
+  grpc::ServerBuilder builder;
+  net::Listen(builder, "127.0.0.1:0", {}, &port);
+  const std::unique_ptr<grpc::Server> server = builder.RegisterService(&pd).BuildAndStart();
+  const auto connection =
+      Connection::Open({.pd_address = fmt::format("127.0.0.1:{}", port)}).value();
+  Client& client = connection->client();
+  const auto was_sent = Await<bool>(connection->executor(), [&](const Done<bool>& done) {
+    client.Get({.key = "a"}, [&, done](const auto& value) {
+      if (!value.ok()) return done(value.status());
+      const size_t before = store.commands();
+      client.Get({.key = "b"}, [](const auto&) {});
+      done(Eventually([&] { return store.commands() > before; }));
+    });
+  });
+  CHECK(was_sent.value());
 }
 
 TEST_CASE("an answer that came during a long callback is not too late", "[client][sockets]") {

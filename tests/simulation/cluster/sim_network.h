@@ -37,6 +37,9 @@ struct Services {
 
   std::map<std::string, Submit> stores;
   std::map<std::string, Copy> copies;  // Of regions, for other stores.
+  // By the start of a transaction: the answer that its prewrites get instead of the store's, and
+  // optionally a second one for its rollbacks. Commands that are on their way are not affected.
+  std::map<uint64_t, std::vector<kv::v1::CommandResult>> refusals = {};
   RunningMembers pds;
   std::vector<std::string> pd_addresses = {kPdAddress};  // Also of those that are down.
 

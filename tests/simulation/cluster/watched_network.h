@@ -23,6 +23,10 @@ class WatchedNetwork final : public client::KvNetwork {
 
   void Call(const std::string& address, kv::v1::Command command, absl::Duration timeout,
             Done done) override {
+    if (const kv::v1::CommandResult* const refusal = RefusalOf(command)) {
+      world_.queue.After(host_, absl::Milliseconds(1), [done, result = *refusal] { done(result); });
+      return;
+    }
     const absl::Duration delay =
         world_.on_command ? world_.on_command(host_, address, command) : absl::ZeroDuration();
     if (delay == absl::ZeroDuration()) {
@@ -36,6 +40,15 @@ class WatchedNetwork final : public client::KvNetwork {
   }
 
  private:
+  const kv::v1::CommandResult* RefusalOf(const kv::v1::Command& command) const {
+    const size_t index = command.has_prewrite() ? 0 : 1;
+    const auto& refusals = world_.services.refusals;
+    const auto found = refusals.find(index == 0 ? command.prewrite().start_ts()
+                                                : command.batch_rollback().start_ts());
+    return found != refusals.end() && index < found->second.size() ? &found->second[index]
+                                                                   : nullptr;
+  }
+
   World& world_;
   const HostId host_;
   SimKvNetwork network_;

@@ -182,6 +182,7 @@ TransactionSimulationResult SimulateTransactions(const TransactionSimulationOpti
   if (options.has_turnover) cluster = WithTurnover(std::move(cluster));
   if (harm.moves) cluster.stores = std::max<uint64_t>(cluster.stores, 4);
   cluster.leases = options.leases;
+  if (options.user.repeats_commits) cluster.store.key_writes_max = 10;
   cluster.registers = options.keys.value_or(cluster.registers);
   TransactionUserOptions user = options.user;
   user.level = level;

@@ -89,6 +89,21 @@ TEST_CASE("transactions stay isolated while stores lose their disks, come and go
   fmt::print("{} seeds of 60 s with a turnover of stores: {}\n", seeds, ToString(total));
 }
 
+TEST_CASE("a refused repeat of a commit has written nothing", "[simulation][transactions]") {
+  const uint64_t first = FromEnvironment("NOKV_TRANSACTIONS_FIRST_SEED", 1);
+  const uint64_t seeds = FromEnvironment("NOKV_TRANSACTIONS_SEEDS", TransactionsWanted() / 10'000);
+  TransactionSimulationResult total;
+  for (uint64_t seed = first; seed < first + seeds; ++seed) {
+    TransactionSimulationOptions options{.seed = seed, .has_splits = seed % 3 == 0};
+    options.user.repeats_commits = true;
+    const TransactionSimulationResult result = SimulateTransactions(options);
+    INFO("seed " << seed << ": " << result.violation << "\n" << result.setting);
+    REQUIRE(result.violation.empty());
+    total.Add(result);
+  }
+  fmt::print("{} seeds with repeated commits: {}\n", seeds, ToString(total));
+}
+
 TEST_CASE("without harm every transaction has an outcome", "[simulation][transactions]") {
   for (uint64_t seed = 1; seed <= 2 * kWorkloadKinds; ++seed) {
     const TransactionSimulationResult result =

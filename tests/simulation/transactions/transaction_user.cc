@@ -2,6 +2,7 @@
 
 #include "percolator/client/cause.h"
 #include "percolator/client/transaction.h"
+#include "tests/simulation/transactions/refusals.h"
 
 #include <algorithm>
 #include <utility>
@@ -137,10 +138,41 @@ void TransactionUser::Commit() {
   if (request.mutations.empty()) return End(Outcome::kCommitted);
   request.is_serializable = options_.level == transactions::Level::kSerializable;
   if (request.is_serializable) AddReads(request);
+  if (options_.repeats_commits && random().OneIn(2)) return CommitTwice(request);
   client_.Commit(std::move(request), [this, sent_nanos = world_.queue.now_nanos()](
                                          const absl::StatusOr<client::CommitOutcome>& outcome) {
     TakeOutcome(outcome, sent_nanos);
   });
+}
+
+// Drops the answer of the first call, which sometimes ends while its commands are on their way.
+void TransactionUser::CommitTwice(const client::CommitRequest& request) {
+  client::CommitRequest first = request;
+  if (random().OneIn(3)) first.timeout = absl::Milliseconds(1 + random().Uniform(8));
+  client_.Commit(std::move(first), [this, request](const auto& outcome) {
+    const bool is_committed = outcome.ok() && std::holds_alternative<client::Committed>(*outcome);
+    if (!random().OneIn(4)) world_.services.refusals[start_.bits()] = DrawRefusals(random());
+    client::CommitRequest repeat = request;
+    repeat.timeout = absl::Milliseconds(300);
+    client_.Commit(std::move(repeat),
+                   [this, is_committed](const auto& last) { TakeRepeat(last, is_committed); });
+  });
+}
+
+void TransactionUser::TakeRepeat(const absl::StatusOr<client::CommitOutcome>& outcome,
+                                 bool is_committed) {
+  world_.services.refusals.erase(start_.bits());
+  if (outcome.ok() && std::holds_alternative<client::Committed>(*outcome)) {
+    record().commit_ts = std::get<client::Committed>(*outcome).at.bits();
+    return End(Outcome::kCommitted);
+  }
+  const absl::Status& status = outcome.status();
+  const bool is_refused = outcome.ok() || absl::IsResourceExhausted(status) ||
+                          absl::IsInvalidArgument(status) || client::IsBeingRestored(status);
+  if (is_refused && is_committed) {
+    world_.oracle.Violate("the repeat of a committed transaction is refused: " + status.ToString());
+  }
+  End(is_refused ? Outcome::kAborted : Outcome::kUnknown);
 }
 
 // Adds the reads that a serializable commit must check. Written keys are checked anyway.

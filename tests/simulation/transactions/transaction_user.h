@@ -28,6 +28,7 @@ struct TransactionUserOptions {
   absl::Duration timeout = absl::Seconds(8);          // For each step.
   uint64_t slow_one_in = 64;  // Transactions that read a snapshot of some seconds ago. 0: none.
   uint64_t kept_one_in = 2;   // Old snapshots that are protected from garbage collection. 0: none.
+  bool repeats_commits = false;  // Half of them, and most repeats meet a refusal.
 };
 
 // Counts for all users of a world.
@@ -77,6 +78,8 @@ class TransactionUser final : public User {
   void Note(const std::string& key, const std::string& stored);
 
   void Commit();
+  void CommitTwice(const client::CommitRequest& request);
+  void TakeRepeat(const absl::StatusOr<client::CommitOutcome>& outcome, bool is_committed);
   void AddReads(client::CommitRequest& request) const;
   void TakeOutcome(const absl::StatusOr<client::CommitOutcome>& outcome, uint64_t sent_nanos);
   void Fail(const absl::Status& why);
