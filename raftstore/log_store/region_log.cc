@@ -21,7 +21,7 @@ absl::Status RegionLog::ReadEntries(raft::Index first, raft::Index end, uint64_t
   const size_t before = out.size();
   uint64_t bytes = 0;
   absl::Status status;
-  RETURN_IF_ERROR(groups_.Read(region_, first, end, [&](const GroupEntry& stored) {
+  const absl::Status read = groups_.Read(region_, first, end, [&](const GroupEntry& stored) {
     if (stored.tag > static_cast<uint8_t>(raft::EntryKind::kConfigChange)) {
       status = DataLossError("region {}: entry {} is of an unknown kind, {}", region_, stored.index,
                              stored.tag);
@@ -32,8 +32,13 @@ absl::Status RegionLog::ReadEntries(raft::Index first, raft::Index end, uint64_t
     out.push_back({stored.index, stored.term, static_cast<raft::EntryKind>(stored.tag),
                    raft::Payload(stored.payload)});
     return true;
-  }));
-  return status;
+  });
+  if (absl::IsDataLoss(read)) {
+    if (out.size() > before) return status;
+    // Only another member needs an applied entry, and it can copy the region instead.
+    if (first <= groups_.MarkOf(region_)) return NotFoundError("{}", StdView(read.message()));
+  }
+  return read.ok() ? status : read;
 }
 
 std::shared_ptr<const raft::Snapshot> RegionLog::SnapshotFor(raft::PeerId peer) const {

@@ -34,7 +34,7 @@ class LogReader {
 
   // Appends entries from [first, end) to `out`. The log has all entries of this range. Appends at
   // least one entry, and more while their total SizeBytes() is at most `bytes_max`. An error stops
-  // the peer.
+  // the peer, except NotFound for an applied entry, which the caller must then compact.
   virtual absl::Status ReadEntries(Index first, Index end, uint64_t bytes_max,
                                    std::vector<Entry>& out) const = 0;
 

@@ -11,6 +11,7 @@ set(sources
     peer/peer_merges.cc peer/peer_sleep.cc peer/peer_splits.cc peer/peer_table.cc
     peer/proposals.cc peer/read_queue.cc
     peer/region_load.cc peer/witnesses.cc peer/write_pipeline.cc peer/write_pipeline_txns.cc
+    repair/damage_repair.cc repair/row_patch.cc
     replicas/catch_up_watch.cc replicas/readiness.cc replicas/redundancy_wait.cc
     replicas/incoming_copies.cc replicas/invitations.cc replicas/ownerless_rows.cc
     replicas/replicas.cc replicas/stale_replicas.cc
@@ -45,7 +46,7 @@ nokv_test(store_test
     lost_stores_test.cc requests/key_traffic_test.cc requests/request_test.cc sleep/sleepers_test.cc
     split/borders_test.cc split/splitter_test.cc storage/region_ranges_test.cc
     storage/recover_region_test.cc storage/region_meta_test.cc storage/row_ingest_test.cc
-    storage/rows_test.cc replicas/catch_up_watch_test.cc
+    storage/rows_test.cc repair/damage_repair_test.cc replicas/catch_up_watch_test.cc
   DEPS nokv::store nokv::vfs)
 
 # The same library with the injected faults of runtime/injected_fault.h compiled in.

@@ -97,7 +97,7 @@ void GarbageCollector::Search(const Peer& peer) {
 
 void GarbageCollector::Take(absl::StatusOr<mvcc::Garbage> found, uint64_t nanos) {
   is_searching_ = false;
-  if (!found.ok()) {  // Skip the region for now. Reads will report the damage.
+  if (!found.ok()) {  // Skip the region for now. DamageRepair learns of damage from the engine.
     sweep_ = {};
     rests_until_nanos_ = shared_.now_nanos + kFailureRestNanos;
     return;

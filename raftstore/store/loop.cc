@@ -1,6 +1,7 @@
 #include "raftstore/store/loop.h"
 
 #include "pd/timestamp.h"
+#include "raftstore/store/runtime/fatal_damage.h"
 #include "raftstore/store/storage/records.h"
 #include "region/region_proto.h"
 
@@ -46,6 +47,7 @@ bool Loop::Round(Inputs inputs) {
   SubmitAll(std::move(inputs.commands));
   periodic_.Run();
   if (shared_.is_admitted) incoming_.Continue();
+  repair_.Continue();
 
   shared_.budget.Begin();
   for (Peer* const peer : peers_.touched()) peer->Work();
@@ -234,6 +236,7 @@ void Loop::RunEvery100Ms() {
   replicas_.OpenDelayed();
   incoming_.Run();
   merger_.Run();
+  if (shared_.is_admitted) repair_.Run();
   RunComparisons();
 }
 
@@ -243,6 +246,7 @@ void Loop::RunEverySecond() {
   replicas_.CleanUp();
   stale_.Run();
   copy_server_.CloseUnused();
+  locks_.LoadMissing(shared_.db, families_.Of(mvcc::Family::kLock));
 }
 
 void Loop::AddStats(pd::v1::StoreStats& stats) const {
@@ -319,6 +323,7 @@ void Loop::Forget(Peer& peer) {
   for (Written& round : written_) std::erase_if(round.readies, is_peer);
   shared_.confirmations.ChangeMark();
   applier_.Forget(peer);
+  repair_.Forget(peer);
   sleepers_.Forget(peer);
   tried_orders_.erase(peer.region().id);
 }
@@ -377,7 +382,7 @@ size_t Loop::HandOver() {
 void Loop::Fail(const absl::Status& why) {
   if (!failure_.ok()) return;
   failure_ = why;
-  if (dependencies_.on_failure != nullptr) dependencies_.on_failure(why);
+  if (dependencies_.on_failure != nullptr) dependencies_.on_failure(WithAdviceOnDamage(why));
 }
 
 uint64_t Loop::MillisSince(uint64_t nanos) const {

@@ -33,6 +33,7 @@
 #include "raftstore/store/peer/report.h"
 #include "raftstore/store/peer/store_parts.h"
 #include "raftstore/store/periodic_tasks.h"
+#include "raftstore/store/repair/damage_repair.h"
 #include "raftstore/store/replicas/catch_up_watch.h"
 #include "raftstore/store/replicas/incoming_copies.h"
 #include "raftstore/store/replicas/redundancy_wait.h"
@@ -92,10 +93,11 @@ class Loop {
     uint64_t nanos = 0;
   };
 
-  // A replica that differs from the others, so its region is copied again.
+  // A replica that differs from the others, or is damaged.
   struct InQuarantine {
     uint64_t reported_nanos = 0;  // Time of the last report to the leader.
     bool is_reporting = false;
+    int waits = 0;  // Intervals between reports until it gives up a leadership.
   };
 
   // A request for timestamps.
@@ -191,6 +193,8 @@ class Loop {
   void KeepRowsToCompare();
   void Quarantine(Peer& peer);
   void Isolate(Peer& peer);
+  void GiveUpLeadership(Peer& peer);
+  void RaiseQuarantine(RegionId region);
   void ReportQuarantine(const Peer& peer, InQuarantine& quarantine);
   raft::v1::CopyResponse ServeComparison(Peer* peer, const raft::v1::CopyRequest& request);
   raft::v1::CopyResponse ServeHash(const Peer& peer, raft::Index index);
@@ -224,6 +228,7 @@ class Loop {
   CopyServer copy_server_;
   RegionHashes hashes_;
   Comparisons comparisons_;
+  DamageRepair repair_;
   absl::Status failure_;
 
   uint64_t ticked_nanos_ = 0;                // Clock time up to which ticks were counted.

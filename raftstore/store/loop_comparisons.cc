@@ -3,14 +3,19 @@
 //
 //   quarantine ─► [transfer the leadership] ─► apply all entries ─► record the quarantine
 //     ─► freeze the peer ─► copy the region (replicas/incoming_copies.h)
+//
+// A damaged replica (repair/damage_repair.h) also gives up the leadership, and is reported as
+// quarantined so that it gets no new one. But it is not frozen, because its other rows are right.
 #include "raftstore/store/loop.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace nokv::store {
 namespace {
 
 constexpr uint64_t kReportQuarantineNanos = 1'000'000'000;
+constexpr int kLeaderWaits = 3;
 
 raft::v1::CopyResponse RefuseComparison(std::string message) {
   raft::v1::CopyResponse response;
@@ -30,15 +35,22 @@ void Loop::RunComparisons() {
     // The quarantine began before a restart.
     if (copy.is_quarantine && peer != nullptr) Quarantine(*peer);
   }
+  for (const RegionId region : repair_.regions()) quarantined_[region];
   std::erase_if(quarantined_, [this](const auto& entry) {
     const Peer* const peer = peers_.Find(entry.first);
     if (peer != nullptr && peer->is_quarantined()) return false;
     shared_.alarms.Clear({.kind = AlarmTopic::Kind::kQuarantined, .region = entry.first});
-    return true;
+    return peer == nullptr || !repair_.regions().contains(entry.first);
   });
   for (auto& [region, quarantine] : quarantined_) {
     Peer& peer = *peers_.Find(region);
-    if (!peer.is_frozen()) Isolate(peer);
+    if (peer.is_quarantined() && !peer.is_frozen()) Isolate(peer);
+    if (shared_.now_nanos - quarantine.reported_nanos < kReportQuarantineNanos) continue;
+    quarantine.reported_nanos = shared_.now_nanos;
+    if (peer.is_quarantined()) RaiseQuarantine(region);
+    // A new leader first waits for the reports of others, or damaged replicas would take turns.
+    quarantine.waits = peer.raft().is_leader() ? std::max(quarantine.waits - 1, 0) : kLeaderWaits;
+    if (quarantine.waits == 0) GiveUpLeadership(peer);
     ReportQuarantine(peer, quarantine);
   }
 }
@@ -68,13 +80,7 @@ void Loop::Quarantine(Peer& peer) {
 // entries that this peer may have acknowledged, because its log restarts after the copy.
 void Loop::Isolate(Peer& peer) {
   raft::Raft& raft = peer.raft();
-  if (raft.is_leader()) {
-    const raft::PeerId next = peer.Successor();
-    if (next == raft::kNobody || raft.transferring_to() != raft::kNobody) return;
-    peers_.Touch(peer);
-    static_cast<void>(raft.TransferLeadership(next));  // If this fails, the next call tries again.
-    return;
-  }
+  if (raft.is_leader()) return GiveUpLeadership(peer);
   if (raft.applied() != raft.committed()) return;
   const RegionCopy copy{.region = peer.region(),
                         .index = raft.last_index(),
@@ -83,22 +89,31 @@ void Loop::Isolate(Peer& peer) {
   replicas_.RecordCopy(copy).IgnoreError();  // If this fails, the next call tries again.
 }
 
-// Raises an alarm, and tells the region's leader about the quarantine, which may have begun under
-// an earlier leader.
-void Loop::ReportQuarantine(const Peer& peer, InQuarantine& quarantine) {
-  const RegionId region = peer.region().id;
-  const StoreId self = shared_.ident.store_id;
-  if (shared_.now_nanos - quarantine.reported_nanos < kReportQuarantineNanos) return;
-  quarantine.reported_nanos = shared_.now_nanos;
+void Loop::GiveUpLeadership(Peer& peer) {
+  raft::Raft& raft = peer.raft();
+  if (!raft.is_leader() || raft.transferring_to() != raft::kNobody) return;
+  const raft::PeerId next = peer.Successor();
+  if (next == raft::kNobody) return;
+  peers_.Touch(peer);
+  static_cast<void>(raft.TransferLeadership(next));  // If this fails, the next call tries again.
+}
+
+void Loop::RaiseQuarantine(RegionId region) {
   shared_.alarms.Raise(
       {.kind = AlarmTopic::Kind::kQuarantined, .region = region}, shared_.now_nanos, [&] {
         std::string text = fmt::format(
             "the replica of region {} on store {} differs from the others, and is copied again. "
             "Keep the other stores running until this store is ready",
-            region, self);
+            region, shared_.ident.store_id);
         if (shared_.copy_failure.empty()) return text;
         return fmt::format("{}. The last attempt failed: {}", text, shared_.copy_failure);
       });
+}
+
+// Tells the region's leader about the quarantine, which may have begun under an earlier leader.
+void Loop::ReportQuarantine(const Peer& peer, InQuarantine& quarantine) {
+  const RegionId region = peer.region().id;
+  const StoreId self = shared_.ident.store_id;
   const StoreId leader = peer.StoreOf(peer.raft().leader());
   if (leader == 0 || leader == self || quarantine.is_reporting) return;
   quarantine.is_reporting = true;

@@ -114,7 +114,8 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
            .add_absorption =
                [this](const RegionMeta& left, WriteBatch& batch) {
                  return replicas_.AddAbsorption(left, batch);
-               }}),
+               },
+           .on_changes = [this](auto changes) { repair_.NoteChanges(changes); }}),
       heartbeats_(
           dependencies.pd, mailbox_, shared_, peers_,
           {.has_regions = [this] { return replicas_.has_regions(); },
@@ -147,6 +148,11 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
       hashes_(parts_.background(), families_, mailbox_, shared_),
       comparisons_(mailbox_, shared_, hashes_, dependencies.ask_for_copy,
                    [this](Peer& peer) { Quarantine(peer); }),
+      repair_(parts_, replicas_, incoming_,
+              [this](RegionId region) {
+                copy_server_.CloseAll(region);
+                hashes_.Forget(region);
+              }),
       ticked_nanos_(shared_.now_nanos),
       written_ident_(ident) {}
 
@@ -154,8 +160,8 @@ absl::Status Loop::Recover() {
   ASSIGN_OR_RETURN(home_, ReadHome(dependencies_.db));
   const Home now{.address = shared_.options.address, .pd_addresses = shared_.options.pd_addresses};
   if (home_.has_value() && HasSamePd(*home_, now)) heartbeats_.TrustPdAddress();
-  RETURN_IF_ERROR(locks_.Load(dependencies_.db, families_.Of(mvcc::Family::kLock)));
   RETURN_IF_ERROR(replicas_.Recover());
+  RETURN_IF_ERROR(locks_.Load(shared_.db, families_.Of(mvcc::Family::kLock), replicas_.ranges()));
   incoming_.Recover();
   return absl::OkStatus();
 }

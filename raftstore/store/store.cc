@@ -2,6 +2,7 @@
 
 #include "raftstore/store/loop.h"
 #include "raftstore/store/requests/answers.h"
+#include "raftstore/store/runtime/fatal_damage.h"
 #include "raftstore/store/runtime/mailbox.h"
 
 #include <utility>
@@ -12,8 +13,9 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Open(const StoreOptions& options,
                                                    const Dependencies& dependencies) {
   RETURN_IF_ERROR(Validate(options));
   auto mailbox = std::make_shared<Mailbox>(dependencies.loop, options);
-  ASSIGN_OR_RETURN(std::unique_ptr<Loop> loop, Loop::Open(options, dependencies, mailbox));
-  return std::unique_ptr<Store>(new Store(options, std::move(mailbox), std::move(loop)));
+  absl::StatusOr<std::unique_ptr<Loop>> loop = Loop::Open(options, dependencies, mailbox);
+  if (!loop.ok()) return WithAdviceOnDamage(loop.status());
+  return std::unique_ptr<Store>(new Store(options, std::move(mailbox), *std::move(loop)));
 }
 
 Store::Store(const StoreOptions& options, std::shared_ptr<Mailbox> mailbox,

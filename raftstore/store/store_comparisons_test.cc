@@ -349,7 +349,7 @@ TEST_CASE("an operator learns who leads, and why a comparison has to wait",
   REQUIRE(why.find(fmt::format("store {}", away)) != std::string::npos);
 }
 
-TEST_CASE("a replica that can't be read is reported, and not copied", "[store][comparisons]") {
+TEST_CASE("a replica that can't be read gives no hash, and is repaired", "[store][comparisons]") {
   ComparedCluster cluster(absl::Hours(24));
   const std::string value(1000, 'v');
   cluster.MustPut("k", value);
@@ -361,7 +361,9 @@ TEST_CASE("a replica that can't be read is reported, and not copied", "[store][c
   const raft::v1::ComparisonResult result = cluster.Compare(leader).comparison().result();
   REQUIRE_FALSE(result.failure().empty());
   REQUIRE(result.replicas().empty());
-  REQUIRE(cluster.HasAlarm(damaged, fmt::format("store {} can't read its replica", damaged)));
+  cluster.Pass(absl::Seconds(5));
+  REQUIRE(cluster.HasAlarm(damaged, fmt::format("on store {} is damaged", damaged)));
+  REQUIRE(cluster.IsHealed());
   REQUIRE(cluster.InQuarantine() == 0);
   REQUIRE(cluster.Count(&Statistics::copies_done) == 0);
 }

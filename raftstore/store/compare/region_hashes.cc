@@ -122,7 +122,7 @@ void RegionHashes::Take(RegionId region, uint64_t id, const absl::Status& status
     found->second.failure = status;
     if (!status.ok()) found->second.progress.state = nullptr;
   }
-  if (!status.ok()) {
+  if (!status.ok() && !absl::IsDataLoss(status)) {  // DamageRepair reports damage.
     shared_.alarms.Raise(
         {.kind = AlarmTopic::Kind::kUnreadable, .region = region}, shared_.now_nanos, [&] {
           return fmt::format(

@@ -57,6 +57,8 @@ class RegionHashes {
   // every 100 ms.
   void Run();
 
+  void Forget(RegionId region) { kept_.erase(region); }
+
  private:
   // The state of a hash that is not complete: the rows before `rest` are hashed.
   struct Progress {

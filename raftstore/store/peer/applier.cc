@@ -175,6 +175,7 @@ void Applier::GatherChanges(const Waiting& waiting, const command::Command& comm
                             WriteBatch& batch) {
   const raft::Entry& entry = waiting.entry;
   Peer& peer = *waiting.peer;
+  events_.on_changes(decoded_.ChangesOf(command));
   for (const command::ChangeView& change : decoded_.ChangesOf(command)) {
     peer.compared.changed_at = entry.index;
     if (change.family == mvcc::Family::kLock) {

@@ -40,6 +40,8 @@ class Applier {
     // Adds the removal of the right region's records to the write in which `left` absorbs it.
     // `left` is the region before that. After a shortage, the entry waits.
     std::function<absl::Status(const RegionMeta& left, WriteBatch& batch)> add_absorption;
+    // These changes are about to be written. After a shortage, they are named again.
+    std::function<void(std::span<const command::ChangeView> changes)> on_changes;
   };
 
   Applier(DB& db, const Families& families, Shared& shared, Events events)

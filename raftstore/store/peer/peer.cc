@@ -249,6 +249,9 @@ void Peer::Submit(std::unique_ptr<Pending> pending) {
         command, ClusterVersionTooLow(shared_.cluster_version, kTransactionsVersion)));
     return;
   }
+  if (absl::Status locks = shared_.locks.CheckComplete(core_.region); !locks.ok()) {
+    return pending->Answer(std::move(locks));
+  }
   load.Note(command, shared_.now_nanos);
   if (Refusal refusal = shared_.traffic->Admit(command, shared_.now_nanos)) {
     pending->Answer(store::Refuse(command, *std::move(refusal)));

@@ -49,6 +49,7 @@ uint64_t Peer::GcDoneUpTo() {
   if (limit_ts <= gc_done_ts_) return gc_done_ts_;
   if (mvcc::Injected(mvcc::Fault::kOldLocksStay)) return gc_done_ts_ = limit_ts;
   if (!core_.raft->may_evaluate() || core_.raft->applied() < gc_fence_) return gc_done_ts_;
+  if (!shared_.locks.CheckComplete(core_.region).ok()) return gc_done_ts_;
   const absl::StatusOr<mvcc::LockPage> old =
       mvcc::ScanLocks(shared_.snapshot, {.start = core_.region.start_key,
                                          .end = core_.region.end_key,

@@ -47,6 +47,7 @@ bool Peer::AreMembersAtRest() const {
 }
 
 bool Peer::HasLocks() const {
+  if (!shared_.locks.CheckComplete(core_.region).ok()) return true;
   const LockIndex::Keys& keys = shared_.locks.keys();
   const auto first = keys.lower_bound(encoded_start_);
   return first != keys.end() && ContainsEncoded(*first);

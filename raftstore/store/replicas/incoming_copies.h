@@ -43,6 +43,9 @@ class IncomingCopies {
 
   void Forget(RegionId region) { arrivals_.erase(region); }
 
+  // True if all rows of the region are copied, but the copy is not installed yet.
+  bool HasArrived(RegionId region) const { return arrivals_.contains(region); }
+
   // Returns the bytes that each running copy has received.
   std::map<RegionId, uint64_t> ReceivedBytes() const;
 

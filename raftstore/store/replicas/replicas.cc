@@ -199,10 +199,8 @@ absl::Status Replicas::AddAbsorption(const RegionMeta& left, WriteBatch& batch) 
   const RegionId right = left.merge->other.id;
   const RegionMeta* const known = Find(right);  // Null while a copy of it is being installed.
   if (ranges_.Find(right) == nullptr || (known != nullptr && !IsSealedFor(*known, left))) {
-    return DataLossError(
-        "{} absorbs region {}, but this store has no sealed replica of it; replace the store by "
-        "one with a new ID and an empty directory",
-        ToString(left), right);
+    return DataLossError("{} absorbs region {}, but this store has no sealed replica of it",
+                         ToString(left), right);
   }
   // A copy would undo later writes of the left region. It can't have changed intact rows so far.
   if (!events_.stop_copy(right)) return UnavailableError("rows are still being written");
@@ -329,6 +327,11 @@ void Replicas::Close(RegionId region) {
 void Replicas::NoteInvitation(StoreId from, const transport::Envelope& envelope) {
   if (WasRemoved(envelope.region, envelope.message.to)) return;
   invitations_.Note(from, envelope, shared_.now_nanos);
+}
+
+bool Replicas::AreRowsUnused(RegionId region) const {
+  const auto copy = copies_.find(region);
+  return copy != copies_.end() && !copy->second.is_complete && !IsAwaited(*Find(region));
 }
 
 bool Replicas::AdmitCopy(const RegionCopy& copy) {

@@ -72,6 +72,8 @@ class Replicas {
   // The highest ID for which Knows() is true, or 0.
   RegionId HighestRegion() const;
 
+  const RegionRanges& ranges() const { return ranges_; }
+
   // Returns the region that has this key here, or 0.
   RegionId OwnerOf(const std::string& key) const;
 
@@ -119,6 +121,9 @@ class Replicas {
 
   // The copies that were begun, but not installed.
   const std::map<RegionId, RegionCopy>& copies() const { return copies_; }
+
+  // True if the region has an incomplete copy, and no merge may take its rows as they are.
+  bool AreRowsUnused(RegionId region) const;
 
   // Call when another store has opened a copy for this one. If the region's rows here may be
   // replaced, records the copy, freezes the peer and returns true. No earlier copy of the region

@@ -32,6 +32,7 @@ std::vector<std::string> Alarms::WhyNotReady(uint64_t now_nanos) const {
       case AlarmTopic::Kind::kLeftOther:
       case AlarmTopic::Kind::kDifferent:
       case AlarmTopic::Kind::kUndecided:
+      case AlarmTopic::Kind::kDamaged:
       case AlarmTopic::Kind::kUnreadable:
         continue;
       default:

@@ -31,7 +31,8 @@ struct AlarmTopic {
     kQuarantined,  // A replica on this store differs from the others and is being copied again.
     kDifferent,    // A replica on any store differs. Raised by the region's leader.
     kUndecided,    // Replicas differ, and no majority of them is equal.
-    kUnreadable,   // A replica on this store can't be read.
+    kDamaged,      // A replica on this store has lost rows, and is being repaired.
+    kUnreadable,   // A replica on this store can't be read, and no repair has succeeded.
     // Another store has recovered the same region, and this store leads its own group of it.
     kRecoveredTwice,
   };
@@ -59,7 +60,7 @@ class Alarms {
   void Clear(const AlarmTopic& topic) { raised_.erase(topic); }
 
   // Returns the texts of the alarms because of which this store isn't ready. Some kinds never make
-  // it unready: kOtherRegion, kLeftOther, kDifferent, kUndecided and kUnreadable.
+  // it unready: kOtherRegion, kLeftOther, kDifferent, kUndecided, kDamaged and kUnreadable.
   std::vector<std::string> WhyNotReady(uint64_t now_nanos) const;
 
  private:

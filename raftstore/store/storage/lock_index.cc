@@ -1,5 +1,7 @@
 #include "raftstore/store/storage/lock_index.h"
 
+#include "raftstore/store/storage/rows.h"
+
 #include <memory>
 
 namespace nokv::store {
@@ -9,8 +11,33 @@ constexpr size_t kKeyOverheadBytes = 40;
 
 }  // namespace
 
-absl::Status LockIndex::Load(DB& db, ColumnFamilyHandle locks) {
+absl::Status LockIndex::Load(DB& db, ColumnFamilyHandle locks, const RegionRanges& regions) {
+  if (absl::Status status = LoadSpan(db, locks, {}); !absl::IsDataLoss(status)) return status;
+  for (const RegionId region : regions.OwnersOf({}, SIZE_MAX)) {
+    missing_.push_back({.span = *regions.Find(region)});
+  }
+  LoadMissing(db, locks);
+  return absl::OkStatus();
+}
+
+void LockIndex::LoadMissing(DB& db, ColumnFamilyHandle locks) {
+  for (Missing& missing : missing_) missing.why = LoadSpan(db, locks, missing.span);
+  std::erase_if(missing_, [](const Missing& missing) { return missing.why.ok(); });
+}
+
+absl::Status LockIndex::CheckComplete(const Region& region) const {
+  for (const auto& [span, why] : missing_) {
+    const bool is_before = !span.end.empty() && span.end <= region.start_key;
+    const bool is_after = !region.end_key.empty() && region.end_key <= span.start;
+    if (!is_before && !is_after) return why;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status LockIndex::LoadSpan(DB& db, ColumnFamilyHandle locks, const KeySpan& span) {
   IteratorOptions options;
+  options.lower_bound = EncodedBound(span.start);
+  options.upper_bound = EncodedBound(span.end);
   options.column_family = locks;
   options.keys_only = true;
   const std::unique_ptr<Iterator> rows = db.NewIterator(options);

@@ -5,19 +5,22 @@
 // scan doesn't have to skip tombstones.
 //
 // Invariant: between two writes of the loop, the index contains exactly the keys of the lock
-// family, except in regions that are being copied to this store.
+// family, except in regions that are being copied to this store, and in ranges that were damaged
+// when the store was opened.
 //
 // Thread-safety: used only by the loop.
 #pragma once
 
 #include "engine/base/status.h"
 #include "engine/db.h"
+#include "raftstore/store/storage/region_ranges.h"
 
 #include <absl/container/btree_set.h>
 
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace nokv::store {
 
@@ -25,8 +28,15 @@ class LockIndex {
  public:
   using Keys = absl::btree_set<std::string, std::less<>>;
 
-  // Loads the keys of the lock family. Called once, when the store is opened.
-  absl::Status Load(DB& db, ColumnFamilyHandle locks);
+  // Loads the keys of the lock family. Called once, when the store is opened. Damage is no error,
+  // but leaves the index incomplete for some of the `regions`.
+  absl::Status Load(DB& db, ColumnFamilyHandle locks, const RegionRanges& regions);
+
+  // Tries again to load what was damaged.
+  void LoadMissing(DB& db, ColumnFamilyHandle locks);
+
+  // Returns the error because of which the index may lack locks of the region, or OK.
+  absl::Status CheckComplete(const Region& region) const;
 
   // Removes the keys in [start, end). An empty `end` means no upper bound.
   void DeleteRange(std::string_view start, std::string_view end);
@@ -43,6 +53,14 @@ class LockIndex {
   size_t size_bytes() const { return bytes_; }
 
  private:
+  struct Missing {
+    KeySpan span = {};
+    absl::Status why = {};
+  };
+
+  absl::Status LoadSpan(DB& db, ColumnFamilyHandle locks, const KeySpan& span);
+
+  std::vector<Missing> missing_;
   Keys keys_;  // Encoded as in the lock family.
   size_t bytes_ = 0;
 };

@@ -64,6 +64,16 @@ std::string EncodedBound(std::string_view user_key) {
   return user_key.empty() ? std::string() : mvcc::KeyPrefix(user_key);
 }
 
+std::string UserKeyNear(std::string_view encoded) {
+  std::string key;
+  for (size_t at = 0; at < encoded.size(); ++at) {
+    const char byte = encoded[at];
+    if (byte == '\0' && encoded.substr(++at, 1) != "\xff") break;  // Not an escaped zero.
+    key.push_back(byte);
+  }
+  return key;
+}
+
 absl::StatusOr<RowChunk> ReadRows(DB& db, const Snapshot* snapshot, const RowRange& range,
                                   uint64_t bytes_max, const TimeLimit& time) {
   RowChunk chunk;
@@ -133,6 +143,19 @@ absl::StatusOr<RowChanges> Difference(DB& db, const RowRange& range, std::string
     if (is_here) ours->Next();
     last = key;
   }
+}
+
+absl::StatusOr<WriteBatch> Replacement(const RowRange& range, std::string_view rows) {
+  WriteBatch batch;
+  batch.DeleteRange(range.start, range.end, range.family);
+  for (Decoder decoder(rows); !decoder.done();) {
+    std::string_view key;
+    std::string_view value;
+    RETURN_IF_ERROR(Next(decoder, key, value).status());
+    if (key < range.start || key >= range.end) return BadRows();
+    batch.Set(key, value, range.family);
+  }
+  return batch;
 }
 
 }  // namespace nokv::store

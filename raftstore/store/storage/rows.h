@@ -26,6 +26,10 @@ struct RowRange {
 // A bound of a region as it is stored, in all families. Empty bounds stay empty.
 std::string EncodedBound(std::string_view user_key);
 
+// Returns the user key of an encoded key that may be cut or changed anywhere. No row of another
+// user key lies between the two.
+std::string UserKeyNear(std::string_view encoded);
+
 // Limits the time that a slow disk can take from a thread. Each call reads at least one row.
 struct TimeLimit {
   Clock* clock = nullptr;  // Null: no limit.
@@ -72,5 +76,8 @@ struct RowChanges {
 // of order or has keys outside the range.
 absl::StatusOr<RowChanges> Difference(DB& db, const RowRange& range, std::string_view rows,
                                       const TimeLimit& time = {});
+
+// Like Difference(), but without reading the old rows. Neither bound of `range` may be empty.
+absl::StatusOr<WriteBatch> Replacement(const RowRange& range, std::string_view rows);
 
 }  // namespace nokv::store
