@@ -9,6 +9,7 @@ void AddClusterCommands(CLI::App& app, Action& chosen) {
   AddRegions(app, chosen);
   AddRegion(app, chosen);
   AddStore(app, chosen);
+  AddClone(app, chosen);
   AddKv(app, chosen);
   AddTxn(app, chosen);
   AddMvcc(app, chosen);

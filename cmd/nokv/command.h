@@ -56,6 +56,7 @@ void AddRegionBorders(CLI::App& region, Action& chosen);
 void AddRegionCompare(CLI::App& region, Action& chosen);
 void AddRegionRecover(CLI::App& region, Action& chosen);
 void AddStore(CLI::App& app, Action& chosen);
+void AddClone(CLI::App& app, Action& chosen);
 void AddKv(CLI::App& app, Action& chosen);
 void AddTxn(CLI::App& app, Action& chosen);
 void AddMvcc(CLI::App& app, Action& chosen);
