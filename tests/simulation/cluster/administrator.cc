@@ -100,6 +100,11 @@ void Administrator::LoseDisk() {
 
 // PD has refused the store. The administrator tries the same disk once more, or gives it up.
 void Administrator::TakeRefusal(uint64_t number) {
+  if (cluster_.store(number).standing() == Standing::kBroken) {
+    ++turnover_.disks_lost;
+    BeginRemoval(cluster_.store(number).id(), {.is_lost = true});
+    return cluster_.RenewStore(number);
+  }
   if (cluster_.store(number).standing() != Standing::kOutdated) return;
   ++turnover_.refusals;
   if (random().OneIn(3)) {

@@ -20,7 +20,8 @@ class ClusterRun {
         administrator_(cluster_),
         nemesis_(cluster_, administrator_, harm),
         reshaper_(cluster_, harm),
-        moves_replicas_(harm.disks || harm.stores || harm.moves || harm.merges) {
+        moves_replicas_(harm.disks || harm.stores || harm.moves || harm.merges ||
+                        options.down_after.has_value()) {
     world().has_idle_phases = harm.sleep;
   }
 
@@ -33,6 +34,9 @@ class ClusterRun {
     Heal();
     Read();
   }
+
+  // Only the first phase, for faults from which a cluster may not recover.
+  void Work(uint64_t seconds);
 
   bool is_well() { return world().oracle.violation().empty(); }
 
@@ -55,7 +59,6 @@ class ClusterRun {
     return options;
   }
 
-  void Work(uint64_t seconds);
   void Heal();
   void Read();
 

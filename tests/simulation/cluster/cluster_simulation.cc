@@ -2,6 +2,7 @@
 
 #include "engine/base/clock.h"
 #include "tests/checker/linearizability.h"
+#include "tests/simulation/cluster/bit_flips.h"
 #include "tests/simulation/cluster/cluster_run.h"
 
 #include <algorithm>
@@ -103,6 +104,7 @@ void SimulationResult::Add(const SimulationResult& other) {
   comparisons += other.comparisons;
   timestamps += other.timestamps;
   pd_elections += other.pd_elections;
+  flips += other.flips;
   healing_seconds = std::max(healing_seconds, other.healing_seconds);
 }
 
@@ -168,7 +170,7 @@ ClusterOptions WithTurnover(ClusterOptions options) {
 
 SimulationResult Simulate(const SimulationOptions& options) {
   ClusterOptions cluster = options.cluster.value_or(DrawCluster(options.seed));
-  if (options.has_turnover) cluster = WithTurnover(std::move(cluster));
+  if (options.has_turnover || options.bad_disks > 0) cluster = WithTurnover(std::move(cluster));
   cluster.leases = options.leases;
   if (options.has_small_logs) MakeLogsSmall(cluster.engine);
   Random random(options.seed * 2);
@@ -178,9 +180,17 @@ SimulationResult Simulate(const SimulationOptions& options) {
   const Harm harm = options.harm.value_or(drawn);
   if (harm.moves) cluster.stores = std::max<uint64_t>(cluster.stores, 4);
   ClusterRun run(cluster, harm);
-  run.Run(options.seconds);
+  BitFlips flips(run.cluster(), run.administrator(), options.bad_disks,
+                 absl::Seconds(options.seconds));
+  if (options.bad_disks > 1) {
+    run.Work(options.seconds);
+  } else {
+    run.Run(options.seconds);
+    flips.CheckRepaired();
+  }
   Judge(run).Run();
   SimulationResult result = ResultOf(run);
+  result.flips = flips.flips();
   result.setting =
       fmt::format("{} PDs, {} stores, {} regions, {} clients of {} workers, {}, harm: {}",
                   cluster.pds, cluster.stores, cluster.regions, cluster.clients,

@@ -26,6 +26,8 @@ struct SimulationOptions {
   bool has_splits = false;  // See WithSplits(). Has no effect if `harm` is set.
   bool has_sleep = false;   // Sets Harm::sleep. The same.
   Leases leases = Leases::kNone;
+  // Machines on which bits flip. With more than one, a region may lose its majority for good.
+  uint64_t bad_disks = 0;
 };
 
 struct SimulationResult {
@@ -50,6 +52,7 @@ struct SimulationResult {
   uint64_t comparisons = 0;  // By the stores themselves.
   uint64_t timestamps = 0;
   uint64_t pd_elections = 0;
+  uint64_t flips = 0;
   double healing_seconds = 0;  // From the last fault until the cluster was healthy.
 
   void Add(const SimulationResult& other);

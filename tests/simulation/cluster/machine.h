@@ -57,6 +57,8 @@ class Machine {
 
   uint64_t WallMillis() const;
 
+  vfs::MemFileSystem& disk() { return *disk_; }
+
   World& world() { return world_; }
 
   HostId host() const { return host_; }

@@ -103,7 +103,8 @@ void StoreHost::Violate(const std::string& what, const absl::Status& status) {
 // The process ends with a failure. An event of its own destroys it, because it is running now.
 void StoreHost::EndAfter(const std::string& what, const absl::Status& why) {
   if (running_->files.dead()) return;
-  const bool is_refused = absl::IsFailedPrecondition(why);
+  if (absl::IsDataLoss(why) && damaged_id_ == id_) standing_ = Standing::kBroken;
+  const bool is_refused = standing_ == Standing::kBroken || absl::IsFailedPrecondition(why);
   if (!is_refused || standing_ == Standing::kMember) return Violate(what, why);
   machine_.world().queue.After(kWorld, absl::ZeroDuration(), [this] {
     if (is_up()) Stop(Death::kProcess);
@@ -147,7 +148,7 @@ absl::Status StoreHost::Make(uint64_t cluster_id) {
   Process& process = *running_;
   nokv::Options engine = options_.engine;
   engine.directory = "/store";
-  engine.groups = true;
+  engine.groups = engine.repair_damage = engine.paranoid_reads = true;
   engine.environment = {
       .files = &process.files, .clock = &process.clock, .executor = &process.disk_executor};
   ASSIGN_OR_RETURN(process.db, DB::Open(engine));
@@ -374,12 +375,19 @@ void StoreHost::Inspect(std::function<void(const store::Report&)> done) {
         machine_.world().oracle.Violate(
             fmt::format("region {} sleeps with locks on store {}", peer.region.id, id_));
       }
-      if (peer.is_frozen) continue;
+      if (peer.is_frozen || rows.is_damaged) continue;
       machine_.world().oracle.SawReplica(peer.region.id, peer.applied, rows.hash, id_);
     }
     running_->is_inspected = false;
     done(report);
   });
+}
+
+void StoreHost::WithDatabase(const std::function<void(DB&)>& use) {
+  if (!is_up() || running_->store == nullptr || running_->files.dead()) return;
+  running_->is_inspected = true;
+  use(*running_->db);
+  running_->is_inspected = false;
 }
 
 bool StoreHost::ChangeValue(const Region& region) {
@@ -417,6 +425,8 @@ StoreHost::Rows StoreHost::ReadRows(const Region& region) {
       if (name == "lock") ++rows.locks;
       rows.hash = Mix(Mix(rows.hash, records->key()), records->value());
     }
+    rows.is_damaged |= absl::IsDataLoss(records->status()) && damaged_id_ == id_;
+    if (rows.is_damaged) break;
     if (!records->status().ok()) Violate("cannot read what it applied", records->status());
   }
   return rows;

@@ -42,6 +42,7 @@ enum class Standing : uint8_t {
   kMember,    // PD must admit it.
   kLeaving,   // An administrator removes it, so PD may refuse it at any moment.
   kOutdated,  // Its disk lacks promises. PD must refuse it before it takes part in Raft.
+  kBroken,    // It has ended with damage that it can't repair.
 };
 
 class StoreHost {
@@ -110,6 +111,15 @@ class StoreHost {
   // Changes a value of the region behind the store's back. False if the region has none.
   bool ChangeValue(const Region& region);
 
+  // From now on, reads may fail. If the store asks to be replaced, it counts as refused.
+  vfs::MemFileSystem& DiskToDamage() {
+    damaged_id_ = id_;
+    return machine_.disk();
+  }
+
+  // Calls `use` if the store runs. Its reads take no time.
+  void WithDatabase(const std::function<void(DB&)>& use);
+
   // Reports the hash of each replica to the oracle, and the store's report to `done`.
   void Inspect(std::function<void(const store::Report&)> done);
 
@@ -141,6 +151,7 @@ class StoreHost {
   struct Rows {
     uint64_t count = 0;
     uint64_t locks = 0;
+    bool is_damaged = false;
     uint64_t hash = 0xcbf29ce484222325;
   };
 
@@ -155,6 +166,7 @@ class StoreHost {
   uint64_t known_lineage_ = 0;  // The highest that PD has saved for this store; 0: none.
   std::optional<DiskCopy> copy_;
   uint64_t stray_rows_ = 0;
+  uint64_t damaged_id_ = 0;  // The last store whose disk was damaged.
   std::unique_ptr<Process> running_;
 };
 
