@@ -11,6 +11,7 @@
 #include "backup/cluster/row_copy.h"
 #include "gateway/backend/key_encoding.h"
 #include "percolator/mvcc/key_codec.h"
+#include "region/restore_stage.h"
 
 #include <algorithm>
 #include <optional>
@@ -54,6 +55,11 @@ absl::Status CheckIsEmpty(const ClusterCalls& calls, const RetryCheck& may_retry
 }
 
 absl::Status UnfinishedRestoreError(const pd::v1::Restore& restore) {
+  if (restore.source() == kLostRestoreSource) {
+    return FailedPreconditionError(
+        "the cluster has an unfinished restore or import, and PD has lost its progress\n"
+        "add --start-over to delete what it has written, and to begin again");
+  }
   return FailedPreconditionError(
       "the cluster has an unfinished restore of {}\n"
       "run the command of that restore again to finish it, or add --start-over to delete what it "
@@ -137,7 +143,10 @@ class FencedRestore final : public ClusterRestore {
       if (status.ok()) status = CheckIsEmpty(calls, [&] { return fence.CheckIsOwn(); });
       if (!status.ok()) fence.Open().IgnoreError();  // If this fails, the next run checks again.
     }
-    if (!status.ok() || is_continued_) return status;
+    RETURN_IF_ERROR(status);
+    if (!is_continued_) state_.phase = RestorePhase::kErasing;
+    RETURN_IF_ERROR(fence.BeginWriting(state_));
+    if (is_continued_) return absl::OkStatus();
     progress.BeginStep("deleting old data", 0);
     RETURN_IF_ERROR(Erase(calls, {}));
     state_.phase = RestorePhase::kCopying;
@@ -205,7 +214,7 @@ class FencedRestore final : public ClusterRestore {
     }
     RETURN_IF_ERROR(fence.Open());
     // The restore is complete now, and a second run would be refused. So this is no failure.
-    const absl::Status confirmed = fence.AwaitStores();
+    const absl::Status confirmed = fence.AwaitOpenStores();
     if (!confirmed.ok() && !absl::IsCancelled(confirmed))
       progress.Say(StdView(confirmed.message()));
     return absl::OkStatus();
@@ -256,8 +265,13 @@ absl::StatusOr<std::unique_ptr<ClusterRestore>> ClusterRestore::Begin(const Clus
   // Wait first, so that no other restore ends between the check and the closing.
   RETURN_IF_ERROR(AwaitPdTime(calls, mvcc::Timestamp(options.timestamp)));
   progress.BeginStep("checking the cluster", 0);
-  ASSIGN_OR_RETURN(const std::optional<pd::v1::Restore> unfinished,
+  ASSIGN_OR_RETURN(std::optional<pd::v1::Restore> unfinished,
                    CheckTarget(access, options, progress));
+  if (unfinished.has_value()) {
+    // The stores may know that this restore has ended, or is further than PD's record says.
+    RETURN_IF_ERROR(RestoreFence(calls, options.id).AwaitStores());
+    ASSIGN_OR_RETURN(unfinished, CheckTarget(access, options, progress));
+  }
   // Only a restore that was seen above may be replaced.
   RestoreOptions closing = options;
   closing.starts_over = options.starts_over && unfinished.has_value();

@@ -18,6 +18,13 @@ std::string ShortDescription(const std::string& text) {
   return text.substr(0, size);
 }
 
+pd::v1::SetRestoreRequest UpdateOf(uint64_t id, const RestoreState& state) {
+  pd::v1::SetRestoreRequest request;
+  request.mutable_update()->set_id(id);
+  request.mutable_update()->set_progress(EncodeRestoreState(state));
+  return request;
+}
+
 }  // namespace
 
 absl::StatusOr<std::optional<pd::v1::Restore>> ReadRestore(const ClusterCalls& calls) {
@@ -56,10 +63,14 @@ absl::Status RestoreFence::CheckIsOwn() const {
 }
 
 absl::Status RestoreFence::Save(const RestoreState& state) const {
-  pd::v1::SetRestoreRequest request;
-  request.mutable_update()->set_id(id_);
-  request.mutable_update()->set_progress(EncodeRestoreState(state));
-  return Change(request);
+  return Change(UpdateOf(id_, state));
+}
+
+absl::Status RestoreFence::BeginWriting(const RestoreState& state) const {
+  pd::v1::SetRestoreRequest request = UpdateOf(id_, state);
+  request.set_begins_writing(true);
+  RETURN_IF_ERROR(Change(request));
+  return AwaitStores();
 }
 
 absl::Status RestoreFence::Open() const {
@@ -68,11 +79,17 @@ absl::Status RestoreFence::Open() const {
   return Change(request);
 }
 
-absl::Status RestoreFence::AwaitStores() const {
+absl::Status RestoreFence::AwaitOpenStores() const {
+  pd::v1::SetRestoreRequest request;
+  request.set_end_id(id_);
+  return RepeatUntilConfirmed(request);
+}
+
+absl::Status RestoreFence::RepeatUntilConfirmed(const pd::v1::SetRestoreRequest& request) const {
   const Stopwatch waiting(calls_.access().clock);
   while (true) {
     ASSIGN_OR_RETURN(const pd::v1::SetRestoreResponse response,
-                     calls_.Call(&pd::PdClient::SetRestore, pd::v1::SetRestoreRequest()));
+                     calls_.Call(&pd::PdClient::SetRestore, request));
     if (response.unconfirmed_store_ids().empty()) return absl::OkStatus();
     if (waiting.time() >= kConfirmationTimeMax) {
       return UnavailableError(

@@ -29,12 +29,20 @@ class RestoreFence {
   absl::Status CheckIsOwn() const;
   absl::Status Save(const RestoreState& state) const;
 
+  // Saves `state`, and waits until the stores know that this run changes data.
+  absl::Status BeginWriting(const RestoreState& state) const;
+
   absl::Status Open() const;
 
-  // Waits until the stores have confirmed Close() or Open(). Unavailable if some don't.
-  absl::Status AwaitStores() const;
+  // Waits until the stores have confirmed PD's record. Unavailable if some don't.
+  absl::Status AwaitStores() const { return RepeatUntilConfirmed({}); }
+
+  // The same after Open(). Repeats it, because a PD that restarts knows the end only from stores.
+  absl::Status AwaitOpenStores() const;
 
  private:
+  absl::Status RepeatUntilConfirmed(const pd::v1::SetRestoreRequest& request) const;
+
   // Replaces PD's refusal by a message for the user if another run is its cause.
   absl::Status Change(const pd::v1::SetRestoreRequest& request) const;
 

@@ -5,6 +5,7 @@
 #include "cmd/text/text.h"
 #include "pd/scrub_report.h"
 #include "pd/timestamp.h"
+#include "region/restore_stage.h"
 
 #include <absl/time/time.h>
 #include <fmt/format.h>
@@ -110,7 +111,11 @@ void AddRestore(const StatusResponse& status, uint64_t now_ms, Findings& out) {
            "the cluster has been closed for {}, because a restore or an import is not complete: {}",
            ExactTime(now_ms - std::min(now_ms, restore.began_ms())),
            cli::Escape(restore.description())),
-       "wait: the cluster opens when it is complete; if its command has ended, run it again"});
+       restore.source() == kLostRestoreSource
+           ? "start all stores; if the cluster stays closed and the command has ended, run it "
+             "again with --start-over"
+           : "wait: the cluster opens when it is complete; if its command has ended, run it "
+             "again"});
 }
 
 std::string StepForSilentStores(const std::vector<uint64_t>& ids) {

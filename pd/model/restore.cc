@@ -33,8 +33,11 @@ absl::StatusOr<bool> RestoreState::Apply(const RestoreChange& change, uint64_t w
   if (change.kind == Kind::kUpdate) {
     RETURN_IF_ERROR(CheckRuns(change.restore.id));
     running_->progress = change.restore.progress;
+    running_->stage_ts = std::max(running_->stage_ts, change.stage_ts);
   } else if (change.kind == Kind::kEnd) {
-    if (running_.has_value()) RETURN_IF_ERROR(CheckRuns(change.restore.id));
+    if (!running_.has_value()) return false;
+    RETURN_IF_ERROR(CheckRuns(change.restore.id));
+    opened_ts_ = std::max(running_->stage_ts + 1, change.stage_ts);
     running_.reset();
   } else {
     RETURN_IF_ERROR(Begin(change, wall_ms));
@@ -46,6 +49,9 @@ absl::Status RestoreState::Begin(const RestoreChange& change, uint64_t wall_ms) 
   Restore next = change.restore;
   if (next.source.empty()) return InvalidArgumentError("a restore needs a source");
   next.began_ms = running_.has_value() ? running_->began_ms : wall_ms;
+  // A run that takes over stays in the stage, because the record may be of a restore that has
+  // ended. The stores that know the end then don't confirm, and the run deletes nothing.
+  next.stage_ts = running_.has_value() ? running_->stage_ts : change.stage_ts;
   if (running_.has_value() && change.kind == RestoreChange::Kind::kBegin) {
     if (running_->source != next.source) {
       return FailedPreconditionError(
@@ -68,6 +74,30 @@ absl::Status RestoreState::CheckRuns(uint64_t id) const {
                                  running_->description);
 }
 
+bool RestoreState::Adopt(const RestoreReport& report, uint64_t stage_ms) {
+  if (stage().ts == RestoreStage::kUnordered || report.stage_ts <= stage().ts) return false;
+  if (report.id == 0) {
+    opened_ts_ = report.stage_ts;
+    running_.reset();
+    return true;
+  }
+  // No run has this source, so none trusts the data that is there.
+  running_ = Restore{.id = report.id,
+                     .source = kLostRestoreSource,
+                     .description = "data whose record PD has lost",
+                     .began_ms = stage_ms,
+                     .stage_ts = report.stage_ts};
+  return true;
+}
+
+bool RestoreState::DoStoresKeepStages(const Cluster& cluster, uint64_t now_ms) const {
+  return std::none_of(heard_.begin(), heard_.end(), [&](const auto& heard) {
+    const Store* const store = cluster.FindStore(heard.first);
+    return heard.second.report.stage_ts == RestoreStage::kUnordered && store != nullptr &&
+           IsAlive(*store, cluster.liveness(), now_ms);
+  });
+}
+
 void RestoreState::NoteReport(StoreId store, const RestoreReport& report, uint64_t told_id) {
   heard_[store] = {.report = report, .told_id = told_id};
 }
@@ -86,7 +116,11 @@ absl::Status RestoreState::CheckStores(const Cluster& cluster, uint64_t now_ms) 
 // After a short restore, a store may still report the state before it, and be closed already.
 bool RestoreState::HasConfirmed(StoreId store) const {
   const auto heard = heard_.find(store);
-  return heard != heard_.end() && heard->second.report.id == id() && heard->second.told_id == id();
+  if (heard == heard_.end()) return false;
+  const RestoreReport& report = heard->second.report;
+  const bool is_behind =
+      report.stage_ts != RestoreStage::kUnordered && report.stage_ts < stage().ts;
+  return report.id == id() && heard->second.told_id == id() && !is_behind;
 }
 
 bool RestoreState::HasConfirmed(const Region& region) const {

@@ -8,6 +8,7 @@
 
 #include "engine/base/status.h"
 #include "pd/model/cluster.h"
+#include "region/restore_stage.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -33,6 +34,7 @@ struct Restore {
   std::string description = {};
   std::string progress = {};
   uint64_t began_ms = 0;
+  uint64_t stage_ts = RestoreStage::kUnordered;
 
   friend bool operator==(const Restore&, const Restore&) = default;
 };
@@ -42,6 +44,9 @@ struct RestoreChange {
 
   Kind kind = Kind::kNone;
   Restore restore = {};  // kUpdate uses only the ID and the progress, and kEnd only the ID.
+  bool begins_writing = false;
+  // A new timestamp, if the change begins a stage. Without one, a new restore is unordered.
+  uint64_t stage_ts = RestoreStage::kUnordered;
 };
 
 struct BackupNote {
@@ -56,6 +61,7 @@ struct BackupNote {
 struct RestoreReport {
   bool is_supported = false;
   uint64_t id = 0;
+  uint64_t stage_ts = RestoreStage::kUnordered;
 };
 
 // Returns InvalidArgument for the ID 0, and for fields that are too long.
@@ -69,6 +75,17 @@ class RestoreState {
   const std::optional<Restore>& running() const { return running_; }
 
   uint64_t id() const { return running_.has_value() ? running_->id : 0; }
+
+  RestoreStage stage() const {
+    return {.id = id(), .ts = running_.has_value() ? running_->stage_ts : opened_ts_};
+  }
+
+  // Takes over the stage of a store if it is later than PD's. Returns true if it was.
+  // `stage_ms` is the time of the report's timestamp.
+  bool Adopt(const RestoreReport& report, uint64_t stage_ms);
+
+  // False if a store that is alive runs a program that would forget the end of a restore.
+  bool DoStoresKeepStages(const Cluster& cluster, uint64_t now_ms) const;
 
   // Returns true if the restore has changed. The errors are those of SetRestore in pd.proto.
   // `wall_ms` is PD's time.
@@ -97,6 +114,7 @@ class RestoreState {
   bool HasConfirmed(const Region& region) const;
 
   std::optional<Restore> running_;
+  uint64_t opened_ts_ = RestoreStage::kFirst;  // Only the stores save it.
   std::map<StoreId, Heard> heard_;
 };
 

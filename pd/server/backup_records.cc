@@ -1,10 +1,12 @@
 #include "pd/server/backup_records.h"
 
+#include "pd/timestamp.h"
+
 namespace nokv::pd {
 
 BackupRecords::BackupRecords(const SavedState& saved)
     : restore_(saved.restore),
-      saved_id_(restore_.id()),
+      saved_stage_(restore_.stage()),
       last_backup_(saved.last_backup),
       saved_backup_(saved.last_backup) {}
 
@@ -29,9 +31,14 @@ std::optional<StoreRefused> BackupRecords::RefusalOf(StoreId store,
                              store)};
 }
 
-uint64_t BackupRecords::Answer(StoreId store, const RestoreReport& report) {
-  restore_.NoteReport(store, report, saved_id_);
-  return saved_id_;
+RestoreStage BackupRecords::Answer(StoreId store, const RestoreReport& report) {
+  const bool was_closed = restore_.id() != 0;
+  if (restore_.Adopt(report, PhysicalMs(report.stage_ts))) {
+    if (was_closed || report.id != 0) ++restore_changes_;
+    saved_stage_ = added_stage_ = restore_.stage();
+  }
+  restore_.NoteReport(store, report, saved_stage_.id);
+  return saved_stage_;
 }
 
 bool BackupRecords::IsDue(uint32_t cluster_version) const {
@@ -44,6 +51,7 @@ void BackupRecords::AddDue(uint32_t cluster_version, StateChanges& changes) {
   if (saved_backup_ != last_backup_) changes.last_backup = last_backup_;
   if (saved_changes_ == restore_changes_) return;
   added_changes_ = restore_changes_;
+  added_stage_ = restore_.stage();
   changes.restore = restore_.running();
   changes.ends_restore = !changes.restore.has_value();
 }
@@ -52,7 +60,7 @@ void BackupRecords::NoteSaved(const StateChanges& changes) {
   if (changes.last_backup.has_value()) saved_backup_ = changes.last_backup;
   if (!changes.restore.has_value() && !changes.ends_restore) return;
   saved_changes_ = added_changes_;
-  saved_id_ = changes.restore.has_value() ? changes.restore->id : 0;
+  saved_stage_ = added_stage_;
 }
 
 }  // namespace nokv::pd

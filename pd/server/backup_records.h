@@ -28,8 +28,8 @@ class BackupRecords {
   // Returns the refusal of a store whose program would serve clients of a closed cluster.
   std::optional<StoreRefused> RefusalOf(StoreId store, const RestoreReport& report) const;
 
-  // Notes an accepted heartbeat. Returns the ID for the reply, which is always the saved one.
-  uint64_t Answer(StoreId store, const RestoreReport& report);
+  // Notes an accepted heartbeat. Returns the stage for the reply, which PD or a store has saved.
+  RestoreStage Answer(StoreId store, const RestoreReport& report);
 
   // False before cluster version 4, because programs of older versions can't read these records.
   bool IsDue(uint32_t cluster_version) const;
@@ -43,7 +43,8 @@ class BackupRecords {
   uint64_t restore_changes_ = 0;
   uint64_t added_changes_ = 0;  // `restore_changes_` at the last AddDue().
   uint64_t saved_changes_ = 0;
-  uint64_t saved_id_;
+  RestoreStage added_stage_;
+  RestoreStage saved_stage_;
   std::optional<BackupNote> last_backup_;
   std::optional<BackupNote> saved_backup_;
 };

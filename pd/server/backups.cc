@@ -6,15 +6,24 @@ namespace nokv::pd {
 absl::StatusOr<RestoreStatus> PlacementDriver::SetRestore(const RestoreChange& change) {
   using Kind = RestoreChange::Kind;
   const uint64_t wall_ms = timestamps_.NowMs();
+  const bool begins = change.kind == Kind::kBegin || change.kind == Kind::kStartOver;
+  RestoreChange stamped = change;
+  if (begins || change.begins_writing || change.kind == Kind::kEnd) {
+    ASSIGN_OR_RETURN(const TimestampRange now, GetTimestamps(1));
+    stamped.stage_ts = now.first;
+  }
   RestoreStatus status;
   {
     MutexLock lock(mutex_);
     const uint64_t now_ms = NowMs();
-    if (change.kind == Kind::kBegin || change.kind == Kind::kStartOver) {
+    if (begins) {
       RETURN_IF_ERROR(CheckMayGrowLocked("nothing can be restored"));
       RETURN_IF_ERROR(backups_.restore().CheckStores(cluster_, now_ms));
     }
-    RETURN_IF_ERROR(backups_.Apply(change, wall_ms));
+    if (change.kind != Kind::kEnd && !backups_.restore().DoStoresKeepStages(cluster_, now_ms)) {
+      stamped.stage_ts = RestoreStage::kUnordered;
+    }
+    RETURN_IF_ERROR(backups_.Apply(stamped, wall_ms));
     status = {.restore = backups_.restore().running(),
               .unconfirmed = backups_.restore().Unconfirmed(cluster_, now_ms)};
     // A call that changes nothing waits too, because it may repeat one whose save is not complete.

@@ -238,7 +238,7 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
     reply.cluster_version = cluster_.version();
     if (reply.cluster_version >= kSplitsVersion) reply.region_bytes = options_.region_bytes;
     reply.scheduling = scheduling_;
-    reply.restore_id = backups_.Answer(id, heartbeat.restore);
+    reply.restore = backups_.Answer(id, heartbeat.restore);
     reply.missing_redundancy = MissingRedundancy(cluster_, heartbeat.report, now_ms);
     reply.gc_limits = saved_gc_limits_;
     reply.is_disk_slow = IsMuchSlower(cluster_, id, now_ms);

@@ -131,8 +131,8 @@ struct StoreHeartbeatReply {
   SchedulingSettings scheduling = {};
   std::vector<Region> first_regions = {};  // Only for the founder, until it has reported them.
   uint64_t process = 0;                    // A random number, chosen at each start of PD.
-  uint64_t restore_id = 0;                 // 0 while the cluster is open.
-  std::string missing_redundancy = {};     // See pd/model/replacement.h.
+  RestoreStage restore = {};
+  std::string missing_redundancy = {};  // See pd/model/replacement.h.
 };
 
 struct RestoreStatus {

@@ -48,8 +48,10 @@ class Machine {
     return *std::move(answer);
   }
 
-  v1::StoreHeartbeatResponse Report(uint64_t store, uint64_t restore_id, bool is_new = true) {
+  v1::StoreHeartbeatResponse Report(uint64_t store, uint64_t restore_id, bool is_new = true,
+                                    uint64_t restore_ts = RestoreStage::kUnordered) {
     v1::StoreHeartbeatRequest request;
+    request.set_restore_ts(restore_ts);
     request.set_store_id(store);
     request.set_identity(store);
     request.set_address("s" + std::to_string(store) + ":1");
@@ -57,6 +59,13 @@ class Machine {
     request.set_supports_restores(is_new);
     request.set_restore_id(restore_id);
     return *Call(&Service::StoreHeartbeat, request);
+  }
+
+  // These stores report `stage`. Returns the stage in the last reply.
+  RestoreStage Exchange(const Ids& stores, const RestoreStage& stage = {}) {
+    v1::StoreHeartbeatResponse reply;
+    for (const uint64_t store : stores) reply = Report(store, stage.id, /*is_new=*/true, stage.ts);
+    return {.id = reply.restore_id(), .ts = reply.restore_ts()};
   }
 
   // These stores learn the present state, and confirm it.
@@ -75,8 +84,9 @@ class Machine {
     return Call(&Service::SetRestore, request);
   }
 
-  absl::Status Update(uint64_t id, const std::string& progress) {
+  absl::Status Update(uint64_t id, const std::string& progress, bool begins_writing = false) {
     v1::SetRestoreRequest request;
+    request.set_begins_writing(begins_writing);
     request.mutable_update()->set_id(id);
     request.mutable_update()->set_progress(progress);
     return Call(&Service::SetRestore, request).status();
@@ -163,6 +173,50 @@ TEST_CASE("a second run takes over the same source, and another one must start o
   REQUIRE_THAT(other.ToString(), Contains("the data of a") && Contains("--start-over"));
   REQUIRE(pd.Begin(9, "b", /*starts_over=*/true)->restore().progress() == "first");
   REQUIRE(pd.Report(1, 8).restore_id() == 9);
+}
+
+TEST_CASE("PD learns from one store of a restore that it has lost", "[pd][restore]") {
+  Machine pd;
+  pd.Exchange({1, 2, 3});
+  // A member that lags has the record of an earlier run, or of an earlier step of this one.
+  if (const uint64_t known = GENERATE(0U, 6U, 7U); known != 0) REQUIRE(pd.Begin(known, "a").ok());
+  pd.clock.Advance(absl::Seconds(1));
+  const RestoreStage closed{.id = 7, .ts = pd.Now()};
+  REQUIRE(pd.Exchange({1}, closed) == closed);
+  REQUIRE(pd.Exchange({2}) == closed);
+  REQUIRE(pd.Status().has_restore());
+  REQUIRE_THAT(pd.Begin(8, "a").status().ToString(), Contains("--start-over"));
+  REQUIRE(pd.Begin(8, "a", /*starts_over=*/true).ok());
+  REQUIRE(pd.End(8).ok());
+  REQUIRE(pd.Exchange({1}, closed).id == 0);
+}
+
+TEST_CASE("a store that missed the end of a restore lets no run start over", "[pd][restore]") {
+  Machine pd;
+  const RestoreStage open{.id = 0, .ts = pd.Now()};
+  pd.clock.Advance(absl::Minutes(1));
+  pd.Exchange({3}, {.id = 7, .ts = open.ts - 1});
+  REQUIRE(pd.Begin(8, "a", /*starts_over=*/true).ok());
+  pd.Exchange({3}, pd.Exchange({3}));
+  REQUIRE(pd.Unconfirmed() == Ids{1, 2});
+  REQUIRE(pd.Exchange({1}, open) == open);
+  REQUIRE_FALSE(pd.Status().has_restore());
+  REQUIRE(absl::IsFailedPrecondition(pd.Update(8, "erasing", /*begins_writing=*/true)));
+}
+
+TEST_CASE("a run that begins to write gets a later stage, which PD saves", "[pd][restore]") {
+  Machine pd;
+  pd.Exchange({1, 2, 3});
+  REQUIRE(pd.Begin(7, "a").ok());
+  const RestoreStage closed = pd.Exchange({1, 2, 3}, pd.Exchange({1}));
+  REQUIRE(pd.Unconfirmed().empty());
+  REQUIRE(pd.Update(7, "erasing", /*begins_writing=*/true).ok());
+  REQUIRE(pd.Unconfirmed() == Ids{1, 2, 3});
+  const RestoreStage writing = pd.Exchange({1}, closed);
+  REQUIRE(writing.ts > closed.ts);
+  pd.CutPower();
+  REQUIRE(pd.Exchange({1}, writing) == writing);
+  REQUIRE(pd.Read().restore().description() == "the data of a");
 }
 
 TEST_CASE("a malformed restore changes nothing", "[pd][restore]") {

@@ -74,7 +74,8 @@ absl::StatusOr<v1::StoreHeartbeatResponse> ReportStore(PlacementDriver& driver,
     }
   }
   const RestoreReport restore{.is_supported = request.supports_restores(),
-                              .id = request.restore_id()};
+                              .id = request.restore_id(),
+                              .stage_ts = request.restore_ts()};
   ASSIGN_OR_RETURN(const StoreHeartbeatReply reply,
                    driver.HandleStoreHeartbeat({.cluster_id = request.cluster_id(),
                                                 .report = StoreReportFrom(request),

@@ -239,7 +239,8 @@ RestoreChange RestoreChangeFrom(const v1::SetRestoreRequest& proto) {
   if (proto.has_end_id()) return {.kind = Kind::kEnd, .restore = {.id = proto.end_id()}};
   if (proto.has_update()) {
     return {.kind = Kind::kUpdate,
-            .restore = {.id = proto.update().id(), .progress = proto.update().progress()}};
+            .restore = {.id = proto.update().id(), .progress = proto.update().progress()},
+            .begins_writing = proto.begins_writing()};
   }
   if (!proto.has_begin()) return {};
   return {.kind = proto.starts_over() ? Kind::kStartOver : Kind::kBegin,
@@ -316,7 +317,8 @@ void Fill(const StoreHeartbeatReply& reply, v1::StoreHeartbeatResponse* proto) {
   for (const Region& region : reply.first_regions) *proto->add_first_regions() = ToProto(region);
   proto->set_pd_process(reply.process);
   proto->set_missing_redundancy(reply.missing_redundancy);
-  proto->set_restore_id(reply.restore_id);
+  proto->set_restore_id(reply.restore.id);
+  proto->set_restore_ts(reply.restore.ts);
 }
 
 void Fill(RegionId id, const RegionOutcome& outcome, v1::RegionOutcome* proto) {

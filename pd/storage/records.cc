@@ -3,6 +3,8 @@
 #include "engine/base/cluster_version.h"
 #include "engine/base/codec.h"
 
+#include <algorithm>
+#include <charconv>
 #include <utility>
 
 namespace nokv::pd {
@@ -318,12 +320,23 @@ absl::StatusOr<ReplicaMove> DecodeMove(std::string_view key, std::string_view va
   return ReplicaMove{.from = StoreId{old_store}, .to = StoreId{new_store}};
 }
 
+// Older programs refuse a further field, and they may be members of the same group. So the stage
+// is a part of the description.
+constexpr std::string_view kStagePrefix = " @stage ";
+
 std::string EncodeRestore(const Restore& restore) {
   std::string value = WithVersion();
   PutFixed(value, restore.id);
   PutVarint(value, restore.began_ms);
   PutLengthPrefixed(value, restore.source);
-  PutLengthPrefixed(value, restore.description);
+  std::string text = restore.description;
+  if (restore.stage_ts != RestoreStage::kUnordered) {
+    const std::string stage = fmt::format("{}{}", kStagePrefix, restore.stage_ts);
+    size_t size = std::min(text.size(), kRestoreDescriptionBytesMax - stage.size());
+    while (size > 0 && (static_cast<uint8_t>(text[size]) & 0xc0) == 0x80) --size;  // Stays UTF-8.
+    text.replace(size, std::string::npos, stage);
+  }
+  PutLengthPrefixed(value, text);
   PutLengthPrefixed(value, restore.progress);
   return value;
 }
@@ -341,6 +354,11 @@ absl::StatusOr<Restore> DecodeRestore(std::string_view value) {
   }
   if (!from.done() || !CheckRestore(restore).ok()) {
     return Unreadable(kRestoreKey, "is not a valid restore");
+  }
+  std::string& text = restore.description;
+  if (const size_t at = text.rfind(kStagePrefix); at != std::string::npos) {
+    std::from_chars(&text[at + kStagePrefix.size()], &text[text.size()], restore.stage_ts);
+    text.resize(at);
   }
   return restore;
 }

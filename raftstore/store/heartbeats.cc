@@ -169,7 +169,8 @@ void Heartbeats::ReportStore() {
   *request.mutable_location() = ToProto(shared_.options.location);
   request.set_cluster_version_max(kClusterVersionMax);
   request.set_supports_restores(true);
-  request.set_restore_id(orders_.confirmed_restore());
+  request.set_restore_id(shared_.fence.confirmed().id);
+  request.set_restore_ts(shared_.fence.confirmed().ts);
   *request.mutable_stats() = MakeStats();
   for (const StoreId store : std::exchange(heard_, {})) request.add_heard_store_ids(store);
   for (const RegionId region : peers_.IdsIn(WorkList::kLeaderless)) {
@@ -208,7 +209,7 @@ void Heartbeats::TakeStoreReply(const Told& told,
   if (std::exchange(has_missed_driver_, false) || is_new_process) regions_due_nanos_ = 0;
   must_report_sleepers_ |= is_new_process;
   shared_.alarms.Clear({.kind = AlarmTopic::Kind::kNotAdmitted});
-  orders_.on_restore(reply->restore_id(), told.nanos);
+  orders_.on_restore({.id = reply->restore_id(), .ts = reply->restore_ts()}, told.nanos);
   orders_.on_redundancy(reply->missing_redundancy());
   orders_.on_admission(reply->cluster_version());
   TakeSettings(*reply);

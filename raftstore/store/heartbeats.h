@@ -36,11 +36,9 @@ struct Orders {
   std::function<meta::v1::ProcessSecurity()> security;
   // Adds the traffic, the running copies and the replicas that are behind.
   std::function<void(pd::v1::StoreStats& stats)> add_stats;
-  // Returns RestoreFence::confirmed_id().
-  std::function<uint64_t()> confirmed_restore;
-  // PD names the running restore, or 0. Called for each reply that accepts the store, before
+  // PD names its stage of restores. Called for each reply that accepts the store, before
   // `on_admission`. The heartbeat was sent at `asked_nanos`.
-  std::function<void(uint64_t restore_id, uint64_t asked_nanos)> on_restore;
+  std::function<void(const RestoreStage& stage, uint64_t asked_nanos)> on_restore;
   // PD sends the first regions of a cluster without a topology.
   std::function<void(const std::vector<Region>& regions)> on_first_regions;
   // PD orders a change, for example a transfer of leadership.

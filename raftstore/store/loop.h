@@ -156,8 +156,8 @@ class Loop {
   absl::Status WriteIdent(const Ident& ident, const WriteOptions& options);
   void AfterSync(std::function<void()> then);
   void RaiseClusterVersion(uint32_t version);
-  void TakeRestore(uint64_t restore_id, uint64_t asked_nanos);
-  void SetRestore(uint64_t restore_id, uint64_t asked_nanos);
+  void TakeRestore(const RestoreStage& stage, uint64_t asked_nanos);
+  void SetRestore(const RestoreStage& named, uint64_t asked_nanos);
   void RaiseLineage();
   void OutrankCopy(uint64_t known_lineage);
   bool WriteLineage(uint64_t lineage);

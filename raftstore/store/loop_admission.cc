@@ -112,31 +112,36 @@ void Loop::RaiseClusterVersion(uint32_t version) {
       [this, version] { shared_.cluster_version = std::max(shared_.cluster_version, version); });
 }
 
-// A snapshot from the time of the restore has only a part of the data. So before the store opens,
-// it gets a timestamp below which it refuses reads.
-void Loop::TakeRestore(uint64_t restore_id, uint64_t asked_nanos) {
-  if (restore_id != 0 || !shared_.fence.WasJustClosed(asked_nanos)) {
-    return SetRestore(restore_id, asked_nanos);
-  }
-  AskForTimestamps(1, [this, asked_nanos](std::optional<uint64_t> timestamp) {
+// A snapshot from the time of the restore has only a part of the data. An older PD doesn't name the
+// time of the end, so the store gets a timestamp itself before it opens.
+void Loop::TakeRestore(const RestoreStage& stage, uint64_t asked_nanos) {
+  const bool lacks_time = stage.id == 0 && stage.ts == RestoreStage::kUnordered;
+  if (!lacks_time || !shared_.fence.WasJustClosed(asked_nanos))
+    return SetRestore(stage, asked_nanos);
+  AskForTimestamps(1, [this, stage, asked_nanos](std::optional<uint64_t> timestamp) {
     // After a failure, the reply to the next heartbeat opens the store.
     if (!timestamp.has_value() || shared_.fence.HasLaterReply(asked_nanos)) return;
     shared_.fence.set_read_ts_min(*timestamp);
-    SetRestore(0, asked_nanos);
+    SetRestore(stage, asked_nanos);
   });
 }
 
 // Closes or opens the store, and stores this for restarts without PD.
-void Loop::SetRestore(uint64_t restore_id, uint64_t asked_nanos) {
-  shared_.fence.Learn(restore_id, asked_nanos);
-  if (restore_id == written_ident_.restore_id) return;
+void Loop::SetRestore(const RestoreStage& named, uint64_t asked_nanos) {
+  shared_.fence.Learn(named, asked_nanos);
+  const RestoreStage stage = shared_.fence.stage();
+  if (shared_.fence.is_durable() && stage.id == written_ident_.restore_id) return;
   Ident ident = written_ident_;
-  ident.restore_id = restore_id;
-  const absl::Status status = WriteIdent(ident, {.never_wait = true});
-  // The reply to the next heartbeat contains the ID again.
+  ident.restore_id = stage.id;
+  WriteBatch batch;
+  batch.Set(IdentKey(), Encode(ident), families_.meta);
+  batch.Set(RestoreStageKey(), EncodeRestoreStage(stage), families_.meta);
+  const absl::Status status = dependencies_.db.Write(batch, {.never_wait = true});
+  // The reply to the next heartbeat calls this function again.
   if (IsShortage(status)) return;
   if (!status.ok()) return Fail(status);
-  AfterSync([this, restore_id] { shared_.fence.NoteDurable(restore_id); });
+  written_ident_ = ident;
+  AfterSync([this, stage] { shared_.fence.NoteDurable(stage); });
 }
 
 // Raises the lineage after PD has accepted the store in this run, then at an interval, and once

@@ -42,7 +42,7 @@ Shared NewShared(const StoreOptions& options, const Dependencies& dependencies, 
           .alarms = Alarms(dependencies.on_alarm),
           .traffic = std::make_unique<KeyTraffic>(dependencies.clock, ident.identity,
                                                   options.key_writes_max),
-          .fence = RestoreFence(ident.restore_id),
+          .fence = RestoreFence(),
           .budget = Budget(dependencies.clock, options.round_time, options.round_bytes),
           .now_nanos = dependencies.clock.MonotonicNanos(),
           .cluster_version = ident.cluster_version,
@@ -123,9 +123,8 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
            .region_of = [this](const std::string& key) { return replicas_.OwnerOf(key); },
            .security = dependencies.security,
            .add_stats = [this](pd::v1::StoreStats& stats) { AddStats(stats); },
-           .confirmed_restore = [this] { return shared_.fence.confirmed_id(); },
-           .on_restore = [this](uint64_t id,
-                                uint64_t asked_nanos) { TakeRestore(id, asked_nanos); },
+           .on_restore = [this](const RestoreStage& stage,
+                                uint64_t asked_nanos) { TakeRestore(stage, asked_nanos); },
            .on_first_regions =
                [this](const std::vector<Region>& regions) { replicas_.CreateFirst(regions); },
            .on_order = [this](const pd::v1::Order& order) { CarryOut(order); },
@@ -157,6 +156,9 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
       written_ident_(ident) {}
 
 absl::Status Loop::Recover() {
+  ASSIGN_OR_RETURN(const RestoreStage stage,
+                   ReadRestoreStage(dependencies_.db, families_.meta, written_ident_.restore_id));
+  shared_.fence = RestoreFence(stage);
   ASSIGN_OR_RETURN(home_, ReadHome(dependencies_.db));
   const Home now{.address = shared_.options.address, .pd_addresses = shared_.options.pd_addresses};
   if (home_.has_value() && HasSamePd(*home_, now)) heartbeats_.TrustPdAddress();

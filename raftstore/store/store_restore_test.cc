@@ -10,8 +10,12 @@ namespace {
 constexpr uint64_t kRestore = 7;
 
 // PD names the restore to these stores, and they have time to confirm it.
-void Tell(TestCluster& cluster, std::initializer_list<StoreId> stores, uint64_t restore_id) {
-  for (const StoreId id : stores) cluster.pd(id).store_reply.set_restore_id(restore_id);
+void Tell(TestCluster& cluster, std::initializer_list<StoreId> stores, uint64_t restore_id,
+          uint64_t restore_ts = RestoreStage::kUnordered) {
+  for (const StoreId id : stores) {
+    cluster.pd(id).store_reply.set_restore_id(restore_id);
+    cluster.pd(id).store_reply.set_restore_ts(restore_ts);
+  }
   cluster.Pass(absl::Milliseconds(1'400));
 }
 
@@ -214,6 +218,39 @@ TEST_CASE("a store that learns late of the end refuses no complete snapshot", "[
   cluster.pd(leader).is_away = false;
   cluster.Pass(absl::Seconds(2));
   REQUIRE(Run(cluster, leader, cluster.GetCommand(leader, "k", after)).get().has_not_found());
+}
+
+TEST_CASE("a PD that has lost the restore opens no store", "[store][restore]") {
+  TestCluster cluster;
+  const StoreId leader = cluster.Leader();
+  const StoreId follower = leader % 3 + 1;
+  cluster.pd(leader).is_away = GENERATE(false, true);  // Then only the marks close it.
+  const uint64_t closed_ts = cluster.GetTimestamp();
+  Tell(cluster, {1, 2, 3}, kRestore, closed_ts);
+  cluster.Pass(absl::Seconds(2));
+  cluster.pd(leader).is_away = false;
+  Tell(cluster, {1, 2, 3}, 0, RestoreStage::kFirst);
+  REQUIRE(IsRefused(Read(cluster, leader)));
+  REQUIRE(Confirmed(cluster, follower) == kRestore);
+  REQUIRE(cluster.pd(follower).store_heartbeats.back().restore_ts() == closed_ts);
+}
+
+TEST_CASE("stores remember the end of a restore, and refuse older transactions",
+          "[store][restore]") {
+  TestCluster cluster;
+  cluster.Leader();
+  const uint64_t before = cluster.GetTimestamp();
+  const uint64_t closed_ts = cluster.GetTimestamp();
+  Tell(cluster, {1, 2, 3}, kRestore, closed_ts);
+  Tell(cluster, {1, 2, 3}, 0, cluster.GetTimestamp());
+  for (const StoreId id : {1, 2, 3}) cluster.Kill(id, /*is_power_cut=*/true);
+  for (const StoreId id : {1, 2, 3}) cluster.Open(id);
+  const StoreId leader = cluster.Leader();
+  Tell(cluster, {1, 2, 3}, kRestore, closed_ts);  // From a PD that lags.
+  const kv::v1::Command put = cluster.PutCommand(leader, "k", "v", before);
+  REQUIRE(Run(cluster, leader, put).prewrite().region_error().has_being_restored());
+  REQUIRE(IsRefused(Run(cluster, leader, cluster.GetCommand(leader, "k", before)).get()));
+  REQUIRE(Read(cluster, leader).has_not_found());
 }
 
 TEST_CASE("only the ident of a closed store has version 4", "[ident][format]") {

@@ -13,6 +13,7 @@ import contextlib
 import json
 import os
 import random
+import shutil
 import signal
 import subprocess
 import threading
@@ -332,6 +333,41 @@ class Interruptions(Case):
 
         self.reader = source_reader
         self.wait_for("the holds of killed backups end", lambda: not self.holds().keys() & left)
+
+
+class LostPd(Case):
+    def replace_pd(self):
+        cluster_id = json.loads(self.nokv("status", "--json").stdout)["cluster_id"]
+        timestamp = self.reader.now() + (1000 << 18)
+        self.cluster.pd.kill()
+        shutil.rmtree(self.cluster.topology["pd"]["work_dir"])
+        self.cluster.pd.command += ["--cluster-id", cluster_id, "--id-start", "1000000",
+                                    "--ts-start", str(timestamp)]
+        self.cluster.pd.start()
+
+    def test_a_half_restored_cluster_stays_closed_and_starts_over(self):
+        source = self.use(self.launch(1))
+        self.fill()
+        _, snapshot = self.back_up()
+        source.stores[1].kill()
+
+        self.start_with_topology()
+        old_start = self.client().begin()
+        kill(self.start_slow_restore(1, WRITTEN))
+        self.replace_pd()
+        self.wait_for("status has the next step",
+                      lambda: "--start-over" in self.nokv("status").stdout)
+        self.wait_for("the gateway has found PD",
+                      lambda: self.cluster.ask("SET", "key", "value").startswith(b"-LOADING"))
+        self.check_is_closed()
+        self.refuses(self.restore(), "lost its progress", "--start-over")
+        self.cluster.wait_for_version(processes.CLUSTER_VERSION)
+        self.first_borders = self.kept_borders()
+        self.succeeds(*self.restore("--start-over"))
+        with self.assertRaises(grpc_client.grpc.RpcError) as refusal:
+            self.client().commit(old_start, [grpc_client.put("late", "value")])
+        self.assertEqual(refusal.exception.code(), grpc_client.grpc.StatusCode.FAILED_PRECONDITION)
+        self.check_equals(snapshot)
 
 
 class FullDisks(Case):

@@ -44,15 +44,23 @@ RegionError BeingRestored(uint64_t wanted_id, bool is_closed) {
 
 }  // namespace
 
-void RestoreFence::Learn(uint64_t id, uint64_t asked_nanos) {
+void RestoreFence::Learn(RestoreStage stage, uint64_t asked_nanos) {
+  // A PD that knows of no restore may have lost its records. So the marks still count.
+  if (stage == RestoreStage() && id() == 0) return;
+  if (stage.ts == RestoreStage::kUnordered) {
+    const bool ends_ordered = stage.id == 0 && stage_.ts != RestoreStage::kFirst;
+    stage.ts = stage.id == id() ? stage_.ts : ends_ordered ? stage_.ts + 1 : RestoreStage::kFirst;
+  } else if (stage.ts < stage_.ts) {
+    return;
+  }
   asked_nanos_ = asked_nanos;
-  NoteEnded(id_);
+  NoteEnded(id());
   // PD has answered after these marks were made, so it would name their restore if that still ran.
   for (const auto& [store, mark] : std::exchange(marks_, {})) {
     if (mark.since_nanos < asked_nanos) NoteEnded(mark.id);
   }
-  std::erase(ended_ids_, id);
-  if (std::exchange(id_, id) == id) return;
+  std::erase(ended_ids_, stage.id);
+  if (std::exchange(stage_, stage).id == stage.id) return;
   earlier_permits_.emplace_back(permit_);
   permit_ = std::make_shared<char>();
 }
@@ -77,13 +85,13 @@ void RestoreFence::NoteMark(StoreId from, uint64_t id, uint64_t now_nanos) {
 }
 
 bool RestoreFence::WasJustClosed(uint64_t asked_nanos) const {
-  return id_ != 0 && asked_nanos_.has_value() && asked_nanos - *asked_nanos_ < kJustClosedNanos;
+  return id() != 0 && asked_nanos_.has_value() && asked_nanos - *asked_nanos_ < kJustClosedNanos;
 }
 
 bool RestoreFence::Confirm() {
   std::erase_if(earlier_permits_, [](const auto& permit) { return permit.expired(); });
-  if (durable_id_ != id_ || !earlier_permits_.empty()) return false;
-  return std::exchange(confirmed_id_, id_) != id_;
+  if (!is_durable() || !earlier_permits_.empty()) return false;
+  return std::exchange(confirmed_, stage_) != stage_;
 }
 
 bool RestoreFence::MayHaveMissedRestore(uint64_t now_nanos) const {
@@ -94,15 +102,20 @@ bool RestoreFence::MayHaveMissedRestore(uint64_t now_nanos) const {
 Refusal RestoreFence::Pass(Pending& pending, uint64_t now_nanos) {
   if (!IsFenced(pending.command)) return std::nullopt;
   const uint64_t wanted_id = ContextOf(pending.command)->restore_id();
-  if (wanted_id != id_ || (id_ == 0 && MayHaveMissedRestore(now_nanos))) {
-    return BeingRestored(wanted_id, id_ != 0);
+  if (wanted_id != id() || (id() == 0 && MayHaveMissedRestore(now_nanos))) {
+    return BeingRestored(wanted_id, id() != 0);
+  }
+  if (!pending.command.prewrite().mutations().empty()) {
+    if (Refusal refusal = CheckSnapshot(pending.command)) return refusal;
   }
   pending.permit = permit_;
   return std::nullopt;
 }
 
-Refusal RestoreFence::CheckSnapshot(const Command& read) const {
-  if (read_ts_min_ == 0 || !RefuseBelow(read, read_ts_min_).has_value()) return std::nullopt;
+Refusal RestoreFence::CheckSnapshot(const Command& command) const {
+  const uint64_t opened_ts = std::max(read_ts_min_, id() == 0 ? stage_.ts : 0);
+  if (opened_ts <= RestoreStage::kFirst || !RefuseBelow(command, opened_ts).has_value())
+    return std::nullopt;
   return BeingRestored(/*wanted_id=*/0, /*is_closed=*/false);
 }
 

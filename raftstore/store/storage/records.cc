@@ -18,6 +18,7 @@ constexpr char kRefusalTag = 5;
 constexpr char kLineageTag = 6;
 constexpr char kOwnerlessTag = 7;
 constexpr char kJoiningTag = 8;
+constexpr char kRestoreStageTag = 0x14;
 constexpr char kRedundancyWaitTag = 0x10;
 
 // Flags in the record of a copy.
@@ -165,6 +166,30 @@ absl::StatusOr<std::optional<uint64_t>> ReadLineage(DB& db, ColumnFamilyHandle m
     return DataLossError("the record of a store's lineage is malformed");
   }
   return lineage;
+}
+
+std::string RestoreStageKey() { return std::string(1, kRestoreStageTag); }
+
+std::string EncodeRestoreStage(const RestoreStage& stage) {
+  std::string bytes(1, '\1');
+  PutFixed(bytes, stage.id);
+  PutFixed(bytes, stage.ts);
+  return bytes;
+}
+
+absl::StatusOr<RestoreStage> ReadRestoreStage(DB& db, ColumnFamilyHandle meta,
+                                              uint64_t restore_id) {
+  std::string bytes;
+  ASSIGN_OR_RETURN(const bool is_found, db.Get({.column_family = meta}, RestoreStageKey(), &bytes));
+  if (!is_found) return RestoreStage{.id = restore_id};
+  Decoder decoder(bytes);
+  uint8_t version = 0;
+  RestoreStage stage;
+  if (!decoder.Fixed(&version) || version != 1 || !decoder.Fixed(&stage.id) ||
+      !decoder.Fixed(&stage.ts) || !decoder.done()) {
+    return DataLossError("the record of a store's last restore is malformed");
+  }
+  return stage.id == restore_id ? stage : RestoreStage{.id = restore_id};
 }
 
 std::string JoiningKey() { return std::string(1, kJoiningTag); }

@@ -8,6 +8,7 @@
 #include "raftstore/store/storage/ident.h"
 #include "raftstore/store/storage/region_meta.h"
 #include "raftstore/store/storage/region_ranges.h"
+#include "region/restore_stage.h"
 
 #include <map>
 #include <optional>
@@ -64,6 +65,12 @@ absl::StatusOr<std::optional<std::string>> ReadRefusal(DB& db);
 std::string LineageKey();
 std::string EncodeLineage(uint64_t lineage);
 absl::StatusOr<std::optional<uint64_t>> ReadLineage(DB& db, ColumnFamilyHandle meta);
+
+// The record of the latest stage of restores. Older programs change only the ident. So the record
+// counts only if it has the ident's `restore_id`.
+std::string RestoreStageKey();
+std::string EncodeRestoreStage(const RestoreStage& stage);
+absl::StatusOr<RestoreStage> ReadRestoreStage(DB& db, ColumnFamilyHandle meta, uint64_t restore_id);
 
 // The identity of a store that has no ID yet (joining.h). An ident replaces it.
 std::string JoiningKey();
