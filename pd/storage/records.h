@@ -9,7 +9,8 @@
 //   "f"                 founder     version, the store that creates the first region
 //   "p"                 scheduling  version, 1 if paused or else 0, copy rate in bytes, copies
 //   "x"                 restore     version, id, begin in milliseconds, source, description,
-//                                   progress; only while the cluster is closed
+//                                   progress; only while the cluster is closed. The description
+//                                   may end with " @stage " and a decimal timestamp.
 //   "n"                 last backup   version, timestamp, size in bytes, duration in milliseconds
 //   "b" key             kept border   version
 //   "m" id (8 bytes, big-endian)  version, the store that a region's replica leaves, its new store
