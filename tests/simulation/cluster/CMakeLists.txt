@@ -18,7 +18,7 @@ endif()
 nokv_library(cluster_simulation
   SOURCES administrator.cc bit_flips.cc
     client_host.cc cluster.cc cluster_run.cc cluster_simulation.cc machine.cc
-    nemesis.cc pd_host.cc recorder.cc reshaper.cc store_host.cc worker.cc
+    nemesis.cc pd_host.cc recorder.cc reshaper.cc store_host.cc supervisor.cc worker.cc
   DEPS nokv::simulation_services nokv::checker nokv::store nokv::transport nokv::db nokv::vfs
     nokv::region_proto nokv::command_access)
 
@@ -27,7 +27,7 @@ nokv_test(cluster_simulation_test
     damaged_replica_test.cc
   DEPS nokv::cluster_simulation LABELS sim SLOW TIMEOUT 1500)
 nokv_test(cluster_turnover_test
-  SOURCES bit_flips_test.cc cluster_turnover_test.cc
+  SOURCES bit_flips_test.cc cluster_turnover_test.cc emptied_disks_test.cc
   DEPS nokv::cluster_simulation LABELS sim SLOW TIMEOUT 900)
 if(NOKV_TESTS AND NOKV_SANITIZE)  # The seeds of other builds would take minutes.
   set_tests_properties(cluster_simulation_test cluster_turnover_test PROPERTIES

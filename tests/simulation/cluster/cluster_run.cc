@@ -39,6 +39,7 @@ void ClusterRun::Work(uint64_t seconds) {
   }
   nemesis_.End();
   reshaper_.End();
+  supervisor_.End();
   for (uint64_t client = 1; client <= cluster_.clients(); ++client) cluster_.client(client).Rest();
 }
 
@@ -53,6 +54,7 @@ void ClusterRun::Heal() {
     world().queue.RunFor(absl::Seconds(1));
     missing = cluster_.WhatIsMissing();
     if (missing.empty()) missing = administrator_.WhatIsMissing();
+    if (missing.empty()) missing = supervisor_.WhatIsMissing();
     if (!missing.empty()) healing_seconds_ = static_cast<double>(second);
     if (missing.empty() && second > keepalive + 1) return;
   }

@@ -8,6 +8,7 @@
 #include "tests/simulation/cluster/cluster.h"
 #include "tests/simulation/cluster/nemesis.h"
 #include "tests/simulation/cluster/reshaper.h"
+#include "tests/simulation/cluster/supervisor.h"
 
 #include <cstdint>
 
@@ -20,9 +21,10 @@ class ClusterRun {
         administrator_(cluster_),
         nemesis_(cluster_, administrator_, harm),
         reshaper_(cluster_, harm),
-        moves_replicas_(harm.disks || harm.stores || harm.moves || harm.merges ||
-                        options.down_after.has_value()) {
+        moves_replicas_(harm.emptied_disks || harm.disks || harm.stores || harm.moves ||
+                        harm.merges || options.down_after.has_value()) {
     world().has_idle_phases = harm.sleep;
+    if (harm.emptied_disks) supervisor_.Begin();
   }
 
   // Starts the servers and waits until they support transactions. In a new cluster, all stores must
@@ -50,6 +52,8 @@ class ClusterRun {
 
   const Reshaper& reshaper() const { return reshaper_; }
 
+  const Supervisor& supervisor() const { return supervisor_; }
+
   double healing_seconds() const { return healing_seconds_; }
 
  private:
@@ -66,6 +70,7 @@ class ClusterRun {
   Administrator administrator_;
   Nemesis nemesis_;
   Reshaper reshaper_;
+  Supervisor supervisor_{cluster_};
   const bool moves_replicas_;
   bool is_started_ = false;
   double healing_seconds_ = 0;

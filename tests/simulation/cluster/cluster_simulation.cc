@@ -72,6 +72,8 @@ SimulationResult ResultOf(ClusterRun& run) {
           .replicas_left_behind = run.cluster().replicas_left_behind(),
           .copies_done = run.cluster().copies_done(),
           .turnover = run.administrator().turnover(),
+          .disks_emptied = run.supervisor().disks_emptied(),
+          .disks_returned = run.supervisor().disks_returned(),
           .splits = run.cluster().splits(),
           .merges = run.cluster().merges(),
           .moves = run.reshaper().moves(),
@@ -96,6 +98,8 @@ void SimulationResult::Add(const SimulationResult& other) {
   replicas_left_behind += other.replicas_left_behind;
   copies_done += other.copies_done;
   turnover.Add(other.turnover);
+  disks_emptied += other.disks_emptied;
+  disks_returned += other.disks_returned;
   splits += other.splits;
   merges += other.merges;
   moves += other.moves;

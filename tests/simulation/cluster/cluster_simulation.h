@@ -44,6 +44,8 @@ struct SimulationResult {
   uint64_t replicas_left_behind = 0;  // Replicas that lacked truncated entries.
   uint64_t copies_done = 0;           // Regions copied between stores, since their last start.
   Turnover turnover = {};
+  uint64_t disks_emptied = 0;  // By the supervisor.
+  uint64_t disks_returned = 0;
   uint64_t splits = 0;
   uint64_t merges = 0;
   uint64_t moves = 0;  // Of replicas, on request.

@@ -37,6 +37,8 @@ struct Harm {
   bool merges = false;     // Borders are released, and PD merges the regions beside them.
   bool sleep = false;      // All clients pause again and again, so that regions fall asleep.
   bool deposals = false;   // Leaders are replaced at once, and learn of it late.
+  // See supervisor.h. Not together with other faults that take disks or stores away.
+  bool emptied_disks = false;
   absl::Duration interval_max = absl::Seconds(2);  // Between two faults.
 };
 

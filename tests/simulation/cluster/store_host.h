@@ -87,6 +87,22 @@ class StoreHost {
   void LoseDisk();          // By an empty one. The store keeps its ID.
   void Renew(uint64_t id);  // By an empty one, for a store with a new ID.
 
+  // A disk and the store on it.
+  struct Volume {
+    std::unique_ptr<vfs::MemFileSystem> disk;
+    uint64_t id = 0;
+    uint64_t known_lineage = 0;
+  };
+
+  // Call both while the process is down. The store must not run between them.
+  Volume SaveVolume() { return {machine_.CopyDisk(), id_, known_lineage_}; }
+
+  void Mount(Volume volume) {
+    Renew(volume.id);
+    machine_.ReplaceDisk(std::move(volume.disk));
+    known_lineage_ = volume.known_lineage;
+  }
+
   void Meet(Doom doom);
 
   // Cancels the planned death, if it has not happened yet.
