@@ -1,6 +1,7 @@
 #include "cmd/serve/database.h"
 
 #include "engine/vfs/file_system.h"
+#include "raftstore/store/runtime/fatal_damage.h"
 #include "raftstore/store/store.h"
 
 #include <algorithm>
@@ -43,7 +44,9 @@ absl::StatusOr<std::unique_ptr<DB>> OpenDatabase(const Settings& settings, Recov
                          store_id = settings.store.store_id](DB& db) {
     return NamedAfter(directory, store::CheckOwner(db, cluster_id, store_id));
   };
-  return DB::Open(options, report);
+  absl::StatusOr<std::unique_ptr<DB>> db = DB::Open(options, report);
+  if (!db.ok()) return store::WithAdviceOnDamage(db.status());
+  return db;
 }
 
 }  // namespace nokv::serve

@@ -104,6 +104,7 @@ endif()
 add_executable(change_value change_value.cc)
 target_link_libraries(change_value PRIVATE nokv::engine nokv_build_flags)
 nokv_cluster_test(replica_comparison_test WAITS $<TARGET_FILE:change_value>)
+nokv_cluster_test(flipped_bits_test WAITS)
 
 # Tests load this library into a store with LD_PRELOAD, so it links to nothing of NoKV.
 add_library(nokv_stalled_disk MODULE stalled_disk.cc)
@@ -144,6 +145,7 @@ nokv_cluster_test_long(redis_cluster_large_values_test)
 set_tests_properties(job_queues_bulk_test_long redis_cluster_large_values_test_long
   PROPERTIES TIMEOUT 10800)
 nokv_cluster_test_long(cluster_repair_test)
+nokv_cluster_test_long(flipped_bits_test)
 nokv_cluster_test_long(cluster_restarts_test)
 nokv_cluster_test_long(cluster_growth_test)
 set_tests_properties(cluster_growth_test_long PROPERTIES TIMEOUT 7200)
