@@ -2,14 +2,15 @@
 nokv_library(db
   SOURCES
     approximate_size.cc batch_write.cc bulk_load.cc close.cc db.cc environment.cc families.cc
-    group_space.cc groups_impl.cc hot_keys.cc install.cc multi_get.cc open.cc point_reads.cc
+    group_space.cc groups_impl.cc hot_keys.cc install.cc integrity_impl.cc multi_get.cc open.cc point_reads.cc
     read_path.cc recovery.cc shared_memory.cc space.cc stats.cc upkeep.cc write_batch.cc
     write_buffer.cc write_path.cc
     backup/backup.cc backup/backup_directory.cc backup/checkpoint.cc backup/frozen_state.cc
     files/backup_list.cc files/cache_bypass.cc files/disk_space.cc files/file_names.cc
-    files/live_files.cc files/new_database.cc files/throttle.cc
+    files/damage_list.cc files/file_check.cc files/live_files.cc files/new_database.cc files/throttle.cc
     jobs/background_work.cc jobs/collection_task.cc jobs/compaction_task.cc jobs/flush_task.cc
     jobs/load_files.cc jobs/own_value_files.cc jobs/records_ahead.cc jobs/sparse_files.cc
+    jobs/repair_task.cc jobs/table_salvage.cc
     jobs/staging_files.cc jobs/staging_plan.cc jobs/value_sorter.cc jobs/value_staging.cc
     point/lookup_prefetch.cc point/point_files.cc point/point_table.cc
     scan/ordered_reads.cc scan/prefix_bounds.cc scan/repeated_scans.cc scan/user_iterator.cc
@@ -42,3 +43,7 @@ nokv_test(db_parts_test
     transaction/merge_test.cc transaction/transaction_test.cc transaction/turns_test.cc
     ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
   DEPS nokv::db SLOW TIMEOUT 900 SANITIZE address thread)
+
+nokv_test(db_integrity_test
+  SOURCES integrity_test.cc ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
+  DEPS nokv::db TIMEOUT 600 SANITIZE address)

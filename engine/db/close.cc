@@ -10,6 +10,7 @@
 #include "engine/base/injected_fault.h"
 #include "engine/db/db_impl.h"
 #include "engine/db/groups_impl.h"
+#include "engine/db/integrity_impl.h"
 
 #include <utility>
 
@@ -59,6 +60,10 @@ absl::Status DBImpl::CloseLog() {
   MutexLock lock(buffer_.mutex());
   // After a failure it is unknown which part of the log is durable, so don't record its end.
   if (failures_.has_fatal() || !manifest_->is_whole()) return absl::OkStatus();
+  // This is the last chance to write a damaged manifest again from memory.
+  if (options_.repair_damage && absl::IsDataLoss(manifest_->Check())) {
+    RETURN_IF_ERROR(manifest_->Start(*state_.version()));
+  }
   lsm::VersionEdit edit;
   if (Injected(Fault::kClosedBeforeLogSync)) {
     edit.closed_log_end = log_->active()->number() + 1;

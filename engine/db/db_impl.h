@@ -51,6 +51,7 @@ namespace nokv {
 class BackupDirectory;
 class ConflictCheck;
 class GroupsImpl;
+class IntegrityImpl;
 class LoadFiles;
 class SnapshotImpl;
 class WriteCondition;
@@ -126,6 +127,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   std::vector<std::pair<std::string, ColumnFamilyHandle>> ListColumnFamilies() override;
 
   Groups& groups() override;
+  Integrity* integrity() override;
 
   absl::Status Flush() override;
   absl::Status CompactRange(ColumnFamilyHandle column_family, std::string_view start,
@@ -148,6 +150,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
  private:
   friend class BulkLoadImpl;
   friend class GroupsImpl;
+  friend class IntegrityImpl;
   friend class SnapshotImpl;
   friend class TransactionImpl;
   friend class UserIterator;
@@ -369,9 +372,11 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // Syncs the log before segments are freed, so that a power cut can't undo the records that made
   // them unnecessary.
   absl::Status SyncBeforeRelease();
-  absl::Status MoveGroupTails(uint32_t segment);
+  // False if nothing was left to move. With Options::repair_damage, passes over damaged groups.
+  absl::StatusOr<bool> MoveGroupTails(uint32_t segment);
   // Call after a change of groups that may make segments unnecessary.
   void WakeCollection();
+  void WakeRepair();
 
   // Makes the block cache shrink by the memory that others take from it: the point table beyond its
   // usual size, or with shared memory all of it and the memtables.
@@ -390,6 +395,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // HoldRemovals() and ReleaseRemovals().
   absl::Status OpenToVerify(std::shared_ptr<const lsm::Version>* version,
                             std::vector<std::shared_ptr<const log::Segment>>* held);
+  absl::Status VerifyFiles(const std::function<void(uint64_t, uint64_t)>& progress);
   absl::Status VerifyValue(const lsm::Version& version, const table::Entry& entry) const;
 
   // Seals and syncs the log, and returns the current state. The caller must keep the files of the
@@ -451,9 +457,11 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   WriteThrottle throttle_;
   CurrentState state_;
   Failures failures_;
+  DamageList damage_{options_, [this] { WakeRepair(); }};
   std::unique_ptr<PointTable> points_;
   WriteBuffer buffer_;
   std::unique_ptr<GroupsImpl> groups_;
+  std::unique_ptr<IntegrityImpl> integrity_;
   std::unique_ptr<BackgroundWork> background_;  // Null in a read-only database.
   std::unique_ptr<PeriodicCall> upkeep_;
 };

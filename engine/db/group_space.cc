@@ -47,8 +47,8 @@ absl::StatusOr<bool> DBImpl::ReleaseGroupSegments() {
     // A segment that only memtables refer to is freed after the next flush, so don't move its
     // records.
     if (groups_->OldestLive() > oldest || !groups_->IsWorthMoving(boundary)) return false;
-    RETURN_IF_ERROR(MoveGroupTails(oldest));
-    return true;
+    ASSIGN_OR_RETURN(const bool has_moved, MoveGroupTails(oldest));
+    return has_moved || groups_->OldestLive() > oldest;
   }
   RETURN_IF_ERROR(SyncBeforeRelease());
   lsm::VersionEdit edit;
@@ -58,17 +58,22 @@ absl::StatusOr<bool> DBImpl::ReleaseGroupSegments() {
   return true;
 }
 
-absl::Status DBImpl::MoveGroupTails(uint32_t segment) {
+absl::StatusOr<bool> DBImpl::MoveGroupTails(uint32_t segment) {
+  bool has_moved = false;
+  if (groups_->OldestLive() > segment) return false;
   for (const GroupId group : groups_->List()) {
-    for (bool more = true; more;) {
+    for (bool more = true; more; has_moved |= more) {
       if (IsClosing()) return absl::CancelledError("closing");
-      ASSIGN_OR_RETURN(more, groups_->MoveTail(group, segment));
+      const absl::StatusOr<bool> moved = groups_->MoveTail(group, segment);
+      if (options_.repair_damage && absl::IsDataLoss(damage_.Noted(moved.status()))) break;
+      ASSIGN_OR_RETURN(more, moved);
     }
   }
-  return absl::OkStatus();
+  return has_moved;
 }
 
 void DBImpl::WakeCollection() {
+  WakeRepair();
   const std::shared_ptr<const lsm::Version> version = state_.version();
   if (version->held_segments().empty()) return;
   const uint32_t boundary = version->log_boundary();
@@ -144,19 +149,29 @@ absl::StatusOr<bool> GroupsImpl::MoveTail(GroupId group, uint32_t segment) {
   std::vector<DraftedRecord> records;
   records.reserve(tails.size());
   for (size_t i = 0; i < tails.size(); ++i) {
+    if (tails[i].index == 0) {
+      // The state is in memory, so it survives damage to its record.
+      GroupInfo info = *Find(group);
+      buffers[i] = std::move(info.state);
+      const groups::GroupRecord state{.kind = log::RecordKind::kGroupState,
+                                      .group = group,
+                                      .index = info.start.index,
+                                      .term = info.start.term,
+                                      .value = buffers[i]};
+      records.emplace_back(state, tails.size() > 1);
+      continue;
+    }
     const groups::Place& place = tails[i].place;
     ASSIGN_OR_RETURN(
         const log::Record record,
         from->ReadCheckedAt(log::OffsetOf(place.position), place.record_bytes, &buffers[i]));
     ASSIGN_OR_RETURN(groups::GroupRecord content,
                      groups::ParseGroupRecord(record, from->file_name(), place.position));
-    if (content.group != group || content.is_entry() != (tails[i].index != 0)) {
+    if (content.group != group || !content.is_entry()) {
       return DataLossError("{} at {}: this is not the record of group {} that was written here",
                            from->file_name(), log::OffsetOf(place.position), group);
     }
-    const bool moves = content.is_entry() && !Injected(Fault::kMovedEntryCuts);
-    if (moves) content.kind = log::RecordKind::kGroupMoved;
-    if (content.is_state()) content.kind = log::RecordKind::kGroupState;
+    if (!Injected(Fault::kMovedEntryCuts)) content.kind = log::RecordKind::kGroupMoved;
     records.emplace_back(content, tails.size() > 1);
   }
   const uint64_t bytes = AlignedBytes(records) + log::kRecordHeaderBytes + 8;
@@ -164,6 +179,23 @@ absl::StatusOr<bool> GroupsImpl::MoveTail(GroupId group, uint32_t segment) {
       db_.buffer_.MakeRoomNow({.bytes = bytes, .members = records.size(), .only_deletes = true}));
   RETURN_IF_ERROR(AppendRecords(records));
   return true;
+}
+
+std::vector<LostEntry> GroupsImpl::LostEntriesIn(uint32_t segment) const {
+  std::vector<LostEntry> lost;
+  for (const GroupId group : List()) {
+    std::vector<groups::Tail> tails;
+    {
+      MutexLock lock(mutex_);
+      tails = set_.TailsIn(group, segment, UINT64_MAX);
+    }
+    const auto last = std::find_if(tails.rbegin(), tails.rend(), [&](const groups::Tail& tail) {
+      const auto ignore = [](const GroupEntry&) { return true; };
+      return tail.index != 0 && IsUnreadable(Read(group, tail.index, tail.index + 1, ignore));
+    });
+    if (last != tails.rend()) lost.push_back({group, last->index});
+  }
+  return lost;
 }
 
 GroupPressure GroupsImpl::Pressure() const {

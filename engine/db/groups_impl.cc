@@ -224,9 +224,10 @@ absl::Status GroupsImpl::Read(GroupId group, uint64_t first, uint64_t end,
     const uint64_t stop = std::min<uint64_t>(end, next + kEntriesPerLook);
     RETURN_IF_ERROR(FindEntries(group, next, stop, &found));
     for (const Found& entry : found) {
-      ASSIGN_OR_RETURN(const GroupEntry decoded,
-                       DecodeEntry(*entry.segment, entry.place, group, next++, &scratch));
-      if (!visit(decoded)) return absl::OkStatus();
+      const absl::StatusOr<GroupEntry> decoded =
+          DecodeEntry(*entry.segment, entry.place, group, next++, &scratch);
+      if (!decoded.ok()) return db_.damage_.Noted(decoded.status());
+      if (!visit(*decoded)) return absl::OkStatus();
     }
   }
   return absl::OkStatus();
@@ -283,13 +284,17 @@ absl::StatusOr<std::optional<FoundPart>> GroupsImpl::FindPart(const EntryPart& p
   const auto& [place, segment] = entries.front();
   const uint32_t offset = log::OffsetOf(place.position);
   std::string scratch;
-  ASSIGN_OR_RETURN(const log::Record record, segment->ReadAt(offset, place.record_bytes, &scratch));
-  if (!record.has_ordinal()) return std::optional<FoundPart>();
+  absl::StatusOr<log::Record> record = segment->ReadAt(offset, place.record_bytes, &scratch);
+  if (record.ok() && !record->has_ordinal()) return std::optional<FoundPart>();
   ValuePart in_entry{part.offset, static_cast<uint32_t>(value.size()), 0};
-  if (CutPart(record.value, in_entry, /*verify=*/false) != value) {
+  if (!record.ok() || CutPart(record->value, in_entry, /*verify=*/false) != value) {
+    if (record.ok()) record = segment->ReadCheckedAt(offset, place.record_bytes, &scratch);
+    // The caller has the right value, which is then written out.
+    if (absl::IsDataLoss(db_.damage_.Noted(record.status()))) return std::optional<FoundPart>();
+    RETURN_IF_ERROR(record.status());
     return InvalidArgumentError(
         "group {}: entry {} of {} bytes does not contain the value of {} bytes at {}", part.group,
-        part.index, record.value.size(), value.size(), part.offset);
+        part.index, record->value.size(), value.size(), part.offset);
   }
   in_entry.check = Crc32c(value);
   const size_t head_at = Injected(Fault::kHeadBeginsLate) ? 1 : 0;

@@ -12,6 +12,7 @@
 #include "engine/groups.h"
 #include "engine/groups/group_record.h"
 #include "engine/groups/group_set.h"
+#include "engine/integrity.h"
 #include "engine/log/part.h"
 #include "engine/lsm/version_edit.h"
 #include "engine/options.h"
@@ -111,6 +112,8 @@ class GroupsImpl final : public Groups {
   // Copies live records of the group from `segment` to the end of the log, up to a limit for one
   // step. Returns false if there were none.
   absl::StatusOr<bool> MoveTail(GroupId group, uint32_t segment);
+  // The last unreadable entry of each group in the segment.
+  std::vector<LostEntry> LostEntriesIn(uint32_t segment) const;
 
  private:
   struct Found {  // The location of an entry, and its segment.

@@ -3,6 +3,7 @@
 #include "engine/base/injected_fault.h"
 #include "engine/db/db_impl.h"
 #include "engine/db/groups_impl.h"
+#include "engine/db/integrity_impl.h"
 #include "engine/lsm/seek_cost.h"
 
 #include <algorithm>
@@ -13,6 +14,8 @@ namespace nokv {
 
 JobContext DBImpl::MakeJobContext() {
   return {.host = *this,
+          .repair = *integrity_,
+          .damage = damage_,
           .options = options_,
           .files = files_,
           .clock = clock_,
@@ -73,15 +76,21 @@ void DBImpl::OnSkippedRows(const lsm::Version& version, uint16_t family, const S
 }
 
 // After a shortage of disk space, descriptors or memory, background work is tried again later.
-// After damage or a failed sync the database becomes read-only.
+// After a failed sync, or damage that won't be repaired, the database becomes read-only.
 void DBImpl::NoteJobFailure(const absl::Status& status) {
   if (absl::IsResourceExhausted(status)) {
     NoteDiskFull();
   } else if (absl::IsUnavailable(status)) {
     failures_.NoteShortage(status, clock_.MonotonicNanos());
   } else if (!absl::IsCancelled(status)) {
-    failures_.NoteFatal(status);
+    const bool is_listed = absl::IsDataLoss(status) && damage_.Note(status);
+    if (!is_listed || !options_.repair_damage) failures_.NoteFatal(status);
   }
+}
+
+void DBImpl::WakeRepair() {
+  if (!damage_.needs_repair() || background_ == nullptr || !CheckNotForked().ok()) return;
+  background_->Schedule({.repair = true});
 }
 
 absl::Status DBImpl::InstallEdit(const lsm::VersionEdit& edit, const MemtableSet* flushed,
@@ -129,7 +138,8 @@ absl::Status DBImpl::InstallEdit(const lsm::VersionEdit& edit, const MemtableSet
   ChargeMemory();
   // In this order: a shortage that is noted after EndShortage() keeps its own retries.
   const bool was_short = failures_.EndShortage();
-  background_->Schedule({.flush = was_short, .compaction = true, .collection = true});
+  background_->Schedule(
+      {.flush = was_short, .compaction = true, .collection = true, .repair = true});
   RetireAfter(full, *before, *after);
   if (edit.held_begin.has_value()) groups_->ForgetBelow(*edit.held_begin);
   return absl::OkStatus();

@@ -178,9 +178,10 @@ absl::Status DBImpl::MultiGet(const ReadOptions& options, std::span<Lookup> look
   const CurrentState::Reading reading = ReadingOf(options.snapshot);
   std::forward_list<std::string> copies;
   for (size_t done = 0; done < lookups.size();) {
-    ASSIGN_OR_RETURN(const size_t count,
-                     LookUpSome(reading, options.column_family.id, lookups.subspan(done), &copies));
-    done += count;
+    const absl::StatusOr<size_t> count =
+        LookUpSome(reading, options.column_family.id, lookups.subspan(done), &copies);
+    if (!count.ok()) return damage_.Noted(count.status());
+    done += *count;
   }
   const auto found_count = std::count_if(lookups.begin(), lookups.end(),
                                          [](const Lookup& lookup) { return lookup.is_found; });

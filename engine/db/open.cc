@@ -10,6 +10,7 @@
 #include "engine/db/environment.h"
 #include "engine/db/files/new_database.h"
 #include "engine/db/groups_impl.h"
+#include "engine/db/integrity_impl.h"
 #include "engine/db/point/point_budget.h"
 #include "engine/db/recovery.h"
 
@@ -76,7 +77,8 @@ DBImpl::DBImpl(const Options& options)
                .space = space_,
                .failures = failures_,
                .points = *points_}),
-      groups_(std::make_unique<GroupsImpl>(*this)) {}
+      groups_(std::make_unique<GroupsImpl>(*this)),
+      integrity_(std::make_unique<IntegrityImpl>(*this)) {}
 
 absl::StatusOr<std::unique_ptr<DBImpl>> DBImpl::Open(const Options& options,
                                                      RecoveryReport* report) {
@@ -105,6 +107,7 @@ void DBImpl::TakeOver(RecoveredState& recovered) {
   live_files_ = std::move(recovered.live_files);
   database_id_ = recovered.database_id;
   has_groups_ = recovered.has_groups;
+  for (const absl::Status& error : recovered.damaged_tables) damage_.Note(error);
   state_.Start(recovered.version, recovered.memtable_sets, recovered.last_sequence);
   bypass_.SetLiveValueBytes(recovered.version->live_value_bytes());
   repeated_scans_.SetLiveValueBytes(recovered.version->live_value_bytes());

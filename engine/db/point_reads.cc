@@ -63,8 +63,8 @@ void DBImpl::RememberPoint(const ReadState& state, const PointTable::Wanted& wan
 // The limit stays as usual if many values have no places, if reads don't use them, or if the cache
 // doesn't belong to this database.
 bool DBImpl::LimitPoints(const lsm::Version& version) {
-  const bool uses_places = !has_groups_ && options_.prefer_mapping && !options_.paranoid_reads &&
-                           options_.compression == Compression::kNone;
+  const bool uses_places =
+      !has_groups_ && options_.prefer_mapping && options_.compression == Compression::kNone;
   if (!uses_places || options_.shared_memory != nullptr) return true;
   PointDemand demand{.table_entries = version.entries()};
   for (const auto& [number, space] : version.segments()) demand.large_values += space.live_values;

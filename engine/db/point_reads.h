@@ -15,15 +15,16 @@ inline PointTable::Wanted DBImpl::PointOf(uint16_t family, std::string_view key,
           .family = family,
           .hash = PointTable::HashOf(key_hash, family),
           .bound = bound,
-          .verify = options_.verify_reads};
+          .verify = options_.verify_reads,
+          .again = options_.paranoid_reads};
 }
 
 // Returns false in these cases:
 // - `state` is no longer the current one. It may lack a memtable in which a range with the key is
 //   deleted. If a value has moved during the search, it doesn't keep the new file open.
-// - Options::paranoid_reads is set, or the thread's MemoryReads object forbids reads from the log.
+// - The thread's MemoryReads object forbids reads from the log.
 inline bool DBImpl::MayUsePlaces(const ReadState& state) const {
-  return &state == state_.read_state() && !options_.paranoid_reads && MemoryReads::AllowsLogValue();
+  return &state == state_.read_state() && MemoryReads::AllowsLogValue();
 }
 
 [[gnu::always_inline]] inline bool DBImpl::ReadPlace(const PointTable::Wanted& wanted,

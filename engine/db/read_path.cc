@@ -186,9 +186,10 @@ void DBImpl::StartRead(const FoundVersion& version, bool is_only_one) {
     return absl::OkStatus();
   }
   FoundVersion version;
-  RETURN_IF_ERROR(FindVersion(state, point.family, point.key, point.bound, &version));
+  RETURN_IF_ERROR(
+      damage_.Noted(FindVersion(state, point.family, point.key, point.bound, &version)));
   if (found->wants_value) StartRead(version, /*is_only_one=*/true);
-  RETURN_IF_ERROR(ReadVersion(version, scratch, found));
+  RETURN_IF_ERROR(damage_.Noted(ReadVersion(version, scratch, found)));
   RememberPoint(state, point, version, *found);
   return absl::OkStatus();
 }
@@ -279,8 +280,8 @@ std::unique_ptr<Iterator> DBImpl::NewIterator(const IteratorOptions& options) {
   counters_.Add(Counter::kIterators);
   const EpochGuard guard;
   const auto [state, bound] = ReadingOf(options.snapshot);
-  const UserIterator::Context context{&clock_, value_checks(), &read_ahead_, &bypass_,
-                                      &repeated_scans_};
+  const UserIterator::Context context{&clock_,  value_checks(),   &read_ahead_,
+                                      &bypass_, &repeated_scans_, &damage_};
   return std::make_unique<UserIterator>(*state, context, options, bound);
 }
 
@@ -291,6 +292,7 @@ std::unique_ptr<Snapshot> DBImpl::NewSnapshot() {
 void DBImpl::ReleaseSnapshot(Sequence sequence, SnapshotUse use) {
   // Compactions may now drop the versions that only this snapshot could see.
   if (state_.RemoveSnapshot(sequence, use)) background_->Schedule({.compaction = true});
+  if (damage_.AwaitsSnapshot(sequence)) WakeRepair();
 }
 
 }  // namespace nokv

@@ -112,7 +112,12 @@ absl::Status Recovery::LoadManifest() {
                        .cache = CacheFor(options_.shared_memory, cache_bytes),
                        .map = options_.prefer_mapping});
   state_.live_files->ReserveNumbersBelow(std::max(version->next_file_number(), number + 1));
+  // A store can get the rows of a damaged table from other replicas.
+  if (options_.repair_damage && state_.has_groups) {
+    state_.live_files->TolerateDamage(&state_.damaged_tables);
+  }
   RETURN_IF_ERROR(version->FinishFold(*state_.live_files));
+  state_.live_files->TolerateDamage(nullptr);
   state_.manifest = std::make_unique<CurrentManifest>(
       files_, options_.directory, *state_.live_files,
       lsm::ManifestIdentity{.number = number,

@@ -38,6 +38,7 @@ class GroupsImpl;
 struct RecoveredState {
   std::unique_ptr<vfs::DirectoryLock> lock;
   std::unique_ptr<LiveFiles> live_files;
+  std::vector<absl::Status> damaged_tables;
   std::unique_ptr<CurrentManifest> manifest;  // Not started.
   uint64_t database_id = 0;
   bool has_groups = false;

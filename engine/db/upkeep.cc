@@ -69,11 +69,15 @@ void DBImpl::FlushIfQuiet() {
   const bool is_quiet = buffer_.FlushIfQuiet();
   const bool was_quiet = is_quiet_.exchange(is_quiet);
   const bool has_calmed = is_quiet && !was_quiet;
+  // A flush fails if its new table is damaged at once. Shortages have their own retries.
+  const bool retries_flush = options_.repair_damage && !space_.is_full() && !failures_.is_short();
   // Compaction looks each time, because values expire without any write. On a full disk it would
   // fill the reserve again and again.
-  background_->Schedule({.compaction = has_calmed || !space_.is_full(),
+  background_->Schedule({.flush = retries_flush,
+                         .compaction = has_calmed || !space_.is_full(),
                          .collection = has_calmed,
-                         .early_flush = has_calmed || buffer_.recent_bytes() > 0});
+                         .early_flush = has_calmed || buffer_.recent_bytes() > 0,
+                         .repair = has_calmed || !space_.is_full()});
 }
 
 void DBImpl::FlushIfUseful() {

@@ -359,6 +359,15 @@ absl::StatusOr<uint32_t> WriteBuffer::FlushAll() {
   return active_->first_segment();
 }
 
+absl::Status WriteBuffer::FlushUsersOf(uint32_t segment) {
+  MutexLock lock(mutex_);
+  RETURN_IF_ERROR(context_.failures.Check());
+  // Rotate() would keep a segment that has only its header.
+  if (log_->active()->number() == segment) RETURN_IF_ERROR(RollSegment());
+  const bool is_used = std::min(active_->first_segment(), active_->oldest_referred()) <= segment;
+  return is_used ? RotateIfAllowed() : absl::OkStatus();
+}
+
 void WriteBuffer::FlushDeletions() {
   MutexLock lock(mutex_);
   // Don't start another flush while one is waiting.

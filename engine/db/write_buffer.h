@@ -133,6 +133,10 @@ class WriteBuffer {
   // Returns the first segment of the memtables that are active afterwards.
   absl::StatusOr<uint32_t> FlushAll();
 
+  // Flushes the active memtables if they use this segment or an older one. Does nothing while too
+  // many sets wait for a flush.
+  absl::Status FlushUsersOf(uint32_t segment);
+
   // Flushes if there are deletions, because deleted values use disk space until the deletions are
   // in tables. Does nothing if a memtable set already waits for a flush.
   void FlushDeletions();

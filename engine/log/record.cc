@@ -1,5 +1,6 @@
 #include "engine/log/record.h"
 
+#include "engine/log/flipped_bit.h"
 #include "engine/log/record_view.h"
 
 namespace nokv::log {
@@ -93,6 +94,26 @@ absl::Status CheckRecord(std::string_view bytes, Position position, std::string_
   }
   if (!ParseRecord(bytes, record)) return ContradictionError(file, offset);
   return absl::OkStatus();
+}
+
+bool IsRecordWithFlippedBit(std::string_view bytes, Position position) {
+  if (bytes.size() < kRecordHeaderBytes) return false;
+  const auto fits = [&](uint32_t length) {
+    return length >= kRecordHeaderBytes && length <= bytes.size();
+  };
+  const auto crc = LoadFixed<uint32_t>(bytes.data() + kCrcAt);
+  const uint32_t length = RecordLength(bytes);
+  for (uint32_t bit = 1; bit != 0; bit <<= 1) {
+    if (fits(length ^ bit) && ExpectedCrc(bytes, length ^ bit, position) == crc) return true;
+  }
+  if (!fits(length)) return false;
+  // The position is not stored, so it has no flipped bit. An old record of a recycled file may
+  // differ only in one bit of it.
+  return HasFlippedBit({.crc_difference = crc ^ ExpectedCrc(bytes, length, position),
+                        .body = bytes.substr(kBodyAt, length - kBodyAt),
+                        .body_offset = OffsetOf(position) + kBodyAt,
+                        .bytes_after = kBodyAt - kLengthAt,
+                        .unstored_bytes = sizeof(position)});
 }
 
 absl::StatusOr<Record> PeekRecord(std::string_view bytes, std::string_view file, uint64_t offset) {

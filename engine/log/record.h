@@ -148,6 +148,10 @@ bool DecodeRecord(std::string_view bytes, Position position, Record* record);
 absl::Status CheckRecord(std::string_view bytes, Position position, std::string_view file,
                          uint64_t offset, Record* record);
 
+// True if `bytes` begin with a complete record that has one
+// flipped bit. See flipped_bit.h.
+bool IsRecordWithFlippedBit(std::string_view bytes, Position position);
+
 // Returns the length in a record's header, without checking it.
 inline uint32_t RecordLength(std::string_view header) {
   return LoadFixed<uint32_t>(header.data() + 4);

@@ -200,6 +200,21 @@ absl::Status CheckClosed(const Segment& segment, const SegmentReplay& replay, ui
       SegmentFileName(closed_end));
 }
 
+// A store must not forget a synced vote or entry because of a flipped bit. Other databases skip
+// this check: it can take a torn write for damage, although rarely, and they have no other replica.
+absl::Status CheckIsTorn(const Segment& segment, uint32_t offset) {
+  constexpr uint64_t kCheckedBytesMax = 128 << 10;
+  if (segment.format_version() != kFormatWithGroups || offset >= segment.capacity_bytes()) {
+    return absl::OkStatus();
+  }
+  std::string scratch;
+  const uint64_t size = std::min(kCheckedBytesMax, segment.capacity_bytes() - offset);
+  ASSIGN_OR_RETURN(const std::string_view bytes, segment.file().Read(offset, size, &scratch));
+  if (!IsRecordWithFlippedBit(bytes, segment.PositionAt(offset))) return absl::OkStatus();
+  return DataLossError("{} at {}: a complete record has a flipped bit",
+                       SegmentFileName(segment.number()), offset);
+}
+
 // Runs the three steps of a replay.
 class Replay {
  public:
@@ -303,6 +318,7 @@ class Replay {
           SegmentFileName(SegmentOf(end)), OffsetOf(end), behind_.records,
           SegmentFileName(SegmentOf(behind_.first)), OffsetOf(behind_.first));
     }
+    if (has_header) RETURN_IF_ERROR(CheckIsTorn(*end_.stopped, end_.unfinished_end));
     result_.records_cut = behind_.records;
     if (end_.stopped != nullptr) {
       ASSIGN_OR_RETURN(result_.bytes_cut, end_.stopped->UnfinishedBytes(OffsetOf(end)));

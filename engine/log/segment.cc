@@ -28,6 +28,11 @@ uint32_t TrailerCrc(std::string_view trailer, Position position) {
 
 std::string SegmentFileName(uint32_t number) { return fmt::format("{:06}.log", number); }
 
+bool IsTrailer(std::string_view bytes, Position position) {
+  return LoadFixed<uint64_t>(bytes.data()) == kSealMagic &&
+         LoadFixed<uint32_t>(bytes.data() + 16) == TrailerCrc(bytes, position);
+}
+
 Segment::Segment(std::unique_ptr<vfs::SegmentFile> file, std::string name,
                  const SegmentIdentity& identity)
     : file_(std::move(file)),
@@ -268,11 +273,7 @@ absl::StatusOr<bool> Segment::FindSeal() {
   std::string scratch;
   const uint64_t at = capacity_ - kTrailerBytes;
   ASSIGN_OR_RETURN(const std::string_view trailer, file_->Read(at, kTrailerBytes, &scratch));
-  if (LoadFixed<uint64_t>(trailer.data()) != kSealMagic ||
-      LoadFixed<uint32_t>(trailer.data() + 16) !=
-          TrailerCrc(trailer, MakePosition(number(), static_cast<uint32_t>(at)))) {
-    return false;
-  }
+  if (!IsTrailer(trailer, PositionAt(at))) return false;
   footer_offset_ = LoadFixed<uint32_t>(trailer.data() + 8);
   sealed_ordinals_ = LoadFixed<uint32_t>(trailer.data() + 12);
   if (footer_offset_ < kFileHeaderBytes ||
@@ -308,6 +309,7 @@ absl::StatusOr<std::span<const ValueOffset>> Segment::Ordinals() const {
 absl::StatusOr<uint32_t> Segment::OffsetOfOrdinal(uint32_t ordinal) const {
   ASSIGN_OR_RETURN(const std::span<const ValueOffset> offsets, Ordinals());
   if (ordinal >= offsets.size()) {
+    if (ordinal == kLostOrdinal) return DataLossError("{}: the record of a key is damaged", name_);
     return DataLossError("{}: has no value {}; the segment has {} values", name_, ordinal,
                          offsets.size());
   }

@@ -29,6 +29,12 @@ namespace nokv::log {
 
 std::string SegmentFileName(uint32_t number);  // "000012.log"
 
+// No value has this ordinal. A table refers to it if a record was damaged before its flush.
+inline constexpr uint32_t kLostOrdinal = uint32_t{1} << 30;
+
+// True if the kTrailerBytes of `bytes` are a trailer that was written for `position`.
+bool IsTrailer(std::string_view bytes, Position position);
+
 struct SegmentIdentity {
   uint32_t number = 0;
   uint64_t boot_id = 0;

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <functional>
 #include <utility>
 
 namespace nokv::log {
@@ -193,6 +194,28 @@ struct ValueFile::State {
   std::vector<SectionView> sections;
   std::deque<ValueOffsets> offsets;  // One per section.
 
+  // `read` returns the bytes with an offset and a size.
+  absl::Status LoadIndex(
+      const std::function<absl::StatusOr<std::string_view>(uint64_t, size_t)>& read) {
+    const uint64_t trailer_offset = size_bytes - kTrailerBytes;
+    ASSIGN_OR_RETURN(std::string_view bytes, read(trailer_offset, kTrailerBytes));
+    const auto index_offset = LoadFixed<uint32_t>(bytes.data() + 8);
+    const auto section_count = LoadFixed<uint32_t>(bytes.data() + 12);
+    const auto index_crc = LoadFixed<uint32_t>(bytes.data() + 16);
+    if (LoadFixed<uint64_t>(bytes.data()) != kIndexMagic ||
+        LoadFixed<uint32_t>(bytes.data() + 20) != Crc32c(bytes.substr(0, 20)) ||
+        index_offset < kFileHeaderBytes || index_offset > trailer_offset) {
+      return DataLossError("{} at {}: damaged trailer", name, trailer_offset);
+    }
+    ASSIGN_OR_RETURN(bytes, read(index_offset, trailer_offset - index_offset));
+    index.assign(bytes);
+    if (const uint32_t found = Crc32c(index); found != index_crc) {
+      return DataLossError("{} at {}: index checksum is {:#010x}, but {:#010x} is expected", name,
+                           index_offset, found, index_crc);
+    }
+    return ParseIndex(index_offset, section_count);
+  }
+
   absl::Status ParseIndex(uint64_t index_offset, uint32_t section_count) {
     Decoder decoder(index);
     for (uint32_t i = 0; i < section_count; ++i) {
@@ -313,28 +336,13 @@ absl::StatusOr<std::shared_ptr<const ValueFile>> ValueFile::Open(vfs::FileSystem
                                                                 .read_only = true,
                                                                 .map = map}));
   std::string scratch;
-  ASSIGN_OR_RETURN(std::string_view bytes, state->file->Read(0, kFileHeaderBytes, &scratch));
+  ASSIGN_OR_RETURN(const std::string_view bytes, state->file->Read(0, kFileHeaderBytes, &scratch));
   ASSIGN_OR_RETURN(const FileHeader header, DecodeFileHeader(bytes, state->name));
   RETURN_IF_ERROR(CheckFileHeader(header, kValuesMagic, number, database_id, state->name));
   state->version = header.version;
 
-  const uint64_t trailer_offset = state->size_bytes - kTrailerBytes;
-  ASSIGN_OR_RETURN(bytes, state->file->Read(trailer_offset, kTrailerBytes, &scratch));
-  const auto index_offset = LoadFixed<uint32_t>(bytes.data() + 8);
-  const auto section_count = LoadFixed<uint32_t>(bytes.data() + 12);
-  const auto index_crc = LoadFixed<uint32_t>(bytes.data() + 16);
-  if (LoadFixed<uint64_t>(bytes.data()) != kIndexMagic ||
-      LoadFixed<uint32_t>(bytes.data() + 20) != Crc32c(bytes.substr(0, 20)) ||
-      index_offset < kFileHeaderBytes || index_offset > trailer_offset) {
-    return DataLossError("{} at {}: damaged trailer", state->name, trailer_offset);
-  }
-  ASSIGN_OR_RETURN(bytes, state->file->Read(index_offset, trailer_offset - index_offset, &scratch));
-  state->index.assign(bytes);
-  if (const uint32_t found = Crc32c(state->index); found != index_crc) {
-    return DataLossError("{} at {}: index checksum is {:#010x}, but {:#010x} is expected",
-                         state->name, index_offset, found, index_crc);
-  }
-  RETURN_IF_ERROR(state->ParseIndex(index_offset, section_count));
+  RETURN_IF_ERROR(state->LoadIndex(
+      [&](uint64_t offset, size_t size) { return state->file->Read(offset, size, &scratch); }));
   return std::shared_ptr<const ValueFile>(new ValueFile(std::move(state)));
 }
 
@@ -346,6 +354,29 @@ std::shared_ptr<const ValueLogReader> ValueFile::ReaderOf(
                        [](const SectionView& s, uint32_t number) { return s.segment < number; });
   if (found == sections.end() || found->segment != segment) return nullptr;
   return std::make_shared<SegmentReader>(file, *found);
+}
+
+absl::StatusOr<std::vector<ValueFile::RecordPlace>> ValueFile::ListRecords(
+    const vfs::ReadableFile& file, const std::string& name) {
+  State state;
+  state.name = name;
+  state.size_bytes = std::max<uint64_t>(file.size_bytes(), kTrailerBytes);
+  std::string bytes;
+  const auto read = [&](uint64_t offset, size_t size) -> absl::StatusOr<std::string_view> {
+    bytes.resize(size);
+    RETURN_IF_ERROR(file.Read(offset, size, bytes.data()));
+    return bytes;
+  };
+  RETURN_IF_ERROR(state.LoadIndex(read));
+  std::vector<RecordPlace> records;
+  for (const SectionView& section : state.sections) {
+    for (uint32_t rank = 0; rank < section.live; ++rank) {
+      const char* const place = section.PlaceAt(rank);
+      records.push_back({LoadFixed<uint32_t>(place),
+                         MakePosition(section.segment, LoadFixed<uint32_t>(place + 4))});
+    }
+  }
+  return records;
 }
 
 std::vector<uint32_t> ValueFile::Segments() const {

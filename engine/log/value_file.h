@@ -89,6 +89,15 @@ class ValueFile {
   static std::shared_ptr<const ValueLogReader> ReaderOf(
       const std::shared_ptr<const ValueFile>& file, uint32_t segment);
 
+  struct RecordPlace {
+    uint64_t offset = 0;
+    Position position = 0;  // For which the record was written.
+  };
+
+  // Checks the index and the trailer of a value file, and returns its records in file order.
+  static absl::StatusOr<std::vector<RecordPlace>> ListRecords(const vfs::ReadableFile& file,
+                                                              const std::string& name);
+
   std::vector<uint32_t> Segments() const;
 
   uint64_t size_bytes() const;

@@ -2,6 +2,7 @@
 
 #include "engine/base/codec.h"
 #include "engine/base/crc32c.h"
+#include "engine/log/flipped_bit.h"
 
 #include <charconv>
 #include <utility>
@@ -74,6 +75,18 @@ bool IsZero(std::string_view bytes) {
   return bytes.find_first_not_of('\0') == std::string_view::npos;
 }
 
+// True if `tail`, the file from `offset` on, is a complete record with one flipped bit.
+bool IsEditWithFlippedBit(std::string_view tail, uint64_t offset) {
+  if (tail.size() <= kFrameBytes) return false;
+  const std::string_view edit = tail.substr(kFrameBytes);
+  const uint32_t difference = LoadFixed<uint32_t>(tail.data()) ^ RecordCrc(edit, offset);
+  if (LoadFixed<uint32_t>(tail.data() + 4) != edit.size()) return difference == 0;
+  // The sector before may be lost, with only the first byte of the checksum.
+  if (tail[0] == '\0' && difference <= 0xff) return false;
+  return log::HasFlippedBit(
+      {.crc_difference = difference, .body = edit, .body_offset = offset + kFrameBytes});
+}
+
 // Decides about the bytes from `offset` to the end, which don't begin with a valid record. OK if a
 // crash may have left them, DataLoss if they are damaged.
 absl::Status JudgeTail(const vfs::FileSystem& files, std::string_view bytes, uint64_t offset,
@@ -87,7 +100,8 @@ absl::Status JudgeTail(const vfs::FileSystem& files, std::string_view bytes, uin
   const std::string_view tail = bytes.substr(offset);
   const bool is_short =
       tail.size() < kFrameBytes || LoadFixed<uint32_t>(tail.data() + 4) > tail.size() - kFrameBytes;
-  if (!is_short && !IsZero(tail) && identity.boot_id == files.BootId()) {
+  if ((!is_short && !IsZero(tail) && identity.boot_id == files.BootId()) ||
+      IsEditWithFlippedBit(tail, offset)) {
     return DataLossError("{} at {}: the checksum of the last record does not match", path, offset);
   }
   return absl::OkStatus();
@@ -174,6 +188,21 @@ absl::StatusOr<uint64_t> ReadCurrent(const vfs::FileSystem& files, const std::st
     return DataLossError("{} at 0: damaged, or not a file of a NoKV database", path);
   }
   return number;
+}
+
+absl::Status CheckManifestFile(const vfs::FileSystem& files, const std::string& path,
+                               uint64_t size_bytes) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<vfs::ReadableFile> file, files.OpenUncached(path));
+  std::string bytes(size_bytes, '\0');
+  RETURN_IF_ERROR(file->Read(0, bytes.size(), bytes.data()));
+  ManifestIdentity identity;
+  RETURN_IF_ERROR(DecodeHeader(bytes, path, &identity));
+  for (uint64_t offset = kHeaderBytes; offset < bytes.size();) {
+    const std::optional<std::string_view> record = RecordAt(bytes, offset);
+    if (!record.has_value()) return DataLossError("{} at {}: damaged record", path, offset);
+    offset += kFrameBytes + record->size();
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<ManifestContents> ReadManifest(

@@ -14,7 +14,7 @@
 //
 // An incomplete record or zeros at the end of the file come from an edit that a crash interrupted:
 // they are dropped and reported. So is a damaged last record if the machine has restarted since it
-// was written. All other damage is reported as corruption.
+// was written, unless it has just one flipped bit. All other damage is reported as corruption.
 //
 // Version 2 adds the edits of groups (../groups/README.md). Only databases with groups write it.
 //
@@ -92,6 +92,10 @@ struct ManifestContents {
 // Returns the number of the manifest whose name is in CURRENT. NotFound if there is no CURRENT,
 // DataLoss if it is damaged or not ours.
 absl::StatusOr<uint64_t> ReadCurrent(const vfs::FileSystem& files, const std::string& directory);
+
+// Verifies the checksums of the first `size_bytes` of a manifest, past the page cache.
+absl::Status CheckManifestFile(const vfs::FileSystem& files, const std::string& path,
+                               uint64_t size_bytes);
 
 // Calls `visit` for each edit in order.
 absl::StatusOr<ManifestContents> ReadManifest(

@@ -168,16 +168,18 @@ TEST_CASE("a damaged last record is corruption, or cut after a power loss", "[ma
   const uint64_t end = bench.record_offsets[3];
   for (uint64_t offset = last; offset < end; ++offset) {
     REQUIRE_OK(bench.files.FlipBit(bench.Path(), offset, 5));
+    REQUIRE(absl::IsDataLoss(Read(bench).status));  // No interrupted write looks like this.
+    REQUIRE_OK(bench.files.FlipBit(bench.Path(), offset, 6));
     const Answer answer = Read(bench);
     INFO("offset " << offset << ": " << answer.status);
     const bool is_length = offset >= last + 4 && offset < last + kFrameBytes;
-    if (same_boot && !is_length) {
+    if (same_boot || is_length) {
       REQUIRE(absl::IsDataLoss(answer.status));
     } else {
-      // A length past the end looks like that of an incomplete record.
       RequireCut(answer, {1, 2}, end - last, last);
     }
     REQUIRE_OK(bench.files.FlipBit(bench.Path(), offset, 5));
+    REQUIRE_OK(bench.files.FlipBit(bench.Path(), offset, 6));
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/prefetch.h"
+#include "engine/log/segment.h"
 
 #include <algorithm>
 #include <array>
@@ -14,12 +15,11 @@ namespace {
 class MemTableSource final : public table::TableIterator {
  public:
   MemTableSource(const MemTable& memtable, std::vector<Sequence> snapshots, RecordReader reader,
-                 PartFinder find_part, RecordPrefetcher prefetch)
+                 SourceHooks hooks)
       : cursor_(memtable.NewCursor()),
         snapshots_(std::move(snapshots)),
         reader_(std::move(reader)),
-        find_part_(std::move(find_part)),
-        prefetch_(std::move(prefetch)) {}
+        hooks_(std::move(hooks)) {}
 
   void SeekToFirst() override {
     cursor_.SeekToFirst();
@@ -70,9 +70,9 @@ class MemTableSource final : public table::TableIterator {
     if (cursor_.Valid()) TakeKey();
     if (entered_ == taken_) return StandAt(nullptr);
     if (entered_ + kKeysAhead / 2 < taken_) PrefetchLine(&NewestAt(entered_ + kKeysAhead / 2));
-    if (entered_ + kKeysAhead / 4 < taken_ && prefetch_ != nullptr) {
+    if (entered_ + kKeysAhead / 4 < taken_ && hooks_.prefetch != nullptr) {
       const MemVersion& soon = NewestAt(entered_ + kKeysAhead / 4);
-      if (!soon.is_delete && (soon.ordinal == kNoOrdinal || soon.has_expiry)) prefetch_(soon);
+      if (!soon.is_delete && (soon.ordinal == kNoOrdinal || soon.has_expiry)) hooks_.prefetch(soon);
     }
     node_ = &NodeAt(entered_);
     version_ = &NewestAt(entered_++);
@@ -100,6 +100,13 @@ class MemTableSource final : public table::TableIterator {
     }
     const absl::Status loaded = LoadRecord(is_large);
     if (loaded.ok()) return;
+    if (hooks_.tolerate != nullptr && hooks_.tolerate(loaded)) {
+      entry_.kind = table::EntryKind::kHandle;
+      entry_.value = {};
+      entry_.handle = {log::SegmentOf(version_->sequence), log::kLostOrdinal,
+                       log::kRecordHeaderBytes};
+      return;
+    }
     status_ = loaded;
     StandAt(nullptr);
   }
@@ -121,15 +128,14 @@ class MemTableSource final : public table::TableIterator {
     entry_.kind = table::EntryKind::kPart;
     entry_.part = reference->part;
     entry_.value = reference->head;
-    ASSIGN_OR_RETURN(entry_.handle, find_part_(*reference));
+    ASSIGN_OR_RETURN(entry_.handle, hooks_.find_part(*reference));
     return absl::OkStatus();
   }
 
   KeyTree::Cursor cursor_;
   const std::vector<Sequence> snapshots_;
   const RecordReader reader_;
-  const PartFinder find_part_;
-  const RecordPrefetcher prefetch_;
+  const SourceHooks hooks_;
   // A ring buffer with the nodes from number entered_ to taken_, where `cursor_` is.
   std::array<const MemNode*, kKeysAhead> ahead_{};
   size_t entered_ = 0;
@@ -145,10 +151,9 @@ class MemTableSource final : public table::TableIterator {
 
 std::unique_ptr<table::TableIterator> NewMemTableSource(const MemTable& memtable,
                                                         std::vector<Sequence> snapshots,
-                                                        RecordReader reader, PartFinder find_part,
-                                                        RecordPrefetcher prefetch) {
+                                                        RecordReader reader, SourceHooks hooks) {
   return std::make_unique<MemTableSource>(memtable, std::move(snapshots), std::move(reader),
-                                          std::move(find_part), std::move(prefetch));
+                                          std::move(hooks));
 }
 
 }  // namespace nokv::lsm

@@ -31,12 +31,21 @@ using PartFinder =
 // Prefetches the record of `version`, which will be read soon.
 using RecordPrefetcher = std::function<void(const MemVersion& version)>;
 
+// Gets the error of a version that can't be read. If it returns true, the iterator goes on, and the
+// version refers to log::kLostOrdinal, so that reads of it still fail.
+using LossHandler = std::function<bool(const absl::Status& error)>;
+
+struct SourceHooks {
+  PartFinder find_part = nullptr;
+  RecordPrefetcher prefetch = nullptr;
+  LossHandler tolerate = nullptr;
+};
+
 // The iterator only moves forward, from SeekToFirst(). `memtable` must take no more writes and must
 // outlive the iterator. `snapshots` must be ascending and the same as for VersionFilter.
 std::unique_ptr<table::TableIterator> NewMemTableSource(const MemTable& memtable,
                                                         std::vector<Sequence> snapshots,
                                                         RecordReader reader,
-                                                        PartFinder find_part = nullptr,
-                                                        RecordPrefetcher prefetch = nullptr);
+                                                        SourceHooks hooks = {});
 
 }  // namespace nokv::lsm

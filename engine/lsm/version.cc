@@ -56,7 +56,9 @@ absl::StatusOr<TableRef> MakeTableFile(const NewTable& added, FileOpener* opener
   file->deleted_value_bytes = added.deleted_value_bytes;
   file->scattered_reads.store(added.scattered_reads, std::memory_order_relaxed);
   if (opener != nullptr) {
-    ASSIGN_OR_RETURN(file->table, opener->OpenTable(number, summary.sequence_max));
+    auto opened = opener->OpenTable(number, summary.sequence_max);
+    ASSIGN_OR_RETURN(file->table,
+                     opened.ok() ? opened : opener->OpenDamagedTable(added, opened.status()));
     if (file->table->summary() != summary) {
       return DataLossError("table {}: its summary differs from the one in the manifest", number);
     }

@@ -106,6 +106,12 @@ class FileOpener {
       uint32_t number) = 0;
   virtual absl::StatusOr<std::shared_ptr<const log::ValueLogReader>> OpenInValueFile(
       uint32_t value_file, uint32_t segment) = 0;
+
+  // Called after OpenTable() has failed with `error`. See table::Table::OpenDamaged().
+  virtual absl::StatusOr<std::shared_ptr<const table::Table>> OpenDamagedTable(
+      const NewTable& /*table*/, const absl::Status& error) {
+    return error;
+  }
 };
 
 class Version {

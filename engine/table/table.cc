@@ -1,5 +1,6 @@
 #include "engine/table/table.h"
 
+#include "engine/table/block_cursor.h"
 #include "engine/table/size_estimate.h"
 #include "engine/table/table_file.h"
 #include "engine/table/table_iterator.h"
@@ -23,6 +24,30 @@ absl::Status SetSequence(std::string_view name, Sequence sequence, Sections* sec
   return absl::OkStatus();
 }
 
+class UnreadableFile final : public vfs::ReadableFile {
+ public:
+  explicit UnreadableFile(absl::Status cause) : cause_(std::move(cause)) {}
+
+  absl::Status Read(uint64_t, size_t, char*) const override { return cause_; }
+
+  uint64_t size_bytes() const override { return 0; }
+
+ private:
+  const absl::Status cause_;
+};
+
+// Sections that lead every search, and every question about live values, to a read of the file.
+Sections OneBlockFor(const TableSummary& summary) {
+  Sections sections;
+  IndexBuilder index;
+  index.Add(summary.largest_key, 0, summary.largest_key.size());
+  sections.footer.data.size_bytes = summary.largest_key.size() + kBlockTrailerBytes;
+  sections.index = *Index::Decode(index.Finish(), sections.footer.data);
+  sections.directory.segments = summary.segments;
+  sections.directory.blocks.assign(summary.segments.size(), sections.footer.data);
+  return sections;
+}
+
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<const Table>> Table::Open(std::unique_ptr<vfs::ReadableFile> file,
@@ -35,6 +60,23 @@ absl::StatusOr<std::shared_ptr<const Table>> Table::Open(std::unique_ptr<vfs::Re
   auto open = std::make_unique<const TableFile>(std::move(file), std::move(name),
                                                 std::move(sections), cache);
   return std::shared_ptr<const Table>(new Table(std::move(open)));
+}
+
+std::shared_ptr<const Table> Table::OpenDamaged(std::unique_ptr<vfs::ReadableFile> file,
+                                                std::string name, BlockCache& cache,
+                                                const TableSummary& summary,
+                                                const absl::Status& damage) {
+  absl::StatusOr<Sections> sections = ReadEssentialSections(*file, name);
+  const bool is_usable = sections.ok() && file->size_bytes() == summary.size_bytes &&
+                         (HasSequences(sections->footer.version) ||
+                          SetSequence(name, summary.sequence_max, &*sections).ok());
+  if (!is_usable) {
+    sections = OneBlockFor(summary);
+    file = std::make_unique<UnreadableFile>(damage);
+  }
+  sections->summary = summary;
+  return std::shared_ptr<const Table>(new Table(std::make_unique<const TableFile>(
+      std::move(file), std::move(name), *std::move(sections), cache)));
 }
 
 Table::Table(std::unique_ptr<const TableFile> file) : file_(std::move(file)) {}
@@ -112,6 +154,25 @@ absl::StatusOr<uint64_t> Table::ApproximateSize(std::string_view start,
 
 absl::Status Table::Verify(const std::function<void(uint64_t bytes)>& progress) const {
   return VerifyTable(*file_, progress);
+}
+
+absl::Status Table::Salvage(const std::function<absl::Status(const Entry&)>& visit,
+                            const std::function<absl::Status(const LostBlock&)>& lose) const {
+  const Index& index = file_->sections().index;
+  BlockCursor cursor(file_->sections().sequence);
+  for (size_t number = 0; number < index.blocks(); ++number) {
+    absl::StatusOr<BlockRef> block = file_->Peek(number);
+    if (!*block) block = file_->Read(number);
+    if (!block.ok()) {
+      RETURN_IF_ERROR(lose({number == 0 ? summary().smallest_key : index.separator(number - 1),
+                            index.separator(number), block.status()}));
+      continue;
+    }
+    cursor.Reset(*std::move(block));
+    for (cursor.SeekToFirst(); cursor.valid(); cursor.Next())
+      RETURN_IF_ERROR(visit(cursor.entry()));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace nokv::table

@@ -74,6 +74,13 @@ class Table {
                                                            std::string name, BlockCache& cache,
                                                            Sequence sequence = 0);
 
+  // For a file that Open() has refused because of `damage`. `summary` is the manifest's copy. If
+  // more than its filter and summary is damaged, the table behaves like one unreadable block.
+  static std::shared_ptr<const Table> OpenDamaged(std::unique_ptr<vfs::ReadableFile> file,
+                                                  std::string name, BlockCache& cache,
+                                                  const TableSummary& summary,
+                                                  const absl::Status& damage);
+
   ~Table();
 
   // The hash of a key for Get() and MayContain(). It is the same for all tables.
@@ -113,6 +120,17 @@ class Table {
 
   // Reads every block and checks checksums, order, filter and summary.
   absl::Status Verify(const std::function<void(uint64_t bytes)>& progress = {}) const;
+
+  struct LostBlock {
+    std::string first;  // Bounds of its keys, both included.
+    std::string last;
+    absl::Status cause;
+  };
+
+  // Calls `visit` for each version that the cache or the file still has, in order, and `lose` for
+  // each other block. Stops if one of them returns an error.
+  absl::Status Salvage(const std::function<absl::Status(const Entry&)>& visit,
+                       const std::function<absl::Status(const LostBlock&)>& lose) const;
 
  private:
   explicit Table(std::unique_ptr<const TableFile> file);

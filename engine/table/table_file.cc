@@ -31,7 +31,8 @@ size_t TombstoneBytes(const std::vector<RangeTombstone>& tombstones) {
 
 }  // namespace
 
-absl::StatusOr<Sections> ReadSections(const vfs::ReadableFile& file, std::string_view name) {
+absl::StatusOr<Sections> ReadEssentialSections(const vfs::ReadableFile& file,
+                                               std::string_view name) {
   Sections sections;
   ASSIGN_OR_RETURN(sections.footer, ReadFooter(file, name));
   const Footer& footer = sections.footer;
@@ -41,12 +42,18 @@ absl::StatusOr<Sections> ReadSections(const vfs::ReadableFile& file, std::string
       file, name, "liveness directory", footer.directory,
       [&](std::string_view content) { return LivenessDirectory::Decode(content, footer.liveness); },
       &sections.directory));
-  RETURN_IF_ERROR(
-      ReadSection(file, name, "filter", footer.filter, Filter::Decode, &sections.filter));
   RETURN_IF_ERROR(ReadSection(
       file, name, "index", footer.index,
       [&](std::string_view content) { return Index::Decode(content, footer.data); },
       &sections.index));
+  return sections;
+}
+
+absl::StatusOr<Sections> ReadSections(const vfs::ReadableFile& file, std::string_view name) {
+  ASSIGN_OR_RETURN(Sections sections, ReadEssentialSections(file, name));
+  const Footer& footer = sections.footer;
+  RETURN_IF_ERROR(
+      ReadSection(file, name, "filter", footer.filter, Filter::Decode, &sections.filter));
   RETURN_IF_ERROR(
       ReadSection(file, name, "summary", footer.summary, DecodeSummary, &sections.summary));
   sections.summary.size_bytes = file.size_bytes();
@@ -90,12 +97,16 @@ absl::StatusOr<BlockRef> TableFile::Parse(size_t number, std::string_view bytes)
   return block;
 }
 
-absl::StatusOr<Block*> TableFile::LoadMissing(size_t number) const {
-  RETURN_IF_ERROR(MemoryReads::CheckTableBlock());
+absl::StatusOr<BlockRef> TableFile::Read(size_t number) const {
   const Section section = sections_.index.block(number);
   std::string bytes(section.size_bytes, '\0');
   RETURN_IF_ERROR(file_->Read(section.offset, bytes.size(), bytes.data()));
-  ASSIGN_OR_RETURN(BlockRef fresh, Parse(number, bytes));
+  return Parse(number, bytes);
+}
+
+absl::StatusOr<Block*> TableFile::LoadMissing(size_t number) const {
+  RETURN_IF_ERROR(MemoryReads::CheckTableBlock());
+  ASSIGN_OR_RETURN(BlockRef fresh, Read(number));
   return cache_.Install(slots_[number], std::move(fresh));
 }
 

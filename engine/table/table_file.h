@@ -37,6 +37,10 @@ struct Sections {
 
 absl::StatusOr<Sections> ReadSections(const vfs::ReadableFile& file, std::string_view name);
 
+// The same without the filter and the summary, which readers can do without.
+absl::StatusOr<Sections> ReadEssentialSections(const vfs::ReadableFile& file,
+                                               std::string_view name);
+
 class TableFile {
  public:
   TableFile(std::unique_ptr<vfs::ReadableFile> file, std::string name, Sections sections,
@@ -71,6 +75,9 @@ class TableFile {
 
   // Returns the block if it is in the cache, otherwise none. Doesn't mark the block as used.
   BlockRef Peek(size_t number) const;
+
+  // Reads a block from the file, and doesn't cache it.
+  absl::StatusOr<BlockRef> Read(size_t number) const;
 
   // Checks and parses the bytes of a block that were read from the file.
   absl::StatusOr<BlockRef> Parse(size_t number, std::string_view bytes) const;

@@ -72,6 +72,35 @@ class PosixReadableFile final : public ReadableFile {
   const uint64_t size_bytes_;
 };
 
+// Reads with O_DIRECT, which needs aligned offsets, sizes and memory.
+class PosixUncachedFile final : public ReadableFile {
+ public:
+  PosixUncachedFile(FileDescriptor direct, std::unique_ptr<ReadableFile> cached, std::string path)
+      : direct_(std::move(direct)), cached_(std::move(cached)), path_(std::move(path)) {}
+
+  absl::Status Read(uint64_t offset, size_t size, char* buffer) const override {
+    struct alignas(4096) Page {
+      char bytes[4096];
+    };
+
+    const size_t skipped = offset % sizeof(Page);
+    std::vector<Page> pages((skipped + size + sizeof(Page) - 1) / sizeof(Page));
+    const ssize_t read = ::pread(direct_.get(), pages.data(), pages.size() * sizeof(Page),
+                                 static_cast<off_t>(offset - skipped));
+    if (read < 0 && errno == EIO) return ErrnoStatus(errno, "read", path_);
+    if (read < static_cast<ssize_t>(skipped + size)) return cached_->Read(offset, size, buffer);
+    std::copy_n(reinterpret_cast<const char*>(pages.data()) + skipped, size, buffer);
+    return absl::OkStatus();
+  }
+
+  uint64_t size_bytes() const override { return cached_->size_bytes(); }
+
+ private:
+  const FileDescriptor direct_;
+  const std::unique_ptr<ReadableFile> cached_;  // For reads that are refused or incomplete.
+  const std::string path_;
+};
+
 absl::StatusOr<struct stat> Stat(const std::string& path) {
   struct stat info;
   if (::stat(path.c_str(), &info) != 0) return ErrnoStatus(errno, "stat", path);
@@ -112,6 +141,14 @@ class MachineFileSystem final : public FileSystem {
     ASSIGN_OR_RETURN(FileDescriptor file, OpenDescriptor(path, O_RDONLY));
     ASSIGN_OR_RETURN(const uint64_t size, DescriptorSize(file, path));
     return std::make_unique<PosixReadableFile>(path, std::move(file), size, polling_);
+  }
+
+  absl::StatusOr<std::unique_ptr<ReadableFile>> OpenUncached(
+      const std::string& path) const override {
+    ASSIGN_OR_RETURN(std::unique_ptr<ReadableFile> cached, OpenRead(path));
+    absl::StatusOr<FileDescriptor> direct = OpenDescriptor(path, O_RDONLY | O_DIRECT);
+    if (!direct.ok()) return cached;
+    return std::make_unique<PosixUncachedFile>(*std::move(direct), std::move(cached), path);
   }
 
   absl::StatusOr<std::unique_ptr<SegmentFile>> CreateSegment(

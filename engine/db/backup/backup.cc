@@ -7,6 +7,7 @@
 #include "engine/db/backup/backup_directory.h"
 #include "engine/db/backup/frozen_state.h"
 #include "engine/db/db_impl.h"
+#include "engine/db/files/file_check.h"
 #include "engine/db/files/file_names.h"
 #include "engine/vfs/directories.h"
 
@@ -71,12 +72,22 @@ absl::StatusOr<BackupInfo> DBImpl::CopyState(const FrozenState& state, BackupDir
   // Forget files that the database no longer has.
   std::map<std::string, BackupFile> backed_up;
   std::vector<std::string> copied = state.FileNames();
+  const size_t sealed = copied.size();  // Open() has checked the others.
   copied.insert(copied.end(), state.unsealed.begin(), state.unsealed.end());
   for (const std::string& name : copied) {
     const auto earlier = known.find(name);
-    ASSIGN_OR_RETURN(BackupFile file,
-                     target->Store(vfs::JoinPath(options_.directory, name), name,
-                                   earlier == known.end() ? nullptr : &earlier->second));
+    std::string path = vfs::JoinPath(options_.directory, name);
+    const uint64_t copied_before = target->copied_bytes();
+    ASSIGN_OR_RETURN(
+        BackupFile file,
+        target->Store(path, name, earlier == known.end() ? nullptr : &earlier->second));
+    // A hash proves only that the copy equals the original, which may be damaged.
+    const bool is_checked = earlier != known.end() && earlier->second.hash == file.hash;
+    if (!is_checked && list.files.size() < sealed) {
+      const bool is_new = target->copied_bytes() != copied_before;
+      if (is_new) path = vfs::JoinPath(target->path(), file.StoredName());
+      RETURN_IF_ERROR(damage_.Noted(CheckWholeFile(files_, path, options_.directory, name)));
+    }
     backed_up.emplace(name, file);
     list.files.push_back(std::move(file));
   }

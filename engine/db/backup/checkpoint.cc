@@ -1,12 +1,13 @@
 // Checkpoint() and Verify(). Both go through the tables, value files and log segments.
 //
 // A checkpoint first gets a state whose files no longer change (frozen_state.h). It links these
-// files, syncs the directory, and writes a manifest with the whole state. CURRENT is written last:
-// if a crash comes before that, Open() refuses the target directory.
+// files, verifies their checksums, syncs the directory, and writes a manifest with the whole state.
+// CURRENT is written last: if a crash comes before that, Open() refuses the target directory.
 #include "engine/base/injected_fault.h"
 #include "engine/base/value_part.h"
 #include "engine/db/backup/frozen_state.h"
 #include "engine/db/db_impl.h"
+#include "engine/db/files/file_check.h"
 #include "engine/db/state/stored_value.h"
 #include "engine/vfs/directories.h"
 
@@ -68,8 +69,9 @@ absl::Status DBImpl::LinkState(const std::string& directory) {
   ASSIGN_OR_RETURN(const FrozenState state, Freeze());
   RETURN_IF_ERROR(vfs::CreateDirectories(files_, directory));
   for (const std::string& name : state.FileNames()) {
-    RETURN_IF_ERROR(LinkOrCopy(files_, vfs::JoinPath(options_.directory, name),
-                               vfs::JoinPath(directory, name)));
+    const std::string copy = vfs::JoinPath(directory, name);
+    RETURN_IF_ERROR(LinkOrCopy(files_, vfs::JoinPath(options_.directory, name), copy));
+    RETURN_IF_ERROR(damage_.Noted(CheckWholeFile(files_, copy, options_.directory, name)));
   }
   if (!Injected(Fault::kCheckpointNotSynced)) {
     RETURN_IF_ERROR(files_.SyncDirectory(directory));
@@ -94,6 +96,10 @@ absl::Status DBImpl::OpenToVerify(std::shared_ptr<const lsm::Version>* version,
 }
 
 absl::Status DBImpl::Verify(const std::function<void(uint64_t, uint64_t)>& progress) {
+  return damage_.Noted(VerifyFiles(progress));
+}
+
+absl::Status DBImpl::VerifyFiles(const std::function<void(uint64_t, uint64_t)>& progress) {
   std::shared_ptr<const lsm::Version> version;
   std::vector<std::shared_ptr<const log::Segment>> held;
   live_files_->HoldRemovals();

@@ -53,6 +53,19 @@ absl::StatusOr<std::shared_ptr<const table::Table>> LiveFiles::OpenTable(uint64_
   return table;
 }
 
+absl::StatusOr<std::shared_ptr<const table::Table>> LiveFiles::OpenDamagedTable(
+    const lsm::NewTable& table, const absl::Status& error) {
+  if (tolerated_ == nullptr || !absl::IsDataLoss(error)) return error;
+  const std::string path = PathOf(lsm::TableFileName(table.number));
+  ASSIGN_OR_RETURN(std::unique_ptr<vfs::ReadableFile> file, options_.files->OpenRead(path));
+  auto opened =
+      table::Table::OpenDamaged(std::move(file), path, *options_.cache, table.summary, error);
+  tolerated_->push_back(error);
+  MutexLock lock(mutex_);
+  tables_.open[table.number] = opened;
+  return opened;
+}
+
 absl::StatusOr<std::shared_ptr<const log::ValueLogReader>> LiveFiles::OpenSegment(uint32_t number) {
   ASSIGN_OR_RETURN(std::shared_ptr<const log::Segment> segment, OpenLogSegment(number));
   return std::shared_ptr<const log::ValueLogReader>(std::move(segment));

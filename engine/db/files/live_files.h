@@ -41,6 +41,13 @@ class LiveFiles final : public lsm::FileOpener {
   absl::StatusOr<std::shared_ptr<const log::ValueLogReader>> OpenInValueFile(
       uint32_t value_file, uint32_t segment) override;
 
+  absl::StatusOr<std::shared_ptr<const table::Table>> OpenDamagedTable(
+      const lsm::NewTable& table, const absl::Status& error) override;
+
+  // While `errors` isn't null, damaged tables are opened too, and it gets their errors. Only for
+  // recovery, before there are other threads.
+  void TolerateDamage(std::vector<absl::Status>* errors) { tolerated_ = errors; }
+
   absl::StatusOr<std::shared_ptr<const log::Segment>> OpenLogSegment(uint32_t number);
 
   // Registers a segment that the writer or recovery has already opened.
@@ -98,6 +105,7 @@ class LiveFiles final : public lsm::FileOpener {
   void Remove(const std::string& name);
 
   const LiveFilesOptions options_;
+  std::vector<absl::Status>* tolerated_ = nullptr;
   std::atomic<uint64_t> next_number_{1};
 
   Mutex mutex_;

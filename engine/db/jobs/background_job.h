@@ -1,4 +1,4 @@
-// The interface through which background jobs (FlushTask, CompactionTask and CollectionTask) use
+// The interface through which background jobs (flush, compaction, collection and repair) use
 // the database.
 //
 // Thread-safety: the functions of JobHost are safe.
@@ -6,6 +6,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/db/files/cache_bypass.h"
+#include "engine/db/files/damage_list.h"
 #include "engine/db/files/disk_space.h"
 #include "engine/db/files/live_files.h"
 #include "engine/db/state/counters.h"
@@ -83,9 +84,34 @@ class JobHost {
   ~JobHost() = default;
 };
 
+// Further functions for RepairTask. Callers must not hold a lock.
+class RepairHost {
+ public:
+  // Writes the manifest and CURRENT again, from memory.
+  virtual absl::Status ReplaceManifest() = 0;
+
+  // Does one step to make memtables and groups leave a segment. After kDone, only tables and
+  // damaged entries of groups still keep it.
+  enum class Vacating { kGoesOn, kAwaitsFlush, kDone };
+  virtual absl::StatusOr<Vacating> Vacate(uint32_t segment) = 0;
+
+  virtual std::vector<LostEntry> LostEntriesIn(uint32_t segment) = 0;
+
+  // True if newer writes hide this version of a table from all readers.
+  virtual bool IsHidden(uint16_t family, std::string_view key, Sequence sequence) = 0;
+
+  // As JobHost::Install(), for an edit that may drop visible versions.
+  virtual absl::Status InstallSalvaged(const lsm::VersionEdit& edit) = 0;
+
+ protected:
+  ~RepairHost() = default;
+};
+
 // The parts of the database that jobs use. All of them outlive the jobs.
 struct JobContext {
   JobHost& host;
+  RepairHost& repair;
+  DamageList& damage;
   const Options& options;
   vfs::FileSystem& files;
   Clock& clock;

@@ -38,14 +38,23 @@ void BackgroundWork::ScheduleLocked() {
   if (!context_.space.is_full() && context_.log.spares().Want()) {
     Submit(Priority::kHigh, &BackgroundWork::StepSpare);
   }
-  if (!context_.options.background_work || pauses_ > 0) return;
-  if (compaction_ == nullptr && compactions_.is_open()) {
+  if (pauses_ > 0 || repair_ != nullptr) return;
+  const bool is_repair_due = repairs_.is_open() && context_.damage.needs_repair();
+  const bool may_begin = (std::exchange(was_repair_last_, false) || !is_repair_due) &&
+                         context_.options.background_work;
+  if (may_begin && compaction_ == nullptr && compactions_.is_open()) {
     compaction_ = std::make_unique<CompactionTask>(context_, &staging_, &sparse_files_);
     Submit(Priority::kLow, &BackgroundWork::StepCompaction);
   }
-  if (collection_ == nullptr && collections_.is_open()) {
+  if (may_begin && collection_ == nullptr && collections_.is_open()) {
     collection_ = std::make_unique<CollectionTask>(context_, collected_);
     Submit(Priority::kLow, &BackgroundWork::StepCollection);
+  }
+  if (is_repair_due && compaction_ == nullptr && collection_ == nullptr) {
+    repairs_.answered = repairs_.made;
+    was_repair_last_ = true;
+    repair_ = std::make_unique<RepairTask>(context_, findings_, collected_);
+    Submit(Priority::kLow, &BackgroundWork::StepRepair);
   }
 }
 
@@ -54,6 +63,7 @@ void BackgroundWork::Schedule(const Wanted& wanted) {
   if (wanted.flush) is_flush_blocked_.store(false);
   if (wanted.compaction) ++compactions_.made;
   if (wanted.collection) ++collections_.made;
+  if (wanted.repair) ++repairs_.made;
   if (wanted.points && !is_closing_ && !std::exchange(are_points_submitted_, true)) {
     Submit(Priority::kHigh, &BackgroundWork::StepPoints);
   }
@@ -81,7 +91,7 @@ void BackgroundWork::Pause() {
   MutexLock lock(mutex_);
   ++pauses_;
   WaitUntil(executor_, mutex_, changed_, [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS {
-    return compaction_ == nullptr && collection_ == nullptr;
+    return compaction_ == nullptr && collection_ == nullptr && repair_ == nullptr;
   });
 }
 
@@ -89,7 +99,7 @@ std::optional<lsm::MergeOutput> BackgroundWork::PauseNew() {
   MutexLock lock(mutex_);
   ++pauses_;
   WaitUntil(executor_, mutex_, changed_, [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS {
-    return compaction_ == nullptr || merge_.has_value();
+    return (compaction_ == nullptr || merge_.has_value()) && repair_ == nullptr;
   });
   return merge_;
 }
@@ -217,12 +227,20 @@ void BackgroundWork::StepCollection() {
   Continue(collection_, done, Priority::kLow, &BackgroundWork::StepCollection);
 }
 
+void BackgroundWork::StepRepair() {
+  const absl::StatusOr<bool> done = repair_->Step();
+  if (!done.ok()) context_.host.NoteJobFailure(done.status());
+  MutexLock lock(mutex_);
+  Continue(repair_, done, Priority::kLow, &BackgroundWork::StepRepair);
+}
+
 void BackgroundWork::Rest(absl::Duration duration) {
   // The program's own executor may have no thread to spare.
   if (context_.options.environment.executor != nullptr || context_.host.IsUrgent()) return;
   {
     MutexLock lock(mutex_);
     if (is_closing_ || pauses_ > 0 || idle_waiters_ > 0) return;
+    if (repairs_.is_open() && context_.damage.needs_repair()) return;
   }
   // All databases share the threads of the default executor, so only one thread may sleep. The mark
   // names the process, because a forked child has none of its parent's threads.

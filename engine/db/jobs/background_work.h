@@ -4,6 +4,7 @@
 // Each job is a chain of short steps. At most one flush, one compaction and one collection run at a
 // time. A flush begins when a memtable set waits for it, unless the last flush failed. Compactions
 // and collections begin when Schedule() requests them, and continue until nothing is left to do.
+// While files are damaged, repairs take turns with these two.
 //
 // Thread-safety: safe. Its lock is taken after all locks of DBImpl, and is not held while jobs or
 // their host are called.
@@ -16,6 +17,7 @@
 #include "engine/db/jobs/collection_task.h"
 #include "engine/db/jobs/compaction_task.h"
 #include "engine/db/jobs/flush_task.h"
+#include "engine/db/jobs/repair_task.h"
 #include "engine/db/jobs/sorting_pace.h"
 #include "engine/db/jobs/sparse_files.h"
 #include "engine/db/state/failures.h"
@@ -38,6 +40,7 @@ class BackgroundWork {
     bool collection = false;
     bool points = false;       // The point table needs more room.
     bool early_flush = false;  // See JobHost::FlushIfUseful().
+    bool repair = false;
   };
 
   // The arguments must outlive the object. No job begins before the first call of Schedule().
@@ -120,6 +123,7 @@ class BackgroundWork {
   void StepFlush();
   void StepCompaction();
   void StepCollection();
+  void StepRepair();
   // Sleeps between two steps, unless there is a hurry.
   void Rest(absl::Duration duration);
   void StepSpare();
@@ -138,6 +142,8 @@ class BackgroundWork {
   SortingPace sorting_pace_{context_.clock};
   Requests compactions_ ABSL_GUARDED_BY(mutex_);
   Requests collections_ ABSL_GUARDED_BY(mutex_);
+  Requests repairs_ ABSL_GUARDED_BY(mutex_);
+  bool was_repair_last_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_purge_submitted_ ABSL_GUARDED_BY(mutex_) = false;
   bool are_points_submitted_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_early_flush_submitted_ ABSL_GUARDED_BY(mutex_) = false;
@@ -149,6 +155,10 @@ class BackgroundWork {
   std::unique_ptr<FlushTask> flush_;
   std::unique_ptr<CompactionTask> compaction_;
   std::unique_ptr<CollectionTask> collection_;
+  std::unique_ptr<RepairTask> repair_;
+
+  // Used only by the running repair.
+  std::map<std::string, RepairFindings> findings_;
 
   // Used only by the running compaction.
   ValueStaging staging_{context_};

@@ -28,6 +28,10 @@ struct Candidate {
   uint64_t size_bytes = 0;
   uint64_t live_bytes = 0;
 
+  std::string name() const {
+    return value_file == 0 ? log::SegmentFileName(segments[0]) : log::ValueFileName(value_file);
+  }
+
   double dead_ratio() const {
     return size_bytes == 0
                ? 0
@@ -126,6 +130,16 @@ bool CollectionTask::HasTooMuchDead(const lsm::Version& version) const {
 
 void CollectionTask::PickVictims() {
   version_ = context_.state.version();
+  const auto take = [this](const Candidate& candidate) {
+    for (const uint32_t segment : candidate.segments) victims_.push_back({.segment = segment});
+    if (candidate.value_file != 0) value_files_.push_back(candidate.value_file);
+  };
+  if (!only_file_.empty()) {
+    for (const Candidate& candidate : ListCandidates(*version_)) {
+      if (candidate.name() == only_file_) take(candidate);
+    }
+    return;
+  }
   const bool is_forced = dead_ratio_min_.has_value();
   if (!is_forced && !HasTooMuchDead(*version_)) return;
 
@@ -150,8 +164,8 @@ void CollectionTask::PickVictims() {
     // Headers and footers also count as dead, but a rewrite can't free them.
     if (ratio < kDeadRatioMin || (is_forced && ratio <= *dead_ratio_min_)) break;
     if (live_taken > 0 && live_taken + candidate.live_bytes > output_max) break;
-    for (const uint32_t segment : candidate.segments) victims_.push_back({.segment = segment});
-    if (candidate.value_file != 0) value_files_.push_back(candidate.value_file);
+    if (context_.damage.NeedsRepair(candidate.name())) continue;
+    take(candidate);
     live_taken += candidate.live_bytes;
     if (live_taken >= output_max) break;
   }

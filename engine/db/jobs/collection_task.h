@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 namespace nokv {
@@ -30,6 +31,9 @@ class CollectionTask {
   CollectionTask(const JobContext& context, CollectedFiles& collected,
                  std::optional<double> dead_ratio_min = {})
       : context_(context), dead_ratio_min_(dead_ratio_min), collected_(collected) {}
+
+  // Makes the task collect this file, however little of it is dead. Call it before the first step.
+  void LimitTo(const std::string& file) { only_file_ = file; }
 
   // Does a bounded part of the work. True at its end: the values are moved, or nothing was found.
   // After a failure the new file is removed, unless the manifest may refer to it.
@@ -52,6 +56,7 @@ class CollectionTask {
   const JobContext context_;
   const std::optional<double> dead_ratio_min_;
   CollectedFiles& collected_;
+  std::string only_file_;
 
   bool has_freed_ = false;  // All files that an edit alone can free.
   bool has_begun_ = false;

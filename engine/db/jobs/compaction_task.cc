@@ -71,6 +71,15 @@ void InheritDeletedBytes(const lsm::TableList& inputs, std::vector<lsm::NewTable
   }
 }
 
+bool ReadsDamagedTable(const lsm::Compaction& compaction, const DamageList& damage) {
+  if (!damage.needs_repair() || compaction.IsMove() || compaction.IsDrop()) return false;
+  const auto is_damaged = [&](const lsm::TableRef& table) {
+    return damage.NeedsRepair(lsm::TableFileName(table->number));
+  };
+  return std::any_of(compaction.inputs.begin(), compaction.inputs.end(), is_damaged) ||
+         std::any_of(compaction.overlapping.begin(), compaction.overlapping.end(), is_damaged);
+}
+
 }  // namespace
 
 lsm::PickerOptions CompactionTask::PickerOptionsFor(const CurrentState::Tables& tables) const {
@@ -87,6 +96,7 @@ lsm::PickerOptions CompactionTask::PickerOptionsFor(const CurrentState::Tables& 
   picker.snapshots = tables.snapshots;
   picker.now_ms = context_.clock.WallMillis();
   picker.seek_merge_bytes_max = context_.space.OptionalMergeBytesMax();
+  if (context_.damage.needs_repair()) return picker;  // Sorting would fail at a damaged value.
   // Sorting leaves dead values behind. If there are too many, garbage collection goes first.
   if (tables.version->dead_value_share() <= context_.space.DeadShareWhileSorting(*tables.version)) {
     picker.sorted_after_scans = context_.space.ScansBeforeSorting(*tables.version);
@@ -98,12 +108,13 @@ lsm::PickerOptions CompactionTask::PickerOptionsFor(const CurrentState::Tables& 
 absl::StatusOr<bool> CompactionTask::Begin() {
   CurrentState::Tables tables = context_.state.tables();
   auto picked = lsm::PickCompaction(*tables.version, PickerOptionsFor(tables));
+  if (picked.has_value() && ReadsDamagedTable(*picked, context_.damage)) return false;
   if (staging_ != nullptr && staging_->ComesBefore(picked, *tables.version)) {
     compaction_ = *std::move(picked);
     has_begun_ = is_staging_ = true;
     return true;
   }
-  if (!picked.has_value() && sparse_ != nullptr) {
+  if (!picked.has_value() && sparse_ != nullptr && !context_.damage.needs_repair()) {
     ASSIGN_OR_RETURN(SparseFiles::Choice choice, sparse_->Choose(tables.version));
     is_counting_ = choice.is_counting;
     picked = std::move(choice.compaction);

@@ -5,6 +5,7 @@
 #include "engine/db/state/failures.h"
 #include "engine/lsm/memtable_source.h"
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 
@@ -20,6 +21,28 @@ std::function<bool(std::string_view)> IsInNoTable(const lsm::Family* tables) {
   return [family = std::make_shared<const lsm::Family>(*tables)](std::string_view key) {
     return !lsm::MayContain(*family, key, table::Table::HashKey(key));
   };
+}
+
+std::unique_ptr<table::TableIterator> NewFlushSource(const JobContext& context,
+                                                     const MemtableSet& memtables,
+                                                     const lsm::MemTable& memtable,
+                                                     const std::vector<Sequence>& snapshots) {
+  // Small values and expiries are copied to the table. Their records are checked first, because the
+  // new checksum of the copy would hide damage.
+  const auto read = [&](const lsm::MemVersion& entry, std::string* scratch) {
+    return memtables.ReadCheckedRecord(entry, scratch);
+  };
+  const auto find_part = [&](const log::PartReference& reference) {
+    return memtables.FindReferred(reference);
+  };
+  const auto prefetch = [&](const lsm::MemVersion& entry) {
+    const char* const record = memtables.Locate(entry).bytes;
+    if (record != nullptr) PrefetchBytes(record, std::min<uint32_t>(entry.record_bytes, 1024));
+  };
+  const auto tolerate = [&](const absl::Status& error) {
+    return context.options.repair_damage && absl::IsDataLoss(error) && context.damage.Note(error);
+  };
+  return lsm::NewMemTableSource(memtable, snapshots, read, {find_part, prefetch, tolerate});
 }
 
 }  // namespace
@@ -69,26 +92,7 @@ void FlushTask::StartFamily(uint16_t family) {
   keys_ += memtable.keys();
   replaced_keys_ += family_replaced_share_ * static_cast<double>(memtable.keys());
   std::vector<std::unique_ptr<table::TableIterator>> inputs;
-  inputs.push_back(lsm::NewMemTableSource(
-      memtable, snapshots_,
-      [&memtables = *memtables_](const lsm::MemVersion& entry, std::string* scratch) {
-        // A small value is copied from the log to the table. Check its record's checksum first,
-        // because the copy gets a new one and would hide a damage. The expiry of a large value is
-        // checked only in a segment with known damage.
-        return entry.ordinal == lsm::kNoOrdinal
-                   ? memtables.ReadCheckedRecord(entry, scratch)
-                   : memtables.ReadRecord(entry, scratch, {.again = false});
-      },
-      [&memtables = *memtables_](const log::PartReference& reference) {
-        return memtables.FindReferred(reference);
-      },
-      [&memtables = *memtables_](const lsm::MemVersion& entry) {
-        const char* const record = memtables.Locate(entry).bytes;
-        const bool is_small =
-            entry.ordinal == lsm::kNoOrdinal;  // Otherwise only its header is read.
-        if (record == nullptr) return;
-        PrefetchBytes(record, is_small ? entry.record_bytes : kCacheLineBytes);
-      }));
+  inputs.push_back(NewFlushSource(context_, *memtables_, memtable, snapshots_));
   lsm::OutputOptions output = OutputFor(context_, family, 0);
   output.table_bytes_target = UINT64_MAX;  // Level 0 is limited by its number of tables.
   job_ = std::make_unique<lsm::CompactionJob>(

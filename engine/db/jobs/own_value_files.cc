@@ -46,6 +46,21 @@ absl::StatusOr<table::ValueHandle> OwnValueFiles::Add(Value value) {
   return handle;
 }
 
+absl::StatusOr<table::ValueHandle> OwnValueFiles::AddValueOf(table::Entry& entry,
+                                                             uint16_t column_family,
+                                                             std::string_view bytes) {
+  Value value{.column_family = column_family, .bytes = bytes};
+  if (entry.kind == table::EntryKind::kPart) {
+    // Readers look for parts in records of groups, and don't look at the record's key.
+    value.kind = log::RecordKind::kGroupEntry;
+    entry.part.offset = 0;
+  } else {
+    value.expiry_ms = entry.expiry_ms;
+    value.key = entry.key;
+  }
+  return Add(value);
+}
+
 absl::Status OwnValueFiles::Start() {
   const uint64_t number = context_.live_files.NextNumber();
   if (number >= log::kFirstOwnSegment) {

@@ -42,6 +42,10 @@ class OwnValueFiles {
   // Compresses the value if the options say so and if that saves space.
   absl::StatusOr<table::ValueHandle> Add(Value value);
 
+  // Adds a copy of the value of `entry`. A part then begins at offset 0, which is set in `entry`.
+  absl::StatusOr<table::ValueHandle> AddValueOf(table::Entry& entry, uint16_t column_family,
+                                                std::string_view bytes);
+
   // Completes all files. After OK their bytes are durable, but their names are not.
   absl::Status Finish();
 

@@ -2,6 +2,7 @@
 
 #include "engine/db/state/stored_value.h"
 #include "engine/log/value_file.h"
+#include "engine/log/segment.h"
 #include "engine/lsm/level_iterator.h"
 #include "engine/lsm/value_order.h"
 
@@ -104,6 +105,7 @@ absl::StatusOr<bool> StagingPlan::Step() {
 
 bool StagingPlan::Add(const table::ValueHandle& handle) {
   static_assert(vfs::kDirectReadBytesMax <= UINT16_MAX);
+  if (handle.ordinal == log::kLostOrdinal) return true;
   if (bytes_in_bucket_ + handle.record_bytes > limits_.bucket_bytes) {
     if (buckets() == limits_.buckets_max) return false;
     ++bucket_;

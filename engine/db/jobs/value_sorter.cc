@@ -98,16 +98,7 @@ absl::Status ValueSorter::Move(table::Entry& entry) {
   ASSIGN_OR_RETURN(const std::string_view bytes, Read(entry));
   copied_bytes_ += bytes.size();
   if (staging_ != nullptr) staging_->NoteSorted(entry.handle);
-  OwnValueFiles::Value value{.column_family = column_family_, .bytes = bytes};
-  if (entry.kind == table::EntryKind::kPart) {
-    // Readers look for parts in records of groups, and don't look at the record's key.
-    value.kind = log::RecordKind::kGroupEntry;
-    entry.part.offset = 0;
-  } else {
-    value.expiry_ms = entry.expiry_ms;
-    value.key = entry.key;
-  }
-  ASSIGN_OR_RETURN(const table::ValueHandle copy, files_.Add(value));
+  ASSIGN_OR_RETURN(const table::ValueHandle copy, files_.AddValueOf(entry, column_family_, bytes));
   NoteMove(entry, copy);
   entry.handle = copy;
   return absl::OkStatus();

@@ -231,6 +231,7 @@ bool PointTable::Place::Check() {
     file_->reader->NoteDamage();
     return false;
   }
+  if ((content_ & points::kChecked) != 0) return true;
   uint64_t expected = content_;  // A failed exchange must not move this place to a newer record.
   slot_->compare_exchange_strong(expected, content_ | points::kChecked, std::memory_order_relaxed);
   return true;

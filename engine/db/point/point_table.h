@@ -131,6 +131,7 @@ class PointTable {
     uint64_t hash = 0;  // HashOf() the key.
     Sequence bound = 0;
     bool verify = true;  // Check the record when it is first read, and each copy of it.
+    bool again = false;  // With `verify`: check it at each read.
   };
 
   // Where the newest record of a key is, unless it belongs to another key with a similar hash.
@@ -167,7 +168,7 @@ class PointTable {
     // Returns false if the record is damaged or belongs to another key.
     [[gnu::always_inline]] bool Read(const Wanted& wanted, log::Record* record) {
       const bool is_checked = (content_ & points::kChecked) != 0 && !file_->reader->is_damaged();
-      if (wanted.verify && !is_checked && !Check()) return false;
+      if (wanted.verify && (wanted.again || !is_checked) && !Check()) return false;
       return log::PeekRecordIn(bytes_, record) && record->kind == log::RecordKind::kSet &&
              record->column_family == wanted.family && AreEqualKeys(record->key, wanted.key);
     }

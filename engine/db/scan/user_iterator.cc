@@ -149,7 +149,9 @@ void UserIterator::Prev() {
 [[gnu::always_inline]] inline bool UserIterator::Check(const Source& source) {
   if (source.iterator->Valid()) return true;
   // Keep an earlier failure: without it, the failed source would look like one without more keys.
-  if (absl::Status status = source.iterator->status(); !status.ok()) status_ = std::move(status);
+  if (absl::Status status = source.iterator->status(); !status.ok()) {
+    status_ = context_.damage->Noted(std::move(status));
+  }
   return status_.ok();
 }
 
@@ -330,7 +332,7 @@ bool UserIterator::MakeMemRow(const Source& source, Row* row) {
   if (!version.has_expiry) return true;
   const absl::Status loaded = LoadValue(row);
   if (!loaded.ok()) {
-    status_ = loaded;
+    status_ = context_.damage->Noted(loaded);
     return false;
   }
   return row->expiry_ms > context_.clock->WallMillis();
@@ -443,7 +445,7 @@ absl::Status UserIterator::LoadHead(Row* row) {
 }
 
 std::string_view UserIterator::Lose(absl::Status status) {
-  status_ = std::move(status);
+  status_ = context_.damage->Noted(std::move(status));
   is_lost_ = true;
   return {};
 }

@@ -10,6 +10,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/key_buffer.h"
 #include "engine/db/files/cache_bypass.h"
+#include "engine/db/files/damage_list.h"
 #include "engine/db/scan/ordered_reads.h"
 #include "engine/db/scan/read_ahead.h"
 #include "engine/db/scan/repeated_scans.h"
@@ -36,6 +37,7 @@ class UserIterator final : public Iterator {
     ReadAhead* read_ahead;
     CacheBypass* bypass;
     RepeatedScans* repeated_scans;
+    DamageList* damage;
   };
 
   // Call inside the EpochGuard under which `state` was loaded.

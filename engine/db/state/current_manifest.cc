@@ -35,6 +35,13 @@ absl::Status CurrentManifest::Sync() {
   return files_.SyncDirectory(directory_);
 }
 
+absl::Status CurrentManifest::Check() const {
+  if (!is_whole()) return absl::OkStatus();  // The next edit replaces both files.
+  RETURN_IF_ERROR(lsm::ReadCurrent(files_, directory_).status());
+  const std::string path = vfs::JoinPath(directory_, lsm::ManifestFileName(identity_.number));
+  return lsm::CheckManifestFile(files_, path, writer_->size_bytes());
+}
+
 absl::Status CurrentManifest::Start(const lsm::Version& state) {
   lsm::ManifestIdentity identity = identity_;
   identity.number = live_files_.NextNumber();

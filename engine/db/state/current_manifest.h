@@ -62,6 +62,9 @@ class CurrentManifest {
   absl::Status Append(const lsm::VersionEdit& edit, const lsm::Version& before,
                       const lsm::Version& after);
 
+  // Reads CURRENT and the manifest again, and verifies their checksums.
+  absl::Status Check() const;
+
   // Requires is_whole().
   ManifestEnd end() const { return {identity_.number, writer_->size_bytes()}; }
 

@@ -72,8 +72,8 @@ inline absl::StatusOr<std::string_view> ReadStored(const log::ValueLogReader& re
     }
     reader.NoteDamage();
     return DataLossError(
-        "{}: value {} of segment {} does not contain the part that a key refers to",
-        reader.file_name(), ordinal, segment);
+        "{}: value {} of segment {} does not contain the part that a key refers to, at offset {}",
+        reader.file_name(), ordinal, segment, reader.OffsetOf(ordinal));
   }
   if (record.key != stored.key) {
     return DataLossError("{}: value {} of segment {} belongs to another key", reader.file_name(),
