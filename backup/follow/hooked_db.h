@@ -139,6 +139,8 @@ class HookedDB final : public DB {
 
   Groups& groups() override { return db_.groups(); }
 
+  Integrity* integrity() override { return db_.integrity(); }
+
  private:
   DB& db_;
   const Hook write_;

@@ -121,6 +121,7 @@ absl::StatusOr<std::unique_ptr<DB>> OpenReadOnly(const std::string& workdir, Rec
   options.directory = workdir;
   options.create_if_missing = false;
   options.read_only = true;
+  options.paranoid_reads = true;
   options.background_work = false;
   options.memory_bytes = kMemoryBytes;
   return OpenWithHint(options, report);

@@ -29,6 +29,12 @@ class CountedFiles final : public vfs::FileSystem {
   absl::StatusOr<std::unique_ptr<vfs::ReadableFile>> OpenRead(
       const std::string& path) const override;
 
+  // The check of a copied file is not counted a second time.
+  absl::StatusOr<std::unique_ptr<vfs::ReadableFile>> OpenUncached(
+      const std::string& path) const override {
+    return base_.OpenUncached(path);
+  }
+
   absl::StatusOr<std::unique_ptr<vfs::WritableFile>> Create(const std::string& path) override {
     return base_.Create(path);
   }

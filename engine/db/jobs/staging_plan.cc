@@ -1,8 +1,8 @@
 #include "engine/db/jobs/staging_plan.h"
 
 #include "engine/db/state/stored_value.h"
-#include "engine/log/value_file.h"
 #include "engine/log/segment.h"
+#include "engine/log/value_file.h"
 #include "engine/lsm/level_iterator.h"
 #include "engine/lsm/value_order.h"
 
