@@ -69,11 +69,11 @@ Answer SpareStores(const pd::v1::StatusResponse& status) {
   if (spare > 0) {
     const auto up = std::count_if(status.stores().begin(), status.stores().end(),
                                   [](const auto& store) { return !store.is_silent(); });
-    answer.detail = fmt::format("{} of {} stores are up", up, status.stores_size());
+    answer.detail = fmt::format("{} of {} stores are up", up, CountStores(status));
     return answer;
   }
   answer.level = Level::kWarning;
-  answer.detail = status.stores_size() < 3
+  answer.detail = CountStores(status) < 3
                       ? "it takes three stores to survive a failure"
                       : cli::Counted(weakest, "region has", "regions have") + " no spare replica";
   return answer;

@@ -118,7 +118,14 @@ void AddRestore(const StatusResponse& status, uint64_t now_ms, Findings& out) {
              "again"});
 }
 
-std::string StepForSilentStores(const std::vector<uint64_t>& ids) {
+std::string StepForSilentStores(const StatusResponse& status, const std::vector<uint64_t>& ids) {
+  for (const StoreStatus& store : status.stores()) {
+    if (ids.size() > 1 || !IsMissed(store) || store.replaced_by_store_id() == 0) continue;
+    return fmt::format(
+        "store {} has replaced it: stop no store until PD has restored the replicas; if a volume "
+        "was only not mounted, you can start the old directory again",
+        store.replaced_by_store_id());
+  }
   const bool is_one = ids.size() == 1;
   return fmt::format(
       "start {}, or repair the network; if {} lost for good, add a store and run `nokv store "
@@ -129,9 +136,10 @@ std::string StepForSilentStores(const std::vector<uint64_t>& ids) {
 
 void AddStoreTroubles(const StatusResponse& status, Findings& out) {
   const std::vector<uint64_t> missed = StoresThat(status, IsMissed);
-  AddStores(missed,
-            {.one = "is silent", .many = "are silent", .next_step = StepForSilentStores(missed)},
-            out);
+  AddStores(
+      missed,
+      {.one = "is silent", .many = "are silent", .next_step = StepForSilentStores(status, missed)},
+      out);
   AddStores(StoresThat(status, IsFull),
             {.one = "has a full disk",
              .many = "have full disks",
@@ -190,7 +198,7 @@ void AddTimeTroubles(const StatusResponse& status, Findings& out) {
 
 void AddRedundancy(const StatusResponse& status, Findings& out) {
   if (status.has_tolerance() && status.tolerance().spare_stores() == 0 &&
-      status.stores_size() >= kStoresForASpare) {
+      CountStores(status) >= kStoresForASpare) {
     out.push_back({Level::kWarning, "no more stores may fail, or some keys become unavailable",
                    StoresThat(status, IsMissed).empty()
                        ? fmt::format("stop no store until region {} has three replicas that are up "
@@ -269,6 +277,13 @@ bool IsNearlyFull(const StoreStatus& store) {
 }
 
 bool IsSlow(const StoreStatus& store) { return !store.is_silent() && store.stats().is_disk_slow(); }
+
+int CountStores(const StatusResponse& status) {
+  return static_cast<int>(
+      std::count_if(status.stores().begin(), status.stores().end(), [](const StoreStatus& store) {
+        return store.replaced_by_store_id() == 0 || store.peers() > 0;
+      }));
+}
 
 uint64_t DiskBytes(const pd::v1::StoreStats& stats) {
   if (stats.disk_bytes() != 0) return stats.disk_bytes();

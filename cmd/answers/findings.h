@@ -15,6 +15,9 @@
 
 namespace nokv::answers {
 
+// Leaves out replaced stores whose replicas PD has restored.
+int CountStores(const pd::v1::StatusResponse& status);
+
 // These are false for a silent store, because its last report is out of date.
 bool IsFull(const pd::v1::StoreStatus& store);
 bool IsNearlyFull(const pd::v1::StoreStatus& store);  // False if it is full.
