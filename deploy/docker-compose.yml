@@ -1,7 +1,8 @@
 # Runs three PDs, three stores, two Redis gateways and Prometheus in one container each. Any one of
 # them may fail. To add a store, copy the service of one, with another name, volume and ports, and put
 # the new name into its --advertise-addr. List the volume at the end of this file. Data then spreads
-# to the store.
+# to the store. A store that gets an empty volume replaces the old one, and is healthy only when the
+# replicas are restored. Wait for that before you touch the next volume.
 #
 #   docker compose --file deploy/docker-compose.yml up --build
 #
