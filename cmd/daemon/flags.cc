@@ -45,4 +45,20 @@ absl::StatusOr<uint64_t> ParseBytes(std::string_view text) {
   return number << shift;
 }
 
+void AddExpectClusterFlag(CLI::App& app, std::string& text) {
+  app.add_option(kExpectClusterFlag, text,
+                 "Refuse any other cluster than this one, and never bootstrap a new one. `nokv "
+                 "status` shows the ID")
+      ->type_name("HEX");
+}
+
+absl::StatusOr<uint64_t> ParseClusterId(std::string_view flag, std::string_view text) {
+  if (text.empty()) return 0;
+  uint64_t id = 0;
+  const char* const end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, id, 16);
+  if (error == std::errc() && stop == end && id != 0) return id;
+  return InvalidArgumentError("{} {} is not 1 to 16 hex digits, and not 0", flag, text);
+}
+
 }  // namespace nokv::daemon

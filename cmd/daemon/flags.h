@@ -26,4 +26,12 @@ std::optional<int> Parse(CLI::App& app, int argc, char** argv);
 // The "iB" or "B" may be left out.
 absl::StatusOr<uint64_t> ParseBytes(std::string_view text);
 
+inline constexpr const char* kExpectClusterFlag = "--expect-cluster-id";
+
+// Adds kExpectClusterFlag, which every daemon of a cluster takes.
+void AddExpectClusterFlag(CLI::App& app, std::string& text);
+
+// Parses the value of `flag` as a hexadecimal cluster ID. Returns 0 for an empty text.
+absl::StatusOr<uint64_t> ParseClusterId(std::string_view flag, std::string_view text);
+
 }  // namespace nokv::daemon

@@ -51,11 +51,13 @@ absl::Status ServeCluster(const Settings& settings, daemon::Security& security) 
   }
   net::SendLogTo([](std::string_view line) { spdlog::debug("grpc: {}", line); });
   net::SendWarningsTo([](std::string_view line) { spdlog::warn("{}", line); });
-  ASSIGN_OR_RETURN(const std::unique_ptr<client::Connection> connection,
-                   client::Connection::Open({.pd_address = settings.cluster->pd_address,
-                                             .key_owner = mvcc::KeyOwner::kSystem,
-                                             .certificates = security.guard().certificates,
-                                             .has_short_callbacks = true}));
+  ASSIGN_OR_RETURN(
+      const std::unique_ptr<client::Connection> connection,
+      client::Connection::Open({.pd_address = settings.cluster->pd_address,
+                                .key_owner = mvcc::KeyOwner::kSystem,
+                                .certificates = security.guard().certificates,
+                                .has_short_callbacks = true,
+                                .expected_cluster_id = settings.cluster->expected_cluster_id}));
   UserPoll user_poll(connection->pd(), security.guard().directory);
   user_poll.AwaitFirstUsers();
   cluster::ClusterBackend backend(connection->client(), connection->executor(), SystemClock(),

@@ -48,13 +48,14 @@ struct Words {
   // Flags for a cluster.
   std::string config;
   std::string pd_address;
+  std::string expect_cluster_id;
   std::string scope = "host";
   std::string timeout = "2.4s";
 };
 
 constexpr std::array kEmbeddedFlags = {"--workdir", "--durability", "--memory", "--key-writes-max",
                                        "--scrub-interval"};
-constexpr std::array kClusterFlags = {"--scope", "--timeout"};
+constexpr std::array kClusterFlags = {"--scope", "--timeout", daemon::kExpectClusterFlag};
 
 // Adds the flags for a cluster. The second name of a flag is the one that it had in an earlier
 // program, written in Go.
@@ -66,6 +67,7 @@ void DescribeCluster(CLI::App& app, Words& words) {
                  "Serve the cluster of the placement driver (PD) at one of these addresses; "
                  "replaces those in --config")
       ->type_name("HOST:PORT[,...]");
+  daemon::AddExpectClusterFlag(app, words.expect_cluster_id);
   app.add_option("--scope,--addr-scope", words.scope,
                  "Which addresses of the topology file to use: host or docker")
       ->type_name("SCOPE")
@@ -191,6 +193,8 @@ absl::StatusOr<std::optional<ClusterSettings>> ClusterOf(const CLI::App& app, co
     return InvalidArgumentError("--timeout {} is not a time such as 500ms or 2.4s, or is above 1h",
                                 words.timeout);
   }
+  ASSIGN_OR_RETURN(cluster.expected_cluster_id,
+                   daemon::ParseClusterId(daemon::kExpectClusterFlag, words.expect_cluster_id));
   return cluster;
 }
 

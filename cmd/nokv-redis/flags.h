@@ -23,6 +23,7 @@ struct ClusterSettings {
   absl::Duration command_timeout = absl::Milliseconds(2400);
   std::optional<tls::Settings> tls = {};  // Of the topology file, without the flags.
   absl::Status topology_error = {};       // With --pd-addr, the gateway starts without that file.
+  uint64_t expected_cluster_id = 0;
 };
 
 struct Settings {

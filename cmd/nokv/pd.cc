@@ -1,3 +1,4 @@
+#include "cmd/daemon/flags.h"
 #include "cmd/daemon/logging.h"
 #include "cmd/daemon/process_setup.h"
 #include "cmd/daemon/security.h"
@@ -131,6 +132,7 @@ void AddFlags(CLI::App& command, placement::Words& words) {
           "--cluster-id", words.cluster_id,
           "ID of the cluster. A new directory gets this ID; an existing directory must have it")
       ->type_name("HEX");
+  daemon::AddExpectClusterFlag(command, words.expect_cluster_id);
   command.add_option("--id-start", words.id_start, "Lowest ID to give out")->check(CheckWhole);
   command.add_option("--ts-start", words.ts_start, "Lowest timestamp to give out")
       ->check(CheckWhole);

@@ -110,7 +110,8 @@ class PdProcess final : public Process {
         pd::Member::Open({.placement = PlacementOptionsOf(settings_),
                           .first_regions = settings_.regions,
                           .address = settings_.address,
-                          .join = settings_.join},
+                          .join = settings_.join,
+                          .expected_cluster_id = settings_.expected_cluster_id},
                          {.files = vfs::PosixFileSystem(),
                           .clock = clock_,
                           .random = random_,
@@ -202,7 +203,9 @@ class PdProcess final : public Process {
         if (std::optional<Summary> summary = Summarize()) return summary;
       } else if (pauses % kShortPausesPerLog == 0 && logged != StdView(joined.message())) {
         logged = StdView(joined.message());
-        spdlog::info("not ready yet: {}", logged);
+        const bool is_stopped = !member_->CheckNotStopped().ok();
+        spdlog::log(is_stopped ? spdlog::level::err : spdlog::level::info, "not ready yet: {}",
+                    logged);
       }
       clock_.SleepFor(kShortPause);
     }
@@ -246,6 +249,9 @@ class PdProcess final : public Process {
       WatchClock(driver.get());
       if (pauses % kPausesPerTick != 0) continue;
       std::vector<daemon::Problem> problems = answers::ProblemsOf(view);
+      if (const absl::Status stop = member_->CheckNotStopped(); !stop.ok()) {
+        problems.push_back({.text = std::string(StdView(stop.message()))});
+      }
       if (driver != nullptr) {
         driver->Tick();
         const std::vector<daemon::Problem> of_cluster = ProblemsOf(driver->GetHealth());

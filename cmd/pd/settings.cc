@@ -14,7 +14,6 @@ namespace nokv::placement {
 namespace {
 
 constexpr const char* kDefaultAddress = "127.0.0.1:2379";
-constexpr int kHexDigits = 16;
 constexpr absl::Duration kDownAfterMin = absl::Seconds(5);  // Stores report every second.
 constexpr absl::Duration kDownAfterMax = absl::Hours(720);
 constexpr uint64_t kRegionSizeMin = uint64_t{1} << 20;
@@ -29,13 +28,16 @@ absl::StatusOr<config::Address> AddressOf(std::string_view flag, const std::stri
   return InvalidArgumentError("{} {}: {}", flag, text, StdView(address.status().message()));
 }
 
-absl::StatusOr<uint64_t> ClusterIdOf(const std::string& text) {
-  if (text.empty()) return 0;
-  uint64_t id = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, id, kHexDigits);
-  if (error == std::errc() && stop == end && id != 0) return id;
-  return InvalidArgumentError("--cluster-id {} is not 1 to 16 hex digits, and not 0", text);
+absl::Status TakeClusterIds(const Words& words, Settings& settings) {
+  ASSIGN_OR_RETURN(settings.cluster_id, daemon::ParseClusterId("--cluster-id", words.cluster_id));
+  ASSIGN_OR_RETURN(settings.expected_cluster_id,
+                   daemon::ParseClusterId(daemon::kExpectClusterFlag, words.expect_cluster_id));
+  if (settings.cluster_id == 0 || settings.expected_cluster_id == 0 ||
+      settings.cluster_id == settings.expected_cluster_id) {
+    return absl::OkStatus();
+  }
+  return InvalidArgumentError("--cluster-id {} and --expect-cluster-id {} differ; remove one",
+                              words.cluster_id, words.expect_cluster_id);
 }
 
 absl::StatusOr<uint64_t> GcLagOf(const std::string& text) {
@@ -200,7 +202,7 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   ASSIGN_OR_RETURN(settings.split_requests, SplitRequestsOf(words.split_requests));
   ASSIGN_OR_RETURN(settings.merge_after, MergeAfterOf(words.merge_after));
   ASSIGN_OR_RETURN(settings.scrub_interval, daemon::ScrubIntervalOf(words.scrub_interval));
-  ASSIGN_OR_RETURN(settings.cluster_id, ClusterIdOf(words.cluster_id));
+  RETURN_IF_ERROR(TakeClusterIds(words, settings));
   std::optional<tls::Settings> of_topology;
   if (topology != nullptr) of_topology = config::TlsSettingsOf(*topology);
   ASSIGN_OR_RETURN(settings.tls, daemon::DaemonTlsSettings(words.tls, of_topology));

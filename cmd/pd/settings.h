@@ -30,6 +30,7 @@ struct Words {
   std::string metrics_addr = {};
   std::string advertise_metrics_addr = {};
   std::string cluster_id = {};  // In hexadecimal, as in messages.
+  std::string expect_cluster_id = {};
   uint64_t id_start = 1;
   uint64_t ts_start = 1;
   std::optional<std::string> gc_lag = {};
@@ -51,6 +52,7 @@ struct Settings {
   std::optional<config::Address> metrics_address = {};
   std::optional<config::Address> page_address = {};  // Where browsers reach `metrics_address`.
   uint64_t cluster_id = 0;  // 0 uses the ID stored in the directory, or a new one.
+  uint64_t expected_cluster_id = 0;
   uint64_t id_start = 1;
   uint64_t timestamp_start = 0;
   uint64_t gc_lag_ms = 0;

@@ -17,15 +17,21 @@ Moment MomentOf(Clock& clock) {
 
 absl::StatusOr<std::unique_ptr<Group>> Group::Open(const MemberOptions& options,
                                                    const MemberEnvironment& env, PdStorage& storage,
-                                                   const v1::MemberState& state) {
+                                                   v1::MemberState state) {
+  ASSIGN_OR_RETURN(std::unique_ptr<MemberLog> log, MemberLog::Load(storage.db(), state));
   const v1::Member* const self = FindMember(state.roster(), state.member_id());
   if (self != nullptr && self->address() != options.address) {
-    return FailedPreconditionError(
-        "{0}: belongs to PD member {1} at {2}, not at {3}. Start it with --advertise-addr {2}, or "
-        "remove the member and join with an empty directory",
-        options.placement.directory, self->id(), self->address(), options.address);
+    // The directory may be a copy, and the saved addresses those of the original's group.
+    if (state.roster().members_size() > 1 || log->HasPendingChange()) {
+      return FailedPreconditionError(
+          "{0}: belongs to PD member {1} at {2}, not at {3}. If that address still leads here, use "
+          "--advertise-addr {2}. If not, see \"If addresses change\" in docs/pd.md, or for a copy "
+          "`nokv clone --help`",
+          options.placement.directory, self->id(), self->address(), options.address);
+    }
+    state.mutable_roster()->mutable_members(0)->set_address(options.address);
+    ASSIGN_OR_RETURN(log, MemberLog::Load(storage.db(), state));  // Its next write saves the state.
   }
-  ASSIGN_OR_RETURN(std::unique_ptr<MemberLog> log, MemberLog::Load(storage.db(), state));
   ASSIGN_OR_RETURN(std::unique_ptr<Replica> replica,
                    Replica::Create({.cluster_id = storage.cluster_id(),
                                     .address = options.address,

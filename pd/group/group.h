@@ -44,11 +44,10 @@ class GroupClock final : public Clock {
 class Group {
  public:
   // All arguments must outlive the group. Returns FailedPrecondition if the member has another
-  // address than that of `options`.
+  // address than that of `options`, unless it is the only member.
   static absl::StatusOr<std::unique_ptr<Group>> Open(const MemberOptions& options,
                                                      const MemberEnvironment& env,
-                                                     PdStorage& storage,
-                                                     const v1::MemberState& state);
+                                                     PdStorage& storage, v1::MemberState state);
 
   // Waits for the write that is under way, and begins no other.
   void Close() { writes_.Close(); }

@@ -27,6 +27,7 @@ Joiner::Joiner(const MemberOptions& options, const MemberEnvironment& env)
 }
 
 bool Joiner::MayFoundLocked() const {
+  if (options_.expected_cluster_id != 0) return false;
   if (targets_.empty()) {
     return absl::Nanoseconds(env_.clock.MonotonicNanos() - started_nanos_) >=
            options_.listen_before_founding;
@@ -41,6 +42,15 @@ void Joiner::Tick() {
   {
     MutexLock lock(mutex_);
     if (admission_.has_value() || !failure_.ok()) return;
+    if (options_.expected_cluster_id != 0 && targets_.empty()) {
+      failure_ = FailedPreconditionError(
+          "{0} is empty, and a PD with --expect-cluster-id never bootstraps. Is its volume "
+          "mounted? "
+          "If the directory is lost, --join the other members, or if there are none, use "
+          "--cluster-id {1:016x} instead, as in docs/cluster.md",
+          options_.placement.directory, options_.expected_cluster_id);
+      return;
+    }
     if (MayFoundLocked()) {
       admission_.emplace();
       return;
@@ -52,7 +62,7 @@ void Joiner::Tick() {
     }
   }
   v1::MemberRequest request;
-  request.mutable_join()->set_cluster_id(options_.placement.cluster_id);
+  request.mutable_join()->set_cluster_id(options_.required_cluster_id());
   request.mutable_join()->set_identity(identity_);
   request.mutable_join()->set_address(options_.address);
   for (const std::string& address : due) {
@@ -88,10 +98,24 @@ void Joiner::NoteCalled(const v1::Parcel& parcel) {
   // With targets, the caller may just have admitted this process. If not, it refuses the join.
   if (!targets_.empty() || admission_.has_value()) return;
   failure_.Update(FailedPreconditionError(
-      "{0} is empty, but {1} is the address of PD member {2} of cluster {3:016x}. If its directory "
+      "{0} is empty, but {1} is the address of PD member {2} of cluster {3:016x}. Is its volume "
+      "mounted? If its directory "
       "is lost, run `nokv pd-member remove {2} --pd-addr {4}`, and start this one with --join {4}",
       options_.placement.directory, options_.address, parcel.to_id(), parcel.cluster_id(),
       parcel.from_address()));
+}
+
+void Joiner::NoteOwnGroup(const v1::Parcel& parcel) {
+  const auto is_from_leader = [](const v1::RaftMessage& message) {
+    return FromWire(message).type == raft::MessageType::kHeartbeat;
+  };
+  if (std::none_of(parcel.messages().begin(), parcel.messages().end(), is_from_leader)) return;
+  MutexLock lock(mutex_);
+  failure_.Update(FailedPreconditionError(
+      "{0} belongs to a single PD, but its cluster has a group with a leader at {1}. Start this PD "
+      "with the directory of member {2} (is the volume mounted?). If that is lost, run `nokv "
+      "pd-member remove {2} --pd-addr {1}`, and --join with an empty directory",
+      options_.placement.directory, parcel.from_address(), parcel.to_id()));
 }
 
 absl::Status Joiner::CheckTargets(uint64_t cluster_id, const v1::Roster& roster) {
@@ -106,6 +130,8 @@ absl::Status Joiner::CheckTargets(uint64_t cluster_id, const v1::Roster& roster)
       std::find(join.begin(), join.end(), options_.address) == join.end()) {
     return refuse(join.front(), "");
   }
+  const v1::Member* const self = FindMemberAt(roster, options_.address);
+  if (self == nullptr || !self->is_learner()) return absl::OkStatus();
   v1::MemberRequest request;
   request.mutable_members();
   for (const std::string& address : join) {

@@ -28,8 +28,13 @@ class Joiner {
   // Call this if a group calls the empty directory as one of its members.
   void NoteCalled(const v1::Parcel& parcel);
 
-  // Call this for a directory with data. Fails at once, or later in failure(), if `options.join`
-  // names a PD of another cluster.
+  // Call this if a group of its own cluster calls a single PD. Fails if that group has a leader,
+  // because both would give out timestamps.
+  void NoteOwnGroup(const v1::Parcel& parcel);
+
+  // Call this for a directory with data. Fails if a single PD was told to join. A learner fails
+  // later, in failure(), if `options.join` names a PD of another cluster. A voter doesn't: a stray
+  // PD at one of these addresses must not stop it.
   absl::Status CheckTargets(uint64_t cluster_id, const v1::Roster& roster);
 
   // Set when the question is decided. Its cluster ID is 0 if this process founds the cluster.

@@ -39,7 +39,7 @@ absl::StatusOr<std::unique_ptr<Member>> Member::Open(const MemberOptions& option
   ASSIGN_OR_RETURN(
       std::unique_ptr<PdStorage> storage,
       PdStorage::OpenDirectory({.directory = options.placement.directory,
-                                .cluster_id = options.placement.cluster_id,
+                                .cluster_id = options.required_cluster_id(),
                                 .environment = {&env.files, &env.clock, &env.database_executor}}));
   std::unique_ptr<Member> member(new Member(options, env, std::move(storage)));
   RETURN_IF_ERROR(member->Start());
@@ -53,6 +53,8 @@ Member::Member(const MemberOptions& options, const MemberEnvironment& env,
       storage_(std::move(storage)),
       users_(*storage_, env.directory),
       joiner_(options_, env_),
+      guard_(options_, env_, *storage_),
+      probe_(options_, env_),
       router_(env.clock, env.network),
       tasks_(env.executor) {}
 
@@ -77,7 +79,10 @@ absl::Status Member::Start() {
   ASSIGN_OR_RETURN(const std::optional<v1::MemberState> state, ReadMemberState(storage_->db()));
   RETURN_IF_ERROR(joiner_.CheckTargets(storage_->cluster_id(),
                                        state ? state->roster() : RosterOfOne(options_.address)));
+  RETURN_IF_ERROR(guard_.Load());
   if (state.has_value()) {
+    if (state->roster().members_size() > 1)
+      probe_.Begin(storage_->cluster_id(), state->member_id());
     users_.AwaitComparison();
     RETURN_IF_ERROR(OpenGroup());
   } else {
@@ -92,7 +97,8 @@ Group* Member::group() {
 }
 
 absl::Duration Member::Tick() {
-  if (Group* const joined = group()) {
+  if (Group* const joined = group(); joined != nullptr && probe_.Tick()) {
+    if (!CheckNotStopped().ok()) Leave();
     joined->Tick(Security(), env_.scrub ? std::optional(env_.scrub()) : std::nullopt);
     users_.Compare(joined->Read(&Replica::newest_users_version),
                    env_.clock.MonotonicNanos() / 1'000'000);
@@ -136,6 +142,7 @@ absl::Status Member::LoadUsers() {
 }
 
 Leadership Member::LeadershipLocked() {
+  if (absl::Status status = CheckNotStopped(); !status.ok()) return {.refusal = std::move(status)};
   if (group_ != nullptr) return group_->Read(&Replica::leadership);
   if (is_single_) return {.own_term = wants_group_ ? 0 : kSingleTerm};
   return {.refusal = joiner_.Explain()};
@@ -154,7 +161,7 @@ bool Member::FollowLeader() {
                      .leader_address = std::move(leadership.leader_address),
                      .refusal = std::move(leadership.refusal)});
   if (!failure_.ok()) return false;
-  if (NeedsUsersLocked()) return true;
+  if (NeedsUsersLocked() || (users_.is_loaded() && guard_.HasNews())) return true;
   if (retired_.HasAny() || (term_ == nullptr && leadership.own_term != 0)) return true;
   if (group_ == nullptr) return is_single_ ? wants_group_.load() : joiner_.admission().has_value();
   return term_ != nullptr && env_.clock.MonotonicNanos() >= next_mark_nanos_;
@@ -168,6 +175,9 @@ absl::Status Member::Step() {
     if (const auto admission = joiner_.admission()) RETURN_IF_ERROR(Enter(*admission));
   }
   RETURN_IF_ERROR(LoadUsers());
+  if (users_.is_loaded() && guard_.HasNews()) {
+    RETURN_IF_ERROR(guard_.Judge(static_cast<size_t>(View().members_size() - 1)));
+  }
   std::shared_ptr<Term> term;
   raft::Term number = 0;
   bool renews_mark = false;
@@ -198,8 +208,9 @@ absl::Status Member::Enter(const v1::JoinGroupResponse& admission) {
     if (chosen != 0 && Security().tls_mode() == meta::v1::TLS_MODE_REQUIRE) {
       first.Set(kUserSettingsKey, EncodeUserSettings({.is_checking = true}));
     }
-    RETURN_IF_ERROR(
-        storage_->SetClusterId(chosen != 0 ? chosen : NewIdentity(env_.random), std::move(first)));
+    const uint64_t cluster_id = chosen != 0 ? chosen : NewIdentity(env_.random);
+    RETURN_IF_ERROR(guard_.Begin(cluster_id, /*is_bootstrap=*/true));
+    RETURN_IF_ERROR(storage_->SetClusterId(cluster_id, std::move(first)));
     is_single_ = true;
     return absl::OkStatus();
   }
@@ -208,6 +219,7 @@ absl::Status Member::Enter(const v1::JoinGroupResponse& admission) {
   *state.mutable_roster() = admission.roster();
   WriteBatch batch;
   ResetMember(std::move(state), batch);
+  RETURN_IF_ERROR(guard_.Begin(admission.cluster_id(), /*is_bootstrap=*/false));
   RETURN_IF_ERROR(storage_->SetClusterId(admission.cluster_id(), std::move(batch)));
   return OpenGroup();
 }
@@ -249,15 +261,28 @@ absl::StatusOr<std::shared_ptr<Term>> Member::OpenTerm(raft::Term number) {
   return retired_.Share(std::move(term));
 }
 
+// The stores of a stopped cluster must end, because they would answer reads without PD. If another
+// member leads, the cluster has not stopped.
+void Member::ReportStore(v1::StoreHeartbeatRequest request,
+                         Reply<v1::StoreHeartbeatResponse> reply) {
+  const absl::Status status = CheckNotStopped();
+  if (!status.ok() && request.cluster_id() == storage_->cluster_id()) {
+    const v1::MembersResponse view = View();
+    if (view.leader_id() == 0 || view.leader_id() == view.member_id()) {
+      v1::StoreHeartbeatResponse response;
+      response.mutable_refusal()->set_message(std::string(StdView(status.message())));
+      return reply(std::move(response));
+    }
+  }
+  Call(&Service::StoreHeartbeat, std::move(request), std::move(reply));
+}
+
 HeartbeatCalls Member::heartbeat_calls() {
-  return {.store =
-              [this](v1::StoreHeartbeatRequest request, Reply<v1::StoreHeartbeatResponse> reply) {
-                Call(&Service::StoreHeartbeat, std::move(request), std::move(reply));
-              },
-          .regions =
-              [this](v1::RegionHeartbeatRequest request, Reply<v1::RegionHeartbeatResponse> reply) {
-                Call(&Service::RegionHeartbeat, std::move(request), std::move(reply));
-              }};
+  return {.store = std::bind_front(&Member::ReportStore, this),
+          .regions = [this](v1::RegionHeartbeatRequest request,
+                            Reply<v1::RegionHeartbeatResponse> reply) {
+            Call(&Service::RegionHeartbeat, std::move(request), std::move(reply));
+          }};
 }
 
 absl::Status Member::CheckCluster(uint64_t cluster_id) const {
@@ -268,6 +293,16 @@ absl::Status Member::CheckCluster(uint64_t cluster_id) const {
 
 absl::StatusOr<v1::MembersResponse> Member::GetMembers(const v1::MembersRequest& request) {
   RETURN_IF_ERROR(CheckCluster(request.cluster_id()));
+  guard_.Note(
+      {.cluster_id = request.store_cluster_id(), .is_store = true, .id = request.store_id()});
+  // No client should choose a stopped PD. Its own stores must, to get their refusal.
+  if (request.store_cluster_id() != storage_->cluster_id()) RETURN_IF_ERROR(CheckNotStopped());
+  v1::MembersResponse response = View();
+  response.set_other_cluster_id(guard_.other_cluster_id());
+  return response;
+}
+
+v1::MembersResponse Member::View() {
   MutexLock lock(mutex_);
   if (group_ != nullptr) return group_->Read(&Replica::members);
   v1::MembersResponse response;
@@ -294,12 +329,20 @@ void Member::Handle(v1::MemberRequest request, Reply<v1::MemberResponse> reply) 
     case v1::MemberRequest::kForward:
       return router_.ServeForwarded(
           request.forward(), Wrap<std::string>(std::move(reply), &Response::mutable_forward));
-    case v1::MemberRequest::kMembers:
+    case v1::MemberRequest::kMembers: {
+      absl::StatusOr<v1::MembersResponse> view = GetMembers(request.members());
+      if (view.ok()) view->set_process(probe_.process());
       return Wrap<v1::MembersResponse>(std::move(reply),
-                                       &Response::mutable_members)(GetMembers(request.members()));
+                                       &Response::mutable_members)(std::move(view));
+    }
     case v1::MemberRequest::kJoin: {
       auto answer = Wrap<v1::JoinGroupResponse>(std::move(reply), &Response::mutable_join);
       const bool is_empty = storage_->cluster_id() == 0 && !joiner_.admission().has_value();
+      // "No cluster" would let the caller bootstrap one.
+      if (is_empty && options_.expected_cluster_id != 0) {
+        return answer(UnavailableError("it is empty, and expects cluster {:016x}",
+                                       options_.expected_cluster_id));
+      }
       if (is_empty) return answer(v1::JoinGroupResponse());
       return Call(&Membership::Join, std::move(*request.mutable_join()), std::move(answer));
     }
@@ -313,6 +356,8 @@ void Member::Handle(v1::MemberRequest request, Reply<v1::MemberResponse> reply) 
 
 absl::StatusOr<v1::Parcel> Member::Receive(const v1::Parcel& parcel) {
   if (storage_->cluster_id() == 0) joiner_.NoteCalled(parcel);
+  guard_.Note({.cluster_id = parcel.cluster_id(), .id = parcel.from_id()});
+  if (is_single_ && parcel.cluster_id() == storage_->cluster_id()) joiner_.NoteOwnGroup(parcel);
   Group* const joined = group();
   if (joined == nullptr || parcel.cluster_id() != storage_->cluster_id()) {
     return FailedPreconditionError("this PD is no member of cluster {:016x}", parcel.cluster_id());
@@ -345,6 +390,7 @@ std::shared_ptr<PlacementDriver> Member::driver() {
 }
 
 absl::Status Member::CheckJoined() {
+  RETURN_IF_ERROR(CheckNotStopped());
   MutexLock lock(mutex_);
   if (group_ == nullptr) return term_ != nullptr ? absl::OkStatus() : joiner_.Explain();
   if (users_.is_loaded()) return absl::OkStatus();
@@ -367,6 +413,7 @@ absl::Status Member::CheckServes() {
   RETURN_IF_ERROR(health());
   RETURN_IF_ERROR(CheckJoined());
   RETURN_IF_ERROR(CheckKnowsUsers());
+  RETURN_IF_ERROR(CheckRedundancy(View()));
   MutexLock lock(mutex_);
   const Leadership leadership = LeadershipLocked();
   RETURN_IF_ERROR(leadership.refusal);
@@ -385,6 +432,7 @@ bool Member::Leave() {
 absl::Status Member::health() {
   RETURN_IF_ERROR(UnlikeRemoval(storage_->health()));
   RETURN_IF_ERROR(joiner_.failure());
+  RETURN_IF_ERROR(probe_.failure());
   MutexLock lock(mutex_);
   RETURN_IF_ERROR(UnlikeRemoval(failure_));
   return group_ == nullptr ? absl::OkStatus() : group_->Read(&Replica::health);

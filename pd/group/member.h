@@ -8,6 +8,8 @@
 #pragma once
 
 #include "engine/base/mutex.h"
+#include "pd/group/address_probe.h"
+#include "pd/group/bootstrap_guard.h"
 #include "pd/group/group.h"
 #include "pd/group/joiner.h"
 #include "pd/group/member_options.h"
@@ -54,7 +56,7 @@ class Member {
   // For a HeartbeatSession.
   HeartbeatCalls heartbeat_calls();
 
-  // Returns FailedPrecondition for another cluster's ID.
+  // Returns FailedPrecondition for another cluster's ID, and the error of CheckNotStopped().
   absl::StatusOr<v1::MembersResponse> GetMembers(const v1::MembersRequest& request = {});
 
   // Handles a call of another member. `reply` never gets an error: that is in the response.
@@ -75,7 +77,12 @@ class Member {
   // caller is a node.
   absl::Status CheckKnowsUsers();
 
-  // OK if calls can be answered. Otherwise Unavailable with the cause.
+  // Unavailable if this PD has begun a second cluster by accident. It keeps running, so that it can
+  // tell callers why it refuses them.
+  absl::Status CheckNotStopped() { return guard_.refusal(); }
+
+  // OK if calls can be answered, and CheckRedundancy() passes. Otherwise Unavailable with the
+  // cause.
   absl::Status CheckServes();
 
   // Call this before the process ends, repeatedly and for a second at most, until it returns true.
@@ -107,6 +114,8 @@ class Member {
   absl::Status LoadUsers();
   absl::StatusOr<std::shared_ptr<Term>> OpenTerm(raft::Term number);
 
+  v1::MembersResponse View();
+  void ReportStore(v1::StoreHeartbeatRequest request, Reply<v1::StoreHeartbeatResponse> reply);
   absl::Status CheckCluster(uint64_t cluster_id) const;
   absl::StatusOr<v1::Parcel> Receive(const v1::Parcel& parcel);
   void CopyRecords(const v1::CopyRecordsRequest& request, Reply<v1::RecordPage> reply);
@@ -117,6 +126,8 @@ class Member {
   MemberUsers users_;
   RetiredTerms retired_;
   Joiner joiner_;
+  BootstrapGuard guard_;
+  AddressProbe probe_;
   std::atomic<bool> is_single_{false};
   std::atomic<bool> wants_group_{false};  // Somebody wants to join this single PD.
   std::atomic<bool> is_stepping_{false};

@@ -37,6 +37,14 @@ struct MemberOptions {
 
   uint64_t log_entries_kept = 4096;  // A member that lacks older entries copies all records.
   uint64_t page_bytes = 1 << 20;     // Of such a copy.
+
+  // Not 0: the directory must belong to this cluster, or join it. It never bootstraps.
+  uint64_t expected_cluster_id = 0;
+
+  // 0 if any cluster will do.
+  uint64_t required_cluster_id() const {
+    return expected_cluster_id != 0 ? expected_cluster_id : placement.cluster_id;
+  }
 };
 
 // All must outlive the member.

@@ -22,6 +22,14 @@ absl::Status NoSuchMember(raft::PeerId id) {
                                  id);
 }
 
+// True if learners get their votes as soon as those that run have caught up.
+bool IsPromotionNear(GroupView view) {
+  view.caught_up = view.running;
+  return PlanPromotion(view).has_value();
+}
+
+absl::Status AwaitsPromotion() { return absl::CancelledError("new members are still catching up"); }
+
 }  // namespace
 
 const v1::Member* FindMember(const v1::Roster& roster, raft::PeerId id) {
@@ -52,6 +60,26 @@ bool HasMajority(const v1::Roster& roster, const std::set<raft::PeerId>& running
     if (!member.is_learner()) balance += running.contains(member.id()) ? 1 : -1;
   }
   return balance > 0;
+}
+
+absl::Status CheckRedundancy(const v1::MembersResponse& view) {
+  size_t voters = 0;
+  for (const v1::MemberStatus& row : view.members()) {
+    if (row.member().is_learner()) continue;
+    if (row.member().id() == view.member_id()) return absl::OkStatus();
+    ++voters;
+  }
+  for (const v1::MemberStatus& row : view.members()) {
+    if (row.member().is_learner() || !row.is_silent()) continue;
+    return UnavailableError(
+        "this PD has no vote yet, and member {0} is silent; start it, or if this PD replaces it, "
+        "run `nokv pd-member remove {0}`",
+        row.member().id());
+  }
+  // Member 2 joins a single PD, which has had no redundancy.
+  if (voters % 2 == 1 && (voters > 1 || view.member_id() == 2)) return absl::OkStatus();
+  return UnavailableError(
+      "this PD has no vote yet; it gets one when three or five members run and have caught up");
 }
 
 raft::PeerId ChooseSuccessor(const GroupView& view) {
@@ -105,6 +133,7 @@ absl::StatusOr<NextStep> PlanRemoval(const GroupView& view, raft::PeerId id) {
   if (WasRemoved(view.roster, id)) return NextStep(NothingToDo{});
   ChangeRoster change = Without(view.roster, id);
   if (ConfigurationOf(change.roster).voters.empty()) {
+    if (IsPromotionNear(view)) return AwaitsPromotion();
     return FailedPreconditionError(
         "member {} is PD's only voter; start two more with `nokv pd --join` first", id);
   }
@@ -127,6 +156,7 @@ absl::StatusOr<NextStep> PlanTransfer(const GroupView& view, raft::PeerId id) {
   if (member == nullptr) return NoSuchMember(id);
   if (id == view.leader) return NextStep(NothingToDo{});
   if (member->is_learner()) {
+    if (view.running.contains(id) && IsPromotionNear(view)) return AwaitsPromotion();
     return FailedPreconditionError("PD member {} is a learner, and can't lead; choose a voter", id);
   }
   if (!view.running.contains(id)) {

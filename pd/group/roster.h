@@ -44,7 +44,8 @@ struct PassLeadership {
 };
 
 // The next step towards a goal. Errors are FailedPrecondition or InvalidArgument, with the cause
-// and what to do, or Unavailable if the caller should ask again.
+// and what to do, or Unavailable if the caller should ask again. Cancelled means that the
+// group is about to make the goal possible.
 using NextStep = std::variant<NothingToDo, ChangeRoster, PassLeadership>;
 using Plan = std::function<absl::StatusOr<NextStep>(const GroupView&)>;
 
@@ -52,6 +53,10 @@ absl::StatusOr<NextStep> PlanJoin(const GroupView& view, const v1::JoinGroupRequ
 absl::StatusOr<NextStep> PlanRemoval(const GroupView& view, raft::PeerId id);
 absl::StatusOr<NextStep> PlanTransfer(const GroupView& view, raft::PeerId id);
 std::optional<ChangeRoster> PlanPromotion(const GroupView& view);
+
+// Unavailable if the member of `view` is a learner, and the group has lost a voter that is not
+// replaced yet. An operator who waits for this can replace the next machine safely.
+absl::Status CheckRedundancy(const v1::MembersResponse& view);
 
 // A voter other than the leader that could lead now, or kNobody.
 raft::PeerId ChooseSuccessor(const GroupView& view);

@@ -11,6 +11,10 @@ constexpr absl::Duration kQuestionTimeout = absl::Seconds(2);
 // cause if PD has no majority.
 constexpr int kFailuresMax = 3;
 
+bool HasAddress(const std::vector<std::string>& list, const std::string& address) {
+  return std::find(list.begin(), list.end(), address) != list.end();
+}
+
 }  // namespace
 
 Dispatcher::Dispatcher(const GrpcPdOptions& options, Executor& executor, Clock& clock,
@@ -23,7 +27,8 @@ Dispatcher::Dispatcher(const GrpcPdOptions& options, Executor& executor, Clock& 
       choice_(KnownMembers(SplitAddressList(options.address), options.remembered_members),
               options.cluster_id),
       channels_(options.credentials),
-      reported_members_(options.remembered_members) {}
+      reported_members_(options.remembered_members),
+      former_addresses_(options.former_addresses) {}
 
 absl::Time Dispatcher::Now() const {
   return absl::FromUnixNanos(static_cast<int64_t>(clock_.MonotonicNanos()));
@@ -47,6 +52,14 @@ void Dispatcher::Close() {
 void Dispatcher::SetCluster(uint64_t cluster_id) {
   MutexLock lock(mutex_);
   choice_.SetCluster(cluster_id);
+}
+
+void Dispatcher::SetStore(uint64_t cluster_id, uint64_t store_id) {
+  MutexLock lock(mutex_);
+  store_question_.set_store_cluster_id(cluster_id);
+  store_question_.set_store_id(store_id);
+  // The given addresses have led to the store's cluster.
+  if (!choice_.members().empty()) former_addresses_ = SplitAddressList(options_.address);
 }
 
 std::string Dispatcher::address() {
@@ -179,8 +192,11 @@ void Dispatcher::AskLocked(absl::Time now) {
         });
     questions_.emplace(address, question);
     v1::PdGroup::Stub& stub = *channels_.To(address, now).group;
-    question->Start(loop_, [&stub](grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-      return stub.PrepareAsyncGetMembers(context, v1::MembersRequest(), queue);
+    const bool had_pd = HasAddress(reported_members_, address) ||
+                        (reported_members_.size() <= 1 && HasAddress(former_addresses_, address));
+    const v1::MembersRequest request = had_pd ? store_question_ : v1::MembersRequest();
+    question->Start(loop_, [&](grpc::ClientContext* context, grpc::CompletionQueue* queue) {
+      return stub.PrepareAsyncGetMembers(context, request, queue);
     });
   }
 }

@@ -64,6 +64,10 @@ class Dispatcher {
 
   void SetCluster(uint64_t cluster_id);
 
+  // Names the store in questions to addresses at which its cluster has had a PD. See
+  // v1::MembersRequest.
+  void SetStore(uint64_t cluster_id, uint64_t store_id);
+
   std::string address();
   uint64_t leader_term();
 
@@ -117,6 +121,8 @@ class Dispatcher {
   std::map<uint64_t, Pending> calls_ ABSL_GUARDED_BY(mutex_);  // Oldest first.
   std::map<std::string, std::shared_ptr<CancellableCall>> questions_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::string> reported_members_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::string> former_addresses_ ABSL_GUARDED_BY(mutex_);
+  v1::MembersRequest store_question_ ABSL_GUARDED_BY(mutex_);
 };
 
 template <typename Response>

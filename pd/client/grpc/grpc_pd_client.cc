@@ -70,6 +70,7 @@ void GrpcPdClient::StoreHeartbeat(v1::StoreHeartbeatRequest request,
                                   Done<v1::StoreHeartbeatResponse> done) {
   // A new store doesn't know the cluster ID yet. PD itself refuses a wrong ID.
   if (request.cluster_id() == 0) request.set_cluster_id(connection_->cluster_id());
+  connection_->dispatcher().SetStore(request.cluster_id(), request.store_id());
   v1::HeartbeatRequest message;
   *message.mutable_store() = request;
   connection_->SendHeartbeat(

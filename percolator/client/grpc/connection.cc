@@ -119,7 +119,9 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const ConnectionOpt
   const GrpcKvOptions kv_options{.seed = EntropySeed(), .credentials = credentials};
   RETURN_IF_ERROR(Validate(kv_options));
   RETURN_IF_ERROR(pd::CheckAddressList(options.pd_address));
-  const pd::GrpcPdOptions pd_options{.address = options.pd_address, .credentials = credentials};
+  const pd::GrpcPdOptions pd_options{.address = options.pd_address,
+                                     .cluster_id = options.expected_cluster_id,
+                                     .credentials = credentials};
   const ClientOptions client_options{
       .seed = EntropySeed(), .key_owner = options.key_owner, .restore_id = options.restore_id};
   auto parts =

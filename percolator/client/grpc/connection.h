@@ -45,6 +45,9 @@ struct ConnectionOptions {
   // Runs callbacks on the thread that sends and receives, which saves two wake-ups for each reply.
   // Nothing is sent while a callback runs, so set this only if no callback ever waits.
   bool has_short_callbacks = false;
+
+  // Calls fail if PD serves another cluster. 0 takes the cluster of the first answer.
+  uint64_t expected_cluster_id = 0;
 };
 
 class Connection {

@@ -69,7 +69,8 @@ MemberHost::~MemberHost() { End(Ending::kKill); }
 pd::Member* MemberHost::member() { return process_ == nullptr ? nullptr : process_->member.get(); }
 
 pd::v1::MembersResponse MemberHost::View() {
-  return member() == nullptr ? pd::v1::MembersResponse() : *member()->GetMembers();
+  return member() == nullptr ? pd::v1::MembersResponse()
+                             : member()->GetMembers().value_or(pd::v1::MembersResponse());
 }
 
 void MemberHost::Start(MemberFlags flags) {
@@ -90,7 +91,8 @@ void MemberHost::Launch() {
       .join = flags_.join,
       .listen_before_founding = flags_.listen_before_founding,
       .log_entries_kept = world_.options.log_entries_kept,
-      .page_bytes = world_.options.page_bytes};
+      .page_bytes = world_.options.page_bytes,
+      .expected_cluster_id = flags_.expected_cluster_id};
   options.placement.gc.lag_ms = 5'000;
   absl::StatusOr<std::unique_ptr<pd::Member>> opened =
       pd::Member::Open(options, {.files = process_->files,

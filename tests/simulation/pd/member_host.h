@@ -32,6 +32,7 @@ struct MemberFlags {
   std::vector<std::string> join = {};
   absl::Duration listen_before_founding = pd::MemberOptions().listen_before_founding;
   uint64_t cluster_id = 0;
+  uint64_t expected_cluster_id = 0;
 };
 
 class MemberHost {
