@@ -91,6 +91,22 @@ TEST_CASE("a store that PD did not hear takes its place back from a copy", "[pd]
   REQUIRE(fixture.IsRefused<StoreRefused::OldDirectory>(fixture.copy, 10'300));
 }
 
+TEST_CASE("a copy does not replace a store that PD has had no chance to hear", "[pd][model]") {
+  Fixture fixture;
+  REQUIRE(fixture.IsAccepted(fixture.original, 0));
+  SECTION("PD has just started") {
+    fixture.RestartPd(9'000);
+    REQUIRE(ConfirmedAddress(*fixture.cluster->FindStore(StoreId{1})).empty());
+  }
+  SECTION("another store hears it") {
+    REQUIRE(fixture.IsAccepted(
+        {.id = StoreId{2}, .identity = 8, .address = "two:1", .heard = {StoreId{1}}}, 9'000));
+  }
+  REQUIRE(fixture.IsRefused<StoreRefused::AlreadyRuns>(fixture.copy, 10'000));
+  REQUIRE(fixture.IsAccepted(fixture.copy, 9'000 + kTakeoverMs));
+  REQUIRE(ConfirmedAddress(*fixture.cluster->FindStore(StoreId{1})) == fixture.copy.address);
+}
+
 TEST_CASE("a late message of a process that has ended harms nobody", "[pd][model]") {
   Fixture fixture;
   REQUIRE(fixture.IsAccepted(fixture.original, 1'000));

@@ -128,6 +128,23 @@ TEST_CASE("an old copy of a directory is refused for good", "[store][admission]"
   REQUIRE_THAT(std::string(again.message()), Catch::Contains("an old copy"));
 }
 
+TEST_CASE("a leader exposes a rollback that PD can't see", "[store][admission]") {
+  TestCluster cluster;
+  const StoreId id = NextOf(cluster.Leader());
+  const std::shared_ptr<vfs::MemFileSystem> copy(cluster.node(id).disk->Clone());
+  cluster.MustPut("k", "v");
+  cluster.Pass(absl::Seconds(1));
+  cluster.Stop(id);
+  copy->KillProcess();
+  cluster.node(id).disk = copy;
+  cluster.node(id).is_driver_away = true;
+  cluster.Open(id);
+  cluster.Pass(absl::Seconds(5));
+  REQUIRE_THAT(std::string(cluster.node(id).failure.message()), Catch::Contains("lacks entries"));
+  REQUIRE(absl::IsFailedPrecondition(cluster.TryOpen(id, {}).status()));
+  REQUIRE(cluster.MustGet("k") == "v");
+}
+
 TEST_CASE("an old copy of a directory does not become newer by starts without PD",
           "[store][admission]") {
   TestCluster cluster;

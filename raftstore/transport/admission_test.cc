@@ -111,5 +111,17 @@ TEST_CASE("only so many stores are remembered, and a removed one is not",
   REQUIRE(admission.TakeHello(From(5, 1, 1), kControlHello).ok());
 }
 
+TEST_CASE("a store is accepted again when the copy that outranked it has ended", "[transport]") {
+  Admission admission(kSelf, 10);
+  REQUIRE(admission.TakeHello(From(3, 2, 1), kControlHello).ok());
+  const bool has_ended = GENERATE(true, false);
+  for (uint64_t i = 0; i < Admission::kRivalChecks; ++i) {
+    REQUIRE_FALSE(admission.TakeHello(From(3, 1, 50 + i), kControlHello).ok());
+    if (!has_ended) REQUIRE(admission.TakeBatch(From(3, 2, 2 + i), 3, Lane::kControl).ok());
+    admission.ForgetEndedRivals();
+  }
+  REQUIRE(admission.TakeHello(From(3, 1, 99), kControlHello).ok() == has_ended);
+}
+
 }  // namespace
 }  // namespace nokv::transport::admission_test

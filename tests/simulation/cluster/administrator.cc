@@ -14,6 +14,9 @@ using pd::v1::STORE_INTENT_TOMBSTONE;
 constexpr uint64_t kMachinesMax = 7;
 constexpr absl::Duration kPauseMax = absl::Seconds(2);  // Between two calls to PD.
 constexpr uint64_t kAnswersUntilHelp = 20;
+constexpr uint64_t kFirstTwinMachine = 50;
+constexpr size_t kTwinsMax = 8;
+constexpr absl::Duration kTwinTime = absl::Seconds(10);
 
 }  // namespace
 
@@ -21,15 +24,17 @@ void Turnover::Add(const Turnover& other) {
   disks_lost += other.disks_lost;
   disks_restored += other.disks_restored;
   refusals += other.refusals;
+  twins += other.twins;
   stores_added += other.stores_added;
   stores_removed += other.stores_removed;
 }
 
 std::string ToString(const Turnover& turnover) {
   return fmt::format(
-      "{} disks lost, {} restored from old copies, {} refused starts, {} stores added, {} removed",
-      turnover.disks_lost, turnover.disks_restored, turnover.refusals, turnover.stores_added,
-      turnover.stores_removed);
+      "{} disks lost, {} restored from old copies, {} refused starts, {} twins, {} stores added, "
+      "{} removed",
+      turnover.disks_lost, turnover.disks_restored, turnover.refusals, turnover.twins,
+      turnover.stores_added, turnover.stores_removed);
 }
 
 Administrator::Administrator(Cluster& cluster)
@@ -98,8 +103,64 @@ void Administrator::LoseDisk() {
   }
 }
 
+void Administrator::StartTwin() {
+  if (twins_.size() == kTwinsMax || (!twins_.empty() && twins_.back()->is_up())) return;
+  const uint64_t number = AnyMember([](const StoreHost& store) { return store.is_settled(); });
+  if (number == 0) return;
+  const HostId twin = StartTwinOf(cluster_.store(number), Standing::kTwin);
+  if (random().OneIn(2)) CutFromPd(twin);
+}
+
+HostId Administrator::StartTwinOf(StoreHost& store, Standing standing) {
+  ++turnover_.twins;
+  twins_.push_back(store.NewTwin(kFirstTwinMachine + twins_.size(), standing));
+  StoreHost* const twin = twins_.back().get();
+  twin->Start(cluster_.pd().cluster_id());
+  cluster_.world().queue.After(kWorld, kTwinTime, [twin] {
+    if (twin->is_up()) twin->Stop(Death::kProcess);
+  });
+  return StoreHostId(twin->number());
+}
+
+void Administrator::CutFromPd(HostId host) {
+  SimNetwork& network = cluster_.world().network;
+  for (uint64_t pd = 1; pd <= cluster_.pds(); ++pd) network.Cut(host, PdHostId(pd));
+  cluster_.world().queue.After(kWorld, kTwinTime, [&network] { network.Heal(); });
+}
+
+void Administrator::UseYoungCopy() {
+  // Store 1 has replicas, so the others hear from it.
+  StoreHost& store = cluster_.store(1);
+  if (!store.is_settled() || std::exchange(has_used_young_copy_, true)) return;
+  EventQueue& queue = cluster_.world().queue;
+  switch (cluster_.options().seed % 3) {
+    case 0:  // The copy must not replace a store that only PD doesn't hear.
+      CutFromPd(StoreHostId(1));
+      StartTwinOf(store, Standing::kOutdated);
+      return;
+    case 1:  // Nobody hears the store, so the copy takes its place until it is back.
+      queue.Pause(StoreHostId(1), queue.Between(kTwinTime / 2, kTwinTime * 2));
+      store.set_standing(Standing::kDoubtful);
+      StartTwinOf(store, Standing::kDoubtful);
+      return;
+    default:
+      store.CopyDisk();
+      queue.After(kWorld, queue.Between({}, kPauseMax), [this, &store] {
+        ++turnover_.disks_restored;
+        cluster_.KillStore(1, Death::kPowerCut, kPauseMax);
+        store.RestoreDisk();
+        store.set_standing(Standing::kDoubtful);
+        if (random().OneIn(2)) CutFromPd(StoreHostId(1));
+      });
+  }
+}
+
 // PD has refused the store. The administrator tries the same disk once more, or gives it up.
 void Administrator::TakeRefusal(uint64_t number) {
+  if (StoreHost& store = cluster_.store(number); store.standing() == Standing::kDoubtful) {
+    store.set_standing(Standing::kOutdated);
+    BeginRemoval(store.id(), {.is_lost = true});
+  }
   if (cluster_.store(number).standing() == Standing::kBroken) {
     ++turnover_.disks_lost;
     BeginRemoval(cluster_.store(number).id(), {.is_lost = true});
@@ -187,6 +248,7 @@ void Administrator::EndRemoval(StoreId id) {
 }
 
 std::string Administrator::WhatIsMissing() const {
+  if (!twins_.empty() && twins_.back()->is_up()) return "the end of a twin";
   if (!removals_.empty()) {
     return fmt::format("the removal of store {}", removals_.begin()->first);
   }

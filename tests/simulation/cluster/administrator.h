@@ -14,7 +14,9 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
+#include <vector>
 
 namespace nokv::simulation {
 
@@ -23,6 +25,7 @@ struct Turnover {
   uint64_t disks_lost = 0;
   uint64_t disks_restored = 0;  // Disks that were replaced by an old copy.
   uint64_t refusals = 0;        // Starts with such disks. PD refused each of them.
+  uint64_t twins = 0;           // Copies that were started beside their stores.
   uint64_t stores_added = 0;    // On new machines, or on those of removed stores.
   uint64_t stores_removed = 0;
 
@@ -41,8 +44,12 @@ class Administrator {
   // Each of these does nothing if no store is suitable at present.
   void AddStore();
   void RemoveStore();
-  void CopyDisk();  // For a later LoseDisk().
-  void LoseDisk();  // The disk comes back empty, or as its copy.
+  void CopyDisk();   // For a later LoseDisk().
+  void LoseDisk();   // The disk comes back empty, or as its copy.
+  void StartTwin();  // A copy of the disk runs on another machine for a while.
+
+  // Starts a copy that is too young for PD, once in a run. Safe only while no other store fails.
+  void UseYoungCopy();
 
   // Returns a task that the administrator has not finished yet, or "".
   std::string WhatIsMissing() const;
@@ -60,6 +67,8 @@ class Administrator {
     uint64_t answers = 0;
   };
 
+  HostId StartTwinOf(StoreHost& store, Standing standing);
+  void CutFromPd(HostId host);
   void BeginRemoval(StoreId id, const Removal& removal);
   void AskLater(StoreId id);
   void Ask(StoreId id);
@@ -77,6 +86,8 @@ class Administrator {
   Cluster& cluster_;
   SimPdClient pd_;
   std::map<StoreId, Removal> removals_;
+  std::vector<std::unique_ptr<StoreHost>> twins_;  // Only the last one may run.
+  bool has_used_young_copy_ = false;
   Turnover turnover_;
 };
 

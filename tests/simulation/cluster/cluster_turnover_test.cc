@@ -30,8 +30,25 @@ TEST_CASE("clusters stay correct while stores lose their disks, come and go",
   CHECK(total.splits >= seeds.count / 2);
   CHECK(total.merges >= seeds.count / 8);
   CHECK(total.sleeps >= seeds.count / 2);
+  CHECK(total.turnover.twins > seeds.count / 2);
   CHECK(total.turnover.stores_removed > seeds.count);
   CHECK(total.turnover.disks_lost + total.turnover.disks_restored > seeds.count / 2);
+}
+
+TEST_CASE("a copy that is too young for PD loses nothing", "[simulation][cluster]") {
+  const Seeds seeds = ChooseSeeds(30, 600);
+  Turnover total;
+  for (uint64_t seed = seeds.first; seed < seeds.first + seeds.count; ++seed) {
+    const Harm harm{.young_copy = true, .interval_max = absl::Seconds(6)};
+    const SimulationResult result =
+        Simulate({.seed = seed, .seconds = 50, .harm = harm, .has_turnover = true});
+    INFO("seed " << seed << ": " << result.setting << "; " << ToString(result));
+    REQUIRE(result.violation == "");
+    total.Add(result.turnover);
+  }
+  fmt::print("{} seeds with a young copy: {}\n", seeds.count, ToString(total));
+  CHECK(total.twins + total.disks_restored == seeds.count);
+  CHECK(total.stores_removed >= seeds.count / 10);
 }
 
 TEST_CASE("the same seed gives the same turnover of stores", "[simulation][cluster]") {

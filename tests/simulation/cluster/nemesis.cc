@@ -133,6 +133,7 @@ void Nemesis::Act() {
   if (harm_.deposals) actions.push_back(&Nemesis::Depose);
   if (harm_.commits) actions.push_back(&Nemesis::AwaitCommit);
   if (harm_.disks) actions.push_back(&Nemesis::HarmDisk);
+  if (harm_.young_copy) actions.push_back(&Nemesis::UseYoungCopy);
   if (harm_.stores) actions.push_back(&Nemesis::ChangeStores);
   if (harm_.copies || harm_.orders) actions.push_back(&Nemesis::AwaitChange);
   if (actions.empty()) return;

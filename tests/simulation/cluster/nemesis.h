@@ -28,7 +28,7 @@ struct Harm {
   bool clocks = false;     // Clocks jump, and those of stores change their rates.
   bool handovers = false;  // Stores transfer their leaderships and restart.
   bool commits = false;    // Clients and stores are hit between a prewrite and the commit.
-  bool disks = false;      // Disks are lost, or replaced by old copies.
+  bool disks = false;      // Disks are lost, replaced by old copies, or started twice.
   bool stores = false;     // Stores are added and removed.
   bool copies = false;     // Stores and PD are hit while a region is copied.
   bool orders = false;     // The same while PD splits, merges or changes peers.
@@ -39,6 +39,7 @@ struct Harm {
   bool deposals = false;   // Leaders are replaced at once, and learn of it late.
   // See supervisor.h. Not together with other faults that take disks or stores away.
   bool emptied_disks = false;
+  bool young_copy = false;                         // See Administrator::UseYoungCopy().
   absl::Duration interval_max = absl::Seconds(2);  // Between two faults.
 };
 
@@ -90,7 +91,12 @@ class Nemesis {
 
   void HandOver() { cluster_.RestartStore(AnyStore()); }
 
-  void HarmDisk() { random().OneIn(3) ? administrator_.LoseDisk() : administrator_.CopyDisk(); }
+  void UseYoungCopy() { administrator_.UseYoungCopy(); }
+
+  void HarmDisk() {
+    if (random().OneIn(3)) administrator_.StartTwin();
+    random().OneIn(3) ? administrator_.LoseDisk() : administrator_.CopyDisk();
+  }
 
   void ChangeStores() {
     random().OneIn(2) ? administrator_.AddStore() : administrator_.RemoveStore();

@@ -51,12 +51,13 @@ class StoreHost::PdLink final : public SimPdClient {
                       pd::Done<pd::v1::StoreHeartbeatResponse> done) override {
     const uint64_t lineage = request.incarnation();
     host_.NoteReport(lineage);
-    SimPdClient::StoreHeartbeat(std::move(request),
-                                [&host = host_, lineage, done = std::move(done)](
-                                    absl::StatusOr<pd::v1::StoreHeartbeatResponse> reply) {
-                                  if (reply.ok()) host.NoteReply(lineage, *reply);
-                                  done(std::move(reply));
-                                });
+    SimPdClient::StoreHeartbeat(
+        std::move(request), [&host = host_, lineage, done = std::move(done)](
+                                absl::StatusOr<pd::v1::StoreHeartbeatResponse> reply) {
+          if (host.standing_ == Standing::kTwin && reply.ok() && !reply->has_refusal()) return;
+          if (reply.ok()) host.NoteReply(lineage, *reply);
+          done(std::move(reply));
+        });
   }
 
  private:
@@ -89,7 +90,7 @@ struct StoreHost::Process : Machine::Process {
 
 StoreHost::StoreHost(World& world, uint64_t number, const StoreHostOptions& options)
     : machine_(world, StoreHostId(number)), number_(number), options_(options), id_(options.id) {
-  world.addresses[id_] = address();
+  world.addresses.try_emplace(id_, address());
 }
 
 StoreHost::~StoreHost() {
@@ -178,6 +179,7 @@ absl::Status StoreHost::Make(uint64_t cluster_id) {
             if (world.on_copy) world.on_copy(id_, to);
             process.copies.Ask(world.addresses.at(to), std::move(request), std::move(done));
           },
+      .on_accepted = [&process] { process.transport->ForgetEndedRivals(); },
       .on_failure = [this](const absl::Status& why) { EndAfter("fails", why); }};
   ASSIGN_OR_RETURN(process.store, store::Store::Open(options, dependencies));
   for (const Region& region : options_.regions) {
@@ -212,14 +214,24 @@ void StoreHost::Stop(Death death) {
 
 void StoreHost::CopyDisk() { copy_ = DiskCopy{.disk = machine_.CopyDisk()}; }
 
+std::unique_ptr<StoreHost> StoreHost::NewTwin(uint64_t number, Standing standing) {
+  StoreHostOptions options = options_;
+  options.id = id_;
+  options.on_refusal = [](uint64_t) {};
+  auto twin = std::make_unique<StoreHost>(machine_.world(), number, options);
+  twin->machine_.ReplaceDisk(machine_.CopyDisk());
+  twin->standing_ = standing;
+  return twin;
+}
+
 bool StoreHost::has_outdated_copy() const {
   return copy_.has_value() && copy_->lineage_max != 0 && known_lineage_ > copy_->lineage_max;
 }
 
 void StoreHost::RestoreDisk() {
+  standing_ = Standing::kOutdated;
   machine_.ReplaceDisk(std::move(copy_->disk));
   copy_.reset();
-  standing_ = Standing::kOutdated;
 }
 
 void StoreHost::LoseDisk() {
@@ -243,6 +255,7 @@ void StoreHost::NoteReport(uint64_t lineage) {
 
 void StoreHost::NoteReply(uint64_t lineage, const pd::v1::StoreHeartbeatResponse& reply) {
   if (reply.has_refusal()) return;
+  machine_.world().addresses[id_] = address();
   machine_.world().oracle.SawDeleteLimit(reply.gc_delete_ts());
   if (standing_ == Standing::kOutdated) {
     machine_.world().oracle.Violate(
@@ -316,7 +329,7 @@ void StoreHost::StallDisk(absl::Duration duration) {
 
 void StoreHost::Send(StoreId to, std::vector<transport::Envelope> envelopes) {
   if (running_->transport == nullptr || running_->files.dead()) return;
-  if (standing_ == Standing::kOutdated) {
+  if (standing_ == Standing::kOutdated || standing_ == Standing::kTwin) {
     machine_.world().oracle.Violate(
         fmt::format("store {} takes part in Raft, although its disk lacks promises", id_));
   }
@@ -368,7 +381,7 @@ void StoreHost::Inspect(std::function<void(const store::Report&)> done) {
       if (running_->files.dead()) return;
       const Rows rows = ReadRows(peer.region);
       stray_rows_ -= rows.count;
-      if (standing_ != Standing::kOutdated) {
+      if (standing_ != Standing::kOutdated && standing_ != Standing::kDoubtful) {
         machine_.world().oracle.SawLog(peer.region.id, peer.peer, peer.last);
       }
       if (peer.is_asleep && rows.locks > 0) {

@@ -42,6 +42,8 @@ enum class Standing : uint8_t {
   kMember,    // PD must admit it.
   kLeaving,   // An administrator removes it, so PD may refuse it at any moment.
   kOutdated,  // Its disk lacks promises. PD must refuse it before it takes part in Raft.
+  kDoubtful,  // Its disk may lack promises that PD can't know of. It may take part, or be refused.
+  kTwin,      // A copy at another address. It must wait for PD, and never learns of an admission.
   kBroken,    // It has ended with damage that it can't repair.
 };
 
@@ -76,14 +78,20 @@ class StoreHost {
   // True once PD knows the store's directory, and will know it after a restart.
   bool is_known() const { return known_lineage_ > 0; }
 
+  // True once the store has synced what it wrote at its first admission.
+  bool is_settled() const { return known_lineage_ > 1; }
+
   // Copies the disk, for RestoreDisk().
   void CopyDisk();
+
+  // Returns another machine with a copy of the disk.
+  std::unique_ptr<StoreHost> NewTwin(uint64_t number, Standing standing);
 
   // Whether PD recognises the copy as outdated. It accepts copies that were made shortly before.
   bool has_outdated_copy() const;
 
   // Each of these replaces the disk, while the process is down.
-  void RestoreDisk();       // By the copy. Requires has_outdated_copy().
+  void RestoreDisk();       // By the copy.
   void LoseDisk();          // By an empty one. The store keeps its ID.
   void Renew(uint64_t id);  // By an empty one, for a store with a new ID.
 
