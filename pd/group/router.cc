@@ -42,10 +42,10 @@ void Router::ServeForwarded(const v1::ForwardedCall& call, Reply<std::string> re
       &Service::Routes, &Service::GetRegionByKey, &Service::ScanRegions, &Service::RemoveRegion,
       &Service::AllocId, &Service::SetStoreIntent, &Service::ChangeRegion, &Service::HoldGc,
       &Service::Diagnose, &Service::GetStatus, &Service::JoinStore, &Service::SetBorder,
-      &Service::SetScheduling, &Service::GetHot, &Service::SetRestore, &Service::NoteBackup,
-      &Service::GetUsers, &Service::ChangeUsers, &Service::GetOverview, &Service::CheckStoreStop,
-      &Service::GatewayHeartbeat, &Membership::Join, &Membership::RemoveMember,
-      &Membership::MoveLeader);
+      &Service::RecoverRegions, &Service::GiveUpRegion, &Service::SetScheduling, &Service::GetHot,
+      &Service::SetRestore, &Service::NoteBackup, &Service::GetUsers, &Service::ChangeUsers,
+      &Service::GetOverview, &Service::CheckStoreStop, &Service::GatewayHeartbeat,
+      &Membership::Join, &Membership::RemoveMember, &Membership::MoveLeader);
   if (decoded != nullptr) return Add(std::move(decoded), Origin::kMember);
   reply(UnimplementedError("PD's leader can't decode this call; upgrade all members"));
 }

@@ -1,6 +1,7 @@
 #include "pd/model/cluster.h"
 
 #include "engine/base/check.h"
+#include "pd/model/lost_regions.h"
 #include "pd/model/replacement.h"
 
 #include <algorithm>
@@ -27,9 +28,9 @@ absl::Status CheckBorder(const std::string& key) {
 RegionOutcome Cluster::Apply(RegionReport report) {
   report.region = WithSortedPeers(std::move(report.region));
   for (Region& child : report.children) child = WithSortedPeers(std::move(child));
-  if (absl::Status status = CheckRegionReport(report); !status.ok()) {
-    return Refused{std::move(status)};
-  }
+  absl::Status status = CheckRegionReport(report);
+  if (status.ok()) status = CheckReportedRecovery(*this, report.region, report.received_ms);
+  if (!status.ok()) return Refused{std::move(status)};
   const KnownRegion* const known = regions_.Find(report.region.id);
   const bool is_new = known == nullptr;
   const RegionStats before = is_new ? RegionStats() : known->stats;
@@ -86,6 +87,7 @@ RegionOutcome Cluster::Place(const RegionReport& report, size_t replicas_wanted)
       TakeState(report, *known);
       index_.AddState(*known);
       spare_voters_.Update(*known);
+      uncreated_.erase(region.id);
       return Applied{};
     }
   }
@@ -107,6 +109,7 @@ RegionOutcome Cluster::Place(const RegionReport& report, size_t replicas_wanted)
   }
 
   KnownRegion next = Successor(report, known, overlaps, replicas_wanted);
+  if (replicas_ != 0) next.replicas_wanted = std::min(next.replicas_wanted, replicas_);
   Applied applied{.dirty = {region.id}};
   if (known != nullptr) Erase(region.id);
   for (const KnownRegion* other : overlaps) {  // The region was split or merged.
@@ -118,6 +121,7 @@ RegionOutcome Cluster::Place(const RegionReport& report, size_t replicas_wanted)
   spare_voters_.Add(*regions_.Find(region.id));
   borders_.Observe(placed.region);
   NoteRepair(placed);
+  if (AwaitsCreation(placed)) uncreated_.insert(region.id);
   return applied;
 }
 
@@ -156,7 +160,8 @@ size_t Cluster::InheritedReplicas(const Region& region) const {
         regions_.FindByKey(region.end_key)}) {
     if (other != nullptr && AreRelated(other->region, region)) return other->replicas_wanted;
   }
-  return founder_ == StoreId{} ? 0 : kReplicasUsual;
+  if (replicas_ != 0) return replicas_;
+  return founder_ != StoreId{} || IsRecovered(region) ? kReplicasUsual : 0;
 }
 
 void Cluster::KeepBorders(const Region& region, Applied& applied) {
@@ -169,7 +174,10 @@ void Cluster::KeepBorders(const Region& region, Applied& applied) {
 void Cluster::NoteRepair(const KnownRegion& known) {
   const RegionId id = known.region.id;
   const std::vector<Peer>& peers = known.region.peers;
-  if (CountVoters(known.region) < std::min(known.replicas_wanted, voters_possible_)) {
+  const size_t voters = CountVoters(known.region);
+  with_many_voters_.erase(id);
+  if (replicas_ != 0 && voters > replicas_) with_many_voters_.insert(id);
+  if (voters < std::min(known.replicas_wanted, std::max(voters_possible_, replicas_))) {
     with_few_voters_.insert(id);
   } else {
     with_few_voters_.erase(id);
@@ -192,6 +200,8 @@ void Cluster::Erase(RegionId id) {
   spare_voters_.Remove(*known);
   with_few_voters_.erase(id);
   in_repair_.erase(id);
+  with_many_voters_.erase(id);
+  uncreated_.erase(id);
   regions_.Erase(id);
 }
 
@@ -297,6 +307,41 @@ bool Cluster::RemoveRegion(RegionId id) {
   if (regions_.Find(id) == nullptr) return false;
   Erase(id);
   return true;
+}
+
+Applied Cluster::Replace(const Region& region, size_t replicas_wanted) {
+  Applied applied;
+  for (const KnownRegion* const lost : regions_.Scan(region.start_key, region.end_key, SIZE_MAX)) {
+    applied.dirty.push_back(lost->region.id);
+    Erase(applied.dirty.back());
+  }
+  PlaceRelative({.region = region, .has_stats = false}, replicas_wanted, applied);
+  return applied;
+}
+
+std::vector<Region> Cluster::EmptyRegionsFor(StoreId store) const {
+  std::vector<Region> regions;
+  for (const RegionId id : uncreated_) {
+    const Region& region = regions_.Find(id)->region;
+    if (region.PeerOn(store) != nullptr) regions.push_back(region);
+    if (regions.size() == kCurrentRegionsMax) break;
+  }
+  return regions;
+}
+
+Applied Cluster::SetReplicas(size_t replicas) {
+  replicas_ = replicas;
+  Applied applied;
+  for (const KnownRegion* const each : regions_.Scan("", "", SIZE_MAX)) {
+    KnownRegion& known = *regions_.Find(each->region.id);
+    if (replicas != 0) {
+      known.replicas_wanted = replicas;
+      known.replicas_after_removal = 0;
+      applied.dirty.push_back(known.region.id);
+    }
+    NoteRepair(known);
+  }
+  return applied;
 }
 
 void Cluster::AwaitRemoval(RegionId id, size_t voters) {

@@ -89,6 +89,12 @@ class Cluster {
   // again.
   bool RemoveRegion(RegionId id);
 
+  // Puts a region of a plan (lost_regions.h) in the place of all that share keys with it.
+  Applied Replace(const Region& region, size_t replicas_wanted);
+
+  // Gives all regions this number of replicas. With 0 each keeps its own. Visits all regions.
+  Applied SetReplicas(size_t replicas);
+
   // Once the region has only `voters` voters, PD doesn't restore more. 0 takes this back. The
   // region must exist, and the caller must save it afterwards.
   void AwaitRemoval(RegionId id, size_t voters);
@@ -195,6 +201,14 @@ class Cluster {
   // Regions with fewer voters than PD wants.
   const std::set<RegionId>& regions_with_few_voters() const { return with_few_voters_; }
 
+  size_t replicas() const { return replicas_; }
+
+  // Regions with more voters than SetReplicas() allows.
+  const std::set<RegionId>& regions_with_many_voters() const { return with_many_voters_; }
+
+  // The empty regions that this store must create, in the place of lost ones.
+  std::vector<Region> EmptyRegionsFor(StoreId store) const;
+
   // The result of the last FindLeavingStores().
   const std::set<StoreId>& leaving_stores() const { return leaving_; }
 
@@ -231,6 +245,7 @@ class Cluster {
   Borders borders_;
   std::map<RegionId, ReplicaMove> moves_;
   StoreId founder_{};
+  size_t replicas_ = 0;
   // A region with this many voters is complete, because the cluster has no more stores.
   size_t voters_possible_ = kPeersMax;
   bool has_predecessor_ = false;
@@ -239,6 +254,8 @@ class Cluster {
   bool has_loaded_host_ = false;
   std::vector<StoreId> unsaved_hosts_;
   std::set<RegionId> with_few_voters_;
+  std::set<RegionId> with_many_voters_;
+  std::set<RegionId> uncreated_;  // See AwaitsCreation().
   std::set<StoreId> leaving_;
   std::set<RegionId> in_repair_;
 };

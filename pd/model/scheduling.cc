@@ -14,6 +14,10 @@ absl::Status CheckScheduling(const SchedulingSettings& settings) {
     return InvalidArgumentError("a store can't receive {} copies at a time; choose 1 to {}",
                                 settings.copies_max, kCopiesPerStoreMax);
   }
+  if (settings.replicas > kReplicasMax) {
+    return InvalidArgumentError("a region can't have {} replicas; choose 1 to {}",
+                                settings.replicas, kReplicasMax);
+  }
   return absl::OkStatus();
 }
 

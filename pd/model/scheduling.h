@@ -7,10 +7,12 @@
 #include "region/region.h"
 
 #include <cstdint>
+#include <optional>
 
 namespace nokv::pd {
 
 inline constexpr uint32_t kCopiesPerStoreMax = 16;
+inline constexpr uint32_t kReplicasMax = 9;
 inline constexpr uint64_t kCopyBytesPerSecondMin = 1 << 20;
 
 struct SchedulingSettings {
@@ -18,8 +20,27 @@ struct SchedulingSettings {
   // For all copies to one store together. 0: the store's own setting.
   uint64_t copy_bytes_per_second = 0;
   uint32_t copies_max = 4;  // The copies that one store receives at a time.
+  uint32_t replicas = 0;    // Of each region. 0: each region keeps its own number.
 
   friend bool operator==(const SchedulingSettings&, const SchedulingSettings&) = default;
+};
+
+// Fields without a value keep theirs.
+struct SchedulingChange {
+  std::optional<bool> is_paused = {};
+  std::optional<uint64_t> copy_bytes_per_second = {};
+  std::optional<uint32_t> copies_max = {};
+  std::optional<uint32_t> replicas = {};
+
+  friend bool operator==(const SchedulingChange&, const SchedulingChange&) = default;
+};
+
+struct SchedulingStatus {
+  SchedulingSettings settings = {};
+  uint64_t region_bytes = 0;
+  std::optional<uint64_t> merge_after_ms = {};  // nullopt: regions never merge.
+  uint64_t regions_with_too_few = 0;
+  uint64_t regions_with_too_many = 0;
 };
 
 // Returns InvalidArgument if a value is out of range.

@@ -91,12 +91,26 @@ std::string ActionOf(const v1::SetBorderRequest& request) {
                      Quoted(request.key()));
 }
 
+std::string ActionOf(const v1::RecoverRegionsRequest& request) {
+  if (request.is_dry_run()) return {};
+  return fmt::format("ask to recover {} regions on store {}", request.replicas_size(),
+                     request.store_id());
+}
+
+std::string ActionOf(const v1::GiveUpRegionRequest& request) {
+  if (request.is_dry_run()) return {};
+  return fmt::format("give up region {}", request.region_id());
+}
+
 std::string ActionOf(const v1::SetSchedulingRequest& request) {
   std::string text;
   if (request.has_is_paused()) text = request.is_paused() ? "pause balancing" : "resume balancing";
   if (request.has_copy_bytes_per_second()) {
     AddPart(text, ", ",
             fmt::format("set the copy rate to {} bytes a second", request.copy_bytes_per_second()));
+  }
+  if (request.has_replicas()) {
+    AddPart(text, ", ", fmt::format("set the number of replicas to {}", request.replicas()));
   }
   if (request.has_copies_max()) {
     AddPart(text, ", ", fmt::format("allow {} copies for each store", request.copies_max()));

@@ -17,6 +17,8 @@ std::string ActionOf(const v1::SetStoreIntentRequest& request);
 std::string ActionOf(const v1::ChangeRegionRequest& request);
 std::string ActionOf(const v1::JoinStoreRequest& request);
 std::string ActionOf(const v1::SetBorderRequest& request);
+std::string ActionOf(const v1::RecoverRegionsRequest& request);
+std::string ActionOf(const v1::GiveUpRegionRequest& request);
 std::string ActionOf(const v1::SetSchedulingRequest& request);
 std::string ActionOf(const v1::SetRestoreRequest& request);
 std::string ActionOf(const v1::NoteBackupRequest& request);

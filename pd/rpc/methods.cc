@@ -194,6 +194,10 @@ void AcceptEverything(const std::shared_ptr<Core>& core) {
   AcceptUnary(core, "nokv.pd.v1.Pd/Diagnose", &Calls::RequestDiagnose, &Service::Diagnose);
   AcceptUnary(core, "nokv.pd.v1.Pd/GetStatus", &Calls::RequestGetStatus, &Service::GetStatus);
   AcceptUnary(core, "nokv.pd.v1.Pd/JoinStore", &Calls::RequestJoinStore, &Service::JoinStore);
+  AcceptUnary(core, "nokv.pd.v1.Pd/RecoverRegions", &Calls::RequestRecoverRegions,
+              &Service::RecoverRegions);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GiveUpRegion", &Calls::RequestGiveUpRegion,
+              &Service::GiveUpRegion);
   AcceptUnary(core, "nokv.pd.v1.Pd/SetBorder", &Calls::RequestSetBorder, &Service::SetBorder);
   AcceptUnary(core, "nokv.pd.v1.Pd/SetScheduling", &Calls::RequestSetScheduling,
               &Service::SetScheduling);

@@ -3,7 +3,8 @@
 nokv_library(pd_schedule
   SOURCES agenda.cc drain_check.cc growth.cc leader_balance.cc load.cc operator.cc
           region_command.cc region_merges.cc region_splits.cc region_state.cc replica_balance.cc
-          replica_moves.cc replica_placement.cc replica_repair.cc replica_spread.cc store_weights.cc
+          replica_moves.cc replica_placement.cc replica_repair.cc replica_spread.cc
+          replica_surplus.cc store_weights.cc
   DEPS nokv::base nokv::pd_model)
 
 nokv_test(pd_schedule_test

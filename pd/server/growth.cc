@@ -104,7 +104,9 @@ absl::Status PlacementDriver::MakeWayLocked(RegionId id) {
 SchedulingStatus PlacementDriver::SchedulingLocked() const {
   return {.settings = scheduling_,
           .region_bytes = growth_.options().region_bytes,
-          .merge_after_ms = growth_.options().merge_after_ms};
+          .merge_after_ms = growth_.options().merge_after_ms,
+          .regions_with_too_few = cluster_.regions_with_few_voters().size(),
+          .regions_with_too_many = cluster_.regions_with_many_voters().size()};
 }
 
 absl::StatusOr<SchedulingStatus> PlacementDriver::SetScheduling(const SchedulingChange& change) {
@@ -115,15 +117,17 @@ absl::StatusOr<SchedulingStatus> PlacementDriver::SetScheduling(const Scheduling
     const SchedulingSettings next{.is_paused = change.is_paused.value_or(scheduling_.is_paused),
                                   .copy_bytes_per_second = change.copy_bytes_per_second.value_or(
                                       scheduling_.copy_bytes_per_second),
-                                  .copies_max = change.copies_max.value_or(scheduling_.copies_max)};
+                                  .copies_max = change.copies_max.value_or(scheduling_.copies_max),
+                                  .replicas = change.replicas.value_or(scheduling_.replicas)};
     RETURN_IF_ERROR(CheckScheduling(next));
     RETURN_IF_ERROR(CheckMayGrowLocked("the balance has no settings"));
     scheduling_ = next;
+    if (change.replicas.has_value()) NoteChangesLocked(cluster_.SetReplicas(next.replicas));
     unsaved_plans_.NoteScheduling();
     if (next.is_paused) operators_.EndBalancing(NowMs());
     status = SchedulingLocked();
   }
-  RETURN_IF_ERROR(SaveNextBatch());
+  RETURN_IF_ERROR(change.replicas.has_value() ? SaveNow() : SaveNextBatch());
   return status;
 }
 

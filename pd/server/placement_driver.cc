@@ -138,6 +138,7 @@ void PlacementDriver::Load(const SavedState& saved) {
   const uint64_t now_ms = NowMs();
   MutexLock lock(mutex_);
   cluster_.LoadVersion(saved.cluster_version);
+  cluster_.SetReplicas(saved.scheduling.replicas);
   if (saved.founder != StoreId{}) cluster_.SetFounder(saved.founder);
   for (const std::string& key : saved.borders) cluster_.LoadBorder(key);
   for (const auto& [id, move] : saved.moves) {
@@ -235,6 +236,7 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
       for (const auto& [store, state] : cluster_.stores()) dirty_stores_.insert(store);
     }
     reply.first_regions = FirstRegionsForLocked(id);
+    reply.empty_regions = cluster_.EmptyRegionsFor(id);
     reply.cluster_version = cluster_.version();
     if (reply.cluster_version >= kSplitsVersion) reply.region_bytes = options_.region_bytes;
     reply.scheduling = scheduling_;
@@ -409,18 +411,6 @@ bool PlacementDriver::HasStoreAt(const std::string& address) {
     return !address.empty() && ConfirmedAddress(item.second) == address &&
            record.intent != StoreIntent::kTombstone;
   });
-}
-
-absl::StatusOr<bool> PlacementDriver::RemoveRegion(RegionId id) {
-  bool is_known = false;
-  {
-    MutexLock lock(mutex_);
-    is_known = cluster_.RemoveRegion(id);
-    if (is_known) dirty_regions_.insert(id);
-    operators_.Observe(id, nullptr, NowMs());
-  }
-  RETURN_IF_ERROR(SaveNow());
-  return is_known;
 }
 
 absl::Status PlacementDriver::SetStoreIntent(StoreId id, StoreIntent intent) {

@@ -21,6 +21,7 @@
 #include "pd/model/cluster.h"
 #include "pd/model/health.h"
 #include "pd/model/joining.h"
+#include "pd/model/lost_regions.h"
 #include "pd/monitor/gateway_list.h"
 #include "pd/monitor/overview.h"
 #include "pd/monitor/store_stop.h"
@@ -130,6 +131,7 @@ struct StoreHeartbeatReply {
   uint64_t region_bytes = 0;         // 0 before cluster version 4.
   SchedulingSettings scheduling = {};
   std::vector<Region> first_regions = {};  // Only for the founder, until it has reported them.
+  std::vector<Region> empty_regions = {};  // See Cluster::EmptyRegionsFor().
   uint64_t process = 0;                    // A random number, chosen at each start of PD.
   RestoreStage restore = {};
   std::string missing_redundancy = {};  // See pd/model/replacement.h.
@@ -138,21 +140,6 @@ struct StoreHeartbeatReply {
 struct RestoreStatus {
   std::optional<Restore> restore = {};
   std::vector<StoreId> unconfirmed = {};  // See RestoreState::Unconfirmed().
-};
-
-// Fields without a value keep theirs.
-struct SchedulingChange {
-  std::optional<bool> is_paused = {};
-  std::optional<uint64_t> copy_bytes_per_second = {};
-  std::optional<uint32_t> copies_max = {};
-
-  friend bool operator==(const SchedulingChange&, const SchedulingChange&) = default;
-};
-
-struct SchedulingStatus {
-  SchedulingSettings settings = {};
-  uint64_t region_bytes = 0;
-  std::optional<uint64_t> merge_after_ms = {};  // nullopt: regions never merge.
 };
 
 // The busiest come first in each list.
@@ -286,6 +273,9 @@ class PlacementDriver {
   // Forgets a region. Returns true if it was known. If its leader reports it again, it is added
   // again.
   absl::StatusOr<bool> RemoveRegion(RegionId id);
+
+  // Carries out PlanRecovery() or PlanGivingUp() durably, and returns the plan with all IDs.
+  absl::StatusOr<ReplacementPlan> ReplaceRegions(const ReplacementRequest& request);
 
   // Like Cluster::SetIntent(), but the intent is durable when this returns. Also returns
   // FailedPrecondition for draining a store if the other stores can't take its replicas, and for
@@ -449,6 +439,7 @@ class PlacementDriver {
   SchedulingSettings scheduling_ ABSL_GUARDED_BY(mutex_);
   BackupRecords backups_ ABSL_GUARDED_BY(mutex_);
   RegionId last_examined_ ABSL_GUARDED_BY(mutex_) = {};
+  RegionId last_surplus_ ABSL_GUARDED_BY(mutex_) = {};
   RepairCursor last_repaired_ ABSL_GUARDED_BY(mutex_) = {};
   // Regions from which an administrator removes a voter for good, and until when that may happen.
   std::map<RegionId, uint64_t> removals_ ABSL_GUARDED_BY(mutex_);

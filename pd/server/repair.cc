@@ -5,6 +5,7 @@
 // after the decision. If the region has changed in the meantime, the decision is dropped.
 // Allocating an ID may wait for the disk, so it happens without the lock.
 #include "pd/schedule/region_state.h"
+#include "pd/schedule/replica_surplus.h"
 #include "pd/server/placement_driver.h"
 
 #include <algorithm>
@@ -101,6 +102,8 @@ void PlacementDriver::RepairRegions() {
     is_repairing_ = decision.is_under_way;
     if (!CheckPeersMayChangeLocked().ok()) return;
     last_repaired_ = decision.last_examined;
+    // These come first: a voter that is one too many needs no replacement.
+    AddCompleteLocked(PlanSurplusRemovals(cluster_, operators_, last_surplus_, now_ms), now_ms);
     without_ids = AddCompleteLocked(std::move(decision.steps), now_ms);
   }
   AddWithNewIds(std::move(without_ids));

@@ -1,6 +1,7 @@
 #include "pd/service/service.h"
 
 #include "pd/service/monitoring_calls.h"
+#include "pd/service/replacing_calls.h"
 #include "pd/service/translate.h"
 
 #include <algorithm>
@@ -298,6 +299,17 @@ void Service::SetBorder(v1::SetBorderRequest request, Reply<v1::SetBorderRespons
                                               : driver_.KeepBorder(request.key()));
         return v1::SetBorderResponse();
       });
+}
+
+void Service::RecoverRegions(v1::RecoverRegionsRequest request,
+                             Reply<v1::RecoverRegionsResponse> reply) {
+  OnExecutor<v1::RecoverRegionsResponse>(
+      std::move(reply), [this, request = std::move(request)] { return Recover(driver_, request); });
+}
+
+void Service::GiveUpRegion(v1::GiveUpRegionRequest request, Reply<v1::GiveUpRegionResponse> reply) {
+  OnExecutor<v1::GiveUpRegionResponse>(
+      std::move(reply), [this, request = std::move(request)] { return GiveUp(driver_, request); });
 }
 
 void Service::SetScheduling(v1::SetSchedulingRequest request, Reply<v1::Scheduling> reply) {

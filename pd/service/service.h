@@ -67,6 +67,8 @@ class Service {
                         Reply<v1::GatewayHeartbeatResponse> reply);
   void JoinStore(v1::JoinStoreRequest request, Reply<v1::JoinStoreResponse> reply);
   void SetBorder(v1::SetBorderRequest request, Reply<v1::SetBorderResponse> reply);
+  void RecoverRegions(v1::RecoverRegionsRequest request, Reply<v1::RecoverRegionsResponse> reply);
+  void GiveUpRegion(v1::GiveUpRegionRequest request, Reply<v1::GiveUpRegionResponse> reply);
   void SetScheduling(v1::SetSchedulingRequest request, Reply<v1::Scheduling> reply);
   void GetHot(v1::HotRequest request, Reply<v1::HotResponse> reply);
   void SetRestore(v1::SetRestoreRequest request, Reply<v1::SetRestoreResponse> reply);

@@ -231,6 +231,7 @@ SchedulingChange SchedulingChangeFrom(const v1::SetSchedulingRequest& proto) {
     change.copy_bytes_per_second = proto.copy_bytes_per_second();
   }
   if (proto.has_copies_max()) change.copies_max = proto.copies_max();
+  if (proto.has_replicas()) change.replicas = proto.replicas();
   return change;
 }
 
@@ -315,6 +316,7 @@ void Fill(const StoreHeartbeatReply& reply, v1::StoreHeartbeatResponse* proto) {
   proto->set_copy_bytes_per_second(reply.scheduling.copy_bytes_per_second);
   proto->set_copies_max(reply.scheduling.copies_max);
   for (const Region& region : reply.first_regions) *proto->add_first_regions() = ToProto(region);
+  for (const Region& region : reply.empty_regions) *proto->add_empty_regions() = ToProto(region);
   proto->set_pd_process(reply.process);
   proto->set_missing_redundancy(reply.missing_redundancy);
   proto->set_restore_id(reply.restore.id);
@@ -426,6 +428,9 @@ void Fill(const SchedulingStatus& scheduling, v1::Scheduling* proto) {
   proto->set_is_paused(scheduling.settings.is_paused);
   proto->set_copy_bytes_per_second(scheduling.settings.copy_bytes_per_second);
   proto->set_copies_max(scheduling.settings.copies_max);
+  proto->set_replicas(scheduling.settings.replicas);
+  proto->set_regions_with_too_few(scheduling.regions_with_too_few);
+  proto->set_regions_with_too_many(scheduling.regions_with_too_many);
   proto->set_region_bytes(scheduling.region_bytes);
   if (scheduling.merge_after_ms.has_value()) {  // In the message, 0 means never.
     proto->set_merge_after_ms(std::max<uint64_t>(*scheduling.merge_after_ms, 1));

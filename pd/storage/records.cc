@@ -14,6 +14,7 @@ constexpr uint8_t kVersion = 1;
 constexpr uint8_t kIncarnationVersion = 2;  // For stores with an incarnation.
 // For regions whose wanted number of voters differs from the present one.
 constexpr uint8_t kReplicasWantedVersion = 2;
+constexpr uint8_t kReplicasVersion = 2;  // For settings with a number of replicas.
 constexpr std::string_view kMagic("nokv-pd\0", 8);
 
 // Formats a key for messages. Printable characters stay as they are, and other bytes become
@@ -265,21 +266,23 @@ absl::StatusOr<StoreId> DecodeFounder(std::string_view value) {
 }
 
 std::string EncodeScheduling(const SchedulingSettings& settings) {
-  std::string value = WithVersion();
+  std::string value = WithVersion(settings.replicas == 0 ? kVersion : kReplicasVersion);
   PutVarint(value, settings.is_paused ? 1 : 0);
   PutVarint(value, settings.copy_bytes_per_second);
   PutVarint(value, settings.copies_max);
+  if (settings.replicas != 0) PutVarint(value, settings.replicas);
   return value;
 }
 
 absl::StatusOr<SchedulingSettings> DecodeScheduling(std::string_view value) {
   Decoder from(value);
-  RETURN_IF_ERROR(CheckVersion(kSchedulingKey, from));
+  ASSIGN_OR_RETURN(const uint8_t version, ReadVersion(kSchedulingKey, kReplicasVersion, from));
   SchedulingSettings settings;
   uint64_t paused = 0;
   from.Varint(&paused);
   from.Varint(&settings.copy_bytes_per_second);
   from.Varint32(&settings.copies_max);
+  if (version >= kReplicasVersion) from.Varint32(&settings.replicas);
   if (!from.done() || paused > 1 || !CheckScheduling(settings).ok()) {
     return Unreadable(kSchedulingKey, "has no valid settings");
   }

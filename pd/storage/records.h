@@ -7,7 +7,8 @@
 //   "g"                 GC limits   version, limit, delete limit
 //   "h" name            GC hold     version, start timestamp, time to live in milliseconds
 //   "f"                 founder     version, the store that creates the first region
-//   "p"                 scheduling  version, 1 if paused or else 0, copy rate in bytes, copies
+//   "p"                 scheduling  version, 1 if paused or else 0, copy rate in bytes, copies;
+//                                   in version 2 also the number of replicas, which is not 0
 //   "x"                 restore     version, id, begin in milliseconds, source, description,
 //                                   progress; only while the cluster is closed. The description
 //                                   may end with " @stage " and a decimal timestamp.

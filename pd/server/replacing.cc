@@ -1,0 +1,60 @@
+// Replaces and forgets regions. pd/model/lost_regions.h decides; this file allocates IDs and saves.
+#include "pd/server/placement_driver.h"
+
+#include <algorithm>
+
+namespace nokv::pd {
+
+// Allocating may wait for the disk, so it happens without the lock, and PD then decides again.
+absl::StatusOr<ReplacementPlan> PlacementDriver::ReplaceRegions(const ReplacementRequest& request) {
+  const auto* const recovery = std::get_if<RecoveryRequest>(&request.what);
+  if (recovery != nullptr && !request.is_dry_run) {
+    std::vector<const Region*> regions;
+    regions.reserve(recovery->replicas.size());
+    for (const SurvivingReplica& replica : recovery->replicas) regions.push_back(&replica.region);
+    RETURN_IF_ERROR(ObserveIds(regions));
+  }
+  ExcusePause();
+  ReplacementPlan plan;
+  for (uint64_t next_id = 0, allocated = 0;;) {
+    {
+      MutexLock lock(mutex_);
+      const uint64_t now_ms = NowMs();
+      const RequestTime time{now_ms, now_ms - started_ms_, request.waited_ms};
+      ASSIGN_OR_RETURN(plan,
+                       recovery != nullptr
+                           ? PlanRecovery(cluster_, *recovery, time)
+                           : PlanGivingUp(cluster_, std::get<GiveUpRequest>(request.what), time));
+      if (request.is_dry_run || plan.replacements.empty()) return plan;
+      if (plan.replacements.size() <= allocated) {
+        for (Replacement& replacement : plan.replacements) {
+          Region& region = replacement.region;
+          if (region.id == 0) region.id = next_id++;
+          if (region.peers[0].id == 0) region.peers[0].id = region.id.number;
+          const Applied applied = cluster_.Replace(region, replacement.replicas_wanted);
+          NoteChangesLocked(applied);
+          for (const RegionId id : applied.dirty) operators_.Observe(id, nullptr, now_ms);
+        }
+        break;
+      }
+    }
+    allocated = plan.replacements.size();
+    ASSIGN_OR_RETURN(next_id, AllocateIds(allocated));
+  }
+  RETURN_IF_ERROR(SaveNow());
+  return plan;
+}
+
+absl::StatusOr<bool> PlacementDriver::RemoveRegion(RegionId id) {
+  bool is_known = false;
+  {
+    MutexLock lock(mutex_);
+    is_known = cluster_.RemoveRegion(id);
+    if (is_known) dirty_regions_.insert(id);
+    operators_.Observe(id, nullptr, NowMs());
+  }
+  RETURN_IF_ERROR(SaveNow());
+  return is_known;
+}
+
+}  // namespace nokv::pd
