@@ -109,8 +109,10 @@ absl::Status CheckGroupHasEnded(const pd::Survivor& survivor) {
   for (int i = 0; i < members.size(); ++i) {
     network.Call(members[i].address(), request, kSurvivorAnswerTime,
                  [&survivor, answer = &answers[static_cast<size_t>(i)]](const auto& response) {
-                   answer->set_value(response.ok() &&
-                                     response->members().cluster_id() == survivor.cluster_id);
+                   // A member that requires TLS refuses this call.
+                   answer->set_value(response.ok()
+                                         ? response->members().cluster_id() == survivor.cluster_id
+                                         : absl::IsUnauthenticated(response.status()));
                  });
   }
   for (int i = 0; i < members.size(); ++i) {
@@ -119,7 +121,7 @@ absl::Status CheckGroupHasEnded(const pd::Survivor& survivor) {
         FailedPreconditionError("a member of this cluster still runs at {}; nothing was changed",
                                 members[i].address()),
         "if a majority of the members can run, start them, and use `nokv pd-member remove` for the "
-        "others; if not, stop all members first");
+        "others; if not, stop all members first. To practise on a copy, see `nokv clone --help`");
   }
   return absl::OkStatus();
 }

@@ -22,7 +22,6 @@ constexpr absl::Duration kSplitTimeMax = absl::Seconds(45);
 
 struct BorderFlags : PdFlags {
   bool no_wait = false;
-  bool keeps_border = false;
 };
 
 absl::StatusOr<std::string> BorderOf(const BorderFlags& flags) {
@@ -61,11 +60,6 @@ absl::Status SplitAtKey(const BorderFlags& flags) {
   ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> pd, ConnectToPd(flags));
   absl::StatusOr<uint64_t> region = RegionFrom(*pd, key);
   if (!region.ok()) return WithPdHint(region.status());
-  if (*region != 0 && !flags.keeps_border) {
-    return WithHint(
-        FailedPreconditionError("{} is a border already: region {} begins there", text, *region),
-        "choose a key inside a region, or add --keep if no merge should remove this border");
-  }
   pd::v1::SetBorderRequest request;
   request.set_key(key);
   RETURN_IF_ERROR(WithPdHint(pd->Call(&pd::PdClient::SetBorder, std::move(request)).status()));
@@ -121,8 +115,7 @@ void AddRegionBorders(CLI::App& region, Action& chosen) {
       SplitAtKey);
   AddBorderArgument(split, *flags);
   split.add_flag("--no-wait", flags->no_wait, "Return as soon as PD has accepted the border");
-  split.add_flag("--keep", flags->keeps_border,
-                 "If PD has made a border at this key already, keep that one");
+  split.add_flag("--keep", "Has no effect: a border that PD has made at this key is always kept");
   AddBorderArgument(AddPdCommand(region, chosen, flags,
                                  {.name = "release",
                                   .description = "Let merges remove a border from `nokv region "

@@ -1,3 +1,4 @@
+#include "cmd/daemon/flags.h"
 #include "cmd/daemon/logging.h"
 #include "cmd/daemon/process_setup.h"
 #include "cmd/daemon/security.h"
@@ -196,6 +197,7 @@ void AddServe(CLI::App& app, Action& chosen) {
                   "  nokv serve --config deploy/raft_config.example.json --store-id 1"},
       [words, &chosen] { chosen = [words] { return Serve(*words); }; });
   AddFlags(command, *words);
+  daemon::AddExpectClusterFlag(command, words->expect_cluster_id);
   daemon::AddDaemonTlsFlags(command, words->tls);
 }
 

@@ -23,6 +23,7 @@ using pd::v1::StatusResponse;
 
 constexpr absl::Duration kDrainPause = absl::Seconds(1);
 constexpr int kCountTriesMax = 5;
+constexpr int kOrderPausesMax = 45;  // PD gives up an order earlier.
 
 // If the number of replicas doesn't change for this many pauses, the command prints what PD is
 // waiting for.
@@ -56,7 +57,11 @@ absl::Status SetIntent(PdCaller& pd, uint64_t store, pd::v1::StoreIntent intent)
   pd::v1::SetStoreIntentRequest request;
   request.set_store_id(store);
   request.set_intent(intent);
-  const absl::Status status = pd.Call(&pd::PdClient::SetStoreIntent, std::move(request)).status();
+  absl::Status status = pd.Call(&pd::PdClient::SetStoreIntent, request).status();
+  for (int pauses = 0; absl::IsResourceExhausted(status) && pauses < kOrderPausesMax; ++pauses) {
+    SystemClock().SleepFor(kDrainPause);
+    status = pd.Call(&pd::PdClient::SetStoreIntent, request).status();
+  }
   if (absl::IsNotFound(status)) return WithHint(status, "`nokv store list` shows all stores");
   return WithPdHint(status);
 }

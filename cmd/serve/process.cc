@@ -97,14 +97,14 @@ class StoreProcess final : public Process {
     disk_ = std::make_unique<DiskWatch>([this] { return LookAtDisk(); }, *disk_thread_);
     disk_->Start();
     ASSIGN_OR_RETURN(const std::optional<store::Ident> ident, store::ReadIdent(*db_));
-    settings_.store.cluster_id = ident ? ident->cluster_id : 0;
+    if (ident) settings_.store.cluster_id = ident->cluster_id;
     ASSIGN_OR_RETURN(const std::optional<store::Home> home, store::ReadHome(*db_));
     saved_.emplace(
         vfs::PosixFileSystem(), settings_.workdir,
         SavedAddresses::Start{.store = ident ? ident->store_id : 0,
                               .home = home,
                               .now = {settings_.store.address, settings_.store.pd_addresses}});
-    ConnectToPd();
+    ConnectToPd(home.value_or(store::Home()));
     if (!settings_.is_bootstrap_only) protection_.WatchUsers(*pd_, clock_);
     const PatientPd driver{.client = *pd_,
                            .address = settings_.pd_address,
@@ -179,18 +179,18 @@ class StoreProcess final : public Process {
   }
 
  private:
-  void ConnectToPd() {
-    const uint64_t cluster_id = settings_.store.cluster_id;
+  void ConnectToPd(const store::Home& home) {
     const auto save = [this](const std::vector<std::string>& members) {
       disk_thread_->Submit(Priority::kLow, [this, members] { saved_->SavePdMembers(members); });
     };
     pd_ = std::make_unique<pd::GrpcPdClient>(
         pd::GrpcPdOptions{.address = settings_.pd_address,
-                          .cluster_id = cluster_id,
+                          .cluster_id = settings_.store.cluster_id,
                           .timeout = settings_.pd_timeout,
                           .on_members = save,
                           .remembered_members = saved_->pd_members(),
-                          .credentials = protection_.credentials()},
+                          .credentials = protection_.credentials(),
+                          .former_addresses = home.pd_addresses},
         *edge_, clock_, poller_);
   }
 

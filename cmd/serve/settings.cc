@@ -186,6 +186,8 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   }
 
   settings.store.store_id = words.store_id;
+  ASSIGN_OR_RETURN(settings.store.cluster_id,
+                   daemon::ParseClusterId(daemon::kExpectClusterFlag, words.expect_cluster_id));
   ASSIGN_OR_RETURN(settings.store.address, CheckAddress("--advertise-addr", words.advertise_addr));
   if (config::IsWildcard(*config::ParseAddress(settings.store.address))) {
     return InvalidArgumentError(

@@ -32,6 +32,7 @@ struct Words {
   std::string rack = {};
   std::string host_name = {};
   std::string pd_addr = {};
+  std::string expect_cluster_id = {};
   std::string pd_timeout = "2s";
   std::string metrics_addr = {};
   std::vector<std::string> peers = {};  // "ID=HOST:PORT".

@@ -268,6 +268,17 @@ bool OperatorBook::IsHeld(RegionId region, Held what, uint64_t now_ms) const {
   return found != held_until_ms_.end() && now_ms < found->second;
 }
 
+void OperatorBook::NoteOwnRemoval(RegionId region, StoreId store) {
+  constexpr size_t kOwnRemovalsMax = 4096;
+  if (own_removals_.size() >= kOwnRemovalsMax) own_removals_.pop_front();
+  own_removals_.emplace_back(region, store);
+}
+
+bool OperatorBook::IsOwnRemoval(RegionId region, StoreId store) const {
+  return std::find(own_removals_.begin(), own_removals_.end(), std::pair(region, store)) !=
+         own_removals_.end();
+}
+
 void OperatorBook::EndAll(OperatorEnd end, uint64_t now_ms) {
   for (auto it = running_.begin(); it != running_.end();) it = End(it, end, now_ms);
 }

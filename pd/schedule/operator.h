@@ -164,6 +164,12 @@ class OperatorBook {
 
   bool IsHeld(RegionId region, Held what, uint64_t now_ms) const;
 
+  // Remembers that PD itself removes the region's replica from the store. Only the last few
+  // thousand are kept.
+  void NoteOwnRemoval(RegionId region, StoreId store);
+
+  bool IsOwnRemoval(RegionId region, StoreId store) const;
+
   // Returns how the store's number of leaders will change when all operators are done.
   int64_t InfluenceOn(StoreId store) const;
 
@@ -220,6 +226,7 @@ class OperatorBook {
   std::map<StoreId, Influence> influence_;
   std::deque<EndedOperator> ended_;
   std::map<std::pair<RegionId, Held>, uint64_t> held_until_ms_;
+  std::deque<std::pair<RegionId, StoreId>> own_removals_;
 };
 
 }  // namespace nokv::pd

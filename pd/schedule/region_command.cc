@@ -2,7 +2,9 @@
 
 #include "pd/schedule/region_state.h"
 #include "pd/schedule/replica_placement.h"
+#include "pd/schedule/replica_repair.h"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -28,6 +30,13 @@ Operator OperatorFor(const KnownRegion& known, OperatorStep step) {
   return {.region = known.region.id, .epoch = known.region.epoch, .step = std::move(step)};
 }
 
+Operator TransferTo(const Target& target, const Peer& peer) {
+  return OperatorFor(target.known, TransferLeader{.from = target.known.leader,
+                                                  .to = peer.id,
+                                                  .from_store = target.leader_store(),
+                                                  .to_store = peer.store});
+}
+
 absl::Status HasNoPeer(const Target& target) {
   return FailedPreconditionError(
       "region {} has no replica on store {}; `nokv region list` shows where its replicas are",
@@ -46,10 +55,14 @@ absl::Status CheckCurrentQuorum(const Target& target, PeerId removed) {
 }
 
 absl::StatusOr<Operator> AddPeer(const Target& target) {
-  if (target.peer != nullptr) {
+  if (target.peer != nullptr && target.store.record.intent != StoreIntent::kServing) {
     return FailedPreconditionError(
-        "region {} already has a replica on store {}; choose another store", target.region(),
-        target.store_id());
+        "store {} is draining, so it keeps no replica; choose another store", target.store_id());
+  }
+  if (target.peer != nullptr) {
+    return ResourceExhaustedError(
+        "PD removes an unused copy of region {} from store {} first; try again in a few seconds",
+        target.region(), target.store_id());
   }
   if (target.known.region.peers.size() >= kPeersMax) {
     return FailedPreconditionError(
@@ -83,12 +96,6 @@ absl::StatusOr<Operator> RemovePeer(const Target& target) {
         "store {} has the last voter of region {}; add a replica on another store first",
         target.store_id(), target.region());
   }
-  if (target.peer->id == target.known.leader) {
-    return FailedPreconditionError(
-        "store {} leads region {}; transfer the leader to another store first, with `nokv region "
-        "transfer`",
-        target.store_id(), target.region());
-  }
   if (is_voter && !HasQuorum(target.cluster, target.known, target.peer->id, target.now_ms)) {
     return FailedPreconditionError(
         "without its replica on store {}, region {} would have no live majority; start its other "
@@ -96,6 +103,12 @@ absl::StatusOr<Operator> RemovePeer(const Target& target) {
         target.store_id(), target.region());
   }
   RETURN_IF_ERROR(CheckCurrentQuorum(target, target.peer->id));
+  if (target.peer->id == target.known.leader) {
+    for (const Peer& peer : target.known.region.peers) {
+      if (&peer != target.peer && CanLead(target.cluster, target.known, peer, target.now_ms))
+        return TransferTo(target, peer);
+    }
+  }
   return OperatorFor(target.known, ChangePeers{.remove = {target.peer->id},
                                                .leader_store = target.leader_store()});
 }
@@ -112,18 +125,97 @@ absl::StatusOr<Operator> MoveLeader(const Target& target) {
         target.store_id());
   }
   if (!CanLead(target.cluster, target.known, *target.peer, target.now_ms)) {
+    if (IsAlive(target.store, target.cluster.liveness(), target.now_ms)) {
+      return ResourceExhaustedError(
+          "the replica of region {} on store {} can't lead now: it has not caught up; try again in "
+          "a few seconds",
+          target.region(), target.store_id());
+    }
     return FailedPreconditionError(
-        "the replica of region {} on store {} can't lead now: it is silent, or has not caught up; "
+        "the replica of region {} on store {} can't lead now: it is silent; "
         "`nokv region list` shows its state",
         target.region(), target.store_id());
   }
-  return OperatorFor(target.known, TransferLeader{.from = target.known.leader,
-                                                  .to = target.peer->id,
-                                                  .from_store = target.leader_store(),
-                                                  .to_store = target.store_id()});
+  return TransferTo(target, *target.peer);
+}
+
+// False if PD will remove the learner, because the repair or the move that added it is over.
+bool GetsVote(const Target& target) {
+  const ReplicaMove* const move = target.cluster.FindMove(target.region());
+  const std::vector<Peer>& peers = target.known.region.peers;
+  const auto is_replaced = [&target](const Peer& peer) {
+    const Store* const store = target.cluster.FindStore(peer.store);
+    return peer.role == PeerRole::kVoter && store != nullptr &&
+           (store->record.intent != StoreIntent::kServing ||
+            IsDown(*store, target.cluster.liveness(), target.now_ms));
+  };
+  return !IsForRepair(target.peer->id) || (move != nullptr && move->to == target.store_id()) ||
+         CountVoters(target.known.region) < target.known.replicas_wanted ||
+         std::any_of(peers.begin(), peers.end(), is_replaced);
+}
+
+bool IsBeingRemoved(const Peer& peer, const ChangePeers& change) {
+  return peer.role == PeerRole::kDemotingVoter ||
+         std::find(change.remove.begin(), change.remove.end(), peer.id) != change.remove.end();
+}
+
+// `change` is that of the region's operator.
+bool IsAddingOvertaken(const Target& target, const ChangePeers& change) {
+  if (target.store.record.intent != StoreIntent::kServing) return false;
+  for (const Peer& peer : change.add) {
+    if (peer.store == target.store_id()) return true;
+  }
+  if (target.peer == nullptr || IsBeingRemoved(*target.peer, change)) return false;
+  return target.peer->role != PeerRole::kLearner || GetsVote(target);
+}
+
+bool IsTransferOvertaken(const Target& target, const Operator* running) {
+  if (running != nullptr) {
+    const auto* const transfer = std::get_if<TransferLeader>(&running->step);
+    return transfer != nullptr && transfer->to_store == target.store_id();
+  }
+  return HasLeader(target.cluster, target.known, target.now_ms) &&
+         target.leader_store() == target.store_id();
 }
 
 }  // namespace
+
+bool IsOvertaken(const Cluster& cluster, const OperatorBook& operators,
+                 const RegionCommand& command, uint64_t now_ms) {
+  const KnownRegion* const known = cluster.regions().Find(command.region);
+  const Store* const store = cluster.FindStore(command.store);
+  // PD's own removals don't lower the number of replicas.
+  if (known == nullptr || store == nullptr || command.is_for_good) return false;
+  const Target target{.cluster = cluster,
+                      .known = *known,
+                      .store = *store,
+                      .peer = known->region.PeerOn(command.store),
+                      .now_ms = now_ms};
+  const Operator* const running = operators.Find(command.region);
+  if (command.kind == RegionCommand::Kind::kTransferLeader)
+    return IsTransferOvertaken(target, running);
+  const bool changes_peers =
+      running != nullptr && std::holds_alternative<ChangePeers>(running->step);
+  const ChangePeers change = changes_peers ? std::get<ChangePeers>(running->step) : ChangePeers();
+  if (command.kind == RegionCommand::Kind::kAddPeer) return IsAddingOvertaken(target, change);
+  // Any other store without a replica is probably a typing error.
+  if (!operators.IsOwnRemoval(command.region, command.store)) return false;
+  return target.peer == nullptr || IsBeingRemoved(*target.peer, change);
+}
+
+absl::Status CheckNoWorkOn(const Cluster& cluster, const OperatorBook& operators, StoreId id) {
+  const Store* const store = cluster.FindStore(id);
+  const auto& regions = cluster.LoadOf(id).regions;
+  const auto has_learner = [&](RegionId region) {
+    return cluster.regions().Find(region)->region.PeerOn(id)->role == PeerRole::kLearner;
+  };
+  const bool is_draining = store != nullptr && store->record.intent == StoreIntent::kDraining;
+  const bool has_work =
+      regions.empty() ? operators.Involves(id)
+                      : is_draining && std::all_of(regions.begin(), regions.end(), has_learner);
+  if (!has_work) return absl::OkStatus();
+  return ResourceExhaustedError("PD still has orders for store {}; try again in a minute", id);
+}
 
 absl::StatusOr<Operator> PlanCommand(const Cluster& cluster, const OperatorBook& operators,
                                      const RegionCommand& command, uint64_t now_ms) {

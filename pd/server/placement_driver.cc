@@ -421,12 +421,7 @@ absl::Status PlacementDriver::SetStoreIntent(StoreId id, StoreIntent intent) {
     const bool is_drained = store != nullptr && store->record.intent == StoreIntent::kServing &&
                             intent == StoreIntent::kDraining;
     if (is_drained) RETURN_IF_ERROR(CheckCanDrain(cluster_, id, now_ms));
-    // If the store has no peers, it may be getting one now. If it has peers, SetIntent() refuses to
-    // remove it.
-    const bool may_get_peer = cluster_.LoadOf(id).regions.empty() && operators_.Involves(id);
-    if (intent == StoreIntent::kTombstone && may_get_peer) {
-      return FailedPreconditionError("PD still has orders for store {}; try again in a minute", id);
-    }
+    if (intent == StoreIntent::kTombstone) RETURN_IF_ERROR(CheckNoWorkOn(cluster_, operators_, id));
     ASSIGN_OR_RETURN(const bool is_changed, cluster_.SetIntent(id, intent, now_ms));
     if (is_changed) dirty_stores_.insert(id);
     // Update the health, so that the next GetHealth() shows the new intent.

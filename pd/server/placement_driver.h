@@ -380,8 +380,6 @@ class PlacementDriver {
   std::string ExplainRepairsLocked(const RepairDecision& decision) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status CheckPeersMayChangeLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  bool IsLedAsWantedLocked(const RegionCommand& command, uint64_t now_ms) const
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void HoldLocked(const RegionCommand& command, uint64_t now_ms)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status PrepareRemoval(const RegionCommand& command);

@@ -46,8 +46,9 @@ absl::Status PlacementDriver::CheckPeersMayChangeLocked() const {
 // decision.
 absl::Status PlacementDriver::AddWithIdLocked(Operator op, uint64_t id, uint64_t now_ms) {
   const KnownRegion* const known = cluster_.regions().Find(op.region);
-  if (known == nullptr || known->region.epoch != op.epoch) {
-    return FailedPreconditionError("region {} has changed meanwhile; try again", op.region);
+  if (known == nullptr || known->region.epoch != op.epoch ||
+      operators_.Find(op.region) != nullptr) {
+    return ResourceExhaustedError("region {} has changed meanwhile; try again", op.region);
   }
   if (auto* const split = std::get_if<SplitRegion>(&op.step)) {
     split->new_region = RegionId{id};
@@ -63,6 +64,11 @@ std::vector<Operator> PlacementDriver::AddCompleteLocked(std::vector<Operator> s
                                                          uint64_t now_ms) {
   std::vector<Operator> without_ids;
   for (Operator& op : steps) {
+    if (const auto* const change = std::get_if<ChangePeers>(&op.step)) {
+      const Region& region = cluster_.regions().Find(op.region)->region;
+      for (const PeerId id : change->remove)
+        operators_.NoteOwnRemoval(op.region, region.FindPeer(id)->store);
+    }
     if (NeedsPeerId(op) || std::holds_alternative<SplitRegion>(op.step)) {
       without_ids.push_back(std::move(op));
     } else {
@@ -107,16 +113,6 @@ void PlacementDriver::RepairRegions() {
     without_ids = AddCompleteLocked(std::move(decision.steps), now_ms);
   }
   AddWithNewIds(std::move(without_ids));
-}
-
-// True if the command wants to transfer the leader to the store that already leads, and if no
-// running operator will change this.
-bool PlacementDriver::IsLedAsWantedLocked(const RegionCommand& command, uint64_t now_ms) const {
-  if (command.kind != RegionCommand::Kind::kTransferLeader) return false;
-  const KnownRegion* const known = cluster_.regions().Find(command.region);
-  return known != nullptr && operators_.Find(command.region) == nullptr &&
-         HasLeader(cluster_, *known, now_ms) &&
-         known->region.FindPeer(known->leader)->store == command.store;
 }
 
 // Prevents PD's own rules from undoing the command.
@@ -177,13 +173,26 @@ absl::Status PlacementDriver::ChangeRegion(const RegionCommand& command) {
       RETURN_IF_ERROR(CheckPeersMayChangeLocked());
     }
     const uint64_t now_ms = NowMs();
-    if (IsLedAsWantedLocked(command, now_ms)) {  // PD may already have moved the leader there.
-      RETURN_IF_ERROR(MakeWayLocked(command.region));
+    if (IsOvertaken(cluster_, operators_, command, now_ms)) {
+      // A move to or from this store would undo the command.
+      const ReplicaMove* const move = cluster_.FindMove(command.region);
+      const bool is_removal = command.kind == RegionCommand::Kind::kRemovePeer;
+      if (move != nullptr && (is_removal ? move->to : move->from) == command.store) {
+        RETURN_IF_ERROR(MakeWayLocked(command.region));
+      }
       HoldLocked(command, now_ms);
       return absl::OkStatus();
     }
     ASSIGN_OR_RETURN(op, PlanCommand(cluster_, operators_, command, now_ms));
     RETURN_IF_ERROR(MakeWayLocked(command.region));
+    if (command.kind == RegionCommand::Kind::kRemovePeer &&
+        std::holds_alternative<TransferLeader>(op.step)) {
+      RETURN_IF_ERROR(operators_.Add(op, now_ms));
+      operators_.Hold(command.region, Held::kLeader, now_ms);
+      return ResourceExhaustedError(
+          "store {} leads region {}, so PD transfers the leader first; try again in a few seconds",
+          command.store, command.region);
+    }
     if (!NeedsPeerId(op)) {
       RETURN_IF_ERROR(operators_.Add(op, now_ms));
       HoldLocked(command, now_ms);
