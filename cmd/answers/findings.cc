@@ -83,7 +83,8 @@ void AddLostRegions(const StatusResponse& status, Findings& out) {
           ? "wait a few seconds for an election; then read the stores' logs, and check the network "
             "between them"
           : fmt::format(
-                "start {}; if the data there is lost for good, see \"If a majority is "
+                "start {}; if the data there is lost for good, use `nokv region recover` on a "
+                "store with a replica, or else `nokv region give-up`: see \"If a majority is "
                 "lost\" in docs/cluster.md",
                 IdsText("store", missed, missed.size()));
   if (const uint64_t count = status.regions_without_leader(); count > 0) {
@@ -197,14 +198,26 @@ void AddTimeTroubles(const StatusResponse& status, Findings& out) {
 }
 
 void AddRedundancy(const StatusResponse& status, Findings& out) {
+  const pd::v1::Scheduling& settings = status.balance().scheduling();
   if (status.has_tolerance() && status.tolerance().spare_stores() == 0 &&
       CountStores(status) >= kStoresForASpare) {
+    std::string next_step = fmt::format(
+        "stop no store until region {} has three replicas that are up to date; `nokv region list` "
+        "shows them",
+        status.tolerance().weakest_region_id());
+    if (!StoresThat(status, IsMissed).empty()) {
+      next_step = "stop no other store until the silent ones are back or replaced";
+    } else if (settings.replicas() == 1 || settings.replicas() == 2) {
+      next_step = "raise the number of replicas with `nokv region replicas 3`";
+    }
     out.push_back({Level::kWarning, "no more stores may fail, or some keys become unavailable",
-                   StoresThat(status, IsMissed).empty()
-                       ? fmt::format("stop no store until region {} has three replicas that are up "
-                                     "to date; `nokv region list` shows them",
-                                     status.tolerance().weakest_region_id())
-                       : "stop no other store until the silent ones are back or replaced"});
+                   std::move(next_step)});
+  }
+  if (settings.regions_with_too_few() > 0 && CountStores(status) < int64_t{settings.replicas()}) {
+    out.push_back(
+        {Level::kWarning,
+         fmt::format("there are too few stores for {} replicas", settings.replicas()),
+         "add stores with `nokv serve`, or lower the number with `nokv region replicas`"});
   }
   if (status.regions_in_repair() > 0) {
     out.push_back(

@@ -54,6 +54,7 @@ void AddRegion(CLI::App& app, Action& chosen);
 void AddRegionBalance(CLI::App& region, Action& chosen);
 void AddRegionBorders(CLI::App& region, Action& chosen);
 void AddRegionCompare(CLI::App& region, Action& chosen);
+void AddRegionGiveUp(CLI::App& region, Action& chosen);
 void AddRegionRecover(CLI::App& region, Action& chosen);
 void AddStore(CLI::App& app, Action& chosen);
 void AddClone(CLI::App& app, Action& chosen);

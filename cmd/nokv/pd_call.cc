@@ -8,7 +8,10 @@
 
 #include <CLI/CLI.hpp>
 
+#include <cstdio>
+#include <iostream>
 #include <string_view>
+#include <unistd.h>
 
 namespace nokv::cli {
 
@@ -81,6 +84,19 @@ absl::Status WithPdHint(const absl::Status& status) {
                     "start PD, or correct its address (--pd-addr)");
   }
   return status;
+}
+
+absl::Status AskForYes(const std::string& question) {
+  std::fflush(stdout);
+  if (isatty(STDIN_FILENO) == 0) {
+    return WithHint(FailedPreconditionError("nothing was changed: there is no terminal to ask for "
+                                            "confirmation"),
+                    "check the text above, then add --yes");
+  }
+  std::fputs((question + " Type yes to continue: ").c_str(), stderr);
+  std::string answer;
+  std::getline(std::cin, answer);
+  return answer == "yes" ? absl::OkStatus() : FailedPreconditionError("nothing was changed");
 }
 
 }  // namespace nokv::cli

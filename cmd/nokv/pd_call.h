@@ -69,4 +69,7 @@ absl::StatusOr<std::unique_ptr<PdCaller>> ConnectToPd(const PdFlags& flags);
 // If PD doesn't answer, or is too old for the command, adds a hint to the error.
 absl::Status WithPdHint(const absl::Status& status);
 
+// Returns FailedPrecondition unless the user types yes at a terminal.
+absl::Status AskForYes(const std::string& question);
+
 }  // namespace nokv::cli

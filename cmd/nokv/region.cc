@@ -1,5 +1,5 @@
 // The commands `nokv region` that show and change the replicas of regions in a running cluster. The
-// others are in region_balance.cc, region_borders.cc, region_compare.cc and region_recover.cc.
+// others are in the files region_*.cc.
 #include "cmd/config/key_text.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
@@ -227,6 +227,7 @@ void AddRegion(CLI::App& app, Action& chosen) {
                  *flags);
   AddRegionCompare(region, chosen);
   AddRegionRecover(region, chosen);
+  AddRegionGiveUp(region, chosen);
 }
 
 }  // namespace nokv::cli

@@ -1,4 +1,4 @@
-// `nokv region balance`, `pause` and `resume`: show and change how PD balances the stores.
+// `nokv region balance`, `pause`, `resume` and `replicas`: show and change how PD places replicas.
 #include "cmd/daemon/flags.h"
 #include "cmd/nokv/balance_text.h"
 #include "cmd/nokv/command.h"
@@ -20,10 +20,12 @@ namespace {
 // As in pd.proto.
 constexpr uint64_t kCopyRateMin = 1 << 20;
 constexpr int kCopiesMax = 16;
+constexpr int kReplicasMax = 9;
 
 struct BalanceFlags : PdFlags {
   std::optional<std::string> copy_rate = {};
   std::optional<uint32_t> copies = {};
+  std::optional<uint32_t> replicas = {};
 };
 
 absl::StatusOr<uint64_t> CopyRateOf(const std::string& text) {
@@ -77,6 +79,33 @@ absl::Status ShowBalancing(const BalanceFlags& flags) {
   return absl::OkStatus();
 }
 
+absl::Status ShowReplicas(const BalanceFlags& flags) {
+  pd::v1::SetSchedulingRequest request;
+  if (flags.replicas.has_value()) request.set_replicas(*flags.replicas);
+  ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> pd, ConnectToPd(flags));
+  const absl::StatusOr<pd::v1::Scheduling> now =
+      pd->Call(&pd::PdClient::SetScheduling, std::move(request));
+  if (!now.ok()) return WithPdHint(now.status());
+  if (flags.replicas.has_value() && now->replicas() != *flags.replicas) {
+    return WithHint(FailedPreconditionError("PD is too old for this setting"),
+                    "upgrade all its members");
+  }
+  if (flags.json) {
+    const nlohmann::ordered_json out = {{"replicas", now->replicas()},
+                                        {"regions_with_too_few", now->regions_with_too_few()},
+                                        {"regions_with_too_many", now->regions_with_too_many()}};
+    PrintLine(JsonText(out));
+    return absl::OkStatus();
+  }
+  PrintLine(now->replicas() == 0
+                ? "replicas of each region: not set, so each keeps its number, usually three"
+                : fmt::format("replicas of each region: {}, of which {} may fail", now->replicas(),
+                              (now->replicas() - 1) / 2));
+  PrintLine(fmt::format("regions with too few: {}, with too many: {}", now->regions_with_too_few(),
+                        now->regions_with_too_many()));
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 void AddRegionBalance(CLI::App& region, Action& chosen) {
@@ -105,6 +134,14 @@ void AddRegionBalance(CLI::App& region, Action& chosen) {
                 .description = "Continue moves, merges and splits by load",
                 .example = "nokv region resume"},
                ResumeBalancing);
+  AddPdCommand(region, chosen, flags,
+               {.name = "replicas",
+                .description = "Show or set the number of replicas of all regions",
+                .example = "nokv region replicas 5"},
+               ShowReplicas)
+      .add_option("number", flags->replicas, "1 to 9, or 0 to let each region keep its number")
+      ->check(CLI::Range(0, kReplicasMax))
+      ->type_name("");
 }
 
 }  // namespace nokv::cli

@@ -1,14 +1,13 @@
-// `nokv region recover`: forms new groups from the replicas of one stopped store, for regions that
-// have permanently lost the majority of their stores.
+// `nokv region recover`: asks for new groups from the replicas of one stopped store, for regions
+// that have permanently lost the majority of their stores.
 #include "cmd/config/key_text.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/region_text.h"
 #include "cmd/text/text.h"
-#include "raftstore/store/storage/ident.h"
-#include "raftstore/store/storage/recover_region.h"
-#include "region/region_proto.h"
+#include "engine/base/clock.h"
+#include "raftstore/store/recovery_call.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -16,12 +15,9 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <iostream>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
-#include <unistd.h>
 #include <vector>
 
 namespace nokv::cli {
@@ -29,16 +25,12 @@ namespace {
 
 constexpr const char* kRecoverRules =
     "Writes that only the lost stores had will be missing. It is not known whether there are any.\n"
-    "Recover a region only if the majority of its stores is lost for good, and on one store only:\n"
-    "two stores that recover the same region continue with different data.\n";
-
-constexpr const char* kRecoverWithoutPd =
-    "nokv: add --pd-addr if PD runs. Only PD knows whether a replica has missed a split or a "
-    "merge.\n";
+    "When the store starts, PD recovers only the regions whose majority is silent.\n";
 
 struct RecoverFlags : PdFlags {
   std::vector<uint64_t> regions;
   bool takes_all = false;
+  bool cancels = false;
   bool is_confirmed = false;
 
   // PD may be lost too, so the command asks it only on request.
@@ -50,12 +42,8 @@ bool MayRecover(const store::Survivor& survivor) {
 }
 
 // Returns the regions chosen with --region, or all regions. Changes nothing in the directory.
-absl::StatusOr<std::vector<store::Survivor>> ReadSurvivors(const RecoverFlags& flags,
-                                                           uint64_t& cluster_id) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, OpenReadOnly(flags.workdir));
-  ASSIGN_OR_RETURN(std::vector<store::Survivor> all, store::ListSurvivors(*db));
-  ASSIGN_OR_RETURN(const std::optional<store::Ident> ident, store::ReadIdent(*db));
-  cluster_id = ident.has_value() ? ident->cluster_id : 0;
+absl::StatusOr<std::vector<store::Survivor>> ChooseSurvivors(const RecoverFlags& flags, DB& db) {
+  ASSIGN_OR_RETURN(std::vector<store::Survivor> all, store::ListSurvivors(db));
   if (flags.regions.empty()) return all;
   std::vector<store::Survivor> chosen;
   for (const uint64_t id : std::set<uint64_t>(flags.regions.begin(), flags.regions.end())) {
@@ -71,33 +59,36 @@ absl::StatusOr<std::vector<store::Survivor>> ReadSurvivors(const RecoverFlags& f
   return chosen;
 }
 
-// Gives a refusal to the survivors that PD knows to be outdated. Returns PD's regions for the keys
-// of the others.
-absl::StatusOr<std::vector<Region>> RefuseOutdated(const RecoverFlags& flags, uint64_t cluster_id,
-                                                   std::vector<store::Survivor>& survivors) {
-  std::vector<Region> all_known;
-  if (!flags.names_pd()) return all_known;
-  ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> driver, ConnectToPd(flags));
-  for (store::Survivor& survivor : survivors) {
-    if (!MayRecover(survivor)) continue;
-    pd::v1::ScanRegionsRequest request;
-    request.set_cluster_id(cluster_id);
-    request.set_start_key(survivor.region.start_key);
-    request.set_end_key(survivor.region.end_key);
-    const absl::StatusOr<pd::v1::ScanRegionsResponse> page =
-        driver->Call(&pd::PdClient::ScanRegions, request);
-    if (!page.ok()) return WithPdHint(page.status());
-    std::vector<Region> known;
-    for (const pd::v1::Route& route : page->routes()) known.push_back(FromProto(route.region()));
-    const absl::Status status = store::CheckNotOutdated(survivor, known);
-    if (status.ok()) {
-      all_known.insert(all_known.end(), known.begin(), known.end());
-      continue;
-    }
-    if (survivor.is_in_refused_directory) return status;  // It is recovered only as a whole.
-    survivor.refusal = std::string(StdView(status.message()));
+// Gives the survivors PD's refusal, if a dry run gets one soon. Stores report each second.
+absl::Status AddRefusalOfPd(const RecoverFlags& flags, DB& db,
+                            std::vector<store::Survivor>& survivors) {
+  constexpr int kPauseMs = 250;
+  constexpr int kWaitMsMax = 3'000;
+  std::set<RegionId> regions;
+  for (const store::Survivor& survivor : survivors) {
+    if (MayRecover(survivor)) regions.insert(survivor.region.id);
   }
-  return all_known;
+  if (regions.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> driver, ConnectToPd(flags));
+  ASSIGN_OR_RETURN(pd::v1::RecoverRegionsRequest request, store::RecoveryCallFor(db, regions));
+  request.set_is_dry_run(true);
+  for (; request.waited_ms() <= kWaitMsMax; request.set_waited_ms(request.waited_ms() + kPauseMs)) {
+    const auto answer = driver->Call(&pd::PdClient::RecoverRegions, request);
+    if (!answer.ok()) return WithPdHint(answer.status());
+    for (store::Survivor& survivor : survivors) {
+      if (MayRecover(survivor)) survivor.refusal = answer->refusal();
+    }
+    if (answer->awaited().empty()) break;
+    SystemClock().SleepFor(absl::Milliseconds(kPauseMs));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<store::Survivor>> ReadSurvivors(const RecoverFlags& flags) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, OpenReadOnly(flags.workdir));
+  ASSIGN_OR_RETURN(std::vector<store::Survivor> survivors, ChooseSurvivors(flags, *db));
+  if (flags.names_pd()) RETURN_IF_ERROR(AddRefusalOfPd(flags, *db, survivors));
+  return survivors;
 }
 
 std::string SurvivorsText(const std::vector<store::Survivor>& survivors) {
@@ -112,6 +103,7 @@ std::string SurvivorsText(const std::vector<store::Survivor>& survivors) {
                    {"LAST"},
                    {"APPLIED"}});
   std::string remarks;
+  const bool has_work = std::any_of(survivors.begin(), survivors.end(), MayRecover);
   for (const store::Survivor& survivor : survivors) {
     const Region& region = survivor.region;
     table.AddRow({std::to_string(region.id), config::KeyToText(region.start_key),
@@ -124,7 +116,7 @@ std::string SurvivorsText(const std::vector<store::Survivor>& survivors) {
     } else if (!survivor.refusal.empty()) {
       remarks +=
           fmt::format("region {} can't be recovered here: {}\n", region.id, survivor.refusal);
-      if (survivor.is_in_refused_directory) {
+      if (survivor.is_in_refused_directory && has_work) {
         remarks += "  --all removes this replica, because the directory is an old copy\n";
       }
     }
@@ -134,30 +126,26 @@ std::string SurvivorsText(const std::vector<store::Survivor>& survivors) {
         "PD has refused this directory as an old copy. To use it nevertheless, recover all\n"
         "regions with --all. Do this only if no other store has their data.\n";
   }
-  const bool has_work = std::any_of(survivors.begin(), survivors.end(), MayRecover);
   return table.ToString() + remarks + (has_work ? kRecoverRules : "");
 }
 
-absl::Status ConfirmRecovery(size_t count) {
-  if (isatty(STDIN_FILENO) == 0) {
-    return WithHint(FailedPreconditionError("nothing was changed: there is no terminal to ask for "
-                                            "confirmation"),
-                    "check the list of regions, then add --yes");
+absl::Status WriteRecovery(const RecoverFlags& flags, const std::set<RegionId>& regions) {
+  if (!flags.is_confirmed) {
+    RETURN_IF_ERROR(AskForYes(
+        fmt::format("Recover {} on this store?", Counted(regions.size(), "region", "regions"))));
   }
-  std::fputs(fmt::format("Recover {} on this store? Type yes to continue: ",
-                         Counted(count, "region", "regions"))
-                 .c_str(),
-             stderr);
-  std::string answer;
-  std::getline(std::cin, answer);
-  return answer == "yes" ? absl::OkStatus() : FailedPreconditionError("nothing was changed");
+  ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, OpenWritable(flags.workdir, IfMissing::kFail));
+  return store::RequestRecovery(*db, regions);
 }
 
-absl::Status WriteRecovery(const RecoverFlags& flags, const std::set<RegionId>& regions,
-                           const std::vector<Region>& known) {
-  if (!flags.is_confirmed) RETURN_IF_ERROR(ConfirmRecovery(regions.size()));
+absl::Status WithdrawRecovery(const RecoverFlags& flags) {
   ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, OpenWritable(flags.workdir, IfMissing::kFail));
-  return store::FormNewGroups(*db, regions, known);
+  ASSIGN_OR_RETURN(const bool is_cancelled, store::CancelRecovery(*db));
+  const nlohmann::ordered_json out = {{"is_cancelled", is_cancelled}};
+  PrintLine(flags.json     ? JsonText(out)
+            : is_cancelled ? "the recovery is cancelled: start the store"
+                           : "no recovery is waiting");
+  return absl::OkStatus();
 }
 
 nlohmann::ordered_json SurvivorsJson(const std::vector<store::Survivor>& survivors,
@@ -177,9 +165,8 @@ nlohmann::ordered_json SurvivorsJson(const std::vector<store::Survivor>& survivo
 }
 
 absl::Status RecoverRegions(const RecoverFlags& flags) {
-  uint64_t cluster_id = 0;
-  ASSIGN_OR_RETURN(std::vector<store::Survivor> survivors, ReadSurvivors(flags, cluster_id));
-  ASSIGN_OR_RETURN(const std::vector<Region> known, RefuseOutdated(flags, cluster_id, survivors));
+  if (flags.cancels) return WithdrawRecovery(flags);
+  ASSIGN_OR_RETURN(const std::vector<store::Survivor> survivors, ReadSurvivors(flags));
   std::set<RegionId> regions;
   size_t refused = 0;
   for (const store::Survivor& survivor : survivors) {
@@ -194,14 +181,12 @@ absl::Status RecoverRegions(const RecoverFlags& flags) {
   } else if (!flags.is_confirmed) {
     std::fputs(SurvivorsText(survivors).c_str(), stderr);
   }
-  if (!flags.names_pd() && !regions.empty()) std::fputs(kRecoverWithoutPd, stderr);
   if (flags.regions.empty() && !flags.takes_all) {
     if (flags.json) PrintLine(JsonText(SurvivorsJson(survivors, false)));
     std::fputs("nothing was changed: choose regions with --region ID, or all with --all\n", stderr);
     return absl::OkStatus();
   }
-  const absl::Status written =
-      regions.empty() ? absl::OkStatus() : WriteRecovery(flags, regions, known);
+  const absl::Status written = regions.empty() ? absl::OkStatus() : WriteRecovery(flags, regions);
   if (flags.json) {
     PrintLine(JsonText(SurvivorsJson(survivors, written.ok())));
   } else if (written.ok() && !regions.empty()) {
@@ -228,7 +213,7 @@ void AddRegionRecover(CLI::App& region, Action& chosen) {
       RecoverRegions);
   command.get_option("--pd-addr")
       ->description(
-          "Address of PD, which knows whether a replica is outdated. Default: from the topology "
+          "Address of PD, to learn now whether it would refuse. Default: from the topology "
           "file, else PD is not asked");
   AddWorkdirFlag(command, *flags);
   command.add_option("--region", flags->regions, "Only this region; can be repeated")
@@ -236,6 +221,8 @@ void AddRegionRecover(CLI::App& region, Action& chosen) {
       ->allow_extra_args(false)
       ->type_name("ID");
   command.add_flag("--all", flags->takes_all, "All regions of the store");
+  command.add_flag("--cancel", flags->cancels, "Take back a recovery that PD has not accepted")
+      ->excludes("--all", "--region");
   command.add_flag("--yes", flags->is_confirmed, "Don't ask for confirmation");
 }
 

@@ -4,7 +4,7 @@ nokv_library(serve
           database.cc disk_faults.cc
           disk_watch.cc first_regions.cc lease_file.cc metrics.cc new_store.cc old_locks.cc overview.cc
           pd_members_file.cc process.cc protection.cc readiness.cc round_executor.cc settings.cc
-          saved_addresses.cc thread_priority.cc user_watch.cc
+          saved_addresses.cc recovery.cc thread_priority.cc user_watch.cc
   DEPS nokv::config nokv::daemon nokv::store nokv::store_rpc nokv::pd_client_grpc nokv::client_grpc
        nokv::txn_service nokv::pd_client nokv::engine nokv::hot nokv::vfs nlohmann_json::nlohmann_json
   PRIVATE_DEPS spdlog::spdlog)

@@ -19,6 +19,7 @@
 #include "cmd/serve/patient_call.h"
 #include "cmd/serve/protection.h"
 #include "cmd/serve/readiness.h"
+#include "cmd/serve/recovery.h"
 #include "cmd/serve/round_executor.h"
 #include "cmd/serve/saved_addresses.h"
 #include "cmd/serve/store_handler.h"
@@ -111,6 +112,7 @@ class StoreProcess final : public Process {
                            .clock = clock_,
                            .should_stop = should_stop};
     if (!ident) RETURN_IF_ERROR(LearnIds(driver, *db_, random_, settings_.store));
+    RETURN_IF_ERROR(AwaitRecovery(driver, *db_));
     absl::StatusOr<std::unique_ptr<store::Store>> store =
         store::Store::Open(settings_.store, StoreDependencies());
     if (!store.ok()) return NamedAfter(settings_.workdir, store.status());

@@ -20,7 +20,7 @@ set(sources
     requests/read_job.cc requests/readers.cc requests/request.cc requests/restore_fence.cc
     requests/turns.cc requests/txn_commands.cc requests/txn_reads.cc
     runtime/alarms.cc runtime/mailbox.cc runtime/options.cc
-    sleep/sleepers.cc
+    recovery_call.cc sleep/sleepers.cc
     split/dead_bytes.cc split/load_border.cc split/size_border.cc split/size_watch.cc
     split/splitter.cc
     storage/engine_snapshot.cc storage/joining.cc storage/lock_index.cc storage/records.cc

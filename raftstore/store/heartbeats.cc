@@ -231,6 +231,7 @@ void Heartbeats::TakeSettings(const pd::v1::StoreHeartbeatResponse& reply) {
   shared_.copy_bytes_per_second = reply.copy_bytes_per_second() != 0
                                       ? reply.copy_bytes_per_second()
                                       : shared_.options.copy_bytes_per_second;
+  for (const auto& region : reply.empty_regions()) orders_.on_empty_region(FromProto(region));
   if (reply.first_regions().empty()) return;
   std::vector<Region> regions;
   for (const meta::v1::Region& region : reply.first_regions()) regions.push_back(FromProto(region));

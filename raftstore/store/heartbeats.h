@@ -41,6 +41,8 @@ struct Orders {
   std::function<void(const RestoreStage& stage, uint64_t asked_nanos)> on_restore;
   // PD sends the first regions of a cluster without a topology.
   std::function<void(const std::vector<Region>& regions)> on_first_regions;
+  // PD sends a region that replaces a lost one.
+  std::function<void(const Region& region)> on_empty_region;
   // PD orders a change, for example a transfer of leadership.
   std::function<void(const pd::v1::Order& order)> on_order;
   // See RedundancyWait::Take(). Called before `on_admission`.

@@ -12,6 +12,7 @@ namespace {
 // Returns the ident for this run: a new one, or the stored one with a higher incarnation.
 absl::StatusOr<Ident> NextIdent(const StoreOptions& options, DB& db, Random& random) {
   RETURN_IF_ERROR(CheckOwner(db, options.cluster_id, options.store_id));
+  RETURN_IF_ERROR(CheckNoRecovery(db));
   ASSIGN_OR_RETURN(std::optional<Ident> known, ReadIdent(db));
   if (!known.has_value()) {
     if (options.cluster_id == 0 || options.store_id == 0) {
@@ -127,6 +128,7 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
                                 uint64_t asked_nanos) { TakeRestore(stage, asked_nanos); },
            .on_first_regions =
                [this](const std::vector<Region>& regions) { replicas_.CreateFirst(regions); },
+           .on_empty_region = [this](const Region& region) { replicas_.CreateEmpty(region); },
            .on_order = [this](const pd::v1::Order& order) { CarryOut(order); },
            .on_redundancy = [this](const std::string& missing) { redundancy_.Take(missing); },
            .on_admission = [this](uint32_t version) { Admit(version); },

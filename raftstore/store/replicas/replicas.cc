@@ -145,6 +145,20 @@ void Replicas::CreateFirst(const std::vector<Region>& regions) {
   }
 }
 
+void Replicas::CreateEmpty(const Region& region) {
+  if (!CheckRegion(region).ok() || region.PeerOn(shared_.ident.store_id) == nullptr) return;
+  if (Knows(region.id) || !ranges_.OwnersOf(SpanOf(region), 1).empty()) return;
+  const RegionMeta meta{region};
+  WriteBatch batch;
+  AddDeletion(SpanOf(region), parts_.families, batch);  // Rows without an owner.
+  batch.Set(RegionKey(region.id), Encode(meta, shared_.cluster_version), parts_.families.meta);
+  const absl::Status written = shared_.db.Write(batch, {.never_wait = true});
+  if (!written.ok()) return FailUnlessShort(written);
+  const RowBounds bounds = BoundsOf(SpanOf(region));
+  shared_.locks.DeleteRange(bounds.start, bounds.end);
+  FailUnlessShort(Create(meta, {.never_wait = true}));
+}
+
 const RegionMeta* Replicas::Find(RegionId region) const {
   if (const Peer* const peer = peers_.Find(region)) return &peer->region();
   if (const auto copy = copies_.find(region); copy != copies_.end()) return &copy->second.region;

@@ -81,6 +81,10 @@ class Replicas {
   // has_regions(), or if a region is invalid. After a shortage, PD sends them again.
   void CreateFirst(const std::vector<Region>& regions);
 
+  // Creates a region without rows, in the place of a lost one. Does nothing if the store Knows()
+  // it, or while another region has some of its keys here. PD sends it again.
+  void CreateEmpty(const Region& region);
+
   // Opens the peers for whose logs there was no room. Call it about every 100 ms.
   void OpenDelayed();
 

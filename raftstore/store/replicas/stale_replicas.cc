@@ -63,6 +63,10 @@ void StaleReplicas::LeaveIfRemoved(const Region& known) {
 
 void StaleReplicas::RemoveMerged(const Region& known) {
   if (parts_.shared.cluster_version < kMergesVersion) return;
+  // PD has accepted a recovery of these rows, and it was cancelled here. It can be repeated.
+  const bool is_only_here =
+      known.peers.size() == 1 && known.peers[0].store == parts_.shared.ident.store_id;
+  if (is_only_here && known.epoch.conf_version > 1) return;
   for (const RegionId id : replicas_.MergedInto(known)) {
     const bool is_alone = replicas_.Find(id)->peers.size() == 1;
     is_alone ? RaiseRecoveredTwice(id) : Remove(id, kEveryPeer);
@@ -76,13 +80,15 @@ void StaleReplicas::Remove(RegionId region, PeerId peer) {
 }
 
 // No group can remove its only peer without the vote of that peer. So PD knows another group: the
-// region was recovered here and on another store. Only this store may have some of its writes.
+// region was recovered on another store, or given up. Only this store may have some of its writes.
 void StaleReplicas::RaiseRecoveredTwice(RegionId region) {
   Shared& shared = parts_.shared;
+  // Clients with an old route must not be served.
+  if (Peer* const peer = parts_.peers.Find(region)) peer->Quarantine();
   const AlarmTopic topic{.kind = AlarmTopic::Kind::kRecoveredTwice, .region = region};
   shared.alarms.Raise(topic, shared.now_nanos, [&] {
     return fmt::format(
-        "region {} was recovered on store {} and on another store, whose data the cluster uses. "
+        "region {} on store {} serves nothing: it was given up, or recovered on another store. "
         "The data here may have other writes, and is kept. Stop this store, save what you need "
         "with `nokv checkpoint`, and replace the store by one with a new ID and an empty directory",
         region, shared.ident.store_id);

@@ -18,6 +18,7 @@ constexpr char kRefusalTag = 5;
 constexpr char kLineageTag = 6;
 constexpr char kOwnerlessTag = 7;
 constexpr char kJoiningTag = 8;
+constexpr char kRecoveryTag = 0x0e;
 constexpr char kRestoreStageTag = 0x14;
 constexpr char kRedundancyWaitTag = 0x10;
 
@@ -145,6 +146,45 @@ absl::StatusOr<std::optional<std::string>> ReadRefusal(DB& db) {
 }
 
 std::string RedundancyWaitKey() { return std::string(1, kRedundancyWaitTag); }
+
+std::string RecoveryKey() { return std::string(1, kRecoveryTag); }
+
+std::string Encode(const RecoveryRecord& record) {
+  std::string bytes(1, '\1');
+  PutLengthPrefixed(bytes, record.refusal);
+  for (const RegionId region : record.regions) PutVarint(bytes, region);
+  return bytes;
+}
+
+absl::StatusOr<std::optional<RecoveryRecord>> ReadRecovery(DB& db) {
+  ASSIGN_OR_RETURN(const std::optional<ColumnFamilyHandle> meta, FindMeta(db));
+  if (!meta.has_value()) return std::nullopt;
+  std::string bytes;
+  ASSIGN_OR_RETURN(const bool is_found, db.Get({.column_family = *meta}, RecoveryKey(), &bytes));
+  if (!is_found) return std::nullopt;
+  Decoder decoder(bytes);
+  uint8_t version = 0;
+  std::string_view refusal;
+  bool is_valid = decoder.Fixed(&version) && version == 1 && decoder.LengthPrefixed(&refusal);
+  RecoveryRecord record{.refusal = std::string(refusal)};
+  for (uint64_t region = 0; is_valid && !decoder.done();) {
+    is_valid = decoder.Varint(&region);
+    record.regions.insert(region);
+  }
+  if (!is_valid) return DataLossError("the record of a recovery is malformed");
+  return record;
+}
+
+absl::Status CheckNoRecovery(DB& db) {
+  ASSIGN_OR_RETURN(const std::optional<RecoveryRecord> record, ReadRecovery(db));
+  if (!record.has_value()) return absl::OkStatus();
+  return FailedPreconditionError(
+      "PD has not accepted the recovery, so nothing was changed: {}\nif this is the store's own "
+      "directory, and no copy, `nokv region recover --cancel` lets it start as before; if the "
+      "other "
+      "replicas are lost, run `nokv region recover` again",
+      record->refusal.empty() ? "it was not asked" : record->refusal);
+}
 
 std::string LineageKey() { return std::string(1, kLineageTag); }
 
@@ -326,7 +366,10 @@ absl::StatusOr<std::optional<Ident>> ReadIdent(DB& db) {
 absl::Status CheckOwner(DB& db, uint64_t cluster_id, uint64_t store_id) {
   RETURN_IF_ERROR(CheckBelongsTo(db, cluster_id, store_id));
   ASSIGN_OR_RETURN(const std::optional<std::string> refusal, ReadRefusal(db));
-  return refusal.has_value() ? RefusedDirectory(*refusal) : absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::optional<RecoveryRecord> recovery, ReadRecovery(db));
+  // PD may accept an old copy for a recovery. Until then CheckNoRecovery() keeps the store closed.
+  return refusal.has_value() && !recovery.has_value() ? RefusedDirectory(*refusal)
+                                                      : absl::OkStatus();
 }
 
 absl::Status CheckBelongsTo(DB& db, uint64_t cluster_id, uint64_t store_id) {

@@ -12,6 +12,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -57,6 +58,19 @@ absl::Status RefusedDirectory(std::string_view why);
 
 // Returns the reason for PD's refusal, or nullopt if PD has not refused the directory.
 absl::StatusOr<std::optional<std::string>> ReadRefusal(DB& db);
+
+// An administrator's request to recover regions. The store doesn't open while this record exists.
+struct RecoveryRecord {
+  std::set<RegionId> regions = {};
+  std::string refusal = {};  // Not empty if PD has refused the request.
+};
+
+std::string RecoveryKey();
+std::string Encode(const RecoveryRecord& record);
+absl::StatusOr<std::optional<RecoveryRecord>> ReadRecovery(DB& db);
+
+// Returns FailedPrecondition, with the next step, if the record exists.
+absl::Status CheckNoRecovery(DB& db);
 
 // The lineage is a number with which PD recognises old copies of the directory. It begins at 1. It
 // rises only while PD accepts the store, so a copy doesn't look newer if it is often started

@@ -1,5 +1,6 @@
 #include "raftstore/store/storage/recover_region.h"
 
+#include "percolator/mvcc/record.h"
 #include "raftstore/command/command.h"
 #include "raftstore/log_store/log_store.h"
 #include "raftstore/store/storage/merge_steps.h"
@@ -10,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -36,41 +38,30 @@ absl::Status NoteUnappliedChange(std::string_view entry, Survivor& survivor) {
   return absl::OkStatus();
 }
 
-// `parent` is the region in the new group, where no joint configuration stops a split.
-absl::Status NoteUnappliedRanges(std::string_view entry, RegionMeta& parent, Survivor& survivor) {
+absl::Status NoteUnappliedRanges(std::string_view entry, Survivor& survivor) {
   command::DecodedEntry decoded;
   RETURN_IF_ERROR(command::DecodeEntry(entry, decoded));
   for (const command::Command& step : decoded.commands) {
-    if (step.region_version != parent.epoch.version) continue;
-    if (step.kind == command::Kind::kMerge) {
-      ASSIGN_OR_RETURN(const std::optional<RegionMeta> next, WithMergeCommand(parent, step));
-      if (next.has_value()) parent = *next;
-    }
-    if (step.kind != command::Kind::kSplit) continue;
-    const absl::StatusOr<Halves> halves = WithSplit(parent, step.split_key, step.new_region);
-    if (!halves.ok()) continue;
-    parent = halves->parent;
-    survivor.after_splits.push_back(halves->child);
+    survivor.is_changing |=
+        step.kind == command::Kind::kMerge || step.kind == command::Kind::kSplit;
   }
   return absl::OkStatus();
 }
 
 // Fills in the fields that come from entries that are in the log, but not applied here.
 absl::Status AddUnapplied(const Groups& groups, Survivor& survivor) {
-  RegionMeta parent = WithOnlyVoter(survivor.region, survivor.peer, 0);
-  parent.epoch = survivor.region.epoch;
+  survivor.is_changing = survivor.region.merge.has_value();
   absl::Status status;
   const auto visit = [&](const GroupEntry& entry) {
     status = entry.tag == static_cast<uint8_t>(raft::EntryKind::kConfigChange)
                  ? NoteUnappliedChange(entry.payload, survivor)
-                 : NoteUnappliedRanges(entry.payload, parent, survivor);
+                 : NoteUnappliedRanges(entry.payload, survivor);
     return status.ok();
   };
   if (survivor.applied < survivor.last) {
     RETURN_IF_ERROR(
         groups.Read(survivor.region.id, survivor.applied + 1, survivor.last + 1, visit));
   }
-  survivor.after_splits.push_back(parent);
   return status;
 }
 
@@ -103,24 +94,7 @@ void PairMerges(std::vector<Survivor>& survivors) {
     if (!Awaits(left.region, right->region)) continue;
     left.merges_with = right->region.id;
     right->merges_with = left.region.id;
-    left.merged = right->merged = Region{
-        .id = left.region.id, .start_key = left.region.start_key, .end_key = right->region.end_key};
-    for (const Region& later : left.after_splits) {
-      if (later.Contains(right->region.start_key)) right->after_splits.clear();
-    }
   }
-}
-
-// True if the new group of `own` replaces `known`, although `known` has a higher version: the
-// survivor has missed only the last steps of a merge.
-bool CanCatchUp(const Survivor& survivor, const Region& own, const Region& known) {
-  const auto is_known = [&known](const Region& region) {
-    return region.id == known.id && SpanOf(region) == SpanOf(known);
-  };
-  if (!survivor.merged.has_value()) return is_known(own);
-  // A neighbour that has resumed and changed its peers may be alive, and must not be absorbed.
-  return is_known(*survivor.merged) ||
-         (is_known(own) && own.epoch.conf_version == known.epoch.conf_version);
 }
 
 absl::Status CheckPartnerRecovers(const Survivor& survivor, const std::set<RegionId>& regions) {
@@ -170,13 +144,8 @@ absl::Status CheckAllRecover(const std::vector<Survivor>& survivors,
   return absl::OkStatus();
 }
 
-// Makes a refused directory acceptable again, and removes the replicas that can't be used.
-absl::Status AddAcceptance(DB& db, const std::vector<Survivor>& survivors, WriteBatch& records) {
-  ASSIGN_OR_RETURN(const Families families, OpenFamilies(db));
-  for (const Survivor& survivor : survivors) {
-    if (survivor.refusal.empty() || survivor.peer == 0) continue;
-    AddRemoval(survivor.region, survivor.peer, families, records);
-  }
+// Makes a refused directory acceptable again.
+absl::Status AddAcceptance(DB& db, const Families& families, WriteBatch& records) {
   ASSIGN_OR_RETURN(std::optional<Ident> ident, ReadIdent(db));
   ident->incarnation += kStartsMissedMax;
   records.Set(IdentKey(), Encode(*ident), families.meta);
@@ -184,6 +153,112 @@ absl::Status AddAcceptance(DB& db, const std::vector<Survivor>& survivors, Write
   records.Set(LineageKey(), EncodeLineage(lineage.value_or(1) + kLineagesMissedMax), families.meta);
   records.Delete(RefusalKey(), families.meta);
   return absl::OkStatus();
+}
+
+// Follows an entry as the applier would: adds its writes to `batch`, and changes `region`.
+absl::Status AddEntry(const GroupEntry& entry, const Families& families, RegionMeta& region,
+                      WriteBatch& batch) {
+  if (entry.tag == static_cast<uint8_t>(raft::EntryKind::kConfigChange)) {
+    ASSIGN_OR_RETURN(const raft::ConfigChange change, raft::DecodeConfigChange(entry.payload));
+    region = WithChange(region, change).value_or(region);
+    return absl::OkStatus();
+  }
+  command::DecodedEntry decoded;
+  RETURN_IF_ERROR(command::DecodeEntry(entry.payload, decoded));
+  for (const command::Command& step : decoded.commands) {
+    if (step.region_version != region.epoch.version) continue;
+    if (step.kind == command::Kind::kMerge) {
+      ASSIGN_OR_RETURN(const std::optional<RegionMeta> next, WithMergeCommand(region, step));
+      region = next.value_or(region);
+    } else if (step.kind == command::Kind::kSplit) {
+      const absl::StatusOr<Halves> halves = WithSplit(region, step.split_key, step.new_region);
+      if (halves.ok()) region = halves->parent;
+    } else if (step.kind == command::Kind::kGcLimits) {
+      region.gc_limit_ts = std::max(region.gc_limit_ts, step.gc_limit_ts);
+      region.gc_delete_ts = std::max(region.gc_delete_ts, step.gc_delete_ts);
+    }
+    if (step.kind != command::Kind::kWrite || region.is_sealed()) continue;
+    for (const command::ChangeView& change : decoded.ChangesOf(step)) {
+      if (change.is_delete) {
+        batch.Delete(change.key, families.Of(change.family));
+        continue;
+      }
+      const auto offset = static_cast<uint32_t>(change.value.data() - entry.payload.data());
+      const auto head_bytes = static_cast<uint8_t>(
+          change.family == mvcc::Family::kWrite ? mvcc::WriteHeadBytes(change.value) : 0);
+      batch.SetFromEntry(change.key, change.value, {region.id, entry.index, offset, head_bytes},
+                         families.Of(change.family));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Writes the rows of the entries that are not applied, and returns the region after them. It leaves
+// the applied index as it is, and may be repeated.
+absl::StatusOr<RegionMeta> WriteUnapplied(DB& db, const Families& families,
+                                          const Survivor& survivor) {
+  RegionMeta region = survivor.region;
+  for (raft::Index index = survivor.applied + 1; index <= survivor.last; ++index) {
+    WriteBatch batch;
+    absl::Status status;
+    RETURN_IF_ERROR(db.groups().Read(region.id, index, index + 1, [&](const GroupEntry& entry) {
+      status = AddEntry(entry, families, region, batch);
+      return true;
+    }));
+    RETURN_IF_ERROR(status);
+    RETURN_IF_ERROR(db.Write(batch));
+  }
+  return region;
+}
+
+// Returns the recovered regions that begin within a replica.
+std::span<const Region> HeirsOf(const Region& replica, const RecoveryPlan& plan) {
+  const auto first = std::partition_point(
+      plan.recovered.begin(), plan.recovered.end(),
+      [&](const Region& region) { return region.start_key < replica.start_key; });
+  return {first, std::partition_point(first, plan.recovered.end(), [&](const Region& region) {
+            return replica.Contains(region.start_key);
+          })};
+}
+
+// Gives the rows of a replica to new regions, and ends the replica.
+absl::Status AddHeirs(DB& db, const Families& families, const Survivor& survivor,
+                      const RecoveryPlan& plan, WriteBatch& records) {
+  const RegionMeta& own = survivor.region;
+  ASSIGN_OR_RETURN(const RegionMeta last, WriteUnapplied(db, families, survivor));
+  for (const Region& region : HeirsOf(own, plan)) {
+    RegionMeta heir{region};
+    heir.gc_limit_ts = last.gc_limit_ts;
+    heir.gc_delete_ts = last.gc_delete_ts;
+    RETURN_IF_ERROR(Validate(heir));
+    records.Set(RegionKey(heir.id), Encode(heir, kPeerChangesVersion), families.meta);
+  }
+  if (!plan.alive.empty()) {
+    records.Set(OwnerlessKey(own.start_key), EncodeOwnerless(own.end_key), families.meta);
+  }
+  const auto alive = plan.alive.find(own.id);
+  if (alive == plan.alive.end() || alive->second.FindPeer(survivor.peer) == nullptr) {
+    AddRemovalOfRecords(own.id, survivor.peer, families, records);
+    return absl::OkStatus();
+  }
+  // The peer is still a member of what its region has become. It keeps its votes, and gets a copy.
+  RegionCopy copy{
+      .region = own, .index = survivor.last, .term = survivor.last_term, .is_quarantine = true};
+  copy.region.identity = static_cast<uint32_t>(PartedHashOf(own) >> 32);
+  copy.region.end_key = alive->second.end_key;
+  copy.region.merge.reset();
+  records.Set(RegionKey(own.id), Encode(copy.region, kSplitsVersion), families.meta);
+  records.Set(CopyKey(own.id), Encode(copy), families.meta);
+  return absl::OkStatus();
+}
+
+absl::Status RaiseTerm(log_store::LogStore& logs, RegionId region) {
+  const raft::HardState& before = logs.Find(region)->hard_state();
+  raft::Ready state;
+  state.hard_state =
+      raft::HardState{.term = before.term + kTermsMissedMax, .commit = before.commit};
+  const log_store::RegionReady round{.region = region, .ready = &state};
+  return logs.Write(std::span(&round, 1)).status();
 }
 
 }  // namespace
@@ -221,38 +296,14 @@ absl::StatusOr<std::vector<Survivor>> ListSurvivors(DB& db) {
   return survivors;
 }
 
-absl::Status CheckNotOutdated(const Survivor& survivor, std::span<const Region> known) {
-  for (const Region& own : survivor.after_splits) {
-    for (const Region& other : known) {
-      const bool has_moved = own.id != survivor.region.id && other.id == own.id &&
-                             other.epoch.conf_version > own.epoch.conf_version;
-      const bool is_newer = Overlap(own, other) && other.epoch.version > own.epoch.version &&
-                            !CanCatchUp(survivor, own, other);
-      if (!has_moved && !is_newer) continue;
-      return FailedPreconditionError(
-          "this store's replica of {} is older than {}, which has some of its keys now. Recover "
-          "the lost regions on a store that has applied their split or merge",
-          ToString(survivor.region), ToString(other));
-    }
-  }
-  return absl::OkStatus();
-}
-
-// Raises the terms in a first write. In the old group this does no harm, so a crash between the two
-// writes has no effect. The second write changes the records of all regions. It also makes the
-// first write durable.
-absl::Status FormNewGroups(DB& db, const std::set<RegionId>& regions,
-                           std::span<const Region> known) {
+absl::Status RequestRecovery(DB& db, std::set<RegionId> regions) {
   ASSIGN_OR_RETURN(const std::vector<Survivor> survivors, ListSurvivors(db));
-  ASSIGN_OR_RETURN(const std::unique_ptr<log_store::LogStore> logs,
-                   log_store::LogStore::Open(db.groups(), nullptr));
   ASSIGN_OR_RETURN(const ColumnFamilyHandle meta, db.FindColumnFamily("meta"));
   ASSIGN_OR_RETURN(const std::optional<std::string> refusal, ReadRefusal(db));
+  ASSIGN_OR_RETURN(std::optional<RecoveryRecord> earlier, ReadRecovery(db));
+  if (earlier.has_value()) regions.merge(earlier->regions);
   if (refusal.has_value()) RETURN_IF_ERROR(CheckAllRecover(survivors, regions));
-  std::vector<raft::Ready> states;
-  std::vector<log_store::RegionReady> round;
-  states.reserve(regions.size());  // Keeps the pointers in `round` valid.
-  WriteBatch records;
+  RecoveryRecord record;
   for (const RegionId id : regions) {
     const auto found =
         std::find_if(survivors.begin(), survivors.end(),
@@ -262,21 +313,53 @@ absl::Status FormNewGroups(DB& db, const std::set<RegionId>& regions,
       return FailedPreconditionError("region {}: {}", id, found->refusal);
     }
     if (found->is_alone()) continue;
-    RETURN_IF_ERROR(CheckNotOutdated(*found, known));
     RETURN_IF_ERROR(CheckPartnerRecovers(*found, regions));
-    const raft::HardState& before = logs->Find(id)->hard_state();
-    raft::Ready& state = states.emplace_back();
-    state.hard_state =
-        raft::HardState{.term = before.term + kTermsMissedMax, .commit = before.commit};
-    round.push_back({.region = id, .ready = &state});
-    const RegionMeta alone = WithOnlyVoter(found->region, found->peer, found->highest_peer);
-    RETURN_IF_ERROR(Validate(alone));
-    records.Set(RegionKey(id), Encode(alone, kPeerChangesVersion), meta);
+    record.regions.insert(id);
   }
-  if (round.empty()) return absl::OkStatus();
-  if (refusal.has_value()) RETURN_IF_ERROR(AddAcceptance(db, survivors, records));
+  if (record.regions.empty()) return absl::OkStatus();
   RETURN_IF_ERROR(CheckClusterVersion(db));
-  RETURN_IF_ERROR(logs->Write(round).status());
+  WriteBatch batch;
+  batch.Set(RecoveryKey(), Encode(record), meta);
+  return db.Write(batch, {.durability = Durability::kPower});
+}
+
+absl::StatusOr<bool> CancelRecovery(DB& db) {
+  ASSIGN_OR_RETURN(const std::optional<RecoveryRecord> record, ReadRecovery(db));
+  if (!record.has_value()) return false;
+  ASSIGN_OR_RETURN(const ColumnFamilyHandle meta, db.FindColumnFamily("meta"));
+  WriteBatch batch;
+  batch.Delete(RecoveryKey(), meta);
+  RETURN_IF_ERROR(db.Write(batch, {.durability = Durability::kPower}));
+  return true;
+}
+
+// Terms and rows are written first, which may be repeated. The last write changes the records of
+// all regions, and makes the earlier ones durable.
+absl::Status FormNewGroups(DB& db, const RecoveryPlan& plan) {
+  ASSIGN_OR_RETURN(const std::vector<Survivor> survivors, ListSurvivors(db));
+  ASSIGN_OR_RETURN(const std::unique_ptr<log_store::LogStore> logs,
+                   log_store::LogStore::Open(db.groups(), nullptr));
+  ASSIGN_OR_RETURN(const Families families, OpenFamilies(db));
+  ASSIGN_OR_RETURN(const std::optional<std::string> refusal, ReadRefusal(db));
+  WriteBatch records;
+  for (const Survivor& survivor : survivors) {
+    const RegionMeta& own = survivor.region;
+    const std::span<const Region> heirs = HeirsOf(own, plan);
+    if (heirs.empty() || !survivor.refusal.empty()) {
+      if (refusal.has_value() && survivor.peer != 0)
+        AddRemoval(own, survivor.peer, families, records);
+    } else if (heirs.front().id != own.id) {
+      RETURN_IF_ERROR(AddHeirs(db, families, survivor, plan, records));
+    } else {
+      RegionMeta alone = WithOnlyVoter(own, survivor.peer, survivor.highest_peer);
+      alone.epoch = heirs.front().epoch;
+      RETURN_IF_ERROR(Validate(alone));
+      RETURN_IF_ERROR(RaiseTerm(*logs, own.id));
+      records.Set(RegionKey(own.id), Encode(alone, kPeerChangesVersion), families.meta);
+    }
+  }
+  if (refusal.has_value()) RETURN_IF_ERROR(AddAcceptance(db, families, records));
+  records.Delete(RecoveryKey(), families.meta);
   return db.Write(records, {.durability = Durability::kPower});
 }
 

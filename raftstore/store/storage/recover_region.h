@@ -1,7 +1,8 @@
 // Forms new Raft groups from the replicas of a single store. For regions that have permanently lost
 // the majority of their stores. Works on the database of a stopped store.
 //
-// Recover each region from only one store. Otherwise there would be two groups with different data.
+// An administrator only writes a request. The replicas change after PD has accepted it, and has
+// saved the new regions (../recovery_call.h).
 //
 // This can also repair a directory that PD has refused as an old copy. The copy lacks votes, but
 // these don't count in the new groups.
@@ -13,9 +14,8 @@
 #include "raftstore/raft/entry.h"
 #include "raftstore/store/storage/region_meta.h"
 
-#include <optional>
+#include <map>
 #include <set>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -35,13 +35,10 @@ struct Survivor {
   bool is_in_refused_directory = false;  // PD has refused the directory as an old copy.
   // A complete copy from another store, which the store has not put to use yet.
   bool has_new_rows = false;
-  // The regions that this replica becomes when it has applied its log: itself, and the children of
-  // splits that are not applied yet.
-  std::vector<Region> after_splits = {};
-  // Set if this replica and that of a neighbour are ready to merge. The lost stores may have merged
-  // them, so they are recovered together, and complete the merge when the store starts.
+  bool is_changing = false;  // A split or a merge has begun, or is in the log.
+  // Set if this replica and that of a neighbour are ready to merge. The left one's log may have
+  // writes for both, so they are recovered together.
   RegionId merges_with = 0;
-  std::optional<Region> merged = {};  // The ID and the range of the result.
 
   // True if the region has no other peer, so that nothing has to be recovered.
   bool is_alone() const {
@@ -53,28 +50,30 @@ struct Survivor {
 // used the database.
 absl::StatusOr<std::vector<Survivor>> ListSurvivors(DB& db);
 
-// Returns FailedPrecondition if the survivor has missed a split, or if a child that it would create
-// has changed its peers elsewhere. The new group would then take keys from a region that may be
-// alive. `known` are the regions that PD knows for the survivor's keys, or more.
-absl::Status CheckNotOutdated(const Survivor& survivor, std::span<const Region> known);
-
-// Makes this store's peer the only voter of each of these regions. The peer keeps its whole log,
-// because entries that it has not applied may have been acknowledged. It commits them when the
-// store starts.
-//
-// Either all regions change or none, even after a crash. The call may be repeated. When it returns,
-// the change survives a power cut. In these cases nothing changes:
+// Durably notes that these regions should be recovered, too. In these cases nothing changes:
 // - NotFound or FailedPrecondition: the store has no usable replica of one of the regions.
-// - FailedPrecondition: CheckNotOutdated() fails for one of them.
 // - FailedPrecondition: `regions` contains only one of two regions that are ready to merge.
 // - FailedPrecondition: the cluster version is below kPeerChangesVersion, so older programs could
 //   not read the result.
 // - FailedPrecondition: PD has refused the directory, and `regions` doesn't contain all of its
 //   usable regions.
+absl::Status RequestRecovery(DB& db, std::set<RegionId> regions);
+
+// Removes the request. Returns false if there is none.
+absl::StatusOr<bool> CancelRecovery(DB& db);
+
+// As in RecoverRegionsResponse.
+struct RecoveryPlan {
+  std::vector<Region> recovered = {};
+  std::map<RegionId, Region> alive = {};
+};
+
+// Creates the recovered regions, and removes the request. A region with the ID of its replica keeps
+// the log. Other regions take over the rows, with the writes in the log. Either way no entry is
+// dropped, because it may have been acknowledged.
 //
-// If PD has refused the directory, this also removes the replicas that can't form a group. They
-// would vote again in their old groups.
-absl::Status FormNewGroups(DB& db, const std::set<RegionId>& regions,
-                           std::span<const Region> known = {});
+// If PD has refused the directory, this also removes all other replicas. They would vote again in
+// their old groups. After a crash, either all regions have changed, or the request still exists.
+absl::Status FormNewGroups(DB& db, const RecoveryPlan& plan);
 
 }  // namespace nokv::store

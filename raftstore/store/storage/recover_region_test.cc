@@ -1,8 +1,8 @@
 // Tests that the third of three stores continues alone after the other two were lost permanently.
 #include "raftstore/store/storage/recover_region.h"
 
-#include "raftstore/command/command.h"
 #include "raftstore/log_store/log_store.h"
+#include "raftstore/store/recovery_call.h"
 #include "raftstore/store/storage/records.h"
 #include "raftstore/store/test_cluster.h"
 #include "raftstore/store/test_merge_cluster.h"
@@ -56,6 +56,24 @@ class Offline {
   std::unique_ptr<DB> db_;
 };
 
+// Requests a recovery, and accepts it as PD does for replicas that are not outdated.
+absl::Status RecoverAtOnce(DB& db, const std::set<RegionId>& regions) {
+  RETURN_IF_ERROR(RequestRecovery(db, regions));
+  ASSIGN_OR_RETURN(const auto request, PendingRecoveryCall(db));
+  if (!request.has_value()) return absl::OkStatus();
+  pd::v1::RecoverRegionsResponse answer;
+  for (const pd::v1::SurvivingReplica& replica : request->replicas()) {
+    const RegionMeta region{FromProto(replica.region())};
+    *answer.add_recovered() =
+        ToProto(WithOnlyVoter(region, region.PeerOn(request->store_id())->id, 0));
+  }
+  return TakeRecoveryAnswer(db, answer);
+}
+
+Region Heir(RegionId id, const std::string& start, const std::string& end, StoreId store) {
+  return {id, start, end, {.version = 1'005, .conf_version = 2'000}, {{id * 10 + store, store}}};
+}
+
 // Three stopped stores with a region of 50 keys.
 struct Lost : TestCluster {
   explicit Lost(uint32_t cluster_version = kClusterVersionMax)
@@ -67,7 +85,7 @@ struct Lost : TestCluster {
 
   void Recover(StoreId id) {
     const Offline db(*this, id);
-    REQUIRE(FormNewGroups(*db, {1}).ok());
+    REQUIRE(RecoverAtOnce(*db, {1}).ok());
   }
 
   nokv::Region RegionNow() { return StatusOf(Leader(), 1)->region; }
@@ -155,7 +173,7 @@ TEST_CASE("a region that was recovered on two stores by mistake is deleted on ne
   REQUIRE_FALSE(cluster.DataOf(2).empty());
   REQUIRE(cluster.ReportOf(2).peers.size() == 1);
   REQUIRE(cluster.node(2).alarms.size() == 1);
-  REQUIRE_THAT(cluster.node(2).alarms[0], Catch::Contains("region 1 was recovered on store 2 and"));
+  REQUIRE_THAT(cluster.node(2).alarms[0], Catch::Contains("region 1 on store 2 serves nothing"));
 }
 
 TEST_CASE("the leader of a replaced group deletes its replica as soon as PD answers",
@@ -200,63 +218,67 @@ TEST_CASE("entries that were not applied are kept, but bring no lost peer back",
   REQUIRE(cluster.RegionNow().peers.size() == 1);
 }
 
-TEST_CASE("a replica that has missed a split does not bring its old bounds back",
-          "[store][recover]") {
-  Lost cluster;
-  const Offline db(cluster, 1);
-  const RegionMeta region = db.Find().region;
-  const Halves halves = WithSplit(region, "k3", 2).value();
-  const std::vector<Region> known = {halves.parent, halves.child};
-  const absl::Status refused = FormNewGroups(*db, {1}, known);
-  REQUIRE(absl::IsFailedPrecondition(refused));
-  REQUIRE_THAT(std::string(refused.message()), Catch::Contains("is older than region 1 [, 6b33)"));
-  REQUIRE(db.Find().region == region);
-}
-
-TEST_CASE("a split that was not applied is recovered, unless its child has moved on",
-          "[store][recover]") {
+TEST_CASE("a store stays closed and unchanged until PD accepts its recovery", "[store][recover]") {
   Lost cluster;
   {
     const Offline db(cluster, 1);
-    const auto logs = log_store::LogStore::Open(db->groups(), nullptr).value();
-    const log_store::RegionLog& log = *logs->Find(1);
-    command::EntryBuilder builder;
-    builder.AddSplit(1, "k3", 2);
-    raft::Ready ready;
-    ready.entries.push_back({log.last_index() + 1, log.hard_state().term, raft::EntryKind::kData,
-                             raft::Payload(builder.Take())});
-    const log_store::RegionReady round{.region = 1, .ready = &ready};
-    REQUIRE(logs->Write(std::span(&round, 1)).ok());
-    const Halves halves = WithSplit(db.Find().region, "k3", 2).value();
-    std::vector<Region> known = {halves.parent, halves.child};
-    ++known[1].epoch.conf_version;
-    REQUIRE(absl::IsFailedPrecondition(FormNewGroups(*db, {1}, known)));
-    --known[1].epoch.conf_version;
-    REQUIRE(FormNewGroups(*db, {1}, known).ok());
+    const RegionMeta region = db.Find().region;
+    const uint64_t lineage = RecoveryCallFor(*db, {1})->incarnation();
+    REQUIRE(RequestRecovery(*db, {1}).ok());
+    REQUIRE_FALSE(CheckNoRecovery(*db).ok());
+    pd::v1::RecoverRegionsResponse answer;
+    answer.set_refusal("it is alive");
+    REQUIRE(TakeRecoveryAnswer(*db, answer).ok());
+    REQUIRE_FALSE(PendingRecoveryCall(*db).value().has_value());
+    REQUIRE_THAT(std::string(CheckNoRecovery(*db).message()), Catch::Contains("it is alive"));
+    REQUIRE(db.Find().region == region);
+    REQUIRE(RecoveryCallFor(*db, {1})->incarnation() == lineage);
+    REQUIRE(CancelRecovery(*db).value());
   }
-  cluster.Open(1);
-  REQUIRE(cluster.Leader(2) == 1);
-  REQUIRE(cluster.StatusOf(1, 1)->region.end_key == "k3");
-  REQUIRE(cluster.StatusOf(1, 2)->region.peers.size() == 1);
+  for (const StoreId id : {1, 2}) cluster.Open(id);
+  cluster.RequireAllKeys();
 }
 
-TEST_CASE("regions that were ready to merge are recovered together, and then merge",
+TEST_CASE("new regions get the rows of an outdated replica, and the writes in its log",
           "[store][recover]") {
   MergeCluster cluster;
-  cluster.MissAbsorb();
-  const std::vector<Region> known = {cluster.RegionNow(1)};
+  const StoreId last = cluster.away;
+  const raft::Index applied = cluster.StatusOf(last, 1)->applied;
+  cluster.Lose([last, applied](StoreId, StoreId, const raft::Message& message) {
+    return message.to == 10 + last && message.commit > applied;
+  });
+  const std::string large(20'000, 'n');
+  cluster.MustPut("k", large);
   for (const StoreId id : {1, 2, 3}) cluster.Stop(id);
   {
-    const Offline db(cluster, cluster.away);
-    REQUIRE(absl::IsFailedPrecondition(FormNewGroups(*db, {1}, known)));
-    REQUIRE(absl::IsFailedPrecondition(FormNewGroups(*db, {2}, known)));
-    REQUIRE(FormNewGroups(*db, {1, 2}, known).ok());
+    const Offline db(cluster, last);
+    const Survivor survivor = ListSurvivors(*db).value().front();
+    REQUIRE(survivor.last > survivor.applied);
+    REQUIRE(
+        FormNewGroups(*db, {.recovered = {Heir(7, "", "c", last), Heir(8, "c", "m", last)}}).ok());
   }
-  cluster.Rejoin(cluster.away);
-  cluster.Open(cluster.away);
-  cluster.Pass(absl::Seconds(4));
-  REQUIRE(cluster.RegionNow(1).epoch.version == known[0].epoch.version);
-  REQUIRE(cluster.GetIn(1, "x").found().value() == "old");
+  cluster.OpenWithout(last);
+  REQUIRE(cluster.GetIn(8, "k").found().value() == large);
+  REQUIRE(cluster.ReportOf(last).peers.size() == 3);
+}
+
+TEST_CASE("regions that were ready to merge are recovered together", "[store][recover]") {
+  MergeCluster cluster;
+  cluster.MissAbsorb();
+  const StoreId last = cluster.away;
+  for (const StoreId id : {1, 2, 3}) cluster.Stop(id);
+  {
+    const Offline db(cluster, last);
+    REQUIRE(absl::IsFailedPrecondition(RequestRecovery(*db, {1})));
+    REQUIRE(absl::IsFailedPrecondition(RequestRecovery(*db, {2})));
+    REQUIRE(RequestRecovery(*db, {1, 2}).ok());
+    REQUIRE(PendingRecoveryCall(*db).value()->replicas(1).is_changing());
+    REQUIRE(
+        FormNewGroups(*db, {.recovered = {Heir(7, "", "m", last), Heir(8, "m", "", last)}}).ok());
+  }
+  cluster.Rejoin(last);
+  cluster.Open(last);
+  REQUIRE(cluster.GetIn(8, "x").found().value() == "old");
 }
 
 TEST_CASE("a sealed region that is recovered without its merge resumes", "[store][recover]") {
@@ -271,7 +293,7 @@ TEST_CASE("a sealed region that is recovered without its merge resumes", "[store
   for (const StoreId id : {1, 2, 3}) cluster.Stop(id);
   {
     const Offline db(cluster, cluster.away);
-    REQUIRE(FormNewGroups(*db, {2}).ok());
+    REQUIRE(RecoverAtOnce(*db, {2}).ok());
   }
   cluster.Open(cluster.away);
   cluster.Pass(absl::Seconds(4));
@@ -285,7 +307,7 @@ TEST_CASE("a recovered region that has missed a cancelled merge reaches PD's ver
   known[0].epoch.version = 3;
   {
     const Offline db(cluster, 1);
-    REQUIRE(FormNewGroups(*db, {1}, known).ok());
+    REQUIRE(RecoverAtOnce(*db, {1}).ok());
   }
   cluster.Open(1);
   *cluster.pd(1).newer_regions.add_current_regions() = ToProto(known[0]);
@@ -299,7 +321,7 @@ TEST_CASE("a recovered region survives a power cut, and recovering it again chan
   std::shared_ptr<vfs::MemFileSystem> left;
   {
     const Offline db(cluster, 1);
-    REQUIRE(FormNewGroups(*db, {1}).ok());
+    REQUIRE(RecoverAtOnce(*db, {1}).ok());
     left = cluster.node(1).disk->Clone();
   }
   cluster.node(1).disk = left;
@@ -308,7 +330,7 @@ TEST_CASE("a recovered region survives a power cut, and recovering it again chan
   const Survivor survivor = db.Find();
   REQUIRE(survivor.is_alone());
   REQUIRE(survivor.region.removed_peers == std::vector<RemovedPeer>{{12, 2}, {13, 3}});
-  REQUIRE(FormNewGroups(*db, {1}).ok());
+  REQUIRE(RecoverAtOnce(*db, {1}).ok());
   REQUIRE(db.Find().region == survivor.region);
 }
 
@@ -321,8 +343,8 @@ TEST_CASE("a replica whose copy is not complete is not recovered", "[store][reco
   batch.Set(CopyKey(1), Encode(RegionCopy{.region = region, .index = 90, .term = 5}), meta);
   REQUIRE(db->Write(batch).ok());
   REQUIRE(db.Find().refusal.find("incomplete") != std::string::npos);
-  REQUIRE(absl::IsFailedPrecondition(FormNewGroups(*db, {1})));
-  REQUIRE(absl::IsNotFound(FormNewGroups(*db, {2})));
+  REQUIRE(absl::IsFailedPrecondition(RecoverAtOnce(*db, {1})));
+  REQUIRE(absl::IsNotFound(RecoverAtOnce(*db, {2})));
   REQUIRE(db.Find().region == region);
 }
 
@@ -331,7 +353,7 @@ TEST_CASE("a region is not recovered while older programs may have to read it",
   Lost cluster(kPeerChangesVersion - 1);
   const Offline db(cluster, 1);
   const RegionMeta region = db.Find().region;
-  const absl::Status refused = FormNewGroups(*db, {1});
+  const absl::Status refused = RecoverAtOnce(*db, {1});
   REQUIRE(absl::IsFailedPrecondition(refused));
   REQUIRE_THAT(std::string(refused.message()), Catch::Contains("version 2. Start PD and all"));
   REQUIRE(db.Find().region == region);
@@ -352,8 +374,8 @@ TEST_CASE("a refused directory can be used again if all its regions are recovere
   {
     const Offline db(cluster, 1);
     REQUIRE(ListSurvivors(*db).value().front().is_in_refused_directory);
-    REQUIRE_THAT(std::string(FormNewGroups(*db, {1}).message()), Catch::Contains("also region 2"));
-    REQUIRE(FormNewGroups(*db, {1, 2}).ok());
+    REQUIRE_THAT(std::string(RecoverAtOnce(*db, {1}).message()), Catch::Contains("also region 2"));
+    REQUIRE(RecoverAtOnce(*db, {1, 2}).ok());
   }
   cluster.Open(1);
   cluster.Pass(absl::Seconds(5));
@@ -382,7 +404,7 @@ TEST_CASE("replicas that can't be used don't keep a refused directory from being
     batch.Set(RefusalKey(), EncodeRefusal("an old copy"), meta);
     REQUIRE(db->Write(batch).ok());
     starts = ReadIdent(*db).value()->incarnation;
-    const absl::Status formed = FormNewGroups(*db, {1});
+    const absl::Status formed = RecoverAtOnce(*db, {1});
     if (is_complete) {  // Only this directory may have these rows.
       REQUIRE_THAT(std::string(formed.message()), Catch::Contains("region 2 was just being"));
       return;
