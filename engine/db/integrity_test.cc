@@ -200,7 +200,9 @@ TEST_CASE("damage that loses nothing goes away by itself", "[integrity]") {
   Store store;
   store.FillTable();
   REQUIRE_OK(store.Append({{.group = 1, .state = "a vote"}}));
-  REQUIRE(store.Check(Key(6)) == 0);  // Caches its block.
+  REQUIRE(store.Check(Key(6)) == 0);              // Caches its block.
+  REQUIRE_OK(store.db->WaitForBackgroundWork());  // Removes the old manifest.
+  CAPTURE(file, text);
   const std::string entries = store.Read(1);
   store.Flip(file, text);
   store.ScrubAll();
@@ -241,6 +243,23 @@ TEST_CASE("a store opens with a table that is damaged anywhere", "[integrity]") 
   store.Open();
   for (uint64_t i = 0; i < 100; ++i) store.Check(Key(i));
   REQUIRE(store.integrity().counts().found == 1);
+  store.Heal();
+  store.RequireWhole();
+}
+
+TEST_CASE("unflushed rows are reported if their entry's segment has lost its footer",
+          "[integrity]") {
+  Store store;
+  store.Open();
+  const std::string& value = store.rows["key"] = std::string(600, 'v');
+  REQUIRE_OK(store.AppendTo(1, 1, 1, {value}));
+  store.Reopen();
+  WriteBatch batch;
+  batch.SetFromEntry("key", value, {1, 1, 0});
+  REQUIRE_OK(store.db->Write(batch));
+  REQUIRE_OK(store.disk.FlipBit("/db/000001.log", *store.disk.FileSize("/db/000001.log") - 32, 0));
+  store.ScrubAll();
+  REQUIRE(store.integrity().List().at(0).keys.at(0).first == "key");
   store.Heal();
   store.RequireWhole();
 }

@@ -49,9 +49,17 @@ struct SectionView {
 
   // The rank of the last value that starts at or before `offset`, or 0. Offsets grow with the rank.
   uint32_t RankAt(uint64_t offset) const {
-    uint32_t rank = 0;
-    for (uint32_t count = live; count > 1; count -= count / 2) {
-      if (LoadFixed<uint32_t>(PlaceAt(rank + count / 2)) <= offset) rank += count / 2;
+    const auto start = [this](uint32_t rank) { return LoadFixed<uint32_t>(PlaceAt(rank)); };
+    if (offset <= start(0)) return 0;
+    if (offset >= start(live - 1)) return live - 1;
+    // Paranoid reads come here each time. A search around an estimate has fewer cache misses.
+    auto rank =
+        static_cast<uint32_t>((offset - start(0)) * (live - 1) / (start(live - 1) - start(0)));
+    uint32_t count = 1;
+    for (; start(rank) > offset; count *= 2) rank -= std::min(rank, count);
+    while (count < live - rank && start(rank + count) <= offset) count *= 2;
+    for (count = std::min(count, live - rank); count > 1; count -= count / 2) {
+      if (start(rank + count / 2) <= offset) rank += count / 2;
     }
     return rank;
   }

@@ -100,7 +100,7 @@ class MemTableSource final : public table::TableIterator {
     }
     const absl::Status loaded = LoadRecord(is_large);
     if (loaded.ok()) return;
-    if (hooks_.tolerate != nullptr && hooks_.tolerate(loaded)) {
+    if (hooks_.tolerate != nullptr && hooks_.tolerate(*version_, loaded)) {
       entry_.kind = table::EntryKind::kHandle;
       entry_.value = {};
       entry_.handle = {log::SegmentOf(version_->sequence), log::kLostOrdinal,

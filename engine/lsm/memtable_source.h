@@ -33,7 +33,7 @@ using RecordPrefetcher = std::function<void(const MemVersion& version)>;
 
 // Gets the error of a version that can't be read. If it returns true, the iterator goes on, and the
 // version refers to log::kLostOrdinal, so that reads of it still fail.
-using LossHandler = std::function<bool(const absl::Status& error)>;
+using LossHandler = std::function<bool(const MemVersion& version, const absl::Status& error)>;
 
 struct SourceHooks {
   PartFinder find_part = nullptr;

@@ -39,8 +39,12 @@ std::unique_ptr<table::TableIterator> NewFlushSource(const JobContext& context,
     const char* const record = memtables.Locate(entry).bytes;
     if (record != nullptr) PrefetchBytes(record, std::min<uint32_t>(entry.record_bytes, 1024));
   };
-  const auto tolerate = [&](const absl::Status& error) {
-    return context.options.repair_damage && absl::IsDataLoss(error) && context.damage.Note(error);
+  const auto tolerate = [&](const lsm::MemVersion& entry, const absl::Status& error) {
+    if (!context.options.repair_damage || !absl::IsDataLoss(error)) return false;
+    context.damage.Note(error);
+    // The table will refer to the version's own segment, even if the error is in another one.
+    const log::Segment& own = *memtables.FindSegment(log::SegmentOf(entry.sequence));
+    return context.damage.Note(DataLossError("{}: a flush has lost a value", own.file_name()));
   };
   return lsm::NewMemTableSource(memtable, snapshots, read, {find_part, prefetch, tolerate});
 }
