@@ -47,6 +47,14 @@ TEST_CASE("a new member is a learner, and a repeated join finds it", "[pd][roste
   CHECK(std::holds_alternative<NothingToDo>(*PlanJoin(view, JoinOf("new:1", 7))));
 }
 
+TEST_CASE("commands wait for a promotion that is under way", "[pd][roster]") {
+  GroupView view = ViewOf("vll");
+  view.caught_up = {1};
+  CHECK(absl::IsCancelled(PlanTransfer(view, 2).status()));
+  CHECK(absl::IsCancelled(PlanRemoval(view, 1).status()));
+  CHECK(absl::IsFailedPrecondition(PlanTransfer(ViewOf("vlL"), 2).status()));
+}
+
 TEST_CASE("an empty directory can't take the place of a voter", "[pd][roster]") {
   const absl::Status refusal = PlanJoin(ViewOf("vVv"), JoinOf("pd2:2379", 7)).status();
   CHECK(absl::IsFailedPrecondition(refusal));

@@ -51,9 +51,7 @@ TEST_CASE("an impossible command is refused with the reason and the next step", 
   Fixture fixture;
   REQUIRE_THAT(fixture.Refusal(Kind::kAddPeer, 4, 7), Contains("there is no region 7"));
   REQUIRE_THAT(fixture.Refusal(Kind::kAddPeer, 9), Contains("there is no store 9"));
-  REQUIRE_THAT(fixture.Refusal(Kind::kAddPeer, 3), Contains("already has a replica on store 3"));
   REQUIRE_THAT(fixture.Refusal(Kind::kRemovePeer, 4), Contains("has no replica on store 4"));
-  REQUIRE_THAT(fixture.Refusal(Kind::kRemovePeer, 1), Contains("transfer the leader"));
   REQUIRE_THAT(fixture.Refusal(Kind::kTransferLeader, 1), Contains("already leads"));
   REQUIRE_THAT(fixture.Refusal(Kind::kTransferLeader, 4), Contains("has no replica on store 4"));
   fixture.world.Drain(5);

@@ -109,6 +109,59 @@ struct World {
   }
 };
 
+TEST_CASE("commands succeed at each step of a repair that does the same", "[pd][server]") {
+  World world;
+  const auto ask = [&world](RegionCommand::Kind kind, uint64_t store) {
+    return world.driver->ChangeRegion({kind, RegionId{1}, StoreId{store}});
+  };
+  REQUIRE(absl::IsFailedPrecondition(ask(RegionCommand::Kind::kRemovePeer, 4)));
+  world.silent = {3};
+  const ChangePeers add = world.AwaitChange();
+  REQUIRE(ask(RegionCommand::Kind::kAddPeer, 4).ok());
+  world.CarryOut(add);
+  world.report.pending_peers = {add.add[0].id};
+  world.Step();
+  REQUIRE(ask(RegionCommand::Kind::kAddPeer, 4).ok());
+  REQUIRE(absl::IsResourceExhausted(ask(RegionCommand::Kind::kTransferLeader, 4)));
+
+  world.report.pending_peers.clear();
+  const ChangePeers replace = world.AwaitChange();
+  REQUIRE(ask(RegionCommand::Kind::kAddPeer, 4).ok());
+  REQUIRE(ask(RegionCommand::Kind::kRemovePeer, 3).ok());
+  REQUIRE_FALSE(ask(RegionCommand::Kind::kAddPeer, 3).ok());
+  world.CarryOut(replace);
+  world.Step();
+  REQUIRE(ask(RegionCommand::Kind::kAddPeer, 4).ok());
+  REQUIRE(ask(RegionCommand::Kind::kRemovePeer, 3).ok());
+  REQUIRE(world.Step().empty());
+}
+
+TEST_CASE("the removal of the leader's replica begins with a transfer", "[pd][server]") {
+  World world;
+  REQUIRE(absl::IsResourceExhausted(
+      world.driver->ChangeRegion({RegionCommand::Kind::kRemovePeer, RegionId{1}, StoreId{1}})));
+  const StoreId next = std::get<TransferLeader>(world.Step().at(0).step).to_store;
+  REQUIRE(
+      world.driver->ChangeRegion({RegionCommand::Kind::kTransferLeader, RegionId{1}, next}).ok());
+}
+
+TEST_CASE("a drained store is forgotten after the copy that PD had ordered", "[pd][server]") {
+  World world;
+  const auto set = [&world](StoreIntent intent) {
+    return world.driver->SetStoreIntent(StoreId{4}, intent);
+  };
+  world.silent = {3};
+  const ChangePeers add = world.AwaitChange();
+  REQUIRE(set(StoreIntent::kDraining).ok());
+  REQUIRE(absl::IsResourceExhausted(set(StoreIntent::kTombstone)));
+  world.CarryOut(add);
+  world.Step();
+  REQUIRE(absl::IsResourceExhausted(set(StoreIntent::kTombstone)));
+  world.CarryOut(world.AwaitChange());
+  world.Step();
+  REQUIRE(set(StoreIntent::kTombstone).ok());
+}
+
 TEST_CASE("PD replaces the replica of a lost store, although it restarts in between",
           "[pd][server]") {
   World world;

@@ -143,6 +143,9 @@ class Commands(Case):
         self.succeeds("region", "pause")
         self.succeeds("region", "balance", "--copy-rate", "8MiB", "--copies", 3)
         self.succeeds("region", "release", "d")
+        self.succeeds("region", "split", "d")  # As if PD had been faster.
+        self.assertTrue(self.starts()["d"])
+        self.succeeds("region", "release", "d")
         before = self.starts(), self.settings()
         self.assertEqual(before[1], [True, 8 << 20, 3])
         self.check_wrong_commands()
@@ -164,8 +167,7 @@ class Commands(Case):
 
     def check_wrong_commands(self):
         for code, why, *words in [
-                (FAILURE, "is a border already", "split", "b"),
-                (FAILURE, "is a border already", "split", "d"),
+                (FAILURE, "border already", "split", "b"),
                 (USAGE, "before the first key", "split", "-"),
                 (USAGE, "two hex digits", "split", "hex:f"),
                 (USAGE, "65537", "split", "k" * 65537),

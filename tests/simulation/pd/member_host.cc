@@ -87,7 +87,7 @@ void MemberHost::Launch() {
   pd::MemberOptions options{
       .placement = {.directory = kMemberDirectory, .cluster_id = flags_.cluster_id},
       .first_regions = {Region{.id = 1, .peers = {Peer{.id = 2, .store = 1}}}},
-      .address = address_,
+      .address = flags_.advertised.empty() ? address_ : flags_.advertised,
       .join = flags_.join,
       .listen_before_founding = flags_.listen_before_founding,
       .log_entries_kept = world_.options.log_entries_kept,

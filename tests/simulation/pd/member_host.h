@@ -33,6 +33,7 @@ struct MemberFlags {
   absl::Duration listen_before_founding = pd::MemberOptions().listen_before_founding;
   uint64_t cluster_id = 0;
   uint64_t expected_cluster_id = 0;
+  std::string advertised = {};  // Empty for the machine's own address.
 };
 
 class MemberHost {
