@@ -7,6 +7,10 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []  # Names of secrets.
 
+# After the first start, set this to the ID from `nokv status`, in quotes. Then no pod bootstraps
+# or joins another cluster.
+expectClusterId: ""
+
 # The placement driver. The stores and the gateways have most of these settings, too.
 pd:
   replicas: 3  # 1, 3 or 5.

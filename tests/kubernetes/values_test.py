@@ -15,6 +15,7 @@ MISTAKES = [
     ("store.resources.limits=null", "limits"),
     ("store.resources.limits.memory=4G", "Mi|Gi"),
     ("store.resources.limits.memory=64Mi", "at least 512Mi"),
+    ("expectClusterId=production", "expectClusterId"),
     ("store.extraArgs=--lease-reads", "array"),
     ("image.tag=1", "string"),
     ("spread.nodes=yes", "preferred"),

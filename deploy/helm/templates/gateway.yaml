@@ -30,6 +30,9 @@ spec:
             {{- else if not .Values.auth.adminSecret }}
             - --insecure
             {{- end }}
+            {{- with .Values.expectClusterId }}
+            - --expect-cluster-id={{ . }}
+            {{- end }}
             {{- range .Values.gateway.extraArgs }}
             - {{ quote . }}
             {{- end }}

@@ -20,6 +20,9 @@ spec:
             {{- /* The first member founds a cluster only if all others answer that they have none. */}}
             - --join={{ include "nokv.pds" . }}
             - --metrics-addr=0.0.0.0:9100
+            {{- with .Values.expectClusterId }}
+            - --expect-cluster-id={{ . }}
+            {{- end }}
             {{- range .Values.pd.extraArgs }}
             - {{ quote . }}
             {{- end }}

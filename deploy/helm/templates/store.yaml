@@ -25,6 +25,9 @@ spec:
             {{- /* The zone may be empty, so it is an argument of its own. */}}
             - --zone
             - $(ZONE)
+            {{- with .Values.expectClusterId }}
+            - --expect-cluster-id={{ . }}
+            {{- end }}
             {{- range .Values.store.extraArgs }}
             - {{ quote . }}
             {{- end }}
