@@ -9,5 +9,6 @@ nokv_library(pd
 
 nokv_test(pd_server_test
   SOURCES cluster_version_test.cc garbage_collection_test.cc growth_test.cc known_faults_test.cc
-          old_directory_test.cc placement_driver_test.cc repair_test.cc task_group_test.cc
+          old_directory_test.cc placement_driver_test.cc repair_test.cc replacing_test.cc
+          task_group_test.cc
   DEPS nokv::pd nokv::vfs SANITIZE thread)

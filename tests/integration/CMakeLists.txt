@@ -32,6 +32,7 @@ nokv_cluster_test(security_manual_test WAITS ${PROJECT_SOURCE_DIR}/docs/security
 nokv_cluster_test(doors_test WAITS)
 nokv_cluster_test(page_browser_test WAITS)
 nokv_cluster_test(cluster_repair_test)
+nokv_cluster_test(cluster_recovery_test WAITS)
 nokv_cluster_test(cluster_copies_test WAITS)
 nokv_cluster_test(cluster_restarts_test)
 nokv_cluster_test(cluster_growth_test)

@@ -124,7 +124,7 @@ class Stores(Case):
         result = self.nokv("region", "recover", "--region", first, "--yes",
                            "--workdir", os.path.join(cluster.folder, "store-3"))
         self.assertEqual(result.returncode, FAILURE, result.stderr)
-        self.assertIn("is older than", result.stdout)
+        self.assertIn("has a live majority", result.stdout)
         cluster.stores[3].start()
         self.wait_for("store 3 is still a member", lambda: self.are_on(1, 2, 3))
 
