@@ -95,7 +95,7 @@ class Copies(cluster_operator.OperatorCase):
         for name in ("pd", "store-1"):
             self.clone(copy, name, refusal="--yes")
         original.wait_until_stores_are_ready()
-        self.clone(original, "store-1", "--yes", refusal="in use")
+        self.clone(original, "store-1", "--yes", refusal="is locked")
         self.clone(copy, "pd-2", "--yes", refusal="--pd-member")
         for name in ("pd", "store-1", "store-2", "store-3"):
             self.assertTrue(self.clone(copy, name, "--yes"))
