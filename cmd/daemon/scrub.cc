@@ -37,7 +37,7 @@ absl::StatusOr<absl::Duration> ScrubIntervalOf(const std::string& text) {
   return InvalidArgumentError("--scrub-interval {} is neither inf nor a time such as 24h", text);
 }
 
-std::unique_ptr<Scrub> Scrub::Start(Integrity* integrity, const std::string& directory,
+std::unique_ptr<Scrub> Scrub::Start(Integrity& integrity, const std::string& directory,
                                     absl::Duration interval) {
   auto scrub = std::make_unique<Scrub>(integrity, directory, interval, vfs::PosixFileSystem(),
                                        SystemClock());
@@ -45,7 +45,7 @@ std::unique_ptr<Scrub> Scrub::Start(Integrity* integrity, const std::string& dir
   return scrub;
 }
 
-Scrub::Scrub(Integrity* integrity, const std::string& directory, absl::Duration interval,
+Scrub::Scrub(Integrity& integrity, const std::string& directory, absl::Duration interval,
              vfs::FileSystem& files, Clock& clock)
     : integrity_(integrity),
       path_(vfs::JoinPath(directory, ".scrub")),
@@ -87,7 +87,6 @@ void Scrub::Save() {
 }
 
 void Scrub::Tick() {
-  if (integrity_ == nullptr) return;
   if (IsDue()) Step();
   NoteDamage();
   const bool has_changed = current_ != status();
@@ -116,7 +115,7 @@ void Scrub::Step() {
   }
   const uint64_t began_nanos = clock_.MonotonicNanos();
   absl::StatusOr<ScrubStep> step =
-      integrity_->Scrub(position_, std::clamp(step_bytes_, kStepBytesMin, kStepBytesMax));
+      integrity_.Scrub(position_, std::clamp(step_bytes_, kStepBytesMin, kStepBytesMax));
   const uint64_t now_nanos = clock_.MonotonicNanos();
   if (!step.ok()) {
     spdlog::warn("the scrub tries again in a minute: {}", StdView(step.status().message()));
@@ -133,7 +132,7 @@ void Scrub::Step() {
 }
 
 void Scrub::NoteDamage() {
-  const DamageCounts before = std::exchange(counts_, integrity_->counts());
+  const DamageCounts before = std::exchange(counts_, integrity_.counts());
   current_.damaged_files = counts_.found - counts_.repaired;
   if (counts_.repaired > before.repaired) {
     spdlog::warn("damaged files: {} repaired since the start, {} left", counts_.repaired,
@@ -142,7 +141,7 @@ void Scrub::NoteDamage() {
   if (counts_.found == before.found) return;
   current_.last_damage_ms = clock_.WallMillis();
   const std::set<std::string> logged = std::exchange(logged_files_, {});
-  for (const Damage& damage : integrity_->List()) {
+  for (const Damage& damage : integrity_.List()) {
     logged_files_.insert(damage.file);
     if (logged.contains(damage.file)) continue;
     spdlog::error("the file {} is damaged, so check its disk: {}", damage.file, damage.message);

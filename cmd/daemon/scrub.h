@@ -37,10 +37,10 @@ class Scrub {
   static constexpr absl::Duration kTickInterval = absl::Milliseconds(100);
 
   // Returns a scrub of real files, whose own thread calls Tick().
-  static std::unique_ptr<Scrub> Start(Integrity* integrity, const std::string& directory,
+  static std::unique_ptr<Scrub> Start(Integrity& integrity, const std::string& directory,
                                       absl::Duration interval);
 
-  Scrub(Integrity* integrity, const std::string& directory, absl::Duration interval,
+  Scrub(Integrity& integrity, const std::string& directory, absl::Duration interval,
         vfs::FileSystem& files, Clock& clock);
   ~Scrub();
 
@@ -56,7 +56,7 @@ class Scrub {
   void Step();
   void NoteDamage();
 
-  Integrity* integrity_;
+  Integrity& integrity_;
   const std::string path_;
   const absl::Duration interval_;
   vfs::FileSystem& files_;

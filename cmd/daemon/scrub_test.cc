@@ -29,7 +29,7 @@ struct Scrubbed {
     options.directory = "db";
     options.environment.files = &files;
     db = DB::Open(options).value();
-    scrub.emplace(db->integrity(), "db", interval, files, clock);
+    scrub.emplace(*db->integrity(), "db", interval, files, clock);
   }
 
   // Returns the number of ticks until no pass runs.

@@ -117,7 +117,7 @@ absl::Status ServeEmbedded(const Settings& settings, daemon::Security& security)
       {.store = user_store.get(), .audit = &security.guard().audit});
   service.last_backup_ms = &checkpoints.last_backup_ms();
   const auto scrub =
-      daemon::Scrub::Start(db->integrity(), settings.workdir, settings.scrub_interval);
+      daemon::Scrub::Start(*db->integrity(), settings.workdir, settings.scrub_interval);
   service.scrub = scrub.get();
   if (settings.durability == Durability::kProcess) {
     service.sync_writes = [&backend](bool each) {

@@ -122,7 +122,7 @@ class PdProcess final : public Process {
                           .directory = &security_->guard().directory,
                           .security = [this] { return Describe(*security_); },
                           .scrub = [this] { return pd::ScrubReportOf(scrub_->status()); }}));
-    scrub_ = daemon::Scrub::Start(member_->db().integrity(), settings_.workdir,
+    scrub_ = daemon::Scrub::Start(*member_->db().integrity(), settings_.workdir,
                                   settings_.scrub_interval);
     return absl::OkStatus();
   }

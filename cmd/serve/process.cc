@@ -126,7 +126,7 @@ class StoreProcess final : public Process {
   Summary summary() const override { return summary_; }
 
   absl::Status Start() override {
-    scrub_ = daemon::Scrub::Start(db_->integrity(), settings_.workdir, settings_.scrub_interval);
+    scrub_ = daemon::Scrub::Start(*db_->integrity(), settings_.workdir, settings_.scrub_interval);
     const store::Ident& ident = store_->ident();
     addresses_ = std::make_shared<Addresses>(
         ident.cluster_id, *pd_, clock_, FirstAddresses(), [this](const Addresses::Known& known) {
