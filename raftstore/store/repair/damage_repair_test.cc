@@ -158,7 +158,7 @@ TEST_CASE("a repair keeps what is written while the rows are on their way", "[st
   REQUIRE(is_held);
   cluster.MustPut("b", "newer");
   cluster.Pass(absl::Seconds(1));
-  cluster.SetCopyRule(nullptr);
+  cluster.SetCopyRule([](auto&&...) { return CopyFate::kDeliver; });
   RequireRepair(cluster);
 }
 
@@ -172,6 +172,25 @@ TEST_CASE("a damaged log entry that a follower needs doesn't end the leader", "[
   RequireRepair(cluster);
 }
 
+TEST_CASE("a copy of a region replaces damaged rows of its receiver", "[store][damage]") {
+  TestCluster cluster;
+  Fill(cluster);
+  const StoreId leader = cluster.Leader();
+  const StoreId behind = After(leader);
+  cluster.Isolate(behind);
+  cluster.MustPut("d", ValueOf('d'));
+  for (const StoreId id : {leader, After(behind)}) {  // Each then truncates its log.
+    Flush(cluster);
+    DamageValue(cluster, id, 'd');
+    Scrub(cluster, id);
+    cluster.Pass(absl::Seconds(10));
+  }
+  DamageTable(cluster, behind, "write");
+  cluster.Rejoin(behind);
+  RequireRepair(cluster);
+  REQUIRE(cluster.StatisticsOf(behind).copies_done == 1);
+}
+
 TEST_CASE("a store that can't load its locks doesn't read past them", "[store][damage]") {
   TestCluster cluster;
   const StoreId leader = cluster.Leader();
@@ -179,6 +198,7 @@ TEST_CASE("a store that can't load its locks doesn't read past them", "[store][d
   prewrite.mutable_prewrite()->set_is_one_phase(false);
   prewrite.mutable_prewrite()->set_primary_key("k");
   prewrite.mutable_prewrite()->set_lock_ttl_ms(3000);
+  prewrite.mutable_prewrite()->set_mutations_hash(7);
   const ReplyPtr locked = cluster.Submit(leader, prewrite);
   Flush(cluster);
   REQUIRE(locked->prewrite().has_done());

@@ -8,8 +8,8 @@
 namespace nokv::simulation {
 namespace {
 
-// After a crash, nobody can tell damage in the last writes of the log from an interrupted write.
-constexpr size_t kSparedLogBytes = 8 << 10;
+// After a crash, damage in the last writes of the log may look like an interrupted write.
+constexpr size_t kSparedLogBytes = 1 << 10;
 
 }  // namespace
 
@@ -27,7 +27,7 @@ BitFlips::BitFlips(Cluster& cluster, const Administrator& administrator, uint64_
 // most.
 void BitFlips::Run(uint64_t machine) {
   EventQueue& queue = cluster_.world().queue;
-  queue.After(kWorld, queue.Between({}, absl::Seconds(3)), [this, machine] { Run(machine); });
+  queue.After(kWorld, queue.Between({}, absl::Seconds(1)), [this, machine] { Run(machine); });
   StoreHost& store = cluster_.store(machine);
   if (queue.now_nanos() >= end_nanos_ || queue.random().OneIn(3)) return Scrub(store);
   if (store.is_known() && administrator_.WhatIsMissing().empty()) Flip(store.DiskToDamage());
