@@ -317,7 +317,7 @@ TEST_CASE("a region's change becomes an order, and a store's place is shown", "[
   change.set_cluster_id(machine.cluster_id);
   change.set_region_id(1);
   REQUIRE(absl::IsInvalidArgument(machine.Call(&Service::ChangeRegion, change).status()));
-  change.set_add_peer_to_store_id(2);
+  change.set_add_peer_to_store_id(99);
   REQUIRE(absl::IsFailedPrecondition(machine.Call(&Service::ChangeRegion, change).status()));
   change.set_add_peer_to_store_id(4);
   REQUIRE(machine.Call(&Service::ChangeRegion, change).ok());
