@@ -145,14 +145,18 @@ class Topologies(Case):
 
     def test_another_topology_than_the_cluster_began_with(self):
         """A new store refuses before it creates anything."""
-        self.cluster.start()
-        self.write()
-        self.cluster.stores[1].stop()
+        for daemon in self.cluster.daemons():
+            if daemon is not self.cluster.stores[1]:
+                daemon.start()
+        self.cluster.wait_until_it_serves()
         self.move_a_bound()
         self.refused(self.cluster.serve(1, os.path.join(self.scratch, "new")),
                      "region 2", "PD knows", "peers",
                      "file that the cluster began with", unwanted="--workdir")
         self.cluster.write_config()
+        self.cluster.stores[1].start()
+        self.cluster.wait_for_version(processes.CLUSTER_VERSION)
+        self.write()
         self.stop_and_start_again()
 
     def test_an_address_that_is_in_use(self):

@@ -49,7 +49,7 @@ class ReplacedDisk(cluster_operator.OperatorCase):
     def test_disks_are_emptied_in_turn_and_one_returns(self):
         self.start_without_topology(3)
         self.fill()
-        for step, machine in [(self.unmount, 1), (self.unmount, 2), (self.mount, 2), (self.unmount, 3)]:
+        for step, machine in [(self.unmount, 1), (self.mount, 1), (self.unmount, 2)]:
             step(machine)
             self.await_ready(machine)
         self.check_all_is_well()
@@ -83,8 +83,9 @@ class ReplacedDisk(cluster_operator.OperatorCase):
         self.await_reason(4, "until PD confirms")
         cluster.pd.start()
         self.await_ready(4)
-        self.unmount(1)
-        self.await_ready(1)
+        cluster.stores[1].kill()
+        cluster.wait_until_it_serves()
+        cluster.stores[1].start()
         self.check_all_is_well()
 
     def test_a_new_disk_with_a_topology_file(self):

@@ -373,6 +373,7 @@ void StoreHost::HandOver() {
 }
 
 void StoreHost::Inspect(std::function<void(const store::Report&)> done) {
+  if (running_->store == nullptr) return;  // Its start has failed, and it is about to end.
   running_->store->Inspect([this, done = std::move(done)](const store::Report& report) {
     if (running_->files.dead()) return;
     running_->is_inspected = true;
