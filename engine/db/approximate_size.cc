@@ -55,8 +55,9 @@ absl::StatusOr<uint64_t> DBImpl::ApproximateSize(ColumnFamilyHandle column_famil
   for (const std::shared_ptr<MemtableSet>& memtables : (*state)->memtable_sets()) {
     const lsm::MemTable* const memtable = memtables->table(column_family.id);
     if (memtable == nullptr) continue;
-    ASSIGN_OR_RETURN(const uint64_t size, SizeInMemory(*memtables, *memtable, start, end));
-    bytes += size;
+    const absl::StatusOr<uint64_t> size = SizeInMemory(*memtables, *memtable, start, end);
+    if (!size.ok()) return damage_.Noted(size.status());
+    bytes += *size;
   }
   for (uint32_t number = 0; number < lsm::kLevels; ++number) {
     const lsm::TableList& level = tables->levels[number];
@@ -67,8 +68,9 @@ absl::StatusOr<uint64_t> DBImpl::ApproximateSize(ColumnFamilyHandle column_famil
         break;
       }
       if (summary.largest_key < start) continue;
-      ASSIGN_OR_RETURN(const uint64_t size, level[i]->table->ApproximateSize(start, end));
-      bytes += size;
+      const absl::StatusOr<uint64_t> size = level[i]->table->ApproximateSize(start, end);
+      if (!size.ok()) return damage_.Noted(size.status());
+      bytes += *size;
     }
   }
   return bytes;
