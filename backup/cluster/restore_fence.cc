@@ -80,16 +80,20 @@ absl::Status RestoreFence::Open() const {
 }
 
 absl::Status RestoreFence::AwaitOpenStores() const {
-  pd::v1::SetRestoreRequest request;
-  request.set_end_id(id_);
-  return RepeatUntilConfirmed(request);
+  while (true) {
+    RETURN_IF_ERROR(AwaitStores());
+    ASSIGN_OR_RETURN(const std::optional<pd::v1::Restore> restore, ReadRestore(calls_));
+    if (!restore.has_value() || restore->id() != id_) return absl::OkStatus();
+    RETURN_IF_ERROR(Open());
+    RETURN_IF_ERROR(calls_.Pause());
+  }
 }
 
-absl::Status RestoreFence::RepeatUntilConfirmed(const pd::v1::SetRestoreRequest& request) const {
+absl::Status RestoreFence::AwaitStores() const {
   const Stopwatch waiting(calls_.access().clock);
   while (true) {
     ASSIGN_OR_RETURN(const pd::v1::SetRestoreResponse response,
-                     calls_.Call(&pd::PdClient::SetRestore, request));
+                     calls_.Call(&pd::PdClient::SetRestore, pd::v1::SetRestoreRequest()));
     if (response.unconfirmed_store_ids().empty()) return absl::OkStatus();
     if (waiting.time() >= kConfirmationTimeMax) {
       return UnavailableError(

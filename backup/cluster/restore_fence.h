@@ -35,14 +35,12 @@ class RestoreFence {
   absl::Status Open() const;
 
   // Waits until the stores have confirmed PD's record. Unavailable if some don't.
-  absl::Status AwaitStores() const { return RepeatUntilConfirmed({}); }
+  absl::Status AwaitStores() const;
 
-  // The same after Open(). Repeats it, because a PD that restarts knows the end only from stores.
+  // The same after Open(). Repeats it if PD has restarted before any store learned of the end.
   absl::Status AwaitOpenStores() const;
 
  private:
-  absl::Status RepeatUntilConfirmed(const pd::v1::SetRestoreRequest& request) const;
-
   // Replaces PD's refusal by a message for the user if another run is its cause.
   absl::Status Change(const pd::v1::SetRestoreRequest& request) const;
 

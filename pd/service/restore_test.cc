@@ -194,7 +194,7 @@ TEST_CASE("PD learns from one store of a restore that it has lost", "[pd][restor
 TEST_CASE("a store that missed the end of a restore lets no run start over", "[pd][restore]") {
   Machine pd;
   const RestoreStage open{.id = 0, .ts = pd.Now()};
-  pd.clock.Advance(absl::Minutes(1));
+  pd.clock.Advance(absl::Seconds(1));
   pd.Exchange({3}, {.id = 7, .ts = open.ts - 1});
   REQUIRE(pd.Begin(8, "a", /*starts_over=*/true).ok());
   pd.Exchange({3}, pd.Exchange({3}));

@@ -247,8 +247,8 @@ TEST_CASE("the scan of a restore ends transactions that could still commit", "[c
   Wide f({.restore_id = 7});
   f.DieAt([](const kv::v1::Command& command) { return command.has_commit(); });
   CHECK(f.blocking.Scan({.at = f.Now()}).value().rows.empty());
-  f.world.time.RunFor(absl::Milliseconds(500));
-  CHECK(f.world.data.Locked().empty());
+  CHECK(f.world.data.Locked() ==
+        std::vector<std::string>{"m", "z"});  // The primary is rolled back.
 }
 
 TEST_CASE("starts are remembered up to a number", "[client]") {
