@@ -113,8 +113,9 @@ class Accidents(unittest.TestCase):
             daemon.command += ["--expect-cluster-id", "abc"]
             daemon.start()
             if daemon is cluster.gateway:
-                self.wait_for("the refusal", lambda: "0abc" in str(cluster.ask("SET", "kept", "no")))
-                self.assertIn("0abc", str(cluster.ask("GET", "kept")))
+                self.wait_for("the refusal", lambda: "0abc" in cluster.gateway.end_of_log()
+                              and str(cluster.ask("GET", "kept")).startswith("b'-"))
+                self.assertEqual(cluster.ask("SET", "kept", "no")[:1], b"-")
             else:
                 self.check_ends(daemon, "0abc")
             daemon.kill()

@@ -82,7 +82,7 @@ TEST_CASE("a PD that bootstrapped by accident yields to the old members", "[pd][
   }
   site.Grow();
   const auto names_cause =
-      Contains("second cluster") && Contains(fmt::format("{:016x}", site.ClusterOf(2)));
+      Contains(fmt::format("cluster {:016x} expect their PD", site.ClusterOf(2)));
   REQUIRE_THAT(site.Timestamp(1).ToString(), names_cause);
   REQUIRE_OK(site.Timestamp(2));
 
