@@ -31,7 +31,7 @@ absl::Status DecodeChange(Decoder& decoder, std::vector<ChangeView>& changes) {
   return absl::OkStatus();
 }
 
-absl::Status DecodeMerge(Decoder& decoder, Command& command) {
+absl::Status DecodeMerge(Decoder& decoder, DecodedCommand& command) {
   uint8_t step = 0;
   if (!decoder.Fixed(&step) || !decoder.LengthPrefixed(&command.other_region)) {
     return Malformed("a step of a merge is cut short");
@@ -44,7 +44,7 @@ absl::Status DecodeMerge(Decoder& decoder, Command& command) {
 
 absl::Status DecodeCommand(Decoder& decoder, DecodedEntry& entry) {
   uint8_t kind = 0;
-  Command command;
+  DecodedCommand command;
   if (!decoder.Fixed(&kind) || !decoder.Varint(&command.region_version)) {
     return Malformed("a command is cut short");
   }

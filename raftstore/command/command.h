@@ -67,7 +67,7 @@ struct ChangeView {
   std::string_view value = {};
 };
 
-struct Command {
+struct DecodedCommand {
   Kind kind = Kind::kWrite;
   // The region's version when the leader evaluated the command. If the region has another version
   // at apply time, the command does nothing. Compactions ignore the version.
@@ -87,10 +87,10 @@ struct Command {
 };
 
 struct DecodedEntry {
-  std::vector<Command> commands;
+  std::vector<DecodedCommand> commands;
   std::vector<ChangeView> changes;
 
-  std::span<const ChangeView> ChangesOf(const Command& command) const {
+  std::span<const ChangeView> ChangesOf(const DecodedCommand& command) const {
     return std::span(changes).subspan(command.changes_begin,
                                       command.changes_end - command.changes_begin);
   }

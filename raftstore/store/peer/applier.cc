@@ -120,7 +120,7 @@ absl::Status Applier::Gather(const Waiting& waiting, WriteBatch& batch, Outcome&
         AbslView(fmt::format("region {}: entry {} of term {}: {}", waiting.peer->region().id,
                              entry.index, entry.term, StdView(status.message()))));
   }
-  for (const command::Command& command : decoded_.commands) {
+  for (const command::DecodedCommand& command : decoded_.commands) {
     ASSIGN_OR_RETURN(const bool has_effect, GatherCommand(waiting, command, batch, outcome));
     outcome.effects.push_back(has_effect);
     if (!has_effect) ++shared_.statistics.stale_commands;
@@ -129,7 +129,8 @@ absl::Status Applier::Gather(const Waiting& waiting, WriteBatch& batch, Outcome&
 }
 
 // Returns false if the command has no effect.
-absl::StatusOr<bool> Applier::GatherCommand(const Waiting& waiting, const command::Command& command,
+absl::StatusOr<bool> Applier::GatherCommand(const Waiting& waiting,
+                                            const command::DecodedCommand& command,
                                             WriteBatch& batch, Outcome& outcome) {
   Peer& peer = *waiting.peer;
   const RegionId region = peer.region().id;
@@ -159,7 +160,8 @@ absl::StatusOr<bool> Applier::GatherCommand(const Waiting& waiting, const comman
   return true;
 }
 
-absl::StatusOr<bool> Applier::GatherMergeStep(const Peer& peer, const command::Command& command,
+absl::StatusOr<bool> Applier::GatherMergeStep(const Peer& peer,
+                                              const command::DecodedCommand& command,
                                               WriteBatch& batch, Outcome& outcome) {
   ASSIGN_OR_RETURN(std::optional<RegionMeta> next, WithMergeCommand(peer.region(), command));
   if (!next.has_value()) return false;
@@ -171,7 +173,7 @@ absl::StatusOr<bool> Applier::GatherMergeStep(const Peer& peer, const command::C
   return true;
 }
 
-void Applier::GatherChanges(const Waiting& waiting, const command::Command& command,
+void Applier::GatherChanges(const Waiting& waiting, const command::DecodedCommand& command,
                             WriteBatch& batch) {
   const raft::Entry& entry = waiting.entry;
   Peer& peer = *waiting.peer;
@@ -215,7 +217,7 @@ void Applier::UpdateLocks() {
   }
 }
 
-bool Applier::IsStale(const Peer& peer, const command::Command& command) const {
+bool Applier::IsStale(const Peer& peer, const command::DecodedCommand& command) const {
   if (Injected(Fault::kApplyWithoutEpochCheck)) return false;
   if (command.region_version != peer.region().epoch.version) return true;
   for (const command::ChangeView& change : decoded_.ChangesOf(command)) {

@@ -110,13 +110,14 @@ class Applier {
                           std::vector<Outcome>& outcomes);
   absl::Status Gather(const Waiting& waiting, WriteBatch& batch, Outcome& outcome);
   absl::Status GatherPeerChange(const Waiting& waiting, WriteBatch& batch, Outcome& outcome);
-  absl::StatusOr<bool> GatherCommand(const Waiting& waiting, const command::Command& command,
+  absl::StatusOr<bool> GatherCommand(const Waiting& waiting, const command::DecodedCommand& command,
                                      WriteBatch& batch, Outcome& outcome);
-  absl::StatusOr<bool> GatherMergeStep(const Peer& peer, const command::Command& command,
+  absl::StatusOr<bool> GatherMergeStep(const Peer& peer, const command::DecodedCommand& command,
                                        WriteBatch& batch, Outcome& outcome);
-  void GatherChanges(const Waiting& waiting, const command::Command& command, WriteBatch& batch);
+  void GatherChanges(const Waiting& waiting, const command::DecodedCommand& command,
+                     WriteBatch& batch);
   absl::Status Finish(Peer& peer, const raft::Entry& entry, const Outcome& outcome);
-  bool IsStale(const Peer& peer, const command::Command& command) const;
+  bool IsStale(const Peer& peer, const command::DecodedCommand& command) const;
   void UpdateLocks();
   absl::Status Write(const WriteBatch& batch, const std::vector<GroupMark>& marks);
 

@@ -69,7 +69,7 @@ std::optional<RegionMeta> WithMergeStep(const RegionMeta& region, command::Merge
 }
 
 absl::StatusOr<std::optional<RegionMeta>> WithMergeCommand(const RegionMeta& region,
-                                                           const command::Command& command) {
+                                                           const command::DecodedCommand& command) {
   if (command.other_region.empty()) return WithMergeStep(region, command.merge_step);
   ASSIGN_OR_RETURN(const RegionMeta other, DecodeRegionMeta(command.other_region));
   return WithMergeStep(region, command.merge_step, other);

@@ -28,7 +28,7 @@ std::optional<RegionMeta> WithMergeStep(const RegionMeta& region, command::Merge
 // The same for a command of a log entry, whose version the caller has checked. Returns the errors
 // of DecodeRegionMeta().
 absl::StatusOr<std::optional<RegionMeta>> WithMergeCommand(const RegionMeta& region,
-                                                           const command::Command& command);
+                                                           const command::DecodedCommand& command);
 
 // True if `right` is sealed for the merge that `left` has begun in this version.
 bool IsSealedFor(const RegionMeta& right, const Region& left);

@@ -41,7 +41,7 @@ absl::Status NoteUnappliedChange(std::string_view entry, Survivor& survivor) {
 absl::Status NoteUnappliedRanges(std::string_view entry, Survivor& survivor) {
   command::DecodedEntry decoded;
   RETURN_IF_ERROR(command::DecodeEntry(entry, decoded));
-  for (const command::Command& step : decoded.commands) {
+  for (const command::DecodedCommand& step : decoded.commands) {
     survivor.is_changing |=
         step.kind == command::Kind::kMerge || step.kind == command::Kind::kSplit;
   }
@@ -165,7 +165,7 @@ absl::Status AddEntry(const GroupEntry& entry, const Families& families, RegionM
   }
   command::DecodedEntry decoded;
   RETURN_IF_ERROR(command::DecodeEntry(entry.payload, decoded));
-  for (const command::Command& step : decoded.commands) {
+  for (const command::DecodedCommand& step : decoded.commands) {
     if (step.region_version != region.epoch.version) continue;
     if (step.kind == command::Kind::kMerge) {
       ASSIGN_OR_RETURN(const std::optional<RegionMeta> next, WithMergeCommand(region, step));
