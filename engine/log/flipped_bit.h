@@ -6,6 +6,7 @@
 // Thread-safety: pure function.
 #pragma once
 
+#include <algorithm>
 #include <bit>
 #include <cstdint>
 #include <string_view>
@@ -36,8 +37,11 @@ inline bool HasFlippedBit(const InvalidRecord& record) {
     if (at >= record.body.size()) return at < record.body.size() + record.bytes_after;
     const uint64_t in_sector = (record.body_offset + at) % kSectorBytes;
     const std::string_view rest = record.body.substr(at, kSectorBytes - in_sector);
-    // In a recycled file, a few old bytes may resemble the new ones.
-    return in_sector + rest.size() >= 8 && rest.find_first_not_of('\0') != std::string_view::npos;
+    if (rest.find_first_not_of('\0') == std::string_view::npos) return false;
+    if (in_sector > at) return true;  // The sector has a part of the header, so it was written.
+    // In a recycled file, an old sector may resemble a few bytes or small numbers.
+    const std::string_view sector = record.body.substr(at - in_sector, kSectorBytes);
+    return std::count_if(sector.begin(), sector.end(), [](char byte) { return byte != 0; }) >= 32;
   }
   return false;
 }

@@ -65,6 +65,20 @@ std::string Header(uint32_t version = kFormatWithoutGroups) {
 
 }  // namespace
 
+TEST_CASE("a record that lacks one bit counts as torn if a lost sector explains it", "[log]") {
+  const auto has_flipped_bit = [](const std::string& value) {
+    const Position position = MakePosition(1, 512 - kRecordHeaderBytes);
+    RecordDraft draft({RecordKind::kSet, 0, 0, 0, 0, {}, value});
+    draft.Finish(position, 0);
+    std::string bytes = std::string(draft.header()) + value;
+    bytes[kRecordHeaderBytes] ^= 1;
+    return IsRecordWithFlippedBit(bytes, position);
+  };
+  REQUIRE(has_flipped_bit(std::string(100, 'v')));
+  REQUIRE_FALSE(has_flipped_bit("\1" + std::string(99, '\0')));  // The sector has only zeros.
+  REQUIRE_FALSE(has_flipped_bit("\7" + std::string(7, '\0')));   // It has an old number.
+}
+
 TEST_CASE("records are written byte for byte as version 1 did", "[log][golden]") {
   const std::vector<RecordDraft::Fields> samples = Samples();
   for (size_t i = 0; i < samples.size(); ++i) {
