@@ -51,7 +51,8 @@ std::optional<StoreRefused> CheckDirectory(const StoreReport& report, const Stor
   const bool has_moved = report.process != 0 && report.accepted_for_ms == 0 &&
                          !known.address.empty() && report.address != known.address;
   const uint64_t alive_ms = std::max(store.last_report_ms, has_moved ? store.witnessed_ms : 0);
-  if ((is_other || has_moved) && !last.is_leaving && now_ms < alive_ms + kTakeoverMs) {
+  const bool may_be_other = is_other || (has_moved && !HasReported(store));
+  if (may_be_other && !last.is_leaving && now_ms < alive_ms + kTakeoverMs) {
     return StoreRefused{
         .reason = StoreRefused::AlreadyRuns{},
         .message = fmt::format(

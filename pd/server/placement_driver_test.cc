@@ -176,8 +176,12 @@ TEST_CASE("a restart knows regions and stores, and learns leaders anew", "[pd][s
   REQUIRE(routes[0].region == MakeRegion(1, "", "m", {2, 1}));
   REQUIRE(routes[1].region == MakeRegion(2, "m", "", {2, 1}));
   REQUIRE(routes[0].leader == kNoPeer);
-  REQUIRE(routes[0].peers[2].address == "s3:1");
   REQUIRE(routes[0].peers[2].state == StoreState::kDraining);
+  // The directory may be a copy, so a saved address counts only after the store has reported.
+  REQUIRE(routes[0].peers[2].address.empty());
+  REQUIRE_FALSE(driver->HasStoreAt("s3:1"));
+  Greet(*driver, 3);
+  REQUIRE(driver->GetRegionByKey("a")->peers[2].address == "s3:1");
   Report(*driver, MakeRegion(1, "", "m", {2, 1}), 2);
   REQUIRE(driver->GetRegionByKey("a")->leader == PeerId{201});
 }

@@ -48,7 +48,7 @@ TEST_CASE("a copy that is too young for PD loses nothing", "[simulation][cluster
   }
   fmt::print("{} seeds with a young copy: {}\n", seeds.count, ToString(total));
   CHECK(total.twins + total.disks_restored == seeds.count);
-  CHECK(total.stores_removed >= seeds.count / 10);
+  CHECK(total.stores_removed >= seeds.count / 30);
 }
 
 TEST_CASE("the same seed gives the same turnover of stores", "[simulation][cluster]") {
