@@ -1,7 +1,7 @@
 // Empty, moved and copied directories of PD, and stray processes of other clusters.
+#include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "pd/group/recovery.h"
-#include "tests/simulation/host.h"
 #include "tests/simulation/pd/sim_group.h"
 #include "tests/support/require_ok.h"
 
@@ -122,6 +122,7 @@ TEST_CASE("no number of strays stops an established or moved PD", "[pd][accident
   site.host(id).ReplaceDisk(site.host(1).CopyDisk());
   site.Restart(id);
   site.Claim(id, 9);
+  site.Run(absl::Minutes(2));  // A restarted PD waits for the clocks of its stores.
   REQUIRE_OK(site.Timestamp(id));
 }
 
@@ -187,7 +188,7 @@ TEST_CASE("copies of members never take part in the real group", "[pd][accidents
     REQUIRE_THAT(site.host(id + 3).failure().ToString(), Contains("is a copy"));
   }
 
-  SimClock clock(site.world().queue, site.world().NowMs());
+  ManualClock clock;  // The wait of the recovery must not pause the other machines.
   ManualExecutor executor;
   REQUIRE_OK(
       pd::RecoverGroup(kMemberDirectory, {&site.host(4).disk(), &clock, &executor}).status());
