@@ -100,11 +100,14 @@ class StoreProcess final : public Process {
     ASSIGN_OR_RETURN(const std::optional<store::Ident> ident, store::ReadIdent(*db_));
     if (ident) settings_.store.cluster_id = ident->cluster_id;
     ASSIGN_OR_RETURN(const std::optional<store::Home> home, store::ReadHome(*db_));
+    ASSIGN_OR_RETURN(const std::vector<store::RegionMeta> regions, store::ListRegions(*db_));
+    const bool is_alone = regions.empty() || regions.front().peers.size() == 1;
     saved_.emplace(
         vfs::PosixFileSystem(), settings_.workdir,
         SavedAddresses::Start{.store = ident ? ident->store_id : 0,
                               .home = home,
-                              .now = {settings_.store.address, settings_.store.pd_addresses}});
+                              .now = {settings_.store.address, settings_.store.pd_addresses},
+                              .needs_addresses = !is_alone && settings_.addresses.empty()});
     ConnectToPd(home.value_or(store::Home()));
     if (!settings_.is_bootstrap_only) protection_.WatchUsers(*pd_, clock_);
     const PatientPd driver{.client = *pd_,

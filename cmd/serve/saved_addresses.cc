@@ -19,6 +19,7 @@ void WarnOfSavedAddresses(const absl::Status& status) {
 // Older programs record no home, but they save the store's own address among the others.
 store::Home HomeAtStart(const SavedAddresses::Start& start, const SavedAddresses::Stores& stores) {
   if (start.home.has_value()) return *start.home;
+  if (stores.empty() && start.needs_addresses) return {};  // It ran with a topology until now.
   const auto own = stores.find(start.store);
   if (own == stores.end() || own->second == start.now.address) return start.now;
   return {.address = own->second};

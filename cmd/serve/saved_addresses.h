@@ -26,6 +26,8 @@ class SavedAddresses {
     StoreId store = 0;                     // 0 for a new directory.
     std::optional<store::Home> home = {};  // As the directory has recorded it.
     store::Home now = {};
+    // The store shares regions with others, and the settings don't say where they are.
+    bool needs_addresses = false;
   };
 
   // Reads the files. One that can't be read counts as empty.

@@ -17,7 +17,7 @@ struct Directory {
   }
 
   SavedAddresses Start(const store::Home& now) {
-    return {files, "store", {.store = 1, .home = home, .now = now}};
+    return {files, "store", {.store = 1, .home = home, .now = now, .needs_addresses = true}};
   }
 
   std::string UsedAt(const store::Home& now) {
@@ -37,6 +37,8 @@ TEST_CASE_METHOD(Directory, "saved addresses are used only where they belong", "
   CHECK(UsedAt({"copy:1", {"127.0.0.1:1"}}) == "0 stores, 0 PDs");
   home.reset();  // An older program wrote the directory.
   CHECK(UsedAt({"one:1", {"pd1:1"}}) == "2 stores, 2 PDs");
+  CHECK(UsedAt({"copy:1", {"test:1"}}) == "0 stores, 0 PDs");
+  Start({"one:1", {"pd1:1"}}).SaveStores({});  // It had the addresses from a topology.
   CHECK(UsedAt({"copy:1", {"test:1"}}) == "0 stores, 0 PDs");
 }
 

@@ -6,6 +6,7 @@
 #include "engine/base/machine_memory.h"
 #include "hot/write_limit.h"
 #include "pd/client/known_members.h"
+#include "raftstore/store/storage/home.h"
 
 #include <algorithm>
 #include <charconv>
@@ -69,6 +70,18 @@ const config::Store* FindStore(const config::Topology& topology, uint64_t id) {
   return found == topology.stores.end() ? nullptr : &*found;
 }
 
+// True if the flags put both the store and PD elsewhere than the topology does. The directory may
+// then be a copy that is started with the real cluster's file.
+bool IsElsewhere(const Words& words, const config::StorePlace& place, const std::string& pds) {
+  const store::Home of_file{.pd_addresses = pd::SplitAddressList(pds)};
+  if (store::HasSamePd(of_file, {.pd_addresses = pd::SplitAddressList(words.pd_addr)}))
+    return false;
+  if (!words.advertise_addr.empty()) return words.advertise_addr != place.addr;
+  const absl::StatusOr<config::Address> listen = config::ParseAddress(words.addr);
+  return words.addr != place.listen_addr && words.addr != place.addr && listen.ok() &&
+         !config::IsWildcard(*listen);
+}
+
 // Takes settings that are missing in the command line from the topology.
 absl::Status TakeFrom(const config::Topology& topology, Words& words, Settings& settings) {
   const config::Scope scope =
@@ -87,14 +100,13 @@ absl::Status TakeFrom(const config::Topology& topology, Words& words, Settings& 
   }
   const config::StorePlace& place = store->At(scope);
   if (words.addr.empty()) words.addr = place.listen_addr;
-  if (words.advertise_addr.empty()) words.advertise_addr = place.addr;
   if (words.workdir.empty()) words.workdir = place.work_dir;
   if (words.pd_addr.empty()) words.pd_addr = topology.PdAddresses(scope);
-  // If the flags put the store and PD elsewhere, this may be a copy with the real cluster's file.
-  const bool is_elsewhere =
-      words.advertise_addr != place.addr && words.pd_addr != topology.PdAddresses(scope);
-  for (const config::Store& other : topology.stores) {
-    if (!is_elsewhere) settings.addresses[other.id] = other.At(scope).addr;
+  if (!IsElsewhere(words, place, topology.PdAddresses(scope))) {
+    if (words.advertise_addr.empty()) words.advertise_addr = place.addr;
+    for (const config::Store& other : topology.stores) {
+      settings.addresses[other.id] = other.At(scope).addr;
+    }
   }
   ASSIGN_OR_RETURN(settings.regions, RegionsOf(topology, words.store_id));
   settings.store.has_topology_regions = !topology.regions.empty();

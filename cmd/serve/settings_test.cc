@@ -73,6 +73,9 @@ TEST_CASE("the command line wins over the topology", "[serve]") {
   CHECK(settings->pd_address == "127.0.0.1:6");
   CHECK(settings->metrics_address->port == 7);
   CHECK(settings->addresses.at(3) == "10.0.0.3:8");
+  // This may be a copy, so it neither calls nor advertises an address of the file.
+  CHECK(settings->addresses.size() == 1);
+  CHECK(settings->store.address == "127.0.0.1:5");
 }
 
 TEST_CASE("a store without a topology is told everything by its flags", "[serve]") {
