@@ -19,6 +19,11 @@ import grpc_client
 
 
 class Recovery(cluster_operator.OperatorCase):
+    def start(self, *arguments, **options):
+        cluster = super().start(*arguments, **options)
+        cluster.pd_flags = ["--pd-addr", cluster.pd_address]  # `nokv kv` reads no topology.
+        return cluster
+
     def directory(self, name):
         return os.path.join(self.cluster.folder, name)
 
