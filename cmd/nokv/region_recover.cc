@@ -76,7 +76,7 @@ absl::Status AddRefusalOfPd(const RecoverFlags& flags, DB& db,
     const auto answer = driver->Call(&pd::PdClient::RecoverRegions, request);
     if (!answer.ok()) return WithPdHint(answer.status());
     for (store::Survivor& survivor : survivors) {
-      if (MayRecover(survivor)) survivor.refusal = answer->refusal();
+      if (MayRecover(survivor)) survivor.refusal = store::WhyNotRecovered(*answer);
     }
     if (answer->awaited().empty()) break;
     SystemClock().SleepFor(absl::Milliseconds(kPauseMs));

@@ -11,18 +11,24 @@ namespace {
 // An epoch rises by this much, because the lost stores may know later ones than PD does.
 constexpr uint64_t kEpochJump = 1'000;
 
+// A recovery waits at least this long, so that PD hears the stores that were started with it.
+constexpr uint64_t kGatheringMs = 5'000;
+
 // Ordered, so that the fate of a majority is the median of its stores.
 enum class Fate : uint8_t { kAlive, kUnknown, kLost };
 
 Fate FateOfStore(const Cluster& cluster, StoreId id, const RequestTime& time) {
   const Store* const store = cluster.FindStore(id);
-  if (store == nullptr || store->record.intent == StoreIntent::kTombstone) return Fate::kLost;
-  // A report from before the request may have been the store's last one.
-  if (HasReported(*store) &&
-      store->heard_ms + std::min(time.waited_ms, kTakeoverMs) > time.now_ms) {
-    return Fate::kAlive;
-  }
-  const uint64_t heard_ms = std::max(store->last_report_ms, store->witnessed_ms);
+  const auto asked = time.asked_ms.find(id);
+  const bool has_asked = asked != time.asked_ms.end();
+  // A call from before the request may have been the store's last one.
+  const uint64_t fresh_ms = std::min(time.waited_ms, kTakeoverMs);
+  if (has_asked && asked->second + fresh_ms > time.now_ms) return Fate::kAlive;
+  if (store == nullptr) return has_asked ? Fate::kUnknown : Fate::kLost;
+  if (store->record.intent == StoreIntent::kTombstone) return Fate::kLost;
+  if (HasReported(*store) && store->heard_ms + fresh_ms > time.now_ms) return Fate::kAlive;
+  const uint64_t heard_ms =
+      std::max({store->last_report_ms, store->witnessed_ms, has_asked ? asked->second : 0});
   return time.now_ms >= heard_ms + kLostAfterMs ? Fate::kLost : Fate::kUnknown;
 }
 
@@ -93,16 +99,16 @@ class RecoveryPlanner {
       : cluster_(cluster), request_(request), time_(time) {}
 
   ReplacementPlan Plan() {
-    if (time_.uptime_ms < kLostAfterMs) plan_.awaited = AwaitedSilence("all stores");
+    if (time_.uptime_ms < kLostAfterMs || time_.waited_ms < kGatheringMs) {
+      plan_.awaited = "PD waits for stores that may be starting";
+    }
     JudgeDirectory();
     for (const SurvivingReplica& replica : request_.replicas) PlanReplica(replica);
     std::sort(plan_.replacements.begin(), plan_.replacements.end(),
               [](const auto& a, const auto& b) { return a.region.start_key < b.region.start_key; });
     AddLostRests();
-    if (plan_.replacements.empty() && !has_doubt_) {
-      Refuse(fmt::format("region {} has a live majority", plan_.alive.front().id));
-    }
-    if (!plan_.refusal.empty()) plan_.awaited.clear();
+    const bool is_all_alive = plan_.replacements.empty() && !has_doubt_;
+    if (!plan_.refusal.empty() || is_all_alive) plan_.awaited.clear();
     if (!plan_.refusal.empty() || !plan_.awaited.empty()) plan_.replacements.clear();
     return std::move(plan_);
   }
@@ -149,7 +155,8 @@ class RecoveryPlanner {
       if (IsEarlierAnswer(*known, replica)) {
         plan_.replacements.push_back({region, known->replicas_wanted});
       } else if (IsLost(region)) {
-        if (region.epoch.version > own.epoch.version) RefuseIfHosted(region);
+        const bool was_removed = region.FindPeer(own.PeerOn(request_.store)->id) == nullptr;
+        if (was_removed || region.epoch.version > own.epoch.version) RefuseIfHosted(region);
         plan_.replacements.push_back({Recovered(replica, region), known->replicas_wanted});
         taken_[region.id].push_back(own);
       }
@@ -188,6 +195,7 @@ class RecoveryPlanner {
 
   void RefuseIfHosted(const Region& region) {
     const auto [fate, host] = BestHostOf(cluster_, region, time_);
+    if (fate == Fate::kUnknown) plan_.awaited = AwaitedSilence(fmt::format("store {}", host));
     if (fate != Fate::kAlive) return;
     Refuse(fmt::format("the data here is old, and store {} runs with a replica of region {}", host,
                        region.id));
@@ -334,6 +342,14 @@ absl::StatusOr<ReplacementPlan> PlanGivingUp(const Cluster& cluster, const GiveU
 
 absl::Status CheckReportedRecovery(const Cluster& cluster, const Region& reported,
                                    uint64_t now_ms) {
+  // A split keeps the conf version. So this one was made by stores that were taken for lost.
+  const KnownRegion* const whole = cluster.regions().FindByKey(reported.start_key);
+  if (whole != nullptr && whole->region.start_key != reported.start_key &&
+      whole->region.epoch.version < reported.epoch.version &&
+      whole->region.epoch.conf_version >= reported.epoch.conf_version + kEpochJump) {
+    return FailedPreconditionError("{} is from before the recovery of {}", ToString(reported),
+                                   ToString(whole->region));
+  }
   if (!IsRecovered(reported)) return absl::OkStatus();
   for (const KnownRegion* const known :
        cluster.regions().Scan(reported.start_key, reported.end_key, SIZE_MAX)) {

@@ -9,6 +9,7 @@
 #include "pd/model/cluster.h"
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <variant>
 #include <vector>
@@ -22,6 +23,8 @@ struct RequestTime {
   uint64_t now_ms = 0;     // Monotonic.
   uint64_t uptime_ms = 0;  // Of PD, or of its leader's term.
   uint64_t waited_ms = 0;  // For how long the caller has been asking.
+  // When other stores last asked for a recovery. They send no heartbeats meanwhile.
+  std::map<StoreId, uint64_t> asked_ms = {};
 };
 
 // These four are as in proto/pd.proto.
@@ -74,7 +77,7 @@ absl::StatusOr<ReplacementPlan> PlanGivingUp(const Cluster& cluster, const GiveU
                                              const RequestTime& time);
 
 // Older programs recover regions without asking. Returns FailedPrecondition if `reported` is such a
-// region, and would break the invariant.
+// region and would break the invariant, or if it is a part of a group that a recovery has replaced.
 absl::Status CheckReportedRecovery(const Cluster& cluster, const Region& reported, uint64_t now_ms);
 
 // True if the region was recovered, and has not changed its peers since.

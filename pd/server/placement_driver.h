@@ -441,6 +441,7 @@ class PlacementDriver {
   RepairCursor last_repaired_ ABSL_GUARDED_BY(mutex_) = {};
   // Regions from which an administrator removes a voter for good, and until when that may happen.
   std::map<RegionId, uint64_t> removals_ ABSL_GUARDED_BY(mutex_);
+  std::map<StoreId, uint64_t> asked_ms_ ABSL_GUARDED_BY(mutex_);  // See RequestTime.
   uint64_t last_tick_ms_ ABSL_GUARDED_BY(mutex_);
   uint64_t regions_in_repair_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t replicas_to_replace_ ABSL_GUARDED_BY(mutex_) = 0;

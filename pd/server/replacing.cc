@@ -20,12 +20,19 @@ absl::StatusOr<ReplacementPlan> PlacementDriver::ReplaceRegions(const Replacemen
     {
       MutexLock lock(mutex_);
       const uint64_t now_ms = NowMs();
-      const RequestTime time{now_ms, now_ms - started_ms_, request.waited_ms};
+      std::erase_if(asked_ms_,
+                    [now_ms](const auto& ask) { return ask.second + kLostAfterMs <= now_ms; });
+      RequestTime time{now_ms, now_ms - started_ms_, request.waited_ms, asked_ms_};
+      if (recovery != nullptr) time.asked_ms.erase(recovery->store);
       ASSIGN_OR_RETURN(plan,
                        recovery != nullptr
                            ? PlanRecovery(cluster_, *recovery, time)
                            : PlanGivingUp(cluster_, std::get<GiveUpRequest>(request.what), time));
-      if (request.is_dry_run || plan.replacements.empty()) return plan;
+      if (request.is_dry_run || !plan.refusal.empty()) return plan;
+      if (recovery != nullptr && !(plan.is_old_directory && plan.replacements.empty())) {
+        asked_ms_[recovery->store] = now_ms;
+      }
+      if (plan.replacements.empty()) return plan;
       if (plan.replacements.size() <= allocated) {
         for (Replacement& replacement : plan.replacements) {
           Region& region = replacement.region;

@@ -99,11 +99,18 @@ TEST_CASE("no recovered region replaces one that may have a live majority", "[pd
   Site site;
   SECTION("the real store restarts, and one other is down") {
     site.LeaveOnly({3});
-    CHECK_THAT(site.Recover().refusal, Contains("region 1 has a live majority"));
+    CHECK(site.Recover().alive.size() == 1);
   }
   SECTION("the real store runs") {
     site.LeaveOnly({1});
     CHECK_THAT(site.Recover().refusal, Contains("store 1 runs at s1:1"));
+  }
+  SECTION("another store asks for a recovery too") {
+    site.LeaveOnly({});
+    RecoveryRequest other = site.own;
+    other.store = other.identity = 2;
+    CHECK_FALSE(site.driver->ReplaceRegions({other})->awaited.empty());
+    CHECK(site.Recover().alive.size() == 1);
   }
   SECTION("all stores restart") {
     site.LeaveOnly({}, 10);
@@ -151,6 +158,24 @@ TEST_CASE("a replica that has missed splits gets only the lost keys, durably", "
   CHECK(site.Recover().replacements.at(0).region == recovered);
   CHECK(site.driver->GetRegionByKey("g")->replicas_wanted == 3);
   CHECK(std::holds_alternative<Stale>(site.Report(On(2, "g", "h", 4, {2, 3}))));
+}
+
+TEST_CASE("a removed replica does not beat a member", "[pd][server]") {
+  Region moved = On(1, "", "", 1, {2, 4, 5});
+  moved.epoch.conf_version = 9;
+  Site site({moved});
+  site.LeaveOnly({2});
+  CHECK_THAT(site.Recover().refusal, Contains("store 2 runs with a replica"));
+  site.LeaveOnly({}, 5);
+  CHECK_FALSE(site.Recover().awaited.empty());
+}
+
+TEST_CASE("a split that only the lost stores knew takes no keys back", "[pd][server]") {
+  Site site;
+  site.LeaveOnly({});
+  site.Recover();
+  site.Report(On(7, "m", "", 2, {2, 3}));
+  CHECK(site.Layout() == "-:1 ");
 }
 
 TEST_CASE("replicas that have missed a merge leave the other keys lost", "[pd][server]") {

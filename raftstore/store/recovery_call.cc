@@ -38,13 +38,24 @@ absl::StatusOr<std::optional<pd::v1::RecoverRegionsRequest>> PendingRecoveryCall
   return RecoveryCallFor(db, record->regions);
 }
 
+std::string WhyNotRecovered(const pd::v1::RecoverRegionsResponse& answer) {
+  if (!answer.refusal().empty()) return answer.refusal();
+  if (!answer.awaited().empty() || !answer.recovered().empty()) return {};
+  return "each of the chosen regions has a live majority";
+}
+
 // A refusal is final. Otherwise a supervisor would start a copy again and again, until some outage
 // lets it replace the real regions.
-absl::Status TakeRecoveryAnswer(DB& db, const pd::v1::RecoverRegionsResponse& answer) {
-  if (!answer.refusal().empty()) {
+absl::Status TakeRecoveryAnswer(DB& db, const pd::v1::RecoverRegionsResponse& answer,
+                                const Home& now) {
+  if (const std::string why = WhyNotRecovered(answer); !why.empty()) {
+    ASSIGN_OR_RETURN(const std::optional<Home> home, ReadHome(db));
+    if (answer.refusal().empty() && home.has_value() && IsAtHome(*home, now)) {
+      return CancelRecovery(db).status();
+    }
     ASSIGN_OR_RETURN(const ColumnFamilyHandle meta, db.FindColumnFamily("meta"));
     WriteBatch batch;
-    batch.Set(RecoveryKey(), Encode(RecoveryRecord{.refusal = answer.refusal()}), meta);
+    batch.Set(RecoveryKey(), Encode(RecoveryRecord{.refusal = why}), meta);
     if (answer.is_old_directory())
       batch.Set(RefusalKey(), EncodeRefusal("it is an old copy"), meta);
     return db.Write(batch, {.durability = Durability::kPower});

@@ -5,10 +5,12 @@
 #pragma once
 
 #include "proto/pd.pb.h"
+#include "raftstore/store/storage/home.h"
 #include "raftstore/store/storage/recover_region.h"
 
 #include <optional>
 #include <set>
+#include <string>
 
 namespace nokv::store {
 
@@ -19,7 +21,12 @@ absl::StatusOr<pd::v1::RecoverRegionsRequest> RecoveryCallFor(DB& db,
 // Returns nullopt unless a request in the directory waits for PD's answer.
 absl::StatusOr<std::optional<pd::v1::RecoverRegionsRequest>> PendingRecoveryCall(DB& db);
 
-// Forms the new groups, or saves PD's refusal, after which Store::Open() fails.
-absl::Status TakeRecoveryAnswer(DB& db, const pd::v1::RecoverRegionsResponse& answer);
+// Why nothing is recovered. Empty if something is, or if PD has not decided.
+std::string WhyNotRecovered(const pd::v1::RecoverRegionsResponse& answer);
+
+// Forms the new groups, or saves PD's refusal, after which Store::Open() fails. If nothing is lost,
+// a directory that is `now` at its home starts as usual: the other stores count on its votes.
+absl::Status TakeRecoveryAnswer(DB& db, const pd::v1::RecoverRegionsResponse& answer,
+                                const Home& now);
 
 }  // namespace nokv::store

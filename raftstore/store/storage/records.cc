@@ -118,7 +118,8 @@ std::string EncodeOwnerless(std::string_view end) { return std::string(1, '\1').
 absl::StatusOr<std::vector<KeySpan>> LoadOwnerless(DB& db, ColumnFamilyHandle meta) {
   std::vector<KeySpan> spans;
   const auto add = [&spans](std::string_view key, std::string_view value) {
-    if (value.empty() || value.front() != '\1' || !EndsBefore(key.substr(1), value.substr(1))) {
+    if (value.empty() || value.front() != '\1' ||
+        (value.size() > 1 && key.substr(1) >= value.substr(1))) {
       return DataLossError("the record of rows without an owner is malformed");
     }
     spans.push_back({.start = std::string(key.substr(1)), .end = std::string(value.substr(1))});
