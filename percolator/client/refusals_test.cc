@@ -243,6 +243,42 @@ TEST_CASE("a commit without a reply is undetermined once its records are gone", 
   CHECK(CauseOf(outcome.status()) == Cause::kOutcomeForgotten);
 }
 
+// A recovered replica has a lock, and GC has deleted the record of its primary key long ago.
+struct RevivedLock final : KvNetwork {
+  explicit RevivedLock(TestTime& test_time) : time(test_time) {}
+
+  void Call(const std::string&, kv::v1::Command command, absl::Duration, Done done) override {
+    kv::v1::CommandResult reply;
+    if (command.has_scan_locks()) {
+      errors::v1::KeyError& lock = *reply.mutable_scan_locks()->mutable_page()->add_locks();
+      lock.set_key("b");
+      lock.mutable_locked()->set_primary_key("a");
+      lock.mutable_locked()->set_start_ts(5);
+    } else if (command.has_check_txn_status()) {
+      reply.mutable_check_txn_status()->mutable_key_error()->mutable_outcome_forgotten();
+    } else {
+      is_rolled_back = command.has_resolve_lock() && command.resolve_lock().commit_ts() == 0;
+      reply.mutable_resolve_lock()->mutable_done();
+    }
+    time.After(absl::Milliseconds(1), [done, reply] { done(reply); });
+  }
+
+  TestTime& time;
+  bool is_rolled_back = false;
+};
+
+TEST_CASE("a lock whose outcome is forgotten does not stay for ever", "[client]") {
+  Fixture f;
+  TestTime& time = f.world.time;
+  RevivedLock network(time);
+  Client client({.network = network, .pd = f.world, .timer = time, .clock = time, .executor = time},
+                {});
+  bool is_done = false;
+  client.ResolveOldLocks({.started_before = f.Now()}, [&is_done](const auto&) { is_done = true; });
+  while (!is_done) REQUIRE(time.HelpOnce());
+  CHECK(network.is_rolled_back);
+}
+
 TEST_CASE("the scan of a restore ends transactions that could still commit", "[client]") {
   Wide f({.restore_id = 7});
   f.DieAt([](const kv::v1::Command& command) { return command.has_commit(); });

@@ -70,14 +70,20 @@ void LockResolver::PassOver(const MetLock& lock, const OtherStatus& status, Read
   next(Wait::kNone);
 }
 
-void LockResolver::Clear(const errors::v1::KeyError& error, uint64_t deadline_nanos, Next next) {
+void LockResolver::Clear(const errors::v1::KeyError& error, uint64_t deadline_nanos, Next next,
+                         IfForgotten if_forgotten) {
   const MetLock lock(error);
   if (lock.is_hidden) return ClearThroughStore(lock, deadline_nanos, std::move(next));
   statuses_.Ask(lock, mvcc::Timestamp(), deadline_nanos,
-                [this, lock, deadline_nanos,
+                [this, lock, deadline_nanos, if_forgotten,
                  next = std::move(next)](const absl::StatusOr<OtherStatus>& status) {
                   if (absl::IsPermissionDenied(status.status())) {
                     return ClearThroughStore(lock, deadline_nanos, next);
+                  }
+                  if (if_forgotten == IfForgotten::kRollBack &&
+                      CauseOf(status.status()) == Cause::kOutcomeForgotten) {
+                    return Resolve(lock, {.state = OtherStatus::State::kRolledBack},
+                                   /*is_of_many_keys=*/false, deadline_nanos, next);
                   }
                   if (!status.ok()) return next(WaitAfter(status.status()));
                   if (!status->is_final()) return next(Wait::kLocked);

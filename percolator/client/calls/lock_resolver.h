@@ -64,7 +64,12 @@ class LockResolver {
 
   // Call this when a write was refused because of a lock. `next` gets kNone if the lock is gone,
   // and kLocked if the write must wait for the lock.
-  void Clear(const errors::v1::KeyError& error, uint64_t deadline_nanos, Next next);
+  //
+  // Garbage collection also rolls back a lock whose outcome is forgotten. If that transaction has
+  // committed, only the recovery of an old replica can have brought the lock back.
+  enum class IfForgotten : uint8_t { kWait, kRollBack };
+  void Clear(const errors::v1::KeyError& error, uint64_t deadline_nanos, Next next,
+             IfForgotten if_forgotten = IfForgotten::kWait);
 
   // Implements Client::SettleLock().
   void Settle(const MetLock& lock, const SettleRequest& request, Done<SettledLock> done);

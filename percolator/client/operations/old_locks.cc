@@ -48,12 +48,14 @@ class OldLocks final : public std::enable_shared_from_this<OldLocks> {
       request_.start = page_.next_key();
       return ScanPage();
     }
-    core_.locks.Clear(page_.locks(next_++), deadline_nanos_,
-                      [self = shared_from_this()](const absl::StatusOr<Wait>& wait) {
-                        if (!wait.ok()) return self->Finish(wait.status());
-                        if (*wait != Wait::kLocked) ++self->cleared_;
-                        self->ClearNext();
-                      });
+    core_.locks.Clear(
+        page_.locks(next_++), deadline_nanos_,
+        [self = shared_from_this()](const absl::StatusOr<Wait>& wait) {
+          if (!wait.ok()) return self->Finish(wait.status());
+          if (*wait != Wait::kLocked) ++self->cleared_;
+          self->ClearNext();
+        },
+        LockResolver::IfForgotten::kRollBack);
   }
 
   void Finish(absl::StatusOr<size_t> cleared) {
