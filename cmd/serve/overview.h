@@ -5,8 +5,8 @@
 #pragma once
 
 #include "hot/hot_keys.h"
+#include "raftstore/store/peer/readiness.h"
 #include "raftstore/store/peer/report.h"
-#include "raftstore/store/replicas/readiness.h"
 
 #include <cstddef>
 #include <cstdint>

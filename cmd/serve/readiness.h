@@ -1,4 +1,4 @@
-// Prepares the lines of /readyz and of the log. raftstore/store/replicas/readiness.h has the rule.
+// Prepares the lines of /readyz and of the log. raftstore/store/peer/readiness.h has the rule.
 //
 // Thread-safety: pure functions.
 #pragma once

@@ -232,6 +232,8 @@ absl::StatusOr<StoreOutcome> Cluster::Apply(const StoreReport& report, uint64_t 
     if (const auto other = stores_.find(id); other != stores_.end())
       other->second.witnessed_ms = now_ms;
   }
+  // Its replacement may have vanished with some replicas, also from another address.
+  store.stats.awaits_redundancy |= IsReplaced(store);
   store.replaced_by = {};
   for (auto& [id, other] : stores_) {
     if (Replaces(*this, store, other, now_ms)) other.replaced_by = report.id;

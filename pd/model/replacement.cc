@@ -62,8 +62,8 @@ std::string MissingRedundancy(const Cluster& cluster, const StoreReport& report,
     if (other.replaced_by != report.id) continue;
     if (CouldRestore(cluster, report.id, cluster.LoadOf(id).regions)) return ExplainLoss(id);
   }
-  if (!report.stats.awaits_redundancy && !StartsWithoutData(cluster, report)) return "";
   const Store& store = *cluster.FindStore(report.id);
+  if (!store.stats.awaits_redundancy && !StartsWithoutData(cluster, report)) return "";
   for (const auto& [id, load] : cluster.index().loads()) {
     const Store* const other = cluster.FindStore(id);
     if (id == report.id || (other != nullptr && RunsBeside(*other, store, now_ms))) continue;
@@ -79,6 +79,27 @@ std::string MissingRedundancy(const Cluster& cluster, const StoreReport& report,
     return "this store is new, and waits for copies of the regions that have too few replicas";
   }
   return "";
+}
+
+absl::Status FirstStarts::Check(const Cluster& cluster, const StoreReport& report) {
+  const auto is_admitted = [&](StoreId id) {
+    const Store* const store = cluster.FindStore(id);
+    return store != nullptr && !IsOnlyHost(*store);
+  };
+  const std::set<RegionId>& regions = cluster.LoadOf(report.id).regions;
+  const bool is_in_doubt = report.incarnation == kIncarnationFirst && !regions.empty() &&
+                           !is_admitted(report.id) && !cluster.has_predecessor();
+  if (!is_in_doubt) return absl::OkStatus();
+  asked_.insert(report.id);
+  for (const RegionId id : regions) {
+    const int spare = SpareVotersOf(cluster.regions().Find(id)->region, [&](const Peer& peer) {
+      return asked_.contains(peer.store) || is_admitted(peer.store);
+    });
+    if (spare >= 0) return absl::OkStatus();
+  }
+  return UnavailableError(
+      "PD can't tell yet whether store {} is new or has lost its directory; start the other stores",
+      report.id);
 }
 
 }  // namespace nokv::pd

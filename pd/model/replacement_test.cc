@@ -110,6 +110,37 @@ TEST_CASE("a store at a new address waits for one that has just ended", "[pd][mo
   REQUIRE(site.missing[4].empty());
 }
 
+TEST_CASE("an old directory that returns at a third address waits, too", "[pd][model]") {
+  Site site(3);
+  site.running.erase(3);
+  site.Start(4, 4);
+  site.Pass(21);
+  site.region.peers.push_back({PeerId{4}, StoreId{4}, PeerRole::kLearner});
+  ++site.region.epoch.conf_version;
+  site.cluster->Apply({.region = site.region, .leader = PeerId{1}, .term = 1});
+  site.running.erase(4);
+  site.Start(3, 5);
+  site.Pass(5);
+  REQUIRE_THAT(site.missing[3], Contains("store 4"));
+}
+
+TEST_CASE("an empty store can't take its old ID by reaching an empty PD first", "[pd][model]") {
+  Site site(3);
+  Cluster cluster{LivenessOptions()};
+  cluster.Load(site.region);
+  FirstStarts starts;
+  StoreReport& empty = site.running[1];
+  StoreReport& other = site.running[2];
+  empty.incarnation = kIncarnationFirst;
+  REQUIRE(absl::IsUnavailable(starts.Check(cluster, empty)));
+  const bool is_new_cluster = GENERATE(false, true);
+  other.incarnation = kIncarnationFirst + (is_new_cluster ? 0 : 1);
+  REQUIRE(starts.Check(cluster, other).ok());
+  REQUIRE(cluster.Apply(other, 0).ok());
+  REQUIRE(starts.Check(cluster, empty).ok());
+  REQUIRE(std::holds_alternative<StoreAdmitted>(*cluster.Apply(empty, 0)) == is_new_cluster);
+}
+
 TEST_CASE("a spare store that was ready does not hasten a repair", "[pd][model]") {
   Site site(4);
   site.running.erase(3);

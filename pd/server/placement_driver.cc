@@ -1,6 +1,5 @@
 #include "pd/server/placement_driver.h"
 
-#include "pd/model/replacement.h"
 #include "pd/model/store_comparison.h"
 #include "pd/schedule/drain_check.h"
 
@@ -223,6 +222,9 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
     reply.refusal = backups_.RefusalOf(id, heartbeat.restore);
     if (reply.refusal.has_value()) return reply;
     const uint64_t now_ms = NowMs();
+    if (!options_.creates_first_region) {
+      RETURN_IF_ERROR(first_starts_.Check(cluster_, heartbeat.report));
+    }
     ASSIGN_OR_RETURN(StoreOutcome outcome, cluster_.Apply(heartbeat.report, now_ms));
     if (auto* const refused = std::get_if<StoreRefused>(&outcome)) {
       reply.refusal = std::move(*refused);

@@ -22,6 +22,7 @@
 #include "pd/model/health.h"
 #include "pd/model/joining.h"
 #include "pd/model/lost_regions.h"
+#include "pd/model/replacement.h"
 #include "pd/monitor/gateway_list.h"
 #include "pd/monitor/overview.h"
 #include "pd/monitor/store_stop.h"
@@ -431,6 +432,7 @@ class PlacementDriver {
   CondVar saved_;
   Cluster cluster_ ABSL_GUARDED_BY(mutex_);
   HealthWatch health_ ABSL_GUARDED_BY(mutex_);
+  FirstStarts first_starts_ ABSL_GUARDED_BY(mutex_);
   OverviewSources overview_ ABSL_GUARDED_BY(mutex_) = {.keys = KeySweep(process_)};
   OperatorBook operators_ ABSL_GUARDED_BY(mutex_);
   Growth growth_ ABSL_GUARDED_BY(mutex_);

@@ -9,10 +9,10 @@ set(sources
     peer/applier.cc peer/freshness.cc
     peer/peer.cc peer/peer_core.cc peer/peer_gc.cc peer/peer_members.cc
     peer/peer_merges.cc peer/peer_sleep.cc peer/peer_splits.cc peer/peer_table.cc
-    peer/proposals.cc peer/read_queue.cc
+    peer/proposals.cc peer/read_queue.cc peer/readiness.cc
     peer/region_load.cc peer/witnesses.cc peer/write_pipeline.cc peer/write_pipeline_txns.cc
     repair/damage_repair.cc repair/row_patch.cc
-    replicas/catch_up_watch.cc replicas/readiness.cc replicas/redundancy_wait.cc
+    replicas/catch_up_watch.cc replicas/redundancy_wait.cc
     replicas/incoming_copies.cc replicas/invitations.cc replicas/ownerless_rows.cc
     replicas/replicas.cc replicas/stale_replicas.cc
     requests/answers.cc requests/confirmations.cc requests/empty_ranges.cc requests/forgotten.cc

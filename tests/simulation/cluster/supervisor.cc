@@ -1,6 +1,6 @@
 #include "tests/simulation/cluster/supervisor.h"
 
-#include "raftstore/store/replicas/readiness.h"
+#include "raftstore/store/peer/readiness.h"
 
 #include <utility>
 

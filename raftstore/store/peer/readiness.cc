@@ -1,4 +1,4 @@
-#include "raftstore/store/replicas/readiness.h"
+#include "raftstore/store/peer/readiness.h"
 
 #include <fmt/format.h>
 
