@@ -77,7 +77,7 @@ TEST_CASE("a large value that was begun before a restore is not published", "[cl
   f.world.refuse = [&](uint64_t, const kv::v1::Command& command) {
     if (command.has_prewrite() && opened_ts == 0) opened_ts = f.world.NextTimestamp();
     std::optional<errors::v1::RegionError> error;
-    if (command.has_get() && command.get().read_ts() < opened_ts)
+    if (command.has_scan() && command.scan().read_ts() < opened_ts)
       error.emplace().mutable_being_restored();
     return error;
   };

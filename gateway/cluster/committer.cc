@@ -252,12 +252,16 @@ absl::StatusOr<mvcc::Timestamp> Committer::ChooseStart() {
 // A restore deletes the collections that were built for this commit. Stores refuse a transaction
 // from before it, but the new start would hide its age from them.
 absl::Status Committer::CheckNoRestoreSince(mvcc::Timestamp snapshot) {
-  const auto get = [&](auto done) {
-    context_.client.Get(
-        {.key = keyspace_.entries().front().key, .at = snapshot, .timeout = deadline_.TimeLeft()},
-        std::move(done));
+  const std::string& key = keyspace_.entries().front().key;
+  const auto scan = [&](auto done) {
+    context_.client.Scan({.start = key,
+                          .end = mvcc::NextUserKey(key),
+                          .is_keys_only = true,
+                          .at = snapshot,
+                          .timeout = deadline_.TimeLeft()},
+                         std::move(done));
   };
-  const absl::Status status = task_.Await<std::optional<client::Value>>(get).status();
+  const absl::Status status = task_.Await<client::ScanPage>(scan).status();
   return client::CauseOf(status) == client::Cause::kSnapshotTooOld ? absl::OkStatus() : status;
 }
 

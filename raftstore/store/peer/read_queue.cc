@@ -178,12 +178,13 @@ void ReadQueue::Serve(Waiter waiter, mvcc::MvccReader& reader,
     blocked_.push_back(std::move(waiter));
     return;
   }
-  if (std::optional<KeyError> too_old = RefuseForgotten(waiter.pending->command, core_.region)) {
-    waiter.pending->Answer(RefuseKey(waiter.pending->command, *std::move(too_old)));
-    return;
-  }
+  // This comes first, because a gateway renews a snapshot that is only too old.
   if (Refusal refusal = shared_.fence.CheckSnapshot(waiter.pending->command)) {
     waiter.pending->Answer(store::Refuse(waiter.pending->command, *std::move(refusal)));
+    return;
+  }
+  if (std::optional<KeyError> too_old = RefuseForgotten(waiter.pending->command, core_.region)) {
+    waiter.pending->Answer(RefuseKey(waiter.pending->command, *std::move(too_old)));
     return;
   }
   ++shared_.statistics.reads;
