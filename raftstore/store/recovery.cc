@@ -150,9 +150,9 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
       comparisons_(mailbox_, shared_, hashes_, dependencies.ask_for_copy,
                    [this](Peer& peer) { Quarantine(peer); }),
       repair_(parts_, replicas_, incoming_,
-              [this](RegionId region) {
-                copy_server_.CloseAll(region);
-                hashes_.Forget(region);
+              [this](const std::set<RegionId>& damaged) {
+                for (const RegionId region : damaged) copy_server_.CloseAll(region);
+                hashes_.ForgetAll();
               }),
       ticked_nanos_(shared_.now_nanos),
       written_ident_(ident) {}

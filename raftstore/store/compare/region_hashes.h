@@ -57,7 +57,8 @@ class RegionHashes {
   // every 100 ms.
   void Run();
 
-  void Forget(RegionId region) { kept_.erase(region); }
+  // Drops all snapshots, so that their comparisons end without a result.
+  void ForgetAll() { kept_.clear(); }
 
  private:
   // The state of a hash that is not complete: the rows before `rest` are hashed.

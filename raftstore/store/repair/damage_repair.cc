@@ -72,7 +72,7 @@ void DamageRepair::Take(const Damage& damage) {
   const auto is_left = [&](const Piece& piece) { return piece.damage == damage.id; };
   if (file->second.is_discarded || std::any_of(pieces_.begin(), pieces_.end(), is_left)) return;
   file->second.is_discarded = true;
-  for (const RegionId region : owners) release_snapshots_(region);
+  release_snapshots_(owners);
   // Without the sync, a power cut could leave neither the damage nor the rows that hide it.
   shared_.db.SyncLog([this, mailbox = parts_.mailbox, id = damage.id](const absl::Status& status) {
     mailbox->Post([this, id, status] {

@@ -32,9 +32,11 @@ namespace nokv::store {
 
 class DamageRepair {
  public:
-  // `release_snapshots` ends the copies and comparisons that read old rows of a region.
+  // Older snapshots delay the discarding of damage. Ends comparisons, and copies of these regions.
+  using ReleaseSnapshots = std::function<void(const std::set<RegionId>& damaged)>;
+
   DamageRepair(const StoreParts& parts, Replicas& replicas, IncomingCopies& incoming,
-               std::function<void(RegionId)> release_snapshots)
+               ReleaseSnapshots release_snapshots)
       : parts_(parts),
         shared_(parts.shared),
         replicas_(replicas),
@@ -89,7 +91,7 @@ class DamageRepair {
   Shared& shared_;
   Replicas& replicas_;
   IncomingCopies& incoming_;
-  const std::function<void(RegionId)> release_snapshots_;
+  const ReleaseSnapshots release_snapshots_;
 
   std::map<uint64_t, File> files_;  // By Damage::id.
   std::list<Piece> pieces_;         // At most one for each listed range and region.

@@ -58,6 +58,8 @@ void BitFlips::Scrub(StoreHost& store) {
 }
 
 void BitFlips::CheckRepaired() {
+  // A repair waits for the snapshots of copies, which may outlive their receivers by 30 s.
+  if (machines_ > 0) cluster_.world().queue.RunFor(absl::Seconds(30));
   for (uint64_t machine = 1; machine <= machines_; ++machine) {
     Scrub(cluster_.store(machine));
     cluster_.store(machine).WithDatabase([&](DB& db) {
