@@ -103,6 +103,9 @@ absl::Status BootstrapGuard::Judge(size_t other_members) {
     has_news_ = false;
     const bool is_new = env_.clock.MonotonicNanos() < new_until_nanos_;
     if (own.stores >= kEstablishedStores && !is_new) return absl::OkStatus();
+    // This process has had the address since the bootstrap, so the witnesses are older, and win a
+    // tie.
+    if (is_new && own.stores > 0 && own.stores < kEstablishedStores) --own.stores;
     std::map<uint64_t, Headcount> clusters;
     for (const auto& [witness, nanos] : heard_nanos_) {
       Headcount& count = clusters[witness.cluster_id];

@@ -70,6 +70,8 @@ class Accidents(unittest.TestCase):
             daemon.start()
         cluster.wait_until_it_serves()
 
+        cluster.pd.kill()  # After a restart, a tie no longer stops it.
+        cluster.pd.start()
         cluster.stores[2].start()
         self.wait_for("one store is only a problem", lambda: "expect their PD"
                       in nokv("status", *cluster.pd_flags).stdout)

@@ -102,6 +102,7 @@ TEST_CASE("only a larger cluster stops a PD, until the operator confirms it", "[
   Site site;
   const uint64_t stores = GENERATE(1, 3);
   site.AddStores(stores);
+  if (stores == 1) site.Run(absl::Minutes(11));
   site.Claim(1, stores);
   REQUIRE_OK(site.Timestamp(1));
   REQUIRE(site.host(1).View().other_cluster_id() == kOtherCluster);
@@ -114,6 +115,13 @@ TEST_CASE("only a larger cluster stops a PD, until the operator confirms it", "[
   REQUIRE_OK(site.Timestamp(1));
 }
 
+TEST_CASE("a small cluster that has just begun loses a tie", "[pd][accidents]") {
+  Site site;
+  site.AddStores(1);
+  site.Claim(1, 1);
+  REQUIRE_THAT(site.Timestamp(1).ToString(), Contains("second cluster"));
+}
+
 TEST_CASE("no number of strays stops an established or moved PD", "[pd][accidents]") {
   Site site;
   const HostId id = GENERATE(1, 2);
@@ -122,8 +130,7 @@ TEST_CASE("no number of strays stops an established or moved PD", "[pd][accident
   site.host(id).ReplaceDisk(site.host(1).CopyDisk());
   site.Restart(id);
   site.Claim(id, 9);
-  site.Run(absl::Minutes(2));  // A restarted PD waits for the clocks of its stores.
-  REQUIRE_OK(site.Timestamp(id));
+  REQUIRE_OK(site.host(id).member()->CheckServes());
 }
 
 TEST_CASE("a whole group that began empty yields to the old stores", "[pd][accidents]") {
