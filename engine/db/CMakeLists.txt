@@ -46,4 +46,4 @@ nokv_test(db_parts_test
 
 nokv_test(db_integrity_test
   SOURCES integrity_test.cc ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
-  DEPS nokv::db TIMEOUT 600 SANITIZE address)
+  DEPS nokv::db TIMEOUT 600 SANITIZE address thread)

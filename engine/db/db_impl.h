@@ -390,7 +390,8 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   void StartUpkeep();
   void FlushIfQuiet();  // See Groups::FlushIfQuiet().
   void FlushIfUseful() override;
-  absl::Status LinkState(const std::string& directory);
+  absl::StatusOr<FrozenState> LinkState(const std::string& directory);
+  absl::Status FinishCheckpoint(const FrozenState& state, const std::string& directory);
   // Opens the version to verify, and the segments that are kept for groups. Call it between
   // HoldRemovals() and ReleaseRemovals().
   absl::Status OpenToVerify(std::shared_ptr<const lsm::Version>* version,

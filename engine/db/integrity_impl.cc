@@ -159,6 +159,10 @@ absl::Status IntegrityImpl::ReplaceManifest() {
 
 absl::StatusOr<RepairHost::Vacating> IntegrityImpl::Vacate(uint32_t segment) {
   const std::shared_ptr<const lsm::Version> version = db_.state_.version();
+  if (segment >= version->log_boundary() || version->NeedsSegmentFile(segment)) {
+    const auto open = db_.live_files_->OpenLogSegment(segment);
+    if (open.ok()) (*open)->RecoverOrdinals();
+  }
   if (segment >= version->log_boundary()) {
     RETURN_IF_ERROR(db_.buffer_.FlushUsersOf(segment));
     return Vacating::kAwaitsFlush;

@@ -243,12 +243,12 @@ TEST_CASE("a store opens with a table that is damaged anywhere", "[integrity]") 
   store.Open();
   for (uint64_t i = 0; i < 100; ++i) store.Check(Key(i));
   REQUIRE(store.integrity().counts().found == 1);
+  REQUIRE(store.Check("below the table") == 0);
   store.Heal();
   store.RequireWhole();
 }
 
-TEST_CASE("unflushed rows are reported if their entry's segment has lost its footer",
-          "[integrity]") {
+TEST_CASE("a damaged footer loses only rows that are flushed before its repair", "[integrity]") {
   Store store;
   store.Open();
   const std::string& value = store.rows["key"] = std::string(600, 'v');
@@ -258,9 +258,13 @@ TEST_CASE("unflushed rows are reported if their entry's segment has lost its foo
   batch.SetFromEntry("key", value, {1, 1, 0});
   REQUIRE_OK(store.db->Write(batch));
   REQUIRE_OK(store.disk.FlipBit("/db/000001.log", *store.disk.FileSize("/db/000001.log") - 32, 0));
+  if (GENERATE(false, true)) {
+    REQUIRE_OK(store.db->Flush());
+    store.executor.RunUntilIdle();
+    REQUIRE(store.integrity().List().at(0).keys.at(0).first == "key");
+    store.Heal();
+  }
   store.ScrubAll();
-  REQUIRE(store.integrity().List().at(0).keys.at(0).first == "key");
-  store.Heal();
   store.RequireWhole();
 }
 
@@ -293,6 +297,36 @@ TEST_CASE("backups and checkpoints refuse damaged files", "[integrity]") {
   REQUIRE(ListBackups("/backups", &store.disk)->empty());
   REQUIRE(absl::IsDataLoss(store.db->Checkpoint("/copy")));
   REQUIRE_FALSE(store.disk.Exists("/copy/CURRENT"));
+}
+
+TEST_CASE("a backup doesn't reuse a damaged copy", "[integrity]") {
+  Store store;
+  store.FillTable();
+  const absl::StatusOr<BackupInfo> first = store.db->Backup("/backups");
+  REQUIRE_OK(first.status());
+  const std::vector<std::string> names = *store.disk.List("/backups");
+  for (const std::string& name : names) {
+    if (name.starts_with("000001.log")) REQUIRE_OK(store.disk.FlipBit("/backups/" + name, 70, 0));
+  }
+  store.Reopen();
+  REQUIRE_THAT(store.db->Backup("/backups").status().ToString(),
+               Catch::Contains("/backups/000001"));
+  REQUIRE(store.integrity().List().empty());
+}
+
+TEST_CASE("without groups, a lost block ends writes before they crawl", "[integrity]") {
+  Store store;
+  store.options.groups = false;
+  store.Open();
+  REQUIRE_OK(store.db->Set("key", "<1>"));
+  REQUIRE_OK(store.db->Flush());
+  store.Flip(".sst", "<1>");
+  for (int i = 0; i < 30 && store.db->Set("key", "new").ok(); ++i) {
+    store.db->Flush().IgnoreError();
+    store.executor.RunUntilIdle();
+  }
+  REQUIRE_THAT(store.db->Set("key", "x").ToString(), Catch::Contains(".sst has lost keys"));
+  REQUIRE(*store.db->Get("key") == "new");
 }
 
 TEST_CASE("a pass of the scrub ends despite writes and power cuts", "[integrity]") {

@@ -306,6 +306,22 @@ absl::StatusOr<std::span<const ValueOffset>> Segment::Ordinals() const {
                                       sealed_ordinals_);
 }
 
+void Segment::RecoverOrdinals() const {
+  if (!sealed() || Ordinals().ok()) return;
+  ReadAhead();
+  std::string offsets;
+  std::string scratch;
+  Record record;
+  for (uint32_t at = kFileHeaderBytes; at < footer_offset_;) {
+    if (!Decode(at, &record, &scratch).value_or(false)) return;
+    if (record.has_ordinal()) PutFixed(offsets, at);
+    at += static_cast<uint32_t>(AlignRecord(record.length));
+  }
+  MutexLock lock(load_mutex_);
+  if (sealed_offsets() == nullptr && offsets.size() / 4 == sealed_ordinals_)
+    PublishOffsets(offsets);
+}
+
 absl::StatusOr<uint32_t> Segment::OffsetOfOrdinal(uint32_t ordinal) const {
   ASSIGN_OR_RETURN(const std::span<const ValueOffset> offsets, Ordinals());
   if (ordinal >= offsets.size()) {

@@ -186,6 +186,10 @@ class Segment final : public ValueLogReader {
   // segment must be sealed.
   absl::StatusOr<uint32_t> FindOrdinal(uint32_t offset) const;
 
+  // If the footer can't be read, finds the values by reading all records instead. That works unless
+  // some of them are damaged too.
+  void RecoverOrdinals() const;
+
   // Decodes the record at `offset`, for recovery. Returns false if there is no valid record.
   absl::StatusOr<bool> Decode(uint32_t offset, Record* record, std::string* scratch) const;
 

@@ -26,6 +26,17 @@ vfs::FileSystem& FilesOr(vfs::FileSystem* files) {
   return files != nullptr ? *files : vfs::PosixFileSystem();
 }
 
+// Verifies the checksums in the stored copy of a file of the database in `directory`. Checking the
+// original would miss damage that only the page cache had.
+absl::Status CheckStored(const vfs::FileSystem& files, const BackupDirectory& target,
+                         const std::string& directory, const BackupFile& file) {
+  const std::string path = vfs::JoinPath(target.path(), file.StoredName());
+  absl::Status status = CheckWholeFile(files, path, directory, file.name);
+  if (!absl::IsDataLoss(status) || target.Check(file, /*copy_to=*/"").ok()) return status;
+  return DataLossError("{}: was damaged after it was copied; remove it, and make the backup again",
+                       path);
+}
+
 }  // namespace
 
 // Opens the log segments that the state needs. A version keeps its own files open, but not the
@@ -76,17 +87,14 @@ absl::StatusOr<BackupInfo> DBImpl::CopyState(const FrozenState& state, BackupDir
   copied.insert(copied.end(), state.unsealed.begin(), state.unsealed.end());
   for (const std::string& name : copied) {
     const auto earlier = known.find(name);
-    std::string path = vfs::JoinPath(options_.directory, name);
-    const uint64_t copied_before = target->copied_bytes();
+    const std::string path = vfs::JoinPath(options_.directory, name);
     ASSIGN_OR_RETURN(
         BackupFile file,
         target->Store(path, name, earlier == known.end() ? nullptr : &earlier->second));
     // A hash proves only that the copy equals the original, which may be damaged.
     const bool is_checked = earlier != known.end() && earlier->second.hash == file.hash;
     if (!is_checked && list.files.size() < sealed) {
-      const bool is_new = target->copied_bytes() != copied_before;
-      if (is_new) path = vfs::JoinPath(target->path(), file.StoredName());
-      RETURN_IF_ERROR(damage_.Noted(CheckWholeFile(files_, path, options_.directory, name)));
+      RETURN_IF_ERROR(damage_.Noted(CheckStored(files_, *target, options_.directory, file)));
     }
     backed_up.emplace(name, file);
     list.files.push_back(std::move(file));

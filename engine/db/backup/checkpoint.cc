@@ -58,19 +58,29 @@ absl::Status DBImpl::Checkpoint(const std::string& directory) {
 
   // Files must stay in place while they are linked.
   live_files_->HoldRemovals();
-  const absl::Status status = LinkState(directory);
+  absl::StatusOr<FrozenState> state = LinkState(directory);
   live_files_->MarkSegmentsShared();
   live_files_->ReleaseRemovals();
+  const absl::Status status = state.ok() ? FinishCheckpoint(*state, directory) : state.status();
+  state = FrozenState();
   if (!options_.read_only) PurgeSoon();  // Removes files that became obsolete meanwhile.
   return status;
 }
 
-absl::Status DBImpl::LinkState(const std::string& directory) {
-  ASSIGN_OR_RETURN(const FrozenState state, Freeze());
+absl::StatusOr<FrozenState> DBImpl::LinkState(const std::string& directory) {
+  ASSIGN_OR_RETURN(FrozenState state, Freeze());
   RETURN_IF_ERROR(vfs::CreateDirectories(files_, directory));
   for (const std::string& name : state.FileNames()) {
+    RETURN_IF_ERROR(LinkOrCopy(files_, vfs::JoinPath(options_.directory, name),
+                               vfs::JoinPath(directory, name)));
+  }
+  return state;
+}
+
+// Reads all files, which takes long. So removals must not be held meanwhile.
+absl::Status DBImpl::FinishCheckpoint(const FrozenState& state, const std::string& directory) {
+  for (const std::string& name : state.FileNames()) {
     const std::string copy = vfs::JoinPath(directory, name);
-    RETURN_IF_ERROR(LinkOrCopy(files_, vfs::JoinPath(options_.directory, name), copy));
     RETURN_IF_ERROR(damage_.Noted(CheckWholeFile(files_, copy, options_.directory, name)));
   }
   if (!Injected(Fault::kCheckpointNotSynced)) {

@@ -10,7 +10,7 @@ namespace {
 
 constexpr size_t kDamagedFilesMax = 256;
 constexpr size_t kErrorsPerFileMax = 32;
-constexpr size_t kLostRangesMax = 256;
+constexpr size_t kLostRangesMax = 2048;
 
 // Returns the name of the file of `directory` that `message` is about, or an empty string.
 std::string FileNamedIn(std::string_view message, const std::string& directory) {
@@ -95,6 +95,13 @@ void DamageList::AllowDiscard(uint64_t id, Sequence visible) {
 bool DamageList::NeedsRepair(const std::string& file) const {
   MutexLock lock(mutex_);
   return needs_repair() && files_.contains(file);
+}
+
+bool DamageList::AwaitsDiscard(const std::string& file) const {
+  MutexLock lock(mutex_);
+  const auto found = files_.find(file);
+  return found != files_.end() && !found->second.damage.keys.empty() &&
+         !found->second.discarded_at.has_value();
 }
 
 bool DamageList::AwaitsSnapshot(Sequence snapshot) const {

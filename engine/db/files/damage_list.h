@@ -56,6 +56,9 @@ class DamageList {
 
   bool NeedsRepair(const std::string& file) const;
 
+  // True if the file has lost keys that the program has not given up.
+  bool AwaitsDiscard(const std::string& file) const;
+
   // True if the release of a snapshot may let a repair go on.
   bool AwaitsSnapshot(Sequence snapshot) const;
 

@@ -71,13 +71,22 @@ void InheritDeletedBytes(const lsm::TableList& inputs, std::vector<lsm::NewTable
   }
 }
 
-bool ReadsDamagedTable(const lsm::Compaction& compaction, const DamageList& damage) {
-  if (!damage.needs_repair() || compaction.IsMove() || compaction.IsDrop()) return false;
-  const auto is_damaged = [&](const lsm::TableRef& table) {
-    return damage.NeedsRepair(lsm::TableFileName(table->number));
-  };
-  return std::any_of(compaction.inputs.begin(), compaction.inputs.end(), is_damaged) ||
-         std::any_of(compaction.overlapping.begin(), compaction.overlapping.end(), is_damaged);
+// True if the compaction must wait for the repair of a table. Only a store can get lost rows from
+// elsewhere. Other databases refuse writes before these get slower and slower.
+absl::StatusOr<bool> AwaitsRepair(const JobContext& context, const lsm::Compaction& compaction) {
+  if (!context.damage.needs_repair() || compaction.IsMove() || compaction.IsDrop()) return false;
+  for (const lsm::TableList* list : {&compaction.inputs, &compaction.overlapping}) {
+    for (const lsm::TableRef& table : *list) {
+      const std::string name = lsm::TableFileName(table->number);
+      if (!context.damage.NeedsRepair(name)) continue;
+      if (context.has_groups || !context.host.IsUrgent() || !context.damage.AwaitsDiscard(name)) {
+        return true;
+      }
+      return FailedPreconditionError(
+          "table {} has lost keys, so compactions can't go on; restore a backup", name);
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -108,7 +117,10 @@ lsm::PickerOptions CompactionTask::PickerOptionsFor(const CurrentState::Tables& 
 absl::StatusOr<bool> CompactionTask::Begin() {
   CurrentState::Tables tables = context_.state.tables();
   auto picked = lsm::PickCompaction(*tables.version, PickerOptionsFor(tables));
-  if (picked.has_value() && ReadsDamagedTable(*picked, context_.damage)) return false;
+  if (picked.has_value()) {
+    ASSIGN_OR_RETURN(const bool must_wait, AwaitsRepair(context_, *picked));
+    if (must_wait) return false;
+  }
   if (staging_ != nullptr && staging_->ComesBefore(picked, *tables.version)) {
     compaction_ = *std::move(picked);
     has_begun_ = is_staging_ = true;

@@ -25,7 +25,11 @@ absl::Status TableSalvage::Walk(lsm::TableOutputs* outputs) {
       },
       [&](const table::Table::LostBlock& block) {
         if (!context_.damage.Note(block.cause)) return block.cause;
-        lost_.push_back({.keys = {{table_.family}, block.first, block.last}});
+        if (!lost_.empty() && lost_.back().sequence == 0 && lost_.back().keys.last == block.first) {
+          lost_.back().keys.last = block.last;
+        } else {
+          lost_.push_back({.keys = {{table_.family}, block.first, block.last}});
+        }
         return absl::OkStatus();
       });
 }

@@ -35,6 +35,12 @@ void UserIterator::AddSources(const ReadState& state, uint16_t family) {
     status_ = unusable_ = InvalidArgumentError("no column family {}", family);
     return;
   }
+  // A seek reads a block even of a table outside the bounds. Its damage must not fail this scan.
+  const bool has_damage = context_.damage->needs_repair();
+  const auto is_left_out = [&](const lsm::TableRef& file) {
+    return has_damage &&
+           (IsBelowLower(file->summary.largest_key) || IsAtUpper(file->summary.smallest_key));
+  };
   for (uint32_t number = 0; number < lsm::kLevels; ++number) {
     const lsm::TableList& level = tables->levels[number];
     has_upper_tables_ |= number < lsm::kBottomLevel && !level.empty();
@@ -42,13 +48,16 @@ void UserIterator::AddSources(const ReadState& state, uint16_t family) {
       if (file->range_tombstones != nullptr) {
         range_tombstones_.push_back(file->range_tombstones.get());
       }
-      if (number == 0) {
+      if (number == 0 && !is_left_out(file)) {
         sources_.push_back({lsm::NewTableSource(file->table->NewIterator(), bound_), nullptr});
       }
     }
     if (number > 0 && !level.empty()) {
-      sources_.push_back(
-          {lsm::NewTableSource(lsm::NewBorrowingLevelIterator(level), bound_), nullptr, number});
+      lsm::TableList inside = has_damage ? level : lsm::TableList();
+      std::erase_if(inside, is_left_out);
+      auto entries = has_damage ? lsm::NewLevelIterator(std::move(inside), /*fill_cache=*/true)
+                                : lsm::NewBorrowingLevelIterator(level);
+      sources_.push_back({lsm::NewTableSource(std::move(entries), bound_), nullptr, number});
     }
   }
 }
