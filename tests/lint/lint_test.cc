@@ -197,6 +197,14 @@ TEST_CASE("a cycle of includes is found", "[lint]") {
           Complaints{"b.h includes c.h includes b.h; use a forward declaration"});
 }
 
+TEST_CASE("no two headers define the same class", "[lint]") {
+  RequireNone(CheckClassNames(Tree()));
+  REQUIRE(CheckClassNames({File("a.h", "namespace x {\nstruct A {\n"),
+                           File("b.h", "namespace y {\nstruct A {\n"),
+                           File("c.h", "namespace x {\nclass A;\nclass A final {\n")}) ==
+          Complaints{"a.h and c.h both define x::A"});
+}
+
 TEST_CASE("a folder with too many source files is found", "[lint]") {
   std::vector<SourceFile> files = {File("a/b_test.cc", ""), File("a/b/c.cc", "")};
   for (int i = 0; i < 60; ++i) files.push_back(File("a/" + std::to_string(i) + ".h", ""));

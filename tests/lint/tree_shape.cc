@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <map>
+#include <sstream>
 #include <string>
 
 namespace nokv::lint {
@@ -54,6 +55,27 @@ Complaints CheckIncludeCycles(const std::vector<SourceFile>& files) {
   std::vector<std::string> chain;
   for (const SourceFile& file : files) {
     if (IsHeader(file.path)) FindCycles(file.path, unvisited, chain, complaints);
+  }
+  return complaints;
+}
+
+Complaints CheckClassNames(const std::vector<SourceFile>& files) {
+  Complaints complaints;
+  std::map<std::string, std::string> headers;
+  for (const SourceFile& file : files) {
+    if (!file.path.ends_with(".h") || file.path.starts_with("benchmark/")) continue;
+    std::istringstream lines(file.text);
+    std::string space;
+    for (std::string line; std::getline(lines, line);) {
+      if (line.find(" {") == std::string::npos) continue;
+      const size_t begin = line.find(' ') + 1;
+      const std::string name = line.substr(begin, line.find(' ', begin) - begin);
+      if (line.starts_with("namespace ")) space = name;
+      if (!line.starts_with("class ") && !line.starts_with("struct ")) continue;
+      const auto& [full_name, first] = *headers.emplace(space + "::" + name, file.path).first;
+      if (first == file.path) continue;
+      complaints.push_back(fmt::format("{} and {} both define {}", first, file.path, full_name));
+    }
   }
   return complaints;
 }

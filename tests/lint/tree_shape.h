@@ -1,4 +1,4 @@
-// Checks of the source tree as a whole: the sizes of its folders, and cycles among its includes.
+// Checks of the source tree as a whole: sizes of folders, cycles of includes, names of classes.
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -14,5 +14,9 @@ Complaints CheckFolderSizes(const std::vector<SourceFile>& files);
 
 // Finds headers that include themselves, directly or not.
 Complaints CheckIncludeCycles(const std::vector<SourceFile>& files);
+
+// Finds classes that two headers define under one name. The linker would silently mix their inline
+// code. Leaves out the benchmarks, which are separate programs.
+Complaints CheckClassNames(const std::vector<SourceFile>& files);
 
 }  // namespace nokv::lint
