@@ -115,8 +115,7 @@ class StoreProcess final : public Process {
                            .clock = clock_,
                            .should_stop = should_stop};
     if (!ident) RETURN_IF_ERROR(LearnIds(driver, *db_, random_, settings_.store));
-    RETURN_IF_ERROR(
-        AwaitRecovery(driver, *db_, {settings_.store.address, settings_.store.pd_addresses}));
+    RETURN_IF_ERROR(AwaitRecovery(driver, *db_));
     absl::StatusOr<std::unique_ptr<store::Store>> store =
         store::Store::Open(settings_.store, StoreDependencies());
     if (!store.ok()) return NamedAfter(settings_.workdir, store.status());

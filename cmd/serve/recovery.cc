@@ -5,7 +5,7 @@
 
 namespace nokv::serve {
 
-absl::Status AwaitRecovery(const PatientPd& driver, DB& db, const store::Home& now) {
+absl::Status AwaitRecovery(const PatientPd& driver, DB& db) {
   constexpr int kPauseMs = 500;
   ASSIGN_OR_RETURN(auto request, store::PendingRecoveryCall(db));
   if (!request.has_value()) return absl::OkStatus();
@@ -25,7 +25,7 @@ absl::Status AwaitRecovery(const PatientPd& driver, DB& db, const store::Home& n
       for (const meta::v1::Region& region : answer->alive()) {
         spdlog::warn("region {} is alive, and is not recovered", region.id());
       }
-      return store::TakeRecoveryAnswer(db, *answer, now);
+      return store::TakeRecoveryAnswer(db, *answer);
     }
     if (std::exchange(said, answer->awaited()) != answer->awaited()) {
       spdlog::warn("before regions are recovered, {}", said);

@@ -5,11 +5,10 @@
 
 #include "cmd/serve/patient_call.h"
 #include "engine/db.h"
-#include "raftstore/store/storage/home.h"
 
 namespace nokv::serve {
 
 // Waits for PD's decision. Does nothing if the directory has no request.
-absl::Status AwaitRecovery(const PatientPd& driver, DB& db, const store::Home& now);
+absl::Status AwaitRecovery(const PatientPd& driver, DB& db);
 
 }  // namespace nokv::serve

@@ -30,7 +30,9 @@ absl::StatusOr<ReplacementPlan> PlacementDriver::ReplaceRegions(const Replacemen
                            : PlanGivingUp(cluster_, std::get<GiveUpRequest>(request.what), time));
       if (request.is_dry_run || !plan.refusal.empty()) return plan;
       if (recovery != nullptr && !(plan.is_old_directory && plan.replacements.empty())) {
-        asked_ms_[recovery->store] = now_ms;
+        // A store with nothing to recover ends. Those that started with it must still count it.
+        const bool ends = plan.awaited.empty() && plan.replacements.empty();
+        asked_ms_[recovery->store] = now_ms + (ends ? kLostAfterMs : 0);
       }
       if (plan.replacements.empty()) return plan;
       if (plan.replacements.size() <= allocated) {

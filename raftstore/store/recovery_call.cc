@@ -46,13 +46,8 @@ std::string WhyNotRecovered(const pd::v1::RecoverRegionsResponse& answer) {
 
 // A refusal is final. Otherwise a supervisor would start a copy again and again, until some outage
 // lets it replace the real regions.
-absl::Status TakeRecoveryAnswer(DB& db, const pd::v1::RecoverRegionsResponse& answer,
-                                const Home& now) {
+absl::Status TakeRecoveryAnswer(DB& db, const pd::v1::RecoverRegionsResponse& answer) {
   if (const std::string why = WhyNotRecovered(answer); !why.empty()) {
-    ASSIGN_OR_RETURN(const std::optional<Home> home, ReadHome(db));
-    if (answer.refusal().empty() && home.has_value() && IsAtHome(*home, now)) {
-      return CancelRecovery(db).status();
-    }
     ASSIGN_OR_RETURN(const ColumnFamilyHandle meta, db.FindColumnFamily("meta"));
     WriteBatch batch;
     batch.Set(RecoveryKey(), Encode(RecoveryRecord{.refusal = why}), meta);

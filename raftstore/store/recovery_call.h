@@ -5,7 +5,6 @@
 #pragma once
 
 #include "proto/pd.pb.h"
-#include "raftstore/store/storage/home.h"
 #include "raftstore/store/storage/recover_region.h"
 
 #include <optional>
@@ -24,9 +23,7 @@ absl::StatusOr<std::optional<pd::v1::RecoverRegionsRequest>> PendingRecoveryCall
 // Why nothing is recovered. Empty if something is, or if PD has not decided.
 std::string WhyNotRecovered(const pd::v1::RecoverRegionsResponse& answer);
 
-// Forms the new groups, or saves PD's refusal, after which Store::Open() fails. If nothing is lost,
-// a directory that is `now` at its home starts as usual: the other stores count on its votes.
-absl::Status TakeRecoveryAnswer(DB& db, const pd::v1::RecoverRegionsResponse& answer,
-                                const Home& now);
+// Forms the new groups, or saves PD's refusal, after which Store::Open() fails.
+absl::Status TakeRecoveryAnswer(DB& db, const pd::v1::RecoverRegionsResponse& answer);
 
 }  // namespace nokv::store

@@ -93,8 +93,8 @@ class Recovery(cluster_operator.OperatorCase):
             copy.start()
             self.wait_for("the copy is refused", copy.has_failed)
             self.assertIn("has a live majority", copy.end_of_log(3))
-        self.offline("region", "recover", "--cancel", "--workdir", self.directory("copy"))
         self.recover("store-3")  # By mistake.
+        self.offline("region", "recover", "--cancel", "--workdir", self.directory("store-3"))
         cluster.stores[3].start()
         self.wait_for("the real store is back", lambda: self.is_ready(3) and self.are_on(1, 2, 3))
         self.check(a="new")

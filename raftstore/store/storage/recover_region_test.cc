@@ -67,7 +67,7 @@ absl::Status RecoverAtOnce(DB& db, const std::set<RegionId>& regions) {
     *answer.add_recovered() =
         ToProto(WithOnlyVoter(region, region.PeerOn(request->store_id())->id, 0));
   }
-  return TakeRecoveryAnswer(db, answer, {});
+  return TakeRecoveryAnswer(db, answer);
 }
 
 Region Heir(RegionId id, const std::string& start, const std::string& end, StoreId store) {
@@ -228,7 +228,7 @@ TEST_CASE("a store stays closed and unchanged until PD accepts its recovery", "[
     REQUIRE_FALSE(CheckNoRecovery(*db).ok());
     pd::v1::RecoverRegionsResponse answer;
     answer.set_refusal("it is alive");
-    REQUIRE(TakeRecoveryAnswer(*db, answer, {}).ok());
+    REQUIRE(TakeRecoveryAnswer(*db, answer).ok());
     REQUIRE_FALSE(PendingRecoveryCall(*db).value().has_value());
     REQUIRE_THAT(std::string(CheckNoRecovery(*db).message()), Catch::Contains("it is alive"));
     REQUIRE(db.Find().region == region);
