@@ -252,7 +252,7 @@ absl::StatusOr<mvcc::Timestamp> Committer::ChooseStart() {
 // A restore deletes the collections that were built for this commit. Stores refuse a transaction
 // from before it, but the new start would hide its age from them.
 absl::Status Committer::CheckNoRestoreSince(mvcc::Timestamp snapshot) {
-  const std::string& key = keyspace_.entries().front().key;
+  const std::string key = keyspace_.entries().front().key.substr(0, mvcc::kUserKeyBytesMax - 1);
   const auto scan = [&](auto done) {
     context_.client.Scan({.start = key,
                           .end = mvcc::NextUserKey(key),
