@@ -66,8 +66,11 @@ std::vector<Operator> PlacementDriver::AddCompleteLocked(std::vector<Operator> s
   for (Operator& op : steps) {
     if (const auto* const change = std::get_if<ChangePeers>(&op.step)) {
       const Region& region = cluster_.regions().Find(op.region)->region;
-      for (const PeerId id : change->remove)
-        operators_.NoteOwnRemoval(op.region, region.FindPeer(id)->store);
+      for (const PeerId id : change->remove) {
+        // A learner may be the rest of a voter that an administrator has removed.
+        const Peer& peer = *region.FindPeer(id);
+        if (peer.role == PeerRole::kVoter) operators_.NoteOwnRemoval(op.region, peer.store);
+      }
     }
     if (NeedsPeerId(op) || std::holds_alternative<SplitRegion>(op.step)) {
       without_ids.push_back(std::move(op));

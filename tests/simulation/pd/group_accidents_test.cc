@@ -104,7 +104,7 @@ TEST_CASE("only a larger cluster stops a PD, until the operator confirms it", "[
   site.AddStores(stores);
   if (stores == 1) site.Run(absl::Minutes(11));
   site.Claim(1, stores);
-  REQUIRE_OK(site.Timestamp(1));
+  REQUIRE_OK(site.host(1).member()->CheckServes());
   REQUIRE(site.host(1).View().other_cluster_id() == kOtherCluster);
   site.Claim(1, stores + 1);
   REQUIRE_THAT(site.Timestamp(1).ToString(), Contains("--expect-cluster-id"));
@@ -112,7 +112,7 @@ TEST_CASE("only a larger cluster stops a PD, until the operator confirms it", "[
   site.Restart(1, {.expected_cluster_id = site.ClusterOf(1)});
   site.Restart(1);
   site.Claim(1, 9);
-  REQUIRE_OK(site.Timestamp(1));
+  REQUIRE_OK(site.host(1).member()->CheckServes());
 }
 
 TEST_CASE("a small cluster that has just begun loses a tie", "[pd][accidents]") {
