@@ -225,6 +225,7 @@ void Loop::LearnTime() {
 }
 
 void Loop::RunEvery100Ms() {
+  redundancy_.WatchVotes();
   AwaitPd();
   RaiseLineage();
   sizes_.Run();
@@ -244,6 +245,7 @@ void Loop::RunEverySecond() {
   if (dependencies_.disk != nullptr) shared_.disk = dependencies_.disk();
   WatchDiskPace();
   replicas_.CleanUp();
+  redundancy_.WatchVotes();
   stale_.Run();
   copy_server_.CloseUnused();
   locks_.LoadMissing(shared_.db, families_.Of(mvcc::Family::kLock));
