@@ -1,5 +1,7 @@
 #include "pd/model/replacement.h"
 
+#include "pd/model/unknown_hosts.h"
+
 #include <catch2/catch.hpp>
 
 namespace nokv::pd::replacement_test {
@@ -155,6 +157,27 @@ TEST_CASE("a new store waits for regions with too few replicas", "[pd][model]") 
   site.Start(4, 4);
   site.Pass(5);
   REQUIRE_THAT(site.missing[4], Contains("too few replicas"));
+}
+
+TEST_CASE("a new directory waits while unknown regions may name its ID", "[pd][model]") {
+  Site site(3);
+  Cluster cluster{LivenessOptions()};
+  site.Start(1, 1);
+  StoreReport& empty = site.running[1];
+  empty.incarnation = kIncarnationFirst;
+  empty.has_regions = GENERATE(false, true);
+  REQUIRE(absl::IsUnavailable(CheckUnknownHost(cluster, empty, /*is_recovery=*/true)));
+  REQUIRE(CheckUnknownHost(cluster, empty, /*is_recovery=*/false).ok() == empty.has_regions);
+  StoreReport& survivor = site.running[2];
+  survivor.incarnation = kIncarnationFirst + 1;
+  REQUIRE(CheckUnknownHost(cluster, survivor, /*is_recovery=*/true).ok());
+  REQUIRE(cluster.Apply(survivor, 0).ok());
+  REQUIRE(absl::IsUnavailable(CheckUnknownHost(cluster, empty, /*is_recovery=*/false)));
+  cluster.Load(site.region);
+  REQUIRE(CheckUnknownHost(cluster, empty, /*is_recovery=*/true).ok());
+  REQUIRE(std::holds_alternative<StoreRefused>(*cluster.Apply(empty, 0)));
+  empty.id = StoreId{4};
+  REQUIRE(CheckUnknownHost(cluster, empty, /*is_recovery=*/true).ok());
 }
 
 }  // namespace

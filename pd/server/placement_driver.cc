@@ -1,6 +1,7 @@
 #include "pd/server/placement_driver.h"
 
 #include "pd/model/store_comparison.h"
+#include "pd/model/unknown_hosts.h"
 #include "pd/schedule/drain_check.h"
 
 #include <algorithm>
@@ -223,6 +224,8 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
     if (reply.refusal.has_value()) return reply;
     const uint64_t now_ms = NowMs();
     if (!options_.creates_first_region) {
+      const bool is_recovery = options_.id_start > 1 && options_.timestamp_start > 1;
+      RETURN_IF_ERROR(CheckUnknownHost(cluster_, heartbeat.report, is_recovery));
       RETURN_IF_ERROR(first_starts_.Check(cluster_, heartbeat.report));
     }
     ASSIGN_OR_RETURN(StoreOutcome outcome, cluster_.Apply(heartbeat.report, now_ms));
