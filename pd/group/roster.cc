@@ -64,8 +64,12 @@ bool HasMajority(const v1::Roster& roster, const std::set<raft::PeerId>& running
 
 absl::Status CheckRedundancy(const v1::MembersResponse& view) {
   size_t voters = 0;
+  raft::PeerId first_learner = raft::kNobody;
   for (const v1::MemberStatus& row : view.members()) {
-    if (row.member().is_learner()) continue;
+    if (row.member().is_learner()) {
+      if (first_learner == raft::kNobody) first_learner = row.member().id();
+      continue;
+    }
     if (row.member().id() == view.member_id()) return absl::OkStatus();
     ++voters;
   }
@@ -76,8 +80,8 @@ absl::Status CheckRedundancy(const v1::MembersResponse& view) {
         "run `nokv pd-member remove {0}`",
         row.member().id());
   }
-  // Member 2 joins a single PD, which has had no redundancy.
-  if (voters % 2 == 1 && (voters > 1 || view.member_id() == 2)) return absl::OkStatus();
+  // The only learner beside a single voter can't get a vote. The next one waits for both.
+  if (voters % 2 == 1 && (voters > 1 || view.member_id() == first_learner)) return absl::OkStatus();
   return UnavailableError(
       "this PD has no vote yet; it gets one when three or five members run and have caught up");
 }

@@ -112,5 +112,22 @@ TEST_CASE("only a running voter can be made the leader", "[pd][roster]") {
   for (const raft::PeerId id : {3u, 4u, 5u}) CHECK_FALSE(PlanTransfer(view, id).ok());
 }
 
+TEST_CASE("the first learner beside a single voter is ready, whatever its ID", "[pd][group]") {
+  const auto is_last_ready = [](std::string_view roles) {
+    const GroupView group = ViewOf(roles);
+    v1::MembersResponse view;
+    for (const v1::Member& member : group.roster.members()) {
+      v1::MemberStatus& row = *view.add_members();
+      *row.mutable_member() = member;
+      row.mutable_member()->set_id(100 + member.id());
+      row.set_is_silent(!group.running.contains(member.id()));
+      view.set_member_id(row.member().id());
+    }
+    return CheckRedundancy(view).ok();
+  };
+  CHECK(is_last_ready("vl"));
+  for (const char* const roles : {"Vl", "vll", "vvl", "vvVl"}) CHECK_FALSE(is_last_ready(roles));
+}
+
 }  // namespace
 }  // namespace nokv::pd
