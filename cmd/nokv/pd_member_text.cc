@@ -33,6 +33,14 @@ std::vector<std::string> MemberProblems(const MembersResponse& view) {
   return lines;
 }
 
+// Programs that know the setting also report their scrub.
+uint64_t MemberWithoutReplicasSetting(const MembersResponse& view) {
+  for (const MemberStatus& member : view.members()) {
+    if (!member.has_scrub()) return member.member().id();
+  }
+  return 0;
+}
+
 std::string MembersText(const MembersResponse& view) {
   TextTable table({{"PD MEMBER"},
                    {"ADDRESS", Align::kLeft},

@@ -7,6 +7,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,9 @@ namespace nokv::cli {
 
 // Returns one line for each problem, the worst first.
 std::vector<std::string> MemberProblems(const pd::v1::MembersResponse& view);
+
+// Returns the ID of a member that may be unable to read the number of replicas, or 0.
+uint64_t MemberWithoutReplicasSetting(const pd::v1::MembersResponse& view);
 
 // Returns a table with a row for each member. A line below it explains members without a vote.
 std::string MembersText(const pd::v1::MembersResponse& view);

@@ -63,5 +63,13 @@ TEST_CASE("the status shows the members of a group, but no table for a single PD
   CHECK(StatusJson(status, "pd2:1", view)["pd"]["members"].size() == 3);
 }
 
+TEST_CASE("the number of replicas needs a new program on each member", "[cli]") {
+  pd::v1::MembersResponse view = MakeView(2);
+  view.mutable_members(0)->mutable_scrub();
+  CHECK(MemberWithoutReplicasSetting(view) == 2);
+  view.mutable_members(1)->mutable_scrub();
+  CHECK(MemberWithoutReplicasSetting(view) == 0);
+}
+
 }  // namespace
 }  // namespace nokv::cli::pd_member_text_test

@@ -4,6 +4,7 @@
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
+#include "cmd/nokv/pd_member_text.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -79,10 +80,26 @@ absl::Status ShowBalancing(const BalanceFlags& flags) {
   return absl::OkStatus();
 }
 
+absl::Status CheckMembersKnowReplicas(PdCaller& pd) {
+  const absl::StatusOr<pd::v1::MembersResponse> view =
+      pd.Call(&pd::PdClient::GetMembers, pd::v1::MembersRequest());
+  if (!view.ok()) return WithPdHint(view.status());
+  if (view->members().empty()) {
+    return WithHint(UnavailableError("this PD belongs to no cluster yet"),
+                    "give another member with --pd-addr");
+  }
+  const uint64_t member = MemberWithoutReplicasSetting(*view);
+  if (member == 0) return absl::OkStatus();
+  return WithHint(
+      FailedPreconditionError("PD member {} may be too old to read this setting", member),
+      "upgrade and start all members, and run this command as an administrator");
+}
+
 absl::Status ShowReplicas(const BalanceFlags& flags) {
   pd::v1::SetSchedulingRequest request;
   if (flags.replicas.has_value()) request.set_replicas(*flags.replicas);
   ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> pd, ConnectToPd(flags));
+  if (request.replicas() != 0) RETURN_IF_ERROR(CheckMembersKnowReplicas(*pd));
   const absl::StatusOr<pd::v1::Scheduling> now =
       pd->Call(&pd::PdClient::SetScheduling, std::move(request));
   if (!now.ok()) return WithPdHint(now.status());
