@@ -213,8 +213,8 @@ class DB {
   virtual absl::Status WaitForBackgroundWork() = 0;
 
   // Creates a copy of the database, as it is at this call, in `directory`, which must not exist.
-  // Cheap, because files are hard-linked where possible. The copy survives a power cut once this
-  // returns. Like Backup(), this also works with Options::read_only.
+  // Files are hard-linked where possible, and read once to verify them. The copy survives a power
+  // cut once this returns. Like Backup(), this also works with Options::read_only.
   virtual absl::Status Checkpoint(const std::string& directory) = 0;
 
   // Adds a backup of the database, as it is at this call, to a directory of backups, which may be
