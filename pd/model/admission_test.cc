@@ -107,6 +107,15 @@ TEST_CASE("a copy does not replace a store that PD has had no chance to hear", "
   REQUIRE(ConfirmedAddress(*fixture.cluster->FindStore(StoreId{1})) == fixture.copy.address);
 }
 
+TEST_CASE("a new leader of PD has a route to a store that only other stores hear", "[pd][model]") {
+  Fixture fixture;
+  REQUIRE(fixture.IsAccepted(fixture.original, 0));
+  fixture.RestartPd(9'000);
+  REQUIRE(fixture.IsAccepted(
+      {.id = StoreId{2}, .identity = 8, .address = "two:1", .heard = {StoreId{1}}}, 9'000));
+  REQUIRE(ConfirmedAddress(*fixture.cluster->FindStore(StoreId{1})) == fixture.original.address);
+}
+
 TEST_CASE("a late message of a process that has ended harms nobody", "[pd][model]") {
   Fixture fixture;
   REQUIRE(fixture.IsAccepted(fixture.original, 1'000));

@@ -37,7 +37,7 @@ StoreState StateOf(const Store& store, const LivenessOptions& options, uint64_t 
 bool HasReported(const Store& store) { return store.cluster_version_max != 0; }
 
 std::string_view ConfirmedAddress(const Store& store) {
-  return HasReported(store) ? store.record.address : std::string_view();
+  return HasReported(store) || store.witnessed_ms != 0 ? store.record.address : std::string_view();
 }
 
 bool IsAlive(const Store& store, const LivenessOptions& options, uint64_t now_ms) {

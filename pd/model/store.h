@@ -187,7 +187,8 @@ StoreState StateOf(const Store& store, const LivenessOptions& options, uint64_t 
 bool HasReported(const Store& store);
 
 // The address to which PD may send clients and other stores. It is empty until the store has
-// reported: if PD runs on a copy of its directory, the saved address leads into the real cluster.
+// reported, or another store has heard it: if PD runs on a copy of its directory, the saved address
+// leads into the real cluster.
 std::string_view ConfirmedAddress(const Store& store);
 
 // True if the store has reported since PD started, and within the last `disconnected_after_ms`. It
