@@ -264,7 +264,7 @@ class Repair(cluster_operator.OperatorCase):
 
         self.refused("99", "region", "add-peer", 99, 1)
         self.refused("99", "region", "add-peer", 2, 99)
-        self.refused("store 1", "region", "remove-peer", 2, 1)
+        self.refused("store 4", "region", "remove-peer", 1, 4)
         self.refused("store 1", "region", "transfer", 2, 1)
 
         self.assertEqual(cluster.stores[1].stop(), 0)
