@@ -115,7 +115,8 @@ void AddRegionBorders(CLI::App& region, Action& chosen) {
       SplitAtKey);
   AddBorderArgument(split, *flags);
   split.add_flag("--no-wait", flags->no_wait, "Return as soon as PD has accepted the border");
-  split.add_flag("--keep", "Has no effect: a border that PD has made at this key is always kept");
+  split.add_flag("--keep")->description(
+      "Has no effect: a border that PD has made at this key is always kept");
   AddBorderArgument(AddPdCommand(region, chosen, flags,
                                  {.name = "release",
                                   .description = "Let merges remove a border from `nokv region "
