@@ -101,6 +101,7 @@ void Scrub::Tick() {
 bool Scrub::IsDue() const {
   if (interval_ == absl::InfiniteDuration() || clock_.MonotonicNanos() < next_step_nanos_)
     return false;
+  if (current_.last_damage_ms > current_.last_pass_ms) return true;  // A bad disk often has more.
   // A clock that was wrong must not put off the next pass for years.
   const auto age_ms = static_cast<int64_t>(clock_.WallMillis() - current_.last_pass_ms);
   return current_.pass_began_ms != 0 || current_.last_pass_ms == 0 ||
@@ -127,8 +128,10 @@ void Scrub::Step() {
   step_bytes_ = std::max(step_bytes_, step->bytes_left / (steps + 1));
   position_ = std::move(step->position);
   if (!position_.empty()) return;
+  NoteDamage();  // The damage that this pass has found must not start another one.
   current_.pass_began_ms = 0;
   current_.last_pass_ms = clock_.WallMillis();
+  current_.last_damage_ms = std::min(current_.last_damage_ms, current_.last_pass_ms);
 }
 
 void Scrub::NoteDamage() {

@@ -83,6 +83,16 @@ TEST_CASE_METHOD(Scrubbed, "a restart doesn't hide damage until the next interva
   }
 }
 
+TEST_CASE_METHOD(Scrubbed, "damage that a read has found starts one pass", "[daemon]") {
+  Finish();
+  DamageValue();
+  Restart();
+  REQUIRE_FALSE(db->Get("200").ok());
+  Finish();  // This tick notes the damage.
+  CHECK(Finish() > 1);
+  CHECK(Finish() == 1);
+}
+
 TEST_CASE_METHOD(Scrubbed, "a damaged file of the scrub's progress starts a pass", "[daemon]") {
   Finish();
   REQUIRE(files.FlipBit("db/.scrub", 10, 0).ok());
