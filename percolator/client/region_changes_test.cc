@@ -6,6 +6,7 @@
 #include <catch2/catch.hpp>
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -55,6 +56,24 @@ TEST_CASE("commands that are under way at a split don't ask PD for the route", "
   REQUIRE(answers == 26);
   REQUIRE(f.world.commands - commands == 2 * 26);
   REQUIRE(f.world.route_calls == routes);
+}
+
+TEST_CASE("a route from before many splits is not followed split by split", "[client]") {
+  Fixture f;
+  f.Put("z", "v");
+  std::map<uint64_t, errors::v1::RegionError> refusals;  // By region.
+  for (int i = 100; i < 200; ++i) {
+    const uint64_t parent = f.world.RegionOf("z").meta.id();
+    f.world.Split(std::to_string(i));
+    *refusals[parent].mutable_epoch_not_match()->add_current_regions() = f.world.RegionOf("z").meta;
+  }
+  f.world.refuse = [&](uint64_t, const kv::v1::Command& command) {
+    const auto found = refusals.find(command.get().context().region_id());
+    return found == refusals.end() ? std::nullopt : std::optional(found->second);
+  };
+  const int commands = f.world.commands;
+  REQUIRE(f.Get("z") == "v");
+  REQUIRE(f.world.commands - commands <= 5);
 }
 
 TEST_CASE("a batch loses no keys if a split comes before a refusal of its size", "[client]") {

@@ -13,6 +13,8 @@ namespace {
 constexpr absl::Duration kPatienceWithDriver = absl::Milliseconds(300);
 // After this many busy replies in a row, the client asks another peer.
 constexpr int kBusyInARowMax = 2;
+// After this many refusals of an epoch, the client asks PD for the route.
+constexpr int kOldRoutesMax = 3;
 
 // While a call looks for the leader, it waits for at most this time and a part of the time so far.
 constexpr absl::Duration kSearchWait = absl::Milliseconds(5);
@@ -29,11 +31,14 @@ absl::Status DeniedError(const kv::v1::Denied& denied) {
 using kv::v1::Command;
 using kv::v1::CommandResult;
 
+std::optional<Target> RegionCall::CachedTarget() {
+  return goal_.is_before ? core_.cache.FindBefore(goal_.key) : core_.cache.Find(goal_.key);
+}
+
 void RegionCall::Locate() {
   if (!is_wanted()) return Fail(absl::CancelledError("the answer is no longer needed"));
   if (TimeLeft() == absl::ZeroDuration()) return TimeIsUp();
-  const std::optional<Target> target =
-      goal_.is_before ? core_.cache.FindBefore(goal_.key) : core_.cache.Find(goal_.key);
+  const std::optional<Target> target = CachedTarget();
   const bool is_usable =
       target && core_.environment.cluster_id != 0 && (!target->is_doubtful || has_looked_up_);
   is_usable ? Send(*target) : LookUp(target);
@@ -129,6 +134,7 @@ void RegionCall::TakeReply(const Target& target, absl::StatusOr<CommandResult> r
     if (error->has_key_too_hot() && must_find_out) return Pause(Wait::kBusy);
     const Reaction reaction = ReactTo(*error, target, core_.cache);
     if (!reaction.failure.ok()) return GiveUp(reaction.failure);
+    if (error->has_epoch_not_match()) NoteOldRoute();
     FollowBusy(*error, target);
     return Pause(reaction.wait, reaction.wait_min);
   }
@@ -147,6 +153,13 @@ void RegionCall::Abandon(uint64_t store_id) {
 void RegionCall::TryAgain(Wait wait) {
   last_failure_ = "the key is locked by another transaction";
   Pause(wait);
+}
+
+// A store names the new regions as they were at the split, so its refusals lead through later
+// splits only one at a time. PD is asked only once, because it may be away or behind.
+void RegionCall::NoteOldRoute() {
+  if (++old_routes_ != kOldRoutesMax) return;
+  if (const std::optional<Target> next = CachedTarget()) core_.cache.Doubt(next->region->id());
 }
 
 // Tries the next peer if a store stays busy, because the store may no longer lead the region.

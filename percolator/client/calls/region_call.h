@@ -105,6 +105,8 @@ class RegionCall : public LeaderSearch::Caller, public std::enable_shared_from_t
 
   const std::string& key_in_region() const override { return goal_.key; }
 
+  std::optional<Target> CachedTarget();
+  void NoteOldRoute();
   void FollowBusy(const errors::v1::RegionError& error, const Target& target);
   void Pause(Wait wait, absl::Duration delay_min = absl::ZeroDuration());
   absl::Duration WaitLimit(Wait wait);
@@ -117,6 +119,7 @@ class RegionCall : public LeaderSearch::Caller, public std::enable_shared_from_t
   std::optional<uint64_t> searching_nanos_;  // When the call first had to look for the leader.
   int attempts_ = 0;
   int busy_in_a_row_ = 0;
+  int old_routes_ = 0;
   bool has_looked_up_ = false;  // PD was asked for the route since the last attempt.
   bool has_open_attempt_ = false;
   std::string last_failure_ = "no store was asked";
