@@ -424,4 +424,29 @@ TEST_CASE("a replica that asks for an unknown way to hash goes on without a hash
   REQUIRE(cluster.Ask(1, request).has_refusal());
 }
 
+TEST_CASE("snapshots that nobody asks for don't block a new comparison", "[store][comparisons]") {
+  constexpr RegionId kRegions = 20;
+  std::vector<nokv::Region> regions;
+  for (RegionId id = 1; id <= kRegions; ++id) {
+    regions.push_back(
+        TestCluster::Region(id, fmt::format("k{:02}", id), fmt::format("k{:02}", id + 1)));
+  }
+  TestCluster cluster(regions, CompareEvery(absl::Hours(24)), kClusterVersionMax);
+  for (const nokv::Region& region : regions) {
+    command::EntryBuilder builder;
+    builder.AddCompareRows(1, RegionHashes::kMethod);
+    cluster.CommitFirst(region, builder.Take());
+  }
+  CopyRequest request;
+  request.set_cluster_id(kCluster);
+  request.set_region_id(kRegions);
+  request.set_store_id(2);
+  request.mutable_hash_replica()->set_index(raft::kBootstrapIndex + 1);
+  absl::StatusOr<raft::v1::CopyResponse> response;
+  cluster.node(1).store->Copy(request, [&response](auto reply) { response = std::move(reply); });
+  cluster.Settle();
+  REQUIRE(response.ok());
+  REQUIRE(response->has_replica_hash());
+}
+
 }  // namespace nokv::store::store_comparisons_test

@@ -37,7 +37,16 @@ void RegionHashes::Keep(const Peer& peer, raft::Index index) {
     return entry.second.progress.state != nullptr;
   };
   const auto snapshots = std::count_if(kept_.begin(), kept_.end(), has_snapshot);
-  if (static_cast<size_t>(snapshots) >= kSnapshotsMax || shared_.is_disk_full()) return;
+  if (shared_.is_disk_full()) return;
+  if (static_cast<size_t>(snapshots) >= kSnapshotsMax) {
+    // Entries that are applied late, and comparisons that end early, leave snapshots for which
+    // nobody will ask. They must not block new comparisons.
+    const auto oldest = std::ranges::min_element(kept_, {}, [](const auto& entry) {
+      return std::pair(entry.second.is_wanted, entry.second.id);
+    });
+    if (oldest->second.is_wanted) return;
+    kept_.erase(oldest);
+  }
   kept_[region] = {.index = index,
                    .id = ++last_id_,
                    .bounds = peer.rows(),
