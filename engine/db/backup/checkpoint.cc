@@ -132,7 +132,8 @@ absl::Status DBImpl::VerifyFiles(const std::function<void(uint64_t, uint64_t)>& 
           const table::Entry& entry = entries->entry();
           if (!entry.has_handle()) continue;
           RETURN_IF_ERROR(VerifyValue(*version, entry));
-          report(entry.handle.record_bytes);
+          const bool is_part = entry.kind == table::EntryKind::kPart;  // Parts share a record.
+          report(is_part ? entry.part.size : entry.handle.record_bytes);
         }
         RETURN_IF_ERROR(entries->status());
       }
