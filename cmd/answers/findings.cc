@@ -213,7 +213,10 @@ void AddRedundancy(const StatusResponse& status, Findings& out) {
     out.push_back({Level::kWarning, "no more stores may fail, or some keys become unavailable",
                    std::move(next_step)});
   }
-  if (settings.regions_with_too_few() > 0 && CountStores(status) < int64_t{settings.replicas()}) {
+  const int64_t usable_stores =
+      std::count_if(status.stores().begin(), status.stores().end(),
+                    [](const StoreStatus& store) { return !store.is_silent() || IsMissed(store); });
+  if (settings.regions_with_too_few() > 0 && usable_stores < int64_t{settings.replicas()}) {
     out.push_back(
         {Level::kWarning,
          fmt::format("there are too few stores for {} replicas", settings.replicas()),

@@ -21,9 +21,16 @@ namespace {
 
 constexpr absl::Duration kRegionWatchPeriod = absl::Seconds(1);
 
-std::vector<daemon::Problem> ProblemsOf(const cluster::ClusterState& state, const UserPoll& poll) {
+std::vector<daemon::Problem> ProblemsOf(const cluster::ClusterState& state, const UserPoll& poll,
+                                        uint64_t expected_cluster_id) {
   std::vector<daemon::Problem> problems;
-  if (!state.has_pd) problems.push_back({.text = std::string(kNoPdText)});
+  if (!state.has_pd) {
+    std::string text(kNoPdText);
+    if (expected_cluster_id != 0) {
+      text += fmt::format(", or doesn't match --expect-cluster-id {:016x}", expected_cluster_id);
+    }
+    problems.push_back({.text = std::move(text)});
+  }
   if (const std::string_view text = poll.problem(state.has_pd); !text.empty()) {
     problems.push_back({.text = std::string(text)});
   }
@@ -66,10 +73,10 @@ absl::Status ServeCluster(const Settings& settings, daemon::Security& security) 
   cluster::RegionWatch regions(connection->client(), connection->pd(), SystemClock());
   std::atomic<uint64_t> closed_looks = 0;
   Watch watch(
-      [&regions, &closed_looks, &user_poll](const auto& is_stopping) {
+      [&regions, &closed_looks, &user_poll, &settings](const auto& is_stopping) {
         const cluster::ClusterState state = regions.Look(is_stopping);
         if (state.is_closed) ++closed_looks;
-        return ProblemsOf(state, user_poll);
+        return ProblemsOf(state, user_poll, settings.cluster->expected_cluster_id);
       },
       kRegionWatchPeriod);
   cluster::CollectionSweep sweep(connection->client(), connection->executor());

@@ -217,6 +217,10 @@ absl::Status WithDaemonHint(const absl::Status& status, std::string_view if_take
       return WithHint(
           status, "run as a user who may read and write this path, or choose another --workdir");
     case absl::StatusCode::kFailedPrecondition:
+      if (StdView(status.message()).find("belongs to cluster") != std::string_view::npos) {
+        return WithHint(status,
+                        "check --workdir, and the cluster ID in the flags and the topology file");
+      }
       return WithHint(status, if_taken);
     case absl::StatusCode::kDataLoss:
       return WithHint(status, if_damaged);

@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include <cstdint>
+#include <cstdio>
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,11 +23,13 @@ namespace {
 constexpr uint64_t kCopyRateMin = 1 << 20;
 constexpr int kCopiesMax = 16;
 constexpr int kReplicasMax = 9;
+constexpr uint32_t kUsualReplicas = 3;
 
 struct BalanceFlags : PdFlags {
   std::optional<std::string> copy_rate = {};
   std::optional<uint32_t> copies = {};
   std::optional<uint32_t> replicas = {};
+  bool is_confirmed = false;
 };
 
 absl::StatusOr<uint64_t> CopyRateOf(const std::string& text) {
@@ -95,11 +98,25 @@ absl::Status CheckMembersKnowReplicas(PdCaller& pd) {
       "upgrade and start all members, and run this command as an administrator");
 }
 
+absl::Status ConfirmIfFewer(PdCaller& pd, uint32_t replicas) {
+  const auto now = pd.Call(&pd::PdClient::SetScheduling, pd::v1::SetSchedulingRequest());
+  if (!now.ok()) return WithPdHint(now.status());
+  if (replicas >= (now->replicas() == 0 ? kUsualReplicas : now->replicas())) {
+    return absl::OkStatus();
+  }
+  fmt::print(stderr, "PD will remove replicas until each region has {}, of which {} may fail.\n",
+             replicas, (replicas - 1) / 2);
+  return AskForYes("Lower the number of replicas?");
+}
+
 absl::Status ShowReplicas(const BalanceFlags& flags) {
   pd::v1::SetSchedulingRequest request;
   if (flags.replicas.has_value()) request.set_replicas(*flags.replicas);
   ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> pd, ConnectToPd(flags));
-  if (request.replicas() != 0) RETURN_IF_ERROR(CheckMembersKnowReplicas(*pd));
+  if (request.replicas() != 0) {
+    RETURN_IF_ERROR(CheckMembersKnowReplicas(*pd));
+    if (!flags.is_confirmed) RETURN_IF_ERROR(ConfirmIfFewer(*pd, request.replicas()));
+  }
   const absl::StatusOr<pd::v1::Scheduling> now =
       pd->Call(&pd::PdClient::SetScheduling, std::move(request));
   if (!now.ok()) return WithPdHint(now.status());
@@ -114,10 +131,11 @@ absl::Status ShowReplicas(const BalanceFlags& flags) {
     PrintLine(JsonText(out));
     return absl::OkStatus();
   }
-  PrintLine(now->replicas() == 0
-                ? "replicas of each region: not set, so each keeps its number, usually three"
-                : fmt::format("replicas of each region: {}, of which {} may fail", now->replicas(),
-                              (now->replicas() - 1) / 2));
+  PrintLine(
+      now->replicas() == 0
+          ? "replicas of each region: not set, so each keeps its number, usually three"
+          : fmt::format("replicas of each region: {}, of which {} may fail once it has them all",
+                        now->replicas(), (now->replicas() - 1) / 2));
   PrintLine(fmt::format("regions with too few: {}, with too many: {}", now->regions_with_too_few(),
                         now->regions_with_too_many()));
   return absl::OkStatus();
@@ -151,12 +169,14 @@ void AddRegionBalance(CLI::App& region, Action& chosen) {
                 .description = "Continue moves, merges and splits by load",
                 .example = "nokv region resume"},
                ResumeBalancing);
-  AddPdCommand(region, chosen, flags,
-               {.name = "replicas",
-                .description = "Show or set the number of replicas of all regions",
-                .example = "nokv region replicas 5"},
-               ShowReplicas)
-      .add_option("number", flags->replicas, "1 to 9, or 0 to let each region keep its number")
+  CLI::App& replicas =
+      AddPdCommand(region, chosen, flags,
+                   {.name = "replicas",
+                    .description = "Show or set the number of replicas of all regions",
+                    .example = "nokv region replicas 5"},
+                   ShowReplicas);
+  replicas.add_flag("--yes", flags->is_confirmed, "Lower the number without confirmation");
+  replicas.add_option("number", flags->replicas, "1 to 9, or 0 to let each region keep its number")
       ->check(CLI::Range(0, kReplicasMax))
       ->type_name("");
 }

@@ -103,7 +103,9 @@ absl::Status Verify(const CommonFlags& flags) {
   if (findings.status.code() != absl::StatusCode::kDataLoss) return findings.status;
   return WithHint(
       DataLossError("damage found: {}", Damage(findings.status)),
-      fmt::format("make a copy of {}, then restore the data from a checkpoint or another replica",
+      fmt::format("make a copy of {}, then restore the data from a checkpoint or another replica\n"
+                  "but never restore the directory of a cluster's store: start the store once with "
+                  "--scrub-interval 1m, and it repairs its files or says why it can't",
                   flags.workdir));
 }
 

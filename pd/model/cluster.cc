@@ -257,8 +257,8 @@ absl::StatusOr<bool> Cluster::SetIntent(StoreId id, StoreIntent intent, uint64_t
     const bool is_down = IsDown(store, liveness_, now_ms);
     if (record.intent != StoreIntent::kDraining && !is_down) {
       return FailedPreconditionError(
-          "store {} is serving; drain it (`nokv store decommission {}`) before you remove it", id,
-          id);
+          "store {} is {}; drain it (`nokv store decommission {}`) before you remove it", id,
+          IsSilent(store, liveness_, now_ms) ? "silent, but may return" : "serving", id);
     }
     if (const size_t peers = LoadOf(id).regions.size(); peers > 0) {
       return FailedPreconditionError(

@@ -250,8 +250,12 @@ void Heartbeats::TakeRefusal(const pd::v1::StoreRefusal& refusal) {
     return RaiseNotAdmitted(refusal.message());
   }
   if (MayPass(refusal, is_pd_address_right_)) return RaiseNotAdmitted(refusal.message());
-  orders_.on_refusal(FailedPreconditionError("PD does not admit store {}: {}",
-                                             shared_.ident.store_id, refusal.message()));
+  const char* const advice =
+      refusal.has_cluster_id_mismatch()
+          ? "\ncheck --pd-addr and --workdir; for a copy of a cluster, see `nokv clone --help`"
+          : "";
+  orders_.on_refusal(FailedPreconditionError("PD does not admit store {}: {}{}",
+                                             shared_.ident.store_id, refusal.message(), advice));
 }
 
 // Raises an alarm. The store keeps running, and asks PD again with the next heartbeat.
