@@ -124,7 +124,7 @@ std::string StepForSilentStores(const StatusResponse& status, const std::vector<
     if (ids.size() > 1 || !IsMissed(store) || store.replaced_by_store_id() == 0) continue;
     return fmt::format(
         "store {} has replaced it: stop no store until PD has restored the replicas; if a volume "
-        "was only not mounted, you can start the old directory again",
+        "was only not mounted, see \"Replacing a disk or a machine\" in docs/cluster.md",
         store.replaced_by_store_id());
   }
   const bool is_one = ids.size() == 1;
