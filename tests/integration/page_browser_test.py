@@ -398,7 +398,7 @@ class Others(Case):
         browser.wait_for_text("#most-written", HOT_KEY)
         browser.wait_for_text("#most-read", ODD_BYTES_TEXT)
         self.assertEqual(browser.text(".graph h3"), "Commands\nLatency\nMemory\nDisk space")
-        self.assertEqual(browser.text("#answers h3"), "Health\nMemory\nFullest disk\nLast backup")
+        self.assertEqual(browser.text("#answers h3"), "Health\nMemory\nFullest disk\nLast backup\nLast scrub")
         self.wait_for_graph(line=1)
         self.assertIn(ODD_BYTES_TEXT, browser.text("#slow"))
         self.check_no_markup()
