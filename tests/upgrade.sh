@@ -2,7 +2,8 @@
 # Upgrades an embedded database and a running cluster from the programs of older commits to those in a folder.
 set -euo pipefail
 
-usage="usage: tests/upgrade.sh FOLDER_OF_NEW_PROGRAMS [unittest arguments for the cluster's test]"
+usage="usage: tests/upgrade.sh FOLDER_OF_NEW_PROGRAMS [unittest arguments for the cluster's test]
+NOKV_UPGRADE_FROM=COMMIT chooses one of the older commits."
 old_commit=a86d210  # The first whose clusters can be upgraded.
 later_commit=a9b168c  # It supports cluster version 3. Its gateway reads up to format 3 of Redis data.
 last_commit=27f36559  # It supports cluster version 4.
@@ -35,13 +36,26 @@ build() {
   }
 }
 
-build "$old_commit"
-python3 tests/integration/engine_upgrade_test.py "$programs" "$root/build/$old_commit/build/cluster/bin"
-python3 tests/integration/cluster_upgrade_test.py "$programs" "$root/build/$old_commit/build/cluster/bin" 1 "$@"
-
-build "$later_commit" --target nokv nokv-config nokv-redis
-python3 tests/integration/cluster_upgrade_test.py "$programs" "$root/build/$later_commit/build/cluster/bin" 3 "$@"
-python3 tests/integration/gateway_upgrade_test.py "$programs" "$root/build/$later_commit/build/cluster/bin"
-
-build "$last_commit" --target nokv nokv-config nokv-redis
-python3 tests/integration/cluster_upgrade_test.py "$programs" "$root/build/$last_commit/build/cluster/bin" 4 "$@"
+for from in ${NOKV_UPGRADE_FROM:-$old_commit $later_commit $last_commit}; do
+  old=$root/build/$from/build/cluster/bin
+  case "$from" in
+    "$old_commit")
+      build "$from"
+      python3 tests/integration/engine_upgrade_test.py "$programs" "$old"
+      python3 tests/integration/cluster_upgrade_test.py "$programs" "$old" 1 "$@"
+      ;;
+    "$later_commit")
+      build "$from" --target nokv nokv-config nokv-redis
+      python3 tests/integration/cluster_upgrade_test.py "$programs" "$old" 3 "$@"
+      python3 tests/integration/gateway_upgrade_test.py "$programs" "$old"
+      ;;
+    "$last_commit")
+      build "$from" --target nokv nokv-config nokv-redis
+      python3 tests/integration/cluster_upgrade_test.py "$programs" "$old" 4 "$@"
+      ;;
+    *)
+      echo "upgrade.sh: NOKV_UPGRADE_FROM must be $old_commit, $later_commit or $last_commit" >&2
+      exit 2
+      ;;
+  esac
+done
