@@ -151,6 +151,7 @@ set_tests_properties(job_queues_bulk_test_long redis_cluster_large_values_test_l
   PROPERTIES TIMEOUT 10800)
 nokv_cluster_test_long(cluster_repair_test)
 nokv_cluster_test_long(flipped_bits_test)
+nokv_cluster_test_long(disaster_recipes_test $<TARGET_FILE:change_value>)
 nokv_cluster_test_long(cluster_restarts_test)
 nokv_cluster_test_long(cluster_growth_test)
 set_tests_properties(cluster_growth_test_long PROPERTIES TIMEOUT 7200)

@@ -18,7 +18,7 @@ import cluster_processes as processes
 import grpc_client
 
 
-class Recovery(cluster_operator.OperatorCase):
+class Case(cluster_operator.OperatorCase):
     def start(self, *arguments, **options):
         cluster = super().start(*arguments, **options)
         cluster.pd_flags = ["--pd-addr", cluster.pd_address]  # `nokv kv` reads no topology.
@@ -55,6 +55,8 @@ class Recovery(cluster_operator.OperatorCase):
         for store in sources:
             self.soon("region", "remove-peer", region, store)
 
+
+class Recovery(Case):
     def leave_lock(self, key, primary):
         """Locks a key like a client that dies. Returns a function that gets PD's diagnosis."""
         folder = self.cluster.folder

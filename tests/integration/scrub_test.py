@@ -18,10 +18,10 @@ OFTEN = ["--scrub-interval", "1s"]
 LAST_PASS = "nokv_scrub_last_pass_timestamp_seconds"
 
 
-def damage(directory, text):
+def damage(directory, text, pattern="0*"):
     """Flips a bit of `text` in each file that has it. Returns the names of these files."""
     names = []
-    for path in glob.glob(os.path.join(directory, "0*")):
+    for path in glob.glob(os.path.join(directory, pattern)):
         with open(path, "r+b") as file:
             if (at := file.read().find(text)) >= 0:
                 os.pwrite(file.fileno(), bytes([text[0] ^ 1]), at)
