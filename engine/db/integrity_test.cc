@@ -84,16 +84,18 @@ struct Store : GroupBench {
     }
   }
 
+  void DropEntry(const LostEntry& entry) {
+    if (entry.index <= groups().Start(entry.group)->index) return;
+    REQUIRE_OK(Append({{.group = entry.group, .compact_to = entry.index}}));
+  }
+
   void Heal() {
     std::vector<LostKeys> lost;
     for (int round = 0; !integrity().List().empty(); ++round) {
       INFO(integrity().List()[0].message);
       REQUIRE(round < 20);
       for (const Damage& damage : integrity().List()) {
-        for (const auto [group, index] : damage.entries) {
-          if (index <= groups().Start(group)->index) continue;
-          REQUIRE_OK(Append({{.group = group, .compact_to = index}}));
-        }
+        for (const LostEntry& entry : damage.entries) DropEntry(entry);
         lost.insert(lost.end(), damage.keys.begin(), damage.keys.end());
         integrity().Discard(damage.id);
       }

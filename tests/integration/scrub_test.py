@@ -54,8 +54,9 @@ class Cluster(cluster_operator.OperatorCase):
         cluster = self.start(pd_flags=OFTEN, store_flags=["--compare-interval", "2s"], pds=3)
         cluster.wait_for_pd_voters(3)
         self.wait_for("a pass of each process", lambda: self.answer()["detail"] == "no damage found")
-        first = self.metric(1, LAST_PASS)
-        self.wait_for("another pass of a store", lambda: self.metric(1, LAST_PASS) > first)
+        first = processes.metric(cluster.metrics_of_store[1], LAST_PASS)
+        self.wait_for("another pass of a store",
+                      lambda: processes.metric(cluster.metrics_of_store[1], LAST_PASS) > first)
 
         self.wait_for("another member leads", lambda: self.nokv("pd-member", "transfer", 2).returncode == 0)
         address = cluster.topology["stores"][0]["addr"].encode()
