@@ -12,6 +12,9 @@ constexpr size_t kSuspectsMax = 10'000;
 // were silent.
 constexpr uint64_t kPauseMsMax = 4'000;
 
+// Other stores report the last messages of a dead store within this time.
+constexpr uint64_t kWitnessedMsMax = 3'000;
+
 bool IsCopyOfMove(const Cluster& cluster, RegionId region, const Peer& peer) {
   const ReplicaMove* const move = cluster.FindMove(region);
   return move != nullptr && move->to == peer.store && peer.role == PeerRole::kLearner;
@@ -56,6 +59,8 @@ void HealthWatch::ObserveStores(const Cluster& cluster, uint64_t now_ms) {
     // The store may be about to report for the first time.
     const bool is_expected = IsOnlyHost(store) && store.record.intent == StoreIntent::kServing;
     if (is_expected && !is_silent) continue;
+    const bool is_witnessed = store.witnessed_ms > store.last_report_ms + kWitnessedMsMax &&
+                              now_ms < store.witnessed_ms + kWitnessedMsMax;
     const StoreLoad& load = cluster.LoadOf(id);
     health_.stores.push_back({.record = store.record,
                               .state = cluster.StateOf(store, now_ms),
@@ -70,7 +75,8 @@ void HealthWatch::ObserveStores(const Cluster& cluster, uint64_t now_ms) {
                               .peers_left_behind = load.peers_left_behind,
                               .region_bytes = load.bytes,
                               .requests = load.requests,
-                              .replaced_by = store.replaced_by});
+                              .replaced_by = store.replaced_by,
+                              .is_heard_by_stores = is_silent && is_witnessed});
   }
 }
 

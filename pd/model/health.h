@@ -44,6 +44,7 @@ struct StoreHealth {
   uint64_t region_bytes = 0;  // The sizes of the regions that have a peer on the store.
   uint64_t requests = 0;      // Of the regions that it leads, in a second.
   StoreId replaced_by{};
+  bool is_heard_by_stores = false;  // Set only for a silent store.
 };
 
 struct RegionWithoutLeader {

@@ -8,6 +8,7 @@
 // Thread-safety: values.
 #pragma once
 
+#include "engine/base/health.h"
 #include "engine/base/scrub_status.h"
 #include "region/region.h"
 
@@ -70,6 +71,7 @@ struct StoreSecurity {
   bool listens_beyond_loopback = false;
   uint64_t certificate_expiry_ms = 0;
   uint64_t users_version = 0;
+  uint64_t certificate_start_ms = 0;
 };
 
 inline constexpr size_t kDurationLimitsMax = 64;
@@ -94,6 +96,21 @@ struct CopyProgress {
   uint64_t received_bytes = 0;
 };
 
+// The health of a store or a gateway, as in proto/meta.proto. Empty for an old program.
+struct ReportedHealth {
+  HealthFaults faults = {};
+  std::vector<StoreId> unreachable = {};  // Sorted.
+};
+
+// See ProbeReport in proto/pd.proto.
+struct StoreProbe {
+  bool has_worked = false;
+  uint64_t age_ms = 0;
+  std::string failure = {};
+  std::vector<RegionId> failing_regions = {};
+  std::string region_failure = {};
+};
+
 struct StoreStats {
   uint64_t capacity_bytes = 0;
   uint64_t available_bytes = 0;
@@ -113,6 +130,8 @@ struct StoreStats {
   // Replicas that can't stand in for another one yet. An old program doesn't report them.
   std::optional<uint64_t> replicas_behind = {};
   bool awaits_redundancy = false;  // See replacement.h.
+  ReportedHealth health = {};
+  std::optional<StoreProbe> probe = {};  // An old program reports none.
 };
 
 inline constexpr size_t kHotKeysMax = 64;  // In one report.

@@ -6,6 +6,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
 #include "engine/base/status.h"
+#include "pd/model/store.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -30,6 +31,7 @@ struct GatewayReport {
   uint64_t clients = 0;
   double commands_per_second = 0;
   std::string problem = {};
+  ReportedHealth health = {};
 };
 
 struct GatewayStatus {

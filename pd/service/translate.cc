@@ -57,7 +57,8 @@ std::optional<StoreSecurity> SecurityFrom(const v1::StoreStats& stats) {
                                        : StoreSecurity::Tls::kOff,
                        .listens_beyond_loopback = proto.listens_beyond_loopback(),
                        .certificate_expiry_ms = proto.certificate_expiry_ms(),
-                       .users_version = proto.users_version()};
+                       .users_version = proto.users_version(),
+                       .certificate_start_ms = proto.certificate_start_ms()};
 }
 
 std::optional<ScrubStatus> ScrubFrom(const v1::StoreStats& stats) {
@@ -69,6 +70,7 @@ void Fill(const StoreSecurity& security, meta::v1::ProcessSecurity* proto) {
   proto->set_listens_beyond_loopback(security.listens_beyond_loopback);
   proto->set_certificate_expiry_ms(security.certificate_expiry_ms);
   proto->set_users_version(security.users_version);
+  proto->set_certificate_start_ms(security.certificate_start_ms);
 }
 
 std::vector<Region> ChildrenFrom(const v1::RegionReport& proto) {
@@ -388,6 +390,7 @@ void Fill(const Health& health, v1::StatusResponse* proto) {
     status->mutable_store()->set_address(store.record.address);
     status->mutable_store()->set_state(ProtoOf(store.state));
     status->set_is_silent(store.is_silent);
+    status->set_is_heard_by_stores(store.is_heard_by_stores);
     status->set_replaced_by_store_id(store.replaced_by);
     status->set_silent_ms(store.silent_ms);
     status->set_leaders(store.leaders);

@@ -259,6 +259,8 @@ absl::Status CheckCommand(const Caller& caller, const Command& command) {
       return NotForUsers(caller, "list locks; it needs an administrator");
     case Command::kInspectKey:
       return NotForUsers(caller, "see the history of a key; it needs an administrator");
+    case Command::kProbe:
+      return NotForUsers(caller, "probe a store; it needs an administrator");
     case Command::REQUEST_NOT_SET:
       break;
   }
@@ -298,6 +300,7 @@ void HideFrom(const Caller& caller, CommandResult& result) {
       return result.mutable_unknown()->set_message("the store doesn't know the outcome");
     case CommandResult::kScanLocks:
     case CommandResult::kInspectKey:
+    case CommandResult::kProbe:
       *result.mutable_denied() =
           DeniedResult(NotForUsers(caller, "see this; it needs an administrator")).denied();
       return;

@@ -45,6 +45,8 @@ bool VisitResponse(const CommandResult& result, Visit&& visit) {
       return visit(result.inspect_key());
     case CommandResult::kSettleLock:
       return visit(result.settle_lock());
+    case CommandResult::kProbe:
+      return visit(result.probe());
     case CommandResult::kUnknown:
     case CommandResult::kDenied:
     case CommandResult::RESPONSE_NOT_SET:
@@ -87,6 +89,8 @@ kv::v1::Context& ContextOf(Command& command) {
       return *command.mutable_inspect_key()->mutable_context();
     case Command::kSettleLock:
       return *command.mutable_settle_lock()->mutable_context();
+    case Command::kProbe:
+      return *command.mutable_probe()->mutable_context();
     case Command::REQUEST_NOT_SET:
       break;
   }

@@ -70,6 +70,9 @@ CommandResult Respond(const Command& command, Fill&& fill) {
     case Command::kSettleLock:
       fill(*result.mutable_settle_lock());
       break;
+    case Command::kProbe:
+      fill(*result.mutable_probe());
+      break;
     case Command::REQUEST_NOT_SET:
       break;  // An empty command gets an empty result.
   }
