@@ -6,6 +6,9 @@ function(nokv_build_on_demand target)
   endif()
 endfunction()
 
+if(NOKV_TESTS)
+  add_custom_target(fault_tests)  # See nokv_test().
+endif()
 if(NOKV_SANITIZE)
   add_custom_target(on_demand_tests)  # See nokv_test().
 endif()
@@ -33,7 +36,7 @@ endfunction()
 function(nokv_library_with_faults name)
   cmake_parse_arguments(arg "" "" "MODULES;DEPS" ${ARGN})
   set(library nokv_${name}_with_faults)
-  add_library(${library} STATIC)
+  add_library(${library} STATIC EXCLUDE_FROM_ALL)
   add_library(nokv::${name}_with_faults ALIAS ${library})
   target_compile_definitions(${library} INTERFACE NOKV_INJECTED_FAULTS)
   target_link_libraries(${library} INTERFACE ${arg_DEPS})
@@ -45,7 +48,7 @@ function(nokv_library_with_faults name)
       get_target_property(dependencies nokv_${module} LINK_LIBRARIES)
       list(FILTER dependencies EXCLUDE REGEX "^::@")  # CMake's marks for other folders.
       list(TRANSFORM sources PREPEND ${folder}/)
-      add_library(${objects} OBJECT ${sources})
+      add_library(${objects} OBJECT EXCLUDE_FROM_ALL ${sources})
       target_link_libraries(${objects} PRIVATE ${dependencies})
       target_compile_definitions(${objects} PRIVATE NOKV_INJECTED_FAULTS)
       target_compile_options(${objects} PRIVATE -O1)  # Only tests run this code.
@@ -63,8 +66,10 @@ endfunction()
 # nokv_test(NAME SOURCES a_test.cc ... DEPS targets ... [LABELS unit] [SANITIZE address thread] [SLOW]): one
 # Catch2 program and one ctest entry.
 #
-# SANITIZE names the sanitizers under which a plain tests/run.sh runs the test. Under the others it has the
+# SANITIZE names the sanitizers under which CI runs the test. Under the others it has the
 # label on-demand, and only the target on_demand_tests builds it.
+#
+# A test that depends on a library with faults has the label faults, and only the target fault_tests builds it.
 function(nokv_test name)
   cmake_parse_arguments(arg "SLOW" "TIMEOUT" "SOURCES;DEPS;LABELS;SANITIZE" ${ARGN})
   if(NOT NOKV_TESTS)
@@ -73,7 +78,11 @@ function(nokv_test name)
   add_executable(${name} ${arg_SOURCES})
   target_link_libraries(${name} PRIVATE nokv_test_main ${arg_DEPS} nokv_build_flags)
   nokv_compile_quickly(${name})
-  if(NOT arg_LABELS)
+  if(arg_DEPS MATCHES "_with_faults")
+    set(arg_LABELS faults)
+    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+    add_dependencies(fault_tests ${name})
+  elseif(NOT arg_LABELS)
     set(arg_LABELS unit)
   endif()
   if(NOT arg_TIMEOUT)
@@ -90,7 +99,11 @@ function(nokv_test name)
     endif()
     list(APPEND arg_LABELS on-demand)
   endif()
-  add_test(NAME ${name} COMMAND ${name})
+  if(arg_SLOW AND NOT CMAKE_CROSSCOMPILING)  # Real clusters that run beside it need the CPU in time.
+    add_test(NAME ${name} COMMAND nice -n 3 $<TARGET_FILE:${name}>)
+  else()
+    add_test(NAME ${name} COMMAND ${name})
+  endif()
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT})
   if(arg_SLOW)  # It starts early, or it would run alone in the end.
     set_tests_properties(${name} PROPERTIES COST 40)

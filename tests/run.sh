@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
-# Sets up and tests, in one command. Prints ctest's summary last. The exit code is 0 only if all tests pass.
+# Sets up and tests, in one command. Names the skipped tests last. The exit code is 0 only if all tests pass.
 set -euo pipefail
 
 usage() {
   cat <<'TEXT'
 usage: tests/run.sh [kind...]
 
-Installs what is missing (with apt), builds what the kinds need and tests it. Without a kind:
-tidy-changed, asan, tsan and release.
+Installs what is missing (with apt), builds what the kinds need and tests it. Without a kind: release.
+.ci/run adds tidy-changed, asan and tsan.
 
-  all            tidy, headers, asan-all, tsan-all and release
+  everything     every kind, for hours: goes on after a failure, resumes when run again, and ends with a table
+  all            tidy, headers, asan-all, tsan-all, release and faults
   release        the kinds from unit to bench-smoke, on the optimised build
   unit           one component at a time, on fakes
   sim            raft groups and whole clusters in simulated time, with faults; every state of small
@@ -19,6 +20,7 @@ tidy-changed, asan, tsan and release.
   lint           layers, banned words, headers, format, links of the documents; shellcheck, flake8 and mypy for
                  Python, TypeScript and ESLint for the pages, and the syntax of other JavaScript and of Ruby
   bench-smoke    every benchmark, for a moment: that it runs, not how fast
+  faults         the libraries built again with injected faults, each of which a test must find
   asan           the engine, Raft, parsers and scripts under the address and undefined-behaviour sanitizers
   asan-all       the same for all of unit, sim and crash that needs no gRPC
   tsan           the unit tests with threads, under the thread sanitizer; without gRPC and the gateway
@@ -26,18 +28,18 @@ tidy-changed, asan, tsan and release.
   tidy           clang-tidy, with thread-safety analysis: fails on a finding in a new file or a changed line
   tidy-changed   the same, but only for files that changed since tidy last passed (tidy_passed in this script)
   headers        every header compiles alone
-  long           a hundred kills, long simulations, long load (not part of a plain run)
-  fuzz           libFuzzer on the readers of RDB files, dumps and backups, a minute each (not part of a plain run)
-  redis-versions data moves to and from Redis 8 and Valkey 9 (not part of a plain run; needs micromamba)
+  long           a hundred kills, long simulations, long load
+  fuzz           libFuzzer on the readers of RDB files, dumps and backups, a minute each
+  redis-versions data moves to and from Redis 8 and Valkey 9 (needs micromamba)
   upgrade        an embedded database and a running cluster go from the programs of an older commit to
-                 these (not part of a plain run; needs the history of the repository)
+                 these (needs the history of the repository)
   package        the Debian packages, and the library built alone, on a new Debian 12 in a chroot (needs root)
   fresh-machine  the README's commands on a new Debian 12 in a chroot (needs root)
   debian-13      both quick starts work and the tests compile on a new Debian 13 in a chroot (needs root)
   arm64          the engine's unit tests for arm64, under qemu-user in a chroot (needs root)
   docker         the compose file: built, up, killed, up again; SKIPPED where there is no Docker
   kubernetes     the Helm chart: with Helm, with a real control plane, and as processes that restart under load
-                 (not part of a plain run; needs micromamba, or the tools of Kubernetes in PATH)
+                 (needs micromamba, or the tools of Kubernetes in PATH)
 
 Builds live in build/<preset>, logs in build/logs. NOKV_SKIP_INSTALL=1 leaves the packages alone.
 TEXT
@@ -51,14 +53,19 @@ export CMAKE_BUILD_PARALLEL_LEVEL=$jobs CTEST_OUTPUT_ON_FAILURE=1
 
 # A commit at which the kind tidy passed. Without a cache, tidy-changed needs some seconds for each file that
 # changed after it. When that becomes too long, run the kind tidy and put its commit here.
-tidy_passed=8d1f0c76
+tidy_passed=979311d0
 
 release_kinds=(unit sim crash integration lint bench-smoke)
+all_kinds=(tidy headers asan-all tsan-all release faults)
+if [[ $* == everything ]]; then
+  exec tests/everything.sh "${all_kinds[@]}" \
+    upgrade redis-versions kubernetes docker package fuzz fresh-machine debian-13 arm64 long
+fi
 kinds=()
 for kind in "$@"; do
-  if [[ $kind == all ]]; then kinds+=(tidy headers asan-all tsan-all release); else kinds+=("$kind"); fi
+  if [[ $kind == all ]]; then kinds+=("${all_kinds[@]}"); else kinds+=("$kind"); fi
 done
-(($# > 0)) || kinds=(tidy-changed asan tsan release)
+(($# > 0)) || kinds=(release)
 
 # step NAME COMMAND...: runs the command, writes its output to a log, and prints how long it took. If the
 # command fails, prints the end of the log and exits.
@@ -100,19 +107,34 @@ tidy() {
   tail -n 1 "$logs/tidy.log"
 }
 
-# test_preset PRESET CTEST-ARGUMENT...: runs ctest without a log, so that its summary is printed last.
+test_logs=()
+name_skips() {
+  ((${#test_logs[@]} == 0)) || tests/lint/skips.py ${CI:+--strict} "${test_logs[@]}" || exit 1
+}
+trap name_skips EXIT
+
+# test_script COMMAND...: runs the tests of $kind that ctest doesn't know.
+test_script() {
+  mkdir -p "$logs"
+  test_logs+=("$logs/test-$kind.log")
+  "$@" 2>&1 | tee "$logs/test-$kind.log"
+}
+
+# test_preset PRESET CTEST-ARGUMENT...: runs ctest.
 test_preset() {
-  local preset=$1
+  local preset=$1 code=0
   shift
   echo "==> test-$preset: ctest --preset $preset $*"
-  ctest --preset "$preset" -j "$jobs" --no-tests=error "$@"
+  ctest --preset "$preset" -j "$jobs" --no-tests=error "$@" || code=$?
+  test_logs+=("build/$preset/Testing/Temporary/LastTest.log")
+  return "$code"
 }
 
 labels=()  # Of the release build; tested last and together.
 for kind in "${kinds[@]}"; do
   case "$kind" in
     release) labels+=("${release_kinds[@]}") ;;
-    unit | sim | crash | integration | lint | bench-smoke | long) labels+=("$kind") ;;
+    unit | sim | crash | integration | lint | bench-smoke | faults | long) labels+=("$kind") ;;
     asan | asan-all | tsan | tsan-all | tidy | tidy-changed | headers) ;;
     fuzz | redis-versions | upgrade | package | fresh-machine | debian-13 | arm64 | docker | kubernetes) ;;
     -h | --help)
@@ -141,6 +163,7 @@ if ((${#labels[@]} > 0)); then build release; fi
 for kind in "${kinds[@]}"; do
   case "$kind" in
     headers) build release nokv_headers_compile ;;
+    faults | long) build release fault_tests ;;
     asan | tsan)
       build "$kind"
       test_preset "$kind" -L '^(unit|sim|crash)$' -LE on-demand
@@ -153,30 +176,30 @@ for kind in "${kinds[@]}"; do
       build tsan all on_demand_tests
       test_preset tsan -L '^unit$'
       ;;
-    fuzz) tests/fuzz/run.sh ;;
+    fuzz) test_script tests/fuzz/run.sh ;;
     redis-versions)
       build release nokv nokv-redis nokv-config
-      tests/redis_versions.sh
+      test_script tests/redis_versions.sh
       ;;
     kubernetes)
       build release nokv nokv-redis steady_writer
-      tests/kubernetes/run.sh build/release/bin
+      test_script tests/kubernetes/run.sh build/release/bin
       ;;
     upgrade)
       build cluster
-      tests/upgrade.sh build/cluster/bin
+      test_script tests/upgrade.sh build/cluster/bin
       ;;
     package)
       build cluster
       step packages cpack --preset cluster
-      tests/package.sh build/cluster/packages
+      test_script tests/package.sh build/cluster/packages
       ;;
-    fresh-machine) tests/fresh_machine.sh ;;
-    debian-13) tests/debian_13.sh ;;
-    arm64) tests/arm64.sh ;;
+    fresh-machine) test_script tests/fresh_machine.sh ;;
+    debian-13) test_script tests/debian_13.sh ;;
+    arm64) test_script tests/arm64.sh ;;
     docker)
       build cluster nokv
-      tests/docker.sh || (($? == 77))  # 77: it was skipped, and has said so.
+      test_script tests/docker.sh || (($? == 77))  # 77: it was skipped, and has said so.
       ;;
   esac
 done
@@ -184,6 +207,6 @@ if ((${#labels[@]} > 0)); then
   pattern="^($(IFS='|' && echo "${labels[*]}"))\$"
   excluded=(-LE '^long$')
   [[ $pattern != *long* ]] || excluded=()
-  jobs=$((jobs + 1))  # One of the tests mostly waits: see tests/integration/CMakeLists.txt.
+  jobs=$((jobs + 2))  # Two of the tests mostly wait: see tests/integration/CMakeLists.txt.
   test_preset release -L "$pattern" "${excluded[@]}"
 fi

@@ -1,4 +1,4 @@
-// What a process knows about damage in its files. Times are Unix milliseconds.
+// The damage that a process has found in its files. Times are Unix milliseconds.
 //
 // Thread-safety: a value.
 #pragma once

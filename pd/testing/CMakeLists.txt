@@ -11,5 +11,5 @@ if(NOT NOKV_SANITIZE)
 
   nokv_test(pd_injected_faults_test
     SOURCES injected_faults_test.cc crash_trial.cc
-    DEPS nokv::pd_with_faults LABELS crash TIMEOUT 900)
+    DEPS nokv::pd_with_faults TIMEOUT 900)
 endif()

@@ -40,5 +40,5 @@ if(NOT NOKV_SANITIZE)
     DEPS nokv::base absl::flat_hash_map absl::flat_hash_set absl::function_ref absl::inlined_vector)
 
   nokv_test(raft_injected_faults_test SOURCES injected_faults_test.cc DEPS nokv::raft_with_faults
-    LABELS sim TIMEOUT 900)
+    TIMEOUT 900)
 endif()

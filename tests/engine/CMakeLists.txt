@@ -27,7 +27,7 @@ if(NOT NOKV_SANITIZE)
 
   nokv_test(injected_faults_test
     SOURCES injected_faults_test.cc no_peer.cc ${metamorphic_sources}
-    DEPS nokv::engine_trials nokv::engine_with_faults LABELS crash TIMEOUT 900)
+    DEPS nokv::engine_trials nokv::engine_with_faults TIMEOUT 900)
 endif()
 
 # RocksDB runs the same operations, where it is installed.

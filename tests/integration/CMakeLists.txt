@@ -6,13 +6,16 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # nokv_cluster_test(NAME [WAITS] ARGUMENT...): WAITS marks a test that mostly waits, for elections or timeouts.
 #
-# One such test runs beside one of the others. More clusters would slow each other down until their timeouts
+# Two such tests run beside one of the others. More clusters would slow each other down until their timeouts
 # end. These tests start first, so that the other tests run beside them.
+set(lane 0)
 function(nokv_cluster_test name)
   cmake_parse_arguments(arg "WAITS" "" "" ${ARGN})
   set(lock cluster)
   if(arg_WAITS)
-    set(lock waiting_cluster)
+    math(EXPR lane "1 - ${lane}")
+    set(lane ${lane} PARENT_SCOPE)
+    set(lock waiting_cluster_${lane})
   endif()
   add_test(NAME ${name}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py

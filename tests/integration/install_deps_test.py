@@ -79,4 +79,4 @@ if __name__ == "__main__":
     if os.geteuid() != 0 or shutil.which("apt-get") is None:
         print("skipped: installing needs root and apt")
         sys.exit(77)
-    unittest.main()
+    unittest.main(verbosity=2)

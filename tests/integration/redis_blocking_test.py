@@ -313,4 +313,4 @@ class Embedded(Waiting, unittest.TestCase):
 if __name__ == "__main__":
     if not BINARY:
         sys.exit(__doc__)
-    unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
+    unittest.main(argv=[sys.argv[0], *sys.argv[2:]], verbosity=2)

@@ -142,4 +142,4 @@ class PubSub(unittest.TestCase):
 if __name__ == "__main__":
     if not BINARY:
         sys.exit(__doc__)
-    unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
+    unittest.main(argv=[sys.argv[0], *sys.argv[2:]], verbosity=2)

@@ -161,4 +161,4 @@ if __name__ == "__main__":
     if not shutil.which("clang-tidy") or not shutil.which("git"):
         print("skipped: needs clang-tidy and git (deploy/install_deps.sh installs them)")
         sys.exit(77)
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -46,5 +46,5 @@ if(NOT NOKV_SANITIZE)
 
   nokv_test(cluster_injected_faults_test
     SOURCES cluster_injected_faults_test.cc
-    DEPS nokv::cluster_simulation_with_faults LABELS sim SLOW TIMEOUT 900)
+    DEPS nokv::cluster_simulation_with_faults SLOW TIMEOUT 900)
 endif()

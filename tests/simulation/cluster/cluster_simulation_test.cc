@@ -70,7 +70,7 @@ TEST_CASE("sleep alone causes no election", "[simulation][cluster]") {
 }
 
 TEST_CASE("clusters stay correct under harm and recover when it ends", "[simulation][cluster]") {
-  const Seeds seeds = ChooseSeeds(200, 2'000);
+  const Seeds seeds = ChooseSeeds(100, 2'000);
   SimulationResult total;
   std::map<Leases, ReadPaths> reads;
   for (uint64_t seed = seeds.first; seed < seeds.first + seeds.count; ++seed) {

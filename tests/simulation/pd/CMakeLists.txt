@@ -19,5 +19,5 @@ if(NOT NOKV_SANITIZE)
   nokv_test(pd_group_faults_test
     SOURCES group_injected_faults_test.cc
     DEPS $<LINK_LIBRARY:WHOLE_ARCHIVE,nokv_pd_group_with_faults> nokv::pd_simulation
-    LABELS sim TIMEOUT 900)
+    TIMEOUT 900)
 endif()

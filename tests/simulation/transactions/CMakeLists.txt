@@ -16,7 +16,7 @@ if(NOT NOKV_SANITIZE)
   nokv_test(transaction_faults_test
     SOURCES transaction_faults_test.cc
     DEPS $<LINK_LIBRARY:WHOLE_ARCHIVE,nokv_transactions_with_faults> nokv::transaction_simulation
-    LABELS sim SLOW TIMEOUT 900)
+    SLOW TIMEOUT 900)
   if(NOKV_TESTS)
     target_link_options(transaction_faults_test PRIVATE LINKER:--allow-multiple-definition)
   endif()

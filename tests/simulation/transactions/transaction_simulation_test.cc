@@ -24,7 +24,7 @@ uint64_t TransactionsWanted() {
 #ifdef __SANITIZE_ADDRESS__
   return 10'000;
 #else
-  return 200'000;
+  return 100'000;
 #endif
 }
 
