@@ -1,0 +1,121 @@
+#include "cmd/daemon/process_health.h"
+
+#include "cmd/daemon/metrics.h"
+#include "engine/base/control_groups.h"
+#include "engine/base/health_text.h"
+
+#include <cerrno>
+#include <ctime>
+#include <sys/eventfd.h>
+#include <unistd.h>
+#include <utility>
+
+namespace nokv::daemon {
+namespace {
+
+constexpr size_t kSamplesKept = 8;
+constexpr int kSamplesWithoutDescriptors = 3;
+constexpr absl::Duration kLateSample = absl::Milliseconds(50);
+constexpr int kLateSamplesOfStarved = 6;
+constexpr int kLateSamplesOfRecovered = 2;
+constexpr double kStarvedCores = 0.08;
+constexpr uint64_t kTinyQuotaMicros = 8'000;  // The same share of the usual period.
+
+bool HasTinyCpuQuota() {
+  return ControlGroups::OfThisProcess().Limit({.version1_controller = "cpu",
+                                               .version1_name = "cpu.cfs_quota_us",
+                                               .version2_name = "cpu.max"}) < kTinyQuotaMicros;
+}
+
+bool LacksDescriptors() {
+  const int descriptor = eventfd(0, EFD_CLOEXEC);
+  if (descriptor < 0) return errno == EMFILE || errno == ENFILE;
+  close(descriptor);
+  return false;
+}
+
+absl::Duration CpuTimeOfProcess() {
+  timespec used{};
+  clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
+  return absl::DurationFromTimespec(used);
+}
+
+bool IsMaterialExpired(const tls::Material& material, uint64_t now_ms) {
+  const auto is_past = [now_ms](uint64_t end_ms) { return end_ms != 0 && end_ms < now_ms; };
+  return is_past(material.certificate_expiry_ms) || is_past(material.authority_expiry_ms);
+}
+
+}  // namespace
+
+ProcessSamples::ProcessSamples(std::function<bool()> has_tiny_quota)
+    : has_tiny_quota_(std::move(has_tiny_quota)) {}
+
+HealthFaults ProcessSamples::Add(const Sample& sample) {
+  samples_.push_back(sample);
+  if (samples_.size() > kSamplesKept) samples_.pop_front();
+  int late = 0;
+  int without_descriptors = 0;
+  absl::Duration time;
+  absl::Duration cpu;
+  for (const Sample& kept : samples_) {
+    late += kept.delay >= kLateSample ? 1 : 0;
+    without_descriptors += kept.lacks_descriptors ? 1 : 0;
+    time += kPause + kept.delay;
+    cpu += kept.cpu;
+  }
+  lacks_descriptors_ = without_descriptors >= (lacks_descriptors_ ? 1 : kSamplesWithoutDescriptors);
+  if (is_starved_) {
+    // A process that has handed over its work is on time again, but only until the work returns.
+    is_starved_ =
+        cpu < 2 * kStarvedCores * time && (late > kLateSamplesOfRecovered || has_tiny_quota_());
+  } else {
+    is_starved_ = cpu < kStarvedCores * time && late >= kLateSamplesOfStarved;
+  }
+
+  HealthFaults faults;
+  if (lacks_descriptors_) {
+    faults.push_back({HealthCause::kNotAccepting, "it has no file descriptors left"});
+  }
+  if (sample.is_certificate_expired) faults.push_back({HealthCause::kCertificateExpired});
+  if (is_starved_) faults.push_back({HealthCause::kCpuStarved});
+  return faults;
+}
+
+ProcessHealth::ProcessHealth(Clock& clock, std::shared_ptr<tls::Certificates> certificates)
+    : clock_(clock),
+      certificates_(std::move(certificates)),
+      samples_(HasTinyCpuQuota),
+      sampled_nanos_(clock.MonotonicNanos()),
+      cpu_(CpuTimeOfProcess()),
+      sampler_(ProcessSamples::kPause, [this] { TakeSample(); }) {}
+
+void ProcessHealth::TakeSample() {
+  const absl::Duration slept = absl::Nanoseconds(clock_.MonotonicNanos() - sampled_nanos_);
+  const absl::Duration cpu = CpuTimeOfProcess();
+  HealthFaults faults =
+      samples_.Add({.delay = slept - ProcessSamples::kPause,
+                    .cpu = cpu - std::exchange(cpu_, cpu),
+                    .lacks_descriptors = LacksDescriptors(),
+                    .is_certificate_expired =
+                        certificates_ != nullptr &&
+                        IsMaterialExpired(*certificates_->Current(), clock_.WallMillis())});
+  sampled_nanos_ = clock_.MonotonicNanos();
+  MutexLock lock(mutex_);
+  faults_ = std::move(faults);
+}
+
+HealthFaults ProcessHealth::faults() const {
+  MutexLock lock(mutex_);
+  return faults_;
+}
+
+prometheus::MetricFamily HealthMetric(const HealthFaults& faults) {
+  prometheus::MetricFamily family =
+      GaugeFamily({"nokv_health_fault", "1 while this fault keeps the process from its work."});
+  for (const HealthCauseText& text : kHealthCauses) {
+    AddValue(family, HasFault(faults, text.cause) ? 1 : 0, {{"cause", std::string(text.name)}});
+  }
+  return family;
+}
+
+}  // namespace nokv::daemon

@@ -1,0 +1,78 @@
+// Finds the faults that any daemon can have: no descriptors, an expired certificate, too little
+// CPU.
+//
+// Thread-safety: ProcessHealth is safe. ProcessSamples has none.
+#pragma once
+
+#include "engine/base/clock.h"
+#include "engine/base/health.h"
+#include "engine/base/mutex.h"
+#include "engine/base/periodic_call.h"
+#include "security/tls/certificates.h"
+
+#include <absl/time/time.h>
+#include <prometheus/metric_family.h>
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+
+namespace nokv::daemon {
+
+// Judges the last samples of a process. README.md has the rules.
+class ProcessSamples {
+ public:
+  // A throttled thread wakes when a cgroup's period of 100 ms begins. With this pause, its next
+  // sample is due 20 ms into a period, when a starved process has used its quota.
+  static constexpr absl::Duration kPause = absl::Milliseconds(520);
+
+  struct Sample {
+    absl::Duration delay = {};  // How much longer than kPause the sampling thread has slept.
+    absl::Duration cpu = {};    // The CPU time of the process since the last sample.
+    bool lacks_descriptors = false;
+    bool is_certificate_expired = false;
+  };
+
+  // `has_tiny_quota` is called only when a starvation seems to be over.
+  explicit ProcessSamples(std::function<bool()> has_tiny_quota);
+
+  HealthFaults Add(const Sample& sample);
+
+ private:
+  const std::function<bool()> has_tiny_quota_;
+  std::deque<Sample> samples_;
+  bool lacks_descriptors_ = false;
+  bool is_starved_ = false;
+};
+
+// Samples this process on a thread of its own.
+class ProcessHealth {
+ public:
+  // `certificates` is null without TLS.
+  ProcessHealth(Clock& clock, std::shared_ptr<tls::Certificates> certificates);
+
+  // Makes no system call. The details don't change while a fault lasts.
+  HealthFaults faults() const;
+
+ private:
+  void TakeSample();
+
+  Clock& clock_;
+  const std::shared_ptr<tls::Certificates> certificates_;
+
+  // These three belong to the thread.
+  ProcessSamples samples_;
+  uint64_t sampled_nanos_;
+  absl::Duration cpu_;
+
+  mutable Mutex mutex_;
+  HealthFaults faults_ ABSL_GUARDED_BY(mutex_);
+
+  PeriodicCall sampler_;  // Destroyed first, because it uses the other members.
+};
+
+// Returns nokv_health_fault, with 0 or 1 for each cause.
+prometheus::MetricFamily HealthMetric(const HealthFaults& faults);
+
+}  // namespace nokv::daemon
