@@ -1,16 +1,48 @@
 #include "pd/service/translate_monitoring.h"
 
+#include "pd/health_report.h"
 #include "pd/model/scheduling.h"
 
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 
 namespace nokv::pd {
 namespace {
 
 constexpr double kCommandRateMax = 1e9;
+constexpr int kUnreachableMax = 256;
+constexpr int kFailingRegionsMax = 16;
+
+ReportedHealth HealthFrom(const meta::v1::ProcessHealth& proto) {
+  const auto& ids = proto.unreachable_ids();
+  const std::set<StoreId> sorted(ids.begin(), ids.begin() + std::min(ids.size(), kUnreachableMax));
+  return {.faults = HealthFaultsOf(proto), .unreachable = {sorted.begin(), sorted.end()}};
+}
+
+void FillHealth(const ReportedHealth& health, meta::v1::ProcessHealth* proto) {
+  *proto = HealthReportOf(health.faults);
+  proto->mutable_unreachable_ids()->Add(health.unreachable.begin(), health.unreachable.end());
+}
+
+StoreProbe ProbeFrom(const v1::ProbeReport& proto) {
+  const auto& ids = proto.failing_region_ids();
+  return {.has_worked = proto.has_worked(),
+          .age_ms = proto.age_ms(),
+          .failure = proto.failure().substr(0, kFaultDetailBytesMax),
+          .failing_regions = {ids.begin(), ids.begin() + std::min(ids.size(), kFailingRegionsMax)},
+          .region_failure = proto.region_failure().substr(0, kFaultDetailBytesMax)};
+}
+
+void FillProbe(const StoreProbe& probe, v1::ProbeReport* proto) {
+  proto->set_has_worked(probe.has_worked);
+  proto->set_age_ms(probe.age_ms);
+  proto->set_failure(probe.failure);
+  for (const RegionId region : probe.failing_regions) proto->add_failing_region_ids(region);
+  proto->set_region_failure(probe.region_failure);
+}
 
 Durations DurationsFrom(const v1::Durations& proto) {
   const auto& limits = proto.limits_us();
@@ -98,10 +130,14 @@ void TakeActivity(const v1::StoreStats& proto, StoreStats& stats) {
   }
   if (proto.has_catch_up()) stats.replicas_behind = proto.catch_up().replicas_behind();
   stats.awaits_redundancy = proto.catch_up().awaits_redundancy();
+  stats.health = HealthFrom(proto.health());
+  if (proto.has_probe()) stats.probe = ProbeFrom(proto.probe());
 }
 
 void FillActivity(const StoreStats& stats, v1::StoreStats* proto) {
   if (stats.traffic != nullptr) FillTraffic(*stats.traffic, proto->mutable_traffic());
+  FillHealth(stats.health, proto->mutable_health());
+  if (stats.probe.has_value()) FillProbe(*stats.probe, proto->mutable_probe());
   for (const CopyProgress& copy : stats.copies) {
     v1::CopyProgress* const shown = proto->add_copies();
     shown->set_region_id(copy.region);
@@ -122,7 +158,8 @@ GatewayReport GatewayReportFrom(const v1::GatewayReport& proto) {
           .uptime_ms = proto.uptime_ms(),
           .clients = proto.clients(),
           .commands_per_second = rate > 0 ? std::min(rate, kCommandRateMax) : 0,
-          .problem = proto.problem()};
+          .problem = proto.problem(),
+          .health = HealthFrom(proto.health())};
 }
 
 void Fill(const Tolerance& tolerance, v1::Tolerance* proto) {
@@ -141,6 +178,7 @@ void Fill(const GatewayStatus& gateway, v1::GatewayStatus* proto) {
   report->set_clients(gateway.report.clients);
   report->set_commands_per_second(gateway.report.commands_per_second);
   report->set_problem(gateway.report.problem);
+  FillHealth(gateway.report.health, report->mutable_health());
   proto->set_is_silent(gateway.is_silent);
   proto->set_silent_ms(gateway.silent_ms);
 }

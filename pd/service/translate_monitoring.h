@@ -14,8 +14,8 @@
 
 namespace nokv::pd {
 
-// These two handle the traffic, the copies and the replicas that are behind. A malformed histogram
-// is dropped, and so are copies beyond kCopiesPerStoreMax.
+// These two handle the health, the probe, the traffic, the copies and the replicas that are behind.
+// A malformed histogram is dropped. Lists and texts are cut at their limits.
 void TakeActivity(const v1::StoreStats& proto, StoreStats& stats);
 void FillActivity(const StoreStats& stats, v1::StoreStats* proto);
 

@@ -35,6 +35,7 @@ constexpr DoorRule kDoorRules[] = {
     {"nokv.kv.v1.Kv/KvScanLocks", Access::kUsers},
     {"nokv.kv.v1.Kv/KvInspectKey", Access::kUsers},
     {"nokv.kv.v1.Kv/KvSettleLock", Access::kUsers},
+    {"nokv.kv.v1.Kv/KvProbe", Access::kUsers},
     {"nokv.kv.v1.Kv/KvBatch", Access::kUsers},
     {"nokv.relay.v1.Relay/Call", Access::kUsers},
 

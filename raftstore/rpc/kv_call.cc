@@ -227,6 +227,9 @@ void AcceptKvCalls(const std::shared_ptr<KvCore>& core) {
       core,
       {"nokv.kv.v1.Kv/KvSettleLock", &Service::RequestKvSettleLock, &Command::mutable_settle_lock,
        &CommandResult::has_settle_lock, &CommandResult::mutable_settle_lock});
+  Accept<pb::ProbeRequest, pb::ProbeResponse>(
+      core, {"nokv.kv.v1.Kv/KvProbe", &Service::RequestKvProbe, &Command::mutable_probe,
+             &CommandResult::has_probe, &CommandResult::mutable_probe});
 }
 
 }  // namespace nokv::rpc

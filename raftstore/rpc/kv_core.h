@@ -24,15 +24,14 @@ namespace nokv::rpc {
 // gRPC passes messages to this service as bytes. So the service can refuse a message that is too
 // large, on the wire or in memory, before it parses the message.
 using Kv = kv::v1::Kv;
-using KvAsyncService =
-    net::RawMethods<Kv::AsyncService, Kv::WithRawMethod_KvGet, Kv::WithRawMethod_KvBatchGet,
-                    Kv::WithRawMethod_KvScan, Kv::WithRawMethod_KvPrewrite,
-                    Kv::WithRawMethod_KvCommit, Kv::WithRawMethod_KvBatchRollback,
-                    Kv::WithRawMethod_KvResolveLock, Kv::WithRawMethod_KvCheckTxnStatus,
-                    Kv::WithRawMethod_KvTxnHeartBeat, Kv::WithRawMethod_KvCheckReads,
-                    Kv::WithRawMethod_KvTakeTurn, Kv::WithRawMethod_KvEndTurns,
-                    Kv::WithRawMethod_KvScanLocks, Kv::WithRawMethod_KvInspectKey,
-                    Kv::WithRawMethod_KvSettleLock, Kv::WithRawMethod_KvBatch>::Type;
+using KvAsyncService = net::RawMethods<
+    Kv::AsyncService, Kv::WithRawMethod_KvGet, Kv::WithRawMethod_KvBatchGet,
+    Kv::WithRawMethod_KvScan, Kv::WithRawMethod_KvPrewrite, Kv::WithRawMethod_KvCommit,
+    Kv::WithRawMethod_KvBatchRollback, Kv::WithRawMethod_KvResolveLock,
+    Kv::WithRawMethod_KvCheckTxnStatus, Kv::WithRawMethod_KvTxnHeartBeat,
+    Kv::WithRawMethod_KvCheckReads, Kv::WithRawMethod_KvTakeTurn, Kv::WithRawMethod_KvEndTurns,
+    Kv::WithRawMethod_KvScanLocks, Kv::WithRawMethod_KvInspectKey, Kv::WithRawMethod_KvSettleLock,
+    Kv::WithRawMethod_KvProbe, Kv::WithRawMethod_KvBatch>::Type;
 
 struct KvCore {
   KvHandler& handler;
