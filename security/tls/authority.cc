@@ -2,6 +2,8 @@
 
 #include "security/tls/pem.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <openssl/err.h>
 #include <openssl/rand.h>

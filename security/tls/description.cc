@@ -2,6 +2,8 @@
 
 #include "security/tls/pem.h"
 
+#include <fmt/ranges.h>
+
 #include <openssl/err.h>
 
 namespace nokv::tls {

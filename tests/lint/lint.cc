@@ -316,6 +316,12 @@ Complaints CheckLibraries(const SourceFile& file, const std::vector<Row>& rules)
   return complaints;
 }
 
+Complaints CheckFmtJoin(const SourceFile& file) {
+  const std::string code = CodeOnly(file.text);
+  if (!HasWord(code, "fmt::join") || HasWord(code, "#include <fmt/ranges.h>")) return {};
+  return {fmt::format("{}: uses fmt::join; include <fmt/ranges.h>", file.path)};
+}
+
 Complaints CheckHeader(const SourceFile& file) {
   Complaints complaints;
   const std::vector<std::string_view> lines = Lines(file.text);

@@ -65,6 +65,9 @@ Complaints CheckWords(const SourceFile& file, const std::vector<Row>& rules);
 // Finds included libraries that includes.txt bans from the file.
 Complaints CheckLibraries(const SourceFile& file, const std::vector<Row>& rules);
 
+// Finds fmt::join without <fmt/ranges.h>. Only older versions of fmt have it in <fmt/format.h>.
+Complaints CheckFmtJoin(const SourceFile& file);
+
 // A header opens with a comment, says `Thread-safety:` and has `#pragma once` next.
 Complaints CheckHeader(const SourceFile& file);
 

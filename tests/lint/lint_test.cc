@@ -94,6 +94,15 @@ TEST_CASE("libraries are included only where they may be", "[lint]") {
   RequireNone(complaints);
 }
 
+TEST_CASE("files that use fmt::join include its header", "[lint]") {
+  REQUIRE(CheckFmtJoin({"a.cc", "#include <fmt/format.h>\nf(fmt::join(a, b));\n"}).size() == 1);
+  Complaints complaints;
+  for (const SourceFile& file : Tree()) {
+    if (IsCpp(file.path)) AddTo(complaints, CheckFmtJoin(file));
+  }
+  RequireNone(complaints);
+}
+
 TEST_CASE("headers open with what they are and how threads may use them", "[lint]") {
   Complaints complaints;
   for (const SourceFile& file : Tree()) {
