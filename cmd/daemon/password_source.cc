@@ -2,12 +2,14 @@
 
 #include "cmd/config/saved_text.h"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <fcntl.h>
+#include <poll.h>
 #include <string_view>
 #include <termios.h>
 #include <unistd.h>
@@ -59,6 +61,39 @@ absl::StatusOr<std::string> PasswordOfSavedText(std::string text, std::string_vi
   if (text.empty()) return InvalidArgumentError("the password from {} is empty", source);
   if (text.size() > kPasswordBytesMax) return PasswordTooLong(source);
   return text;
+}
+
+// These two return the cause of a flaw, or an empty text.
+std::string_view FlawOfLines(std::string_view text) {
+  if (text.find_first_of("\r\n") == std::string_view::npos) return {};
+  return "has more than one line, such as an empty line or a comment";
+}
+
+std::string_view FlawOfSavedText(std::string_view text) {
+  const auto is_control = [](unsigned char byte) {
+    return byte < ' ' && byte != '\r' && byte != '\n';
+  };
+  if (std::any_of(text.begin(), text.end(), is_control)) {
+    return "has a tab or another control character, or is not UTF-8";
+  }
+  if (const std::string_view flaw = FlawOfLines(text); !flaw.empty()) return flaw;
+  if (text.starts_with("# ") || text.find(" # ") != std::string_view::npos) return "has a comment";
+  for (const std::string_view space : {" ", "\u00a0", "\u200b", "\ufeff"}) {
+    if (text.starts_with(space) || text.ends_with(space)) return "begins or ends with a space";
+  }
+  return {};
+}
+
+// Waits only briefly, because the writer may keep its pipe open.
+bool HasMoreTextOnStandardInput() {
+  constexpr int kWaitMillis = 100;
+  pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+  unsigned char byte = 0;
+  for (size_t i = 0; i < kSavedPasswordBytesMax; ++i) {
+    if (poll(&input, 1, kWaitMillis) != 1 || read(STDIN_FILENO, &byte, 1) != 1) return false;
+    if (byte > ' ') break;
+  }
+  return true;
 }
 
 termios terminal_before_prompt;  // A signal handler needs it.
@@ -145,6 +180,23 @@ absl::StatusOr<std::optional<std::string>> ReadPassword(const PasswordSource& so
     if (again != typed) return InvalidArgumentError("the two passwords differ");
   }
   return std::optional(std::move(typed));
+}
+
+absl::StatusOr<std::optional<PasswordToSet>> ReadPasswordToSet(const PasswordSource& source) {
+  ASSIGN_OR_RETURN(std::optional<std::string> text, ReadPassword(source));
+  if (!text) return std::nullopt;
+  PasswordToSet password{.text = *std::move(text)};
+  const bool is_input = source.file == "-";
+  if (is_input && isatty(STDIN_FILENO) == 1) return password;
+  std::string_view flaw =
+      source.file.empty() ? FlawOfLines(password.text) : FlawOfSavedText(password.text);
+  if (is_input && HasMoreTextOnStandardInput()) flaw = "is followed by more lines";
+  if (flaw.empty()) return password;
+  const std::string name = is_input ? "standard input" : source.file;
+  password.flaw =
+      InvalidArgumentError("the password from {} {}; leave only the password there, on one line",
+                           name.empty() ? source.variable : name, flaw);
+  return password;
 }
 
 }  // namespace nokv::daemon

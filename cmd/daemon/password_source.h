@@ -33,4 +33,14 @@ struct PasswordSource {
 // Tries the sources in the order of their fields. Returns nothing if none applies.
 absl::StatusOr<std::optional<std::string>> ReadPassword(const PasswordSource& source);
 
+struct PasswordToSet {
+  std::string text = {};  // As ReadPassword() returns it.
+  // An error if the source seems to have more than the password, such as an empty line or a
+  // comment. Refuse the password then, unless it may be in use already.
+  absl::Status flaw = {};
+};
+
+// Like ReadPassword(), but also consumes the lines that follow on standard input.
+absl::StatusOr<std::optional<PasswordToSet>> ReadPasswordToSet(const PasswordSource& source);
+
 }  // namespace nokv::daemon

@@ -3,6 +3,7 @@
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/users/user_command.h"
 #include "cmd/text/text.h"
+#include "engine/vfs/file_system.h"
 #include "security/sign_in/passwords.h"
 
 #include <CLI/CLI.hpp>
@@ -56,20 +57,29 @@ class NewPassword {
 
   // A stopped database should neither be created nor stay locked because of a prompt. A cluster is
   // asked first, so that nobody types a password for a command that will be refused.
-  absl::Status ReadIfEmbedded() { return flags_.workdir.empty() ? absl::OkStatus() : Read(); }
+  absl::Status ReadIfEmbedded() {
+    if (flags_.workdir.empty()) return absl::OkStatus();
+    RETURN_IF_ERROR(Read());
+    return password_ && !vfs::PosixFileSystem().Exists(flags_.workdir) ? password_->flaw
+                                                                       : absl::OkStatus();
+  }
 
   absl::Status AddTo(users::Passwords& passwords) {
     RETURN_IF_ERROR(Read());
-    return password_ ? users::AddPassword(passwords, *password_) : absl::OkStatus();
+    if (!password_) return absl::OkStatus();
+    RETURN_IF_ERROR(password_->flaw);
+    return users::AddPassword(passwords, password_->text);
   }
 
   // A new salt disconnects the user's Redis clients. So the salt stays if the password is one of
-  // the present ones, as at the end of a rotation.
+  // the present ones, as at the end of a rotation. Such a password may have a flaw: the Helm chart
+  // sets it again at each upgrade.
   absl::Status Replace(users::Passwords& passwords) {
-    if (!passwords.hashes.empty()) {
+    RETURN_IF_ERROR(Read());
+    if (password_ && !passwords.hashes.empty()) {
       users::Passwords only{.cost = passwords.cost, .salt = passwords.salt};
-      RETURN_IF_ERROR(AddTo(only));
-      if (!only.hashes.empty() && users::HasHash(passwords, only.hashes.front())) {
+      RETURN_IF_ERROR(users::AddPassword(only, password_->text));
+      if (users::HasHash(passwords, only.hashes.front())) {
         passwords = std::move(only);
         return absl::OkStatus();
       }
@@ -81,10 +91,10 @@ class NewPassword {
  private:
   absl::Status Read() {
     if (flags_.has_no_password || password_) return absl::OkStatus();
-    ASSIGN_OR_RETURN(password_, daemon::ReadPassword({.file = flags_.new_password_file,
-                                                      .variable = "NOKV_NEW_PASSWORD",
-                                                      .prompt = "New password",
-                                                      .asks_twice = true}));
+    ASSIGN_OR_RETURN(password_, daemon::ReadPasswordToSet({.file = flags_.new_password_file,
+                                                           .variable = "NOKV_NEW_PASSWORD",
+                                                           .prompt = "New password",
+                                                           .asks_twice = true}));
     if (password_) return absl::OkStatus();
     return WithHint(InvalidArgumentError("the new password is missing"),
                     "add --new-password-file FILE, set NOKV_NEW_PASSWORD, or run the command in a "
@@ -92,7 +102,7 @@ class NewPassword {
   }
 
   const UserFlags& flags_;
-  std::optional<std::string> password_;
+  std::optional<daemon::PasswordToSet> password_;
 };
 
 struct UserOutcome {
