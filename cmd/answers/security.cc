@@ -1,6 +1,6 @@
 #include "cmd/answers/security.h"
 
-#include "cmd/daemon/certificate_watch.h"
+#include "security/tls/renewal.h"
 
 #include <absl/time/time.h>
 #include <fmt/format.h>
@@ -78,13 +78,12 @@ void WarnOfMixedModes(const ProcessReports& reports, std::vector<Finding>& warni
 }
 
 void WarnOfExpiry(const ProcessReports& reports, uint64_t now_ms, std::vector<Finding>& warnings) {
-  const uint64_t soon_ms =
-      now_ms + static_cast<uint64_t>(absl::ToInt64Milliseconds(daemon::kExpiryWarningTime));
   ProcessReports expiring;
-  uint64_t first_ms = soon_ms;
+  uint64_t first_ms = UINT64_MAX;
   for (const ProcessReport& report : reports) {
     const uint64_t expiry_ms = report.security.certificate_expiry_ms();
-    if (expiry_ms == 0 || expiry_ms > soon_ms) continue;
+    const uint64_t start_ms = report.security.certificate_start_ms();
+    if (expiry_ms == 0 || now_ms < tls::RenewalDueMillis({start_ms, expiry_ms})) continue;
     expiring.push_back(report);
     first_ms = std::min(first_ms, expiry_ms);
   }

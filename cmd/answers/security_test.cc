@@ -76,6 +76,14 @@ TEST_CASE("a certificate is reported for 14 days before its end", "[answers]") {
                                                "has expired at 1970-01-21 00:00 UTC"});
 }
 
+TEST_CASE("a short-lived certificate is reported in the last quarter of its life", "[answers]") {
+  Reports reports(meta::v1::TLS_MODE_REQUIRE);
+  reports.Store(2).set_certificate_start_ms(20 * kDayMs);
+  reports.Store(2).set_certificate_expiry_ms(28 * kDayMs);
+  CHECK(reports.Warnings(26 * kDayMs - 1).empty());
+  CHECK(reports.Warnings(26 * kDayMs).size() == 1);
+}
+
 TEST_CASE("a store with old users is reported", "[answers]") {
   Reports reports(meta::v1::TLS_MODE_REQUIRE);
   reports.Member().set_users_version(5);

@@ -1,5 +1,9 @@
 #include "cmd/daemon/certificate_watch.h"
 
+#include "security/tls/renewal.h"
+
+#include <absl/time/time.h>
+
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -35,7 +39,7 @@ std::vector<CertificateWatch::Line> CertificateWatch::Look() {
     lines.push_back(
         {.text = fmt::format("reloaded the TLS files; the certificate expires at {}",
                              ExpiryText(certificates_.Current()->certificate_expiry_ms))});
-    warned_nanos_.reset();
+    warnings_.clear();
   } else if (is_failing_) {
     lines.push_back({.text = "the TLS files are those in use again"});
   }
@@ -46,22 +50,26 @@ std::vector<CertificateWatch::Line> CertificateWatch::Look() {
 }
 
 void CertificateWatch::WarnOfExpiry(std::vector<Line>& lines) {
-  const uint64_t now_nanos = clock_.MonotonicNanos();
-  if (warned_nanos_ && absl::Nanoseconds(now_nanos - *warned_nanos_) < kExpiryWarningPause) return;
-  const absl::Time now = TimeOfMillis(clock_.WallMillis());
-  const auto warn = [&](std::string_view kind, const std::string& file, uint64_t expiry_ms) {
-    const absl::Duration left = TimeOfMillis(expiry_ms) - now;
-    if (file.empty() || expiry_ms == 0 || left > kExpiryWarningTime) return;
-    lines.push_back(
-        {.is_warning = true,
-         .text = fmt::format("the {} in {} {} at {}; replace the file, which needs no restart",
-                             kind, file, left > absl::ZeroDuration() ? "expires" : "has expired",
-                             ExpiryText(expiry_ms))});
-    warned_nanos_ = now_nanos;
+  const uint64_t now_ms = clock_.WallMillis();
+  std::vector<std::string> warnings;
+  const auto warn = [&](std::string_view kind, const std::string& file, tls::Validity validity) {
+    if (file.empty() || validity.end_ms == 0 || now_ms < tls::RenewalDueMillis(validity)) return;
+    warnings.push_back(fmt::format(
+        "the {} in {} {} at {}; replace the file, which needs no restart", kind, file,
+        now_ms < validity.end_ms ? "expires" : "has expired", ExpiryText(validity.end_ms)));
   };
   const std::shared_ptr<const tls::Material> material = certificates_.Current();
-  warn("certificate", certificates_.settings().cert_file, material->certificate_expiry_ms);
-  warn("authority", certificates_.settings().ca_file, material->authority_expiry_ms);
+  warn("certificate", certificates_.settings().cert_file,
+       {material->certificate_start_ms, material->certificate_expiry_ms});
+  warn("authority", certificates_.settings().ca_file,
+       {material->authority_start_ms, material->authority_expiry_ms});
+
+  const uint64_t now_nanos = clock_.MonotonicNanos();
+  const bool is_recent = absl::Nanoseconds(now_nanos - warned_nanos_) < kExpiryWarningPause;
+  if (warnings == warnings_ && is_recent) return;
+  for (const std::string& text : warnings) lines.push_back({.is_warning = true, .text = text});
+  warnings_ = std::move(warnings);
+  warned_nanos_ = now_nanos;
 }
 
 }  // namespace nokv::daemon

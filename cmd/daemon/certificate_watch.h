@@ -7,18 +7,12 @@
 #include "engine/base/clock.h"
 #include "security/tls/certificates.h"
 
-#include <absl/time/time.h>
-
 #include <atomic>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
 namespace nokv::daemon {
-
-// The log and `nokv status` warn for this time before a certificate expires.
-inline constexpr absl::Duration kExpiryWarningTime = absl::Hours(14 * 24);
 
 class CertificateWatch {
  public:
@@ -41,8 +35,9 @@ class CertificateWatch {
 
   tls::Certificates& certificates_;
   Clock& clock_;
-  std::string failure_;  // Empty unless the last reload has failed.
-  std::optional<uint64_t> warned_nanos_;
+  std::string failure_;                // Empty unless the last reload has failed.
+  std::vector<std::string> warnings_;  // About expiry, as logged at `warned_nanos_`.
+  uint64_t warned_nanos_ = 0;
   std::atomic<bool> is_failing_ = false;
 };
 

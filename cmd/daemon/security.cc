@@ -8,6 +8,8 @@
 #include "engine/base/executor.h"
 #include "engine/base/periodic_call.h"
 #include "engine/vfs/file_system.h"
+#include "security/tls/grpc_curves.h"
+#include "security/tls/renewal.h"
 
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
@@ -18,6 +20,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <list>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -45,22 +48,27 @@ absl::Status CheckIsNode(const tls::Certificates& certificates) {
   const tls::Settings& settings = certificates.settings();
   return InvalidArgumentError(
       "the certificate in {} is not a node's: it is for {}, and has none of the names {}\n"
-      "create one with `nokv certs node`, or add its name with --tls-node-name",
+      "create one with `nokv certs node`, or add its name with --tls-node-name; a gateway takes a "
+      "certificate for Redis clients as --redis-tls-cert",
       settings.cert_file, users::Quoted(identity.common_name),
       fmt::join(settings.node_names, ", "));
 }
 
 class DaemonSecurity final : public Security {
  public:
-  explicit DaemonSecurity(std::shared_ptr<tls::Certificates> certificates)
+  DaemonSecurity(std::shared_ptr<tls::Certificates> certificates,
+                 std::shared_ptr<tls::Certificates> redis_certificates)
       : audit_(SystemClock(), [](const std::string& line) { spdlog::info("{}", line); }),
         sign_in_(*hash_thread_),
         guard_{.certificates = std::move(certificates),
                .directory = directory_,
                .sign_in = sign_in_,
-               .audit = audit_} {
+               .audit = audit_,
+               .redis_certificates = std::move(redis_certificates)} {
     if (guard_.certificates == nullptr) return;
-    watch_ = std::make_unique<CertificateWatch>(*guard_.certificates, SystemClock());
+    for (const auto& each : {guard_.certificates, guard_.redis_certificates}) {
+      if (each != nullptr) watches_.emplace_back(*each, SystemClock());
+    }
     LookAtCertificates();
     reloads_ = std::make_unique<PeriodicCall>(kReloadPause, [this] { LookAtCertificates(); });
   }
@@ -94,38 +102,52 @@ class DaemonSecurity final : public Security {
   std::vector<prometheus::MetricFamily> Metrics() const override {
     const users::AuditLog::Counts counts = audit_.counts();
     const std::shared_ptr<const users::UserSet> users = directory_.Current();
+    const bool is_reload_failing = std::any_of(
+        watches_.begin(), watches_.end(), [](const auto& watch) { return watch.is_failing(); });
     std::vector<prometheus::MetricFamily> families = {
         Gauge({"nokv_tls_reload_failing",
                "1 while the TLS files can't be used, and the previous ones stay in use"},
-              watch_ != nullptr && watch_->is_failing() ? 1 : 0),
+              is_reload_failing ? 1 : 0),
         Counter({"nokv_sign_in_failures_total", "Sign-ins with wrong credentials"},
                 static_cast<double>(counts.failed_sign_ins)),
         Counter({"nokv_refusals_total", "Calls and connections that were refused"},
                 static_cast<double>(counts.refusals)),
         Gauge({"nokv_checks_users", "1 if callers must sign in, and have only their permissions"},
               users != nullptr && users->is_checking() ? 1 : 0)};
-    if (guard_.certificates != nullptr) families.push_back(ExpiryFamily());
+    if (guard_.certificates != nullptr) AddCertificateDates(families);
     return families;
   }
 
  private:
   void LookAtCertificates() {
-    for (const CertificateWatch::Line& line : watch_->Look()) {
-      spdlog::log(line.is_warning ? spdlog::level::warn : spdlog::level::info, "{}", line.text);
+    for (CertificateWatch& watch : watches_) {
+      for (const CertificateWatch::Line& line : watch.Look()) {
+        spdlog::log(line.is_warning ? spdlog::level::warn : spdlog::level::info, "{}", line.text);
+      }
     }
   }
 
-  prometheus::MetricFamily ExpiryFamily() const {
-    prometheus::MetricFamily family = GaugeFamily(
+  void AddCertificateDates(std::vector<prometheus::MetricFamily>& families) const {
+    prometheus::MetricFamily expiry = GaugeFamily(
         {"nokv_tls_certificate_expiry_timestamp_seconds", "When the certificate expires"});
-    const auto add = [&family](const char* certificate, uint64_t expiry_ms) {
-      if (expiry_ms == 0) return;
-      AddValue(family, static_cast<double>(expiry_ms) / 1000, {{"certificate", certificate}});
+    prometheus::MetricFamily renewal =
+        GaugeFamily({"nokv_tls_certificate_renewal_timestamp_seconds",
+                     "When the certificate's renewal becomes overdue"});
+    const auto add = [&](const char* name, const tls::Validity& validity) {
+      if (validity.end_ms == 0) return;
+      AddValue(expiry, static_cast<double>(validity.end_ms) / 1000, {{"certificate", name}});
+      AddValue(renewal, static_cast<double>(tls::RenewalDueMillis(validity)) / 1000,
+               {{"certificate", name}});
     };
-    const std::shared_ptr<const tls::Material> material = guard_.certificates->Current();
-    add("own", material->certificate_expiry_ms);
-    add("authority", material->authority_expiry_ms);
-    return family;
+    std::shared_ptr<const tls::Material> material = guard_.certificates->Current();
+    add("own", {material->certificate_start_ms, material->certificate_expiry_ms});
+    add("authority", {material->authority_start_ms, material->authority_expiry_ms});
+    if (guard_.redis_certificates != nullptr) {
+      material = guard_.redis_certificates->Current();
+      add("redis", {material->certificate_start_ms, material->certificate_expiry_ms});
+    }
+    families.push_back(std::move(expiry));
+    families.push_back(std::move(renewal));
   }
 
   users::Directory directory_;
@@ -134,25 +156,29 @@ class DaemonSecurity final : public Security {
   users::SignIn sign_in_;
   const users::Guard guard_;
   std::atomic<bool> listens_beyond_loopback_ = false;
-  std::unique_ptr<CertificateWatch> watch_;  // Null without TLS.
+  std::list<CertificateWatch> watches_;  // Empty without TLS.
   std::unique_ptr<PeriodicCall> reloads_;
 };
+
+CLI::Option* AddTlsFlag(CLI::App& app, const std::string& flag, std::string& field,
+                        const std::string& variable, const std::string& text) {
+  // CLI11 would apply a variable also to the subcommands that don't run.
+  field = Variable(variable);
+  return app.add_option(flag, field, fmt::format("{}. Variable: {}", text, variable))
+      ->group("TLS")
+      ->type_name("FILE");
+}
 
 }  // namespace
 
 void AddDaemonTlsFlags(CLI::App& app, TlsFlags& flags) {
-  // CLI11 would apply a variable also to the subcommands that don't run.
-  const auto add = [&app](const std::string& flag, std::string& field, const std::string& variable,
-                          const std::string& text) {
-    field = Variable(variable);
-    return app.add_option(flag, field, fmt::format("{}. Variable: {}", text, variable))
-        ->group("TLS")
-        ->type_name("FILE");
-  };
-  add("--tls-ca", flags.ca, "NOKV_TLS_CA", "Authorities that sign nodes and clients (PEM)");
-  add("--tls-cert", flags.cert, "NOKV_TLS_CERT", "Certificate of this process, then its chain");
-  add("--tls-key", flags.key, "NOKV_TLS_KEY", "Private key of the certificate");
-  add("--tls-mode", flags.mode, "NOKV_TLS_MODE",
+  AddTlsFlag(app, "--tls-ca", flags.ca, "NOKV_TLS_CA",
+             "Authorities that sign nodes and clients (PEM)");
+  AddTlsFlag(app, "--tls-cert", flags.cert, "NOKV_TLS_CERT",
+             "Certificate of this process, then its chain");
+  AddTlsFlag(app, "--tls-key", flags.key, "NOKV_TLS_KEY", "Private key of the certificate");
+  AddTlsFlag(
+      app, "--tls-mode", flags.mode, "NOKV_TLS_MODE",
       "require (the default), or a step of a running cluster's switch to TLS: accept, then prefer")
       ->type_name("MODE");
   flags.node_names = absl::StrSplit(Variable("NOKV_TLS_NODE_NAME"), ',', absl::SkipEmpty());
@@ -165,17 +191,42 @@ void AddDaemonTlsFlags(CLI::App& app, TlsFlags& flags) {
       ->type_name("NAME[,...]");
 }
 
+void AddRedisTlsFlags(CLI::App& app, TlsFlags& flags) {
+  AddTlsFlag(
+      app, "--redis-tls-cert", flags.redis_cert, "NOKV_REDIS_TLS_CERT",
+      "Certificate that Redis clients get instead of --tls-cert, such as one of a public CA");
+  AddTlsFlag(app, "--redis-tls-key", flags.redis_key, "NOKV_REDIS_TLS_KEY",
+             "Private key of that certificate");
+}
+
+std::optional<tls::Settings> RedisTlsSettings(const tls::Settings& settings) {
+  if (settings.redis_cert_file.empty()) return std::nullopt;
+  return tls::Settings{.cert_file = settings.redis_cert_file,
+                       .key_file = settings.redis_key_file,
+                       .node_names = {},
+                       .is_server = true};
+}
+
 absl::StatusOr<std::optional<tls::Settings>> DaemonTlsSettings(
     const TlsFlags& flags, const std::optional<tls::Settings>& from_topology) {
+  if (flags.redis_cert.empty() != flags.redis_key.empty()) {
+    return InvalidArgumentError("--redis-tls-cert and --redis-tls-key need each other; give both");
+  }
   if (!from_topology && flags.ca.empty() && flags.cert.empty() && flags.key.empty() &&
       flags.mode.empty() && flags.node_names.empty()) {
-    return std::nullopt;
+    if (flags.redis_cert.empty()) return std::nullopt;
+    return InvalidArgumentError(
+        "--redis-tls-cert is a second certificate, but --tls-cert is missing\n"
+        "with a cluster, add the node's TLS flags; with an embedded database, give the files as "
+        "--tls-cert and --tls-key");
   }
   tls::Settings settings = from_topology.value_or(tls::Settings());
   if (!flags.ca.empty()) settings.ca_file = flags.ca;
   if (!flags.cert.empty()) settings.cert_file = flags.cert;
   if (!flags.key.empty()) settings.key_file = flags.key;
   if (!flags.node_names.empty()) settings.node_names = flags.node_names;
+  settings.redis_cert_file = flags.redis_cert;
+  settings.redis_key_file = flags.redis_key;
   if (!flags.mode.empty()) {
     const std::optional<tls::Mode> mode = config::TlsModeOf(flags.mode);
     if (!mode) {
@@ -216,7 +267,7 @@ bool IsLoopback(std::string_view address) {
 
 absl::StatusOr<std::unique_ptr<Security>> Security::Start(
     const std::optional<tls::Settings>& settings, bool is_node) {
-  if (!settings) return std::make_unique<DaemonSecurity>(nullptr);
+  if (!settings) return std::make_unique<DaemonSecurity>(nullptr, nullptr);
   if (is_node && settings->ca_file.empty()) {
     return InvalidArgumentError(
         "--tls-ca is missing\nthe processes of a cluster need the authority to check each other; "
@@ -227,7 +278,13 @@ absl::StatusOr<std::unique_ptr<Security>> Security::Start(
   ASSIGN_OR_RETURN(std::shared_ptr<tls::Certificates> certificates,
                    tls::Certificates::Load(of_server, vfs::PosixFileSystem(), SystemClock()));
   if (is_node) RETURN_IF_ERROR(CheckIsNode(*certificates));
-  return std::make_unique<DaemonSecurity>(std::move(certificates));
+  std::shared_ptr<tls::Certificates> for_redis;
+  if (const std::optional<tls::Settings> redis = RedisTlsSettings(*settings)) {
+    ASSIGN_OR_RETURN(for_redis,
+                     tls::Certificates::Load(*redis, vfs::PosixFileSystem(), SystemClock()));
+  }
+  tls::AllowAllNistCurvesInGrpc();
+  return std::make_unique<DaemonSecurity>(std::move(certificates), std::move(for_redis));
 }
 
 }  // namespace nokv::daemon

@@ -29,10 +29,18 @@ struct TlsFlags {
   std::string key = {};
   std::string mode = {};
   std::vector<std::string> node_names = {};
+  std::string redis_cert = {};
+  std::string redis_key = {};
 };
 
 // Adds --tls-ca, --tls-cert, --tls-key, --tls-mode and --tls-node-name.
 void AddDaemonTlsFlags(CLI::App& app, TlsFlags& flags);
+
+// Adds --redis-tls-cert and --redis-tls-key, which only a gateway has.
+void AddRedisTlsFlags(CLI::App& app, TlsFlags& flags);
+
+// Returns the settings that load the certificate for Redis clients, if there is a separate one.
+std::optional<tls::Settings> RedisTlsSettings(const tls::Settings& settings);
 
 // Returns nothing if TLS is off. Flags count before `from_topology`, field by field.
 absl::StatusOr<std::optional<tls::Settings>> DaemonTlsSettings(

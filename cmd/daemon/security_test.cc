@@ -34,6 +34,8 @@ TEST_CASE("incomplete TLS flags are refused, so that nobody runs without TLS by 
   };
   CHECK_THAT(error_of({.ca = "a"}), Contains("--tls-cert is missing"));
   CHECK_THAT(error_of({.mode = "require"}), Contains("--tls-cert is missing"));
+  CHECK_THAT(error_of({.redis_cert = "d", .redis_key = "e"}), Contains("--tls-cert is missing"));
+  CHECK_THAT(error_of({.cert = "b", .key = "c", .redis_cert = "d"}), Contains("give both"));
   CHECK_THAT(error_of({.cert = "b"}), Contains("--tls-key is missing"));
   CHECK_THAT(error_of({.cert = "b", .key = "c", .mode = "on"}), Contains("accept, prefer"));
   CHECK_THAT(error_of({.cert = "b", .key = "c", .node_names = {""}}), Contains("is empty"));
@@ -99,6 +101,20 @@ TEST_CASE("the log warns once a day of a certificate near its end", "[daemon]") 
   clock.Advance(absl::Hours(23));
   CHECK(watch.Look().empty());
   clock.Advance(absl::Hours(24 * 14));
+  CHECK_THAT(watch.Look().at(0).text, Contains("has expired"));
+}
+
+TEST_CASE("the log warns of a short-lived certificate only if its renewal is overdue", "[daemon]") {
+  ManualClock clock;
+  ScriptedCertificates certificates;
+  certificates.material->certificate_start_ms = clock.WallMillis();
+  certificates.material->certificate_expiry_ms = clock.WallMillis() + 3'600'000;
+  CertificateWatch watch(certificates, clock);
+  clock.Advance(absl::Minutes(44));
+  CHECK(watch.Look().empty());
+  clock.Advance(absl::Minutes(1));
+  CHECK_THAT(watch.Look().at(0).text, Contains("expires at"));
+  clock.Advance(absl::Minutes(15));
   CHECK_THAT(watch.Look().at(0).text, Contains("has expired"));
 }
 

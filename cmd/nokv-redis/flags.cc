@@ -104,6 +104,7 @@ void DescribeSecurity(CLI::App& app, Words& words) {
   app.add_flag("--insecure", words.is_insecure,
                "Accept clients from other machines without a password");
   daemon::AddDaemonTlsFlags(app, words.tls);
+  daemon::AddRedisTlsFlags(app, words.tls);
 }
 
 void Describe(CLI::App& app, Words& words) {
@@ -266,6 +267,18 @@ void FitLimitsTo(uint64_t memory_limit, Settings& settings) {
       std::max(limits.clients_bytes_max, commands.read_string_bytes_max / 8 * 9);
 }
 
+// Clients may depend on a password with a flaw, so only a new database refuses it.
+absl::StatusOr<std::string> RequiredPassword(const std::string& file, const Settings& settings) {
+  ASSIGN_OR_RETURN(const auto read, daemon::ReadPasswordToSet({.file = file}));
+  const daemon::PasswordToSet& password = read.value();
+  if (password.flaw.ok()) return password.text;
+  const auto names = vfs::PosixFileSystem().List(settings.workdir);
+  if (!settings.cluster && (!names.ok() || names->empty())) return password.flaw;
+  fmt::print(stderr, "nokv-redis: warning: {}. Until then, clients must send it as it is\n",
+             StdView(password.flaw.message()));
+  return password.text;
+}
+
 absl::Status ReadSecurity(const Words& words, Settings& settings) {
   if (!words.password_file.empty()) {
     if (!words.password.empty()) {
@@ -273,7 +286,7 @@ absl::Status ReadSecurity(const Words& words, Settings& settings) {
           "there are two passwords: remove --requirepass-file, or --requirepass and "
           "NOKV_REQUIREPASS");
     }
-    ASSIGN_OR_RETURN(settings.password, daemon::ReadPasswordFile(words.password_file));
+    ASSIGN_OR_RETURN(settings.password, RequiredPassword(words.password_file, settings));
   }
   ASSIGN_OR_RETURN(settings.tls,
                    daemon::DaemonTlsSettings(

@@ -78,7 +78,9 @@ meta::v1::ProcessSecurity Describe(const daemon::Security& security) {
   report.set_listens_beyond_loopback(security.listens_beyond_loopback());
   if (const std::shared_ptr<tls::Certificates>& certificates = security.guard().certificates) {
     report.set_tls_mode(static_cast<meta::v1::TlsMode>(certificates->settings().mode));
-    report.set_certificate_expiry_ms(certificates->Current()->certificate_expiry_ms);
+    const std::shared_ptr<const tls::Material> material = certificates->Current();
+    report.set_certificate_start_ms(material->certificate_start_ms);
+    report.set_certificate_expiry_ms(material->certificate_expiry_ms);
   }
   return report;
 }

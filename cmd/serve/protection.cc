@@ -39,7 +39,9 @@ meta::v1::ProcessSecurity Protection::Describe() const {
   if (const auto users = guard()->directory.Current()) state.set_users_version(users->version());
   if (const auto& certificates = guard()->certificates) {
     state.set_tls_mode(TlsModeToProto(certificates->settings().mode));
-    state.set_certificate_expiry_ms(certificates->Current()->certificate_expiry_ms);
+    const std::shared_ptr<const tls::Material> material = certificates->Current();
+    state.set_certificate_start_ms(material->certificate_start_ms);
+    state.set_certificate_expiry_ms(material->certificate_expiry_ms);
   }
   return state;
 }

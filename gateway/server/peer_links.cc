@@ -141,7 +141,7 @@ void PeerLinks::FinishConnect(Link& link) {
   event.data.u64 = link.peer.id;
   epoll_ctl(poller_, EPOLL_CTL_MOD, link.socket, &event);
   if (certificates_ == nullptr || !certificates_->connects_with_tls()) return Follow(link);
-  auto stream = tls::Stream::OfClient(*certificates_->Current(), "");
+  auto stream = tls::Stream::OfClient(*certificates_->Current(), "", tls::kNodeProtocol);
   if (!stream.ok()) return Close(link, StdView(stream.status().message()));
   link.tls = std::make_unique<TlsFilter>(*std::move(stream));
   link.handshake_end_ms = host_.now_ms() + kLinkHandshakeMs;

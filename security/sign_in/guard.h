@@ -42,6 +42,8 @@ struct Guard {
   Directory& directory;
   SignIn& sign_in;
   AuditLog& audit;
+  // Null unless a gateway shows another certificate to Redis clients.
+  std::shared_ptr<tls::Certificates> redis_certificates = {};
 };
 
 }  // namespace nokv::users

@@ -6,6 +6,8 @@
 #include "security/tls/pem.h"
 #include "security/tls/reasons.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <openssl/err.h>
 #include <utility>
@@ -63,6 +65,26 @@ absl::StatusOr<PemTexts> ReadPemFiles(const Settings& settings, const vfs::FileS
   return texts;
 }
 
+// OpenSSL ends a chain only at a root, or at a certificate that is marked as trusted. This marks
+// the intermediate CAs whose issuer is not in the list. Unlike OpenSSL's flag for partial chains,
+// the mark is a part of the PEM, so it also reaches gRPC.
+bool MarkTrustAnchors(const CertificateList& authorities, uint64_t now_ms) {
+  for (const OwnedCertificate& each : authorities) {
+    const auto is_issuer = [&each](const OwnedCertificate& other) {
+      return X509_check_issued(other.get(), each.get()) == X509_V_OK;
+    };
+    if (std::any_of(authorities.begin(), authorities.end(), is_issuer)) continue;
+    // OpenSSL checks neither the dates nor the usages of a marked certificate.
+    if (ExpiryMillis(*each) < now_ms) continue;
+    for (const auto& [purpose, usage] : {std::pair(X509_PURPOSE_SSL_SERVER, NID_server_auth),
+                                         std::pair(X509_PURPOSE_SSL_CLIENT, NID_client_auth)}) {
+      if (X509_check_purpose(each.get(), purpose, /*ca=*/1) != 1) continue;
+      if (X509_add1_trust_object(each.get(), OBJ_nid2obj(usage)) != 1) return false;
+    }
+  }
+  return true;
+}
+
 // Parses and checks one version of the files.
 class MaterialBuilder {
  public:
@@ -106,7 +128,7 @@ class MaterialBuilder {
       // A server's certificate that has signed itself is its own authority.
       if (X509_check_ca(each.get()) == 0 && X509_self_signed(each.get(), 0) != 1) continue;
       has_authority = true;
-      material_.authority_expiry_ms = std::max(material_.authority_expiry_ms, ExpiryMillis(*each));
+      if (ExpiryMillis(*each) > material_.authority_expiry_ms) TakeAuthorityDates(*each);
     }
     if (!has_authority) {
       return FailedPreconditionError(
@@ -118,8 +140,14 @@ class MaterialBuilder {
       return FailedPreconditionError("{} has expired at {}; replace the authority", ca_source_,
                                      TimeText(material_.authority_expiry_ms));
     }
+    if (!MarkTrustAnchors(parsed_.authorities, now_ms_)) return LackOfMemory();
     material_.ca_pem = ToPem(parsed_.authorities);
     return absl::OkStatus();
+  }
+
+  void TakeAuthorityDates(const X509& authority) {
+    material_.authority_start_ms = BeginMillis(authority);
+    material_.authority_expiry_ms = ExpiryMillis(authority);
   }
 
   absl::Status AddChainAndKey(const PemTexts& texts) {
@@ -156,7 +184,9 @@ class MaterialBuilder {
             "\"{}\" in {} is not yet valid, only from {} on; check this machine's clock",
             SubjectOf(*each), cert_source_, TimeText(BeginMillis(*each)));
       }
-      material_.certificate_expiry_ms = std::min(material_.certificate_expiry_ms, expiry_ms);
+      if (expiry_ms >= material_.certificate_expiry_ms) continue;
+      material_.certificate_start_ms = BeginMillis(*each);
+      material_.certificate_expiry_ms = expiry_ms;
     }
     return absl::OkStatus();
   }
@@ -166,7 +196,7 @@ class MaterialBuilder {
     if (is_node() && !(IsForServers(own) && IsForClients(own))) {
       return FailedPreconditionError(
           "{} is a node's, but is not valid for {}; a node needs the extended key usages "
-          "serverAuth and clientAuth",
+          "serverAuth and clientAuth, but --redis-tls-cert of a gateway only serverAuth",
           cert_source_, IsForServers(own) ? "clients" : "servers");
     }
     if (settings_.is_server && !IsForServers(own)) {
@@ -199,6 +229,9 @@ class MaterialBuilder {
       return LackOfMemory();
     }
     X509_STORE_CTX_set_time(check.get(), 0, static_cast<time_t>(now_ms_ / 1000));
+    X509_VERIFY_PARAM_set_trust(
+        X509_STORE_CTX_get0_param(check.get()),
+        IsForServers(*parsed_.chain.front()) ? X509_TRUST_SSL_SERVER : X509_TRUST_SSL_CLIENT);
     if (X509_verify_cert(check.get()) == 1) {
       TakeVerifiedChain(X509_STORE_CTX_get0_chain(check.get()));
     } else if (is_node()) {
@@ -211,11 +244,12 @@ class MaterialBuilder {
   void TakeVerifiedChain(const STACK_OF(X509) * verified) {
     const int root = sk_X509_num(verified) - 1;
     const bool lacks_intermediates = parsed_.chain.size() == 1;
-    material_.authority_expiry_ms = ExpiryMillis(*sk_X509_value(verified, root));
+    TakeAuthorityDates(*sk_X509_value(verified, root));
     for (int i = 1; i < root; ++i) {
       X509* intermediate = sk_X509_value(verified, i);
-      material_.authority_expiry_ms =
-          std::min(material_.authority_expiry_ms, ExpiryMillis(*intermediate));
+      if (ExpiryMillis(*intermediate) < material_.authority_expiry_ms) {
+        TakeAuthorityDates(*intermediate);
+      }
       // They are in the authority file then. Peers that have only the root need them.
       if (lacks_intermediates && X509_up_ref(intermediate) == 1) {
         parsed_.chain.emplace_back(intermediate);

@@ -44,6 +44,9 @@ struct Settings {
   // name that begins with "*." stands for any one label.
   std::vector<std::string> node_names = {std::string(kNodeName)};
   bool is_server = false;  // If set, a certificate that is not valid for servers is refused.
+  // A gateway shows these to Redis clients instead. They are loaded as separate Certificates.
+  std::string redis_cert_file = {};
+  std::string redis_key_file = {};
 };
 
 // The content of the three files.
@@ -70,6 +73,8 @@ struct Material {
   Identity identity = {};
   uint64_t certificate_expiry_ms = 0;  // The earliest of the chain. 0 without a certificate.
   uint64_t authority_expiry_ms = 0;    // Of the authority that has signed it, or else the latest.
+  uint64_t certificate_start_ms = 0;   // When these two certificates became valid.
+  uint64_t authority_start_ms = 0;
   // For Stream. A server asks for a client's certificate, but doesn't demand one.
   std::shared_ptr<ssl_ctx_st> server_context = {};  // Null without a certificate.
   std::shared_ptr<ssl_ctx_st> client_context = {};

@@ -42,6 +42,30 @@ int SelectProtocol(SSL* ssl, const unsigned char** selected, unsigned char* sele
   return SSL_TLSEXT_ERR_NOACK;
 }
 
+bool AsksOnlyFor(SSL* ssl, std::string_view protocol) {
+  constexpr size_t kListSizeBytes = 2;
+  const unsigned char* list = nullptr;
+  size_t size = 0;
+  return SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_application_layer_protocol_negotiation, &list,
+                                   &size) == 1 &&
+         size == kListSizeBytes + protocol.size() &&
+         std::string_view(reinterpret_cast<const char*>(list), size).ends_with(protocol);
+}
+
+// The connection keeps its context, so the same CAs check the client in both cases.
+int SelectCertificate(SSL* ssl, int* /*alert*/, void* /*argument*/) {
+  const auto* handshake = static_cast<const Handshake*>(SSL_get_app_data(ssl));
+  SSL_CTX* const shown = handshake == nullptr ? nullptr : handshake->public_context.get();
+  if (shown == nullptr || AsksOnlyFor(ssl, handshake->protocol)) return SSL_CLIENT_HELLO_SUCCESS;
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(shown, &chain);
+  SSL_certs_clear(ssl);  // OpenSSL would keep a certificate with another type of key.
+  return SSL_use_cert_and_key(ssl, SSL_CTX_get0_certificate(shown), SSL_CTX_get0_privatekey(shown),
+                              chain, 1) == 1
+             ? SSL_CLIENT_HELLO_SUCCESS
+             : SSL_CLIENT_HELLO_ERROR;
+}
+
 bool SetProtocol(SSL_CTX* context) {
   SSL_CTX_set_security_level(context, kSecurityLevel);
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET |
@@ -89,7 +113,10 @@ absl::StatusOr<std::shared_ptr<SSL_CTX>> NewContext(const ParsedFiles& files, Si
       !SetAuthorities(context.get(), files.authorities, side)) {
     return FailedPreconditionError("{}", TakeOpenSslError());
   }
-  if (side == Side::kServer) SSL_CTX_set_alpn_select_cb(context.get(), SelectProtocol, nullptr);
+  if (side == Side::kServer) {
+    SSL_CTX_set_alpn_select_cb(context.get(), SelectProtocol, nullptr);
+    SSL_CTX_set_client_hello_cb(context.get(), SelectCertificate, nullptr);
+  }
   return context;
 }
 

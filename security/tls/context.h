@@ -24,6 +24,8 @@ struct Handshake {
   std::string host = {};      // A client expects this name in the server's certificate.
   std::string protocol = {};  // In the format of ALPN: a byte with the size, then the name.
   std::string refusal = {};   // Says why this side has refused the peer's certificate.
+  // If set, a server shows this context's certificate to clients that don't ask for `protocol`.
+  std::shared_ptr<SSL_CTX> public_context = {};
 };
 
 enum class Side : uint8_t { kServer, kClient };

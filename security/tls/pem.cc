@@ -128,7 +128,8 @@ absl::StatusOr<OwnedKey> ParseKey(std::string_view text, const std::string& sour
 }
 
 std::string ToPem(const X509& certificate) {
-  return WrittenText([&](BIO* out) { return PEM_write_bio_X509(out, &certificate); });
+  const auto write = X509_trusted(&certificate) == 1 ? PEM_write_bio_X509_AUX : PEM_write_bio_X509;
+  return WrittenText([&](BIO* out) { return write(out, &certificate); });
 }
 
 std::string ToPem(const CertificateList& certificates) {

@@ -23,6 +23,7 @@ absl::StatusOr<CertificateList> ParseCertificates(std::string_view text, const s
 // Returns the first private key. It may have the format PKCS#1, SEC1 or PKCS#8.
 absl::StatusOr<OwnedKey> ParseKey(std::string_view text, const std::string& source);
 
+// A certificate that is marked as trusted keeps the mark, as a block TRUSTED CERTIFICATE.
 std::string ToPem(const X509& certificate);
 std::string ToPem(const CertificateList& certificates);
 std::string ToPem(const EVP_PKEY& key);  // Writes PKCS#8.

@@ -1,5 +1,7 @@
 #include "security/tls/reasons.h"
 
+#include <fmt/ranges.h>
+
 #include <openssl/err.h>
 #include <vector>
 
@@ -74,7 +76,7 @@ std::string WhyInvalid(const X509_STORE_CTX& check, std::string_view whose,
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
       return fmt::format(
           "{} is signed by the unknown authority \"{}\"; the authority file (--tls-ca) must have "
-          "the root authority, and the certificate file all intermediate ones",
+          "a CA of its chain, and the certificate file all intermediate CAs below that one",
           named, IssuerOf(*culprit));
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
       return fmt::format(

@@ -76,7 +76,10 @@ class OpenSslStream final : public Stream {
     return absl::OkStatus();
   }
 
-  void BecomeServer() { SSL_set_accept_state(ssl_.get()); }
+  void BecomeServer(const Material* for_others) {
+    if (for_others != nullptr) handshake_.public_context = for_others->server_context;
+    SSL_set_accept_state(ssl_.get());
+  }
 
   absl::Status BecomeClient(std::string host) {
     SSL_set_connect_state(ssl_.get());
@@ -197,13 +200,14 @@ class OpenSslStream final : public Stream {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Stream>> Stream::OfServer(const Material& material,
-                                                         std::string_view protocol) {
+                                                         std::string_view protocol,
+                                                         const Material* for_others) {
   if (material.server_context == nullptr) {
     return FailedPreconditionError("a server needs a certificate; give one with --tls-cert");
   }
   auto stream = std::make_unique<OpenSslStream>();
   RETURN_IF_ERROR(stream->Open(material.server_context.get(), protocol));
-  stream->BecomeServer();
+  stream->BecomeServer(for_others);
   return stream;
 }
 

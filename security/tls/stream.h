@@ -22,11 +22,16 @@ namespace nokv::tls {
 // True if the first byte that a client has sent begins a TLS handshake.
 inline bool BeginsHandshake(char first_byte) { return first_byte == '\x16'; }
 
+// A gateway asks for this protocol at another gateway's Redis port, to get the node's certificate.
+inline constexpr std::string_view kNodeProtocol = "nokv-node";
+
 class Stream {
  public:
-  // The server agrees to `protocol` (ALPN) if the client offers it. gRPC needs "h2".
+  // The server agrees to `protocol` (ALPN) if the client offers it. gRPC needs "h2". With
+  // `for_others`, clients that don't ask for just this protocol get that certificate instead.
   static absl::StatusOr<std::unique_ptr<Stream>> OfServer(const Material& material,
-                                                          std::string_view protocol = {});
+                                                          std::string_view protocol = {},
+                                                          const Material* for_others = nullptr);
 
   // The server's certificate must name `host`, which is a DNS name or an IP address. If `host` is
   // empty, the caller must check peer() itself. Begin with Receive() of no bytes.

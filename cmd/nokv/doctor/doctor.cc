@@ -111,6 +111,7 @@ void AddDoctorsFlags(CLI::App& command, doctor::Words& words) {
       ->capture_default_str()
       ->type_name("TIME");
   daemon::AddDaemonTlsFlags(command, words.tls);
+  daemon::AddRedisTlsFlags(command, words.tls);
 }
 
 // Lets users paste a daemon's whole command line. The help doesn't list these flags.

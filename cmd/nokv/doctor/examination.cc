@@ -59,6 +59,10 @@ Lines Examine(const Plan& plan, const Listener& listener) {
   Caller caller{.threads_max = CallsWithin(limits)};
   if (plan.tls) {
     add(JudgeTls(plan, ObserveTls(plan, caller.certificates), clock.now_ms));
+    Plan for_redis = plan;
+    for_redis.tls = daemon::RedisTlsSettings(*plan.tls);
+    std::shared_ptr<tls::Certificates> unused;
+    if (for_redis.tls) add(JudgeTls(for_redis, ObserveTls(for_redis, unused), clock.now_ms));
   } else {
     add({{"certificate", kNotChecked, "add --tls-cert and --tls-key"}});
   }

@@ -78,8 +78,8 @@ struct TlsFacts {
   // These are known only if the files could be loaded.
   tls::Description own = {};
   bool is_node = false;
-  uint64_t certificate_expiry_ms = 0;
-  uint64_t authority_expiry_ms = 0;
+  tls::Validity certificate_validity = {};
+  tls::Validity authority_validity = {};
 };
 
 // Among the failures, a later one has come further.

@@ -1,6 +1,6 @@
-#include "cmd/daemon/certificate_watch.h"
 #include "cmd/nokv/doctor/judge.h"
 #include "cmd/text/text.h"
+#include "security/tls/renewal.h"
 
 #include <absl/strings/ascii.h>
 #include <fmt/ranges.h>
@@ -39,9 +39,14 @@ std::string DayText(uint64_t millis) {
                           absl::UTCTimeZone());
 }
 
+// The settings of the certificate for Redis clients have no names of nodes.
+bool NeedsNodeCertificate(const Plan& plan) {
+  return plan.is_node() && !plan.tls->node_names.empty();
+}
+
 void JudgeNames(const Plan& plan, const TlsFacts& facts, Lines& lines) {
   const tls::Settings& settings = *plan.tls;
-  if (plan.is_node() && !facts.is_node) {
+  if (NeedsNodeCertificate(plan) && !facts.is_node) {
     lines.push_back(
         {kCertificate, kTlsNotANode,
          fmt::format("{} is for \"{}\", and has none of the names of nodes: {}", settings.cert_file,
@@ -49,6 +54,7 @@ void JudgeNames(const Plan& plan, const TlsFacts& facts, Lines& lines) {
          "create one with `nokv certs node`, or add its name with --tls-node-name"});
     return;
   }
+  if (!settings.redis_cert_file.empty()) return;  // Clients check the host in that one.
   const absl::StatusOr<config::Address> own = config::ParseAddress(plan.own_address);
   if (!own.ok() || IsValidForHost(facts.own, own->host)) return;
   lines.push_back(
@@ -61,15 +67,13 @@ void JudgeNames(const Plan& plan, const TlsFacts& facts, Lines& lines) {
 
 void JudgeExpiry(const tls::Settings& settings, const TlsFacts& facts, uint64_t now_ms,
                  Lines& lines) {
-  const auto add = [&](const std::string& file, uint64_t expiry_ms, const char* next_step) {
-    const auto warning_ms =
-        static_cast<uint64_t>(absl::ToInt64Milliseconds(daemon::kExpiryWarningTime));
-    if (expiry_ms == 0 || expiry_ms > now_ms + warning_ms) return;
+  const auto add = [&](const std::string& file, tls::Validity validity, const char* next_step) {
+    if (validity.end_ms == 0 || now_ms < tls::RenewalDueMillis(validity)) return;
     lines.push_back({kCertificate, kTlsExpiresSoon,
-                     fmt::format("{} expires on {}", file, DayText(expiry_ms)), next_step});
+                     fmt::format("{} expires on {}", file, DayText(validity.end_ms)), next_step});
   };
-  add(settings.cert_file, facts.certificate_expiry_ms, "renew it, such as with `nokv certs node`");
-  add(settings.ca_file, facts.authority_expiry_ms, "replace the authority: see docs/security.md");
+  add(settings.cert_file, facts.certificate_validity, "renew it, such as with `nokv certs node`");
+  add(settings.ca_file, facts.authority_validity, "replace the authority: see docs/security.md");
 }
 
 }  // namespace
@@ -98,7 +102,7 @@ Line LineOfTlsError(const std::string& check, const Finding& finding, std::strin
 Lines JudgeTls(const Plan& plan, const TlsFacts& facts, uint64_t now_ms) {
   const tls::Settings& settings = *plan.tls;
   Lines lines;
-  if (plan.is_node() && settings.ca_file.empty()) {
+  if (NeedsNodeCertificate(plan) && settings.ca_file.empty()) {
     lines.push_back({kCertificate, kTlsFileMissing,
                      "the processes of a cluster need the authority to check each other",
                      "add --tls-ca; `nokv certs ca` calls the file ca.pem"});
@@ -119,7 +123,7 @@ Lines JudgeTls(const Plan& plan, const TlsFacts& facts, uint64_t now_ms) {
   if (!lines.empty()) return lines;
   return {{kCertificate, kFine,
            fmt::format("{} is valid until {}", settings.cert_file,
-                       DayText(facts.certificate_expiry_ms))}};
+                       DayText(facts.certificate_validity.end_ms))}};
 }
 
 }  // namespace nokv::doctor

@@ -92,7 +92,7 @@ ClockFacts ObserveClock() {
 
 TlsFacts ObserveTls(const Plan& plan, std::shared_ptr<tls::Certificates>& certificates) {
   tls::Settings settings = *plan.tls;
-  settings.is_server = !plan.is_node();  // daemon::Security loads them in the same way.
+  settings.is_server |= !plan.is_node();  // daemon::Security loads them in the same way.
   TlsFacts facts;
   for (const std::string& path : {settings.ca_file, settings.cert_file, settings.key_file}) {
     facts.loading = CheckFileAnswers(path, plan.timeout);
@@ -111,8 +111,8 @@ TlsFacts ObserveTls(const Plan& plan, std::shared_ptr<tls::Certificates>& certif
     facts.own = chain->front();
   }
   facts.is_node = certificates->IsNode(material->identity);
-  facts.certificate_expiry_ms = material->certificate_expiry_ms;
-  facts.authority_expiry_ms = material->authority_expiry_ms;
+  facts.certificate_validity = {material->certificate_start_ms, material->certificate_expiry_ms};
+  facts.authority_validity = {material->authority_start_ms, material->authority_expiry_ms};
   return facts;
 }
 

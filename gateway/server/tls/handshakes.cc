@@ -175,7 +175,10 @@ void Handshakes::Advance(uint64_t id) {
 bool Handshakes::Inspect(uint64_t id, Unfinished& connection, char first_byte) {
   const tls::Certificates& certificates = *options_.guard->certificates;
   if (tls::BeginsHandshake(first_byte)) {
-    auto stream = tls::Stream::OfServer(*certificates.Current());
+    const tls::Certificates* const for_clients = options_.guard->redis_certificates.get();
+    auto stream =
+        tls::Stream::OfServer(*certificates.Current(), tls::kNodeProtocol,
+                              for_clients == nullptr ? nullptr : for_clients->Current().get());
     if (stream.ok()) {
       connection.tls = std::make_unique<TlsFilter>(*std::move(stream));
     } else {
