@@ -1,6 +1,7 @@
 #include "cmd/answers/member_health.h"
 
 #include "cmd/text/text.h"
+#include "pd/health_report.h"
 
 #include <fmt/format.h>
 
@@ -16,7 +17,7 @@ using pd::v1::MemberStatus;
 
 constexpr uint64_t kCurrentEntriesBehindMax = 64;
 constexpr int64_t kWrongClockMs = 3'000;  // A busy machine delays the reports of a correct clock.
-constexpr uint64_t kSlowWriteMs = 3'000;  // As for stores.
+constexpr uint64_t kSlowWriteMs = 3'000;  // For older programs, which report no faults.
 
 std::string NameOfMember(const MemberStatus& member) {
   return fmt::format("PD member {} at {}", member.member().id(),
@@ -27,6 +28,32 @@ struct AgedFinding {
   Finding finding = {};
   uint64_t age_ms = 0;
 };
+
+void AddMemberFaults(const MemberStatus& member, std::vector<AgedFinding>& out) {
+  HealthFaults faults = pd::HealthFaultsOf(member.health());
+  if (!member.has_health() && member.write_ms() >= kSlowWriteMs) {
+    faults.push_back({HealthCause::kDiskSlow});
+  }
+  for (HealthFault& fault : faults) {
+    if (fault.cause == HealthCause::kNoPeers) continue;  // Other findings name the peers.
+    // A member ends after a failure of its disk. Its other faults may be over.
+    if (member.is_silent() && fault.cause != HealthCause::kDiskFailed) continue;
+    std::replace_if(
+        fault.detail.begin(), fault.detail.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
+    out.push_back({{Level::kProblem, NameOfMember(member) + " " + DescribeFault(fault),
+                    std::string(HealthTextOf(fault.cause).advice)}});
+  }
+}
+
+void AddMemberLinks(const MembersResponse& view, const MemberStatus& member,
+                    std::vector<AgedFinding>& out) {
+  for (const uint64_t id : member.health().unreachable_ids()) {
+    const MemberStatus* const other = FindMember(view, id);
+    if (other == nullptr || other->is_silent()) continue;
+    out.push_back({{Level::kProblem, NameOfMember(member) + " can't reach " + NameOfMember(*other),
+                    std::string(HealthTextOf(HealthCause::kNoPeers).advice)}});
+  }
+}
 
 std::vector<AgedFinding> JudgeMembers(const MembersResponse& view) {
   std::vector<AgedFinding> out;
@@ -55,6 +82,7 @@ std::vector<AgedFinding> JudgeMembers(const MembersResponse& view) {
                    member.silent_ms()});
   }
   for (const MemberStatus& member : view.members()) {
+    AddMemberFaults(member, out);
     if (member.is_silent()) continue;
     if (member.clock_ahead_ms() >= kWrongClockMs || member.clock_ahead_ms() <= -kWrongClockMs) {
       out.push_back({{Level::kProblem,
@@ -62,11 +90,7 @@ std::vector<AgedFinding> JudgeMembers(const MembersResponse& view) {
                                   member.clock_ahead_ms() > 0 ? "ahead of" : "behind"),
                       "check NTP on its machine"}});
     }
-    if (member.write_ms() >= kSlowWriteMs) {
-      out.push_back({{Level::kProblem, NameOfMember(member) + " has a disk that hangs or is slow",
-                      "read the system's log there; replace the member if the disk does not "
-                      "recover"}});
-    }
+    AddMemberLinks(view, member, out);
   }
   return out;
 }

@@ -23,8 +23,8 @@ int CountSpareVoters(const pd::v1::MembersResponse& view);
 // True if the member runs, and lacks at most the log entries of the last moments.
 bool IsCurrent(const pd::v1::MemberStatus& member);
 
-// Returns a missing leader first, then silent members, then wrong clocks and slow disks. Empty for
-// a process that belongs to no cluster yet.
+// Returns a missing leader first, then silent members, then faults, wrong clocks and broken links.
+// Empty for a process that belongs to no cluster yet.
 std::vector<Finding> MemberFindings(const pd::v1::MembersResponse& view);
 
 // Returns the same texts with their ages, for PD's log and for /readyz.

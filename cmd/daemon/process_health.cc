@@ -40,9 +40,11 @@ absl::Duration CpuTimeOfProcess() {
   return absl::DurationFromTimespec(used);
 }
 
-bool IsMaterialExpired(const tls::Material& material, uint64_t now_ms) {
+bool HaveExpired(const tls::Certificates* certificates, uint64_t now_ms) {
+  if (certificates == nullptr) return false;
+  const std::shared_ptr<const tls::Material> material = certificates->Current();
   const auto is_past = [now_ms](uint64_t end_ms) { return end_ms != 0 && end_ms < now_ms; };
-  return is_past(material.certificate_expiry_ms) || is_past(material.authority_expiry_ms);
+  return is_past(material->certificate_expiry_ms) || is_past(material->authority_expiry_ms);
 }
 
 }  // namespace
@@ -81,9 +83,11 @@ HealthFaults ProcessSamples::Add(const Sample& sample) {
   return faults;
 }
 
-ProcessHealth::ProcessHealth(Clock& clock, std::shared_ptr<tls::Certificates> certificates)
+ProcessHealth::ProcessHealth(Clock& clock, std::shared_ptr<tls::Certificates> certificates,
+                             std::shared_ptr<tls::Certificates> redis_certificates)
     : clock_(clock),
       certificates_(std::move(certificates)),
+      redis_certificates_(std::move(redis_certificates)),
       samples_(HasTinyCpuQuota),
       sampled_nanos_(clock.MonotonicNanos()),
       cpu_(CpuTimeOfProcess()),
@@ -92,13 +96,12 @@ ProcessHealth::ProcessHealth(Clock& clock, std::shared_ptr<tls::Certificates> ce
 void ProcessHealth::TakeSample() {
   const absl::Duration slept = absl::Nanoseconds(clock_.MonotonicNanos() - sampled_nanos_);
   const absl::Duration cpu = CpuTimeOfProcess();
-  HealthFaults faults =
-      samples_.Add({.delay = slept - ProcessSamples::kPause,
-                    .cpu = cpu - std::exchange(cpu_, cpu),
-                    .lacks_descriptors = LacksDescriptors(),
-                    .is_certificate_expired =
-                        certificates_ != nullptr &&
-                        IsMaterialExpired(*certificates_->Current(), clock_.WallMillis())});
+  HealthFaults faults = samples_.Add(
+      {.delay = slept - ProcessSamples::kPause,
+       .cpu = cpu - std::exchange(cpu_, cpu),
+       .lacks_descriptors = LacksDescriptors(),
+       .is_certificate_expired = HaveExpired(certificates_.get(), clock_.WallMillis()) ||
+                                 HaveExpired(redis_certificates_.get(), clock_.WallMillis())});
   sampled_nanos_ = clock_.MonotonicNanos();
   MutexLock lock(mutex_);
   faults_ = std::move(faults);

@@ -49,8 +49,9 @@ class ProcessSamples {
 // Samples this process on a thread of its own.
 class ProcessHealth {
  public:
-  // `certificates` is null without TLS.
-  ProcessHealth(Clock& clock, std::shared_ptr<tls::Certificates> certificates);
+  // `certificates` is null without TLS. Only a gateway may have `redis_certificates`.
+  ProcessHealth(Clock& clock, std::shared_ptr<tls::Certificates> certificates,
+                std::shared_ptr<tls::Certificates> redis_certificates = nullptr);
 
   // Makes no system call. The details don't change while a fault lasts.
   HealthFaults faults() const;
@@ -60,6 +61,7 @@ class ProcessHealth {
 
   Clock& clock_;
   const std::shared_ptr<tls::Certificates> certificates_;
+  const std::shared_ptr<tls::Certificates> redis_certificates_;
 
   // These three belong to the thread.
   ProcessSamples samples_;

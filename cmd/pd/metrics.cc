@@ -4,6 +4,7 @@
 #include "cmd/answers/findings.h"
 #include "cmd/answers/member_health.h"
 #include "cmd/daemon/metrics.h"
+#include "cmd/daemon/process_health.h"
 #include "engine/base/clock.h"
 #include "pd/timestamp.h"
 
@@ -334,6 +335,7 @@ Families Metrics::Collect() const {
   if (leads) AddAnswers(sources_.member, view, out);
   AddGauges(MemberGauges(view, leads), out);
   AddMembers(view, out);
+  out.push_back(daemon::HealthMetric(pd::OwnFaults(view)));
   out.push_back(
       daemon::Counter({"nokv_pd_clock_steps_back_total", "Times that the wall clock went back"},
                       Number(sources_.clock_steps_back)));

@@ -4,6 +4,7 @@
 #include "cmd/daemon/admin_server.h"
 #include "cmd/daemon/metrics.h"
 #include "cmd/daemon/problems.h"
+#include "cmd/daemon/process_health.h"
 #include "cmd/daemon/security.h"
 #include "cmd/pd/health_text.h"
 #include "cmd/pd/metrics.h"
@@ -12,6 +13,7 @@
 #include "cmd/pd/store_addresses.h"
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
+#include "engine/base/health_text.h"
 #include "engine/base/periodic_call.h"
 #include "engine/base/random.h"
 #include "engine/vfs/directories.h"
@@ -44,6 +46,7 @@ constexpr absl::Duration kShortPause = absl::Milliseconds(5);
 constexpr int kShortPausesPerLog = 200;
 constexpr absl::Duration kLeaveTime = absl::Seconds(1);
 constexpr absl::Duration kDrainTime = absl::Milliseconds(200);
+constexpr absl::Duration kLastReportTime = absl::Milliseconds(400);
 
 // Number of threads for calls that wait for the disk. Calls that wait at the same time share a
 // sync.
@@ -108,22 +111,22 @@ class PdProcess final : public Process {
 
   absl::Status Open() {
     ASSIGN_OR_RETURN(
-        member_,
-        pd::Member::Open({.placement = PlacementOptionsOf(settings_),
-                          .first_regions = settings_.regions,
-                          .address = settings_.address,
-                          .join = settings_.join,
-                          .expected_cluster_id = settings_.expected_cluster_id},
-                         {.files = vfs::PosixFileSystem(),
-                          .clock = clock_,
-                          .random = random_,
-                          .executor = *executor_,
-                          .database_executor = *database_executor_,
-                          .log_executor = *log_executor_,
-                          .network = network_,
-                          .directory = &security_->guard().directory,
-                          .security = [this] { return Describe(*security_); },
-                          .scrub = [this] { return pd::ScrubReportOf(scrub_->status()); }}));
+        member_, pd::Member::Open({.placement = PlacementOptionsOf(settings_),
+                                   .first_regions = settings_.regions,
+                                   .address = settings_.address,
+                                   .join = settings_.join,
+                                   .expected_cluster_id = settings_.expected_cluster_id},
+                                  {.files = vfs::PosixFileSystem(),
+                                   .clock = clock_,
+                                   .random = random_,
+                                   .executor = *executor_,
+                                   .database_executor = *database_executor_,
+                                   .log_executor = *log_executor_,
+                                   .network = network_,
+                                   .directory = &security_->guard().directory,
+                                   .security = [this] { return Describe(*security_); },
+                                   .scrub = [this] { return pd::ScrubReportOf(scrub_->status()); },
+                                   .faults = [this] { return process_health_.faults(); }}));
     scrub_ = daemon::Scrub::Start(*member_->db().integrity(), settings_.workdir,
                                   settings_.scrub_interval);
     return absl::OkStatus();
@@ -138,7 +141,7 @@ class PdProcess final : public Process {
                      pd::Server::Start(
                          {.address = settings_.listen_address, .hosted = &*relay_, .guard = &guard},
                          *member_, poller_));
-    server_->SetServing(member_->CheckServes().ok());
+    server_->SetServing(CheckReady().ok());
     ticker_.emplace(*member_);
     metrics_.emplace(Sources{
         .member = *member_,
@@ -151,14 +154,18 @@ class PdProcess final : public Process {
 
   absl::Status Run(const ShouldStop& should_stop, const OnReady& on_ready) override {
     if (const std::optional<Summary> summary = AwaitCluster(should_stop)) {
-      server_->SetServing(member_->CheckServes().ok());
+      server_->SetServing(CheckReady().ok());
       on_ready(*summary);
       Serve(should_stop);
     }
     page_ticker_.reset();
     const absl::Status health = member_->health();
     server_->SetServing(false);
-    if (health.ok()) Leave();
+    const pd::v1::MembersResponse view = Members();
+    const bool has_bad_disk = HasFault(pd::OwnFaults(view), HealthCause::kDiskFailed);
+    if (health.ok() || has_bad_disk) Leave();
+    // The other members must hear the cause, so that the status can name it.
+    if (has_bad_disk && view.members_size() > 1) clock_.SleepFor(kLastReportTime);
     relay_->Stop();
     security_->guard().sign_in.Stop();  // The server waits for calls that wait for a hash.
     server_->Drain(kDrainTime);
@@ -244,7 +251,7 @@ class PdProcess final : public Process {
     for (int pauses = 1; !should_stop(); ++pauses) {
       clock_.SleepFor(kPause);
       if (!member_->health().ok()) return;
-      server_->SetServing(member_->CheckServes().ok());
+      server_->SetServing(CheckReady().ok());
       const pd::v1::MembersResponse view = Members();
       WatchMembers(view);
       const std::shared_ptr<pd::PlacementDriver> driver = member_->driver();
@@ -365,6 +372,7 @@ class PdProcess final : public Process {
   const std::unique_ptr<daemon::Security> security_;
   Clock& clock_ = SystemClock();
   Random random_;
+  daemon::ProcessHealth process_health_{clock_, security_->guard().certificates};
   pd::ClockWatch watch_;
   bool is_held_back_ = false;
   std::string members_text_;

@@ -51,10 +51,11 @@ Group::Group(const MemberOptions& options, const MemberEnvironment& env, PdStora
       writes_(env.log_executor) {}
 
 void Group::Tick(const meta::v1::ProcessSecurity& security,
-                 const std::optional<meta::v1::ScrubStatus>& scrub) {
+                 const std::optional<meta::v1::ScrubStatus>& scrub, const HealthFaults& faults) {
   Drive([&](Replica& replica) {
     replica.set_security(security);
     replica.set_scrub(scrub);
+    replica.set_faults(faults);
     replica.RunPeriodicTasks();
     clock_.set_offset_ms(replica.clock_offset_ms());
   });

@@ -52,9 +52,9 @@ class Group {
   // Waits for the write that is under way, and begins no other.
   void Close() { writes_.Close(); }
 
-  // The other members learn `security` and `scrub`.
+  // The other members learn all three arguments.
   void Tick(const meta::v1::ProcessSecurity& security,
-            const std::optional<meta::v1::ScrubStatus>& scrub);
+            const std::optional<meta::v1::ScrubStatus>& scrub, const HealthFaults& faults);
 
   // Calls `input` under the lock, and then does the work that results.
   void Drive(absl::FunctionRef<void(Replica&)> input);

@@ -16,6 +16,9 @@ constexpr uint64_t kLeaderSilenceMs = 70;
 constexpr uint64_t kOtherSilenceMs = 250;
 constexpr uint64_t kCallAgainMs = 50;
 constexpr uint64_t kRunsMs = 1'000;
+// Only a call shows that a link works in this direction.
+constexpr uint64_t kTestLinkMs = 1'000;
+constexpr uint64_t kUnreachableMs = 3'000;
 // The clock of a dead member still counts, so that the median doesn't jump when a leader dies.
 constexpr uint64_t kClockCountsMs = 60'000;
 
@@ -29,16 +32,19 @@ bool IsCallDue(const Link& link, uint64_t silence_ms, uint64_t now_ms) {
   if (link.is_calling) return false;
   if (link.has_failed) return now_ms >= link.called_ms + kCallAgainMs;
   return !link.queue.empty() || !link.clock_offset_ms.has_value() ||
-         now_ms >= link.heard_ms + silence_ms;
+         now_ms >= link.heard_ms + silence_ms || now_ms >= link.called_ms + kTestLinkMs;
 }
 
 }  // namespace
+
+bool Link::IsHeard(uint64_t now_ms) const { return now_ms < heard_ms + kRunsMs; }
 
 void Links::Follow(const v1::Roster& roster, uint64_t now_ms) {
   std::erase_if(links_, [&roster](const auto& item) { return WasRemoved(roster, item.first); });
   for (const v1::Member& member : roster.members()) {
     if (member.id() == self_) continue;
-    links_.try_emplace(member.id(), Link{.address = member.address(), .heard_ms = now_ms});
+    links_.try_emplace(
+        member.id(), Link{.address = member.address(), .heard_ms = now_ms, .returned_ms = now_ms});
   }
 }
 
@@ -46,6 +52,10 @@ bool Links::Hear(const v1::Parcel& parcel, uint64_t now_ms) {
   if (!links_.contains(parcel.from_id()) && links_.size() >= kLinksMax) return false;
   Link& link = links_[parcel.from_id()];
   if (link.address.empty()) link.address = parcel.from_address();
+  if (!link.IsHeard(now_ms)) {
+    link.returned_ms = now_ms;
+    link.failing_since_ms.reset();
+  }
   link.heard_ms = now_ms;
   link.has_failed = false;
   link.clock_offset_ms = static_cast<int64_t>(parcel.clock_ms() - now_ms);
@@ -54,6 +64,7 @@ bool Links::Hear(const v1::Parcel& parcel, uint64_t now_ms) {
   link.security.reset();
   if (parcel.has_security()) link.security = parcel.security();
   link.scrub = parcel.has_scrub() ? std::optional(parcel.scrub()) : std::nullopt;
+  link.health = parcel.has_health() ? std::optional(parcel.health()) : std::nullopt;
   return true;
 }
 
@@ -88,7 +99,8 @@ void Links::EndCall(raft::PeerId id, bool has_failed) {
   Link& link = at->second;
   link.is_calling = false;
   link.is_reachable = !has_failed;
-  if (!has_failed) return;
+  if (!has_failed) return link.failing_since_ms.reset();
+  if (!link.failing_since_ms) link.failing_since_ms = std::max(link.called_ms, link.returned_ms);
   link.has_failed = true;
   link.queue.clear();
   link.queue_bytes = 0;
@@ -105,9 +117,29 @@ void Links::Pack(v1::Parcel& parcel) {
 std::set<raft::PeerId> Links::Running(uint64_t now_ms) const {
   std::set<raft::PeerId> running = {self_};
   for (const auto& [id, link] : links_) {
-    if (!link.has_failed && now_ms < link.heard_ms + kRunsMs) running.insert(id);
+    if (!link.has_failed && link.IsHeard(now_ms)) running.insert(id);
   }
   return running;
+}
+
+bool Links::IsUnreachable(raft::PeerId id, uint64_t now_ms) const {
+  const Link* const link = Find(id);
+  return link != nullptr && now_ms >= link->failing_since_ms.value_or(now_ms) + kUnreachableMs;
+}
+
+bool Links::HasBrokenLink(uint64_t now_ms) const {
+  for (const auto& [id, link] : links_) {
+    if (IsUnreachable(id, now_ms)) return true;
+    if (!link.health.has_value()) continue;
+    const auto& missed = link.health->unreachable_ids();
+    if (std::find(missed.begin(), missed.end(), self_) != missed.end()) return true;
+  }
+  return false;
+}
+
+bool Links::HasJustReturned(raft::PeerId id, uint64_t now_ms) const {
+  const Link* const link = Find(id);
+  return link != nullptr && now_ms < link->returned_ms + kUnreachableMs;
 }
 
 std::optional<int64_t> Links::MedianClock(const v1::Roster& roster, int64_t own_ms,

@@ -21,16 +21,21 @@
 namespace nokv::pd {
 
 struct Link {
+  bool IsHeard(uint64_t now_ms) const;
+
   std::string address = {};
   uint64_t heard_ms = 0;      // When its last parcel came. Before the first: when the link began.
   bool has_failed = false;    // A call has failed since then.
   bool is_reachable = false;  // Our last call has succeeded. Its own calls don't show that.
+  uint64_t returned_ms = 0;   // When a parcel last ended a silence.
+  std::optional<uint64_t> failing_since_ms = {};  // All our calls since then have failed.
   // From its last parcel.
   std::optional<int64_t> clock_offset_ms = {};  // Its wall clock minus our monotonic clock.
   raft::Index applied = 0;
   uint64_t write_ms = 0;
   std::optional<meta::v1::ProcessSecurity> security = {};
   std::optional<meta::v1::ScrubStatus> scrub = {};
+  std::optional<meta::v1::ProcessHealth> health = {};
 
   bool is_calling = false;
   uint64_t called_ms = 0;
@@ -62,6 +67,15 @@ class Links {
 
   // The members that answer, and this one.
   std::set<raft::PeerId> Running(uint64_t now_ms) const;
+
+  // True if the calls to the member have failed for some seconds. Its own calls may still arrive.
+  bool IsUnreachable(raft::PeerId id, uint64_t now_ms) const;
+
+  // True if a member is unreachable, or says that this one is.
+  bool HasBrokenLink(uint64_t now_ms) const;
+
+  // True just after a silence of the member. Reports about its links may then be outdated.
+  bool HasJustReturned(raft::PeerId id, uint64_t now_ms) const;
 
   // The median of the voters' clocks, as an offset to the monotonic clock. If some are unknown, or
   // their number is even, several could be the median. Then it takes the one that is nearest to

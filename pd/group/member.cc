@@ -1,6 +1,7 @@
 #include "pd/group/member.h"
 
 #include "pd/group/wire.h"
+#include "pd/health_report.h"
 #include "pd/injected_fault.h"
 
 #include <functional>
@@ -99,7 +100,8 @@ Group* Member::group() {
 absl::Duration Member::Tick() {
   if (Group* const joined = group(); joined != nullptr && probe_.Tick()) {
     if (!CheckNotStopped().ok()) Leave();
-    joined->Tick(Security(), env_.scrub ? std::optional(env_.scrub()) : std::nullopt);
+    joined->Tick(Security(), env_.scrub ? std::optional(env_.scrub()) : std::nullopt,
+                 ProcessFaults());
     users_.Compare(joined->Read(&Replica::newest_users_version),
                    env_.clock.MonotonicNanos() / 1'000'000);
   } else if (storage_->cluster_id() == 0) {
@@ -125,6 +127,15 @@ meta::v1::ProcessSecurity Member::Security() const {
   if (env_.security) security = env_.security();
   security.set_users_version(users_.version());
   return security;
+}
+
+HealthFaults Member::ProcessFaults() const {
+  HealthFaults faults = env_.faults ? env_.faults() : HealthFaults();
+  if (const absl::Status disk = storage_->health(); !disk.ok()) {
+    faults.push_back({HealthCause::kDiskFailed, std::string(StdView(disk.message()))});
+  }
+  if (storage_->is_full()) faults.push_back({HealthCause::kDiskFull});
+  return faults;
 }
 
 // A member without records must publish nothing, because no users means that checking is off.
@@ -314,6 +325,7 @@ v1::MembersResponse Member::View() {
   *response.add_members()->mutable_member() = RosterOfOne(options_.address).members(0);
   *response.mutable_members(0)->mutable_security() = Security();
   if (env_.scrub) *response.mutable_members(0)->mutable_scrub() = env_.scrub();
+  *response.mutable_members(0)->mutable_health() = HealthReportOf(ProcessFaults());
   return response;
 }
 
@@ -413,10 +425,12 @@ absl::Status Member::CheckServes() {
   RETURN_IF_ERROR(health());
   RETURN_IF_ERROR(CheckJoined());
   RETURN_IF_ERROR(CheckKnowsUsers());
-  RETURN_IF_ERROR(CheckRedundancy(View()));
+  const v1::MembersResponse view = View();
+  RETURN_IF_ERROR(CheckRedundancy(view));
   MutexLock lock(mutex_);
   const Leadership leadership = LeadershipLocked();
   RETURN_IF_ERROR(leadership.refusal);
+  RETURN_IF_ERROR(CheckFitness(view));
   if (term_ != nullptr || !leadership.leader_address.empty()) return absl::OkStatus();
   return UnavailableError("PD's members have no leader yet");
 }

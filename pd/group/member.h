@@ -81,8 +81,8 @@ class Member {
   // tell callers why it refuses them.
   absl::Status CheckNotStopped() { return guard_.refusal(); }
 
-  // OK if calls can be answered, and CheckRedundancy() passes. Otherwise Unavailable with the
-  // cause.
+  // OK if calls can be answered, and CheckRedundancy() and CheckFitness() pass. Otherwise
+  // Unavailable with the cause.
   absl::Status CheckServes();
 
   // Call this before the process ends, repeatedly and for a second at most, until it returns true.
@@ -105,6 +105,7 @@ class Member {
   bool FollowLeader();
   bool NeedsUsersLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   meta::v1::ProcessSecurity Security() const;
+  HealthFaults ProcessFaults() const;
 
   // These wait for the disk. One step runs at a time.
   absl::Status Step();

@@ -3,6 +3,7 @@
 // Thread-safety: plain value types.
 #pragma once
 
+#include "engine/base/health.h"
 #include "pd/group/member_network.h"
 #include "pd/server/placement_driver.h"
 #include "proto/meta.pb.h"
@@ -61,6 +62,8 @@ struct MemberEnvironment {
   std::function<meta::v1::ProcessSecurity()> security = {};
   // Tells about damage in the directory. Called by Tick() and GetMembers(). May be empty.
   std::function<meta::v1::ScrubStatus()> scrub = {};
+  // Tells the faults that the member can't find itself. Called like `security`. May be empty.
+  std::function<HealthFaults()> faults = {};
 };
 
 }  // namespace nokv::pd

@@ -17,7 +17,6 @@ constexpr uint32_t kElectionTicks = 80;
 
 constexpr uint64_t kEntryBytesMax = 14 << 20;
 constexpr uint64_t kCaughtUpEntries = 16;
-constexpr uint64_t kSlowWriteMs = 1'000;
 constexpr uint64_t kCopyAgainMs = 100;
 
 absl::Status NotLeading() { return absl::CancelledError("this member no longer leads"); }
@@ -52,7 +51,8 @@ Replica::Replica(ReplicaOptions options, std::unique_ptr<MemberLog> log,
       raft_(std::move(raft)),
       now_(now),
       roster_(log_->state().roster()),
-      links_(raft_->id()) {
+      links_(raft_->id()),
+      fitness_(raft_->id(), roster_, links_) {
   links_.Follow(roster_, now_.monotonic_ms);
 }
 
@@ -65,19 +65,22 @@ void Replica::SetTime(const Moment& now) {
 void Replica::RunPeriodicTasks() {
   clock_offset_ms_ =
       links_.MedianClock(roster_, OwnClockOffset(), clock_offset_ms_, now_.monotonic_ms);
-  AvoidSlowDisk();
+  StepAsideIfUnfit();
   if (!raft_->may_evaluate() || raft_->configuration().learners.empty()) return;
   // If this fails, the next tick decides again.
   if (const auto change = PlanPromotion(View())) ProposeChange(*change).IgnoreError();
 }
 
-// The other voters commit entries without a leader whose disk hangs. But it can't apply them.
-void Replica::AvoidSlowDisk() {
-  const bool is_slow = WriteMs() >= kSlowWriteMs;
-  raft_->set_election_delay(is_slow ? 2 * kElectionTicks : 0);
-  if (!is_slow || !raft_->is_leader() || raft_->transferring_to() != raft::kNobody) return;
-  if (raft_->committed() <= log_->last_index()) return;  // The other disks are no faster.
-  const raft::PeerId successor = ChooseSuccessor(View());
+void Replica::StepAsideIfUnfit() {
+  raft_->set_election_delay(fitness_.IsImpaired(now_.monotonic_ms) ? 2 * kElectionTicks : 0);
+  std::set<raft::PeerId> candidates;
+  if (raft_->is_leader() && raft_->transferring_to() == raft::kNobody) {
+    for (const raft::Progress& peer : raft_->progress()) {
+      if (KeepsUp(peer)) candidates.insert(peer.id);
+    }
+  }
+  const bool is_outpaced = raft_->committed() > log_->last_index();
+  const raft::PeerId successor = fitness_.ChooseRelief(candidates, is_outpaced, now_.monotonic_ms);
   if (successor != raft::kNobody) raft_->TransferLeadership(successor).IgnoreError();
 }
 
@@ -93,13 +96,12 @@ Work Replica::TakeWork() {
   work.cancelled = std::exchange(cancelled_, {});
   if (!health().ok()) return work;
 
-  if (has_staged_ && !is_writing_) {
+  if (has_staged_ && !fitness_.is_writing()) {
     log_->StageTruncation(raft_->applied(), options_.log_entries_kept);
     work.write = log_->TakeWrite();
     writing_ = std::exchange(staged_, {});
     has_staged_ = false;
-    is_writing_ = true;
-    write_begun_ms_ = now_.monotonic_ms;
+    fitness_.BeginWrite(now_.monotonic_ms);
   }
   for (const raft::PeerId to : links_.BeginCalls(raft_->leader(), now_.monotonic_ms)) {
     work.calls.push_back({.to = to, .address = links_.Find(to)->address});
@@ -127,7 +129,7 @@ void Replica::TakeReadies() {
 }
 
 void Replica::OnWritten() {
-  is_writing_ = false;
+  fitness_.EndWrite(now_.monotonic_ms);
   for (raft::Ready& ready : std::exchange(writing_, {})) Finish(ready);
 }
 
@@ -168,6 +170,7 @@ v1::Parcel Replica::ParcelFor(raft::PeerId to) {
   parcel.set_write_ms(WriteMs());
   if (security_.has_value()) *parcel.mutable_security() = *security_;
   if (scrub_.has_value()) *parcel.mutable_scrub() = *scrub_;
+  *parcel.mutable_health() = fitness_.Report(now_.monotonic_ms);
   links_.Pack(parcel);
   return parcel;
 }
@@ -292,14 +295,20 @@ void Replica::Hold(raft::Term term, raft::Index index, Release release) {
   if (!raft_->ReadIndex(context).ok()) held_.TakeAll(cancelled_);
 }
 
+bool Replica::KeepsUp(const raft::Progress& peer) const {
+  const Link* const link = links_.Find(peer.id);
+  return peer.match > 0 && peer.match + kCaughtUpEntries >= raft_->committed() &&
+         (link == nullptr || link->write_ms < kHangingWriteMs / 2);
+}
+
 GroupView Replica::View() const {
-  GroupView view{
-      .roster = roster_, .leader = raft_->id(), .running = links_.Running(now_.monotonic_ms)};
+  GroupView view{.roster = roster_,
+                 .leader = raft_->id(),
+                 .running = links_.Running(now_.monotonic_ms),
+                 .handicaps = fitness_.Handicaps(now_.monotonic_ms)};
   for (const raft::Progress& peer : raft_->progress()) {
     const Link* const link = links_.Find(peer.id);
-    const bool keeps_up =
-        peer.match > 0 && peer.match + kCaughtUpEntries >= raft_->committed() &&
-        (link == nullptr || (link->is_reachable && link->write_ms < kSlowWriteMs / 2));
+    const bool keeps_up = KeepsUp(peer) && (link == nullptr || link->is_reachable);
     if (keeps_up && view.running.contains(peer.id)) view.caught_up.insert(peer.id);
   }
   return view;
@@ -367,7 +376,8 @@ v1::MembersResponse Replica::members() const {
                   .applied = raft_->applied(),
                   .write_ms = WriteMs(),
                   .security = security_,
-                  .scrub = scrub_};
+                  .scrub = scrub_,
+                  .health = fitness_.Report(now_.monotonic_ms)};
   for (const v1::Member& member : roster_.members()) {
     const Link& link = member.id() == raft_->id() ? self : *links_.Find(member.id());
     v1::MemberStatus& status = *response.add_members();
@@ -380,6 +390,13 @@ v1::MembersResponse Replica::members() const {
     status.set_write_ms(link.write_ms);
     if (link.security.has_value()) *status.mutable_security() = *link.security;
     if (link.scrub.has_value()) *status.mutable_scrub() = *link.scrub;
+    if (!link.health.has_value()) continue;
+    *status.mutable_health()->mutable_faults() = link.health->faults();
+    if (links_.HasJustReturned(member.id(), now_.monotonic_ms)) continue;
+    for (const raft::PeerId id : link.health->unreachable_ids()) {
+      if (links_.HasJustReturned(id, now_.monotonic_ms)) continue;
+      status.mutable_health()->add_unreachable_ids(id);
+    }
   }
   return response;
 }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "pd/group/fitness.h"
 #include "pd/group/held_answers.h"
 #include "pd/group/links.h"
 #include "pd/group/member_log.h"
@@ -70,6 +71,8 @@ class Replica {
 
   void set_scrub(const std::optional<meta::v1::ScrubStatus>& scrub) { scrub_ = scrub; }
 
+  void set_faults(HealthFaults faults) { fitness_.set_process_faults(std::move(faults)); }
+
   // Call this about once a tick.
   void RunPeriodicTasks();
 
@@ -123,11 +126,12 @@ class Replica {
 
   int64_t OwnClockOffset() const { return static_cast<int64_t>(now_.wall_ms - now_.monotonic_ms); }
 
-  uint64_t WriteMs() const { return is_writing_ ? now_.monotonic_ms - write_begun_ms_ : 0; }
+  uint64_t WriteMs() const { return fitness_.WriteMs(now_.monotonic_ms); }
 
-  bool IsDiskIdle() const { return !is_writing_ && !has_staged_; }
+  bool IsDiskIdle() const { return !fitness_.is_writing() && !has_staged_; }
 
   bool LeadsIn(raft::Term term) const;
+  bool KeepsUp(const raft::Progress& peer) const;
   GroupView View() const;
   v1::Parcel ParcelFor(raft::PeerId to);
   void Unpack(const v1::Parcel& parcel);
@@ -135,7 +139,7 @@ class Replica {
   void TakeReadies();
   void Finish(raft::Ready& ready);
   absl::Status ProposeChange(const ChangeRoster& change);
-  void AvoidSlowDisk();
+  void StepAsideIfUnfit();
   void DriveCopy(Work& work);
 
   const ReplicaOptions options_;
@@ -145,6 +149,7 @@ class Replica {
   absl::Status failure_;
   v1::Roster roster_;  // The durable one.
   Links links_;
+  Fitness fitness_;
   std::optional<int64_t> clock_offset_ms_;
   std::optional<meta::v1::ProcessSecurity> security_;
   std::optional<meta::v1::ScrubStatus> scrub_;
@@ -156,8 +161,6 @@ class Replica {
   std::vector<raft::Ready> staged_;   // For the next write.
   std::vector<raft::Ready> writing_;  // In the write that is under way.
   bool has_staged_ = false;
-  bool is_writing_ = false;
-  uint64_t write_begun_ms_ = 0;
 
   std::optional<RecordCopy> copy_;
   bool awaits_page_ = false;

@@ -87,11 +87,16 @@ absl::Status CheckRedundancy(const v1::MembersResponse& view) {
 }
 
 raft::PeerId ChooseSuccessor(const GroupView& view) {
+  const auto handicap = [&view](raft::PeerId id) {
+    return view.handicaps.contains(id) ? view.handicaps.at(id) : Handicap();
+  };
+  raft::PeerId best = raft::kNobody;
   for (const v1::Member& member : view.roster.members()) {
-    const bool is_other_voter = !member.is_learner() && member.id() != view.leader;
-    if (is_other_voter && view.caught_up.contains(member.id())) return member.id();
+    const raft::PeerId id = member.id();
+    if (member.is_learner() || id == view.leader || !view.caught_up.contains(id)) continue;
+    if (best == raft::kNobody || handicap(id) < handicap(best)) best = id;
   }
-  return raft::kNobody;
+  return best;
 }
 
 absl::StatusOr<NextStep> PlanJoin(const GroupView& view, const v1::JoinGroupRequest& request) {

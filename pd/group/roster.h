@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -23,6 +24,18 @@ inline constexpr size_t kVotersMax = 5;
 inline constexpr size_t kMembersMax = 7;
 inline constexpr size_t kMemberAddressBytesMax = 256;
 
+// Orders members by how badly they would lead.
+struct Handicap {
+  enum Level : uint8_t { kNone, kImpaired, kStuck };
+
+  Level level = kNone;
+  size_t broken_links = 0;  // The voters that it can't call, or that can't call it.
+
+  bool operator<(const Handicap& other) const {
+    return level != other.level ? level < other.level : broken_links < other.broken_links;
+  }
+};
+
 // The group as its leader sees it.
 struct GroupView {
   v1::Roster roster = {};
@@ -30,6 +43,7 @@ struct GroupView {
   std::set<raft::PeerId> running = {};  // Includes the leader.
   std::set<raft::PeerId> caught_up =
       {};  // Those that it can call, and that have nearly all of the log.
+  std::map<raft::PeerId, Handicap> handicaps = {};
 };
 
 struct NothingToDo {};
@@ -58,7 +72,7 @@ std::optional<ChangeRoster> PlanPromotion(const GroupView& view);
 // replaced yet. An operator who waits for this can replace the next machine safely.
 absl::Status CheckRedundancy(const v1::MembersResponse& view);
 
-// A voter other than the leader that could lead now, or kNobody.
+// The fittest voter other than the leader that could lead now, or kNobody.
 raft::PeerId ChooseSuccessor(const GroupView& view);
 
 // True if most voters are in `running`.

@@ -60,7 +60,7 @@ class GrpcServer final : public Server {
   void SetServing(bool is_serving) override { health_.Set(is_serving); }
 
   void Drain(absl::Duration time) override {
-    SetServing(false);
+    health_.Close();
     port_->Close();
     server_->Shutdown(gpr_time_from_micros(absl::ToInt64Microseconds(time), GPR_TIMESPAN));
   }

@@ -1,6 +1,7 @@
 // Tests what unknown clients get from the server: health checks, reflection, and errors for invalid
 // requests.
 #include "pd/rpc/test_pd.h"
+#include "proto/health.grpc.pb.h"
 #include "proto/net/channel.h"
 
 #include <grpcpp/channel.h>
@@ -72,6 +73,34 @@ class Stranger {
   grpc::CompletionQueue queue_;
 };
 
+TEST_CASE("watchers get each change of health, and don't delay the shutdown", "[pd][rpc]") {
+  using Response = grpc::health::v1::HealthCheckResponse;
+  TestPd driver;
+  grpc::health::v1::Health::Stub stub(net::NewChannel(driver.address(), {}));
+  grpc::health::v1::HealthCheckRequest request;
+  grpc::ClientContext context;
+  const auto whole = stub.Watch(&context, request);
+  request.set_service("other");
+  grpc::ClientContext other_context;
+  const auto other = stub.Watch(&other_context, request);
+  const auto next = [](const auto& stream) {
+    Response response;
+    return stream->Read(&response) ? response.status() : Response::UNKNOWN;
+  };
+  REQUIRE(next(whole) == Response::SERVING);
+  REQUIRE(next(other) == Response::SERVICE_UNKNOWN);
+  driver.server->SetServing(true);
+  driver.server->SetServing(false);
+  REQUIRE(next(whole) == Response::NOT_SERVING);
+  driver.server->SetServing(true);
+  REQUIRE(next(whole) == Response::SERVING);
+
+  driver.server->Drain(absl::Hours(1));
+  REQUIRE(next(whole) == Response::NOT_SERVING);
+  REQUIRE(next(other) == Response::UNKNOWN);
+  REQUIRE(other->Finish().error_code() == grpc::StatusCode::UNAVAILABLE);
+}
+
 TEST_CASE("health and reflection answer", "[pd][rpc]") {
   TestPd driver;
   Stranger stranger(driver);
@@ -81,8 +110,6 @@ TEST_CASE("health and reflection answer", "[pd][rpc]") {
   const std::string ours = "\x0a\x0dnokv.pd.v1.Pd";
   REQUIRE(stranger.Say("/grpc.health.v1.Health/Check", ours, &answer).ok());
   REQUIRE(answer == "\x08\x01");
-  REQUIRE(stranger.Say("/grpc.health.v1.Health/Watch", "", &answer).error_code() ==
-          grpc::StatusCode::UNIMPLEMENTED);
   driver.server->SetServing(false);
   REQUIRE(stranger.Say("/grpc.health.v1.Health/Check", "", &answer).ok());
   REQUIRE(answer == "\x08\x02");

@@ -170,11 +170,12 @@ absl::StatusOr<SavedUsers> PdStorage::LoadUsers() {
 
 absl::Status PdStorage::Write(const WriteBatch& batch) {
   const absl::Status status = db_->Write(batch);
+  is_full_ = absl::IsResourceExhausted(status);
   if (status.ok()) {
     if (TouchesUsers(batch)) ++user_writes_;
     return status;
   }
-  if (!absl::IsResourceExhausted(status)) {
+  if (!absl::IsResourceExhausted(status) && !absl::IsUnavailable(status)) {
     MutexLock lock(mutex_);
     health_.Update(status);
   }

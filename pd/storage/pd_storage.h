@@ -84,8 +84,11 @@ class PdStorage final : public StateWriter {
 
   absl::Status Write(const WriteBatch& batch) override;
 
-  // Ignores a full disk, because there may be space again.
+  // Ignores a lack of space, descriptors or memory, which may end.
   absl::Status health() override;
+
+  // True if the last write has failed for lack of space.
+  bool is_full() const { return is_full_; }
 
   // Only for reading.
   DB& db() { return *db_; }
@@ -97,6 +100,7 @@ class PdStorage final : public StateWriter {
   const std::unique_ptr<DB> db_;
   std::atomic<uint64_t> cluster_id_;
   std::atomic<uint64_t> user_writes_ = 0;
+  std::atomic<bool> is_full_ = false;
 
   Mutex mutex_;
   absl::Status health_ ABSL_GUARDED_BY(mutex_);

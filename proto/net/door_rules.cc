@@ -10,6 +10,7 @@ using users::Access;
 constexpr DoorRule kDoorRules[] = {
     // Probes and tools use these two without credentials. They tell nothing about the data.
     {"grpc.health.v1.Health/Check", Access::kAnybody},
+    {"grpc.health.v1.Health/Watch", Access::kAnybody},
     {"grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", Access::kAnybody},
 
     {"nokv.txn.v1.Transactions/Begin", Access::kUsers},

@@ -3,7 +3,8 @@
 #include "proto/health.grpc.pb.h"
 
 #include <algorithm>
-#include <atomic>
+#include <map>
+#include <optional>
 #include <utility>
 
 namespace nokv::net {
@@ -11,11 +12,25 @@ namespace nokv::net {
 namespace pb = grpc::health::v1;
 
 struct Health::Core {
+  pb::HealthCheckResponse::ServingStatus StatusLocked(const std::string& asked) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+    if (!asked.empty() && std::find(services.begin(), services.end(), asked) == services.end()) {
+      return pb::HealthCheckResponse::SERVICE_UNKNOWN;
+    }
+    return is_serving && !is_closed ? pb::HealthCheckResponse::SERVING
+                                    : pb::HealthCheckResponse::NOT_SERVING;
+  }
+
   const std::vector<std::string> services;
   pb::Health::AsyncService service = {};
   std::shared_ptr<CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;
-  std::atomic<bool> is_serving = true;
+
+  Mutex mutex = {};  // Also guards the state of the watchers.
+  bool is_serving ABSL_GUARDED_BY(mutex) = true;
+  bool is_closed ABSL_GUARDED_BY(mutex) = false;
+  uint64_t last_watcher ABSL_GUARDED_BY(mutex) = 0;
+  std::map<uint64_t, Watcher*> watchers ABSL_GUARDED_BY(mutex) = {};
 };
 
 // Waits for a call, then answers it at once.
@@ -37,14 +52,14 @@ class Health::Call final : public std::enable_shared_from_this<Call> {
     AcceptNext(core_);
     void* const tag = finish_.Begin(core_->loop, shared_from_this());
     if (tag == nullptr) return;
-    const std::string& asked = request_.service();
-    const auto& services = core_->services;
-    if (!asked.empty() && std::find(services.begin(), services.end(), asked) == services.end()) {
+    pb::HealthCheckResponse response;
+    {
+      MutexLock lock(core_->mutex);
+      response.set_status(core_->StatusLocked(request_.service()));
+    }
+    if (response.status() == pb::HealthCheckResponse::SERVICE_UNKNOWN) {
       return writer_.FinishWithError({grpc::StatusCode::NOT_FOUND, "no such service here"}, tag);
     }
-    pb::HealthCheckResponse response;
-    response.set_status(core_->is_serving ? pb::HealthCheckResponse::SERVING
-                                          : pb::HealthCheckResponse::NOT_SERVING);
     writer_.Finish(response, grpc::Status::OK, tag);
   }
 
@@ -59,6 +74,85 @@ class Health::Call final : public std::enable_shared_from_this<Call> {
   Step<Call> finish_{&Call::OnFinished};
 };
 
+// One call of Watch. It has no queue: a slow client gets only the latest status.
+class Health::Watcher final : public std::enable_shared_from_this<Watcher> {
+ public:
+  explicit Watcher(std::shared_ptr<Core> core) : core_(std::move(core)), writer_(&context_) {}
+
+  static void AcceptNext(const std::shared_ptr<Core>& core) {
+    const auto call = std::make_shared<Watcher>(core);
+    void* const tag = call->accept_.Begin(core->loop, call);
+    if (tag == nullptr) return;
+    call->context_.AsyncNotifyWhenDone(call->done_.tag());
+    core->service.RequestWatch(&call->context_, &call->request_, &call->writer_, core->queue,
+                               core->queue, tag);
+  }
+
+  void SendNewsLocked(const Core& core) ABSL_EXCLUSIVE_LOCKS_REQUIRED(core.mutex) {
+    const auto status = core.StatusLocked(request_.service());
+    if (is_writing_ || is_over_ || (sent_ == status && !core.is_closed)) return;
+    void* const tag = write_.Begin(core.loop, shared_from_this());
+    if (tag == nullptr) return;
+    is_writing_ = true;
+    is_over_ = core.is_closed;
+    pb::HealthCheckResponse response;
+    response.set_status(status);
+    const bool is_news = std::exchange(sent_, status) != status;
+    if (!is_over_) return writer_.Write(response, tag);
+    const grpc::Status end(grpc::StatusCode::UNAVAILABLE, "the server is shutting down");
+    is_news ? writer_.WriteAndFinish(response, {}, end, tag) : writer_.Finish(end, tag);
+  }
+
+ private:
+  static constexpr size_t kServiceBytesMax = 256;
+
+  void OnAccepted(bool ok) {
+    if (!ok) return;  // The server is shutting down.
+    done_.Expect(core_->loop, shared_from_this());
+    AcceptNext(core_);
+    // A request may have megabytes, and the call may last for days.
+    pb::HealthCheckRequest kept;
+    kept.set_service(request_.service().substr(0, kServiceBytesMax));
+    request_.Swap(&kept);
+    Core& core = *core_;
+    MutexLock lock(core.mutex);
+    if (core.watchers.size() >= kWatchesMax) {
+      core.watchers.begin()->second->context_.TryCancel();
+      core.watchers.erase(core.watchers.begin());
+    }
+    // After Close() the loop may be closed too, and then OnDone() never runs.
+    if (!core.is_closed) core.watchers[id_ = ++core.last_watcher] = this;
+    SendNewsLocked(core);
+  }
+
+  void OnWritten(bool ok) {
+    Core& core = *core_;
+    MutexLock lock(core.mutex);
+    is_writing_ = false;
+    is_over_ |= !ok;
+    SendNewsLocked(core);
+  }
+
+  void OnDone(bool) {
+    MutexLock lock(core_->mutex);
+    is_over_ = true;
+    core_->watchers.erase(id_);
+  }
+
+  const std::shared_ptr<Core> core_;
+  grpc::ServerContext context_;
+  grpc::ServerAsyncWriter<pb::HealthCheckResponse> writer_;
+  pb::HealthCheckRequest request_;
+  uint64_t id_ = 0;
+  std::optional<pb::HealthCheckResponse::ServingStatus> sent_;
+  bool is_writing_ = false;
+  bool is_over_ = false;
+
+  Step<Watcher> accept_{&Watcher::OnAccepted};
+  Step<Watcher> write_{&Watcher::OnWritten};
+  Step<Watcher> done_{&Watcher::OnDone};
+};
+
 Health::Health(std::vector<std::string> services)
     : core_(new Core{.services = std::move(services)}) {}
 
@@ -70,8 +164,22 @@ void Health::Start(std::shared_ptr<CompletionLoop> loop, grpc::ServerCompletionQ
   core_->loop = std::move(loop);
   core_->queue = queue;
   Call::AcceptNext(core_);
+  Watcher::AcceptNext(core_);
 }
 
-void Health::Set(bool is_serving) { core_->is_serving = is_serving; }
+void Health::Set(bool is_serving) {
+  Core& core = *core_;
+  MutexLock lock(core.mutex);
+  if (core.is_serving == is_serving) return;
+  core.is_serving = is_serving;
+  for (const auto& [id, watcher] : core.watchers) watcher->SendNewsLocked(core);
+}
+
+void Health::Close() {
+  Core& core = *core_;
+  MutexLock lock(core.mutex);
+  core.is_closed = true;
+  for (const auto& [id, watcher] : core.watchers) watcher->SendNewsLocked(core);
+}
 
 }  // namespace nokv::net

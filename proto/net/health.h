@@ -1,10 +1,10 @@
-// Implements Check of grpc.health.v1, with which probes ask whether the server serves.
+// Implements grpc.health.v1, with which probes ask whether the server serves.
 //
 // gRPC's own health service is not used, because its threads poll concurrently with the server's.
 // Each time the wrong thread wakes up, a call has to wait, and a store serves a third fewer
 // commands.
 //
-// Thread-safety: Start() once; Set() from anywhere.
+// Thread-safety: Start() once; Set() and Close() from anywhere.
 #pragma once
 
 #include "proto/net/completion_loop.h"
@@ -22,6 +22,9 @@ namespace nokv::net {
 
 class Health {
  public:
+  // Anybody may watch, so a further Watch ends the oldest one, whose client then calls again.
+  static constexpr size_t kWatchesMax = 4'096;
+
   // `services` has the full names of the server's services.
   explicit Health(std::vector<std::string> services);
   ~Health();
@@ -36,9 +39,13 @@ class Health {
   // Sets what probes get; true at first.
   void Set(bool is_serving);
 
+  // Sends NOT_SERVING to all watchers and ends their calls, for which a shutdown would wait.
+  void Close();
+
  private:
   struct Core;
   class Call;
+  class Watcher;
 
   const std::shared_ptr<Core> core_;
 };

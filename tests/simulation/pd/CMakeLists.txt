@@ -6,7 +6,8 @@ nokv_library(pd_simulation
 nokv_compile_quickly(nokv_pd_simulation)
 
 nokv_test(pd_simulation_test
-  SOURCES group_accidents_test.cc group_scenarios_test.cc group_simulation_test.cc
+  SOURCES group_accidents_test.cc group_health_test.cc group_scenarios_test.cc
+          group_simulation_test.cc
   DEPS nokv::pd_simulation LABELS sim SLOW TIMEOUT 1500 SANITIZE address)
 if(NOKV_TESTS AND NOKV_SANITIZE)  # The seeds of other builds would take minutes.
   set_tests_properties(pd_simulation_test PROPERTIES ENVIRONMENT NOKV_CLUSTER_SEEDS=15)

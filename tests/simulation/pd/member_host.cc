@@ -101,7 +101,8 @@ void MemberHost::Launch() {
                                  .executor = process_->executor,
                                  .database_executor = process_->database_executor,
                                  .log_executor = process_->log_executor,
-                                 .network = process_->network});
+                                 .network = process_->network,
+                                 .faults = [this] { return faults_; }});
   if (!opened.ok()) {
     failure_ = opened.status();
     return TurnOff(Ending::kKill);
@@ -186,6 +187,7 @@ void MemberHost::AwaitLeave(absl::Duration patience, absl::Duration pause) {
 }
 
 void MemberHost::Spare() {
+  faults_.clear();
   if (process_ == nullptr) return;
   SetDiskFull(false);
   process_->files.ClearFaults();
@@ -202,6 +204,10 @@ void MemberHost::StallDisk(absl::Duration duration) {
   if (duration == absl::InfiniteDuration()) return process_->log_executor.SetSlowness(duration);
   process_->log_executor.Stall(duration);
   process_->database_executor.Stall(duration);
+}
+
+void MemberHost::SlowDisk(absl::Duration delay) {
+  if (process_ != nullptr) process_->log_executor.SetSlowness(delay);
 }
 
 // The log's segments are allocated in advance. So only a disk that copies on write refuses at once.

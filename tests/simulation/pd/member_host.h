@@ -61,9 +61,13 @@ class MemberHost {
 
   void SetClockError(int64_t error_ms);
 
-  // These two concern the present process. An infinite stall lasts until Spare().
+  // These three concern the present process. An infinite stall lasts until Spare().
   void StallDisk(absl::Duration duration);
   void SetDiskFull(bool is_full);
+  void SlowDisk(absl::Duration delay);
+
+  // Sets the faults that a daemon finds in its own process. They last until Spare().
+  void SetFaults(HealthFaults faults) { faults_ = std::move(faults); }
 
   std::unique_ptr<vfs::MemFileSystem> CopyDisk() const;
 
@@ -104,6 +108,7 @@ class MemberHost {
   std::unique_ptr<vfs::MemFileSystem> disk_ = std::make_unique<vfs::MemFileSystem>();
   int64_t clock_error_ms_ = 0;
   MemberFlags flags_;
+  HealthFaults faults_;
   bool is_on_ = false;
   absl::Status failure_;
   std::unique_ptr<Process> process_;
