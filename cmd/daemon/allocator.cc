@@ -3,7 +3,11 @@
 #include <fmt/format.h>
 #include <jemalloc/jemalloc.h>
 
+#include <algorithm>
+#include <cinttypes>
+#include <cstdio>
 #include <sys/types.h>
+#include <unistd.h>
 
 // These are null in a program that is not linked with jemalloc, such as one with a sanitizer.
 #pragma weak mallctl
@@ -25,6 +29,24 @@ void PurgeMemory() {
   if (mallctl == nullptr) return;
   const std::string name = fmt::format("arena.{}.purge", MALLCTL_ARENAS_ALL);
   mallctl(name.c_str(), nullptr, nullptr, nullptr, 0);
+}
+
+uint64_t OwnMemoryBytes() {
+  std::FILE* const file = std::fopen("/proc/self/statm", "re");
+  if (file == nullptr) return 0;
+  uint64_t resident = 0;
+  uint64_t shared = 0;
+  const bool is_read = std::fscanf(file, "%*s %" SCNu64 " %" SCNu64, &resident, &shared) == 2;
+  std::fclose(file);
+  return is_read ? (resident - shared) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE)) : 0;
+}
+
+void RetainedMemory::Check() {
+  const uint64_t bytes = OwnMemoryBytes();
+  least_bytes_ = std::min(least_bytes_, bytes);
+  if (bytes < budget_bytes_ / 2 || bytes < least_bytes_ + budget_bytes_ / 16) return;
+  PurgeMemory();
+  least_bytes_ = OwnMemoryBytes();
 }
 
 std::string AllocatorReport() {

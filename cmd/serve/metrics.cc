@@ -55,6 +55,7 @@ std::vector<Figure> StoreCounters(const store::Statistics& from) {
       {"messages_of_other_regions", "Messages whose sender has a different region with the same ID",
        from.messages_of_other_regions},
       {"elections_won", "Times that a peer here became the leader", from.elections_won},
+      {"elections_after_timeout", "Won without a transfer or split", from.elections_after_timeout},
       {"splits", "Splits that peers here have applied", from.splits},
       {"merges", "Regions that peers here have absorbed", from.merges},
       {"sleeps", "Times that a region led from here fell asleep", from.sleeps},

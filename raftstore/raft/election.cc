@@ -71,6 +71,7 @@ absl::Status Raft::Campaign() {
   if (BacksLeader()) {
     return FailedPreconditionError("peer {} backs leader {}", options_.id, leader_);
   }
+  asked_term_ = term_ + 1;
   return StartElection(options_.pre_vote ? CampaignKind::kPreVote : CampaignKind::kVote);
 }
 
@@ -211,6 +212,7 @@ absl::Status Raft::HandleTimeoutNow(const Message& message) {
   if (!can_lead()) {
     return FailedPreconditionError("peer {} is told to campaign and can't lead", options_.id);
   }
+  asked_term_ = term_ + 1;
   return StartElection(CampaignKind::kForced);
 }
 

@@ -193,6 +193,9 @@ class Raft {
 
   bool is_leader() const { return role_ == Role::kLeader; }
 
+  // True if a transfer or Campaign() began the latest campaign, and not the lack of a leader.
+  bool was_asked_to_campaign() const { return asked_term_ == term_; }
+
   Index last_index() const { return log_.last_index(); }
 
   Index committed() const { return log_.committed(); }
@@ -334,6 +337,7 @@ class Raft {
   PeerId vote_ = kNobody;
   Role role_ = Role::kFollower;
   bool may_campaign_ = true;
+  Term asked_term_ = 0;  // The term for which this peer was last asked to campaign.
   uint64_t election_delay_ = 0;
   PeerId leader_ = kNobody;
   bool needs_snapshot_ = false;  // From the leader's latest heartbeat.

@@ -311,6 +311,9 @@ void Peer::UpdateLeadership() {
   leading_ = leading;
   is_report_due_ = leading != 0;
   if (leading != 0) ++shared_.statistics.elections_won;
+  if (leading != 0 && !core_.raft->was_asked_to_campaign()) {
+    ++shared_.statistics.elections_after_timeout;
+  }
   NoteUsed();
   size = RegionSize();  // It is not measured under other leaders.
   gc_fence_ = core_.raft->last_index();

@@ -56,9 +56,10 @@ struct Statistics {
   uint64_t messages_dropped = 0;
   uint64_t messages_of_other_regions = 0;  // Dropped: the sender has another region.
   uint64_t elections_won = 0;
-  uint64_t splits = 0;  // Splits that peers of this store have applied.
-  uint64_t merges = 0;  // Regions that peers of this store have absorbed.
-  uint64_t sleeps = 0;  // Times that a region fell asleep while this store led it.
+  uint64_t elections_after_timeout = 0;  // Won because the leader was silent or disconnected.
+  uint64_t splits = 0;                   // Splits that peers of this store have applied.
+  uint64_t merges = 0;                   // Regions that peers of this store have absorbed.
+  uint64_t sleeps = 0;                   // Times that a region fell asleep while this store led it.
   uint64_t compactions = 0;
   uint64_t refused_busy = 0;
   uint64_t commands_waiting = 0;

@@ -32,7 +32,11 @@ void Mailbox::Submit(std::unique_ptr<Pending> command) {
 
 void Mailbox::Receive(StoreId from, std::vector<transport::Envelope> messages) {
   uint64_t bytes = 0;
-  for (const transport::Envelope& message : messages) bytes += transport::SizeBytes(message);
+  for (const transport::Envelope& message : messages) {
+    // Entries must not take the room of heartbeats and votes, which come in batches of their own.
+    const bool is_control = transport::LaneOf(message.message) == transport::Lane::kControl;
+    if (!is_control || !message.message.entries.empty()) bytes += transport::SizeBytes(message);
+  }
   MutexLock lock(mutex_);
   if (is_closed_) return;
   if (messages_ + messages.size() > options_.messages_max ||
