@@ -103,5 +103,5 @@ function taskItem(task) {
     element("span", {}, title),
     element("span", { class: "number" }, total ? `${bytes(done)} of ${bytes(total)}` : ""),
     total ? bar((done ?? 0) / total, { role: "progressbar", label: title }) : null,
-    element("small", {}, joined(way, task.step)));
+    element("small", {}, joined(way, task.step, task.waits_for && `stalled: waits for ${task.waits_for}`)));
 }

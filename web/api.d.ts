@@ -43,6 +43,7 @@ declare namespace Api {
     rack: string | null;
     host: string | null;
     state: string;
+    faults?: string[];
     silent_seconds: number | null;
     disk: string | null;
     capacity_bytes: number | null;
@@ -70,6 +71,7 @@ declare namespace Api {
     host: string | null;
     version: string | null;
     state: string;
+    faults?: string[];
     problem: string | null;
     silent_seconds: number | null;
     uptime_seconds: number | null;
@@ -91,6 +93,7 @@ declare namespace Api {
     done_bytes: number | null;
     total_bytes: number | null;
     step: string;
+    waits_for?: string;
   }
 
   interface Tasks {

@@ -27,11 +27,27 @@ const CONDITIONS = {
   slow: { tone: "problem", text: "Disk slow" },
 };
 
+/** @type {Record<string, string | undefined>} */
+const FAULTS = {
+  disk_full: "Disk full",
+  disk_slow: "Disk slow",
+  disk_failed: "Disk failed",
+  no_pd: "Cut off from PD",
+  no_peers: "Cut off",
+  not_accepting: "Not accepting",
+  certificate_expired: "Certificate expired",
+  cpu_starved: "Starved of CPU",
+  unreachable: "Unreachable",
+  probe_fails: "Probe fails",
+  requests_fail: "Requests fail",
+};
+
 /**
- * @param {{state: string, silent_seconds: number | null, disk?: string | null}} process
+ * @param {{state: string, silent_seconds: number | null, disk?: string | null, faults?: string[]}} process
  * @returns {Condition}
  */
-function conditionOf({ state, silent_seconds: seconds, disk }) {
+function conditionOf({ state, silent_seconds: seconds, disk, faults }) {
+  if (faults?.length) return { tone: "problem", text: FAULTS[faults[0]] ?? "Unhealthy" };
   const name = state === "up" && disk && disk !== "ok" ? disk : state;
   const { tone, text } = CONDITIONS[name] ?? { tone: "unknown", text: name };
   const isGone = state === "silent" || state === "down";
@@ -163,9 +179,10 @@ filter.addEventListener("input", showStores);
 
 /**
  * Returns a text such as "4 up · 1 silent".
- * @param {string[]} states
+ * @param {{state: string, faults?: string[]}[]} processes
  */
-function tally(states) {
+function tally(processes) {
+  const states = processes.map(({ state, faults }) => (state === "up" && faults?.length ? "unhealthy" : state));
   return joined(...[...new Set(states)].sort().reverse().map((state) =>
     `${count(states.filter((other) => other === state).length)} ${state.replace("_", " ")}`));
 }
@@ -176,6 +193,6 @@ export function showProcesses(cluster) {
   showStores();
   members.show(urgentFirst(cluster.members, memberCondition));
   gateways.show(urgentFirst(cluster.gateways, conditionOf));
-  update(byId("stores-note"), tally(cluster.stores.map((store) => store.state)));
-  update(byId("gateways-note"), tally(cluster.gateways.map((gateway) => gateway.state)));
+  update(byId("stores-note"), tally(cluster.stores));
+  update(byId("gateways-note"), tally(cluster.gateways));
 }

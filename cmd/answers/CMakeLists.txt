@@ -11,7 +11,7 @@ endif()
 
 # Judges the status of a cluster, for `nokv status` and for the page.
 nokv_library(answers
-  SOURCES answers.cc findings.cc member_health.cc security.cc
+  SOURCES answers.cc faults.cc findings.cc member_health.cc names.cc security.cc
   DEPS nokv::answer nokv::base nokv::proto
   PRIVATE_DEPS nokv::daemon nokv::text)
 nokv_test(answers_test SOURCES answers_test.cc security_test.cc DEPS nokv::answers)

@@ -1,5 +1,6 @@
 #include "cmd/answers/answers.h"
 
+#include "cmd/answers/faults.h"
 #include "cmd/answers/findings.h"
 #include "cmd/answers/member_health.h"
 #include "cmd/text/text.h"
@@ -121,6 +122,7 @@ Answers OnlyFindings(const std::vector<Finding>& findings, const std::string& wh
           .fullest_disk = NotKnown(why),
           .last_backup = NotKnown(why),
           .last_scrub = NotKnown(why),
+          .last_probe = NotKnown(why),
           .findings = findings};
 }
 
@@ -132,6 +134,7 @@ Answers Judge(const pd::v1::StatusResponse& status, const pd::v1::MembersRespons
                   .fullest_disk = FullestDisk(status),
                   .last_backup = LastBackup(status, now_ms),
                   .last_scrub = ScrubAnswer(ScrubsOf(status, members), now_ms),
+                  .last_probe = ProbeAnswer(status),
                   .findings = FindingsOf(status, members, now_ms)};
   answers.health = ClusterHealth(status, answers.findings);
   answers.spare_stores.detail += "; " + SpareMembersText(members);
@@ -172,6 +175,7 @@ nlohmann::ordered_json ToJson(const Answers& answers) {
           {"fullest_disk", ToJson(answers.fullest_disk)},
           {"last_backup", ToJson(answers.last_backup)},
           {"last_scrub", ToJson(answers.last_scrub)},
+          {"last_probe", ToJson(answers.last_probe)},
           {"findings", ToJson(answers.findings)}};
 }
 

@@ -24,6 +24,7 @@ struct Answers {
   Answer fullest_disk = {};            // How full is the fullest disk?
   Answer last_backup = {};             // When was the last backup?
   Answer last_scrub = {};              // When were all files last checked?
+  Answer last_probe = {};              // When did a write and a read last work through each store?
   std::vector<Finding> findings = {};  // The worst first.
 };
 

@@ -1,5 +1,6 @@
 #include "cmd/answers/findings.h"
 
+#include "cmd/answers/faults.h"
 #include "cmd/answers/member_health.h"
 #include "cmd/answers/security.h"
 #include "cmd/text/text.h"
@@ -9,7 +10,6 @@
 
 #include <absl/time/time.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>
@@ -24,8 +24,8 @@ using pd::v1::GatewayStatus;
 using pd::v1::StatusResponse;
 using pd::v1::StoreStatus;
 
-constexpr size_t kIdsShownMax = 10;
-constexpr size_t kGatewaysNamedMax = 3;
+constexpr int kPlacesNamedMax = 4;
+constexpr size_t kObstaclesNamedMax = 3;
 // A restart of PD puts timestamps a few seconds ahead.
 constexpr uint64_t kLeadShownMs = 10'000;
 // With fewer stores, no placement of the replicas survives a failure.
@@ -33,16 +33,6 @@ constexpr int kStoresForASpare = 3;
 
 std::string ExactTime(uint64_t ms) {
   return absl::FormatDuration(absl::Seconds(static_cast<int64_t>(ms / 1'000)));
-}
-
-// Returns "store 3", "stores 3, 4" or "stores 1, 2, ... and 90 more". `count` is the total number,
-// which may be larger than the list.
-std::string IdsText(std::string_view noun, const std::vector<uint64_t>& ids, uint64_t count) {
-  const size_t shown = std::min(ids.size(), kIdsShownMax);
-  std::string text = fmt::format("{}{} {}", noun, count == 1 ? "" : "s",
-                                 fmt::join(ids.data(), ids.data() + shown, ", "));
-  if (count > shown) text += fmt::format(" and {} more", count - shown);
-  return text;
 }
 
 std::vector<uint64_t> StoresThat(const StatusResponse& status, bool (*holds)(const StoreStatus&)) {
@@ -231,20 +221,22 @@ void AddRedundancy(const StatusResponse& status, Findings& out) {
   }
 }
 
-// Returns "gateway a:1 on x", or "gateways a:1 on x, b:1 on y and 5 more".
-std::string GatewayNames(const std::vector<const GatewayStatus*>& gateways) {
-  std::vector<std::string> names;
-  for (size_t i = 0; i < std::min(gateways.size(), kGatewaysNamedMax); ++i) {
-    const pd::v1::GatewayReport& report = gateways[i]->report();
-    names.push_back(cli::Escape(report.address()) +
-                    (report.host().empty() ? "" : " on " + GatewayHost(report)));
+void AddCrowdedPlaces(const StatusResponse& status, Findings& out) {
+  for (int i = 0; i < std::min(status.crowded_places_size(), kPlacesNamedMax); ++i) {
+    const pd::v1::CrowdedPlace& place = status.crowded_places(i);
+    const std::string_view kind = place.is_zone() ? "zone" : "host";
+    out.push_back(
+        {Level::kWarning,
+         fmt::format("{} would have no majority if {} {} failed",
+                     IdsText("region", {place.region_id()}, place.regions()), kind,
+                     cli::Escape(place.name())),
+         place.places() < kStoresForASpare
+             ? fmt::format("start a store {} a third {}; PD then spreads the replicas",
+                           place.is_zone() ? "in" : "on", kind)
+             : fmt::format("PD spreads the replicas if the other {}s have running stores with "
+                           "room, and `nokv region balance` is not paused",
+                           kind)});
   }
-  std::string text =
-      fmt::format("gateway{} {}", gateways.size() == 1 ? "" : "s", fmt::join(names, ", "));
-  if (gateways.size() > names.size()) {
-    text += fmt::format(" and {} more", gateways.size() - names.size());
-  }
-  return text;
 }
 
 void AddGateways(const StatusResponse& status, Findings& out) {
@@ -260,8 +252,8 @@ void AddGateways(const StatusResponse& status, Findings& out) {
   if (!silent.empty()) {
     const bool is_one = silent.size() == 1;
     out.push_back({Level::kWarning, GatewayNames(silent) + (is_one ? " is silent" : " are silent"),
-                   fmt::format("start {}, or send the clients to another gateway; PD forgets a "
-                               "silent gateway after 5 minutes",
+                   fmt::format("start {}, check the network to PD, or send the clients to another "
+                               "gateway; PD forgets a silent gateway after 5 minutes",
                                is_one ? "it" : "them")});
   }
   // No gateway is ready while the cluster is closed, and that has its own finding.
@@ -306,15 +298,30 @@ uint64_t DiskBytes(const pd::v1::StoreStats& stats) {
   return stats.capacity_bytes() == UINT64_MAX ? 0 : stats.capacity_bytes();
 }
 
-std::string GatewayHost(const pd::v1::GatewayReport& report) {
-  std::string shown;
-  for (const char& byte : report.host()) shown += byte == '\\' ? "\\" : cli::Escape({&byte, 1});
-  return shown;
-}
-
 std::string_view GatewayState(const GatewayStatus& gateway) {
   if (gateway.is_silent()) return "silent";
   return gateway.report().problem().empty() ? "up" : "not_ready";
+}
+
+Findings StalledTaskFindings(const StatusResponse& status) {
+  Findings out;
+  std::set<std::string_view> obstacles;
+  for (const pd::v1::Task& task : status.stalled_tasks()) {
+    if (out.size() == kObstaclesNamedMax || !obstacles.insert(task.waits_for()).second) continue;
+    const std::string_view kind = TaskKindName(task.kind());
+    out.push_back(
+        {Level::kWarning,
+         fmt::format("the {} of region {} has made no progress for {}: it waits for {}",
+                     kind.empty() ? "change" : kind, task.region_id(), RoughTime(task.stalled_ms()),
+                     cli::Escape(task.waits_for())),
+         "solve the problems of the region's stores, or read their logs; the task then goes on"});
+  }
+  if (!status.repairs_wait_for().empty()) {
+    out.push_back({Level::kWarning,
+                   "the repairs make no progress: " + cli::Escape(status.repairs_wait_for()),
+                   "start the silent stores, or add a healthy store with `nokv serve`"});
+  }
+  return out;
 }
 
 std::vector<ProcessScrub> ScrubsOf(const StatusResponse& status,
@@ -349,6 +356,7 @@ Findings FindingsOf(const StatusResponse& status, const pd::v1::MembersResponse&
   }
   AddLostRegions(status, out);
   AddRestore(status, now_ms, out);
+  for (Finding& finding : FaultsOf(status).findings) out.push_back(std::move(finding));
   AddStoreTroubles(status, out);
   if (status.regions_not_heard() > 0) {
     out.push_back({Level::kProblem,
@@ -366,6 +374,8 @@ Findings FindingsOf(const StatusResponse& status, const pd::v1::MembersResponse&
   AddScrubFindings(ScrubsOf(status, members), now_ms, out);
   AddTimeTroubles(status, out);
   AddRedundancy(status, out);
+  AddCrowdedPlaces(status, out);
+  for (Finding& finding : StalledTaskFindings(status)) out.push_back(std::move(finding));
   AddGateways(status, out);
   AddOldBackup(status, now_ms, out);
   for (Finding& finding : SecurityFindings(ReportsOf(status, members), now_ms)) {

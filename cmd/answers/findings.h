@@ -4,6 +4,7 @@
 #pragma once
 
 #include "cmd/answers/answer.h"
+#include "cmd/answers/names.h"
 #include "cmd/answers/scrub.h"
 #include "proto/pd.pb.h"
 #include "proto/pd_group.pb.h"
@@ -27,16 +28,15 @@ bool IsSlow(const pd::v1::StoreStatus& store);
 // leaves out the files of other programs. Returns 0 if the size is not known.
 uint64_t DiskBytes(const pd::v1::StoreStats& stats);
 
-// A gateway escapes its host name itself, because protobuf needs UTF-8. So this escapes only the
-// bytes that still can't be printed.
-std::string GatewayHost(const pd::v1::GatewayReport& report);
-
 // Returns "up", "not_ready" or "silent".
 std::string_view GatewayState(const pd::v1::GatewayStatus& gateway);
 
 // Returns one finding for each kind of trouble, the worst first: "regions 1, 4 have no leader".
 std::vector<Finding> FindingsOf(const pd::v1::StatusResponse& status,
                                 const pd::v1::MembersResponse& members, uint64_t now_ms);
+
+// Says what repairs, moves, splits and merges without progress wait for. A part of FindingsOf().
+std::vector<Finding> StalledTaskFindings(const pd::v1::StatusResponse& status);
 
 // Leaves out silent processes and older programs.
 std::vector<ProcessScrub> ScrubsOf(const pd::v1::StatusResponse& status,

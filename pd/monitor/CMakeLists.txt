@@ -1,8 +1,8 @@
 # Tells people about the cluster: its tolerance, tasks, gateways and the load of its keys. No
 # decision of PD depends on it.
 nokv_library(pd_monitor
-  SOURCES gateway_list.cc key_sweep.cc member_pages.cc span_folder.cc store_stop.cc task_list.cc
-          tolerance_watch.cc
+  SOURCES crowded_places.cc gateway_list.cc key_sweep.cc member_pages.cc span_folder.cc
+          store_stop.cc task_list.cc task_obstacle.cc tolerance_watch.cc
   DEPS nokv::base nokv::pd_model nokv::pd_schedule)
 
 nokv_test(pd_monitor_test

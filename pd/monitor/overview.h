@@ -3,6 +3,7 @@
 // Thread-safety: none. Overview is a value.
 #pragma once
 
+#include "pd/monitor/crowded_places.h"
 #include "pd/monitor/key_sweep.h"
 #include "pd/monitor/member_pages.h"
 #include "pd/monitor/task_list.h"
@@ -19,8 +20,16 @@ struct OverviewSources {
   KeySweep keys;
   ToleranceWatch tolerance = ToleranceWatch();
   TaskList tasks = {};
+  CrowdedPlaces crowded = CrowdedPlaces();
   MemberPages pages = {};
   std::string repair_explanation = {};  // A fresh one would cost as much as the repairs of a tick.
+};
+
+// The parts of StatusResponse in proto/pd.proto that come from these sources.
+struct Concerns {
+  std::vector<CrowdedPlace> crowded_places = {};
+  std::vector<RegionTask> stalled_tasks = {};
+  std::string repairs_wait_for = {};
 };
 
 // See OverviewResponse in proto/pd.proto. The status and the hot keys have calls of their own.

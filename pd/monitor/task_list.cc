@@ -1,5 +1,6 @@
 #include "pd/monitor/task_list.h"
 
+#include "pd/monitor/task_obstacle.h"
 #include "pd/schedule/region_state.h"
 #include "pd/schedule/replica_repair.h"
 
@@ -179,6 +180,12 @@ uint64_t TaskSearch::CountUnexamined() const {
   return count;
 }
 
+// A task that waits for its turn makes progress while its store copies other regions.
+uint64_t ProgressBytes(const Cluster& cluster, const RegionTask& task) {
+  const Store* const store = cluster.FindStore(task.to);
+  return task.done_bytes > 0 || store == nullptr ? task.done_bytes : store->stats.copied_bytes;
+}
+
 }  // namespace
 
 void TaskList::Observe(const Cluster& cluster, const OperatorBook& operators, uint64_t now_ms) {
@@ -188,21 +195,33 @@ void TaskList::Observe(const Cluster& cluster, const OperatorBook& operators, ui
   search.AddOperators(operators);
   search.AddCopies();
 
-  const std::map<TaskKey, uint64_t> before = std::exchange(since_ms_, {});
+  const std::map<TaskKey, Progress> before = std::exchange(progress_, {});
+  bool are_repairs_idle = !cluster.regions_in_repair().empty();
   // Among tasks of the same age, those with progress come first.
   std::vector<std::tuple<uint64_t, bool, TaskKey>> order;
   for (const auto& [key, task] : search.found()) {
     const auto seen = before.find(key);
-    const uint64_t since_ms = seen == before.end() ? now_ms : seen->second;
-    since_ms_.emplace_hint(since_ms_.end(), key, since_ms);
-    order.emplace_back(since_ms, task.done_bytes == 0, key);
+    Progress progress = seen == before.end() ? Progress{.since_ms = now_ms} : seen->second;
+    const uint64_t bytes = ProgressBytes(cluster, task);
+    if (progress.step != task.step || progress.bytes != bytes) {
+      progress = {
+          .since_ms = progress.since_ms, .changed_ms = now_ms, .step = task.step, .bytes = bytes};
+    }
+    progress_.emplace_hint(progress_.end(), key, progress);
+    order.emplace_back(progress.since_ms, task.done_bytes == 0, key);
+    are_repairs_idle &= task.kind != TaskKind::kRepair;
   }
   const auto shown = static_cast<std::ptrdiff_t>(std::min(order.size(), kTasksShownMax));
   std::partial_sort(order.begin(), order.begin() + shown, order.end());
   tasks_ = {.count = order.size() + search.CountUnexamined()};
   for (auto at = order.begin(); at != order.begin() + shown; ++at) {
-    tasks_.running.push_back(search.found().at(std::get<TaskKey>(*at)));
+    const TaskKey& key = std::get<TaskKey>(*at);
+    RegionTask& task = tasks_.running.emplace_back(search.found().at(key));
+    task.stalled_ms = now_ms - progress_.at(key).changed_ms;
+    if (task.stalled_ms >= kTaskStalledMs) task.waits_for = ObstacleOf(cluster, task, now_ms);
   }
+  if (!are_repairs_idle || !repairs_idle_since_ms_.has_value()) repairs_idle_since_ms_ = now_ms;
+  tasks_.do_repairs_wait = now_ms >= *repairs_idle_since_ms_ + kTaskStalledMs;
 }
 
 }  // namespace nokv::pd

@@ -14,6 +14,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -21,6 +23,7 @@
 namespace nokv::pd {
 
 inline constexpr size_t kTasksShownMax = 100;
+inline constexpr uint64_t kTaskStalledMs = 10'000;
 
 enum class TaskKind : uint8_t { kRepair = 1, kMove, kCopy, kSplit, kMerge };
 
@@ -33,11 +36,14 @@ struct RegionTask {
   uint64_t done_bytes = 0;
   uint64_t total_bytes = 0;
   std::string_view step = {};  // A literal.
+  uint64_t stalled_ms = 0;
+  std::string waits_for = {};  // Set after kTaskStalledMs.
 };
 
 struct RegionTasks {
   std::vector<RegionTask> running = {};  // At most kTasksShownMax, the oldest first.
   uint64_t count = 0;
+  bool do_repairs_wait = false;  // Regions need a repair, but none has run for kTaskStalledMs.
 };
 
 class TaskList {
@@ -48,8 +54,16 @@ class TaskList {
   const RegionTasks& latest() const { return tasks_; }
 
  private:
-  // When each task was first seen, by its region and the store that it copies to.
-  std::map<std::pair<RegionId, StoreId>, uint64_t> since_ms_;
+  struct Progress {
+    uint64_t since_ms = 0;  // When the task was first seen.
+    uint64_t changed_ms = 0;
+    std::string_view step = {};
+    uint64_t bytes = 0;
+  };
+
+  // The key has the task's region, and the store that it copies to.
+  std::map<std::pair<RegionId, StoreId>, Progress> progress_;
+  std::optional<uint64_t> repairs_idle_since_ms_;
   RegionTasks tasks_;
 };
 

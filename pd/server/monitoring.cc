@@ -7,6 +7,7 @@ namespace nokv::pd {
 namespace {
 
 constexpr size_t kStopCheckPageRegions = 2'048;
+constexpr size_t kStalledTasksMax = 16;
 // The lock is not fair. Without a pause, the next page would take it before a waiting thread wakes.
 constexpr absl::Duration kPagePause = absl::Microseconds(100);
 
@@ -17,7 +18,10 @@ void PlacementDriver::PrepareOverview() {
   for (size_t page = 1;; ++page, env_.clock.SleepFor(kPagePause)) {
     MutexLock lock(mutex_);
     const uint64_t now_ms = NowMs();
-    if (page == 1) overview_.tasks.Observe(cluster_, operators_, now_ms);
+    if (page == 1) {
+      overview_.tasks.Observe(cluster_, operators_, now_ms);
+      overview_.crowded.Observe(cluster_);
+    }
     overview_.keys.Continue(cluster_, now_ms);
     if (!overview_.keys.is_under_way() || page == kSweepPagesPerTickMax) return;
   }
@@ -42,6 +46,18 @@ Overview PlacementDriver::GetOverview(const MemberPage& page) {
           .balance_explanation = ExplainGrowthLocked(),
           .profile = overview_.keys.latest(),
           .pages = overview_.pages.List(now_ms)};
+}
+
+Concerns PlacementDriver::GetConcerns() {
+  MutexLock lock(mutex_);
+  Concerns concerns{.crowded_places = overview_.crowded.latest()};
+  const RegionTasks& tasks = overview_.tasks.latest();
+  for (const RegionTask& task : tasks.running) {
+    if (concerns.stalled_tasks.size() == kStalledTasksMax) break;
+    if (!task.waits_for.empty()) concerns.stalled_tasks.push_back(task);
+  }
+  if (tasks.do_repairs_wait) concerns.repairs_wait_for = overview_.repair_explanation;
+  return concerns;
 }
 
 absl::StatusOr<StoreStop> PlacementDriver::CheckStoreStop(StoreId id) {

@@ -325,6 +325,7 @@ class PlacementDriver {
 
   // Notes the caller's page, if it has one, and returns what the last Tick() has prepared.
   Overview GetOverview(const MemberPage& page);
+  Concerns GetConcerns();
 
   // Holds the lock only for a page of regions at a time. Returns NotFound for an unknown store.
   absl::StatusOr<StoreStop> CheckStoreStop(StoreId id);

@@ -11,6 +11,7 @@ namespace {
 // The health is read first. So the tolerance is never older than the list of silent stores.
 void FillStatus(PlacementDriver& driver, v1::StatusResponse* proto) {
   Fill(driver.GetHealth(), proto);
+  Fill(driver.GetConcerns(), proto);
   const PlacementStats stats = driver.GetStats();
   proto->set_cluster_id(driver.cluster_id());
   proto->set_cluster_version(stats.version.version);

@@ -97,6 +97,8 @@ void FillTask(const RegionTask& task, v1::Task* proto) {
   proto->set_done_bytes(task.done_bytes);
   proto->set_total_bytes(task.total_bytes);
   proto->set_step(std::string(task.step));
+  proto->set_stalled_ms(task.stalled_ms);
+  proto->set_waits_for(task.waits_for);
 }
 
 void FillSpan(const KeySpan& span, v1::KeySpan* proto) {
@@ -160,6 +162,19 @@ GatewayReport GatewayReportFrom(const v1::GatewayReport& proto) {
           .commands_per_second = rate > 0 ? std::min(rate, kCommandRateMax) : 0,
           .problem = proto.problem(),
           .health = HealthFrom(proto.health())};
+}
+
+void Fill(const Concerns& concerns, v1::StatusResponse* proto) {
+  for (const CrowdedPlace& place : concerns.crowded_places) {
+    v1::CrowdedPlace* const shown = proto->add_crowded_places();
+    shown->set_is_zone(place.is_zone);
+    shown->set_name(place.name);
+    shown->set_regions(place.regions);
+    shown->set_region_id(place.region);
+    shown->set_places(place.places);
+  }
+  for (const RegionTask& task : concerns.stalled_tasks) FillTask(task, proto->add_stalled_tasks());
+  proto->set_repairs_wait_for(concerns.repairs_wait_for);
 }
 
 void Fill(const Tolerance& tolerance, v1::Tolerance* proto) {

@@ -21,6 +21,7 @@ void FillActivity(const StoreStats& stats, v1::StoreStats* proto);
 
 GatewayReport GatewayReportFrom(const v1::GatewayReport& proto);
 
+void Fill(const Concerns& concerns, v1::StatusResponse* proto);
 void Fill(const Tolerance& tolerance, v1::Tolerance* proto);
 void Fill(const GatewayStatus& gateway, v1::GatewayStatus* proto);
 void Fill(const StoreStop& stop, v1::StoreStopResponse* proto);

@@ -1,5 +1,6 @@
 #include "cmd/nokv/status/status_text.h"
 
+#include "cmd/answers/faults.h"
 #include "cmd/answers/findings.h"
 #include "cmd/nokv/balance_text.h"
 #include "cmd/nokv/layout.h"
@@ -11,6 +12,7 @@
 #include <absl/strings/ascii.h>
 #include <absl/time/time.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -164,6 +166,7 @@ Json GatewaysJson(const StatusResponse& status) {
                     {"host", answers::GatewayHost(report)},
                     {"version", Escape(report.version())},
                     {"state", answers::GatewayState(gateway)},
+                    {"faults", answers::FaultNames(gateway)},
                     {"problem", Escape(report.problem())},
                     {"silent_seconds", gateway.silent_ms() / 1'000},
                     {"uptime_seconds", report.uptime_ms() / 1'000},
@@ -182,6 +185,18 @@ std::string ValueText(const answers::Answer& answer) {
   return value;
 }
 
+// Scripts look for the whole line "all is well". So the exceptions follow in a line of their own.
+std::string VerdictText(const answers::Answers& answers, bool has_single_replicas) {
+  if (answers.health.level > Level::kWarning) return ValueText(answers.health) + "\n";
+  std::vector<std::string> exceptions;
+  if (!answers.findings.empty()) {
+    exceptions.push_back(Counted(answers.findings.size(), "warning", "warnings"));
+  }
+  if (has_single_replicas) exceptions.emplace_back("data that has only one copy");
+  if (exceptions.empty()) return "all is well\n";
+  return fmt::format("all is well\n  EXCEPT for {}: see below\n", fmt::join(exceptions, " and "));
+}
+
 }  // namespace
 
 std::vector<std::string> ProblemTexts(const answers::Answers& answers) {
@@ -192,10 +207,8 @@ std::vector<std::string> ProblemTexts(const answers::Answers& answers) {
   return texts;
 }
 
-std::string AnswersText(const answers::Answers& answers) {
-  // Scripts look for the whole line "all is well". So warnings must not change it.
-  std::string text =
-      answers.health.level > Level::kWarning ? ValueText(answers.health) + "\n" : "all is well\n";
+std::string AnswersText(const answers::Answers& answers, bool has_single_replicas) {
+  std::string text = VerdictText(answers, has_single_replicas);
   const auto add = [&text](const char* question, const answers::Answer& answer) {
     text += fmt::format("{:<22}{} ({})\n", question, ValueText(answer), answer.detail);
   };
@@ -203,6 +216,7 @@ std::string AnswersText(const answers::Answers& answers) {
   add("fullest disk", answers.fullest_disk);
   add("last backup", answers.last_backup);
   add("last scrub", answers.last_scrub);
+  add("last probe", answers.last_probe);
   if (!answers.findings.empty()) text += "\n";
   for (const answers::Finding& finding : answers.findings) {
     text += fmt::format("{}: {}\n   next: {}\n",
@@ -239,9 +253,10 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
       fmt::format("cluster {:016x} of version {}, {}; {} for {}\n", status.cluster_id(),
                   status.cluster_version(), Counted(status.regions(), "region", "regions"), pd,
                   AgeText(status.uptime_ms()));
-  text += AnswersText(answers::Judge(status, members, now_ms));
+  const std::string single_replicas = SingleReplicasText(status);
+  text += AnswersText(answers::Judge(status, members, now_ms), !single_replicas.empty());
   text += "\n" + SecurityText(status, members);
-  text += SingleReplicasText(status);
+  text += single_replicas;
   text += BalanceText(status.balance());
   if (is_group) text += "\n" + MembersText(members);
   text += "\n" + StoresText(status);
@@ -279,10 +294,12 @@ Json StatusJson(const StatusResponse& status, const std::string& pd_address,
                   {"gateways", GatewaysJson(status)},
                   {"without_leader", Json::array()},
                   {"replicas_behind", Json::array()}});
+  answers::Faults faults = answers::FaultsOf(status);
   for (const StoreStatus& store : status.stores()) {
     Json row = {{"id", store.store().id()},
                 {"address", store.store().address()},
                 {"state", StateText(store)},
+                {"faults", faults.of_store[store.store().id()]},
                 {"silent_seconds", store.silent_ms() / 1'000},
                 {"leaders", store.leaders()},
                 {"replicas", store.peers()},

@@ -19,7 +19,7 @@ namespace nokv::cli {
 std::vector<std::string> ProblemTexts(const answers::Answers& answers);
 
 // Returns the answers, and then each finding with its next step.
-std::string AnswersText(const answers::Answers& answers);
+std::string AnswersText(const answers::Answers& answers, bool has_single_replicas = false);
 
 // Returns the fields "is_well", "problems", "warnings", "answers" and "now_ms".
 nlohmann::ordered_json AnswersJson(const answers::Answers& answers, uint64_t now_ms);

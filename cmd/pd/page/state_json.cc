@@ -1,6 +1,7 @@
 #include "cmd/pd/page/state_json.h"
 
 #include "cmd/answers/answer.h"
+#include "cmd/answers/faults.h"
 #include "cmd/answers/findings.h"
 #include "cmd/site/series.h"
 #include "cmd/text/stored_key.h"
@@ -36,20 +37,8 @@ Json DiskJson(const pd::v1::StoreStatus& store) {
 }
 
 Json KindJson(pd::v1::TaskKind kind) {
-  switch (kind) {
-    case pd::v1::TASK_KIND_REPAIR:
-      return "repair";
-    case pd::v1::TASK_KIND_MOVE:
-      return "move";
-    case pd::v1::TASK_KIND_COPY:
-      return "copy";
-    case pd::v1::TASK_KIND_SPLIT:
-      return "split";
-    case pd::v1::TASK_KIND_MERGE:
-      return "merge";
-    default:
-      return nullptr;
-  }
+  const std::string_view name = answers::TaskKindName(kind);
+  return name.empty() ? Json() : Json(name);
 }
 
 bool IsBookkeeping(std::string_view key) {
@@ -96,6 +85,7 @@ Json ClusterIdJson(uint64_t cluster_id) {
 
 Json StoresJson(const pd::v1::StatusResponse& status, const Progress& progress,
                 const Traffic& traffic) {
+  answers::Faults faults = answers::FaultsOf(status);
   Json list = Json::array();
   for (const pd::v1::StoreStatus& store : status.stores()) {
     const uint64_t id = store.store().id();
@@ -107,6 +97,7 @@ Json StoresJson(const pd::v1::StatusResponse& status, const Progress& progress,
                     {"rack", cli::Escape(store.location().rack())},
                     {"host", cli::Escape(store.location().host())},
                     {"state", progress.StateOf(id)},
+                    {"faults", faults.of_store[id]},
                     {"silent_seconds", SecondsJson(store.silent_ms())},
                     {"disk", DiskJson(store)},
                     {"capacity_bytes", reported(answers::DiskBytes(store.stats()))},
@@ -150,6 +141,7 @@ Json GatewaysJson(const pd::v1::StatusResponse& status) {
                     {"host", answers::GatewayHost(report)},
                     {"version", cli::Escape(report.version())},
                     {"state", answers::GatewayState(row)},
+                    {"faults", answers::FaultNames(row)},
                     {"problem", cli::Escape(report.problem())},
                     {"silent_seconds", SecondsJson(row.silent_ms())},
                     {"uptime_seconds", report.uptime_ms() / 1000},
@@ -182,7 +174,8 @@ Json TasksJson(const pd::v1::OverviewResponse& overview, const Progress& progres
                        {"to_store_id", IdJson(task.to_store_id())},
                        {"done_bytes", task.done_bytes()},
                        {"total_bytes", task.total_bytes()},
-                       {"step", cli::Escape(task.step())}});
+                       {"step", cli::Escape(task.step())},
+                       {"waits_for", cli::Escape(task.waits_for())}});
     if (running.size() == kListedMax) break;
   }
   const Work done = progress.WithinHour(now_ms);
