@@ -3,6 +3,7 @@
 #include "engine/base/codec.h"
 #include "engine/base/crc32c.h"
 #include "engine/log/flipped_bit.h"
+#include "engine/vfs/directories.h"
 
 #include <charconv>
 #include <utility>
@@ -131,10 +132,14 @@ absl::StatusOr<std::unique_ptr<ManifestWriter>> ManifestWriter::Start(
     return status;
   }
   const std::string current = fmt::format("NOKV {} {:08x}\n", name, Crc32c(name));
-  status = vfs::ReplaceFile(files, vfs::JoinPath(directory, kCurrentFileName), current);
+  status =
+      vfs::ReplaceWithoutDirectorySync(files, vfs::JoinPath(directory, kCurrentFileName), current);
+  const bool lacks_descriptors = absl::IsUnavailable(status);  // Then CURRENT can't be read either.
+  if (status.ok()) status = files.SyncDirectory(directory);
   if (absl::IsResourceExhausted(status) || absl::IsUnavailable(status)) {
     const absl::StatusOr<uint64_t> in_force = ReadCurrent(files, directory);
-    if (in_force.ok() ? *in_force != identity.number : absl::IsNotFound(in_force.status())) {
+    if (lacks_descriptors ||
+        (in_force.ok() ? *in_force != identity.number : absl::IsNotFound(in_force.status()))) {
       writer.reset();
       files.Remove(vfs::JoinPath(directory, name)).IgnoreError();
       return status;

@@ -14,4 +14,9 @@ namespace nokv::vfs {
 // make the name of `path` durable, the caller must sync its parent directory.
 absl::Status CreateDirectories(FileSystem& files, const std::string& path);
 
+// Like ReplaceFile(), but the caller syncs the directory. After a shortage of space, memory or
+// descriptors, the old file is still in place.
+absl::Status ReplaceWithoutDirectorySync(FileSystem& files, const std::string& path,
+                                         std::string_view bytes);
+
 }  // namespace nokv::vfs

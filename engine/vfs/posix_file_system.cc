@@ -1,4 +1,6 @@
+#include "engine/base/fork.h"
 #include "engine/base/machine_memory.h"
+#include "engine/base/mutex.h"
 #include "engine/base/random.h"
 #include "engine/vfs/file_system.h"
 #include "engine/vfs/posix_io.h"
@@ -12,6 +14,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <linux/btrfs.h>
+#include <map>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -123,6 +126,48 @@ uint64_t ReadBootId() {
   return hash;
 }
 
+// Keeps a locked directory open, so that it can be synced when no descriptor is free. Such a sync
+// can't be refused like a write: the records or the rename that it covers have already happened.
+class LockedDirectory final : public DirectoryLock {
+ public:
+  LockedDirectory(const std::string& path, FileDescriptor directory,
+                  std::unique_ptr<DirectoryLock> lock)
+      : lock_(std::move(lock)) {
+    MutexLock guard(all().mutex);
+    place_ = all().open.emplace(path, std::make_shared<FileDescriptor>(std::move(directory)));
+  }
+
+  ~LockedDirectory() override {
+    const auto last = place_->second;  // Closing takes another lock, so it comes after `guard`.
+    MutexLock guard(all().mutex);
+    all().open.erase(place_);
+  }
+
+  // Null if this process has not locked the directory, or if several had this path.
+  static std::shared_ptr<FileDescriptor> Find(const std::string& path) {
+    MutexLock guard(all().mutex);
+    return all().open.count(path) == 1 ? all().open.find(path)->second : nullptr;
+  }
+
+ private:
+  using ByPath = std::multimap<std::string, std::shared_ptr<FileDescriptor>>;
+
+  struct All {
+    All() { KeepFreeInChildren(mutex); }
+
+    Mutex mutex;
+    ByPath open ABSL_GUARDED_BY(mutex);
+  };
+
+  static All& all() {
+    static All* const all = new All;  // Never destroyed: threads may outlive main().
+    return *all;
+  }
+
+  const std::unique_ptr<DirectoryLock> lock_;
+  ByPath::iterator place_;
+};
+
 class MachineFileSystem final : public FileSystem {
  public:
   explicit MachineFileSystem(Polling polling) : polling_(polling) {}
@@ -193,8 +238,11 @@ class MachineFileSystem final : public FileSystem {
   }
 
   absl::Status SyncDirectory(const std::string& path) override {
-    ASSIGN_OR_RETURN(const FileDescriptor file, OpenDescriptor(path, O_RDONLY | O_DIRECTORY));
-    return ::fsync(file.get()) == 0 ? absl::OkStatus() : SyncError(errno, path);
+    const absl::StatusOr<FileDescriptor> file = OpenDescriptor(path, O_RDONLY | O_DIRECTORY);
+    const auto kept = absl::IsUnavailable(file.status()) ? LockedDirectory::Find(path) : nullptr;
+    if (kept == nullptr) RETURN_IF_ERROR(file.status());
+    const int number = kept == nullptr ? file->get() : kept->get();
+    return ::fsync(number) == 0 ? absl::OkStatus() : SyncError(errno, path);
   }
 
   absl::StatusOr<std::vector<std::string>> List(const std::string& path) const override {
@@ -221,7 +269,10 @@ class MachineFileSystem final : public FileSystem {
   bool Exists(const std::string& path) const override { return ::access(path.c_str(), F_OK) == 0; }
 
   absl::StatusOr<std::unique_ptr<DirectoryLock>> Lock(const std::string& path) override {
-    return TakePosixLock(path);
+    ASSIGN_OR_RETURN(std::unique_ptr<DirectoryLock> lock, TakePosixLock(path));
+    const std::string directory(DirectoryOf(path));
+    ASSIGN_OR_RETURN(FileDescriptor file, OpenDescriptor(directory, O_RDONLY | O_DIRECTORY));
+    return std::make_unique<LockedDirectory>(directory, std::move(file), std::move(lock));
   }
 
   absl::StatusOr<std::unique_ptr<DirectoryLock>> LockToRead(const std::string& path) override {

@@ -1,3 +1,4 @@
+#include "engine/vfs/directories.h"
 #include "engine/vfs/file_system.h"
 
 #include <utility>
@@ -25,7 +26,8 @@ absl::StatusOr<std::string> ReadFile(const FileSystem& files, const std::string&
   return bytes;
 }
 
-absl::Status ReplaceFile(FileSystem& files, const std::string& path, std::string_view bytes) {
+absl::Status ReplaceWithoutDirectorySync(FileSystem& files, const std::string& path,
+                                         std::string_view bytes) {
   const std::string temporary = path + ".tmp";
   // If an earlier attempt ended before its rename, it has left this file.
   if (absl::Status removed = files.Remove(temporary); !removed.ok() && !absl::IsNotFound(removed)) {
@@ -35,8 +37,12 @@ absl::Status ReplaceFile(FileSystem& files, const std::string& path, std::string
   if (status.ok()) status = files.Rename(temporary, path);
   if (!status.ok()) {
     files.Remove(temporary).IgnoreError();  // The caller gets the error from above.
-    return status;
   }
+  return status;
+}
+
+absl::Status ReplaceFile(FileSystem& files, const std::string& path, std::string_view bytes) {
+  RETURN_IF_ERROR(ReplaceWithoutDirectorySync(files, path, bytes));
   return files.SyncDirectory(std::string(DirectoryOf(path)));
 }
 

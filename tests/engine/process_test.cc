@@ -1,12 +1,17 @@
 // Programs that fork, change their working directory or use up their file descriptors while a
 // database is open, or keep it on a volume that is not quite empty.
+#include "engine/base/clock.h"
+#include "engine/base/executor.h"
 #include "engine/db.h"
+#include "engine/integrity.h"
+#include "engine/vfs/fault_file_system.h"
 #include "engine/vfs/scratch_directory.h"
 #include "tests/support/require_ok.h"
 
 #include <algorithm>
 #include <atomic>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -274,6 +279,53 @@ TEST_CASE("writes go on when the program has used all file descriptors", "[proce
   }
   REQUIRE(CountKeys(*db, 600) == 600);
   REQUIRE_OK(db->Set("after", "value"));
+}
+
+TEST_CASE("a lack of descriptors passes, at whichever call it begins", "[process]") {
+  using Kind = vfs::OperationKind;
+  for (int first = 1, calls = 1; first <= calls; ++first) {
+    CAPTURE(first);
+    const vfs::ScratchDirectory scratch;
+    vfs::FaultFileSystem files(vfs::PosixFileSystem());
+    ManualClock clock;
+    ManualExecutor executor;
+    Options options{.directory = scratch.Path("db"), .durability = Durability::kPower};
+    options.segment_bytes_max = 64 << 10;
+    options.reserve_bytes = 0;
+    options.environment = {&files, &clock, &executor};
+    std::optional<DescriptorLimit> limit;
+    std::unique_ptr<DB> db = OpenOrDie(options);
+    // After a failed append, the next edit replaces the manifest.
+    files.FailNth(Kind::kAppend, 1, ResourceExhaustedError("the disk is full"));
+    REQUIRE_FALSE(db->CreateColumnFamily("other").ok());
+    calls = 0;
+    files.SetHook([&](const vfs::Operation& call) {
+      const bool opens = call.kind == Kind::kCreate || call.kind == Kind::kAllocate ||
+                         call.kind == Kind::kOpen || call.kind == Kind::kDirectorySync;
+      if (opens && ++calls == first) limit.emplace(0);  // Then even the reserve is useless.
+      return vfs::FaultAction::Pass();
+    });
+    const auto passes = [](const absl::Status& status) {
+      if (!absl::IsUnavailable(status)) REQUIRE_OK(status);
+      return status.ok();
+    };
+    int written = 0;
+    for (int i = 0; i < 4; ++i) {
+      written += passes(db->Set(std::to_string(i), std::string(15'000, 'v'))) ? 1 : 0;
+      passes(db->Set("replaced", std::string(20'000, 'v')));
+      if (i % 2 == 1) passes(db->CompactRange({}, "", ""));
+    }
+    passes(db->RunValueLogGC(0).status());
+    passes(db->integrity()->Scrub("", 1 << 20).status());
+    files.ClearFaults();
+    limit.reset();
+    clock.Advance(absl::Seconds(1));
+    REQUIRE_OK(db->Set("after", "value"));
+    REQUIRE_OK(db->CompactRange({}, "", ""));
+    REQUIRE_OK(db->Verify());
+    db.reset();
+    REQUIRE(CountKeys(*OpenOrDie(options), 4) == written);
+  }
 }
 
 TEST_CASE("a database may have more tables than its process may have file descriptors",
