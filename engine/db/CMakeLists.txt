@@ -16,7 +16,7 @@ nokv_library(db
     scan/ordered_reads.cc scan/prefix_bounds.cc scan/repeated_scans.cc scan/user_iterator.cc
     scan/user_iterator_disk.cc
     state/claims.cc state/counters.cc state/current_manifest.cc state/current_state.cc
-    state/key_ranges.cc state/read_state.cc state/write_throttle.cc
+    state/gaps.cc state/key_ranges.cc state/read_state.cc state/write_throttle.cc
     transaction/conflict_check.cc transaction/merge.cc transaction/transaction_impl.cc
     transaction/transaction_iterator.cc
   DEPS nokv::base nokv::vfs nokv::log nokv::groups nokv::table nokv::lsm)
@@ -43,6 +43,9 @@ nokv_test(db_parts_test
     transaction/merge_test.cc transaction/transaction_test.cc transaction/turns_test.cc
     ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc
   DEPS nokv::db SLOW TIMEOUT 900 SANITIZE address thread)
+
+nokv_test(db_growth_test SOURCES jobs/small_files_test.cc state/gaps_test.cc
+  DEPS nokv::db TIMEOUT 600 SANITIZE address thread)
 
 nokv_test(db_integrity_test
   SOURCES integrity_test.cc ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc

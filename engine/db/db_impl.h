@@ -162,6 +162,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   // Takes over the recovered state. After this call the database can be read.
   void TakeOver(RecoveredState& recovered);
   absl::Status StartWriting(RecoveredState recovered, RecoveryReport* report);
+  void StartBackgroundWork();
   absl::Status StartLog(RecoveredState* recovered);
   absl::Status StartManifest(const lsm::Version& version)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(install_mutex_);

@@ -5,7 +5,8 @@
 //    far.
 // 2. End the recovered log, and start a new segment.
 // 3. Start a new manifest with the whole state. It no longer says that the log was closed.
-// 4. Create the reserve (disk_space.h), and start background work.
+// 4. Create the reserve (disk_space.h).
+// 5. Merge the small files of earlier runs, and start background work.
 #include "engine/db/db_impl.h"
 #include "engine/db/environment.h"
 #include "engine/db/files/new_database.h"
@@ -96,6 +97,7 @@ absl::StatusOr<std::unique_ptr<DBImpl>> DBImpl::Open(const Options& options,
   if (options.check_owner != nullptr) RETURN_IF_ERROR(options.check_owner(*db));
   if (!options.read_only) {
     RETURN_IF_ERROR(MissingIsDamage(db->StartWriting(std::move(recovered), report)));
+    db->StartBackgroundWork();
   }
   report->seconds = static_cast<double>(db->clock_.MonotonicNanos() - started) / 1e9;
   db->StartUpkeep();
@@ -126,9 +128,18 @@ absl::Status DBImpl::StartWriting(RecoveredState recovered, RecoveryReport* repo
   background_ = std::make_unique<BackgroundWork>(MakeJobContext(), failures_, executor_);
   live_files_->MarkSegmentsShared();  // Forks and checkpoints before this open are not known.
   buffer_.Start(newest, *log_, *live_files_, *background_);
-  RETURN_IF_ERROR(StartManifest(*recovered.version));
-  background_->Schedule();
-  return absl::OkStatus();
+  return StartManifest(*recovered.version);
+}
+
+void DBImpl::StartBackgroundWork() {
+  // Each run of the program may end before a background job does. A store runs long enough.
+  if (options_.background_work && !has_groups_ && !space_.is_full()) {
+    const absl::Status merged = background_->MergeSmallFiles(
+        [this] { return buffer_.FlushUsersOf(log_->active()->number() - 1); });
+    if (!merged.ok()) NoteJobFailure(merged);
+    if (live_files_->HasRetired()) live_files_->Purge(nullptr, 0);
+  }
+  background_->Start();
 }
 
 absl::Status DBImpl::StartLog(RecoveredState* recovered) {

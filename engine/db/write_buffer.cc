@@ -33,7 +33,7 @@ constexpr uint64_t kDeletionsFlushedEveryNanos = 20'000'000'000;
 
 // An estimate: a scan passes this many deleted rows in the time that one key takes to flush.
 constexpr uint64_t kSkippedRowsPerKey = 32;
-// A flush of a few large values leaves a small file for good, so it must save this much more time.
+// A flush of a few large values leaves a small file to merge, so it must save this much more time.
 constexpr uint64_t kSmallFileCost = 64;
 
 // The bytes that the next merges of level 0 will rewrite, as far as its present tables show.
@@ -136,7 +136,6 @@ bool WriteBuffer::WaitsForSpare(const Room& room, bool is_full) const {
 }
 
 absl::Status WriteBuffer::MakeRoom(const Room& room, bool never_wait) {
-  // IsFull() goes through the memtables of all column families, so call it only once if possible.
   bool is_full = IsFull(room);
   if (never_wait) {
     if (are_rows_held_.load()) return HeldError();
@@ -326,6 +325,8 @@ std::vector<uint16_t> WriteBuffer::FamilyIds() const {
 }
 
 absl::Status WriteBuffer::PrepareFamily(uint16_t family) {
+  // Each new family starts a set with a memtable for every family. These sets must not pile up.
+  context_.state.WaitForFlush(context_.executor, [this] { return MayRotate(); });
   MutexLock lock(mutex_);
   new_family_ = family;
   closed_families_.insert(family);

@@ -37,7 +37,7 @@ class Arena {
   size_t used_bytes() const { return used_.load(std::memory_order_relaxed); }
 
  private:
-  static constexpr size_t kFirstChunkBytes = 2 << 10;
+  static constexpr size_t kFirstChunkBytes = 512;  // A database may have thousands of memtables.
   static constexpr size_t kChunkBytesMax = 1 << 20;
   static constexpr size_t kBytesAhead = 1 << 10;
   static constexpr size_t kHugePageBytes = 2 << 20;

@@ -1,6 +1,7 @@
 #include "engine/lsm/compaction_picker.h"
 
 #include "engine/lsm/seek_cost.h"
+#include "engine/lsm/small_files.h"
 
 #include <algorithm>
 #include <utility>
@@ -183,7 +184,7 @@ std::optional<Compaction> PickForSpace(const Version& version, const PickerOptio
   return std::nullopt;
 }
 
-// A compaction that writers don't depend on: the end of reason 4, and reasons 5 to 7 of the header.
+// A compaction that writers don't depend on: the end of reason 4, and reasons 5 to 8 of the header.
 std::optional<Compaction> PickOptional(const Version& version, const PickerOptions& options) {
   if (std::optional<Compaction> merge = PickForSpace(version, options)) return merge;
   for (const auto& [id, family] : version.families()) {
@@ -206,10 +207,53 @@ std::optional<Compaction> PickOptional(const Version& version, const PickerOptio
       return MakeCompaction(family, id, merge->level, std::move(merge->tables), output_level);
     }
   }
-  return std::nullopt;
+  return PickSmallTables(version, options);
+}
+
+// The first neighbours in a sorted level that are worth a merge, or none. Their values count,
+// because sorting divides tables by the size of their values.
+TableList SmallNeighbours(const TableList& level, uint64_t small_bytes) {
+  TableList run;
+  uint64_t run_bytes = 0;
+  for (const TableRef& table : level) {
+    const uint64_t size = table->summary.size_bytes;
+    if (size < small_bytes && size + table->value_bytes() < small_bytes) {
+      run.push_back(table);
+      run_bytes += size;
+      if (run_bytes + small_bytes > kSmallMergeFactor * small_bytes) break;
+    } else if (run.size() >= kSmallFilesToMerge) {
+      break;
+    } else {
+      run.clear();
+      run_bytes = 0;
+    }
+  }
+  return run.size() >= kSmallFilesToMerge ? run : TableList();
 }
 
 }  // namespace
+
+std::optional<Compaction> PickSmallTables(const Version& version, const PickerOptions& options) {
+  for (const auto& [id, family] : version.families()) {
+    size_t small = 0;
+    for (const TableRef& table : family.levels[0]) {
+      if (table->summary.size_bytes < options.small_table_bytes) ++small;
+    }
+    if (small >= kSmallFilesToMerge) {
+      return MakeCompaction(family, id, 0, family.levels[0],
+                            BaseLevel(family, options.level_base_bytes));
+    }
+    for (uint32_t level = 1; level < kLevels; ++level) {
+      Compaction merge;
+      merge.inputs = SmallNeighbours(family.levels[level], options.small_table_bytes);
+      if (merge.inputs.empty()) continue;
+      merge.column_family = id;
+      merge.level = merge.output_level = level;
+      return merge;
+    }
+  }
+  return std::nullopt;
+}
 
 uint64_t DroppableEntries(const table::TableSummary& summary, const PickerOptions& options) {
   const bool is_let_go =

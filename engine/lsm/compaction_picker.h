@@ -22,6 +22,7 @@
 //    bottom level, because only values in one table can be in order.
 // 7. Seeks, or scans that pass deletions, have lost as much time in tables above the bottom level
 //    as their merge takes, or more if it moves little down (seek_cost.h).
+// 8. A level has many small tables next to each other (small_files.h).
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -48,6 +49,7 @@ struct PickerOptions {
   uint32_t sorted_after_scans = kNeverSorted;  // See IsWorthSorting().
   uint64_t sorted_bytes_max = UINT64_MAX;      // Bytes of values to sort in one compaction.
   uint64_t seek_merge_bytes_max = UINT64_MAX;  // Bytes to read in one merge because of seeks.
+  uint64_t small_table_bytes = 0;              // See SmallTableBytes().
 };
 
 struct Compaction {
@@ -77,6 +79,9 @@ struct Compaction {
 
 // The next compaction, or nothing if none is due.
 std::optional<Compaction> PickCompaction(const Version& version, const PickerOptions& options);
+
+// Like PickCompaction(), but only for reason 8.
+std::optional<Compaction> PickSmallTables(const Version& version, const PickerOptions& options);
 
 // The next step of a manual compaction of [start, end] to the bottom level. Empty `end`: to the
 // last key. Returns nothing if all data is already in the bottom level, and none of it can be

@@ -102,7 +102,7 @@ void MemTable::GrowHash() {
   hash_.store(hash_tables_.back().get(), std::memory_order_release);
 }
 
-void MemTable::Add(std::string_view key, uint64_t hash, const MemVersion& version) {
+const MemNode* MemTable::Add(std::string_view key, uint64_t hash, const MemVersion& version) {
   if (MemNode* const node = FindNode(key, hash); node != nullptr) {
     const MemVersion* const newest = node->newest.load(std::memory_order_relaxed);
     NOKV_DCHECK(newest->sequence < version.sequence);
@@ -110,13 +110,14 @@ void MemTable::Add(std::string_view key, uint64_t hash, const MemVersion& versio
     added->older = newest;
     if (version.ordinal != kNoOrdinal) node->has_ordinals = true;
     node->newest.store(added, std::memory_order_release);
-    return;
+    return node;
   }
 
   MemNode* const node = NewNode(key, version);
   order_.Add(node);
   if (2 * keys() > hash_.load(std::memory_order_relaxed)->mask) GrowHash();
   InsertIntoHash(node, hash);
+  return node;
 }
 
 std::vector<std::string_view> MemTable::SampleKeys(size_t count) const {

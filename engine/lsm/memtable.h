@@ -32,8 +32,8 @@ class MemTable {
   MemTable(const MemTable&) = delete;
   MemTable& operator=(const MemTable&) = delete;
 
-  // `hash`, here and below, is table::Table::HashKey(key).
-  void Add(std::string_view key, uint64_t hash, const MemVersion& version);
+  // `hash`, here and below, is table::Table::HashKey(key). Returns the node of the key.
+  const MemNode* Add(std::string_view key, uint64_t hash, const MemVersion& version);
 
   void AddRangeTombstone(const table::RangeTombstone& tombstone);
 
@@ -63,6 +63,13 @@ class MemTable {
     return arena_.used_bytes() + order_.used_bytes() + table_bytes_.load(std::memory_order_relaxed);
   }
 
+  // The growth of used_bytes() since the last call. Only for the writer.
+  size_t TakeGrowth() {
+    const size_t growth = used_bytes() - reported_bytes_;
+    if (growth > 0) reported_bytes_ += growth;  // Readers share its cache line.
+    return growth;
+  }
+
   // At most `count` keys, chosen by hash. The writer may run at the same time.
   std::vector<std::string_view> SampleKeys(size_t count) const;
 
@@ -83,6 +90,7 @@ class MemTable {
   std::atomic<HashTable*> hash_;
   std::vector<std::unique_ptr<HashTable>> hash_tables_;  // Replaced tables are kept for readers.
   std::atomic<size_t> table_bytes_{0};
+  size_t reported_bytes_ = 0;
 
   std::atomic<const RangeTombstones*> range_tombstones_{nullptr};
   std::vector<std::unique_ptr<const RangeTombstones>> range_tombstone_sets_;

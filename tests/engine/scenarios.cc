@@ -432,6 +432,24 @@ void Background(Trial& trial) {
   trial.Verify();
 }
 
+Options WithSmallFiles() {
+  Options options = WithBackground();
+  options.segment_bytes_max = 512 << 10;
+  options.table_bytes_target = 128 << 10;
+  return options;
+}
+
+// Some of the opens flush, absorb tables and merge small segments.
+void ShortRuns(Trial& trial) {
+  for (int run = 0; run < 18; ++run) {
+    trial.SetNext(fmt::format("large/{}", run), 300);
+    trial.SetNext(fmt::format("small/{}", run), 40);
+    trial.Del(fmt::format("small/{}", run / 2));
+    trial.Reopen();
+  }
+  trial.ExpectNewest();
+}
+
 constexpr Scenario kScenarios[] = {
     {"plain writes", TinyOptions, PlainWrites},
     {"plain writes without mapping", Unmapped, PlainWrites},
@@ -442,6 +460,7 @@ constexpr Scenario kScenarios[] = {
     {"flushes", TinyOptions, Flushes},
     {"closings", TinyOptions, Closings},
     {"closings without mapping", Unmapped, Closings},
+    {"short runs", WithSmallFiles, ShortRuns},
     {"compactions", TinyOptions, Compactions},
     {"compactions that sort values", AlwaysSorted, Compactions},
     {"collection", TinyOptions, Collection},

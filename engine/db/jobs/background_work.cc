@@ -2,6 +2,7 @@
 
 #include "engine/base/fork.h"
 #include "engine/db/state/wait.h"
+#include "engine/lsm/small_files.h"
 
 #include <utility>
 
@@ -17,6 +18,35 @@ CollectionPace::Totals TotalsOf(const JobContext& context) {
           .collected_bytes = counters.Sum(Counter::kCollectedBytes)};
 }
 
+template <typename Job>
+absl::Status RunToEnd(Job& job) {
+  for (bool done = false; !done;) {
+    ASSIGN_OR_RETURN(done, job.Step());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status FlushWaitingSets(const JobContext& context) {
+  while (context.state.unflushed_sets() > 0) {
+    FlushTask flush(context);
+    RETURN_IF_ERROR(flush.Begin());
+    flush.Absorb();
+    RETURN_IF_ERROR(RunToEnd(flush));
+  }
+  return absl::OkStatus();
+}
+
+bool HasManySmallSegments(const JobContext& context) {
+  const uint64_t small_bytes = lsm::SmallSegmentBytes(context.options.segment_bytes_max);
+  size_t small = 0;
+  for (const std::shared_ptr<MemtableSet>& memtables : context.state.memtable_sets()) {
+    for (const auto& segment : memtables->segments()) {
+      if (segment->sealed() && segment->size_bytes() < small_bytes) ++small;
+    }
+  }
+  return small >= lsm::kSmallFilesToMerge;
+}
+
 }  // namespace
 
 void BackgroundWork::Submit(Priority priority, Step step) {
@@ -30,7 +60,11 @@ void BackgroundWork::FinishStep() {
 }
 
 void BackgroundWork::ScheduleLocked() {
-  if (is_closing_ || failures_.has_fatal()) return;
+  if (absorbing_ == Absorbing::kWaits && compaction_ == nullptr) {
+    absorbing_ = Absorbing::kRuns;
+    Submit(Priority::kHigh, &BackgroundWork::StepFlush);
+  }
+  if (!has_started_ || is_closing_ || failures_.has_fatal()) return;
   if (context_.state.unflushed_sets() > 0 && flush_ == nullptr && !is_flush_blocked()) {
     flush_ = std::make_unique<FlushTask>(context_);
     Submit(Priority::kHigh, &BackgroundWork::StepFlush);
@@ -42,7 +76,8 @@ void BackgroundWork::ScheduleLocked() {
   const bool is_repair_due = repairs_.is_open() && context_.damage.needs_repair();
   const bool may_begin = (std::exchange(was_repair_last_, false) || !is_repair_due) &&
                          context_.options.background_work;
-  if (may_begin && compaction_ == nullptr && compactions_.is_open()) {
+  const bool are_tables_free = compaction_ == nullptr && absorbing_ == Absorbing::kNo;
+  if (may_begin && are_tables_free && compactions_.is_open()) {
     compaction_ = std::make_unique<CompactionTask>(context_, &staging_, &sparse_files_);
     Submit(Priority::kLow, &BackgroundWork::StepCompaction);
   }
@@ -50,12 +85,38 @@ void BackgroundWork::ScheduleLocked() {
     collection_ = std::make_unique<CollectionTask>(context_, collected_);
     Submit(Priority::kLow, &BackgroundWork::StepCollection);
   }
-  if (is_repair_due && compaction_ == nullptr && collection_ == nullptr) {
+  if (is_repair_due && are_tables_free && collection_ == nullptr) {
     repairs_.answered = repairs_.made;
     was_repair_last_ = true;
     repair_ = std::make_unique<RepairTask>(context_, findings_, collected_);
     Submit(Priority::kLow, &BackgroundWork::StepRepair);
   }
+}
+
+absl::Status BackgroundWork::MergeSmallFiles(const std::function<absl::Status()>& rotate) {
+  if (HasManySmallSegments(context_)) {
+    RETURN_IF_ERROR(FlushWaitingSets(context_));  // Otherwise no new set may be allowed.
+    RETURN_IF_ERROR(rotate());
+    RETURN_IF_ERROR(FlushWaitingSets(context_));
+  }
+  while (true) {
+    CompactionTask compaction(context_);
+    ASSIGN_OR_RETURN(const bool has_begun, compaction.BeginWithSmallTables());
+    if (!has_begun) break;
+    RETURN_IF_ERROR(RunToEnd(compaction));
+  }
+  while (true) {
+    CollectionTask collection(context_, collected_);
+    collection.LimitToSmallFiles();
+    RETURN_IF_ERROR(RunToEnd(collection));
+    if (!collection.has_moved_values()) return absl::OkStatus();
+  }
+}
+
+void BackgroundWork::Start() {
+  MutexLock lock(mutex_);
+  has_started_ = true;
+  ScheduleLocked();
 }
 
 void BackgroundWork::Schedule(const Wanted& wanted) {
@@ -91,7 +152,8 @@ void BackgroundWork::Pause() {
   MutexLock lock(mutex_);
   ++pauses_;
   WaitUntil(executor_, mutex_, changed_, [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS {
-    return compaction_ == nullptr && collection_ == nullptr && repair_ == nullptr;
+    return compaction_ == nullptr && collection_ == nullptr && repair_ == nullptr &&
+           absorbing_ == Absorbing::kNo;
   });
 }
 
@@ -99,7 +161,8 @@ std::optional<lsm::MergeOutput> BackgroundWork::PauseNew() {
   MutexLock lock(mutex_);
   ++pauses_;
   WaitUntil(executor_, mutex_, changed_, [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS {
-    return (compaction_ == nullptr || merge_.has_value()) && repair_ == nullptr;
+    return (compaction_ == nullptr || merge_.has_value()) && repair_ == nullptr &&
+           absorbing_ == Absorbing::kNo;
   });
   return merge_;
 }
@@ -117,17 +180,13 @@ absl::StatusOr<bool> BackgroundWork::CompactNow(uint16_t column_family, std::str
   staging_.End();  // Its files would take space besides the sorted values.
   CompactionTask compaction(context_);
   ASSIGN_OR_RETURN(const bool has_begun, compaction.BeginInRange(column_family, start, end));
-  for (bool done = !has_begun; !done;) {
-    ASSIGN_OR_RETURN(done, compaction.Step());
-  }
+  if (has_begun) RETURN_IF_ERROR(RunToEnd(compaction));
   return has_begun;
 }
 
 absl::StatusOr<bool> BackgroundWork::CollectNow(double dead_ratio_min) {
   CollectionTask collection(context_, collected_, dead_ratio_min);
-  for (bool done = false; !done;) {
-    ASSIGN_OR_RETURN(done, collection.Step());
-  }
+  RETURN_IF_ERROR(RunToEnd(collection));
   return collection.has_moved_values();
 }
 
@@ -163,13 +222,23 @@ void BackgroundWork::Continue(std::unique_ptr<Job>& job, const absl::StatusOr<bo
   FinishStep();
 }
 
-absl::StatusOr<bool> BackgroundWork::RunFlush() {
-  if (!flush_->has_begun()) RETURN_IF_ERROR(flush_->Begin());
-  return flush_->Step();
+bool BackgroundWork::BeginAbsorbing() {
+  MutexLock lock(mutex_);
+  if (pauses_ > 0 || repair_ != nullptr) return false;
+  flush_->Absorb();
+  absorbing_ = Absorbing::kWaits;
+  ScheduleLocked();
+  FinishStep();
+  return true;
 }
 
 void BackgroundWork::StepFlush() {
-  const absl::StatusOr<bool> done = RunFlush();
+  absl::Status begun;
+  if (!flush_->has_begun()) {
+    begun = flush_->Begin();
+    if (begun.ok() && flush_->WantsToAbsorb() && BeginAbsorbing()) return;
+  }
+  const absl::StatusOr<bool> done = begun.ok() ? flush_->Step() : begun;
   if (!done.ok()) {
     {
       // Set this before NoteJobFailure(). When a full disk has space again, the retry clears it.
@@ -179,6 +248,7 @@ void BackgroundWork::StepFlush() {
     context_.host.NoteJobFailure(done.status());
   }
   MutexLock lock(mutex_);
+  if (done.value_or(true)) absorbing_ = Absorbing::kNo;
   Continue(flush_, done, Priority::kHigh, &BackgroundWork::StepFlush);
 }
 

@@ -4,7 +4,8 @@
 // Each job is a chain of short steps. At most one flush, one compaction and one collection run at a
 // time. A flush begins when a memtable set waits for it, unless the last flush failed. Compactions
 // and collections begin when Schedule() requests them, and continue until nothing is left to do.
-// While files are damaged, repairs take turns with these two.
+// While files are damaged, repairs take turns with these two. A flush that absorbs tables takes
+// turns with compactions and repairs.
 //
 // Thread-safety: safe. Its lock is taken after all locks of DBImpl, and is not held while jobs or
 // their host are called.
@@ -25,6 +26,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -43,9 +45,15 @@ class BackgroundWork {
     bool repair = false;
   };
 
-  // The arguments must outlive the object. No job begins before the first call of Schedule().
+  // The arguments must outlive the object. No job begins before Start().
   BackgroundWork(const JobContext& context, const Failures& failures, Executor& executor)
       : context_(context), failures_(failures), executor_(executor) {}
+
+  // Merges small files on the caller's thread, if there are many. Call it before Start(). `rotate`
+  // makes the active memtables wait for a flush.
+  absl::Status MergeSmallFiles(const std::function<absl::Status()>& rotate);
+
+  void Start();
 
   // Begins the jobs that are due. Call it after each change that can make a job necessary.
   void Schedule(const Wanted& wanted);
@@ -90,6 +98,9 @@ class BackgroundWork {
  private:
   using Step = void (BackgroundWork::*)();
 
+  // The state of a flush that absorbs tables. It waits for the end of the running compaction.
+  enum class Absorbing { kNo, kWaits, kRuns };
+
   // Counts the requests for one kind of job. When a step ends a job, it answers the requests made
   // before the step began.
   struct Requests {
@@ -118,7 +129,9 @@ class BackgroundWork {
   void Continue(std::unique_ptr<Job>& job, const absl::StatusOr<bool>& done, Priority priority,
                 Step step) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  absl::StatusOr<bool> RunFlush();
+  // Ends the step of the flush, which goes on when it has the tables for itself. Does nothing and
+  // returns false if a caller or a repair has them.
+  bool BeginAbsorbing();
   absl::StatusOr<bool> RunCompaction();
   void StepFlush();
   void StepCompaction();
@@ -143,6 +156,8 @@ class BackgroundWork {
   Requests compactions_ ABSL_GUARDED_BY(mutex_);
   Requests collections_ ABSL_GUARDED_BY(mutex_);
   Requests repairs_ ABSL_GUARDED_BY(mutex_);
+  Absorbing absorbing_ ABSL_GUARDED_BY(mutex_) = Absorbing::kNo;
+  bool has_started_ ABSL_GUARDED_BY(mutex_) = false;
   bool was_repair_last_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_purge_submitted_ ABSL_GUARDED_BY(mutex_) = false;
   bool are_points_submitted_ ABSL_GUARDED_BY(mutex_) = false;

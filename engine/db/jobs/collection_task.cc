@@ -5,6 +5,7 @@
 #include "engine/db/jobs/own_value_files.h"
 #include "engine/db/point/point_table.h"
 #include "engine/db/state/failures.h"
+#include "engine/lsm/small_files.h"
 #include "engine/lsm/value_order.h"
 
 #include <algorithm>
@@ -60,6 +61,22 @@ std::vector<Candidate> ListCandidates(const lsm::Version& version) {
   std::sort(candidates.begin(), candidates.end(),
             [](const Candidate& a, const Candidate& b) { return a.dead_ratio() > b.dead_ratio(); });
   return candidates;
+}
+
+// The small files for one merge, or none if there are only a few.
+std::vector<Candidate> ListSmallFiles(const JobContext& context, const lsm::Version& version) {
+  if (context.space.is_full() || context.damage.needs_repair()) return {};
+  const uint64_t small_bytes = lsm::SmallSegmentBytes(context.options.segment_bytes_max);
+  std::vector<Candidate> small;
+  uint64_t bytes = 0;
+  for (Candidate& candidate : ListCandidates(version)) {
+    if (candidate.size_bytes >= small_bytes) continue;
+    bytes += candidate.size_bytes;
+    if (bytes > lsm::kSmallMergeFactor * small_bytes) break;
+    small.push_back(std::move(candidate));
+  }
+  if (small.size() < lsm::kSmallFilesToMerge) small.clear();
+  return small;
 }
 
 // The ordinals of `segment` that any table refers to.
@@ -128,18 +145,30 @@ bool CollectionTask::HasTooMuchDead(const lsm::Version& version) const {
   return version.dead_value_share() > allowed;
 }
 
+void CollectionTask::Take(const std::vector<uint32_t>& segments, uint32_t value_file) {
+  for (const uint32_t segment : segments) victims_.push_back({.segment = segment});
+  if (value_file != 0) value_files_.push_back(value_file);
+}
+
 void CollectionTask::PickVictims() {
   version_ = context_.state.version();
-  const auto take = [this](const Candidate& candidate) {
-    for (const uint32_t segment : candidate.segments) victims_.push_back({.segment = segment});
-    if (candidate.value_file != 0) value_files_.push_back(candidate.value_file);
-  };
   if (!only_file_.empty()) {
-    for (const Candidate& candidate : ListCandidates(*version_)) {
-      if (candidate.name() == only_file_) take(candidate);
+    for (const Candidate& file : ListCandidates(*version_)) {
+      if (file.name() == only_file_) Take(file.segments, file.value_file);
     }
     return;
   }
+  if (!only_small_files_) PickDeadFiles();
+  if (victims_.empty() && !dead_ratio_min_.has_value()) {
+    for (const Candidate& file : ListSmallFiles(context_, *version_)) {
+      Take(file.segments, file.value_file);
+    }
+  }
+  std::sort(victims_.begin(), victims_.end(),
+            [](const auto& a, const auto& b) { return a.segment < b.segment; });
+}
+
+void CollectionTask::PickDeadFiles() {
   const bool is_forced = dead_ratio_min_.has_value();
   if (!is_forced && !HasTooMuchDead(*version_)) return;
 
@@ -165,12 +194,10 @@ void CollectionTask::PickVictims() {
     if (ratio < kDeadRatioMin || (is_forced && ratio <= *dead_ratio_min_)) break;
     if (live_taken > 0 && live_taken + candidate.live_bytes > output_max) break;
     if (context_.damage.NeedsRepair(candidate.name())) continue;
-    take(candidate);
+    Take(candidate.segments, candidate.value_file);
     live_taken += candidate.live_bytes;
     if (live_taken >= output_max) break;
   }
-  std::sort(victims_.begin(), victims_.end(),
-            [](const auto& a, const auto& b) { return a.segment < b.segment; });
 }
 
 absl::Status CollectionTask::CreateFile() {

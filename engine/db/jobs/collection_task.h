@@ -1,5 +1,5 @@
 // Garbage collection of values. Frees files without a live value. Moves the live values of the
-// files with the most dead bytes together into a new file.
+// files with the most dead bytes together into a new file, or else those of small files.
 //
 // The tables say exactly which values are live: each lists the ordinals that it refers to. No key
 // is looked up. The manifest records where each segment's values are now, and a reader of an older
@@ -35,6 +35,9 @@ class CollectionTask {
   // Makes the task collect this file, however little of it is dead. Call it before the first step.
   void LimitTo(const std::string& file) { only_file_ = file; }
 
+  // Makes the task copy only small files. Call it before the first step.
+  void LimitToSmallFiles() { only_small_files_ = true; }
+
   // Does a bounded part of the work. True at its end: the values are moved, or nothing was found.
   // After a failure the new file is removed, unless the manifest may refer to it.
   absl::StatusOr<bool> Step();
@@ -48,6 +51,8 @@ class CollectionTask {
   // Whether the dead values of `version` take more space than the space target allows.
   bool HasTooMuchDead(const lsm::Version& version) const;
   void PickVictims();
+  void PickDeadFiles();
+  void Take(const std::vector<uint32_t>& segments, uint32_t value_file);
   absl::Status CreateFile();
   absl::Status CopyLiveValues();
   absl::Status Install();
@@ -57,6 +62,7 @@ class CollectionTask {
   const std::optional<double> dead_ratio_min_;
   CollectedFiles& collected_;
   std::string only_file_;
+  bool only_small_files_ = false;
 
   bool has_freed_ = false;  // All files that an edit alone can free.
   bool has_begun_ = false;

@@ -3,6 +3,7 @@
 #include "engine/base/injected_fault.h"
 #include "engine/db/state/failures.h"
 #include "engine/lsm/level_iterator.h"
+#include "engine/lsm/small_files.h"
 
 #include <algorithm>
 #include <utility>
@@ -106,6 +107,9 @@ lsm::PickerOptions CompactionTask::PickerOptionsFor(const CurrentState::Tables& 
   picker.now_ms = context_.clock.WallMillis();
   picker.seek_merge_bytes_max = context_.space.OptionalMergeBytesMax();
   if (context_.damage.needs_repair()) return picker;  // Sorting would fail at a damaged value.
+  if (!context_.space.is_full()) {
+    picker.small_table_bytes = lsm::SmallTableBytes(context_.options.table_bytes_target);
+  }
   // Sorting leaves dead values behind. If there are too many, garbage collection goes first.
   if (tables.version->dead_value_share() <= context_.space.DeadShareWhileSorting(*tables.version)) {
     picker.sorted_after_scans = context_.space.ScansBeforeSorting(*tables.version);
@@ -143,6 +147,12 @@ absl::StatusOr<bool> CompactionTask::BeginInRange(uint16_t column_family, std::s
   if (!picked.has_value() || !picked->IsDrop()) {
     picked = lsm::PickManual(*tables.version, column_family, start, end, options);
   }
+  return BeginPicked(std::move(picked), std::move(tables));
+}
+
+absl::StatusOr<bool> CompactionTask::BeginWithSmallTables() {
+  CurrentState::Tables tables = context_.state.tables();
+  auto picked = lsm::PickSmallTables(*tables.version, PickerOptionsFor(tables));
   return BeginPicked(std::move(picked), std::move(tables));
 }
 

@@ -43,6 +43,9 @@ class CompactionTask {
   absl::StatusOr<bool> BeginInRange(uint16_t column_family, std::string_view start,
                                     std::string_view end);
 
+  // Like Begin(), but only merges small tables.
+  absl::StatusOr<bool> BeginWithSmallTables();
+
   // After one of them returned true: does a bounded part of the work. True once the edit is
   // installed. After a failure the new tables are removed, unless the manifest may refer to them.
   absl::StatusOr<bool> Step();

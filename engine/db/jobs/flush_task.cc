@@ -3,10 +3,13 @@
 #include "engine/base/injected_fault.h"
 #include "engine/base/prefetch.h"
 #include "engine/db/state/failures.h"
+#include "engine/lsm/level_iterator.h"
 #include "engine/lsm/memtable_source.h"
+#include "engine/lsm/small_files.h"
 
 #include <algorithm>
 #include <functional>
+#include <optional>
 #include <utility>
 
 namespace nokv {
@@ -21,6 +24,11 @@ std::function<bool(std::string_view)> IsInNoTable(const lsm::Family* tables) {
   return [family = std::make_shared<const lsm::Family>(*tables)](std::string_view key) {
     return !lsm::MayContain(*family, key, table::Table::HashKey(key));
   };
+}
+
+bool HasNoTables(const lsm::Family& family) {
+  return std::all_of(family.levels.begin(), family.levels.end(),
+                     [](const lsm::TableList& level) { return level.empty(); });
 }
 
 std::unique_ptr<table::TableIterator> NewFlushSource(const JobContext& context,
@@ -68,6 +76,45 @@ absl::Status FlushTask::Begin() {
   return absl::OkStatus();
 }
 
+bool FlushTask::IsSmall(uint16_t family) const {
+  return memtables_->table(family)->used_bytes() <
+         lsm::SmallTableBytes(context_.options.table_bytes_target);
+}
+
+bool FlushTask::WantsToAbsorb() const {
+  if (!context_.options.background_work || context_.space.is_full() ||
+      context_.damage.needs_repair()) {
+    return false;
+  }
+  const auto small = std::count_if(families_.begin(), families_.end(),
+                                   [this](uint16_t family) { return IsSmall(family); });
+  return static_cast<size_t>(small) >= lsm::kSmallFilesToMerge;
+}
+
+lsm::TableList FlushTask::TakeSmallTables(uint16_t family, lsm::Family& tables) {
+  uint64_t room_bytes = lsm::SmallTableBytes(context_.options.table_bytes_target);
+  uint64_t all_bytes = 0;
+  for (const lsm::TableList& level : tables.levels) {
+    all_bytes += lsm::BytesOf(level);
+    for (const lsm::TableRef& table : level) {
+      // With the rows of a later bulk load, the new table would seem newer than the next flush's.
+      if (log::SegmentOf(table->summary.sequence_max) >= memtables_->first_segment()) return {};
+    }
+  }
+  const uint32_t levels = all_bytes <= room_bytes ? lsm::kLevels : 1;
+  lsm::TableList taken;
+  for (uint32_t number = 0; number < levels; ++number) {
+    lsm::TableList& level = tables.levels[number];
+    while (!level.empty() && level.front()->summary.size_bytes <= room_bytes) {
+      room_bytes -= level.front()->summary.size_bytes;
+      absorbed_.push_back({family, number, level.front()->number});
+      taken.push_back(level.front());
+      level.erase(level.begin());
+    }
+  }
+  return taken;
+}
+
 absl::StatusOr<bool> FlushTask::Step() {
   if (job_ == nullptr) {
     if (next_family_ == families_.size()) {
@@ -97,16 +144,27 @@ void FlushTask::StartFamily(uint16_t family) {
   replaced_keys_ += family_replaced_share_ * static_cast<double>(memtable.keys());
   std::vector<std::unique_ptr<table::TableIterator>> inputs;
   inputs.push_back(NewFlushSource(context_, *memtables_, memtable, snapshots_));
-  lsm::OutputOptions output = OutputFor(context_, family, 0);
+  std::vector<table::RangeTombstone> tombstones = memtable.range_tombstone_list();
+  std::optional<lsm::Family> rest;
+  if (absorbs_ && tables != nullptr && IsSmall(family)) {
+    for (const lsm::TableRef& file : TakeSmallTables(family, rest.emplace(*tables))) {
+      inputs.push_back(lsm::NewLevelIterator({file}, /*fill_cache=*/false));
+      const auto& own = file->table->range_tombstones();
+      tombstones.insert(tombstones.end(), own.begin(), own.end());
+      family_deleted_bytes_ += file->deleted_value_bytes;
+    }
+  }
+  const bool is_bottom = rest.has_value() && HasNoTables(*rest);
+  lsm::OutputOptions output = OutputFor(context_, family, is_bottom ? lsm::kBottomLevel : 0);
   output.table_bytes_target = UINT64_MAX;  // Level 0 is limited by its number of tables.
   job_ = std::make_unique<lsm::CompactionJob>(
-      output, std::move(inputs), memtable.range_tombstone_list(),
+      output, std::move(inputs), tombstones,
       lsm::VersionFilterOptions{.snapshots = snapshots_,
                                 .oldest_transaction = oldest_transaction_,
                                 .now_ms = context_.clock.WallMillis(),
-                                .is_bottom = IsInNoTable(tables),
+                                .is_bottom = IsInNoTable(rest.has_value() ? &*rest : tables),
                                 .range_tombstones = nullptr},
-      nullptr);
+      [is_bottom](std::string_view, std::string_view) { return is_bottom; });
 }
 
 void FlushTask::FinishFamily() {
@@ -116,7 +174,7 @@ void FlushTask::FinishFamily() {
     tables_.back().deleted_value_bytes = family_deleted_bytes_;
   }
   context_.counters.Add(Counter::kTableBytes, job_->outputs().bytes_written());
-  finished_jobs_.push_back(std::move(job_));
+  job_.reset();
   ++next_family_;
 }
 
@@ -128,6 +186,7 @@ absl::Status FlushTask::Install() {
         {group, Injected(Fault::kMarkAheadOfData) ? context_.groups.MarkOf(group) : index});
   }
   edit.new_tables = tables_;
+  edit.deleted_tables = absorbed_;
   const std::vector<uint32_t> unneeded = DivideSegments(&edit);
   if (Injected(Fault::kRecycleBeforeEditDurable)) {
     for (const uint32_t number : unneeded) {
@@ -189,7 +248,10 @@ void FlushTask::AddOlderSegments(const std::set<uint32_t>& referenced,
 // Removes the tables that this flush has written.
 void FlushTask::Discard() {
   if (job_ != nullptr) job_->outputs().Discard();
-  for (const auto& finished : finished_jobs_) finished->outputs().Discard();
+  for (const lsm::NewTable& table : tables_) {
+    const std::string name = lsm::TableFileName(table.number);
+    context_.files.Remove(vfs::JoinPath(context_.options.directory, name)).IgnoreError();
+  }
 }
 
 }  // namespace nokv

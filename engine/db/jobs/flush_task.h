@@ -1,5 +1,5 @@
 // Flushes the oldest memtable set: writes it to tables of level 0 and installs them with one edit
-// for all column families.
+// for all column families. A table that absorbs all others of its family goes to the bottom level.
 //
 // Log records are made durable before the tables that refer to them. Readers don't see the new
 // tables until the edit is installed.
@@ -29,7 +29,18 @@ class FlushTask {
   // installed. After a failure the new tables are removed, unless the manifest may refer to them.
   absl::StatusOr<bool> Step();
 
+  // After Begin(): true if the flush writes so many small tables that compactions, which merge one
+  // column family at a time, would fall behind.
+  bool WantsToAbsorb() const;
+
+  // Makes each small new table replace the small tables of its family. Call it before the first
+  // step. No other job may change tables until the flush has ended.
+  void Absorb() { absorbs_ = true; }
+
  private:
+  bool IsSmall(uint16_t family) const;
+  // Takes all of `tables` if they are small together, and otherwise the newest ones of level 0.
+  lsm::TableList TakeSmallTables(uint16_t family, lsm::Family& tables);
   void StartFamily(uint16_t family);
   void FinishFamily();
   absl::Status Install();
@@ -47,7 +58,8 @@ class FlushTask {
   std::vector<uint16_t> families_;
   size_t next_family_ = 0;
   std::unique_ptr<lsm::CompactionJob> job_;  // Writes the tables of families_[next_family_].
-  std::vector<std::unique_ptr<lsm::CompactionJob>> finished_jobs_;
+  bool absorbs_ = false;
+  std::vector<lsm::DeletedTable> absorbed_;
   std::vector<lsm::NewTable> tables_;
   lsm::VersionEdit held_;              // Contains the segments that must be kept for groups.
   double family_replaced_share_ = 0;   // Share of the keys of `job_` that replace older entries.

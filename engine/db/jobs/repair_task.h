@@ -17,8 +17,8 @@
 
 namespace nokv {
 
-// What earlier tasks have found out about one damaged file, so that it isn't read again and again
-// while it waits.
+// The results of earlier tasks for one damaged file. They save reading the file again while it
+// waits for its repair.
 struct RepairFindings {
   DamagedRecords records;
   // The examined tables, by number. Nullopt if the table can stay as it is.

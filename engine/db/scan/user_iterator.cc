@@ -241,22 +241,33 @@ bool UserIterator::PrepareRowTowards() {
       return true;
     }
     if (++skipped_ % SkippedRows::kCount == 0) NoteSkipped(*picked, row);
-    if (count_ > 0 && skipped_ - skipped_before >= kSkippedAheadMax) break;
+    const uint32_t run = skipped_ - skipped_before;
+    if (count_ > 0 && run >= kSkippedAheadMax) break;
+    if (count_ == 0 && run % DeadRun::kRowsPerLookup == 0) JumpOverGap(row.key.view(), run);
   }
   return false;
 }
 
 [[gnu::noinline]] void UserIterator::NoteSkipped(const Source& source, const Row& row) const {
-  const uint16_t family = options_.column_family.id;
-  SkippedRows rows{.memtables = source.memtables, .level = source.level, .key = row.key.view()};
-  for (const std::shared_ptr<MemtableSet>& memtables : state_->memtable_sets()) {
-    const lsm::MemTable* const memtable = memtables->table(family);
-    const lsm::RangeTombstones* const ranges = memtable ? memtable->range_tombstones() : nullptr;
-    if (ranges != nullptr && ranges->NewestCovering(rows.key, bound_) != 0) {
-      rows.memtables = memtables.get();
-    }
+  state_->NoteSkipped(
+      options_.column_family.id, bound_,
+      {.memtables = source.memtables, .level = source.level, .key = row.key.view()});
+}
+
+[[gnu::noinline]] void UserIterator::JumpOverGap(std::string_view key, uint32_t rows) {
+  if (!status_.ok()) return;
+  if (rows == DeadRun::kRowsPerLookup) here_.assign(key);
+  const DeadRun run{.first = here_, .last = key, .rows = rows, .bound = bound_};
+  const auto gap = state_->PassDeadRun(options_.column_family.id, run, *context_.clock);
+  if (!gap.has_value()) return;
+  const bool is_forward = direction_ == Direction::kForward;
+  at_end_ = IsOutside(is_forward ? gap->end : gap->start, direction_);
+  if (at_end_) return;
+  leader_ = nullptr;
+  for (Source& source : sources_) {
+    is_forward ? source.iterator->Seek(gap->end) : source.iterator->SeekBefore(gap->start);
   }
-  state_->owner().OnSkippedRows(state_->version(), family, rows);
+  CheckAll();
 }
 
 template bool UserIterator::PrepareRowTowards<UserIterator::Direction::kForward>();

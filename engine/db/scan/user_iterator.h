@@ -194,6 +194,8 @@ class UserIterator final : public Iterator {
   bool MakeTableRow(const Source& source, Row* row);
   // Tells the database that this iterator has passed many rows, of which `row` is the last.
   void NoteSkipped(const Source& source, const Row& row) const;
+  // Call after `rows` dead rows in a row, up to `key`. Moves past the gap there, if one is known.
+  void JumpOverGap(std::string_view key, uint32_t rows);
   void Prefetch(Row& row);
   log::ReadChecks CurrentChecks() const;
   absl::Status LoadValue(Row* row);
@@ -260,7 +262,7 @@ class UserIterator final : public Iterator {
   // Whether value() was called after the last value_head(). If not, rows with a head need no
   // prefetch.
   bool wants_values_ = false;
-  std::string here_;  // A copy of the key to seek to.
+  std::string here_;  // A copy of the key to seek to, or of DeadRun::first.
 
   OrderedReads reads_;
   table::ValueHandle last_read_;  // The last value from the log since the last seek.

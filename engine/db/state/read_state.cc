@@ -5,6 +5,18 @@
 
 namespace nokv {
 
+MemtableSet::MemtableSet(uint32_t first_segment, const std::vector<uint16_t>& families,
+                         size_t keys_expected)
+    : first_segment_(first_segment) {
+  for (const uint16_t id : families) {
+    tables_.emplace_back(id, std::make_unique<lsm::MemTable>(id == 0 ? keys_expected : 0));
+    if (id >= by_family_.size()) by_family_.resize(size_t{id} + 1);
+    by_family_[id] = tables_.back().second.get();
+    const size_t empty_bytes = by_family_[id]->TakeGrowth();
+    if (id == 0) used_bytes_.store(empty_bytes);
+  }
+}
+
 void MemtableSet::AddReferred(std::shared_ptr<const log::Segment> segment) {
   const uint32_t number = segment->number();
   if (FindSegment(number) == nullptr) {
@@ -94,6 +106,26 @@ absl::StatusOr<table::ValueHandle> MemtableSet::FindReferred(
   }
   ASSIGN_OR_RETURN(const uint32_t ordinal, segment->FindOrdinal(log::OffsetOf(reference.position)));
   return table::ValueHandle{number, ordinal, reference.record_bytes};
+}
+
+void ReadState::NoteSkipped(uint16_t family, Sequence bound, SkippedRows rows) const {
+  for (const std::shared_ptr<MemtableSet>& memtables : memtable_sets_) {
+    const lsm::MemTable* const memtable = memtables->table(family);
+    const lsm::RangeTombstones* const ranges = memtable ? memtable->range_tombstones() : nullptr;
+    if (ranges != nullptr && ranges->NewestCovering(rows.key, bound) != 0) {
+      rows.memtables = memtables.get();
+    }
+  }
+  owner_.OnSkippedRows(*version_, family, rows);
+}
+
+std::optional<Gap> ReadState::PassDeadRun(uint16_t family, const DeadRun& run, Clock& clock) const {
+  const MemtableSet& newest = *memtable_sets_.front();
+  // An older reader misses rows that are not among the changes of the newest set.
+  const bool is_old =
+      log::SegmentOf(run.bound) < newest.first_segment() || run.bound < newest_load_;
+  if (is_old || newest.table(family) == nullptr) return std::nullopt;
+  return gaps_.Pass(newest.table(family), run, newest.changes(), clock);
 }
 
 }  // namespace nokv

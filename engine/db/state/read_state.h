@@ -6,6 +6,7 @@
 #pragma once
 
 #include "engine/base/check.h"
+#include "engine/db/state/gaps.h"
 #include "engine/log/part.h"
 #include "engine/log/segment.h"
 #include "engine/lsm/memtable.h"
@@ -31,18 +32,10 @@ class MemtableSet {
  public:
   static constexpr size_t kSegmentsMax = 256;
 
-  MemtableSet(uint32_t first_segment, const std::vector<uint16_t>& families, size_t keys_expected)
-      : first_segment_(first_segment) {
-    for (const uint16_t id : families) {
-      tables_.emplace_back(id, std::make_unique<lsm::MemTable>(id == 0 ? keys_expected : 0));
-    }
-  }
+  MemtableSet(uint32_t first_segment, const std::vector<uint16_t>& families, size_t keys_expected);
 
   lsm::MemTable* table(uint16_t family) const {
-    for (const auto& [id, memtable] : tables_) {
-      if (id == family) return memtable.get();
-    }
-    return nullptr;
+    return family < by_family_.size() ? by_family_[family] : nullptr;
   }
 
   const std::vector<std::pair<uint16_t, std::unique_ptr<lsm::MemTable>>>& tables() const {
@@ -54,8 +47,11 @@ class MemtableSet {
            const lsm::MemVersion& version) {
     if (version.is_delete) ++deletions_;
     has_large_values_ |= version.ordinal != lsm::kNoOrdinal || version.is_part;
-    memtable.Add(key, hash, version);
+    changes_.Add({&memtable, memtable.Add(key, hash, version), version.sequence});
+    used_bytes_.store(used_bytes() + memtable.TakeGrowth(), std::memory_order_relaxed);
   }
+
+  const RecentChanges& changes() const { return changes_; }
 
   void AddRangeTombstone(lsm::MemTable& memtable, const table::RangeTombstone& tombstone) {
     ++range_tombstones_;
@@ -145,11 +141,8 @@ class MemtableSet {
   // If the value is not in memory, starts to read it from disk and returns true.
   bool StartRead(const lsm::MemVersion& version) const;
 
-  size_t used_bytes() const {
-    size_t bytes = 0;
-    for (const auto& [id, memtable] : tables_) bytes += memtable->used_bytes();
-    return bytes;
-  }
+  // Leaves out the empty memtables of further column families, because no flush frees them.
+  size_t used_bytes() const { return used_bytes_.load(std::memory_order_relaxed); }
 
   // Total size of its log segments, except the one that is being written.
   uint64_t log_bytes() const { return log_bytes_.load(std::memory_order_relaxed); }
@@ -207,12 +200,15 @@ class MemtableSet {
   const uint32_t first_segment_;
   std::atomic<uint64_t> log_bytes_{0};
   std::vector<std::pair<uint16_t, std::unique_ptr<lsm::MemTable>>> tables_;
+  std::vector<lsm::MemTable*> by_family_;  // Null for numbers that are not in use.
   std::map<uint64_t, uint64_t> marks_;
   std::array<std::atomic<const log::Segment*>, kSegmentsMax> segments_{};
   std::vector<std::shared_ptr<const log::Segment>> owners_;
   uint64_t deletions_ = 0;  // Far from `segments_`, which readers load often.
   uint64_t range_tombstones_ = 0;
   bool has_large_values_ = false;
+  std::atomic<size_t> used_bytes_{0};
+  RecentChanges changes_;
   mutable std::atomic<uint64_t> skipped_rows_{0};
   double replaced_share_ = 0;
   std::deque<Referred> referred_;
@@ -290,6 +286,12 @@ class ReadState {
     owner_.OnSeeks(*version_, family, seeks);
   }
 
+  // Tells the owner of rows that a scan with this bound has passed.
+  void NoteSkipped(uint16_t family, Sequence bound, SkippedRows rows) const;
+
+  // Like Gaps::Pass(). All readers of this state share the gaps.
+  std::optional<Gap> PassDeadRun(uint16_t family, const DeadRun& run, Clock& clock) const;
+
  private:
   ~ReadState() = default;
 
@@ -300,6 +302,7 @@ class ReadState {
   // On their own cache line: each iterator changes these, and each read loads the other fields.
   alignas(64) mutable std::atomic<uint64_t> references_{1};
   mutable std::atomic<uint64_t> seeks_{0};
+  mutable SharedGaps gaps_;
 };
 
 // Holds a reference to a state.

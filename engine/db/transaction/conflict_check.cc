@@ -13,6 +13,9 @@ namespace {
 // Number of keys whose memory is prefetched at a time.
 constexpr size_t kCheckedTogether = 32;
 
+// A range with this many keys, which may all be deleted, is compared with the recent changes.
+constexpr size_t kLongRangeKeys = 16;
+
 absl::Status ConflictError(std::string_view what) {
   return absl::AbortedError(
       AbslView(fmt::format("{} since the transaction began; begin it again", what)));
@@ -32,13 +35,21 @@ bool CoversNewer(const lsm::RangeTombstones* tombstones, const CheckedRange& ran
   });
 }
 
-bool HoldsNewer(const lsm::MemTable& memtable, const CheckedRange& range, Sequence since) {
-  if (CoversNewer(memtable.range_tombstones(), range, since)) return true;
-  lsm::KeyTree::Cursor keys = memtable.NewCursor();
+bool HoldsNewer(const MemtableSet& memtables, const CheckedRange& range, Sequence since) {
+  const lsm::MemTable* const memtable = memtables.table(range.family);
+  if (memtable == nullptr) return false;
+  if (CoversNewer(memtable->range_tombstones(), range, since)) return true;
+  bool has_changed = false;
+  const auto check = [&](const RecentChanges::Entry& entry) {
+    has_changed |= entry.memtable == memtable && range.Contains(entry.node->key());
+  };
+  size_t walked = 0;
+  lsm::KeyTree::Cursor keys = memtable->NewCursor();
   for (keys.Seek(range.start); keys.Valid() && range.Contains(keys.node().key()); keys.Next()) {
     if (keys.node().newest.load(std::memory_order_acquire)->sequence > since) return true;
+    if (++walked == kLongRangeKeys && memtables.changes().VisitAfter(since, check)) break;
   }
-  return false;
+  return has_changed;
 }
 
 // Returns the oldest segment of the memtables. All rows in earlier segments are in tables.
@@ -137,8 +148,7 @@ bool ConflictCheck::HasChanged(const MemtableSet& memtables) const {
     }
   }
   return std::any_of(ranges_.begin(), ranges_.end(), [&](const CheckedRange& range) {
-    const lsm::MemTable* const memtable = memtables.table(range.family);
-    return memtable != nullptr && HoldsNewer(*memtable, range, since_);
+    return HoldsNewer(memtables, range, since_);
   });
 }
 

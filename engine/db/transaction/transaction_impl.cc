@@ -71,6 +71,7 @@ absl::Status TransactionImpl::TryAdd(const Change& given) {
   if (change.part.index != 0) {
     return InvalidArgumentError("a transaction can't refer to entries of groups");
   }
+  if (!gaps_.empty()) gaps_[change.column_family.id].Exclude(change.key);
   Writes& writes = writes_[change.column_family.id];
   const auto found = writes.find(change.key);
   if (found == writes.end()) {

@@ -55,6 +55,11 @@ class TransactionImpl final : public Transaction {
            (written.expiry_ms == 0 || written.expiry_ms > db_.clock_.WallMillis());
   }
 
+  // Like Gaps::Pass(), for rows that this transaction has deleted.
+  std::optional<Gap> PassDeadRun(uint16_t family, const DeadRun& run) {
+    return gaps_[family].Pass(run, db_.clock_);
+  }
+
   // Adds a range that was read. The iterator extends it while it moves.
   absl::StatusOr<CheckedRange*> AddRange(uint16_t family);
 
@@ -68,6 +73,7 @@ class TransactionImpl final : public Transaction {
   const TransactionOptions options_;
   const SnapshotImpl snapshot_;
   std::map<uint16_t, Writes> writes_;
+  std::map<uint16_t, Gaps> gaps_;  // Their bounds are keys of `writes_`, which limits them.
   std::map<uint16_t, std::set<std::string, std::less<>>> keys_read_;
   std::deque<CheckedRange> ranges_read_;
   uint64_t charged_bytes_ = 0;

@@ -85,8 +85,16 @@ void TransactionIterator::Prev() {
   FindBackward(writes_.lower_bound(here));
 }
 
+std::optional<Gap> TransactionIterator::PassDeletion(std::string_view key, DeadRun& run) {
+  if (run.rows++ == 0) run.first = key;
+  run.last = key;
+  if (run.rows % DeadRun::kRowsPerLookup != 0) return std::nullopt;
+  return transaction_.PassDeadRun(options_.column_family.id, run);
+}
+
 void TransactionIterator::FindForward(Writes::const_iterator own) {
   const std::string& upper = options_.upper_bound;
+  DeadRun run;
   while (true) {
     if (!base_->Valid() && !base_->status().ok()) return Leave(base_->status());
     const bool has_own = own != writes_.end() && (upper.empty() || own->first < upper);
@@ -102,6 +110,11 @@ void TransactionIterator::FindForward(Writes::const_iterator own) {
       Stand(own->first, &own->second);
       break;
     }
+    if (const std::optional<Gap> gap = PassDeletion(own->first, run)) {
+      base_->Seek(gap->end);
+      own = writes_.lower_bound(gap->end);
+      continue;
+    }
     if (base_->Valid() && base_->key() == own->first) base_->Next();
     ++own;
   }
@@ -110,6 +123,7 @@ void TransactionIterator::FindForward(Writes::const_iterator own) {
 
 void TransactionIterator::FindBackward(Writes::const_iterator own) {
   const std::string& lower = options_.lower_bound;
+  DeadRun run;
   while (true) {
     if (!base_->Valid() && !base_->status().ok()) return Leave(base_->status());
     const bool has_own = own != writes_.begin() && std::prev(own)->first >= lower;
@@ -125,6 +139,12 @@ void TransactionIterator::FindBackward(Writes::const_iterator own) {
     if (transaction_.IsVisible(own->second)) {
       Stand(own->first, &own->second);
       break;
+    }
+    if (const std::optional<Gap> gap = PassDeletion(own->first, run)) {
+      base_->SeekForPrev(gap->start);
+      if (base_->Valid() && base_->key() == gap->start) base_->Prev();
+      own = writes_.lower_bound(gap->start);
+      continue;
     }
     if (base_->Valid() && base_->key() == own->first) base_->Prev();
   }

@@ -54,6 +54,8 @@ class TransactionIterator final : public Iterator {
   void FindForward(Writes::const_iterator own);
   // Moves to the last visible row at `base_` or before `own`.
   void FindBackward(Writes::const_iterator own);
+  // Adds an own deletion to `run`. May return the gap around it.
+  std::optional<Gap> PassDeletion(std::string_view key, DeadRun& run);
   void Stand(std::string_view key, const Written* own);
   void Leave(absl::Status status = {});
 
