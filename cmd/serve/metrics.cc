@@ -2,6 +2,7 @@
 
 #include "cmd/config/key_text.h"
 #include "cmd/daemon/metrics.h"
+#include "cmd/daemon/process_health.h"
 #include "proto/pd.pb.h"
 
 #include <nlohmann/json.hpp>
@@ -228,6 +229,7 @@ Families Metrics::Collect() const {
   }
   out.push_back(Gauge({"nokv_store_disk_bytes", "Everything in the store's directory"},
                       Number(stats.disk_bytes)));
+  out.push_back(daemon::HealthMetric(overview.health.faults));
   const GroupPressure log = sources_.db.groups().Pressure();
   out.push_back(Gauge({"nokv_store_raft_log_bytes", "Segments that hold the regions' Raft logs"},
                       Number(log.held_bytes)));

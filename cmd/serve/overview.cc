@@ -37,6 +37,7 @@ Overview OverviewOf(const store::Report& report) {
                     .why_not_ready = report.why_not_ready,
                     .statistics = report.statistics,
                     .disk = report.disk,
+                    .health = report.health,
                     .pd_silent_ms = report.pd_silent_ms,
                     .hot_keys = report.hot_keys,
                     .catch_up = report.catch_up,

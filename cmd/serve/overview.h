@@ -35,6 +35,7 @@ struct Overview {
   std::vector<std::string> why_not_ready = {};
   store::Statistics statistics = {};
   store::DiskReport disk = {};
+  store::HealthReport health = {};
   uint64_t pd_silent_ms = 0;
   hot::Hottest hot_keys = {};
   store::CatchUpReport catch_up = {};

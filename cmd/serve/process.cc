@@ -3,7 +3,6 @@
 #include "cmd/daemon/admin_server.h"
 #include "cmd/daemon/disk_usage.h"
 #include "cmd/daemon/metrics.h"
-#include "cmd/daemon/problems.h"
 #include "cmd/serve/addresses.h"
 #include "cmd/serve/cluster_client.h"
 #include "cmd/serve/command_watch.h"
@@ -11,6 +10,7 @@
 #include "cmd/serve/disk_faults.h"
 #include "cmd/serve/disk_watch.h"
 #include "cmd/serve/first_regions.h"
+#include "cmd/serve/health_answers.h"
 #include "cmd/serve/lease_file.h"
 #include "cmd/serve/metrics.h"
 #include "cmd/serve/new_store.h"
@@ -18,7 +18,6 @@
 #include "cmd/serve/overview.h"
 #include "cmd/serve/patient_call.h"
 #include "cmd/serve/protection.h"
-#include "cmd/serve/readiness.h"
 #include "cmd/serve/recovery.h"
 #include "cmd/serve/round_executor.h"
 #include "cmd/serve/saved_addresses.h"
@@ -40,7 +39,6 @@
 #include "raftstore/store/store.h"
 #include "raftstore/transport/transport.h"
 
-#include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
@@ -177,7 +175,12 @@ class StoreProcess final : public Process {
   }
 
   absl::Status Run(const ShouldStop& should_stop) override {
-    while (!should_stop()) RETURN_IF_ERROR(Tick());
+    while (!should_stop()) {
+      if (absl::Status failure = Tick(); !failure.ok()) {
+        health_.ReportDistress(*pd_);
+        return failure;
+      }
+    }
     RETURN_IF_ERROR(HandOver());
     server_->Drain(kDrainTime);
     return absl::OkStatus();
@@ -212,17 +215,20 @@ class StoreProcess final : public Process {
   }
 
   void RunPeriodicTasks() {
-    const std::shared_ptr<const Overview> overview = LatestOverview();
+    const std::shared_ptr<const Overview> overview = health_.LatestOverview();
     const uint64_t awake = overview->regions - overview->regions_asleep;
     const uint64_t report_seconds = 1 + awake / kReportedReplicasPerSecond;
     if (tick_ / kSecondTicks % report_seconds == 0) {
       old_locks_->Offer(overview->old_locks);
       addresses_->Learn(overview->stores);
-      AskForReport();
+      store_->Inspect([this](const store::Report& report) { health_.Take(report); },
+                      kPeersShownMax);
     }
     protection_.RefreshUsers();
     WatchDisk();
-    WatchProblems();
+    health_.WatchProblems();
+    server_->SetServing(overview->health.reasons_to_avoid.empty());
+    health_.ReportDistress(*pd_);
   }
 
   // Transfers leaderships to other stores, so that clients don't have to wait for an election.
@@ -256,6 +262,8 @@ class StoreProcess final : public Process {
                   copy_client_->Ask(to, request, std::move(done));
                 },
             .disk = [this] { return disk_->latest(); },
+            .process_faults = [this] { return health_.process_faults(); },
+            .distress = &health_.distress(),
             .security = [this] { return protection_.Describe(); },
             .scrub = [this] { return pd::ScrubReportOf(scrub_->status()); },
             .traffic = [this](pd::v1::StoreTraffic& out) { commands_->Traffic().Fill(out); },
@@ -334,22 +342,8 @@ class StoreProcess final : public Process {
     is_disk_known_ = status.ok();
   }
 
-  void AskForReport() {
-    const auto take = [this](const store::Report& report) {
-      auto overview = std::make_shared<const Overview>(OverviewOf(report));
-      MutexLock lock(mutex_);
-      overview_ = std::move(overview);
-    };
-    store_->Inspect(take, kPeersShownMax);
-  }
-
-  std::shared_ptr<const Overview> LatestOverview() {
-    MutexLock lock(mutex_);
-    return overview_;
-  }
-
   absl::Status StartAdmin() {
-    metrics_.emplace(Sources{.overview = [this] { return *LatestOverview(); },
+    metrics_.emplace(Sources{.overview = [this] { return *health_.LatestOverview(); },
                              .commands = *commands_,
                              .transport = *transport_,
                              .db = *db_,
@@ -363,35 +357,11 @@ class StoreProcess final : public Process {
                     address.host, address.port,
                     {.metrics = [this] { return daemon::ToPrometheusText(*metrics_); },
                      .variables = [this] { return metrics_->ToJson(); },
-                     .readiness = [this] { return CheckReady(); },
-                     .details = [this] { return Details(); },
+                     .readiness = [this] { return health_.CheckReady(); },
+                     .details = [this] { return health_.Details(); },
                      .variables_without_keys = [this] { return metrics_->ToJsonWithoutKeys(); }},
                     protection_.guard()));
     return absl::OkStatus();
-  }
-
-  std::string Details() {
-    return fmt::format("{}cluster version {}\n", notices_.ToText(),
-                       LatestOverview()->cluster_version);
-  }
-
-  void WatchProblems() {
-    const std::shared_ptr<const Overview> overview = LatestOverview();
-    std::vector<daemon::Problem> problems = ProblemsOf(*overview, settings_.pd_address);
-    std::vector<daemon::Problem> notices = NoticesOf(*overview, settings_.pd_address);
-    protection_.AddProblems(problems, notices);
-    problems_.Observe(problems);
-    notices_.Observe(notices);
-  }
-
-  absl::Status CheckReady() {
-    WatchProblems();
-    const auto alarms = protection_.ForEverybody(LatestOverview()->why_not_ready);
-    std::string text = fmt::format("{}\n", fmt::join(alarms, "\n"));
-    text += problems_.ToText();
-    const size_t begin = text.find_first_not_of('\n');
-    if (begin == std::string::npos) return absl::OkStatus();
-    return UnavailableError("{}", text.substr(begin, text.find_last_not_of('\n') + 1 - begin));
   }
 
   // Stops callers before the objects that they call. First come the sources of calls to the store,
@@ -441,6 +411,7 @@ class StoreProcess final : public Process {
   Summary summary_;
   Clock& clock_ = SystemClock();
   Random random_;
+  HealthAnswers health_{protection_, settings_.pd_address, clock_};
 
   std::unique_ptr<DB> db_;
   std::unique_ptr<daemon::Scrub> scrub_;
@@ -474,11 +445,7 @@ class StoreProcess final : public Process {
   std::unique_ptr<daemon::AdminServer> admin_;
   std::atomic<bool> is_ending_ = false;
 
-  daemon::Problems problems_{clock_, [](const std::string& line) { spdlog::warn("{}", line); }};
-  daemon::Problems notices_{clock_, [](const std::string& line) { spdlog::warn("{}", line); }};
-
   Mutex mutex_;
-  std::shared_ptr<const Overview> overview_ ABSL_GUARDED_BY(mutex_) = std::make_shared<Overview>();
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
 };
 

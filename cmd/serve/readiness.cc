@@ -1,5 +1,7 @@
 #include "cmd/serve/readiness.h"
 
+#include "engine/base/health_text.h"
+
 namespace nokv::serve {
 namespace {
 
@@ -22,11 +24,26 @@ std::vector<daemon::Problem> ProblemsOf(const Overview& overview, const std::str
 }
 
 std::vector<daemon::Problem> NoticesOf(const Overview& overview, const std::string& pd_address) {
-  if (overview.pd_silent_ms <= kPdSilentMsMax) return {};
-  return {
-      {.text = fmt::format("PD at {} does not answer or has no majority, so nothing can be written",
-                           pd_address),
-       .age = Millis(overview.pd_silent_ms)}};
+  std::vector<daemon::Problem> notices;
+  const store::HealthReport& health = overview.health;
+  if (overview.pd_silent_ms > kPdSilentMsMax &&
+      !HasFault(health.reasons_to_avoid, HealthCause::kNoPd)) {
+    notices.push_back(
+        {.text = fmt::format(
+             "PD at {} does not answer or has no majority, so nothing can be written", pd_address),
+         .age = Millis(overview.pd_silent_ms)});
+  }
+  for (const HealthFault& fault : health.faults) {
+    const bool has_line = fault.cause == HealthCause::kNoPd ||
+                          fault.cause == HealthCause::kDiskFull ||
+                          HasFault(health.reasons_to_avoid, fault.cause);
+    if (!has_line) notices.push_back({.text = store::FaultText(fault)});
+  }
+  if (health.steps_aside) {
+    notices.push_back({.text = "this store hands its leaderships to stores that are healthier or "
+                               "easier to reach; see `nokv status`"});
+  }
+  return notices;
 }
 
 }  // namespace nokv::serve

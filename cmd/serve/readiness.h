@@ -15,8 +15,7 @@ namespace nokv::serve {
 // the store itself logs these reasons.
 std::vector<daemon::Problem> ProblemsOf(const Overview& overview, const std::string& pd_address);
 
-// Returns problems that an administrator should know, but that affect all stores. They don't make
-// this store unready.
+// Returns problems that an administrator should know, but that don't make this store unready.
 std::vector<daemon::Problem> NoticesOf(const Overview& overview, const std::string& pd_address);
 
 }  // namespace nokv::serve

@@ -2,7 +2,7 @@
 nokv_library(pd_model
   SOURCES admission.cc borders.cc cluster.cc health.cc hot_keys.cc joining.cc region_index.cc
           region_report.cc region_tree.cc restore.cc scheduling.cc spare_voters.cc store.cc
-          replacement.cc store_comparison.cc lost_regions.cc
+          replacement.cc store_comparison.cc store_links.cc lost_regions.cc
   DEPS nokv::region)
 
 nokv_test(pd_model_test

@@ -59,6 +59,7 @@ struct StoreReport {
   bool has_regions = false;      // See Store::has_regions.
   std::vector<HotKey> hot_keys = {};
   std::vector<StoreId> heard = {};  // Have sent messages to this store since its last report.
+  std::map<StoreId, HealthFaults> relayed = {};  // See RelayedHealth in proto/pd.proto.
 };
 
 // Why PD has refused a store's report. The report had no effect.

@@ -232,6 +232,11 @@ absl::StatusOr<StoreOutcome> Cluster::Apply(const StoreReport& report, uint64_t 
     if (const auto other = stores_.find(id); other != stores_.end())
       other->second.witnessed_ms = now_ms;
   }
+  for (const auto& [id, faults] : report.relayed) {
+    const auto other = stores_.find(id);
+    if (other != stores_.end() && !IsReporting(other->second, now_ms))
+      other->second.stats.health = {.faults = faults};
+  }
   // Its replacement may have vanished with some replicas, also from another address.
   store.stats.awaits_redundancy |= IsReplaced(store);
   store.replaced_by = {};

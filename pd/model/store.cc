@@ -36,6 +36,15 @@ StoreState StateOf(const Store& store, const LivenessOptions& options, uint64_t 
 
 bool HasReported(const Store& store) { return store.cluster_version_max != 0; }
 
+bool IsReporting(const Store& store, uint64_t now_ms) {
+  constexpr uint64_t kReportingMsMax = 3'000;
+  return HasReported(store) && now_ms < store.last_report_ms + kReportingMsMax;
+}
+
+bool IsUnhealthy(const Store& store) {
+  return store.stats.is_disk_full || (store.stats.is_busy && !store.stats.health.faults.empty());
+}
+
 std::string_view ConfirmedAddress(const Store& store) {
   return HasReported(store) || store.witnessed_ms != 0 ? store.record.address : std::string_view();
 }

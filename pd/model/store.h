@@ -205,6 +205,12 @@ StoreState StateOf(const Store& store, const LivenessOptions& options, uint64_t 
 // True if the store has reported since PD started.
 bool HasReported(const Store& store);
 
+// True if the store has reported in the last 3 s. Its callers need longer to miss a dead store.
+bool IsReporting(const Store& store, uint64_t now_ms);
+
+// True if the store refuses work because of a fault. It gets no replicas, not even for repairs.
+bool IsUnhealthy(const Store& store);
+
 // The address to which PD may send clients and other stores. It is empty until the store has
 // reported, or another store has heard it: if PD runs on a copy of its directory, the saved address
 // leads into the real cluster.

@@ -1,5 +1,4 @@
-# Tells people about the cluster: its tolerance, tasks, gateways and the load of its keys. No
-# decision of PD depends on it.
+# Tells people about the cluster: its tolerance, tasks, gateways and the load of its keys.
 nokv_library(pd_monitor
   SOURCES crowded_places.cc gateway_list.cc key_sweep.cc member_pages.cc span_folder.cc
           store_stop.cc task_list.cc task_obstacle.cc tolerance_watch.cc

@@ -41,9 +41,12 @@ bool Agenda::IsFree(const KnownRegion& known) const {
          HasLeader(cluster_, known, now_ms_);
 }
 
-bool Agenda::IsSettled(const KnownRegion& known) const {
+bool Agenda::IsSettled(const KnownRegion& known, StoreId except) const {
   const RegionId id = known.region.id;
-  const auto is_well = [&](const Peer& peer) { return CanLead(cluster_, known, peer, now_ms_); };
+  const auto is_well = [&](const Peer& peer) {
+    return (peer.store == except && peer.role == PeerRole::kVoter) ||
+           CanLead(cluster_, known, peer, now_ms_);
+  };
   return cluster_.FindMove(id) == nullptr && !cluster_.regions_in_repair().contains(id) &&
          known.replicas_after_removal == 0 && IsFree(known) &&
          std::all_of(known.region.peers.begin(), known.region.peers.end(), is_well);

@@ -68,7 +68,8 @@ class Agenda {
   bool IsFree(const KnownRegion& known) const;
 
   // True if the region is free, doesn't move, needs no repair, and if all its peers are up to date.
-  bool IsSettled(const KnownRegion& known) const;
+  // The peer on the store `except` may lag.
+  bool IsSettled(const KnownRegion& known, StoreId except = {}) const;
 
   // Orders a step for a free region, and sets its `leader_store`. Returns false if a store has too
   // many operators.

@@ -134,16 +134,19 @@ bool ReplicaBalance::MoveOne(Search& search, const WeighedStore& source, Reach r
   const Cluster& cluster = search.agenda.cluster();
   const std::set<RegionId>& regions = cluster.LoadOf(source.id()).regions;
   RegionId& last = last_examined_[source.id()];
+  // A replica on a full disk may be unable to catch up, and is of little use even if it is empty.
+  const bool is_full = source.store->stats.is_disk_full;
+  const StoreId may_lag = is_full ? source.id() : StoreId{};
   for (size_t i = std::min(regions.size(), kRegionsPerSourceMax); i > 0; --i) {
     if (search.budget > 0) --search.budget;
     const auto next = regions.upper_bound(last);
     last = next == regions.end() ? *regions.begin() : *next;
     const KnownRegion& known = *cluster.regions().Find(last);
-    if (search.reserved.contains(last) || !search.weights.IsMovable(known)) continue;
+    if (search.reserved.contains(last) || !search.weights.IsMovable(known, may_lag)) continue;
     const Peer& peer = *known.region.PeerOn(source.id());
     // The balance of leaders has chosen the leader of a busy region.
     if (peer.id == known.leader && IsBusy(known, search.agenda.mean_requests())) continue;
-    const bool frees_space = source.IsCrowded() && known.stats.size_bytes > 0;
+    const bool frees_space = is_full || (source.IsCrowded() && known.stats.size_bytes > 0);
     const double gap_min = kGapPerWeightMin * search.weights.WeightOf(known);
     for (const WeighedStore* const target : targets) {
       if (!frees_space && source.weight - target->weight < gap_min) break;

@@ -31,7 +31,7 @@ bool IsMoveUnwanted(const Agenda& agenda, const KnownRegion& known, const Replic
   const Peer* const old = known.region.PeerOn(move.from);
   const Store* const to = cluster.FindStore(move.to);
   if (old == nullptr || old->role != PeerRole::kVoter || to == nullptr) return true;
-  if (to->record.intent != StoreIntent::kServing || to->stats.is_disk_full ||
+  if (to->record.intent != StoreIntent::kServing || IsUnhealthy(*to) ||
       IsSilent(*to, cluster.liveness(), agenda.now_ms())) {
     return true;
   }

@@ -52,6 +52,8 @@ std::string_view ToString(StoreFit fit) {
       return "is silent";
     case StoreFit::kDiskFull:
       return "has a full disk";
+    case StoreFit::kUnhealthy:
+      return "is unhealthy";
     case StoreFit::kNoSpace:
       return "has not enough free space";
     case StoreFit::kHasCopies:
@@ -73,6 +75,7 @@ StoreFit ReplicaPlacement::FitOf(const Store& store, const KnownRegion& known) c
   const bool is_alive = IsAlive(store, cluster_.liveness(), now_ms_);
   if (!is_alive || now_ms_ - store.last_report_ms >= kFreshMsMax) return StoreFit::kSilent;
   if (store.stats.is_disk_full) return StoreFit::kDiskFull;
+  if (IsUnhealthy(store)) return StoreFit::kUnhealthy;
   const auto load = loads_.find(id);
   const CopyLoad copying = load == loads_.end() ? CopyLoad() : load->second;
   const uint64_t space_bytes = SpaceOn(store);

@@ -37,6 +37,7 @@ enum class StoreFit : uint8_t {
   kLeaves,  // It is draining or was removed.
   kSilent,
   kDiskFull,
+  kUnhealthy,
   kNoSpace,    // The region is larger than the free space.
   kHasCopies,  // It already has the maximum number of copies.
 };

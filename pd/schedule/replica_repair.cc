@@ -147,7 +147,7 @@ bool RepairPlanner::IsLost(const Peer& learner) const {
          now_ms_ - store->last_report_ms >= options_.learner_silent_ms_max;
 }
 
-// True if the copy to this learner takes too long, or if the learner's store has a full disk. Then
+// True if the copy to this learner takes too long, or if the learner's store is unhealthy. Then
 // another store should get a copy, too. The late copy continues, because it may still be completed:
 // PD doesn't know its progress.
 //
@@ -156,7 +156,7 @@ bool RepairPlanner::IsLost(const Peer& learner) const {
 bool RepairPlanner::IsLate(const KnownRegion& known, const Peer& learner) const {
   if (IsCaughtUp(known, learner.id)) return false;
   const Store* const store = cluster_.FindStore(learner.store);
-  if (store != nullptr && store->stats.is_disk_full) return true;
+  if (store != nullptr && IsUnhealthy(*store)) return true;
   const bool is_silent = store != nullptr && IsSilent(*store, cluster_.liveness(), now_ms_);
   if (is_silent && CountVoters(known.region) < known.replicas_wanted) return true;
   const std::map<PeerId, uint64_t>& copying_since_ms = decision_.last_examined.copying_since_ms;
@@ -257,6 +257,7 @@ RepairAction RepairPlanner::Replace(const KnownRegion& known, const Peer& old,
   if (old.id == known.leader) {
     for (const Peer& peer : known.region.peers) {
       if (peer.id == old.id || !CanLead(cluster_, known, peer, now_ms_)) continue;
+      if (cluster_.FindStore(peer.store)->stats.is_busy) continue;
       const bool is_ordered = Order(
           known,
           TransferLeader{

@@ -24,7 +24,8 @@ bool WeighedStore::HasRoomFor(uint64_t bytes) const {
 }
 
 bool WeighedStore::IsCrowded() const {
-  return free_bytes < kFreePartToKeep * AsDouble(store->stats.capacity_bytes);
+  return store->stats.is_disk_full ||
+         free_bytes < kFreePartToKeep * AsDouble(store->stats.capacity_bytes);
 }
 
 StoreWeights::StoreWeights(Agenda& agenda)
@@ -90,10 +91,10 @@ uint64_t StoreWeights::BytesToEven() const {
 }
 
 // A region that is too large is split first.
-bool StoreWeights::IsMovable(const KnownRegion& known) const {
+bool StoreWeights::IsMovable(const KnownRegion& known, StoreId may_lag) const {
   const bool is_too_large =
       known.stats.size_bytes > agenda_.options().region_bytes && !known.stats.has_one_key;
-  return known.has_stats && !is_too_large && agenda_.IsSettled(known) &&
+  return known.has_stats && !is_too_large && agenda_.IsSettled(known, may_lag) &&
          !agenda_.operators().IsHeld(known.region.id, Held::kPlaces, agenda_.now_ms());
 }
 

@@ -50,7 +50,7 @@ class StoreWeights {
   uint64_t BytesToEven() const;
 
   // True if the balance may move the replicas of this region.
-  bool IsMovable(const KnownRegion& known) const;
+  bool IsMovable(const KnownRegion& known, StoreId may_lag = {}) const;
 
   // True if the peer can begin to move to the store now, and if the region is then spread at least
   // as well. The region must be movable.

@@ -1,6 +1,7 @@
 #include "pd/server/placement_driver.h"
 
 #include "pd/model/store_comparison.h"
+#include "pd/model/store_links.h"
 #include "pd/model/unknown_hosts.h"
 #include "pd/schedule/drain_check.h"
 
@@ -249,6 +250,8 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
     reply.missing_redundancy = MissingRedundancy(cluster_, heartbeat.report, now_ms);
     reply.gc_limits = saved_gc_limits_;
     reply.is_disk_slow = IsMuchSlower(cluster_, id, now_ms);
+    reply.is_cut_off = cut_off_.contains(id);
+    reply.watched = StoresToWatch(cluster_, id, now_ms);
     reply.wants_oldest_commit = gc_.is_lag_short();
     if (!timestamps_.has_begun()) CompareClocksLocked(now_ms);  // Later each Tick() is enough.
   }

@@ -127,7 +127,9 @@ struct StoreHeartbeatReply {
   GcLimits gc_limits = {};
   // Orders for regions that the store leads. Repeated until they are carried out.
   std::vector<Operator> orders = {};
-  bool is_disk_slow = false;         // Compared with the other stores.
+  bool is_disk_slow = false;  // Compared with the other stores.
+  bool is_cut_off = false;    // See pd/model/store_links.h, also for `watched`.
+  std::vector<StoreId> watched = {};
   bool wants_oldest_commit = false;  // See StoreStats::oldest_commit_ts.
   uint64_t region_bytes = 0;         // 0 before cluster version 4.
   SchedulingSettings scheduling = {};
@@ -433,6 +435,7 @@ class PlacementDriver {
   CondVar saved_;
   Cluster cluster_ ABSL_GUARDED_BY(mutex_);
   HealthWatch health_ ABSL_GUARDED_BY(mutex_);
+  std::set<StoreId> cut_off_ ABSL_GUARDED_BY(mutex_);
   FirstStarts first_starts_ ABSL_GUARDED_BY(mutex_);
   OverviewSources overview_ ABSL_GUARDED_BY(mutex_) = {.keys = KeySweep(process_)};
   OperatorBook operators_ ABSL_GUARDED_BY(mutex_);

@@ -1,4 +1,5 @@
 // PD's periodic tasks. They run under its lock, and each has a limited amount of work.
+#include "pd/model/store_links.h"
 #include "pd/server/placement_driver.h"
 
 #include <utility>
@@ -31,10 +32,15 @@ void PlacementDriver::Tick() {
     CompareClocksLocked(NowMs());
   }
   RaiseGcLimits();
+  std::vector<ReportedHealth> gateways;
+  for (GatewayStatus& gateway : gateways_.List()) {
+    if (!gateway.is_silent) gateways.push_back(std::move(gateway.report.health));
+  }
   {
     MutexLock lock(mutex_);
     const uint64_t now_ms = NowMs();
     health_.Observe(cluster_, now_ms);
+    cut_off_ = FindCutOffStores(cluster_, gateways, now_ms);
     overview_.tolerance.Observe(cluster_, health_.latest(), now_ms);
     operators_.Expire(now_ms);
   }

@@ -1,5 +1,6 @@
 #include "pd/service/translate.h"
 
+#include "pd/health_report.h"
 #include "pd/scrub_report.h"
 #include "pd/service/translate_monitoring.h"
 #include "region/region_proto.h"
@@ -175,6 +176,9 @@ StoreReport StoreReportFrom(const v1::StoreHeartbeatRequest& proto) {
                      .hot_keys = HotKeysFrom(proto)};
   TakeActivity(proto.stats(), report.stats);
   report.heard = IdsFrom<StoreId>(proto.heard_store_ids());
+  for (const v1::RelayedHealth& other : proto.relayed_health()) {
+    report.relayed[other.store_id()] = HealthFaultsOf(other.health());
+  }
   return report;
 }
 
@@ -312,6 +316,8 @@ void Fill(const StoreHeartbeatReply& reply, v1::StoreHeartbeatResponse* proto) {
   proto->set_gc_limit_ts(reply.gc_limits.limit_ts);
   proto->set_gc_delete_ts(reply.gc_limits.delete_ts);
   proto->set_is_disk_slow(reply.is_disk_slow);
+  proto->set_is_cut_off(reply.is_cut_off);
+  for (const StoreId store : reply.watched) proto->add_watched_store_ids(store);
   proto->set_wants_oldest_commit(reply.wants_oldest_commit);
   for (const Operator& order : reply.orders) Fill(order, proto->add_orders());
   proto->set_region_bytes(reply.region_bytes);

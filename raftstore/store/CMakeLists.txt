@@ -5,6 +5,7 @@ set(sources
     loop_disk.cc loop_reads.cc loop_write.cc lost_stores.cc periodic_tasks.cc recovery.cc store.cc
     compare/comparisons.cc compare/peer_comparison.cc compare/region_hashes.cc
     copy/copier.cc copy/copy_server.cc
+    health/distress.cc health/health_watch.cc
     merge/merger.cc merge/seals.cc
     peer/applier.cc peer/freshness.cc
     peer/peer.cc peer/peer_core.cc peer/peer_gc.cc peer/peer_members.cc
@@ -19,7 +20,7 @@ set(sources
     requests/key_traffic.cc requests/latches.cc requests/plain_reads.cc
     requests/read_job.cc requests/readers.cc requests/request.cc requests/restore_fence.cc
     requests/turns.cc requests/txn_commands.cc requests/txn_reads.cc
-    runtime/alarms.cc runtime/mailbox.cc runtime/options.cc
+    runtime/alarms.cc runtime/mailbox.cc runtime/options.cc runtime/store_health.cc
     recovery_call.cc sleep/sleepers.cc
     split/dead_bytes.cc split/load_border.cc split/size_border.cc split/size_watch.cc
     split/splitter.cc

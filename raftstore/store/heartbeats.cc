@@ -132,8 +132,8 @@ pd::v1::StoreStats Heartbeats::MakeStats() {
   stats.set_capacity_bytes(shared_.disk.capacity_bytes);
   stats.set_available_bytes(shared_.disk.available_bytes);
   stats.set_disk_bytes(shared_.disk.disk_bytes);
-  stats.set_is_busy(shared_.has_disk_stalled() || shared_.disk_pace.is_slow() ||
-                    shared_.is_disk_full() || shared_.is_leaving);
+  stats.set_is_busy(shared_.has_disk_stalled() || shared_.health.RefusesWork() ||
+                    shared_.is_leaving);
   stats.set_is_disk_full(shared_.is_disk_full());
   stats.set_disk_reserve_bytes(shared_.options.disk_reserve_bytes);
   stats.set_sync_ms(shared_.disk_pace.sync_ms());
@@ -177,6 +177,7 @@ void Heartbeats::ReportStore() {
     if (request.leaderless_region_ids_size() == kLeaderlessMax) break;
     request.add_leaderless_region_ids(region);
   }
+  orders_.health.Complete(request);
   const Told told{
       .is_leaving = shared_.is_leaving, .lineage = shared_.lineage, .nanos = shared_.now_nanos};
   pd_.StoreHeartbeat(std::move(request), [this, told, mailbox = mailbox_](
@@ -213,7 +214,7 @@ void Heartbeats::TakeStoreReply(const Told& told,
   orders_.on_redundancy(reply->missing_redundancy());
   orders_.on_admission(reply->cluster_version());
   TakeSettings(*reply);
-  shared_.disk_pace.NoteComparison(reply->is_disk_slow());
+  orders_.health.Take(*reply);
   if (!reply->wants_oldest_commit()) {
     commits_.reset();
   } else if (!commits_.has_value()) {

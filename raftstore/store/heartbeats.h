@@ -12,6 +12,7 @@
 
 #include "pd/client/pd_client.h"
 #include "raftstore/store/commit_watch.h"
+#include "raftstore/store/health/health_watch.h"
 #include "raftstore/store/peer/peer_table.h"
 #include "raftstore/store/runtime/mailbox.h"
 
@@ -26,6 +27,7 @@ namespace nokv::store {
 
 // Callbacks for the heartbeats and for the replies of PD.
 struct Orders {
+  HealthWatch& health;
   // Returns true if the directory has a region, or has had one.
   std::function<bool()> has_regions;
   // Returns the highest ID of these regions, or 0.

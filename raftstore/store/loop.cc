@@ -1,6 +1,7 @@
 #include "raftstore/store/loop.h"
 
 #include "pd/timestamp.h"
+#include "raftstore/store/health/distress.h"
 #include "raftstore/store/runtime/fatal_damage.h"
 #include "raftstore/store/storage/records.h"
 #include "region/region_proto.h"
@@ -43,7 +44,7 @@ bool Loop::Round(Inputs inputs) {
   }
   TouchConfirmed();
   lost_stores_.Run();
-  sleepers_.Run();
+  if (health_.Run(sleepers_.Run())) heartbeats_.ReportStoreSoon();
   SubmitAll(std::move(inputs.commands));
   periodic_.Run();
   if (shared_.is_admitted) incoming_.Continue();
@@ -114,6 +115,7 @@ void Loop::StepAll(std::vector<Received> received) {
 }
 
 void Loop::TakeSignal(StoreId from, const transport::Envelope& signal) {
+  if (health_.Receive(from, signal)) return;
   if (signal.signal == transport::Signal::kQuestion) {
     outbox_[from].push_back(shared_.confirmations.AnswerTo(signal));
   } else if (signal.signal == transport::Signal::kAnswer) {
@@ -242,6 +244,7 @@ void Loop::RunEvery100Ms() {
 }
 
 void Loop::RunEverySecond() {
+  if (dependencies_.distress != nullptr) dependencies_.distress->NoteAlive();
   if (dependencies_.disk != nullptr) shared_.disk = dependencies_.disk();
   WatchDiskPace();
   replicas_.CleanUp();
@@ -287,6 +290,7 @@ void Loop::CarryOut(const pd::v1::Order& order) {
   }
   // If this fails, PD sees that nothing has changed, and repeats the order until it expires.
   const raft::PeerId to = order.transfer_leader().to().id();
+  if (!shared_.health.MayYieldTo(peer->StoreOf(to))) return;
   if (!peer->CanTakeOver(to) || !peer->raft().TransferLeadership(to).ok()) return;
   tried_orders_[order.region_id()] = {.id = order.id(), .nanos = shared_.now_nanos};
 }
@@ -384,6 +388,7 @@ size_t Loop::HandOver() {
 void Loop::Fail(const absl::Status& why) {
   if (!failure_.ok()) return;
   failure_ = why;
+  if (dependencies_.distress != nullptr) dependencies_.distress->NoteFailure(why);
   if (dependencies_.on_failure != nullptr) dependencies_.on_failure(WithAdviceOnDamage(why));
 }
 
@@ -405,6 +410,9 @@ Report Loop::MakeReport(size_t asleep_max) {
   report.pd_silent_ms = MillisSince(heartbeats_.answered_nanos());
   report.disk.wait_ms = DiskWaitMs().value_or(0);
   report.disk.is_slow = shared_.disk_pace.is_slow();
+  report.health = {.faults = shared_.health.faults(),
+                   .reasons_to_avoid = shared_.health.ReasonsToAvoid(),
+                   .steps_aside = shared_.health.steps_aside()};
   report.why_not_ready = shared_.alarms.WhyNotReady(shared_.now_nanos);
   report.statistics = shared_.statistics;
   report.statistics.messages_dropped += mailbox_->messages_dropped();

@@ -24,6 +24,7 @@
 #include "raftstore/store/compare/region_hashes.h"
 #include "raftstore/store/copy/copy_server.h"
 #include "raftstore/store/garbage_collector.h"
+#include "raftstore/store/health/health_watch.h"
 #include "raftstore/store/heartbeats.h"
 #include "raftstore/store/lost_stores.h"
 #include "raftstore/store/merge/merger.h"
@@ -218,6 +219,9 @@ class Loop {
   PeriodicTasks periodic_;
   Sleepers sleepers_;
   LostStores lost_stores_{shared_, peers_, sleepers_};
+  HealthWatch health_{parts_, [this](StoreId to, transport::Envelope signal) {
+                        outbox_[to].push_back(std::move(signal));
+                      }};
   Applier applier_;
   Heartbeats heartbeats_;
   GarbageCollector garbage_;
@@ -232,7 +236,6 @@ class Loop {
   absl::Status failure_;
 
   uint64_t ticked_nanos_ = 0;                // Clock time up to which ticks were counted.
-  uint64_t slow_looks_ = 0;                  // Since the disk became slow.
   std::optional<uint64_t> disk_test_nanos_;  // When the running TestDisk() began.
   bool is_asking_time_ = false;
   Ident written_ident_;       // The ident on disk. `shared_` gets its values when they are durable.

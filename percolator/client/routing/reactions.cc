@@ -89,6 +89,10 @@ Reaction ReactTo(const RegionError& error, const Target& target, RegionCache& ca
     case RegionError::kStaleCommand:
       return {.wait = Wait::kStale};
     case RegionError::kDiskFull:
+      if (error.disk_full().wanted_bytes() == 0 && !error.message().empty()) {
+        return {.failure =
+                    WithCause(Cause::kDiskFull, ResourceExhaustedError("{}", error.message()))};
+      }
       return {.failure = WithCause(
                   Cause::kDiskFull,
                   ResourceExhaustedError(

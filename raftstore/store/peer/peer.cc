@@ -106,10 +106,12 @@ void Peer::ObserveFreshness() {
       shared_.options.election_ticks);
 }
 
-// A store with a slow disk leads only if no other one can.
+bool Peer::CampaignsLate() const {
+  return shared_.health.ShouldCampaignLate(core_.region, shared_.ident.store_id);
+}
+
 void Peer::SetElectionDelay() {
-  core_.raft->set_election_delay(shared_.disk_pace.is_slow() ? 2 * shared_.options.election_ticks
-                                                             : 0);
+  core_.raft->set_election_delay(CampaignsLate() ? 2 * shared_.options.election_ticks : 0);
 }
 
 void Peer::NoteLostStores() {
@@ -141,7 +143,8 @@ void Peer::Step(StoreId from, transport::Envelope envelope) {
     ++shared_.statistics.messages_dropped;
     return;
   }
-  if (message.type == raft::MessageType::kTimeoutNow && shared_.disk_pace.is_slow()) return;
+  if (message.type == raft::MessageType::kTimeoutNow && !shared_.health.AcceptsTransferFrom(from))
+    return;
   if (is_frozen_ || core_.is_quarantined) {
     if (message.type == raft::MessageType::kAppend ||
         message.type == raft::MessageType::kTimeoutNow) {
@@ -206,12 +209,15 @@ bool Peer::CanTakeOver(raft::PeerId peer) const {
 
 raft::PeerId Peer::Successor() const {
   raft::PeerId best = raft::kNobody;
-  raft::Index best_match = 0;
+  std::pair<uint32_t, raft::Index> best_cost = {UINT32_MAX, 0};
   for (const raft::Progress& member : core_.raft->progress()) {
     if (member.id == core_.raft->id() || !core_.raft->configuration().IsVoter(member.id)) continue;
-    if (member.match <= best_match || !CanTakeOver(member.id)) continue;
+    const Standing standing = shared_.health.StandingOf(StoreOf(member.id)).value_or(Standing());
+    if (member.match == 0 || !CanTakeOver(member.id) || (standing.now & kDiskHangs) != 0) continue;
+    const std::pair cost(RankOf(standing.recent), core_.raft->last_index() - member.match);
+    if (cost >= best_cost) continue;
     best = member.id;
-    best_match = member.match;
+    best_cost = cost;
   }
   return best;
 }
@@ -219,7 +225,7 @@ raft::PeerId Peer::Successor() const {
 void Peer::Submit(std::unique_ptr<Pending> pending) {
   NoteUsed();
   // Many regions may have lost their leaders together. Those with clients go first.
-  if (std::exchange(sleep_.has_lost_leader, false) && !shared_.disk_pace.is_slow()) {
+  if (std::exchange(sleep_.has_lost_leader, false) && !CampaignsLate()) {
     core_.raft->Campaign().IgnoreError();
   }
   if (IsAboutToLead()) return early_.push_back(std::move(pending));

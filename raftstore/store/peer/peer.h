@@ -304,7 +304,8 @@ class Peer {
     return core_.raft->is_leader() ? core_.raft->transferring_to() : core_.raft->leader();
   }
 
-  // Returns the voter with the longest log among those that can take over at once, or kNobody.
+  // Returns the healthiest voter that can take over at once, or kNobody. The longest log breaks
+  // ties.
   raft::PeerId Successor() const;
 
   // True if `peer`, if it is a voter, can lead at once: a message from it has arrived recently, it
@@ -384,6 +385,7 @@ class Peer {
   // peer.cc
   bool IsVoting() const;
   void ObserveFreshness();
+  bool CampaignsLate() const;
   void SetElectionDelay();
   void UpdateLeadership();
   void LoseLeadership();

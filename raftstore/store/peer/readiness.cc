@@ -1,5 +1,7 @@
 #include "raftstore/store/peer/readiness.h"
 
+#include "engine/base/health_text.h"
+
 #include <fmt/format.h>
 
 namespace nokv::store {
@@ -40,6 +42,10 @@ void AddCatchUpReasons(const CatchUpReport& report, std::vector<UnreadyReason>& 
 
 }  // namespace
 
+std::string FaultText(const HealthFault& fault) {
+  return fmt::format("this store {}; {}", DescribeFault(fault), HealthTextOf(fault.cause).advice);
+}
+
 std::vector<UnreadyReason> UnreadyReasons(const Report& report) {
   std::vector<UnreadyReason> reasons;
   if (report.disk.is_full) reasons.push_back({.text = FullDiskText(report.disk)});
@@ -47,6 +53,11 @@ std::vector<UnreadyReason> UnreadyReasons(const Report& report) {
     reasons.push_back(
         {.text = "the disk hangs: a write to the log has waited for more than 5 seconds",
          .age_ms = report.disk.wait_ms});
+  }
+  for (const HealthFault& fault : report.health.reasons_to_avoid) {
+    // The lines above name the disk, even if no other store is better off.
+    if (fault.cause == HealthCause::kDiskFull || fault.cause == HealthCause::kDiskSlow) continue;
+    reasons.push_back({.text = FaultText(fault)});
   }
   if (!report.missing_redundancy.empty()) reasons.push_back({.text = report.missing_redundancy});
   AddCatchUpReasons(report.catch_up, reasons);

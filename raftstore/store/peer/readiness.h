@@ -17,6 +17,9 @@ struct UnreadyReason {
   uint64_t age_ms = 0;    // 0 if it is not known.
 };
 
+// Returns a line for /readyz and the log, with the next step.
+std::string FaultText(const HealthFault& fault);
+
 // Returns why a store that PD has admitted is not ready, except for Report::why_not_ready.
 std::vector<UnreadyReason> UnreadyReasons(const Report& report);
 

@@ -3,6 +3,7 @@
 // Thread-safety: values.
 #pragma once
 
+#include "engine/base/health.h"
 #include "hot/hot_keys.h"
 #include "raftstore/raft/entry.h"
 #include "raftstore/store/runtime/latencies.h"
@@ -88,7 +89,14 @@ struct DiskReport {
   uint64_t reserve_bytes = 0;  // If less is available, puts are refused.
   bool is_full = false;
   uint64_t wait_ms = 0;  // Age of the oldest log write that is not durable yet.
-  bool is_slow = false;  // The store leads no regions if it can avoid that.
+  bool is_slow = false;  // See runtime/disk_pace.h.
+};
+
+// See runtime/store_health.h.
+struct HealthReport {
+  HealthFaults faults = {};
+  HealthFaults reasons_to_avoid = {};
+  bool steps_aside = false;
 };
 
 // Counts sleeping peers. They all know a leader, and have applied their whole log.
@@ -128,6 +136,7 @@ struct Report {
   std::set<StoreId> stores;        // All stores that have a peer of this store's regions.
   hot::Hottest hot_keys;
   DiskReport disk;
+  HealthReport health;
   // Time since PD's last reply to a store heartbeat, or since the store started.
   uint64_t pd_silent_ms = 0;
 

@@ -15,6 +15,7 @@
 #include "raftstore/store/runtime/budget.h"
 #include "raftstore/store/runtime/dependencies.h"
 #include "raftstore/store/runtime/disk_pace.h"
+#include "raftstore/store/runtime/store_health.h"
 #include "raftstore/store/storage/engine_snapshot.h"
 #include "raftstore/store/storage/ident.h"
 
@@ -62,6 +63,7 @@ struct Shared {
   // The log rejected the last write, even if `disk` shows free space.
   bool is_log_full = false;
   DiskPace disk_pace = {};
+  StoreHealth health = {};
 
   // False until PD admits the store. Until then, Raft gets no ticks and no messages, so no peer
   // here votes or leads. After a restart, `pd_answer_wait` limits this (options.h).

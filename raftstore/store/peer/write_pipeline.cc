@@ -60,12 +60,15 @@ Refusal WritePipeline::CheckWritable(const Command& command) const {
   if (shared_.uncommitted_bytes > shared_.options.uncommitted_bytes_max) {
     return core_.Busy("memory for replication");
   }
-  if (!shared_.is_disk_full()) return std::nullopt;
+  if (!shared_.is_disk_full() && !shared_.health.LacksSpace(core_.region, shared_.ident.store_id)) {
+    return std::nullopt;
+  }
   bool only_deletes = true;
   for (const kv::v1::Mutation& mutation : command.prewrite().mutations()) {
     only_deletes &= mutation.kind() == kv::v1::MUTATION_KIND_DELETE;
   }
   if (only_deletes && !shared_.is_disk_at_floor()) return std::nullopt;
+  if (!shared_.is_disk_full()) return FollowersFull(core_.region.id);
   return DiskFull(shared_.disk.available_bytes, shared_.options.disk_reserve_bytes);
 }
 

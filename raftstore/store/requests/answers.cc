@@ -180,6 +180,13 @@ RegionError DiskFull(uint64_t available_bytes, uint64_t wanted_bytes) {
   return error;
 }
 
+RegionError FollowersFull(RegionId region) {
+  RegionError error = WithMessage(fmt::format(
+      "the disk is full on too many stores of region {}; `nokv status` names them", region));
+  error.mutable_disk_full();
+  return error;
+}
+
 RegionError KeyTooHot(std::string_view key, uint64_t writes_per_second_max) {
   RegionError error = WithMessage(fmt::format(
       "a key gets more than {} writes a second; write it less often", writes_per_second_max));

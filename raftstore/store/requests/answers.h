@@ -40,6 +40,7 @@ RegionError ServerIsBusy(std::string_view what, absl::Duration wait);
 RegionError Sealed(const Region& region, absl::Duration wait);  // Clients see ServerIsBusy.
 RegionError StaleCommand(const Region& region);
 RegionError DiskFull(uint64_t available_bytes, uint64_t wanted_bytes);
+RegionError FollowersFull(RegionId region);  // A DiskFull without numbers.
 RegionError KeyTooHot(std::string_view key, uint64_t writes_per_second_max);
 RegionError EntryTooLarge(RegionId region, uint64_t bytes, uint64_t bytes_max);
 

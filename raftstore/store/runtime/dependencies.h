@@ -8,6 +8,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
+#include "engine/base/health.h"
 #include "engine/base/random.h"
 #include "engine/base/status.h"
 #include "proto/meta.pb.h"
@@ -32,6 +33,8 @@ class StoreTraffic;
 }
 
 namespace nokv::store {
+
+class Distress;
 
 struct DiskSpace {
   uint64_t capacity_bytes = 0;
@@ -76,6 +79,12 @@ struct Dependencies {
   // Returns the free disk space. Called about once a second, on the loop. If empty, the disk counts
   // as never full.
   std::function<DiskSpace()> disk = {};
+
+  // Returns the faults that any process can have, such as a lack of descriptors. Called on the
+  // loop.
+  std::function<HealthFaults()> process_faults = {};
+
+  Distress* distress = nullptr;  // See health/distress.h. May be null.
 
   // Tells how the process protects its ports, for PD. Called on the loop for each heartbeat.
   std::function<meta::v1::ProcessSecurity()> security = {};

@@ -73,15 +73,17 @@ void Sleepers::TouchForCommand(Peer& peer) {
   knows_leader || IsDeafFollower(peer) ? peers_.Visit(peer) : peers_.Touch(peer);
 }
 
-void Sleepers::Run() {
-  if (std::exchange(run_tick_, shared_.ticks) == shared_.ticks) return;
+bool Sleepers::Run() {
+  if (std::exchange(run_tick_, shared_.ticks) == shared_.ticks) return false;
   for (auto& [store, link] : links_) {
     if (!link.is_heard || shared_.Hears(store)) continue;
     link.is_heard = false;
     DisturbAllOf(store);
   }
   WakeSome();
-  if (shared_.ticks >= beats_due_tick_) SendBeats();
+  if (shared_.ticks < beats_due_tick_) return false;
+  SendBeats();
+  return true;
 }
 
 void Sleepers::WakeSome() {

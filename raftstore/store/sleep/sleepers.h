@@ -52,7 +52,8 @@ class Sleepers {
   void Disturb(Peer& peer);
 
   // Call in each round, after its signals. Sends beats, and wakes the peers whose turn it is.
-  void Run();
+  // Returns true if beats were due.
+  bool Run();
 
   // Call at the end of each round, before its messages are sent. Tells other stores which peers
   // have woken, and lets idle leaders fall asleep.

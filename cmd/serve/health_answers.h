@@ -1,0 +1,57 @@
+// Keeps the store's latest overview, and passes its health on: to /readyz, grpc.health.v1 and the
+// log, and to PD if the store's loop can't. raftstore/store/health/README.md has the rules.
+//
+// Thread-safety: safe.
+#pragma once
+
+#include "cmd/daemon/problems.h"
+#include "cmd/daemon/process_health.h"
+#include "cmd/serve/overview.h"
+#include "cmd/serve/protection.h"
+#include "engine/base/clock.h"
+#include "engine/base/mutex.h"
+#include "pd/client/grpc/grpc_pd_client.h"
+#include "raftstore/store/health/distress.h"
+
+#include <memory>
+#include <string>
+
+namespace nokv::serve {
+
+class HealthAnswers {
+ public:
+  // `protection` and `clock` must outlive this object.
+  HealthAnswers(const Protection& protection, std::string pd_address, Clock& clock);
+
+  // These two are dependencies of the store.
+  HealthFaults process_faults() const { return process_.faults(); }
+
+  store::Distress& distress() { return distress_; }
+
+  void Take(const store::Report& report);
+  std::shared_ptr<const Overview> LatestOverview();
+
+  // Logs the problems that have begun or ended.
+  void WatchProblems();
+
+  // Call as store::Distress::Look() says. In distress it waits for PD, for a second at most.
+  void ReportDistress(const pd::GrpcPdClient& pd);
+
+  // The verdict and the further lines of /readyz.
+  absl::Status CheckReady();
+  std::string Details();
+
+ private:
+  const Protection& protection_;
+  const std::string pd_address_;
+  Clock& clock_;
+  daemon::ProcessHealth process_;
+  store::Distress distress_;
+  daemon::Problems problems_;
+  daemon::Problems notices_;
+
+  Mutex mutex_;
+  std::shared_ptr<const Overview> overview_ ABSL_GUARDED_BY(mutex_) = std::make_shared<Overview>();
+};
+
+}  // namespace nokv::serve
