@@ -4,6 +4,9 @@
 #
 # Only the leader of PD has the metrics of the cluster. `without (instance)` keeps an alert the same
 # when the leader changes, and `last_over_time` bridges the gap, which would restart a long `for`.
+#
+# With service discovery, a pod that is gone has no `up` at all. So each rule with `up == 0` also
+# fires, for a day, after a cluster has lost the last target of the job.
 groups:
   - name: nokv
     rules:
@@ -25,6 +28,46 @@ groups:
         annotations:
           summary: Store {{ $labels.store }} does not report to PD
           description: Start the store again. Until then, its regions stop working if one more store fails.
+
+      - alert: NokvStoreFailing
+        expr: max without (instance, cause) (nokv_pd_store_fault{cause=~"probe_fails|requests_fail"}) == 1
+        for: 30s
+        labels:
+          severity: page
+        annotations:
+          summary: Writes or reads through store {{ $labels.store }} fail
+          description: The store runs, but may not serve clients. `nokv status` has the cause and the next step.
+
+      - alert: NokvProcessUnhealthy
+        expr: nokv_health_fault == 1
+        for: 30s
+        labels:
+          severity: ticket
+        annotations:
+          summary: The process at {{ $labels.instance }} has the fault {{ $labels.cause }}
+          description: Others take over its work if they can. `nokv status` has the next step.
+
+      # Prometheus can't scrape a store that has no descriptors left, but PD still hears from it.
+      - alert: NokvStoreUnhealthy
+        expr: >-
+          max without (instance) (nokv_pd_store_fault{cause!~"probe_fails|requests_fail"}) == 1
+          unless on (cluster, namespace, release, cause) nokv_health_fault{job="nokv-store"} == 1
+        for: 30s
+        labels:
+          severity: ticket
+        annotations:
+          summary: Store {{ $labels.store }} has the fault {{ $labels.cause }}
+          description: Other stores lead its regions if they can. `nokv status` has the next step.
+
+      # The verdict of `nokv status` also covers problems without a rule, such as a broken link.
+      - alert: NokvClusterUnhealthy
+        expr: max without (instance) (last_over_time(nokv_pd_health_level[30s])) >= 2
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The cluster has had a problem for 5 minutes
+          description: The command `nokv status` names it, with the next step.
 
       - alert: NokvNoSpareStore
         expr: >-
@@ -188,12 +231,15 @@ groups:
           description: The command `nokv hot` names the key. Spread its writes over several keys, or raise --key-writes-max.
 
       - alert: NokvPdDown
-        expr: up{job="nokv-pd"} == 0 unless ignoring (instance) up{job="nokv-pd"} == 1
+        expr: >-
+          up{job="nokv-pd"} == 0 unless ignoring (instance) up{job="nokv-pd"} == 1
+          or max without (instance) (last_over_time(up{job="nokv-pd"}[1d]))
+          unless on (cluster, namespace, release) up{job="nokv-pd"}
         for: 10s
         labels:
           severity: page
         annotations:
-          summary: The placement driver (PD) at {{ $labels.instance }} does not answer
+          summary: The placement driver (PD) {{ with $labels.instance }}at {{ . }} does not answer{{ else }}is gone{{ end }}
           description: >-
             No member of PD answers. Nothing can be written, and other alerts about the cluster don't
             work. Start PD again.
@@ -266,13 +312,18 @@ groups:
           description: A member of PD stops when its disk is full. Without a majority, nothing can be written.
 
       - alert: NokvGatewayNotReady
-        expr: nokv_ready{job="nokv-gateway"} == 0 or up{job="nokv-gateway"} == 0
+        expr: >-
+          nokv_ready{job="nokv-gateway"} == 0 or up{job="nokv-gateway"} == 0
+          or max without (instance) (last_over_time(up{job="nokv-gateway"}[1d]))
+          unless on (cluster, namespace, release) up{job="nokv-gateway"}
         for: 5s
         labels:
           severity: page
         annotations:
-          summary: The gateway at {{ $labels.instance }} is not ready
-          description: Open /readyz at this address to see the reason.
+          summary: The {{ with $labels.instance }}gateway at {{ . }} is not ready{{ else }}last gateway is gone{{ end }}
+          description: >-
+            {{ if $labels.instance }}Open /readyz at this address to see the reason.{{ else }}No Redis
+            client is served. Start a gateway; in Kubernetes, look for pending pods.{{ end }}
 
       - alert: NokvOldVersionsPileUp
         expr: max without (instance) (last_over_time(nokv_pd_gc_stalled[30s])) == 1
@@ -292,6 +343,18 @@ groups:
         annotations:
           summary: The last backup of the cluster is {{ $value | humanizeDuration }} old
           description: Run `nokv backup create`, and find out why your scheduled backup has failed.
+
+      # A cache needs no backup, so a label says where one is expected. The Helm chart sets it.
+      - alert: NokvBackupMissing
+        expr: >-
+          max without (instance) (last_over_time(nokv_pd_last_backup_timestamp_seconds{backups="scheduled"}[10m])) == 0
+          or last_over_time(nokv_gateway_last_backup_timestamp_seconds{backups="scheduled"}[10m]) == 0
+        for: 26h
+        labels:
+          severity: ticket
+        annotations:
+          summary: Backups have been scheduled for 26 hours, but none has succeeded
+          description: Find out why the job fails. In Kubernetes, `kubectl describe job` says why.
 
       - alert: NokvClusterClosed
         expr: max without (instance) (last_over_time(nokv_pd_restore_running[30s])) == 1
@@ -334,8 +397,11 @@ groups:
   # Alerts for TLS and users, in a cluster or a single database.
   - name: nokv-security
     rules:
+      # The process says when the renewal is overdue. Older programs don't, and get 14 days.
       - alert: NokvCertificateExpiring
-        expr: (nokv_tls_certificate_expiry_timestamp_seconds - time() > 0) < 14 * 24 * 3600
+        expr: >-
+          (nokv_tls_certificate_expiry_timestamp_seconds - time() > 0) < 14 * 24 * 3600
+          unless nokv_tls_certificate_renewal_timestamp_seconds > time()
         labels:
           severity: ticket
         annotations:
@@ -343,9 +409,11 @@ groups:
           description: Replace the file with a renewed certificate. The process needs no restart.
 
       # Prometheus can't read the metrics of a process whose certificate has expired, so this rule
-      # uses the last value.
+      # uses the last value. That of a deleted pod doesn't count.
       - alert: NokvCertificateExpired
-        expr: last_over_time(nokv_tls_certificate_expiry_timestamp_seconds[1d]) <= time()
+        expr: >-
+          last_over_time(nokv_tls_certificate_expiry_timestamp_seconds[1d]) <= time()
+          unless ignoring (certificate) (last_over_time(up{job=~"nokv.*"}[1d]) unless up)
         labels:
           severity: page
         annotations:

@@ -23,3 +23,13 @@ tests:
         exp_samples:
           - {labels: '{alertname="NokvBackupOld"}', value: 1}
           - {labels: '{alertname="NokvDatabaseBackupOld"}', value: 1}
+
+  - name: the first scheduled backup is late
+    interval: 5m
+    input_series:
+      - {series: 'nokv_pd_last_backup_timestamp_seconds{backups="scheduled", instance="a"}', values: 0x100 stale}
+      - {series: 'nokv_pd_last_backup_timestamp_seconds{backups="scheduled", instance="b"}', values: _x101 0x215 95000x5}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 25h55m, exp_samples: []}
+      - {expr: *firing, eval_time: 26h5m, exp_samples: [{labels: '{alertname="NokvBackupMissing"}', value: 1}]}
+      - {expr: *firing, eval_time: 26h35m, exp_samples: []}

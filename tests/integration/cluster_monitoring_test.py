@@ -132,7 +132,7 @@ class Monitoring(unittest.TestCase):
     def test_the_alerts_are_right_for_three_pds_and_for_backups(self):
         tests = [os.path.join(os.path.dirname(os.path.abspath(__file__)), name)
                  for name in ("alerts_test.yml", "backup_alerts_test.yml", "scrub_alerts_test.yml",
-                              "security_alerts_test.yml")]
+                              "security_alerts_test.yml", "health_alerts_test.yml")]
         checked = subprocess.run(["promtool", "test", "rules", *tests], capture_output=True,
                                  text=True, check=False)
         self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)

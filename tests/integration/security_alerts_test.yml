@@ -42,3 +42,16 @@ tests:
         exp_samples:
           - {labels: '{alertname="NokvTlsReloadFailing"}', value: 1}
           - {labels: '{alertname="NokvSignInsFailing"}', value: 1}
+
+  - name: a certificate of 20 minutes counts only when it is overdue, and not after its pod is deleted
+    interval: 1m
+    input_series:
+      - {series: 'up{job="nokv-store"}', values: 1x17 stale}
+      - {series: 'nokv_tls_certificate_expiry_timestamp_seconds{job="nokv-store", certificate="own"}', values: 1200x17 stale}
+      - {series: 'nokv_tls_certificate_renewal_timestamp_seconds{job="nokv-store", certificate="own"}', values: 900x17 stale}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 14m, exp_samples: []}
+      - expr: *firing
+        eval_time: 16m
+        exp_samples: [{labels: '{alertname="NokvCertificateExpiring", certificate="own"}', value: 1}]
+      - {expr: *firing, eval_time: 25m, exp_samples: []}
