@@ -11,6 +11,10 @@ image:
 # or joins another cluster.
 expectClusterId: ""
 
+# Environment variables of all pods, as in a container: each has `name`, and `value` or `valueFrom`.
+# The `env` of pd, store, gateway, auth and backup adds variables, or replaces those of the same name.
+env: []
+
 # The placement driver. The stores and the gateways have most of these settings, too.
 pd:
   replicas: 3  # 1, 3 or 5.
@@ -21,6 +25,7 @@ pd:
     limits: {memory: 1Gi}
   imageTag: ""  # Replaces image.tag, so that PD can be upgraded first.
   extraArgs: []  # For example [--gc-lag, 1h].
+  env: []
   nodeSelector: {}
   tolerations: []
   podAnnotations: {}
@@ -35,6 +40,7 @@ store:
     limits: {memory: 4Gi}
   imageTag: ""
   extraArgs: []
+  env: []
   nodeSelector: {}
   tolerations: []
   podAnnotations: {}
@@ -46,11 +52,15 @@ gateway:
   # A secret with the key `password`, which Redis clients must send with AUTH. It doesn't protect
   # the ports of PD and the stores. The settings `tls` and `auth` do.
   passwordSecret: ""
+  # A secret with tls.crt and tls.key, such as from a public CA. Redis clients get this certificate
+  # instead of that in tls.secret.
+  tlsSecret: ""
   resources:
     requests: {cpu: 500m, memory: 1Gi}
     limits: {memory: 1Gi}
   imageTag: ""
   extraArgs: []
+  env: []
   nodeSelector: {}
   tolerations: []
   podAnnotations: {}
@@ -63,6 +73,10 @@ spread:
 tls:
   # A secret with a node's certificate: the keys ca.crt, tls.crt and tls.key, as from cert-manager.
   secret: ""
+  # A secret or a ConfigMap with the trusted CAs, instead of ca.crt above, and their key in it.
+  caSecret: ""
+  caConfigMap: ""
+  caKey: ca.crt
   mode: require  # `accept` and then `prefer` are the steps that switch a running cluster.
   nodeNames: []  # Names that mark a certificate as a node's, instead of nokv-node.
 
@@ -71,10 +85,15 @@ tls:
 auth:
   adminSecret: ""  # An administrator. Backups sign in as this user.
   monitoringSecret: ""  # A user without permissions, for Prometheus.
+  deadlineSeconds: 3600  # The job fails after this time.
+  env: []
 
 backup:
   claim: ""  # The name of your PersistentVolumeClaim for backups. Empty for no backups.
   schedule: "0 3 * * *"  # In UTC.
+  # A job fails after this time, even if its pod never starts. Until then no other backup begins.
+  deadlineSeconds: 72000
+  env: []
   keep: 7
   rate: ""  # Limits the bytes per second, for example 50MiB.
   # Pauses the schedule, and runs a pod with the backups in which you can list and restore them.

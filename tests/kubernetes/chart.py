@@ -18,18 +18,21 @@ SECURE = ["--set=tls.secret=nokv-tls,auth.adminSecret=nokv-admin,auth.monitoring
 BACKUPS = ["--set=backup.claim=nokv-backups,backup.keep=2,backup.rate=50MiB"]
 OPERATOR = ["--set=monitoring.podMonitor=true,monitoring.labels.team=a",
             f"--set-file=monitoring.alerts={ALERTS}"]
+OTHER_CAS = ["--set=tls.caConfigMap=trust,tls.caKey=bundle.pem,gateway.tlsSecret=public"]
+VARIABLES = ["--set=env[0].name=TZ,env[0].value=UTC,store.env[0].name=TZ",
+             "--set=store.env[0].valueFrom.secretKeyRef.name=a,store.env[0].valueFrom.secretKeyRef.key=b"]
 VARIANTS = {
     "defaults": [],
-    "everything": [*SECURE, *BACKUPS, *OPERATOR,
+    "everything": [*SECURE, *BACKUPS, *OPERATOR, *OTHER_CAS, *VARIABLES,
                    "--set=backup.toolbox=true,spread.zones=required,pd.replicas=5,store.replicas=7",
                    "--set=gateway.serviceType=LoadBalancer,gateway.serviceAnnotations.a=b",
                    "--set=image.pullSecrets={registry},pd.imageTag=new,store.storageClass=fast",
                    "--set=store.nodeSelector.disk=ssd,store.tolerations[0].operator=Exists",
                    "--set=store.extraArgs={--lease-reads},pd.podAnnotations.a=b"],
     "smallest": ["--set=pd.replicas=1,store.replicas=1,gateway.replicas=0,spread.nodes=preferred"],
-    "password": [*BACKUPS, "--set=gateway.passwordSecret=nokv-redis,gateway.serviceType=NodePort"],
+    "password": [*BACKUPS, *VARIABLES, "--set=gateway.passwordSecret=nokv-redis,gateway.serviceType=NodePort"],
     "switch to TLS": [*BACKUPS, *OPERATOR, "--set=tls.secret=nokv-tls,tls.mode=accept",
-                      "--set=tls.nodeNames={*.example.com,db}"],
+                      "--set=tls.nodeNames={*.example.com,db},tls.caSecret=trust"],
     "OpenShift": ["--set=podSecurityContext.runAsUser=null,podSecurityContext.runAsGroup=null",
                   "--set=podSecurityContext.fsGroup=null"],
 }

@@ -194,6 +194,14 @@ class ControlPlaneTest(unittest.TestCase):
                     self.set_ready(f"nokv-{component}", {0, 1, 2})
                 self.helm(helm, "upgrade", "--set=image.tag=next")
 
+    def test_a_backup_whose_pod_never_starts_fails(self):
+        self.enter_namespace()
+        schedule = self.helm(HELMS[0], "template", "--set=backup.claim=absent,backup.deadlineSeconds=1",
+                             "--show-only=templates/backup.yaml").stdout
+        self.kubectl("create", "--filename=-", text=schedule)
+        self.kubectl("create", "job", "--from=cronjob/nokv-backup", "stuck")
+        self.kubectl("wait", "job/stuck", "--for=condition=Failed", f"--timeout={PATIENCE_SECONDS}s")
+
     def test_the_pods_of_the_jobs_and_the_toolbox_are_admitted(self):
         self.enter_namespace()
         values = VARIANTS["everything"]

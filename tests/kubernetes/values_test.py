@@ -32,7 +32,36 @@ MISTAKES = [
     ("auth.adminSecret=a,tls.secret=t,gateway.passwordSecret=p", "remove one of them"),
     ("gateway.serviceType=LoadBalancer", "would let everybody in"),
     ("monitoring.alerts=alerts.yml", "--set-file"),
+    ("gateway.tlsSecret=p", "set tls.secret"),
+    ("tls.secret=t,tls.caSecret=a,tls.caConfigMap=b", "remove one of them"),
+    ("tls.secret=t,tls.caKey=a", "set tls.caSecret"),
+    ("backup.deadlineSeconds=0", "deadlineSeconds"),
+    ("env.TZ=UTC", "array"),
+    ("env[0].name=A", "value"),
+    ("env[0].name=A,env[0].value=1", "string"),
+    ("pd.env[0].name=POD_NAME,pd.env[0].value=a", "belongs to the chart"),
 ]
+
+
+def workloads(objects):
+    """Yields the kind, the name and the specification of each object that makes pods."""
+    for (kind, name), each in objects.items():
+        spec = each["spec"].get("jobTemplate", each)["spec"]
+        if "template" in spec:
+            yield kind, name, spec
+
+
+def containers(objects):
+    """Yields each container with the name of its owner, and its pod."""
+    for _, name, spec in workloads(objects):
+        pod = spec["template"]["spec"]
+        for container in pod.get("initContainers", []) + pod["containers"]:
+            yield name, pod, container
+
+
+def volume_at(path, pod, container):
+    name, = (mount["name"] for mount in container["volumeMounts"] if path.startswith(mount["mountPath"] + "/"))
+    return next(volume for volume in pod["volumes"] if volume["name"] == name)
 
 
 class ValuesTest(unittest.TestCase):
@@ -63,6 +92,38 @@ class ValuesTest(unittest.TestCase):
         before, after = render(), render("--set=store.replicas=4")
         after["StatefulSet", "nokv-store"]["spec"]["replicas"] = 3
         self.assertEqual(before, after)
+
+    def test_all_containers_get_variables_and_those_of_a_component_win(self):
+        for variant in ("everything", "password"):
+            for name, _, container in containers(render(*VARIANTS[variant])):
+                variable, = (each for each in container["env"] if each["name"] == "TZ")
+                self.assertIn("valueFrom" if name == "nokv-store" else "value", variable)
+
+    def test_all_containers_and_prometheus_trust_the_chosen_cas(self):
+        for variant, kind, field, key in (("everything", "configMap", "name", "bundle.pem"),
+                                          ("switch to TLS", "secret", "secretName", "ca.crt")):
+            objects = render(*VARIANTS[variant])
+            for _, pod, container in containers(objects):
+                path, = (each["value"] for each in container["env"] if each["name"] == "NOKV_TLS_CA")
+                self.assertEqual(volume_at(path, pod, container)[kind],
+                                 {field: "trust", "items": [{"key": key, "path": path.split("/")[-1]}]})
+            endpoint, = objects["PodMonitor", "nokv-monitoring"]["spec"]["podMetricsEndpoints"]
+            self.assertEqual(endpoint["tlsConfig"]["ca"], {kind: {"name": "trust", "key": key}})
+
+    def test_only_gateways_get_the_certificate_for_redis_clients(self):
+        found = [(name, volume_at(flag.split("=")[1], pod, container)["secret"]["secretName"])
+                 for name, pod, container in containers(render(*VARIANTS["everything"]))
+                 for flag in container.get("args", []) if flag.startswith("--redis-tls-")]
+        self.assertEqual(found, [("nokv-gateway", "public")] * 2)
+
+    def test_each_job_has_a_deadline(self):
+        jobs = [spec for kind, _, spec in workloads(render(*VARIANTS["everything"])) if "Job" in kind]
+        self.assertEqual(sorted(job["activeDeadlineSeconds"] for job in jobs), [3600, 72000])
+
+    def test_prometheus_learns_whether_backups_are_scheduled(self):
+        for claim in ("", "backups"):
+            monitor = render(*OPERATOR, f"--set=backup.claim={claim}")["PodMonitor", "nokv-monitoring"]
+            self.assertEqual("scheduled" in str(monitor), bool(claim))
 
     def test_the_rules_are_those_of_the_file(self):
         with open(ALERTS, encoding="utf-8") as file:

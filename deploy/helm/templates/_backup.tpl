@@ -11,10 +11,7 @@ volumes:
   - name: backups
     persistentVolumeClaim: {claimName: {{ quote .Values.backup.claim }}}
   {{- if $tls }}
-  - name: authority
-    secret:
-      secretName: {{ quote $tls }}
-      items: [{key: ca.crt, path: ca.crt}]
+  {{- include "nokv.caVolume" . | nindent 2 }}
   {{- end }}
   {{- if $admin }}
   - name: admin
@@ -31,13 +28,17 @@ containers:
       {{- if $admin }}
       - {name: admin, mountPath: /etc/nokv/user, readOnly: true}
       {{- end }}
-    {{- if $tls }}
+    {{- $env := include "nokv.env" (list . "backup") }}
+    {{- if or $tls $env }}
     env:
+      {{- if $tls }}
       - {name: NOKV_TLS_CA, value: /etc/nokv/tls/ca.crt}
+      {{- end }}
       {{- if $admin }}
       - name: NOKV_USER
         valueFrom: {secretKeyRef: {name: {{ quote $admin }}, key: username}}
       - {name: NOKV_PASSWORD_FILE, value: /etc/nokv/user/password}
       {{- end }}
+      {{- $env | nindent 6 }}
     {{- end }}
 {{- end }}

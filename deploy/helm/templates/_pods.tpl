@@ -125,10 +125,47 @@ lifecycle:
     sleep: {seconds: 5}
 {{- end }}
 
+{{/* The user's variables. One of the component replaces one for all pods with the same name. */}}
+{{- define "nokv.env" -}}
+{{- $values := (first .).Values -}}
+{{- $all := concat ($values.env | default list) ((get $values (last .)).env | default list) -}}
+{{- $byName := dict -}}
+{{- $names := list -}}
+{{- range $all }}
+{{- if regexMatch "^(POD_NAME|POD_IP|NODE_NAME|ZONE|NAME|NOKV_(USER|PASSWORD_FILE|(REDIS_)?TLS_.*))$" .name }}
+{{- fail (printf "env can't set %s, which belongs to the chart: use the settings tls, auth or extraArgs" .name) }}
+{{- end }}
+{{- $_ := set $byName .name . }}
+{{- $names = append $names .name }}
+{{- end }}
+{{- /* The order stays, because a value may refer to earlier variables. */}}
+{{- range uniq $names }}
+- {{ get $byName . | toJson }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if the CAs don't come from tls.secret. */}}
+{{- define "nokv.separateCa" -}}
+{{ .Values.tls.caSecret | default .Values.tls.caConfigMap | default "" }}
+{{- end }}
+
+{{/* A volume that has only the CAs, as ca.crt. */}}
+{{- define "nokv.caVolume" -}}
+- name: authority
+  {{- with .Values.tls.caConfigMap }}
+  configMap:
+    name: {{ quote . }}
+  {{- else }}
+  secret:
+    secretName: {{ .Values.tls.caSecret | default .Values.tls.secret | quote }}
+  {{- end }}
+    items: [{key: {{ .Values.tls.caKey | default "ca.crt" | quote }}, path: ca.crt}]
+{{- end }}
+
 {{/* Variables for a node's certificate. `nokv` uses them too, so `kubectl exec` needs no flags. */}}
 {{- define "nokv.tlsEnv" -}}
 {{- if .Values.tls.secret -}}
-- {name: NOKV_TLS_CA, value: /etc/nokv/tls/ca.crt}
+- {name: NOKV_TLS_CA, value: /etc/nokv/{{ include "nokv.separateCa" . | empty | ternary "tls" "ca" }}/ca.crt}
 - {name: NOKV_TLS_CERT, value: /etc/nokv/tls/tls.crt}
 - {name: NOKV_TLS_KEY, value: /etc/nokv/tls/tls.key}
 - {name: NOKV_TLS_MODE, value: {{ .Values.tls.mode }}}
@@ -143,12 +180,18 @@ lifecycle:
 {{- if .Values.tls.secret -}}
 - {name: tls, mountPath: /etc/nokv/tls, readOnly: true}
 {{- end }}
+{{- if include "nokv.separateCa" . }}
+- {name: authority, mountPath: /etc/nokv/ca, readOnly: true}
+{{- end }}
 {{- end }}
 
 {{- define "nokv.tlsVolume" -}}
 {{- with .Values.tls.secret -}}
 - name: tls
   secret: {secretName: {{ quote . }}, defaultMode: 0440}
+{{- end }}
+{{- if include "nokv.separateCa" . }}
+{{ include "nokv.caVolume" . }}
 {{- end }}
 {{- end }}
 

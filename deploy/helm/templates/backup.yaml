@@ -11,6 +11,8 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 3
+      {{- /* A pod that never starts never fails, and Forbid would skip all later backups. */}}
+      activeDeadlineSeconds: {{ .Values.backup.deadlineSeconds | default 72000 | int }}
       template:
         metadata:
           labels:

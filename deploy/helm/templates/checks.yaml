@@ -7,6 +7,15 @@
 {{- if and .auth.adminSecret (or (not .tls.secret) (ne .tls.mode "require")) }}
 {{- fail "auth.adminSecret needs TLS: set tls.secret, and leave tls.mode at require" }}
 {{- end }}
+{{- if and (or .tls.caSecret .tls.caConfigMap .gateway.tlsSecret) (not .tls.secret) }}
+{{- fail "tls.caSecret, tls.caConfigMap and gateway.tlsSecret need the nodes' certificate: set tls.secret" }}
+{{- end }}
+{{- if and .tls.caSecret .tls.caConfigMap }}
+{{- fail "tls.caSecret and tls.caConfigMap both name the CAs: remove one of them" }}
+{{- end }}
+{{- if and (ne (.tls.caKey | default "ca.crt") "ca.crt") (not (include "nokv.separateCa" $)) }}
+{{- fail "tls.caKey needs the object that has this key: set tls.caSecret or tls.caConfigMap" }}
+{{- end }}
 {{- if and .auth.monitoringSecret (not .auth.adminSecret) }}
 {{- fail "auth.monitoringSecret has no effect while nobody is checked: set auth.adminSecret too" }}
 {{- end }}

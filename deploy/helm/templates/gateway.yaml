@@ -30,6 +30,10 @@ spec:
             {{- else if not .Values.auth.adminSecret }}
             - --insecure
             {{- end }}
+            {{- if .Values.gateway.tlsSecret }}
+            - --redis-tls-cert=/etc/nokv/redis-tls/tls.crt
+            - --redis-tls-key=/etc/nokv/redis-tls/tls.key
+            {{- end }}
             {{- with .Values.expectClusterId }}
             - --expect-cluster-id={{ . }}
             {{- end }}
@@ -40,6 +44,7 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             {{- include "nokv.tlsEnv" . | nindent 12 }}
+            {{- include "nokv.env" $gateway | nindent 12 }}
           ports:
             - {name: redis, containerPort: 6380}
             - {name: http, containerPort: 9100}
@@ -49,6 +54,9 @@ spec:
             {{- if .Values.gateway.passwordSecret }}
             - {name: password, mountPath: /etc/nokv/password, readOnly: true}
             {{- end }}
+            {{- if .Values.gateway.tlsSecret }}
+            - {name: redis-tls, mountPath: /etc/nokv/redis-tls, readOnly: true}
+            {{- end }}
             {{- include "nokv.tlsMount" . | nindent 12 }}
           {{- include "nokv.container" $gateway | nindent 10 }}
           {{- include "nokv.probes" $gateway | nindent 10 }}
@@ -56,6 +64,10 @@ spec:
         - {name: scratch, emptyDir: {}}
         {{- with .Values.gateway.passwordSecret }}
         - name: password
+          secret: {secretName: {{ quote . }}, defaultMode: 0440}
+        {{- end }}
+        {{- with .Values.gateway.tlsSecret }}
+        - name: redis-tls
           secret: {secretName: {{ quote . }}, defaultMode: 0440}
         {{- end }}
         {{- include "nokv.tlsVolume" . | nindent 8 }}

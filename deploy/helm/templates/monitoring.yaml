@@ -21,7 +21,10 @@ spec:
       {{- with .Values.tls.secret }}
       scheme: https
       tlsConfig:
-        ca: {secret: {name: {{ quote . }}, key: ca.crt}}
+        ca:
+          {{ $.Values.tls.caConfigMap | empty | ternary "secret" "configMap" }}:
+            name: {{ include "nokv.separateCa" $ | default . | quote }}
+            key: {{ $.Values.tls.caKey | default "ca.crt" | quote }}
         {{- /* Prometheus calls IP addresses. All pods have the same certificate, with this name. */}}
         serverName: {{ include "nokv.name" $ }}-pd-0.{{ include "nokv.peers" $ }}
       {{- end }}
@@ -39,6 +42,15 @@ spec:
         - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
         - {action: replace, targetLabel: release, replacement: {{ quote .Release.Name }}}
         - {action: labeldrop, regex: pod}
+      {{- if and .Values.backup.claim (not .Values.backup.toolbox) }}
+      {{- /* NokvBackupMissing needs this label. */}}
+      metricRelabelings:
+        - action: replace
+          sourceLabels: [__name__]
+          regex: nokv_pd_last_backup_timestamp_seconds
+          targetLabel: backups
+          replacement: scheduled
+      {{- end }}
 {{- end }}
 {{- with .Values.monitoring.alerts }}
 {{- $groups := (fromYaml .).groups }}

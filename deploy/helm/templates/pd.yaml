@@ -30,6 +30,7 @@ spec:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             {{- include "nokv.tlsEnv" . | nindent 12 }}
+            {{- include "nokv.env" $pd | nindent 12 }}
           ports:
             - {name: grpc, containerPort: 2379}
             - {name: http, containerPort: 9100}

@@ -40,6 +40,7 @@ spec:
             - name: ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             {{- include "nokv.tlsEnv" . | nindent 12 }}
+            {{- include "nokv.env" $store | nindent 12 }}
           ports:
             - {name: grpc, containerPort: 20160}
             - {name: http, containerPort: 9100}

@@ -10,6 +10,7 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   backoffLimit: 20
+  activeDeadlineSeconds: {{ .Values.auth.deadlineSeconds | default 3600 | int }}
   template:
     metadata:
       labels:
@@ -36,6 +37,7 @@ spec:
             - name: NAME
               valueFrom: {secretKeyRef: {name: {{ quote $secret }}, key: username}}
             {{- include "nokv.tlsEnv" $ | nindent 12 }}
+            {{- include "nokv.env" (list $ "auth") | nindent 12 }}
           volumeMounts:
             - {name: {{ $role }}, mountPath: /etc/nokv/user, readOnly: true}
             {{- include "nokv.tlsMount" $ | nindent 12 }}
@@ -49,6 +51,7 @@ spec:
             - --pd-addr={{ include "nokv.pds" . }}
           env:
             {{- include "nokv.tlsEnv" . | nindent 12 }}
+            {{- include "nokv.env" (list . "auth") | nindent 12 }}
           volumeMounts:
             {{- include "nokv.tlsMount" . | nindent 12 }}
           {{- include "nokv.container" (list . "pd") | nindent 10 }}
