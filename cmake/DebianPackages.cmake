@@ -80,6 +80,8 @@ set(CPACK_COMPONENT_PROGRAMS_DESCRIPTION
   "Serves Redis clients, from a database of its own or from a replicated cluster.
 This package has the daemons and the tools.")
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SHLIBDEPS ON)
+# Without --tls-ca, `nokv import` trusts the system's CAs.
+set(CPACK_DEBIAN_PROGRAMS_PACKAGE_DEPENDS ca-certificates)
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_CONTROL_EXTRA
   ${debian}/postinst ${debian}/prerm ${debian}/postrm ${package_files}/conffiles)
 

@@ -44,7 +44,7 @@ COPY --from=build /packages /tmp/packages
 RUN groupadd --system --gid 999 nokv \
     && useradd --system --uid 999 --gid 999 --home-dir /var/lib/nokv --create-home nokv \
     && apt-get -q update \
-    && xargs apt-get -q -y --no-install-recommends install curl </tmp/packages \
+    && xargs apt-get -q -y --no-install-recommends install ca-certificates curl </tmp/packages \
     && rm -r /var/lib/apt/lists/* /tmp/packages
 COPY --from=build /usr/local/bin/nokv* /usr/local/bin/
 COPY --from=build /usr/share/doc/liblua5.1-0-dev/copyright /usr/share/doc/nokv/copyright.lua

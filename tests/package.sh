@@ -127,6 +127,7 @@ shows_certificate() {
 asks_for_user() { [[ $(redis GET greeting) == NOAUTH* ]]; }
 tls=$machine/etc/nokv/tls
 [[ $(on dpkg-query --show --showformat "\${Depends}" nokv) == *libssl3* ]] || fail "nokv lacks libssl3"
+[[ $(on dpkg-query --show --showformat "\${Depends}" nokv) == *ca-certificates* ]] || fail "nokv lacks CAs"
 for start in "nokv certs ca" "nokv certs node" install; do quietly as_told "$start"; done
 sed -i 's/^#\(NOKV_TLS_\(CA\|CERT\|KEY\)=\)/\1/' "$machine/etc/nokv/tls.env"
 quietly on systemctl restart nokv-pd nokv-serve@1 nokv-serve@2 nokv-serve@3 nokv-redis
