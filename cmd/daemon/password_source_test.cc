@@ -10,14 +10,35 @@ namespace nokv::daemon::password_source_test {
 namespace {
 
 // Reads from a pipe, as with --password-file <(COMMAND) in a shell.
-absl::StatusOr<std::string> PasswordIn(std::string_view content) {
+auto ReadFromPipe(std::string_view content, const auto& read) {
   int ends[2];
   REQUIRE(pipe(ends) == 0);
   REQUIRE(write(ends[1], content.data(), content.size()) == static_cast<ssize_t>(content.size()));
   close(ends[1]);
-  absl::StatusOr<std::string> password = ReadPasswordFile(fmt::format("/dev/fd/{}", ends[0]));
+  auto password = read(fmt::format("/dev/fd/{}", ends[0]));
   close(ends[0]);
   return password;
+}
+
+absl::StatusOr<std::string> PasswordIn(std::string_view content) {
+  return ReadFromPipe(content, ReadPasswordFile);
+}
+
+TEST_CASE("a file that sets a password must have nothing else", "[daemon]") {
+  const auto to_set = [](const std::string& path) {
+    return ReadPasswordToSet({.file = path}).value().value();
+  };
+  for (const char* content : {"a b", "#a#b #1\n", "\ufeffk\u00e4se\r\n"}) {
+    CHECK(ReadFromPipe(content, to_set).flaw.ok());
+  }
+  for (const char* content :
+       {"a\n\n", "\na", "a\r\n\r\n", "a\r", "# shop\na\n", "a\nshop", "# shop", "a # shop\n",
+        "a\tshop", "a \r\n", " a", "a\u00a0", "a\x1a"}) {
+    CAPTURE(content);
+    const PasswordToSet password = ReadFromPipe(content, to_set);
+    CHECK_THAT(password.flaw.ToString(), Catch::Contains("leave only the password"));
+    CHECK(password.text == PasswordIn(content).value());
+  }
 }
 
 TEST_CASE("a password file may end with one line break, and have a byte order mark", "[daemon]") {

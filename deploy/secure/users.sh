@@ -12,21 +12,18 @@ wait_seconds=120
 manage() { nokv "$@" --pd-addr "$pds"; }
 
 # retry COMMAND...: repeats the command while the cluster starts. Shows only its last error.
+# Exit code 2 means wrong input, such as a password file with two lines, so waiting is useless.
 retry() {
   local output deadline=$((SECONDS + wait_seconds))
   until output=$("$@" 2>&1); do
-    ((SECONDS < deadline)) || { echo "$output" >&2 && return 1; }
+    (($? != 2 && SECONDS < deadline)) || { echo "$output" >&2 && return 1; }
     sleep 0.5
   done
   echo "$output"
 }
 
 # An interrupted run may have added the users already.
-add_admin() {
-  manage user add admin --admin --new-password-file "$password_file" || {
-    manage user passwd admin --new-password-file "$password_file" && manage user grant admin admin
-  }
-}
+add_admin() { manage user add admin --admin --update --new-password-file "$password_file"; }
 
 # Prometheus signs in with its certificate. It needs no grant to read metrics.
 add_prometheus() {

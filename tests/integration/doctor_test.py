@@ -321,7 +321,8 @@ class Certificates(Case):
         self.certs("ca", prefix=self.with_clock("-30d"))
         self.refuses("has expired", *certificate("-20d", 10))
         self.refuses("not yet valid", *certificate("+2d", 100))
-        self.finds("tls_expires_soon", *certificate("-20d", 30))
+        self.finds("tls_expires_soon", *certificate("-20d", 25))
+        self.finds("", *certificate("-4d", 7))
         self.finds("", *certificate("-20d", 40))
 
     def test_names(self):

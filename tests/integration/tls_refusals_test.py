@@ -268,14 +268,13 @@ class Certificates(Case):
                          VALUE + "\n")
         self.refused_everywhere(chain.issue("bob", "bob"), '"bob"', "add the user")
 
-    def test_the_end_of_a_certificate_is_announced(self):
+    def test_a_new_certificate_of_ten_days_causes_no_warning(self):
         status = json.loads(cluster.manage("status", "--json").stdout)
         self.assertEqual((status["security"]["tls_mode"], status["security"]["checks_users"]),
                          ("require", True))
-        self.assertIn("replace the certificate of PD member 1 and stores 1, 2, 3",
-                      "\n".join(status["warnings"]))
+        self.assertNotIn("replace the certificate", "\n".join(status["warnings"]))
         for daemon in cluster.daemons():
-            self.assertEqual(read_bytes(daemon.log).count(b"node-chain.pem expires at"), 1)
+            self.assertNotIn(b"expires at", read_bytes(daemon.log))
 
 
 class Passwords(Case):

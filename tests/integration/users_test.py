@@ -102,6 +102,26 @@ class Embedded(UsersCase):
             self.says(self.nokv(*words, "--workdir", workdir), FAILURE, "does not exist")
         self.assertFalse(os.path.exists(workdir))
 
+    def test_a_file_with_more_than_the_password_sets_none_but_one_in_use_stays(self):
+        db, path = self.database(), self.path("password")
+        with open(path, "w", encoding="utf-8") as file:
+            file.write("secret\n\n")
+        flag = ["--new-password-file", path]
+        db.gateway.command += ["--requirepass-file", path]
+        self.assertRaisesRegex(RuntimeError, "empty line", db.start)
+        self.says(db.manage("user", "add", "alice", *flag), USAGE, path, "empty line")
+        self.says(self.nokv("user", "add", "alice", "--workdir", db.workdir, "--new-password-file", "-",
+                            stdin="shop\nsecret\n"), USAGE, "more lines")
+        db.add_user("alice")
+        for words in (["passwd"], ["add", "--update"]):
+            self.says(db.manage("user", *words, "alice", *flag), USAGE, "empty line")
+
+        db.start()
+        self.assertIn(b"warning: the password", secured.read_bytes(db.gateway.log))
+        client = self.connect(db.anonymous.but(user="default", password="secret\n"), db.port)
+        self.assertEqual(client.ask("ACL", "SETUSER", "alice", "resetpass", ">secret\n"), OK)
+        self.says(db.manage("user", "add", "alice", "--update", *flag), 0, "nothing changes")
+
     def test_add_with_update_replaces_the_password_and_keeps_the_permissions(self):
         manage = self.database().manage
 
