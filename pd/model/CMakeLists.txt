@@ -8,5 +8,5 @@ nokv_library(pd_model
 nokv_test(pd_model_test
   SOURCES admission_test.cc cluster_test.cc cluster_version_test.cc health_test.cc joining_test.cc
           known_faults_test.cc lost_store_test.cc model_test.cc splits_test.cc
-          replacement_test.cc store_comparison_test.cc
+          replacement_test.cc store_comparison_test.cc store_links_test.cc
   DEPS nokv::pd_model)

@@ -24,7 +24,7 @@ nokv_library(cluster_simulation
 
 nokv_test(cluster_simulation_test
   SOURCES bad_disk_test.cc closed_cluster_test.cc cluster_simulation_test.cc cold_scan_test.cc
-    damaged_replica_test.cc
+    damaged_replica_test.cc half_working_test.cc
   DEPS nokv::cluster_simulation LABELS sim SLOW TIMEOUT 1500)
 nokv_test(cluster_turnover_test
   SOURCES bit_flips_test.cc cluster_turnover_test.cc emptied_disks_test.cc

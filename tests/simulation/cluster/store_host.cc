@@ -179,6 +179,8 @@ absl::Status StoreHost::Make(uint64_t cluster_id) {
             if (world.on_copy) world.on_copy(id_, to);
             process.copies.Ask(world.addresses.at(to), std::move(request), std::move(done));
           },
+      .disk = [this] { return space_; },
+      .process_faults = [this] { return process_faults_; },
       .on_accepted = [&process] { process.transport->ForgetEndedRivals(); },
       .on_failure = [this](const absl::Status& why) { EndAfter("fails", why); }};
   ASSIGN_OR_RETURN(process.store, store::Store::Open(options, dependencies));

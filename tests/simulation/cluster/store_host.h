@@ -129,6 +129,11 @@ class StoreHost {
   // See DiskExecutor::SetSlowness(). A new process has a healthy disk.
   void SetDiskSlowness(absl::Duration slowness);
 
+  // The store sees these values, also after a restart. They don't make any operation fail.
+  void set_free_bytes(uint64_t bytes) { space_.available_bytes = bytes; }
+
+  void set_process_faults(HealthFaults faults) { process_faults_ = std::move(faults); }
+
   // Transfers the leadership of its regions to other stores, before a restart.
   void HandOver();
 
@@ -190,6 +195,8 @@ class StoreHost {
   uint64_t known_lineage_ = 0;  // The highest that PD has saved for this store; 0: none.
   std::optional<DiskCopy> copy_;
   uint64_t stray_rows_ = 0;
+  store::DiskSpace space_ = {.capacity_bytes = UINT64_MAX, .available_bytes = UINT64_MAX};
+  HealthFaults process_faults_;
   uint64_t damaged_id_ = 0;  // The last store whose disk was damaged.
   std::unique_ptr<Process> running_;
 };
