@@ -5,6 +5,7 @@ curves, short lifetimes, and a public CA's certificate for Redis clients.
 usage: tls_issuers_test.py FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
+import glob
 import os
 import shutil
 import socket
@@ -15,6 +16,7 @@ import cluster_case
 from cluster_processes import PATIENCE_SECONDS
 from secured_cluster import Caller, SecuredCluster, read_bytes, run_nokv
 
+FAKETIME = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
 CA = ["basicConstraints=critical,CA:true"]
 HOST = ["subjectAltName=IP:127.0.0.1"]
 ONLY_SERVER = ["extendedKeyUsage=serverAuth"]
@@ -23,9 +25,8 @@ ONLY_SERVER = ["extendedKeyUsage=serverAuth"]
 class Issuers(cluster_case.Case):
     def setUp(self):
         super().setUp()
-        for program in ("openssl", "faketime"):
-            if not shutil.which(program):
-                self.skipTest(f"there is no {program}")
+        if not shutil.which("openssl") or not FAKETIME:
+            self.skipTest("this needs openssl and libfaketime")
         self.root = self.issue("root", None, CA)
         self.middle = self.issue("middle", self.root, CA)
 
@@ -34,7 +35,8 @@ class Issuers(cluster_case.Case):
         stem = os.path.join(self.scratch, name)
         made = Caller(issuer and issuer.cert + ".alone", stem + ".pem", stem + ".key")
         subprocess.run(
-            ["faketime", "-f", f"-{age_days}d", "openssl", "req", "-x509", "-config", os.devnull, "-noenc",
+            ["env", f"LD_PRELOAD={FAKETIME[0]}", f"FAKETIME=-{age_days}d",
+             "openssl", "req", "-x509", "-config", os.devnull, "-noenc",
              "-days", "7", "-subj", f"/CN={name}", "-out", made.cert + ".alone", "-keyout", made.key,
              "-newkey", *([key] if "rsa" in key else ["ec", "-pkeyopt", f"group:{key}"]),
              *(["-CA", issuer.cert, "-CAkey", issuer.key] if issuer else []),
