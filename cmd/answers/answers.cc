@@ -137,6 +137,9 @@ Answers Judge(const pd::v1::StatusResponse& status, const pd::v1::MembersRespons
                   .last_probe = ProbeAnswer(status),
                   .findings = FindingsOf(status, members, now_ms)};
   answers.health = ClusterHealth(status, answers.findings);
+  if (answers.health.level == Level::kOk && answers.last_probe.number.has_value()) {
+    answers.health.detail = answers.last_probe.detail;
+  }
   answers.spare_stores.detail += "; " + SpareMembersText(members);
   return answers;
 }

@@ -1,5 +1,7 @@
 #include "cmd/answers/answers.h"
 
+#include "engine/base/health_text.h"
+
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
@@ -91,6 +93,78 @@ TEST_CASE("all is well in a cluster that has never had a backup", "[answers]") {
   CHECK(answers.fullest_disk.detail == "store 2 has 37.0 GiB free of 100.0 GiB");
   CHECK(answers.last_backup.value == "Never");
   CHECK(answers.last_backup.level == Level::kWarning);
+}
+
+TEST_CASE("each fault of a store or a gateway is a problem with its cause", "[answers]") {
+  const HealthCauseText text = HealthTextOf(static_cast<HealthCause>(GENERATE(range(1, 10))));
+  Cluster cluster;
+  meta::v1::HealthFault& fault = *cluster.Stats(2).mutable_health()->add_faults();
+  fault.set_cause(static_cast<meta::v1::HealthCause>(text.cause));
+  fault.set_detail("\xff");
+  cluster.Stats(2).mutable_probe()->set_failure("an effect of the fault");
+  const std::string sentence(text.sentence);
+  CHECK(cluster.Findings() == Lines{"problem: store 2 " + sentence + ": \\xff"});
+  if (text.cause == HealthCause::kNoPeers) return;  // The gateway's links say more.
+  *cluster.AddGateway("g:1").mutable_report()->mutable_health()->add_faults() = fault;
+  CHECK(cluster.Findings().at(1) == "problem: gateway g:1 " + sentence);
+}
+
+TEST_CASE("the cause of a store's silence is named if it is known", "[answers]") {
+  Cluster cluster;
+  cluster.Silence(2);
+  cluster.Stats(1).mutable_health()->add_unreachable_ids(2);
+  cluster.Stats(2).set_clock_ms(1'000);
+  cluster.Stats(2).mutable_security()->set_certificate_expiry_ms(9'000);
+  CHECK(cluster.Findings().at(0) == "problem: store 2 is silent");
+  cluster.status.mutable_stores(1)->set_is_heard_by_stores(true);
+  CHECK_THAT(cluster.Findings().at(0), Contains("store 2 can't reach PD"));
+  cluster.status.mutable_stores(1)->set_silent_ms(8'000);
+  CHECK_THAT(cluster.Findings().at(0), Contains("store 2 has an expired certificate"));
+  cluster.Stats(2).mutable_health()->add_faults()->set_cause(meta::v1::HEALTH_CAUSE_DISK_FAILED);
+  CHECK_THAT(cluster.Findings().at(0), Contains("store 2 has a disk that has failed"));
+}
+
+TEST_CASE("the process with the most broken links is to blame", "[answers]") {
+  Cluster cluster;
+  SECTION("between stores") {
+    cluster.Stats(1).mutable_health()->add_unreachable_ids(3);
+    CHECK(cluster.Findings() == Lines{"problem: store 1 and store 3 can't reach each other"});
+    cluster.Stats(3).mutable_health()->add_unreachable_ids(2);
+    CHECK(cluster.Findings() == Lines{"problem: store 3 is unreachable from stores 1, 2"});
+  }
+  SECTION("from a gateway") {
+    meta::v1::ProcessHealth& health = *cluster.AddGateway("g:1").mutable_report()->mutable_health();
+    health.add_unreachable_ids(3);
+    CHECK(cluster.Findings() == Lines{"problem: store 3 is unreachable from gateway g:1"});
+    health.add_unreachable_ids(1);
+    CHECK(cluster.Findings() == Lines{"problem: gateway g:1 can't reach the stores"});
+  }
+}
+
+TEST_CASE("failed probes and requests are problems without a known cause too", "[answers]") {
+  Cluster cluster;
+  cluster.Stats(1).mutable_probe()->set_has_worked(true);
+  CHECK(cluster.Judged().health.detail == "a write and a read worked through 1 of 3 stores");
+  cluster.Stats(2).mutable_probe()->set_failure("refused");
+  cluster.Stats(3).mutable_probe()->add_failing_region_ids(7);
+  cluster.Stats(3).mutable_probe()->set_region_failure("late");
+  CHECK(cluster.Findings() ==
+        Lines{"problem: store 2 fails the probe, a write and a read through its port: refused",
+              "problem: store 3 fails the requests for region 7: late"});
+}
+
+TEST_CASE("stalled tasks with the same obstacle give one warning", "[answers]") {
+  Cluster cluster;
+  for (const uint64_t region : {7, 8}) {
+    pd::v1::Task& task = *cluster.status.add_stalled_tasks();
+    task.set_kind(pd::v1::TASK_KIND_MERGE);
+    task.set_region_id(region);
+    task.set_stalled_ms(12'000);
+    task.set_waits_for("store 4");
+  }
+  CHECK(
+      cluster.Findings() ==
+      Lines{"warning: the merge of region 7 has made no progress for 12 s: it waits for store 4"});
 }
 
 TEST_CASE("one silent store is a problem, and two are an outage", "[answers]") {

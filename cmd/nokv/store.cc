@@ -1,4 +1,6 @@
 // The commands `nokv store`, which show, check, drain and remove the stores of a running cluster.
+#include "cmd/answers/faults.h"
+#include "cmd/answers/findings.h"
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
@@ -92,6 +94,17 @@ void PrintProgress(const std::string& text) {
   std::fputs(("nokv: " + text + "\n").c_str(), stderr);
 }
 
+void PrintObstacles(PdCaller& pd) {
+  const auto diagnosis = pd.Call(&pd::PdClient::Diagnose, pd::v1::DiagnoseRequest());
+  if (!diagnosis.ok()) return PrintProgress("PD does not answer");
+  PrintProgress(diagnosis->repair_explanation());
+  auto status = pd.Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest());
+  if (!status.ok()) return;
+  status->clear_repairs_wait_for();  // It repeats the explanation.
+  for (const auto& finding : answers::StalledTaskFindings(*status)) PrintProgress(finding.text);
+  for (const auto& finding : answers::FaultsOf(*status).findings) PrintProgress(finding.text);
+}
+
 // Waits until the store has no replicas left. Continues to wait if PD is restarted.
 absl::Status AwaitEmpty(PdCaller& pd, uint64_t store, uint64_t left) {
   int pauses = 0;  // Number of pauses since the last change.
@@ -107,8 +120,7 @@ absl::Status AwaitEmpty(PdCaller& pd, uint64_t store, uint64_t left) {
       pauses = 0;
       PrintProgress(fmt::format("store {}: {} left", store, Counted(left, "replica", "replicas")));
     } else if (++pauses % kPausesUntilReason == 0) {
-      const auto diagnosis = pd.Call(&pd::PdClient::Diagnose, pd::v1::DiagnoseRequest());
-      PrintProgress(diagnosis.ok() ? diagnosis->repair_explanation() : "PD does not answer");
+      PrintObstacles(pd);
     }
   }
   return absl::OkStatus();

@@ -1,6 +1,7 @@
 #include "cmd/pd/metrics.h"
 
 #include "cmd/answers/answers.h"
+#include "cmd/answers/faults.h"
 #include "cmd/answers/findings.h"
 #include "cmd/answers/member_health.h"
 #include "cmd/daemon/metrics.h"
@@ -273,6 +274,26 @@ void AddCluster(pd::PlacementDriver& pd, Families& out) {
   AddStores(health, out);
 }
 
+void AddStoreFaults(const pd::v1::StatusResponse& status, Families& out) {
+  answers::Faults found = answers::FaultsOf(status);
+  auto faults = daemon::GaugeFamily(
+      {"nokv_pd_store_fault", "1 for each cause that `nokv status` names for the store"});
+  auto probes = daemon::GaugeFamily(
+      {"nokv_pd_store_probe_failing", "1 while no write and read through the store works"});
+  size_t labelled = 0;
+  for (const pd::v1::StoreStatus& store : status.stores()) {
+    if (labelled++ == kStoresLabelledMax) break;
+    const std::string id = std::to_string(store.store().id());
+    for (const std::string_view cause : found.of_store[store.store().id()]) {
+      daemon::AddValue(faults, 1, {{"store", id}, {"cause", std::string(cause)}});
+    }
+    if (store.is_silent() || !store.stats().has_probe()) continue;
+    daemon::AddValue(probes, store.stats().probe().failure().empty() ? 0 : 1, {{"store", id}});
+  }
+  out.push_back(std::move(faults));
+  out.push_back(std::move(probes));
+}
+
 // Adds the answers of `nokv status` that no other metric has, so that a dashboard need not judge.
 void AddAnswers(pd::Member& member, const pd::v1::MembersResponse& view, Families& out) {
   using Status = absl::StatusOr<pd::v1::StatusResponse>;
@@ -303,6 +324,7 @@ void AddAnswers(pd::Member& member, const pd::v1::MembersResponse& view, Familie
     daemon::AddValue(gateways, static_cast<double>(count), {{"state", std::string(state)}});
   }
   out.push_back(std::move(gateways));
+  AddStoreFaults(*status, out);
 }
 
 void AddClusterJson(pd::PlacementDriver& pd, Json& out) {

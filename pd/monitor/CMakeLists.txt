@@ -5,6 +5,6 @@ nokv_library(pd_monitor
   DEPS nokv::base nokv::pd_model nokv::pd_schedule)
 
 nokv_test(pd_monitor_test
-  SOURCES gateway_list_test.cc key_sweep_test.cc member_pages_test.cc store_stop_test.cc
-          task_list_test.cc tolerance_watch_test.cc
+  SOURCES crowded_places_test.cc gateway_list_test.cc key_sweep_test.cc member_pages_test.cc
+          store_stop_test.cc task_list_test.cc tolerance_watch_test.cc
   DEPS nokv::pd_monitor)

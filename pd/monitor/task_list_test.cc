@@ -26,6 +26,26 @@ struct World : ReportedCluster {
   TaskList list;
 };
 
+TEST_CASE("a task without progress says what it waits for", "[pd][tasks]") {
+  World world;
+  RegionReport& report = world.AddRegion({1, 2, 3});
+  REQUIRE(world.cluster.SetIntent(StoreId{3}, StoreIntent::kDraining, world.now_ms).ok());
+  for (int i = 0; i < 10; ++i) REQUIRE_FALSE(world.Run().do_repairs_wait);
+  REQUIRE(world.Run().do_repairs_wait);
+
+  std::vector<Peer> peers = report.region.peers;
+  peers.push_back({World::PeerOf(4), StoreId{4}, PeerRole::kLearner});
+  report.pending_peers = report.down_peers = {World::PeerOf(4)};
+  world.ChangePeers(report, peers);
+  REQUIRE_FALSE(world.Run().do_repairs_wait);
+  for (int i = 0; i < 9; ++i) REQUIRE(world.OnlyTask().waits_for.empty());
+  CHECK(world.OnlyTask().waits_for == "store 4, which does not answer the leader on store 1");
+  world.stores[4].stats.health.faults = {{.cause = HealthCause::kDiskFull}};
+  CHECK(world.OnlyTask().waits_for == "store 4, which has a full disk");
+  ++world.stores[4].stats.copied_bytes;
+  CHECK(world.OnlyTask().waits_for.empty());
+}
+
 TEST_CASE("a move or a repair is one task through all its steps", "[pd][tasks]") {
   World world;
   RegionReport& report = world.AddRegion({1, 2, 3});

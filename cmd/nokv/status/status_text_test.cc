@@ -51,7 +51,8 @@ TEST_CASE("warnings leave the line that scripts look for", "[cli]") {
   status.add_gateways()->set_is_silent(true);
   status.set_regions_in_repair(1);
   CHECK_THAT(StatusText(status, "pd:2379"),
-             Contains(" is up for 0\nall is well\n") && Contains("\nWARNING: PD repairs 1 region"));
+             Contains(" is up for 0\nall is well\n  EXCEPT for 1 warning") &&
+                 Contains("\nWARNING: PD repairs 1 region"));
   CHECK(StatusJson(status, "pd:2379")["is_well"] == true);
 }
 
