@@ -66,7 +66,10 @@ void HttpConnections::Run() {
       polled.push_back({.fd = connection.socket, .events = events, .revents = 0});
       ids.push_back(id);
     }
-    poll(polled.data(), polled.size(), kLookMillis);
+    // poll() fails at once if it gets more descriptors than the process's limit allows.
+    if (poll(polled.data(), polled.size(), kLookMillis) < 0 && errno != EINTR) {
+      clock_.SleepFor(kNoDescriptorPause);
+    }
     TakeResponses();
     for (size_t i = 0; i < ids.size(); ++i) Serve(ids[i], polled[i + 2].revents);
     if (polled[1].revents != 0) Accept();
@@ -218,7 +221,8 @@ void HttpConnections::Accept() {
   socklen_t size = sizeof(address);
   const int socket = accept4(listener_, reinterpret_cast<sockaddr*>(&address), &size,
                              SOCK_NONBLOCK | SOCK_CLOEXEC);
-  const bool lacks_descriptors = socket == -1 && (errno == EMFILE || errno == ENFILE);
+  const bool lacks_descriptors =
+      socket == -1 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM);
   const bool is_full = connections_.size() >= kHttpConnectionsMax;
   if ((lacks_descriptors || is_full) && idle_for_longest != connections_.end()) {
     Close(idle_for_longest->first);

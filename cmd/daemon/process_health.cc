@@ -3,6 +3,7 @@
 #include "cmd/daemon/metrics.h"
 #include "engine/base/control_groups.h"
 #include "engine/base/health_text.h"
+#include "engine/base/port_state.h"
 
 #include <cerrno>
 #include <ctime>
@@ -28,6 +29,7 @@ bool HasTinyCpuQuota() {
 }
 
 bool LacksDescriptors() {
+  if (PortState::IsAnyFull()) return true;
   const int descriptor = eventfd(0, EFD_CLOEXEC);
   if (descriptor < 0) return errno == EMFILE || errno == ENFILE;
   close(descriptor);
@@ -76,7 +78,7 @@ HealthFaults ProcessSamples::Add(const Sample& sample) {
 
   HealthFaults faults;
   if (lacks_descriptors_) {
-    faults.push_back({HealthCause::kNotAccepting, "it has no file descriptors left"});
+    faults.push_back({HealthCause::kNotAccepting, "it has no file descriptors left for clients"});
   }
   if (sample.is_certificate_expired) faults.push_back({HealthCause::kCertificateExpired});
   if (is_starved_) faults.push_back({HealthCause::kCpuStarved});

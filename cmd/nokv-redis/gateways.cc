@@ -8,6 +8,7 @@
 #include "gateway/backend/format_record.h"
 #include "gateway/cluster/expired_keys.h"
 #include "gateway/cluster/gateway_list.h"
+#include "security/tls/host_lookup.h"
 
 #include <spdlog/spdlog.h>
 
@@ -50,8 +51,7 @@ std::optional<std::string> OwnAddressTowards(const std::string& address) {
   addrinfo wanted{};
   wanted.ai_socktype = SOCK_DGRAM;
   addrinfo* found = nullptr;
-  if (getaddrinfo(parsed->host.c_str(), std::to_string(parsed->port).c_str(), &wanted, &found) !=
-      0) {
+  if (tls::GetAddressInfo(parsed->host, std::to_string(parsed->port), wanted, &found) != 0) {
     return std::nullopt;
   }
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> addresses(found, freeaddrinfo);

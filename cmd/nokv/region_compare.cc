@@ -8,7 +8,7 @@
 #include "cmd/nokv/region_routes.h"
 #include "cmd/nokv/region_text.h"
 #include "engine/base/clock.h"
-#include "proto/net/channel.h"
+#include "proto/net/connect.h"
 #include "proto/raft.grpc.pb.h"
 #include "raftstore/rpc/copy_message.h"
 #include "security/users/refusal.h"
@@ -70,7 +70,15 @@ absl::StatusOr<raft::v1::Comparison> Comparer::Ask(const Route& route, uint64_t 
   }
   if (leader == 0 || address.empty()) return UnavailableError("it has no leader");
   std::shared_ptr<grpc::Channel>& channel = channels_[address];
-  if (channel == nullptr) channel = net::NewChannel(address, {.credentials = pd_.credentials()});
+  const auto failure = [&](const absl::Status& status) {
+    return UnavailableError("store {} at {}: {}", leader, address, StdView(status.message()));
+  };
+  if (channel == nullptr || channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_READY) {
+    const net::Connected connected =
+        net::Connect(address, {.credentials = pd_.credentials()}, net::kConnectTimeMax);
+    if (!connected.ok()) return failure(connected.status());
+    channel = *connected;
+  }
   raft::v1::CopyRequest request;
   request.set_cluster_id(cluster_id_);
   request.set_region_id(route.region().id());
@@ -87,9 +95,7 @@ absl::StatusOr<raft::v1::Comparison> Comparer::Ask(const Route& route, uint64_t 
       net::FromGrpc(raft::v1::RegionCopies::NewStub(channel)->Copy(&context, sent, &received));
   if (status.ok()) status = rpc::DecodeCopy(received, sent.checksum(), &response);
   if (users::IsRefusal(status)) return status;
-  if (!status.ok()) {
-    return UnavailableError("store {} at {}: {}", leader, address, StdView(status.message()));
-  }
+  if (!status.ok()) return failure(status);
   if (!response.has_comparison()) return UnavailableError("{}", response.refusal().message());
   return std::move(*response.mutable_comparison());
 }

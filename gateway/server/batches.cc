@@ -42,6 +42,7 @@ void Server::StartBatches() {
   last_upkeep_ms_ = now_nanos / 1'000'000;
   host_.statistics.Sample(last_upkeep_ms_);
   if (!is_listener_polled_) PollListenerAgain();
+  if (connections_.size() < options_.clients_max) port_state_.SetFull(false);
   if (!slow_subscribers_.empty()) LimitSlowSubscribers();
   peers_.Maintain();
   if (host_.messages.unknown_change_ends_ms != 0 &&

@@ -1,5 +1,6 @@
 #include "gateway/server/peer_links.h"
 
+#include "engine/base/reconnect_backoff.h"
 #include "gateway/resp/integer.h"
 #include "gateway/resp/writer.h"
 #include "gateway/server/announcer.h"
@@ -17,7 +18,10 @@
 namespace nokv::server {
 namespace {
 
-constexpr uint64_t kRetryMs = 500;
+constexpr ReconnectBackoff kLinkBackoff{.first = absl::Milliseconds(250),
+                                        .longest = absl::Seconds(1)};
+// TCP by itself would repeat a lost SYN after up to a minute.
+constexpr uint64_t kLinkConnectMs = 3000;
 constexpr uint64_t kPatienceMs = 3000;
 constexpr uint64_t kLinkHandshakeMs = 10'000;
 // The record of a killed gateway stays for 15 s, and its successor at that address refuses the
@@ -40,7 +44,10 @@ void AddCleared(command::Host& host) {
 // Until the first Set(), there may be gateways that this one doesn't know, so it may miss changes.
 PeerLinks::PeerLinks(command::Host& host, std::shared_ptr<const tls::Certificates> certificates,
                      Log log)
-    : host_(host), certificates_(std::move(certificates)), log_(std::move(log)) {
+    : host_(host),
+      certificates_(std::move(certificates)),
+      log_(std::move(log)),
+      random_(host.clock.MonotonicNanos()) {
   host_.peers.misses_changes = host_.backend.has_other_writers();
 }
 
@@ -112,8 +119,10 @@ void PeerLinks::TellRoster(const std::vector<PeerGateway>& peers, std::string ow
 void PeerLinks::Maintain() {
   TakePeers();
   for (auto& [id, link] : links_) {
-    if (link.tls != nullptr && !link.is_connected && host_.now_ms() >= link.handshake_end_ms) {
-      Close(link, "it doesn't answer the TLS handshake; start it with certificates");
+    if (link.socket >= 0 && !link.is_connected && host_.now_ms() >= link.handshake_end_ms) {
+      Close(link, link.tls == nullptr
+                      ? "it doesn't answer"
+                      : "it doesn't answer the TLS handshake; start it with certificates");
     }
     if (link.failed_ms != 0 && !link.is_told) TellFailure(link);
     if (link.socket < 0 && host_.now_ms() >= link.retry_ms) Connect(link);
@@ -124,6 +133,7 @@ void PeerLinks::Connect(Link& link) {
   const absl::StatusOr<int> socket = StartToConnect(link.peer.address);
   if (!socket.ok()) return Close(link, StdView(socket.status().message()));
   link.socket = *socket;
+  link.handshake_end_ms = host_.now_ms() + kLinkConnectMs;
   KeepAlive(link.socket, kKeepAliveSeconds);
   epoll_event event{};
   event.events = EPOLLOUT;
@@ -291,7 +301,9 @@ void PeerLinks::Close(Link& link, std::string_view reason) {
   link.parser = {};
   link.input = {};
   link.received = 0;
-  link.retry_ms = host_.now_ms() + kRetryMs;
+  link.failures = link.failed_ms == 0 ? 1 : link.failures + 1;
+  const absl::Duration pause = kLinkBackoff.PauseAfter(link.failures, random_);
+  link.retry_ms = host_.now_ms() + static_cast<uint64_t>(absl::ToInt64Milliseconds(pause));
   host_.messages.subscriptions.RemoveGateway(link.peer.id);
   host_.roster.NoteClosed(link.peer.id);
   if (std::exchange(link.event_classes, 0) != 0) CombineEventClasses();

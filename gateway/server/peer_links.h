@@ -21,6 +21,7 @@
 #pragma once
 
 #include "engine/base/mutex.h"
+#include "engine/base/random.h"
 #include "engine/base/status.h"
 #include "gateway/command/host.h"
 #include "gateway/resp/parser.h"
@@ -77,9 +78,10 @@ class PeerLinks {
     PeerGateway peer;
     int socket = -1;
     std::unique_ptr<TlsFilter> tls = {};  // Null for plain text.
-    uint64_t handshake_end_ms = 0;        // When an unfinished handshake fails.
+    uint64_t handshake_end_ms = 0;        // When an unfinished handshake of TCP or TLS fails.
     bool is_connected = false;            // NOKV.FOLLOW is sent.
     bool is_listed = true;                // Used by TakePeers().
+    uint32_t failures = 0;                // Since the link last worked.
     uint64_t retry_ms = 0;                // Don't connect before this time (Host::now_ms()).
     uint64_t failed_ms = 0;               // Since when it doesn't work; 0: it works, or is new.
     std::string reason = {};              // Why it doesn't work.
@@ -109,6 +111,7 @@ class PeerLinks {
   command::Host& host_;
   const std::shared_ptr<const tls::Certificates> certificates_;
   const Log log_;
+  Random random_;
   int poller_ = -1;
   std::map<uint64_t, Link> links_;  // By the peer's ID.
 

@@ -337,6 +337,7 @@ void Server::AdmitArrivals() {
 bool Server::Admit(Arrival& arrival) {
   const int descriptor = arrival.socket;
   if (connections_.size() >= options_.clients_max) {
+    port_state_.SetFull(true);
     SendRefusal(arrival, "-ERR max number of clients reached\r\n");
     NoteRefusal("the limit is reached (--maxclients, ulimit -n)");
     return false;

@@ -16,6 +16,7 @@
 #pragma once
 
 #include "engine/base/mutex.h"
+#include "engine/base/port_state.h"
 #include "engine/base/status.h"
 #include "gateway/backend/arena.h"
 #include "gateway/backend/backend.h"
@@ -179,6 +180,7 @@ class Server {
   int poller_ = -1;
   int waker_ = -1;
   int spare_descriptor_ = -1;  // For RefuseWithSpareDescriptor().
+  PortState port_state_;
   bool is_listener_polled_ = true;
 
   uint64_t refusal_told_nanos_ = 0;    // When a refusal was last logged; 0: never.

@@ -1,14 +1,15 @@
 #include "pd/rpc/grpc_member_network.h"
 
 #include "engine/base/mutex.h"
-#include "pd/rpc/dialer.h"
 #include "proto/net/channel.h"
 #include "proto/net/completion_loop.h"
+#include "proto/net/dialer.h"
 #include "proto/net/refusals.h"
 #include "proto/pd_group.grpc.pb.h"
 
 #include <grpc/support/time.h>
 
+#include <algorithm>
 #include <grpcpp/alarm.h>
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
@@ -16,12 +17,10 @@
 #include <optional>
 #include <set>
 #include <utility>
-#include <vector>
 
 namespace nokv::pd {
 namespace {
 
-constexpr absl::Duration kDialerPollPause = absl::Milliseconds(2);
 // After a connection was closed, calls wait only this long for a new one.
 constexpr absl::Duration kWaitForLostMember = absl::Milliseconds(100);
 constexpr absl::Duration kUnusedLinkTime = absl::Minutes(1);
@@ -36,7 +35,7 @@ gpr_timespec GrpcTimeAfter(absl::Duration time) {
 }  // namespace
 
 // The connections to other members, and the calls on them. All times are monotonic.
-class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
+class GrpcMemberNetwork::Links {
  public:
   Links(Clock& clock, std::shared_ptr<net::Poller> poller, const net::Credentials& credentials)
       : clock_(clock),
@@ -62,8 +61,7 @@ class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
     ++link->calls;
     link->used = call->begun;
     if (link->connection == nullptr) {
-      link->waiting.push_back(call);
-      if (link->waiting.size() == 1) DialLocked(*link);
+      DialLocked(call);
     } else if (link->connection->channel->GetState(false) == GRPC_CHANNEL_READY) {
       SendLocked(call);
     } else {
@@ -74,15 +72,13 @@ class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
   }
 
   void Close() {
-    LinkMap links;  // The callbacks of waiting calls are destroyed without the lock.
     {
       MutexLock lock(mutex_);
       if (std::exchange(is_closed_, true)) return;
-      links.swap(links_);
+      for (const auto& [key, link] : std::exchange(links_, {})) link->dialer.Close();
       for (Exchange* const call : sent_) call->context.TryCancel();
     }
     loop_->Stop();
-    for (const auto& [key, link] : links) link->waiting.clear();  // They own their link.
   }
 
  private:
@@ -91,19 +87,19 @@ class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
   struct Connection {
     std::shared_ptr<grpc::Channel> channel;
     std::unique_ptr<v1::PdGroup::Stub> stub;
-    absl::Duration answered;  // When it last carried an answer.
+    absl::Duration answered;  // When it was made, or last carried an answer.
   };
 
   struct Link {
-    Link(const std::string& to, const net::Credentials& credentials)
-        : address(to), dialer(to, credentials) {}
+    Link(const std::string& to, const net::Credentials& credentials,
+         std::shared_ptr<net::CompletionLoop> loop)
+        : address(to), dialer(to, {.credentials = credentials}, std::move(loop)) {}
 
     const std::string address;
-    Dialer dialer;
+    net::Dialer dialer;
     std::shared_ptr<Connection> connection;
-    bool is_lost = false;                            // The last connection was closed or refused.
-    std::vector<std::shared_ptr<Exchange>> waiting;  // For a connection.
-    size_t calls = 0;                                // Waiting or sent.
+    bool is_lost = false;  // The last connection was closed or refused.
+    size_t calls = 0;      // Waiting or sent.
     absl::Duration used;
   };
 
@@ -117,7 +113,6 @@ class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
     v1::MemberRequest request;
     Done done;
     absl::Duration begun;
-    absl::Duration sent;
     absl::Duration deadline;
     absl::Status failure;  // Why it was not sent.
     std::optional<grpc::Alarm> alarm;
@@ -144,52 +139,39 @@ class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
       return item.second->calls == 0 && now - item.second->used > kUnusedLinkTime;
     });
     if (links_.size() >= kLinksMax) return nullptr;
-    return links_[std::move(key)] = std::make_shared<Link>(address, credentials_);
+    return links_[std::move(key)] = std::make_shared<Link>(address, credentials_, loop_);
   }
 
-  // Sends the waiting calls if there is a connection now. Fails those that can't wait any longer.
-  void DialLocked(Link& link) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    const absl::Duration now = Now();
-    const absl::StatusOr<std::shared_ptr<grpc::Channel>> channel = link.dialer.Poll(now);
-    if (!channel.ok()) {
-      link.is_lost = true;
-    } else if (*channel != nullptr) {
-      link.is_lost = false;
-      link.connection = std::make_shared<Connection>(
-          Connection{.channel = *channel, .stub = v1::PdGroup::NewStub(*channel), .answered = now});
-    }
-    for (const std::shared_ptr<Exchange>& call : std::exchange(link.waiting, {})) {
-      if (!channel.ok()) {
-        FailLocked(call, refusals_.Explain(link.address, channel.status()));
-      } else if (now >= call->deadline) {
-        FailLocked(call, absl::DeadlineExceededError(link.address + " does not answer"));
-      } else if (link.connection != nullptr) {
-        SendLocked(call);
-      } else if (link.is_lost && now - call->begun >= kWaitForLostMember) {
-        FailLocked(call, UnavailableError("the connection to {} is lost", link.address));
-      } else {
-        link.waiting.push_back(call);
-      }
-    }
-    if (link.waiting.empty() || std::exchange(is_polling_, true)) return;
-    poll_alarm_.Set(loop_->queue(), GrpcTimeAfter(kDialerPollPause),
-                    poll_.Begin(loop_, shared_from_this()));
+  void DialLocked(const std::shared_ptr<Exchange>& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    absl::Duration wait = call->deadline - call->begun;
+    if (call->link->is_lost) wait = std::min(wait, kWaitForLostMember);
+    call->link->dialer.Dial(
+        wait, [this, call](const net::Connected& channel) { OnDialed(call, channel); });
   }
 
-  void OnPoll(bool /*ok*/) {
+  void OnDialed(const std::shared_ptr<Exchange>& call, const net::Connected& channel) {
     MutexLock lock(mutex_);
-    is_polling_ = false;
-    for (const auto& [key, link] : links_) {
-      if (!link->waiting.empty()) DialLocked(*link);
+    if (is_closed_) return;
+    Link& link = *call->link;
+    if (absl::IsDeadlineExceeded(channel.status())) {
+      return FailLocked(call, link.is_lost
+                                  ? UnavailableError("the connection to {} is lost", link.address)
+                                  : absl::DeadlineExceededError(link.address + " does not answer"));
     }
+    link.is_lost = !channel.ok();
+    if (link.is_lost) return FailLocked(call, refusals_.Explain(link.address, channel.status()));
+    if (link.connection == nullptr) {
+      link.connection = std::make_shared<Connection>(Connection{
+          .channel = *channel, .stub = v1::PdGroup::NewStub(*channel), .answered = Now()});
+    }
+    SendLocked(call);
   }
 
   // The loop is open as long as `is_closed_` is false, so steps can begin.
   void SendLocked(const std::shared_ptr<Exchange>& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     void* const tag = call->end.Begin(loop_, call);
     call->connection = call->link->connection;
-    call->sent = Now();
-    call->context.set_deadline(GrpcTimeAfter(call->deadline - call->sent));
+    call->context.set_deadline(GrpcTimeAfter(call->deadline - Now()));
     sent_.insert(call.get());
     call->reader =
         call->connection->stub->AsyncCallMember(&call->context, call->request, loop_->queue());
@@ -226,10 +208,13 @@ class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
     // A server that stops cancels its calls.
     const bool is_broken = absl::IsUnavailable(status) || absl::IsCancelled(status);
     // After a partition TCP would wait for many seconds, and the member may have a new IP address.
+    // A call that has waited for the connection had too little time left to tell. Otherwise a busy
+    // machine would give up each connection right after its handshake.
     const bool is_silent =
-        absl::IsDeadlineExceeded(status) && call.connection->answered <= call.sent;
+        absl::IsDeadlineExceeded(status) && call.connection->answered <= call.begun;
     if ((is_broken || is_silent) && call.link->connection == call.connection) {
       call.link->connection = nullptr;
+      call.link->dialer.Disconnect();
       call.link->is_lost = is_broken;
     }
     if (!is_broken) return status;
@@ -246,9 +231,6 @@ class GrpcMemberNetwork::Links : public std::enable_shared_from_this<Links> {
   bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
   LinkMap links_ ABSL_GUARDED_BY(mutex_);
   std::set<Exchange*> sent_ ABSL_GUARDED_BY(mutex_);
-  bool is_polling_ ABSL_GUARDED_BY(mutex_) = false;
-  grpc::Alarm poll_alarm_ ABSL_GUARDED_BY(mutex_);
-  net::Step<Links> poll_{&Links::OnPoll};
 };
 
 GrpcMemberNetwork::GrpcMemberNetwork(Clock& clock, std::shared_ptr<net::Poller> poller,

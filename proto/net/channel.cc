@@ -22,13 +22,12 @@ namespace nokv::net {
 namespace {
 
 constexpr int kKeepAliveMillis = 10'000;
+constexpr int kCallerKeepAliveMillis = 6'000;
 // Our servers answer a ping at once. A client may be busy, or read its socket only now and then.
 constexpr int kServerAnswerMillis = 3'000;
 constexpr int kClientAnswerMillis = 60'000;
 constexpr int kReconnectMillisMin = 100;
 constexpr int kReconnectMillisMax = 2'000;
-// The old IP address of a process that has moved may answer nothing. gRPC's own default is 20 s.
-constexpr int kConnectMillisMax = 3'000;
 constexpr int kLookUpMillisMin = 1'000;  // gRPC's own default is 30 s.
 constexpr int kPingsMillisMin = 5'000;   // Callers that ping more often are disconnected.
 
@@ -91,18 +90,22 @@ std::shared_ptr<grpc::Channel> NewChannel(const std::string& address,
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(options.message_bytes_max);
   arguments.SetMaxSendMessageSize(options.message_bytes_max);
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepAliveMillis);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kCallerKeepAliveMillis);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kServerAnswerMillis);
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kReconnectMillisMin);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kReconnectMillisMax);
   // Despite its name, this argument limits an attempt to connect, with its handshakes.
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kConnectMillisMax);
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS,
+                   static_cast<int>(absl::ToInt64Milliseconds(kConnectTimeMax)));
   // Look up names often, because a process that moves keeps its name but gets a new address.
   arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kLookUpMillisMin);
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Always connect directly.
+  if (!options.authority.empty()) {
+    arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, options.authority);
+  }
   if (!options.tls && UsesTls(options.credentials)) {
     return NewTlsChannel(address, options.credentials, arguments);
   }

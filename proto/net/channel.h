@@ -1,6 +1,6 @@
 // Creates channels and listening servers, with the same limits, keep-alive and statuses everywhere.
 //
-// While it has a call, a channel detects within 13 s that its server has died or is unreachable. A
+// While it has a call, a channel detects within 9 s that its server has died or is unreachable. A
 // server detects this of a client within 70 s. Nothing is compressed. Each channel
 // has a connection of its own, so streams that must not wait for each other need separate channels.
 //
@@ -9,6 +9,8 @@
 
 #include "engine/base/status.h"
 #include "proto/net/credentials.h"
+
+#include <absl/time/time.h>
 
 #include <cstdint>
 #include <memory>
@@ -35,11 +37,14 @@ struct ChannelOptions {
   int message_bytes_max = 16 << 20;
   std::optional<Tls> tls = {};
   Credentials credentials = {};  // Used unless `tls` is set.
+  std::string authority = {};    // The server's HOST:PORT for TLS, if it differs from the address.
 };
 
-// Connects at the first call, and again 100 ms to 2 s after each failure. Looks up a name at most
-// once a second. The channel keeps the certificates of this moment: to keep it for longer than one
-// stream, use KeptChannel. The password is sent only over TLS.
+// The limit of one attempt to connect, with its handshakes.
+inline constexpr absl::Duration kConnectTimeMax = absl::Seconds(3);
+
+// Leaves names and reconnects to gRPC, so the product uses Connect() or Dialer instead. The channel
+// keeps the certificates of this moment. The password is sent only over TLS.
 std::shared_ptr<grpc::Channel> NewChannel(const std::string& address,
                                           const ChannelOptions& options);
 
@@ -54,6 +59,7 @@ struct ListenOptions {
 };
 
 // Configures everything but the services. `port` gets the port that was bound, or 0 on failure.
+// Daemons use Port instead, because gRPC's listener ends for ever when descriptors run out.
 void Listen(grpc::ServerBuilder& builder, const std::string& address, const ListenOptions& options,
             int* port);
 

@@ -2,7 +2,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
-#include "proto/net/kept_channel.h"
+#include "proto/net/test_dialer.h"
 
 #include <catch2/catch.hpp>
 #include <grpc/support/time.h>
@@ -132,14 +132,13 @@ TEST_CASE("a process that moved behind its name is found before gRPC's own 30 s"
   REQUIRE(IsConnectedWithin(*channel, 20));
 }
 
-TEST_CASE("a kept channel doesn't call the old address of a process that has moved", "[net]") {
+TEST_CASE("a dialer doesn't call the old address of a process that has moved", "[net]") {
   NameServer names("127.0.0.2");
   auto server = std::make_unique<SilentServer>("127.0.0.2", 0);
   const int port = server->port();
-  KeptChannel kept(fmt::format("dns://127.0.0.1:{}/pd.test:{}", names.port(), port), {});
+  TestDialer kept(fmt::format("dns://127.0.0.1:{}/pd.test:{}", names.port(), port), {});
   const std::shared_ptr<grpc::Channel> first = kept.Get();
   REQUIRE(IsConnectedWithin(*first, 20));
-  SystemClock().SleepFor(absl::Milliseconds(250));  // Younger channels are never replaced.
   CHECK(kept.Get() == first);
 
   server.reset();

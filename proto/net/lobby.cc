@@ -67,8 +67,9 @@ Opening OpeningOf(std::string_view bytes) {
   return is_tls ? Opening::kTls : Opening::kPlain;
 }
 
-Lobby::Lobby(std::vector<Descriptor> listeners, HandOver hand_over)
+Lobby::Lobby(std::vector<Descriptor> listeners, bool has_tls, HandOver hand_over)
     : listeners_(std::move(listeners)),
+      has_tls_(has_tls),
       hand_over_(std::move(hand_over)),
       arrivals_max_(ShareOfDescriptors(kArrivalsMax, 8)),
       handshakes_max_(ShareOfDescriptors(kHandshakesMax, 16)),
@@ -108,7 +109,8 @@ std::vector<pollfd> Lobby::Wait() {
   for (const Arrival& arrival : arrivals_) {
     events.push_back({.fd = arrival.socket.number(), .events = POLLIN, .revents = 0});
   }
-  const bool is_idle = accepts && arrivals_.empty() && handshakes_.empty();
+  const bool is_idle =
+      accepts && arrivals_.empty() && handshakes_.empty() && !connections_.is_full();
   if (poll(events.data(), events.size(), is_idle ? -1 : kLobbyTickMillis) < 0 && errno != EINTR) {
     SystemClock().SleepFor(absl::Milliseconds(kLobbyTickMillis));
   }
@@ -152,17 +154,29 @@ void Lobby::Read(Arrival& arrival) {
   const ssize_t size = recv(arrival.socket.number(), buffer, sizeof(buffer), 0);
   if (size < 0 && (errno == EAGAIN || errno == EINTR)) return;
   if (size > 0) arrival.bytes.append(buffer, static_cast<size_t>(size));
-  switch (size > 0 ? OpeningOf(arrival.bytes) : Opening::kForeign) {
-    case Opening::kIncomplete:
-      return;
-    case Opening::kTls:
-      return BeginHandshake(arrival);
-    case Opening::kPlain:
-      return hand_over_(Opening::kPlain, std::move(arrival.socket), arrival.bytes);
-    case Opening::kForeign:
-      arrival.socket = Descriptor();
-      return;
+  const Opening opening = size > 0 ? OpeningOf(arrival.bytes) : Opening::kForeign;
+  if (opening == Opening::kIncomplete) return;
+  if (opening == Opening::kForeign) {
+    arrival.socket = Descriptor();
+  } else if (!HasRoomInGrpc()) {
+    Warn("full",
+         fmt::format("connections use a third of the file descriptors, so new ones are refused, "
+                     "such as one from {}. Stop the client that leaks them, or raise `ulimit -n`",
+                     PeerOf(arrival.socket)));
+    arrival.socket = Descriptor();
+  } else if (opening == Opening::kTls && has_tls_) {
+    BeginHandshake(arrival);
+  } else {
+    Pass(Opening::kPlain, std::move(arrival.socket), arrival.bytes);
   }
+}
+
+// The engine may keep half of the descriptors for its tables. The limit can change at any time.
+bool Lobby::HasRoomInGrpc() { return connections_.HasRoom(ShareOfDescriptors(SIZE_MAX, 3)); }
+
+void Lobby::Pass(Opening opening, Descriptor socket, const std::string& bytes) {
+  connections_.Add(socket);
+  hand_over_(opening, std::move(socket), bytes);
 }
 
 void Lobby::BeginHandshake(Arrival& arrival) {
@@ -173,11 +187,11 @@ void Lobby::BeginHandshake(Arrival& arrival) {
   Descriptor duplicate(fcntl(handshake.socket.number(), F_DUPFD_CLOEXEC, 0));
   if (!duplicate.is_open()) {
     // The last descriptor should serve a client. gRPC's timeout still applies.
-    return hand_over_(Opening::kTls, std::move(handshake.socket), arrival.bytes);
+    return Pass(Opening::kTls, std::move(handshake.socket), arrival.bytes);
   }
   // The cork keeps a quick client from finishing before the bytes of the answer are counted.
   SetCorked(handshake.socket, true);
-  hand_over_(Opening::kTls, std::move(duplicate), arrival.bytes);
+  Pass(Opening::kTls, std::move(duplicate), arrival.bytes);
   const std::optional<uint64_t> written_bytes = WrittenBytesOf(handshake.socket);
   SetCorked(handshake.socket, false);
   if (!written_bytes) return;
@@ -199,6 +213,7 @@ void Lobby::Sweep() {
   const uint64_t now_nanos = SystemClock().MonotonicNanos();
   if (now_nanos < swept_nanos_ + kLobbyTickNanos) return;
   swept_nanos_ = now_nanos;
+  if (connections_.is_full()) HasRoomInGrpc();  // The fault must end without a new client.
   const auto is_overdue = [now_nanos](const auto& connection) {
     return absl::Nanoseconds(now_nanos - connection.since_nanos) > kHandshakeTimeMax;
   };

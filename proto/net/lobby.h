@@ -7,11 +7,13 @@
 // when a handshake has ended. But a server writes nothing between its answer to the first record
 // and that end, so the lobby watches the number of bytes that were written to the socket.
 //
-// Both stages have a limit. Above it, the oldest connection is dropped.
+// Both stages have a limit. Above it, the oldest connection is dropped. gRPC's connections have a
+// limit too. Above it, new ones are closed.
 //
 // Thread-safety: none. The lobby has a thread of its own, which calls `hand_over`.
 #pragma once
 
+#include "proto/net/connection_limit.h"
 #include "proto/net/sockets.h"
 
 #include <absl/time/time.h>
@@ -43,7 +45,9 @@ class Lobby {
   // returns, and end the connection after kHandshakeTimeMax. Otherwise only that time is bounded.
   using HandOver = std::function<void(Opening, Descriptor socket, const std::string& bytes)>;
 
-  Lobby(std::vector<Descriptor> listeners, HandOver hand_over);
+  // Without TLS, a TLS record is handed over as plain text. gRPC's answer shows the client why it
+  // fails.
+  Lobby(std::vector<Descriptor> listeners, bool has_tls, HandOver hand_over);
   ~Lobby();  // Closes the listeners and the arrivals.
 
  private:
@@ -65,11 +69,14 @@ class Lobby {
   bool HasRoom() const;
   void Accept(const Descriptor& listener);
   void Read(Arrival& arrival);
+  bool HasRoomInGrpc();
+  void Pass(Opening opening, Descriptor socket, const std::string& bytes);
   void BeginHandshake(Arrival& arrival);
   void DropOldestHandshake();
   void Sweep();
 
   const std::vector<Descriptor> listeners_;
+  const bool has_tls_;
   const HandOver hand_over_;
   const size_t arrivals_max_;
   const size_t handshakes_max_;
@@ -77,6 +84,7 @@ class Lobby {
   // Only the thread uses these. The oldest come first.
   std::deque<Arrival> arrivals_;
   std::deque<Handshake> handshakes_;
+  ConnectionLimit connections_{SystemClock()};
   uint64_t paused_until_nanos_ = 0;
   uint64_t swept_nanos_ = 0;
 

@@ -79,35 +79,19 @@ class ReloadingCredentials final : private CertificateSource, public grpc::Serve
 #endif
 };
 
-// gRPC accepts the connections itself.
-class PlainPort final : public Port {
+class LobbyPort final : public Port {
  public:
-  PlainPort(grpc::ServerBuilder& builder, const std::string& address,
-            const ListenOptions& options) {
-    Listen(builder, address, options, &number_);
-  }
-
-  void Start() override {}
-
-  void Close() override {}
-
-  uint16_t number() const override { return static_cast<uint16_t>(number_); }
-
- private:
-  int number_ = 0;
-};
-
-class TlsPort final : public Port {
- public:
-  TlsPort(grpc::ServerBuilder& builder, Listeners listeners,
-          const std::shared_ptr<tls::Certificates>& certificates)
+  LobbyPort(grpc::ServerBuilder& builder, Listeners listeners,
+            const std::shared_ptr<tls::Certificates>& certificates)
       : listeners_(std::move(listeners)),
         plain_(AddAcceptor(builder, grpc::InsecureServerCredentials())),
-        tls_(AddAcceptor(builder, std::make_shared<ReloadingCredentials>(certificates))) {}
+        tls_(certificates == nullptr
+                 ? nullptr
+                 : AddAcceptor(builder, std::make_shared<ReloadingCredentials>(certificates))) {}
 
   void Start() override {
     if (listeners_.sockets.empty()) return;
-    lobby_.emplace(std::exchange(listeners_.sockets, {}),
+    lobby_.emplace(std::exchange(listeners_.sockets, {}), /*has_tls=*/tls_ != nullptr,
                    [this](Opening opening, Descriptor socket, const std::string& bytes) {
                      HandOver(opening == Opening::kTls ? *tls_ : *plain_, std::move(socket), bytes);
                    });
@@ -141,8 +125,8 @@ class TlsPort final : public Port {
 
   Listeners listeners_;
   const std::unique_ptr<Acceptor> plain_;
-  const std::unique_ptr<Acceptor> tls_;
-  std::optional<Lobby> lobby_;  // Last, because its thread uses the others.
+  const std::unique_ptr<Acceptor> tls_;  // Null without certificates.
+  std::optional<Lobby> lobby_;           // Last, because its thread uses the others.
 };
 
 }  // namespace
@@ -151,10 +135,9 @@ absl::StatusOr<std::unique_ptr<Port>> Port::Open(grpc::ServerBuilder& builder,
                                                  const std::string& address,
                                                  const ListenOptions& options,
                                                  const users::Guard* guard) {
-  if (guard == nullptr || guard->certificates == nullptr) {
-    return std::make_unique<PlainPort>(builder, address, options);
-  }
-  if (guard->certificates->Current()->cert_pem.empty()) {
+  const std::shared_ptr<tls::Certificates> certificates =
+      guard == nullptr ? nullptr : guard->certificates;
+  if (certificates != nullptr && certificates->Current()->cert_pem.empty()) {
     return InvalidArgumentError("cannot listen on {} with TLS: give a certificate and its key",
                                 address);
   }
@@ -162,7 +145,7 @@ absl::StatusOr<std::unique_ptr<Port>> Port::Open(grpc::ServerBuilder& builder,
   SetLimits(builder, options);
   builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
                              static_cast<int>(absl::ToInt64Milliseconds(kHandshakeTimeMax)));
-  return std::make_unique<TlsPort>(builder, std::move(listeners), guard->certificates);
+  return std::make_unique<LobbyPort>(builder, std::move(listeners), certificates);
 }
 
 }  // namespace nokv::net

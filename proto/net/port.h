@@ -25,9 +25,9 @@ namespace nokv::net {
 
 class Port {
  public:
-  // Configures everything but the services. If `guard` is null or has no certificates, this is
-  // Listen(). Otherwise the port takes TLS and plain text, and the Gate refuses calls in plain text
-  // where TLS is required. So their clients learn the reason. AlreadyExists if the address is used.
+  // Configures everything but the services. If `guard` has certificates, the port takes TLS and
+  // plain text, and the Gate refuses calls in plain text where TLS is required. So their clients
+  // learn the reason. `guard` may be null. AlreadyExists if the address is used.
   static absl::StatusOr<std::unique_ptr<Port>> Open(grpc::ServerBuilder& builder,
                                                     const std::string& address,
                                                     const ListenOptions& options,
@@ -41,7 +41,6 @@ class Port {
   // Accepts no more connections. Call it before the server shuts down. It may be repeated.
   virtual void Close() = 0;
 
-  // Valid once the server runs. 0 if it could not listen.
   virtual uint16_t number() const = 0;
 };
 

@@ -1,9 +1,10 @@
 #include "proto/net/port.h"
 
+#include "engine/base/port_state.h"
 #include "proto/health.grpc.pb.h"
-#include "proto/net/kept_channel.h"
 #include "proto/net/lobby.h"
 #include "proto/net/refusals.h"
+#include "proto/net/test_dialer.h"
 #include "security/sign_in/guard.h"
 #include "security/tls/authority.h"
 #include "security/tls/stream.h"
@@ -16,6 +17,7 @@
 #include <grpcpp/grpcpp.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 
 namespace nokv::net::port_test {
@@ -46,12 +48,15 @@ class Replaceable final : public tls::Certificates {
 
   std::shared_ptr<const tls::Material> Current() const override {
     MutexLock lock(mutex_);
+    ++uses;
     return material_;
   }
 
   absl::StatusOr<bool> Reload() override { return false; }
 
   bool IsNode(const tls::Identity&) const override { return true; }
+
+  mutable std::atomic<int> uses = 0;  // One for each channel.
 
  private:
   const tls::Settings settings_;
@@ -74,9 +79,10 @@ class Mirror final : public health::Health::Service {
   }
 };
 
+// Without a certificate it takes only plain text.
 struct Server {
   explicit Server(const tls::PemTexts& texts, const std::string& wanted = "127.0.0.1:0")
-      : certificates(std::make_shared<Replaceable>(texts)) {
+      : certificates(texts.cert.empty() ? nullptr : std::make_shared<Replaceable>(texts)) {
     grpc::ServerBuilder builder;
     auto opened = Port::Open(builder, wanted, {}, &guard);
     REQUIRE_OK(opened.status());
@@ -200,7 +206,7 @@ TEST_CASE("new certificates apply to new connections, and open ones go on", "[ne
   auto server = std::make_unique<Server>(old_node);
   const std::string address = server->address;
   const auto own = std::make_shared<Replaceable>(old_node);
-  KeptChannel kept(address, {.credentials = {.certificates = own}});
+  TestDialer kept(address, {.credentials = {.certificates = own}});
   const std::shared_ptr<grpc::Channel> first = kept.Get();
   REQUIRE(absl::IsAborted(Ask(first)));
 
@@ -239,6 +245,85 @@ TEST_CASE("unfinished handshakes displace each other, but no finished one", "[ne
   CHECK(HasEvent(clients.front(), POLLRDHUP, 0));
   CHECK(!HasEvent(clients.back(), POLLRDHUP, 0));
   CHECK(Ask(channel) == before);  // The text has the client's port.
+}
+
+TEST_CASE("a dead peer costs no TLS channel, and is found when it is back", "[net][dialer]") {
+  const tls::PemTexts node = NewNode();
+  const std::string address = Server(node).address;
+  const auto own = std::make_shared<Replaceable>(node);
+  TestDialer dialer(address, {.credentials = {.certificates = own}});
+  for (int i = 0; i < 50; ++i) {
+    REQUIRE(IsUnreachable(dialer.Dial().status()));
+    SystemClock().SleepFor(absl::Milliseconds(5));
+  }
+  CHECK(own->uses == 0);
+  const Server server(node, address);
+  while (!dialer.Dial().ok()) SystemClock().SleepFor(absl::Milliseconds(5));
+  CHECK(absl::IsAborted(Ask(dialer.Get())));
+}
+
+TEST_CASE("calls share a failed handshake", "[net][dialer]") {
+  const Server server(NewNode());
+  const auto own = std::make_shared<Replaceable>(NewNode());
+  TestDialer dialer(server.address, {.credentials = {.certificates = own}});
+  for (int i = 0; i < 200; ++i) REQUIRE(absl::IsUnavailable(dialer.Dial().status()));
+  CHECK(own->uses < 50);
+}
+
+TEST_CASE("callers that time out leave the attempt running", "[net][dialer]") {
+  const Listeners mute = ListenOn("127.0.0.1:0").value();
+  const auto own = std::make_shared<Replaceable>(NewNode());
+  TestDialer dialer(fmt::format("127.0.0.1:{}", mute.port), {.credentials = {.certificates = own}});
+  for (int i = 0; i < 20; ++i) {
+    REQUIRE(absl::IsDeadlineExceeded(dialer.Dial(absl::Milliseconds(10)).status()));
+  }
+  CHECK(own->uses < 10);
+}
+
+TEST_CASE("TLS checks the name that was dialed, not its IP address", "[net][dialer]") {
+  const tls::PemTexts node = NewNode();
+  const Server server(node);
+  const auto connects = [&](const char* host) {
+    return TestDialer(fmt::format("{}:{}", host, server.port->number()),
+                      {.credentials = CredentialsOf(node)})
+        .Dial()
+        .ok();
+  };
+  CHECK(connects("localhost"));
+  CHECK(connects("dns:///localhost"));
+  CHECK(connects("127.0.0.1"));
+  CHECK(!connects("127.1"));  // The same address, under a name that the certificate lacks.
+}
+
+class LowDescriptorLimit {
+ public:
+  explicit LowDescriptorLimit(rlim_t limit) {
+    getrlimit(RLIMIT_NOFILE, &before_);
+    const rlimit low{.rlim_cur = limit, .rlim_max = before_.rlim_max};
+    REQUIRE(setrlimit(RLIMIT_NOFILE, &low) == 0);
+  }
+
+  ~LowDescriptorLimit() { setrlimit(RLIMIT_NOFILE, &before_); }
+
+ private:
+  rlimit before_ = {};
+};
+
+TEST_CASE("leaked connections get a third of the descriptors", "[net][port]") {
+  const Server server(GENERATE(true, false) ? NewNode() : tls::PemTexts());
+  const LowDescriptorLimit limit(300);
+  const std::string greeting =
+      "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + std::string("\0\0\0\4\0\0\0\0\0", 9);
+  std::vector<Descriptor> leaked;
+  for (int i = 0; i < 110; ++i) {
+    Descriptor client = Connect(server.port->number(), greeting);
+    if (char byte = 0; recv(client.number(), &byte, 1, 0) == 1) leaked.push_back(std::move(client));
+  }
+  CHECK(leaked.size() == 100);
+  CHECK(PortState::IsAnyFull());
+  leaked.clear();
+  while (PortState::IsAnyFull()) SystemClock().SleepFor(absl::Milliseconds(5));
+  CHECK_THAT(Seen(server.address, {}), Contains("ipv4:127.0.0.1:"));
 }
 
 }  // namespace

@@ -2,13 +2,12 @@
 
 #include "engine/base/clock.h"
 #include "proto/net/channel.h"
+#include "proto/net/connect.h"
 #include "proto/net/log.h"
 #include "security/sign_in/busy.h"
 #include "security/tls/certificates.h"
 #include "security/tls/probe.h"
 #include "security/users/refusal.h"
-
-#include <absl/strings/match.h>
 
 #include <utility>
 
@@ -19,11 +18,6 @@ constexpr uint64_t kProbeEveryNanos = 1'000'000'000;
 constexpr uint64_t kFindingLifeNanos = 3'000'000'000;
 constexpr size_t kFindingsMax = 1'024;
 constexpr absl::Duration kProbeTimeout = absl::Seconds(2);
-
-// A probe would only ask the name server again, and delay the probes of other addresses.
-bool IsNameUnknown(const absl::Status& failure) {
-  return absl::StrContains(failure.message(), "DNS resolution failed");
-}
 
 }  // namespace
 
@@ -57,7 +51,7 @@ absl::Status Refusals::Explain(const std::string& address, const absl::Status& f
       if (findings_.size() >= kFindingsMax) return failure;
     }
     Finding& finding = findings_[address];
-    if (IsNameUnknown(failure)) {
+    if (IsUnreachable(failure)) {
       finding.refusal = absl::OkStatus();
     } else if (!finding.is_wanted && now_nanos >= finding.at_nanos + kProbeEveryNanos) {
       finding.is_wanted = true;

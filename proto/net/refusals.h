@@ -1,7 +1,8 @@
 // Finds out whether connections fail because of TLS, and why. gRPC says only "failed to connect".
 //
 // After a failure, a thread makes a handshake of its own with the server, at most once a second for
-// each address. It logs a refusal with Warn(). The thread exists only from the first failure on.
+// each address, and never if the server was unreachable. It logs a refusal with Warn(). The thread
+// exists only from the first such failure on.
 //
 // Thread-safety: safe. No call blocks, but the destructor waits up to 2 s for a running handshake.
 #pragma once

@@ -1,5 +1,7 @@
 #include "proto/net/sockets.h"
 
+#include "security/tls/host_lookup.h"
+
 #include <cerrno>
 #include <climits>
 #include <cstddef>
@@ -10,6 +12,8 @@
 #include <netinet/in.h>
 #include <set>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <system_error>
 #include <unistd.h>
 
@@ -18,6 +22,7 @@ namespace {
 
 // A connection ends if its peer acknowledges nothing for this time, as on gRPC's own sockets.
 constexpr int kUnacknowledgedMillisMax = 60'000;
+constexpr size_t kIpsOfNameMax = 16;
 
 struct SocketAddress {
   sockaddr* get() { return reinterpret_cast<sockaddr*>(&storage); }
@@ -34,11 +39,15 @@ struct SocketAddress {
     return is_v6() ? IN6_IS_ADDR_UNSPECIFIED(&v6().sin6_addr) : v4().sin_addr.s_addr == INADDR_ANY;
   }
 
-  std::string Text() {
+  std::string Ip() {
     char host[NI_MAXHOST] = {};
     getnameinfo(get(), size, host, sizeof(host), nullptr, 0, NI_NUMERICHOST);
-    return is_v6() ? fmt::format("[{}]:{}", host, ntohs(port()))
-                   : fmt::format("{}:{}", host, ntohs(port()));
+    return host;
+  }
+
+  std::string Text() {
+    return is_v6() ? fmt::format("[{}]:{}", Ip(), ntohs(port()))
+                   : fmt::format("{}:{}", Ip(), ntohs(port()));
   }
 
   sockaddr_storage storage = {};
@@ -83,18 +92,35 @@ int AddWildcardListener(in_port_t port, Listeners& listeners) {
   return AddListener(WildcardOf(AF_INET, port), listeners);
 }
 
-absl::StatusOr<std::vector<SocketAddress>> ResolveOwn(std::string_view address) {
-  if (address.starts_with("dns:///")) address.remove_prefix(std::strlen("dns:///"));
-  const size_t colon = address.rfind(':');
-  if (colon == std::string_view::npos) return InvalidArgumentError("it is not HOST:PORT");
-  std::string host(address.substr(0, colon));
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  const std::string port(address.substr(colon + 1));
+// Replaces the socket that an earlier process has left at this path.
+int AddUnixListener(std::string_view path, Listeners& listeners) {
+  if (path.starts_with("///")) path.remove_prefix(2);
+  SocketAddress address{.size = sizeof(sockaddr_un)};
+  auto& local = *reinterpret_cast<sockaddr_un*>(&address.storage);
+  if (path.size() >= sizeof(local.sun_path)) return ENAMETOOLONG;
+  local.sun_family = AF_UNIX;
+  path.copy(local.sun_path, path.size());
+  struct stat info = {};
+  if (stat(local.sun_path, &info) == 0 && S_ISSOCK(info.st_mode)) unlink(local.sun_path);
+  const int error = AddListener(address, listeners);
+  listeners.port = 1;
+  return error;
+}
+
+absl::Status SocketFailure(int error) {
+  return UnavailableError("{}", std::generic_category().message(error));
+}
+
+absl::StatusOr<std::vector<SocketAddress>> SocketAddressesOf(const HostPort& name, int flags) {
   addrinfo hints = {};
   hints.ai_socktype = SOCK_STREAM;
+  hints.ai_flags = flags;
   addrinfo* first = nullptr;
-  const int error = getaddrinfo(host.c_str(), port.c_str(), &hints, &first);
-  if (error != 0) return InvalidArgumentError("{}", gai_strerror(error));
+  if (const int error = tls::GetAddressInfo(name.host, name.port, hints, &first)) {
+    const bool is_unknown = error == EAI_NONAME || error == EAI_NODATA;
+    return absl::Status(is_unknown ? absl::StatusCode::kNotFound : absl::StatusCode::kUnavailable,
+                        gai_strerror(error));
+  }
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(first, freeaddrinfo);
   std::vector<SocketAddress> addresses;
   std::set<std::string> seen;
@@ -117,14 +143,74 @@ Descriptor::~Descriptor() {
   if (is_open()) close(number_);
 }
 
+std::optional<HostPort> SplitHostPort(std::string_view address) {
+  if (address.starts_with("dns:///")) address.remove_prefix(std::strlen("dns:///"));
+  const size_t colon = address.rfind(':');
+  if (colon == std::string_view::npos) return std::nullopt;
+  std::string_view host = address.substr(0, colon);
+  const std::string_view port = address.substr(colon + 1);
+  if (port.empty() || port.find_first_not_of("0123456789") != std::string_view::npos) {
+    return std::nullopt;
+  }
+  if (host.starts_with('[') && host.ends_with(']')) {
+    host = host.substr(1, host.size() - 2);
+  } else if (host.find_first_of(":/") != std::string_view::npos) {
+    return std::nullopt;
+  }
+  return HostPort{.host = std::string(host), .port = std::string(port)};
+}
+
+bool IsIpAddress(const std::string& host) {
+  return SocketAddressesOf({.host = host, .port = "0"}, AI_NUMERICHOST).ok();
+}
+
+absl::StatusOr<std::vector<std::string>> LookUpIps(const std::string& host) {
+  const HostPort name{.host = host, .port = "0"};
+  ASSIGN_OR_RETURN(std::vector<SocketAddress> addresses, SocketAddressesOf(name, /*flags=*/0));
+  std::vector<std::string> ips;
+  for (SocketAddress& address : addresses) {
+    if (ips.size() < kIpsOfNameMax) ips.push_back(address.Ip());
+  }
+  return ips;
+}
+
+absl::StatusOr<Descriptor> BeginToConnect(const HostPort& server) {
+  ASSIGN_OR_RETURN(std::vector<SocketAddress> addresses, SocketAddressesOf(server, AI_NUMERICHOST));
+  SocketAddress& address = addresses.front();
+  Descriptor caller(
+      socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (!caller.is_open()) return SocketFailure(errno);
+  // Otherwise the closed socket would keep servers from listening on its port for a minute.
+  SetSocketOption(caller, SOL_SOCKET, SO_REUSEADDR, 1);
+  if (connect(caller.number(), address.get(), address.size) != 0 && errno != EINPROGRESS) {
+    return SocketFailure(errno);
+  }
+  return caller;
+}
+
+absl::Status OutcomeOfConnect(const Descriptor& socket) {
+  int error = 0;
+  socklen_t size = sizeof(error);
+  getsockopt(socket.number(), SOL_SOCKET, SO_ERROR, &error, &size);
+  return error == 0 ? absl::OkStatus() : SocketFailure(error);
+}
+
 // A name may have addresses that this machine lacks, such as ::1 without IPv6. They are left out.
 absl::StatusOr<Listeners> ListenOn(std::string_view address) {
-  absl::StatusOr<std::vector<SocketAddress>> resolved = ResolveOwn(address);
+  Listeners listeners;
+  if (address.starts_with("unix:")) {
+    const int error = AddUnixListener(address.substr(std::strlen("unix:")), listeners);
+    if (error == 0) return listeners;
+    return AlreadyExistsError("cannot listen on {}: {}", address,
+                              std::generic_category().message(error));
+  }
+  const std::optional<HostPort> own = SplitHostPort(address);
+  if (!own) return AlreadyExistsError("cannot listen on {}: it is not HOST:PORT", address);
+  absl::StatusOr<std::vector<SocketAddress>> resolved = SocketAddressesOf(*own, /*flags=*/0);
   if (!resolved.ok()) {
     return AlreadyExistsError("cannot listen on {}: {}", address,
                               StdView(resolved.status().message()));
   }
-  Listeners listeners;
   int error = 0;
   for (SocketAddress& one : *resolved) {
     error =

@@ -1,4 +1,4 @@
-// The sockets of a port that accepts its connections itself.
+// The plain sockets and addresses below gRPC, for ports and for callers.
 //
 // Thread-safety: none.
 #pragma once
@@ -34,13 +34,31 @@ class Descriptor {
   int number_;
 };
 
+struct HostPort {
+  std::string host;  // Without brackets.
+  std::string port;
+};
+
+// Takes HOST:PORT and dns:///HOST:PORT. Returns nothing for gRPC's other targets.
+std::optional<HostPort> SplitHostPort(std::string_view address);
+
+bool IsIpAddress(const std::string& host);
+
+// Blocks. Returns up to 16 addresses. NotFound if the name doesn't exist, and Unavailable if nobody
+// could tell.
+absl::StatusOr<std::vector<std::string>> LookUpIps(const std::string& host);
+
+// The host must be an IP address. The socket becomes writable when its outcome is known.
+absl::StatusOr<Descriptor> BeginToConnect(const HostPort& server);
+absl::Status OutcomeOfConnect(const Descriptor& socket);
+
 struct Listeners {
   std::vector<Descriptor> sockets = {};  // They don't block.
   uint16_t port = 0;
 };
 
 // Listens on HOST:PORT as gRPC does: on all addresses of a name, and on IPv4 and IPv6 for 0.0.0.0
-// and [::]. AlreadyExists if that fails.
+// and [::]. Also takes unix:PATH, whose port is 1. AlreadyExists if that fails.
 absl::StatusOr<Listeners> ListenOn(std::string_view address);
 
 // The peer's HOST:PORT, for logs.

@@ -4,6 +4,7 @@
 #include "raftstore/rpc/copy_message.h"
 #include "security/users/refusal.h"
 
+#include <algorithm>
 #include <grpcpp/alarm.h>
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
@@ -20,9 +21,10 @@ gpr_timespec DeadlineAfter(absl::Duration duration) {
 
 }  // namespace
 
-// One call has two steps, which both run on the poller's thread:
+// One call has three steps, which all run on the poller's thread:
 //   1. OnLookedUp: the address is known. An alarm limits the search; OnAddress() cancels it.
-//   2. OnFinished: gRPC has the response or an error.
+//   2. OnDialed: there is a connection.
+//   3. OnFinished: gRPC has the response or an error.
 // Each step ends the call or begins the next one, so `done` runs exactly once.
 class CopyClient::Call final : public std::enable_shared_from_this<Call> {
  public:
@@ -68,11 +70,24 @@ class CopyClient::Call final : public std::enable_shared_from_this<Call> {
           AbslView(fmt::format("the address of store {} was not found in time", to_))));
     }
     if (!address->ok()) return done_(address->status());
+    place_ = **address;
+    const absl::Duration left = absl::Milliseconds(
+        gpr_time_to_millis(gpr_time_sub(deadline_, gpr_now(GPR_CLOCK_MONOTONIC))));
+    const auto then = [self = shared_from_this()](const net::Connected& channel) {
+      self->OnDialed(channel);
+    };
+    if (!client_.Dial(to_, place_, std::min(left, net::kConnectTimeMax), then)) EndAsClosed();
+  }
+
+  void OnDialed(const net::Connected& channel) {
+    if (!channel.ok()) {
+      status_ = net::ToGrpc(channel.status());
+      return OnFinished(false);
+    }
     void* const tag = finish_.Begin(client_.loop_, shared_from_this());
     if (tag == nullptr) return EndAsClosed();
-    place_ = **address;
-    reader_ = raft::v1::RegionCopies::NewStub(client_.ChannelTo(to_, **address))
-                  ->PrepareAsyncCopy(&context_, request_, client_.loop_->queue());
+    reader_ = raft::v1::RegionCopies::NewStub(*channel)->PrepareAsyncCopy(&context_, request_,
+                                                                          client_.loop_->queue());
     reader_->StartCall();
     reader_->Finish(&response_, &status_, tag);
   }
@@ -147,6 +162,7 @@ void CopyClient::Close() {
   {
     MutexLock lock(mutex_);
     if (std::exchange(is_closed_, true)) return;
+    dialers_.clear();
     for (const auto& weak : calls_) {
       if (const auto call = weak.lock()) call->Cancel();
     }
@@ -154,15 +170,18 @@ void CopyClient::Close() {
   loop_->Stop();
 }
 
-std::shared_ptr<grpc::Channel> CopyClient::ChannelTo(StoreId store, const std::string& address) {
-  Connection& connection = connections_[store];
-  if (!connection.channel || connection.address != address) {
-    connection.address = address;
-    connection.channel.emplace(
-        address, net::ChannelOptions{.message_bytes_max = static_cast<int>(kCopyBytesMax),
-                                     .credentials = options_.credentials});
+bool CopyClient::Dial(StoreId store, const std::string& address, absl::Duration timeout,
+                      net::Dialer::Done done) {
+  MutexLock lock(mutex_);
+  if (is_closed_) return false;
+  std::optional<net::Dialer>& dialer = dialers_[store];
+  if (!dialer || dialer->address() != address) {
+    dialer.emplace(address,
+                   net::ChannelOptions{.message_bytes_max = static_cast<int>(kCopyBytesMax),
+                                       .credentials = options_.credentials},
+                   loop_);
   }
-  return connection.channel->Get();
+  return dialer->Dial(timeout, std::move(done));
 }
 
 }  // namespace nokv::rpc

@@ -12,7 +12,7 @@
 #include "engine/base/mutex.h"
 #include "proto/net/channel.h"
 #include "proto/net/completion_loop.h"
-#include "proto/net/kept_channel.h"
+#include "proto/net/dialer.h"
 #include "proto/net/refusals.h"
 #include "raftstore/rpc/copy_request.h"
 #include "raftstore/transport/dependencies.h"
@@ -62,22 +62,18 @@ class CopyClient {
  private:
   class Call;
 
-  struct Connection {
-    std::string address = {};
-    std::optional<net::KeptChannel> channel = {};
-  };
-
-  // Called on the poller's thread only.
-  std::shared_ptr<grpc::Channel> ChannelTo(StoreId store, const std::string& address);
+  // Returns false if the client is closed. Then `done` is not called.
+  bool Dial(StoreId store, const std::string& address, absl::Duration timeout,
+            net::Dialer::Done done);
 
   transport::Resolver& resolver_;
   const CopyClientOptions options_;
   net::Refusals refusals_;
   const std::shared_ptr<net::CompletionLoop> loop_;
-  std::map<StoreId, Connection> connections_;  // Used on the poller's thread only.
 
   Mutex mutex_;
   bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
+  std::map<StoreId, std::optional<net::Dialer>> dialers_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::weak_ptr<Call>> calls_ ABSL_GUARDED_BY(mutex_);
 };
 

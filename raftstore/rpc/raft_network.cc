@@ -1,5 +1,6 @@
 #include "raftstore/rpc/raft_network.h"
 
+#include "proto/net/dialer.h"
 #include "raftstore/rpc/frame_buffer.h"
 
 #include <atomic>
@@ -26,14 +27,14 @@ class RaftNetwork::Stream final : public Connection, public std::enable_shared_f
       : loop_(network.loop_),
         refusals_(network.refusals_),
         address_(address),
-        stub_(net::NewChannel(address, network.options_)),
+        dialer_(address, network.options_, loop_),
         events_(std::move(events)) {}
 
+  // The transport closes a stream that takes too long to connect.
   void Start() {
-    void* const tag = start_.Begin(loop_, shared_from_this());
-    if (tag == nullptr) return;
-    call_ = stub_.PrepareCall(&context_, kMethod, loop_->queue());
-    call_->StartCall(tag);
+    dialer_.Dial(
+        absl::InfiniteDuration(),
+        [self = shared_from_this()](const net::Connected& channel) { self->OnDialed(channel); });
   }
 
   void Send(transport::Frame frame) override {
@@ -43,10 +44,22 @@ class RaftNetwork::Stream final : public Connection, public std::enable_shared_f
 
   void Close() override {
     is_closed_ = true;
+    dialer_.Close();
     context_.TryCancel();
   }
 
  private:
+  void OnDialed(const net::Connected& channel) {
+    if (!channel.ok()) {
+      status_ = net::ToGrpc(channel.status());
+      return OnFinished(false);
+    }
+    void* const tag = start_.Begin(loop_, shared_from_this());
+    if (tag == nullptr) return;
+    call_ = grpc::GenericStub(*channel).PrepareCall(&context_, kMethod, loop_->queue());
+    call_->StartCall(tag);
+  }
+
   void OnStarted(bool ok) {
     if (!ok) return Finish();
     Read();
@@ -91,7 +104,7 @@ class RaftNetwork::Stream final : public Connection, public std::enable_shared_f
   const std::shared_ptr<net::CompletionLoop> loop_;
   net::Refusals& refusals_;  // Only steps use it, and they end before the network.
   const std::string address_;
-  grpc::GenericStub stub_;
+  net::Dialer dialer_;
   grpc::ClientContext context_;
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> call_;
   std::atomic<bool> is_closed_ = false;

@@ -1,6 +1,7 @@
 #include "raftstore/transport/lane_sender.h"
 
 #include "engine/base/check.h"
+#include "engine/base/reconnect_backoff.h"
 
 #include <algorithm>
 #include <utility>
@@ -26,10 +27,8 @@ std::string_view ToString(LaneState state) {
 }
 
 absl::Duration Backoff(uint32_t failures, const TransportOptions& options, Random& random) {
-  absl::Duration pause = 2 * options.backoff_min;
-  for (uint32_t i = 1; i < failures && pause < options.backoff_max; ++i) pause *= 2;
-  pause = std::min(pause, options.backoff_max);
-  return std::max(options.backoff_min, pause / 2 + random.NextDouble() * (pause / 2));
+  const ReconnectBackoff backoff{.first = 2 * options.backoff_min, .longest = options.backoff_max};
+  return std::max(options.backoff_min, backoff.PauseAfter(failures, random));
 }
 
 class LaneSender::Attempt final : public ConnectionEvents {

@@ -2,6 +2,7 @@
 
 #include "engine/base/mutex.h"
 #include "security/tls/description.h"
+#include "security/tls/host_lookup.h"
 #include "security/tls/reasons.h"
 #include "security/tls/stream.h"
 
@@ -37,7 +38,7 @@ FoundAddresses LookUpHost(const std::string& host, const std::string& port, int 
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_NUMERICSERV | flags;
   addrinfo* found = nullptr;
-  if (const int error = getaddrinfo(host.c_str(), port.c_str(), &hints, &found)) {
+  if (const int error = GetAddressInfo(host, port, hints, &found)) {
     return UnavailableError("{}", gai_strerror(error));
   }
   return Owned<addrinfo, freeaddrinfo>(found);

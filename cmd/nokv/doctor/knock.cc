@@ -4,6 +4,7 @@
 #include "cmd/nokv/doctor/observe.h"
 #include "engine/base/clock.h"
 #include "engine/vfs/posix_io.h"
+#include "security/tls/host_lookup.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -30,8 +31,7 @@ Found LookUpNow(const config::Address& address, int flags) {
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_NUMERICSERV | flags;
   addrinfo* first = nullptr;
-  const int error =
-      ::getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &hints, &first);
+  const int error = tls::GetAddressInfo(address.host, std::to_string(address.port), hints, &first);
   if (error != 0) return UnavailableError("{}", ::gai_strerror(error));
   return std::shared_ptr<addrinfo>(first, ::freeaddrinfo);
 }

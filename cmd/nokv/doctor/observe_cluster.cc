@@ -4,7 +4,7 @@
 #include "pd/timestamp.h"
 #include "proto/health.grpc.pb.h"
 #include "proto/kv.grpc.pb.h"
-#include "proto/net/channel.h"
+#include "proto/net/connect.h"
 #include "proto/pd.grpc.pb.h"
 #include "proto/pd_group.grpc.pb.h"
 #include "security/tls/probe.h"
@@ -112,7 +112,10 @@ class Visitor {
       }
       if (!shaken.ok()) return {Reach::kSilent, std::string(shaken.message())};
     }
-    visit.channel = net::NewChannel(address, {.credentials = credentials});
+    const net::Connected channel =
+        net::Connect(address, {.credentials = credentials}, plan_.timeout);
+    if (!channel.ok()) return {Reach::kSilent, std::string(channel.status().message())};
+    visit.channel = *channel;
     const bool is_store = visit.facts.store_id != 0;
     grpc::health::v1::HealthCheckRequest question;
     question.set_service(is_store ? "nokv.kv.v1.Kv" : "nokv.pd.v1.Pd");

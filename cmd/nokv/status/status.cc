@@ -9,17 +9,17 @@
 #include "cmd/nokv/status/watch.h"
 #include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
-#include "proto/net/channel.h"
+#include "proto/net/dialer.h"
 #include "security/users/refusal.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/ranges.h>
-#include <grpc/support/time.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <cstdio>
-#include <grpcpp/channel.h>
+#include <latch>
+#include <list>
 
 namespace nokv::cli {
 namespace {
@@ -57,16 +57,22 @@ absl::StatusOr<Places> PlacesOf(const PdFlags& flags) {
 
 // Finds out which stores accept connections. Connects to all of them at the same time.
 std::vector<bool> Connect(const Places& places, absl::Duration timeout) {
-  std::vector<std::shared_ptr<grpc::Channel>> channels;
-  for (const auto& [id, address] : places.stores) {
-    channels.push_back(net::NewChannel(address, {.credentials = places.credentials}));
-    channels.back()->GetState(/*try_to_connect=*/true);
+  if (places.stores.empty()) return {};
+  const auto loop = std::make_shared<net::CompletionLoop>(net::Poller::OfCalls());
+  std::vector<bool> are_up(places.stores.size());
+  std::latch ended(std::ssize(are_up));
+  std::list<net::Dialer> dialers;
+  for (size_t i = 0; i < are_up.size(); ++i) {
+    dialers.emplace_back(places.stores[i].second,
+                         net::ChannelOptions{.credentials = places.credentials}, loop);
+    dialers.back().Dial(timeout, [&, i](const net::Connected& channel) {
+      are_up[i] = channel.ok();
+      ended.count_down();
+    });
   }
-  const gpr_timespec deadline =
-      gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                   gpr_time_from_millis(absl::ToInt64Milliseconds(timeout), GPR_TIMESPAN));
-  std::vector<bool> are_up;
-  for (const auto& channel : channels) are_up.push_back(channel->WaitForConnected(deadline));
+  ended.wait();
+  dialers.clear();
+  loop->Stop();
   return are_up;
 }
 

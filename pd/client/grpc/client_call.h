@@ -28,11 +28,6 @@ class CancellableCall {
   ~CancellableCall() = default;
 };
 
-struct CallLimits {
-  absl::Duration timeout = absl::ZeroDuration();
-  bool waits_for_connection = false;  // Otherwise the call fails if the channel can't connect.
-};
-
 template <typename Response>
 class ClientCall final : public CancellableCall,
                          public std::enable_shared_from_this<ClientCall<Response>> {
@@ -40,10 +35,8 @@ class ClientCall final : public CancellableCall,
   using Reader = grpc::ClientAsyncResponseReader<Response>;
   using Answer = std::function<void(absl::StatusOr<Response>)>;
 
-  ClientCall(const CallLimits& limits, Answer answer) : answer_(std::move(answer)) {
-    context_.set_wait_for_ready(limits.waits_for_connection);
-    context_.set_deadline(
-        gpr_time_from_micros(absl::ToInt64Microseconds(limits.timeout), GPR_TIMESPAN));
+  ClientCall(absl::Duration timeout, Answer answer) : answer_(std::move(answer)) {
+    context_.set_deadline(gpr_time_from_micros(absl::ToInt64Microseconds(timeout), GPR_TIMESPAN));
   }
 
   // Starts the call. `prepare` creates the gRPC call without starting it.

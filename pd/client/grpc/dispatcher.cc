@@ -26,7 +26,7 @@ Dispatcher::Dispatcher(const GrpcPdOptions& options, Executor& executor, Clock& 
       refusals_(options.credentials),
       choice_(KnownMembers(SplitAddressList(options.address), options.remembered_members),
               options.cluster_id),
-      channels_(options.credentials),
+      channels_(options.credentials, loop_),
       reported_members_(options.remembered_members),
       former_addresses_(options.former_addresses) {}
 
@@ -40,13 +40,16 @@ void Dispatcher::Close() {
   {
     MutexLock lock(mutex_);
     is_closed_ = true;
+    channels_.Close();
     calls.swap(calls_);
     questions.swap(questions_);
   }
   for (const auto& [id, pending] : calls) {
     if (pending.unary != nullptr) pending.unary->Cancel();
   }
-  for (const auto& [address, question] : questions) question->Cancel();
+  for (const auto& [address, question] : questions) {
+    if (question != nullptr) question->Cancel();
+  }
 }
 
 void Dispatcher::SetCluster(uint64_t cluster_id) {
@@ -88,17 +91,16 @@ void Dispatcher::Begin(Pending pending) {
 
 void Dispatcher::SendLocked(uint64_t id, Pending& pending, absl::Time now) {
   if (choice_.is_searching() || now >= pending.deadline) return;
+  const MemberChannels::Stubs* const stubs = ConnectLocked(choice_.address(), now);
+  if (stubs == nullptr) return;
   if (pending.is_in_flight && pending.unary != nullptr) pending.unary->Cancel();
   pending.is_in_flight = true;
   pending.choice = choice_.choices();
   pending.address = choice_.address();
   pending.sent = now;
-  pending.unary = pending.send({.channels = channels_,
-                                .address = pending.address,
-                                .now = now,
-                                .deadline = pending.deadline,
-                                .waits_for_connection = choice_.has_one_address()},
-                               {.call = id, .attempt = ++pending.attempt});
+  pending.unary = pending.send(
+      {.stubs = *stubs, .address = pending.address, .now = now, .deadline = pending.deadline},
+      {.call = id, .attempt = ++pending.attempt});
 }
 
 // A call at the previous member gets a moment to finish there.
@@ -151,17 +153,18 @@ void Dispatcher::Tick() {
       Pending& pending = next->second;
       if (pending.is_in_flight && pending.address == choice_.address()) {
         waited = std::max(waited, now - pending.sent);
+      } else if (!pending.is_in_flight) {
+        waited = std::max(waited, options_.timeout - (pending.deadline - now));
       }
-      // A call in flight gets the member's own answer, unless it can't connect.
-      const bool is_refused =
-          !why.ok() && (!pending.is_in_flight || !refusals_.Known(pending.address).ok());
-      const bool is_over = is_refused || (!pending.is_in_flight && now >= pending.deadline);
-      if (is_refused && pending.unary != nullptr) pending.unary->Cancel();
+      // A call in flight gets the member's own answer.
+      const bool is_over = !pending.is_in_flight && (!why.ok() || now >= pending.deadline);
       if (is_over) overdue.push_back(std::move(pending));
       next = is_over ? calls_.erase(next) : std::next(next);
     }
     if (!overdue.empty() && why.ok()) {
-      why = UnavailableError("PD is unreachable: {}", choice_.Describe());
+      why = absl::Status(choice_.has_one_address() ? absl::StatusCode::kDeadlineExceeded
+                                                   : absl::StatusCode::kUnavailable,
+                         "PD is unreachable: " + choice_.Describe());
     }
     choice_.Tick(waited, now);
     SendWaitingLocked(now);
@@ -184,21 +187,53 @@ absl::Status Dispatcher::RefusalLocked() {
 void Dispatcher::AskLocked(absl::Time now) {
   for (const std::string& address : choice_.TakeQuestions(now)) {
     // The address was dropped and learned again. The answer that is due serves both questions.
-    if (questions_.contains(address)) continue;
-    const auto question = std::make_shared<ClientCall<v1::MembersResponse>>(
-        CallLimits{.timeout = kQuestionTimeout},
-        [this, address](absl::StatusOr<v1::MembersResponse> answer) {
-          OnMembers(address, std::move(answer));
-        });
-    questions_.emplace(address, question);
-    v1::PdGroup::Stub& stub = *channels_.To(address, now).group;
-    const bool had_pd = HasAddress(reported_members_, address) ||
-                        (reported_members_.size() <= 1 && HasAddress(former_addresses_, address));
-    const v1::MembersRequest request = had_pd ? store_question_ : v1::MembersRequest();
-    question->Start(loop_, [&](grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-      return stub.PrepareAsyncGetMembers(context, request, queue);
-    });
+    if (questions_.emplace(address, nullptr).second) SendQuestionLocked(address, now);
   }
+}
+
+void Dispatcher::SendQuestionLocked(const std::string& address, absl::Time now) {
+  const MemberChannels::Stubs* const stubs = ConnectLocked(address, now);
+  if (stubs == nullptr) return;
+  const auto question = std::make_shared<ClientCall<v1::MembersResponse>>(
+      kQuestionTimeout, [this, address](absl::StatusOr<v1::MembersResponse> answer) {
+        OnMembers(address, std::move(answer));
+      });
+  questions_[address] = question;
+  const bool had_pd = HasAddress(reported_members_, address) ||
+                      (reported_members_.size() <= 1 && HasAddress(former_addresses_, address));
+  const v1::MembersRequest request = had_pd ? store_question_ : v1::MembersRequest();
+  question->Start(loop_, [&](grpc::ClientContext* context, grpc::CompletionQueue* queue) {
+    return stubs->group->PrepareAsyncGetMembers(context, request, queue);
+  });
+}
+
+const MemberChannels::Stubs* Dispatcher::ConnectLocked(const std::string& address, absl::Time now) {
+  const MemberChannels::Stubs* const stubs = channels_.To(address, now);
+  if (stubs == nullptr && dialing_.insert(address).second) {
+    channels_.DialerOf(address).Dial(
+        kQuestionTimeout,
+        [this, address](const net::Connected& channel) { OnDialed(address, channel.status()); });
+  }
+  return stubs;
+}
+
+// After a failure, waiting calls go to the next choice, or dial again at the next tick.
+void Dispatcher::OnDialed(const std::string& address, const absl::Status& status) {
+  {
+    MutexLock lock(mutex_);
+    if (is_closed_) return;
+    const absl::Time now = Now();
+    dialing_.erase(address);
+    const auto question = questions_.find(address);
+    const bool has_question = question != questions_.end() && question->second == nullptr;
+    if (status.ok()) {
+      if (has_question) SendQuestionLocked(address, now);
+      return SendWaitingLocked(now);
+    }
+    if (address == choice_.address()) choice_.NoteFailure(now);
+    if (!has_question) return AskLocked(now);
+  }
+  OnMembers(address, status);
 }
 
 void Dispatcher::OnMembers(const std::string& address, absl::StatusOr<v1::MembersResponse> answer) {

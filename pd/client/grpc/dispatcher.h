@@ -20,6 +20,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,13 +29,10 @@ namespace nokv::pd {
 
 // One attempt of a call. It is valid only while the call is being sent.
 struct Attempt {
-  const MemberChannels::Stubs& stubs() const { return channels.To(address, now); }
-
-  MemberChannels& channels;
+  const MemberChannels::Stubs& stubs;
   const std::string& address;
   absl::Time now;
   absl::Time deadline;
-  bool waits_for_connection;  // There is no other address to try.
 };
 
 // kNever is for calls that PD refuses if it has executed them before.
@@ -104,6 +102,13 @@ class Dispatcher {
   void SendWaitingLocked(absl::Time now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status RefusalLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void AskLocked(absl::Time now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void SendQuestionLocked(const std::string& address, absl::Time now)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
+  // Returns null if there is no connection. Then OnDialed() follows.
+  const MemberChannels::Stubs* ConnectLocked(const std::string& address, absl::Time now)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void OnDialed(const std::string& address, const absl::Status& status);
   void ReportMembersLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void OnMembers(const std::string& address, absl::StatusOr<v1::MembersResponse> answer);
 
@@ -119,6 +124,8 @@ class Dispatcher {
   MemberChannels channels_ ABSL_GUARDED_BY(mutex_);
   uint64_t last_call_ ABSL_GUARDED_BY(mutex_) = 0;
   std::map<uint64_t, Pending> calls_ ABSL_GUARDED_BY(mutex_);  // Oldest first.
+  std::set<std::string> dialing_ ABSL_GUARDED_BY(mutex_);
+  // A question is null while it waits for its connection.
   std::map<std::string, std::shared_ptr<CancellableCall>> questions_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::string> reported_members_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::string> former_addresses_ ABSL_GUARDED_BY(mutex_);

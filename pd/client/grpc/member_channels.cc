@@ -8,33 +8,38 @@
 namespace nokv::pd {
 namespace {
 
-// A channel that gets no answers is not replaced before this age. It may still wait for a slow name
-// server.
+// A silent connection is not replaced before this age. Handshakes would slow a busy member further.
 constexpr absl::Duration kSilentChannelAgeMin = absl::Seconds(6);
 
 }  // namespace
 
-const MemberChannels::Stubs& MemberChannels::To(const std::string& address, absl::Time now) {
-  auto found = entries_.find(address);
-  if (found == entries_.end()) {
-    found =
-        entries_.emplace(address, Entry{.kept = {address, {.credentials = credentials_}}}).first;
+MemberChannels::Entry& MemberChannels::EntryOf(const std::string& address) {
+  Entry& entry = entries_[address];
+  if (entry.dialer == nullptr) {
+    entry.dialer = std::make_unique<net::Dialer>(
+        address, net::ChannelOptions{.credentials = credentials_}, loop_);
   }
-  Entry& entry = found->second;
-  if (const std::shared_ptr<grpc::Channel>& channel = entry.kept.Get(); channel != entry.channel) {
-    entry.channel = channel;
-    entry.stubs = {.pd = v1::Pd::NewStub(entry.channel),
-                   .group = v1::PdGroup::NewStub(entry.channel)};
-    entry.created = now;
+  return entry;
+}
+
+const MemberChannels::Stubs* MemberChannels::To(const std::string& address, absl::Time now) {
+  Entry& entry = EntryOf(address);
+  if (std::shared_ptr<grpc::Channel> channel = entry.dialer->channel(); channel != entry.channel) {
+    entry.stubs = channel == nullptr ? Stubs()
+                                     : Stubs{.pd = v1::Pd::NewStub(channel),
+                                             .group = v1::PdGroup::NewStub(channel)};
+    entry.channel = std::move(channel);
+    entry.connected = now;
   }
-  return entry.stubs;
+  return entry.channel == nullptr ? nullptr : &entry.stubs;
 }
 
 // The member may have a new IP address, and nobody closes the connection to the old one.
 void MemberChannels::NoteSilence(const std::string& address, absl::Time now) {
   const auto found = entries_.find(address);
-  if (found != entries_.end() && now - found->second.created >= kSilentChannelAgeMin) {
-    entries_.erase(found);
+  if (found != entries_.end() && found->second.channel != nullptr &&
+      now - found->second.connected >= kSilentChannelAgeMin) {
+    found->second.dialer->Disconnect();
   }
 }
 

@@ -1,10 +1,10 @@
-// A client's channels to the members of PD, one for each address.
+// A client's connections to the members of PD, one for each address.
 //
-// Thread-safety: none.
+// Thread-safety: none. Call Close() before the loop stops.
 #pragma once
 
 #include "pd/client/known_members.h"
-#include "proto/net/kept_channel.h"
+#include "proto/net/dialer.h"
 #include "proto/pd.grpc.pb.h"
 #include "proto/pd_group.grpc.pb.h"
 
@@ -25,26 +25,34 @@ class MemberChannels {
     std::unique_ptr<v1::PdGroup::Stub> group;
   };
 
-  explicit MemberChannels(net::Credentials credentials) : credentials_(std::move(credentials)) {}
+  MemberChannels(net::Credentials credentials, std::shared_ptr<net::CompletionLoop> loop)
+      : credentials_(std::move(credentials)), loop_(std::move(loop)) {}
 
-  // The result is valid until the next call of this object.
-  const Stubs& To(const std::string& address, absl::Time now);
+  net::Dialer& DialerOf(const std::string& address) { return *EntryOf(address).dialer; }
+
+  // Null unless the address is connected. The result is valid until the next call of this object.
+  const Stubs* To(const std::string& address, absl::Time now);
 
   // A question to `address` has timed out.
   void NoteSilence(const std::string& address, absl::Time now);
 
-  // Drops the channels to other addresses than those of `known`.
+  // Drops the connections to other addresses than those of `known`.
   void Keep(const KnownMembers& known);
+
+  void Close() { entries_.clear(); }
 
  private:
   struct Entry {
-    net::KeptChannel kept;
-    std::shared_ptr<grpc::Channel> channel = {};  // The stubs use it.
-    Stubs stubs = {};
-    absl::Time created = {};
+    std::unique_ptr<net::Dialer> dialer;
+    std::shared_ptr<grpc::Channel> channel;  // The stubs use it.
+    Stubs stubs;
+    absl::Time connected;
   };
 
+  Entry& EntryOf(const std::string& address);
+
   const net::Credentials credentials_;
+  const std::shared_ptr<net::CompletionLoop> loop_;
   std::map<std::string, Entry> entries_;
 };
 

@@ -36,11 +36,8 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
   using Prepare =
       std::function<std::unique_ptr<Stream>(grpc::ClientContext*, grpc::CompletionQueue*)>;
 
-  OrderedStream(std::shared_ptr<net::CompletionLoop> loop, std::string address,
-                bool waits_for_connection)
-      : loop_(std::move(loop)), address_(std::move(address)) {
-    context_.set_wait_for_ready(waits_for_connection);
-  }
+  OrderedStream(std::shared_ptr<net::CompletionLoop> loop, std::string address)
+      : loop_(std::move(loop)), address_(std::move(address)) {}
 
   const std::string& address() const { return address_; }
 

@@ -161,10 +161,10 @@ void PdConnection::AddTimestampRequest(const Attempt& attempt, uint32_t count,
   request.set_cluster_id(cluster_id_);
   request.set_count(count);
   if (AddToOpenStream(timestamps_.get(), attempt, request, answer)) return;
-  timestamps_ = std::make_shared<TsoStream>(loop_, attempt.address, attempt.waits_for_connection);
+  timestamps_ = std::make_shared<TsoStream>(loop_, attempt.address);
   timestamps_->Add(request, DeadlineNanos(attempt), answer);
   timestamps_->Start([&attempt](grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-    return attempt.stubs().pd->PrepareAsyncTsoStream(context, queue);
+    return attempt.stubs.pd->PrepareAsyncTsoStream(context, queue);
   });
 }
 
@@ -197,8 +197,7 @@ void PdConnection::AddHeartbeat(const Attempt& attempt, v1::HeartbeatRequest req
                                 HeartbeatDone answer) {
   MutexLock lock(mutex_);
   if (AddToOpenStream(heartbeats_.get(), attempt, request, answer)) return;
-  heartbeats_ =
-      std::make_shared<HeartbeatStream>(loop_, attempt.address, attempt.waits_for_connection);
+  heartbeats_ = std::make_shared<HeartbeatStream>(loop_, attempt.address);
   if (request.has_regions() && store_.has_value()) {
     v1::HeartbeatRequest first;
     *first.mutable_store() = *store_;
@@ -208,7 +207,7 @@ void PdConnection::AddHeartbeat(const Attempt& attempt, v1::HeartbeatRequest req
   }
   heartbeats_->Add(request, DeadlineNanos(attempt), answer);
   heartbeats_->Start([&attempt](grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-    return attempt.stubs().pd->PrepareAsyncHeartbeats(context, queue);
+    return attempt.stubs.pd->PrepareAsyncHeartbeats(context, queue);
   });
 }
 

@@ -146,15 +146,13 @@ void PdConnection::Call(Request request, PrepareCall<Stub, Request, Response> pr
                         Done<Response> done, Repeat repeat) {
   auto send = [this, request = std::move(request), prepare](const Attempt& attempt,
                                                             Done<Response> answer) {
-    const auto call = std::make_shared<ClientCall<Response>>(
-        CallLimits{.timeout = attempt.deadline - attempt.now,
-                   .waits_for_connection = attempt.waits_for_connection},
-        std::move(answer));
+    const auto call =
+        std::make_shared<ClientCall<Response>>(attempt.deadline - attempt.now, std::move(answer));
     call->Start(loop_, [&](grpc::ClientContext* context, grpc::CompletionQueue* queue) {
       if constexpr (std::is_same_v<Stub, v1::Pd::Stub>) {
-        return (attempt.stubs().pd.get()->*prepare)(context, request, queue);
+        return (attempt.stubs.pd.get()->*prepare)(context, request, queue);
       } else {
-        return (attempt.stubs().group.get()->*prepare)(context, request, queue);
+        return (attempt.stubs.group.get()->*prepare)(context, request, queue);
       }
     });
     return call;

@@ -2,6 +2,7 @@
 
 #include "engine/base/mutex.h"
 #include "engine/base/random.h"
+#include "engine/base/reconnect_backoff.h"
 #include "percolator/client/grpc/store_stream.h"
 
 #include <algorithm>
@@ -16,6 +17,8 @@ namespace {
 
 // A tick counts as late if it comes this long after its time.
 constexpr absl::Duration kLateTick = absl::Milliseconds(100);
+// The address of a lost store may drop packets. Its calls should soon try another replica.
+constexpr absl::Duration kWaitForLostStore = absl::Milliseconds(250);
 
 }  // namespace
 
@@ -107,24 +110,17 @@ class GrpcKvNetwork::Core final : public std::enable_shared_from_this<Core> {
       if (!ended.is_ended) return store.stream;
       if (store.pause == absl::ZeroDuration()) {
         store.failures = ended.has_served ? 1 : store.failures + 1;
-        store.pause = PauseLocked(store.failures);
+        const ReconnectBackoff backoff{.first = options_.backoff_min,
+                                       .longest = options_.backoff_max};
+        store.pause = backoff.PauseAfter(store.failures, random_);
       }
       const uint64_t passed = dependencies_.clock.MonotonicNanos() - ended.at_nanos;
       if (absl::Nanoseconds(passed) < store.pause) return ended.why;
     }
     store.pause = absl::ZeroDuration();
     store.stream = std::make_shared<StoreStream>(address, options_, dependencies_);
-    store.stream->Start();
+    store.stream->Start(store.failures == 0 ? options_.connect_time_max : kWaitForLostStore);
     return store.stream;
-  }
-
-  // Returns the pause before the next stream. It doubles with every failure. Half of it is random,
-  // so that clients that lost a store together don't reconnect together.
-  absl::Duration PauseLocked(uint32_t failures) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    absl::Duration pause = options_.backoff_min;
-    for (uint32_t i = 1; i < failures && pause < options_.backoff_max; ++i) pause *= 2;
-    pause = std::min(pause, options_.backoff_max);
-    return pause / 2 + random_.NextDouble() * (pause / 2);
   }
 
   // Forgets stores without calls. Otherwise the addresses of former stores would pile up.

@@ -4,7 +4,7 @@
 #include "percolator/client/routing/commands.h"
 #include "proto/net/channel.h"
 #include "proto/net/completion_loop.h"
-#include "proto/net/kept_channel.h"
+#include "proto/net/dialer.h"
 #include "proto/net/refusals.h"
 #include "proto/relay.grpc.pb.h"
 #include "security/users/refusal.h"
@@ -69,6 +69,7 @@ class RelayedKvNetwork::Core final : public std::enable_shared_from_this<Core> {
     {
       MutexLock lock(mutex_);
       is_closed_ = true;
+      dialer_.reset();
       for (PdCall* const call : calls_) call->context.TryCancel();
     }
     loop_->Close();
@@ -89,6 +90,7 @@ class RelayedKvNetwork::Core final : public std::enable_shared_from_this<Core> {
     std::shared_ptr<Core> core;
     std::string address;
     Done done;
+    relay::v1::RelayRequest request;  // Until it is sent.
     grpc::ClientContext context;
     std::unique_ptr<grpc::ClientAsyncResponseReader<relay::v1::RelayResponse>> reader;
     relay::v1::RelayResponse response;
@@ -130,11 +132,11 @@ class RelayedKvNetwork::Core final : public std::enable_shared_from_this<Core> {
 
   void CallThroughPd(const std::string& address, kv::v1::Command command, absl::Duration timeout,
                      Done done) {
-    relay::v1::RelayRequest request;
+    const auto call = std::make_shared<PdCall>();
+    relay::v1::RelayRequest& request = call->request;
     request.set_address(address);
     *request.mutable_command() = std::move(command);
     request.set_timeout_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(timeout)));
-    const auto call = std::make_shared<PdCall>();
     call->core = shared_from_this();
     call->address = address;
     call->done = std::move(done);
@@ -146,17 +148,34 @@ class RelayedKvNetwork::Core final : public std::enable_shared_from_this<Core> {
       return Answer(*call,
                     NotSent(UnavailableError("{} calls already go through PD", calls_.size())));
     }
-    void* const tag = call->finish.Begin(loop_, call);
-    if (tag == nullptr) return;
-    if (std::string member = pd_address_(); !channel_ || member != channel_address_) {
+    if (std::string member = pd_address_(); !dialer_ || member != dialer_->address()) {
       // The old member may be silent. Its calls count as open attempts, and are sent again.
       for (PdCall* const old : calls_) old->context.TryCancel();
-      channel_.emplace(member, net::ChannelOptions{.credentials = dependencies_.credentials});
-      channel_address_ = std::move(member);
+      dialer_.emplace(std::move(member),
+                      net::ChannelOptions{.credentials = dependencies_.credentials}, loop_);
     }
     calls_.insert(call.get());
+    if (const auto channel = dialer_->channel()) return SendLocked(call, channel);
+    dialer_->Dial(timeout,
+                  [this, call](const net::Connected& channel) { OnDialed(call, channel); });
+  }
+
+  void OnDialed(const std::shared_ptr<PdCall>& call, const net::Connected& channel) {
+    MutexLock lock(mutex_);
+    if (channel.ok() && !is_closed_) return SendLocked(call, *channel);
+    calls_.erase(call.get());
+    if (is_closed_) return;
+    Answer(*call, NotSent(UnavailableError("through PD: {}", StdView(channel.status().message()))));
+  }
+
+  // The loop is open as long as `is_closed_` is false, so the step can begin.
+  void SendLocked(const std::shared_ptr<PdCall>& call,
+                  const std::shared_ptr<grpc::Channel>& channel)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    void* const tag = call->finish.Begin(loop_, call);
+    const relay::v1::RelayRequest request = std::move(call->request);
     call->reader =
-        relay::v1::Relay::Stub(channel_->Get()).AsyncCall(&call->context, request, loop_->queue());
+        relay::v1::Relay::Stub(channel).AsyncCall(&call->context, request, loop_->queue());
     call->reader->Finish(&call->response, &call->status, tag);
   }
 
@@ -194,8 +213,7 @@ class RelayedKvNetwork::Core final : public std::enable_shared_from_this<Core> {
 
   Mutex mutex_;
   std::map<std::string, Store> stores_ ABSL_GUARDED_BY(mutex_);
-  std::optional<net::KeptChannel> channel_ ABSL_GUARDED_BY(mutex_);  // Most clients need none.
-  std::string channel_address_ ABSL_GUARDED_BY(mutex_);
+  std::optional<net::Dialer> dialer_ ABSL_GUARDED_BY(mutex_);  // Most clients need none.
   std::set<PdCall*> calls_ ABSL_GUARDED_BY(mutex_);
   bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
 };

@@ -24,15 +24,31 @@ StoreStream::StoreStream(const std::string& address, const GrpcKvOptions& option
     : address_(address),
       options_(options),
       dependencies_(dependencies),
-      connect_until_nanos_(dependencies.clock.MonotonicNanos() + NanosOf(options.connect_time_max)),
-      stub_(kv::v1::Kv::NewStub(net::NewChannel(address, {.message_bytes_max = kMessageBytesMax,
-                                                          .tls = options.tls,
-                                                          .credentials = options.credentials}))) {}
+      dialer_(address,
+              {.message_bytes_max = kMessageBytesMax,
+               .tls = options.tls,
+               .credentials = options.credentials},
+              dependencies.loop) {}
 
-void StoreStream::Start() {
+void StoreStream::Start(absl::Duration wait) {
+  {
+    MutexLock lock(mutex_);
+    wait_until_nanos_ = dependencies_.clock.MonotonicNanos() + NanosOf(wait);
+  }
+  dialer_.Dial(
+      options_.connect_time_max,
+      [self = shared_from_this()](const net::Connected& channel) { self->OnDialed(channel); });
+}
+
+void StoreStream::OnDialed(const net::Connected& channel) {
+  dialer_.Close();  // The next stream has a dialer of its own.
+  if (!channel.ok()) {
+    status_ = net::ToGrpc(channel.status());
+    return OnFinished(false);
+  }
   void* const tag = start_.Begin(dependencies_.loop, shared_from_this());
   if (tag == nullptr) return;
-  stream_ = stub_->PrepareAsyncKvBatch(&context_, dependencies_.loop->queue());
+  stream_ = kv::v1::Kv::Stub(*channel).PrepareAsyncKvBatch(&context_, dependencies_.loop->queue());
   stream_->StartCall(tag);
 }
 
@@ -175,23 +191,31 @@ void StoreStream::OnFinished(bool) {
     ended_.is_ended = true;
     ended_.at_nanos = dependencies_.clock.MonotonicNanos();
     ended_.why = why;
-    for (auto& [id, call] : calls_) {
-      answers.emplace_back(std::move(call.done), IsWaitingLocked(id) ? NotSent(why) : why);
-    }
-    calls_.clear();
-    waiting_.clear();
+    answers = FailAllLocked(why);
   }
   Deliver(std::move(answers));
+}
+
+StoreStream::Answers StoreStream::FailAllLocked(const absl::Status& why) {
+  Answers answers;
+  for (auto& [id, call] : calls_) {
+    answers.emplace_back(std::move(call.done), IsWaitingLocked(id) ? NotSent(why) : why);
+  }
+  calls_.clear();
+  waiting_.clear();
+  waiting_bytes_ = 0;
+  return answers;
 }
 
 void StoreStream::Tick() {
   Read();
   const uint64_t now = dependencies_.clock.MonotonicNanos();
   Answers answers;
-  bool is_too_slow = false;
   {
     MutexLock lock(mutex_);
-    is_too_slow = !is_started_ && now >= connect_until_nanos_;
+    if (!is_started_ && now >= wait_until_nanos_) {
+      answers = FailAllLocked(UnavailableError("{}: no connection yet", address_));
+    }
     for (auto item = calls_.begin(); item != calls_.end();) {
       auto& [id, call] = *item;
       if (now < call.until_nanos) {
@@ -204,7 +228,6 @@ void StoreStream::Tick() {
       item = calls_.erase(item);
     }
   }
-  if (is_too_slow) context_.TryCancel();
   Deliver(std::move(answers));
 }
 
@@ -221,6 +244,7 @@ void StoreStream::Forget() {
     calls_.clear();
     waiting_.clear();
   }
+  dialer_.Close();
   context_.TryCancel();
 }
 

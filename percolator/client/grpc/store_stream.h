@@ -17,6 +17,7 @@
 #include "percolator/client/grpc/store_refusals.h"
 #include "proto/kv.grpc.pb.h"
 #include "proto/net/completion_loop.h"
+#include "proto/net/dialer.h"
 
 #include <cstdint>
 #include <deque>
@@ -46,14 +47,15 @@ class StoreStream final : public std::enable_shared_from_this<StoreStream> {
   StoreStream(const std::string& address, const GrpcKvOptions& options,
               const Dependencies& dependencies);
 
-  void Start();
+  // If there is no connection after `wait`, calls fail as not sent while the attempt goes on.
+  void Start(absl::Duration wait);
 
   // Returns false if the stream has ended, and leaves `command` and `done` unchanged. If there is
   // no room or the command is too large, returns true, and `done` gets the failure.
   bool Add(kv::v1::Command& command, absl::Duration timeout, KvNetwork::Done& done);
 
-  // Fails the calls that have timed out. Ends the stream if connecting takes too long. Call this on
-  // the loop's thread, while calls wait and once more after their last answer.
+  // Fails the calls that have timed out. Call this on the loop's thread, while calls wait and once
+  // more after their last answer.
   void Tick();
 
   // Ends the stream and drops its calls without an answer.
@@ -85,6 +87,7 @@ class StoreStream final : public std::enable_shared_from_this<StoreStream> {
 
   using Answers = std::vector<std::pair<KvNetwork::Done, absl::StatusOr<kv::v1::CommandResult>>>;
 
+  void OnDialed(const net::Connected& channel);
   void OnStarted(bool ok);
   void OnWoken(bool ok);
   void OnWritten(bool ok);
@@ -96,14 +99,14 @@ class StoreStream final : public std::enable_shared_from_this<StoreStream> {
   void Finish();
   kv::v1::KvBatchRequest TakeBatchLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool IsWaitingLocked(uint64_t id) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  Answers FailAllLocked(const absl::Status& why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Deliver(Answers answers);
 
   const std::string address_;
   const GrpcKvOptions options_;
   const Dependencies dependencies_;
-  const uint64_t connect_until_nanos_;
 
-  std::unique_ptr<kv::v1::Kv::Stub> stub_;
+  net::Dialer dialer_;
   grpc::ClientContext context_;
   std::unique_ptr<grpc::ClientAsyncReaderWriter<kv::v1::KvBatchRequest, kv::v1::KvBatchResponse>>
       stream_;
@@ -123,6 +126,7 @@ class StoreStream final : public std::enable_shared_from_this<StoreStream> {
   uint64_t waiting_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   bool is_awake_ ABSL_GUARDED_BY(mutex_) = true;  // The loop's thread is going to check `waiting_`.
   bool is_started_ ABSL_GUARDED_BY(mutex_) = false;
+  uint64_t wait_until_nanos_ ABSL_GUARDED_BY(mutex_) = 0;  // For the start.
   Ended ended_ ABSL_GUARDED_BY(mutex_);
 
   net::Step<StoreStream> start_{&StoreStream::OnStarted};
