@@ -33,7 +33,7 @@ struct WatchedStore final : rpc::KvHandler {
   ManualClock clock;
   absl::Duration delay;
   kv::v1::CommandResult result;
-  CommandWatch watch{*this, clock};
+  CommandWatch watch{*this, clock, {}, {}};
 };
 
 kv::v1::Command Read(const std::vector<std::string>& keys) {

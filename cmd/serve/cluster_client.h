@@ -14,6 +14,7 @@
 #include "proto/net/poller.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -41,6 +42,11 @@ class ClusterClient {
 
   // May also use the keys of the system, where gateways can leave locks.
   client::Client& system_client() { return system_client_; }
+
+  // Returns a function that sends commands to one store. Call it only while the client exists.
+  auto SenderTo(const std::string& address) {
+    return std::bind_front(&client::KvNetwork::Call, &network_, address);
+  }
 
  private:
   // Members are destroyed in reverse order, so callers are destroyed before the objects that they

@@ -7,11 +7,14 @@
 namespace nokv::serve {
 
 void CommandWatch::Submit(kv::v1::Command command, rpc::KvDone done) {
+  if (command.has_probe()) return next_.Submit(std::move(command), std::move(done));
   const CommandUse use = UseOf(command);
+  const store::Prober::Request request = store::Prober::RequestOf(command);
   next_.Submit(std::move(command),
-               [this, use, done = std::move(done), begun_nanos = clock_.MonotonicNanos()](
+               [this, use, request, done = std::move(done), begun_nanos = clock_.MonotonicNanos()](
                    absl::StatusOr<kv::v1::CommandResult> result) {
                  Count(use, result, clock_.MonotonicNanos() - begun_nanos);
+                 prober_.NoteAnswer(request, result);
                  done(std::move(result));
                });
 }

@@ -1,4 +1,5 @@
-// Counts the commands that arrive over the network, with their durations and errors.
+// Counts the commands that arrive over the network, with their durations and errors. Shows their
+// answers to the prober, whose probes don't count.
 //
 // Thread-safety: safe.
 #pragma once
@@ -7,11 +8,13 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
 #include "raftstore/rpc/kv_handler.h"
+#include "raftstore/store/probe/prober.h"
 #include "raftstore/store/runtime/latencies.h"
 
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 
 namespace nokv::serve {
 
@@ -26,7 +29,9 @@ struct CommandCounts {
 class CommandWatch final : public rpc::KvHandler {
  public:
   // Passes all commands to `next`. `next` and `clock` must outlive all replies.
-  CommandWatch(rpc::KvHandler& next, Clock& clock) : next_(next), clock_(clock) {}
+  CommandWatch(rpc::KvHandler& next, Clock& clock, const store::Ident& ident,
+               store::Prober::Send send)
+      : next_(next), clock_(clock), prober_(ident, clock, std::move(send)) {}
 
   void Submit(kv::v1::Command command, rpc::KvDone done) override;
 
@@ -36,12 +41,15 @@ class CommandWatch final : public rpc::KvHandler {
 
   ClientTraffic Traffic() const;
 
+  store::Prober& prober() { return prober_; }
+
  private:
   void Count(const CommandUse& use, const absl::StatusOr<kv::v1::CommandResult>& result,
              uint64_t nanos);
 
   rpc::KvHandler& next_;
   Clock& clock_;
+  store::Prober prober_;
 
   mutable Mutex mutex_;
   store::Latencies latencies_ ABSL_GUARDED_BY(mutex_);

@@ -161,7 +161,7 @@ class StoreProcess final : public Process {
         },
         clock_, rpc::CopyLimits(), gate);
     handler_.emplace(*store_, cluster_client_->system_client());
-    commands_.emplace(*handler_, clock_);
+    commands_.emplace(*handler_, clock_, ident, cluster_client_->SenderTo(settings_.store.address));
     ASSIGN_OR_RETURN(server_, rpc::Server::Start({.address = settings_.listen_address},
                                                  {.handler = *commands_,
                                                   .clock = clock_,
@@ -207,6 +207,7 @@ class StoreProcess final : public Process {
     store_->Tick();
     cluster_client_->Tick();
     if (tick_ % kTransportTicks == 0) transport_->Tick();
+    if (tick_ % kTransportTicks == 0) commands_->prober().Tick();
     if (tick_ % kSecondTicks == 0) RunPeriodicTasks();
     old_locks_->Tick();
     ++tick_;
@@ -267,6 +268,7 @@ class StoreProcess final : public Process {
             .security = [this] { return protection_.Describe(); },
             .scrub = [this] { return pd::ScrubReportOf(scrub_->status()); },
             .traffic = [this](pd::v1::StoreTraffic& out) { commands_->Traffic().Fill(out); },
+            .probe = [this](pd::v1::ProbeReport& out) { commands_->prober().Fill(out); },
             .on_new_home = [this] { return saved_->MoveHome(); },
             .on_accepted = [this] { transport_->ForgetEndedRivals(); },
             .on_alarm = [](const std::string& text) { spdlog::error("{}", text); },

@@ -12,6 +12,7 @@ set(sources
     peer/peer_merges.cc peer/peer_sleep.cc peer/peer_splits.cc peer/peer_table.cc
     peer/proposals.cc peer/read_queue.cc peer/readiness.cc
     peer/region_load.cc peer/witnesses.cc peer/write_pipeline.cc peer/write_pipeline_txns.cc
+    probe/probe_server.cc probe/prober.cc
     repair/damage_repair.cc repair/row_patch.cc
     replicas/catch_up_watch.cc replicas/redundancy_wait.cc
     replicas/incoming_copies.cc replicas/invitations.cc replicas/ownerless_rows.cc
@@ -49,6 +50,7 @@ nokv_test(store_test
     split/borders_test.cc split/splitter_test.cc storage/region_ranges_test.cc
     storage/recover_region_test.cc storage/region_meta_test.cc storage/row_ingest_test.cc
     storage/rows_test.cc repair/damage_repair_test.cc replicas/catch_up_watch_test.cc
+    probe/prober_test.cc
   DEPS nokv::store nokv::vfs)
 
 # The same library with the injected faults of runtime/injected_fault.h compiled in.

@@ -136,6 +136,10 @@ void Loop::SubmitAll(std::vector<std::unique_ptr<Pending>> commands) {
       pending->Answer(Refuse(pending->command, *std::move(refusal)));
       continue;
     }
+    if (pending->command.has_probe()) {
+      probes_.Serve(std::move(pending));
+      continue;
+    }
     Peer* const peer = peers_.Find(context->region_id());
     if (peer == nullptr) {
       pending->Answer(Refuse(pending->command, RegionNotFound(context->region_id())));
@@ -256,6 +260,7 @@ void Loop::RunEverySecond() {
 
 void Loop::AddStats(pd::v1::StoreStats& stats) const {
   if (dependencies_.scrub != nullptr) *stats.mutable_scrub() = dependencies_.scrub();
+  if (dependencies_.probe != nullptr) dependencies_.probe(*stats.mutable_probe());
   if (dependencies_.traffic != nullptr) {
     dependencies_.traffic(*stats.mutable_traffic());
     stats.mutable_traffic()->set_process(shared_.process);

@@ -34,6 +34,7 @@
 #include "raftstore/store/peer/report.h"
 #include "raftstore/store/peer/store_parts.h"
 #include "raftstore/store/periodic_tasks.h"
+#include "raftstore/store/probe/probe_server.h"
 #include "raftstore/store/repair/damage_repair.h"
 #include "raftstore/store/replicas/catch_up_watch.h"
 #include "raftstore/store/replicas/incoming_copies.h"
@@ -216,6 +217,7 @@ class Loop {
   StaleReplicas stale_;
   CatchUpWatch catch_up_{parts_, replicas_};
   RedundancyWait redundancy_{parts_};
+  ProbeServer probes_{parts_};
   PeriodicTasks periodic_;
   Sleepers sleepers_;
   LostStores lost_stores_{shared_, peers_, sleepers_};

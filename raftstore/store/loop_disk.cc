@@ -7,7 +7,8 @@
 namespace nokv::store {
 
 std::optional<uint64_t> Loop::DiskWaitMs() const {
-  std::optional<uint64_t> since_nanos = disk_test_nanos_;
+  std::optional<uint64_t> since_nanos =
+      disk_test_nanos_ ? disk_test_nanos_ : probes_.sync_began_nanos();
   if (!written_.empty()) {
     since_nanos = std::min(since_nanos.value_or(UINT64_MAX), written_.front().begun_nanos);
   }

@@ -29,8 +29,9 @@ class PdClient;
 }
 
 namespace nokv::pd::v1 {
+class ProbeReport;
 class StoreTraffic;
-}
+}  // namespace nokv::pd::v1
 
 namespace nokv::store {
 
@@ -94,6 +95,9 @@ struct Dependencies {
 
   // Fills in the counts of the clients' commands, for PD. Called on the loop for each heartbeat.
   std::function<void(pd::v1::StoreTraffic& traffic)> traffic = {};
+
+  // The same for Prober::Fill().
+  std::function<void(pd::v1::ProbeReport& report)> probe = {};
 
   // Called on the loop before the directory records a new home (storage/home.h). Must durably
   // replace the addresses that were saved at the old one.

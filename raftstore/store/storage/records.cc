@@ -21,6 +21,7 @@ constexpr char kJoiningTag = 8;
 constexpr char kRecoveryTag = 0x0e;
 constexpr char kRestoreStageTag = 0x14;
 constexpr char kRedundancyWaitTag = 0x10;
+constexpr char kProbeTag = 0x15;
 
 // Flags in the record of a copy.
 constexpr uint8_t kIsComplete = 1;
@@ -145,6 +146,8 @@ absl::StatusOr<std::optional<std::string>> ReadRefusal(DB& db) {
   if (!is_found) return std::nullopt;
   return bytes.substr(std::min<size_t>(bytes.size(), 1));
 }
+
+std::string ProbeKey() { return std::string(1, kProbeTag); }
 
 std::string RedundancyWaitKey() { return std::string(1, kRedundancyWaitTag); }
 

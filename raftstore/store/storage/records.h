@@ -94,6 +94,9 @@ absl::StatusOr<std::optional<uint64_t>> ReadJoiningIdentity(DB& db);
 // This record exists while the store waits for redundancy (replicas/redundancy_wait.h).
 std::string RedundancyWaitKey();
 
+// Each probe overwrites this record (probe/probe_server.h). Nothing else reads it.
+std::string ProbeKey();
+
 // True if the database has any row, in any column family.
 absl::StatusOr<bool> HasRows(DB& db);
 

@@ -2,6 +2,7 @@
 
 #include "engine/base/cluster_version.h"
 #include "percolator/mvcc/key_codec.h"
+#include "raftstore/store/probe/prober.h"
 #include "tests/simulation/cluster/old_locks.h"
 
 #include <algorithm>
@@ -71,6 +72,7 @@ struct StoreHost::Process : Machine::Process {
         view(machine.world().network.ViewOf(machine.host())),
         pd(host),
         copies(machine.world().calls, machine.world().services, machine.host()),
+        kv(machine.world().calls, machine.world().services, machine.host()),
         readers(machine.world().queue, machine.host(),
                 {.delay_max = machine.world().disk_delay_max}) {}
 
@@ -78,6 +80,8 @@ struct StoreHost::Process : Machine::Process {
   std::unique_ptr<transport::Network> view;
   PdLink pd;
   SimCopyClient copies;
+  SimKvNetwork kv;
+  std::optional<store::Prober> prober = {};
   std::unique_ptr<DB> db = {};
   DiskExecutor readers;  // Its tasks must be destroyed before `db`.
   std::unique_ptr<store::Store> store = {};
@@ -142,7 +146,13 @@ void StoreHost::Submit(kv::v1::Command command, store::Done done) {
       answer(std::move(result));
     };
   }
-  running_->store->Submit(std::move(command), std::move(done));
+  const store::Prober::Request request = store::Prober::RequestOf(command);
+  running_->store->Submit(
+      std::move(command),
+      [&prober = *running_->prober, request, done = std::move(done)](store::Prober::Result result) {
+        prober.NoteAnswer(request, result);
+        done(std::move(result));
+      });
 }
 
 absl::Status StoreHost::Make(uint64_t cluster_id) {
@@ -181,6 +191,7 @@ absl::Status StoreHost::Make(uint64_t cluster_id) {
           },
       .disk = [this] { return space_; },
       .process_faults = [this] { return process_faults_; },
+      .probe = [&process](pd::v1::ProbeReport& report) { process.prober->Fill(report); },
       .on_accepted = [&process] { process.transport->ForgetEndedRivals(); },
       .on_failure = [this](const absl::Status& why) { EndAfter("fails", why); }};
   ASSIGN_OR_RETURN(process.store, store::Store::Open(options, dependencies));
@@ -202,6 +213,8 @@ absl::Status StoreHost::Make(uint64_t cluster_id) {
     process.old_locks =
         std::make_unique<OldLocks>(machine_.world(), machine_.host(), process, *process.store);
   }
+  process.prober.emplace(process.store->ident(), process.clock,
+                         std::bind_front(&client::KvNetwork::Call, &process.kv, address()));
   process.store->Start();
   return absl::OkStatus();
 }
@@ -368,6 +381,7 @@ void StoreHost::Tick() {
   machine_.world().queue.After(machine_.host(), kStoreTick, [this] { Tick(); });
   running_->store->Tick();
   if (++running_->ticks % kTransportTicks == 0) running_->transport->Tick();
+  if (running_->ticks % kTransportTicks == 0) running_->prober->Tick();
 }
 
 void StoreHost::HandOver() {
