@@ -78,6 +78,7 @@ nokv_cluster_test(cluster_script_test WAITS ${PROJECT_SOURCE_DIR}/deploy)
 nokv_cluster_test(cluster_monitoring_test WAITS ${PROJECT_SOURCE_DIR}/deploy)
 nokv_cluster_test(grafana_test WAITS ${PROJECT_SOURCE_DIR}/deploy)
 nokv_cluster_test(status_watch_test WAITS)
+nokv_cluster_test(status_findings_test WAITS)
 nokv_cluster_test(scrub_test WAITS)
 
 # The client example of examples/README.md, which consumer_test has built.

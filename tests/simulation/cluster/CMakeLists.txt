@@ -18,9 +18,9 @@ endif()
 nokv_library(cluster_simulation
   SOURCES administrator.cc bit_flips.cc
     client_host.cc cluster.cc cluster_run.cc cluster_simulation.cc machine.cc
-    nemesis.cc pd_host.cc recorder.cc reshaper.cc store_host.cc supervisor.cc worker.cc
+    nemesis.cc pd_host.cc recorder.cc reshaper.cc store_host.cc supervisor.cc verdict.cc worker.cc
   DEPS nokv::simulation_services nokv::checker nokv::store nokv::transport nokv::db nokv::vfs
-    nokv::region_proto nokv::command_access)
+    nokv::region_proto nokv::command_access nokv::answers)
 
 nokv_test(cluster_simulation_test
   SOURCES bad_disk_test.cc closed_cluster_test.cc cluster_simulation_test.cc cold_scan_test.cc
@@ -42,7 +42,7 @@ if(NOT NOKV_SANITIZE)
       simulation_services pd_id pd_tso pd_storage pd pd_service pd_group
     DEPS nokv::base nokv::vfs nokv::db nokv::mvcc nokv::command nokv::client nokv::checker
          nokv::command_access nokv::hot nokv::pd_gc nokv::pd_monitor nokv::pd_schedule nokv::region_proto absl::core_headers absl::function_ref
-         absl::flat_hash_map absl::inlined_vector absl::time)
+         absl::flat_hash_map absl::inlined_vector absl::time nokv::answers)
 
   nokv_test(cluster_injected_faults_test
     SOURCES cluster_injected_faults_test.cc

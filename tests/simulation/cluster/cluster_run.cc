@@ -1,5 +1,7 @@
 #include "tests/simulation/cluster/cluster_run.h"
 
+#include "tests/simulation/cluster/verdict.h"
+
 #include <algorithm>
 #include <string>
 
@@ -56,6 +58,9 @@ void ClusterRun::Heal() {
     if (missing.empty()) missing = administrator_.WhatIsMissing();
     if (missing.empty()) missing = supervisor_.WhatIsMissing();
     if (!missing.empty()) healing_seconds_ = static_cast<double>(second);
+    if (const std::string faults = VerdictOf(cluster_).faults; missing.empty() && !faults.empty()) {
+      missing = "a status without this: " + faults;
+    }
     if (missing.empty() && second > keepalive + 1) return;
   }
   world().oracle.Violate(

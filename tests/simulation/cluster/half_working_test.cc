@@ -81,6 +81,8 @@ TEST_CASE("regions commit beside a half-working store, and leaders come to rest"
 
   Inflict(run.cluster(), victim, static_cast<Ailment>(ailment));
   run.Pass(13);
+  REQUIRE_THAT(VerdictOf(run.cluster()).problems,
+               Catch::Contains(fmt::format("store {} ", victim)));
   REQUIRE(run.Pass(2) > 0);
   REQUIRE(run.LeadersOn(victim) == 0);
   REQUIRE(run.Pass(5) > 10);
@@ -93,6 +95,35 @@ TEST_CASE("regions commit beside a half-working store, and leaders come to rest"
   REQUIRE(run.Pass(60) > 120);
   REQUIRE(run.ReportOf(victim).health.faults.empty());
   REQUIRE(run.LeadersOn(victim) == 1);
+  REQUIRE(VerdictOf(run.cluster()).problems.empty());
+}
+
+TEST_CASE("all is not well while no majority can serve", "[simulation][health]") {
+  const Ailment ailment =
+      GENERATE(Ailment::kFullDisk, Ailment::kHangingDisk, Ailment::kNoRepliesOfPd,
+               Ailment::kNoDescriptors, Ailment::kCutToPeerOneWay);
+  const uint64_t seed = GENERATE(AnySeed());
+  CAPTURE(ailment, seed);
+  SteadyRun run(seed);
+  run.Pass(20);
+  REQUIRE(VerdictOf(run.cluster()).problems.empty());
+  for (const uint64_t store : {1U, 2U, 3U}) Inflict(run.cluster(), store, ailment);
+  run.Pass(5);
+  REQUIRE(run.Pass(30) == 0);  // Pass() checks the verdict.
+}
+
+TEST_CASE("only the probe finds a port that serves stores but no clients", "[simulation][health]") {
+  SteadyRun run(GENERATE(AnySeed()));
+  run.Pass(20);
+  const std::string address = run.cluster().store(run.AnyLeader()).address();
+  auto& port = run.cluster().world().services.stores.at(address);
+  const auto working = std::exchange(port, [](const kv::v1::Command&, const store::Done&) {});
+  run.Pass(1);
+  REQUIRE(run.Pass(20) == 0);
+  REQUIRE_THAT(VerdictOf(run.cluster()).problems, Catch::Contains("fails the probe"));
+  port = working;
+  REQUIRE(run.Pass(8) > 0);
+  REQUIRE(VerdictOf(run.cluster()).problems.empty());
 }
 
 TEST_CASE("a fault that comes and goes gets leaders back only at first", "[simulation][health]") {

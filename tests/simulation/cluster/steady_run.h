@@ -5,6 +5,7 @@
 
 #include "tests/simulation/cluster/cluster.h"
 #include "tests/simulation/cluster/cluster_simulation.h"
+#include "tests/simulation/cluster/verdict.h"
 
 #include <catch2/catch.hpp>
 
@@ -56,7 +57,7 @@ class SteadyRun {
   // Returns the fewest commits that a region has made in this time.
   uint64_t Pass(int seconds) {
     for (auto& [key, count] : commits_) count = 0;
-    cluster_.world().queue.RunFor(absl::Seconds(seconds));
+    for (int i = 0; i < seconds; ++i) PassSecond();
     REQUIRE(cluster_.world().oracle.violation().empty());
     uint64_t fewest = UINT64_MAX;
     for (const auto& [key, count] : commits_) fewest = std::min(fewest, count);
@@ -91,6 +92,19 @@ class SteadyRun {
   Cluster& cluster() { return cluster_; }
 
  private:
+  // The status must not say "all is well" when the writes of a key have failed for 15 s.
+  void PassSecond() {
+    const CommitsByKey before = commits_;
+    cluster_.world().queue.RunFor(absl::Seconds(1));
+    for (const auto& [key, count] : commits_) {
+      if (count != before.at(key)) {
+        failed_seconds_[key] = 0;
+      } else if (++failed_seconds_[key] >= 15) {
+        REQUIRE_FALSE(VerdictOf(cluster_).problems.empty());
+      }
+    }
+  }
+
   ClusterOptions OptionsFor(uint64_t seed) {
     ClusterOptions options = DrawCluster(seed);
     options.stores = 3;
@@ -108,6 +122,7 @@ class SteadyRun {
   }
 
   CommitsByKey commits_;
+  std::map<std::string, int> failed_seconds_;
   Cluster cluster_;
 };
 

@@ -1,0 +1,32 @@
+#include "tests/simulation/cluster/verdict.h"
+
+#include "cmd/answers/answers.h"
+#include "cmd/answers/faults.h"
+#include "pd/service/monitoring_calls.h"
+
+#include <vector>
+
+namespace nokv::simulation {
+namespace {
+
+std::string ProblemLines(const std::vector<answers::Finding>& findings) {
+  std::string lines;
+  for (const answers::Finding& finding : findings) {
+    if (finding.level > answers::Level::kWarning) lines += finding.text + "\n";
+  }
+  return lines;
+}
+
+}  // namespace
+
+Verdict VerdictOf(Cluster& cluster) {
+  const uint64_t leader = cluster.LeadingPd();
+  if (leader == 0) return {.problems = ProblemLines(answers::JudgeWithoutLeader({}).findings)};
+  pd::v1::StatusRequest request;
+  request.set_lists_gateways(true);
+  const pd::v1::StatusResponse status = *pd::MakeStatus(*cluster.pd(leader).driver(), request);
+  return {.problems = ProblemLines(answers::Judge(status, {}, /*now_ms=*/0).findings),
+          .faults = ProblemLines(answers::FaultsOf(status).findings)};
+}
+
+}  // namespace nokv::simulation
