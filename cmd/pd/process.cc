@@ -2,6 +2,7 @@
 
 #include "cmd/answers/member_health.h"
 #include "cmd/daemon/admin_server.h"
+#include "cmd/daemon/allocator.h"
 #include "cmd/daemon/metrics.h"
 #include "cmd/daemon/problems.h"
 #include "cmd/daemon/process_health.h"
@@ -137,10 +138,13 @@ class PdProcess final : public Process {
     security_->NoteListening(settings_.listen_address);
     relay_.emplace(std::make_shared<StoreAddresses>(*member_, clock_), *member_, guard, *executor_,
                    poller_);
-    ASSIGN_OR_RETURN(server_,
-                     pd::Server::Start(
-                         {.address = settings_.listen_address, .hosted = &*relay_, .guard = &guard},
-                         *member_, poller_));
+    ASSIGN_OR_RETURN(
+        server_,
+        pd::Server::Start({.address = settings_.listen_address,
+                           .limits = {.requests = {.process_bytes = daemon::OwnMemoryBytes}},
+                           .hosted = &*relay_,
+                           .guard = &guard},
+                          *member_, poller_));
     server_->SetServing(CheckReady().ok());
     ticker_.emplace(*member_);
     metrics_.emplace(Sources{

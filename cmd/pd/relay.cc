@@ -1,5 +1,6 @@
 #include "cmd/pd/relay.h"
 
+#include "cmd/daemon/allocator.h"
 #include "cmd/pd/store_addresses.h"
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
@@ -96,7 +97,8 @@ struct Relay::Core {
   net::Gate gate;
   net::SignInRoom sign_ins{kRelayedCallsMax / 4};
   net::UserRoom user_calls{kRelayedCallsMax / 2};
-  relay::v1::Relay::AsyncService calls;
+  net::StreamedService calls{relay::v1::RelayRequest::descriptor()->file(), "Relay"};
+  std::optional<net::RequestQueue> requests;
   std::shared_ptr<net::CompletionLoop> loop;
   grpc::ServerCompletionQueue* queue = nullptr;
   std::atomic<size_t> calls_under_way = 0;
@@ -130,8 +132,10 @@ size_t Relay::message_bytes_max() const {
 void Relay::Start(std::shared_ptr<net::CompletionLoop> loop, grpc::ServerCompletionQueue* queue) {
   core_->loop = std::move(loop);
   core_->queue = queue;
+  core_->requests.emplace(net::MemoryLimits{.process_bytes = daemon::OwnMemoryBytes}, SystemClock(),
+                          core_->loop);
   Core::Call::AcceptNext(core_, {.name = "nokv.relay.v1.Relay/Call",
-                                 .accept = &relay::v1::Relay::AsyncService::RequestCall,
+                                 .requests = &*core_->requests,
                                  .handle = [](const std::shared_ptr<Core::Call>& call) {
                                    call->core()->Handle(call);
                                  }});

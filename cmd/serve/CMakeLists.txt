@@ -1,7 +1,7 @@
 # A store as a process, which `nokv serve` runs.
 nokv_library(serve
   SOURCES address_file.cc addresses.cc client_traffic.cc cluster_client.cc command_watch.cc
-          database.cc disk_faults.cc health_answers.cc
+          database.cc memory_plan.cc disk_faults.cc health_answers.cc
           disk_watch.cc first_regions.cc lease_file.cc metrics.cc new_store.cc old_locks.cc overview.cc
           pd_members_file.cc process.cc protection.cc readiness.cc round_executor.cc settings.cc
           saved_addresses.cc recovery.cc thread_priority.cc user_watch.cc

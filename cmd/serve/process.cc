@@ -1,6 +1,7 @@
 #include "cmd/serve/process.h"
 
 #include "cmd/daemon/admin_server.h"
+#include "cmd/daemon/allocator.h"
 #include "cmd/daemon/disk_usage.h"
 #include "cmd/daemon/metrics.h"
 #include "cmd/serve/addresses.h"
@@ -136,7 +137,8 @@ class StoreProcess final : public Process {
     ASSIGN_OR_RETURN(transport_, transport::Transport::Create({.cluster = ident.cluster_id,
                                                                .store = ident.store_id,
                                                                .incarnation = ident.incarnation},
-                                                              {}, TransportDependencies()));
+                                                              settings_.plan.transport,
+                                                              TransportDependencies()));
     copy_client_.emplace(*addresses_, poller_,
                          rpc::CopyClientOptions{.credentials = protection_.credentials()});
     cluster_client_ = std::make_unique<ClusterClient>(
@@ -153,16 +155,17 @@ class StoreProcess final : public Process {
     transactions_.emplace(txn::Dependencies{.client = cluster_client_->client(),
                                             .clock = clock_,
                                             .executor = *request_thread_,
-                                            .gate = gate});
+                                            .gate = gate},
+                          settings_.plan.transactions);
     copies_.emplace(
         ident.cluster_id,
         [this](raft::v1::CopyRequest request, rpc::CopyDone done) {
           store_->Copy(std::move(request), std::move(done));
         },
-        clock_, rpc::CopyLimits(), gate);
+        clock_, settings_.plan.copies, gate);
     handler_.emplace(*store_, cluster_client_->system_client());
     commands_.emplace(*handler_, clock_, ident, cluster_client_->SenderTo(settings_.store.address));
-    ASSIGN_OR_RETURN(server_, rpc::Server::Start({.address = settings_.listen_address},
+    ASSIGN_OR_RETURN(server_, rpc::Server::Start(settings_.plan.server,
                                                  {.handler = *commands_,
                                                   .clock = clock_,
                                                   .acceptor = transport_->acceptor(),
@@ -207,6 +210,7 @@ class StoreProcess final : public Process {
     store_->Tick();
     cluster_client_->Tick();
     if (tick_ % kTransportTicks == 0) transport_->Tick();
+    if (tick_ % kTransportTicks == 0) retained_.Check();
     if (tick_ % kTransportTicks == 0) commands_->prober().Tick();
     if (tick_ % kSecondTicks == 0) RunPeriodicTasks();
     old_locks_->Tick();
@@ -411,6 +415,7 @@ class StoreProcess final : public Process {
   Settings settings_;
   Protection protection_;
   Summary summary_;
+  daemon::RetainedMemory retained_{settings_.plan.process_bytes};
   Clock& clock_ = SystemClock();
   Random random_;
   HealthAnswers health_{protection_, settings_.pd_address, clock_};

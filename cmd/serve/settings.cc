@@ -213,6 +213,9 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   if (words.scrub_interval.empty() && settings.store.compare_interval < absl::Hours(24)) {
     settings.scrub_interval = settings.store.compare_interval;
   }
+  settings.plan = PlanMemory(
+      {.engine_bytes = settings.memory_bytes, .limit_bytes = MemoryLimitBytes()}, settings.store);
+  settings.plan.server.address = settings.listen_address;
   RETURN_IF_ERROR(store::Validate(settings.store));
   return settings;
 }

@@ -6,6 +6,7 @@
 #include "cmd/config/address.h"
 #include "cmd/config/topology.h"
 #include "cmd/daemon/security.h"
+#include "cmd/serve/memory_plan.h"
 #include "engine/base/status.h"
 #include "raftstore/store/runtime/options.h"
 #include "region/region.h"
@@ -61,6 +62,7 @@ struct Settings {
   std::vector<Region> regions = {};               // The regions with which the store begins.
   store::StoreOptions store = {};
   uint64_t memory_bytes = 0;
+  MemoryPlan plan = {};
   uint64_t raft_log_bytes_max = 0;  // If 0, DefaultRaftLogBytes() is used.
   bool is_bootstrap_only = false;
   absl::Duration scrub_interval = absl::InfiniteDuration();

@@ -10,17 +10,16 @@
 #include "proto/net/completion_loop.h"
 #include "proto/net/gate.h"
 #include "proto/net/unary_call.h"
-#include "proto/pd.grpc.pb.h"
-#include "proto/pd_group.grpc.pb.h"
+#include "proto/pd.pb.h"
+#include "proto/pd_group.pb.h"
 
 #include <atomic>
 #include <cstddef>
 #include <grpcpp/completion_queue.h>
 #include <memory>
+#include <optional>
 
 namespace nokv::pd {
-
-using PdAsyncService = v1::Pd::AsyncService;
 
 // Calls and streams that wait for the check of a password get a quarter of the room for calls, and
 // ordinary users get half. So nodes and administrators always have the last quarter.
@@ -32,7 +31,8 @@ struct Core {
   Member& member;
   const ServerLimits limits;
   const net::Gate gate;
-  PdAsyncService calls = {};
+  net::StreamedService calls{v1::TsoRequest::descriptor()->file(), "Pd"};
+  std::optional<net::RequestQueue> requests = {};
   std::shared_ptr<net::CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;
 
@@ -54,7 +54,8 @@ struct GroupCore {
   Member& member;
   const ServerLimits limits;
   const net::Gate gate;
-  v1::PdGroup::AsyncService calls = {};
+  net::StreamedService calls{v1::MemberRequest::descriptor()->file(), "PdGroup"};
+  std::optional<net::RequestQueue> requests = {};
   std::shared_ptr<net::CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;
 

@@ -4,6 +4,7 @@
 #include "pd/rpc/stream_call.h"
 #include "pd/rpc/user_calls.h"
 #include "pd/service/heartbeat_session.h"
+#include "proto/net/door_rules.h"
 #include "proto/net/unary_call.h"
 
 #include <memory>
@@ -61,6 +62,12 @@ void Dispatch(AnyCore& core, const net::Pass& pass, void (Part::*handle)(Request
   member.Call(handle, std::move(request), std::move(reply));
 }
 
+// The reports of nodes never wait behind the requests of clients.
+template <typename AnyCore>
+net::RequestQueue* QueueFor(AnyCore& core, std::string_view method) {
+  return net::AccessOf(method) == users::Access::kNodes ? nullptr : &*core.requests;
+}
+
 template <typename Call, typename Handle>
 void DispatchUnary(const std::shared_ptr<Call>& call, Handle handle) {
   Member& member = call->core()->member;
@@ -73,26 +80,24 @@ void DispatchUnary(const std::shared_ptr<Call>& call, Handle handle) {
 
 template <typename Request, typename Response>
 void AcceptUnary(const std::shared_ptr<Core>& core, std::string_view name,
-                 decltype(net::UnaryCall<Core, Request, Response>::Method::accept) accept,
                  void (Service::*handle)(Request, Reply<Response>)) {
   using Call = net::UnaryCall<Core, Request, Response>;
   const auto dispatch = [handle](const std::shared_ptr<Call>& call) {
     DispatchUnary(call, handle);
   };
-  Call::AcceptNext(core, {.name = name, .accept = accept, .handle = dispatch});
+  Call::AcceptNext(core, {.name = name, .requests = QueueFor(*core, name), .handle = dispatch});
 }
 
 // Accepts a stream on which each message is a separate call.
 template <typename Request, typename Response>
 void AcceptStream(const std::shared_ptr<Core>& core, std::string_view name,
-                  decltype(StreamCall<Request, Response>::Method::accept) accept,
                   void (Service::*handle)(Request, Reply<Response>)) {
   const auto open = [handle](Core& shared) {
     return [&shared, handle](const net::Pass& pass, Request request, Reply<Response> reply) {
       Dispatch(shared, pass, handle, std::move(request), std::move(reply));
     };
   };
-  StreamCall<Request, Response>::AcceptNext(core, {.name = name, .accept = accept, .open = open});
+  StreamCall<Request, Response>::AcceptNext(core, {.name = name, .open = open});
 }
 
 void AcceptHeartbeats(const std::shared_ptr<Core>& core) {
@@ -103,9 +108,7 @@ void AcceptHeartbeats(const std::shared_ptr<Core>& core) {
       session->Handle(std::move(request), std::move(reply));
     };
   };
-  Call::AcceptNext(core, {.name = "nokv.pd.v1.Pd/Heartbeats",
-                          .accept = &PdAsyncService::RequestHeartbeats,
-                          .open = open});
+  Call::AcceptNext(core, {.name = "nokv.pd.v1.Pd/Heartbeats", .open = open});
 }
 
 // The present call has been counted already.
@@ -117,7 +120,6 @@ absl::Status CheckGroupRoom(const GroupCore& core) {
 
 template <typename Request, typename Response>
 void AcceptChange(const std::shared_ptr<GroupCore>& core, std::string_view name,
-                  decltype(net::UnaryCall<GroupCore, Request, Response>::Method::accept) accept,
                   void (Membership::*change)(Request, Reply<Response>)) {
   using Call = net::UnaryCall<GroupCore, Request, Response>;
   const auto handle = [change](const std::shared_ptr<Call>& call) {
@@ -126,7 +128,7 @@ void AcceptChange(const std::shared_ptr<GroupCore>& core, std::string_view name,
     }
     DispatchUnary(call, change);
   };
-  Call::AcceptNext(core, {.name = name, .accept = accept, .handle = handle});
+  Call::AcceptNext(core, {.name = name, .requests = QueueFor(*core, name), .handle = handle});
 }
 
 using MemberCall = net::UnaryCall<GroupCore, v1::MemberRequest, v1::MemberResponse>;
@@ -147,7 +149,7 @@ void HandleMemberCall(const std::shared_ptr<MemberCall>& call) {
 }  // namespace
 
 void AcceptEverything(const std::shared_ptr<GroupCore>& core) {
-  using Calls = v1::PdGroup::AsyncService;
+  core->requests.emplace(core->limits.requests, SystemClock(), core->loop);
   using MembersCall = net::UnaryCall<GroupCore, v1::MembersRequest, v1::MembersResponse>;
   const auto get_members = [](const std::shared_ptr<MembersCall>& call) {
     // Stores can stop a PD with this field. Ordinary users must not.
@@ -162,57 +164,43 @@ void AcceptEverything(const std::shared_ptr<GroupCore>& core) {
     call->Answer(view);
   };
   MembersCall::AcceptNext(core, {.name = "nokv.pd.v1.PdGroup/GetMembers",
-                                 .accept = &Calls::RequestGetMembers,
+                                 .requests = &*core->requests,
                                  .handle = get_members});
-  MemberCall::AcceptNext(core, {.name = "nokv.pd.v1.PdGroup/CallMember",
-                                .accept = &Calls::RequestCallMember,
-                                .handle = HandleMemberCall});
-  AcceptChange(core, "nokv.pd.v1.PdGroup/RemoveMember", &Calls::RequestRemoveMember,
-               &Membership::RemoveMember);
-  AcceptChange(core, "nokv.pd.v1.PdGroup/MoveLeader", &Calls::RequestMoveLeader,
-               &Membership::MoveLeader);
+  MemberCall::AcceptNext(core,
+                         {.name = "nokv.pd.v1.PdGroup/CallMember", .handle = HandleMemberCall});
+  AcceptChange(core, "nokv.pd.v1.PdGroup/RemoveMember", &Membership::RemoveMember);
+  AcceptChange(core, "nokv.pd.v1.PdGroup/MoveLeader", &Membership::MoveLeader);
 }
 
 void AcceptEverything(const std::shared_ptr<Core>& core) {
-  using Calls = PdAsyncService;
-  AcceptUnary(core, "nokv.pd.v1.Pd/StoreHeartbeat", &Calls::RequestStoreHeartbeat,
-              &Service::StoreHeartbeat);
-  AcceptUnary(core, "nokv.pd.v1.Pd/RegionHeartbeat", &Calls::RequestRegionHeartbeat,
-              &Service::RegionHeartbeat);
-  AcceptUnary(core, "nokv.pd.v1.Pd/RemoveRegion", &Calls::RequestRemoveRegion,
-              &Service::RemoveRegion);
-  AcceptUnary(core, "nokv.pd.v1.Pd/GetRegionByKey", &Calls::RequestGetRegionByKey,
-              &Service::GetRegionByKey);
-  AcceptUnary(core, "nokv.pd.v1.Pd/ScanRegions", &Calls::RequestScanRegions, &Service::ScanRegions);
-  AcceptUnary(core, "nokv.pd.v1.Pd/AllocID", &Calls::RequestAllocID, &Service::AllocId);
-  AcceptUnary(core, "nokv.pd.v1.Pd/Tso", &Calls::RequestTso, &Service::Tso);
-  AcceptUnary(core, "nokv.pd.v1.Pd/SetStoreIntent", &Calls::RequestSetStoreIntent,
-              &Service::SetStoreIntent);
-  AcceptUnary(core, "nokv.pd.v1.Pd/ChangeRegion", &Calls::RequestChangeRegion,
-              &Service::ChangeRegion);
-  AcceptUnary(core, "nokv.pd.v1.Pd/HoldGc", &Calls::RequestHoldGc, &Service::HoldGc);
-  AcceptUnary(core, "nokv.pd.v1.Pd/Diagnose", &Calls::RequestDiagnose, &Service::Diagnose);
-  AcceptUnary(core, "nokv.pd.v1.Pd/GetStatus", &Calls::RequestGetStatus, &Service::GetStatus);
-  AcceptUnary(core, "nokv.pd.v1.Pd/JoinStore", &Calls::RequestJoinStore, &Service::JoinStore);
-  AcceptUnary(core, "nokv.pd.v1.Pd/RecoverRegions", &Calls::RequestRecoverRegions,
-              &Service::RecoverRegions);
-  AcceptUnary(core, "nokv.pd.v1.Pd/GiveUpRegion", &Calls::RequestGiveUpRegion,
-              &Service::GiveUpRegion);
-  AcceptUnary(core, "nokv.pd.v1.Pd/SetBorder", &Calls::RequestSetBorder, &Service::SetBorder);
-  AcceptUnary(core, "nokv.pd.v1.Pd/SetScheduling", &Calls::RequestSetScheduling,
-              &Service::SetScheduling);
-  AcceptUnary(core, "nokv.pd.v1.Pd/GetHot", &Calls::RequestGetHot, &Service::GetHot);
-  AcceptUnary(core, "nokv.pd.v1.Pd/SetRestore", &Calls::RequestSetRestore, &Service::SetRestore);
-  AcceptUnary(core, "nokv.pd.v1.Pd/NoteBackup", &Calls::RequestNoteBackup, &Service::NoteBackup);
-  AcceptUnary(core, "nokv.pd.v1.Pd/GetUsers", &Calls::RequestGetUsers, &Service::GetUsers);
-  AcceptUnary(core, "nokv.pd.v1.Pd/ChangeUsers", &Calls::RequestChangeUsers, &Service::ChangeUsers);
-  AcceptUnary(core, "nokv.pd.v1.Pd/GetOverview", &Calls::RequestGetOverview, &Service::GetOverview);
-  AcceptUnary(core, "nokv.pd.v1.Pd/CheckStoreStop", &Calls::RequestCheckStoreStop,
-              &Service::CheckStoreStop);
-  AcceptUnary(core, "nokv.pd.v1.Pd/GatewayHeartbeat", &Calls::RequestGatewayHeartbeat,
-              &Service::GatewayHeartbeat);
-  AcceptStream(core, "nokv.pd.v1.Pd/TsoStream", &Calls::RequestTsoStream, &Service::Tso);
-  AcceptStream(core, "nokv.pd.v1.Pd/RouteStream", &Calls::RequestRouteStream, &Service::Routes);
+  core->requests.emplace(core->limits.requests, SystemClock(), core->loop);
+  AcceptUnary(core, "nokv.pd.v1.Pd/StoreHeartbeat", &Service::StoreHeartbeat);
+  AcceptUnary(core, "nokv.pd.v1.Pd/RegionHeartbeat", &Service::RegionHeartbeat);
+  AcceptUnary(core, "nokv.pd.v1.Pd/RemoveRegion", &Service::RemoveRegion);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GetRegionByKey", &Service::GetRegionByKey);
+  AcceptUnary(core, "nokv.pd.v1.Pd/ScanRegions", &Service::ScanRegions);
+  AcceptUnary(core, "nokv.pd.v1.Pd/AllocID", &Service::AllocId);
+  AcceptUnary(core, "nokv.pd.v1.Pd/Tso", &Service::Tso);
+  AcceptUnary(core, "nokv.pd.v1.Pd/SetStoreIntent", &Service::SetStoreIntent);
+  AcceptUnary(core, "nokv.pd.v1.Pd/ChangeRegion", &Service::ChangeRegion);
+  AcceptUnary(core, "nokv.pd.v1.Pd/HoldGc", &Service::HoldGc);
+  AcceptUnary(core, "nokv.pd.v1.Pd/Diagnose", &Service::Diagnose);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GetStatus", &Service::GetStatus);
+  AcceptUnary(core, "nokv.pd.v1.Pd/JoinStore", &Service::JoinStore);
+  AcceptUnary(core, "nokv.pd.v1.Pd/RecoverRegions", &Service::RecoverRegions);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GiveUpRegion", &Service::GiveUpRegion);
+  AcceptUnary(core, "nokv.pd.v1.Pd/SetBorder", &Service::SetBorder);
+  AcceptUnary(core, "nokv.pd.v1.Pd/SetScheduling", &Service::SetScheduling);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GetHot", &Service::GetHot);
+  AcceptUnary(core, "nokv.pd.v1.Pd/SetRestore", &Service::SetRestore);
+  AcceptUnary(core, "nokv.pd.v1.Pd/NoteBackup", &Service::NoteBackup);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GetUsers", &Service::GetUsers);
+  AcceptUnary(core, "nokv.pd.v1.Pd/ChangeUsers", &Service::ChangeUsers);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GetOverview", &Service::GetOverview);
+  AcceptUnary(core, "nokv.pd.v1.Pd/CheckStoreStop", &Service::CheckStoreStop);
+  AcceptUnary(core, "nokv.pd.v1.Pd/GatewayHeartbeat", &Service::GatewayHeartbeat);
+  AcceptStream(core, "nokv.pd.v1.Pd/TsoStream", &Service::Tso);
+  AcceptStream(core, "nokv.pd.v1.Pd/RouteStream", &Service::Routes);
   AcceptHeartbeats(core);
 }
 

@@ -70,7 +70,8 @@ class GrpcServer final : public Server {
   const std::shared_ptr<net::Poller> poller_;
   const std::shared_ptr<Core> core_;
   const std::shared_ptr<GroupCore> group_;
-  net::Health health_{std::vector<std::string>{"nokv.pd.v1.Pd", "nokv.pd.v1.PdGroup"}};
+  net::Health health_{std::vector<std::string>{"nokv.pd.v1.Pd", "nokv.pd.v1.PdGroup"},
+                      core_->limits.requests};
   std::unique_ptr<grpc::Server> server_;
   std::unique_ptr<net::Port> port_;
 };

@@ -10,6 +10,7 @@
 
 #include "engine/base/status.h"
 #include "proto/net/hosted_service.h"
+#include "proto/net/memory_queue.h"
 #include "proto/net/poller.h"
 
 #include <absl/time/time.h>
@@ -35,6 +36,8 @@ struct ServerLimits {
   size_t calls_max =
       4096;  // Concurrent unary calls of each service. Further calls get Unavailable.
   size_t streams_max = 16'384;
+  net::MemoryLimits requests =
+      {};  // Large unary requests of each service, until they are answered.
 };
 
 struct ServerOptions {

@@ -28,9 +28,7 @@ class StreamCall final : public std::enable_shared_from_this<StreamCall<Request,
   using Handler = std::function<void(const net::Pass&, Request, Reply<Response>)>;
 
   struct Method {
-    std::string_view name = {};  // As in door_rules.h.
-    void (PdAsyncService::*accept)(grpc::ServerContext*, Stream*, grpc::CompletionQueue*,
-                                   grpc::ServerCompletionQueue*, void*);
+    std::string_view name = {};          // As in door_rules.h.
     std::function<Handler(Core&)> open;  // Creates the handler of one stream.
   };
 
@@ -46,7 +44,7 @@ class StreamCall final : public std::enable_shared_from_this<StreamCall<Request,
     const auto call = std::make_shared<StreamCall>(core, method);
     void* const tag = call->accept_.Begin(core->loop, call);
     if (tag == nullptr) return;
-    (core->calls.*method.accept)(&call->context_, &call->stream_, core->queue, core->queue, tag);
+    core->calls.Accept(method.name, &call->context_, &call->stream_, core->queue, tag);
   }
 
  private:

@@ -4,12 +4,10 @@
 #pragma once
 
 #include "percolator/service/transaction_service.h"
-#include "proto/net/byte_budget.h"
 #include "proto/net/completion_loop.h"
 #include "proto/net/deliveries.h"
-#include "proto/net/raw_methods.h"
 #include "proto/net/unary_call.h"
-#include "proto/txn.grpc.pb.h"
+#include "proto/txn.pb.h"
 
 #include <absl/time/time.h>
 
@@ -18,29 +16,26 @@
 #include <functional>
 #include <grpcpp/server_context.h>
 #include <memory>
+#include <optional>
 
 namespace nokv::txn {
-
-using Transactions = v1::Transactions;
-
-// gRPC delivers unparsed bytes, so that requests too large for memory can be refused before they
-// are parsed.
-using AsyncService =
-    net::RawMethods<Transactions::AsyncService, Transactions::WithRawMethod_Begin,
-                    Transactions::WithRawMethod_Get, Transactions::WithRawMethod_BatchGet,
-                    Transactions::WithRawMethod_Scan, Transactions::WithRawMethod_Commit,
-                    Transactions::WithRawMethod_GetStatus>::Type;
 
 struct Core {
   const Dependencies dependencies;
   const Limits limits;
   const net::Gate gate = dependencies.gate;
   net::SignInRoom sign_ins = net::SignInRoom(limits.sign_ins_max);
-  AsyncService calls = {};
+  net::StreamedService calls{v1::GetRequest::descriptor()->file(), "Transactions"};
   std::shared_ptr<net::CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;
   std::atomic<size_t> calls_under_way = 0;  // Calls in flight, including scans.
-  net::ByteBudget bytes = net::ByteBudget(limits.held_bytes_max);
+  std::optional<net::RequestQueue> requests =
+      {};  // All but commits, so reads don't wait for those.
+  std::optional<net::RequestQueue> commit_requests = {};
+  std::shared_ptr<net::MemoryQueue> commits = {};
+  std::shared_ptr<net::MemoryQueue> answers = {};
+  net::SizeHistory get_sizes = {};
+  net::SizeHistory batch_sizes = {};
   net::Deliveries deliveries = {};
 
   // Fails if the service can't accept another call. If room is scarce, it first cancels calls whose
@@ -55,27 +50,39 @@ struct Core {
   absl::Duration TimeFor(const grpc::ServerContext& context) const;
 };
 
-// Reserves memory for the messages of one call, and tracks whether the client reads the response.
-// The destructor ends both.
+// Calls get unparsed bytes, so that requests too large for memory can be refused before they are
+// parsed.
+using Call = net::UnaryCall<Core, grpc::ByteBuffer, grpc::ByteBuffer>;
+using CallPointer = std::shared_ptr<Call>;
+
+// The memory of one call's work and response. The call must own this object, through Keep().
 class Held {
  public:
-  explicit Held(std::shared_ptr<Core> core) : core_(std::move(core)) {}
+  Held(const CallPointer& call, std::shared_ptr<net::MemoryQueue> queue)
+      : core_(call->core()), call_(call), claim_(std::move(queue), call->reader().connection()) {}
 
-  ~Held();
+  ~Held() { core_->deliveries.End(delivery_); }
 
   Held(const Held&) = delete;
   Held& operator=(const Held&) = delete;
 
-  // Fails, and reserves nothing, if all calls together would exceed `held_bytes_max`.
-  absl::Status TryTake(uint64_t bytes);
+  // Calls `then` when there is memory, at once for a small size. Otherwise the call ends with BUSY,
+  // or because its client has given up.
+  void Await(net::Claim::Request request, std::function<void(const CallPointer&)> then);
 
-  // Call this when a message is sent. `cancel` must cancel the call. It runs if the client does not
-  // read the message and other calls need the room.
-  void Deliver(std::function<void()> cancel);
+  bool TryTakeSpare(uint64_t bytes) { return claim_.TryTakeSpare(bytes); }
+
+  // Call this before a message of this size is sent. If it returns false, drop the message and
+  // wait. The call is cancelled if its client does not read and other calls need the room.
+  bool TryDeliver(uint64_t bytes);
+
+  // Call this when the message is sent.
+  void Release();
 
  private:
   const std::shared_ptr<Core> core_;
-  uint64_t bytes_ = 0;
+  const std::weak_ptr<Call> call_;
+  net::Claim claim_;
   uint64_t delivery_ = 0;
 };
 

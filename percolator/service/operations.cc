@@ -107,6 +107,11 @@ void Get(client::Client& client, v1::GetRequest request, absl::Duration timeout,
 
 void BatchGet(client::Client& client, v1::BatchGetRequest request, absl::Duration timeout,
               client::Done<v1::BatchGetResponse> done) {
+  BatchGetUpTo(client, std::move(request), kBatchBytesMax, timeout, std::move(done));
+}
+
+void BatchGetUpTo(client::Client& client, v1::BatchGetRequest request, size_t bytes_max,
+                  absl::Duration timeout, client::Done<v1::BatchGetResponse> done) {
   absl::Status status;
   if (request.keys_size() > kBatchKeysMax) {
     status = Failure(v1::ERROR_REASON_TOO_LARGE,
@@ -118,7 +123,7 @@ void BatchGet(client::Client& client, v1::BatchGetRequest request, absl::Duratio
 
   client::BatchGetRequest batch{.keys = {request.keys().begin(), request.keys().end()},
                                 .at = mvcc::Timestamp(request.read_ts()),
-                                .bytes_max = kBatchBytesMax,
+                                .bytes_max = bytes_max,
                                 .timeout = timeout};
   client.BatchGet(std::move(batch),
                   [keys = std::move(*request.mutable_keys()), done = std::move(done)](

@@ -28,6 +28,10 @@ Operation<v1::BatchGetRequest, v1::BatchGetResponse> BatchGet;
 Operation<v1::CommitRequest, v1::CommitResponse> Commit;
 Operation<v1::GetStatusRequest, v1::GetStatusResponse> GetStatus;
 
+// Like BatchGet(), with a lower limit for the response.
+void BatchGetUpTo(client::Client& client, v1::BatchGetRequest request, size_t bytes_max,
+                  absl::Duration timeout, client::Done<v1::BatchGetResponse> done);
+
 // A scan that is read in pages. Each page is one operation of the client library.
 class PagedScan {
  public:

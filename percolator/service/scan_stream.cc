@@ -3,99 +3,88 @@
 #include "percolator/service/failure.h"
 #include "percolator/service/permissions.h"
 #include "percolator/service/request_shape.h"
-#include "proto/net/admission.h"
-#include "proto/net/channel.h"
 #include "proto/net/checked_message.h"
 
-#include <grpcpp/completion_queue.h>
+#include <algorithm>
 #include <utility>
 
 namespace nokv::txn {
+namespace {
 
-ScanStream::~ScanStream() {
-  if (is_counted_) --core_->calls_under_way;
-}
+constexpr uint64_t kFullPageBytes = 1 << 20;
+constexpr uint64_t kSmallPageBytes = net::kSmallMessageBytes / 4 * 3;  // One more row follows.
+
+}  // namespace
 
 void ScanStream::AcceptNext(const std::shared_ptr<Core>& core) {
-  const auto stream = std::make_shared<ScanStream>(core);
-  void* const tag = stream->accept_.Begin(core->loop, stream);
-  if (tag == nullptr) return;
-  stream->context_.AsyncNotifyWhenDone(stream->end_.tag());
-  core->calls.RequestScan(&stream->context_, &stream->received_, &stream->writer_, core->queue,
-                          core->queue, tag);
+  Call::AcceptNext(core, {.name = "nokv.txn.v1.Transactions/Scan",
+                          .requests = &*core->requests,
+                          .handle = [](const CallPointer& call) {
+                            const auto stream = std::make_shared<ScanStream>(call);
+                            call->Keep(stream);
+                            stream->Start();
+                          }});
 }
 
-void ScanStream::OnAccepted(bool ok) {
-  if (!ok) return;  // The server is shutting down.
-  end_.Expect(core_->loop, shared_from_this());
-  AcceptNext(core_);
-  net::AdmitCall(*core_, context_, "nokv.txn.v1.Transactions/Scan",
-                 [self = shared_from_this()](auto pass) { self->OnAdmitted(std::move(pass)); });
-}
-
-void ScanStream::OnAdmitted(absl::StatusOr<net::Pass> pass) {
-  if (!pass.ok()) return Finish(TranslateRefusal(pass.status()));
-  pass_ = *std::move(pass);
-  if (const absl::Status room = core_->CheckRoom(); !room.ok()) return Finish(room);
-  is_counted_ = true;
-  ++core_->calls_under_way;
-  if (const absl::Status status = TakeRequest(); !status.ok()) return Finish(status);
-  ReadPage();
-}
-
-absl::Status ScanStream::TakeRequest() {
-  const absl::Status status = net::ParseChecked(received_, &CheckShape, &request_);
-  if (!status.ok()) return Translate(status);
+void ScanStream::Start() {
+  const absl::Status status = net::ParseChecked(call_.request(), &CheckShape, &request_);
+  if (!status.ok()) return call_.Finish(Translate(status));
+  request_.DiscardUnknownFields();
+  call_.reader().Release();
   scan_ = PagedScan(request_);
-  return absl::OkStatus();
+  AwaitMemory();
 }
 
 // Runs before each page, so that a revoked permission ends the scan.
 absl::Status ScanStream::CheckCaller() {
-  RETURN_IF_ERROR(TranslateRefusal(pass_.Renew()));
-  absl::Status refusal = CheckPermitted(pass_.caller(), request_);
-  if (!refusal.ok()) pass_.NoteRefusal(refusal);
+  RETURN_IF_ERROR(TranslateRefusal(call_.pass().Renew()));
+  absl::Status refusal = CheckPermitted(call_.pass().caller(), request_);
+  if (!refusal.ok()) call_.pass().NoteRefusal(refusal);
   return refusal;
 }
 
-void ScanStream::ReadPage() {
-  if (is_over_) return Finish(absl::CancelledError());
-  if (const absl::Status refusal = CheckCaller(); !refusal.ok()) return Finish(refusal);
-  core_->dependencies.client.Scan(
-      scan_.NextPage(core_->TimeFor(context_)),
-      [self = shared_from_this()](absl::StatusOr<client::ScanPage> page) {
-        if (page.ok()) return self->Write(*std::move(page));
-        self->Finish(FailureFor(self->pass_.caller(), Translate(page.status())));
+void ScanStream::AwaitMemory() {
+  page_.Release();
+  if (!scan_.has_more()) return call_.Finish(absl::OkStatus());
+  if (page_.TryTakeSpare(kFullPageBytes + row_bytes_)) return ReadPage(kFullPageBytes);
+  page_.Await({.bytes = kSmallPageBytes + row_bytes_, .fails_behind_stalled = !has_written_},
+              [this](const CallPointer&) { ReadPage(kSmallPageBytes); });
+}
+
+void ScanStream::ReadPage(uint64_t bytes_max) {
+  if (call_.is_over()) return call_.Finish(absl::CancelledError());
+  if (const absl::Status refusal = CheckCaller(); !refusal.ok()) return call_.Finish(refusal);
+  client::ScanRequest request = scan_.NextPage(call_.core()->TimeFor(call_.context()));
+  request.bytes_max = bytes_max;
+  call_.core()->dependencies.client.Scan(
+      std::move(request),
+      [this, call = call_.shared_from_this()](absl::StatusOr<client::ScanPage> page) {
+        if (page.ok()) return Write(*std::move(page));
+        call->Finish(FailureFor(call->pass().caller(), Translate(page.status())));
       });
 }
 
 void ScanStream::Write(client::ScanPage page) {
+  uint64_t page_bytes = 0;
+  row_bytes_ = 0;
+  for (const client::Row& row : page.rows) {
+    const uint64_t size = row.key.size() + row.value.bytes.size();
+    page_bytes += size;
+    row_bytes_ = std::max(row_bytes_, size);
+  }
+  if (!page_.TryDeliver(page_bytes)) return AwaitMemory();  // The page is read again.
   const v1::ScanResponse response = scan_.Take(std::move(page));
-  if (response.found().empty()) return scan_.has_more() ? ReadPage() : Finish(absl::OkStatus());
+  if (response.found().empty()) return AwaitMemory();
   grpc::ByteBuffer bytes;
   bool is_owned = false;
   if (!grpc::SerializationTraits<v1::ScanResponse>::Serialize(response, &bytes, &is_owned).ok()) {
-    return Finish(Translate(InternalError("a page of the scan can't be encoded")));
+    return call_.Finish(Translate(InternalError("a page of the scan can't be encoded")));
   }
-  page_ = std::make_unique<Held>(core_);
-  if (const absl::Status room = page_->TryTake(bytes.Length()); !room.ok()) return Finish(room);
-  void* const tag = write_.Begin(core_->loop, shared_from_this());
-  if (tag == nullptr) return;
-  page_->Deliver([weak = weak_from_this()] {
-    if (const std::shared_ptr<ScanStream> late = weak.lock()) late->context_.TryCancel();
-  });
-  writer_.Write(bytes, tag);
+  has_written_ = true;
+  void* const tag = write_.Begin(call_.core()->loop, {call_.shared_from_this(), this});
+  if (tag != nullptr) call_.stream().Write(bytes, tag);
 }
 
-void ScanStream::OnWritten(bool ok) {
-  page_.reset();
-  if (!ok) return Finish(absl::CancelledError());
-  scan_.has_more() ? ReadPage() : Finish(absl::OkStatus());
-}
-
-void ScanStream::Finish(const absl::Status& status) {
-  void* const tag = finish_.Begin(core_->loop, shared_from_this());
-  if (tag != nullptr) writer_.Finish(net::ToGrpc(status), tag);
-}
+void ScanStream::OnWritten(bool ok) { ok ? AwaitMemory() : call_.Finish(absl::CancelledError()); }
 
 }  // namespace nokv::txn

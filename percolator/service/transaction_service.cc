@@ -21,7 +21,7 @@ TransactionService::TransactionService(const Dependencies& dependencies, const L
 
 TransactionService::~TransactionService() = default;
 
-std::string TransactionService::name() const { return Transactions::service_full_name(); }
+std::string TransactionService::name() const { return "nokv.txn.v1.Transactions"; }
 
 grpc::Service& TransactionService::service() { return core_->calls; }
 
@@ -33,6 +33,11 @@ void TransactionService::Start(std::shared_ptr<net::CompletionLoop> loop,
                                grpc::ServerCompletionQueue* queue) {
   core_->loop = std::move(loop);
   core_->queue = queue;
+  Clock& clock = core_->dependencies.clock;
+  core_->requests.emplace(core_->limits.requests, clock, core_->loop);
+  core_->commit_requests.emplace(core_->limits.requests, clock, core_->loop);
+  core_->commits = net::NewMemoryQueue(core_->limits.commits, clock, core_->loop);
+  core_->answers = net::NewMemoryQueue(core_->limits.answers, clock, core_->loop);
   AcceptUnaryCalls(core_);
   ScanStream::AcceptNext(core_);
 }

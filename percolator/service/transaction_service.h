@@ -12,6 +12,7 @@
 #include "percolator/client/client.h"
 #include "proto/net/gate.h"
 #include "proto/net/hosted_service.h"
+#include "proto/net/memory_queue.h"
 
 #include <absl/time/time.h>
 
@@ -35,11 +36,13 @@ struct Dependencies {
 struct Limits {
   size_t calls_max = 1024;                     // Concurrent calls, including scans.
   size_t sign_ins_max = 128;                   // Calls that wait for the hash of a password.
-  uint64_t held_bytes_max = 256ull << 20;      // Messages of all calls, except small responses.
   absl::Duration time_max = absl::Minutes(1);  // For a call, or for one page of a scan.
   // If a client has not read its response after this time, the call is cancelled when other calls
   // need the room.
   absl::Duration taking_time_max = absl::Seconds(30);
+  net::MemoryLimits requests = {};  // Requests that are being read, or wait for `commits`.
+  net::MemoryLimits commits = {};   // Large commits in progress.
+  net::MemoryLimits answers = {};   // Large answers and pages, until their clients have read them.
 };
 
 struct Core;

@@ -7,99 +7,121 @@
 #include "proto/net/checked_message.h"
 #include "proto/net/unary_call.h"
 
+#include <algorithm>
 #include <grpcpp/support/byte_buffer.h>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 namespace nokv::txn {
 namespace {
 
-// Requests up to this size are parsed on the completion loop's thread. Responses up to this size do
-// not count towards `held_bytes_max`.
-constexpr size_t kSmallBytes = 64 << 10;
+// A BatchGet may collect twice its estimate, and this much more.
+constexpr uint64_t kUnexpectedBatchBytes = 256 << 10;
 
-using Call = net::UnaryCall<Core, grpc::ByteBuffer, grpc::ByteBuffer>;
-using CallPointer = std::shared_ptr<Call>;
-
-template <typename Response>
-void Answer(const CallPointer& call, Held& held, const absl::StatusOr<Response>& response) {
-  if (!response.ok()) return call->Answer(FailureFor(call->pass().caller(), response.status()));
-  grpc::ByteBuffer bytes;
-  bool is_owned = false;
-  if (!grpc::SerializationTraits<Response>::Serialize(*response, &bytes, &is_owned).ok()) {
-    return call->Answer(Translate(InternalError("the response can't be encoded")));
+// The work of one call, which owns it.
+template <typename Request, typename Response, Operation<Request, Response>* kRun>
+class UnaryWork {
+ public:
+  static void Accept(const std::shared_ptr<Core>& core, std::string_view name) {
+    Call::AcceptNext(core, {.name = name,
+                            .requests = kIsCommit ? &*core->commit_requests : &*core->requests,
+                            .handle = [](const CallPointer& call) {
+                              const auto work = std::make_shared<UnaryWork>(call);
+                              call->Keep(work);
+                              work->Start(call);
+                            }});
   }
-  // Only reads have large responses, so it is safe to refuse the response after the operation has
-  // run.
-  if (bytes.Length() > kSmallBytes) {
-    if (absl::Status status = held.TryTake(bytes.Length()); !status.ok()) {
-      return call->Answer(status);
+
+  explicit UnaryWork(const CallPointer& call)
+      : core_(*call->core()), held_(call, kIsCommit ? core_.commits : core_.answers) {}
+
+ private:
+  static constexpr bool kIsCommit = std::is_same_v<Request, v1::CommitRequest>;
+  static constexpr bool kIsBatch = std::is_same_v<Request, v1::BatchGetRequest>;
+  // Only reads have large responses, and they can be repeated.
+  static constexpr bool kIsRead = kIsBatch || std::is_same_v<Request, v1::GetRequest>;
+
+  net::SizeHistory& sizes() { return kIsBatch ? core_.batch_sizes : core_.get_sizes; }
+
+  void Start(const CallPointer& call) {
+    const size_t bytes = call->request().Length();
+    if (bytes <= net::kSmallMessageBytes) return Parse(call);
+    held_.Await({.bytes = kIsCommit ? bytes : 0}, [this](const CallPointer& same) {
+      // A commit above the limit also keeps the next such request from being read.
+      if (kIsCommit && same->request().Length() < core_.limits.commits.bytes_max) {
+        same->reader().Release();
+      }
+      core_.dependencies.executor.Submit(Priority::kLow, [this, same] { Parse(same); });
+    });
+  }
+
+  void Parse(const CallPointer& call) {
+    if (call->is_over()) return call->Finish(absl::CancelledError());
+    const absl::Status status =
+        net::ParseChecked(call->request(), kIsCommit ? &CheckCommitShape : &CheckShape, &request_);
+    if (!status.ok()) return call->Finish(Translate(status));
+    const absl::Status refusal = CheckPermitted(call->pass().caller(), request_);
+    if (!refusal.ok()) {
+      call->pass().NoteRefusal(refusal);
+      return call->Finish(refusal);
+    }
+    kIsRead ? RunWith(sizes().Estimate(call->reader().connection())) : Run(call);
+  }
+
+  void RunWith(uint64_t answer_bytes) {
+    batch_bytes_max_ = std::min(2 * answer_bytes + kUnexpectedBatchBytes, kBatchBytesMax);
+    held_.Await({.bytes = answer_bytes}, [this](const CallPointer& call) { Run(call); });
+  }
+
+  void Run(const CallPointer& call) {
+    if (call->is_over()) return call->Finish(absl::CancelledError());
+    client::Client& client = core_.dependencies.client;
+    const absl::Duration timeout = core_.TimeFor(call->context());
+    const auto done = [this, call](const absl::StatusOr<Response>& response) {
+      Answer(call, response);
+    };
+    if constexpr (kIsBatch) {
+      BatchGetUpTo(client, request_, batch_bytes_max_, timeout, done);
+    } else {
+      kRun(client, kIsRead ? request_ : std::exchange(request_, {}), timeout, done);
     }
   }
-  held.Deliver([weak = std::weak_ptr<Call>(call)] {
-    if (const CallPointer late = weak.lock()) late->context().TryCancel();
-  });
-  call->Answer(std::move(bytes));
-}
 
-template <typename Request, typename Response>
-struct Method {
-  Operation<Request, Response>* run;
-  absl::Status (*check)(std::string_view request);
-};
-
-template <typename Request, typename Response>
-void Run(const CallPointer& call, const std::shared_ptr<Held>& held,
-         const Method<Request, Response>& method) {
-  if (call->is_over()) return call->Answer(absl::CancelledError());
-  Request request;
-  const absl::Status status = net::ParseChecked(call->request(), method.check, &request);
-  if (!status.ok()) return call->Answer(Translate(status));
-  if (const absl::Status refusal = CheckPermitted(call->pass().caller(), request); !refusal.ok()) {
-    call->pass().NoteRefusal(refusal);
-    return call->Answer(refusal);
+  void Answer(const CallPointer& call, const absl::StatusOr<Response>& response) {
+    const bool may_be_too_large = kIsBatch && absl::IsInvalidArgument(response.status());
+    if (may_be_too_large && batch_bytes_max_ < kBatchBytesMax) return RunWith(kBatchBytesMax / 2);
+    if (!response.ok()) return call->Finish(FailureFor(call->pass().caller(), response.status()));
+    const uint64_t size_bytes = kIsRead ? response->ByteSizeLong() : 0;
+    if (kIsRead) sizes().Note(call->reader().connection(), size_bytes);
+    if (!held_.TryDeliver(size_bytes)) return RunWith(size_bytes);
+    grpc::ByteBuffer bytes;
+    bool is_owned = false;
+    if (!grpc::SerializationTraits<Response>::Serialize(*response, &bytes, &is_owned).ok()) {
+      return call->Finish(Translate(InternalError("the response can't be encoded")));
+    }
+    request_ = Request();
+    call->Answer(std::move(bytes));
   }
-  const Core& core = *call->core();
-  method.run(
-      core.dependencies.client, std::move(request), core.TimeFor(call->context()),
-      [call, held](const absl::StatusOr<Response>& response) { Answer(call, *held, response); });
-}
 
-template <typename Request, typename Response>
-void Accept(const std::shared_ptr<Core>& core, std::string_view name,
-            decltype(Call::Method::accept) accept, const Method<Request, Response>& method) {
-  Call::AcceptNext(core,
-                   {.name = name, .accept = accept, .handle = [method](const CallPointer& call) {
-                      const size_t bytes = call->request().Length();
-                      const auto held = std::make_shared<Held>(call->core());
-                      if (absl::Status status = held->TryTake(bytes); !status.ok()) {
-                        return call->Answer(status);
-                      }
-                      call->Keep(held);
-                      if (bytes <= kSmallBytes) return Run(call, held, method);
-                      call->core()->dependencies.executor.Submit(
-                          Priority::kLow, [call, held, method] { Run(call, held, method); });
-                    }});
-}
+  Core& core_;
+  Held held_;
+  Request request_;
+  size_t batch_bytes_max_ = 0;
+};
 
 }  // namespace
 
 void AcceptUnaryCalls(const std::shared_ptr<Core>& core) {
-  Accept<v1::BeginRequest, v1::BeginResponse>(core, "nokv.txn.v1.Transactions/Begin",
-                                              &AsyncService::RequestBegin,
-                                              {.run = &Begin, .check = &CheckShape});
-  Accept<v1::GetRequest, v1::GetResponse>(core, "nokv.txn.v1.Transactions/Get",
-                                          &AsyncService::RequestGet,
-                                          {.run = &Get, .check = &CheckShape});
-  Accept<v1::BatchGetRequest, v1::BatchGetResponse>(core, "nokv.txn.v1.Transactions/BatchGet",
-                                                    &AsyncService::RequestBatchGet,
-                                                    {.run = &BatchGet, .check = &CheckShape});
-  Accept<v1::CommitRequest, v1::CommitResponse>(core, "nokv.txn.v1.Transactions/Commit",
-                                                &AsyncService::RequestCommit,
-                                                {.run = &Commit, .check = &CheckCommitShape});
-  Accept<v1::GetStatusRequest, v1::GetStatusResponse>(core, "nokv.txn.v1.Transactions/GetStatus",
-                                                      &AsyncService::RequestGetStatus,
-                                                      {.run = &GetStatus, .check = &CheckShape});
+  UnaryWork<v1::BeginRequest, v1::BeginResponse, &Begin>::Accept(core,
+                                                                 "nokv.txn.v1.Transactions/Begin");
+  UnaryWork<v1::GetRequest, v1::GetResponse, &Get>::Accept(core, "nokv.txn.v1.Transactions/Get");
+  UnaryWork<v1::BatchGetRequest, v1::BatchGetResponse, &BatchGet>::Accept(
+      core, "nokv.txn.v1.Transactions/BatchGet");
+  UnaryWork<v1::CommitRequest, v1::CommitResponse, &Commit>::Accept(
+      core, "nokv.txn.v1.Transactions/Commit");
+  UnaryWork<v1::GetStatusRequest, v1::GetStatusResponse, &GetStatus>::Accept(
+      core, "nokv.txn.v1.Transactions/GetStatus");
 }
 
 }  // namespace nokv::txn

@@ -4,6 +4,7 @@ nokv_library(net
           door_rules.cc gate.cc health.cc
           lobby.cc log.cc message_shape.cc poller.cc poller_executor.cc port.cc
           name_cache.cc refusals.cc sockets.cc
+          memory_queue.cc request_queue.cc request_reader.cc streamed_service.cc
   DEPS nokv::rpc nokv::base nokv::sign_in nokv::tls
   PRIVATE_DEPS grpc++_reflection)
 

@@ -132,8 +132,13 @@ void SetLimits(grpc::ServerBuilder& builder, const ListenOptions& options) {
   // either of them.
   builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
   builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);
+  // By itself gRPC would raise the window of every stream to 4 MiB or more.
+  builder.AddChannelArgument(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+  builder.AddChannelArgument(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, options.window_bytes);
+  builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_FRAME_SIZE, 1 << 20);
   grpc::ResourceQuota quota;
   quota.Resize(options.memory_bytes);
+  quota.SetMaxThreads(16);  // Each stream of reflection has a thread.
   builder.SetResourceQuota(quota);
 }
 

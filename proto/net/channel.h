@@ -53,9 +53,11 @@ bool UsesTls(const Credentials& credentials);
 
 struct ListenOptions {
   int message_bytes_max = 16 << 20;
-  int streams_max = 1024;             // Streams and calls of one connection.
-  uint64_t memory_bytes = 512 << 20;  // For buffers of all connections.
+  int streams_max = 768;  // Streams and calls of one connection. More wait in the client.
+  // For the receive buffers of all connections. The last resort: above it, gRPC resets any stream.
+  uint64_t memory_bytes = 256 << 20;
   std::optional<Tls> tls = {};
+  int window_bytes = 64 << 10;  // A client may send this much of a message that is not being read.
 };
 
 // Configures everything but the services. `port` gets the port that was bound, or 0 on failure.

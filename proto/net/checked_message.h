@@ -20,8 +20,9 @@ absl::Status ParseChecked(grpc::ByteBuffer& bytes, absl::Status (*check)(std::st
   if (!bytes.TrySingleSlice(&piece).ok() && !bytes.DumpToSingleSlice(&piece).ok()) {
     return InternalError("a message of {} bytes that can't be read", bytes.Length());
   }
+  bytes.Clear();  // Otherwise the message would be in memory three times.
   RETURN_IF_ERROR(check({reinterpret_cast<const char*>(piece.begin()), piece.size()}));
-  if (!grpc::SerializationTraits<Message>::Deserialize(&bytes, message).ok()) {
+  if (!message->ParseFromArray(piece.begin(), static_cast<int>(piece.size()))) {
     return InvalidArgumentError("a message that is no {}", Message::descriptor()->name());
   }
   return absl::OkStatus();

@@ -1,6 +1,9 @@
 #include "proto/net/health.h"
 
-#include "proto/health.grpc.pb.h"
+#include "proto/health.pb.h"
+#include "proto/net/channel.h"
+#include "proto/net/request_reader.h"
+#include "proto/net/streamed_service.h"
 
 #include <algorithm>
 #include <map>
@@ -22,7 +25,9 @@ struct Health::Core {
   }
 
   const std::vector<std::string> services;
-  pb::Health::AsyncService service = {};
+  const MemoryLimits limits;
+  StreamedService service{pb::HealthCheckRequest::descriptor()->file(), "Health"};
+  std::optional<RequestQueue> requests = {};  // Anybody may call, with a request of any size.
   std::shared_ptr<CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;
 
@@ -42,16 +47,26 @@ class Health::Call final : public std::enable_shared_from_this<Call> {
     const auto call = std::make_shared<Call>(core);
     void* const tag = call->accept_.Begin(core->loop, call);
     if (tag == nullptr) return;
-    core->service.RequestCheck(&call->context_, &call->request_, &call->writer_, core->queue,
-                               core->queue, tag);
+    call->context_.AsyncNotifyWhenDone(call->done_.tag());
+    core->service.Accept("grpc.health.v1.Health/Check", &call->context_, &call->writer_,
+                         core->queue, tag);
   }
 
  private:
   void OnAccepted(bool ok) {
     if (!ok) return;  // The server is shutting down.
+    done_.Expect(core_->loop, shared_from_this());
     AcceptNext(core_);
+    reader_.Read(
+        shared_from_this(), core_->loop, &*core_->requests,
+        [this](const absl::Status& read) { OnRead(read.ok() ? reader_.Parse(&request_) : read); });
+  }
+
+  void OnRead(const absl::Status& status) {
+    reader_.Release();
     void* const tag = finish_.Begin(core_->loop, shared_from_this());
     if (tag == nullptr) return;
+    if (!status.ok()) return writer_.FinishWithError(ToGrpc(status), tag);
     pb::HealthCheckResponse response;
     {
       MutexLock lock(core_->mutex);
@@ -67,11 +82,13 @@ class Health::Call final : public std::enable_shared_from_this<Call> {
 
   const std::shared_ptr<Core> core_;
   grpc::ServerContext context_;
-  grpc::ServerAsyncResponseWriter<pb::HealthCheckResponse> writer_;
+  grpc::ServerAsyncReader<pb::HealthCheckResponse, grpc::ByteBuffer> writer_;
+  RequestReader reader_{context_, writer_};
   pb::HealthCheckRequest request_;
 
   Step<Call> accept_{&Call::OnAccepted};
   Step<Call> finish_{&Call::OnFinished};
+  Step<Call> done_{&Call::OnFinished};
 };
 
 // One call of Watch. It has no queue: a slow client gets only the latest status.
@@ -84,8 +101,8 @@ class Health::Watcher final : public std::enable_shared_from_this<Watcher> {
     void* const tag = call->accept_.Begin(core->loop, call);
     if (tag == nullptr) return;
     call->context_.AsyncNotifyWhenDone(call->done_.tag());
-    core->service.RequestWatch(&call->context_, &call->request_, &call->writer_, core->queue,
-                               core->queue, tag);
+    core->service.Accept("grpc.health.v1.Health/Watch", &call->context_, &call->writer_,
+                         core->queue, tag);
   }
 
   void SendNewsLocked(const Core& core) ABSL_EXCLUSIVE_LOCKS_REQUIRED(core.mutex) {
@@ -110,12 +127,21 @@ class Health::Watcher final : public std::enable_shared_from_this<Watcher> {
     if (!ok) return;  // The server is shutting down.
     done_.Expect(core_->loop, shared_from_this());
     AcceptNext(core_);
+    reader_.Read(
+        shared_from_this(), core_->loop, &*core_->requests,
+        [this](const absl::Status& read) { OnRead(read.ok() ? reader_.Parse(&request_) : read); });
+  }
+
+  void OnRead(const absl::Status& status) {
+    reader_.Release();
+    if (!status.ok()) return context_.TryCancel();
     // A request may have megabytes, and the call may last for days.
     pb::HealthCheckRequest kept;
     kept.set_service(request_.service().substr(0, kServiceBytesMax));
     request_.Swap(&kept);
     Core& core = *core_;
     MutexLock lock(core.mutex);
+    if (is_over_) return;
     if (core.watchers.size() >= kWatchesMax) {
       core.watchers.begin()->second->context_.TryCancel();
       core.watchers.erase(core.watchers.begin());
@@ -141,7 +167,8 @@ class Health::Watcher final : public std::enable_shared_from_this<Watcher> {
 
   const std::shared_ptr<Core> core_;
   grpc::ServerContext context_;
-  grpc::ServerAsyncWriter<pb::HealthCheckResponse> writer_;
+  grpc::ServerAsyncReaderWriter<pb::HealthCheckResponse, grpc::ByteBuffer> writer_;
+  RequestReader reader_{context_, writer_};
   pb::HealthCheckRequest request_;
   uint64_t id_ = 0;
   std::optional<pb::HealthCheckResponse::ServingStatus> sent_;
@@ -153,8 +180,8 @@ class Health::Watcher final : public std::enable_shared_from_this<Watcher> {
   Step<Watcher> done_{&Watcher::OnDone};
 };
 
-Health::Health(std::vector<std::string> services)
-    : core_(new Core{.services = std::move(services)}) {}
+Health::Health(std::vector<std::string> services, const MemoryLimits& requests)
+    : core_(new Core{.services = std::move(services), .limits = requests}) {}
 
 Health::~Health() = default;
 
@@ -163,6 +190,7 @@ grpc::Service& Health::service() { return core_->service; }
 void Health::Start(std::shared_ptr<CompletionLoop> loop, grpc::ServerCompletionQueue* queue) {
   core_->loop = std::move(loop);
   core_->queue = queue;
+  core_->requests.emplace(core_->limits, SystemClock(), core_->loop);
   Call::AcceptNext(core_);
   Watcher::AcceptNext(core_);
 }

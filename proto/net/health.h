@@ -8,6 +8,7 @@
 #pragma once
 
 #include "proto/net/completion_loop.h"
+#include "proto/net/memory_queue.h"
 
 #include <memory>
 #include <string>
@@ -26,7 +27,7 @@ class Health {
   static constexpr size_t kWatchesMax = 4'096;
 
   // `services` has the full names of the server's services.
-  explicit Health(std::vector<std::string> services);
+  explicit Health(std::vector<std::string> services, const MemoryLimits& requests = {});
   ~Health();
 
   // Register this service with the server.

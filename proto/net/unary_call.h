@@ -1,7 +1,8 @@
-// A unary call on a server, from its acceptance to the reply.
+// A unary call on a server, from its acceptance to the reply. The request is read only after the
+// call is admitted.
 //
 // `Core` holds what the calls of one service share:
-//   calls            the generated asynchronous service,
+//   calls            a StreamedService,
 //   loop, queue      which serve it,
 //   calls_under_way  an atomic counter,
 //   CheckRoom()      OK, or why one more call can't be accepted,
@@ -17,13 +18,15 @@
 #include "proto/net/channel.h"
 #include "proto/net/completion_loop.h"
 #include "proto/net/gate.h"
+#include "proto/net/request_reader.h"
+#include "proto/net/streamed_service.h"
 
 #include <atomic>
 #include <cstddef>
 #include <functional>
 #include <grpcpp/completion_queue.h>
 #include <grpcpp/server_context.h>
-#include <grpcpp/support/async_unary_call.h>
+#include <grpcpp/support/async_stream.h>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -69,17 +72,14 @@ template <typename Core, typename Request, typename Response>
 class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Request, Response>> {
  public:
   struct Method {
-    std::string_view name = {};  // As in door_rules.h. The text must outlive the server.
-    void (decltype(Core::calls)::*accept)(grpc::ServerContext*, Request*,
-                                          grpc::ServerAsyncResponseWriter<Response>*,
-                                          grpc::CompletionQueue*, grpc::ServerCompletionQueue*,
-                                          void*);
+    std::string_view name = {};        // As in door_rules.h. The text must outlive the server.
+    RequestQueue* requests = nullptr;  // A part of the core. Null for calls that must never wait.
     // Must answer the call, now or later.
     std::function<void(const std::shared_ptr<UnaryCall>&)> handle;
   };
 
   UnaryCall(std::shared_ptr<Core> core, const Method& method)
-      : core_(std::move(core)), method_(method), writer_(&context_) {}
+      : core_(std::move(core)), method_(method), stream_(&context_) {}
 
   ~UnaryCall() {
     LeaveRoom();
@@ -92,8 +92,7 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
     void* const tag = call->accept_.Begin(core->loop, call);
     if (tag == nullptr) return;
     call->context_.AsyncNotifyWhenDone(call->end_.tag());
-    (core->calls.*method.accept)(&call->context_, &call->request_, &call->writer_, core->queue,
-                                 core->queue, tag);
+    core->calls.Accept(method.name, &call->context_, &call->stream_, core->queue, tag);
   }
 
   const std::shared_ptr<Core>& core() const { return core_; }
@@ -102,6 +101,11 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
   Request& request() { return request_; }
 
   grpc::ServerContext& context() { return context_; }
+
+  RequestReader& reader() { return reader_; }
+
+  // A call with several responses writes them here, and ends with Finish().
+  grpc::ServerAsyncReaderWriter<Response, grpc::ByteBuffer>& stream() { return stream_; }
 
   // The caller, as it was admitted.
   Pass& pass() { return pass_; }
@@ -114,18 +118,22 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
   // Answer().
   void Keep(std::shared_ptr<void> held) { held_ = std::move(held); }
 
-  // Call this once.
+  // Call this or Finish() once.
   void Answer(const absl::StatusOr<Response>& answer) {
-    void* const tag = finish_.Begin(core_->loop, this->shared_from_this());
-    if (tag == nullptr) return;
-    if (answer.ok()) {
-      writer_.Finish(*answer, grpc::Status::OK, tag);
-    } else {
-      writer_.FinishWithError(ToGrpc(answer.status()), tag);
-    }
+    if (!answer.ok()) return Finish(answer.status());
+    if (void* const tag = BeginFinish()) stream_.WriteAndFinish(*answer, {}, grpc::Status::OK, tag);
+  }
+
+  void Finish(const absl::Status& status) {
+    if (void* const tag = BeginFinish()) stream_.Finish(ToGrpc(status), tag);
   }
 
  private:
+  void* BeginFinish() {
+    reader_.Release();
+    return finish_.Begin(core_->loop, this->shared_from_this());
+  }
+
   void OnAccepted(bool ok) {
     if (!ok) return;  // The server is shutting down.
     end_.Expect(core_->loop, this->shared_from_this());
@@ -133,7 +141,7 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
     if (const absl::Status room = core_->CheckRoom(); !room.ok()) return Answer(room);
     is_counted_ = true;
     ++core_->calls_under_way;
-    // `end_` keeps the call alive. If the client gives up, its request is freed at once.
+    // `end_` keeps the call alive. If the client gives up, the call stops waiting at once.
     core_->gate.Admit(context_, method_.name, core_->loop,
                       [weak = this->weak_from_this()](absl::StatusOr<Pass> pass) {
                         if (const auto call = weak.lock()) call->OnDecided(std::move(pass));
@@ -152,16 +160,27 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
         if (const absl::Status room = Enter(core_->user_calls); !room.ok()) pass = room;
       }
     }
-    if (pass.ok()) {
-      pass_ = *std::move(pass);
-      return method_.handle(this->shared_from_this());
-    }
+    if (!pass.ok()) return Refuse(pass.status());
+    pass_ = *std::move(pass);
+    reader_.Read(this->shared_from_this(), core_->loop, method_.requests,
+                 [this](const absl::Status& status) { OnRead(status); });
+  }
+
+  void OnRead(absl::Status status) {
+    // The client decides when its request arrives, and may have lost permissions by then.
+    if (status.ok()) status = pass_.Renew();
+    if (status.ok()) status = reader_.Parse(&request_);
+    if (!status.ok()) return Refuse(status);
+    method_.handle(this->shared_from_this());
+  }
+
+  void Refuse(const absl::Status& status) {
     is_counted_ = false;
     --core_->calls_under_way;
-    if constexpr (requires { core_->Refusal(pass.status()); }) {
-      Answer(core_->Refusal(pass.status()));
+    if constexpr (requires { core_->Refusal(status); }) {
+      Answer(core_->Refusal(status));
     } else {
-      Answer(pass.status());
+      Answer(status);
     }
   }
 
@@ -186,7 +205,8 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
   Room* room_ = nullptr;  // The call has a place there.
   Pass pass_;
   grpc::ServerContext context_;
-  grpc::ServerAsyncResponseWriter<Response> writer_;
+  grpc::ServerAsyncReaderWriter<Response, grpc::ByteBuffer> stream_;
+  RequestReader reader_{context_, stream_};
   Request request_;
   std::atomic<bool> is_over_ = false;
   std::shared_ptr<void> held_;

@@ -2,7 +2,6 @@
 
 #include "proto/net/byte_budget.h"
 #include "proto/net/deliveries.h"
-#include "proto/net/raw_methods.h"
 #include "proto/net/unary_call.h"
 #include "proto/raft.grpc.pb.h"
 #include "raftstore/rpc/copy_message.h"
@@ -15,10 +14,6 @@ namespace nokv::rpc {
 
 using raft::v1::RegionCopies;
 
-// gRPC passes requests as bytes, so that this service can check them before it parses them.
-using CopyAsyncService =
-    net::RawMethods<RegionCopies::AsyncService, RegionCopies::WithRawMethod_Copy>::Type;
-
 // The state that all calls share. It may outlive the service, because the handler may answer late.
 struct CopyCore {
   const uint64_t cluster_id;
@@ -27,7 +22,7 @@ struct CopyCore {
   const CopyLimits limits;
   const net::Gate gate;
   net::SignInRoom sign_ins = net::SignInRoom(limits.calls_max / 8);
-  CopyAsyncService calls = {};
+  net::StreamedService calls{raft::v1::CopyMessage::descriptor()->file(), "RegionCopies"};
   std::shared_ptr<net::CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;
   std::atomic<size_t> calls_under_way = 0;
@@ -139,9 +134,7 @@ void CopyService::Start(std::shared_ptr<net::CompletionLoop> loop,
                         grpc::ServerCompletionQueue* queue) {
   core_->loop = std::move(loop);
   core_->queue = queue;
-  CopyCall::AcceptNext(core_, {.name = "nokv.raft.v1.RegionCopies/Copy",
-                               .accept = &CopyAsyncService::RequestCopy,
-                               .handle = &HandleCopy});
+  CopyCall::AcceptNext(core_, {.name = "nokv.raft.v1.RegionCopies/Copy", .handle = &HandleCopy});
 }
 
 }  // namespace nokv::rpc

@@ -7,6 +7,12 @@
 
 namespace nokv::rpc {
 
+absl::Status KvCore::CheckRoom() const {
+  if (calls_under_way < limits.calls_max) return absl::OkStatus();
+  return ResourceExhaustedError("{} calls are in progress, and no more are accepted",
+                                limits.calls_max);
+}
+
 void KvCore::EndThoseWhoTakeNothing() {
   if (!answers.is_scarce()) return;
   const uint64_t now_nanos = clock.MonotonicNanos();

@@ -13,12 +13,14 @@ KvService::KvService(KvHandler& handler, Clock& clock, const KvLimits& limits, n
 
 KvService::~KvService() = default;
 
-grpc::Service& KvService::service() { return core_->service; }
+grpc::Service& KvService::service() { return core_->calls; }
 
 void KvService::Start(std::shared_ptr<net::CompletionLoop> loop,
                       grpc::ServerCompletionQueue* queue) {
   core_->loop = std::move(loop);
   core_->queue = queue;
+  core_->requests.emplace(core_->limits.requests, core_->clock, core_->loop);
+  core_->batches = net::NewMemoryQueue(core_->limits.requests, core_->clock, core_->loop);
   KvStream::AcceptNext(core_);
   AcceptKvCalls(core_);
 }

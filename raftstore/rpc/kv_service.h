@@ -11,6 +11,7 @@
 #include "engine/base/clock.h"
 #include "proto/net/completion_loop.h"
 #include "proto/net/gate.h"
+#include "proto/net/memory_queue.h"
 #include "raftstore/rpc/kv_handler.h"
 
 #include <absl/time/time.h>
@@ -49,6 +50,9 @@ struct KvLimits {
   // If more than half of `all_answer_bytes_max` is used, a stream or call ends when its client has
   // read no message for this long. Otherwise a few such clients could block all other reads.
   absl::Duration taking_time_max = absl::Seconds(30);
+
+  // Large requests, until they are answered. Unary calls and batches each have this limit.
+  net::MemoryLimits requests = {};
 };
 
 struct KvCore;

@@ -6,6 +6,8 @@
 #include "raftstore/access/command_access.h"
 #include "raftstore/rpc/batch_shape.h"
 
+#include <absl/cleanup/cleanup.h>
+
 #include <grpcpp/completion_queue.h>
 #include <grpcpp/impl/codegen/proto_utils.h>
 #include <utility>
@@ -16,9 +18,15 @@ namespace {
 template <typename Message>
 using Traits = grpc::SerializationTraits<Message>;
 
+constexpr char kBatchMethod[] = "nokv.kv.v1.Kv/KvBatch";
+// The commands that hold the memory may wait for one that is behind the batch, or for a region
+// without a majority. So after this time the store gets the batch, and refuses what doesn't fit.
+constexpr absl::Duration kBatchWaitMax = absl::Milliseconds(500);
+
 }  // namespace
 
 KvStream::~KvStream() {
+  core_->waiting_batches.Give(waiting_bytes_);
   if (place_) core_->stream_limit.Leave(*place_);
   core_->deliveries.End(delivery_);
   core_->answers.Give(result_bytes_ + writing_bytes_);
@@ -28,13 +36,15 @@ void KvStream::AcceptNext(const std::shared_ptr<KvCore>& core) {
   const auto stream = std::make_shared<KvStream>(core);
   void* const tag = stream->accept_.Begin(core->loop, stream);
   if (tag == nullptr) return;
-  core->service.RequestKvBatch(&stream->context_, &stream->stream_, core->queue, core->queue, tag);
+  stream->context_.AsyncNotifyWhenDone(stream->end_.tag());
+  core->calls.Accept(kBatchMethod, &stream->context_, &stream->stream_, core->queue, tag);
 }
 
 void KvStream::OnAccepted(bool ok) {
   if (!ok) return;  // The server is shutting down.
+  end_.Expect(core_->loop, shared_from_this());
   AcceptNext(core_);
-  net::AdmitCall(*core_, context_, "nokv.kv.v1.Kv/KvBatch",
+  net::AdmitCall(*core_, context_, kBatchMethod,
                  [self = shared_from_this()](auto pass) { self->OnAdmitted(std::move(pass)); });
 }
 
@@ -64,6 +74,20 @@ void KvStream::OnRead(bool ok) {
     return;
   }
   core_->stream_limit.NoteSpoken(*place_, core_->clock.MonotonicNanos());
+  const uint64_t bytes = received_.Length();
+  if (bytes <= net::kSmallMessageBytes || !core_->waiting_batches.TryTake(bytes)) return RunBatch();
+  waiting_bytes_ = bytes;
+  claim_ = std::make_shared<net::Claim>(core_->batches, net::ConnectionOf(context_));
+  claim_->Ask({.bytes = bytes, .wait_max = kBatchWaitMax},
+              [weak = weak_from_this()](const absl::Status&) {
+                if (const std::shared_ptr<KvStream> self = weak.lock()) self->RunBatch();
+              });
+}
+
+void KvStream::RunBatch() {
+  core_->waiting_batches.Give(std::exchange(waiting_bytes_, 0));
+  const absl::Cleanup leave_to_commands = [this] { claim_.reset(); };
+  if (is_finishing_) return;
   refusal_ = pass_.Renew();
   if (absl::IsUnavailable(refusal_)) return End(refusal_);
   if (const absl::Status status = TakeBatch(); !status.ok()) return End(status);
@@ -96,10 +120,11 @@ void KvStream::Run(kv::v1::Command command) {
     pass_.NoteRefusal(refusal);
     return Answer(id, access::DeniedResult(refusal));
   }
-  core_->handler.Submit(std::move(command),
-                        [self = shared_from_this(), id, caller = pass_.caller()](auto answer) {
-                          self->Answer(id, ResultFor(caller, std::move(answer)));
-                        });
+  core_->handler.Submit(std::move(command), [self = shared_from_this(), id, caller = pass_.caller(),
+                                             claim = claim_](auto answer) mutable {
+    claim.reset();
+    self->Answer(id, ResultFor(caller, std::move(answer)));
+  });
 }
 
 void KvStream::Answer(uint64_t id, kv::v1::CommandResult answer) {

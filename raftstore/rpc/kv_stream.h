@@ -51,7 +51,10 @@ class KvStream final : public std::enable_shared_from_this<KvStream> {
 
   void OnFinished(bool) {}
 
+  void OnEnded(bool) {}
+
   void Read();
+  void RunBatch();
   absl::Status TakeBatch();
   void Run(kv::v1::Command command);
   void Answer(uint64_t id, kv::v1::CommandResult answer);
@@ -69,6 +72,9 @@ class KvStream final : public std::enable_shared_from_this<KvStream> {
 
   // Used on the loop's thread only.
   grpc::ByteBuffer received_;
+  // The memory of `received_`, if that is large. Its commands share the claim until they end.
+  std::shared_ptr<net::Claim> claim_;
+  uint64_t waiting_bytes_ = 0;  // Counted in `waiting_batches`.
   net::Pass pass_;
   // Why the caller is no longer admitted. The stream ends with this when all results are sent.
   absl::Status refusal_;
@@ -93,6 +99,7 @@ class KvStream final : public std::enable_shared_from_this<KvStream> {
   net::Step<KvStream> wake_{&KvStream::OnWoken};
   net::Step<KvStream> write_{&KvStream::OnWritten};
   net::Step<KvStream> finish_{&KvStream::OnFinished};
+  net::Step<KvStream> end_{&KvStream::OnEnded};  // Keeps a stream alive while its batch waits.
 };
 
 }  // namespace nokv::rpc

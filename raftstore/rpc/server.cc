@@ -23,7 +23,7 @@ class GrpcServer final : public Server {
         kv_(dependencies.handler, dependencies.clock, options.kv, net::Gate(dependencies.guard)),
         raft_(dependencies.acceptor, net::Gate(dependencies.guard)),
         others_(dependencies.services),
-        health_(NamesOf(dependencies.services)) {}
+        health_(NamesOf(dependencies.services), options.kv.requests) {}
 
   ~GrpcServer() override {
     if (server_ == nullptr) return;
@@ -39,9 +39,12 @@ class GrpcServer final : public Server {
     for (const net::HostedService* const other : others_) {
       message_bytes_max = std::max(message_bytes_max, other->message_bytes_max());
     }
-    ASSIGN_OR_RETURN(
-        port_, net::Port::Open(*builder, options.address,
-                               {.message_bytes_max = static_cast<int>(message_bytes_max)}, guard));
+    ASSIGN_OR_RETURN(port_,
+                     net::Port::Open(*builder, options.address,
+                                     {.message_bytes_max = static_cast<int>(message_bytes_max),
+                                      .memory_bytes = options.receive_bytes_max,
+                                      .window_bytes = options.window_bytes},
+                                     guard));
     builder->RegisterService(&kv_.service());
     builder->RegisterService(&raft_.service());
     builder->RegisterService(&health_.service());

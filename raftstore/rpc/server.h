@@ -27,6 +27,9 @@ namespace nokv::rpc {
 struct ServerOptions {
   std::string address = {};  // HOST:PORT. Port 0 selects a free port.
   KvLimits kv = {};
+  // See net::ListenOptions.
+  uint64_t receive_bytes_max = 512 << 20;
+  int window_bytes = 64 << 10;
 };
 
 struct ServerDependencies {
