@@ -17,7 +17,8 @@ nokv_binary(nokv-redis
     CLI11::CLI11 nlohmann_json::nlohmann_json spdlog::spdlog)
 target_compile_definitions(nokv-redis PRIVATE NOKV_VERSION="${PROJECT_VERSION}")
 if(TARGET nokv::client_grpc)
-  target_sources(nokv-redis PRIVATE cluster_mode.cc gateways.cc heartbeat.cc user_poll.cc)
+  target_sources(nokv-redis PRIVATE cluster_mode.cc gateway_health.cc gateways.cc heartbeat.cc
+    user_poll.cc)
   target_link_libraries(nokv-redis PRIVATE nokv::client_grpc nokv::gateway_cluster
     nokv::pd_client nokv::text nokv::vfs absl::synchronization)
   target_compile_definitions(nokv-redis PRIVATE NOKV_CLUSTER)

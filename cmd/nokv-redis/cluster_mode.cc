@@ -2,7 +2,6 @@
 #include "cmd/config/topology.h"
 #include "cmd/nokv-redis/gateways.h"
 #include "cmd/nokv-redis/modes.h"
-#include "cmd/nokv-redis/page/findings.h"
 #include "cmd/nokv-redis/user_poll.h"
 #include "engine/vfs/file_system.h"
 #include "gateway/cluster/cluster_backend.h"
@@ -20,32 +19,6 @@ namespace nokv::redis {
 namespace {
 
 constexpr absl::Duration kRegionWatchPeriod = absl::Seconds(1);
-
-std::vector<daemon::Problem> ProblemsOf(const cluster::ClusterState& state, const UserPoll& poll,
-                                        uint64_t expected_cluster_id) {
-  std::vector<daemon::Problem> problems;
-  if (!state.has_pd) {
-    std::string text(kNoPdText);
-    if (expected_cluster_id != 0) {
-      text += fmt::format(", or doesn't match --expect-cluster-id {:016x}", expected_cluster_id);
-    }
-    problems.push_back({.text = std::move(text)});
-  }
-  if (const std::string_view text = poll.problem(state.has_pd); !text.empty()) {
-    problems.push_back({.text = std::string(text)});
-  }
-  if (state.lacks_regions) {
-    problems.push_back({.text = "regions are missing, because no store has reported them yet"});
-  }
-  if (state.is_closed) {
-    problems.push_back(
-        {.text = fmt::format("{} until a restore or an import is complete", kClosedClusterText)});
-  }
-  for (const uint64_t region : state.lost_regions) {
-    problems.push_back({.text = fmt::format("region {} can't be reached", region)});
-  }
-  return problems;
-}
 
 }  // namespace
 
@@ -70,13 +43,15 @@ absl::Status ServeCluster(const Settings& settings, daemon::Security& security) 
   cluster::ClusterBackend backend(connection->client(), connection->executor(), SystemClock(),
                                   {.command_timeout = settings.cluster->command_timeout,
                                    .read_bytes_max = settings.command_limits.command_bytes_max});
-  cluster::RegionWatch regions(connection->client(), connection->pd(), SystemClock());
+  cluster::RegionWatch regions(connection->client(), connection->pd(), SystemClock(),
+                               &connection->reach());
+  GatewayHealth health(SystemClock(), security.guard(), settings.cluster->expected_cluster_id);
   std::atomic<uint64_t> closed_looks = 0;
   Watch watch(
-      [&regions, &closed_looks, &user_poll, &settings](const auto& is_stopping) {
+      [&regions, &closed_looks, &user_poll, &health](const auto& is_stopping) {
         const cluster::ClusterState state = regions.Look(is_stopping);
         if (state.is_closed) ++closed_looks;
-        return ProblemsOf(state, user_poll, settings.cluster->expected_cluster_id);
+        return health.Note(state, user_poll.problem(state.has_pd));
       },
       kRegionWatchPeriod);
   cluster::CollectionSweep sweep(connection->client(), connection->executor());
@@ -101,11 +76,13 @@ absl::Status ServeCluster(const Settings& settings, daemon::Security& security) 
                  .ready = fmt::format("placement driver at {}", settings.cluster->pd_address),
                  .watch = watch,
                  .readiness = [&watch] { return watch.status(); },
+                 .faults = [&health] { return health.faults(); },
+                 .serves_partly = [&health] { return health.serves_partly(); },
                  .join =
                      [&](server::Server& server, command::Host& host) {
-                       return JoinGateways(
-                           {*connection, settings, backend, security.guard().directory, watch},
-                           server, host);
+                       return JoinGateways({*connection, settings, backend,
+                                            security.guard().directory, watch, health},
+                                           server, host);
                      }}));
   spdlog::info("stopping: no more commands run");
   return absl::OkStatus();

@@ -1,4 +1,5 @@
 // Serves an embedded database.
+#include "cmd/daemon/process_health.h"
 #include "cmd/directory_owner.h"
 #include "cmd/nokv-redis/modes.h"
 #include "cmd/online_copy/checkpoint_server.h"
@@ -70,6 +71,12 @@ std::string ReadyText(const Settings& settings, const RecoveryReport& report) {
                      report.seconds);
 }
 
+HealthFaults WithDiskFaults(HealthFaults faults, const Stats& stats) {
+  if (stats.read_only) faults.push_back({HealthCause::kDiskFailed});
+  if (stats.disk_full) faults.push_back({HealthCause::kDiskFull});
+  return faults;
+}
+
 std::vector<daemon::Problem> ProblemsOf(DB& db) {
   const Stats stats = db.GetStats();
   std::vector<daemon::Problem> problems;
@@ -111,6 +118,9 @@ absl::Status ServeEmbedded(const Settings& settings, daemon::Security& security)
                     watch.LookNow();
                     return watch.status();
                   }};
+  const daemon::ProcessHealth process(SystemClock(), security.guard().certificates,
+                                      security.guard().redis_certificates);
+  service.faults = [&process, &db] { return WithDiskFaults(process.faults(), db->GetStats()); };
   const online_copy::CheckpointServer checkpoints(
       *db, settings.workdir, SystemClock(),
       [](const std::string& text) { spdlog::warn("{}", text); },

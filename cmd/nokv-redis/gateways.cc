@@ -70,12 +70,13 @@ std::optional<std::string> OwnAddressTowards(const std::string& address) {
 // Regularly tells the server which other gateways there are, and which keys have expired.
 class Gateways {
  public:
-  Gateways(const ClusterParts& parts, server::Server& server, const command::Host& host)
+  Gateways(const ClusterParts& parts, server::Server& server, command::Host& host)
       : connection_(parts.connection),
         settings_(parts.settings),
         backend_(parts.backend),
         directory_(parts.directory),
         readiness_(parts.readiness),
+        health_(parts.health),
         server_(server),
         host_(host),
         expired_(connection_.client(), connection_.executor()),
@@ -105,6 +106,7 @@ class Gateways {
  private:
   // Returns no problems, because other checks already report that the cluster can't be reached.
   std::vector<daemon::Problem> Look(const std::function<bool()>& is_stopping) {
+    host_.impairment = command::ImpairmentOf(health_.faults());
     if (!list_ && !Begin()) return {};
     absl::StatusOr<std::vector<cluster::GatewayRecord>> others = list_->Meet();
     // Until the first list, commands can't write the newest format. So don't wait a whole period.
@@ -182,7 +184,7 @@ class Gateways {
     if (const std::optional<config::Address>& advertised = settings_.advertised_address) {
       own = {.host = advertised->host, .port = advertised->port};
     }
-    heartbeat_.emplace(connection_.pd(), server::ToText(own), host_, readiness_);
+    heartbeat_.emplace(connection_.pd(), server::ToText(own), host_, readiness_, health_);
     return true;
   }
 
@@ -191,8 +193,9 @@ class Gateways {
   cluster::ClusterBackend& backend_;
   const users::Directory& directory_;
   const Watch& readiness_;
+  const GatewayHealth& health_;
   server::Server& server_;
-  const command::Host& host_;
+  command::Host& host_;
   std::string own_host_;  // Where the other gateways reach this one.
   std::optional<cluster::GatewayList> list_;
   std::optional<Heartbeat> heartbeat_;

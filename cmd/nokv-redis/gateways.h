@@ -6,6 +6,7 @@
 #pragma once
 
 #include "cmd/nokv-redis/flags.h"
+#include "cmd/nokv-redis/gateway_health.h"
 #include "cmd/nokv-redis/watch.h"
 #include "gateway/cluster/cluster_backend.h"
 #include "gateway/command/host.h"
@@ -23,6 +24,7 @@ struct ClusterParts {
   cluster::ClusterBackend& backend;
   const users::Directory& directory;
   const Watch& readiness;
+  const GatewayHealth& health;
 };
 
 // Call this before the server runs. Waits a moment for the list of gateways, so that the backend

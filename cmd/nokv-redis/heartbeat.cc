@@ -51,11 +51,12 @@ struct Heartbeat::Shared {
 };
 
 Heartbeat::Heartbeat(pd::PdClient& pd, std::string address, const command::Host& host,
-                     const Watch& readiness)
+                     const Watch& readiness, const GatewayHealth& health)
     : pd_(pd),
       address_(std::move(address)),
       host_(host),
       readiness_(readiness),
+      health_(health),
       process_(EntropySeed() | 1),
       started_ms_(host.now_ms()),
       shared_(std::make_shared<Shared>()),
@@ -101,6 +102,7 @@ void Heartbeat::Send(bool is_leaving) {
   report.set_commands_per_second(1e3 * static_cast<double>(new_commands) /
                                  static_cast<double>(period_ms));
   report.set_problem(SummaryOf(readiness_.problems()));
+  *report.mutable_health() = health_.Report();
   {
     MutexLock lock(shared_->mutex);
     shared_->is_in_flight = true;

@@ -6,6 +6,7 @@
 // Thread-safety: safe.
 #pragma once
 
+#include "cmd/nokv-redis/gateway_health.h"
 #include "cmd/nokv-redis/watch.h"
 #include "gateway/command/host.h"
 #include "pd/client/pd_client.h"
@@ -22,7 +23,7 @@ class Heartbeat {
   // `address` is the one of the Redis port, and `readiness` has the problems of /readyz. The other
   // arguments must outlive this object.
   Heartbeat(pd::PdClient& pd, std::string address, const command::Host& host,
-            const Watch& readiness);
+            const Watch& readiness, const GatewayHealth& health);
 
   // Leaves, and waits for PD's answer until 0.5 s after the first Leave(). Doesn't wait if the last
   // report has failed.
@@ -46,6 +47,7 @@ class Heartbeat {
   const std::string address_;
   const command::Host& host_;
   const Watch& readiness_;
+  const GatewayHealth& health_;
   const uint64_t process_;
   const uint64_t started_ms_;
   const std::shared_ptr<Shared> shared_;  // PD may answer after this object has ended.

@@ -1,6 +1,7 @@
 #include "cmd/nokv-redis/metrics.h"
 
 #include "cmd/daemon/metrics.h"
+#include "cmd/daemon/process_health.h"
 #include "gateway/command/command.h"
 
 #include <algorithm>
@@ -203,6 +204,7 @@ std::vector<MetricFamily> Metrics::Collect() const {
   AddKeyspace(sources_, out);
   AddSaves(sources_.statistics, out);
   AddProblems(sources_.watch.problems(), out);
+  out.push_back(daemon::HealthMetric(sources_.faults()));
   for (MetricFamily& family : sources_.security.Metrics()) out.push_back(std::move(family));
   if (sources_.db == nullptr) return out;
   for (MetricFamily& family : sources_.scrub->Metrics()) out.push_back(std::move(family));

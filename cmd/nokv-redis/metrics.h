@@ -6,6 +6,7 @@
 #include "cmd/daemon/scrub.h"
 #include "cmd/daemon/security.h"
 #include "cmd/nokv-redis/watch.h"
+#include "engine/base/health.h"
 #include "engine/db.h"
 #include "gateway/backend/backend.h"
 #include "gateway/clients/statistics.h"
@@ -15,6 +16,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -25,6 +27,7 @@ struct Sources {
   const command::Statistics& statistics;
   const backend::Backend& backend;
   Watch& watch;
+  const std::function<HealthFaults()>& faults;
   const daemon::Security& security;
   DB* db;  // These four are null if the data is in a cluster.
   const command::KeyTraffic* key_traffic;

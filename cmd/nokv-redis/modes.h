@@ -45,6 +45,9 @@ struct Service {
   std::string ready;       // The end of the line that the program prints when it is ready.
   Watch& watch;
   std::function<absl::Status()> readiness;  // Returns the status for /readyz.
+  std::function<HealthFaults()> faults = {};
+  // If true, the gateway is ready despite `readiness`, unless another one may be better off.
+  std::function<bool()> serves_partly = [] { return false; };
   // Sets whether each write is synced before its reply. Null if that can't be changed.
   std::function<void(bool)> sync_writes = {};
   // Connects the server with the other gateways of a cluster, as long as the result exists. Null

@@ -62,14 +62,16 @@ command::GatewayCard OwnCard(const Settings& settings, const command::Host& host
 
 // Load balancers must stop sending new clients to a gateway that stops.
 daemon::AdminPages AdminPagesOf(const Metrics& metrics, const Page& page, const Service& service,
-                                const std::atomic<bool>& is_stopping) {
+                                const command::Host& host, const std::atomic<bool>& is_stopping) {
   return {.metrics = [&metrics] { return daemon::ToPrometheusText(metrics); },
           .variables = [&metrics] { return metrics.ToJson(); },
           .readiness =
-              [&service, &is_stopping] {
-                return is_stopping ? UnavailableError("the gateway is stopping")
-                                   : service.readiness();
+              [&service, &host, &is_stopping] {
+                if (is_stopping) return UnavailableError("the gateway is stopping");
+                const bool is_needed = service.serves_partly() && !host.may_be_worse_off;
+                return is_needed ? absl::OkStatus() : service.readiness();
               },
+          .details = [&service] { return service.watch.ToText(); },
           .variables_without_keys = [&metrics] { return metrics.ToJsonWithoutKeys(); },
           .site = [&page](const daemon::HttpRequest& request) { return page.Answer(request); }};
 }
@@ -114,6 +116,7 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
   const Metrics metrics({.statistics = host.statistics,
                          .backend = service.backend,
                          .watch = service.watch,
+                         .faults = service.faults,
                          .security = service.security,
                          .db = service.db,
                          .key_traffic = host.key_traffic,
@@ -125,10 +128,10 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
   if (settings.metrics_address) {
     server::HostAndPort address = *settings.metrics_address;
     page.emplace(settings, service, host, is_stopping);
-    ASSIGN_OR_RETURN(admin,
-                     daemon::AdminServer::Start(address.host, address.port,
-                                                AdminPagesOf(metrics, *page, service, is_stopping),
-                                                &service.security.guard()));
+    ASSIGN_OR_RETURN(
+        admin, daemon::AdminServer::Start(address.host, address.port,
+                                          AdminPagesOf(metrics, *page, service, host, is_stopping),
+                                          &service.security.guard()));
     address.port = admin->port();
     spdlog::info("page at {} and metrics on {}", PageUrl(address, settings),
                  server::ToText(address));

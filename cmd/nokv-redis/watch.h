@@ -40,6 +40,9 @@ class Watch {
 
   std::vector<daemon::Problem> problems() const { return problems_.Current(); }
 
+  // Returns a line for each problem.
+  std::string ToText() const { return problems_.ToText(); }
+
  private:
   void Run();
 

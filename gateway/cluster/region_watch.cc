@@ -83,7 +83,9 @@ ClusterState RegionWatch::Look(const std::function<bool()>& is_stopping) {
   if (!status.ok()) return {.has_pd = false};
   if (!lost.empty()) Probe(calls, lost);
   was_well_ |= lost.empty() && !is_closed_;
-  return {.lost_regions = std::vector<uint64_t>(lost.begin(), lost.end()), .is_closed = is_closed_};
+  return {.lost_regions = std::vector<uint64_t>(lost.begin(), lost.end()),
+          .is_closed = is_closed_,
+          .unreachable = unreachable_};
 }
 
 absl::Status RegionWatch::CheckStart(Calls& calls, std::set<uint64_t>& lost) {
@@ -150,6 +152,7 @@ absl::Status RegionWatch::CheckLeaders(Calls& calls, std::set<uint64_t>& lost) {
   if (absl::IsUnimplemented(status.status())) return absl::OkStatus();  // An older PD.
   RETURN_IF_ERROR(status.status());
   is_closed_ |= status->has_restore();
+  if (reach_ != nullptr) unreachable_ = reach_->Review(cluster_id_, *status);
   if (status->without_leader().empty()) return absl::OkStatus();
   for (const pd::v1::RegionWithoutLeader& region : status->without_leader()) {
     lost.insert(region.region_id());

@@ -11,6 +11,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "percolator/client/client.h"
+#include "percolator/client/routing/store_reach.h"
 
 #include <cstdint>
 #include <functional>
@@ -25,14 +26,16 @@ struct ClusterState {
   std::vector<uint64_t> lost_regions = {};  // Ascending. Empty without PD.
   bool is_closed = false;                   // A restore or an import is not complete.
   bool lacks_regions = false;               // The stores have not reported all regions yet.
+  client::UnreachableStores unreachable = {};
 };
 
 class RegionWatch {
  public:
   // All arguments must outlive the watch. `client` must be for system keys
-  // (mvcc::KeyOwner::kSystem).
-  RegionWatch(client::Client& client, pd::PdClient& pd, Clock& clock)
-      : client_(client), pd_(pd), clock_(clock) {}
+  // (mvcc::KeyOwner::kSystem). Without `reach`, no store counts as unreachable.
+  RegionWatch(client::Client& client, pd::PdClient& pd, Clock& clock,
+              client::StoreReach* reach = nullptr)
+      : client_(client), pd_(pd), clock_(clock), reach_(reach) {}
 
   // Returns early once `is_stopping` returns true.
   ClusterState Look(const std::function<bool()>& is_stopping);
@@ -49,6 +52,8 @@ class RegionWatch {
   client::Client& client_;
   pd::PdClient& pd_;
   Clock& clock_;
+  client::StoreReach* const reach_;
+  client::UnreachableStores unreachable_;
   uint64_t cluster_id_ = 0;
   std::string probed_end_;
   bool was_well_ = false;

@@ -19,6 +19,7 @@
 #include "gateway/command/host/process_info.h"
 #include "gateway/command/host/script_state.h"
 
+#include <atomic>
 #include <cstdint>
 
 namespace nokv::command {
@@ -54,6 +55,9 @@ struct Host {
   Messaging messages;
   PeerState peers;
   GatewayRoster roster;
+  // Other threads use these two. The server copies them to and from the roster.
+  std::atomic<Impairment> impairment = Impairment::kNone;
+  std::atomic<bool> may_be_worse_off = false;
   ScriptState scripting;
   CommandTimes times;
   KeyTraffic* key_traffic = nullptr;  // Null if the uses of keys are not counted.

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -12,7 +13,12 @@ namespace nokv::server {
 namespace {
 
 constexpr size_t kCardTexts = 4;
-constexpr size_t kCardNumbers = 7;
+constexpr size_t kCardNumbers = 7;  // A gateway with faults adds its impairment.
+
+command::Impairment DecodeImpairment(std::span<const std::string_view> words) {
+  const int64_t number = words.empty() ? 0 : resp::ParseInteger(words[0]).value_or(0);
+  return static_cast<command::Impairment>(std::clamp<int64_t>(number, 0, UINT8_MAX));
+}
 
 }  // namespace
 
@@ -20,7 +26,8 @@ std::string EncodeCard(const command::GatewayCard& card) {
   std::string bytes;
   if (card.host.empty()) return bytes;
   resp::Writer writer(&bytes, resp::Protocol::kResp2);
-  writer.Array(kCardTexts + kCardNumbers);
+  const bool is_impaired = card.by_faults != command::Impairment::kNone;
+  writer.Array(kCardTexts + kCardNumbers + (is_impaired ? 1 : 0));
   writer.Bulk("gateway");
   writer.Bulk(card.id);
   writer.Bulk(card.service);
@@ -32,6 +39,7 @@ std::string EncodeCard(const command::GatewayCard& card) {
   writer.BulkInteger(card.is_leaving ? 1 : 0);
   writer.BulkInteger(card.has_cluster ? 1 : 0);
   writer.BulkInteger(card.has_any_host ? 1 : 0);
+  if (is_impaired) writer.BulkInteger(static_cast<int64_t>(card.by_faults));
   return bytes;
 }
 
@@ -44,16 +52,18 @@ std::optional<command::GatewayCard> DecodeCard(std::span<const std::string_view>
     numbers[i] = static_cast<uint64_t>(*number);
   }
   if (words[3].empty() || numbers[0] > UINT16_MAX) return std::nullopt;
-  return command::GatewayCard{.id = std::string(words[1]),
-                              .service = std::string(words[2]),
-                              .host = std::string(words[3]),
-                              .port = static_cast<uint16_t>(numbers[0]),
-                              .started_ms = numbers[1],
-                              .term = numbers[2],
-                              .is_in_cluster_mode = numbers[3] != 0,
-                              .is_leaving = numbers[4] != 0,
-                              .has_cluster = numbers[5] != 0,
-                              .has_any_host = numbers[6] != 0};
+  return command::GatewayCard{
+      .id = std::string(words[1]),
+      .service = std::string(words[2]),
+      .host = std::string(words[3]),
+      .port = static_cast<uint16_t>(numbers[0]),
+      .started_ms = numbers[1],
+      .term = numbers[2],
+      .is_in_cluster_mode = numbers[3] != 0,
+      .is_leaving = numbers[4] != 0,
+      .has_cluster = numbers[5] != 0,
+      .has_any_host = numbers[6] != 0,
+      .by_faults = DecodeImpairment(words.subspan(kCardTexts + kCardNumbers))};
 }
 
 std::string Announcer::Announce(uint64_t now_ms) {

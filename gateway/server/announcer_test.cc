@@ -23,6 +23,9 @@ TEST_CASE("the format of a gateway's card stays as it is", "[server]") {
   CHECK(DecodeCard(words) == card);
   words.emplace_back("newer");
   CHECK(DecodeCard(words) == card);
+  words.back() = "2";
+  CHECK(DecodeCard(words)->by_faults == command::Impairment::kBadService);
+  CHECK(EncodeCard(*DecodeCard(words)) == "*12" + EncodeCard(card).substr(3) + "$1\r\n2\r\n");
   CHECK_FALSE(DecodeCard(std::span(words).first(10)));
   words[4] = GENERATE("65536", "-1", "x");
   CHECK_FALSE(DecodeCard(words));

@@ -108,11 +108,16 @@ void Server::Announce() {
   const uint64_t now_ms = polled_nanos_ / 1'000'000;
   if (!announcer_.IsDue(now_ms)) return;
   const bool was_cut_off = host_.roster.is_cut_off();
+  host_.roster.NoteFaults(host_.impairment);
   SendToFollowers(announcer_.Announce(now_ms));
+  host_.may_be_worse_off = host_.roster.MayBeWorseOff();
   DeliverMessages();
   if (was_cut_off || !host_.roster.is_cut_off()) return;
   // Most clients ask for the master again only when their connection ends.
-  log_("this gateway can't reach the cluster, but another one can; disconnecting the clients");
+  log_(
+      host_.roster.own().has_cluster
+          ? "this gateway serves worse than another one; disconnecting the clients"
+          : "this gateway can't reach the cluster, but another one can; disconnecting the clients");
   for (const auto& [id, connection] : connections_) {
     if (!connection->is_follower) host_.clients.killed.push_back(id);
   }

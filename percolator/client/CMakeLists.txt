@@ -12,7 +12,7 @@ nokv_library(client
     operations/turns.cc operations/writes.cc
     routing/commands.cc routing/gc_hold.cc routing/kv_network.cc routing/reactions.cc
     routing/region_cache.cc routing/route_source.cc routing/tick_timer.cc
-    routing/timestamp_source.cc
+    routing/store_reach.cc routing/timestamp_source.cc
   DEPS nokv::base nokv::mvcc nokv::proto
   PRIVATE_DEPS PkgConfig::XXHASH)
 
@@ -21,7 +21,7 @@ nokv_test(client_test
     backoff_test.cc client_faults_test.cc client_test.cc commit_faults_test.cc commit_test.cc
     known_faults_test.cc locks_test.cc many_regions_test.cc refusals_test.cc region_changes_test.cc
     failover_test.cc transaction_test.cc users_test.cc
-    routing/region_cache_test.cc routing/tick_timer_test.cc
+    routing/region_cache_test.cc routing/store_reach_test.cc routing/tick_timer_test.cc
     testing/test_data.cc testing/test_world.cc
   DEPS nokv::client nokv::command_access)
 nokv_test(client_threads_test SOURCES client_threads_test.cc DEPS nokv::client SANITIZE thread)

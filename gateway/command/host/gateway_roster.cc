@@ -1,5 +1,6 @@
 #include "gateway/command/host/gateway_roster.h"
 
+#include "engine/base/health_text.h"
 #include "gateway/backend/key_encoding.h"
 
 #include <algorithm>
@@ -21,6 +22,14 @@ bool IsBetterMaster(const GatewayCard& a, const GatewayCard& b) {
 }
 
 }  // namespace
+
+// A lack of PD shows in `has_cluster`, which older programs understand too.
+Impairment ImpairmentOf(const HealthFaults& faults) {
+  const auto has = [&faults](HealthCause cause) { return HasFault(faults, cause); };
+  if (has(HealthCause::kNoPeers) || has(HealthCause::kCpuStarved)) return Impairment::kBadService;
+  const bool refuses = has(HealthCause::kNotAccepting) || has(HealthCause::kCertificateExpired);
+  return refuses ? Impairment::kNoNewClients : Impairment::kNone;
+}
 
 void GatewayRoster::SetOwn(GatewayCard own) {
   own_ = std::move(own);
@@ -60,13 +69,20 @@ void GatewayRoster::Advance(uint64_t elapsed_ms) {
   const uint64_t step_ms = std::min(elapsed_ms, kRosterStepMsMax);
   now_ms_ += step_ms;
   own_.has_cluster = first_list_ms_ && now_ms_ < last_list_ms_ + kSilenceMs;
-  const bool is_behind =
-      !own_.has_cluster && std::any_of(peers_.begin(), peers_.end(), [this](const auto& item) {
-        return item.second.card.has_cluster && Serves(item.first, item.second);
-      });
+  const bool is_behind = std::any_of(peers_.begin(), peers_.end(), [this](const auto& item) {
+    return item.second.card.impairment() < own_.impairment() && Serves(item.first, item.second);
+  });
   behind_ms_ = is_behind ? behind_ms_ + step_ms : 0;
-  own_.is_leaving = has_left_ || is_cut_off();
+  own_.is_leaving = has_left_ || steps_aside();
   Decide();
+}
+
+bool GatewayRoster::MayBeWorseOff() const {
+  const auto is_heard = [this](const auto& peer) {
+    return now_ms_ < peer.second.heard_ms + kSilenceMs;
+  };
+  return steps_aside() ||
+         (!listed_.empty() && std::none_of(peers_.begin(), peers_.end(), is_heard));
 }
 
 SlotRange GatewayRoster::OwnSlots() const {

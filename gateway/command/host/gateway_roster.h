@@ -6,14 +6,16 @@
 // highest term, and among equals the oldest one. Only the master has a term. It takes one above all
 // that it has seen, so a gateway that returns finds a higher term than its own.
 //
-// A gateway that can't read the list of gateways while a peer can is *cut off*. It counts as
-// leaving until that ends. If all have lost the cluster, nothing changes.
+// A gateway that is more impaired than a serving peer for some seconds *steps aside*. It counts as
+// leaving until that ends. If all are equally impaired, as in an outage of PD, nothing changes.
 //
 // This is no consensus. Gateways that can't hear each other name different masters, and that harms
 // nobody, because each of them serves all keys.
 //
 // Thread-safety: none; the event loop's thread owns it.
 #pragma once
+
+#include "engine/base/health.h"
 
 #include <cstdint>
 #include <map>
@@ -23,6 +25,16 @@
 #include <vector>
 
 namespace nokv::command {
+
+// Higher values are worse. Cards carry these numbers.
+enum class Impairment : uint8_t {
+  kNone = 0,
+  kNoNewClients = 1,  // The clients that are connected may notice nothing.
+  kBadService = 2,    // Commands are slow, or some of them fail.
+  kNoCluster = 3,     // The gateway can't read the list of gateways.
+};
+
+Impairment ImpairmentOf(const HealthFaults& faults);
 
 struct GatewayCard {
   std::string id = std::string(40, '0');  // The run ID.
@@ -37,6 +49,9 @@ struct GatewayCard {
   bool has_cluster = false;  // It has lately read the list of gateways.
   // `host` is a loopback address, but the gateway listens on all addresses of this machine.
   bool has_any_host = false;
+  Impairment by_faults = Impairment::kNone;
+
+  Impairment impairment() const { return has_cluster ? by_faults : Impairment::kNoCluster; }
 
   bool HasAddressOf(const GatewayCard& other) const {
     return host == other.host && port == other.port;
@@ -66,7 +81,7 @@ class GatewayRoster {
   // A gateway is gone if nothing has come from it for this time.
   static constexpr uint64_t kSilenceMs = 2500;
 
-  // A gateway is cut off after it has lacked the cluster for this time while a peer had it.
+  // A gateway steps aside after it has been more impaired than a peer for this time.
   // Gateways notice the start and the end of a common outage some seconds apart.
   static constexpr uint64_t kCutOffMs = 5000;
 
@@ -86,6 +101,8 @@ class GatewayRoster {
   void NoteBytes(uint64_t peer);
 
   void NoteClosed(uint64_t peer);
+
+  void NoteFaults(Impairment impairment) { own_.by_faults = impairment; }
 
   // Call this several times a second.
   void Advance(uint64_t elapsed_ms);
@@ -107,8 +124,13 @@ class GatewayRoster {
 
   const Shard& ShardOf(int slot) const;
 
-  // Only Advance() changes this.
-  bool is_cut_off() const { return behind_ms_ >= kCutOffMs; }
+  bool steps_aside() const { return behind_ms_ >= kCutOffMs; }
+
+  // True if even the connected clients are better off at another gateway.
+  bool is_cut_off() const { return steps_aside() && own_.impairment() >= Impairment::kBadService; }
+
+  // True if a peer is better off, or may be, because this gateway hears none of its peers.
+  bool MayBeWorseOff() const;
 
   uint64_t highest_term() const { return highest_term_; }
 
@@ -133,7 +155,7 @@ class GatewayRoster {
   std::optional<uint64_t> first_list_ms_;  // Since the start, or since the cluster is back.
   uint64_t last_list_ms_ = 0;
   uint64_t highest_term_ = 0;
-  uint64_t behind_ms_ = 0;  // For how long a peer has had the cluster, and this gateway has not.
+  uint64_t behind_ms_ = 0;  // For how long a peer has been less impaired than this gateway.
   bool has_left_ = false;
 
   GatewayCard master_;

@@ -68,6 +68,28 @@ class Gateways {
   }
 };
 
+TEST_CASE("a gateway with a fault steps aside only while a peer is better off", "[roster]") {
+  const HealthCause cause = GENERATE(HealthCause::kNotAccepting, HealthCause::kCpuStarved);
+  Gateways gateways(2);
+  for (auto& [id, roster] : gateways.rosters) roster.NoteFaults(ImpairmentOf({{cause}}));
+  GatewayRoster& master = gateways.rosters[2];
+  gateways.Run(10'000);
+  CHECK(gateways.Masters() == Ports{2, 2});
+  CHECK_FALSE(master.MayBeWorseOff());
+
+  gateways.rosters[1].NoteFaults(Impairment::kNone);
+  gateways.Run(6'000);
+  CHECK(gateways.Masters() == Ports{1, 1});
+  CHECK(master.OwnSlots() == SlotRange());
+  CHECK(master.MayBeWorseOff());
+  CHECK(master.is_cut_off() == (cause == HealthCause::kCpuStarved));
+
+  master.NoteFaults(Impairment::kNone);
+  gateways.Run(6'000);
+  CHECK(gateways.Masters() == Ports{1, 1});
+  CHECK(master.shards().size() == 2);
+}
+
 TEST_CASE("gateways name the next one as soon as the master's connection closes", "[roster]") {
   Gateways gateways(3);
   CHECK(gateways.Masters() == Ports{3, 3, 3});

@@ -8,6 +8,7 @@
 #include "pd/client/known_members.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
 #include "percolator/client/grpc/relayed_kv_network.h"
+#include "percolator/client/routing/store_reach.h"
 #include "percolator/client/routing/tick_timer.h"
 #include "proto/net/poller_executor.h"
 #include "security/tls/certificates.h"
@@ -70,7 +71,7 @@ class Connection::Parts {
                   .clock = SystemClock(),
                   .credentials = pd_options.credentials},
                  poller_),
-        client_({.network = network_,
+        client_({.network = reach_,
                  .pd = pd_,
                  .timer = timer_,
                  .clock = SystemClock(),
@@ -92,6 +93,8 @@ class Connection::Parts {
 
   pd::PdClient& pd() { return pd_; }
 
+  StoreReach& reach() { return reach_; }
+
   Executor& executor() { return *executor_; }
 
  private:
@@ -108,6 +111,7 @@ class Connection::Parts {
   GrpcKvNetwork direct_;
   pd::GrpcPdClient pd_;
   RelayedKvNetwork network_;
+  StoreReach reach_{network_};
   Client client_;
   std::atomic<bool> is_stopping_{false};
   std::thread ticker_;
@@ -137,6 +141,8 @@ Connection::~Connection() = default;
 Client& Connection::client() { return parts_->client(); }
 
 pd::PdClient& Connection::pd() { return parts_->pd(); }
+
+StoreReach& Connection::reach() { return parts_->reach(); }
 
 Executor& Connection::executor() { return parts_->executor(); }
 

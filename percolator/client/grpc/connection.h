@@ -25,6 +25,8 @@ class Certificates;
 
 namespace nokv::client {
 
+class StoreReach;
+
 struct ConnectionOptions {
   // HOST:PORT of one or more members of PD, separated by commas. The client learns the others.
   std::string pd_address;
@@ -75,6 +77,9 @@ class Connection {
 
   // The client's connection to PD, for requests that only PD can answer.
   pd::PdClient& pd();
+
+  // Finds the stores that this connection can't reach.
+  StoreReach& reach();
 
   // Runs the client's callbacks, one at a time.
   Executor& executor();
