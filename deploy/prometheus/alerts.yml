@@ -30,7 +30,7 @@ groups:
           description: Start the store again. Until then, its regions stop working if one more store fails.
 
       - alert: NokvStoreFailing
-        expr: max without (instance, cause) (nokv_pd_store_fault{cause=~"probe_fails|requests_fail"}) == 1
+        expr: max without (instance, cause) (nokv_pd_store_probe_failing or nokv_pd_store_fault{cause="requests_fail"}) == 1
         for: 30s
         labels:
           severity: page

@@ -30,6 +30,7 @@ tests:
       - {series: 'nokv_pd_store_fault{store="1", cause="cpu_starved"}', values: 1x8 stale}
       - {series: 'nokv_pd_store_fault{store="2", cause="not_accepting"}', values: 1x8 stale}
       - {series: 'nokv_pd_store_fault{store="2", cause="probe_fails"}', values: 1x8 stale}
+      - {series: 'nokv_pd_store_probe_failing{store="2"}', values: 1x8 0x4}
     promql_expr_test:
       - expr: *firing
         eval_time: 1m
