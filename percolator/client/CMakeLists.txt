@@ -13,6 +13,7 @@ nokv_library(client
     routing/commands.cc routing/gc_hold.cc routing/kv_network.cc routing/reactions.cc
     routing/region_cache.cc routing/route_source.cc routing/tick_timer.cc
     routing/store_reach.cc routing/timestamp_source.cc
+    routing/admission_queue.cc calls/large_writes.cc
   DEPS nokv::base nokv::mvcc nokv::proto
   PRIVATE_DEPS PkgConfig::XXHASH)
 

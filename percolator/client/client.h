@@ -84,6 +84,9 @@ struct ClientOptions {
   size_t regions_max = 64 << 10;     // Cached routes.
   // Only for the program that restores a cluster: the ID with which it has closed the cluster.
   uint64_t restore_id = 0;
+  // Large writes wait their turn while so many of their bytes are in flight. The timeout doesn't
+  // run while this queue moves (README.md, "Large writes"). 0: nothing waits.
+  size_t write_bytes_max = 0;
 };
 
 struct Value {
@@ -99,6 +102,8 @@ struct GetRequest {
   // Max() reads the newest value, linearizably. A timestamp from PD reads its snapshot.
   mvcc::Timestamp at = mvcc::Timestamp::Max();
   absl::Duration timeout = kDefaultTimeout;
+  // Limit for the size of key and value. Above it, the operation fails (Cause::kTooLarge).
+  size_t bytes_max = SIZE_MAX;
 };
 
 struct BatchGetRequest {

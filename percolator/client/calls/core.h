@@ -3,6 +3,7 @@
 // Thread-safety: none; used only under the client's lock (gate.h).
 #pragma once
 
+#include "percolator/client/calls/large_writes.h"
 #include "percolator/client/calls/leader_search.h"
 #include "percolator/client/calls/lock_cleaner.h"
 #include "percolator/client/calls/lock_resolver.h"
@@ -33,7 +34,8 @@ struct Core {
         statuses(*this),
         cleaner(*this),
         locks(*this, statuses, cleaner),
-        gc_hold(environment) {}
+        gc_hold(environment),
+        large_writes(environment, cache) {}
 
   Core(const Core&) = delete;
   Core& operator=(const Core&) = delete;
@@ -47,6 +49,7 @@ struct Core {
   LockCleaner cleaner;
   LockResolver locks;
   GcHold gc_hold;
+  LargeWrites large_writes;
   UsedStarts used_starts;
   size_t operations = 0;    // Operations in flight.
   size_t pieces_ahead = 0;  // Of all scans: commands whose rows may not be needed (scan.cc).

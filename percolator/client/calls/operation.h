@@ -46,6 +46,20 @@ void StartAt(Core& core, mvcc::Timestamp at, uint64_t deadline_nanos, Done<T> do
                              });
 }
 
+// Calls `start` with the request of a write and its ticket, when the write has its turn.
+template <typename Request, typename Start>
+void StartInTurn(Core& core, const std::string& key, size_t bytes, Request& request, Start start) {
+  if (!core.large_writes.NeedsTurn(bytes)) return start(std::move(request), std::nullopt);
+  const std::string first_key = key;  // NOLINT(performance-*): `key` may be a part of `request`.
+  const auto kept = std::make_shared<Request>(std::move(request));
+  core.large_writes.Admit(
+      first_key, bytes, kept->timeout,
+      [kept, start = std::move(start)](LargeWrites::Ticket ticket, absl::Duration timeout) mutable {
+        kept->timeout = timeout;
+        start(std::move(*kept), ticket);
+      });
+}
+
 // Returns the status for a key error that the caller can't handle.
 absl::Status StatusOf(const errors::v1::KeyError& error);
 

@@ -47,6 +47,12 @@ void Fill(const Mutation& from, kv::v1::Mutation& to) {
   }
 }
 
+size_t BytesOfCommit(const CommitRequest& request) {
+  size_t bytes = 0;
+  for (const Mutation& each : request.mutations) bytes += each.key.size() + each.value.size();
+  return bytes;
+}
+
 absl::StatusOr<CommitOutcome> OutcomeOf(const errors::v1::KeyError& error) {
   if (error.has_write_conflict()) {
     return CommitOutcome(
@@ -73,11 +79,8 @@ CommitCall::CommitCall(Core& core, CommitRequest request, uint64_t mutations_has
                         .deadline_nanos = core.environment.DeadlineAfter(request.timeout)}),
       request_(std::move(request)),
       transaction_{.start = request_.start, .mutations_hash = mutations_hash},
-      done_(std::move(done)) {
-  for (const Mutation& mutation : request_.mutations) {
-    bytes_ += mutation.key.size() + mutation.value.size();
-  }
-}
+      bytes_(BytesOfCommit(request_)),
+      done_(std::move(done)) {}
 
 std::string CommitCall::Describe() const {
   return fmt::format("commit of transaction {}", transaction_.start.bits());
@@ -85,7 +88,8 @@ std::string CommitCall::Describe() const {
 
 // Starts the prewrites after two checks. The client must know PD's time, which decides how long the
 // locks live. And PD must have given out the start timestamp.
-void CommitCall::Begin() {
+void CommitCall::Begin(const LargeWrites::Ticket& ticket) {
+  ticket_ = ticket;
   Environment& environment = core_.environment;
   const uint64_t now_nanos = environment.now_nanos();
   const auto start = [this, self = self()](const absl::Status& status) {
@@ -140,6 +144,7 @@ void CommitCall::Accept(const std::shared_ptr<Part>& part, const Answer& answer)
 }
 
 void CommitCall::TakeDone(Part& part, const kv::v1::PrewriteDone& done) {
+  core_.large_writes.NoteProgress(ticket_);
   const mvcc::Timestamp commit(done.one_phase_commit_ts());
   if (commit != mvcc::Timestamp() && part.begin() > 0) {
     // A secondary key is committed, but its record has no hash. RollBack() asks the primary whether
@@ -264,7 +269,13 @@ void CommitCall::KeepAlive() {
 void StartCommit(Core& core, const absl::Status& check, CommitRequest request,
                  uint64_t mutations_hash, Done<CommitOutcome> done) {
   if (!Begin(core, check, done)) return;
-  std::make_shared<CommitCall>(core, std::move(request), mutations_hash, std::move(done))->Begin();
+  auto start = [&core, mutations_hash, done = std::move(done)](CommitRequest admitted,
+                                                               LargeWrites::Ticket ticket) mutable {
+    std::make_shared<CommitCall>(core, std::move(admitted), mutations_hash, std::move(done))
+        ->Begin(ticket);
+  };
+  StartInTurn(core, request.mutations.front().key, BytesOfCommit(request), request,
+              std::move(start));
 }
 
 }  // namespace nokv::client

@@ -33,7 +33,7 @@ class CommitCall final : public PartedCall {
   // `request` must have passed Prepare(). `mutations_hash` must come from HashOf().
   CommitCall(Core& core, CommitRequest request, uint64_t mutations_hash, Done<CommitOutcome> done);
 
-  void Begin();
+  void Begin(const LargeWrites::Ticket& ticket);
 
  private:
   class PrimaryCommit;
@@ -89,8 +89,9 @@ class CommitCall final : public PartedCall {
 
   CommitRequest request_;
   const mvcc::TransactionName transaction_;
-  size_t bytes_ = 0;  // Total size of keys and values.
+  const size_t bytes_;  // Total size of keys and values.
   Done<CommitOutcome> done_;
+  LargeWrites::Ticket ticket_;  // Until the answer.
 
   Phase phase_ = Phase::kPrewriting;
   bool is_one_phase_ = false;  // Whether the last prewrite sent was one-phase.

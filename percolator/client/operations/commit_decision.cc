@@ -164,6 +164,7 @@ void CommitCall::Tell(absl::StatusOr<CommitOutcome> outcome) {
   is_abandoned_ =
       request_.is_only_call && !has_tried_one_phase_ && absl::IsUnavailable(outcome.status());
   if (is_abandoned_) final_ = mvcc::Timestamp();
+  core_.large_writes.Leave(std::exchange(ticket_, {}), outcome.ok());
   End<CommitOutcome>(core_, std::move(done_), std::move(outcome));
   Clean();
 }

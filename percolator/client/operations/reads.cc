@@ -21,22 +21,33 @@ Value ToValue(kv::v1::KeyValue&& found) {
           .expiry_ms = found.expiry_ms()};
 }
 
+absl::Status ValuesTooLarge(std::string_view what, size_t bytes_max) {
+  return WithCause(
+      Cause::kTooLarge,
+      ResourceExhaustedError("{}: the values have more than {} bytes; read fewer keys at once",
+                             what, bytes_max));
+}
+
 class GetCall final : public RegionCall {
  public:
   static void Start(Core& core, GetRequest request, uint64_t deadline_nanos,
                     Done<std::optional<Value>> done) {
     Goal goal{.key = std::move(request.key), .deadline_nanos = deadline_nanos};
     const std::shared_ptr<GetCall> call(
-        new GetCall(core, std::move(goal), request.at, std::move(done)));
+        new GetCall(core, std::move(goal), request, std::move(done)));
     call->Locate();
   }
 
  private:
-  GetCall(Core& core, Goal goal, mvcc::Timestamp at, Done<std::optional<Value>> done)
-      : RegionCall(core, std::move(goal)), point_{.at = at}, done_(std::move(done)) {}
+  GetCall(Core& core, Goal goal, const GetRequest& request, Done<std::optional<Value>> done)
+      : RegionCall(core, std::move(goal)),
+        bytes_max_(request.bytes_max),
+        point_{.at = request.at},
+        done_(std::move(done)) {}
 
   void Build(const meta::v1::Region&, kv::v1::Command* command) override {
     command->mutable_get()->set_key(goal().key);
+    if (bytes_max_ != SIZE_MAX) command->mutable_get()->set_bytes_max(bytes_max_);
     point_.Fill(*command->mutable_get());
   }
 
@@ -49,6 +60,9 @@ class GetCall final : public RegionCall {
                        });
     } else if (response.has_key_error()) {
       Fail(StatusOf(response.key_error()));
+    } else if (response.has_too_large() ||
+               response.found().key().size() + response.found().value().size() > bytes_max_) {
+      Fail(ValuesTooLarge(Describe(), bytes_max_));
     } else if (response.has_found()) {
       Finish(ToValue(std::move(*response.mutable_found())));
     } else {
@@ -67,6 +81,7 @@ class GetCall final : public RegionCall {
     End<std::optional<Value>>(core_, std::move(done_), std::move(answer));
   }
 
+  const size_t bytes_max_;
   ReadPoint point_;
   Done<std::optional<Value>> done_;
 };
@@ -115,6 +130,7 @@ class BatchGetCall final : public PartedCall {
   void Build(size_t begin, size_t end, kv::v1::Command* command) override {
     kv::v1::BatchGetRequest& request = *command->mutable_batch_get();
     for (size_t i = begin; i < end; ++i) request.add_keys(keys_.sorted[i]);
+    if (bytes_max_ != SIZE_MAX) request.set_bytes_max(bytes_max_);
     point_.Fill(request);
   }
 
@@ -128,6 +144,7 @@ class BatchGetCall final : public PartedCall {
       return;
     }
     if (response.has_key_error()) return part->GiveUp(StatusOf(response.key_error()));
+    if (response.has_too_large()) return part->GiveUp(ValuesTooLarge(Describe(), bytes_max_));
     size_t i = part->begin();
     for (kv::v1::KeyValue& pair : *response.mutable_found()->mutable_pairs()) {
       while (i < part->end() && keys_.sorted[i] != pair.key()) ++i;
@@ -138,12 +155,7 @@ class BatchGetCall final : public PartedCall {
       bytes_ += pair.key().size() + pair.value().size();
       values_[i++] = ToValue(std::move(pair));
     }
-    if (bytes_ > bytes_max_) {
-      return part->GiveUp(WithCause(
-          Cause::kTooLarge,
-          ResourceExhaustedError("{}: the values have more than {} bytes; read fewer keys at once",
-                                 Describe(), bytes_max_)));
-    }
+    if (bytes_ > bytes_max_) return part->GiveUp(ValuesTooLarge(Describe(), bytes_max_));
     part->Done();
   }
 
@@ -165,7 +177,10 @@ class BatchGetCall final : public PartedCall {
     if (has_failed_) return;
     Answers answers;
     answers.reserve(keys_.places.size());
-    for (const size_t place : keys_.places) answers.push_back(values_[place]);
+    const bool has_duplicates = keys_.places.size() > values_.size();
+    for (const size_t place : keys_.places) {
+      answers.push_back(has_duplicates ? values_[place] : std::move(values_[place]));
+    }
     End<Answers>(core_, std::move(done_), std::move(answers));
   }
 

@@ -18,6 +18,8 @@ class PrewriteCall : public RegionCall {
  public:
   using RegionCall::NoteOpenAttempt;
 
+  void set_ticket(const LargeWrites::Ticket& ticket) { ticket_ = ticket; }
+
   void Start(mvcc::Timestamp start) {
     start_ = start;
     Locate();
@@ -47,6 +49,7 @@ class PrewriteCall : public RegionCall {
   void Fail(const absl::Status& status) override { Finish(status); }
 
   void Finish(absl::StatusOr<Outcome> outcome) {
+    core_.large_writes.Leave(ticket_, outcome.ok());
     End<Outcome>(core_, std::move(done_), std::move(outcome));
   }
 
@@ -106,6 +109,7 @@ class PrewriteCall : public RegionCall {
   }
 
   mvcc::Timestamp start_;
+  LargeWrites::Ticket ticket_;
   Done<Outcome> done_;
 };
 
@@ -226,15 +230,20 @@ void StartWrite(Core& core, WriteRequest request, Done<WriteOutcome> done) {
   absl::Status status = CheckWrite(core, request);
   if (status.ok()) status = TakeSnapshot(core, request);
   if (!Begin(core, status, done)) return;
-  const std::optional<mvcc::Timestamp> snapshot = request.snapshot;
-  const auto call = std::make_shared<WriteCall>(
-      core,
-      WriteCall::Goal{.key = request.key,
-                      .is_write = true,
-                      .deadline_nanos = core.environment.DeadlineAfter(request.timeout)},
-      std::move(request), std::move(done));
-  if (is_repeat) call->NoteOpenAttempt();
-  snapshot ? call->Start(*snapshot) : call->Start();
+  auto start = [&core, is_repeat, done = std::move(done)](WriteRequest admitted,
+                                                          LargeWrites::Ticket ticket) mutable {
+    const std::optional<mvcc::Timestamp> snapshot = admitted.snapshot;
+    const auto call = std::make_shared<WriteCall>(
+        core,
+        WriteCall::Goal{.key = admitted.key,
+                        .is_write = true,
+                        .deadline_nanos = core.environment.DeadlineAfter(admitted.timeout)},
+        std::move(admitted), std::move(done));
+    call->set_ticket(ticket);
+    if (is_repeat) call->NoteOpenAttempt();
+    snapshot ? call->Start(*snapshot) : call->Start();
+  };
+  StartInTurn(core, request.key, request.value.size(), request, std::move(start));
 }
 
 void StartAdd(Core& core, AddRequest request, Done<AddOutcome> done) {

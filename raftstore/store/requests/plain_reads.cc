@@ -12,6 +12,11 @@ absl::StatusOr<CommandResult> ServeGet(const Command& command, const mvcc::ReadV
   CommandResult result;
   kv::v1::GetResponse& response = *result.mutable_get();
   if (auto* found = std::get_if<mvcc::Found>(&answer)) {
+    const uint64_t bytes_max = command.get().bytes_max();
+    if (bytes_max != 0 && command.get().key().size() + found->value.size() > bytes_max) {
+      response.mutable_too_large();
+      return result;
+    }
     *response.mutable_found() = ToProto(command.get().key(), std::move(*found));
   } else if (const auto* blocked = std::get_if<mvcc::Blocked>(&answer)) {
     *response.mutable_key_error() = Locked(*blocked);
@@ -35,6 +40,10 @@ absl::StatusOr<CommandResult> ServeBatchGet(const Command& command, const mvcc::
     auto* const found = std::get_if<mvcc::Found>(&answer);
     if (found == nullptr) continue;
     bytes += key.size() + found->value.size();
+    if (command.batch_get().bytes_max() != 0 && bytes > command.batch_get().bytes_max()) {
+      result.mutable_batch_get()->mutable_too_large();
+      return result;
+    }
     if (bytes > limits.answer_bytes_max) {
       return Refuse(command,
                     NotServed(fmt::format("the answer is larger than {} bytes; request fewer keys",

@@ -1,0 +1,114 @@
+#include "percolator/client/routing/admission_queue.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace nokv::client {
+namespace {
+
+constexpr uint64_t kStuckRegionNanos = 1'000'000'000;
+
+}  // namespace
+
+uint64_t AdmissionQueue::Lane::DeadlineOf(const Waiter& waiter) const {
+  return waiter.deadline_nanos + (std::max(moved_nanos, waiter.since_nanos) - waiter.since_nanos);
+}
+
+void AdmissionQueue::Lane::Take(size_t added, uint64_t now_nanos) {
+  weight += added;
+  stuck_nanos = std::min(stuck_nanos, now_nanos + kStuckRegionNanos);
+}
+
+// `lane` is null for a region without operations.
+bool AdmissionQueue::Fits(const Lane* lane, size_t weight, uint64_t now_nanos) const {
+  if (lane != nullptr && now_nanos >= lane->stuck_nanos)
+    return lane->weight + weight <= weight_max_ / 2 || lane->weight == 0;
+  for (const auto& [region, other] : lanes_) {
+    if (now_nanos < other.stuck_nanos) weight += other.weight;
+  }
+  return weight <= weight_max_;
+}
+
+bool AdmissionQueue::TryEnter(const Ticket& ticket) {
+  if (waiting_ > 0) return false;
+  const uint64_t now_nanos = clock_.MonotonicNanos();
+  const auto found = lanes_.find(ticket.region);
+  if (!Fits(found == lanes_.end() ? nullptr : &found->second, ticket.weight, now_nanos))
+    return false;
+  lanes_[ticket.region].Take(ticket.weight, now_nanos);
+  return true;
+}
+
+void AdmissionQueue::Wait(const Ticket& ticket, uint64_t deadline_nanos, Start start) {
+  ++waiting_;
+  lanes_[ticket.region].waiters.push_back({.order = ++arrivals_,
+                                           .weight = ticket.weight,
+                                           .since_nanos = clock_.MonotonicNanos(),
+                                           .deadline_nanos = deadline_nanos,
+                                           .start = std::move(start)});
+}
+
+void AdmissionQueue::NoteProgress(const Ticket& ticket) {
+  const uint64_t now_nanos = clock_.MonotonicNanos();
+  lanes_.at(ticket.region).stuck_nanos = now_nanos + kStuckRegionNanos;
+  for (auto& [region, lane] : lanes_) {
+    if (now_nanos < lane.stuck_nanos) lane.moved_nanos = now_nanos;
+  }
+}
+
+void AdmissionQueue::Leave(const Ticket& ticket) {
+  Lane& lane = lanes_.at(ticket.region);
+  lane.weight -= ticket.weight;
+  if (lane.weight > 0) return;
+  if (clock_.MonotonicNanos() < lane.stuck_nanos) lane.stuck_nanos = UINT64_MAX;
+  if (lane.waiters.empty()) lanes_.erase(ticket.region);
+}
+
+// Returns the lane whose first waiter may begin, or null. Only stuck regions are overtaken.
+AdmissionQueue::Lane* AdmissionQueue::NextLane(uint64_t now_nanos) {
+  Lane* first = nullptr;
+  for (auto& [region, lane] : lanes_) {
+    if (lane.waiters.empty()) continue;
+    const Waiter& waiter = lane.waiters.front();
+    if (now_nanos >= lane.stuck_nanos && !Fits(&lane, waiter.weight, now_nanos)) continue;
+    if (first == nullptr || waiter.order < first->waiters.front().order) first = &lane;
+  }
+  return first != nullptr && Fits(first, first->waiters.front().weight, now_nanos) ? first
+                                                                                   : nullptr;
+}
+
+void AdmissionQueue::Advance() {
+  while (waiting_ > 0) {
+    const uint64_t now_nanos = clock_.MonotonicNanos();
+    Lane* const lane = NextLane(now_nanos);
+    if (lane == nullptr) return;
+    if (now_nanos >= lane->DeadlineOf(lane->waiters.front())) {
+      Expire();
+      continue;
+    }
+    const Waiter waiter = std::move(lane->waiters.front());
+    lane->waiters.pop_front();
+    --waiting_;
+    lane->Take(waiter.weight, now_nanos);
+    waiter.start(lane->DeadlineOf(waiter));
+  }
+}
+
+void AdmissionQueue::Expire() {
+  if (waiting_ == 0) return;
+  const uint64_t now_nanos = clock_.MonotonicNanos();
+  std::vector<Start> late;
+  for (auto& [region, lane] : lanes_) {
+    for (Waiter& waiter : lane.waiters) {
+      if (now_nanos >= lane.DeadlineOf(waiter)) late.push_back(std::exchange(waiter.start, {}));
+    }
+    waiting_ -= std::erase_if(lane.waiters, [](const Waiter& waiter) { return !waiter.start; });
+  }
+  std::erase_if(lanes_, [](const auto& item) {
+    return item.second.weight == 0 && item.second.waiters.empty();
+  });
+  for (const Start& start : late) start(std::nullopt);
+}
+
+}  // namespace nokv::client
