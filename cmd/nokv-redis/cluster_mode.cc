@@ -42,7 +42,8 @@ absl::Status ServeCluster(const Settings& settings, daemon::Security& security) 
   user_poll.AwaitFirstUsers();
   cluster::ClusterBackend backend(connection->client(), connection->executor(), SystemClock(),
                                   {.command_timeout = settings.cluster->command_timeout,
-                                   .read_bytes_max = settings.command_limits.command_bytes_max});
+                                   .read_bytes_max = settings.command_limits.command_bytes_max,
+                                   .transactions_max = settings.transactions_max});
   cluster::RegionWatch regions(connection->client(), connection->pd(), SystemClock(),
                                &connection->reach());
   GatewayHealth health(SystemClock(), security.guard(), settings.cluster->expected_cluster_id);

@@ -8,6 +8,7 @@
 #include "cmd/nokv-redis/modes.h"
 #include "engine/base/machine_memory.h"
 #include "engine/vfs/file_system.h"
+#include "gateway/server/memory_plan.h"
 #include "hot/write_limit.h"
 
 #include <CLI/CLI.hpp>
@@ -15,13 +16,13 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <utility>
 
 namespace nokv::redis {
 namespace {
 
 constexpr uint64_t kMemoryBytes = 512 << 20;
 constexpr uint64_t kMemoryBytesMin = 64 << 10;  // The engine's minimum.
-constexpr uint64_t kClientsBytesMin = 32 << 20;
 constexpr size_t kSentinelNameBytesMax = 200;
 
 // The values of the flags as they were typed.
@@ -53,7 +54,7 @@ struct Words {
   std::string timeout = "2.4s";
 };
 
-constexpr std::array kEmbeddedFlags = {"--workdir", "--durability", "--memory", "--key-writes-max",
+constexpr std::array kEmbeddedFlags = {"--workdir", "--durability", "--key-writes-max",
                                        "--scrub-interval"};
 constexpr std::array kClusterFlags = {"--scope", "--timeout", daemon::kExpectClusterFlag};
 
@@ -126,7 +127,8 @@ void Describe(CLI::App& app, Words& words) {
       ->type_name("L1|L2");
   app.add_option("--memory", words.memory,
                  "Memory for write buffers and caches. Default: 512MiB, or half of the machine's "
-                 "memory if that is less")
+                 "memory if that is less. With a cluster: memory of the whole gateway. Default: "
+                 "that of the machine or container")
       ->type_name("BYTES");
   app.add_option("--scrub-interval", words.scrub_interval,
                  "How often to check all files for damage; inf: never. Default: 168h")
@@ -238,33 +240,13 @@ absl::StatusOr<std::string> RdbFileOf(const CLI::App& app, const Words& words, b
       path.substr(path.starts_with("./") ? path.find_first_not_of('/', 1) : 0));
 }
 
-// Lowers the limits that would let clients use more memory than the machine or container has.
 void FitLimitsTo(uint64_t memory_limit, Settings& settings) {
-  server::ServerOptions& limits = settings.server;
-  limits.clients_bytes_max =
-      std::clamp<size_t>(memory_limit / 4, kClientsBytesMin, limits.clients_bytes_max);
-  // With 1 GiB or more, these limits have their defaults.
-  limits.batch_reply_bytes_max =
-      std::clamp<size_t>(memory_limit / 16, 4 << 20, limits.batch_reply_bytes_max);
-  limits.output_pause_bytes =
-      std::clamp<size_t>(memory_limit / 1024, 64 << 10, limits.output_pause_bytes);
-  limits.open_bytes_max = std::clamp<size_t>(memory_limit / 16, 8 << 20, limits.open_bytes_max);
-  limits.read_bytes_max = std::clamp<size_t>(memory_limit / 4, 16 << 20, limits.read_bytes_max);
-  settings.script_bytes_max =
-      std::clamp<size_t>(memory_limit / 4, 16 << 20, settings.script_bytes_max);
-
-  // A large value has several copies: in the input, the write and the reply. They must fit beside
-  // the engine. On a cluster, the requests get the engine's part.
-  const uint64_t spare_bytes = memory_limit - std::min(settings.memory_bytes, memory_limit);
-  const size_t value_bytes =
-      std::max<size_t>(std::min(memory_limit / 4, spare_bytes / 2), 16 << 20);
-  command::MemoryLimits& commands = settings.command_limits;
-  commands.command_bytes_max = value_bytes;
-  commands.read_string_bytes_max = std::min(value_bytes, commands.read_string_bytes_max);
-  limits.argument_bytes_max = static_cast<int64_t>(commands.read_string_bytes_max);
-  // The longest argument must get in, also while other clients hold some memory.
-  limits.clients_bytes_max =
-      std::max(limits.clients_bytes_max, commands.read_string_bytes_max / 8 * 9);
+  const server::MemoryPlan plan = server::PlanMemory(
+      {.limit_bytes = memory_limit, .backend_bytes = settings.memory_bytes}, settings.server);
+  settings.server = plan.server;
+  settings.command_limits = plan.commands;
+  settings.script_bytes_max = plan.script_bytes_max;
+  settings.transactions_max = plan.transactions_max;
 }
 
 // Clients may depend on a password with a flaw, so only a new database refuses it.
@@ -320,11 +302,15 @@ absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
   ASSIGN_OR_RETURN(settings.rdb_file, RdbFileOf(app, words, settings.cluster.has_value()));
   ASSIGN_OR_RETURN(settings.address, AddressOf("--addr", words.address));
   RETURN_IF_ERROR(ReadDiscovery(words, settings));
-  const uint64_t memory_limit = MemoryLimitBytes();
+  uint64_t memory_limit = MemoryLimitBytes();
   ASSIGN_OR_RETURN(settings.memory_bytes, daemon::MemoryOf({.text = words.memory,
                                                             .default_bytes = kMemoryBytes,
                                                             .min_bytes = kMemoryBytesMin},
                                                            memory_limit));
+  if (settings.cluster && !words.memory.empty()) {
+    // Without an engine, the flag stands for the whole process, like the limit of a container.
+    memory_limit = std::exchange(settings.memory_bytes, settings.memory_bytes / 2);
+  }
   FitLimitsTo(memory_limit, settings);
   if (!words.metrics_address.empty()) {
     ASSIGN_OR_RETURN(settings.metrics_address, AddressOf("--metrics-addr", words.metrics_address));

@@ -38,6 +38,7 @@ struct Settings {
   Durability durability = Durability::kProcess;
   uint64_t memory_bytes = 512ull << 20;
   size_t script_bytes_max = 256 << 20;  // Memory of one Lua script.
+  size_t transactions_max = 8192;
   command::MemoryLimits command_limits = {};
   std::string password;
   std::optional<tls::Settings> tls = {};

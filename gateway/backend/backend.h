@@ -35,6 +35,7 @@ struct Traits {
   // True if an earlier command of the client was not done in time or has an unknown outcome, and
   // the client sent this one before it got that reply.
   bool follows_failure = false;
+  size_t bytes = 0;  // The size of its words. For EXEC, this includes the queued commands.
 };
 
 // Commands in the order in which they take effect. The implementation keeps their replies.

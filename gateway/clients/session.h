@@ -95,9 +95,11 @@ struct Session {
   bool wants_replies = true;  // Set by CLIENT REPLY.
   int skipped_replies = 0;    // How many replies to drop, including that of the running command.
 
-  uint64_t undone_nanos = 0;     // When a command last failed with TRYAGAIN or UNKNOWN; 0: never.
-  bool follows_failure = false;  // Later commands may have been sent before a failure was known.
-  bool postpones = false;        // The client's remaining commands wait for a later batch.
+  uint64_t undone_nanos = 0;       // When a command last failed with TRYAGAIN or UNKNOWN; 0: never.
+  bool follows_failure = false;    // Later commands may have been sent before a failure was known.
+  bool postpones = false;          // The client's remaining commands wait for a later batch.
+  size_t wanted_reply_bytes = 0;   // The next command waits for a turn for a reply of this size.
+  size_t granted_reply_bytes = 0;  // The rest of that turn.
 
   bool is_protected = false;  // Set by CLIENT NO-EVICT.
 

@@ -4,7 +4,7 @@ nokv_library(gateway_cluster
     fibers/fiber.cc fibers/tasks.cc gateway_list.cc key_census.cc key_scan.cc known_collections.cc
     known_records.cc pipeline.cc region_watch.cc scheduler.cc snapshot_data.cc stored_object.cc
     transaction.cc transaction_keyspace.cc transaction_records.cc transaction_waits.cc
-    cluster_snapshot.cc hidden_keys.cc
+    admission.cc cluster_snapshot.cc hidden_keys.cc
   DEPS nokv::client nokv::gateway_keys absl::flat_hash_set absl::node_hash_map)
 
 # The test compiles these files again, with injected faults. The library has each in an object of its

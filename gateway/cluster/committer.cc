@@ -266,7 +266,7 @@ absl::Status Committer::CheckNoRestoreSince(mvcc::Timestamp snapshot) {
 }
 
 absl::Status Committer::CheckReadsAt(mvcc::Timestamp snapshot) {
-  SnapshotData later(context_, task_, deadline_, context_.options.read_bytes_max);
+  SnapshotData later(context_, task_, deadline_, {});
   later.SetSnapshot(snapshot);
   for (const Entry& entry : keyspace_.entries()) {
     if (entry.is_read) later.Want(entry.key);

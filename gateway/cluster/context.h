@@ -5,6 +5,7 @@
 
 #include "engine/base/clock.h"
 #include "gateway/backend/format_record.h"
+#include "gateway/cluster/admission.h"
 #include "gateway/cluster/key_census.h"
 #include "gateway/cluster/known_collections.h"
 #include "gateway/cluster/large_reads.h"
@@ -34,6 +35,7 @@ struct ClusterOptions {
   // After this time a batch postpones its other commands, so that the client gets its replies.
   absl::Duration batch_time = absl::Milliseconds(50);
   size_t read_bytes_max = 1 << 30;  // The data that one command can keep in memory.
+  size_t transactions_max = 8192;   // Each has a stack.
 };
 
 // A page of a scan ends after this time, however many empty regions follow.
@@ -50,16 +52,23 @@ struct Context {
   PdMicros micros = {};
   KeyCensus census = {};
   LargeReads large_reads = {};
+  Admission admission = Admission(clock, options.read_bytes_max);
   KnownCollections collections = {};
   std::atomic<int> format_max = backend::kFormatWithJournals;  // See Keyspace::format_max().
   std::atomic<uint64_t> writes = 0;                            // See ClusterBackend::writes().
   size_t held_bytes = 0;  // Of the data that running transactions keep; up to 64 MiB of each.
 };
 
+// Returns 0 if the region is not known.
+inline uint64_t RegionOfKey(Context& context, std::string_view key) {
+  return context.client.Locate({&key, 1}).front().region;
+}
+
 // The time at which the requests of a transaction fail.
 class Deadline {
  public:
-  Deadline(Context& context, uint64_t end_nanos) : context_(context), end_nanos_(end_nanos) {}
+  Deadline(Context& context, Admission::Turn& turn, uint64_t end_nanos)
+      : context_(context), turn_(turn), end_nanos_(end_nanos) {}
 
   absl::Duration TimeLeft() const {
     const uint64_t now_nanos = std::min(context_.clock.MonotonicNanos(), end_nanos_);
@@ -71,6 +80,7 @@ class Deadline {
   // Call this when a command that is large by nature has made progress.
   void Extend() {
     was_extended_ = true;
+    turn_.NoteProgress();
     end_nanos_ = context_.clock.MonotonicNanos() + Nanos(context_.options.command_timeout);
   }
 
@@ -78,6 +88,7 @@ class Deadline {
 
  private:
   Context& context_;
+  Admission::Turn& turn_;
   uint64_t end_nanos_;
   bool was_extended_ = false;
 };

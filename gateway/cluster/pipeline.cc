@@ -42,6 +42,7 @@ void WantMembers(const backend::Collection& collection, const backend::NamedMemb
 Pipeline::Pipeline(Context& context, backend::CommandBatch& batch, bool follows_failure)
     : context_(context),
       batch_(batch),
+      admission_(context.admission),
       begun_nanos_(context.clock.MonotonicNanos()),
       turn_nanos_(begun_nanos_),
       refusal_(follows_failure ? EarlierFailure() : absl::OkStatus()) {
@@ -60,6 +61,7 @@ Run Pipeline::PlanRun(bool are_reads_single) const {
     if (is_alone && run.commands > 0) break;
     ++run.commands;
     run.may_write |= traits.may_write;
+    if (traits.may_write) run.written_bytes += traits.bytes;
     run.is_addition = run.commands == 1 && traits.is_addition;
     if (is_alone) run.sharing = Sharing::kNone;
     if (traits.company != backend::Company::kAny) break;
@@ -86,7 +88,23 @@ Run Pipeline::PlanRun(bool are_reads_single) const {
   return run;
 }
 
+void Pipeline::AwaitAdmission(const Run& run, std::function<void()> then) {
+  const uint64_t region = run.keys.empty() ? 0 : RegionOfKey(context_, run.keys.front());
+  const auto start = [this, then = std::move(then)](std::optional<uint64_t> new_deadline_nanos) {
+    if (new_deadline_nanos) {
+      turn_nanos_ += *new_deadline_nanos - deadline_nanos();
+    } else {
+      Refuse(UnavailableError("not executed: the cluster has not answered earlier large commands"));
+    }
+    if (admission_.is_for_reading()) Separate(Sharing::kNone, 1);
+    then();
+  };
+  admission_.Wait({.region = region, .weight = run.written_bytes}, deadline_nanos(), start);
+}
+
 void Pipeline::NoteDone(size_t commands) {
+  if (refusal_.ok()) admission_.NoteProgress();
+  admission_.End();
   const uint64_t now_nanos = context_.clock.MonotonicNanos();
   for (const size_t index : Next(commands)) batch_.NoteDone(index, now_nanos - turn_nanos_);
   next_ += commands;

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <utility>
@@ -27,6 +28,7 @@ struct Run {
   Sharing sharing = Sharing::kSameRegions;
   std::vector<std::string> keys = {};    // Of clients, encoded. The run will probably use them.
   std::vector<std::string> wanted = {};  // The keys and records that it will probably read.
+  size_t written_bytes = 0;              // The size of the commands that may write.
 };
 
 class Pipeline {
@@ -52,6 +54,11 @@ class Pipeline {
 
   // If this is an error, the commands may send no more requests. They fail with it instead.
   const absl::Status& refusal() const { return refusal_; }
+
+  Admission::Turn& admission() { return admission_; }
+
+  // Calls `then` when the run has its turn among the large commands, or is refused.
+  void AwaitAdmission(const Run& run, std::function<void()> then);
 
   // With `are_reads_single`, a run that only reads has one command, and shares nothing.
   Run PlanRun(bool are_reads_single) const;
@@ -88,6 +95,7 @@ class Pipeline {
 
   Context& context_;
   backend::CommandBatch& batch_;
+  Admission::Turn admission_;
   const uint64_t begun_nanos_;
   std::vector<size_t> indices_;
   size_t next_ = 0;

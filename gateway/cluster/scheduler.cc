@@ -8,7 +8,6 @@ namespace nokv::cluster {
 namespace {
 
 constexpr size_t kSharedCommandsMax = 1024;
-constexpr size_t kTransactionsMax = 8192;  // Each has a stack.
 
 // After this time, later runs can't take the keys of a waiting one.
 constexpr uint64_t kOvertakenNanosMax = 50'000'000;
@@ -44,6 +43,9 @@ void Scheduler::Add(Pipeline& pipeline) {
   if (pipeline.is_done()) return on_done_(pipeline);
   const uint64_t now_nanos = context_.clock.MonotonicNanos();
   Run run = pipeline.PlanRun(now_nanos < single_reads_until_nanos_);
+  if (pipeline.refusal().ok() && pipeline.admission().IsNeeded(run.written_bytes)) {
+    return pipeline.AwaitAdmission(run, [this, &pipeline] { Add(pipeline); });
+  }
   if (Injected(run.may_write ? Fault::kWriteJoinsOldSnapshot : Fault::kReadJoinsSentRequest)) {
     for (const auto& [id, running] : running_) {
       if (running.plan->members.front().run.wanted != run.wanted) continue;
@@ -60,6 +62,7 @@ void Scheduler::Add(Pipeline& pipeline) {
 }
 
 bool Scheduler::StartTransactions(bool has_ticked) {
+  context_.admission.Advance(has_ticked);
   if (waiting_.empty() && growing_.empty()) return false;
   if (!(std::exchange(has_news_, false) || has_ticked)) return false;
   const size_t tasks_before = tasks_.size();
@@ -95,7 +98,8 @@ bool Scheduler::Place(Waiting& waiting, Round& round) {
   }
   const bool is_old = round.now_nanos > waiting.since_nanos + kOvertakenNanosMax;
   if (!is_old && running_.contains(waiting.blocker)) return false;
-  if (pipeline.refusal().ok() && tasks_.size() + round.plans.size() >= kTransactionsMax) {
+  if (pipeline.refusal().ok() &&
+      tasks_.size() + round.plans.size() >= context_.options.transactions_max) {
     return false;
   }
   Run& run = waiting.run;
@@ -221,7 +225,7 @@ void Scheduler::Start(TransactionPlan plan) {
 // their clients would wait too. So a run first reads from the regions that have failed.
 void Scheduler::AwaitRegions(Pipeline& pipeline, std::vector<std::string> keys) {
   const absl::Status started = tasks_.Start([this, &pipeline, keys = std::move(keys)](Task& task) {
-    const Deadline deadline(context_, pipeline.deadline_nanos());
+    const Deadline deadline(context_, pipeline.admission(), pipeline.deadline_nanos());
     for (const std::string& key : keys) {
       const auto value = task.Await<std::optional<client::Value>>([&](auto done) {
         context_.client.Get({.key = key, .timeout = deadline.TimeLeft()}, std::move(done));

@@ -1,6 +1,7 @@
 #include "gateway/cluster/snapshot_data.h"
 
 #include "engine/base/check.h"
+#include "percolator/client/cause.h"
 
 #include <absl/hash/hash.h>
 
@@ -13,6 +14,7 @@ namespace {
 
 constexpr size_t kKeysPerRead = 4096;
 constexpr size_t kPagesUnderWayMax = 256;
+constexpr size_t kSharedPageBytesMin = 16 << 10;
 constexpr size_t kRowBytes = 128;  // An estimate of the memory for a row, without its bytes.
 
 // The server begins no batch while too much is held. One large command must not stop all others.
@@ -54,6 +56,7 @@ const SnapshotData::Row& SnapshotData::Want(std::string_view key) {
   const auto [item, is_new] = rows_.try_emplace(std::string(key));
   Row& row = item->second;
   if (!is_new) return row;
+  if (first_key_.empty()) first_key_ = item->first;
   const std::optional<const std::string*> known = records_[1].Find(item->first);
   if (!known) {
     wanted_rows_.push_back(&*item);
@@ -161,8 +164,15 @@ void SnapshotData::Read(std::vector<Rows::value_type*> rows) {
   keys.reserve(rows.size());
   for (const Rows::value_type* const row : rows) keys.push_back(row->first);
   ++latest_requests_;
-  const auto take = [this, round = rounds_, rows = std::move(rows)](absl::StatusOr<Values> values) {
+  const size_t bytes_max = allowed_bytes();
+  const auto take = [this, round = rounds_, bytes_max,
+                     rows = std::move(rows)](absl::StatusOr<Values> values) {
     NoteAnswer(round);
+    if (!values.ok() && client::CauseOf(values.status()) == client::Cause::kTooLarge) {
+      const absl::Status allowed = AllowMoreThan(bytes_max);
+      if (allowed.ok()) return Read(rows);
+      values = allowed;
+    }
     for (size_t i = 0; i < rows.size(); ++i) {
       auto& [key, row] = *rows[i];
       row.has_arrived = true;
@@ -176,14 +186,15 @@ void SnapshotData::Read(std::vector<Rows::value_type*> rows) {
   if (keys.size() > 1) {
     return context_.client.BatchGet({.keys = std::move(keys),
                                      .at = snapshot_.value(),
-                                     .bytes_max = bytes_max_,
+                                     .bytes_max = bytes_max,
                                      .timeout = deadline_.TimeLeft()},
                                     task_.Expect<Values>(take));
   }
   using Value = std::optional<client::Value>;
   context_.client.Get({.key = std::move(keys[0]),
                        .at = snapshot_.value_or(mvcc::Timestamp::Max()),
-                       .timeout = deadline_.TimeLeft()},
+                       .timeout = deadline_.TimeLeft(),
+                       .bytes_max = bytes_max},
                       task_.Expect<Value>([take](absl::StatusOr<Value> value) {
                         if (!value.ok()) return take(value.status());
                         Values values;
@@ -195,6 +206,9 @@ void SnapshotData::Read(std::vector<Rows::value_type*> rows) {
 void SnapshotData::RequestQueuedPages() {
   for (; !queued_pages_.empty() && pages_under_way_ < kPagesUnderWayMax; ++pages_under_way_) {
     Page* const page = queued_pages_.front();
+    const size_t share = allowed_bytes() / (queued_pages_.size() + pages_under_way_);
+    page->request.bytes_max =
+        std::min(page->request.bytes_max, std::max(share, kSharedPageBytesMin));
     queued_pages_.pop_front();
     page->request.at = snapshot_.value();
     page->request.timeout = deadline_.TimeLeft();
@@ -223,11 +237,25 @@ void SnapshotData::NoteAnswer(uint64_t round) {
   if (round == rounds_) --latest_requests_;
 }
 
+size_t SnapshotData::allowed_bytes() const {
+  const size_t of_turn = share_.turn == nullptr ? 0 : share_.turn->read_bytes();
+  return std::min(std::max(share_.bytes, of_turn), context_.options.read_bytes_max);
+}
+
+absl::Status SnapshotData::AllowMoreThan(size_t bytes) {
+  if (bytes < allowed_bytes()) return absl::OkStatus();
+  const size_t bytes_max = context_.options.read_bytes_max;
+  if (bytes >= bytes_max) {
+    return ResourceExhaustedError("a command can't read more than {} bytes", bytes_max);
+  }
+  if (share_.turn == nullptr) return absl::ResourceExhaustedError("too large to share");
+  if (share_.turn->TryToExceed(bytes, RegionOfKey(context_, first_key_))) return absl::OkStatus();
+  return absl::CancelledError("the command must wait for its turn");
+}
+
 absl::Status SnapshotData::Hold(size_t rows, size_t bytes) {
   bytes += rows * kRowBytes;
-  if (bytes_ + bytes > bytes_max_) {
-    return ResourceExhaustedError("a command can't read more than {} bytes", bytes_max_);
-  }
+  RETURN_IF_ERROR(AllowMoreThan(bytes_ + bytes));
   rows_read_ += rows;
   ++progress_;
   SetBytes(bytes_ + bytes);
@@ -240,9 +268,10 @@ void SnapshotData::SetBytes(size_t bytes) {
   context_.large_reads.Note(this, bytes_ + unkept_bytes_);
 }
 
+bool SnapshotData::has_many_bytes() const { return bytes_ + unkept_bytes_ >= kMuchBytes; }
+
 bool SnapshotData::is_much() const {
-  return rows_read_ >= kMuchRows || bytes_ + unkept_bytes_ >= kMuchBytes ||
-         rounds_ >= kMuchRounds || has_long_scan_;
+  return rows_read_ >= kMuchRows || has_many_bytes() || rounds_ >= kMuchRounds || has_long_scan_;
 }
 
 }  // namespace nokv::cluster

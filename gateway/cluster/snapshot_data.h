@@ -42,10 +42,17 @@ class SnapshotData {
     absl::Status status = absl::OkStatus();
   };
 
+  // The data may exceed `bytes` only with a turn. Requests for more fail: with Cancelled if the
+  // command must wait for its turn, and otherwise with ResourceExhausted.
+  struct Share {
+    size_t bytes = SIZE_MAX;
+    Admission::Turn* turn = nullptr;  // Null if several commands share the data.
+  };
+
   // The arguments must outlive this object, which must live until the task ends. Requests end at
-  // `deadline`. They fail if the data has more than `bytes_max`.
-  SnapshotData(Context& context, Task& task, const Deadline& deadline, size_t bytes_max)
-      : context_(context), task_(task), deadline_(deadline), bytes_max_(bytes_max) {}
+  // `deadline`.
+  SnapshotData(Context& context, Task& task, const Deadline& deadline, const Share& share)
+      : context_(context), task_(task), deadline_(deadline), share_(share) {}
 
   ~SnapshotData();
 
@@ -97,6 +104,7 @@ class SnapshotData {
 
   // True if so much has been read that the commands are large by nature.
   bool is_much() const;
+  bool has_many_bytes() const;
 
   // Grows with each answer, except those of scans that are repeated again and again.
   uint64_t progress() const { return progress_; }
@@ -116,16 +124,19 @@ class SnapshotData {
   void Read(std::vector<Rows::value_type*> rows);
   void RequestQueuedPages();
   void NoteAnswer(uint64_t round);
+  size_t allowed_bytes() const;
+  absl::Status AllowMoreThan(size_t bytes);
   absl::Status Hold(size_t rows, size_t bytes);
   void SetBytes(size_t bytes);
 
   Context& context_;
   Task& task_;
   const Deadline& deadline_;
-  const size_t bytes_max_;
+  const Share share_;
   std::optional<mvcc::Timestamp> snapshot_;
   TimeLog times_;
   Rows rows_;
+  std::string_view first_key_;  // In `rows_`.
   std::map<PageKey, Page> pages_;
   std::array<KnownRecords, 2> records_;  // Without and with values.
   absl::flat_hash_map<backend::Collection, size_t> waits_;

@@ -21,7 +21,7 @@ constexpr absl::Duration kStoreTurnLife = absl::Milliseconds(250);
 // After this time, a transaction goes on without its turn at the store.
 constexpr absl::Duration kStoreTurnPatience = absl::Milliseconds(600);
 
-constexpr size_t kSharedReadBytesMax = 64 << 20;
+constexpr size_t kReadBytesPerCommand = 1 << 10;  // In addition to the share of the clients.
 
 // With so many changes, the later commands get a transaction of their own.
 constexpr size_t kEnoughChanges = 8 << 10;
@@ -84,10 +84,11 @@ Transaction::Transaction(Context& context, KeyOwners& owners, Task& task,
       owners_(owners),
       task_(task),
       plan_(plan),
-      deadline_(context, plan.deadline_nanos),
+      deadline_(context, plan.members.front().pipeline->admission(), plan.deadline_nanos),
       data_(context, task, deadline_,
-            std::min(context.options.read_bytes_max,
-                     plan.commands > 1 ? kSharedReadBytesMax : SIZE_MAX)),
+            {.bytes = context.admission.ReadShare(plan.members.size()) +
+                      plan.commands * kReadBytesPerCommand,
+             .turn = plan.commands == 1 ? &plan.members.front().pipeline->admission() : nullptr}),
       refusal_(plan.members.front().pipeline->refusal()) {
   commands_.reserve(plan.commands);
   AddMembers();
@@ -338,7 +339,7 @@ void Transaction::Settle(const absl::Status& status) {
     if (troubled_ == i && plan_.commands > 1) {
       // If the commands before the troubled one were not done, they come first.
       pipeline.Separate(Sharing::kNone, status.ok() ? 1 : commands[i]);
-    } else if (troubled_ && commands[i] == 0) {
+    } else if ((troubled_ || data_.has_many_bytes()) && commands[i] == 0) {
       pipeline.Separate(Sharing::kSameKeys);
     } else if (status.ok() && commands[i] > 0 && commands[i] < plan_.members[i].run.commands) {
       pipeline.Separate(Sharing::kSameRegions, 2 * commands[i]);  // More were too much work.

@@ -51,6 +51,12 @@ class Parser {
   // Bytes still missing from the current argument, if known: a hint for the size of the next read.
   size_t missing_bytes_hint() const { return missing_bytes_; }
 
+  // The same for the whole command, if its remaining arguments are like the finished ones.
+  size_t EstimateMissingBytes() const {
+    if (arguments_left_ <= 0 || slices_.empty()) return missing_bytes_;
+    return missing_bytes_ + position_ / slices_.size() * static_cast<size_t>(arguments_left_ - 1);
+  }
+
  private:
   struct Slice {
     size_t offset;

@@ -39,11 +39,17 @@ bool IsAddition(const command::Command* command) {
 backend::Traits ClientBatch::TraitsOf(size_t index) const {
   const Entry& entry = entries_[index];
   const uint32_t flags = entry.named == nullptr ? 0 : entry.named->flags;
+  size_t bytes = 0;
+  for (size_t i = 0; i < entry.words; ++i) bytes += words_[entry.first_word + i].size();
+  const command::Block* const block =
+      entry.has_run ? entry.queued.get() : entry.session->block.get();
+  if (IsExec(entry.named) && block != nullptr) bytes += block->bytes;
   return {.client = entry.session->id,
           .may_write = (flags & (command::kWrite | command::kMayWrite)) != 0,
           .is_addition = IsAddition(entry.named),
           .company = IsPoll(entry) ? backend::Company::kNone : CompanyOf(entry.named),
-          .follows_failure = entry.session->follows_failure};
+          .follows_failure = entry.session->follows_failure,
+          .bytes = bytes};
 }
 
 void ClientBatch::ContinueRun(uint64_t run) {

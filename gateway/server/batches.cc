@@ -68,10 +68,7 @@ void Server::StartBatches() {
     const auto found = connections_.find(id);
     if (found == connections_.end()) continue;
     Connection& connection = *found->second;
-    if (open_bytes_ >= options_.open_bytes_max && connection.has_large_input()) {
-      large_.push_back(id);
-      continue;
-    }
+    if (!IsFull(*batch) && !TakeTurn(id, connection, now_nanos)) continue;
     connection.is_queued = false;
     if (IsFull(*batch)) {
       Queue(id, connection, connection.waiting_since_nanos);
@@ -80,6 +77,7 @@ void Server::StartBatches() {
     }
     Collect(id, connection, *batch);
     if (!has_own_batches) continue;
+    if (connection.turn != Connection::Turn::kNone) batch->bytes = 0;  // `turns_` counts them.
     connection.TakeFromArena(*batch->commands.words());
     Begin(std::exchange(batch, NewBatch(now_nanos)));
   }
@@ -137,8 +135,6 @@ void Server::Collect(uint64_t id, Connection& connection, OpenBatch& batch) {
 void Server::Begin(std::unique_ptr<OpenBatch> batch) {
   OpenBatch* const begun = batch.get();
   begun->place = open_.insert(open_.end(), std::move(batch));
-  // One huge command must not keep small ones from running.
-  begun->bytes = std::min(begun->bytes, options_.open_bytes_max);
   open_bytes_ += begun->bytes;
   backend_.Execute(begun->commands, [this, begun] {
     {
@@ -232,10 +228,6 @@ void Server::CloseBatch(OpenBatch& batch) {
   batch.commands.Clear();
   batch.clients.clear();
   open_bytes_ -= std::exchange(batch.bytes, 0);
-  if (open_bytes_ < options_.open_bytes_max) {
-    for (const uint64_t id : large_) ready_.Add(id);
-    large_.clear();
-  }
   if (batch.poll_group) key_polls_.End(*batch.poll_group);
   batch.poll_group.reset();
   if (!backend_.may_overlap()) arena_.Clear();
@@ -257,6 +249,7 @@ void Server::SendReplies(const OpenBatch& batch, uint64_t now_nanos) {
   together_.clear();
   for (const uint64_t id : batch.clients) {
     Connection& connection = *connections_.at(id);
+    if (connection.turn != Connection::Turn::kNone) EndTurnAfter(batch, now_nanos, connection);
     connection.EndBatch();
     if (connection.session().is_follower && !connection.is_follower) AddFollower(id, connection);
     if (connection.session().is_blocked() && connection.has_peer_closed()) connection.Break("");

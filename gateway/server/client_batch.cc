@@ -22,6 +22,8 @@ constexpr size_t kWordsKept = 1 << 20;
 // When a client has more unsent replies than this, its remaining commands wait for a later batch.
 constexpr size_t kClientReplyBytesMax = 8 << 20;
 
+constexpr size_t kLargeReplyBytes = 32 << 10;
+
 // When the values that a batch has computed are larger than this, its remaining commands wait for a
 // later batch.
 constexpr size_t kValueBytesMax = 64 << 20;
@@ -167,7 +169,34 @@ absl::Status ClientBatch::Run(size_t index, backend::Keyspace& keyspace) {
   if (Postpones(entry)) return absl::OkStatus();
   const absl::Status status = entry.has_run ? RunAgain(index, keyspace) : RunFirst(entry, keyspace);
   has_enough_ |= keyspace.computed_bytes() > kValueBytesMax;
+  if (entry.reply_bytes >= kLargeReplyBytes && status.ok()) LimitLargeReply(index);
   return status;
+}
+
+// The size of a reply is known only afterwards. So if there is no room for it, a command that has
+// had no effect is taken back, and runs again when the client has a turn.
+void ClientBatch::LimitLargeReply(size_t index) {
+  Entry& entry = entries_[index];
+  command::Session& session = *entry.session;
+  if (session.granted_reply_bytes > 0) {
+    session.granted_reply_bytes -= std::min(session.granted_reply_bytes, entry.reply_bytes);
+    return;
+  }
+  if (host_.clients.reply_bytes <= host_.clients.reply_room_bytes || entry.command == nullptr)
+    return;
+  constexpr uint32_t kEffects =
+      command::kWrite | command::kMayWrite | command::kBlocking | command::kNoScript;
+  const bool only_reads =
+      (entry.command->flags & (command::kReadOnly | kEffects)) == command::kReadOnly;
+  const Entry* const next = index + 1 < entries_.size() ? &entries_[index + 1] : nullptr;
+  const bool is_last = next == nullptr || next->session != &session || !next->has_run;
+  if (!only_reads || !is_last || entry.is_tracked || entry.trace != nullptr) return;
+  session.wanted_reply_bytes = entry.reply_bytes;
+  ReplaceReply(index, {});
+  session.output.shrink_to_fit();
+  host_.messages.outbox.Drop(entry.run);
+  entry = Entry(session, entry.first_word, entry.words, entry.named);
+  entry.is_postponed = session.postpones = has_postponed_ = true;
 }
 
 absl::Status ClientBatch::RunAgain(size_t index, backend::Keyspace& keyspace) {
@@ -180,7 +209,7 @@ absl::Status ClientBatch::RunAgain(size_t index, backend::Keyspace& keyspace) {
                                               : Dispatch(entry, keyspace, &reply);
   if (status.ok() && entry.wait && !has_waited) status = WaitAgain(index);
   if (!entry.wait && has_waited) entry.is_muted = !TakesReply(*entry.session);
-  if (status.ok()) ReplaceReply(index, reply);
+  if (status.ok()) ReplaceReply(index, std::move(reply));
   return status;
 }
 
@@ -386,7 +415,7 @@ void ClientBatch::Fail(size_t index, const absl::Status& cause) {
   } else if (IsExec(entry.command)) {
     ChooseAfter(index, {.database = entry.database, .protocol = entry.protocol});
   }
-  ReplaceReply(index, reply);
+  ReplaceReply(index, std::move(reply));
 }
 
 // Completes the entry of a command that failed before its first run, because the backend could not
@@ -404,18 +433,22 @@ void ClientBatch::NoteFirstRun(Entry& entry) {
   host_.statistics.per_command[command::PlaceOf(*entry.named)].calls.Add();
 }
 
-void ClientBatch::ReplaceReply(size_t index, std::string_view reply) {
+void ClientBatch::ReplaceReply(size_t index, std::string reply) {
   Entry& entry = entries_[index];
   if (entry.is_muted) return;
-  entry.session->output.replace(entry.reply_offset, entry.reply_bytes, reply);
-  const size_t before = entry.reply_bytes;
-  entry.reply_bytes = reply.size();
-  CountReplyBytes(reply.size(), before);
+  const size_t before = std::exchange(entry.reply_bytes, reply.size());
+  std::string& output = entry.session->output;
+  if (before == output.size() && reply.size() >= kLargeReplyBytes) {
+    output = std::move(reply);
+  } else {
+    output.replace(entry.reply_offset, before, reply);
+  }
+  CountReplyBytes(entry.reply_bytes, before);
   for (size_t i = index + 1; i < entries_.size(); ++i) {
     Entry& later = entries_[i];
     if (later.session != entry.session) continue;
     if (!later.has_run) break;
-    later.reply_offset = later.reply_offset - before + reply.size();
+    later.reply_offset = later.reply_offset - before + entry.reply_bytes;
   }
 }
 

@@ -173,6 +173,7 @@ class ClientBatch final : public backend::CommandBatch {
   void NoteAdditions(const Entry& entry);
   void WakeForPolled(uint64_t now_ms);
   bool Postpones(Entry& entry);
+  void LimitLargeReply(size_t index);
   bool IsHeld(const Entry& entry) const;
   void StartTrace(Entry& entry);
   void EndTrace(const Entry& entry);
@@ -182,7 +183,7 @@ class ClientBatch final : public backend::CommandBatch {
   absl::Status RunBlockAgain(size_t index, backend::Keyspace& keyspace, std::string* out);
   void ChooseAfter(size_t index, const Choices& choices);
   absl::Status Dispatch(Entry& entry, backend::Keyspace& keyspace, std::string* out);
-  void ReplaceReply(size_t index, std::string_view reply);
+  void ReplaceReply(size_t index, std::string reply);
   void NoteFirstRun(Entry& entry);
 
   command::Host& host_;

@@ -63,6 +63,15 @@ resp::Limits Connection::limits() const {
           .is_authenticated = session_.is_authenticated};
 }
 
+BufferTurns::Need Connection::InputNeed() const {
+  const size_t queued = session_.block == nullptr ? 0 : session_.block->bytes;
+  const size_t input = end_ - begin_;
+  if (queued + input < kLargeInputBytes || !session_.is_authenticated) return {};
+  if (has_unparsed_commands_)
+    return {.bytes = queued + std::min(input, options_.read_bytes_per_batch)};
+  return {.bytes = queued + input, .announced_bytes = parser_.EstimateMissingBytes()};
+}
+
 void Connection::TakeInput(backend::Arena& arena) {
   const bool has_enough = has_unparsed_commands_ && !is_paused();
   if (!may_receive() || has_enough) {
@@ -116,7 +125,11 @@ void Connection::ReadIntoOwnBuffer() {
   if (buffer_.size() - end_ < missing) {
     buffer_.resize(end_ + std::max(missing, std::min(end_, options_.read_bytes_per_batch)));
   }
-  end_ += ReadInto(buffer_.data() + end_, buffer_.size() - end_);
+  // The command after a large one has no turn yet, so little of it is read.
+  const bool is_large = !has_unparsed_commands_ && turn == Turn::kInput &&
+                        end_ - begin_ + parser_.missing_bytes_hint() >= kBufferBytesKept;
+  const size_t wanted = is_large ? parser_.EstimateMissingBytes() + kLargeInputBytes : SIZE_MAX;
+  end_ += ReadInto(buffer_.data() + end_, std::min(wanted, buffer_.size() - end_));
   input_ = {buffer_.data() + begin_, end_ - begin_};
   input_is_own_ = true;
 }
@@ -152,6 +165,7 @@ void Connection::NoteReceived(ssize_t result, size_t room_bytes) {
   if (result > 0) {
     const auto received = static_cast<size_t>(result);
     last_received_bytes_ = received;
+    traffic_bytes_ += received;
     statistics_.reads.Add();
     statistics_.bytes_received.Add(received);
     // A short read means that the socket is empty. But after a hang-up event, read until recv()
@@ -316,6 +330,7 @@ std::span<char> Connection::NextToSend(size_t end) {
 void Connection::NoteSent(ssize_t result) {
   if (result >= 0) {
     const auto sent = static_cast<size_t>(result);
+    traffic_bytes_ += sent;
     if (tls_ == nullptr) {
       sent_ += sent;
     } else {

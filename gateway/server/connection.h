@@ -24,6 +24,7 @@
 #include "gateway/clients/session.h"
 #include "gateway/clients/statistics.h"
 #include "gateway/resp/parser.h"
+#include "gateway/server/buffer_turns.h"
 #include "gateway/server/options.h"
 #include "gateway/server/reply_sender.h"
 #include "gateway/server/socket_calls.h"
@@ -96,6 +97,20 @@ class Connection {
   // True if much input is read that has not run.
   bool has_large_input() const { return end_ - begin_ >= kLargeInputBytes; }
 
+  // The memory for the next command or MULTI block. None if it is too small to need a turn.
+  BufferTurns::Need InputNeed() const;
+
+  // During a batch: true if that command or block needs more input.
+  bool has_unfinished_input() const {
+    return session_.block != nullptr || (parsed_ == 0 && !has_unparsed_commands_);
+  }
+
+  // True if the client must read replies before more of its commands run.
+  bool is_paused() const { return unsent_bytes() > options_.output_pause_bytes; }
+
+  // The bytes that were received and sent so far.
+  uint64_t traffic_bytes() const { return traffic_bytes_; }
+
   // Sends as much output as the socket takes.
   void Flush();
 
@@ -146,6 +161,9 @@ class Connection {
            (tls_ == nullptr ? 0 : tls_->held_bytes());
   }
 
+  // The purpose of the turn that the client has or waits for (buffer_turns.h).
+  enum class Turn : uint8_t { kNone, kInput, kReply, kSending };
+
   // Used only by the event loop.
   bool is_queued = false;            // For the next batch.
   uint64_t waiting_since_nanos = 0;  // Valid while it is queued.
@@ -155,6 +173,7 @@ class Connection {
   bool shares_processor = false;     // The client needs the processor that the sender would use.
   bool is_in_batch = false;          // The batch may still change its replies.
   size_t counted_bytes = 0;          // This connection's share of Server::held_bytes_.
+  Turn turn = Turn::kNone;
 
  private:
   static constexpr size_t kLargeInputBytes = 16 << 10;  // Input of this size stays in buffer_.
@@ -170,8 +189,6 @@ class Connection {
     return may_read_ && protocol_error_.empty() &&
            (session_.is_authenticated || (!is_paused() && !session_.is_asleep));
   }
-
-  bool is_paused() const { return unsent_bytes() > options_.output_pause_bytes; }
 
   // Reads at most `size` bytes into `room`. Returns the number of bytes read.
   size_t ReadInto(char* room, size_t size);
@@ -209,6 +226,7 @@ class Connection {
   bool input_is_own_ = false;
   size_t parsed_ = 0;               // Bytes of input_ that are already parsed.
   size_t last_received_bytes_ = 0;  // The next input is probably as long.
+  uint64_t traffic_bytes_ = 0;
 
   size_t sent_ = 0;          // Bytes of session_.output that are sent, or encrypted.
   size_t counted_ = 0;       // Unsent bytes that the statistics already have.

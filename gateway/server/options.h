@@ -39,9 +39,9 @@ struct ServerOptions {
   size_t batch_commands_max = 16'384;
   size_t batch_bytes_max = 8 << 20;
 
-  // If batches may overlap, clients with much input wait while the commands in all open batches are
-  // larger than the first limit. All clients wait at twice that size, or while the values that the
-  // commands have read are larger than the second limit.
+  // Large commands and replies take turns at the first limit (buffer_turns.h). If batches may
+  // overlap, all clients wait while the small commands of the open batches have twice that size, or
+  // while the values that the commands have read are larger than the second limit.
   size_t open_bytes_max = 64 << 20;
   size_t read_bytes_max = 256 << 20;
 

@@ -147,6 +147,7 @@ absl::Status Server::Run() {
 }
 
 absl::Status Server::ServeOnce() {
+  if (turns_.has_waiters()) QueueClientsInTurn();
   RETURN_IF_ERROR(Poll(PollTimeoutMs()));
   // StartBatches() finishes batches too. Then a cluster knows the new commands when it goes on.
   const bool finishes_later = backend_.may_overlap() && !ready_.empty() && MayStartBatch();
@@ -422,33 +423,6 @@ void Server::BeginExports(const OpenBatch& batch) {
   }
 }
 
-void Server::CountHeldBytes(Connection& connection) {
-  held_bytes_ += connection.held_bytes() - connection.counted_bytes;
-  connection.counted_bytes = connection.held_bytes();
-}
-
-// Disconnects the clients that use most memory, until the limit is met. Clients in a batch and
-// clients with CLIENT NO-EVICT stay.
-void Server::LimitHeldBytes() {
-  while (held_bytes_ > options_.clients_bytes_max) {
-    const auto bytes_of = [](const auto& item) {
-      Connection& connection = *item.second;
-      const bool stays = connection.is_in_batch || connection.session().is_protected;
-      return stays ? 0 : connection.counted_bytes;
-    };
-    const auto largest =
-        std::max_element(connections_.begin(), connections_.end(),
-                         [&](const auto& a, const auto& b) { return bytes_of(a) < bytes_of(b); });
-    if (bytes_of(*largest) == 0) return;
-    Connection& connection = *largest->second;
-    connection.Break(
-        fmt::format("the commands and unread replies of all clients have {} bytes, but only {} are "
-                    "allowed; this client has the most, {} bytes",
-                    held_bytes_, options_.clients_bytes_max, connection.counted_bytes));
-    Drop(largest->first, connection);
-  }
-}
-
 // A connection in a batch is dropped when the batch is done.
 void Server::DropIfDone(uint64_t id, Connection& connection) {
   if (connection.is_done() && !connection.is_in_batch) Drop(id, connection);
@@ -456,6 +430,7 @@ void Server::DropIfDone(uint64_t id, Connection& connection) {
 
 void Server::Drop(uint64_t id, Connection& connection) {
   held_bytes_ -= connection.counted_bytes;
+  turns_.Leave(id);
   if (!connection.reason().empty()) {
     host_.statistics.connections_dropped.Add();
     log_(fmt::format("client {} at {} was disconnected: {}", id, connection.session().peer_address,

@@ -22,6 +22,7 @@
 #include "gateway/backend/backend.h"
 #include "gateway/command/host.h"
 #include "gateway/server/announcer.h"
+#include "gateway/server/buffer_turns.h"
 #include "gateway/server/connection.h"
 #include "gateway/server/expired_inbox.h"
 #include "gateway/server/exports.h"
@@ -128,6 +129,9 @@ class Server {
   void SendReplies(const OpenBatch& batch, uint64_t now_nanos);
   void Settle(uint64_t now_nanos, uint64_t id, Connection& connection);
   void NoteFailure(const OpenBatch& batch, uint64_t now_nanos, Connection& connection);
+  bool TakeTurn(uint64_t id, Connection& connection, uint64_t now_nanos);
+  void EndTurnAfter(const OpenBatch& batch, uint64_t now_nanos, Connection& connection);
+  void QueueClientsInTurn();
   void CountHeldBytes(Connection& connection);
   void LimitHeldBytes();
   void DropIfDone(uint64_t id, Connection& connection);
@@ -193,7 +197,7 @@ class Server {
   ReadyClients ready_;
   Wakeups wakeups_;
   KeyPolls key_polls_;
-  std::vector<uint64_t> large_;    // Clients with large input that wait for fewer `open_bytes_`.
+  BufferTurns turns_{options_.open_bytes_max};
   std::vector<uint64_t> reached_;  // Subscribers with messages that are not sent.
   std::unordered_map<uint64_t, uint64_t> slow_subscribers_;  // Slow since (Host::now_ms()).
   ExpiredInbox expired_keys_;
@@ -211,7 +215,7 @@ class Server {
   backend::Arena arena_;               // Input of the batch that is being collected.
   std::list<std::unique_ptr<OpenBatch>> open_;  // From Begin() to FinishBatch().
   std::unique_ptr<OpenBatch> spare_;            // Reused, so that its memory is.
-  size_t open_bytes_ = 0;                       // Size of the commands in open_.
+  size_t open_bytes_ = 0;                       // Size of the small commands in open_.
   size_t held_bytes_ = 0;                       // Sum of Connection::held_bytes().
   uint64_t polled_nanos_ = 0;                   // When the last poll ended.
   uint64_t polled_before_nanos_ = 0;            // When the poll before the last one ended.

@@ -21,9 +21,10 @@ struct ClientRegistry {
   std::map<uint64_t, Session*> sessions;  // By id.
   Waiters waiters;
   Pause pause;
-  std::set<uint64_t> monitors;   // The clients of MONITOR.
-  std::vector<uint64_t> killed;  // The server disconnects these clients after the batch.
-  size_t reply_bytes = 0;        // Size of the replies of all batches that are not done.
+  std::set<uint64_t> monitors;         // The clients of MONITOR.
+  std::vector<uint64_t> killed;        // The server disconnects these clients after the batch.
+  size_t reply_bytes = 0;              // Size of the replies of all batches that are not done.
+  size_t reply_room_bytes = SIZE_MAX;  // With more `reply_bytes`, large replies need a turn.
 
   // Starts a transfer for a client that sleeps, and wakes it afterwards.
   std::function<void(uint64_t client, std::shared_ptr<Transfer>)> start_transfer;
