@@ -13,7 +13,7 @@ set(files_with_faults known_collections.cc scheduler.cc transaction.cc)
 set_source_files_properties(${files_with_faults} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 nokv_test(gateway_cluster_test
-  SOURCES block_test.cc closed_cluster_test.cc
+  SOURCES admission_test.cc block_test.cc closed_cluster_test.cc
     cluster_backend_test.cc collection_test.cc expired_keys_test.cc
     expiry_test.cc function_test.cc gateway_list_test.cc hot_key_test.cc long_commands_test.cc
     many_regions_test.cc overlap_test.cc region_watch_test.cc script_test.cc shared_writes_test.cc

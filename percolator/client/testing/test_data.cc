@@ -429,6 +429,8 @@ kv::v1::GetResponse TestData::Get(const kv::v1::GetRequest& request, const Scene
   kv::v1::GetResponse response;
   if (auto* found = std::get_if<mvcc::Found>(&answer)) {
     Fill(request.key(), std::move(*found), response.mutable_found());
+    const size_t bytes = request.key().size() + response.found().value().size();
+    if (request.bytes_max() != 0 && bytes > request.bytes_max()) response.mutable_too_large();
   } else if (const auto* blocked = std::get_if<mvcc::Blocked>(&answer)) {
     *response.mutable_key_error() = ErrorOf(*blocked);
   } else {
@@ -442,9 +444,15 @@ kv::v1::BatchGetResponse TestData::BatchGet(const kv::v1::BatchGetRequest& reque
   mvcc::MvccReader reader(store);
   kv::v1::BatchGetResponse response;
   response.mutable_found();
+  size_t bytes = 0;
   for (const std::string& key : request.keys()) {
     mvcc::GetAnswer answer = Unwrap(reader.Get(key, ViewOf(request, scene)));
     if (auto* found = std::get_if<mvcc::Found>(&answer)) {
+      bytes += key.size() + found->value.size();
+      if (request.bytes_max() != 0 && bytes > request.bytes_max()) {
+        response.mutable_too_large();
+        return response;
+      }
       Fill(key, std::move(*found), response.mutable_found()->add_pairs());
     } else if (const auto* blocked = std::get_if<mvcc::Blocked>(&answer)) {
       *response.mutable_key_error() = ErrorOf(*blocked);

@@ -171,6 +171,13 @@ void TestWorld::Move(const std::string& key, uint64_t store_id) {
   region.meta.mutable_epoch()->set_conf_version(region.meta.epoch().conf_version() + 1);
 }
 
+absl::Duration TestWorld::TimeToCarry(size_t bytes) {
+  if (bytes_per_second == 0 || bytes <= 4 << 10) return kLatency;
+  const uint64_t now_nanos = time.MonotonicNanos();
+  carried_nanos_ = std::max(carried_nanos_, now_nanos) + bytes * 1'000'000'000 / bytes_per_second;
+  return kLatency + absl::Nanoseconds(carried_nanos_ - now_nanos);
+}
+
 void TestWorld::Call(const std::string& address, Command command, absl::Duration timeout,
                      Done done) {
   ++commands;
@@ -188,7 +195,13 @@ void TestWorld::Call(const std::string& address, Command command, absl::Duration
     time.After(timeout, [=] { done(absl::DeadlineExceededError("no answer")); });
     return;
   }
-  time.After(kLatency, [=, this, store = listener->second] {
+  if (bytes_per_second > 0) {
+    done = [first = std::make_shared<Done>(done)](absl::StatusOr<CommandResult> reply) {
+      if (*first) std::exchange(*first, nullptr)(std::move(reply));
+    };
+    time.After(timeout, [=] { done(absl::DeadlineExceededError("no answer")); });
+  }
+  time.After(TimeToCarry(command.ByteSizeLong()), [=, this, store = listener->second] {
     CommandResult result = Serve(store, command);
     if (what == Fate::kReplyLost) {
       time.After(timeout, [=] { done(absl::DeadlineExceededError("no answer")); });
@@ -198,7 +211,7 @@ void TestWorld::Call(const std::string& address, Command command, absl::Duration
       result.Clear();
       result.mutable_unknown()->set_message("leadership was lost");
     }
-    time.After(kLatency, [=] { done(result); });
+    time.After(TimeToCarry(result.ByteSizeLong()), [=] { done(result); });
   });
 }
 

@@ -161,6 +161,8 @@ class TestWorld final : public KvNetwork, public pd::PdClient {
   int64_t driver_ahead_ms = 0;       // How far PD's clock is ahead of all other clocks.
   std::optional<std::vector<Region>> stale_routes;  // If set, PD returns these routes.
   uint32_t rows_per_page = 1000;
+  // If set, commands and replies of more than 4 KiB pass one after the other at this rate.
+  uint64_t bytes_per_second = 0;
 
   std::map<std::string, uint64_t> gc_holds;  // Start timestamps, by name of the hold.
 
@@ -174,6 +176,7 @@ class TestWorld final : public KvNetwork, public pd::PdClient {
   static constexpr absl::Duration kLatency = absl::Microseconds(500);
   static constexpr absl::Duration kLateness = absl::Milliseconds(200);
 
+  absl::Duration TimeToCarry(size_t bytes);
   kv::v1::CommandResult Serve(uint64_t store_id, const kv::v1::Command& command);
   std::optional<errors::v1::RegionError> Check(uint64_t store_id, const kv::v1::Context& context,
                                                const kv::v1::Command& command);
@@ -183,6 +186,7 @@ class TestWorld final : public KvNetwork, public pd::PdClient {
   void FillRoute(const Region& region, pd::v1::Route& route);
   uint64_t DriverMillis();
 
+  uint64_t carried_nanos_ = 0;       // When the last large message arrives.
   std::vector<std::string> starts_;  // The first key of each region that was made, by ID - 1.
 };
 
