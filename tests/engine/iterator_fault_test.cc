@@ -57,7 +57,8 @@ TEST_CASE("a walk that a failed read ends tells it, and the next one starts afre
   WriteLayers(trial);
   uint64_t failures = 0;
   for (uint64_t nth = 1; nth < 1000; ++nth) {
-    trial.Reopen();  // With an empty cache.
+    trial.Close();
+    trial.Open();  // With an empty cache, which Reopen() would fill.
     REQUIRE(trial.ok());
     const uint64_t before = trial.files().count(OperationKind::kRead);
     trial.files().FailNth(OperationKind::kRead, nth, InternalError("Input/output error"));

@@ -441,6 +441,7 @@ Options WithSmallFiles() {
 
 // Some of the opens flush, absorb tables and merge small segments.
 void ShortRuns(Trial& trial) {
+  trial.Open();
   for (int run = 0; run < 18; ++run) {
     trial.SetNext(fmt::format("large/{}", run), 300);
     trial.SetNext(fmt::format("small/{}", run), 40);
