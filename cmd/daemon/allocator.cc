@@ -4,7 +4,6 @@
 #include <jemalloc/jemalloc.h>
 
 #include <algorithm>
-#include <cinttypes>
 #include <cstdio>
 #include <sys/types.h>
 #include <unistd.h>
@@ -31,14 +30,21 @@ void PurgeMemory() {
   mallctl(name.c_str(), nullptr, nullptr, nullptr, 0);
 }
 
-uint64_t OwnMemoryBytes() {
+ResidentMemory ReadResidentMemory() {
   std::FILE* const file = std::fopen("/proc/self/statm", "re");
-  if (file == nullptr) return 0;
-  uint64_t resident = 0;
-  uint64_t shared = 0;
-  const bool is_read = std::fscanf(file, "%*s %" SCNu64 " %" SCNu64, &resident, &shared) == 2;
+  if (file == nullptr) return {};
+  unsigned long pages = 0;
+  unsigned long file_pages = 0;
+  const int fields = std::fscanf(file, "%*s %lu %lu", &pages, &file_pages);
   std::fclose(file);
-  return is_read ? (resident - shared) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE)) : 0;
+  if (fields != 2 || file_pages > pages) return {};
+  const auto page_bytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  return {.bytes = pages * page_bytes, .file_bytes = file_pages * page_bytes};
+}
+
+uint64_t OwnMemoryBytes() {
+  const ResidentMemory memory = ReadResidentMemory();
+  return memory.bytes - memory.file_bytes;
 }
 
 void RetainedMemory::Check() {

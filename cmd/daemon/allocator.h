@@ -18,6 +18,13 @@ void FitAllocatorTo(uint64_t memory_limit_bytes);
 // Returns unused memory to the system.
 void PurgeMemory();
 
+struct ResidentMemory {
+  uint64_t bytes = 0;
+  uint64_t file_bytes = 0;  // A part of `bytes`.
+};
+
+ResidentMemory ReadResidentMemory();
+
 // Returns the resident memory of this process without mapped files, or 0 if that is unknown.
 uint64_t OwnMemoryBytes();
 

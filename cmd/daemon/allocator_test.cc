@@ -28,7 +28,9 @@ TEST_CASE("with a small limit, other threads return freed memory at once", "[dae
   REQUIRE(AllocatorReport().find("jemalloc") != std::string::npos);
   FitAllocatorTo(uint64_t{4} << 30);
   CHECK(KeptBytes() > 32 << 20);
-  PurgeMemory();
+  const uint64_t before = OwnMemoryBytes();
+  RetainedMemory(64 << 20).Check();
+  CHECK(OwnMemoryBytes() + (16 << 20) < before);
 
   FitAllocatorTo(128 << 20);
   int64_t kept_by_thread = 0;

@@ -1,5 +1,6 @@
 #include "cmd/daemon/metrics.h"
 
+#include "cmd/daemon/allocator.h"
 #include "engine/base/clock.h"
 
 #include <prometheus/text_serializer.h>
@@ -40,23 +41,6 @@ double OpenDescriptors() {
   while (readdir(directory) != nullptr) ++count;
   closedir(directory);
   return count;
-}
-
-struct ResidentMemory {
-  uint64_t bytes = 0;
-  uint64_t file_bytes = 0;  // A part of `bytes`.
-};
-
-ResidentMemory ReadResidentMemory() {
-  std::FILE* const file = std::fopen("/proc/self/statm", "re");
-  if (file == nullptr) return {};
-  unsigned long pages = 0;
-  unsigned long file_pages = 0;
-  const int fields = std::fscanf(file, "%*s %lu %lu", &pages, &file_pages);
-  std::fclose(file);
-  if (fields != 2 || file_pages > pages) return {};
-  const auto page_bytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-  return {.bytes = pages * page_bytes, .file_bytes = file_pages * page_bytes};
 }
 
 }  // namespace

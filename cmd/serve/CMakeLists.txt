@@ -14,4 +14,5 @@ nokv_test(serve_test
           new_store_test.cc old_locks_test.cc overview_test.cc pd_members_file_test.cc
           lease_file_test.cc readiness_test.cc round_executor_test.cc settings_test.cc
           thread_priority_test.cc user_watch_test.cc client_traffic_test.cc saved_addresses_test.cc
+          memory_plan_test.cc
   DEPS nokv::serve spdlog::spdlog)

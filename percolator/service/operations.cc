@@ -92,10 +92,15 @@ void Begin(client::Client& client, v1::BeginRequest, absl::Duration timeout,
 
 void Get(client::Client& client, v1::GetRequest request, absl::Duration timeout,
          client::Done<v1::GetResponse> done) {
+  ReadUpTo(client, std::move(request), SIZE_MAX, timeout, std::move(done));
+}
+
+void ReadUpTo(client::Client& client, v1::GetRequest request, size_t bytes_max,
+              absl::Duration timeout, client::Done<v1::GetResponse> done) {
   if (absl::Status status = CheckKey(client, request.key()); !status.ok()) return done(status);
   const mvcc::Timestamp at =
       request.read_ts() == 0 ? mvcc::Timestamp::Max() : mvcc::Timestamp(request.read_ts());
-  client.Get({.key = request.key(), .at = at, .timeout = timeout},
+  client.Get({.key = request.key(), .at = at, .timeout = timeout, .bytes_max = bytes_max},
              [key = request.key(),
               done = std::move(done)](absl::StatusOr<std::optional<client::Value>> value) {
                if (!value.ok()) return done(Translate(value.status()));
@@ -107,11 +112,11 @@ void Get(client::Client& client, v1::GetRequest request, absl::Duration timeout,
 
 void BatchGet(client::Client& client, v1::BatchGetRequest request, absl::Duration timeout,
               client::Done<v1::BatchGetResponse> done) {
-  BatchGetUpTo(client, std::move(request), kBatchBytesMax, timeout, std::move(done));
+  ReadUpTo(client, std::move(request), kBatchBytesMax, timeout, std::move(done));
 }
 
-void BatchGetUpTo(client::Client& client, v1::BatchGetRequest request, size_t bytes_max,
-                  absl::Duration timeout, client::Done<v1::BatchGetResponse> done) {
+void ReadUpTo(client::Client& client, v1::BatchGetRequest request, size_t bytes_max,
+              absl::Duration timeout, client::Done<v1::BatchGetResponse> done) {
   absl::Status status;
   if (request.keys_size() > kBatchKeysMax) {
     status = Failure(v1::ERROR_REASON_TOO_LARGE,

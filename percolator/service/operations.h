@@ -28,9 +28,11 @@ Operation<v1::BatchGetRequest, v1::BatchGetResponse> BatchGet;
 Operation<v1::CommitRequest, v1::CommitResponse> Commit;
 Operation<v1::GetStatusRequest, v1::GetStatusResponse> GetStatus;
 
-// Like BatchGet(), with a lower limit for the response.
-void BatchGetUpTo(client::Client& client, v1::BatchGetRequest request, size_t bytes_max,
-                  absl::Duration timeout, client::Done<v1::BatchGetResponse> done);
+// Like Get() and BatchGet(). They fail with TOO_LARGE if the response would exceed `bytes_max`.
+void ReadUpTo(client::Client& client, v1::GetRequest request, size_t bytes_max,
+              absl::Duration timeout, client::Done<v1::GetResponse> done);
+void ReadUpTo(client::Client& client, v1::BatchGetRequest request, size_t bytes_max,
+              absl::Duration timeout, client::Done<v1::BatchGetResponse> done);
 
 // A scan that is read in pages. Each page is one operation of the client library.
 class PagedScan {

@@ -16,8 +16,8 @@
 namespace nokv::txn {
 namespace {
 
-// A BatchGet may collect twice its estimate, and this much more.
-constexpr uint64_t kUnexpectedBatchBytes = 256 << 10;
+// A read may fetch twice its estimate, and this much more.
+constexpr uint64_t kUnexpectedAnswerBytes = 256 << 10;
 
 // The work of one call, which owns it.
 template <typename Request, typename Response, Operation<Request, Response>* kRun>
@@ -41,6 +41,7 @@ class UnaryWork {
   static constexpr bool kIsBatch = std::is_same_v<Request, v1::BatchGetRequest>;
   // Only reads have large responses, and they can be repeated.
   static constexpr bool kIsRead = kIsBatch || std::is_same_v<Request, v1::GetRequest>;
+  static constexpr size_t kAnswerBytesMax = kIsBatch ? kBatchBytesMax : client::kValueBytesMax;
 
   net::SizeHistory& sizes() { return kIsBatch ? core_.batch_sizes : core_.get_sizes; }
 
@@ -70,7 +71,7 @@ class UnaryWork {
   }
 
   void RunWith(uint64_t answer_bytes) {
-    batch_bytes_max_ = std::min(2 * answer_bytes + kUnexpectedBatchBytes, kBatchBytesMax);
+    fetch_bytes_max_ = std::min(2 * answer_bytes + kUnexpectedAnswerBytes, kBatchBytesMax);
     held_.Await({.bytes = answer_bytes}, [this](const CallPointer& call) { Run(call); });
   }
 
@@ -81,16 +82,16 @@ class UnaryWork {
     const auto done = [this, call](const absl::StatusOr<Response>& response) {
       Answer(call, response);
     };
-    if constexpr (kIsBatch) {
-      BatchGetUpTo(client, request_, batch_bytes_max_, timeout, done);
+    if constexpr (kIsRead) {
+      ReadUpTo(client, request_, fetch_bytes_max_, timeout, done);
     } else {
-      kRun(client, kIsRead ? request_ : std::exchange(request_, {}), timeout, done);
+      kRun(client, std::exchange(request_, {}), timeout, done);
     }
   }
 
   void Answer(const CallPointer& call, const absl::StatusOr<Response>& response) {
-    const bool may_be_too_large = kIsBatch && absl::IsInvalidArgument(response.status());
-    if (may_be_too_large && batch_bytes_max_ < kBatchBytesMax) return RunWith(kBatchBytesMax / 2);
+    const bool may_be_too_large = kIsRead && absl::IsInvalidArgument(response.status());
+    if (may_be_too_large && fetch_bytes_max_ < kAnswerBytesMax) return RunWith(kAnswerBytesMax / 2);
     if (!response.ok()) return call->Finish(FailureFor(call->pass().caller(), response.status()));
     const uint64_t size_bytes = kIsRead ? response->ByteSizeLong() : 0;
     if (kIsRead) sizes().Note(call->reader().connection(), size_bytes);
@@ -107,7 +108,7 @@ class UnaryWork {
   Core& core_;
   Held held_;
   Request request_;
-  size_t batch_bytes_max_ = 0;
+  size_t fetch_bytes_max_ = 0;
 };
 
 }  // namespace

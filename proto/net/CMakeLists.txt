@@ -8,6 +8,7 @@ nokv_library(net
   DEPS nokv::rpc nokv::base nokv::sign_in nokv::tls
   PRIVATE_DEPS grpc++_reflection)
 
-nokv_test(net_test SOURCES channel_test.cc deliveries_test.cc name_cache_test.cc
+nokv_test(net_test SOURCES channel_test.cc deliveries_test.cc memory_queue_test.cc
+          name_cache_test.cc
   poller_executor_test.cc port_test.cc
   DEPS nokv::net)

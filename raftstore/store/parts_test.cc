@@ -151,6 +151,19 @@ TEST_CASE("a round takes all that waits, and none runs within another", "[mailbo
   REQUIRE(tasks == 3);
 }
 
+TEST_CASE("a mailbox that is full of entries still takes heartbeats", "[mailbox]") {
+  ManualExecutor executor;
+  transport::Envelope append;
+  append.message.type = raft::MessageType::kAppend;
+  transport::Envelope heartbeat;
+  heartbeat.message.type = raft::MessageType::kHeartbeat;
+  StoreOptions options;
+  options.message_bytes_max = transport::SizeBytes(append);
+  Mailbox mailbox(executor, options);
+  for (const auto& message : {append, append, heartbeat}) mailbox.Receive(2, {message});
+  REQUIRE(mailbox.messages_dropped() == 1);
+}
+
 TEST_CASE("commands are admitted by count and by bytes, and leave with their ticket", "[mailbox]") {
   Admission admission(2, 100);
   REQUIRE(admission.Enter(60));
