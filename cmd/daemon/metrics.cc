@@ -115,11 +115,6 @@ std::vector<prometheus::MetricFamily> ProcessMetrics() {
 
 uint64_t ProcessMemoryBytes() { return ReadResidentMemory().bytes; }
 
-uint64_t OwnMemoryBytes() {
-  const ResidentMemory memory = ReadResidentMemory();
-  return memory.bytes - memory.file_bytes;
-}
-
 std::string ToPrometheusText(const prometheus::Collectable& source) {
   return prometheus::TextSerializer().Serialize(source.Collect());
 }

@@ -46,9 +46,8 @@ prometheus::MetricFamily BuildInfo();
 // Returns the process_* metrics: memory, CPU time, file descriptors and start time.
 std::vector<prometheus::MetricFamily> ProcessMetrics();
 
-// Return the resident memory with and without the pages of mapped files, or 0 if it is not known.
+// Returns the resident memory with the pages of mapped files, or 0 if it is not known.
 uint64_t ProcessMemoryBytes();
-uint64_t OwnMemoryBytes();
 
 std::string ToPrometheusText(const prometheus::Collectable& source);
 

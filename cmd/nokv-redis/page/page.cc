@@ -1,5 +1,6 @@
 #include "cmd/nokv-redis/page/page.h"
 
+#include "cmd/daemon/allocator.h"
 #include "cmd/daemon/disk_usage.h"
 #include "cmd/daemon/metrics.h"
 #include "engine/base/machine_memory.h"
