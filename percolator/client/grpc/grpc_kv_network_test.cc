@@ -6,6 +6,7 @@
 #include "percolator/client/grpc/store_stream.h"
 #include "proto/kv.grpc.pb.h"
 #include "proto/net/poller_executor.h"
+#include "proto/net/sockets.h"
 #include "proto/pd.grpc.pb.h"
 
 #include <catch2/catch.hpp>
@@ -217,6 +218,7 @@ TEST_CASE("a call to several stores at once goes to each", "[client][sockets]") 
 TEST_CASE("a call that is not answered ends with its time, the others go on", "[client][sockets]") {
   FakeStore store;
   Caller caller;
+  REQUIRE(caller.Ask(store.address(), "connect").ok());
   const size_t never = caller.Call(store.address(), "never", absl::Milliseconds(30));
   CHECK(absl::IsDeadlineExceeded(caller.Wait(never).status()));
   CHECK_FALSE(WasNotSent(caller.Wait(never).status()));
@@ -299,13 +301,24 @@ TEST_CASE("a stream notices its end after a late answer, without ticks", "[clien
       .clock = SystemClock(),
       .refusals = refusals};
   const auto stream = std::make_shared<StoreStream>(store.address(), options, dependencies);
-  stream->Start();
+  stream->Start(options.connect_time_max);
   Command command = Get("last");
   KvNetwork::Done done = [&](const auto&) { stream->Tick(); };
   CHECK(stream->Add(command, absl::Seconds(20), done));
   CHECK(Eventually([&] { return stream->ended().is_ended; }));
   stream->Forget();
   dependencies.loop->Stop();
+}
+
+TEST_CASE("calls don't wait for a lost store whose address is silent", "[client][sockets]") {
+  Caller caller({.connect_time_max = absl::Hours(1)});
+  const std::string address = FakeStore().address();
+  REQUIRE(WasNotSent(caller.Ask(address, "a").status()));
+  const net::Listeners mute = net::ListenOn(address).value();
+  CHECK(Eventually([&] {
+    const absl::Status status = caller.Wait(caller.Call(address, "a", absl::Hours(1))).status();
+    return WasNotSent(status) && StdView(status.message()).ends_with("no connection yet");
+  }));
 }
 
 TEST_CASE("an outcome that nobody knows is no answer", "[client][sockets]") {
