@@ -52,7 +52,8 @@ bool Links::Hear(const v1::Parcel& parcel, uint64_t now_ms) {
   if (!links_.contains(parcel.from_id()) && links_.size() >= kLinksMax) return false;
   Link& link = links_[parcel.from_id()];
   if (link.address.empty()) link.address = parcel.from_address();
-  if (!link.IsHeard(now_ms)) {
+  // A member that gets no replies still calls once a second. That is no return.
+  if (now_ms >= link.heard_ms + 2 * kRunsMs) {
     link.returned_ms = now_ms;
     link.failing_since_ms.reset();
   }
