@@ -39,6 +39,20 @@ TEST_CASE("silent members, wrong clocks and slow disks of PD are problems", "[cl
   CHECK(MembersJson(view)[2]["is_current"] == false);
 }
 
+TEST_CASE("the status names the faults and the broken links of members", "[cli]") {
+  pd::v1::MembersResponse view = MakeView(3);
+  view.mutable_members(0)->mutable_health()->add_unreachable_ids(2);
+  view.mutable_members(0)->mutable_health()->add_unreachable_ids(3);
+  view.mutable_members(2)->set_is_silent(true);
+  meta::v1::HealthFault& fault = *view.mutable_members(2)->mutable_health()->add_faults();
+  fault.set_cause(meta::v1::HEALTH_CAUSE_DISK_FAILED);
+  fault.set_detail("EIO\n\xff");
+  CHECK(MemberProblems(view) ==
+        Lines{"PD member 3 at pd3:1 is silent",
+              "PD member 1 at pd1:1 can't reach PD member 2 at pd2:1",
+              "PD member 3 at pd3:1 has a disk that has failed or is read-only: EIO??"});
+}
+
 TEST_CASE("a learner doesn't count for the majority", "[cli]") {
   pd::v1::MembersResponse view = MakeView(4);
   view.set_leader_id(0);

@@ -107,6 +107,21 @@ TEST_CASE("a write that failed may be tried again elsewhere, and shows", "[pd][s
   REQUIRE_FALSE((*storage)->health().ok());
 }
 
+TEST_CASE("a lack of descriptors ended PD", "[pd][storage]") {
+  Machine machine;
+  vfs::FaultFileSystem files(machine.files);
+  const auto storage = PdStorage::OpenDirectory(
+      {.directory = "/pd", .environment = {&files, &machine.clock, &machine.executor}});
+  REQUIRE(storage.ok());
+  files.FailAll(vfs::OperationKind::kAllocate, ErrnoStatus(EMFILE, "open", "a segment"));
+  WriteBatch batch;
+  batch.Set("key", std::string(1 << 20, 'v'));
+  for (int writes = 0; (*storage)->Write(batch).ok(); ++writes) REQUIRE(writes < 200);
+  REQUIRE((*storage)->health().ok());
+  files.ClearFaults();
+  REQUIRE((*storage)->Write(batch).ok());
+}
+
 TEST_CASE("a directory of somebody else's files is refused", "[pd][storage]") {
   Machine machine;
   REQUIRE(machine.files.CreateDirectory("/pd").ok());
