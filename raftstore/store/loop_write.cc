@@ -30,7 +30,8 @@ void Loop::TakeReadies() {
 // Writes the Readies to the log. If the log was full for a while, there may be too many for one log
 // write.
 void Loop::WriteRound() {
-  if (taken_.empty() || !failure_.ok()) return;
+  if (!failure_.ok()) return;
+  if (taken_.empty()) shared_.is_log_full = false;  // The peers that waited have left the store.
   while (!taken_.empty()) {
     const auto end = taken_.begin() + static_cast<ptrdiff_t>(CountForOneWrite());
     std::vector<log_store::RegionReady> readies;

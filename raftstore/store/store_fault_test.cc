@@ -251,9 +251,7 @@ TEST_CASE("where the log takes nothing, regions that write nothing go on", "[sto
   cluster.node(leader).disk->SetCapacityBytes(1);
   for (int i = 0; i < 8; ++i) cluster.Put(leader, fmt::format("k{}", i), std::string(400'000, 'x'));
   cluster.Settle();
-  cluster.Pass(absl::Seconds(5));
-  REQUIRE(cluster.node(leader).failure.ok());
-  REQUIRE(cluster.Leader(1) != leader);
+  cluster.Pass(absl::Seconds(2));
   REQUIRE(cluster.Leader(2) == leader);
   const ReplyPtr read = cluster.Submit(leader, cluster.GetCommand(leader, "z", UINT64_MAX, 2));
   const ReplyPtr refused =
@@ -261,6 +259,10 @@ TEST_CASE("where the log takes nothing, regions that write nothing go on", "[sto
   cluster.Pass(absl::Milliseconds(200));
   REQUIRE(read->get().found().value() == "v");
   REQUIRE(refused->prewrite().region_error().has_disk_full());
+  cluster.Pass(absl::Seconds(3));
+  REQUIRE(cluster.node(leader).failure.ok());
+  REQUIRE(cluster.Leader(1) != leader);
+  REQUIRE(cluster.Leader(2) != leader);
 
   cluster.node(leader).disk->SetCapacityBytes(uint64_t{1} << 40);
   cluster.Pass(absl::Seconds(5));

@@ -24,7 +24,7 @@ struct Wire {
   explicit Wire(TestCluster& cluster) {
     cluster.Filter([this](StoreId from, StoreId to, Envelope& envelope) {
       raft::Message& message = envelope.message;
-      if (envelope.signal == Signal::kQuestion) ++questions[to];
+      if (envelope.signal == Signal::kQuestion && message.sent_tick != 0) ++questions[to];
       if (envelope.signal == Signal::kNone) ++sent[message.type];
       if (message.type == MessageType::kHeartbeatReply && old_programs.contains(from)) {
         message.hint = message.hint_term = 0;
@@ -39,7 +39,7 @@ struct Wire {
     sent.clear();
   }
 
-  std::map<StoreId, int> questions;  // By receiver.
+  std::map<StoreId, int> questions;  // By receiver, without pings.
   std::map<MessageType, int> sent;
   std::set<StoreId> old_programs;
   std::set<StoreId> silent;

@@ -42,7 +42,7 @@ TEST_CASE("PD that was away is told at once who leads", "[store][reports]") {
   const StoreId leader = cluster.Leader();
   cluster.Pass(absl::Seconds(11));
   FakePd& pd = cluster.pd(leader);
-  pd.is_away = true;
+  for (const StoreId id : {1, 2, 3}) cluster.pd(id).is_away = true;
   cluster.Pass(absl::Seconds(8));
   REQUIRE(cluster.ReportOf(leader).pd_silent_ms > 5'000);
   pd.reports.clear();

@@ -22,7 +22,8 @@ class UnheardTransfer : public SplitCluster {
     successor_ = 6 - leader_ - witness_;
     Filter([this](StoreId from, StoreId to, const transport::Envelope& envelope) {
       if (envelope.message.type == raft::MessageType::kTimeoutNow) order_.push_back(envelope);
-      const bool is_answer = from == witness_ && envelope.signal == transport::Signal::kAnswer;
+      const bool is_answer = from == witness_ && envelope.signal == transport::Signal::kAnswer &&
+                             envelope.message.sent_tick != 0;
       if (is_answer) answers_.push_back(envelope);
       return !order_.empty() &&
              (to == leader_ || envelope.message.type == raft::MessageType::kTimeoutNow);

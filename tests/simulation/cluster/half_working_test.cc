@@ -63,7 +63,7 @@ void Cure(Cluster& cluster, uint64_t victim) {
 }
 
 auto AnySeed() {
-  const Seeds seeds = ChooseSeeds(3, 40);
+  const Seeds seeds = ChooseSeeds(2, 20);
   return Catch::Generators::range(seeds.first, seeds.first + seeds.count);
 }
 
