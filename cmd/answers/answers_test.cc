@@ -95,7 +95,7 @@ TEST_CASE("all is well in a cluster that has never had a backup", "[answers]") {
   CHECK(answers.last_backup.level == Level::kWarning);
 }
 
-TEST_CASE("each fault of a store or a gateway is a problem with its cause", "[answers]") {
+TEST_CASE("each fault of a store or a gateway is named with its cause", "[answers]") {
   const HealthCauseText text = HealthTextOf(static_cast<HealthCause>(GENERATE(range(1, 10))));
   Cluster cluster;
   meta::v1::HealthFault& fault = *cluster.Stats(2).mutable_health()->add_faults();
@@ -106,7 +106,10 @@ TEST_CASE("each fault of a store or a gateway is a problem with its cause", "[an
   CHECK(cluster.Findings() == Lines{"problem: store 2 " + sentence + ": \\xff"});
   if (text.cause == HealthCause::kNoPeers) return;  // The gateway's links say more.
   *cluster.AddGateway("g:1").mutable_report()->mutable_health()->add_faults() = fault;
-  CHECK(cluster.Findings().at(1) == "problem: gateway g:1 " + sentence);
+  const std::string level = text.cause == HealthCause::kCpuStarved ? "warning" : "problem";
+  CHECK(cluster.Findings().at(1) == level + ": gateway g:1 " + sentence);
+  cluster.Stats(2).clear_probe();
+  CHECK(LevelName(cluster.Judged().health.level) == level);
 }
 
 TEST_CASE("the cause of a store's silence is named if it is known", "[answers]") {

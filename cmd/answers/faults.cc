@@ -55,6 +55,11 @@ bool HasDiskFinding(const StoreStatus& store, HealthCause cause) {
          (cause == HealthCause::kDiskSlow && store.stats().is_disk_slow());
 }
 
+// A process on a busy machine is slow, but may still serve.
+Level LevelOfFault(HealthCause cause) {
+  return cause == HealthCause::kCpuStarved ? Level::kWarning : Level::kProblem;
+}
+
 class FaultSearch {
  public:
   explicit FaultSearch(const StatusResponse& status) : status_(status) {}
@@ -101,6 +106,7 @@ class FaultSearch {
 void FaultSearch::AddOwnFaults(const StoreStatus& store) {
   const uint64_t id = store.store().id();
   const bool names_peers = !store.stats().health().unreachable_ids().empty();
+  const bool serves = store.stats().probe().failure().empty();
   for (const HealthFault& fault : PresentFaults(store)) {
     // The links show whether this store is to blame, or the others.
     if (fault.cause == HealthCause::kNoPeers && names_peers) continue;
@@ -108,7 +114,8 @@ void FaultSearch::AddOwnFaults(const StoreStatus& store) {
     Mark(id, text.name);
     if (HasDiskFinding(store, fault.cause)) continue;
     Add(id, text.name,
-        {Level::kProblem, fmt::format("store {} {}", id, cli::Escape(DescribeFault(fault))),
+        {serves ? LevelOfFault(fault.cause) : Level::kProblem,
+         fmt::format("store {} {}", id, cli::Escape(DescribeFault(fault))),
          std::string(text.advice)});
   }
 }
@@ -174,7 +181,7 @@ void FaultSearch::AddGatewayViews() {
   for (const auto& [store, gateways] : by_store) AddUnreachable(store, GatewayNames(gateways));
   for (const auto& [cause, gateways] : by_cause) {
     const HealthCauseText text = HealthTextOf(cause);
-    faults_.findings.push_back({Level::kProblem,
+    faults_.findings.push_back({LevelOfFault(cause),
                                 fmt::format("{}{} {}", gateways.size() > 1 ? "each of the " : "",
                                             GatewayNames(gateways), text.sentence),
                                 std::string(text.advice)});

@@ -81,7 +81,8 @@ TEST_CASE("regions commit beside a half-working store, and leaders come to rest"
 
   Inflict(run.cluster(), victim, static_cast<Ailment>(ailment));
   run.Pass(13);
-  REQUIRE_THAT(VerdictOf(run.cluster()).problems,
+  const Verdict verdict = VerdictOf(run.cluster());
+  REQUIRE_THAT(verdict.problems + verdict.faults,
                Catch::Contains(fmt::format("store {} ", victim)));
   REQUIRE(run.Pass(2) > 0);
   REQUIRE(run.LeadersOn(victim) == 0);

@@ -25,8 +25,9 @@ Verdict VerdictOf(Cluster& cluster) {
   pd::v1::StatusRequest request;
   request.set_lists_gateways(true);
   const pd::v1::StatusResponse status = *pd::MakeStatus(*cluster.pd(leader).driver(), request);
-  return {.problems = ProblemLines(answers::Judge(status, {}, /*now_ms=*/0).findings),
-          .faults = ProblemLines(answers::FaultsOf(status).findings)};
+  Verdict verdict{.problems = ProblemLines(answers::Judge(status, {}, /*now_ms=*/0).findings)};
+  for (const auto& fault : answers::FaultsOf(status).findings) verdict.faults += fault.text + "\n";
+  return verdict;
 }
 
 }  // namespace nokv::simulation

@@ -11,7 +11,7 @@ namespace nokv::simulation {
 
 struct Verdict {
   std::string problems = {};  // Empty if the command would say "all is well".
-  std::string faults = {};    // Only those about stores that half work.
+  std::string faults = {};    // The findings about stores that half work, also warnings.
 };
 
 // Asks PD's leader directly, so the run stays as it is.
