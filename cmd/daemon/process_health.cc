@@ -7,6 +7,8 @@
 
 #include <cerrno>
 #include <ctime>
+#include <fstream>
+#include <optional>
 #include <sys/eventfd.h>
 #include <unistd.h>
 #include <utility>
@@ -22,10 +24,22 @@ constexpr int kLateSamplesOfRecovered = 2;
 constexpr double kStarvedCores = 0.08;
 constexpr uint64_t kTinyQuotaMicros = 8'000;  // The same share of the usual period.
 
-bool HasTinyCpuQuota() {
-  return ControlGroups::OfThisProcess().Limit({.version1_controller = "cpu",
-                                               .version1_name = "cpu.cfs_quota_us",
-                                               .version2_name = "cpu.max"}) < kTinyQuotaMicros;
+ProcessSamples::Quota CpuQuotaOfProcess() {
+  using Quota = ProcessSamples::Quota;
+  const uint64_t micros = ControlGroups::OfThisProcess().Limit({.version1_controller = "cpu",
+                                                                .version1_name = "cpu.cfs_quota_us",
+                                                                .version2_name = "cpu.max"});
+  if (micros == UINT64_MAX) return Quota::kNone;
+  return micros < kTinyQuotaMicros ? Quota::kTiny : Quota::kLarger;
+}
+
+// Returns how long this thread has waited for a free CPU since it began, if the system tells.
+std::optional<absl::Duration> QueuedTimeOfThread() {
+  std::ifstream file("/proc/thread-self/schedstat");
+  int64_t run_nanos = 0;
+  int64_t queued_nanos = 0;
+  if (!(file >> run_nanos >> queued_nanos) || run_nanos == 0) return std::nullopt;
+  return absl::Nanoseconds(queued_nanos);
 }
 
 bool LacksDescriptors() {
@@ -51,18 +65,19 @@ bool HaveExpired(const tls::Certificates* certificates, uint64_t now_ms) {
 
 }  // namespace
 
-ProcessSamples::ProcessSamples(std::function<bool()> has_tiny_quota)
-    : has_tiny_quota_(std::move(has_tiny_quota)) {}
+ProcessSamples::ProcessSamples(std::function<Quota()> quota) : quota_(std::move(quota)) {}
 
 HealthFaults ProcessSamples::Add(const Sample& sample) {
   samples_.push_back(sample);
   if (samples_.size() > kSamplesKept) samples_.pop_front();
   int late = 0;
+  int stopped = 0;
   int without_descriptors = 0;
   absl::Duration time;
   absl::Duration cpu;
   for (const Sample& kept : samples_) {
     late += kept.delay >= kLateSample ? 1 : 0;
+    stopped += kept.delay - kept.queued >= kLateSample ? 1 : 0;
     without_descriptors += kept.lacks_descriptors ? 1 : 0;
     time += kPause + kept.delay;
     cpu += kept.cpu;
@@ -70,10 +85,13 @@ HealthFaults ProcessSamples::Add(const Sample& sample) {
   lacks_descriptors_ = without_descriptors >= (lacks_descriptors_ ? 1 : kSamplesWithoutDescriptors);
   if (is_starved_) {
     // A process that has handed over its work is on time again, but only until the work returns.
+    is_starved_ = cpu < 2 * kStarvedCores * time &&
+                  (stopped > kLateSamplesOfRecovered || quota_() == Quota::kTiny);
+  } else if (cpu < kStarvedCores * time && late >= kLateSamplesOfStarved) {
+    // Other work on a busy machine, or within a larger quota, delays an idle process too.
+    const Quota quota = quota_();
     is_starved_ =
-        cpu < 2 * kStarvedCores * time && (late > kLateSamplesOfRecovered || has_tiny_quota_());
-  } else {
-    is_starved_ = cpu < kStarvedCores * time && late >= kLateSamplesOfStarved;
+        quota == Quota::kTiny || (quota == Quota::kNone && stopped >= kLateSamplesOfStarved);
   }
 
   HealthFaults faults;
@@ -90,16 +108,18 @@ ProcessHealth::ProcessHealth(Clock& clock, std::shared_ptr<tls::Certificates> ce
     : clock_(clock),
       certificates_(std::move(certificates)),
       redis_certificates_(std::move(redis_certificates)),
-      samples_(HasTinyCpuQuota),
+      samples_(CpuQuotaOfProcess),
       sampled_nanos_(clock.MonotonicNanos()),
       cpu_(CpuTimeOfProcess()),
       sampler_(ProcessSamples::kPause, [this] { TakeSample(); }) {}
 
 void ProcessHealth::TakeSample() {
   const absl::Duration slept = absl::Nanoseconds(clock_.MonotonicNanos() - sampled_nanos_);
+  const std::optional<absl::Duration> queued = QueuedTimeOfThread();
   const absl::Duration cpu = CpuTimeOfProcess();
   HealthFaults faults = samples_.Add(
       {.delay = slept - ProcessSamples::kPause,
+       .queued = queued ? *queued - std::exchange(queued_, *queued) : slept,
        .cpu = cpu - std::exchange(cpu_, cpu),
        .lacks_descriptors = LacksDescriptors(),
        .is_certificate_expired = HaveExpired(certificates_.get(), clock_.WallMillis()) ||

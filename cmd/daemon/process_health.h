@@ -28,19 +28,22 @@ class ProcessSamples {
   static constexpr absl::Duration kPause = absl::Milliseconds(520);
 
   struct Sample {
-    absl::Duration delay = {};  // How much longer than kPause the sampling thread has slept.
-    absl::Duration cpu = {};    // The CPU time of the process since the last sample.
+    absl::Duration delay = {};   // How much longer than kPause the sampling thread has slept.
+    absl::Duration queued = {};  // The part of `delay` in which it has waited for a free CPU.
+    absl::Duration cpu = {};     // The CPU time of the process since the last sample.
     bool lacks_descriptors = false;
     bool is_certificate_expired = false;
   };
 
-  // `has_tiny_quota` is called only when a starvation seems to be over.
-  explicit ProcessSamples(std::function<bool()> has_tiny_quota);
+  enum class Quota : uint8_t { kNone, kTiny, kLarger };
+
+  // `quota` tells the CPU limit of the cgroup. It is called only for a process that seems starved.
+  explicit ProcessSamples(std::function<Quota()> quota);
 
   HealthFaults Add(const Sample& sample);
 
  private:
-  const std::function<bool()> has_tiny_quota_;
+  const std::function<Quota()> quota_;
   std::deque<Sample> samples_;
   bool lacks_descriptors_ = false;
   bool is_starved_ = false;
@@ -63,10 +66,11 @@ class ProcessHealth {
   const std::shared_ptr<tls::Certificates> certificates_;
   const std::shared_ptr<tls::Certificates> redis_certificates_;
 
-  // These three belong to the thread.
+  // These four belong to the thread.
   ProcessSamples samples_;
   uint64_t sampled_nanos_;
   absl::Duration cpu_;
+  absl::Duration queued_;
 
   mutable Mutex mutex_;
   HealthFaults faults_ ABSL_GUARDED_BY(mutex_);

@@ -7,6 +7,8 @@
 namespace nokv::daemon {
 namespace {
 
+using Quota = ProcessSamples::Quota;
+
 constexpr ProcessSamples::Sample kThrottled = {.delay = absl::Milliseconds(80),
                                                .cpu = absl::Milliseconds(30)};
 
@@ -16,23 +18,30 @@ HealthFaults AddTenTimes(ProcessSamples& samples, const ProcessSamples::Sample& 
 }
 
 TEST_CASE("a process that is busy, idle or paused once is not starved", "[daemon][health]") {
-  ProcessSamples samples([] { return true; });
+  ProcessSamples samples([] { return Quota::kNone; });
   REQUIRE(AddTenTimes(samples, {.delay = kThrottled.delay, .cpu = 5 * kThrottled.cpu}).empty());
   REQUIRE(AddTenTimes(samples, {}).empty());
   REQUIRE(samples.Add({.delay = absl::Seconds(30)}).empty());
 }
 
+TEST_CASE("idle processes on a busy machine counted as starved", "[daemon][health]") {
+  const Quota quota = GENERATE(Quota::kNone, Quota::kLarger);
+  ProcessSamples samples([quota] { return quota; });
+  REQUIRE(AddTenTimes(samples, {.delay = absl::Seconds(1), .queued = absl::Seconds(1)}).empty());
+  REQUIRE(AddTenTimes(samples, kThrottled).empty() == (quota == Quota::kLarger));
+}
+
 TEST_CASE("a starved process recovers only when its quota is raised", "[daemon][health]") {
-  bool has_tiny_quota = true;
-  ProcessSamples samples([&has_tiny_quota] { return has_tiny_quota; });
+  Quota quota = Quota::kTiny;
+  ProcessSamples samples([&quota] { return quota; });
   REQUIRE(HasFault(AddTenTimes(samples, kThrottled), HealthCause::kCpuStarved));
   REQUIRE(HasFault(AddTenTimes(samples, {}), HealthCause::kCpuStarved));
-  has_tiny_quota = false;
+  quota = Quota::kLarger;
   REQUIRE(samples.Add({}).empty());
 }
 
 TEST_CASE("one sample neither begins nor ends a lack of descriptors", "[daemon][health]") {
-  ProcessSamples samples([] { return false; });
+  ProcessSamples samples([] { return Quota::kNone; });
   REQUIRE(samples.Add({.lacks_descriptors = true}).empty());
   AddTenTimes(samples, {.lacks_descriptors = true});
   REQUIRE(HasFault(samples.Add({}), HealthCause::kNotAccepting));

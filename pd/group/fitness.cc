@@ -103,6 +103,7 @@ raft::PeerId Fitness::ChooseRelief(const std::set<raft::PeerId>& candidates, boo
     attempts_ = 0;
     return raft::kNobody;
   }
+  if (candidates.empty()) return raft::kNobody;
   const std::map<raft::PeerId, Handicap> handicaps = Handicaps(now_ms);
   raft::PeerId best = self_;
   for (const auto& [id, handicap] : handicaps) {

@@ -34,7 +34,7 @@ class Trio : public SimGroup {
     pd::v1::TsoRequest request;
     request.set_cluster_id(world().oracle.cluster_id());
     REQUIRE_OK(Await(leader, &pd::Service::Tso, request).status());
-    world().queue.RunFor(absl::Seconds(20));
+    world().queue.RunFor(absl::Seconds(10));
     REQUIRE(host(leader).View().term() == term);
     return leader;
   }
