@@ -1,7 +1,5 @@
 #include "cmd/serve/memory_plan.h"
 
-#include "raftstore/command/command.h"
-
 #include <catch2/catch.hpp>
 
 namespace nokv::serve {
@@ -22,7 +20,7 @@ TEST_CASE("the largest messages fit the smallest plan", "[serve]") {
   store::StoreOptions store;
   const MemoryPlan plan = PlanMemory({.engine_bytes = 1 << 20, .limit_bytes = 1 << 20}, store);
   CHECK(store::Validate(store).ok());
-  CHECK(store.command_bytes_max > command::kEntryBytesMax);
+  CHECK(store.command_bytes_max > rpc::kBatchBytesMax);
   CHECK(store.message_bytes_max > transport::kFrameBytesMax);
   CHECK(store.lock_bytes_max > client::kTransactionBytesMax);
   CHECK(plan.server.kv.answer_bytes_max > store.answer_bytes_max);

@@ -1,8 +1,7 @@
 #include "proto/net/streamed_service.h"
 
 #include "engine/base/check.h"
-
-#include <google/protobuf/descriptor.h>
+#include "proto/health.pb.h"  // Any generated header defines the descriptors.
 
 namespace nokv::net {
 
