@@ -12,8 +12,6 @@
 #include <netinet/in.h>
 #include <set>
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <system_error>
 #include <unistd.h>
 
@@ -90,21 +88,6 @@ int AddWildcardListener(in_port_t port, Listeners& listeners) {
   const int error = AddListener(WildcardOf(AF_INET6, port), listeners);
   if (error == 0 || error == EADDRINUSE) return error;
   return AddListener(WildcardOf(AF_INET, port), listeners);
-}
-
-// Replaces the socket that an earlier process has left at this path.
-int AddUnixListener(std::string_view path, Listeners& listeners) {
-  if (path.starts_with("///")) path.remove_prefix(2);
-  SocketAddress address{.size = sizeof(sockaddr_un)};
-  auto& local = *reinterpret_cast<sockaddr_un*>(&address.storage);
-  if (path.size() >= sizeof(local.sun_path)) return ENAMETOOLONG;
-  local.sun_family = AF_UNIX;
-  path.copy(local.sun_path, path.size());
-  struct stat info = {};
-  if (stat(local.sun_path, &info) == 0 && S_ISSOCK(info.st_mode)) unlink(local.sun_path);
-  const int error = AddListener(address, listeners);
-  listeners.port = 1;
-  return error;
 }
 
 absl::Status SocketFailure(int error) {
@@ -197,13 +180,6 @@ absl::Status OutcomeOfConnect(const Descriptor& socket) {
 
 // A name may have addresses that this machine lacks, such as ::1 without IPv6. They are left out.
 absl::StatusOr<Listeners> ListenOn(std::string_view address) {
-  Listeners listeners;
-  if (address.starts_with("unix:")) {
-    const int error = AddUnixListener(address.substr(std::strlen("unix:")), listeners);
-    if (error == 0) return listeners;
-    return AlreadyExistsError("cannot listen on {}: {}", address,
-                              std::generic_category().message(error));
-  }
   const std::optional<HostPort> own = SplitHostPort(address);
   if (!own) return AlreadyExistsError("cannot listen on {}: it is not HOST:PORT", address);
   absl::StatusOr<std::vector<SocketAddress>> resolved = SocketAddressesOf(*own, /*flags=*/0);
@@ -211,6 +187,7 @@ absl::StatusOr<Listeners> ListenOn(std::string_view address) {
     return AlreadyExistsError("cannot listen on {}: {}", address,
                               StdView(resolved.status().message()));
   }
+  Listeners listeners;
   int error = 0;
   for (SocketAddress& one : *resolved) {
     error =

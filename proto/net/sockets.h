@@ -58,7 +58,7 @@ struct Listeners {
 };
 
 // Listens on HOST:PORT as gRPC does: on all addresses of a name, and on IPv4 and IPv6 for 0.0.0.0
-// and [::]. Also takes unix:PATH, whose port is 1. AlreadyExists if that fails.
+// and [::]. AlreadyExists if that fails.
 absl::StatusOr<Listeners> ListenOn(std::string_view address);
 
 // The peer's HOST:PORT, for logs.

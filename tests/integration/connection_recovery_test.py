@@ -91,15 +91,6 @@ class Ports(Case):
             self.wait_for("both recover", lambda: faults() == [0, 0])
         self.assertNotIn("Too many open files", cluster.pd.end_of_log(1000))
 
-    def test_a_unix_socket_serves_also_after_a_crash(self):
-        address = f"unix:{self.scratch}/socket"
-        pd = self.cluster.pd = self.cluster.daemon("pd", [
-            "nokv", "pd", "--workdir", self.pd_directory(), "--addr", address])
-        for _ in range(2):
-            pd.start()
-            self.wait_for("PD answers", lambda: processes.pd_members(cluster_case.PROGRAMS, address))
-            pd.kill()
-
 
 class Names(Case):
     """As in a pod, the search list ends with a domain outside the cluster. Its server is silent."""
