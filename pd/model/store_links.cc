@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 
 namespace nokv::pd {
 namespace {
@@ -48,16 +49,26 @@ std::vector<StoreId> StoresToWatch(const Cluster& cluster, StoreId id, uint64_t 
 std::set<StoreId> FindCutOffStores(const Cluster& cluster,
                                    const std::vector<ReportedHealth>& gateways, uint64_t now_ms) {
   const std::vector<StoreId> stores = ReportingStores(cluster, now_ms);
+  std::vector<std::vector<StoreId>> reports;
+  reports.reserve(stores.size() + gateways.size());
+  for (const StoreId id : stores) {
+    const ReportedHealth& health = cluster.FindStore(id)->stats.health;
+    if (!HasFault(health.faults, HealthCause::kNoPeers))
+      reports.push_back(MissedBy(health, stores));
+  }
+  for (const ReportedHealth& gateway : gateways) reports.push_back(MissedBy(gateway, stores));
+  std::erase_if(reports, [&](const auto& missed) { return 2 * missed.size() > stores.size(); });
+  std::map<StoreId, size_t> callers;
+  for (const std::vector<StoreId>& missed : reports) {
+    for (const StoreId id : missed) ++callers[id];
+  }
   std::set<StoreId> cut_off;
-  const auto listen_to = [&](const ReportedHealth& caller) {
-    const std::vector<StoreId> missed = MissedBy(caller, stores);
-    if (2 * missed.size() > stores.size() || HasFault(caller.faults, HealthCause::kNoPeers)) return;
+  for (const std::vector<StoreId>& missed : reports) {
     for (const StoreId id : missed) {
-      if (now_ms >= cluster.FindStore(id)->process.accepted_ms + kReconnectMs) cut_off.insert(id);
+      const bool is_new = now_ms < cluster.FindStore(id)->process.accepted_ms + kReconnectMs;
+      if (!is_new && missed.size() <= 2 * callers[id]) cut_off.insert(id);
     }
-  };
-  for (const StoreId id : stores) listen_to(cluster.FindStore(id)->stats.health);
-  for (const ReportedHealth& gateway : gateways) listen_to(gateway);
+  }
   return cut_off;
 }
 

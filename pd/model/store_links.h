@@ -20,8 +20,9 @@ inline constexpr uint64_t kWatchTurnMs = 20'000;
 // together. As many stay beyond their turn while they don't answer.
 std::vector<StoreId> StoresToWatch(const Cluster& cluster, StoreId id, uint64_t now_ms);
 
-// Returns the reporting stores that another store or one of `gateways` can't reach. A caller that
-// misses most stores doesn't count, because the fault is its own.
+// Returns the reporting stores that another store or one of `gateways` can't reach. The caller is
+// to blame instead if it misses most stores, or over twice as many as there are callers who miss
+// this one.
 std::set<StoreId> FindCutOffStores(const Cluster& cluster,
                                    const std::vector<ReportedHealth>& gateways, uint64_t now_ms);
 

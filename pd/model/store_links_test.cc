@@ -43,6 +43,18 @@ TEST_CASE("dead stores and isolated callers make no store count as cut off", "[p
   CHECK(FindCutOffStores(cluster, {{.unreachable = {2, 4}}}, 10'000) == std::set<StoreId>{2});
 }
 
+TEST_CASE("one gateway can move the leaders of few stores only", "[pd][model]") {
+  Cluster cluster({});
+  ReportAll(cluster, 9, 0);
+  ReportAll(cluster, 9, 10'000);
+  // A gateway has this fault as soon as it misses one leader.
+  ReportedHealth gateway{.faults = {{.cause = HealthCause::kNoPeers}}, .unreachable = {1}};
+  CHECK(FindCutOffStores(cluster, {gateway}, 10'000).size() == 1);
+  gateway.unreachable = {1, 2, 3};
+  CHECK(FindCutOffStores(cluster, {gateway}, 10'000).empty());
+  CHECK(FindCutOffStores(cluster, {gateway, gateway}, 10'000).size() == 3);
+}
+
 TEST_CASE("PD takes relayed faults only for a store that doesn't report", "[pd][model]") {
   Cluster cluster({});
   ReportAll(cluster, 2, 0);
