@@ -76,8 +76,8 @@ void BackgroundWork::ScheduleLocked() {
   const bool is_repair_due = repairs_.is_open() && context_.damage.needs_repair();
   const bool may_begin = (std::exchange(was_repair_last_, false) || !is_repair_due) &&
                          context_.options.background_work;
-  const bool are_tables_free = compaction_ == nullptr && absorbing_ == Absorbing::kNo;
-  if (may_begin && are_tables_free && compactions_.is_open()) {
+  const bool is_absorbing = absorbing_ != Absorbing::kNo;
+  if (may_begin && !is_absorbing && compaction_ == nullptr && compactions_.is_open()) {
     compaction_ = std::make_unique<CompactionTask>(context_, &staging_, &sparse_files_);
     Submit(Priority::kLow, &BackgroundWork::StepCompaction);
   }
@@ -85,7 +85,7 @@ void BackgroundWork::ScheduleLocked() {
     collection_ = std::make_unique<CollectionTask>(context_, collected_);
     Submit(Priority::kLow, &BackgroundWork::StepCollection);
   }
-  if (is_repair_due && are_tables_free && collection_ == nullptr) {
+  if (is_repair_due && !is_absorbing && compaction_ == nullptr && collection_ == nullptr) {
     repairs_.answered = repairs_.made;
     was_repair_last_ = true;
     repair_ = std::make_unique<RepairTask>(context_, findings_, collected_);
