@@ -136,7 +136,9 @@ void DBImpl::StartBackgroundWork() {
   if (options_.background_work && !has_groups_ && !space_.is_full()) {
     const absl::Status merged = background_->MergeSmallFiles(
         [this] { return buffer_.FlushUsersOf(log_->active()->number() - 1); });
-    if (!merged.ok()) NoteJobFailure(merged);
+    // Damage only ends these merges. Otherwise no run could overwrite a damaged value.
+    const bool is_damage = absl::IsDataLoss(merged) && damage_.Note(merged);
+    if (!merged.ok() && !is_damage) NoteJobFailure(merged);
     if (live_files_->HasRetired()) live_files_->Purge(nullptr, 0);
   }
   background_->Start();

@@ -68,6 +68,11 @@ bool DamageList::Note(const absl::Status& status) {
   return true;
 }
 
+bool DamageList::is_empty() const {
+  MutexLock lock(mutex_);
+  return files_.empty();
+}
+
 DamageCounts DamageList::counts() const {
   MutexLock lock(mutex_);
   return {.found = repaired_ + files_.size(), .repaired = repaired_};

@@ -44,6 +44,7 @@ class DamageList {
     return status;
   }
 
+  bool is_empty() const;
   DamageCounts counts() const;
   std::vector<Damage> List() const;
 

@@ -65,7 +65,7 @@ std::vector<Candidate> ListCandidates(const lsm::Version& version) {
 
 // The small files for one merge, or none if there are only a few.
 std::vector<Candidate> ListSmallFiles(const JobContext& context, const lsm::Version& version) {
-  if (context.space.is_full() || context.damage.needs_repair()) return {};
+  if (context.space.is_full() || !context.damage.is_empty()) return {};
   const uint64_t small_bytes = lsm::SmallSegmentBytes(context.options.segment_bytes_max);
   std::vector<Candidate> small;
   uint64_t bytes = 0;

@@ -107,7 +107,7 @@ lsm::PickerOptions CompactionTask::PickerOptionsFor(const CurrentState::Tables& 
   picker.now_ms = context_.clock.WallMillis();
   picker.seek_merge_bytes_max = context_.space.OptionalMergeBytesMax();
   if (context_.damage.needs_repair()) return picker;  // Sorting would fail at a damaged value.
-  if (!context_.space.is_full()) {
+  if (!context_.space.is_full() && context_.damage.is_empty()) {
     picker.small_table_bytes = lsm::SmallTableBytes(context_.options.table_bytes_target);
   }
   // Sorting leaves dead values behind. If there are too many, garbage collection goes first.

@@ -83,7 +83,7 @@ bool FlushTask::IsSmall(uint16_t family) const {
 
 bool FlushTask::WantsToAbsorb() const {
   if (!context_.options.background_work || context_.space.is_full() ||
-      context_.damage.needs_repair()) {
+      !context_.damage.is_empty()) {
     return false;
   }
   const auto small = std::count_if(families_.begin(), families_.end(),

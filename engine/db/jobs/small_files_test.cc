@@ -86,6 +86,30 @@ TEST_CASE("one open merges the small files that a directory has", "[small]") {
   for (int i = 0; i < kRuns; ++i) REQUIRE(test.Get(Note(i)) == value);
 }
 
+TEST_CASE("a damaged value in a small file leaves the database writable", "[small]") {
+  const std::string damaged(300, 'd');
+  const std::string value(300, 'v');
+  Tool test;
+  test.options.background_work = false;
+  test.Open();
+  for (int i = 0; i < 10; ++i) {
+    REQUIRE_OK(test.db->Set(Note(i), i == 0 ? damaged : value));
+    REQUIRE_OK(test.db->Flush());
+  }
+  test.db.reset();
+  const std::vector<std::string> names = *test.files.List("/db");
+  for (const std::string& name : names) {
+    const size_t at = vfs::ReadFile(test.files, "/db/" + name, 4 << 20).value_or("").find(damaged);
+    if (at != std::string::npos) REQUIRE_OK(test.files.FlipBit("/db/" + name, at + 1, 1));
+  }
+  test.options.background_work = true;
+  test.Open();
+  test.executor.RunUntilIdle();
+  CHECK(absl::IsDataLoss(test.db->Get(Note(0)).status()));
+  REQUIRE_OK(test.db->Set(Note(0), value));
+  CHECK(test.Get(Note(0)) == value);
+}
+
 TEST_CASE("small column families have one table each, and need no compactions", "[small]") {
   constexpr int kFamilies = 100;
   Tool test;
