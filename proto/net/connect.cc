@@ -4,6 +4,7 @@
 #include "proto/net/name_cache.h"
 #include "proto/net/sockets.h"
 
+#include <fmt/ranges.h>
 #include <grpc/support/time.h>
 
 #include <algorithm>
@@ -74,18 +75,19 @@ class SocketRace {
   absl::Status failure_;
 };
 
-// gRPC tries the others if the handshake with `first` fails. A target has only one family.
-std::string TargetOfIps(const std::string& first, const IpAddresses& all, const std::string& port) {
-  const auto is_v6 = [](const std::string& ip) { return ip.find(':') != std::string::npos; };
-  const auto text = [&](std::string ip) {
+// gRPC tries the others if the handshake with `first` fails. A target has only one family, so IPv4
+// addresses are mapped to IPv6. gRPC maps them back on a machine without IPv6.
+std::string TargetOfIps(const std::string& first, IpAddresses ips, const std::string& port) {
+  std::erase(ips, first);
+  ips.insert(ips.begin(), first);
+  const auto is_v4 = [](const std::string& ip) { return ip.find(':') == std::string::npos; };
+  const bool are_all_v4 = std::all_of(ips.begin(), ips.end(), is_v4);
+  for (std::string& ip : ips) {
     if (const size_t zone = ip.find('%'); zone != std::string::npos) ip.insert(zone + 1, "25");
-    return is_v6(ip) ? fmt::format("[{}]:{}", ip, port) : fmt::format("{}:{}", ip, port);
-  };
-  std::string target = (is_v6(first) ? "ipv6:" : "ipv4:") + text(first);
-  for (const std::string& ip : all) {
-    if (ip != first && is_v6(ip) == is_v6(first)) target += "," + text(ip);
+    if (!are_all_v4) ip = fmt::format("[{}{}]", is_v4(ip) ? "::ffff:" : "", ip);
+    ip += ":" + port;
   }
-  return target;
+  return fmt::format("{}:{}", are_all_v4 ? "ipv4" : "ipv6", fmt::join(ips, ","));
 }
 
 absl::StatusOr<std::string> FindTarget(const HostPort& server, const IsOver& is_over) {
