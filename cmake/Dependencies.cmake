@@ -8,6 +8,8 @@ pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 
 if(NOKV_DAEMONS OR NOKV_BENCH)
   find_package(CLI11 REQUIRED)
+endif()
+if(NOKV_DAEMONS OR NOKV_BENCH OR (NOKV_TESTS AND NOKV_CLUSTER))
   find_package(nlohmann_json REQUIRED)
 endif()
 if(NOKV_DAEMONS OR NOKV_CLUSTER)

@@ -5,7 +5,7 @@ nokv_library(answer
   PRIVATE_DEPS nokv::base nokv::text)
 nokv_test(answer_test SOURCES answer_test.cc scrub_test.cc DEPS nokv::answer)
 
-if(NOT TARGET nokv::pd_rpc)
+if(NOT NOKV_CLUSTER)
   return()
 endif()
 
@@ -13,5 +13,5 @@ endif()
 nokv_library(answers
   SOURCES answers.cc faults.cc findings.cc member_health.cc names.cc security.cc
   DEPS nokv::answer nokv::base nokv::proto
-  PRIVATE_DEPS nokv::daemon nokv::text)
+  PRIVATE_DEPS nokv::text)
 nokv_test(answers_test SOURCES answers_test.cc security_test.cc DEPS nokv::answers)
