@@ -241,7 +241,8 @@ class Certificates(Case):
             own.stores[1].command += chain.issue("misnamed", "nokv-node", "DNS:db.invalid").flags()
             own.pd.start()
             own.stores[1].start()
-            own.wait_until("the store serves", lambda: own.run(own.node, "status").returncode == 0)
+            own.wait_until("the status names it",
+                           lambda: "fails the probe" in own.run(own.node, "status").stdout)
             self.refused(own.run(own.anonymous, "kv", "get", KEY, *PATIENT),
                          own.store_address(1), "not valid for the host 127.0.0.1")
 
