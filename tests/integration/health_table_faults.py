@@ -94,8 +94,10 @@ def expired_certificate(cluster, victim):
     path, ca = victim.credentials.cert, cluster.authority.holder("ca")
     valid, before = pathlib.Path(path).read_bytes(), reloads()
     for seconds in (3, 10, 30):
-        networks.run("env", f"LD_PRELOAD={FAKETIME[0]}", f"FAKETIME=-{DAY_SECONDS - seconds}", "openssl", "x509",
-                     "-in", path, "-CA", ca.cert, "-CAkey", ca.key, "-days", "1", "-out", path + ".new")
+        networks.run("env", f"LD_PRELOAD={FAKETIME[0]}", f"FAKETIME=-{DAY_SECONDS - seconds}", "openssl", "req",
+                     "-x509", "-config", os.devnull, "-subj", "/CN=nokv-node", "-key", victim.credentials.key,
+                     f"-addext=subjectAltName=IP:{victim.host}",
+                     "-CA", ca.cert, "-CAkey", ca.key, "-days", "1", "-out", path + ".new")
         os.replace(path + ".new", path)
         time.sleep(seconds - time.time() % 1)
         if reloads() > before:

@@ -78,7 +78,7 @@ class Observation:
         """The columns SERVED, NAMED and STATUS."""
         served = max(0, *(client.resumed_at - self.began for client in self.others))
         if self.named_at:
-            return served, self.named_at - self.began, self.finding
+            return served, self.named_at - self.began, self.finding.split(": ")[0]
         if self.row.serves:
             return served, None, f"(still serves: {self.row.serves})"
         return served, None, f"(not observable: {self.row.unobservable})"
@@ -130,7 +130,7 @@ def chosen_rows(patterns):
     for pattern in patterns:
         if not fnmatch.filter(names, pattern):
             sys.exit("\n".join([f"no row matches {pattern}; the rows are:", *names]))
-    return [row for row in faults.ROWS if any(fnmatch.fnmatch(row.name, pattern) for pattern in patterns)]
+    return [row for pattern in patterns for row in faults.ROWS if fnmatch.fnmatch(row.name, pattern)]
 
 
 def possible_rows(rows):
