@@ -353,7 +353,7 @@ void Transaction::SettleMember(size_t member, size_t commands, const absl::Statu
   if (status.ok()) return pipeline.NoteDone(commands);
   if (absl::IsCancelled(status) || absl::IsAborted(status)) {
     pipeline.Learn(std::move(learned_[member]), commands);
-    if (deadline_.was_extended()) pipeline.RestartTurn();
+    if (deadline_.was_extended() || pipeline.admission().IsNeeded(0)) pipeline.RestartTurn();
     if (absl::IsAborted(status)) pipeline.NoteConflict(commands);
     return;
   }

@@ -181,8 +181,8 @@ TEST_CASE("a reply may not be larger than the output buffer", "[server]") {
 }
 
 TEST_CASE("when clients together need too much, the one that needs most has to go", "[server]") {
-  // A client's commands run until it has 8 MiB of unsent replies. Socket buffers hold half of that.
-  Fixture fixture({.clients_bytes_max = 3 << 20});
+  // A client's commands run until it has more than 1 MiB of unsent replies.
+  Fixture fixture({.clients_bytes_max = 1 << 20});
   Peer modest(fixture.port());
   modest.Send("*2\r\n$4\r\nECHO\r\n$200000\r\n" + std::string(180'000, 'x'));
   Sluggard slow(fixture.port());

@@ -1,6 +1,7 @@
 #include "percolator/client/routing/admission_queue.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 #include <vector>
 
@@ -8,6 +9,7 @@ namespace nokv::client {
 namespace {
 
 constexpr uint64_t kStuckRegionNanos = 1'000'000'000;
+constexpr double kRecentWeightNanos = 500e6;
 
 }  // namespace
 
@@ -17,17 +19,27 @@ uint64_t AdmissionQueue::Lane::DeadlineOf(const Waiter& waiter) const {
 
 void AdmissionQueue::Lane::Take(size_t added, uint64_t now_nanos) {
   weight += added;
+  ++operations;
   stuck_nanos = std::min(stuck_nanos, now_nanos + kStuckRegionNanos);
+}
+
+double AdmissionQueue::RecentWeight(uint64_t now_nanos) const {
+  return ended_weight_ *
+         std::exp(-static_cast<double>(now_nanos - ended_nanos_) / kRecentWeightNanos);
 }
 
 // `lane` is null for a region without operations.
 bool AdmissionQueue::Fits(const Lane* lane, size_t weight, uint64_t now_nanos) const {
-  if (lane != nullptr && now_nanos >= lane->stuck_nanos)
-    return lane->weight + weight <= weight_max_ / 2 || lane->weight == 0;
+  const bool is_stuck = lane != nullptr && now_nanos >= lane->stuck_nanos;
+  size_t operations = 0;
   for (const auto& [region, other] : lanes_) {
-    if (now_nanos < other.stuck_nanos) weight += other.weight;
+    if (is_stuck ? &other != lane : now_nanos >= other.stuck_nanos) continue;
+    weight += other.weight;
+    operations += other.operations;
   }
-  return weight <= weight_max_;
+  if (weight > weight_max_) return false;
+  if (operations < 2) return true;  // One long operation must not keep all others waiting.
+  return weight <= weight_max_ / 4 + static_cast<size_t>(is_stuck ? 0 : RecentWeight(now_nanos));
 }
 
 bool AdmissionQueue::TryEnter(const Ticket& ticket) {
@@ -60,8 +72,14 @@ void AdmissionQueue::NoteProgress(const Ticket& ticket) {
 void AdmissionQueue::Leave(const Ticket& ticket) {
   Lane& lane = lanes_.at(ticket.region);
   lane.weight -= ticket.weight;
+  --lane.operations;
+  const uint64_t now_nanos = clock_.MonotonicNanos();
+  if (now_nanos < lane.stuck_nanos) {
+    ended_weight_ = RecentWeight(now_nanos) + static_cast<double>(ticket.weight);
+    ended_nanos_ = now_nanos;
+  }
   if (lane.weight > 0) return;
-  if (clock_.MonotonicNanos() < lane.stuck_nanos) lane.stuck_nanos = UINT64_MAX;
+  if (now_nanos < lane.stuck_nanos) lane.stuck_nanos = UINT64_MAX;
   if (lane.waiters.empty()) lanes_.erase(ticket.region);
 }
 

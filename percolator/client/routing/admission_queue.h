@@ -1,5 +1,6 @@
 // Admits large operations in the order of their arrival, while those in flight weigh less than a
-// limit. So each ends soon after it has begun, however many come together.
+// limit. So each ends soon after it has begun, however many come together. A slow cluster
+// gets less: a quarter of the limit, plus the weight that has ended in about half a second.
 //
 // Waiting uses up an operation's timeout only while the queue doesn't move. A region whose
 // operations have made no progress for a second is *stuck*. They then count only against each
@@ -22,7 +23,7 @@ namespace nokv::client {
 // Smaller writes never wait for a turn.
 inline constexpr size_t kLargeWriteBytes = 16 << 10;
 
-// Enough to keep a cluster busy, and little enough that a slow one writes it within a timeout.
+// Enough to keep a cluster busy.
 inline constexpr size_t kWriteBytesInFlight = 8 << 20;
 
 class AdmissionQueue {
@@ -66,6 +67,7 @@ class AdmissionQueue {
   // The operations of one region. It exists only while it has some.
   struct Lane {
     size_t weight = 0;  // In flight.
+    size_t operations = 0;
     std::deque<Waiter> waiters = {};
     uint64_t stuck_nanos = UINT64_MAX;  // The region is stuck from then on.
     uint64_t moved_nanos = 0;
@@ -74,6 +76,7 @@ class AdmissionQueue {
     void Take(size_t added, uint64_t now_nanos);
   };
 
+  double RecentWeight(uint64_t now_nanos) const;
   bool Fits(const Lane* lane, size_t weight, uint64_t now_nanos) const;
   Lane* NextLane(uint64_t now_nanos);
 
@@ -82,6 +85,8 @@ class AdmissionQueue {
   std::map<uint64_t, Lane> lanes_;  // By region.
   uint64_t arrivals_ = 0;
   size_t waiting_ = 0;
+  double ended_weight_ = 0;  // RecentWeight() at `ended_nanos_`.
+  uint64_t ended_nanos_ = 0;
 };
 
 }  // namespace nokv::client
