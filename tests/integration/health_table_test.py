@@ -32,7 +32,7 @@ STEADY_SECONDS = 4  # The service and the finding must last this long.
 WAKE_SECONDS = 4  # Clients leave the sleeping regions alone for the first seconds of a fault.
 LINE = "{:<34}{:>7}{:>7}{:>7}{:>8}  {}"
 HEADER = f"""\
-SERVED  seconds from the fault until the other stores and gateways had their last error or wait of 1 s behind them
+SERVED  seconds from the fault until the other stores and gateways serve all regions without errors, each within 1 s
 NAMED   seconds from the fault until `nokv status` names the process and the cause, and keeps doing so
 WELL    seconds from the end of the fault until all is well, without a warning
 WRITES  acknowledged writes, all of which were found afterwards
@@ -67,6 +67,9 @@ class Observation:
             return False
         for client in self.clients:
             client.regions = len(PREFIXES)
+        # Lasting slowness must get its mark. It doesn't fail the row, because the machine may be busy.
+        if age < 2 * GOAL_SECONDS and not all(client.has_served(client.resumed_at) for client in self.others):
+            return False
         if self.named_at:
             return all(client.has_served(self.named_at, STEADY_SECONDS) for client in self.others)
         if age < GOAL_SECONDS or not (self.row.serves or self.row.unobservable):
