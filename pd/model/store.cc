@@ -1,5 +1,7 @@
 #include "pd/model/store.h"
 
+#include <algorithm>
+
 namespace nokv::pd {
 
 std::string_view ToString(StoreState state) {
@@ -42,7 +44,13 @@ bool IsReporting(const Store& store, uint64_t now_ms) {
 }
 
 bool IsUnhealthy(const Store& store) {
-  return store.stats.is_disk_full || (store.stats.is_busy && !store.stats.health.faults.empty());
+  // A slow replica is better than none.
+  const auto is_grave = [](const HealthFault& fault) {
+    return fault.cause != HealthCause::kDiskSlow && fault.cause != HealthCause::kCpuStarved;
+  };
+  const HealthFaults& faults = store.stats.health.faults;
+  return store.stats.is_disk_full ||
+         (store.stats.is_busy && std::any_of(faults.begin(), faults.end(), is_grave));
 }
 
 std::string_view ConfirmedAddress(const Store& store) {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 namespace nokv::pd {
 namespace {
@@ -89,17 +90,17 @@ std::optional<StoreId> ReplicaPlacement::FindStore(const KnownRegion& known,
                                                    PeerId replaced) const {
   const Locations others = LocationsWithout(cluster_, known.region, replaced);
   std::optional<StoreId> best;
-  Spread best_spread;
+  std::pair<bool, Spread> best_merit;
   size_t best_regions = 0;
   for (const auto& [id, store] : cluster_.stores()) {
     if (FitOf(store, known) != StoreFit::kFits) continue;
-    const Spread spread = SpreadOf(store.location, others);
+    const bool is_slow = store.stats.is_busy && !store.stats.health.faults.empty();
+    const std::pair merit(!is_slow, SpreadOf(store.location, others));
     const size_t regions = cluster_.LoadOf(id).regions.size();
-    const bool is_better =
-        spread > best_spread || (spread == best_spread && regions < best_regions);
+    const bool is_better = merit > best_merit || (merit == best_merit && regions < best_regions);
     if (best.has_value() && !is_better) continue;
     best = id;
-    best_spread = spread;
+    best_merit = merit;
     best_regions = regions;
   }
   return best;

@@ -92,6 +92,18 @@ TEST_CASE("a store that is full, silent, draining or busy gets no replica", "[pd
   REQUIRE(fixture.Choose(known) == 0);
 }
 
+TEST_CASE("an unhealthy store gets no replica, and a slow one comes last", "[pd][schedule]") {
+  Fixture fixture;
+  fixture.AddStore(1);
+  const KnownRegion& known = fixture.AddRegion(1, {1});
+  fixture.AddStore(2, {}, {.is_busy = true, .health = {.faults = {{HealthCause::kNoPeers}}}});
+  REQUIRE(fixture.Choose(known) == 0);
+  fixture.AddStore(3, {}, {.is_busy = true, .health = {.faults = {{HealthCause::kDiskSlow}}}});
+  REQUIRE(fixture.Choose(known) == 3);
+  fixture.AddStore(4);
+  REQUIRE(fixture.Choose(known) == 4);
+}
+
 TEST_CASE("a restarted PD puts no replica on a store before it has heard of it", "[pd][schedule]") {
   Fixture fixture;
   for (uint64_t id = 1; id <= 3; ++id) fixture.AddStore(id);
