@@ -40,7 +40,8 @@ void AddMemberFaults(const MemberStatus& member, std::vector<AgedFinding>& out) 
     if (member.is_silent() && fault.cause != HealthCause::kDiskFailed) continue;
     std::replace_if(
         fault.detail.begin(), fault.detail.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
-    out.push_back({{Level::kProblem, NameOfMember(member) + " " + DescribeFault(fault),
+    const Level level = fault.cause == HealthCause::kCpuStarved ? Level::kWarning : Level::kProblem;
+    out.push_back({{level, NameOfMember(member) + " " + DescribeFault(fault),
                     std::string(HealthTextOf(fault.cause).advice)}});
   }
 }

@@ -24,6 +24,9 @@ std::vector<daemon::Problem> ProblemsOfRegions(const cluster::ClusterState& stat
 }
 
 HealthFaults WithNetworkFaults(HealthFaults faults, const cluster::ClusterState& state) {
+  for (HealthFault& fault : faults) {
+    if (fault.cause == HealthCause::kNotAccepting) fault.detail += ", or --maxclients is reached";
+  }
   if (!state.has_pd) faults.push_back({HealthCause::kNoPd});
   if (state.unreachable.have_leaders) {
     faults.push_back({HealthCause::kNoPeers, "a store that leads regions doesn't answer it"});

@@ -17,6 +17,9 @@ constexpr uint64_t kRosterStepMsMax = 500;
 // misses the master.
 constexpr uint64_t kFreshListMs = 1500;
 
+constexpr int kReturnsCountedMax = 6;
+constexpr uint64_t kReturnsCountMs = 900'000;
+
 bool IsBetterMaster(const GatewayCard& a, const GatewayCard& b) {
   return std::tie(b.term, a.started_ms, a.id) < std::tie(a.term, b.started_ms, b.id);
 }
@@ -73,8 +76,22 @@ void GatewayRoster::Advance(uint64_t elapsed_ms) {
     return item.second.card.impairment() < own_.impairment() && Serves(item.first, item.second);
   });
   behind_ms_ = is_behind ? behind_ms_ + step_ms : 0;
+  DecideOnSteppingAside();
   own_.is_leaving = has_left_ || steps_aside();
   Decide();
+}
+
+// Too many clients fill each gateway that becomes the master. So a gateway that only lacks room
+// waits twice as long each time.
+void GatewayRoster::DecideOnSteppingAside() {
+  if (now_ms_ >= returned_ms_ + kReturnsCountMs) returns_ = 0;
+  if (behind_ms_ > 0) {
+    const int doublings = own_.impairment() == Impairment::kNoNewClients ? returns_ : 0;
+    steps_aside_ |= behind_ms_ >= (kCutOffMs << doublings);
+  } else if (std::exchange(steps_aside_, false)) {
+    returns_ = std::min(returns_ + 1, kReturnsCountedMax);
+    returned_ms_ = now_ms_;
+  }
 }
 
 bool GatewayRoster::MayBeWorseOff() const {

@@ -124,7 +124,7 @@ class GatewayRoster {
 
   const Shard& ShardOf(int slot) const;
 
-  bool steps_aside() const { return behind_ms_ >= kCutOffMs; }
+  bool steps_aside() const { return steps_aside_; }
 
   // True if even the connected clients are better off at another gateway.
   bool is_cut_off() const { return steps_aside() && own_.impairment() >= Impairment::kBadService; }
@@ -143,6 +143,7 @@ class GatewayRoster {
     uint64_t heard_ms = 0;
   };
 
+  void DecideOnSteppingAside();
   void Decide();
   bool Serves(uint64_t id, const Peer& peer) const;
   bool MayClaim() const;
@@ -156,6 +157,9 @@ class GatewayRoster {
   uint64_t last_list_ms_ = 0;
   uint64_t highest_term_ = 0;
   uint64_t behind_ms_ = 0;  // For how long a peer has been less impaired than this gateway.
+  bool steps_aside_ = false;
+  int returns_ = 0;  // How often it has lately come back after stepping aside.
+  uint64_t returned_ms_ = 0;
   bool has_left_ = false;
 
   GatewayCard master_;

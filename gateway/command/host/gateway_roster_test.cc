@@ -90,6 +90,21 @@ TEST_CASE("a gateway with a fault steps aside only while a peer is better off", 
   CHECK(master.shards().size() == 2);
 }
 
+TEST_CASE("clients that fill each master move it less and less often", "[roster]") {
+  Gateways gateways(2);
+  int moves = 0;
+  for (int second = 0; second < 600; ++second) {
+    const int master = gateways.Masters()[0];
+    for (auto& [id, roster] : gateways.rosters) {
+      roster.NoteFaults(roster.own().port == master ? Impairment::kNoNewClients
+                                                    : Impairment::kNone);
+    }
+    gateways.Run(1000);
+    if (second >= 400 && gateways.Masters()[0] != master) ++moves;
+  }
+  CHECK(moves <= 2);
+}
+
 TEST_CASE("gateways name the next one as soon as the master's connection closes", "[roster]") {
   Gateways gateways(3);
   CHECK(gateways.Masters() == Ports{3, 3, 3});
