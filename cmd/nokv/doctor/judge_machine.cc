@@ -78,6 +78,7 @@ Line JudgeThreads(const Plan& plan, uint64_t limit) {
 
 // Returns 0 for a program without --memory.
 uint64_t BufferBytes(const Plan& plan, const LimitFacts& facts) {
+  if (plan.program == Program::kGateway && plan.memory_bytes) return *plan.memory_bytes;
   if (plan.program == Program::kPd || plan.program == Program::kGateway) return 0;
   return plan.memory_bytes.value_or(std::min(kDefaultMemoryBytes, facts.memory_bytes / 2));
 }
@@ -105,7 +106,8 @@ Line JudgeMemory(const Plan& plan, const LimitFacts& facts) {
   if (buffers > facts.memory_bytes) {
     return {check, kMemoryTooLow, text + ", so the program refuses to start", lower};
   }
-  if (buffers <= facts.memory_bytes / 4 * 3) return {check, kFine, text};
+  const bool is_whole_process = plan.program == Program::kGateway;
+  if (is_whole_process || buffers <= facts.memory_bytes / 4 * 3) return {check, kFine, text};
   return {check, kMemoryLow, text + ", which leaves little for requests and the page cache", lower};
 }
 

@@ -65,10 +65,10 @@ absl::Status AddOtherSettings(const Words& words, const config::Topology* topolo
   const bool is_redis = plan.program != Program::kAny;
   if (plan.program != Program::kGateway) {
     plan.directory = words.workdir.value_or(is_redis ? "./nokv-data" : ".");
-  } else if (words.workdir || !words.memory.empty()) {
+  } else if (words.workdir) {
     return InvalidArgumentError(
-        "{} works only with an embedded database: remove it, or remove --config and --pd-addr",
-        words.workdir ? "--workdir" : "--memory");
+        "--workdir works only with an embedded database: remove it, or remove --config and "
+        "--pd-addr");
   }
   if (is_redis) plan.clients_max = words.clients_max.value_or(10'000);
   RETURN_IF_ERROR(
