@@ -8,8 +8,8 @@
 #include "pd/client/known_members.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
 #include "percolator/client/grpc/relayed_kv_network.h"
-#include "percolator/client/routing/store_reach.h"
 #include "percolator/client/routing/admission_queue.h"
+#include "percolator/client/routing/store_reach.h"
 #include "percolator/client/routing/tick_timer.h"
 #include "proto/net/poller_executor.h"
 #include "security/tls/certificates.h"
@@ -127,12 +127,11 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const ConnectionOpt
   const pd::GrpcPdOptions pd_options{.address = options.pd_address,
                                      .cluster_id = options.expected_cluster_id,
                                      .credentials = credentials};
-  // NoKV's own programs pace their writes themselves, and their leases rely on exact timeouts.
-  const bool paces_writes = options.key_owner == mvcc::KeyOwner::kClient;
-  const ClientOptions client_options{.seed = EntropySeed(),
-                                     .key_owner = options.key_owner,
-                                     .restore_id = options.restore_id,
-                                     .write_bytes_max = paces_writes ? kWriteBytesInFlight : 0};
+  const ClientOptions client_options{
+      .seed = EntropySeed(),
+      .key_owner = options.key_owner,
+      .restore_id = options.restore_id,
+      .write_bytes_max = options.queues_large_writes ? kWriteBytesInFlight : 0};
   auto parts =
       std::make_unique<Parts>(kv_options, pd_options, client_options, options.has_short_callbacks);
   if (NamesTlsFiles(options)) parts->KeepReloading(credentials.certificates);

@@ -50,6 +50,10 @@ struct ConnectionOptions {
 
   // Calls fail if PD serves another cluster. 0 takes the cluster of the first answer.
   uint64_t expected_cluster_id = 0;
+
+  // Lets a burst of large writes wait in turn, instead of timing out together. Such a call can then
+  // take longer than its timeout (../README.md, "Large writes").
+  bool queues_large_writes = false;
 };
 
 class Connection {
