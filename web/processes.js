@@ -47,11 +47,12 @@ const FAULTS = {
  * @returns {Condition}
  */
 function conditionOf({ state, silent_seconds: seconds, disk, faults }) {
-  if (faults?.length) return { tone: "problem", text: FAULTS[faults[0]] ?? "Unhealthy" };
   const name = state === "up" && disk && disk !== "ok" ? disk : state;
   const { tone, text } = CONDITIONS[name] ?? { tone: "unknown", text: name };
   const isGone = state === "silent" || state === "down";
-  return { tone, text: isGone && seconds ? `${text} for ${age(seconds)}` : text };
+  const shown = isGone && seconds ? `${text} for ${age(seconds)}` : text;
+  if (!faults?.length) return { tone, text: shown };
+  return { tone: "problem", text: joined(isGone && shown, FAULTS[faults[0]] ?? "Unhealthy") };
 }
 
 /**

@@ -116,6 +116,8 @@ TEST_CASE("the cause of a store's silence is named if it is known", "[answers]")
   Cluster cluster;
   cluster.Silence(2);
   cluster.Stats(1).mutable_health()->add_unreachable_ids(2);
+  cluster.Stats(2).mutable_health()->add_faults()->set_cause(meta::v1::HEALTH_CAUSE_CPU_STARVED);
+  CHECK(cluster.Findings().size() == 2);
   cluster.Stats(2).set_clock_ms(1'000);
   cluster.Stats(2).mutable_security()->set_certificate_expiry_ms(9'000);
   CHECK(cluster.Findings().at(0) == "problem: store 2 is silent");
@@ -148,6 +150,8 @@ TEST_CASE("failed probes and requests are problems without a known cause too", "
   Cluster cluster;
   cluster.Stats(1).mutable_probe()->set_has_worked(true);
   CHECK(cluster.Judged().health.detail == "a write and a read worked through 1 of 3 stores");
+  cluster.Stats(2).mutable_probe()->set_age_ms(2'000);
+  CHECK(cluster.Findings() == Lines{"warning: no write and read through store 2 has worked yet"});
   cluster.Stats(2).mutable_probe()->set_failure("refused");
   cluster.Stats(3).mutable_probe()->add_failing_region_ids(7);
   cluster.Stats(3).mutable_probe()->set_region_failure("late");

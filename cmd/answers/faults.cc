@@ -21,6 +21,8 @@ using pd::v1::StoreStatus;
 constexpr size_t kFindingsPerCauseMax = 5;
 // A store that has missed two reports has probably ended. Then its links say nothing new.
 constexpr uint64_t kReportsMissedMs = 3'000;
+// A store's first report precedes its first probe.
+constexpr uint64_t kFirstProbeMs = 2'000;
 
 // An empty store that is decommissioned, replaced or stopped matters to nobody.
 bool IsInUse(const StoreStatus& store) {
@@ -34,7 +36,11 @@ bool IsInUse(const StoreStatus& store) {
 HealthFaults PresentFaults(const StoreStatus& store) {
   HealthFaults faults = pd::HealthFaultsOf(store.stats().health());
   if (!store.is_silent()) return faults;
-  std::erase_if(faults, [](const HealthFault& fault) {
+  std::erase_if(faults, [&store](const HealthFault& fault) {
+    // These two end with the process.
+    if (fault.cause == HealthCause::kNotAccepting || fault.cause == HealthCause::kCpuStarved) {
+      return !store.is_heard_by_stores();
+    }
     return fault.cause == HealthCause::kNoPd || fault.cause == HealthCause::kNoPeers;
   });
   const uint64_t expiry_ms = store.stats().security().certificate_expiry_ms();
@@ -200,8 +206,14 @@ void FaultSearch::AddProbe(const StoreStatus& store) {
         {Level::kProblem,
          fmt::format("store {} fails the probe, a write and a read through its port: {}", id,
                      cli::Escape(probe.failure())),
-         fmt::format("read its log, and check that it reaches PD and its own address {}",
+         fmt::format("read its log, and check that it reaches PD and its own address {}; behind "
+                     "NAT that needs hairpinning",
                      cli::Escape(store.store().address()))});
+  }
+  if (!probe.has_worked() && probe.age_ms() >= kFirstProbeMs && !faults_.of_store.contains(id)) {
+    Add(id, "probe_fails",
+        {Level::kWarning, fmt::format("no write and read through store {} has worked yet", id),
+         "wait a few seconds; then the status names the cause"});
   }
   const std::vector<uint64_t> ids(probe.failing_region_ids().begin(),
                                   probe.failing_region_ids().end());

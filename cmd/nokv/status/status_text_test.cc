@@ -51,7 +51,7 @@ TEST_CASE("warnings leave the line that scripts look for", "[cli]") {
   status.add_gateways()->set_is_silent(true);
   status.set_regions_in_repair(1);
   CHECK_THAT(StatusText(status, "pd:2379"),
-             Contains(" is up for 0\nall is well\n  EXCEPT for 1 warning") &&
+             Contains(" is up for 0\nall is well\n  EXCEPT for 2 warnings") &&
                  Contains("\nWARNING: PD repairs 1 region"));
   CHECK(StatusJson(status, "pd:2379")["is_well"] == true);
 }
@@ -69,7 +69,8 @@ TEST_CASE("the status begins with the answers, and then has each next step", "[c
           "stores that may fail  1 (3 of 4 stores are up; no member of PD may fail)\n"
           "fullest disk          50 % (store 1 has 50.0 GiB free of 100.0 GiB)\n"
           "last backup           never (make one with `nokv backup create`)\n"
-          "last scrub            not known (no process reports a scrub)\n\n"
+          "last scrub            not known (no process reports a scrub)\n"
+          "last probe            not known (no store reports a probe that has worked)\n\n"
           "PROBLEM: store 4 is silent\n   next: start it") &&
           Contains("\nWARNING: store 1 listens beyond the loopback without TLS\n   next: ") &&
           Contains("\nthe TLS mode is off, and users are not checked\n"));

@@ -92,15 +92,24 @@ class SteadyRun {
   Cluster& cluster() { return cluster_; }
 
  private:
-  // The status must not say "all is well" when the writes of a key have failed for 15 s.
+  struct Outage {
+    int seconds = 0;
+    int seconds_since_well = 0;
+  };
+
+  // The status must not say "all is well" when the writes of a key have failed for 15 s. After
+  // a cure it may be right before the client notices, so one more attempt must fail too.
   void PassSecond() {
     const CommitsByKey before = commits_;
     cluster_.world().queue.RunFor(absl::Seconds(1));
     for (const auto& [key, count] : commits_) {
+      Outage& outage = outages_[key];
       if (count != before.at(key)) {
-        failed_seconds_[key] = 0;
-      } else if (++failed_seconds_[key] >= 15) {
-        REQUIRE_FALSE(VerdictOf(cluster_).problems.empty());
+        outage = {};
+      } else if (++outage.seconds >= 15 &&
+                 (outage.seconds_since_well > 0 || VerdictOf(cluster_).problems.empty())) {
+        ++outage.seconds_since_well;
+        REQUIRE(outage.seconds_since_well <= 5);
       }
     }
   }
@@ -122,7 +131,7 @@ class SteadyRun {
   }
 
   CommitsByKey commits_;
-  std::map<std::string, int> failed_seconds_;
+  std::map<std::string, Outage> outages_;
   Cluster cluster_;
 };
 
