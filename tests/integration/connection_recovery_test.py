@@ -21,6 +21,9 @@ import cluster_processes as processes
 GREETING = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"
 DOMAIN = "data.svc.cluster.local"
 HEADER_BYTES = 12  # RFC 1035, section 4.1.1.
+TYPE_A, TYPE_AAAA, LOOPBACK = 1, 28, socket.inet_aton("127.0.0.1")
+RECORDS = {f"pd.{DOMAIN}": {TYPE_A: LOOPBACK},
+           f"both.{DOMAIN}": {TYPE_A: LOOPBACK, TYPE_AAAA: socket.inet_pton(socket.AF_INET6, "::1")}}
 
 
 def port_of(address):
@@ -121,10 +124,10 @@ class Names(Case):
             if not name.endswith(".cluster.local"):
                 self.unanswered.append(name)
                 continue
-            exists = name == f"pd.{DOMAIN}"
-            has_answer = exists and question[end + 1:end + 3] == b"\0\1"
-            header = struct.pack("!5H", 0x8580 if exists else 0x8583, 1, has_answer, 0, 0)
-            answer = struct.pack("!3HIH4B", 0xC00C, 1, 1, 5, 4, 127, 0, 0, 1) if has_answer else b""
+            kind = question[end + 2]
+            address = RECORDS.get(name, {}).get(kind)
+            header = struct.pack("!5H", 0x8580 if name in RECORDS else 0x8583, 1, bool(address), 0, 0)
+            answer = struct.pack("!3HIH", 0xC00C, kind, 1, 5, len(address)) + address if address else b""
             server.sendto(question[:2] + header + question[HEADER_BYTES:end + 5] + answer, client)
 
     def finds_pd(self, *hosts, **variables):
@@ -136,6 +139,7 @@ class Names(Case):
     def test_names_of_the_cluster_need_no_server_outside(self):
         self.cluster.pd.start()
         self.wait_for("a full name works", lambda: self.finds_pd(f"dead.{DOMAIN}", f"pd.{DOMAIN}"))
+        self.wait_for("one of two families is enough", lambda: self.finds_pd(f"both.{DOMAIN}"))
         self.assertEqual(self.unanswered, [])
         self.wait_for("a short name works beside names that hang",
                       lambda: self.finds_pd(*(f"dead-{n}" for n in range(6)), "pd"))
