@@ -111,7 +111,7 @@ class SnapshotData {
 
   // True while other large commands use up the memory.
   bool must_wait() const {
-    return context_.large_reads.MustWait(this, context_.options.read_bytes_max);
+    return context_.large_reads.MustWait(this, context_.options.read_bytes_max / 2);
   }
 
  private:
