@@ -25,11 +25,9 @@ void Invitations::Note(StoreId from, const transport::Envelope& envelope, uint64
 }
 
 std::optional<Invitations::VoteRequest> Invitations::Take(RegionId region) {
-  const auto found = by_region_.find(region);
-  if (found == by_region_.end()) return std::nullopt;
-  std::optional<VoteRequest> vote = std::move(found->second.vote);
-  by_region_.erase(found);
-  return vote;
+  auto node = by_region_.extract(region);
+  if (node.empty()) return std::nullopt;
+  return std::move(node.mapped().vote);
 }
 
 void Invitations::Expire(uint64_t now_nanos) {
