@@ -16,7 +16,7 @@ constexpr absl::Duration kCrowdedTakingTimeMax = absl::Seconds(2);
 absl::Status Core::CheckRoom() {
   if (calls_under_way > limits.calls_max / 2) {
     const uint64_t now_nanos = dependencies.clock.MonotonicNanos();
-    const bool is_crowded = calls_under_way >= limits.calls_max - limits.calls_max / 3;
+    const bool is_crowded = calls_under_way >= limits.calls_max;
     const auto time_max = static_cast<uint64_t>(
         absl::ToInt64Nanoseconds(is_crowded ? kCrowdedTakingTimeMax : limits.taking_time_max));
     if (now_nanos > time_max) deliveries.CancelUpTo(now_nanos - time_max);

@@ -72,6 +72,9 @@ class Held {
 
   bool TryTakeSpare(uint64_t bytes) { return claim_.TryTakeSpare(bytes); }
 
+  // Call this before the client library gets the work.
+  void BeginWork() { claim_.Begin(net::Claim::Transfer::kWork, nullptr); }
+
   // Call this before a message of this size is sent. If it returns false, drop the message and
   // wait. The call is cancelled if its client does not read and other calls need the room.
   bool TryDeliver(uint64_t bytes);

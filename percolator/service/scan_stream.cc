@@ -56,6 +56,7 @@ void ScanStream::ReadPage(uint64_t bytes_max) {
   if (const absl::Status refusal = CheckCaller(); !refusal.ok()) return call_.Finish(refusal);
   client::ScanRequest request = scan_.NextPage(call_.core()->TimeFor(call_.context()));
   request.bytes_max = bytes_max;
+  page_.BeginWork();
   call_.core()->dependencies.client.Scan(
       std::move(request),
       [this, call = call_.shared_from_this()](absl::StatusOr<client::ScanPage> page) {

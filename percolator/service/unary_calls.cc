@@ -1,5 +1,6 @@
 #include "percolator/service/unary_calls.h"
 
+#include "percolator/mvcc/key_codec.h"
 #include "percolator/service/failure.h"
 #include "percolator/service/operations.h"
 #include "percolator/service/permissions.h"
@@ -41,7 +42,8 @@ class UnaryWork {
   static constexpr bool kIsBatch = std::is_same_v<Request, v1::BatchGetRequest>;
   // Only reads have large responses, and they can be repeated.
   static constexpr bool kIsRead = kIsBatch || std::is_same_v<Request, v1::GetRequest>;
-  static constexpr size_t kAnswerBytesMax = kIsBatch ? kBatchBytesMax : client::kValueBytesMax;
+  static constexpr size_t kAnswerBytesMax =
+      kIsBatch ? kBatchBytesMax : client::kValueBytesMax + mvcc::kUserKeyBytesMax;
 
   net::SizeHistory& sizes() { return kIsBatch ? core_.batch_sizes : core_.get_sizes; }
 
@@ -77,6 +79,7 @@ class UnaryWork {
 
   void Run(const CallPointer& call) {
     if (call->is_over()) return call->Finish(absl::CancelledError());
+    held_.BeginWork();
     client::Client& client = core_.dependencies.client;
     const absl::Duration timeout = core_.TimeFor(call->context());
     const auto done = [this, call](const absl::StatusOr<Response>& response) {

@@ -20,6 +20,7 @@ uint64_t MemoryQueue::BytesOfLocked(uint64_t connection) const {
 }
 
 void MemoryQueue::SetLocked(Claim& claim, uint64_t bytes) {
+  parked_bytes_ -= std::exchange(claim.parked_bytes_, 0);
   if (claim.transfer_) transfers_.erase(*std::exchange(claim.transfer_, std::nullopt));
   if (bytes == 0 && claim.bytes_ == 0 && !claim.waiting_) return;
   Connection& connection = connections_[claim.connection_];
@@ -79,6 +80,7 @@ void MemoryQueue::Tick() {
     is_process_full_ = process_bytes > limits_.process_bytes_max;
     WatchUploadsLocked(process_bytes, actions);
     if (!turns_.empty()) {
+      ParkStalledWorkLocked();
       EndStalledLocked(actions);
       EndLongWaitsLocked(actions);
       AskForTickLocked();
@@ -97,7 +99,7 @@ void MemoryQueue::WatchUploadsLocked(uint64_t process_bytes, Actions& actions) {
   bool is_oldest = true;
   bool may_set_aside = !is_process_full_;
   for (Claim* const claim : transfers_) {
-    if (!claim->is_upload_ || claim->cancel_ == nullptr) continue;
+    if (claim->kind_ != Claim::Transfer::kUpload || claim->cancel_ == nullptr) continue;
     AskForTickLocked();
     uint64_t& least = claim->least_process_bytes_;
     if (process_bytes > 0) least = std::min(least, process_bytes);
@@ -109,6 +111,20 @@ void MemoryQueue::WatchUploadsLocked(uint64_t process_bytes, Actions& actions) {
                !std::exchange(claim->is_set_aside_, true)) {
       bytes_ -= claim->bytes_;
     }
+  }
+}
+
+void MemoryQueue::ParkStalledWorkLocked() {
+  const uint64_t now_nanos = clock_.MonotonicNanos();
+  for (auto at = transfers_.begin(); at != transfers_.end();) {
+    Claim& claim = **at++;
+    if (now_nanos - claim.since_nanos_ < kStalledNanos) return;
+    const uint64_t bytes = claim.bytes_;
+    if (claim.kind_ != Claim::Transfer::kWork || parked_bytes_ + bytes > 2 * LimitLocked())
+      continue;
+    SetLocked(claim, 0);
+    claim.parked_bytes_ = bytes;
+    parked_bytes_ += bytes;
   }
 }
 
@@ -213,9 +229,9 @@ void MemoryQueue::Claim::Begin(Transfer transfer, std::function<void()> cancel) 
   transfer_ = owner.transfers_.insert(owner.transfers_.end(), this);
   cancel_ = std::move(cancel);
   since_nanos_ = owner.clock_.MonotonicNanos();
-  is_upload_ = transfer == Transfer::kUpload;
+  kind_ = transfer;
   least_process_bytes_ = UINT64_MAX;
-  if (is_upload_) owner.AskForTickLocked();
+  if (kind_ == Transfer::kUpload) owner.AskForTickLocked();
 }
 
 }  // namespace nokv::net

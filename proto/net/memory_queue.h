@@ -76,6 +76,7 @@ class MemoryQueue {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WatchUploadsLocked(uint64_t process_bytes, Actions& actions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void ParkStalledWorkLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void EndStalledLocked(Actions& actions) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void EndLongWaitsLocked(Actions& actions) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
@@ -85,6 +86,8 @@ class MemoryQueue {
 
   Mutex mutex_;
   uint64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t parked_bytes_ ABSL_GUARDED_BY(mutex_) =
+      0;  // At most twice `bytes_max`, beside `bytes_`.
   std::unordered_map<uint64_t, Connection> connections_ ABSL_GUARDED_BY(mutex_);
   std::list<uint64_t> turns_ ABSL_GUARDED_BY(mutex_);  // The connections with waiting claims.
   Claims transfers_ ABSL_GUARDED_BY(mutex_);           // The oldest first.
@@ -105,7 +108,7 @@ class MemoryQueue::Claim {
     bool fails_behind_stalled = false;
   };
 
-  enum class Transfer : uint8_t { kUpload, kDelivery };
+  enum class Transfer : uint8_t { kUpload, kDelivery, kWork };
 
   Claim(std::shared_ptr<MemoryQueue> queue, uint64_t connection)
       : queue_(std::move(queue)), connection_(connection) {}
@@ -128,7 +131,8 @@ class MemoryQueue::Claim {
   // Sets the size without a check. Ends a wait or a transfer, without its callback.
   void Set(uint64_t bytes);
 
-  // From now on the client decides how long the memory is needed. `cancel` must end the call.
+  // From now on others decide how long the memory is needed. `cancel` must end the call. It is null
+  // for kWork: stalled work, such as a commit to a region without a majority, is parked instead.
   void Begin(Transfer transfer, std::function<void()> cancel);
 
   MemoryQueue& queue() { return *queue_; }
@@ -147,7 +151,8 @@ class MemoryQueue::Claim {
   Done done_;
   std::optional<Claims::iterator> transfer_;
   std::function<void()> cancel_;  // Null once it was called.
-  bool is_upload_ = false;
+  Transfer kind_ = Transfer::kWork;
+  uint64_t parked_bytes_ = 0;
   bool is_set_aside_ = false;         // A slow upload, which counts only for its own connection.
   uint64_t least_process_bytes_ = 0;  // During the upload.
 };

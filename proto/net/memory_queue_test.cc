@@ -104,6 +104,17 @@ TEST_CASE_METHOD(QueueBench, "unread answers end only if they block others", "[m
   CHECK(End("a1") == "+c");
 }
 
+TEST_CASE_METHOD(QueueBench, "work that is stuck makes way, up to a limit", "[memory]") {
+  for (const char* name : {"a1", "a2", "a3", "a4"}) Ask(name, 16);
+  for (const char* name : {"a1", "a2", "a3"}) {
+    CHECK(Pass(2) == std::string("+") + name);
+    claims.at(name).Begin(Claim::Transfer::kWork, nullptr);
+  }
+  CHECK(Pass(2).empty());
+  End("a1");
+  CHECK(Pass(0) == "+a4");
+}
+
 TEST_CASE_METHOD(QueueBench, "a process near its limit grants less", "[memory]") {
   process_mebibytes = 450;
   Pass(0);
