@@ -19,6 +19,7 @@ constexpr uint64_t kHourMs = 3'600'000;
 struct Cluster {
   Cluster() {
     status.set_gives_timestamps(true);
+    status.set_uptime_ms(10'000);
     status.mutable_tolerance()->set_spare_stores(1);
     status.mutable_tolerance()->set_weakest_regions(3);
     status.mutable_tolerance()->set_weakest_region_id(7);
@@ -158,6 +159,15 @@ TEST_CASE("failed probes and requests are problems without a known cause too", "
   CHECK(cluster.Findings() ==
         Lines{"problem: store 2 fails the probe, a write and a read through its port: refused",
               "problem: store 3 fails the requests for region 7: late"});
+}
+
+TEST_CASE("an outage of PD is over when a process reports it to the new leader", "[answers]") {
+  Cluster cluster;
+  cluster.status.set_uptime_ms(1'000);
+  cluster.Stats(1).mutable_health()->add_faults()->set_cause(meta::v1::HEALTH_CAUSE_NO_PD);
+  cluster.Stats(1).mutable_probe()->set_failure("no timestamp");
+  *cluster.AddGateway("g:1").mutable_report()->mutable_health() = cluster.Stats(1).health();
+  CHECK(cluster.Findings().empty());
 }
 
 TEST_CASE("stalled tasks with the same obstacle give one warning", "[answers]") {

@@ -23,6 +23,7 @@ constexpr size_t kFindingsPerCauseMax = 5;
 constexpr uint64_t kReportsMissedMs = 3'000;
 // A store's first report precedes its first probe.
 constexpr uint64_t kFirstProbeMs = 2'000;
+constexpr uint64_t kNewPdLeaderMs = 4'000;
 
 // An empty store that is decommissioned, replaced or stopped matters to nobody.
 bool IsInUse(const StoreStatus& store) {
@@ -81,12 +82,15 @@ class FaultSearch {
     AddBrokenLinks();
     AddGatewayViews();
     for (const StoreStatus& store : status_.stores()) {
-      if (IsInUse(store) && !store.is_silent()) AddProbe(store);
+      if (IsInUse(store) && !store.is_silent() && !IsPdNew()) AddProbe(store);
     }
     return std::move(faults_);
   }
 
  private:
+  // The first reports to a new leader of PD still describe the time without one.
+  bool IsPdNew() const { return status_.uptime_ms() < kNewPdLeaderMs; }
+
   void Mark(uint64_t store, std::string_view cause) {
     std::vector<std::string_view>& causes = faults_.of_store[store];
     if (std::count(causes.begin(), causes.end(), cause) == 0) causes.push_back(cause);
@@ -116,6 +120,7 @@ void FaultSearch::AddOwnFaults(const StoreStatus& store) {
   for (const HealthFault& fault : PresentFaults(store)) {
     // The links show whether this store is to blame, or the others.
     if (fault.cause == HealthCause::kNoPeers && names_peers) continue;
+    if (fault.cause == HealthCause::kNoPd && IsPdNew()) continue;
     const HealthCauseText text = HealthTextOf(fault.cause);
     Mark(id, text.name);
     if (HasDiskFinding(store, fault.cause)) continue;
@@ -174,6 +179,7 @@ void FaultSearch::AddGatewayViews() {
     if (gateway.is_silent()) continue;
     const meta::v1::ProcessHealth& health = gateway.report().health();
     for (const HealthFault& fault : pd::HealthFaultsOf(health)) {
+      if (fault.cause == HealthCause::kNoPd && IsPdNew()) continue;
       if (fault.cause != HealthCause::kNoPeers) by_cause[fault.cause].push_back(&gateway);
     }
     std::vector<uint64_t> missed(health.unreachable_ids().begin(), health.unreachable_ids().end());
