@@ -64,11 +64,13 @@ Cluster::Cluster(ClusterOptions options)
   world_.disk_delay_max = options_.disk_delay_max;
   world_.table_read_time = options_.table_read_time;
   for (uint64_t number = 1; number <= options_.pds; ++number) {
-    pds_.push_back(std::make_unique<PdHost>(world_, number,
-                                            PdHostOptions{.regions = regions_,
-                                                          .gc_lag = options_.gc_lag,
-                                                          .down_after = options_.down_after,
-                                                          .merge_after = options_.merge_after}));
+    pds_.push_back(
+        std::make_unique<PdHost>(world_, number,
+                                 PdHostOptions{.regions = regions_,
+                                               .gc_lag = options_.gc_lag,
+                                               .down_after = options_.down_after,
+                                               .merge_after = options_.merge_after,
+                                               .balances_replicas = options_.balances_replicas}));
     if (number > 1) world_.services.pd_addresses.push_back(pd(number).address());
   }
   while (stores() < options_.stores) AddMachine();

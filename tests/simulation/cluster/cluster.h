@@ -45,6 +45,7 @@ struct ClusterOptions {
   // PD replaces the replicas of a store that has been silent for this long.
   std::optional<absl::Duration> down_after = {};
   absl::Duration merge_after = absl::InfiniteDuration();  // See PlacementOptions.
+  bool balances_replicas = false;
   absl::Duration disk_delay_max = absl::Milliseconds(2);
   absl::Duration table_read_time = absl::Microseconds(100);  // See World.
   bool has_readers = true;                                   // See StoreHostOptions.

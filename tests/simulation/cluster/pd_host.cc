@@ -18,7 +18,7 @@ pd::MemberOptions MemberOptionsOf(uint64_t number, const PdHostOptions& host) {
   pd::PlacementOptions& placement = options.placement;
   // Regions change only when a test asks for it.
   placement.merge_after = host.merge_after;
-  placement.balances_replicas = false;
+  placement.balances_replicas = host.balances_replicas;
   if (host.gc_lag) {
     placement.gc.lag_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(*host.gc_lag));
   }

@@ -24,6 +24,7 @@ struct PdHostOptions {
   std::optional<absl::Duration> gc_lag = {};
   std::optional<absl::Duration> down_after = {};
   absl::Duration merge_after = absl::InfiniteDuration();
+  bool balances_replicas = false;
 };
 
 class PdHost {

@@ -119,6 +119,7 @@ class SteadyRun {
     options.stores = 3;
     options.regions = 3;
     options.clients = 1;
+    options.balances_replicas = true;
     options.workload.workers = 1;
     options.workload.attempt_timeout = absl::Seconds(3);
     options.disk_delay_max = absl::Milliseconds(2);
