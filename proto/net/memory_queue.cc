@@ -7,6 +7,7 @@ namespace {
 
 constexpr uint64_t kSlowUploadNanos = 300'000'000;
 constexpr uint64_t kStalledNanos = 2'000'000'000;
+constexpr uint64_t kStalledUploadNanos = 10'000'000'000;  // It may be arriving over a slow link.
 constexpr uint64_t kAbandonedNanos = 30'000'000'000;
 constexpr uint64_t kUploadGrowthBytesMin = 112 << 20;  // More than the largest request.
 
@@ -104,10 +105,12 @@ void MemoryQueue::WatchUploadsLocked(uint64_t process_bytes, Actions& actions) {
     uint64_t& least = claim->least_process_bytes_;
     if (process_bytes > 0) least = std::min(least, process_bytes);
     const uint64_t growth = process_bytes - std::min(least, process_bytes);
-    may_set_aside &= growth < 2 * limits_.bytes_max;
+    may_set_aside &= growth < limits_.bytes_max;
+    const uint64_t nanos = now_nanos - claim->since_nanos_;
+    const bool is_silent = nanos >= kStalledNanos && growth < LimitLocked() / 4;
     if (growth > (std::exchange(is_oldest, false) ? growth_max / 2 * 3 : others_growth_max)) {
       actions.push_back(std::exchange(claim->cancel_, nullptr));
-    } else if (may_set_aside && now_nanos - claim->since_nanos_ >= kSlowUploadNanos &&
+    } else if ((is_silent || (may_set_aside && nanos >= kSlowUploadNanos)) &&
                !std::exchange(claim->is_set_aside_, true)) {
       bytes_ -= claim->bytes_;
     }
@@ -136,6 +139,7 @@ void MemoryQueue::EndStalledLocked(Actions& actions) {
     Claim& claim = **at;
     const uint64_t nanos = now_nanos - claim.since_nanos_;
     if (claim.cancel_ == nullptr || nanos < kStalledNanos) continue;
+    if (claim.kind_ == Claim::Transfer::kUpload && nanos < kStalledUploadNanos) continue;
     const bool blocks_all = !claim.is_set_aside_ && bytes_ >= LimitLocked();
     const bool blocks_own = BytesOfLocked(claim.connection_) >= LimitLocked() / 2;
     if (blocks_all) stalled_bytes += claim.bytes_;

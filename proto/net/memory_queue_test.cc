@@ -84,6 +84,15 @@ TEST_CASE_METHOD(QueueBench, "slow uploads delay only their own connections", "[
   CHECK(End("a1") == "+a2");
 }
 
+TEST_CASE_METHOD(QueueBench, "others wait for an upload that arrives slowly", "[memory]") {
+  Transfer("a", 16, Claim::Transfer::kUpload);
+  Ask("b", 4);
+  CHECK(Pass(0) == "+a");
+  process_mebibytes += 40;
+  CHECK(Pass(5).empty());
+  CHECK(Pass(5) == "!a");
+}
+
 TEST_CASE_METHOD(QueueBench, "uploads that fill the process end, the oldest last", "[memory]") {
   for (const char* name : {"a", "b", "c"}) Transfer(name, 4, Claim::Transfer::kUpload);
   CHECK(Pass(0) == "+a+b+c");
