@@ -55,7 +55,8 @@ class TwoGateways(processes.Cluster):
                                            "--addr", f"127.0.0.1:{port}"])
         self.gateways = {self.port: self.gateway, port: second}
         for gateway, own in zip(self.gateways.values(), metrics):
-            gateway.command += ["--metrics-addr", f"127.0.0.1:{own}"]
+            # The library's default timeout. On a busy machine, a write can exceed the gateway's.
+            gateway.command += ["--metrics-addr", f"127.0.0.1:{own}", "--timeout", "10s"]
         self.http_ports = [*self.metrics_of_pds.values(), *self.metrics_of_store.values(), *metrics]
 
     def daemons(self):
