@@ -50,6 +50,9 @@ class CommandBatch {
   // Monotonic time at which the oldest command may have arrived; 0 means just now.
   virtual uint64_t waiting_since_nanos() const { return 0; }
 
+  // True if the client of command `index` will send nothing more. It has probably gone.
+  virtual bool HasClosed(size_t /*index*/) const { return false; }
+
   // Postpones the commands that have not run yet to a later batch. Run() does nothing for them.
   virtual void EndSoon() {}
 

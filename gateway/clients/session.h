@@ -100,6 +100,7 @@ struct Session {
   bool postpones = false;          // The client's remaining commands wait for a later batch.
   size_t wanted_reply_bytes = 0;   // The next command waits for a turn for a reply of this size.
   size_t granted_reply_bytes = 0;  // The rest of that turn.
+  bool has_closed = false;         // The client will send nothing more.
 
   bool is_protected = false;  // Set by CLIENT NO-EVICT.
 

@@ -59,6 +59,18 @@ TEST_CASE("pipelines and blocks for large collections take turns", "[cluster]") 
   CHECK(f.RunAndCount(expected) == kClients);
 }
 
+TEST_CASE("clients that have gone don't prolong an overload", "[cluster]") {
+  Slow f;
+  const std::string value(500'000, 'v');
+  for (uint64_t id = 1; id <= kClients; ++id) {
+    f.Add(id, {"SET", std::to_string(id), value});
+    f.sessions[id].has_closed = true;
+  }
+  const uint64_t before_nanos = f.world.time.MonotonicNanos();
+  CHECK(f.RunAndCount(kOk) > 0);
+  CHECK(f.world.time.MonotonicNanos() - before_nanos < 3'000'000'000);
+}
+
 TEST_CASE("a burst at a dead cluster fails within one timeout", "[cluster]") {
   Slow f;
   f.world.fate = [](const auto&, const auto&) { return Fate::kLost; };

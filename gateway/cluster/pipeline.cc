@@ -91,7 +91,12 @@ Run Pipeline::PlanRun(bool are_reads_single) const {
 void Pipeline::AwaitAdmission(const Run& run, std::function<void()> then) {
   const uint64_t region = run.keys.empty() ? 0 : RegionOfKey(context_, run.keys.front());
   const auto start = [this, then = std::move(then)](std::optional<uint64_t> new_deadline_nanos) {
-    if (new_deadline_nanos) {
+    if (new_deadline_nanos && batch_.HasClosed(indices_[next_])) {
+      // Clients that have given up get no extra time, or they would prolong the overload.
+      if (context_.clock.MonotonicNanos() >= deadline_nanos()) {
+        Refuse(UnavailableError("not executed: too many large commands came before it"));
+      }
+    } else if (new_deadline_nanos) {
       turn_nanos_ += *new_deadline_nanos - deadline_nanos();
     } else {
       Refuse(UnavailableError("not executed: the cluster has not answered earlier large commands"));

@@ -48,6 +48,11 @@ class BufferTurns {
   // The time for which the client has waited since the queue last moved.
   uint64_t StalledNanos(uint64_t client) const;
 
+  uint64_t WaitedNanos(uint64_t client) const {
+    const Turn& turn = turns_.at(client);
+    return turn.until_nanos - turn.since_nanos;
+  }
+
   // Returns the clients whose wait has ended.
   std::vector<uint64_t> Advance(uint64_t now_nanos, Traffic traffic);
 

@@ -85,6 +85,8 @@ class ClientBatch final : public backend::CommandBatch {
     return waiting_since_nanos_ == UINT64_MAX ? 0 : waiting_since_nanos_;
   }
 
+  bool HasClosed(size_t index) const override { return entries_[index].session->has_closed; }
+
   void EndSoon() override { has_enough_ = true; }
 
   bool wants_expired_keys() const override {

@@ -29,7 +29,8 @@ bool Server::TakeTurn(uint64_t id, Connection& connection, uint64_t now_nanos) {
   if (!turns_.Ask(id, need, now_nanos)) return false;
   session.granted_reply_bytes = reply_bytes;
   if (wants_reply) session.wanted_reply_bytes = 0;
-  connection.waiting_since_nanos -= turns_.StalledNanos(id);
+  connection.waiting_since_nanos -=
+      session.has_closed ? turns_.WaitedNanos(id) : turns_.StalledNanos(id);
   return true;
 }
 

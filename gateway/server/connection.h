@@ -67,7 +67,7 @@ class Connection {
   // Note the events that epoll reported.
   void NoteReadable() { may_read_ = true; }
 
-  void NotePeerClosed() { may_read_ = peer_may_have_closed_ = true; }
+  void NotePeerClosed() { may_read_ = peer_may_have_closed_ = session_.has_closed = true; }
 
   // True if the client will send nothing more.
   bool has_peer_closed() const { return peer_may_have_closed_; }

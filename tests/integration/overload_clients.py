@@ -118,7 +118,9 @@ class RedisClient:
         return True
 
     def error(self):
-        return self.head.split()[0].decode() if self.head.startswith((b"-", b"$-1")) else None
+        if not self.head.startswith((b"-", b"$-1")):
+            return None
+        return " ".join(word for word in self.head.decode().split()[:6] if not word[0].isdigit())
 
 
 def drive_redis(run, count, ports):

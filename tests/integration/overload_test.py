@@ -40,9 +40,10 @@ WORKLOADS = [
 ]
 
 
-def peak_mib(daemon):
+def own_mib(daemon):
+    """The memory without mapped files, which the kernel can take back. 0 after the process has ended."""
     with open(f"/proc/{daemon.process.pid}/status", encoding="utf-8") as file:
-        return next(int(line.split()[1]) >> 10 for line in file if line.startswith("VmHWM"))
+        return sum(int(line.split()[1]) >> 10 for line in file if line.startswith("RssAnon"))
 
 
 class Overload(cluster_case.Case):
@@ -68,6 +69,10 @@ class Overload(cluster_case.Case):
         for port in self.ports:
             gateway_case.wait_until_it_stores_large_values(port)
         self.pool = self.enter(concurrent.futures.ProcessPoolExecutor(len(WORKLOADS)))
+
+    def tearDown(self):
+        for daemon in [self.cluster.pd, *self.limited]:
+            print(daemon.end_of_log(5), "" if daemon.runs() else f"exit code {daemon.process.returncode}")
 
     def submit(self, function, workload, *arguments):
         stores = [store["addr"] for store in self.cluster.topology["stores"]]
@@ -115,12 +120,15 @@ class Overload(cluster_case.Case):
         counts = [max(self.overload_alone(workload), TOGETHER_CLIENTS_MIN) for workload in WORKLOADS]
         runs = [self.submit(clients.drive, workload, count, TOGETHER_SECONDS, TOGETHER_BURST_BYTES)
                 for workload, count in zip(WORKLOADS, counts)]
+        peaks = {}
+        while concurrent.futures.wait(runs, timeout=0.1).not_done:
+            peaks = {daemon.name: max(own_mib(daemon), peaks.get(daemon.name, 0)) for daemon in self.limited}
         for workload, count, run in zip(WORKLOADS, counts, runs):
             rate, errors = run.result()
             print(f"together, {workload.name}: {rate:.0f}/s with {count} clients; errors {errors}", flush=True)
-        print("peak MiB:", {daemon.name: peak_mib(daemon) for daemon in self.limited if daemon.runs()})
+        print("peak MiB:", peaks)
         print(f"recovered in {self.recover():.1f} s (contract: 10 s)", flush=True)
-        self.assertEqual(self.elections(), elections, self.cluster.ends_of_logs())
+        self.assertEqual(self.elections(), elections)
         for workload in WORKLOADS:
             self.submit(clients.fill, workload).result()
 
