@@ -5,11 +5,13 @@
 #include "engine/base/health_text.h"
 #include "engine/base/port_state.h"
 
+#include <array>
 #include <cerrno>
-#include <ctime>
-#include <fstream>
+#include <cstdio>
 #include <optional>
+#include <sstream>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <unistd.h>
 #include <utility>
 
@@ -35,10 +37,15 @@ ProcessSamples::Quota CpuQuotaOfProcess() {
 
 // Returns how long this thread has waited for a free CPU since it began, if the system tells.
 std::optional<absl::Duration> QueuedTimeOfThread() {
-  std::ifstream file("/proc/thread-self/schedstat");
+  std::FILE* const file = std::fopen("/proc/thread-self/schedstat", "re");
+  if (file == nullptr) return std::nullopt;
+  std::array<char, 64> text = {};
+  std::istringstream numbers(
+      std::string(text.data(), std::fread(text.data(), 1, text.size(), file)));
+  std::fclose(file);
   int64_t run_nanos = 0;
   int64_t queued_nanos = 0;
-  if (!(file >> run_nanos >> queued_nanos) || run_nanos == 0) return std::nullopt;
+  if (!(numbers >> run_nanos >> queued_nanos) || run_nanos == 0) return std::nullopt;
   return absl::Nanoseconds(queued_nanos);
 }
 
@@ -51,9 +58,9 @@ bool LacksDescriptors() {
 }
 
 absl::Duration CpuTimeOfProcess() {
-  timespec used{};
-  clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
-  return absl::DurationFromTimespec(used);
+  rusage used{};
+  getrusage(RUSAGE_SELF, &used);
+  return absl::DurationFromTimeval(used.ru_utime) + absl::DurationFromTimeval(used.ru_stime);
 }
 
 bool HaveExpired(const tls::Certificates* certificates, uint64_t now_ms) {
