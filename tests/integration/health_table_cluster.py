@@ -135,6 +135,11 @@ class Cluster(contextlib.ExitStack):
             return next((node for node in self.nodes if node.address in leaders), None)
         return self.having(role)[0]
 
+    def leader_of_slots(self):
+        """The name of the store that leads the first region of slots, or None."""
+        return next((f"store-{region['leader_store_id']}" for region in self.ask("region", "list").get("regions", [])
+                     if region["id"] == self.slot_regions[0]["id"] and region["leader_store_id"]), None)
+
     def wait_until(self, what, holds):
         """Returns the first true result of `holds`."""
         deadline = time.monotonic() + processes.PATIENCE_SECONDS

@@ -130,6 +130,8 @@ def cut(way, roles, count):
     @contextlib.contextmanager
     def fault(cluster, victim):
         others = [node.name for node in cluster.having(*roles, but=victim)][:count]
+        if (victim.role, roles, count) == ("gateway", ["store"], 1):  # A gateway calls only leaders.
+            others = [cluster.wait_until("the keys of Redis have a leader", cluster.leader_of_slots)]
         try:
             for other in others + [TEST] * (TEST in roles):
                 CUTS[way](cluster.network, victim.name, other)
