@@ -212,8 +212,8 @@ void FaultSearch::AddProbe(const StoreStatus& store) {
         {Level::kProblem,
          fmt::format("store {} fails the probe, a write and a read through its port: {}", id,
                      cli::Escape(probe.failure())),
-         fmt::format("read its log, and check that it reaches PD and its own address {}; behind "
-                     "NAT that needs hairpinning",
+         fmt::format("check that it reaches PD and its own address {} (--advertise-addr), which "
+                     "behind NAT needs hairpinning; then read its log",
                      cli::Escape(store.store().address()))});
   }
   if (!probe.has_worked() && probe.age_ms() >= kFirstProbeMs && !faults_.of_store.contains(id)) {

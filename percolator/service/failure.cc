@@ -120,7 +120,7 @@ std::string_view MessageWithoutKeys(v1::ErrorReason reason) {
     case v1::ERROR_REASON_PD_UNAVAILABLE:
       return "PD has not answered in time; repeat the call";
     case v1::ERROR_REASON_NO_ANSWER:
-      return "a store has not answered in time, or a key has stayed locked; repeat the call";
+      return "a store or PD has not answered in time, or a key has stayed locked; repeat the call";
     case v1::ERROR_REASON_INVALID_REQUEST:
       return "a store refused the request, for example because a key is not the primary key of its "
              "transaction; an administrator gets the details";
