@@ -60,6 +60,19 @@ TEST_CASE("large writes to a dead region neither stop others nor get time from t
   CHECK(f.successes == 80);
 }
 
+TEST_CASE("huge writes that are merely slow let no further ones in", "[client]") {
+  Burst f;
+  AdmissionQueue queue(f.world.time, kWriteBytesInFlight);
+  const auto enter = [&queue](uint64_t region) {
+    return queue.TryEnter({.region = region, .weight = kWriteBytesInFlight / 2});
+  };
+  REQUIRE((enter(1) && enter(2)));
+  f.world.time.RunFor(absl::Milliseconds(1'500));
+  CHECK_FALSE(enter(3));
+  f.world.time.RunFor(absl::Milliseconds(600));
+  CHECK(enter(3));
+}
+
 TEST_CASE("a read fails if its value exceeds the limit", "[client]") {
   Fixture f;
   f.Put("k", "value");

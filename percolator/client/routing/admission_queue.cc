@@ -8,8 +8,11 @@
 namespace nokv::client {
 namespace {
 
-constexpr uint64_t kStuckRegionNanos = 1'000'000'000;
 constexpr double kRecentWeightNanos = 500e6;
+
+// One second, and another for 4 MiB. If a write that is merely slow counted as stuck, more would be
+// admitted beside it, and all would get slower until they time out.
+uint64_t NanosUntilStuck(size_t weight) { return 1'000'000'000 + 240 * uint64_t{weight}; }
 
 }  // namespace
 
@@ -20,7 +23,7 @@ uint64_t AdmissionQueue::Lane::DeadlineOf(const Waiter& waiter) const {
 void AdmissionQueue::Lane::Take(size_t added, uint64_t now_nanos) {
   weight += added;
   ++operations;
-  stuck_nanos = std::min(stuck_nanos, now_nanos + kStuckRegionNanos);
+  stuck_nanos = std::min(stuck_nanos, now_nanos + NanosUntilStuck(added));
 }
 
 double AdmissionQueue::RecentWeight(uint64_t now_nanos) const {
@@ -63,7 +66,7 @@ void AdmissionQueue::Wait(const Ticket& ticket, uint64_t deadline_nanos, Start s
 
 void AdmissionQueue::NoteProgress(const Ticket& ticket) {
   const uint64_t now_nanos = clock_.MonotonicNanos();
-  lanes_.at(ticket.region).stuck_nanos = now_nanos + kStuckRegionNanos;
+  lanes_.at(ticket.region).stuck_nanos = now_nanos + NanosUntilStuck(ticket.weight);
   for (auto& [region, lane] : lanes_) {
     if (now_nanos < lane.stuck_nanos) lane.moved_nanos = now_nanos;
   }

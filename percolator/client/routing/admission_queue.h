@@ -3,7 +3,7 @@
 // gets less: a quarter of the limit, plus the weight that has ended in about half a second.
 //
 // Waiting uses up an operation's timeout only while the queue doesn't move. A region whose
-// operations have made no progress for a second is *stuck*. They then count only against each
+// operations have made no progress for 1 to 2 s is *stuck*. They then count only against each
 // other, and get no time from the progress of other regions.
 //
 // Thread-safety: none.
