@@ -1,5 +1,6 @@
 // Tests bursts of large writes on a slow cluster.
 #include "percolator/client/cause.h"
+#include "percolator/client/routing/admission_queue.h"
 #include "percolator/client/testing/test_fixture.h"
 
 namespace nokv::client::large_writes_test {
