@@ -181,13 +181,16 @@ TEST_CASE("a reply may not be larger than the output buffer", "[server]") {
 }
 
 TEST_CASE("when clients together need too much, the one that needs most has to go", "[server]") {
-  // A client's commands run until it has more than 1 MiB of unsent replies.
-  Fixture fixture({.clients_bytes_max = 1 << 20});
+  Fixture fixture({.clients_bytes_max = 3 << 20});
   Peer modest(fixture.port());
   modest.Send("*2\r\n$4\r\nECHO\r\n$200000\r\n" + std::string(180'000, 'x'));
-  Sluggard slow(fixture.port());
+  Peer slow(fixture.port());
+  CHECK(slow.Ask(SetCommand("k", std::string(1 << 20, 'v')), 5) == "+OK\r\n");
+  std::string block = "MULTI\r\n";  // Its replies can't wait for their turns.
+  for (int i = 0; i < 16; ++i) block += "GET k\r\n";
+  slow.Send(block + "EXEC\r\n");
   fixture.AwaitLog("this client has the most");
-  CHECK(slow.peer.Receive(64 << 20).size() < size_t{64} << 20);
+  CHECK(slow.Receive(16 << 20).size() < size_t{16} << 20);
   modest.Send(std::string(20'000, 'x') + "\r\n");
   CHECK(modest.Receive(200'011).size() == 200'011);
 }
