@@ -55,8 +55,7 @@ class TwoGateways(processes.Cluster):
                                            "--addr", f"127.0.0.1:{port}"])
         self.gateways = {self.port: self.gateway, port: second}
         for gateway, own in zip(self.gateways.values(), metrics):
-            # The library's default timeout. On a busy machine, a write can exceed the gateway's.
-            gateway.command += ["--metrics-addr", f"127.0.0.1:{own}", "--timeout", "10s"]
+            gateway.command += ["--metrics-addr", f"127.0.0.1:{own}"]
         self.http_ports = [*self.metrics_of_pds.values(), *self.metrics_of_store.values(), *metrics]
 
     def daemons(self):
