@@ -234,8 +234,9 @@ absl::StatusOr<StoreOutcome> Cluster::Apply(const StoreReport& report, uint64_t 
   }
   for (const auto& [id, faults] : report.relayed) {
     const auto other = stores_.find(id);
-    if (other != stores_.end() && !IsReporting(other->second, now_ms))
-      other->second.stats.health = {.faults = faults};
+    if (other == stores_.end() || IsReporting(other->second, now_ms)) continue;
+    other->second.stats.health = {.faults = faults};
+    other->second.stats.is_busy = true;  // It hands its leaders over, and can't tell PD so.
   }
   // Its replacement may have vanished with some replicas, also from another address.
   store.stats.awaits_redundancy |= IsReplaced(store);

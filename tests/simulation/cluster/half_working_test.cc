@@ -199,16 +199,16 @@ TEST_CASE("a fourth store takes the replicas of a full one, once it is reachable
   SteadyRun run(GENERATE(AnySeed()));
   run.Pass(20);
   Cluster& cluster = run.cluster();
-  Inflict(cluster, 3, Ailment::kFullDisk);
+  Inflict(cluster, 1, Ailment::kFullDisk);  // Store 4 joins its zone, so the spread stays.
   for (const HostId store : {1U, 2U, 3U}) cluster.world().network.Cut(store, StoreHostId(4));
   cluster.AddStore();
   run.Pass(15);
   REQUIRE(run.ReportOf(4).health.faults == HealthFaults{{.cause = HealthCause::kNoPeers}});
-  REQUIRE(run.Pass(250) > 1'024);  // So PD knows that the replicas on store 3 lag.
+  REQUIRE(run.Pass(250) > 1'024);  // So PD knows that the replicas on store 1 lag.
   cluster.world().network.Heal();
   REQUIRE(run.Pass(60) > 120);
-  for (const store::PeerStatus& peer : run.ReportOf(1).peers)
-    CHECK(peer.region.PeerOn(3) == nullptr);
+  for (const store::PeerStatus& peer : run.ReportOf(2).peers)
+    CHECK(peer.region.PeerOn(1) == nullptr);
   REQUIRE(run.ReportOf(4).peers.size() == 3);
 }
 
