@@ -101,6 +101,7 @@ function(nokv_test name)
   endif()
   if(arg_SLOW AND NOT CMAKE_CROSSCOMPILING)  # Real clusters that run beside it need the CPU in time.
     add_test(NAME ${name} COMMAND nice -n 3 $<TARGET_FILE:${name}>)
+    math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 2")  # It gets half of the usual share.
   else()
     add_test(NAME ${name} COMMAND ${name})
   endif()
