@@ -32,7 +32,8 @@ void ProbeServer::Serve(std::unique_ptr<Pending> probe) {
   parts_.dependencies.pd.Tso(
       std::move(request),
       [this, mailbox = parts_.mailbox](const absl::StatusOr<pd::v1::TsoResponse>& reply) {
-        mailbox->Post([this, timestamp = reply.ok() ? reply->first_timestamp() : 0] { Write(timestamp); });
+        mailbox->Post(
+            [this, timestamp = reply.ok() ? reply->first_timestamp() : 0] { Write(timestamp); });
       });
 }
 
@@ -58,7 +59,8 @@ absl::Status ProbeServer::WriteAndRead(uint64_t timestamp) {
   batch.Set(ProbeKey(), written, parts_.families.meta);
   RETURN_IF_ERROR(db.Write(batch, {.never_wait = true}));
   std::string read;
-  const absl::Status status = db.Get({.column_family = parts_.families.meta}, ProbeKey(), &read).status();
+  const absl::Status status =
+      db.Get({.column_family = parts_.families.meta}, ProbeKey(), &read).status();
   if (status.ok() && read == written) return absl::OkStatus();
   return UnavailableError("the store can't read what it has written ({})", status.ToString());
 }
