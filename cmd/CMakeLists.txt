@@ -25,7 +25,7 @@ add_subdirectory(nokv-config)
 add_subdirectory(nokv-redis)
 if(NOKV_TESTS AND TARGET nokv AND TARGET nokv-redis)
   add_test(NAME cli_redis_test
-    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/cli_redis_test.py
+    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/run cli_redis_test
       $<TARGET_FILE_DIR:nokv>)
   set_tests_properties(cli_redis_test PROPERTIES LABELS integration TIMEOUT 120)
 endif()

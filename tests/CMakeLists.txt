@@ -82,7 +82,7 @@ if(NOT NOKV_SANITIZE)
 endif()
 
 add_test(NAME install_deps_test
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/integration/install_deps_test.py
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/integration/run install_deps_test
     ${PROJECT_SOURCE_DIR}/deploy/install_deps.sh)
 set_tests_properties(install_deps_test PROPERTIES
   LABELS integration TIMEOUT 120 SKIP_RETURN_CODE 77)

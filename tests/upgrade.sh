@@ -41,17 +41,17 @@ for from in ${NOKV_UPGRADE_FROM:-$old_commit $later_commit $last_commit}; do
   case "$from" in
     "$old_commit")
       build "$from"
-      python3 tests/integration/engine_upgrade_test.py "$programs" "$old"
-      python3 tests/integration/cluster_upgrade_test.py "$programs" "$old" 1 "$@"
+      python3 tests/integration/run engine_upgrade_test "$programs" "$old"
+      python3 tests/integration/run cluster_upgrade_test "$programs" "$old" 1 "$@"
       ;;
     "$later_commit")
       build "$from" --target nokv nokv-config nokv-redis
-      python3 tests/integration/cluster_upgrade_test.py "$programs" "$old" 3 "$@"
-      python3 tests/integration/gateway_upgrade_test.py "$programs" "$old"
+      python3 tests/integration/run cluster_upgrade_test "$programs" "$old" 3 "$@"
+      python3 tests/integration/run gateway_upgrade_test "$programs" "$old"
       ;;
     "$last_commit")
       build "$from" --target nokv nokv-config nokv-redis
-      python3 tests/integration/cluster_upgrade_test.py "$programs" "$old" 4 "$@"
+      python3 tests/integration/run cluster_upgrade_test "$programs" "$old" 4 "$@"
       ;;
     *)
       echo "upgrade.sh: NOKV_UPGRADE_FROM must be $old_commit, $later_commit or $last_commit" >&2

@@ -64,7 +64,7 @@ if(NOKV_TESTS)
             --dir ${CMAKE_CURRENT_BINARY_DIR}/smoke)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
   add_test(NAME nokv_ycsb_command_line
-    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/ycsb_test.py
+    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/run ycsb_test
       $<TARGET_FILE:nokv-ycsb>)
   set_tests_properties(nokv_ycsb_smoke nokv_ycsb_smoke_durable nokv_ycsb_command_line
     PROPERTIES LABELS bench-smoke TIMEOUT 300)

@@ -12,7 +12,7 @@ nokv_test(slot_keys_test SOURCES slot_keys_test.cc DEPS nokv::config nokv::gatew
 if(NOKV_TESTS)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
   add_test(NAME nokv_config_commands
-    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/config_test.py
+    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/run config_test
       $<TARGET_FILE:nokv-config> ${PROJECT_SOURCE_DIR}/deploy)
   set_tests_properties(nokv_config_commands PROPERTIES LABELS integration TIMEOUT 120)
 endif()

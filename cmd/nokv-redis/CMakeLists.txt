@@ -45,7 +45,7 @@ if(NOKV_TESTS)
       redis_migrate_test redis_page_test redis_pubsub_test redis_script_test redis_stream_test
       redis_test)
     add_test(NAME ${test}
-      COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/${test}.py
+      COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/run ${test}
         $<TARGET_FILE:nokv-redis>)
     set_tests_properties(${test} PROPERTIES LABELS integration TIMEOUT 180 SKIP_RETURN_CODE 77)
   endforeach()

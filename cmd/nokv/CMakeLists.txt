@@ -83,11 +83,11 @@ endif()
 if(NOKV_TESTS)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
   add_test(NAME nokv_cli_commands
-    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/cli_test.py
+    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/run cli_test
       $<TARGET_FILE:nokv>)
   set_tests_properties(nokv_cli_commands PROPERTIES LABELS integration TIMEOUT 120)
   add_test(NAME nokv_manual
-    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/manual_test.py
+    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/run manual_test
       ${PROJECT_SOURCE_DIR}/docs/cli.md $<TARGET_FILE_DIR:nokv>)
   set_tests_properties(nokv_manual PROPERTIES
     LABELS integration TIMEOUT 120 SKIP_RETURN_CODE 77)

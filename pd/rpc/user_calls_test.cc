@@ -1,4 +1,5 @@
-// Tests what users get from PD. tests/integration/pd_users_test.py does so with TLS and processes.
+// Tests what users get from PD. tests/integration/security/pd_users_test.py does so with TLS and
+// processes.
 #include "pd/rpc/user_calls.h"
 
 #include "pd/rpc/actions.h"

@@ -1,6 +1,6 @@
 # Installs the build tree BUILD into SCRATCH and builds the examples of SOURCE with what was installed:
 # one that embeds the engine, which is run twice (a new database, and one that is there), and a client of
-# a cluster, which tests/integration/client_example_test.py runs. Their sources must be those in the
+# a cluster, which tests/integration/cluster/client_example_test.py runs. Their sources must be those in the
 # documents. The programs in SOURCE/names only have to compile. Those in EXAMPLES are built and run. Stops
 # with an error at the first thing that is wrong.
 

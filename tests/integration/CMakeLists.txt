@@ -18,7 +18,7 @@ function(nokv_cluster_test name)
     set(lock waiting_cluster_${lane})
   endif()
   add_test(NAME ${name}
-    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run ${name}
       $<TARGET_FILE_DIR:nokv> ${arg_UNPARSED_ARGUMENTS})
   set_tests_properties(${name} PROPERTIES
     LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77 RESOURCE_LOCK ${lock} COST 50)
@@ -92,42 +92,42 @@ endif()
 
 # C++ programs for tests with more or faster clients than Python allows.
 if(TARGET nokv_client_grpc)
-  add_executable(transaction_clients transaction_clients.cc)
+  add_executable(transaction_clients programs/transaction_clients.cc)
   target_link_libraries(transaction_clients PRIVATE nokv::client_grpc nokv_build_flags)
   nokv_cluster_test(transaction_clients_test $<TARGET_FILE:transaction_clients>)
 
-  add_executable(transaction_reads transaction_reads.cc)
+  add_executable(transaction_reads programs/transaction_reads.cc)
   target_link_libraries(transaction_reads PRIVATE nokv::client_grpc nokv_build_flags)
   nokv_cluster_test(transaction_reads_test $<TARGET_FILE:transaction_reads>)
 
-  add_executable(user_client user_client.cc)
+  add_executable(user_client programs/user_client.cc)
   target_link_libraries(user_client PRIVATE nokv::client_grpc nokv_build_flags)
   nokv_cluster_test(permissions_test WAITS $<TARGET_FILE:user_client>)
 
-  add_executable(snapshot_clients snapshot_clients.cc)
+  add_executable(snapshot_clients programs/snapshot_clients.cc)
   target_link_libraries(snapshot_clients PRIVATE nokv::client_grpc nokv_build_flags)
   nokv_cluster_test(cluster_gc_test $<TARGET_FILE:snapshot_clients>)
 
-  add_executable(steady_writer steady_writer.cc)
+  add_executable(steady_writer programs/steady_writer.cc)
   target_link_libraries(steady_writer PRIVATE nokv::client_grpc nokv_build_flags)
   nokv_cluster_test(tls_switch_test WAITS $<TARGET_FILE:steady_writer>)
 endif()
 
 # Changes a value in the directory of a stopped store.
-add_executable(change_value change_value.cc)
+add_executable(change_value programs/change_value.cc)
 target_link_libraries(change_value PRIVATE nokv::engine nokv_build_flags)
 nokv_cluster_test(replica_comparison_test WAITS $<TARGET_FILE:change_value>)
 nokv_cluster_test(flipped_bits_test WAITS)
 
 # Tests load this library into a store with LD_PRELOAD, so it links to nothing of NoKV.
-add_library(nokv_stalled_disk MODULE stalled_disk.cc)
+add_library(nokv_stalled_disk MODULE programs/stalled_disk.cc)
 target_link_libraries(nokv_stalled_disk PRIVATE nokv_build_flags)
 nokv_cluster_test(cluster_history_test $<TARGET_FILE:nokv_stalled_disk>)
 nokv_cluster_test(cluster_txn_history_test $<TARGET_FILE:nokv_stalled_disk>)
 nokv_cluster_test(cluster_failover_test $<TARGET_FILE:nokv_stalled_disk>)
 nokv_cluster_test(health_table_test WAITS $<TARGET_FILE:nokv_stalled_disk>)
 if(NOT NOKV_SANITIZE)  # Sanitizers need more address space than its limits leave.
-  add_library(nokv_kernel_clock MODULE kernel_clock.cc)
+  add_library(nokv_kernel_clock MODULE programs/kernel_clock.cc)
   target_link_libraries(nokv_kernel_clock PRIVATE nokv_build_flags)
   nokv_cluster_test(doctor_test WAITS
     $<TARGET_FILE:nokv_stalled_disk> $<TARGET_FILE:nokv_kernel_clock>)
@@ -136,7 +136,7 @@ endif()
 # The same tests with longer runs.
 function(nokv_cluster_test_long name)
   add_test(NAME ${name}_long
-    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run ${name}
       $<TARGET_FILE_DIR:nokv> ${ARGN})
   set_tests_properties(${name}_long PROPERTIES
     LABELS long TIMEOUT 3600 SKIP_RETURN_CODE 77 RESOURCE_LOCK cluster

@@ -21,7 +21,7 @@ from pod_network import DOMAIN, PodNetwork
 from pods import STALE_SECONDS, UNKNOWN_SECONDS, Cluster, read_file
 
 sys.path.append(os.path.join(SOURCES, "tests", "integration"))
-import cluster_history_network as namespaces
+from harness import cluster_history_network as namespaces
 
 OWNERS = ("nokv-pd", "nokv-store", "nokv-gateway")
 

@@ -17,7 +17,7 @@ WEB = os.path.join(ROOT, "web")
 CHECKS = os.path.join(WEB, "checks")
 sys.path.insert(0, os.path.join(ROOT, "tests", "integration"))
 
-import npm_packages  # noqa: E402
+from harness import npm_packages  # noqa: E402
 
 # The tools must refuse these lines. Otherwise their settings check nothing.
 MISTAKES = {"tsc": "export const twice = (value) => 2 * value;\n",

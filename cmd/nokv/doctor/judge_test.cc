@@ -1,4 +1,5 @@
-// Tests the borders and the cases that tests/integration/doctor_test.py can't cause everywhere.
+// Tests the borders and the cases that tests/integration/tools/doctor_test.py can't cause
+// everywhere.
 #include "cmd/nokv/doctor/judge.h"
 
 #include "cmd/nokv/doctor/observe.h"

@@ -21,7 +21,7 @@ import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent.parent / "integration"))
-import redis_server  # noqa: E402
+from harness import redis_server  # noqa: E402
 
 LIBRARY = "#!lua name=library\nredis.register_function('seven', function() return 7 end)"
 

@@ -1,0 +1,38 @@
+#!/usr/bin/env python3
+"""Runs the client example of examples/README.md, built outside the source tree, against a real cluster.
+
+usage: client_example_test.py FOLDER_OF_PROGRAMS EXAMPLE [unittest arguments]
+"""
+
+import os
+import subprocess
+import sys
+import unittest
+
+from harness import cluster_processes as processes, redis_server
+
+PROGRAMS, EXAMPLE = None, None  # Set below from the command line.
+TIMEOUT_SECONDS = 60
+
+
+class ClientExample(unittest.TestCase):
+    def test_each_run_counts_one_visit(self):
+        with redis_server.scratch() as folder, processes.Cluster(PROGRAMS, folder) as cluster:
+            cluster.start()
+            for visits in (1, 2, 3):
+                result = subprocess.run([EXAMPLE, cluster.topology["pd"]["addr"]],
+                                        capture_output=True, text=True, timeout=TIMEOUT_SECONDS,
+                                        check=False)
+                self.assertEqual(result.returncode, 0, result.stderr)
+                self.assertEqual(result.stdout, f"last-visit=number {visits}\n")
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 3:
+        sys.exit(__doc__)
+    PROGRAMS = os.path.abspath(sys.argv.pop(1))
+    EXAMPLE = os.path.abspath(sys.argv.pop(1))
+    REASON = processes.missing(PROGRAMS)
+    if REASON:
+        redis_server.skip(REASON)
+    unittest.main(verbosity=2)

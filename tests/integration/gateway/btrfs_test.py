@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+"""A database on btrfs keeps all acknowledged values when another program fills the volume.
+
+usage: btrfs_test.py FOLDER_OF_PROGRAMS
+
+Needs root, mkfs.btrfs and a kernel that can mount a file as a volume.
+"""
+
+import contextlib
+import ctypes
+import os
+import shutil
+import subprocess
+import sys
+import time
+import unittest
+
+from harness import redis_server
+
+CLONE_NEWNS = 0x20000
+IMAGE_BYTES = 400 << 20
+KEYS = 8
+PROGRAMS = VOLUME = None  # Set below.
+
+
+def mount_image(folder):
+    """The path of a new btrfs volume that only this process and its children see, or why there is none."""
+    if os.geteuid() != 0:
+        return None, "mounting needs root"
+    if shutil.which("mkfs.btrfs") is None:
+        return None, "there is no mkfs.btrfs"
+    if ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
+        return None, "there are no mount namespaces"
+    image, volume = os.path.join(folder, "image"), os.path.join(folder, "volume")
+    with open(image, "wb") as file:
+        file.truncate(IMAGE_BYTES)
+    os.mkdir(volume)
+    # Fails in a chroot, where / is no mount point. Others may then see the volume during the test.
+    subprocess.run(["mount", "--make-rprivate", "/"], capture_output=True)
+    for command in (["mkfs.btrfs", "--quiet", image], ["mount", "-o", "loop", image, volume]):
+        result = subprocess.run(command, capture_output=True, text=True)
+        if result.returncode != 0:
+            return None, f"{command[0]}: {result.stderr.strip()}"
+    return volume, None
+
+
+def fill(path):
+    """Writes a file until the disk is full, in ever smaller pieces."""
+    with open(path, "wb", buffering=0) as file:
+        for size in (1 << 20, 1 << 16, 1 << 12):
+            with contextlib.suppress(OSError):
+                while file.write(os.urandom(size)):
+                    pass
+            os.sync()
+
+
+class Btrfs(unittest.TestCase):
+    def test_values_stay_readable_when_another_program_fills_the_disk(self):
+        self.fill_and_free("plain", has_snapshot=False)
+
+    def test_writes_work_again_although_a_snapshot_shares_the_log(self):
+        self.fill_and_free("shared", has_snapshot=True)
+
+    def fill_and_free(self, name, has_snapshot):
+        data = os.path.join(VOLUME, name)
+        subprocess.run(["btrfs", "subvolume", "create", data], check=True, capture_output=True)
+        gateway = redis_server.Nokv(os.path.join(PROGRAMS, "nokv-redis"), os.path.join(data, "db"))
+        self.addCleanup(gateway.kill)
+        client = gateway.connect()
+        acknowledged = [n for n in range(KEYS) if client.ask("SET", f"before:{n}", n) == b"+OK\r\n"]
+        self.assertEqual(len(acknowledged), KEYS)
+        keys = [f"before:{n}" for n in acknowledged]
+        if has_snapshot:
+            subprocess.run(["btrfs", "subvolume", "snapshot", data, data + "-monday"], check=True,
+                           capture_output=True)
+
+        fill(os.path.join(VOLUME, "other"))
+        keys += [f"full:{n}" for n in range(KEYS) if client.ask("SET", f"full:{n}", n) == b"+OK\r\n"]
+        os.sync()  # Writes all pages back. Any without space would be lost.
+        for key in keys:
+            value = key.split(":")[1].encode()
+            self.assertEqual(client.ask("GET", key), b"$%d\r\n%s\r\n" % (len(value), value))
+
+        os.unlink(os.path.join(VOLUME, "other"))
+        begin = time.monotonic()
+        while client.ask("SET", "after", "value") != b"+OK\r\n":
+            self.assertLess(time.monotonic() - begin, 30)
+            time.sleep(0.2)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2:
+        sys.exit(__doc__)
+    PROGRAMS = os.path.abspath(sys.argv.pop(1))
+    with redis_server.scratch() as scratch:
+        VOLUME, why_not = mount_image(scratch)
+        if VOLUME is None:
+            redis_server.skip(why_not)
+        try:
+            unittest.main(verbosity=2)
+        finally:
+            subprocess.run(["umount", "--lazy", VOLUME])
