@@ -118,7 +118,7 @@ struct Options {
   // collection still work. 0 for none.
   uint64_t reserve_bytes = 16ull << 20;
 
-  bool verify_reads = true;     // Check the checksums of values. docs/durability.md says when.
+  bool verify_reads = true;     // Check values' checksums. docs/concepts/durability.md says when.
   bool paranoid_reads = false;  // Check the checksum of a value at every read.
   bool prefer_mapping = true;   // False: use pread and pwrite instead of mapping the log.
   bool background_work = true;  // False: compact and collect only on explicit calls.

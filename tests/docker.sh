@@ -228,7 +228,7 @@ say "nokv txn on the host, which reaches only the published ports"
 printf 'put alice 70\nput zoe 130\n' | "$nokv" txn || fail "$nokv txn ends with $?"
 [[ $("$nokv" kv get zoe) == 130 ]] || fail "the transaction has not written zoe"
 
-say "a backup, as in docs/backup.md"
+say "a backup, as in docs/operate/backup.md"
 backups=$(mktemp --directory)
 "${project[@]}" run -T --rm --no-deps --user "$(id -u):$(id -g)" --volume "$backups:/backups" \
   nokv-redis nokv backup create --pd-addr nokv-pd:2379,nokv-pd2:2379,nokv-pd3:2379 \

@@ -5,7 +5,7 @@
 # 2. PD, three stores and the gateway run as services.
 # 3. The commands of README.Debian turn on TLS and users, and renew the certificate.
 # 4. Removing nokv stops its services and keeps the data.
-# 5. libnokv-dev is enough to build the C++ example of docs/embedded.md.
+# 5. libnokv-dev is enough to build the C++ example of docs/develop/embedded.md.
 # 6. The README's commands build and install the library from the sources, with only the packages that it
 #    needs.
 set -euo pipefail
@@ -69,7 +69,7 @@ redis() { redis-cli -p 6380 "${credentials[@]}" "$@"; }
 serves() { [[ $(redis PING) == PONG ]]; }
 is_ready() { [[ $(redis SET ready yes) == OK ]]; }
 
-# build_example: builds and runs the C++ example of docs/embedded.md with the installed library.
+# build_example: builds and runs the C++ example of docs/develop/embedded.md with the installed library.
 build_example() {
   mkdir -p "$machine/srv/example"
   cp "$source"/tests/consumer/{CMakeLists.txt,main.cc} "$machine/srv/example/"

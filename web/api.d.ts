@@ -1,4 +1,4 @@
-// The replies of the JSON API. docs/page-api.md says what the fields mean.
+// The replies of the JSON API. docs/reference/http-api.md says what the fields mean.
 declare namespace Api {
   type Level = "ok" | "warning" | "problem" | "outage";
   type Metric = "reads" | "writes" | "size";

@@ -48,7 +48,7 @@ class PatientUserStore final : public users::UserStore {
     if (absl::IsUnimplemented(response.status())) {
       return UnimplementedError(
           "the backup has users, but PD runs an older version, which can't keep them\n"
-          "upgrade the cluster (docs/upgrade.md), then run this command again");
+          "upgrade the cluster (docs/operate/upgrade.md), then run this command again");
     }
     if (response.ok() || !IsPassing(response.status())) return response.status();
     // The change may have been made. Aborted lets users::Edit() read the users and decide again.

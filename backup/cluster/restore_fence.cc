@@ -33,7 +33,7 @@ absl::StatusOr<std::optional<pd::v1::Restore>> ReadRestore(const ClusterCalls& c
   if (absl::IsUnimplemented(response.status())) {
     return UnimplementedError(
         "PD runs an older version, which can't close the cluster for a restore\n"
-        "upgrade the cluster first: see docs/upgrade.md");
+        "upgrade the cluster first: see docs/operate/upgrade.md");
   }
   RETURN_IF_ERROR(response.status());
   if (!response->has_restore()) return std::nullopt;

@@ -67,7 +67,7 @@ Answer BackupAnswer(uint64_t last_backup_ms, uint64_t now_ms);
 // The answer to a question whose facts are missing. `why` becomes the detail.
 Answer NotKnown(std::string why);
 
-// These return an answer and the array "findings" of docs/page-api.md.
+// These return an answer and the array "findings" of docs/reference/http-api.md.
 nlohmann::ordered_json ToJson(const Answer& answer);
 nlohmann::ordered_json ToJson(const std::vector<Finding>& findings);
 

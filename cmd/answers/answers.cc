@@ -156,7 +156,7 @@ Answers JudgeWithoutLeader(const pd::v1::MembersResponse& members) {
       {Level::kOutage, "PD does not serve, so nothing can be written",
        has_majority ? "wait a few seconds for an election; then read the logs of PD's members"
                     : "start the members of PD that don't run; if a majority is lost for good, see "
-                      "docs/pd.md"}};
+                      "docs/operate/pd.md"}};
   for (Finding& finding : MemberFindings(members)) findings.push_back(std::move(finding));
   Answers answers = OnlyFindings(findings, "PD does not serve");
   if (!members.members().empty()) answers.spare_stores.detail += "; " + SpareMembersText(members);

@@ -41,7 +41,7 @@ Answers JudgeWithoutLeader(const pd::v1::MembersResponse& members);
 // The answers while no member of PD can be reached.
 Answers JudgeWithoutPd(std::string_view pd_address);
 
-// Returns the object "answers" of docs/page-api.md.
+// Returns the object "answers" of docs/reference/http-api.md.
 nlohmann::ordered_json ToJson(const Answers& answers);
 
 }  // namespace nokv::answers

@@ -75,7 +75,7 @@ void AddLostRegions(const StatusResponse& status, Findings& out) {
           : fmt::format(
                 "start {}; if the data there is lost for good, use `nokv region recover` on a "
                 "store with a replica, or else `nokv region give-up`: see \"If a majority is "
-                "lost\" in docs/cluster.md",
+                "lost\" in docs/operate/disaster-recovery.md",
                 IdsText("store", missed, missed.size()));
   if (const uint64_t count = status.regions_without_leader(); count > 0) {
     std::vector<uint64_t> regions;
@@ -114,7 +114,7 @@ std::string StepForSilentStores(const StatusResponse& status, const std::vector<
     if (ids.size() > 1 || !IsMissed(store) || store.replaced_by_store_id() == 0) continue;
     return fmt::format(
         "store {} has replaced it: stop no store until PD has restored the replicas; if a volume "
-        "was only not mounted, see \"Replacing a disk or a machine\" in docs/cluster.md",
+        "was only not mounted, see \"Replacing a disk or a machine\" in docs/operate/stores.md",
         store.replaced_by_store_id());
   }
   const bool is_one = ids.size() == 1;
@@ -173,11 +173,12 @@ void AddTimeTroubles(const StatusResponse& status, Findings& out) {
                    "read the system's log on PD's leader; if PD has other members, stop this one"});
   }
   if (status.timestamp_lead_ms() >= kLeadShownMs) {
-    out.push_back({Level::kProblem,
-                   fmt::format("timestamps are {} ahead of PD's clock; writes work, but keys that "
-                               "expire at a given date do so that much too early",
-                               ExactTime(status.timestamp_lead_ms())),
-                   "check NTP on PD's machines; see \"Wrong clocks\" in docs/cluster.md"});
+    out.push_back(
+        {Level::kProblem,
+         fmt::format("timestamps are {} ahead of PD's clock; writes work, but keys that "
+                     "expire at a given date do so that much too early",
+                     ExactTime(status.timestamp_lead_ms())),
+         "check NTP on PD's machines; see \"Wrong clocks\" in docs/operate/troubleshooting.md"});
   }
   if (status.clock_ahead_ms() > 0) {
     out.push_back({Level::kProblem,
@@ -336,12 +337,12 @@ std::vector<ProcessScrub> ScrubsOf(const StatusResponse& status,
   }
   for (const pd::v1::MemberStatus& member : members.members()) {
     if (member.is_silent() || !member.has_scrub()) continue;
-    scrubs.push_back(
-        {fmt::format("PD member {}", member.member().id()),
-         members.members_size() > 1
-             ? "see \"Replace a member\" in docs/pd.md"
-             : "note the cluster ID, and see \"If PD's directory is lost\" in docs/cluster.md",
-         pd::ScrubStatusOf(member.scrub())});
+    scrubs.push_back({fmt::format("PD member {}", member.member().id()),
+                      members.members_size() > 1
+                          ? "see \"Replace a member\" in docs/operate/pd.md"
+                          : "note the cluster ID, and see \"If PD's directory is lost\" in "
+                            "docs/operate/disaster-recovery.md",
+                      pd::ScrubStatusOf(member.scrub())});
   }
   return scrubs;
 }

@@ -73,13 +73,13 @@ std::vector<AgedFinding> JudgeMembers(const MembersResponse& view) {
           fmt::format("processes of cluster {:016x} expect their PD at the address of PD member {}",
                       view.other_cluster_id(), view.member_id()),
           "stop them if they are left over; if not, see \"A second cluster by accident\" in "
-          "docs/pd.md"}});
+          "docs/operate/pd.md"}});
   }
   for (const MemberStatus& member : view.members()) {
     if (!member.is_silent()) continue;
     out.push_back({{Level::kProblem, NameOfMember(member) + " is silent",
                     "start it, or repair its network; if it is lost for good, see \"Replace a "
-                    "member\" in docs/pd.md"},
+                    "member\" in docs/operate/pd.md"},
                    member.silent_ms()});
   }
   for (const MemberStatus& member : view.members()) {

@@ -55,7 +55,7 @@ void WarnOfPlainText(const ProcessReports& reports, std::vector<Finding>& warnin
         {Level::kWarning,
          fmt::format("{} {} beyond the loopback without TLS", ProcessNames(without_tls),
                      without_tls.size() == 1 ? "listens" : "listen"),
-         "see \"Switch a running cluster to TLS\" in docs/security.md"});
+         "see \"Switch a running cluster to TLS\" in docs/operate/security.md"});
   }
   if (!with_both.empty()) {
     warnings.push_back(
@@ -96,7 +96,8 @@ void WarnOfExpiry(const ProcessReports& reports, uint64_t now_ms, std::vector<Fi
                    absl::FormatTime("%Y-%m-%d %H:%M UTC",
                                     absl::FromUnixMillis(static_cast<int64_t>(first_ms)),
                                     absl::UTCTimeZone())),
-       "replace the files, without a restart; see \"Renew certificates\" in docs/security.md"});
+       "replace the files, without a restart; see \"Renew certificates\" in "
+       "docs/operate/security.md"});
 }
 
 void WarnOfOldUsers(const ProcessReports& reports, std::vector<Finding>& warnings) {

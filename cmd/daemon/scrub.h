@@ -1,5 +1,5 @@
 // Reads all files of a daemon's database at intervals, and reports the damage that the database
-// knows. docs/monitoring.md has the pace.
+// knows. docs/operate/monitoring.md has the pace.
 //
 // The file .scrub keeps the progress across restarts. If it is missing or damaged, a pass begins.
 //

@@ -87,7 +87,7 @@ class DaemonSecurity final : public Security {
     if (guard_.certificates == nullptr) {
       spdlog::warn(
           "listening on {} without TLS: other machines can reach this port, and read its traffic; "
-          "see docs/security.md",
+          "see docs/operate/security.md",
           address);
     } else if (guard_.certificates->accepts_plain_text()) {
       spdlog::warn(

@@ -281,7 +281,8 @@ absl::Status ReadSecurity(const Words& words, Settings& settings) {
   if (settings.tls) return absl::OkStatus();
   return InvalidArgumentError(
       "--addr {} accepts clients from other machines, but there is no password: add "
-      "--requirepass-file, or TLS and users (docs/security.md), or --insecure to allow this",
+      "--requirepass-file, or TLS and users (docs/operate/security.md), or --insecure to allow "
+      "this",
       words.address);
 }
 

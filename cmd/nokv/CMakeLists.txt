@@ -88,7 +88,7 @@ if(NOKV_TESTS)
   set_tests_properties(nokv_cli_commands PROPERTIES LABELS integration TIMEOUT 120)
   add_test(NAME nokv_manual
     COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/run manual_test
-      ${PROJECT_SOURCE_DIR}/docs/cli.md $<TARGET_FILE_DIR:nokv>)
+      ${PROJECT_SOURCE_DIR}/docs/reference/cli.md $<TARGET_FILE_DIR:nokv>)
   set_tests_properties(nokv_manual PROPERTIES
     LABELS integration TIMEOUT 120 SKIP_RETURN_CODE 77)
 endif()

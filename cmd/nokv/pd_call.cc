@@ -68,7 +68,7 @@ absl::Status WithPdHint(const absl::Status& status) {
   if (absl::IsUnimplemented(status)) {
     return WithHint(UnimplementedError("the program at PD's address does not know this call"),
                     "if it is a store, correct --pd-addr; if PD has an older version, upgrade it "
-                    "first: see docs/upgrade.md");
+                    "first: see docs/operate/upgrade.md");
   }
   // These refusals come from a member that runs, so its address is right.
   const std::string_view refusal = absl::IsUnavailable(status) ? StdView(status.message()) : "";

@@ -187,12 +187,13 @@ void AddPdMember(CLI::App& app, Action& chosen) {
                     .example = "nokv pd-member remove 3"},
                    RemovePdMember);
   AddMemberArgument(remove, *flags);
-  AddCommand(group, chosen,
-             {.name = "recover",
-              .description = "Make a stopped member the only one, after a majority of the members "
-                             "was lost for good. No other member may run. Read docs/pd.md first",
-              .example = "nokv pd-member recover --workdir data/pd-1"},
-             RecoverPdMember);
+  AddCommand(
+      group, chosen,
+      {.name = "recover",
+       .description = "Make a stopped member the only one, after a majority of the members "
+                      "was lost for good. No other member may run. Read docs/operate/pd.md first",
+       .example = "nokv pd-member recover --workdir data/pd-1"},
+      RecoverPdMember);
 }
 
 }  // namespace nokv::cli

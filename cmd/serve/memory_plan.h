@@ -1,5 +1,5 @@
 // Divides a store's memory. The limits of all its large buffers come from here, and
-// docs/cluster.md, "Memory and overload", lists them.
+// docs/operate/tuning.md, "Memory and overload", lists them.
 //
 // Thread-safety: pure functions.
 #pragma once

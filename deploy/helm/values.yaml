@@ -1,4 +1,4 @@
-# docs/kubernetes.md is the manual of this chart.
+# docs/operate/kubernetes.md is the manual of this chart.
 
 image:
   # No image is published. Build deploy/Dockerfile, and push it to your own registry.

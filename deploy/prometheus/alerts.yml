@@ -1,6 +1,6 @@
 # An alert with severity `page` needs somebody at once, even at night. One with severity `ticket`
-# can wait until the next day. `nokv status` shows the same problems, and docs/monitoring.md
-# describes how to solve them.
+# can wait until the next day. `nokv status` shows the same problems, and
+# docs/reference/metrics-and-alerts.md describes how to solve them.
 #
 # Only the leader of PD has the metrics of the cluster. `without (instance)` keeps an alert the same
 # when the leader changes, and `last_over_time` bridges the gap, which would restart a long `for`.
@@ -272,7 +272,7 @@ groups:
           severity: ticket
         annotations:
           summary: Member {{ $labels.member }} of PD is silent
-          description: Start it again. If its directory is lost, replace it as docs/pd.md describes.
+          description: Start it again. If its directory is lost, replace it as docs/operate/pd.md describes.
 
       - alert: NokvPdNoSpareVoter
         expr: >-

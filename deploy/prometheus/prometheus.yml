@@ -2,7 +2,7 @@
 # loads the alerts of alerts.yml. For your own cluster, replace the targets below by the
 # --metrics-addr of your processes.
 #
-# docs/monitoring.md has the command that starts Prometheus.
+# docs/operate/monitoring.md has the command that starts Prometheus.
 global:
   # Prometheus reads the metrics this often, so that an outage causes an alert within 30 seconds.
   # Each time takes only milliseconds.

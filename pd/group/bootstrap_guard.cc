@@ -128,7 +128,7 @@ absl::Status BootstrapGuard::refusal() {
       "the PD at {0} has stopped serving: it began the second cluster {1:016x} with an empty "
       "directory, but stores or members of cluster {2} expect their PD there. Start it with its "
       "old directory (is the volume mounted?), or see \"A second cluster by accident\" in "
-      "docs/pd.md. To keep the new cluster, start it with --expect-cluster-id {1:016x}",
+      "docs/operate/pd.md. To keep the new cluster, start it with --expect-cluster-id {1:016x}",
       options_.address, storage_.cluster_id(), stopped_by_);
 }
 

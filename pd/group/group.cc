@@ -25,8 +25,8 @@ absl::StatusOr<std::unique_ptr<Group>> Group::Open(const MemberOptions& options,
     if (state.roster().members_size() > 1 || log->HasPendingChange()) {
       return FailedPreconditionError(
           "{0}: belongs to PD member {1} at {2}, not at {3}. If that address still leads here, use "
-          "--advertise-addr {2}. If not, see \"If addresses change\" in docs/pd.md, or for a copy "
-          "`nokv clone --help`",
+          "--advertise-addr {2}. If not, see \"If addresses change\" in docs/operate/pd.md, or for "
+          "a copy `nokv clone --help`",
           options.placement.directory, self->id(), self->address(), options.address);
     }
     state.mutable_roster()->mutable_members(0)->set_address(options.address);

@@ -47,7 +47,7 @@ void Joiner::Tick() {
           "{0} is empty, and a PD with --expect-cluster-id never bootstraps. Is its volume "
           "mounted? "
           "If the directory is lost, --join the other members, or if there are none, use "
-          "--cluster-id {1:016x} instead, as in docs/cluster.md",
+          "--cluster-id {1:016x} instead, as in docs/operate/disaster-recovery.md",
           options_.placement.directory, options_.expected_cluster_id);
       return;
     }

@@ -1,4 +1,4 @@
-// Tests for bugs that other placement drivers had. docs/faults.md lists them all.
+// Tests for bugs that other placement drivers had. docs/internals/faults.md lists them all.
 #include "pd/model/cluster.h"
 
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-// Tests for bugs that other placement drivers had. docs/faults.md lists them all.
+// Tests for bugs that other placement drivers had. docs/internals/faults.md lists them all.
 #include "engine/vfs/fault_file_system.h"
 #include "engine/vfs/mem_file_system.h"
 #include "pd/server/placement_driver.h"

@@ -1,4 +1,4 @@
-// Tests for known faults of other databases' clients. docs/faults.md lists all such faults.
+// Tests for known faults of other databases' clients. docs/internals/faults.md lists them all.
 #include "percolator/client/client.h"
 #include "percolator/client/testing/test_fixture.h"
 

@@ -1,4 +1,4 @@
-// The callers that each gRPC method admits. docs/security.md shows the table to users.
+// The callers that each gRPC method admits. docs/operate/security.md shows the table to users.
 //
 // Thread-safety: the table is constant.
 #pragma once

@@ -1,4 +1,4 @@
-// Tests for bugs that the Raft logs of other systems have had. docs/faults.md lists them all.
+// Tests for bugs that the Raft logs of other systems had. docs/internals/faults.md lists them all.
 #include "raftstore/log_store/log_store.h"
 #include "raftstore/log_store/test_bench.h"
 #include "raftstore/raft/raft.h"

@@ -1,4 +1,4 @@
-// Tests for bugs that other replicated stores have had. docs/faults.md lists them all.
+// Tests for bugs that other replicated stores have had. docs/internals/faults.md lists them all.
 #include "raftstore/log_store/log_store.h"
 #include "raftstore/raft/raft.h"
 #include "raftstore/store/storage/records.h"

@@ -38,7 +38,7 @@ function(build folder name)
 endfunction()
 
 cmake_path(GET README PARENT_PATH root)
-check_page(${root}/docs/embedded.md ${SOURCE} "find_package(nokv" "nokv::engine")
+check_page(${root}/docs/develop/embedded.md ${SOURCE} "find_package(nokv" "nokv::engine")
 check_page(${EXAMPLES}/README.md ${SOURCE}/client "COMPONENTS client" "nokv::client")
 
 file(REMOVE_RECURSE ${SCRATCH})

@@ -1,4 +1,4 @@
-"""Runs the chart's rendered commands as processes, and follows docs/kubernetes.md under load."""
+"""Runs the chart's rendered commands as processes, and follows docs/operate/kubernetes.md under load."""
 
 import concurrent.futures
 import json

@@ -161,7 +161,7 @@ TEST_CASE("tests that documents quote are there", "[lint]") {
 
 TEST_CASE("each fault that is known elsewhere has a test", "[lint]") {
   const auto faults = std::find_if(Tree().begin(), Tree().end(), [](const SourceFile& file) {
-    return file.path == "docs/faults.md";
+    return file.path == "docs/internals/faults.md";
   });
   REQUIRE(faults != Tree().end());
   REQUIRE(QuotesOf(*faults).size() > 40);

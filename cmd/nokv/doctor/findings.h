@@ -1,7 +1,7 @@
 // All that `nokv doctor` can find, and the lines of its report.
 //
-// The names are an interface: they may be added, but never changed. docs/cli.md lists them, and
-// tests/integration/tools/doctor_test.py fails unless it has caused each one.
+// The names are an interface: they may be added, but never changed. docs/reference/cli.md lists
+// them, and tests/integration/tools/doctor_test.py fails unless it has caused each one.
 //
 // Thread-safety: values.
 #pragma once

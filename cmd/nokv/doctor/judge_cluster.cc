@@ -67,10 +67,11 @@ void JudgePd(const Plan& plan, const ClusterFacts& facts, Lines& lines) {
     if (peer.cluster_id == 0) continue;
     if (first == nullptr) first = &peer;
     if (peer.cluster_id == first->cluster_id) continue;
-    lines.push_back({"PD", kPdClustersDiffer,
-                     fmt::format("{} belongs to cluster {:016x}, but {} to {:016x}", first->address,
-                                 first->cluster_id, peer.address, peer.cluster_id),
-                     "name only the members of one cluster; docs/pd.md says how a member joins"});
+    lines.push_back(
+        {"PD", kPdClustersDiffer,
+         fmt::format("{} belongs to cluster {:016x}, but {} to {:016x}", first->address,
+                     first->cluster_id, peer.address, peer.cluster_id),
+         "name only the members of one cluster; docs/operate/pd.md says how a member joins"});
   }
   const bool has_problem = std::any_of(lines.begin(), lines.end(), [](const Line& line) {
     return line.finding.level == Level::kProblem;

@@ -73,7 +73,8 @@ void JudgeExpiry(const tls::Settings& settings, const TlsFacts& facts, uint64_t 
                      fmt::format("{} expires on {}", file, DayText(validity.end_ms)), next_step});
   };
   add(settings.cert_file, facts.certificate_validity, "renew it, such as with `nokv certs node`");
-  add(settings.ca_file, facts.authority_validity, "replace the authority: see docs/security.md");
+  add(settings.ca_file, facts.authority_validity,
+      "replace the authority: see docs/operate/security.md");
 }
 
 }  // namespace

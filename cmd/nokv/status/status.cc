@@ -119,7 +119,7 @@ class StatusReporter {
     if (absl::IsUnimplemented(status.status())) {
       return UnimplementedError(
           "the program at {} does not support `nokv status`\nif it is a store, correct --pd-addr; "
-          "if PD has an older version, upgrade it first: see docs/upgrade.md",
+          "if PD has an older version, upgrade it first: see docs/operate/upgrade.md",
           places_.pd_address);
     }
     if (!status.ok()) {

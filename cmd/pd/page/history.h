@@ -45,7 +45,7 @@ class History {
 
   uint64_t known_profile_id() const { return heat_map_.known_profile_id(); }
 
-  // These return the paths of docs/page-api.md.
+  // These return the paths of docs/reference/http-api.md.
   nlohmann::ordered_json ClusterJson(Now now) const;
   nlohmann::ordered_json SeriesJson(Now now, int minutes) const;
   nlohmann::ordered_json HeatMapJson(Metric metric, int minutes);

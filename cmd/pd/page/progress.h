@@ -48,7 +48,7 @@ class Progress {
 
   uint64_t bytes_done() const { return bytes_done_; }
 
-  // Returns the `state` of docs/page-api.md for a store of the last overview.
+  // Returns the `state` of docs/reference/http-api.md for a store of the last overview.
   std::string_view StateOf(uint64_t store_id) const;
 
  private:

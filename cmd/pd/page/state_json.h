@@ -1,4 +1,5 @@
-// Writes the parts of /api/v1/cluster, as docs/page-api.md describes them. All names are escaped.
+// Writes the parts of /api/v1/cluster, as docs/reference/http-api.md describes them. All names are
+// escaped.
 //
 // Thread-safety: pure functions.
 #pragma once

@@ -39,12 +39,12 @@
 {{- /* `lookup` finds nothing without a cluster, as in `helm template`. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (print $name "-store") }}
 {{- if lt (add1 $.Values.store.replicas) (int64 .spec.replicas) }}
-{{- fail (printf "store.replicas would fall from %v to %v, and regions could lose their majority: decommission and remove one store at a time (docs/kubernetes.md)" .spec.replicas $.Values.store.replicas) }}
+{{- fail (printf "store.replicas would fall from %v to %v, and regions could lose their majority: decommission and remove one store at a time (docs/operate/kubernetes.md)" .spec.replicas $.Values.store.replicas) }}
 {{- end }}
 {{- end }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (print $name "-pd") }}
 {{- if lt (int64 $.Values.pd.replicas) (int64 .spec.replicas) }}
-{{- fail (printf "pd.replicas would fall from %v to %v, and PD could lose its majority: remove the members first (docs/kubernetes.md)" .spec.replicas $.Values.pd.replicas) }}
+{{- fail (printf "pd.replicas would fall from %v to %v, and PD could lose its majority: remove the members first (docs/operate/kubernetes.md)" .spec.replicas $.Values.pd.replicas) }}
 {{- end }}
 {{- end }}
 
@@ -56,7 +56,7 @@ stops after the first one, and an upgrade may be the repair.
 {{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace (print $name "-" $component) }}
 {{- $ready := dig "status" "readyReplicas" 0 . | int }}
 {{- if and $ready (lt $ready (int .spec.replicas)) }}
-{{- fail (printf "only %v of %v pods of %s are ready, and an upgrade could stop another one: wait for them, or add --set upgradeWhileDown=true (docs/kubernetes.md)" $ready .spec.replicas .metadata.name) }}
+{{- fail (printf "only %v of %v pods of %s are ready, and an upgrade could stop another one: wait for them, or add --set upgradeWhileDown=true (docs/operate/kubernetes.md)" $ready .spec.replicas .metadata.name) }}
 {{- end }}
 {{- end }}
 {{- end }}

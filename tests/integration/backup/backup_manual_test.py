@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the recipes of docs/backup.md, with the gateway and the clusters that they name.
+"""Runs the recipes of docs/operate/backup.md, with the gateway and the clusters that they name.
 
 usage: backup_manual_test.py FOLDER_OF_PROGRAMS MANUAL [--update]
 

@@ -352,7 +352,7 @@ class Refusals(Case):
 
 class Manual(Case):
     def test_the_recipe_works(self):
-        page = read(os.path.join(ROOT, "docs", "from-redis.md"))
+        page = read(os.path.join(ROOT, "docs/develop/from-redis.md"))
         script = re.search(r"```sh\n(nokv import --from.*?)```", page, re.DOTALL)[1]
         self.start_source()
         redis_data.fill(self.client, SEED, 20, large=False)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`nokv import --rdb` gives the data of Redis, in a directory and in a cluster. Bad files, kills and a
-full disk leave nothing that looks complete. Also runs the commands of docs/from-redis.md.
+full disk leave nothing that looks complete. Also runs the commands of docs/develop/from-redis.md.
 
 NOKV_TEST_REDIS_SERVERS names other programs than redis-server. NOKV_TEST_SCALE=long kills more often.
 
@@ -317,7 +317,7 @@ class Interruptions(Case):
 
 class Manual(Case):
     def test_the_recipes_work(self):
-        with open(os.path.join(ROOT, "docs", "from-redis.md"), encoding="utf-8") as file:
+        with open(os.path.join(ROOT, "docs/develop/from-redis.md"), encoding="utf-8") as file:
             examples = manual_test.examples(file.read())
         source = self.source(keys=20, large=False)
         processes.ask(source, "SET", "greeting", "hello")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The recipes of docs/pd.md for a second cluster and for new addresses, and --expect-cluster-id.
+"""The recipes of docs/operate/pd.md for a second cluster and for new addresses, and --expect-cluster-id.
 
 usage: pd_accidents_test.py FOLDER_OF_PROGRAMS [unittest arguments]
 """

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the recipes of "Replacing a disk or a machine" in docs/cluster.md.
+"""Runs the recipes of "Replacing a disk or a machine" in docs/operate/stores.md.
 
 usage: replaced_disk_test.py FOLDER_OF_PROGRAMS [unittest arguments]
 """

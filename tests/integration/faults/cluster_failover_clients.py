@@ -134,7 +134,7 @@ def disorders(timestamps):
 
 
 class Payer(Loop):
-    """Moves money back and forth with the example program, which follows docs/grpc.md. It begins
+    """Moves money back and forth with the example program, which follows docs/develop/grpc.md. It begins
     with the first of the stores, and ends if the example gives up."""
 
     def __init__(self, stores, name):

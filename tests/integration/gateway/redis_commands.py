@@ -29,7 +29,7 @@ FIELDS = ["f", "g", "h", "1", "-7", "", "f" * 70, b"\x00\r\n"]
 MEMBERS = ["a", "b", "c", "1", "-7", "2", "30000", "99999999999", "", "01", b"\x00\r\n"]
 SETS = [["1"], ["3", "-5", "70000"], ["3", "9223372036854775807"], ["a", "1"], ["", "x" * 70],
         [str(i) for i in range(512)], [str(i) for i in range(513)], ["member%d" % i for i in range(3000)]]
-# No zeros with a sign: see docs/redis.md.
+# No zeros with a sign: see docs/reference/redis-commands.md.
 SCORES = ["0", "1", "2", "-1", "2.5", "0.1", "1e20", "inf", "-inf", "+5", "0x10", "123456789012"]
 SORTED_SETS = [["1", "a"], ["0.1", "a", "-inf", "b", "inf", "c", "1e20", "d", "3", "1", "-2.5", ""],
                ["1.5", "x" * 70, "-1", "7"],
@@ -119,7 +119,7 @@ class Source(GeoCommands, HyperLogLogCommands, StreamCommands):
 
     def operand(self, kind):
         numbers = ["0", "1", "-1", "100", "-300", "9223372036854775807"]
-        # docs/redis.md explains why SET can differ for numbers close to -2^63.
+        # docs/reference/redis-commands.md explains why SET can differ for numbers close to -2^63.
         return self.pick(numbers + (["x", "-9223372036854775808"] if kind == "INCRBY" else []))
 
     def good_field_step(self):
@@ -480,7 +480,7 @@ class Source(GeoCommands, HyperLogLogCommands, StreamCommands):
         return self.pick(kinds)()
 
     def watched_command(self):
-        """A command whose effect on watched keys is that of Redis: see docs/redis.md."""
+        """A command whose effect on watched keys is that of Redis: see docs/reference/redis-commands.md."""
         while True:
             words = self.data_command()
             if "FAIL" not in words and "fail" not in words:

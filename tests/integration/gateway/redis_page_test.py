@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that docs/redis.md lists the commands that the gateway has, with a database and on a cluster.
+"""Checks that docs/reference/redis-commands.md lists the commands that the gateway has, with a database and on a cluster.
 
 Usage: redis_page_test.py NOKV_REDIS_BINARY [--write]
 With --write it updates the page instead.
@@ -12,7 +12,7 @@ import sys
 
 from harness import redis_server
 
-PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs" / "redis.md"
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/redis-commands.md"
 BEGIN = "writes this table from the gateway's commands. -->\n"
 END = "<!-- end of the table -->\n"
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the steps of docs/security.md in one shell, on a cluster that the quick start has left.
+"""Runs the steps of docs/operate/security.md in one shell, on a cluster that the quick start has left.
 
 usage: security_manual_test.py FOLDER_OF_PROGRAMS MANUAL [--update]
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the JSON API of PD's page against docs/page-api.md, with real processes.
+"""Checks the JSON API of PD's page against docs/reference/http-api.md, with real processes.
 
 Usage: cluster_api_test.py FOLDER_OF_PROGRAMS [TEST...]
 
@@ -22,7 +22,7 @@ PATHS = {"cluster": 2, "history": 5, "heatmap": 10}  # With the seconds between 
 
 def documented(section):
     """The names in backquotes in each row of the section's tables, by the row's first cell."""
-    with open(os.path.join(grpc_client.SOURCES, "docs", "page-api.md"), encoding="utf-8") as file:
+    with open(os.path.join(grpc_client.SOURCES, "docs/reference/http-api.md"), encoding="utf-8") as file:
         text = file.read().split(f"\n## /api/v1/{section}\n")[1].split("\n##")[0]
     rows = re.findall(r"^\| `?(\w+)`? \|(.*)\|$", text, re.MULTILINE)
     return {name: re.findall(r"`(\w+)`", re.sub(r"\([^)]*\)", "", meaning))

@@ -473,9 +473,9 @@ def main():
         DoctorCase.has_namespaces = enter_namespaces(DoctorCase.scratch)
         result = unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2, exit=False).result
     claimed = listed("cmd/nokv/doctor/findings.h", r'\{"(\w+)",\s+Level::k(\w+)\}')
-    documented = listed("docs/cli.md", r"\n\| `(\w+)` \| (problem|warning) \|")
+    documented = listed("docs/reference/cli.md", r"\n\| `(\w+)` \| (problem|warning) \|")
     if claimed != documented:
-        sys.exit(f"the program and docs/cli.md differ in {sorted(claimed ^ documented)}")
+        sys.exit(f"the program and docs/reference/cli.md differ in {sorted(claimed ^ documented)}")
     missed = sorted(claimed ^ DoctorCase.caused)
     print(f"{len(DoctorCase.caused)} of {len(claimed)} findings were caused; missing: {missed}")
     is_complete = len(sys.argv) == 4 and not result.skipped

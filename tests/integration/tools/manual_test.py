@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the commands of docs/cli.md in their order, as a reader would, and compares what they print
+"""Runs the commands of docs/reference/cli.md in their order, as a reader would, and compares what they print
 with what the manual shows: the same fields, columns and words, whatever the figures.
 
 usage: manual_test.py MANUAL FOLDER_OF_PROGRAMS [--update]
@@ -124,7 +124,7 @@ def main():
     with open(manual, encoding="utf-8") as file:
         text = file.read()
     found = examples(text)
-    deploy = os.path.join(os.path.dirname(os.path.abspath(manual)), "..", "deploy")
+    deploy = os.path.join(os.path.dirname(os.path.abspath(manual)), "..", "..", "deploy")
     printed = run_all([command for command, _, _ in found], folder, deploy)
     if len(printed) != len(found):
         sys.exit(f"{len(found)} commands, {len(printed)} outputs; the last: {printed[-1:]}")

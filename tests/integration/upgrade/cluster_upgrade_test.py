@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Upgrades a running cluster, one process at a time, as docs/upgrade.md says. Clients must see no
+"""Upgrades a running cluster, one process at a time, as docs/operate/upgrade.md says. Clients must see no
 error. The cluster's version must rise when the last store is new. Then regions can split, also while
 old clients use them, and replicas can be moved. The only PD can become a group of three, which then
 goes on without it.
