@@ -1,8 +1,3 @@
-add_subdirectory(config)
-add_subdirectory(daemon)
-add_subdirectory(text)
-add_subdirectory(site)
-add_subdirectory(answers)
 if(TARGET nokv::pd_rpc)
   add_subdirectory(pd)
 endif()
@@ -18,7 +13,6 @@ if(TARGET nokv::engine)
   nokv_test(directory_owner_test
     SOURCES directory_owner_test.cc
     DEPS nokv::directory_owner nokv::pd_storage nokv::vfs)
-  add_subdirectory(online_copy)
 endif()
 add_subdirectory(nokv)
 add_subdirectory(nokv-config)

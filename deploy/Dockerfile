@@ -18,16 +18,13 @@ COPY CMakeLists.txt CMakePresets.json ./
 COPY cmake cmake
 COPY engine engine
 RUN cmake --preset library && cmake --build --preset library
-COPY security security
 COPY proto proto
-COPY hot hot
-COPY region region
+COPY lib lib
 COPY raftstore raftstore
 COPY pd pd
 COPY percolator percolator
 COPY gateway gateway
-COPY backup backup
-COPY web web
+COPY ops ops
 COPY cmd cmd
 RUN cmake --preset cluster -DNOKV_INSTALL=OFF \
     && cmake --build --preset cluster --target nokv nokv-config nokv-redis \

@@ -46,5 +46,3 @@ if(NOKV_TESTS)
   target_compile_definitions(proto_test PRIVATE
     NOKV_CONTRACTS="${CMAKE_CURRENT_SOURCE_DIR}/contracts.txt")
 endif()
-
-add_subdirectory(net)

@@ -1,7 +1,7 @@
 #include "benchmark/cluster/etcd.grpc.pb.h"
 #include "benchmark/cluster/target.h"
-#include "proto/net/channel.h"
-#include "proto/net/completion_loop.h"
+#include "lib/net/grpc/channel.h"
+#include "lib/net/grpc/completion_loop.h"
 
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>

@@ -2,11 +2,11 @@
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "engine/base/random.h"
+#include "lib/net/grpc/poller_executor.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "percolator/client/client.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
 #include "percolator/client/routing/tick_timer.h"
-#include "proto/net/poller_executor.h"
 
 #include <atomic>
 #include <optional>

@@ -1,9 +1,9 @@
 #include "cmd/nokv-config/commands.h"
 
-#include "cmd/config/key_text.h"
-#include "cmd/config/topology.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
+#include "ops/topology/key_text.h"
+#include "ops/topology/topology.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

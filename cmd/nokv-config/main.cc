@@ -1,7 +1,7 @@
 // The program `nokv-config`: shows the content of a topology file, and its errors.
 
-#include "cmd/daemon/flags.h"
 #include "cmd/nokv-config/commands.h"
+#include "ops/daemon/flags.h"
 
 #include <CLI/CLI.hpp>
 

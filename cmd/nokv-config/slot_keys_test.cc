@@ -1,5 +1,5 @@
-#include "cmd/config/key_text.h"
 #include "gateway/backend/key_encoding.h"
+#include "ops/topology/key_text.h"
 
 #include <catch2/catch.hpp>
 

@@ -3,14 +3,8 @@ if(NOT TARGET nokv::engine)
   return()
 endif()
 
-# The pure parts of the page.
-nokv_library(redis_page
-  SOURCES page/findings.cc page/traffic.cc
-  DEPS nokv::daemon nokv::gateway_clients nokv::hot nlohmann_json::nlohmann_json
-  PRIVATE_DEPS nokv::answer nokv::base nokv::gateway_command nokv::site nokv::text)
-
 nokv_binary(nokv-redis
-  SOURCES descriptors.cc embedded_mode.cc flags.cc main.cc metrics.cc page/page.cc
+  SOURCES descriptors.cc embedded_mode.cc flags.cc main.cc metrics.cc page.cc
     process_figures.cc serve_clients.cc variables.cc watch.cc
   DEPS nokv::config nokv::engine nokv::directory_owner nokv::gateway_backend nokv::gateway_server
     nokv::daemon nokv::hot nokv::online_copy nokv::redis_page nokv::sign_in nokv::site
@@ -35,9 +29,7 @@ if(NOKV_INSTALL)
   install(TARGETS nokv-redis)
 endif()
 
-nokv_test(nokv_redis_test
-  SOURCES descriptors.cc descriptors_test.cc page/page_test.cc
-  DEPS nokv::base nokv::gateway_command nokv::redis_page)
+nokv_test(nokv_redis_test SOURCES descriptors.cc descriptors_test.cc DEPS nokv::base)
 
 if(NOKV_TESTS)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)

@@ -1,5 +1,4 @@
 // Serves a cluster. The gateway stores no data and needs only PD's address.
-#include "cmd/config/topology.h"
 #include "cmd/nokv-redis/gateways.h"
 #include "cmd/nokv-redis/modes.h"
 #include "cmd/nokv-redis/user_poll.h"
@@ -7,8 +6,9 @@
 #include "gateway/cluster/cluster_backend.h"
 #include "gateway/cluster/collection_sweep.h"
 #include "gateway/cluster/region_watch.h"
+#include "lib/net/grpc/log.h"
+#include "ops/topology/topology.h"
 #include "percolator/client/grpc/connection.h"
-#include "proto/net/log.h"
 
 #include <absl/synchronization/mutex.h>
 #include <spdlog/spdlog.h>

@@ -1,10 +1,10 @@
 // Serves an embedded database.
-#include "cmd/daemon/process_health.h"
 #include "cmd/directory_owner.h"
 #include "cmd/nokv-redis/modes.h"
-#include "cmd/online_copy/checkpoint_server.h"
 #include "gateway/backend/embedded.h"
 #include "gateway/backend/embedded_user_store.h"
+#include "ops/backup/online_copy/checkpoint_server.h"
+#include "ops/daemon/process_health.h"
 
 #include <spdlog/spdlog.h>
 

@@ -1,15 +1,15 @@
 #include "cmd/nokv-redis/flags.h"
 
-#include "cmd/config/address.h"
-#include "cmd/daemon/flags.h"
-#include "cmd/daemon/memory_limit.h"
-#include "cmd/daemon/password_source.h"
-#include "cmd/daemon/scrub.h"
 #include "cmd/nokv-redis/modes.h"
 #include "engine/base/machine_memory.h"
 #include "engine/vfs/file_system.h"
 #include "gateway/server/memory_plan.h"
-#include "hot/write_limit.h"
+#include "lib/hot/write_limit.h"
+#include "ops/daemon/flags.h"
+#include "ops/daemon/memory_limit.h"
+#include "ops/daemon/password_source.h"
+#include "ops/daemon/scrub.h"
+#include "ops/topology/address.h"
 
 #include <CLI/CLI.hpp>
 

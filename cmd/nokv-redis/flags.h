@@ -3,12 +3,12 @@
 // Thread-safety: values.
 #pragma once
 
-#include "cmd/config/address.h"
 #include "engine/options.h"
 #include "gateway/command/host/memory_limits.h"
 #include "gateway/server/options.h"
 #include "gateway/server/socket.h"
-#include "security/tls/certificates.h"
+#include "lib/net/tls/certificates.h"
+#include "ops/topology/address.h"
 
 #include <absl/time/time.h>
 

@@ -1,6 +1,6 @@
 #include "cmd/nokv-redis/gateway_health.h"
 
-#include "cmd/nokv-redis/page/findings.h"
+#include "ops/dashboard/gateway/findings.h"
 #include "pd/health_report.h"
 
 #include <string>

@@ -4,12 +4,12 @@
 // Thread-safety: safe.
 #pragma once
 
-#include "cmd/daemon/problems.h"
-#include "cmd/daemon/process_health.h"
 #include "engine/base/mutex.h"
 #include "gateway/cluster/region_watch.h"
+#include "lib/auth/sign_in/guard.h"
+#include "ops/daemon/problems.h"
+#include "ops/daemon/process_health.h"
 #include "proto/meta.pb.h"
-#include "security/sign_in/guard.h"
 
 #include <cstdint>
 #include <string_view>

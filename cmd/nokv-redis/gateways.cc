@@ -1,6 +1,5 @@
 #include "cmd/nokv-redis/gateways.h"
 
-#include "cmd/config/address.h"
 #include "cmd/nokv-redis/heartbeat.h"
 #include "cmd/nokv-redis/process_figures.h"
 #include "cmd/nokv-redis/watch.h"
@@ -8,7 +7,8 @@
 #include "gateway/backend/format_record.h"
 #include "gateway/cluster/expired_keys.h"
 #include "gateway/cluster/gateway_list.h"
-#include "security/tls/host_lookup.h"
+#include "lib/net/tls/host_lookup.h"
+#include "ops/topology/address.h"
 
 #include <spdlog/spdlog.h>
 

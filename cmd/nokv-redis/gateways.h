@@ -11,8 +11,8 @@
 #include "gateway/cluster/cluster_backend.h"
 #include "gateway/command/host.h"
 #include "gateway/server/server.h"
+#include "lib/auth/users/user_set.h"
 #include "percolator/client/grpc/connection.h"
-#include "security/users/user_set.h"
 
 #include <memory>
 

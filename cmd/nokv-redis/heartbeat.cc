@@ -1,8 +1,8 @@
 #include "cmd/nokv-redis/heartbeat.h"
 
-#include "cmd/text/text.h"
 #include "engine/base/mutex.h"
 #include "engine/base/random.h"
+#include "ops/text/text.h"
 
 #include <spdlog/spdlog.h>
 

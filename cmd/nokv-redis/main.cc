@@ -1,10 +1,10 @@
 // nokv-redis: serves an embedded database or a cluster over the Redis protocol.
-#include "cmd/daemon/flags.h"
-#include "cmd/daemon/logging.h"
-#include "cmd/daemon/process_setup.h"
 #include "cmd/nokv-redis/descriptors.h"
 #include "cmd/nokv-redis/flags.h"
 #include "cmd/nokv-redis/modes.h"
+#include "ops/daemon/flags.h"
+#include "ops/daemon/logging.h"
+#include "ops/daemon/process_setup.h"
 
 #include <spdlog/spdlog.h>
 

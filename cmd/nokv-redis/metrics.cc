@@ -1,8 +1,8 @@
 #include "cmd/nokv-redis/metrics.h"
 
-#include "cmd/daemon/metrics.h"
-#include "cmd/daemon/process_health.h"
 #include "gateway/command/command.h"
+#include "ops/daemon/metrics.h"
+#include "ops/daemon/process_health.h"
 
 #include <algorithm>
 #include <limits>

@@ -3,14 +3,14 @@
 // Thread-safety: safe, because all sources may be read from any thread.
 #pragma once
 
-#include "cmd/daemon/scrub.h"
-#include "cmd/daemon/security.h"
 #include "cmd/nokv-redis/watch.h"
 #include "engine/base/health.h"
 #include "engine/db.h"
 #include "gateway/backend/backend.h"
 #include "gateway/clients/statistics.h"
 #include "gateway/command/key_traffic.h"
+#include "ops/daemon/scrub.h"
+#include "ops/daemon/security.h"
 
 #include <prometheus/collectable.h>
 

@@ -3,14 +3,14 @@
 // Thread-safety: none. Call these functions on the program's first thread.
 #pragma once
 
-#include "cmd/daemon/security.h"
 #include "cmd/nokv-redis/flags.h"
 #include "cmd/nokv-redis/metrics.h"
 #include "cmd/nokv-redis/watch.h"
 #include "gateway/backend/backend.h"
 #include "gateway/command/host.h"
 #include "gateway/server/server.h"
-#include "security/users/user_store.h"
+#include "lib/auth/users/user_store.h"
+#include "ops/daemon/security.h"
 
 #include <atomic>
 #include <cstdint>

@@ -1,7 +1,7 @@
 #include "cmd/nokv-redis/process_figures.h"
 
-#include "cmd/daemon/metrics.h"
 #include "engine/base/random.h"
+#include "ops/daemon/metrics.h"
 
 #include <fmt/format.h>
 

@@ -1,15 +1,15 @@
 // The part of serving that is the same for both modes: sockets, metrics and signals.
-#include "cmd/daemon/admin_server.h"
-#include "cmd/daemon/allocator.h"
-#include "cmd/daemon/metrics.h"
-#include "cmd/daemon/signals.h"
 #include "cmd/nokv-redis/modes.h"
-#include "cmd/nokv-redis/page/page.h"
+#include "cmd/nokv-redis/page.h"
 #include "cmd/nokv-redis/process_figures.h"
 #include "engine/base/random.h"
 #include "engine/vfs/file_system.h"
 #include "gateway/command/key_traffic.h"
 #include "gateway/server/server.h"
+#include "ops/daemon/admin_server.h"
+#include "ops/daemon/allocator.h"
+#include "ops/daemon/metrics.h"
+#include "ops/daemon/signals.h"
 
 #include <spdlog/spdlog.h>
 

@@ -1,8 +1,8 @@
 #include "cmd/nokv-redis/user_poll.h"
 
 #include "engine/base/clock.h"
+#include "lib/auth/users/refusal.h"
 #include "pd/client/pd_user_store.h"
-#include "security/users/refusal.h"
 
 #include <spdlog/spdlog.h>
 

@@ -4,9 +4,9 @@
 #pragma once
 
 #include "cmd/nokv-redis/watch.h"
+#include "lib/auth/users/user_set.h"
+#include "lib/auth/users/user_store.h"
 #include "pd/client/pd_client.h"
-#include "security/users/user_set.h"
-#include "security/users/user_store.h"
 
 #include <atomic>
 #include <functional>

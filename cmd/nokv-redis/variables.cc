@@ -1,6 +1,6 @@
 // Implements Metrics::ToJson(), which returns the values with the names of /debug/vars.
-#include "cmd/config/key_text.h"
 #include "cmd/nokv-redis/metrics.h"
+#include "ops/topology/key_text.h"
 
 #include <nlohmann/json.hpp>
 

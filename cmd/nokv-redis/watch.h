@@ -4,9 +4,9 @@
 // Thread-safety: safe.
 #pragma once
 
-#include "cmd/daemon/problems.h"
 #include "engine/base/mutex.h"
 #include "engine/base/status.h"
+#include "ops/daemon/problems.h"
 
 #include <absl/time/time.h>
 

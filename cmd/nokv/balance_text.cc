@@ -1,6 +1,6 @@
 #include "cmd/nokv/balance_text.h"
 
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
 
 #include <absl/time/time.h>
 #include <fmt/format.h>

@@ -1,5 +1,5 @@
 #include "cmd/nokv/command.h"
-#include "proto/net/log.h"
+#include "lib/net/grpc/log.h"
 
 namespace nokv::cli {
 

@@ -1,7 +1,7 @@
 #include "cmd/nokv/cluster_flags.h"
 
-#include "cmd/config/address.h"
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
+#include "ops/topology/address.h"
 
 #include <CLI/CLI.hpp>
 

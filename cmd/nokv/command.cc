@@ -1,8 +1,8 @@
 #include "cmd/nokv/command.h"
 
 #include "cmd/directory_owner.h"
-#include "cmd/text/text.h"
 #include "engine/vfs/file_system.h"
+#include "ops/text/text.h"
 
 #include <CLI/CLI.hpp>
 #include <absl/strings/escaping.h>

@@ -1,6 +1,6 @@
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

@@ -1,11 +1,11 @@
 #include "cmd/nokv/credential_flags.h"
 
-#include "cmd/config/topology.h"
-#include "cmd/daemon/password_source.h"
 #include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
-#include "security/tls/certificates.h"
-#include "security/users/user.h"
+#include "lib/auth/users/user.h"
+#include "lib/net/tls/certificates.h"
+#include "ops/daemon/password_source.h"
+#include "ops/topology/topology.h"
 
 #include <CLI/CLI.hpp>
 

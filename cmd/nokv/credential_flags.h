@@ -4,7 +4,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "proto/net/credentials.h"
+#include "lib/net/grpc/credentials.h"
 
 #include <memory>
 #include <optional>

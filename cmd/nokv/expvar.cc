@@ -1,11 +1,11 @@
 #include "cmd/nokv/expvar.h"
 
-#include "cmd/daemon/http_client.h"
-#include "cmd/text/text.h"
 #include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
-#include "security/sign_in/passwords.h"
-#include "security/tls/certificates.h"
+#include "lib/auth/sign_in/passwords.h"
+#include "lib/net/http/http_client.h"
+#include "lib/net/tls/certificates.h"
+#include "ops/text/text.h"
 
 #include <nlohmann/json.hpp>
 

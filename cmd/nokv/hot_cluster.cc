@@ -1,11 +1,11 @@
 // `nokv hot` in builds with the cluster: asks PD for the busiest keys and regions, or a single
 // process (hot.h).
-#include "cmd/config/key_text.h"
 #include "cmd/nokv/hot.h"
 #include "cmd/nokv/hot_text.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/region_text.h"
-#include "cmd/text/stored_key.h"
+#include "ops/text/stored_key.h"
+#include "ops/topology/key_text.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

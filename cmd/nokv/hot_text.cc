@@ -1,7 +1,7 @@
 #include "cmd/nokv/hot_text.h"
 
 #include "cmd/nokv/layout.h"
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

@@ -1,7 +1,7 @@
 #include "cmd/nokv/hot_text.h"
 
-#include "cmd/text/stored_key.h"
 #include "gateway/backend/key_encoding.h"
+#include "ops/text/stored_key.h"
 
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>

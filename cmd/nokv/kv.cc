@@ -2,8 +2,8 @@
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/redis_keys.h"
-#include "cmd/text/text.h"
 #include "gateway/backend/key_encoding.h"
+#include "ops/text/text.h"
 #include "percolator/client/blocking_client.h"
 
 #include <CLI/CLI.hpp>

@@ -1,10 +1,10 @@
 // The program `nokv`: tools for database directories and clusters, and the servers of a cluster.
 
-#include "cmd/daemon/flags.h"
-#include "cmd/daemon/process_setup.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/transfer/import.h"
 #include "cmd/nokv/users/user_command.h"
+#include "ops/daemon/flags.h"
+#include "ops/daemon/process_setup.h"
 
 #include <CLI/CLI.hpp>
 #include <absl/synchronization/mutex.h>

@@ -1,7 +1,7 @@
 // `nokv mvcc`: shows the versions and the lock of a key in a cluster.
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
 #include "percolator/client/blocking_client.h"
 #include "proto/kv.pb.h"
 

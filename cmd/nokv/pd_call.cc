@@ -1,10 +1,10 @@
 #include "cmd/nokv/pd_call.h"
 
-#include "cmd/config/topology.h"
 #include "cmd/nokv/cluster_flags.h"
 #include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
-#include "proto/net/poller.h"
+#include "lib/net/grpc/poller.h"
+#include "ops/topology/topology.h"
 
 #include <CLI/CLI.hpp>
 

@@ -1,11 +1,11 @@
 // The commands `nokv pd-member`, which show and change the members of PD.
-#include "cmd/answers/member_health.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/pd_member_text.h"
 #include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
+#include "ops/health/member_health.h"
 #include "pd/group/recovery.h"
 #include "pd/rpc/grpc_member_network.h"
 

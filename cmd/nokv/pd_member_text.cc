@@ -1,8 +1,8 @@
 #include "cmd/nokv/pd_member_text.h"
 
-#include "cmd/answers/member_health.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/text/text.h"
+#include "ops/health/member_health.h"
+#include "ops/text/text.h"
 
 #include <absl/time/time.h>
 #include <fmt/format.h>

@@ -1,12 +1,12 @@
 // The commands `nokv region` that show and change the replicas of regions in a running cluster. The
 // others are in the files region_*.cc.
-#include "cmd/config/key_text.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/region_routes.h"
 #include "cmd/nokv/region_text.h"
 #include "engine/base/clock.h"
+#include "ops/topology/key_text.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

@@ -1,10 +1,10 @@
 // `nokv region balance`, `pause`, `resume` and `replicas`: show and change how PD places replicas.
-#include "cmd/daemon/flags.h"
 #include "cmd/nokv/balance_text.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/pd_member_text.h"
+#include "ops/daemon/flags.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

@@ -1,11 +1,11 @@
 // `nokv region split` and `release`: make a border between two regions that no merge removes, and
 // give it back to PD.
-#include "cmd/config/key_text.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/region_text.h"
 #include "engine/base/clock.h"
+#include "ops/topology/key_text.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

@@ -8,10 +8,10 @@
 #include "cmd/nokv/region_routes.h"
 #include "cmd/nokv/region_text.h"
 #include "engine/base/clock.h"
-#include "proto/net/connect.h"
+#include "lib/auth/users/refusal.h"
+#include "lib/net/grpc/connect.h"
 #include "proto/raft.grpc.pb.h"
 #include "raftstore/rpc/copy_message.h"
-#include "security/users/refusal.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/ranges.h>

@@ -1,11 +1,11 @@
 // `nokv region give-up`: replaces a region that has lost all its replicas by an empty one.
-#include "cmd/config/key_text.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/region_routes.h"
 #include "cmd/nokv/region_text.h"
 #include "engine/base/clock.h"
+#include "ops/topology/key_text.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

@@ -1,12 +1,12 @@
 // `nokv region recover`: asks for new groups from the replicas of one stopped store, for regions
 // that have permanently lost the majority of their stores.
-#include "cmd/config/key_text.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/region_text.h"
-#include "cmd/text/text.h"
 #include "engine/base/clock.h"
+#include "ops/text/text.h"
+#include "ops/topology/key_text.h"
 #include "raftstore/store/recovery_call.h"
 
 #include <CLI/CLI.hpp>

@@ -1,8 +1,8 @@
 #include "cmd/nokv/region_text.h"
 
-#include "cmd/config/key_text.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
+#include "ops/topology/key_text.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -4,9 +4,9 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "lib/region/region.h"
 #include "proto/pd.pb.h"
 #include "proto/raft.pb.h"
-#include "region/region.h"
 
 #include <nlohmann/json_fwd.hpp>
 

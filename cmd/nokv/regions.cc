@@ -1,8 +1,8 @@
-#include "cmd/config/key_text.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/region_text.h"
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
+#include "ops/topology/key_text.h"
 #include "raftstore/log_store/log_store.h"
 #include "raftstore/store/storage/records.h"
 

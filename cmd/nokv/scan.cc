@@ -1,11 +1,11 @@
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/redis_keys.h"
-#include "cmd/text/text.h"
 #include "engine/base/codec.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/pending_changes.h"
-#include "security/users/user_store.h"
+#include "lib/auth/users/user_store.h"
+#include "ops/text/text.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

@@ -1,14 +1,14 @@
-#include "cmd/daemon/flags.h"
-#include "cmd/daemon/logging.h"
-#include "cmd/daemon/process_setup.h"
-#include "cmd/daemon/security.h"
-#include "cmd/daemon/signals.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/serve/process.h"
-#include "cmd/text/text.h"
 #include "engine/vfs/file_system.h"
-#include "proto/net/log.h"
+#include "lib/net/grpc/log.h"
+#include "ops/daemon/flags.h"
+#include "ops/daemon/logging.h"
+#include "ops/daemon/process_setup.h"
+#include "ops/daemon/security.h"
+#include "ops/daemon/signals.h"
+#include "ops/text/text.h"
 
 #include <CLI/CLI.hpp>
 #include <spdlog/spdlog.h>

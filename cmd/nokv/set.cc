@@ -1,8 +1,8 @@
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/redis_keys.h"
-#include "cmd/text/text.h"
 #include "engine/base/clock.h"
+#include "ops/text/text.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

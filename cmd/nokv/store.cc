@@ -1,13 +1,13 @@
 // The commands `nokv store`, which show, check, drain and remove the stores of a running cluster.
-#include "cmd/answers/faults.h"
-#include "cmd/answers/findings.h"
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/store_text.h"
-#include "cmd/text/text.h"
 #include "engine/base/clock.h"
+#include "ops/health/faults.h"
+#include "ops/health/findings.h"
+#include "ops/text/text.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

@@ -1,8 +1,8 @@
 // `nokv txn`: reads commands from standard input, and runs them as one transaction.
-#include "cmd/config/saved_text.h"
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
+#include "ops/topology/saved_text.h"
 #include "percolator/client/commit.h"
 #include "percolator/client/transaction.h"
 

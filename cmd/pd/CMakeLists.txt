@@ -1,5 +1,3 @@
-add_subdirectory(page)
-
 # PD as a process, which `nokv pd` runs.
 nokv_library(placement
   SOURCES health_text.cc metrics.cc process.cc relay.cc settings.cc store_addresses.cc

@@ -3,7 +3,7 @@
 // Thread-safety: pure functions.
 #pragma once
 
-#include "cmd/daemon/problems.h"
+#include "ops/daemon/problems.h"
 #include "pd/model/health.h"
 
 #include <vector>

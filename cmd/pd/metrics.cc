@@ -1,12 +1,12 @@
 #include "cmd/pd/metrics.h"
 
-#include "cmd/answers/answers.h"
-#include "cmd/answers/faults.h"
-#include "cmd/answers/findings.h"
-#include "cmd/answers/member_health.h"
-#include "cmd/daemon/metrics.h"
-#include "cmd/daemon/process_health.h"
 #include "engine/base/clock.h"
+#include "ops/daemon/metrics.h"
+#include "ops/daemon/process_health.h"
+#include "ops/health/answers.h"
+#include "ops/health/faults.h"
+#include "ops/health/findings.h"
+#include "ops/health/member_health.h"
 #include "pd/timestamp.h"
 
 #include <nlohmann/json.hpp>

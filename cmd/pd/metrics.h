@@ -4,8 +4,8 @@
 // Thread-safety: safe, because all sources may be read from any thread.
 #pragma once
 
-#include "cmd/daemon/scrub.h"
-#include "cmd/daemon/security.h"
+#include "ops/daemon/scrub.h"
+#include "ops/daemon/security.h"
 #include "pd/group/member.h"
 
 #include <prometheus/collectable.h>

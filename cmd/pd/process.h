@@ -5,9 +5,9 @@
 // it.
 #pragma once
 
-#include "cmd/daemon/security.h"
 #include "cmd/pd/settings.h"
 #include "engine/base/status.h"
+#include "ops/daemon/security.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,18 +1,18 @@
 #include "cmd/pd/relay.h"
 
-#include "cmd/daemon/allocator.h"
 #include "cmd/pd/store_addresses.h"
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
 #include "engine/base/random.h"
+#include "lib/auth/access/command_access.h"
+#include "lib/auth/sign_in/guard.h"
+#include "lib/auth/users/refusal.h"
+#include "lib/net/grpc/refusals.h"
+#include "lib/net/grpc/unary_call.h"
+#include "ops/daemon/allocator.h"
 #include "pd/rpc/server.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
-#include "proto/net/refusals.h"
-#include "proto/net/unary_call.h"
 #include "proto/relay.grpc.pb.h"
-#include "raftstore/access/command_access.h"
-#include "security/sign_in/guard.h"
-#include "security/users/refusal.h"
 
 #include <algorithm>
 #include <atomic>

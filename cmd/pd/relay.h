@@ -6,8 +6,8 @@
 #pragma once
 
 #include "engine/base/executor.h"
-#include "proto/net/hosted_service.h"
-#include "proto/net/poller.h"
+#include "lib/net/grpc/hosted_service.h"
+#include "lib/net/grpc/poller.h"
 
 #include <memory>
 #include <string>

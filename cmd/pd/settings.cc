@@ -1,7 +1,7 @@
 #include "cmd/pd/settings.h"
 
-#include "cmd/daemon/flags.h"
-#include "cmd/daemon/scrub.h"
+#include "ops/daemon/flags.h"
+#include "ops/daemon/scrub.h"
 #include "pd/gc/gc_state.h"
 
 #include <absl/time/time.h>

@@ -3,11 +3,11 @@
 // Thread-safety: values and pure functions.
 #pragma once
 
-#include "cmd/config/address.h"
-#include "cmd/config/topology.h"
-#include "cmd/daemon/security.h"
 #include "engine/base/status.h"
-#include "region/region.h"
+#include "lib/region/region.h"
+#include "ops/daemon/security.h"
+#include "ops/topology/address.h"
+#include "ops/topology/topology.h"
 
 #include <absl/time/time.h>
 

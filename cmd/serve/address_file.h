@@ -10,7 +10,7 @@
 
 #include "engine/base/status.h"
 #include "engine/vfs/file_system.h"
-#include "region/region.h"
+#include "lib/region/region.h"
 
 #include <map>
 #include <string>

@@ -7,11 +7,11 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
+#include "lib/net/grpc/poller.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "percolator/client/client.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
 #include "percolator/client/routing/tick_timer.h"
-#include "proto/net/poller.h"
 
 #include <cstdint>
 #include <functional>

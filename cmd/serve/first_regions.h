@@ -10,8 +10,8 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "lib/region/region.h"
 #include "proto/pd.pb.h"
-#include "region/region.h"
 
 #include <cstdint>
 #include <set>

@@ -1,6 +1,6 @@
 #include "cmd/serve/first_regions.h"
 
-#include "region/region_proto.h"
+#include "lib/region/region_proto.h"
 
 #include <catch2/catch.hpp>
 

@@ -2,7 +2,7 @@
 
 #include "cmd/serve/readiness.h"
 #include "engine/base/executor.h"
-#include "proto/net/poller.h"
+#include "lib/net/grpc/poller.h"
 
 #include <fmt/ranges.h>
 #include <spdlog/spdlog.h>

@@ -4,12 +4,12 @@
 // Thread-safety: safe.
 #pragma once
 
-#include "cmd/daemon/problems.h"
-#include "cmd/daemon/process_health.h"
 #include "cmd/serve/overview.h"
 #include "cmd/serve/protection.h"
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
+#include "ops/daemon/problems.h"
+#include "ops/daemon/process_health.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "raftstore/store/health/distress.h"
 

@@ -1,6 +1,6 @@
 #include "cmd/serve/memory_plan.h"
 
-#include "cmd/daemon/allocator.h"
+#include "ops/daemon/allocator.h"
 
 #include <algorithm>
 

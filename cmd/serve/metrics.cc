@@ -1,8 +1,8 @@
 #include "cmd/serve/metrics.h"
 
-#include "cmd/config/key_text.h"
-#include "cmd/daemon/metrics.h"
-#include "cmd/daemon/process_health.h"
+#include "ops/daemon/metrics.h"
+#include "ops/daemon/process_health.h"
+#include "ops/topology/key_text.h"
 #include "proto/pd.pb.h"
 
 #include <nlohmann/json.hpp>

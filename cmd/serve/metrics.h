@@ -3,11 +3,11 @@
 // Thread-safety: safe, because all sources may be read from any thread.
 #pragma once
 
-#include "cmd/daemon/scrub.h"
-#include "cmd/daemon/security.h"
 #include "cmd/serve/command_watch.h"
 #include "cmd/serve/overview.h"
 #include "engine/db.h"
+#include "ops/daemon/scrub.h"
+#include "ops/daemon/security.h"
 #include "raftstore/transport/transport.h"
 
 #include <prometheus/collectable.h>

@@ -4,7 +4,7 @@
 // Thread-safety: values and pure functions.
 #pragma once
 
-#include "hot/hot_keys.h"
+#include "lib/hot/hot_keys.h"
 #include "raftstore/store/peer/readiness.h"
 #include "raftstore/store/peer/report.h"
 

@@ -1,6 +1,6 @@
 #include "cmd/serve/pd_members_file.h"
 
-#include "cmd/config/address.h"
+#include "ops/topology/address.h"
 
 #include <cstdint>
 #include <string_view>

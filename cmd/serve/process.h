@@ -3,9 +3,9 @@
 // Thread-safety: none. Call all functions on the same thread. Run() calls the store's ticks on it.
 #pragma once
 
-#include "cmd/daemon/security.h"
 #include "cmd/serve/settings.h"
 #include "engine/base/status.h"
+#include "ops/daemon/security.h"
 
 #include <cstdint>
 #include <functional>

@@ -3,12 +3,12 @@
 // Thread-safety: safe, but only the main thread may start and stop the watch.
 #pragma once
 
-#include "cmd/daemon/problems.h"
-#include "cmd/daemon/security.h"
 #include "cmd/serve/user_watch.h"
+#include "lib/net/grpc/credentials.h"
+#include "ops/daemon/problems.h"
+#include "ops/daemon/security.h"
 #include "pd/client/pd_client.h"
 #include "proto/meta.pb.h"
-#include "proto/net/credentials.h"
 
 #include <memory>
 #include <optional>

@@ -3,8 +3,8 @@
 // Thread-safety: pure functions.
 #pragma once
 
-#include "cmd/daemon/problems.h"
 #include "cmd/serve/overview.h"
+#include "ops/daemon/problems.h"
 
 #include <string>
 #include <vector>

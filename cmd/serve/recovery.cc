@@ -1,7 +1,7 @@
 #include "cmd/serve/recovery.h"
 
+#include "lib/region/region_proto.h"
 #include "raftstore/store/recovery_call.h"
-#include "region/region_proto.h"
 
 namespace nokv::serve {
 

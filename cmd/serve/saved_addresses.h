@@ -8,8 +8,8 @@
 
 #include "engine/base/mutex.h"
 #include "engine/vfs/file_system.h"
+#include "lib/region/region.h"
 #include "raftstore/store/storage/home.h"
-#include "region/region.h"
 
 #include <map>
 #include <optional>

@@ -1,10 +1,10 @@
 #include "cmd/serve/settings.h"
 
-#include "cmd/daemon/flags.h"
-#include "cmd/daemon/memory_limit.h"
-#include "cmd/daemon/scrub.h"
 #include "engine/base/machine_memory.h"
-#include "hot/write_limit.h"
+#include "lib/hot/write_limit.h"
+#include "ops/daemon/flags.h"
+#include "ops/daemon/memory_limit.h"
+#include "ops/daemon/scrub.h"
 #include "pd/client/known_members.h"
 #include "raftstore/store/storage/home.h"
 

@@ -3,13 +3,13 @@
 // Thread-safety: values and pure functions.
 #pragma once
 
-#include "cmd/config/address.h"
-#include "cmd/config/topology.h"
-#include "cmd/daemon/security.h"
 #include "cmd/serve/memory_plan.h"
 #include "engine/base/status.h"
+#include "lib/region/region.h"
+#include "ops/daemon/security.h"
+#include "ops/topology/address.h"
+#include "ops/topology/topology.h"
 #include "raftstore/store/runtime/options.h"
-#include "region/region.h"
 
 #include <absl/time/time.h>
 

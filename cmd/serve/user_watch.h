@@ -3,11 +3,11 @@
 // Thread-safety: safe. The destructor waits for a running read.
 #pragma once
 
-#include "cmd/daemon/problems.h"
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "engine/base/mutex.h"
-#include "security/users/user_store.h"
+#include "lib/auth/users/user_store.h"
+#include "ops/daemon/problems.h"
 
 #include <cstdint>
 #include <functional>

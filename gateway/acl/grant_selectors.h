@@ -10,7 +10,7 @@
 
 #include "gateway/acl/catalog.h"
 #include "gateway/acl/selector.h"
-#include "security/users/user.h"
+#include "lib/auth/users/user.h"
 
 #include <optional>
 #include <string_view>

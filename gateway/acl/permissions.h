@@ -6,7 +6,7 @@
 #include "gateway/acl/catalog.h"
 #include "gateway/acl/rules.h"
 #include "gateway/acl/selector.h"
-#include "security/users/user.h"
+#include "lib/auth/users/user.h"
 
 #include <cstddef>
 #include <optional>

@@ -1,7 +1,7 @@
 #include "gateway/acl/rules.h"
 
 #include "gateway/text/words.h"
-#include "security/users/user.h"
+#include "lib/auth/users/user.h"
 
 namespace nokv::acl {
 

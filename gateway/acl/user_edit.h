@@ -5,8 +5,8 @@
 
 #include "engine/base/status.h"
 #include "gateway/acl/catalog.h"
-#include "security/sign_in/passwords.h"
-#include "security/users/user.h"
+#include "lib/auth/sign_in/passwords.h"
+#include "lib/auth/users/user.h"
 
 #include <cstddef>
 #include <functional>

@@ -3,7 +3,7 @@
 #include "gateway/backend/engine_expiry.h"
 #include "gateway/backend/format_record.h"
 #include "gateway/backend/key_encoding.h"
-#include "security/users/user_store.h"
+#include "lib/auth/users/user_store.h"
 
 #include <algorithm>
 #include <optional>

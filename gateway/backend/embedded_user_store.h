@@ -1,4 +1,4 @@
-// The users of an embedded database, as rows in it (security/users/user_store.h).
+// The users of an embedded database, as rows in it (lib/auth/users/user_store.h).
 //
 // Writes are synced at every level of durability. The first one raises the format of the Redis data
 // to 4, so that older programs, which would ignore the users, refuse the database. On a full
@@ -8,8 +8,8 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "security/users/user_set.h"
-#include "security/users/user_store.h"
+#include "lib/auth/users/user_set.h"
+#include "lib/auth/users/user_store.h"
 
 #include <memory>
 

@@ -9,8 +9,8 @@
 //   due      = FF 'd' expiry_ms:u64 object key       -> gateway/cluster/expired_keys.h
 //   counts   = FF 'c' database                      -> keys:u64 expiring:u64, little-endian
 //   format   = FF 'f'                               -> format_record.h
-//   checking = FF 'u'                               -> security/users/user_store.h
-//   user     = FF 'u' name                          -> security/users/user.h
+//   checking = FF 'u'                               -> lib/auth/users/user_store.h
+//   user     = FF 'u' name                          -> lib/auth/users/user.h
 //   rest     = slot:u16 hash:40 escaped
 //   escaped  = the key with 00 as 00 FF, then 00 01
 //   collection = database slot:u16 80 part:u32 id:u64

@@ -10,9 +10,9 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "gateway/command/command.h"
-#include "hot/hot_keys.h"
-#include "hot/sampler.h"
-#include "hot/write_limit.h"
+#include "lib/hot/hot_keys.h"
+#include "lib/hot/sampler.h"
+#include "lib/hot/write_limit.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -3,7 +3,7 @@
 #include "gateway/command/access/sessions.h"
 #include "gateway/command/arguments.h"
 #include "gateway/server/tls/admission.h"
-#include "security/sign_in/guard.h"
+#include "lib/auth/sign_in/guard.h"
 
 #include <algorithm>
 #include <array>

@@ -7,8 +7,8 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "lib/auth/users/refusal.h"
 #include "proto/pd_group.pb.h"
-#include "security/users/refusal.h"
 
 #include <absl/time/time.h>
 

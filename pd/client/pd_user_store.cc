@@ -1,7 +1,7 @@
 #include "pd/client/pd_user_store.h"
 
 #include "engine/base/mutex.h"
-#include "security/users/refusal.h"
+#include "lib/auth/users/refusal.h"
 
 #include <optional>
 #include <string>

@@ -12,9 +12,9 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "lib/auth/users/user_set.h"
+#include "lib/auth/users/user_store.h"
 #include "pd/client/pd_client.h"
-#include "security/users/user_set.h"
-#include "security/users/user_store.h"
 
 #include <memory>
 

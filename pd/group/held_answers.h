@@ -8,7 +8,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "raftstore/raft/entry.h"
+#include "lib/raft/entry.h"
 
 #include <cstdint>
 #include <functional>

@@ -7,8 +7,8 @@
 // Thread-safety: none. Times are those of the monotonic clock.
 #pragma once
 
+#include "lib/raft/message.h"
 #include "proto/pd_group.pb.h"
-#include "raftstore/raft/message.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -14,10 +14,10 @@
 
 #include "engine/base/status.h"
 #include "engine/db.h"
+#include "lib/raft/log_reader.h"
+#include "lib/raft/raft.h"
+#include "lib/raft/ready.h"
 #include "proto/pd_group.pb.h"
-#include "raftstore/raft/log_reader.h"
-#include "raftstore/raft/raft.h"
-#include "raftstore/raft/ready.h"
 
 #include <cstdint>
 #include <deque>

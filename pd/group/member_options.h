@@ -4,10 +4,10 @@
 #pragma once
 
 #include "engine/base/health.h"
+#include "lib/auth/users/user_set.h"
 #include "pd/group/member_network.h"
 #include "pd/server/placement_driver.h"
 #include "proto/meta.pb.h"
-#include "security/users/user_set.h"
 
 #include <absl/time/time.h>
 

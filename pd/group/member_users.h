@@ -7,8 +7,8 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "lib/auth/users/user_set.h"
 #include "pd/storage/pd_storage.h"
-#include "security/users/user_set.h"
 
 #include <atomic>
 #include <cstdint>

@@ -10,8 +10,8 @@
 
 #include "engine/base/status.h"
 #include "engine/db.h"
+#include "lib/raft/message.h"
 #include "proto/pd_group.pb.h"
-#include "raftstore/raft/message.h"
 
 #include <cstdint>
 #include <optional>

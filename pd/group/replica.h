@@ -7,6 +7,7 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "lib/raft/raft.h"
 #include "pd/group/fitness.h"
 #include "pd/group/held_answers.h"
 #include "pd/group/links.h"
@@ -14,7 +15,6 @@
 #include "pd/group/record_copy.h"
 #include "pd/group/roster.h"
 #include "proto/pd_group.pb.h"
-#include "raftstore/raft/raft.h"
 
 #include <cstdint>
 #include <memory>

@@ -7,8 +7,8 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "lib/raft/config_change.h"
 #include "proto/pd_group.pb.h"
-#include "raftstore/raft/config_change.h"
 
 #include <cstddef>
 #include <functional>

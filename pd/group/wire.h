@@ -5,8 +5,8 @@
 
 #include "engine/base/status.h"
 #include "engine/write_batch.h"
+#include "lib/raft/message.h"
 #include "proto/pd_group.pb.h"
-#include "raftstore/raft/message.h"
 
 #include <string>
 

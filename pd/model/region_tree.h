@@ -6,7 +6,7 @@
 // Thread-safety: none.
 #pragma once
 
-#include "region/region.h"
+#include "lib/region/region.h"
 
 #include <cstddef>
 #include <cstdint>

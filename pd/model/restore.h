@@ -7,8 +7,8 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "lib/region/restore_stage.h"
 #include "pd/model/cluster.h"
-#include "region/restore_stage.h"
 
 #include <cstddef>
 #include <cstdint>

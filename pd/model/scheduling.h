@@ -4,7 +4,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "region/region.h"
+#include "lib/region/region.h"
 
 #include <cstdint>
 #include <optional>

@@ -10,7 +10,7 @@
 
 #include "engine/base/health.h"
 #include "engine/base/scrub_status.h"
-#include "region/region.h"
+#include "lib/region/region.h"
 
 #include <cstdint>
 #include <memory>

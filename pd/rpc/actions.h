@@ -4,9 +4,9 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include "lib/auth/users/user_set.h"
 #include "proto/pd.pb.h"
 #include "proto/pd_group.pb.h"
-#include "security/users/user_set.h"
 
 #include <string>
 

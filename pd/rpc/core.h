@@ -4,12 +4,12 @@
 // Thread-safety: calls are accepted on the loop's thread. They may end on any thread.
 #pragma once
 
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/gate.h"
+#include "lib/net/grpc/unary_call.h"
 #include "pd/group/member.h"
 #include "pd/rpc/server.h"
 #include "pd/rpc/user_share.h"
-#include "proto/net/completion_loop.h"
-#include "proto/net/gate.h"
-#include "proto/net/unary_call.h"
 #include "proto/pd.pb.h"
 #include "proto/pd_group.pb.h"
 

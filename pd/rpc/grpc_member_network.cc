@@ -1,10 +1,10 @@
 #include "pd/rpc/grpc_member_network.h"
 
 #include "engine/base/mutex.h"
-#include "proto/net/channel.h"
-#include "proto/net/completion_loop.h"
-#include "proto/net/dialer.h"
-#include "proto/net/refusals.h"
+#include "lib/net/grpc/channel.h"
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/dialer.h"
+#include "lib/net/grpc/refusals.h"
 #include "proto/pd_group.grpc.pb.h"
 
 #include <grpc/support/time.h>

@@ -4,9 +4,9 @@
 #pragma once
 
 #include "engine/base/clock.h"
+#include "lib/net/grpc/credentials.h"
+#include "lib/net/grpc/poller.h"
 #include "pd/group/member_network.h"
-#include "proto/net/credentials.h"
-#include "proto/net/poller.h"
 
 #include <memory>
 #include <string>

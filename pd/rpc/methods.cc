@@ -1,11 +1,11 @@
 // Maps each method of proto/pd.proto and proto/pd_group.proto to a call of `Member`.
+#include "lib/net/grpc/door_rules.h"
+#include "lib/net/grpc/unary_call.h"
 #include "pd/group/membership.h"
 #include "pd/rpc/actions.h"
 #include "pd/rpc/stream_call.h"
 #include "pd/rpc/user_calls.h"
 #include "pd/service/heartbeat_session.h"
-#include "proto/net/door_rules.h"
-#include "proto/net/unary_call.h"
 
 #include <memory>
 #include <string>

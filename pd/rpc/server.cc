@@ -1,9 +1,9 @@
 #include "pd/rpc/server.h"
 
+#include "lib/net/grpc/channel.h"
+#include "lib/net/grpc/health.h"
+#include "lib/net/grpc/port.h"
 #include "pd/rpc/core.h"
-#include "proto/net/channel.h"
-#include "proto/net/health.h"
-#include "proto/net/port.h"
 
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>

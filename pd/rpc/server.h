@@ -9,9 +9,9 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "proto/net/hosted_service.h"
-#include "proto/net/memory_queue.h"
-#include "proto/net/poller.h"
+#include "lib/net/grpc/hosted_service.h"
+#include "lib/net/grpc/memory_queue.h"
+#include "lib/net/grpc/poller.h"
 
 #include <absl/time/time.h>
 

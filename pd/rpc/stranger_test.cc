@@ -1,8 +1,8 @@
 // Tests what unknown clients get from the server: health checks, reflection, and errors for invalid
 // requests.
+#include "lib/net/grpc/channel.h"
 #include "pd/rpc/test_pd.h"
 #include "proto/health.grpc.pb.h"
-#include "proto/net/channel.h"
 
 #include <grpcpp/channel.h>
 #include <grpcpp/completion_queue.h>

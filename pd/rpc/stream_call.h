@@ -9,8 +9,8 @@
 // step begins only after that.
 #pragma once
 
+#include "lib/net/grpc/channel.h"
 #include "pd/rpc/core.h"
-#include "proto/net/channel.h"
 
 #include <functional>
 #include <grpcpp/server_context.h>

@@ -8,12 +8,12 @@
 
 #include "engine/base/mutex.h"
 #include "engine/vfs/mem_file_system.h"
+#include "lib/auth/sign_in/guard.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "pd/group/member.h"
 #include "pd/rpc/grpc_member_network.h"
 #include "pd/rpc/member_ticker.h"
 #include "pd/rpc/server.h"
-#include "security/sign_in/guard.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,8 +1,8 @@
 #include "pd/rpc/user_calls.h"
 
+#include "lib/auth/sign_in/passwords.h"
 #include "pd/gc/gc_state.h"
 #include "pd/timestamp.h"
-#include "security/sign_in/passwords.h"
 
 #include <absl/strings/ascii.h>
 

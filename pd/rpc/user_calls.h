@@ -1,14 +1,14 @@
 // The calls that an ordinary user may make. The leader doesn't know callers, so the member that the
 // client reaches rewrites the request and the response.
 //
-// Routes lose all borders that aren't the user's own keys (security/users/key_ranges.h), and all
+// Routes lose all borders that aren't the user's own keys (lib/auth/users/key_ranges.h), and all
 // that their regions tell about the data of others. Holds get names that only this user can reach.
 //
 // Thread-safety: safe. `caller` must have an account.
 #pragma once
 
+#include "lib/auth/users/caller.h"
 #include "pd/group/member.h"
-#include "security/users/caller.h"
 
 namespace nokv::pd {
 

@@ -2,11 +2,11 @@
 // processes.
 #include "pd/rpc/user_calls.h"
 
+#include "lib/net/grpc/channel.h"
 #include "pd/rpc/actions.h"
 #include "pd/rpc/test_pd.h"
 #include "pd/rpc/user_share.h"
 #include "pd/timestamp.h"
-#include "proto/net/channel.h"
 #include "proto/pd.grpc.pb.h"
 
 #include <catch2/catch.hpp>

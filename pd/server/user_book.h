@@ -8,9 +8,9 @@
 
 #include "engine/base/mutex.h"
 #include "engine/base/status.h"
+#include "lib/auth/users/user_set.h"
 #include "pd/storage/state_writer.h"
 #include "pd/storage/user_records.h"
-#include "security/users/user_set.h"
 
 #include <absl/functional/function_ref.h>
 

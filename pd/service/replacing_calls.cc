@@ -1,6 +1,6 @@
 #include "pd/service/replacing_calls.h"
 
-#include "region/region_proto.h"
+#include "lib/region/region_proto.h"
 
 #include <utility>
 

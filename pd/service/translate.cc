@@ -1,9 +1,9 @@
 #include "pd/service/translate.h"
 
+#include "lib/region/region_proto.h"
 #include "pd/health_report.h"
 #include "pd/scrub_report.h"
 #include "pd/service/translate_monitoring.h"
-#include "region/region_proto.h"
 
 #include <algorithm>
 #include <cmath>

@@ -1,6 +1,6 @@
 #include "pd/service/translate.h"
 
-#include "region/region_proto.h"
+#include "lib/region/region_proto.h"
 
 #include <catch2/catch.hpp>
 

@@ -10,12 +10,12 @@
 #include "engine/base/mutex.h"
 #include "engine/base/status.h"
 #include "engine/db.h"
+#include "lib/region/region.h"
 #include "pd/gc/gc_state.h"
 #include "pd/model/scheduling.h"
 #include "pd/model/store.h"
 #include "pd/storage/state_writer.h"
 #include "pd/storage/user_records.h"
-#include "region/region.h"
 
 #include <atomic>
 #include <cstdint>

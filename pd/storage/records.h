@@ -18,7 +18,7 @@
 //   "r" id (8 bytes, big-endian)  version, region
 //   "s" id (8 bytes, big-endian)  version, store
 //   "u" name            user        version, version of the users at its last change, the user as
-//                                   in security/users/user.h, but with the name "-"
+//                                   in lib/auth/users/user.h, but with the name "-"
 //   "w"                 users' settings   version, version of the users, version of the last
 //                                   removal, 1 if checking or else 0, count { version checksum }
 //
@@ -39,11 +39,11 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "lib/region/region.h"
 #include "pd/gc/gc_state.h"
 #include "pd/model/restore.h"
 #include "pd/model/scheduling.h"
 #include "pd/model/store.h"
-#include "region/region.h"
 
 #include <cstdint>
 #include <string>

@@ -8,11 +8,11 @@
 
 #include "engine/base/status.h"
 #include "engine/write_batch.h"
+#include "lib/region/region.h"
 #include "pd/gc/gc_state.h"
 #include "pd/model/restore.h"
 #include "pd/model/scheduling.h"
 #include "pd/model/store.h"
-#include "region/region.h"
 
 #include <cstdint>
 #include <map>

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "security/users/user.h"
+#include "lib/auth/users/user.h"
 
 #include <cstdint>
 #include <string>

@@ -1,7 +1,7 @@
 #include "percolator/service/core.h"
 
+#include "lib/net/grpc/time_left.h"
 #include "percolator/service/failure.h"
-#include "proto/net/time_left.h"
 
 #include <algorithm>
 

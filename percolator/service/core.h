@@ -3,10 +3,10 @@
 // Thread-safety: the counters are safe. Everything else is set before the first call.
 #pragma once
 
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/deliveries.h"
+#include "lib/net/grpc/unary_call.h"
 #include "percolator/service/transaction_service.h"
-#include "proto/net/completion_loop.h"
-#include "proto/net/deliveries.h"
-#include "proto/net/unary_call.h"
 #include "proto/txn.pb.h"
 
 #include <absl/time/time.h>

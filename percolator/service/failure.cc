@@ -1,8 +1,8 @@
 #include "percolator/service/failure.h"
 
+#include "lib/net/grpc/channel.h"
 #include "percolator/client/cause.h"
 #include "percolator/mvcc/key_codec.h"
-#include "proto/net/channel.h"
 
 #include <absl/strings/cord.h>
 #include <absl/types/optional.h>

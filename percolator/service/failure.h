@@ -5,9 +5,9 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "lib/auth/users/caller.h"
 #include "percolator/client/client.h"
 #include "proto/txn.pb.h"
-#include "security/users/caller.h"
 
 #include <string_view>
 

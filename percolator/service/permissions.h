@@ -5,8 +5,8 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "lib/auth/users/caller.h"
 #include "proto/txn.pb.h"
-#include "security/users/caller.h"
 
 namespace nokv::txn {
 

@@ -1,9 +1,9 @@
 #include "percolator/service/request_shape.h"
 
+#include "lib/net/grpc/message_shape.h"
 #include "percolator/client/commit.h"
 #include "percolator/service/failure.h"
 #include "percolator/service/operations.h"
-#include "proto/net/message_shape.h"
 
 #include <array>
 #include <cstddef>

@@ -1,9 +1,9 @@
 #include "percolator/service/scan_stream.h"
 
+#include "lib/net/grpc/checked_message.h"
 #include "percolator/service/failure.h"
 #include "percolator/service/permissions.h"
 #include "percolator/service/request_shape.h"
-#include "proto/net/checked_message.h"
 
 #include <algorithm>
 #include <utility>

@@ -3,9 +3,9 @@
 // Thread-safety: none.
 #pragma once
 
+#include "lib/net/grpc/channel.h"
 #include "percolator/client/testing/test_fixture.h"
 #include "percolator/service/operations.h"
-#include "proto/net/channel.h"
 
 #include <absl/strings/cord.h>
 #include <absl/types/optional.h>

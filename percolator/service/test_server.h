@@ -6,11 +6,11 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
+#include "lib/net/grpc/channel.h"
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/poller.h"
 #include "percolator/client/testing/test_world.h"
 #include "percolator/service/transaction_service.h"
-#include "proto/net/channel.h"
-#include "proto/net/completion_loop.h"
-#include "proto/net/poller.h"
 #include "proto/txn.grpc.pb.h"
 
 #include <catch2/catch.hpp>

@@ -9,10 +9,10 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
+#include "lib/net/grpc/gate.h"
+#include "lib/net/grpc/hosted_service.h"
+#include "lib/net/grpc/memory_queue.h"
 #include "percolator/client/client.h"
-#include "proto/net/gate.h"
-#include "proto/net/hosted_service.h"
-#include "proto/net/memory_queue.h"
 
 #include <absl/time/time.h>
 

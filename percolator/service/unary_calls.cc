@@ -1,12 +1,12 @@
 #include "percolator/service/unary_calls.h"
 
+#include "lib/net/grpc/checked_message.h"
+#include "lib/net/grpc/unary_call.h"
 #include "percolator/mvcc/key_codec.h"
 #include "percolator/service/failure.h"
 #include "percolator/service/operations.h"
 #include "percolator/service/permissions.h"
 #include "percolator/service/request_shape.h"
-#include "proto/net/checked_message.h"
-#include "proto/net/unary_call.h"
 
 #include <algorithm>
 #include <grpcpp/support/byte_buffer.h>

@@ -1,7 +1,7 @@
 // Tests for bugs that the Raft logs of other systems had. docs/internals/faults.md lists them all.
+#include "lib/raft/raft.h"
 #include "raftstore/log_store/log_store.h"
 #include "raftstore/log_store/test_bench.h"
-#include "raftstore/raft/raft.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,6 +1,6 @@
 #include "raftstore/log_store/log_store.h"
 
-#include "raftstore/raft/raft.h"
+#include "lib/raft/raft.h"
 
 #include <algorithm>
 #include <utility>

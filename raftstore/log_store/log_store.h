@@ -8,8 +8,8 @@
 #pragma once
 
 #include "engine/groups.h"
+#include "lib/raft/ready.h"
 #include "raftstore/log_store/region_log.h"
-#include "raftstore/raft/ready.h"
 
 #include <cstdint>
 #include <functional>

@@ -1,7 +1,7 @@
 #include "raftstore/log_store/log_store.h"
 
+#include "lib/raft/raft.h"
 #include "raftstore/log_store/test_bench.h"
-#include "raftstore/raft/raft.h"
 
 #include <catch2/catch.hpp>
 

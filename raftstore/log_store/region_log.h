@@ -5,9 +5,9 @@
 #pragma once
 
 #include "engine/groups.h"
+#include "lib/raft/log_reader.h"
+#include "lib/region/region.h"
 #include "raftstore/log_store/region_state.h"
-#include "raftstore/raft/log_reader.h"
-#include "region/region.h"
 
 #include <memory>
 #include <optional>

@@ -5,8 +5,8 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "raftstore/raft/entry.h"
-#include "raftstore/raft/message.h"
+#include "lib/raft/entry.h"
+#include "lib/raft/message.h"
 
 #include <memory>
 #include <string>

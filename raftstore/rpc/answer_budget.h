@@ -7,8 +7,8 @@
 // Thread-safety: safe.
 #pragma once
 
+#include "lib/net/grpc/byte_budget.h"
 #include "proto/kv.pb.h"
-#include "proto/net/byte_budget.h"
 
 #include <cstdint>
 

@@ -1,6 +1,6 @@
 #include "raftstore/rpc/batch_shape.h"
 
-#include "proto/net/message_shape.h"
+#include "lib/net/grpc/message_shape.h"
 #include "raftstore/rpc/kv_service.h"
 
 #include <algorithm>

@@ -1,10 +1,10 @@
 // Tests the callers that a store's services admit. The guard has no certificates, so passwords
 // travel in plain text here.
+#include "lib/auth/sign_in/guard.h"
 #include "proto/raft.grpc.pb.h"
 #include "raftstore/rpc/copy_message.h"
 #include "raftstore/rpc/copy_service.h"
 #include "raftstore/rpc/test_world.h"
-#include "security/sign_in/guard.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,8 +1,8 @@
 #include "raftstore/rpc/copy_client.h"
 
+#include "lib/auth/users/refusal.h"
 #include "proto/raft.grpc.pb.h"
 #include "raftstore/rpc/copy_message.h"
-#include "security/users/refusal.h"
 
 #include <algorithm>
 #include <grpcpp/alarm.h>

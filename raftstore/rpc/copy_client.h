@@ -10,10 +10,10 @@
 #pragma once
 
 #include "engine/base/mutex.h"
-#include "proto/net/channel.h"
-#include "proto/net/completion_loop.h"
-#include "proto/net/dialer.h"
-#include "proto/net/refusals.h"
+#include "lib/net/grpc/channel.h"
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/dialer.h"
+#include "lib/net/grpc/refusals.h"
 #include "raftstore/rpc/copy_request.h"
 #include "raftstore/transport/dependencies.h"
 

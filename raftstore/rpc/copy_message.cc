@@ -1,7 +1,7 @@
 #include "raftstore/rpc/copy_message.h"
 
 #include "engine/base/crc32c.h"
-#include "proto/net/message_shape.h"
+#include "lib/net/grpc/message_shape.h"
 
 #include <array>
 

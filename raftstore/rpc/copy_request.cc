@@ -1,7 +1,7 @@
 #include "raftstore/rpc/copy_request.h"
 
-#include "proto/net/checked_message.h"
-#include "proto/net/message_shape.h"
+#include "lib/net/grpc/checked_message.h"
+#include "lib/net/grpc/message_shape.h"
 #include "raftstore/rpc/copy_message.h"
 
 #include <array>

@@ -1,8 +1,8 @@
 #include "raftstore/rpc/copy_service.h"
 
-#include "proto/net/byte_budget.h"
-#include "proto/net/deliveries.h"
-#include "proto/net/unary_call.h"
+#include "lib/net/grpc/byte_budget.h"
+#include "lib/net/grpc/deliveries.h"
+#include "lib/net/grpc/unary_call.h"
 #include "proto/raft.grpc.pb.h"
 #include "raftstore/rpc/copy_message.h"
 

@@ -10,8 +10,8 @@
 #pragma once
 
 #include "engine/base/clock.h"
-#include "proto/net/gate.h"
-#include "proto/net/hosted_service.h"
+#include "lib/net/grpc/gate.h"
+#include "lib/net/grpc/hosted_service.h"
 #include "raftstore/rpc/copy_request.h"
 
 #include <absl/time/time.h>

@@ -1,8 +1,8 @@
 #include "raftstore/rpc/kv_call.h"
 
-#include "proto/net/checked_message.h"
-#include "proto/net/time_left.h"
-#include "raftstore/access/command_access.h"
+#include "lib/auth/access/command_access.h"
+#include "lib/net/grpc/checked_message.h"
+#include "lib/net/grpc/time_left.h"
 #include "raftstore/rpc/batch_shape.h"
 #include "raftstore/rpc/frame_buffer.h"
 

@@ -3,7 +3,7 @@
 // Thread-safety: steps run on the loop's thread. The result may come on any thread.
 #pragma once
 
-#include "proto/net/completion_loop.h"
+#include "lib/net/grpc/completion_loop.h"
 #include "raftstore/rpc/kv_core.h"
 
 #include <memory>

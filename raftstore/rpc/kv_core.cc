@@ -1,6 +1,6 @@
 #include "raftstore/rpc/kv_core.h"
 
-#include "raftstore/access/command_access.h"
+#include "lib/auth/access/command_access.h"
 
 #include <string>
 #include <utility>

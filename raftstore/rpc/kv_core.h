@@ -5,11 +5,11 @@
 #pragma once
 
 #include "engine/base/clock.h"
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/deliveries.h"
+#include "lib/net/grpc/gate.h"
+#include "lib/net/grpc/unary_call.h"
 #include "proto/kv.pb.h"
-#include "proto/net/completion_loop.h"
-#include "proto/net/deliveries.h"
-#include "proto/net/gate.h"
-#include "proto/net/unary_call.h"
 #include "raftstore/rpc/answer_budget.h"
 #include "raftstore/rpc/kv_handler.h"
 #include "raftstore/rpc/kv_service.h"

@@ -9,9 +9,9 @@
 #pragma once
 
 #include "engine/base/clock.h"
-#include "proto/net/completion_loop.h"
-#include "proto/net/gate.h"
-#include "proto/net/memory_queue.h"
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/gate.h"
+#include "lib/net/grpc/memory_queue.h"
 #include "raftstore/rpc/kv_handler.h"
 
 #include <absl/time/time.h>

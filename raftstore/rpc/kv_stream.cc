@@ -1,9 +1,9 @@
 #include "raftstore/rpc/kv_stream.h"
 
-#include "proto/net/admission.h"
-#include "proto/net/channel.h"
-#include "proto/net/checked_message.h"
-#include "raftstore/access/command_access.h"
+#include "lib/auth/access/command_access.h"
+#include "lib/net/grpc/admission.h"
+#include "lib/net/grpc/channel.h"
+#include "lib/net/grpc/checked_message.h"
 #include "raftstore/rpc/batch_shape.h"
 
 #include <absl/cleanup/cleanup.h>

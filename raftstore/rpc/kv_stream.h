@@ -14,7 +14,7 @@
 #pragma once
 
 #include "engine/base/mutex.h"
-#include "proto/net/completion_loop.h"
+#include "lib/net/grpc/completion_loop.h"
 #include "raftstore/rpc/kv_core.h"
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "raftstore/rpc/raft_network.h"
 
-#include "proto/net/dialer.h"
+#include "lib/net/grpc/dialer.h"
 #include "raftstore/rpc/frame_buffer.h"
 
 #include <atomic>

@@ -7,10 +7,10 @@
 #pragma once
 
 #include "engine/base/mutex.h"
-#include "proto/net/channel.h"
-#include "proto/net/completion_loop.h"
-#include "proto/net/poller.h"
-#include "proto/net/refusals.h"
+#include "lib/net/grpc/channel.h"
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/poller.h"
+#include "lib/net/grpc/refusals.h"
 #include "raftstore/transport/network.h"
 
 #include <memory>

@@ -1,7 +1,7 @@
 #include "raftstore/rpc/raft_service.h"
 
 #include "engine/base/mutex.h"
-#include "proto/net/admission.h"
+#include "lib/net/grpc/admission.h"
 #include "proto/raft.grpc.pb.h"
 #include "raftstore/rpc/frame_buffer.h"
 

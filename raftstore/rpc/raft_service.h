@@ -3,8 +3,8 @@
 // Thread-safety: call Start() once. Then events run on the loop's thread, one at a time.
 #pragma once
 
-#include "proto/net/completion_loop.h"
-#include "proto/net/gate.h"
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/gate.h"
 #include "raftstore/transport/network.h"
 
 #include <memory>

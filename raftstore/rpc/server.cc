@@ -1,8 +1,8 @@
 #include "raftstore/rpc/server.h"
 
-#include "proto/net/completion_loop.h"
-#include "proto/net/health.h"
-#include "proto/net/port.h"
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/health.h"
+#include "lib/net/grpc/port.h"
 #include "raftstore/rpc/frame_buffer.h"
 #include "raftstore/rpc/kv_service.h"
 #include "raftstore/rpc/raft_service.h"

@@ -9,8 +9,8 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
-#include "proto/net/hosted_service.h"
-#include "proto/net/poller.h"
+#include "lib/net/grpc/hosted_service.h"
+#include "lib/net/grpc/poller.h"
 #include "raftstore/rpc/kv_handler.h"
 #include "raftstore/rpc/kv_service.h"
 #include "raftstore/transport/network.h"

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "engine/base/mutex.h"
+#include "lib/net/grpc/channel.h"
 #include "proto/kv.grpc.pb.h"
-#include "proto/net/channel.h"
 #include "raftstore/rpc/server.h"
 
 #include <catch2/catch.hpp>

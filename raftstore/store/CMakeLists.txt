@@ -1,6 +1,6 @@
 # A store: the regions of one process, served by one event loop.
 set(sources
-    commit_watch.cc garbage_collector.cc
+    commit_watch.cc garbage_collector.cc lease_file.cc
     heartbeats.cc loop.cc loop_admission.cc loop_comparisons.cc
     loop_disk.cc loop_reads.cc loop_write.cc lost_stores.cc periodic_tasks.cc recovery.cc store.cc
     compare/comparisons.cc compare/peer_comparison.cc compare/region_hashes.cc
@@ -29,14 +29,14 @@ set(sources
     storage/merge_steps.cc storage/recover_region.cc storage/region_meta.cc
     storage/home.cc storage/region_ranges.cc
     storage/region_removal.cc storage/row_ingest.cc storage/rows.cc storage/version_gap_cache.cc)
-set(uses nokv::base nokv::db nokv::raft nokv::log_store nokv::transport nokv::mvcc nokv::proto
+set(uses nokv::base nokv::db nokv::raft nokv::log_store nokv::transport nokv::mvcc nokv::proto nokv::vfs
     nokv::region_proto nokv::command nokv::hot absl::flat_hash_map absl::inlined_vector PkgConfig::XXHASH)
 nokv_library(store SOURCES ${sources} DEPS ${uses})
 
 nokv_test(store_test
   SOURCES
     known_faults_test.cc parts_test.cc store_admission_test.cc store_ageing_test.cc
-    store_budget_test.cc
+    lease_file_test.cc store_budget_test.cc
     store_comparisons_test.cc store_copies_test.cc store_disk_test.cc
     store_expiry_test.cc store_fault_test.cc
     store_gc_test.cc store_hostile_test.cc store_left_behind_test.cc store_members_test.cc

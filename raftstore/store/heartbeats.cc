@@ -1,7 +1,7 @@
 #include "raftstore/store/heartbeats.h"
 
+#include "lib/region/region_proto.h"
 #include "raftstore/store/split/load_border.h"
-#include "region/region_proto.h"
 
 #include <algorithm>
 #include <string_view>

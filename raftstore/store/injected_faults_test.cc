@@ -1,7 +1,7 @@
 // Checks that the tests would detect each fault of injected_fault.h: its scenario succeeds without
 // the fault and fails with it.
+#include "lib/raft/raft.h"
 #include "raftstore/command/command.h"
-#include "raftstore/raft/raft.h"
 #include "raftstore/store/runtime/injected_fault.h"
 #include "raftstore/store/test_cluster.h"
 #include "raftstore/store/test_copy_faults.h"

@@ -1,6 +1,6 @@
 // Tests for bugs that other replicated stores have had. docs/internals/faults.md lists them all.
+#include "lib/raft/raft.h"
 #include "raftstore/log_store/log_store.h"
-#include "raftstore/raft/raft.h"
 #include "raftstore/store/storage/records.h"
 #include "raftstore/store/store.h"
 #include "raftstore/store/test_cluster.h"

@@ -1,10 +1,10 @@
 #include "raftstore/store/loop.h"
 
+#include "lib/region/region_proto.h"
 #include "pd/timestamp.h"
 #include "raftstore/store/health/distress.h"
 #include "raftstore/store/runtime/fatal_damage.h"
 #include "raftstore/store/storage/records.h"
-#include "region/region_proto.h"
 
 #include <algorithm>
 #include <span>

@@ -1,7 +1,7 @@
 #include "raftstore/store/recovery_call.h"
 
+#include "lib/region/region_proto.h"
 #include "raftstore/store/storage/records.h"
-#include "region/region_proto.h"
 
 #include <algorithm>
 #include <vector>

@@ -1,6 +1,6 @@
 // Tests of invalid commands, messages, entries and directories.
+#include "lib/raft/raft.h"
 #include "raftstore/command/command.h"
-#include "raftstore/raft/raft.h"
 #include "raftstore/store/store.h"
 #include "raftstore/store/test_cluster.h"
 

@@ -1,10 +1,10 @@
 // Tests that PD can change the peers of a region. New peers get the region's rows, and removed ones
 // free their disk space.
+#include "lib/region/region_proto.h"
 #include "raftstore/store/storage/records.h"
 #include "raftstore/store/storage/region_meta.h"
 #include "raftstore/store/test_busy_engine.h"
 #include "raftstore/store/test_cluster.h"
-#include "region/region_proto.h"
 
 #include <algorithm>
 

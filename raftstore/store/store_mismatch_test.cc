@@ -1,6 +1,6 @@
 // Tests of stores whose topology file differs from that of the other stores, or from the regions in
 // PD.
-#include "raftstore/raft/raft.h"
+#include "lib/raft/raft.h"
 #include "raftstore/store/test_cluster.h"
 
 namespace nokv::store::store_mismatch_test {

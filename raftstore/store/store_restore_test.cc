@@ -1,7 +1,7 @@
 // Tests stores that a restore has closed.
+#include "lib/region/restore_stage.h"
 #include "raftstore/store/storage/ident.h"
 #include "raftstore/store/test_cluster.h"
-#include "region/restore_stage.h"
 
 #include <initializer_list>
 

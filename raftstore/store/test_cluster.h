@@ -10,7 +10,7 @@
 #include "engine/db.h"
 #include "engine/vfs/fault_file_system.h"
 #include "engine/vfs/mem_file_system.h"
-#include "raftstore/raft/raft.h"
+#include "lib/raft/raft.h"
 #include "raftstore/store/store.h"
 #include "raftstore/store/test_copy_calls.h"
 #include "raftstore/store/test_pd.h"

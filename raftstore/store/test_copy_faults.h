@@ -4,7 +4,7 @@
 // Thread-safety: none.
 #pragma once
 
-#include "raftstore/raft/raft.h"
+#include "lib/raft/raft.h"
 #include "raftstore/store/test_cluster.h"
 #include "raftstore/store/test_log_limit.h"
 

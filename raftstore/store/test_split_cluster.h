@@ -3,8 +3,8 @@
 // Thread-safety: none.
 #pragma once
 
+#include "lib/region/region_proto.h"
 #include "raftstore/store/test_cluster.h"
-#include "region/region_proto.h"
 
 #include <optional>
 #include <string>

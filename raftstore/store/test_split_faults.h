@@ -3,9 +3,9 @@
 // Thread-safety: none.
 #pragma once
 
+#include "lib/raft/raft.h"
 #include "percolator/mvcc/key_codec.h"
 #include "raftstore/command/command.h"
-#include "raftstore/raft/raft.h"
 #include "raftstore/store/test_split_cluster.h"
 
 #include <span>

@@ -3,8 +3,8 @@
 // Thread-safety: plain value types.
 #pragma once
 
-#include "raftstore/raft/message.h"
-#include "region/region.h"
+#include "lib/raft/message.h"
+#include "lib/region/region.h"
 
 #include <cstdint>
 #include <string_view>

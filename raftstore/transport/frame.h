@@ -15,7 +15,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "raftstore/raft/payload.h"
+#include "lib/raft/payload.h"
 #include "raftstore/transport/envelope.h"
 
 #include <cstdint>

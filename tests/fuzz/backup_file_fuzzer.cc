@@ -2,12 +2,12 @@
 //
 // The first byte chooses what the others are. Most choices wrap them in a valid frame with right
 // checksums and hashes, because the fuzzer would otherwise never get past these.
-#include "backup/archive/archive_format.h"
-#include "backup/archive/archived_rows.h"
 #include "engine/base/check.h"
 #include "engine/base/crc32c.h"
 #include "engine/db/files/backup_list.h"
 #include "engine/vfs/mem_file_system.h"
+#include "ops/backup/archive/archive_format.h"
+#include "ops/backup/archive/archived_rows.h"
 
 #include <zstd.h>
 

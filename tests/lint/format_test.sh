@@ -7,5 +7,5 @@ if ! command -v clang-format >/dev/null; then
   echo "skipped: there is no clang-format (deploy/install_deps.sh installs it)"
   exit 77
 fi
-find benchmark cmd engine examples gateway hot pd percolator raftstore region proto tests \( -name "*.cc" -o -name "*.h" \) -print0 |
+find benchmark cmd engine examples gateway lib ops pd percolator raftstore proto tests \( -name "*.cc" -o -name "*.h" \) -print0 |
   xargs -0 clang-format --dry-run -Werror

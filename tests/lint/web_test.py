@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the JavaScript of web/ with TypeScript and ESLint, whose settings are in web/checks.
+"""Checks the dashboard's JavaScript with TypeScript and ESLint. Their settings are in ops/dashboard/web/checks.
 
 usage: web_test.py FOLDER
 
@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-WEB = os.path.join(ROOT, "web")
+WEB = os.path.join(ROOT, "ops", "dashboard", "web")
 CHECKS = os.path.join(WEB, "checks")
 sys.path.insert(0, os.path.join(ROOT, "tests", "integration"))
 

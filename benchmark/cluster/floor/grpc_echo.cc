@@ -1,7 +1,7 @@
 // Messages of a gRPC stream with nothing around them: raw bytes, and one thread with a completion
 // queue on each side.
 #include "benchmark/cluster/floor/probe.h"
-#include "proto/net/channel.h"
+#include "lib/net/grpc/channel.h"
 
 #include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/generic/generic_stub.h>

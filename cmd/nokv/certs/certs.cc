@@ -3,9 +3,9 @@
 #include "cmd/nokv/certs/pem_files.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/text/text.h"
 #include "engine/vfs/directories.h"
-#include "security/tls/description.h"
+#include "lib/net/tls/description.h"
+#include "ops/text/text.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/ranges.h>

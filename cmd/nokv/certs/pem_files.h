@@ -4,7 +4,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "security/tls/authority.h"
+#include "lib/net/tls/authority.h"
 
 #include <string>
 #include <string_view>

@@ -4,7 +4,7 @@
 #include "cmd/nokv/doctor/observe.h"
 #include "cmd/nokv/doctor/report.h"
 #include "cmd/nokv/layout.h"
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
 
 #include <CLI/CLI.hpp>
 

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "security/tls/description.h"
+#include "lib/net/tls/description.h"
 
 #include <array>
 #include <cstdint>

@@ -32,7 +32,7 @@ bool IsValidForHost(const tls::Description& certificate, const std::string& host
 
 Lines JudgeCluster(const Plan& plan, const ClusterFacts& facts);
 
-// Returns a line for an error of security/tls, whose messages are "CAUSE; NEXT STEP". `next_step`
+// Returns a line for an error of lib/net/tls, whose messages are "CAUSE; NEXT STEP". `next_step`
 // is for a message without one.
 Line LineOfTlsError(const std::string& check, const Finding& finding, std::string_view message,
                     const std::string& next_step);

@@ -1,5 +1,5 @@
 #include "cmd/nokv/doctor/judge.h"
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,6 @@
 #include "cmd/nokv-redis/descriptors.h"
 #include "cmd/nokv/doctor/judge.h"
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
 
 #include <algorithm>
 #include <cerrno>

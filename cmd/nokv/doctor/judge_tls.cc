@@ -1,6 +1,6 @@
 #include "cmd/nokv/doctor/judge.h"
-#include "cmd/text/text.h"
-#include "security/tls/renewal.h"
+#include "lib/net/tls/renewal.h"
+#include "ops/text/text.h"
 
 #include <absl/strings/ascii.h>
 #include <fmt/ranges.h>

@@ -4,7 +4,7 @@
 #include "cmd/nokv/doctor/observe.h"
 #include "engine/base/clock.h"
 #include "engine/vfs/posix_io.h"
-#include "security/tls/host_lookup.h"
+#include "lib/net/tls/host_lookup.h"
 
 #include <algorithm>
 #include <cerrno>

@@ -5,7 +5,7 @@
 
 #include "cmd/nokv/doctor/facts.h"
 #include "cmd/nokv/doctor/plan.h"
-#include "security/tls/certificates.h"
+#include "lib/net/tls/certificates.h"
 
 #include <functional>
 #include <memory>

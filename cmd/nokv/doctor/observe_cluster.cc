@@ -1,13 +1,13 @@
 #include "cmd/nokv/doctor/knock.h"
 #include "cmd/nokv/doctor/observe.h"
 #include "engine/base/clock.h"
+#include "lib/net/grpc/connect.h"
+#include "lib/net/tls/probe.h"
 #include "pd/timestamp.h"
 #include "proto/health.grpc.pb.h"
 #include "proto/kv.grpc.pb.h"
-#include "proto/net/connect.h"
 #include "proto/pd.grpc.pb.h"
 #include "proto/pd_group.grpc.pb.h"
-#include "security/tls/probe.h"
 
 #include <algorithm>
 #include <atomic>

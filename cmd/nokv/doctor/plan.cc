@@ -1,6 +1,6 @@
 #include "cmd/nokv/doctor/plan.h"
 
-#include "cmd/daemon/flags.h"
+#include "ops/daemon/flags.h"
 
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>

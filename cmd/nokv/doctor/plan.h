@@ -4,10 +4,10 @@
 // Thread-safety: values and pure functions.
 #pragma once
 
-#include "cmd/config/address.h"
-#include "cmd/config/topology.h"
-#include "cmd/daemon/security.h"
 #include "engine/base/status.h"
+#include "ops/daemon/security.h"
+#include "ops/topology/address.h"
+#include "ops/topology/topology.h"
 
 #include <absl/time/time.h>
 

@@ -1,6 +1,6 @@
 #include "cmd/nokv/doctor/report.h"
 
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
 
 #include <nlohmann/json.hpp>
 

@@ -1,6 +1,6 @@
 #include "cmd/nokv/status/security_text.h"
 
-#include "cmd/answers/security.h"
+#include "ops/health/security.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

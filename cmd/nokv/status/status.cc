@@ -1,5 +1,3 @@
-#include "cmd/answers/answers.h"
-#include "cmd/config/topology.h"
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
@@ -9,8 +7,10 @@
 #include "cmd/nokv/status/watch.h"
 #include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
-#include "proto/net/dialer.h"
-#include "security/users/refusal.h"
+#include "lib/auth/users/refusal.h"
+#include "lib/net/grpc/dialer.h"
+#include "ops/health/answers.h"
+#include "ops/topology/topology.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/ranges.h>

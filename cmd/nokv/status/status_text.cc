@@ -1,12 +1,12 @@
 #include "cmd/nokv/status/status_text.h"
 
-#include "cmd/answers/faults.h"
-#include "cmd/answers/findings.h"
 #include "cmd/nokv/balance_text.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_member_text.h"
 #include "cmd/nokv/status/security_text.h"
-#include "cmd/text/text.h"
+#include "ops/health/faults.h"
+#include "ops/health/findings.h"
+#include "ops/text/text.h"
 #include "pd/timestamp.h"
 
 #include <absl/strings/ascii.h>

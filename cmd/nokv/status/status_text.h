@@ -3,7 +3,7 @@
 // Thread-safety: pure functions.
 #pragma once
 
-#include "cmd/answers/answers.h"
+#include "ops/health/answers.h"
 #include "proto/pd.pb.h"
 #include "proto/pd_group.pb.h"
 

@@ -1,7 +1,7 @@
 #include "cmd/nokv/status/watch.h"
 
-#include "cmd/daemon/signals.h"
 #include "engine/base/clock.h"
+#include "ops/daemon/signals.h"
 
 #include <fmt/format.h>
 

@@ -3,11 +3,11 @@
 // Thread-safety: none. Only the program's main thread uses this.
 #pragma once
 
-#include "backup/archive/archive.h"
-#include "backup/cluster/cluster_snapshot.h"
-#include "backup/rows/progress.h"
 #include "cmd/nokv/command.h"
 #include "engine/backup.h"
+#include "ops/backup/archive/archive.h"
+#include "ops/backup/cluster/cluster_snapshot.h"
+#include "ops/backup/rows/progress.h"
 
 #include <cstdint>
 #include <functional>

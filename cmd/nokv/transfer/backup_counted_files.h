@@ -4,8 +4,8 @@
 // Thread-safety: safe.
 #pragma once
 
-#include "backup/rows/progress.h"
 #include "engine/vfs/file_system.h"
+#include "ops/backup/rows/progress.h"
 
 #include <atomic>
 #include <cstdint>

@@ -1,11 +1,11 @@
 // `nokv backup create`: backs up an embedded database or a cluster, and deletes old backups.
-#include "backup/embedded/stored_backup.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/transfer/backup.h"
 #include "cmd/nokv/transfer/backup_counted_files.h"
 #include "cmd/nokv/transfer/copy_source.h"
-#include "cmd/text/text.h"
-#include "security/users/user_store.h"
+#include "lib/auth/users/user_store.h"
+#include "ops/backup/embedded/stored_backup.h"
+#include "ops/text/text.h"
 
 #include <nlohmann/json.hpp>
 

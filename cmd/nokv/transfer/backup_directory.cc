@@ -3,7 +3,7 @@
 #include "cmd/nokv/transfer/backup.h"
 #include "cmd/nokv/transfer/backup_counted_files.h"
 #include "cmd/nokv/transfer/progress_line.h"
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
 
 #include <nlohmann/json.hpp>
 

@@ -2,16 +2,16 @@
 //
 // Each direction first checks the target, which is quick, and then the whole backup. Only then does
 // it write data or close the cluster.
-#include "backup/embedded/embedded_restore.h"
-#include "backup/embedded/embedded_rows.h"
-#include "backup/embedded/new_directory.h"
-#include "backup/embedded/stored_backup.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/transfer/backup.h"
 #include "cmd/nokv/transfer/backup_counted_files.h"
 #include "cmd/nokv/transfer/cluster_target.h"
 #include "cmd/nokv/transfer/progress_line.h"
-#include "cmd/text/text.h"
+#include "ops/backup/embedded/embedded_restore.h"
+#include "ops/backup/embedded/embedded_rows.h"
+#include "ops/backup/embedded/new_directory.h"
+#include "ops/backup/embedded/stored_backup.h"
+#include "ops/text/text.h"
 
 #include <nlohmann/json.hpp>
 

@@ -1,10 +1,10 @@
-#include "backup/embedded/new_directory.h"
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/transfer/backup_counted_files.h"
 #include "cmd/nokv/transfer/copy_source.h"
 #include "cmd/nokv/transfer/progress_line.h"
-#include "cmd/text/text.h"
+#include "ops/backup/embedded/new_directory.h"
+#include "ops/text/text.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

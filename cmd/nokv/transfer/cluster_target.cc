@@ -1,9 +1,9 @@
 #include "cmd/nokv/transfer/cluster_target.h"
 
 #include "cmd/nokv/cluster_flags.h"
-#include "cmd/text/text.h"
 #include "engine/base/clock.h"
 #include "engine/base/random.h"
+#include "ops/text/text.h"
 #include "percolator/client/grpc/connection.h"
 
 #include <span>

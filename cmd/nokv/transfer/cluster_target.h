@@ -3,8 +3,8 @@
 // Thread-safety: none.
 #pragma once
 
-#include "backup/cluster/cluster_restore.h"
-#include "proto/net/credentials.h"
+#include "lib/net/grpc/credentials.h"
+#include "ops/backup/cluster/cluster_restore.h"
 
 #include <memory>
 #include <string>

@@ -1,8 +1,8 @@
 #include "cmd/nokv/transfer/copy_source.h"
 
 #include "cmd/nokv/command.h"
-#include "cmd/online_copy/checkpoint_socket.h"
-#include "cmd/online_copy/last_backup.h"
+#include "ops/backup/online_copy/checkpoint_socket.h"
+#include "ops/backup/online_copy/last_backup.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

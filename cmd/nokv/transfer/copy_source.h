@@ -1,13 +1,13 @@
 // The database that a checkpoint or a backup copies. If nokv-redis has the directory open, this is
-// a checkpoint that the gateway keeps meanwhile (cmd/online_copy).
+// a checkpoint that the gateway keeps meanwhile (ops/backup/online_copy).
 //
 // Thread-safety: none.
 #pragma once
 
-#include "backup/rows/progress.h"
-#include "cmd/online_copy/checkpoint_client.h"
 #include "engine/db.h"
 #include "engine/vfs/file_system.h"
+#include "ops/backup/online_copy/checkpoint_client.h"
+#include "ops/backup/rows/progress.h"
 
 #include <cstdint>
 #include <memory>

@@ -1,11 +1,11 @@
 // `nokv import`: its flags, and the report of unsupported content.
 #include "cmd/nokv/transfer/import.h"
 
-#include "cmd/config/topology.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/transfer/progress_line.h"
-#include "cmd/text/text.h"
 #include "engine/vfs/file_system.h"
+#include "ops/text/text.h"
+#include "ops/topology/topology.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

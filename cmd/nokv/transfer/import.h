@@ -3,8 +3,8 @@
 // Thread-safety: none.
 #pragma once
 
-#include "backup/import/unsupported.h"
 #include "cmd/nokv/command.h"
+#include "ops/import/rdb/unsupported.h"
 
 #include <nlohmann/json_fwd.hpp>
 

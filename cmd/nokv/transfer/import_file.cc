@@ -1,13 +1,13 @@
 // `nokv import --rdb`: stores an RDB file in a new directory or an empty cluster.
-#include "backup/embedded/embedded_rows.h"
-#include "backup/embedded/new_directory.h"
-#include "backup/import/rdb_import.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/transfer/cluster_target.h"
 #include "cmd/nokv/transfer/import.h"
 #include "cmd/nokv/transfer/import_input.h"
 #include "cmd/nokv/transfer/progress_line.h"
-#include "cmd/text/text.h"
+#include "ops/backup/embedded/embedded_rows.h"
+#include "ops/backup/embedded/new_directory.h"
+#include "ops/import/rdb/rdb_import.h"
+#include "ops/text/text.h"
 
 #include <nlohmann/json.hpp>
 

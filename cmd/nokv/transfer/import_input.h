@@ -3,8 +3,8 @@
 // Thread-safety: none.
 #pragma once
 
-#include "backup/rows/progress.h"
 #include "gateway/rdb/byte_source.h"
+#include "ops/backup/rows/progress.h"
 
 #include <cstdint>
 #include <memory>

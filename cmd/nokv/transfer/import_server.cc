@@ -1,13 +1,13 @@
 // `nokv import --from`: copies a running Redis, and shows how far the copy is behind it.
-#include "backup/follow/follower.h"
-#include "backup/follow/tls_connection.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/transfer/cluster_target.h"
 #include "cmd/nokv/transfer/import.h"
 #include "cmd/nokv/transfer/progress_line.h"
 #include "cmd/nokv/transfer/progress_meter.h"
-#include "cmd/text/text.h"
 #include "engine/base/random.h"
+#include "ops/import/follow/follower.h"
+#include "ops/import/follow/tls_connection.h"
+#include "ops/text/text.h"
 
 #include <nlohmann/json.hpp>
 

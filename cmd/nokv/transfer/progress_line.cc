@@ -1,11 +1,11 @@
 #include "cmd/nokv/transfer/progress_line.h"
 
-#include "cmd/daemon/flags.h"
-#include "cmd/daemon/signals.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/transfer/progress_meter.h"
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
+#include "ops/daemon/flags.h"
+#include "ops/daemon/signals.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

@@ -7,7 +7,7 @@
 // Thread-safety: safe.
 #pragma once
 
-#include "backup/rows/progress.h"
+#include "ops/backup/rows/progress.h"
 
 #include <cstdint>
 #include <memory>

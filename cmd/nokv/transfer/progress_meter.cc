@@ -1,6 +1,6 @@
 #include "cmd/nokv/transfer/progress_meter.h"
 
-#include "cmd/text/text.h"
+#include "ops/text/text.h"
 
 #include <algorithm>
 #include <cmath>

@@ -1,8 +1,8 @@
 // `nokv auth`: turns the checking of users on and off.
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/users/user_command.h"
-#include "cmd/text/text.h"
 #include "engine/vfs/file_system.h"
+#include "ops/text/text.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/ranges.h>

@@ -1,10 +1,10 @@
 // `nokv user`: adds, lists, changes and removes users.
-#include "cmd/daemon/password_source.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/users/user_command.h"
-#include "cmd/text/text.h"
 #include "engine/vfs/file_system.h"
-#include "security/sign_in/passwords.h"
+#include "lib/auth/sign_in/passwords.h"
+#include "ops/daemon/password_source.h"
+#include "ops/text/text.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/ranges.h>

@@ -2,9 +2,9 @@
 
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/transfer/copy_source.h"
-#include "cmd/online_copy/checkpoint_socket.h"
-#include "cmd/online_copy/users_socket.h"
 #include "gateway/backend/embedded_user_store.h"
+#include "ops/backup/online_copy/checkpoint_socket.h"
+#include "ops/backup/online_copy/users_socket.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

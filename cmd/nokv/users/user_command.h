@@ -5,7 +5,7 @@
 
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/users/user_edits.h"
-#include "security/users/user_store.h"
+#include "lib/auth/users/user_store.h"
 
 #include <nlohmann/json_fwd.hpp>
 

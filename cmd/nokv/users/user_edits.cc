@@ -1,7 +1,7 @@
 #include "cmd/nokv/users/user_edits.h"
 
-#include "cmd/text/text.h"
-#include "security/tls/certificates.h"
+#include "lib/net/tls/certificates.h"
+#include "ops/text/text.h"
 
 #include <algorithm>
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "security/users/user_set.h"
+#include "lib/auth/users/user_set.h"
 
 #include <string>
 #include <string_view>

@@ -5,7 +5,7 @@
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
 #include "gateway/text/words.h"
-#include "security/users/audit_log.h"
+#include "lib/auth/users/audit_log.h"
 
 #include <algorithm>
 #include <array>

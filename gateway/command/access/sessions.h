@@ -9,7 +9,7 @@
 #pragma once
 
 #include "gateway/command/command.h"
-#include "security/users/user_set.h"
+#include "lib/auth/users/user_set.h"
 
 #include <cstdint>
 #include <memory>

@@ -5,9 +5,9 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "security/sign_in/passwords.h"
-#include "security/sign_in/sign_in.h"
-#include "security/users/user_set.h"
+#include "lib/auth/sign_in/passwords.h"
+#include "lib/auth/sign_in/sign_in.h"
+#include "lib/auth/users/user_set.h"
 
 #include <cstdint>
 #include <functional>

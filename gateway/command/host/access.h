@@ -5,7 +5,7 @@
 
 #include "gateway/acl/denial_log.h"
 #include "gateway/acl/selector.h"
-#include "security/users/user_set.h"
+#include "lib/auth/users/user_set.h"
 
 #include <cstdint>
 #include <deque>

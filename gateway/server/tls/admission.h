@@ -6,7 +6,7 @@
 #include "gateway/clients/session.h"
 #include "gateway/server/options.h"
 #include "gateway/server/tls/handshakes.h"
-#include "security/users/user_set.h"
+#include "lib/auth/users/user_set.h"
 
 #include <string_view>
 

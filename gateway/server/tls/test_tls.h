@@ -6,8 +6,8 @@
 #include "engine/base/executor.h"
 #include "gateway/server/test_server.h"
 #include "gateway/server/tls/tls_filter.h"
-#include "security/sign_in/guard.h"
-#include "security/tls/authority.h"
+#include "lib/auth/sign_in/guard.h"
+#include "lib/net/tls/authority.h"
 
 #include <memory>
 #include <string>

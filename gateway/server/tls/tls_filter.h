@@ -7,7 +7,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "security/tls/stream.h"
+#include "lib/net/tls/stream.h"
 
 #include <cstddef>
 #include <memory>

@@ -3,8 +3,8 @@
 #include "engine/base/mutex.h"
 #include "gateway/command/access/sessions.h"
 #include "gateway/command/access/user_job.h"
-#include "security/sign_in/guard.h"
-#include "security/users/user_store.h"
+#include "lib/auth/sign_in/guard.h"
+#include "lib/auth/users/user_store.h"
 
 #include <utility>
 #include <vector>

@@ -5,9 +5,9 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "proto/net/channel.h"
-#include "proto/net/completion_loop.h"
-#include "proto/net/refusals.h"
+#include "lib/net/grpc/channel.h"
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/refusals.h"
 
 #include <absl/time/time.h>
 

@@ -9,12 +9,12 @@
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "engine/base/mutex.h"
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/refusals.h"
 #include "pd/client/grpc/client_call.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "pd/client/grpc/member_channels.h"
 #include "pd/client/member_choice.h"
-#include "proto/net/completion_loop.h"
-#include "proto/net/refusals.h"
 
 #include <cstdint>
 #include <functional>

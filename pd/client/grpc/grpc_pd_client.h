@@ -7,9 +7,9 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
+#include "lib/net/grpc/credentials.h"
+#include "lib/net/grpc/poller.h"
 #include "pd/client/pd_client.h"
-#include "proto/net/credentials.h"
-#include "proto/net/poller.h"
 
 #include <absl/time/time.h>
 

@@ -1,6 +1,6 @@
 #include "pd/client/grpc/member_channels.h"
 
-#include "proto/net/channel.h"
+#include "lib/net/grpc/channel.h"
 
 #include <algorithm>
 #include <grpcpp/channel.h>

@@ -3,8 +3,8 @@
 // Thread-safety: none. Call Close() before the loop stops.
 #pragma once
 
+#include "lib/net/grpc/dialer.h"
 #include "pd/client/known_members.h"
-#include "proto/net/dialer.h"
 #include "proto/pd.grpc.pb.h"
 #include "proto/pd_group.grpc.pb.h"
 

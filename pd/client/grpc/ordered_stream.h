@@ -9,10 +9,10 @@
 
 #include "engine/base/mutex.h"
 #include "engine/base/status.h"
-#include "proto/net/channel.h"
-#include "proto/net/completion_loop.h"
-#include "proto/net/refusals.h"
-#include "security/users/refusal.h"
+#include "lib/auth/users/refusal.h"
+#include "lib/net/grpc/channel.h"
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/refusals.h"
 
 #include <cstdint>
 #include <deque>
@@ -136,7 +136,7 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
   }
 
   // A read that finds no message makes gRPC send a packet for flow control, unless a write has just
-  // done so (proto/net/README.md). So a stream without requests reads again only after its next
+  // done so (lib/net/grpc/README.md). So a stream without requests reads again only after its next
   // write, or at the next tick.
   void Read() {
     if (!std::exchange(may_read_, false)) return;

@@ -10,12 +10,12 @@
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "engine/base/mutex.h"
+#include "lib/net/grpc/completion_loop.h"
 #include "pd/client/grpc/client_call.h"
 #include "pd/client/grpc/dispatcher.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "pd/client/grpc/ordered_stream.h"
 #include "pd/client/timestamp_sharing.h"
-#include "proto/net/completion_loop.h"
 #include "proto/pd.grpc.pb.h"
 
 #include <cstdint>

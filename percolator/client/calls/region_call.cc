@@ -1,8 +1,8 @@
 #include "percolator/client/calls/region_call.h"
 
+#include "lib/auth/users/refusal.h"
 #include "percolator/client/routing/commands.h"
 #include "percolator/client/routing/reactions.h"
-#include "security/users/refusal.h"
 
 #include <algorithm>
 #include <utility>

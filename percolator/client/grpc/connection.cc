@@ -4,6 +4,8 @@
 #include "engine/base/periodic_call.h"
 #include "engine/base/random.h"
 #include "engine/vfs/file_system.h"
+#include "lib/net/grpc/poller_executor.h"
+#include "lib/net/tls/certificates.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "pd/client/known_members.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
@@ -11,8 +13,6 @@
 #include "percolator/client/routing/admission_queue.h"
 #include "percolator/client/routing/store_reach.h"
 #include "percolator/client/routing/tick_timer.h"
-#include "proto/net/poller_executor.h"
-#include "security/tls/certificates.h"
 
 #include <atomic>
 #include <optional>

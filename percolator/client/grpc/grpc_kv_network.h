@@ -13,9 +13,9 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
+#include "lib/net/grpc/channel.h"
+#include "lib/net/grpc/poller.h"
 #include "percolator/client/routing/kv_network.h"
-#include "proto/net/channel.h"
-#include "proto/net/poller.h"
 
 #include <absl/time/time.h>
 

@@ -1,12 +1,12 @@
 #include "percolator/client/grpc/grpc_kv_network.h"
 
 #include "engine/base/mutex.h"
+#include "lib/net/grpc/poller_executor.h"
+#include "lib/net/grpc/sockets.h"
 #include "percolator/client/blocking_client.h"
 #include "percolator/client/grpc/connection.h"
 #include "percolator/client/grpc/store_stream.h"
 #include "proto/kv.grpc.pb.h"
-#include "proto/net/poller_executor.h"
-#include "proto/net/sockets.h"
 #include "proto/pd.grpc.pb.h"
 
 #include <catch2/catch.hpp>

@@ -1,13 +1,13 @@
 #include "percolator/client/grpc/relayed_kv_network.h"
 
 #include "engine/base/mutex.h"
+#include "lib/auth/users/refusal.h"
+#include "lib/net/grpc/channel.h"
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/dialer.h"
+#include "lib/net/grpc/refusals.h"
 #include "percolator/client/routing/commands.h"
-#include "proto/net/channel.h"
-#include "proto/net/completion_loop.h"
-#include "proto/net/dialer.h"
-#include "proto/net/refusals.h"
 #include "proto/relay.grpc.pb.h"
-#include "security/users/refusal.h"
 
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>

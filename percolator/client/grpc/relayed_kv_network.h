@@ -9,9 +9,9 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
+#include "lib/net/grpc/credentials.h"
+#include "lib/net/grpc/poller.h"
 #include "percolator/client/routing/kv_network.h"
-#include "proto/net/credentials.h"
-#include "proto/net/poller.h"
 
 #include <functional>
 #include <memory>

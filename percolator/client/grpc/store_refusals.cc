@@ -1,7 +1,7 @@
 #include "percolator/client/grpc/store_refusals.h"
 
-#include "proto/net/channel.h"
-#include "security/users/refusal.h"
+#include "lib/auth/users/refusal.h"
+#include "lib/net/grpc/channel.h"
 
 namespace nokv::client {
 namespace {

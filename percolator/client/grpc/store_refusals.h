@@ -9,7 +9,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
 #include "engine/base/status.h"
-#include "proto/net/refusals.h"
+#include "lib/net/grpc/refusals.h"
 
 #include <cstddef>
 #include <cstdint>

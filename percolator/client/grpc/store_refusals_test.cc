@@ -1,7 +1,7 @@
 #include "percolator/client/grpc/store_refusals.h"
 
-#include "security/tls/authority.h"
-#include "security/tls/certificates.h"
+#include "lib/net/tls/authority.h"
+#include "lib/net/tls/certificates.h"
 
 #include <catch2/catch.hpp>
 

@@ -167,8 +167,8 @@ void StoreStream::OnRead(bool ok) {
 }
 
 // A read that finds no message makes gRPC send a packet for flow control, unless a write has just
-// done so (proto/net/README.md). So a stream without calls reads again only after its next write,
-// or at the next tick.
+// done so (lib/net/grpc/README.md). So a stream without calls reads again only after its next
+// write, or at the next tick.
 void StoreStream::Read() {
   if (!std::exchange(may_read_, false)) return;
   void* const tag = read_.Begin(dependencies_.loop, shared_from_this());

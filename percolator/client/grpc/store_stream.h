@@ -13,11 +13,11 @@
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "engine/base/mutex.h"
+#include "lib/net/grpc/completion_loop.h"
+#include "lib/net/grpc/dialer.h"
 #include "percolator/client/grpc/grpc_kv_network.h"
 #include "percolator/client/grpc/store_refusals.h"
 #include "proto/kv.grpc.pb.h"
-#include "proto/net/completion_loop.h"
-#include "proto/net/dialer.h"
 
 #include <cstdint>
 #include <deque>

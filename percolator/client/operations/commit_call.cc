@@ -1,10 +1,10 @@
 #include "percolator/client/operations/commit_call.h"
 
+#include "lib/auth/users/refusal.h"
 #include "percolator/client/calls/key_call.h"
 #include "percolator/client/calls/operation.h"
 #include "percolator/client/cause.h"
 #include "percolator/mvcc/injected_fault.h"
-#include "security/users/refusal.h"
 
 #include <algorithm>
 #include <utility>

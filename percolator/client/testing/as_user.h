@@ -3,11 +3,11 @@
 // Thread-safety: none.
 #pragma once
 
+#include "lib/auth/access/command_access.h"
+#include "lib/auth/users/caller.h"
 #include "pd/client/pd_client.h"
 #include "percolator/client/operations/lock_settler.h"
 #include "percolator/client/routing/kv_network.h"
-#include "raftstore/access/command_access.h"
-#include "security/users/caller.h"
 
 #include <memory>
 #include <string>

@@ -1,7 +1,7 @@
 #include "raftstore/store/merge/merger.h"
 
+#include "lib/region/region_proto.h"
 #include "raftstore/store/storage/merge_steps.h"
-#include "region/region_proto.h"
 
 #include <algorithm>
 #include <utility>

@@ -12,8 +12,8 @@
 #pragma once
 
 #include "engine/db.h"
+#include "lib/raft/entry.h"
 #include "raftstore/command/command.h"
-#include "raftstore/raft/entry.h"
 #include "raftstore/store/peer/peer.h"
 #include "raftstore/store/storage/engine_snapshot.h"
 

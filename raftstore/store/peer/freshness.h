@@ -10,7 +10,7 @@
 // Thread-safety: a value.
 #pragma once
 
-#include "raftstore/raft/entry.h"
+#include "lib/raft/entry.h"
 #include "raftstore/store/peer/report.h"
 
 #include <cstdint>

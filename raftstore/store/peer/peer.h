@@ -3,10 +3,10 @@
 // Thread-safety: used only by the loop.
 #pragma once
 
+#include "lib/raft/raft.h"
 #include "proto/pd.pb.h"
 #include "raftstore/command/command.h"
 #include "raftstore/log_store/region_log.h"
-#include "raftstore/raft/raft.h"
 #include "raftstore/store/peer/freshness.h"
 #include "raftstore/store/peer/peer_core.h"
 #include "raftstore/store/peer/read_queue.h"

@@ -1,7 +1,7 @@
 #include "raftstore/store/peer/peer_core.h"
 
+#include "lib/region/region_proto.h"
 #include "raftstore/store/requests/request.h"
-#include "region/region_proto.h"
 
 namespace nokv::store {
 

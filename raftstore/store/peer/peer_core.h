@@ -3,7 +3,7 @@
 // Thread-safety: used only by the loop.
 #pragma once
 
-#include "raftstore/raft/raft.h"
+#include "lib/raft/raft.h"
 #include "raftstore/store/peer/shared.h"
 #include "raftstore/store/requests/answers.h"
 #include "raftstore/store/requests/latches.h"

@@ -10,7 +10,7 @@
 // Thread-safety: none. Each region has its own object.
 #pragma once
 
-#include "raftstore/raft/entry.h"
+#include "lib/raft/entry.h"
 #include "raftstore/store/requests/latches.h"
 
 #include <deque>

@@ -8,7 +8,7 @@
 // Thread-safety: used only by the loop.
 #pragma once
 
-#include "raftstore/raft/ready.h"
+#include "lib/raft/ready.h"
 #include "raftstore/store/peer/peer_core.h"
 #include "raftstore/store/peer/witnesses.h"
 #include "raftstore/store/requests/empty_ranges.h"

@@ -7,8 +7,8 @@
 #pragma once
 
 #include "engine/base/random.h"
+#include "lib/region/region.h"
 #include "proto/kv.pb.h"
-#include "region/region.h"
 
 #include <cstddef>
 #include <cstdint>

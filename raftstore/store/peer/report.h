@@ -4,8 +4,8 @@
 #pragma once
 
 #include "engine/base/health.h"
-#include "hot/hot_keys.h"
-#include "raftstore/raft/entry.h"
+#include "lib/hot/hot_keys.h"
+#include "lib/raft/entry.h"
 #include "raftstore/store/runtime/latencies.h"
 #include "raftstore/store/storage/region_meta.h"
 

@@ -9,9 +9,9 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
+#include "lib/region/region.h"
 #include "raftstore/store/runtime/pending.h"
 #include "raftstore/store/storage/ident.h"
-#include "region/region.h"
 
 #include <absl/time/time.h>
 

@@ -1,8 +1,8 @@
 #include "raftstore/store/replicas/stale_replicas.h"
 
+#include "lib/region/region_proto.h"
 #include "pd/client/pd_client.h"
 #include "raftstore/store/runtime/shortage.h"
-#include "region/region_proto.h"
 
 #include <algorithm>
 #include <map>

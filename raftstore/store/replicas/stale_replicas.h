@@ -9,9 +9,9 @@
 // Thread-safety: used only by the loop.
 #pragma once
 
+#include "lib/region/region.h"
 #include "raftstore/store/peer/store_parts.h"
 #include "raftstore/store/replicas/replicas.h"
-#include "region/region.h"
 
 namespace nokv::store {
 

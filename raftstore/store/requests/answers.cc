@@ -1,7 +1,7 @@
 #include "raftstore/store/requests/answers.h"
 
+#include "lib/region/region_proto.h"
 #include "percolator/mvcc/lock_tag.h"
-#include "region/region_proto.h"
 
 #include <utility>
 

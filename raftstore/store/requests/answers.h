@@ -3,12 +3,12 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include "lib/region/region.h"
 #include "percolator/mvcc/commit.h"
 #include "percolator/mvcc/one_phase.h"
 #include "percolator/mvcc/reader.h"
 #include "proto/errors.pb.h"
 #include "proto/kv.pb.h"
-#include "region/region.h"
 
 #include <absl/time/time.h>
 

@@ -8,9 +8,9 @@
 #pragma once
 
 #include "engine/base/clock.h"
-#include "hot/hot_keys.h"
-#include "hot/sampler.h"
-#include "hot/write_limit.h"
+#include "lib/hot/hot_keys.h"
+#include "lib/hot/sampler.h"
+#include "lib/hot/write_limit.h"
 #include "raftstore/store/requests/request.h"
 
 #include <cstddef>

@@ -8,8 +8,8 @@
 
 #include "engine/base/clock.h"
 #include "engine/db.h"
+#include "lib/raft/entry.h"
 #include "percolator/mvcc/reader.h"
-#include "raftstore/raft/entry.h"
 #include "raftstore/store/requests/answers.h"
 #include "raftstore/store/requests/empty_ranges.h"
 #include "raftstore/store/requests/latches.h"

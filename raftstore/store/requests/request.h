@@ -6,12 +6,12 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include "lib/region/region.h"
 #include "percolator/mvcc/one_phase.h"
 #include "percolator/mvcc/reader.h"
 #include "raftstore/store/requests/answers.h"
 #include "raftstore/store/runtime/options.h"
 #include "raftstore/store/storage/ident.h"
-#include "region/region.h"
 
 #include <cstdint>
 #include <optional>

@@ -9,9 +9,9 @@
 // Thread-safety: used only by the loop.
 #pragma once
 
+#include "lib/region/restore_stage.h"
 #include "raftstore/store/requests/request.h"
 #include "raftstore/store/runtime/pending.h"
-#include "region/restore_stage.h"
 
 #include <cstdint>
 #include <deque>

@@ -1,6 +1,6 @@
 #include "raftstore/store/runtime/options.h"
 
-#include "hot/write_limit.h"
+#include "lib/hot/write_limit.h"
 #include "raftstore/command/command.h"
 
 #include <string_view>

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "raftstore/raft/options.h"
+#include "lib/raft/options.h"
 
 #include <absl/time/time.h>
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "engine/base/health.h"
-#include "region/region.h"
+#include "lib/region/region.h"
 
 #include <array>
 #include <cstdint>

@@ -3,7 +3,7 @@
 // Thread-safety: pure functions.
 #pragma once
 
-#include "region/region.h"
+#include "lib/region/region.h"
 
 #include <optional>
 #include <span>

@@ -5,10 +5,10 @@
 #pragma once
 
 #include "engine/db.h"
+#include "lib/region/restore_stage.h"
 #include "raftstore/store/storage/ident.h"
 #include "raftstore/store/storage/region_meta.h"
 #include "raftstore/store/storage/region_ranges.h"
-#include "region/restore_stage.h"
 
 #include <map>
 #include <optional>

@@ -11,7 +11,7 @@
 #pragma once
 
 #include "engine/db.h"
-#include "raftstore/raft/entry.h"
+#include "lib/raft/entry.h"
 #include "raftstore/store/storage/region_meta.h"
 
 #include <map>

@@ -1,12 +1,12 @@
 // Tests that the third of three stores continues alone after the other two were lost permanently.
 #include "raftstore/store/storage/recover_region.h"
 
+#include "lib/region/region_proto.h"
 #include "raftstore/log_store/log_store.h"
 #include "raftstore/store/recovery_call.h"
 #include "raftstore/store/storage/records.h"
 #include "raftstore/store/test_cluster.h"
 #include "raftstore/store/test_merge_cluster.h"
-#include "region/region_proto.h"
 
 namespace nokv::store::recover_region_test {
 namespace {

@@ -5,8 +5,8 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "raftstore/raft/config_change.h"
-#include "region/region.h"
+#include "lib/raft/config_change.h"
+#include "lib/region/region.h"
 
 #include <cstdint>
 #include <optional>

@@ -6,7 +6,7 @@
 // Thread-safety: values.
 #pragma once
 
-#include "region/region.h"
+#include "lib/region/region.h"
 
 #include <cstddef>
 #include <cstdint>

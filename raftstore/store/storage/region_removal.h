@@ -4,9 +4,9 @@
 #pragma once
 
 #include "engine/write_batch.h"
+#include "lib/region/region.h"
 #include "raftstore/store/storage/engine_snapshot.h"
 #include "raftstore/store/storage/region_ranges.h"
-#include "region/region.h"
 
 #include <string>
 

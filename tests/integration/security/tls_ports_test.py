@@ -20,7 +20,7 @@ from harness.secured_cluster import Caller
 
 CONNECTIONS = 20_000 if os.environ.get("NOKV_TEST_SCALE") == "long" else 2_400
 OPEN_MAX = 4_000
-DESCRIPTORS_MAX = 1_024 + 2 * 512  # See proto/net/README.md.
+DESCRIPTORS_MAX = 1_024 + 2 * 512  # See lib/net/grpc/README.md.
 MEMORY_MAX = 160 << 20
 # A client that only waited for its timeout would outlast the patience of the test.
 LONG_TIMEOUT = ["--timeout", f"{2 * processes.PATIENCE_SECONDS}s"]

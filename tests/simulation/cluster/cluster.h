@@ -4,8 +4,8 @@
 // Thread-safety: none; a world has one thread.
 #pragma once
 
+#include "lib/region/region.h"
 #include "raftstore/store/store.h"
-#include "region/region.h"
 #include "tests/simulation/cluster/client_host.h"
 #include "tests/simulation/cluster/pd_host.h"
 #include "tests/simulation/cluster/read_paths.h"

@@ -4,8 +4,8 @@
 // A few faults show only if a leader is deposed and returns, or refuses a command, within
 // milliseconds. Random runs hit that too rarely, so the scripted tests of the store cover these
 // faults.
+#include "lib/raft/injected_fault.h"
 #include "pd/injected_fault.h"
-#include "raftstore/raft/injected_fault.h"
 #include "raftstore/store/runtime/injected_fault.h"
 #include "tests/simulation/cluster/cluster_simulation.h"
 #include "tests/simulation/cluster/seeds.h"

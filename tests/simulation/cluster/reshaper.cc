@@ -1,6 +1,6 @@
 #include "tests/simulation/cluster/reshaper.h"
 
-#include "region/region_proto.h"
+#include "lib/region/region_proto.h"
 
 #include <algorithm>
 #include <string>

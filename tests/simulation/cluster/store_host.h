@@ -8,9 +8,9 @@
 #pragma once
 
 #include "engine/db.h"
+#include "lib/region/region.h"
 #include "raftstore/store/store.h"
 #include "raftstore/transport/transport.h"
-#include "region/region.h"
 #include "tests/simulation/cluster/machine.h"
 
 #include <absl/time/time.h>

@@ -1,7 +1,7 @@
 #include "tests/simulation/cluster/verdict.h"
 
-#include "cmd/answers/answers.h"
-#include "cmd/answers/faults.h"
+#include "ops/health/answers.h"
+#include "ops/health/faults.h"
 #include "pd/service/monitoring_calls.h"
 
 #include <vector>

@@ -3,7 +3,7 @@
 // Thread-safety: none; a world has one thread.
 #pragma once
 
-#include "region/region.h"
+#include "lib/region/region.h"
 #include "tests/simulation/cluster/call_network.h"
 #include "tests/simulation/cluster/oracle.h"
 #include "tests/simulation/cluster/sim_network.h"

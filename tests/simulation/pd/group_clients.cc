@@ -1,7 +1,7 @@
 #include "tests/simulation/pd/group_clients.h"
 
 #include "engine/base/cluster_version.h"
-#include "security/users/user.h"
+#include "lib/auth/users/user.h"
 
 #include <utility>
 
