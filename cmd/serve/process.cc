@@ -92,8 +92,13 @@ class StoreProcess final : public Process {
     RecoveryReport report;
     ASSIGN_OR_RETURN(db_, OpenDatabase(settings_, &report));
     summary_.recovery_seconds = report.seconds;
-    RETURN_IF_ERROR(OutlastPromises(vfs::PosixFileSystem(), settings_.workdir,
-                                    PromiseOf(settings_.store), clock_));
+    const auto wait = [this](absl::Duration time) {
+      spdlog::info("waiting {} for the end of the leases that the last process has promised",
+                   absl::FormatDuration(time));
+      clock_.SleepFor(time);
+    };
+    RETURN_IF_ERROR(store::OutlastPromises(vfs::PosixFileSystem(), settings_.workdir,
+                                           store::PromiseOf(settings_.store), wait));
     disk_ = std::make_unique<DiskWatch>([this] { return LookAtDisk(); }, *disk_thread_);
     disk_->Start();
     ASSIGN_OR_RETURN(const std::optional<store::Ident> ident, store::ReadIdent(*db_));

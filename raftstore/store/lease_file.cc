@@ -1,12 +1,10 @@
 #include "raftstore/store/lease_file.h"
 
-#include <spdlog/spdlog.h>
-
 #include <charconv>
 #include <cstdint>
 #include <string_view>
 
-namespace nokv::serve {
+namespace nokv::store {
 namespace {
 
 constexpr std::string_view kLeaseFileName = "LEASES";
@@ -27,7 +25,7 @@ absl::StatusOr<absl::Duration> ReadPromise(const vfs::FileSystem& files, const s
 }  // namespace
 
 absl::Status OutlastPromises(vfs::FileSystem& files, const std::string& directory,
-                             absl::Duration promise, Clock& clock) {
+                             absl::Duration promise, absl::FunctionRef<void(absl::Duration)> wait) {
   const std::string path = vfs::JoinPath(directory, kLeaseFileName);
   ASSIGN_OR_RETURN(const absl::Duration earlier, ReadPromise(files, path));
   if (earlier == promise) return absl::OkStatus();
@@ -38,11 +36,9 @@ absl::Status OutlastPromises(vfs::FileSystem& files, const std::string& director
           "process's election timeout, then delete it",
           path, absl::FormatDuration(earlier));
     }
-    spdlog::info("waiting {} for the end of the leases that the last process has promised",
-                 absl::FormatDuration(earlier));
-    clock.SleepFor(earlier);
+    wait(earlier);
   }
   return vfs::ReplaceFile(files, path, fmt::format("{}\n", absl::ToInt64Milliseconds(promise)));
 }
 
-}  // namespace nokv::serve
+}  // namespace nokv::store

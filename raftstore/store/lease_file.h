@@ -7,24 +7,24 @@
 // Thread-safety: none.
 #pragma once
 
-#include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
 #include "raftstore/store/runtime/options.h"
 
+#include <absl/functional/function_ref.h>
 #include <absl/time/time.h>
 
 #include <string>
 
-namespace nokv::serve {
+namespace nokv::store {
 
 // The time for which a store refuses votes after it has answered a leader. Zero without leases.
-inline absl::Duration PromiseOf(const store::StoreOptions& options) {
+inline absl::Duration PromiseOf(const StoreOptions& options) {
   return options.lease_reads ? options.tick * options.election_ticks : absl::ZeroDuration();
 }
 
-// Call before the store starts. Waits if the last process has promised more. DataLoss if that is
-// more than a minute.
+// Call before the store starts. Calls `wait` if the last process has promised more. DataLoss if
+// that is more than a minute.
 absl::Status OutlastPromises(vfs::FileSystem& files, const std::string& directory,
-                             absl::Duration promise, Clock& clock);
+                             absl::Duration promise, absl::FunctionRef<void(absl::Duration)> wait);
 
-}  // namespace nokv::serve
+}  // namespace nokv::store

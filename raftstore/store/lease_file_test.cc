@@ -5,17 +5,18 @@
 
 #include <catch2/catch.hpp>
 
-namespace nokv::serve {
+namespace nokv::store {
 namespace {
 
-TEST_CASE("a start waits only if the last process has promised more", "[serve]") {
+TEST_CASE("a start waits only if the last process has promised more", "[store]") {
   vfs::MemFileSystem files;
   REQUIRE(vfs::CreateDirectories(files, "store").ok());
-  ManualClock clock;
+  absl::Duration waited;
+  const auto wait = [&](absl::Duration time) { waited += time; };
   const auto millis_waited = [&](int promise_millis) {
-    const uint64_t before = clock.MonotonicNanos();
-    REQUIRE(OutlastPromises(files, "store", absl::Milliseconds(promise_millis), clock).ok());
-    return (clock.MonotonicNanos() - before) / 1'000'000;
+    waited = absl::ZeroDuration();
+    REQUIRE(OutlastPromises(files, "store", absl::Milliseconds(promise_millis), wait).ok());
+    return absl::ToInt64Milliseconds(waited);
   };
   CHECK(millis_waited(0) == 0);
   CHECK_FALSE(files.Exists("store/LEASES"));
@@ -27,9 +28,9 @@ TEST_CASE("a start waits only if the last process has promised more", "[serve]")
 
   for (const char* const damaged : {"soon", "4000000000", "99999999999999999999"}) {
     REQUIRE(vfs::ReplaceFile(files, "store/LEASES", damaged).ok());
-    CHECK(absl::IsDataLoss(OutlastPromises(files, "store", absl::ZeroDuration(), clock)));
+    CHECK(absl::IsDataLoss(OutlastPromises(files, "store", absl::ZeroDuration(), wait)));
   }
 }
 
 }  // namespace
-}  // namespace nokv::serve
+}  // namespace nokv::store
