@@ -68,6 +68,17 @@ TEST_CASE("the layers have one direction", "[lint]") {
   }
 }
 
+TEST_CASE("top folders include only those below them", "[lint]") {
+  RequireNone(CheckTopFolders(OurLayers()));
+  // The modules have one direction here, but their top folders form a cycle of three.
+  CHECK(CheckTopFolders({{"a", {"raftstore/a", {"b"}}},
+                         {"b", {"percolator/b", {"c"}}},
+                         {"c", {"pd/c", {"d"}}},
+                         {"d", {"raftstore/d", {}}}}) ==
+        Complaints{"pd/c may not include raftstore/d; move the shared part down"});
+  CHECK(CheckTopFolders({{"a", {"misc/a", {}}}}).size() == 1);
+}
+
 TEST_CASE("no header includes itself", "[lint]") { RequireNone(CheckIncludeCycles(Tree())); }
 
 TEST_CASE("no folder has too many source files", "[lint]") {

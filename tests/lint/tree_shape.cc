@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <sstream>
 #include <string>
@@ -12,6 +13,15 @@ namespace nokv::lint {
 namespace {
 
 constexpr size_t kFolderFilesMax = 60;
+
+// From the bottom up.
+constexpr std::array<std::string_view, 12> kTopFolders = {
+    "engine",  "proto", "lib", "pd",       "percolator", "raftstore",
+    "gateway", "ops",   "cmd", "examples", "benchmark",  "tests"};
+
+auto FindTopFolder(std::string_view path) {
+  return std::find(kTopFolders.begin(), kTopFolders.end(), path.substr(0, path.find('/')));
+}
 
 // Searches depth first. `chain` has the files that led to `path`. Removes each visited file from
 // `unvisited`.
@@ -55,6 +65,23 @@ Complaints CheckIncludeCycles(const std::vector<SourceFile>& files) {
   std::vector<std::string> chain;
   for (const SourceFile& file : files) {
     if (IsHeader(file.path)) FindCycles(file.path, unvisited, chain, complaints);
+  }
+  return complaints;
+}
+
+Complaints CheckTopFolders(const Layers& layers) {
+  Complaints complaints;
+  for (const auto& [name, module] : layers) {
+    if (FindTopFolder(module.folder) == kTopFolders.end()) {
+      complaints.push_back(fmt::format("{} is in a new top folder; move it into one of {}", name,
+                                       fmt::join(kTopFolders, ", ")));
+    }
+    for (const std::string& other : module.may_include) {
+      const std::string& folder = layers.at(other).folder;
+      if (FindTopFolder(folder) <= FindTopFolder(module.folder)) continue;
+      complaints.push_back(
+          fmt::format("{} may not include {}; move the shared part down", module.folder, folder));
+    }
   }
   return complaints;
 }

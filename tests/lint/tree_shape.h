@@ -15,6 +15,10 @@ Complaints CheckFolderSizes(const std::vector<SourceFile>& files);
 // Finds headers that include themselves, directly or not.
 Complaints CheckIncludeCycles(const std::vector<SourceFile>& files);
 
+// Finds lines of layers.txt that let a top folder include a higher one, and unknown top folders. So
+// top folders can't include each other, directly or through a third.
+Complaints CheckTopFolders(const Layers& layers);
+
 // Finds classes that two headers define under one name. The linker would silently mix their inline
 // code. Leaves out the benchmarks, which are separate programs.
 Complaints CheckClassNames(const std::vector<SourceFile>& files);
