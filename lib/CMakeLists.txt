@@ -3,7 +3,7 @@ add_subdirectory(hot)
 add_subdirectory(raft)
 add_subdirectory(region)
 if(NOKV_DAEMONS OR NOKV_CLUSTER)  # These need OpenSSL.
-  add_subdirectory(auth/sign_in)
+  add_subdirectory(auth/authn)
   add_subdirectory(net/tls)
 endif()
 if(NOKV_DAEMONS)

@@ -4,7 +4,7 @@ if(NOT TARGET nokv::engine)
 endif()
 
 nokv_binary(nokv-redis
-  SOURCES descriptors.cc embedded_mode.cc flags.cc main.cc metrics.cc page.cc
+  SOURCES descriptors.cc embedded_mode.cc flags.cc main.cc metrics.cc dashboard.cc
     process_figures.cc serve_clients.cc variables.cc watch.cc
   DEPS nokv::config nokv::engine nokv::directory_owner nokv::gateway_backend nokv::gateway_server
     nokv::daemon nokv::hot nokv::online_copy nokv::redis_page nokv::sign_in nokv::site

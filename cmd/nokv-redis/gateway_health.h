@@ -6,7 +6,7 @@
 
 #include "engine/base/mutex.h"
 #include "gateway/cluster/region_watch.h"
-#include "lib/auth/sign_in/guard.h"
+#include "lib/auth/authn/guard.h"
 #include "ops/daemon/problems.h"
 #include "ops/daemon/process_health.h"
 #include "proto/meta.pb.h"

@@ -1,6 +1,6 @@
 // The part of serving that is the same for both modes: sockets, metrics and signals.
+#include "cmd/nokv-redis/dashboard.h"
 #include "cmd/nokv-redis/modes.h"
-#include "cmd/nokv-redis/page.h"
 #include "cmd/nokv-redis/process_figures.h"
 #include "engine/base/random.h"
 #include "engine/vfs/file_system.h"
@@ -61,8 +61,9 @@ command::GatewayCard OwnCard(const Settings& settings, const command::Host& host
 }
 
 // Load balancers must stop sending new clients to a gateway that stops.
-daemon::AdminPages AdminPagesOf(const Metrics& metrics, const Page& page, const Service& service,
-                                const command::Host& host, const std::atomic<bool>& is_stopping) {
+daemon::AdminPages AdminPagesOf(const Metrics& metrics, const Dashboard& dashboard,
+                                const Service& service, const command::Host& host,
+                                const std::atomic<bool>& is_stopping) {
   return {.metrics = [&metrics] { return daemon::ToPrometheusText(metrics); },
           .variables = [&metrics] { return metrics.ToJson(); },
           .readiness =
@@ -73,7 +74,8 @@ daemon::AdminPages AdminPagesOf(const Metrics& metrics, const Page& page, const 
               },
           .details = [&service] { return service.watch.ToText(); },
           .variables_without_keys = [&metrics] { return metrics.ToJsonWithoutKeys(); },
-          .site = [&page](const daemon::HttpRequest& request) { return page.Answer(request); }};
+          .site = [&dashboard](
+                      const daemon::HttpRequest& request) { return dashboard.Answer(request); }};
 }
 
 // A browser can't open a wildcard, so the URL then names this machine.
@@ -111,7 +113,7 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
     host.config.settings["tls-auth-clients"] = "optional";
   }
   service.security.NoteListening(server::ToText({settings.address.host, server->port()}));
-  host.roster.SetOwn(OwnCard(settings, host));
+  host.membership.SetOwn(OwnCard(settings, host));
 
   const Metrics metrics({.statistics = host.statistics,
                          .backend = service.backend,
@@ -123,15 +125,15 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
                          .last_backup_ms = service.last_backup_ms,
                          .scrub = service.scrub});
   std::atomic<bool> is_stopping = false;
-  std::optional<Page> page;
+  std::optional<Dashboard> dashboard;
   std::unique_ptr<daemon::AdminServer> admin;
   if (settings.metrics_address) {
     server::HostAndPort address = *settings.metrics_address;
-    page.emplace(settings, service, host, is_stopping);
-    ASSIGN_OR_RETURN(
-        admin, daemon::AdminServer::Start(address.host, address.port,
-                                          AdminPagesOf(metrics, *page, service, host, is_stopping),
-                                          &service.security.guard()));
+    dashboard.emplace(settings, service, host, is_stopping);
+    ASSIGN_OR_RETURN(admin, daemon::AdminServer::Start(
+                                address.host, address.port,
+                                AdminPagesOf(metrics, *dashboard, service, host, is_stopping),
+                                &service.security.guard()));
     address.port = admin->port();
     spdlog::info("page at {} and metrics on {}", PageUrl(address, settings),
                  server::ToText(address));

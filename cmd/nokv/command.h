@@ -52,7 +52,7 @@ void AddClusterCommands(CLI::App& app, Action& chosen);
 void AddRegions(CLI::App& app, Action& chosen);
 void AddRegion(CLI::App& app, Action& chosen);
 void AddRegionBalance(CLI::App& region, Action& chosen);
-void AddRegionBorders(CLI::App& region, Action& chosen);
+void AddRegionBoundaries(CLI::App& region, Action& chosen);
 void AddRegionCompare(CLI::App& region, Action& chosen);
 void AddRegionGiveUp(CLI::App& region, Action& chosen);
 void AddRegionRecover(CLI::App& region, Action& chosen);

@@ -2,7 +2,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
-#include "lib/auth/sign_in/passwords.h"
+#include "lib/auth/authn/passwords.h"
 #include "lib/net/http/http_client.h"
 #include "lib/net/tls/certificates.h"
 #include "ops/text/text.h"

@@ -75,9 +75,9 @@ absl::Status Get(const KvFlags& flags) {
   if (!flags.redis) RETURN_IF_ERROR(mvcc::CheckKey(key, mvcc::KeyOwner::kClient));
   // Redis keys are system keys, which stores refuse to ordinary users. So a caller that signs in
   // doesn't get the hint below.
-  const bool signs_in = !flags.credentials.user.empty() || !flags.credentials.tls_cert.empty();
+  const bool authenticates = !flags.credentials.user.empty() || !flags.credentials.tls_cert.empty();
   KvFlags as_owner = flags;
-  if (flags.redis || !signs_in) as_owner.key_owner = mvcc::KeyOwner::kSystem;
+  if (flags.redis || !authenticates) as_owner.key_owner = mvcc::KeyOwner::kSystem;
   return WithClient(as_owner, [&](BlockingClient& client, absl::Duration timeout) -> absl::Status {
     std::optional<std::string> bytes;
     if (flags.redis) {
@@ -92,7 +92,7 @@ absl::Status Get(const KvFlags& flags) {
       return absl::OkStatus();
     }
     const absl::Status missing = NotFoundError("key {} does not exist", KeyToText(flags, key));
-    if (flags.redis || signs_in) return missing;
+    if (flags.redis || authenticates) return missing;
     const auto of_redis = GetRedis(client, 0, key, timeout);
     const bool is_there = of_redis.ok() && of_redis->has_value();
     return is_there ? WithHint(missing, "Redis database 0 has this key: add --redis") : missing;

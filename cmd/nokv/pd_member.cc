@@ -63,7 +63,7 @@ absl::StatusOr<std::string> ChangeMember(const MemberFlags& flags,
                                          void (pd::PdClient::*call)(Request, pd::Done<Response>)) {
   ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> pd, ConnectToPd(flags));
   ASSIGN_OR_RETURN(const MembersResponse view, AskForMembers(*pd));
-  const pd::v1::MemberStatus* const member = answers::FindMember(view, flags.member);
+  const pd::v1::MemberStatus* const member = health::FindMember(view, flags.member);
   if (member == nullptr) {
     return WithHint(NotFoundError("PD has no member {}", flags.member),
                     "`nokv pd-member list` shows the members");
@@ -73,7 +73,7 @@ absl::StatusOr<std::string> ChangeMember(const MemberFlags& flags,
   request.set_member_id(flags.member);
   const absl::Status status = pd->Call(call, std::move(request)).status();
   if (status.ok()) return member->member().address();
-  if (answers::CountSpareVoters(view) < 0) {
+  if (health::CountSpareVoters(view) < 0) {
     return WithHint(UnavailableError("{}", fmt::join(MemberProblems(view), "; ")),
                     "start the silent members; if they are lost for good, see `nokv pd-member "
                     "recover --help`");

@@ -21,15 +21,14 @@ std::string MemberRoleText(const MembersResponse& view, const MemberStatus& memb
 
 std::string MemberStateText(const MemberStatus& member) {
   if (member.is_silent()) return "silent";
-  return answers::IsCurrent(member) ? "up" : "catching up";
+  return health::IsCurrent(member) ? "up" : "catching up";
 }
 
 }  // namespace
 
 std::vector<std::string> MemberProblems(const MembersResponse& view) {
   std::vector<std::string> lines;
-  for (const answers::Finding& finding : answers::MemberFindings(view))
-    lines.push_back(finding.text);
+  for (const health::Finding& finding : health::MemberFindings(view)) lines.push_back(finding.text);
   return lines;
 }
 
@@ -60,7 +59,7 @@ std::string MembersText(const MembersResponse& view) {
          is_silent ? "" : std::to_string(member.entries_behind()),
          is_silent ? "" : fmt::format("{:+.1f}s", static_cast<double>(clock_tenths) / 10)});
   }
-  const bool has_learner = answers::CountVoters(view) < view.members_size();
+  const bool has_learner = health::CountVoters(view) < view.members_size();
   if (!has_learner) return table.ToString();
   return table.ToString() +
          "a learner gets its vote when it has all records and the number of voters becomes odd\n";
@@ -74,7 +73,7 @@ nlohmann::ordered_json MembersJson(const MembersResponse& view) {
                     {"is_leader", member.member().id() == view.leader_id()},
                     {"is_voter", !member.member().is_learner()},
                     {"is_silent", member.is_silent()},
-                    {"is_current", answers::IsCurrent(member)},
+                    {"is_current", health::IsCurrent(member)},
                     {"silent_seconds", member.silent_ms() / 1'000},
                     {"entries_behind", member.entries_behind()},
                     {"clock_ahead_milliseconds", member.clock_ahead_ms()},

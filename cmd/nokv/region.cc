@@ -199,7 +199,7 @@ void AddRegion(CLI::App& app, Action& chosen) {
       ->capture_default_str()
       ->check(CheckWhole)
       ->type_name("N");
-  AddRegionBorders(region, chosen);
+  AddRegionBoundaries(region, chosen);
   AddRegionBalance(region, chosen);
   AddChangeFlags(AddPdCommand(region, chosen, flags,
                               {.name = "add-peer",

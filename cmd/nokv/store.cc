@@ -101,8 +101,8 @@ void PrintObstacles(PdCaller& pd) {
   auto status = pd.Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest());
   if (!status.ok()) return;
   status->clear_repairs_wait_for();  // It repeats the explanation.
-  for (const auto& finding : answers::StalledTaskFindings(*status)) PrintProgress(finding.text);
-  for (const auto& finding : answers::FaultsOf(*status).findings) PrintProgress(finding.text);
+  for (const auto& finding : health::StalledTaskFindings(*status)) PrintProgress(finding.text);
+  for (const auto& finding : health::FaultsOf(*status).findings) PrintProgress(finding.text);
 }
 
 // Waits until the store has no replicas left. Continues to wait if PD is restarted.

@@ -3,10 +3,10 @@
 #include "engine/base/clock.h"
 #include "ops/daemon/metrics.h"
 #include "ops/daemon/process_health.h"
-#include "ops/health/answers.h"
 #include "ops/health/faults.h"
 #include "ops/health/findings.h"
 #include "ops/health/member_health.h"
+#include "ops/health/summary.h"
 #include "pd/timestamp.h"
 
 #include <nlohmann/json.hpp>
@@ -74,7 +74,7 @@ std::vector<Figure> Gauges(const pd::PlacementStats& from) {
       {"bytes_to_move", "Estimate of the data that the balance still has to move",
        from.growth.bytes_to_move},
       {"regions_asleep", "Regions that are idle and send no heartbeats", from.regions_asleep},
-      {"borders_kept", "Borders of regions that no merge removes", from.kept_borders},
+      {"borders_kept", "Borders of regions that no merge removes", from.kept_boundaries},
       {"cluster_version", "Which log entries and record formats stores may use",
        from.version.version},
       {"gc_lag_seconds", "How long old versions are kept at least", from.gc.lag_ms / 1000},
@@ -215,9 +215,9 @@ std::vector<Figure> MemberGauges(const pd::v1::MembersResponse& view, bool leads
       {"term", "Raft term of this member; each election raises it", view.term()},
       {"members", "Members of PD", static_cast<uint64_t>(view.members_size())},
       {"members_silent", "Members that this one can't reach", static_cast<uint64_t>(silent)},
-      {"voters", "Members that have a vote", static_cast<uint64_t>(answers::CountVoters(view))},
+      {"voters", "Members that have a vote", static_cast<uint64_t>(health::CountVoters(view))},
       {"spare_voters", "How many more voters may fail",
-       static_cast<uint64_t>(std::max(0, answers::CountSpareVoters(view)))},
+       static_cast<uint64_t>(std::max(0, health::CountSpareVoters(view)))},
   };
 }
 
@@ -275,7 +275,7 @@ void AddCluster(pd::PlacementDriver& pd, Families& out) {
 }
 
 void AddStoreFaults(const pd::v1::StatusResponse& status, Families& out) {
-  answers::Faults found = answers::FaultsOf(status);
+  health::Faults found = health::FaultsOf(status);
   auto faults = daemon::GaugeFamily(
       {"nokv_pd_store_fault", "1 for each cause that `nokv status` names for the store"});
   auto probes = daemon::GaugeFamily(
@@ -307,7 +307,7 @@ void AddAnswers(pd::Member& member, const pd::v1::MembersResponse& view, Familie
   if (future.wait_for(std::chrono::seconds(1)) != std::future_status::ready) return;
   const Status status = future.get();
   if (!status.ok()) return;
-  const answers::Answers judged = answers::Judge(*status, view, SystemClock().WallMillis());
+  const health::Summary judged = health::Judge(*status, view, SystemClock().WallMillis());
   out.push_back(daemon::Gauge(
       {"nokv_pd_health_level", "0 if all is well, 1 with a warning, 2 a problem, 3 an outage"},
       static_cast<int>(judged.health.level)));
@@ -320,7 +320,7 @@ void AddAnswers(pd::Member& member, const pd::v1::MembersResponse& view, Familie
   for (const std::string_view state : {"up", "not_ready", "silent"}) {
     const auto count = std::count_if(
         status->gateways().begin(), status->gateways().end(),
-        [state](const auto& gateway) { return answers::GatewayState(gateway) == state; });
+        [state](const auto& gateway) { return health::GatewayState(gateway) == state; });
     daemon::AddValue(gateways, static_cast<double>(count), {{"state", std::string(state)}});
   }
   out.push_back(std::move(gateways));

@@ -18,7 +18,7 @@
 #include "ops/daemon/problems.h"
 #include "ops/daemon/process_health.h"
 #include "ops/daemon/security.h"
-#include "ops/dashboard/cluster/page.h"
+#include "ops/dashboard/cluster/dashboard.h"
 #include "ops/health/member_health.h"
 #include "pd/group/member.h"
 #include "pd/rpc/grpc_member_network.h"
@@ -89,7 +89,7 @@ meta::v1::ProcessSecurity Describe(const daemon::Security& security) {
   return report;
 }
 
-page::Calls CallsOf(pd::Member& member) {
+dashboard::Calls CallsOf(pd::Member& member) {
   return {.members = [&member] { return member.GetMembers().value_or(pd::v1::MembersResponse()); },
           .overview =
               [&member](pd::v1::OverviewRequest request, pd::Reply<pd::v1::OverviewResponse> done) {
@@ -162,7 +162,7 @@ class PdProcess final : public Process {
       on_ready(*summary);
       Serve(should_stop);
     }
-    page_ticker_.reset();
+    dashboard_ticker_.reset();
     const absl::Status health = member_->health();
     server_->SetServing(false);
     const pd::v1::MembersResponse view = Members();
@@ -171,7 +171,7 @@ class PdProcess final : public Process {
     // The other members must hear the cause, so that the status can name it.
     if (has_bad_disk && view.members_size() > 1) clock_.SleepFor(kLastReportTime);
     relay_->Stop();
-    security_->guard().sign_in.Stop();  // The server waits for calls that wait for a hash.
+    security_->guard().verifier.Stop();  // The server waits for calls that wait for a hash.
     server_->Drain(kDrainTime);
     if (!absl::IsNotFound(health)) return health;
     spdlog::warn("{}", StdView(health.message()));  // An error would make systemd start it again.
@@ -185,10 +185,12 @@ class PdProcess final : public Process {
         fmt::format("{}:{}", is_ipv6 ? "[" + http.host + "]" : http.host, http.port));
     const bool uses_tls = settings_.tls && settings_.tls->mode != tls::Mode::kAccept;
     const std::string url =
-        page::UrlOf(settings_.page_address.value_or(http), settings_.address, uses_tls);
-    page_.emplace(clock_, CallsOf(*member_), url);
+        dashboard::UrlOf(settings_.page_address.value_or(http), settings_.address, uses_tls);
+    dashboard_.emplace(clock_, CallsOf(*member_), url);
     const auto variables = [this] { return metrics_->ToJson(); };
-    const auto site = [this](const daemon::HttpRequest& request) { return page_->Answer(request); };
+    const auto site = [this](const daemon::HttpRequest& request) {
+      return dashboard_->Answer(request);
+    };
     ASSIGN_OR_RETURN(admin_, daemon::AdminServer::Start(
                                  http.host, http.port,
                                  {.metrics = [this] { return daemon::ToPrometheusText(*metrics_); },
@@ -198,7 +200,7 @@ class PdProcess final : public Process {
                                   .variables_without_keys = variables,
                                   .site = site},
                                  &security_->guard()));
-    page_ticker_.emplace(page::Page::kTickInterval, [this] { page_->Tick(); });
+    dashboard_ticker_.emplace(dashboard::Dashboard::kTickInterval, [this] { dashboard_->Tick(); });
     spdlog::info("the cluster's page is at {}", url);
     return absl::OkStatus();
   }
@@ -261,7 +263,7 @@ class PdProcess final : public Process {
       const std::shared_ptr<pd::PlacementDriver> driver = member_->driver();
       WatchClock(driver.get());
       if (pauses % kPausesPerTick != 0) continue;
-      std::vector<daemon::Problem> problems = answers::ProblemsOf(view);
+      std::vector<daemon::Problem> problems = health::ProblemsOf(view);
       if (const absl::Status stop = member_->CheckNotStopped(); !stop.ok()) {
         problems.push_back({.text = std::string(StdView(stop.message()))});
       }
@@ -403,8 +405,8 @@ class PdProcess final : public Process {
   std::optional<Relay> relay_;
   std::unique_ptr<pd::Server> server_;
   std::optional<Metrics> metrics_;
-  std::optional<page::Page> page_;
-  std::optional<PeriodicCall> page_ticker_;
+  std::optional<dashboard::Dashboard> dashboard_;
+  std::optional<PeriodicCall> dashboard_ticker_;
   std::unique_ptr<daemon::AdminServer> admin_;
 };
 

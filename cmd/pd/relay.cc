@@ -5,7 +5,7 @@
 #include "engine/base/mutex.h"
 #include "engine/base/random.h"
 #include "lib/auth/access/command_access.h"
-#include "lib/auth/sign_in/guard.h"
+#include "lib/auth/authn/guard.h"
 #include "lib/auth/users/refusal.h"
 #include "lib/net/grpc/refusals.h"
 #include "lib/net/grpc/unary_call.h"
@@ -94,8 +94,8 @@ struct Relay::Core {
 
   std::shared_ptr<StoreAddresses> stores;
   pd::Member* member = nullptr;
-  net::Gate gate;
-  net::SignInRoom sign_ins{kRelayedCallsMax / 4};
+  net::Authorizer authorizer;
+  net::AuthSlots auth_slots{kRelayedCallsMax / 4};
   net::UserRoom user_calls{kRelayedCallsMax / 2};
   net::StreamedService calls{relay::v1::RelayRequest::descriptor()->file(), "Relay"};
   std::optional<net::RequestQueue> requests;
@@ -111,7 +111,7 @@ Relay::Relay(std::shared_ptr<StoreAddresses> stores, pd::Member& member, const u
     : core_(std::make_shared<Core>()) {
   core_->stores = std::move(stores);
   core_->member = &member;
-  core_->gate = net::Gate(&guard);
+  core_->authorizer = net::Authorizer(&guard);
   MutexLock lock(core_->mutex);
   core_->network = std::make_unique<client::GrpcKvNetwork>(
       client::GrpcKvOptions{.seed = EntropySeed(),

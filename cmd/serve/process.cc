@@ -7,17 +7,17 @@
 #include "cmd/serve/disk_faults.h"
 #include "cmd/serve/disk_watch.h"
 #include "cmd/serve/first_regions.h"
-#include "cmd/serve/health_answers.h"
+#include "cmd/serve/health_publisher.h"
 #include "cmd/serve/metrics.h"
 #include "cmd/serve/new_store.h"
 #include "cmd/serve/old_locks.h"
 #include "cmd/serve/overview.h"
 #include "cmd/serve/patient_call.h"
-#include "cmd/serve/protection.h"
 #include "cmd/serve/recovery.h"
 #include "cmd/serve/round_executor.h"
 #include "cmd/serve/saved_addresses.h"
 #include "cmd/serve/store_handler.h"
+#include "cmd/serve/store_security.h"
 #include "cmd/serve/thread_priority.h"
 #include "engine/base/mutex.h"
 #include "engine/db.h"
@@ -69,7 +69,7 @@ class StoreProcess final : public Process {
  public:
   StoreProcess(const Settings& settings, std::unique_ptr<daemon::Security> security)
       : settings_(settings),
-        protection_(std::move(security)),
+        store_security_(std::move(security)),
         random_(EntropySeed()),
         loop_(std::make_unique<RoundExecutor>(net::NewPollerExecutor(poller_), NewThreadPool(1),
                                               clock_)),
@@ -113,7 +113,7 @@ class StoreProcess final : public Process {
                               .now = {settings_.store.address, settings_.store.pd_addresses},
                               .needs_addresses = !is_alone && settings_.addresses.empty()});
     ConnectToPd(home.value_or(store::Home()));
-    if (!settings_.is_bootstrap_only) protection_.WatchUsers(*pd_, clock_);
+    if (!settings_.is_bootstrap_only) store_security_.WatchUsers(*pd_, clock_);
     const PatientPd driver{.client = *pd_,
                            .address = settings_.pd_address,
                            .clock = clock_,
@@ -145,29 +145,29 @@ class StoreProcess final : public Process {
                                                               settings_.plan.transport,
                                                               TransportDependencies()));
     copy_client_.emplace(*addresses_, poller_,
-                         rpc::CopyClientOptions{.credentials = protection_.credentials()});
+                         rpc::CopyClientOptions{.credentials = store_security_.credentials()});
     cluster_client_ = std::make_unique<ClusterClient>(
         ClusterClientOptions{.pd_address = settings_.pd_address,
                              .remembered_pd_members = saved_->pd_members(),
                              .cluster_id = ident.cluster_id,
                              .seed = EntropySeed(),
-                             .credentials = protection_.credentials()},
+                             .credentials = store_security_.credentials()},
         clock_, poller_);
     old_locks_.emplace([this](client::OldLocksRequest request, client::Done<size_t> done) {
       cluster_client_->system_client().ResolveOldLocks(std::move(request), std::move(done));
     });
-    const net::Gate gate(protection_.guard());
+    const net::Authorizer authorizer(store_security_.guard());
     transactions_.emplace(txn::Dependencies{.client = cluster_client_->client(),
                                             .clock = clock_,
                                             .executor = *request_thread_,
-                                            .gate = gate},
+                                            .authorizer = authorizer},
                           settings_.plan.transactions);
     copies_.emplace(
         ident.cluster_id,
         [this](raft::v1::CopyRequest request, rpc::CopyDone done) {
           store_->Copy(std::move(request), std::move(done));
         },
-        clock_, settings_.plan.copies, gate);
+        clock_, settings_.plan.copies, authorizer);
     handler_.emplace(*store_, cluster_client_->system_client());
     commands_.emplace(*handler_, clock_, ident, cluster_client_->SenderTo(settings_.store.address));
     ASSIGN_OR_RETURN(server_, rpc::Server::Start(settings_.plan.server,
@@ -175,9 +175,9 @@ class StoreProcess final : public Process {
                                                   .clock = clock_,
                                                   .acceptor = transport_->acceptor(),
                                                   .services = {&*transactions_, &*copies_},
-                                                  .guard = protection_.guard()},
+                                                  .guard = store_security_.guard()},
                                                  poller_));
-    protection_.security().NoteListening(settings_.listen_address);
+    store_security_.security().NoteListening(settings_.listen_address);
     store_->Start();
     return StartAdmin();
   }
@@ -185,7 +185,7 @@ class StoreProcess final : public Process {
   absl::Status Run(const ShouldStop& should_stop) override {
     while (!should_stop()) {
       if (absl::Status failure = Tick(); !failure.ok()) {
-        health_.ReportDistress(*pd_);
+        health_.ReportLoopFailure(*pd_);
         return failure;
       }
     }
@@ -205,7 +205,7 @@ class StoreProcess final : public Process {
                           .timeout = settings_.pd_timeout,
                           .on_members = save,
                           .remembered_members = saved_->pd_members(),
-                          .credentials = protection_.credentials(),
+                          .credentials = store_security_.credentials(),
                           .former_addresses = home.pd_addresses},
         *edge_, clock_, poller_);
   }
@@ -234,11 +234,11 @@ class StoreProcess final : public Process {
       store_->Inspect([this](const store::Report& report) { health_.Take(report); },
                       kPeersShownMax);
     }
-    protection_.RefreshUsers();
+    store_security_.RefreshUsers();
     WatchDisk();
     health_.WatchProblems();
     server_->SetServing(overview->health.reasons_to_avoid.empty());
-    health_.ReportDistress(*pd_);
+    health_.ReportLoopFailure(*pd_);
   }
 
   // Transfers leaderships to other stores, so that clients don't have to wait for an election.
@@ -273,8 +273,8 @@ class StoreProcess final : public Process {
                 },
             .disk = [this] { return disk_->latest(); },
             .process_faults = [this] { return health_.process_faults(); },
-            .distress = &health_.distress(),
-            .security = [this] { return protection_.Describe(); },
+            .failure_reporter = &health_.failure_reporter(),
+            .security = [this] { return store_security_.Describe(); },
             .scrub = [this] { return pd::ScrubReportOf(scrub_->status()); },
             .traffic = [this](pd::v1::StoreTraffic& out) { commands_->Traffic().Fill(out); },
             .probe = [this](pd::v1::ProbeReport& out) { commands_->prober().Fill(out); },
@@ -358,11 +358,11 @@ class StoreProcess final : public Process {
                              .commands = *commands_,
                              .transport = *transport_,
                              .db = *db_,
-                             .security = protection_.security(),
+                             .security = store_security_.security(),
                              .scrub = *scrub_});
     if (!settings_.metrics_address) return absl::OkStatus();
     const config::Address& address = *settings_.metrics_address;
-    protection_.security().NoteListening(fmt::format("{}:{}", address.host, address.port));
+    store_security_.security().NoteListening(fmt::format("{}:{}", address.host, address.port));
     ASSIGN_OR_RETURN(
         admin_, daemon::AdminServer::Start(
                     address.host, address.port,
@@ -371,7 +371,7 @@ class StoreProcess final : public Process {
                      .readiness = [this] { return health_.CheckReady(); },
                      .details = [this] { return health_.Details(); },
                      .variables_without_keys = [this] { return metrics_->ToJsonWithoutKeys(); }},
-                    protection_.guard()));
+                    store_security_.guard()));
     return absl::OkStatus();
   }
 
@@ -381,7 +381,7 @@ class StoreProcess final : public Process {
   void End() {
     admin_.reset();
     server_.reset();
-    protection_.StopWatch();
+    store_security_.StopWatch();
     request_thread_.reset();
     handler_.reset();
     cluster_client_.reset();
@@ -418,17 +418,17 @@ class StoreProcess final : public Process {
   }
 
   Settings settings_;
-  Protection protection_;
+  StoreSecurity store_security_;
   Summary summary_;
   daemon::RetainedMemory retained_{settings_.plan.process_bytes};
   Clock& clock_ = SystemClock();
   Random random_;
-  HealthAnswers health_{protection_, settings_.pd_address, clock_};
+  HealthPublisher health_{store_security_, settings_.pd_address, clock_};
 
   std::unique_ptr<DB> db_;
   std::unique_ptr<daemon::Scrub> scrub_;
   const std::shared_ptr<net::Poller> poller_ = net::Poller::OfServer();
-  std::optional<rpc::RaftNetwork> network_{std::in_place, poller_, protection_.credentials()};
+  std::optional<rpc::RaftNetwork> network_{std::in_place, poller_, store_security_.credentials()};
   std::unique_ptr<RoundExecutor> loop_;  // Runs the store.
   // Runs the callbacks of calls to PD, and the work of the transport.
   std::unique_ptr<Executor> edge_;

@@ -5,7 +5,7 @@
 
 #include "engine/base/status.h"
 #include "gateway/acl/catalog.h"
-#include "lib/auth/sign_in/passwords.h"
+#include "lib/auth/authn/passwords.h"
 #include "lib/auth/users/user.h"
 
 #include <cstddef>

@@ -20,7 +20,7 @@ namespace nokv::backend {
 class Snapshot;
 
 // The commands with which a command can share a transaction.
-enum class Company : uint8_t {
+enum class Batching : uint8_t {
   kNone,     // Its effects must follow those of earlier commands, and running again repeats none.
   kEarlier,  // It may wait for a key. Then the client's later commands must not have run.
   kAny,
@@ -31,7 +31,7 @@ struct Traits {
   uint64_t client = 0;       // Client ID. Commands of one client take effect in order.
   bool may_write = false;    // False if the command never changes data.
   bool is_addition = false;  // It only calls Keyspace::Add().
-  Company company = Company::kNone;
+  Batching batching = Batching::kNone;
   // True if an earlier command of the client was not done in time or has an unknown outcome, and
   // the client sent this one before it got that reply.
   bool follows_failure = false;

@@ -262,7 +262,7 @@ class Keyspace {
   // True in a trial run, which only finds out what data the commands will need. Its replies and
   // changes are dropped. It never waits for data: keys that are not fetched yet seem absent, and
   // reads of such records return Cancelled. The command should go on if it can ask for more data.
-  virtual bool is_trial() const { return false; }
+  virtual bool is_dry_run() const { return false; }
 
   // --- Memory and limits.
 

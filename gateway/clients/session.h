@@ -125,7 +125,7 @@ struct Session {
   uint64_t gateway_id = 0;        // If the client is another gateway: its ID.
 
   // For cluster mode (command/referrals.h).
-  uint64_t roster_version = 0;  // When the client connected.
+  uint64_t membership_version = 0;  // When the client connected.
   std::vector<Referral> referrals;
   int scan_start_slot = 0;  // The slots with which its last SCAN began.
   int scan_end_slot = 0;

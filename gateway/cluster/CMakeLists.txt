@@ -1,7 +1,7 @@
 # The Redis keyspace over the transactions of a cluster.
 nokv_library(gateway_cluster
   SOURCES cluster_backend.cc collection_builder.cc collection_sweep.cc committer.cc expired_keys.cc
-    fibers/fiber.cc fibers/tasks.cc gateway_list.cc key_census.cc key_scan.cc known_collections.cc
+    fibers/fiber.cc fibers/tasks.cc gateway_list.cc key_estimator.cc key_scan.cc known_collections.cc
     known_records.cc pipeline.cc region_watch.cc scheduler.cc snapshot_data.cc stored_object.cc
     transaction.cc transaction_keyspace.cc transaction_records.cc transaction_waits.cc
     admission.cc cluster_snapshot.cc hidden_keys.cc

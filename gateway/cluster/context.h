@@ -6,7 +6,7 @@
 #include "engine/base/clock.h"
 #include "gateway/backend/format_record.h"
 #include "gateway/cluster/admission.h"
-#include "gateway/cluster/key_census.h"
+#include "gateway/cluster/key_estimator.h"
 #include "gateway/cluster/known_collections.h"
 #include "gateway/cluster/large_reads.h"
 #include "gateway/cluster/pd_micros.h"
@@ -50,7 +50,7 @@ struct Context {
   Clock& clock;
   const ClusterOptions options;
   PdMicros micros = {};
-  KeyCensus census = {};
+  KeyEstimator estimator = {};
   LargeReads large_reads = {};
   Admission admission = Admission(clock, options.read_bytes_max);
   KnownCollections collections = {};

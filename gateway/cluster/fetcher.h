@@ -20,7 +20,7 @@ class Fetcher {
  public:
   virtual ~Fetcher() = default;
 
-  virtual bool is_trial() const = 0;
+  virtual bool is_dry_run() const = 0;
 
   // Fails if there is no snapshot. The commands then run again with one.
   virtual absl::Status RequireSnapshot() = 0;
@@ -40,7 +40,7 @@ class Fetcher {
                                                                  int64_t delta) = 0;
 
   // Waits for a new estimate of the numbers of keys, if one is due.
-  virtual void RefreshCensus() {}
+  virtual void RefreshEstimate() {}
 
   virtual uint64_t waited_nanos() const = 0;
 };

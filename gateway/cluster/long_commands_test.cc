@@ -73,7 +73,7 @@ class CountedBatch final : public backend::CommandBatch {
   }
 
   void Try(size_t index, backend::Keyspace& keyspace) override {
-    ++trials;
+    ++dry_runs;
     batch_.Try(index, keyspace);
   }
 
@@ -82,7 +82,7 @@ class CountedBatch final : public backend::CommandBatch {
   std::function<void()> before_run;
   std::function<void()> before_commit;
   int runs = 0;
-  int trials = 0;
+  int dry_runs = 0;
 
  private:
   backend::CommandBatch& batch_;
@@ -211,7 +211,7 @@ TEST_CASE("a script that follows a chain of keys is suspended where it is", "[cl
   CHECK(f.TakeReplies(1) == Integer(keys + 1));
   CHECK(f.world.commands - before < keys + 10);
   CHECK(counted.runs <= 2);
-  CHECK(counted.trials < 500);
+  CHECK(counted.dry_runs < 500);
 }
 
 TEST_CASE("a command may take longer than the timeout to parse its arguments", "[cluster]") {

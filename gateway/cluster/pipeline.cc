@@ -57,14 +57,14 @@ Run Pipeline::PlanRun(bool are_reads_single) const {
   if (!refusal_.ok()) return {.commands = 1, .may_write = true, .sharing = Sharing::kNone};
   for (const size_t index : Next(std::min(commands_max_, indices_.size() - next_))) {
     const backend::Traits traits = batch_.TraitsOf(index);
-    const bool is_alone = traits.company == backend::Company::kNone;
+    const bool is_alone = traits.batching == backend::Batching::kNone;
     if (is_alone && run.commands > 0) break;
     ++run.commands;
     run.may_write |= traits.may_write;
     if (traits.may_write) run.written_bytes += traits.bytes;
     run.is_addition = run.commands == 1 && traits.is_addition;
     if (is_alone) run.sharing = Sharing::kNone;
-    if (traits.company != backend::Company::kAny) break;
+    if (traits.batching != backend::Batching::kAny) break;
   }
   if (are_reads_single && !run.may_write) run = {.commands = 1, .sharing = Sharing::kNone};
   std::vector<backend::KeyUse> uses;

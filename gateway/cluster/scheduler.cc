@@ -121,7 +121,7 @@ bool Scheduler::Place(Waiting& waiting, Round& round) {
     return true;
   }
   if (*id == 0 && run.sharing == Sharing::kSameRegions && busy == nullptr && !run.keys.empty()) {
-    id = FindCompany(waiting, std::move(regions.ids), round);
+    id = FindBatch(waiting, std::move(regions.ids), round);
   }
   if (*id == 0) id = next_id_++;
   TransactionPlan& plan = round.plans[*id];
@@ -168,8 +168,7 @@ std::optional<uint64_t> Scheduler::FindPartner(Waiting& waiting, Round& round) {
 }
 
 // Returns the plan of the runs that use the same regions, or of the single reads of the same key.
-uint64_t Scheduler::FindCompany(const Waiting& waiting, std::vector<uint64_t> regions,
-                                Round& round) {
+uint64_t Scheduler::FindBatch(const Waiting& waiting, std::vector<uint64_t> regions, Round& round) {
   const Run& run = waiting.run;
   uint64_t& open = run.is_single_read ? round.by_key[run.wanted.front()]
                                       : round.by_regions[{run.may_write, regions}];

@@ -68,7 +68,7 @@ class Scheduler {
 
   bool Place(Waiting& waiting, Round& round);
   std::optional<uint64_t> FindPartner(Waiting& waiting, Round& round);
-  uint64_t FindCompany(const Waiting& waiting, std::vector<uint64_t> regions, Round& round);
+  uint64_t FindBatch(const Waiting& waiting, std::vector<uint64_t> regions, Round& round);
   static bool MayJoin(const TransactionPlan& plan, const Waiting& waiting, uint64_t now_nanos);
   bool ShouldGrow(const TransactionPlan& plan, const Round& round) const;
   void Start(TransactionPlan plan);

@@ -9,13 +9,13 @@
 #pragma once
 
 #include "gateway/cluster/context.h"
+#include "gateway/cluster/dry_runs.h"
 #include "gateway/cluster/fetcher.h"
 #include "gateway/cluster/fibers/tasks.h"
 #include "gateway/cluster/key_owners.h"
 #include "gateway/cluster/pipeline.h"
 #include "gateway/cluster/snapshot_data.h"
 #include "gateway/cluster/transaction_keyspace.h"
-#include "gateway/cluster/trials.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -78,14 +78,14 @@ class Transaction final : private Fetcher {
   void SettleMember(size_t member, size_t commands, const absl::Status& status);
 
   void NoteProgress();
-  void RunTrial();
+  void DoDryRun();
   void AwaitMost();
   absl::Status CheckPatience() const;
   void Pause(void (Task::*pause)());
   backend::CommandBatch& BatchOf(size_t command) const;
   std::optional<uint64_t> NowMs() const;
 
-  bool is_trial() const override { return false; }
+  bool is_dry_run() const override { return false; }
 
   absl::Status RequireSnapshot() override;
 
@@ -95,9 +95,9 @@ class Transaction final : private Fetcher {
   absl::Status Step(size_t steps) override;
   absl::StatusOr<std::optional<backend::AddOutcome>> Add(const std::string& key,
                                                          int64_t delta) override;
-  void RefreshCensus() override;
+  void RefreshEstimate() override;
 
-  uint64_t waited_nanos() const override { return task_.waited_nanos() + trial_nanos_; }
+  uint64_t waited_nanos() const override { return task_.waited_nanos() + dry_run_nanos_; }
 
   Context& context_;
   KeyOwners& owners_;
@@ -120,8 +120,8 @@ class Transaction final : private Fetcher {
   size_t steps_checked_ = 0;
   uint64_t progress_ = 0;      // Of `data_`, after the last wait.
   bool is_repeating_ = false;  // That wait has brought nothing new.
-  Trials trials_;
-  uint64_t trial_nanos_ = 0;
+  DryRuns dry_runs_;
+  uint64_t dry_run_nanos_ = 0;
   std::optional<backend::AddOutcome> sum_;  // The store adds once, however often the command runs.
 
   // These are valid during a run of the commands, and its commit.

@@ -57,7 +57,7 @@ absl::Status TransactionKeyspace::Read(Entry& entry) {
     RETURN_IF_ERROR(fetcher_.RequireSnapshot());
   }
   const SnapshotData::Row& row = data_.Want(entry.key);
-  if (!row.has_arrived && is_trial()) return absl::OkStatus();
+  if (!row.has_arrived && is_dry_run()) return absl::OkStatus();
   if (!row.has_arrived) {
     WantListedAfter(entry.key);
     RETURN_IF_ERROR(fetcher_.Await([&row] { return row.has_arrived; }));
@@ -207,8 +207,8 @@ absl::StatusOr<backend::KeyCounts> TransactionKeyspace::Count(int database) {
 }
 
 absl::StatusOr<backend::KeyCounts> TransactionKeyspace::Estimate(int database) {
-  if (!std::exchange(has_census_, true)) fetcher_.RefreshCensus();
-  return context_.census.counts(database);
+  if (!std::exchange(has_estimate_, true)) fetcher_.RefreshEstimate();
+  return context_.estimator.counts(database);
 }
 
 absl::StatusOr<backend::KeyPage> TransactionKeyspace::List(const backend::ListRequest& request) {

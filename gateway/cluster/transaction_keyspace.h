@@ -129,7 +129,7 @@ class TransactionKeyspace final : public backend::Keyspace {
 
   uint64_t waited_nanos() const override { return fetcher_.waited_nanos(); }
 
-  bool is_trial() const override { return fetcher_.is_trial(); }
+  bool is_dry_run() const override { return fetcher_.is_dry_run(); }
 
   int format_max() const override { return context_.format_max.load(std::memory_order_relaxed); }
 
@@ -198,7 +198,7 @@ class TransactionKeyspace final : public backend::Keyspace {
   backend::CollectionCaches caches_;
   backend::RecordChanges record_changes_;
   uint32_t new_collections_ = 0;
-  bool has_census_ = false;
+  bool has_estimate_ = false;
   size_t changed_bytes_ = 0;
   size_t uncounted_steps_ = 0;  // Of calls that return no status.
 };

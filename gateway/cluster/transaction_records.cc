@@ -68,7 +68,7 @@ void TransactionKeyspace::RemoveRecord(const Collection& collection, std::string
 
 absl::Status TransactionKeyspace::AwaitRecords(const Collection& collection,
                                                const bool& has_arrived) {
-  if (!is_trial()) data_.ReadAhead(collection);
+  if (!is_dry_run()) data_.ReadAhead(collection);
   return fetcher_.Await([&has_arrived] { return has_arrived; });
 }
 
@@ -147,7 +147,7 @@ absl::StatusOr<bool> TransactionKeyspace::Visit(Rest& rest,
       continue;
     }
     if (!part) {
-      if (is_trial()) return absl::CancelledError("a trial reads no long ranges");
+      if (is_dry_run()) return absl::CancelledError("a trial reads no long ranges");
       const client::ScanRequest request = NextPageOf(rest);
       const Future<client::ScanPage> answer = data_.Scan(request);
       RETURN_IF_ERROR(fetcher_.Await([&answer] { return answer->has_value(); }));

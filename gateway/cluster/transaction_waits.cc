@@ -49,7 +49,7 @@ bool Transaction::may_read_newest() const {
 absl::Status Transaction::Await(absl::FunctionRef<bool()> has_arrived) {
   if (HasComputedLong(context_, task_)) NoteProgress();
   if (data_.wanted() > 0) {
-    if (data_.snapshot() && trials_.IsWorthIt(steps_)) RunTrial();
+    if (data_.snapshot() && dry_runs_.IsWorthIt(steps_)) DoDryRun();
     data_.Request();
     AwaitMost();
   }
@@ -82,10 +82,10 @@ void Transaction::AwaitMost() {
   while (!data_.has_arrived() && context_.clock.MonotonicNanos() < end_nanos) Pause(&Task::Suspend);
 }
 
-void Transaction::RunTrial() {
+void Transaction::DoDryRun() {
   const uint64_t begin_nanos = context_.clock.MonotonicNanos() - task_.waited_nanos();
   const size_t wanted = data_.wanted();
-  TrialFetcher fetcher(Trials::StepsMax(steps_), [this] {
+  DryRunFetcher fetcher(DryRuns::StepsMax(steps_), [this] {
     if (task_.running_nanos() > kSliceNanos) Pause(&Task::Yield);
     return deadline_.has_passed() ? absl::CancelledError("the time is used up") : CheckPatience();
   });
@@ -96,13 +96,13 @@ void Transaction::RunTrial() {
   }
   if (adopted_) keyspace.CacheOf(adopted_)->reset();  // It would read what the real run knows.
   keyspace.End().IgnoreError();
-  trials_.NoteTrial(fetcher.steps(), data_.wanted() - wanted);
-  trial_nanos_ += context_.clock.MonotonicNanos() - task_.waited_nanos() - begin_nanos;
+  dry_runs_.NoteDryRun(fetcher.steps(), data_.wanted() - wanted);
+  dry_run_nanos_ += context_.clock.MonotonicNanos() - task_.waited_nanos() - begin_nanos;
 }
 
 absl::Status Transaction::Step(size_t steps) {
   steps_ += steps;
-  if (steps_ < steps_checked_ + TrialFetcher::kStepsPerCheck) return absl::OkStatus();
+  if (steps_ < steps_checked_ + DryRunFetcher::kStepsPerCheck) return absl::OkStatus();
   steps_checked_ = steps_;
   NoteProgress();
   if (task_.running_nanos() > kSliceNanos) Pause(&Task::Yield);
@@ -126,11 +126,11 @@ absl::Status Transaction::CheckPatience() const {
   return absl::OutOfRangeError("too slow to share");
 }
 
-void Transaction::RefreshCensus() {
+void Transaction::RefreshEstimate() {
   if (!refusal_.ok()) return;
   backend::CommandBatch& batch = BatchOf(current_);
   const uint64_t run = batch.CurrentRun();
-  context_.census.Refresh(context_.client, task_, context_.options.patience);
+  context_.estimator.Refresh(context_.client, task_, context_.options.patience);
   batch.ContinueRun(run);
 }
 

@@ -16,7 +16,7 @@ nokv_library(gateway_command
     effects/additions.cc effects/member_words.cc
     geo/geo_commands.cc geo/geo_family.cc geo/geo_search_commands.cc
     hashes/hash_commands.cc hashes/hash_family.cc hashes/hash_scan_commands.cc
-    host/configuration.cc host/gateway_roster.cc host/saves.cc
+    host/configuration.cc host/gateway_membership.cc host/saves.cc
     keys/dump_commands.cc keys/expiry_commands.cc keys/key_commands.cc keys/migrate_command.cc
     keys/object_commands.cc keys/scan_commands.cc keys/sort_command.cc keys/swapdb_command.cc
     lists/list_blocking_commands.cc lists/list_commands.cc lists/list_end_commands.cc
@@ -49,7 +49,7 @@ nokv_test(gateway_command_test
     discovery/discovery_commands_test.cc
     geo/geo_commands_test.cc
     hashes/hash_commands_test.cc
-    host/gateway_roster_test.cc host/saves_test.cc
+    host/gateway_membership_test.cc host/saves_test.cc
     keys/key_commands_test.cc keys/sort_command_test.cc
     lists/list_commands_test.cc
     pubsub/pubsub_commands_test.cc

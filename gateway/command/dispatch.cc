@@ -230,7 +230,7 @@ absl::Status Dispatch(Call& call) {
   }
   call.session.last_command = command;
   if (call.is_in_block && (command->flags & kRunsInBlock) == 0) {
-    if ((command->flags & kNoAuth) != 0) PrepareQueuedSignIn(call, *command);
+    if ((command->flags & kNoAuth) != 0) PrepareQueuedAuth(call, *command);
     if (!call.wait) Enqueue(call, *command);
     return absl::OkStatus();
   }

@@ -66,7 +66,7 @@ class FakeKeyspace final : public backend::Keyspace {
   }
 
   absl::Status ReadRecords(std::span<backend::RecordRead> reads) override {
-    if (is_trial_) return absl::CancelledError("not fetched");
+    if (is_dry_run_) return absl::CancelledError("not fetched");
     for (backend::RecordRead& read : reads) {
       const auto found = records_.find(backend::RecordKey(read.collection, read.key));
       read.is_found = found != records_.end();
@@ -112,9 +112,9 @@ class FakeKeyspace final : public backend::Keyspace {
   }
 
   // In a trial run, ReadRecords() fails. Changes are not dropped.
-  void set_is_trial(bool value) { is_trial_ = value; }
+  void set_is_dry_run(bool value) { is_dry_run_ = value; }
 
-  bool is_trial() const override { return is_trial_; }
+  bool is_dry_run() const override { return is_dry_run_; }
 
   uint64_t visited_records() const { return visited_records_; }
 
@@ -201,7 +201,7 @@ class FakeKeyspace final : public backend::Keyspace {
   std::set<uint64_t> unowned_;  // Collections with changes since the last Put() of their object.
   uint64_t collections_ = 0;
   uint64_t visited_records_ = 0;
-  bool is_trial_ = false;
+  bool is_dry_run_ = false;
   uint64_t read_record_bytes_ = 0;
   uint64_t written_bytes_ = 0;
   int format_max_ = INT_MAX;

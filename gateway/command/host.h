@@ -12,7 +12,7 @@
 #include "gateway/command/host/client_registry.h"
 #include "gateway/command/host/command_times.h"
 #include "gateway/command/host/configuration.h"
-#include "gateway/command/host/gateway_roster.h"
+#include "gateway/command/host/gateway_membership.h"
 #include "gateway/command/host/memory_limits.h"
 #include "gateway/command/host/messaging.h"
 #include "gateway/command/host/peer_state.h"
@@ -37,7 +37,7 @@ struct Host {
   bool notes_changes() const { return messages.tracking.is_on() || peers.track_keys; }
 
   // Returns true if the gateway appears to its clients as a node of Redis Cluster.
-  bool is_in_cluster_mode() const { return roster.own().is_in_cluster_mode; }
+  bool is_in_cluster_mode() const { return membership.own().is_in_cluster_mode; }
 
   // Call this when the event classes of `config` or `peers` have changed.
   void CombineEventClasses();
@@ -54,7 +54,7 @@ struct Host {
   Access access;
   Messaging messages;
   PeerState peers;
-  GatewayRoster roster;
+  GatewayMembership membership;
   // Other threads use these two. The server copies them to and from the roster.
   std::atomic<Impairment> impairment = Impairment::kNone;
   std::atomic<bool> may_be_worse_off = false;

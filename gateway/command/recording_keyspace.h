@@ -175,7 +175,7 @@ class RecordingKeyspace final : public backend::Keyspace {
 
   uint64_t waited_nanos() const override { return keyspace_.waited_nanos(); }
 
-  bool is_trial() const override { return keyspace_.is_trial(); }
+  bool is_dry_run() const override { return keyspace_.is_dry_run(); }
 
   int format_max() const override { return keyspace_.format_max(); }
 

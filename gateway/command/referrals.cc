@@ -29,7 +29,7 @@ bool Refer(Call& call, const Shard& shard, int slot) {
     return known->slot == slot && call.host.now_ms() < known->moved_ms + kReferralMs;
   }
   if (call.is_repeated) return false;
-  const bool is_news = shard.since_version > session.roster_version;
+  const bool is_news = shard.since_version > session.membership_version;
   session.referrals.push_back(
       {.shard = shard.since_version, .slot = is_news ? slot : -1, .moved_ms = call.host.now_ms()});
   return is_news;
@@ -55,22 +55,22 @@ std::string HostFor(const Call& call, const GatewayCard& gateway) {
 std::string RedirectionOf(Call& call, const Command& command) {
   const KeyPlaces places = PlacesOfKeys(command, call.arguments);
   if (places.first >= places.end) return {};
-  const GatewayRoster& roster = call.host.roster;
+  const GatewayMembership& membership = call.host.membership;
   const int slot = backend::SlotOf(call.arguments[places.first]);
-  const Shard& shard = roster.ShardOf(slot);
-  if (shard.gateway.HasAddressOf(roster.own())) return {};
+  const Shard& shard = membership.ShardOf(slot);
+  if (shard.gateway.HasAddressOf(membership.own())) return {};
   // A command that has begun at a leaving gateway also ends there.
-  if (roster.own().is_leaving ? call.is_repeated : !Refer(call, shard, slot)) return {};
+  if (membership.own().is_leaving ? call.is_repeated : !Refer(call, shard, slot)) return {};
   return fmt::format("MOVED {} {}:{}", slot, HostFor(call, shard.gateway), shard.gateway.port);
 }
 
 SlotRange SlotsToList(const Call& call) {
-  SlotRange slots = call.host.roster.OwnSlots();
-  for (const Shard& shard : call.host.roster.shards()) {
+  SlotRange slots = call.host.membership.OwnSlots();
+  for (const Shard& shard : call.host.membership.shards()) {
     const Referral* const referral = FindReferral(call.session, shard);
     const bool may_be_unknown = referral != nullptr
                                     ? referral->slot < 0
-                                    : shard.since_version > call.session.roster_version;
+                                    : shard.since_version > call.session.membership_version;
     if (may_be_unknown) slots = SpanOfSlots(slots, shard.slots);
   }
   return slots;

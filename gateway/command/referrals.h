@@ -8,7 +8,7 @@
 #pragma once
 
 #include "gateway/command/command.h"
-#include "gateway/command/host/gateway_roster.h"
+#include "gateway/command/host/gateway_membership.h"
 
 #include <cstdint>
 #include <string>

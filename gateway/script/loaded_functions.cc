@@ -36,11 +36,11 @@ void LoadedFunctions::Set(FunctionLibraries libraries, std::string version) {
   version_ = std::move(version);
 }
 
-LoadedFunctions& LoadedFunctions::ForTrials() {
-  if (for_trials_ == nullptr) {
-    for_trials_ = std::make_unique<LoadedFunctions>(clock_, script_bytes_max_);
+LoadedFunctions& LoadedFunctions::ForDryRuns() {
+  if (for_dry_runs_ == nullptr) {
+    for_dry_runs_ = std::make_unique<LoadedFunctions>(clock_, script_bytes_max_);
   }
-  return *for_trials_;
+  return *for_dry_runs_;
 }
 
 absl::Status LoadedFunctions::Run(const Invocation& invocation, resp::Writer& reply) {

@@ -39,7 +39,7 @@ class LoadedFunctions {
 
   // A second set of libraries with an interpreter of its own, for trial runs
   // (gateway/backend/keyspace.h). These must not change the local variables of the real ones.
-  LoadedFunctions& ForTrials();
+  LoadedFunctions& ForDryRuns();
 
   // As Interpreter::Run(), for a function of libraries(). While the run is suspended, all functions
   // may be called. It ends with the library with which it began.
@@ -56,7 +56,7 @@ class LoadedFunctions {
   std::shared_ptr<Interpreter> interpreter_;
   FunctionLibraries libraries_;
   std::string version_;
-  std::unique_ptr<LoadedFunctions> for_trials_;
+  std::unique_ptr<LoadedFunctions> for_dry_runs_;
 };
 
 }  // namespace nokv::script

@@ -17,7 +17,7 @@ constexpr size_t kShaSize = 40;
 constexpr size_t kRecentBytesMax = 16 << 20;
 constexpr size_t kRecentScriptsMax = 10'000;
 constexpr size_t kKeptBytesPerScript = 512;
-constexpr size_t kTrialScriptsMax = 16;
+constexpr size_t kDryRunScriptsMax = 16;
 
 // Splits off the text before the next separator.
 std::string_view TakeUntil(char separator, std::string_view* text) {
@@ -128,26 +128,26 @@ absl::StatusOr<const Script*> Scripts::Keep(std::string_view source) {
   return &kept_.front();
 }
 
-const Script* Scripts::FindForTrial(std::string_view sha) {
+const Script* Scripts::FindForDryRun(std::string_view sha) {
   if (const Script* const known = Find(sha)) return known;
-  const auto found = std::find_if(for_trials_.begin(), for_trials_.end(),
+  const auto found = std::find_if(for_dry_runs_.begin(), for_dry_runs_.end(),
                                   [sha](const Script& script) { return script.sha == sha; });
-  return found == for_trials_.end() ? nullptr : &*found;
+  return found == for_dry_runs_.end() ? nullptr : &*found;
 }
 
-absl::StatusOr<const Script*> Scripts::LoadForTrial(std::string_view source) {
+absl::StatusOr<const Script*> Scripts::LoadForDryRun(std::string_view source) {
   std::string sha = Sha1Hex(source);
-  if (const Script* const known = FindForTrial(sha)) return known;
+  if (const Script* const known = FindForDryRun(sha)) return known;
   ASSIGN_OR_RETURN(Script script, Compile(std::move(sha), source));
   // After a large script only that one stays, so they need little memory together.
   const size_t others_max =
-      source.size() > kRecentBytesMax / kTrialScriptsMax ? 0 : kTrialScriptsMax - 1;
-  while (for_trials_.size() > others_max) {
-    interpreter_->Release(for_trials_.back().function);
-    for_trials_.pop_back();
+      source.size() > kRecentBytesMax / kDryRunScriptsMax ? 0 : kDryRunScriptsMax - 1;
+  while (for_dry_runs_.size() > others_max) {
+    interpreter_->Release(for_dry_runs_.back().function);
+    for_dry_runs_.pop_back();
   }
-  for_trials_.push_front(std::move(script));
-  return &for_trials_.front();
+  for_dry_runs_.push_front(std::move(script));
+  return &for_dry_runs_.front();
 }
 
 absl::Status Scripts::Run(const Invocation& invocation, resp::Writer& reply) {
@@ -167,7 +167,7 @@ void Scripts::Clear() {
   by_sha_.clear();
   recent_.clear();
   kept_.clear();
-  for_trials_.clear();
+  for_dry_runs_.clear();
   recent_bytes_ = 0;
   kept_bytes_ = 0;
   interpreter_ = std::make_shared<Interpreter>(clock_, script_bytes_max_);

@@ -50,8 +50,8 @@ class Scripts {
 
   // As Find() and Load(), for trial runs (gateway/backend/keyspace.h). Scripts that these add are
   // unknown to all other functions, and displace no others.
-  const Script* FindForTrial(std::string_view sha);
-  absl::StatusOr<const Script*> LoadForTrial(std::string_view source);
+  const Script* FindForDryRun(std::string_view sha);
+  absl::StatusOr<const Script*> LoadForDryRun(std::string_view source);
 
   // As Interpreter::Run(). While the run is suspended, all functions may be called, even Clear().
   absl::Status Run(const Invocation& invocation, resp::Writer& reply);
@@ -71,7 +71,7 @@ class Scripts {
   std::shared_ptr<Interpreter> interpreter_;  // Shared with the runs in progress.
   std::list<Script> recent_;                  // The most recently used one is first.
   std::list<Script> kept_;
-  std::list<Script> for_trials_;  // The newest one is first. They aren't in `by_sha_`.
+  std::list<Script> for_dry_runs_;  // The newest one is first. They aren't in `by_sha_`.
   absl::flat_hash_map<std::string_view, std::list<Script>::iterator> by_sha_;
   size_t recent_bytes_ = 0;  // Total size of the sources.
   size_t kept_bytes_ = 0;    // The same, plus an estimate for each script.

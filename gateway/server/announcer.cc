@@ -67,10 +67,10 @@ std::optional<command::GatewayCard> DecodeCard(std::span<const std::string_view>
 }
 
 std::string Announcer::Announce(uint64_t now_ms) {
-  roster_.Advance(now_ms - std::exchange(advanced_ms_, now_ms));
-  version_ = roster_.version();
+  membership_.Advance(now_ms - std::exchange(advanced_ms_, now_ms));
+  version_ = membership_.version();
 
-  const command::GatewayCard old = std::exchange(master_, roster_.master());
+  const command::GatewayCard old = std::exchange(master_, membership_.master());
   if (!old.host.empty() && !master_.host.empty() && !old.HasAddressOf(master_)) {
     // Each gateway tells its own subscribers, so the message must not go to the others.
     outbox_.AddFirst({.channel = "+switch-master",
@@ -79,8 +79,8 @@ std::string Announcer::Announce(uint64_t now_ms) {
                       .is_from_peer = true});
   }
 
-  if (roster_.own() == sent_ && now_ms < sent_ms_ + kCardPeriodMs) return {};
-  sent_ = roster_.own();
+  if (membership_.own() == sent_ && now_ms < sent_ms_ + kCardPeriodMs) return {};
+  sent_ = membership_.own();
   sent_ms_ = now_ms;
   return EncodeCard(sent_);
 }

@@ -1,5 +1,5 @@
-// Drives the roster (command/host/gateway_roster.h), and tells others what it has decided. Other
-// gateways get this gateway's card, and subscribers of `+switch-master` get each new master.
+// Drives the roster (command/host/gateway_membership.h), and tells others what it has decided.
+// Other gateways get this gateway's card, and subscribers of `+switch-master` get each new master.
 //
 //   card = gateway ID SERVICE HOST PORT STARTED TERM CLUSTER-MODE LEAVING HAS-CLUSTER ANY-HOST
 //
@@ -9,7 +9,7 @@
 #pragma once
 
 #include "gateway/clients/outbox.h"
-#include "gateway/command/host/gateway_roster.h"
+#include "gateway/command/host/gateway_membership.h"
 
 #include <cstdint>
 #include <optional>
@@ -30,11 +30,11 @@ class Announcer {
   static constexpr uint64_t kCardPeriodMs = 400;
 
   // Both must outlive the announcer.
-  Announcer(command::GatewayRoster& roster, command::Outbox& outbox)
-      : roster_(roster), outbox_(outbox) {}
+  Announcer(command::GatewayMembership& membership, command::Outbox& outbox)
+      : membership_(membership), outbox_(outbox) {}
 
   bool IsDue(uint64_t now_ms) const {
-    return roster_.version() != version_ || now_ms >= advanced_ms_ + kAdvancePeriodMs;
+    return membership_.version() != version_ || now_ms >= advanced_ms_ + kAdvancePeriodMs;
   }
 
   // Adds a message to the outbox if the master has changed. Returns the bytes that the other
@@ -44,7 +44,7 @@ class Announcer {
  private:
   static constexpr uint64_t kAdvancePeriodMs = 100;
 
-  command::GatewayRoster& roster_;
+  command::GatewayMembership& membership_;
   command::Outbox& outbox_;
   uint64_t version_ = 0;
   uint64_t advanced_ms_ = 0;

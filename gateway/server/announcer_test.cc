@@ -32,20 +32,20 @@ TEST_CASE("the format of a gateway's card stays as it is", "[server]") {
 }
 
 TEST_CASE("a card is sent when it changes and regularly, and a new master once", "[server]") {
-  command::GatewayRoster roster;
+  command::GatewayMembership membership;
   command::Outbox outbox;
-  Announcer announcer(roster, outbox);
-  roster.SetOwn({.id = "A", .host = "a", .port = 1});
-  roster.NoteList({2});
-  roster.NoteCard(2, {.id = "B", .host = "b", .port = 2});
+  Announcer announcer(membership, outbox);
+  membership.SetOwn({.id = "A", .host = "a", .port = 1});
+  membership.NoteList({2});
+  membership.NoteCard(2, {.id = "B", .host = "b", .port = 2});
   const std::string first = announcer.Announce(1000);
-  CHECK(first == EncodeCard(roster.own()));
+  CHECK(first == EncodeCard(membership.own()));
   CHECK_FALSE(announcer.IsDue(1001));
   CHECK(announcer.Announce(1100).empty());
   CHECK_FALSE(announcer.Announce(1000 + Announcer::kCardPeriodMs).empty());
   CHECK(outbox.empty());
 
-  roster.Leave();
+  membership.Leave();
   CHECK(announcer.IsDue(1401));
   CHECK_FALSE(announcer.Announce(1401).empty());
   CHECK(announcer.Announce(1402).empty());

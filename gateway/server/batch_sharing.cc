@@ -16,16 +16,16 @@ bool OnlyUsesKeys(const command::Command& command) {
 }
 
 // WATCH is alone, because a change in its own transaction has no stamp yet.
-backend::Company CompanyOf(const command::Command* command) {
-  if (command == nullptr) return backend::Company::kAny;
+backend::Batching BatchingOf(const command::Command* command) {
+  if (command == nullptr) return backend::Batching::kAny;
   if (OnlyUsesKeys(*command)) {
     const bool may_wait = (command->flags & command::kBlocking) != 0;
-    return may_wait ? backend::Company::kEarlier : backend::Company::kAny;
+    return may_wait ? backend::Batching::kEarlier : backend::Batching::kAny;
   }
   for (const std::string_view name : {"multi", "exec", "select", "ping", "echo", "publish"}) {
-    if (command->name == name) return backend::Company::kAny;
+    if (command->name == name) return backend::Batching::kAny;
   }
-  return backend::Company::kNone;
+  return backend::Batching::kNone;
 }
 
 bool IsAddition(const command::Command* command) {
@@ -47,7 +47,7 @@ backend::Traits ClientBatch::TraitsOf(size_t index) const {
   return {.client = entry.session->id,
           .may_write = (flags & (command::kWrite | command::kMayWrite)) != 0,
           .is_addition = IsAddition(entry.named),
-          .company = IsPoll(entry) ? backend::Company::kNone : CompanyOf(entry.named),
+          .batching = IsPoll(entry) ? backend::Batching::kNone : BatchingOf(entry.named),
           .follows_failure = entry.session->follows_failure,
           .bytes = bytes};
 }

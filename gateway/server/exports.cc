@@ -70,13 +70,13 @@ void Exports::BeginSync(const command::Session& session, const command::SyncRequ
                         [this, stream = std::move(stream)](Export& sync) {
                           return SendRdb(stream, backend_, host_.clock, sync.is_cancelled);
                         });
-  begun.sign_in = command::CopySignIn(session);
+  begun.verifier = command::CopyAuth(session);
   begun.user_set = host_.access.user_set;
-  CheckSignIn(begun);  // The users may have changed while its batch was open.
+  CheckAuth(begun);  // The users may have changed while its batch was open.
 }
 
-void Exports::CheckSignIn(Export& sync) {
-  if (!command::MayContinueSync(host_, *sync.sign_in, sync.user_set.get())) {
+void Exports::CheckAuth(Export& sync) {
+  if (!command::MayContinueSync(host_, *sync.verifier, sync.user_set.get())) {
     sync.is_cancelled.store(true);
   }
   sync.user_set = host_.access.user_set;
@@ -84,7 +84,7 @@ void Exports::CheckSignIn(Export& sync) {
 
 void Exports::Advance() {
   for (auto next = running_.begin(); next != running_.end();) {
-    if (next->sign_in != nullptr && next->user_set != host_.access.user_set) CheckSignIn(*next);
+    if (next->verifier != nullptr && next->user_set != host_.access.user_set) CheckAuth(*next);
     const bool is_done = next->is_done.load();  // First, so that no snapshot is missed.
     if (next->has_snapshot.exchange(false)) saves_.NoteSnapshot();
     if (is_done) End(*next);

@@ -56,7 +56,7 @@ class Exports {
  private:
   struct Export {
     std::string client = {};                              // For the log; empty for a save.
-    std::unique_ptr<command::Session> sign_in = {};       // Null for a save.
+    std::unique_ptr<command::Session> verifier = {};      // Null for a save.
     std::shared_ptr<const users::UserSet> user_set = {};  // The sign-in is valid for these users.
     std::thread thread = {};
     absl::Status outcome = {};  // Belongs to the thread until `is_done`.
@@ -66,7 +66,7 @@ class Exports {
   };
 
   Export& Begin(std::string client, std::function<absl::Status(Export&)> work);
-  void CheckSignIn(Export& sync);
+  void CheckAuth(Export& sync);
   void End(Export& ended);
 
   command::Host& host_;

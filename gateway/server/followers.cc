@@ -49,7 +49,7 @@ void Server::AddFollower(uint64_t client, Connection& connection) {
   host_.messages.subscriptions.set_notes_changes(true);
   std::string& output = connection.session().output;
   PutNumber("events", WantedClasses(), &output);
-  output += EncodeCard(host_.roster.own());
+  output += EncodeCard(host_.membership.own());
   told_notes_.reset();  // So that TellFollowers() sends `notes` again.
   for (const command::Subscriptions::Name& name : host_.messages.subscriptions.OwnNames()) {
     PutSubscribers(host_.messages.subscriptions, name, &output);
@@ -107,15 +107,15 @@ void Server::TellFollowers() {
 void Server::Announce() {
   const uint64_t now_ms = polled_nanos_ / 1'000'000;
   if (!announcer_.IsDue(now_ms)) return;
-  const bool was_cut_off = host_.roster.is_cut_off();
-  host_.roster.NoteFaults(host_.impairment);
+  const bool was_cut_off = host_.membership.is_cut_off();
+  host_.membership.NoteFaults(host_.impairment);
   SendToFollowers(announcer_.Announce(now_ms));
-  host_.may_be_worse_off = host_.roster.MayBeWorseOff();
+  host_.may_be_worse_off = host_.membership.MayBeWorseOff();
   DeliverMessages();
-  if (was_cut_off || !host_.roster.is_cut_off()) return;
+  if (was_cut_off || !host_.membership.is_cut_off()) return;
   // Most clients ask for the master again only when their connection ends.
   log_(
-      host_.roster.own().has_cluster
+      host_.membership.own().has_cluster
           ? "this gateway serves worse than another one; disconnecting the clients"
           : "this gateway can't reach the cluster, but another one can; disconnecting the clients");
   for (const auto& [id, connection] : connections_) {

@@ -80,7 +80,7 @@ void PeerLinks::TakePeers() {
     peers = std::move(new_peers_);
     own_host = own_host_;
   }
-  TellRoster(peers, std::move(own_host));
+  TellMembership(peers, std::move(own_host));
   for (PeerGateway& peer : peers) {
     const auto known = links_.find(peer.id);
     const bool is_new = known == links_.end();
@@ -102,18 +102,18 @@ void PeerLinks::TakePeers() {
   CheckNotes();
 }
 
-void PeerLinks::TellRoster(const std::vector<PeerGateway>& peers, std::string own_host) {
-  if (host_.roster.own().host.empty()) {
-    command::GatewayCard own = host_.roster.own();
+void PeerLinks::TellMembership(const std::vector<PeerGateway>& peers, std::string own_host) {
+  if (host_.membership.own().host.empty()) {
+    command::GatewayCard own = host_.membership.own();
     own.host = std::move(own_host);
     own.has_any_host = IsLoopback({.host = own.host, .port = own.port});
-    host_.roster.SetOwn(std::move(own));
+    host_.membership.SetOwn(std::move(own));
   }
   std::set<uint64_t> registered;
   for (const PeerGateway& peer : peers) {
     if (peer.is_registered) registered.insert(peer.id);
   }
-  host_.roster.NoteList(std::move(registered));
+  host_.membership.NoteList(std::move(registered));
 }
 
 void PeerLinks::Maintain() {
@@ -224,7 +224,7 @@ void PeerLinks::Read(Link& link) {
     Decrypt(link, {link.input.data() + link.received, static_cast<size_t>(count)});
     if (!link.is_connected) return;
   }
-  host_.roster.NoteBytes(link.peer.id);
+  host_.membership.NoteBytes(link.peer.id);
   Parse(link);
 }
 
@@ -269,7 +269,7 @@ void PeerLinks::Apply(Link& link, std::span<const std::string_view> words) {
   }
   if (words.size() == 1 && words[0] == "cleared") return AddCleared(host_);
   if (std::optional<command::GatewayCard> card = DecodeCard(words)) {
-    return host_.roster.NoteCard(link.peer.id, *std::move(card));
+    return host_.membership.NoteCard(link.peer.id, *std::move(card));
   }
   const std::optional<int64_t> number =
       words.size() > 1 ? resp::ParseInteger(words.back()) : std::nullopt;
@@ -305,7 +305,7 @@ void PeerLinks::Close(Link& link, std::string_view reason) {
   const absl::Duration pause = kLinkBackoff.PauseAfter(link.failures, random_);
   link.retry_ms = host_.now_ms() + static_cast<uint64_t>(absl::ToInt64Milliseconds(pause));
   host_.messages.subscriptions.RemoveGateway(link.peer.id);
-  host_.roster.NoteClosed(link.peer.id);
+  host_.membership.NoteClosed(link.peer.id);
   if (std::exchange(link.event_classes, 0) != 0) CombineEventClasses();
   SetNotesChanges(link, false);
   if (link.failed_ms == 0) link.failed_ms = host_.now_ms();

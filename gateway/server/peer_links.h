@@ -94,7 +94,7 @@ class PeerLinks {
   };
 
   void TakePeers();
-  void TellRoster(const std::vector<PeerGateway>& peers, std::string own_host);
+  void TellMembership(const std::vector<PeerGateway>& peers, std::string own_host);
   void Connect(Link& link);
   void FinishConnect(Link& link);
   void Follow(Link& link);

@@ -3,7 +3,7 @@
 #include "gateway/command/access/sessions.h"
 #include "gateway/command/arguments.h"
 #include "gateway/server/tls/admission.h"
-#include "lib/auth/sign_in/guard.h"
+#include "lib/auth/authn/guard.h"
 
 #include <algorithm>
 #include <array>
@@ -50,7 +50,7 @@ Server::Server(const ServerOptions& options, command::Host& host, backend::Backe
       log_(std::move(log)),
       wakeups_(host, ready_, [this](uint64_t id) { QueueIfConnected(id); }),
       peers_(host, options.guard == nullptr ? nullptr : options.guard->certificates, log_),
-      announcer_(host.roster, host.messages.outbox),
+      announcer_(host.membership, host.messages.outbox),
       transfers_([this] { Wake(); }),
       exports_(host, backend, log_, [this] { Wake(); }),
       user_work_(host, options,
@@ -173,11 +173,11 @@ absl::Status Server::ServeOnce() {
 // Keeps serving while clients learn of another gateway: from `+switch-master`, or from MOVED. The
 // others learn of it when their connections end. By then no gateway names this one.
 absl::Status Server::SendClientsAway() {
-  command::GatewayRoster& roster = host_.roster;
-  roster.Leave();
+  command::GatewayMembership& membership = host_.membership;
+  membership.Leave();
   if (open_.empty() || backend_.may_overlap()) Announce();
   const uint64_t deadline_ms = host_.now_ms() + kLeaveMs;
-  while (!roster.master().is_leaving && connections_.size() > followers_.size() &&
+  while (!membership.master().is_leaving && connections_.size() > followers_.size() &&
          host_.now_ms() < deadline_ms) {
     RETURN_IF_ERROR(ServeOnce());
   }
@@ -370,8 +370,8 @@ bool Server::Admit(Arrival& arrival) {
   const absl::StatusOr<HostAndPort> peer = ParseAddress(session.peer_address);
   connection->shares_processor = processors_ == 2 && peer.ok() && IsLoopback(*peer);
   session.connected_ms = session.active_ms = host_.now_ms();
-  session.roster_version = host_.roster.version();
-  command::SignInAtConnect(host_, session);
+  session.membership_version = host_.membership.version();
+  command::AuthAtConnect(host_, session);
   host_.clients.sessions[id] = &session;
   connections_[id] = std::move(connection);
   host_.statistics.connections.Add();

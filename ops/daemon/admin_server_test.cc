@@ -2,9 +2,9 @@
 #include "ops/daemon/admin_server.h"
 
 #include "engine/base/executor.h"
-#include "lib/auth/sign_in/guard.h"
+#include "lib/auth/authn/guard.h"
 #include "lib/net/http/http_client.h"
-#include "lib/net/tls/authority.h"
+#include "lib/net/tls/ca.h"
 
 #include <catch2/catch.hpp>
 
@@ -49,7 +49,7 @@ struct GuardedServer {
 
   ~GuardedServer() {
     server.reset();
-    sign_in.Stop();
+    verifier.Stop();
     hashing.reset();
   }
 
@@ -74,13 +74,13 @@ struct GuardedServer {
   }
 
   const tls::Validity validity = tls::ValidFor(SystemClock(), absl::Hours(24));
-  const tls::CertifiedKey authority = tls::CreateAuthority(validity).value();
+  const tls::CertifiedKey authority = tls::CreateCa(validity).value();
   const tls::CertifiedKey node = tls::IssueNodeCertificate(authority, {}, validity).value();
   users::Directory directory;
   users::AuditLog audit{SystemClock(), [](const std::string&) {}};
   std::unique_ptr<Executor> hashing = NewThreadPool(1);
-  users::SignIn sign_in{*hashing};
-  users::Guard guard{nullptr, directory, sign_in, audit};
+  users::PasswordVerifier verifier{*hashing};
+  users::Guard guard{nullptr, directory, verifier, audit};
   std::unique_ptr<AdminServer> server;
 };
 

@@ -59,10 +59,10 @@ class DaemonSecurity final : public Security {
   DaemonSecurity(std::shared_ptr<tls::Certificates> certificates,
                  std::shared_ptr<tls::Certificates> redis_certificates)
       : audit_(SystemClock(), [](const std::string& line) { spdlog::info("{}", line); }),
-        sign_in_(*hash_thread_),
+        verifier_(*hash_thread_),
         guard_{.certificates = std::move(certificates),
                .directory = directory_,
-               .sign_in = sign_in_,
+               .verifier = verifier_,
                .audit = audit_,
                .redis_certificates = std::move(redis_certificates)} {
     if (guard_.certificates == nullptr) return;
@@ -75,7 +75,7 @@ class DaemonSecurity final : public Security {
 
   ~DaemonSecurity() override {
     reloads_.reset();
-    sign_in_.Stop();
+    verifier_.Stop();
     hash_thread_.reset();
   }
 
@@ -109,7 +109,7 @@ class DaemonSecurity final : public Security {
                "1 while the TLS files can't be used, and the previous ones stay in use"},
               is_reload_failing ? 1 : 0),
         Counter({"nokv_sign_in_failures_total", "Sign-ins with wrong credentials"},
-                static_cast<double>(counts.failed_sign_ins)),
+                static_cast<double>(counts.auth_failures)),
         Counter({"nokv_refusals_total", "Calls and connections that were refused"},
                 static_cast<double>(counts.refusals)),
         Gauge({"nokv_checks_users", "1 if callers must sign in, and have only their permissions"},
@@ -153,7 +153,7 @@ class DaemonSecurity final : public Security {
   users::Directory directory_;
   users::AuditLog audit_;
   std::unique_ptr<Executor> hash_thread_ = NewThreadPool(1);
-  users::SignIn sign_in_;
+  users::PasswordVerifier verifier_;
   const users::Guard guard_;
   std::atomic<bool> listens_beyond_loopback_ = false;
   std::list<CertificateWatch> watches_;  // Empty without TLS.

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "lib/auth/sign_in/guard.h"
+#include "lib/auth/authn/guard.h"
 #include "lib/net/tls/certificates.h"
 
 #include <prometheus/metric_family.h>

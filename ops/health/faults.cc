@@ -11,7 +11,7 @@
 #include <string>
 #include <utility>
 
-namespace nokv::answers {
+namespace nokv::health {
 namespace {
 
 using pd::v1::GatewayStatus;
@@ -244,7 +244,7 @@ std::vector<std::string_view> FaultNames(const GatewayStatus& gateway) {
   return names;
 }
 
-Answer ProbeAnswer(const StatusResponse& status) {
+Indicator ProbeIndicator(const StatusResponse& status) {
   uint64_t stores = 0;
   uint64_t working = 0;
   uint64_t age_ms = 0;
@@ -265,4 +265,4 @@ Answer ProbeAnswer(const StatusResponse& status) {
           .number = static_cast<double>(age_seconds)};
 }
 
-}  // namespace nokv::answers
+}  // namespace nokv::health

@@ -3,7 +3,7 @@
 // Thread-safety: pure functions.
 #pragma once
 
-#include "ops/health/answer.h"
+#include "ops/health/indicator.h"
 #include "proto/pd.pb.h"
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-namespace nokv::answers {
+namespace nokv::health {
 
 struct Faults {
   // The causes of each store that has some: the names of kHealthCauses, "unreachable",
@@ -26,6 +26,6 @@ Faults FaultsOf(const pd::v1::StatusResponse& status);
 std::vector<std::string_view> FaultNames(const pd::v1::GatewayStatus& gateway);
 
 // Answers "When did a write and a read last work through each store?".
-Answer ProbeAnswer(const pd::v1::StatusResponse& status);
+Indicator ProbeIndicator(const pd::v1::StatusResponse& status);
 
-}  // namespace nokv::answers
+}  // namespace nokv::health

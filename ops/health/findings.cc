@@ -16,7 +16,7 @@
 #include <string>
 #include <utility>
 
-namespace nokv::answers {
+namespace nokv::health {
 namespace {
 
 using Findings = std::vector<Finding>;
@@ -386,4 +386,4 @@ Findings FindingsOf(const StatusResponse& status, const pd::v1::MembersResponse&
   return out;
 }
 
-}  // namespace nokv::answers
+}  // namespace nokv::health

@@ -3,7 +3,7 @@
 // Thread-safety: pure functions.
 #pragma once
 
-#include "ops/health/answer.h"
+#include "ops/health/indicator.h"
 #include "ops/health/names.h"
 #include "ops/health/scrub.h"
 #include "proto/pd.pb.h"
@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-namespace nokv::answers {
+namespace nokv::health {
 
 // Leaves out replaced stores whose replicas PD has restored.
 int CountStores(const pd::v1::StatusResponse& status);
@@ -42,4 +42,4 @@ std::vector<Finding> StalledTaskFindings(const pd::v1::StatusResponse& status);
 std::vector<ProcessScrub> ScrubsOf(const pd::v1::StatusResponse& status,
                                    const pd::v1::MembersResponse& members);
 
-}  // namespace nokv::answers
+}  // namespace nokv::health

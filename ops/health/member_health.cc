@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-namespace nokv::answers {
+namespace nokv::health {
 namespace {
 
 using pd::v1::MembersResponse;
@@ -138,4 +138,4 @@ std::vector<daemon::Problem> ProblemsOf(const MembersResponse& view) {
   return problems;
 }
 
-}  // namespace nokv::answers
+}  // namespace nokv::health

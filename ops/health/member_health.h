@@ -4,13 +4,13 @@
 #pragma once
 
 #include "ops/daemon/problems.h"
-#include "ops/health/answer.h"
+#include "ops/health/indicator.h"
 #include "proto/pd_group.pb.h"
 
 #include <cstdint>
 #include <vector>
 
-namespace nokv::answers {
+namespace nokv::health {
 
 // Returns null if the group has no member with this ID.
 const pd::v1::MemberStatus* FindMember(const pd::v1::MembersResponse& view, uint64_t id);
@@ -30,4 +30,4 @@ std::vector<Finding> MemberFindings(const pd::v1::MembersResponse& view);
 // Returns the same texts with their ages, for PD's log and for /readyz.
 std::vector<daemon::Problem> ProblemsOf(const pd::v1::MembersResponse& view);
 
-}  // namespace nokv::answers
+}  // namespace nokv::health

@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-namespace nokv::answers {
+namespace nokv::health {
 namespace {
 
 constexpr size_t kIdsShownMax = 10;
@@ -61,4 +61,4 @@ std::string_view TaskKindName(pd::v1::TaskKind kind) {
   }
 }
 
-}  // namespace nokv::answers
+}  // namespace nokv::health

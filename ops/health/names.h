@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-namespace nokv::answers {
+namespace nokv::health {
 
 // Returns "store 3", "stores 3, 4" or "stores 1, 2, ... and 90 more". `count` is the total number,
 // which may be larger than the list.
@@ -26,4 +26,4 @@ std::string GatewayNames(const std::vector<const pd::v1::GatewayStatus*>& gatewa
 // Returns "repair", "move" and so on. Empty for a kind of a newer program.
 std::string_view TaskKindName(pd::v1::TaskKind kind);
 
-}  // namespace nokv::answers
+}  // namespace nokv::health

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace nokv::answers {
+namespace nokv::health {
 namespace {
 
 // The alerts in deploy/prometheus have the same limits.
@@ -25,30 +25,30 @@ std::string DamageText(const ProcessScrub& scrub) {
 
 }  // namespace
 
-Answer ScrubAnswer(const std::vector<ProcessScrub>& scrubs, uint64_t now_ms) {
+Indicator ScrubIndicator(const std::vector<ProcessScrub>& scrubs, uint64_t now_ms) {
   if (scrubs.empty()) return NotKnown("no process reports a scrub");
   const ProcessScrub& oldest = *std::ranges::min_element(
       scrubs, {}, [](const ProcessScrub& scrub) { return scrub.status.last_pass_ms; });
-  Answer answer{.value = "Not yet", .detail = oldest.name + " has not read all its files"};
+  Indicator indicator{.value = "Not yet", .detail = oldest.name + " has not read all its files"};
   if (oldest.status.last_pass_ms != 0) {
     const uint64_t age_ms = AgeMs(oldest.status.last_pass_ms, now_ms);
     const uint64_t age_seconds = age_ms / 1'000;
-    answer = {.value = RoughTime(age_ms) + " ago",
-              .detail = "no damage found",
-              .number = static_cast<double>(age_seconds)};
+    indicator = {.value = RoughTime(age_ms) + " ago",
+                 .detail = "no damage found",
+                 .number = static_cast<double>(age_seconds)};
   }
   const ProcessScrub& worst = *std::ranges::max_element(scrubs, {}, [](const ProcessScrub& scrub) {
     return std::pair(scrub.status.damaged_files, scrub.status.last_damage_ms);
   });
   if (worst.status.damaged_files > 0) {
-    answer.level = Level::kProblem;
-    answer.detail = DamageText(worst);
+    indicator.level = Level::kProblem;
+    indicator.detail = DamageText(worst);
   } else if (worst.status.last_damage_ms != 0) {
     const uint64_t age_ms = AgeMs(worst.status.last_damage_ms, now_ms);
-    if (age_ms < kRecentDamageMs) answer.level = Level::kWarning;
-    answer.detail = fmt::format("{} found damage {} ago", worst.name, RoughTime(age_ms));
+    if (age_ms < kRecentDamageMs) indicator.level = Level::kWarning;
+    indicator.detail = fmt::format("{} found damage {} ago", worst.name, RoughTime(age_ms));
   }
-  return answer;
+  return indicator;
 }
 
 void AddScrubFindings(const std::vector<ProcessScrub>& scrubs, uint64_t now_ms,
@@ -73,4 +73,4 @@ void AddScrubFindings(const std::vector<ProcessScrub>& scrubs, uint64_t now_ms,
   out.insert(out.end(), found.begin(), found.end());
 }
 
-}  // namespace nokv::answers
+}  // namespace nokv::health

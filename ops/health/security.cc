@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-namespace nokv::answers {
+namespace nokv::health {
 namespace {
 
 using meta::v1::TlsMode;
@@ -161,4 +161,4 @@ std::vector<Finding> SecurityFindings(const ProcessReports& reports, uint64_t no
   return warnings;
 }
 
-}  // namespace nokv::answers
+}  // namespace nokv::health

@@ -3,7 +3,7 @@
 // Thread-safety: pure functions.
 #pragma once
 
-#include "ops/health/answer.h"
+#include "ops/health/indicator.h"
 #include "proto/pd.pb.h"
 #include "proto/pd_group.pb.h"
 
@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-namespace nokv::answers {
+namespace nokv::health {
 
 struct ProcessReport {
   bool is_store = false;
@@ -35,4 +35,4 @@ std::string_view ClusterModeName(const ProcessReports& reports);
 // Returns only warnings.
 std::vector<Finding> SecurityFindings(const ProcessReports& reports, uint64_t now_ms);
 
-}  // namespace nokv::answers
+}  // namespace nokv::health

@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace nokv::answers::security_test {
+namespace nokv::health::security_test {
 namespace {
 
 using Lines = std::vector<std::string>;
@@ -92,4 +92,4 @@ TEST_CASE("a store with old users is reported", "[answers]") {
 }
 
 }  // namespace
-}  // namespace nokv::answers::security_test
+}  // namespace nokv::health::security_test

@@ -7,7 +7,7 @@
 #include "engine/base/health.h"
 #include "engine/base/status.h"
 #include "pd/group/links.h"
-#include "pd/group/roster.h"
+#include "pd/group/membership_plan.h"
 #include "proto/pd_group.pb.h"
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "pd/group/joiner.h"
 
-#include "pd/group/roster.h"
+#include "pd/group/membership_plan.h"
 #include "pd/group/wire.h"
 #include "pd/injected_fault.h"
 
@@ -30,7 +30,7 @@ bool Joiner::MayFoundLocked() const {
   if (options_.expected_cluster_id != 0) return false;
   if (targets_.empty()) {
     return absl::Nanoseconds(env_.clock.MonotonicNanos() - started_nanos_) >=
-           options_.listen_before_founding;
+           options_.listen_before_bootstrap;
   }
   return options_.join.front() == options_.address &&
          std::all_of(targets_.begin(), targets_.end(),

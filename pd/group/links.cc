@@ -1,6 +1,6 @@
 #include "pd/group/links.h"
 
-#include "pd/group/roster.h"
+#include "pd/group/membership_plan.h"
 #include "pd/group/wire.h"
 
 #include <algorithm>

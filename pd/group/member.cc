@@ -66,8 +66,8 @@ Member::~Member() {
   router_.SetTarget({});
   {
     MutexLock lock(mutex_);
-    term_.reset();
-    kept_term_.reset();
+    leader_state_.reset();
+    kept_state_.reset();
   }
   retired_.DestroyAll();
 }
@@ -163,25 +163,25 @@ Leadership Member::LeadershipLocked() {
 bool Member::FollowLeader() {
   MutexLock lock(mutex_);
   Leadership leadership = LeadershipLocked();
-  if (term_ != nullptr && term_->number() != leadership.own_term) {
+  if (leader_state_ != nullptr && leader_state_->number() != leadership.own_term) {
     const bool is_kept = Injected(Fault::kOldMemoryUsed) || Injected(Fault::kSaveFromEarlierTerm);
-    if (is_kept && term_->number() != kSingleTerm) kept_term_ = term_;
-    term_.reset();
+    if (is_kept && leader_state_->number() != kSingleTerm) kept_state_ = leader_state_;
+    leader_state_.reset();
   }
-  router_.SetTarget({.term = term_,
+  router_.SetTarget({.leader_state = leader_state_,
                      .leader_address = std::move(leadership.leader_address),
                      .refusal = std::move(leadership.refusal)});
   if (!failure_.ok()) return false;
   if (NeedsUsersLocked() || (users_.is_loaded() && guard_.HasNews())) return true;
-  if (retired_.HasAny() || (term_ == nullptr && leadership.own_term != 0)) return true;
+  if (retired_.HasAny() || (leader_state_ == nullptr && leadership.own_term != 0)) return true;
   if (group_ == nullptr) return is_single_ ? wants_group_.load() : joiner_.admission().has_value();
-  return term_ != nullptr && env_.clock.MonotonicNanos() >= next_mark_nanos_;
+  return leader_state_ != nullptr && env_.clock.MonotonicNanos() >= next_mark_nanos_;
 }
 
 absl::Status Member::Step() {
-  const bool has_no_term = retired_.DestroyAll();
+  const bool has_no_state = retired_.DestroyAll();
   if (is_single_) {
-    if (wants_group_ && has_no_term) RETURN_IF_ERROR(FormGroup());
+    if (wants_group_ && has_no_state) RETURN_IF_ERROR(FormGroup());
   } else if (storage_->cluster_id() == 0) {
     if (const auto admission = joiner_.admission()) RETURN_IF_ERROR(Enter(*admission));
   }
@@ -189,22 +189,22 @@ absl::Status Member::Step() {
   if (users_.is_loaded() && guard_.HasNews()) {
     RETURN_IF_ERROR(guard_.Judge(static_cast<size_t>(View().members_size() - 1)));
   }
-  std::shared_ptr<Term> term;
+  std::shared_ptr<LeaderState> leader_state;
   raft::Term number = 0;
   bool renews_mark = false;
   {
     MutexLock lock(mutex_);
-    term = term_;
+    leader_state = leader_state_;
     number = LeadershipLocked().own_term;
     renews_mark = group_ != nullptr && env_.clock.MonotonicNanos() >= next_mark_nanos_;
     if (renews_mark) next_mark_nanos_ = env_.clock.MonotonicNanos() + kRenewMarkNanos;
   }
-  if (term == nullptr && number != 0) {
-    ASSIGN_OR_RETURN(term, OpenTerm(number));
+  if (leader_state == nullptr && number != 0) {
+    ASSIGN_OR_RETURN(leader_state, OpenLeaderState(number));
     MutexLock lock(mutex_);
-    term_ = term;
+    leader_state_ = leader_state;
   }
-  if (term != nullptr && renews_mark) term->RenewTimeMark();
+  if (leader_state != nullptr && renews_mark) leader_state->RenewTimeMark();
   FollowLeader();
   router_.Tick();
   return absl::OkStatus();
@@ -238,7 +238,7 @@ absl::Status Member::Enter(const v1::JoinGroupResponse& admission) {
 // From here on, programs without groups refuse the directory.
 absl::Status Member::FormGroup() {
   WriteBatch batch;
-  ResetMember(FoundingState(RosterOfOne(options_.address), kSingleTerm), batch);
+  ResetMember(BootstrapState(RosterOfOne(options_.address), kSingleTerm), batch);
   if (absl::Status status = storage_->Write(batch); !status.ok()) {
     wants_group_ = false;  // With a full disk, it goes on as a single PD.
     return status;
@@ -255,21 +255,22 @@ absl::Status Member::OpenGroup() {
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::shared_ptr<Term>> Member::OpenTerm(raft::Term number) {
-  std::shared_ptr<Term> kept;
+absl::StatusOr<std::shared_ptr<LeaderState>> Member::OpenLeaderState(raft::Term number) {
+  std::shared_ptr<LeaderState> kept;
   {
     MutexLock lock(mutex_);
-    kept.swap(kept_term_);
+    kept.swap(kept_state_);
   }
   if (kept != nullptr) kept->Renumber(number);
   if (kept != nullptr && Injected(Fault::kOldMemoryUsed)) return kept;
-  ASSIGN_OR_RETURN(std::unique_ptr<Term> term, Term::Open({.options = options_,
-                                                           .env = env_,
-                                                           .storage = storage_,
-                                                           .group = group(),
-                                                           .wants_group = wants_group_},
-                                                          number));
-  return retired_.Share(std::move(term));
+  ASSIGN_OR_RETURN(std::unique_ptr<LeaderState> leader_state,
+                   LeaderState::Open({.options = options_,
+                                      .env = env_,
+                                      .storage = storage_,
+                                      .group = group(),
+                                      .wants_group = wants_group_},
+                                     number));
+  return retired_.Share(std::move(leader_state));
 }
 
 // The stores of a stopped cluster must end, because they would answer reads without PD. If another
@@ -397,14 +398,14 @@ void Member::CopyRecords(const v1::CopyRecordsRequest& request, Reply<v1::Record
 
 std::shared_ptr<PlacementDriver> Member::driver() {
   MutexLock lock(mutex_);
-  if (term_ == nullptr) return nullptr;
-  return {term_, &term_->driver()};
+  if (leader_state_ == nullptr) return nullptr;
+  return {leader_state_, &leader_state_->driver()};
 }
 
 absl::Status Member::CheckJoined() {
   RETURN_IF_ERROR(CheckNotStopped());
   MutexLock lock(mutex_);
-  if (group_ == nullptr) return term_ != nullptr ? absl::OkStatus() : joiner_.Explain();
+  if (group_ == nullptr) return leader_state_ != nullptr ? absl::OkStatus() : joiner_.Explain();
   if (users_.is_loaded()) return absl::OkStatus();
   return UnavailableError("this PD has joined its group, and copies the records of the leader");
 }
@@ -431,7 +432,7 @@ absl::Status Member::CheckServes() {
   const Leadership leadership = LeadershipLocked();
   RETURN_IF_ERROR(leadership.refusal);
   RETURN_IF_ERROR(CheckFitness(view));
-  if (term_ != nullptr || !leadership.leader_address.empty()) return absl::OkStatus();
+  if (leader_state_ != nullptr || !leadership.leader_address.empty()) return absl::OkStatus();
   return UnavailableError("PD's members have no leader yet");
 }
 

@@ -1,7 +1,7 @@
 // One process of PD. It is a single PD, a member of a group, or on its way to become either.
 //
-// A member that leads has a `Term`, whose `PlacementDriver` answers the calls. The others pass
-// calls on to it. README.md describes the design.
+// A member that leads has a `LeaderState`, whose `PlacementDriver` answers the calls. The others
+// pass calls on to it. README.md describes the design.
 //
 // Thread-safety: safe, except that the destructor must run alone. Only Open() and the destructor
 // wait for the disk.
@@ -12,11 +12,11 @@
 #include "pd/group/bootstrap_guard.h"
 #include "pd/group/group.h"
 #include "pd/group/joiner.h"
+#include "pd/group/leader_state.h"
 #include "pd/group/member_options.h"
 #include "pd/group/member_users.h"
-#include "pd/group/retired_terms.h"
+#include "pd/group/retired_leader_states.h"
 #include "pd/group/router.h"
-#include "pd/group/term.h"
 #include "pd/server/task_group.h"
 #include "pd/service/heartbeat_session.h"
 
@@ -113,7 +113,7 @@ class Member {
   absl::Status FormGroup();
   absl::Status OpenGroup();
   absl::Status LoadUsers();
-  absl::StatusOr<std::shared_ptr<Term>> OpenTerm(raft::Term number);
+  absl::StatusOr<std::shared_ptr<LeaderState>> OpenLeaderState(raft::Term number);
 
   v1::MembersResponse View();
   void ReportStore(v1::StoreHeartbeatRequest request, Reply<v1::StoreHeartbeatResponse> reply);
@@ -125,7 +125,7 @@ class Member {
   const MemberEnvironment env_;
   const std::shared_ptr<PdStorage> storage_;
   MemberUsers users_;
-  RetiredTerms retired_;
+  RetiredLeaderStates retired_;
   Joiner joiner_;
   BootstrapGuard guard_;
   AddressProbe probe_;
@@ -137,9 +137,9 @@ class Member {
   Mutex mutex_;
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
   std::unique_ptr<Group> group_ ABSL_GUARDED_BY(mutex_);  // Null for a single PD. Set only once.
-  std::shared_ptr<Term> term_ ABSL_GUARDED_BY(mutex_);
-  std::shared_ptr<Term> kept_term_ ABSL_GUARDED_BY(mutex_);  // Only for injected faults.
-  uint64_t next_mark_nanos_ ABSL_GUARDED_BY(mutex_) = 0;     // See Term::RenewTimeMark().
+  std::shared_ptr<LeaderState> leader_state_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<LeaderState> kept_state_ ABSL_GUARDED_BY(mutex_);  // Only for injected faults.
+  uint64_t next_mark_nanos_ ABSL_GUARDED_BY(mutex_) = 0;  // See LeaderState::RenewTimeMark().
 
   Router router_;
   TaskGroup tasks_;

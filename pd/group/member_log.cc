@@ -1,6 +1,6 @@
 #include "pd/group/member_log.h"
 
-#include "pd/group/roster.h"
+#include "pd/group/membership_plan.h"
 #include "pd/group/wire.h"
 #include "pd/storage/records.h"
 
@@ -21,7 +21,7 @@ std::string KeyOfEntry(raft::Index index) {
 
 }  // namespace
 
-v1::MemberState FoundingState(const v1::Roster& roster, raft::Term term) {
+v1::MemberState BootstrapState(const v1::Roster& roster, raft::Term term) {
   v1::MemberState state;
   state.set_member_id(roster.members(0).id());
   *state.mutable_roster() = roster;

@@ -31,7 +31,7 @@
 namespace nokv::pd {
 
 // The state of a member that is its group's only one. `roster` has just this member.
-v1::MemberState FoundingState(const v1::Roster& roster, raft::Term term);
+v1::MemberState BootstrapState(const v1::Roster& roster, raft::Term term);
 
 // Adds a write of `state` to `batch`, which also deletes the log.
 void ResetMember(v1::MemberState state, WriteBatch& batch);

@@ -28,7 +28,7 @@ struct LogOnDisk {
 
   LogOnDisk() {
     WriteBatch batch;
-    ResetMember(FoundingState(RosterOfOne("a:1"), 1), batch);
+    ResetMember(BootstrapState(RosterOfOne("a:1"), 1), batch);
     REQUIRE(storage->Write(batch).ok());
     Reload();
   }

@@ -34,7 +34,7 @@ struct MemberOptions {
 
   // Without `join`, an empty directory founds a cluster after this time. If a group calls it until
   // then, it is a member that has lost its directory, and fails. With 0, Open() founds the cluster.
-  absl::Duration listen_before_founding = absl::Milliseconds(300);
+  absl::Duration listen_before_bootstrap = absl::Milliseconds(300);
 
   uint64_t log_entries_kept = 4096;  // A member that lacks older entries copies all records.
   uint64_t page_bytes = 1 << 20;     // Of such a copy.

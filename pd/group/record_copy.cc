@@ -1,6 +1,6 @@
 #include "pd/group/record_copy.h"
 
-#include "pd/group/roster.h"
+#include "pd/group/membership_plan.h"
 #include "pd/storage/records.h"
 
 #include <algorithm>

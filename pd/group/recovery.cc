@@ -2,7 +2,7 @@
 
 #include "engine/base/clock.h"
 #include "pd/group/member_log.h"
-#include "pd/group/roster.h"
+#include "pd/group/membership_plan.h"
 #include "pd/group/wire.h"
 #include "pd/storage/pd_storage.h"
 #include "pd/storage/records.h"
@@ -89,7 +89,7 @@ absl::StatusOr<Survivor> RecoverGroup(const std::string& directory,
   batch.Set(kIdMarkKey, EncodeMark(saved.id_mark + kIdsSkippedByRecovery));
   batch.Set(kTimeMarkKey,
             EncodeMark(std::max(saved.time_mark_ms, environment.clock->WallMillis())));
-  ResetMember(FoundingState(survivor.roster, state.term() + kTermsSkipped), batch);
+  ResetMember(BootstrapState(survivor.roster, state.term() + kTermsSkipped), batch);
   RETURN_IF_ERROR(storage->Write(batch));
   return survivor;
 }

@@ -314,7 +314,7 @@ GroupView Replica::View() const {
   return view;
 }
 
-absl::Status Replica::ProposeChange(const ChangeRoster& change) {
+absl::Status Replica::ProposeChange(const ChangeMembers& change) {
   const raft::ConfigChange proposal{.steps = {change.step},
                                     .context = change.roster.SerializeAsString()};
   return raft_->ProposeConfigChange(proposal, raft_->term()).status();
@@ -324,7 +324,7 @@ absl::Status Replica::Change(const Plan& plan) {
   if (!raft_->may_evaluate()) return NotLeading();
   ASSIGN_OR_RETURN(const NextStep next, plan(View()));
   // These fail while an earlier step is under way.
-  if (const auto* const change = std::get_if<ChangeRoster>(&next)) {
+  if (const auto* const change = std::get_if<ChangeMembers>(&next)) {
     ProposeChange(*change).IgnoreError();
     return absl::CancelledError("a change of the members is not complete yet");
   }

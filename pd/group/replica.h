@@ -12,8 +12,8 @@
 #include "pd/group/held_answers.h"
 #include "pd/group/links.h"
 #include "pd/group/member_log.h"
+#include "pd/group/membership_plan.h"
 #include "pd/group/record_copy.h"
-#include "pd/group/roster.h"
 #include "proto/pd_group.pb.h"
 
 #include <cstdint>
@@ -138,7 +138,7 @@ class Replica {
   void Send(std::vector<raft::Message>& messages);
   void TakeReadies();
   void Finish(raft::Ready& ready);
-  absl::Status ProposeChange(const ChangeRoster& change);
+  absl::Status ProposeChange(const ChangeMembers& change);
   void StepAsideIfUnfit();
   void DriveCopy(Work& work);
 

@@ -52,7 +52,8 @@ void Router::ServeForwarded(const v1::ForwardedCall& call, Reply<std::string> re
 
 void Router::SetTarget(Target target) {
   MutexLock lock(mutex_);
-  if (target.term != target_.term || target.leader_address != target_.leader_address) {
+  if (target.leader_state != target_.leader_state ||
+      target.leader_address != target_.leader_address) {
     for (auto& [id, pending] : pending_) pending.place = Place::kWaiting;
   }
   target_ = std::move(target);
@@ -82,17 +83,17 @@ void Router::Attempt(uint64_t id) {
     if (at == pending_.end()) return;
     Pending& pending = at->second;
     target = target_;
-    if (target.term == nullptr && pending.origin == Origin::kMember) {
+    if (target.leader_state == nullptr && pending.origin == Origin::kMember) {
       target = {.refusal = absl::CancelledError("the new leader is not ready yet")};
     }
-    pending.place = target.term != nullptr           ? Place::kHere
+    pending.place = target.leader_state != nullptr   ? Place::kHere
                     : !target.leader_address.empty() ? Place::kElsewhere
                                                      : Place::kWaiting;
     if (pending.place == Place::kWaiting && target.refusal.ok()) return;
     call = pending.call;
     end = std::bind_front(&Router::End, this, id, ++pending.attempt);
   }
-  if (target.term != nullptr) return call->Serve(*target.term, std::move(end));
+  if (target.leader_state != nullptr) return call->Serve(*target.leader_state, std::move(end));
   if (!target.leader_address.empty()) return Forward(target.leader_address, call, std::move(end));
   if (end(target.refusal)) call->Answer(target.refusal);
 }

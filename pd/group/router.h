@@ -1,4 +1,4 @@
-// Takes each call to PD's leader: to this member's `Term`, or over the network.
+// Takes each call to PD's leader: to this member's `LeaderState`, or over the network.
 //
 // A call waits while there is no leader, and is repeated if the leader changes before it answers.
 // So a client needs only one member's address, and notices an election only as a delay. Inside PD,
@@ -9,8 +9,8 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
+#include "pd/group/leader_state.h"
 #include "pd/group/member_network.h"
-#include "pd/group/term.h"
 
 #include <cstdint>
 #include <functional>
@@ -29,7 +29,7 @@ class RoutedCall {
 
   virtual ~RoutedCall() = default;
 
-  virtual void Serve(Term& term, EndAttempt end) = 0;
+  virtual void Serve(LeaderState& leader_state, EndAttempt end) = 0;
   virtual v1::ForwardedCall Encode() const = 0;
   virtual void Answer(const absl::StatusOr<std::string>& encoded) = 0;
 };
@@ -43,8 +43,8 @@ class TypedCall final : public RoutedCall,
   TypedCall(Method method, Request request, Reply<Response> reply)
       : method_(method), request_(std::move(request)), reply_(std::move(reply)) {}
 
-  void Serve(Term& term, EndAttempt end) override {
-    term.Serve(
+  void Serve(LeaderState& leader_state, EndAttempt end) override {
+    leader_state.Serve(
         method_, request_,
         [self = this->shared_from_this(), end = std::move(end)](absl::StatusOr<Response> response) {
           if (end(response.status())) self->TakeReply()(std::move(response));
@@ -77,7 +77,7 @@ class TypedCall final : public RoutedCall,
 class Router {
  public:
   struct Target {
-    std::shared_ptr<Term> term = {};
+    std::shared_ptr<LeaderState> leader_state = {};
     std::string leader_address = {};  // Used if there is no term.
     absl::Status refusal = {};        // If there is neither: OK lets calls wait.
   };

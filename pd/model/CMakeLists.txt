@@ -1,6 +1,6 @@
 # The state of stores and regions: values and pure decisions.
 nokv_library(pd_model
-  SOURCES admission.cc borders.cc cluster.cc health.cc hot_keys.cc joining.cc region_index.cc
+  SOURCES admission.cc pinned_boundaries.cc cluster.cc health.cc hot_keys.cc joining.cc region_index.cc
           region_report.cc region_tree.cc restore.cc scheduling.cc spare_voters.cc store.cc
           replacement.cc store_comparison.cc store_links.cc lost_regions.cc
   DEPS nokv::region)

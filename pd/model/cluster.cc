@@ -17,10 +17,10 @@ Refused Contradiction(const Region& region, const Region& known) {
       ToString(region), ToString(known))};
 }
 
-absl::Status CheckBorder(const std::string& key) {
-  if (!key.empty() && key.size() <= kBorderBytesMax) return absl::OkStatus();
+absl::Status CheckBoundary(const std::string& key) {
+  if (!key.empty() && key.size() <= kBoundaryBytesMax) return absl::OkStatus();
   return InvalidArgumentError("a border of {} bytes; 1 to {} are allowed", key.size(),
-                              kBorderBytesMax);
+                              kBoundaryBytesMax);
 }
 
 }  // namespace
@@ -45,7 +45,7 @@ RegionOutcome Cluster::Apply(RegionReport report) {
   applied->dirty.insert(applied->dirty.end(), implied.dirty.begin(), implied.dirty.end());
   applied->gc_limit_ts = report.told_gc_limit_ts;
   PlaceChildren(report, before, *applied);
-  if (is_new && IsOfTopology(report.region)) KeepBorders(report.region, *applied);
+  if (is_new && IsOfTopology(report.region)) KeepBoundaries(report.region, *applied);
   return outcome;
 }
 
@@ -65,7 +65,8 @@ RegionOutcome Cluster::Load(Region region, size_t replicas_wanted) {
   if (applied == nullptr) return outcome;
   KnownRegion& known = *regions_.Find(id);
   if (replicas_wanted < known.replicas_wanted) known.replicas_after_removal = replicas_wanted;
-  if (version_ < kSplitsVersion && IsOfTopology(known.region)) KeepBorders(known.region, *applied);
+  if (version_ < kSplitsVersion && IsOfTopology(known.region))
+    KeepBoundaries(known.region, *applied);
   return outcome;
 }
 
@@ -119,7 +120,7 @@ RegionOutcome Cluster::Place(const RegionReport& report, size_t replicas_wanted)
   const KnownRegion& placed = regions_.Insert(std::move(next));
   index_.Add(placed);
   spare_voters_.Add(*regions_.Find(region.id));
-  borders_.Observe(placed.region);
+  boundaries_.Observe(placed.region);
   NoteRepair(placed);
   if (AwaitsCreation(placed)) uncreated_.insert(region.id);
   return applied;
@@ -164,9 +165,9 @@ size_t Cluster::InheritedReplicas(const Region& region) const {
   return founder_ != StoreId{} || IsRecovered(region) ? kReplicasUsual : 0;
 }
 
-void Cluster::KeepBorders(const Region& region, Applied& applied) {
+void Cluster::KeepBoundaries(const Region& region, Applied& applied) {
   for (const std::string* const key : {&region.start_key, &region.end_key}) {
-    if (borders_.Keep(*key, regions_)) applied.kept_borders.push_back(*key);
+    if (boundaries_.Keep(*key, regions_)) applied.kept_boundaries.push_back(*key);
   }
 }
 
@@ -358,32 +359,32 @@ void Cluster::AwaitRemoval(RegionId id, size_t voters) {
   known->replicas_after_removal = voters;
 }
 
-absl::Status Cluster::KeepBorder(const std::string& key) {
-  RETURN_IF_ERROR(CheckBorder(key));
+absl::Status Cluster::KeepBoundary(const std::string& key) {
+  RETURN_IF_ERROR(CheckBoundary(key));
   const KnownRegion* const known = regions_.FindByKey(key);
   if (known == nullptr) {
     return FailedPreconditionError(
         "no region has this key; `nokv region list` shows the keys of all regions");
   }
-  if (borders_.IsKept(key)) {
+  if (boundaries_.IsKept(key)) {
     return FailedPreconditionError(
         "this key of region {} is a kept border already; choose another key", known->region.id);
   }
-  if (borders_.kept().size() >= kBordersMax) {
+  if (boundaries_.kept().size() >= kBoundariesMax) {
     return FailedPreconditionError("{} borders are kept, and no more are allowed; release some",
-                                   borders_.kept().size());
+                                   boundaries_.kept().size());
   }
-  if (borders_.unmet().size() >= kUnmetBordersMax) {
+  if (boundaries_.unmet().size() >= kUnmetBoundariesMax) {
     return ResourceExhaustedError("{} borders wait for their splits; try again in a few seconds",
-                                  borders_.unmet().size());
+                                  boundaries_.unmet().size());
   }
-  borders_.Keep(key, regions_);
+  boundaries_.Keep(key, regions_);
   return absl::OkStatus();
 }
 
-absl::Status Cluster::ReleaseBorder(const std::string& key) {
-  RETURN_IF_ERROR(CheckBorder(key));
-  if (borders_.Release(key)) return absl::OkStatus();
+absl::Status Cluster::ReleaseBoundary(const std::string& key) {
+  RETURN_IF_ERROR(CheckBoundary(key));
+  if (boundaries_.Release(key)) return absl::OkStatus();
   return FailedPreconditionError(
       "this key is no kept border; `nokv region list` shows the borders");
 }

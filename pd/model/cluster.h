@@ -12,7 +12,7 @@
 #include "engine/base/cluster_version.h"
 #include "engine/base/status.h"
 #include "pd/model/admission.h"
-#include "pd/model/borders.h"
+#include "pd/model/pinned_boundaries.h"
 #include "pd/model/region_index.h"
 #include "pd/model/region_report.h"
 #include "pd/model/region_tree.h"
@@ -35,8 +35,9 @@ namespace nokv::pd {
 struct Applied {
   // Regions to save. If a region no longer exists, delete its record.
   std::vector<RegionId> dirty = {};
-  std::vector<std::string> kept_borders = {};  // Borders that are kept from now on. Save them too.
-  uint64_t gc_limit_ts = 0;                    // For the leader: RegionReport::told_gc_limit_ts.
+  std::vector<std::string> kept_boundaries =
+      {};                    // Borders that are kept from now on. Save them too.
+  uint64_t gc_limit_ts = 0;  // For the leader: RegionReport::told_gc_limit_ts.
 };
 
 inline constexpr size_t kCurrentRegionsMax = 16;
@@ -100,9 +101,9 @@ class Cluster {
   void AwaitRemoval(RegionId id, size_t voters);
 
   // Keep a border, or let merges remove it. Both return the errors of SetBorder in pd.proto.
-  // KeepBorder() also returns ResourceExhausted if too many borders wait for their splits.
-  absl::Status KeepBorder(const std::string& key);
-  absl::Status ReleaseBorder(const std::string& key);
+  // KeepBoundary() also returns ResourceExhausted if too many borders wait for their splits.
+  absl::Status KeepBoundary(const std::string& key);
+  absl::Status ReleaseBoundary(const std::string& key);
 
   // Sets the store that creates the first region (joining.h). Such a cluster has at least version
   // kSplitsVersion. Its regions want three replicas, but are healthy with one on each store.
@@ -157,7 +158,7 @@ class Cluster {
 
   void Load(StoreRecord record, uint64_t now_ms);
 
-  void LoadBorder(const std::string& key) { borders_.Keep(key, regions_); }
+  void LoadBoundary(const std::string& key) { boundaries_.Keep(key, regions_); }
 
   // Adds a saved region, like a report without a leader. If `replicas_wanted` is 0, PD wants as
   // many replicas as the region has voters. With a number that is too low for them, a voter was
@@ -177,7 +178,7 @@ class Cluster {
 
   const SpareVoters& spare_voters() const { return spare_voters_; }
 
-  const Borders& borders() const { return borders_; }
+  const PinnedBoundaries& boundaries() const { return boundaries_; }
 
   // 0 if the cluster began with a topology.
   StoreId founder() const { return founder_; }
@@ -230,7 +231,7 @@ class Cluster {
   void PlaceChildren(const RegionReport& report, const RegionStats& before, Applied& applied);
   size_t InheritedReplicas(const Region& region) const;
   bool IsOfTopology(const Region& region) const;
-  void KeepBorders(const Region& region, Applied& applied);
+  void KeepBoundaries(const Region& region, Applied& applied);
   void Erase(RegionId id);
   void NoteRepair(const KnownRegion& known);
   bool IsMember(const Store& store) const;
@@ -242,7 +243,7 @@ class Cluster {
   std::map<StoreId, Store> stores_;
   RegionIndex index_;
   SpareVoters spare_voters_;
-  Borders borders_;
+  PinnedBoundaries boundaries_;
   std::map<RegionId, ReplicaMove> moves_;
   StoreId founder_{};
   size_t replicas_ = 0;

@@ -197,28 +197,28 @@ TEST_CASE("the sums of stores stay exact, whatever is reported", "[pd][model]") 
 
 TEST_CASE("a kept border is unmet while it is inside a region", "[pd][model]") {
   Fixture fixture;
-  const Borders& borders = fixture.cluster.borders();
-  REQUIRE(fixture.cluster.KeepBorder("m").ok());
-  REQUIRE(borders.unmet().contains("m"));
+  const PinnedBoundaries& boundaries = fixture.cluster.boundaries();
+  REQUIRE(fixture.cluster.KeepBoundary("m").ok());
+  REQUIRE(boundaries.unmet().contains("m"));
   fixture.Apply(fixture.right);
-  REQUIRE(borders.unmet().empty());
+  REQUIRE(boundaries.unmet().empty());
   fixture.Apply(ReportOf(1, "", "", 3));  // The merge had begun before the border was set.
-  REQUIRE(borders.unmet().contains("m"));
-  REQUIRE(fixture.cluster.ReleaseBorder("m").ok());
-  REQUIRE(borders.unmet().empty());
+  REQUIRE(boundaries.unmet().contains("m"));
+  REQUIRE(fixture.cluster.ReleaseBoundary("m").ok());
+  REQUIRE(boundaries.unmet().empty());
 }
 
 TEST_CASE("a wrong border is refused, and changes nothing", "[pd][model]") {
   Fixture fixture;
   Cluster& cluster = fixture.cluster;
   fixture.Apply(fixture.left);
-  REQUIRE(cluster.KeepBorder("c").ok());
-  REQUIRE(absl::IsFailedPrecondition(cluster.KeepBorder("c")));
-  REQUIRE(absl::IsFailedPrecondition(cluster.KeepBorder("x")));  // No region has this key.
-  REQUIRE(absl::IsFailedPrecondition(cluster.ReleaseBorder("d")));
-  REQUIRE(absl::IsInvalidArgument(cluster.KeepBorder("")));
-  REQUIRE(absl::IsInvalidArgument(cluster.KeepBorder(std::string(kBorderBytesMax + 1, 'a'))));
-  REQUIRE(cluster.borders().kept() == std::set<std::string>{"c"});
+  REQUIRE(cluster.KeepBoundary("c").ok());
+  REQUIRE(absl::IsFailedPrecondition(cluster.KeepBoundary("c")));
+  REQUIRE(absl::IsFailedPrecondition(cluster.KeepBoundary("x")));  // No region has this key.
+  REQUIRE(absl::IsFailedPrecondition(cluster.ReleaseBoundary("d")));
+  REQUIRE(absl::IsInvalidArgument(cluster.KeepBoundary("")));
+  REQUIRE(absl::IsInvalidArgument(cluster.KeepBoundary(std::string(kBoundaryBytesMax + 1, 'a'))));
+  REQUIRE(cluster.boundaries().kept() == std::set<std::string>{"c"});
 }
 
 TEST_CASE("the borders of a topology are kept, and those of splits are not", "[pd][model]") {
@@ -227,10 +227,10 @@ TEST_CASE("the borders of a topology are kept, and those of splits are not", "[p
   cluster.LoadVersion(kSplitsVersion);
   cluster.Apply(ReportOf(2, "c", "m", 1));  // Its store has another topology file than PD.
   cluster.Apply(ReportOf(3, "f", "m", 2));
-  REQUIRE(cluster.borders().kept() == std::set<std::string>{"c", "m"});
-  REQUIRE(cluster.ReleaseBorder("c").ok());
+  REQUIRE(cluster.boundaries().kept() == std::set<std::string>{"c", "m"});
+  REQUIRE(cluster.ReleaseBoundary("c").ok());
   cluster.Apply(ReportOf(2, "c", "f", 2));
-  REQUIRE_FALSE(cluster.borders().IsKept("c"));
+  REQUIRE_FALSE(cluster.boundaries().IsKept("c"));
 }
 
 TEST_CASE("a PD that has replaced a lost one keeps no borders of splits when it restarts",
@@ -240,7 +240,7 @@ TEST_CASE("a PD that has replaced a lost one keeps no borders of splits when it 
   cluster.Load(ReportOf(1, "", "c", 5).region);
   cluster.Apply(ReportOf(2, "c", "f", 5));
   cluster.Load(ReportOf(3, "m", "", 1).region);
-  REQUIRE(cluster.borders().kept() == std::set<std::string>{"m"});
+  REQUIRE(cluster.boundaries().kept() == std::set<std::string>{"m"});
 }
 
 TEST_CASE("the copy of a move is neither a repair nor a problem", "[pd][model]") {

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "pd/monitor/crowded_places.h"
+#include "pd/monitor/dashboard_urls.h"
 #include "pd/monitor/key_sweep.h"
-#include "pd/monitor/member_pages.h"
 #include "pd/monitor/task_list.h"
 #include "pd/monitor/tolerance_watch.h"
 
@@ -21,7 +21,7 @@ struct OverviewSources {
   ToleranceWatch tolerance = ToleranceWatch();
   TaskList tasks = {};
   CrowdedPlaces crowded = CrowdedPlaces();
-  MemberPages pages = {};
+  DashboardUrls pages = {};
   std::string repair_explanation = {};  // A fresh one would cost as much as the repairs of a tick.
 };
 

@@ -63,16 +63,16 @@ SpanFolder::SpanFolder(const Totals& totals, std::vector<std::string> last_grid)
       alone_above_bytes_(TwiceTheMean(totals.size_bytes, totals.regions)) {}
 
 bool SpanFolder::BeginsCell(std::string_view start_key) {
-  const size_t passed_before = passed_borders_;
-  while (passed_borders_ < last_grid_.size() && last_grid_[passed_borders_] <= start_key) {
-    ++passed_borders_;
+  const size_t passed_before = passed_boundaries_;
+  while (passed_boundaries_ < last_grid_.size() && last_grid_[passed_boundaries_] <= start_key) {
+    ++passed_boundaries_;
   }
   if (totals_.regions <= kSpansMax) return grid_.size() < kSpansMax;
   if (grid_.empty()) return true;
   if (grid_.size() == kCellsMax) return false;  // Many regions have split since the sweep began.
-  const bool is_old_border = passed_borders_ != passed_before;
-  const bool awaits_old_border = passed_borders_ < last_grid_.size();
-  const size_t cells = is_old_border ? kCellsMax : awaits_old_border ? kCellsMin : kCellsUsual;
+  const bool is_old_boundary = passed_boundaries_ != passed_before;
+  const bool awaits_old_boundary = passed_boundaries_ < last_grid_.size();
+  const size_t cells = is_old_boundary ? kCellsMax : awaits_old_boundary ? kCellsMin : kCellsUsual;
   return cell_regions_ * cells >= totals_.regions;
 }
 

@@ -77,7 +77,7 @@ class SpanFolder {
 
   const Totals totals_;
   const std::vector<std::string> last_grid_;
-  size_t passed_borders_ = 0;  // In `last_grid_`.
+  size_t passed_boundaries_ = 0;  // In `last_grid_`.
   std::vector<std::string> grid_;
   uint64_t cell_regions_ = 0;
   uint64_t alone_above_requests_;  // These two rise as busier and larger regions arrive.

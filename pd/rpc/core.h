@@ -4,12 +4,12 @@
 // Thread-safety: calls are accepted on the loop's thread. They may end on any thread.
 #pragma once
 
+#include "lib/net/grpc/authorizer.h"
 #include "lib/net/grpc/completion_loop.h"
-#include "lib/net/grpc/gate.h"
 #include "lib/net/grpc/unary_call.h"
 #include "pd/group/member.h"
 #include "pd/rpc/server.h"
-#include "pd/rpc/user_share.h"
+#include "pd/rpc/user_quota.h"
 #include "proto/pd.pb.h"
 #include "proto/pd_group.pb.h"
 
@@ -23,14 +23,14 @@ namespace nokv::pd {
 
 // Calls and streams that wait for the check of a password get a quarter of the room for calls, and
 // ordinary users get half. So nodes and administrators always have the last quarter.
-inline size_t SignInsMax(const ServerLimits& limits) { return (limits.calls_max + 3) / 4; }
+inline size_t AuthSlotsMax(const ServerLimits& limits) { return (limits.calls_max + 3) / 4; }
 
 inline size_t UserCallsMax(const ServerLimits& limits) { return (limits.calls_max + 1) / 2; }
 
 struct Core {
   Member& member;
   const ServerLimits limits;
-  const net::Gate gate;
+  const net::Authorizer authorizer;
   net::StreamedService calls{v1::TsoRequest::descriptor()->file(), "Pd"};
   std::optional<net::RequestQueue> requests = {};
   std::shared_ptr<net::CompletionLoop> loop = {};
@@ -38,10 +38,10 @@ struct Core {
 
   std::atomic<size_t> calls_under_way{0};
   std::atomic<size_t> streams_open{0};
-  net::SignInRoom sign_ins{SignInsMax(limits)};
+  net::AuthSlots auth_slots{AuthSlotsMax(limits)};
   net::UserRoom user_calls{UserCallsMax(limits)};
   net::Room user_streams{limits.streams_max - limits.streams_max / 4, "streams of users are open"};
-  UserShare user_share{SystemClock()};
+  UserQuota user_quota{SystemClock()};
 
   absl::Status CheckRoom() const {
     if (calls_under_way < limits.calls_max) return absl::OkStatus();
@@ -53,14 +53,14 @@ struct Core {
 struct GroupCore {
   Member& member;
   const ServerLimits limits;
-  const net::Gate gate;
+  const net::Authorizer authorizer;
   net::StreamedService calls{v1::MemberRequest::descriptor()->file(), "PdGroup"};
   std::optional<net::RequestQueue> requests = {};
   std::shared_ptr<net::CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;
 
   std::atomic<size_t> calls_under_way{0};
-  net::SignInRoom sign_ins{SignInsMax(limits)};
+  net::AuthSlots auth_slots{AuthSlotsMax(limits)};
   net::UserRoom user_calls{UserCallsMax(limits)};
 
   // The limit depends on the request, so the handlers apply it.

@@ -1,5 +1,5 @@
 // Maps each method of proto/pd.proto and proto/pd_group.proto to a call of `Member`.
-#include "lib/net/grpc/door_rules.h"
+#include "lib/net/grpc/access_rules.h"
 #include "lib/net/grpc/unary_call.h"
 #include "pd/group/membership.h"
 #include "pd/rpc/actions.h"
@@ -36,10 +36,10 @@ void Dispatch(AnyCore& core, const net::Pass& pass, void (Part::*handle)(Request
   const users::Caller& caller = pass.caller();
   if (caller.is_restricted()) {
     if constexpr (requires { CallAsUser(member, caller, request, reply); }) {
-      absl::StatusOr<UserShare::Place> place = core.user_share.Take(request);
+      absl::StatusOr<UserQuota::Place> place = core.user_quota.Take(request);
       if (!place.ok()) return reply(place.status());
       // A pair destroys the place before the reply. The captures of a lambda have no such order.
-      auto both = std::make_shared<std::pair<Reply<Response>, UserShare::Place>>(std::move(reply),
+      auto both = std::make_shared<std::pair<Reply<Response>, UserQuota::Place>>(std::move(reply),
                                                                                  *std::move(place));
       return CallAsUser(
           member, caller, std::move(request),

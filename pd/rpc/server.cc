@@ -17,10 +17,12 @@ class GrpcServer final : public Server {
  public:
   GrpcServer(const ServerOptions& options, Member& member, std::shared_ptr<net::Poller> poller)
       : poller_(std::move(poller)),
-        core_(
-            new Core{.member = member, .limits = options.limits, .gate = net::Gate(options.guard)}),
-        group_(new GroupCore{
-            .member = member, .limits = options.limits, .gate = net::Gate(options.guard)}) {}
+        core_(new Core{.member = member,
+                       .limits = options.limits,
+                       .authorizer = net::Authorizer(options.guard)}),
+        group_(new GroupCore{.member = member,
+                             .limits = options.limits,
+                             .authorizer = net::Authorizer(options.guard)}) {}
 
   ~GrpcServer() override {
     if (server_ == nullptr) return;

@@ -28,7 +28,7 @@ class StreamCall final : public std::enable_shared_from_this<StreamCall<Request,
   using Handler = std::function<void(const net::Pass&, Request, Reply<Response>)>;
 
   struct Method {
-    std::string_view name = {};          // As in door_rules.h.
+    std::string_view name = {};          // As in access_rules.h.
     std::function<Handler(Core&)> open;  // Creates the handler of one stream.
   };
 
@@ -56,12 +56,12 @@ class StreamCall final : public std::enable_shared_from_this<StreamCall<Request,
       return Finish(UnavailableError("{} streams are open, and no more are accepted",
                                      core_->limits.streams_max));
     }
-    core_->gate.Admit(context_, method_.name, core_->loop,
-                      [self = this->shared_from_this()](absl::StatusOr<net::Pass> pass) {
-                        self->OnDecided(std::move(pass));
-                      });
+    core_->authorizer.Admit(context_, method_.name, core_->loop,
+                            [self = this->shared_from_this()](absl::StatusOr<net::Pass> pass) {
+                              self->OnDecided(std::move(pass));
+                            });
     if (is_decided_) return;
-    if (const absl::Status room = Enter(core_->sign_ins); !room.ok()) OnDecided(room);
+    if (const absl::Status room = Enter(core_->auth_slots); !room.ok()) OnDecided(room);
   }
 
   void OnDecided(absl::StatusOr<net::Pass> pass) {

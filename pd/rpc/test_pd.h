@@ -8,7 +8,7 @@
 
 #include "engine/base/mutex.h"
 #include "engine/vfs/mem_file_system.h"
-#include "lib/auth/sign_in/guard.h"
+#include "lib/auth/authn/guard.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "pd/group/member.h"
 #include "pd/rpc/grpc_member_network.h"
@@ -85,7 +85,7 @@ struct TestPd {
     auto opened = Member::Open({.placement = {.directory = "/pd"},
                                 .address = address(),
                                 .join = join,
-                                .listen_before_founding = absl::ZeroDuration()},
+                                .listen_before_bootstrap = absl::ZeroDuration()},
                                {.files = files,
                                 .clock = SystemClock(),
                                 .random = random,

@@ -1,6 +1,6 @@
 #include "pd/rpc/user_calls.h"
 
-#include "lib/auth/sign_in/passwords.h"
+#include "lib/auth/authn/passwords.h"
 #include "pd/gc/gc_state.h"
 #include "pd/timestamp.h"
 

@@ -5,7 +5,7 @@
 #include "lib/net/grpc/channel.h"
 #include "pd/rpc/actions.h"
 #include "pd/rpc/test_pd.h"
-#include "pd/rpc/user_share.h"
+#include "pd/rpc/user_quota.h"
 #include "pd/timestamp.h"
 #include "proto/pd.grpc.pb.h"
 
@@ -45,12 +45,12 @@ absl::StatusOr<Response> AskAs(TestPd& pd, const users::Caller& caller, Request 
 }
 
 // Gives the cluster regions with these borders, a store, and the newest version.
-void Found(TestPd& pd, const std::vector<std::string>& borders = {}) {
+void Found(TestPd& pd, const std::vector<std::string>& boundaries = {}) {
   std::vector<Region> regions;
-  for (uint64_t i = 0; i <= borders.size(); ++i) {
+  for (uint64_t i = 0; i <= boundaries.size(); ++i) {
     regions.push_back({.id = RegionId{10 + 2 * i},
-                       .start_key = i == 0 ? "" : borders[i - 1],
-                       .end_key = i == borders.size() ? "" : borders[i],
+                       .start_key = i == 0 ? "" : boundaries[i - 1],
+                       .end_key = i == boundaries.size() ? "" : boundaries[i],
                        .peers = {{PeerId{11 + 2 * i}, StoreId{1}}}});
   }
   REQUIRE(pd.driver()->Bootstrap(regions).ok());
@@ -80,13 +80,13 @@ std::string ScanAs(TestPd& pd, const users::Caller& caller, const std::string& s
 }
 
 TEST_CASE("a user's routes pass over thousands of regions of others", "[pd][users]") {
-  std::vector<std::string> borders;
+  std::vector<std::string> boundaries;
   for (const std::string prefix : {"a", "b/", "c", "d/", "e"}) {
     const int count = prefix.size() == 1 ? 3'000 : 2;
-    for (int i = 0; i < count; ++i) borders.push_back(fmt::format("{}{:04}", prefix, i));
+    for (int i = 0; i < count; ++i) boundaries.push_back(fmt::format("{}{:04}", prefix, i));
   }
   TestPd pd;
-  Found(pd, borders);
+  Found(pd, boundaries);
   const users::Caller user = UserWith({"b/", "d/"});
   const std::string all = "[,b/0000)[b/0000,b/0001)[b/0001,b0)[b0,d/0000)[d/0000,d/0001)[d/0001,)";
   REQUIRE(ScanAs(pd, user, "", "") == all);
@@ -157,10 +157,10 @@ TEST_CASE("calls that wait for the check of a password leave room for others", "
   const std::unique_ptr<Executor> hasher = NewThreadPool(1);
   std::promise<void> may_hash;
   hasher->Submit(Priority::kHigh, [wait = may_hash.get_future().share()] { wait.wait(); });
-  users::SignIn sign_in(*hasher);
+  users::PasswordVerifier verifier(*hasher);
   users::AuditLog audit(SystemClock(), [](const std::string&) {});
   const users::Guard guard{
-      .certificates = {}, .directory = directory, .sign_in = sign_in, .audit = audit};
+      .certificates = {}, .directory = directory, .verifier = verifier, .audit = audit};
   TestPd pd;
   Found(pd);
   const users::Change change{.users = {{.name = "al", .is_administrator = true}},
@@ -191,7 +191,7 @@ TEST_CASE("calls that wait for the check of a password leave room for others", "
   for (std::thread& caller : callers) caller.join();
   CHECK(without_room == 7);
   pd.Stop();
-  // The task that has answered the last caller must end before `sign_in` does.
+  // The task that has answered the last caller must end before `verifier` does.
   std::promise<void> is_idle;
   hasher->Submit(Priority::kLow, [&is_idle] { is_idle.set_value(); });
   is_idle.get_future().wait();
@@ -200,17 +200,17 @@ TEST_CASE("calls that wait for the check of a password leave room for others", "
 TEST_CASE("users can't outrun the clock with timestamps, or fill the queue of the disk",
           "[pd][users]") {
   ManualClock clock;
-  UserShare share(clock);
+  UserQuota share(clock);
   v1::TsoRequest large;
   large.set_count(kSmallCallMax);
   uint64_t taken = 0;
   while (share.Take(large).ok()) taken += kSmallCallMax;
-  REQUIRE(kMembersMax * taken < kTimestampsPerMs * UserShare::kPeriodMs / 2);
+  REQUIRE(kMembersMax * taken < kTimestampsPerMs * UserQuota::kPeriodMs / 2);
   REQUIRE(share.Take(v1::TsoRequest()).ok());
-  clock.Advance(absl::Milliseconds(UserShare::kPeriodMs));
+  clock.Advance(absl::Milliseconds(UserQuota::kPeriodMs));
   REQUIRE(share.Take(large).ok());
 
-  std::vector<UserShare::Place> places;
+  std::vector<UserQuota::Place> places;
   const auto fill = [&](const auto& request) {
     for (auto place = share.Take(request); place.ok(); place = share.Take(request)) {
       places.push_back(*place);
@@ -226,16 +226,16 @@ TEST_CASE("users can't outrun the clock with timestamps, or fill the queue of th
 TEST_CASE("calls and streams of users leave room for others", "[pd][users]") {
   users::Directory directory;
   ManualExecutor hasher;
-  users::SignIn sign_in(hasher);
+  users::PasswordVerifier verifier(hasher);
   users::AuditLog audit(SystemClock(), [](const std::string&) {});
   const users::Guard guard{
-      .certificates = {}, .directory = directory, .sign_in = sign_in, .audit = audit};
+      .certificates = {}, .directory = directory, .verifier = verifier, .audit = audit};
   users::Change change{.users = {{.name = "al"}, {.name = "root", .is_administrator = true}},
                        .is_checking = true};
   for (users::User& user : change.users) {
     user.passwords.cost = {.log2_blocks = 4, .passes = 1};
     REQUIRE(users::AddPassword(user.passwords, "p").ok());
-    sign_in.Check(&user, user.name, users::DigestOf("p"), "", [](users::Verdict) {});
+    verifier.Check(&user, user.name, users::DigestOf("p"), "", [](users::Verdict) {});
   }
   hasher.RunUntilIdle();
   TestPd pd;

@@ -37,7 +37,8 @@ std::string GrowthStatus::Explain() const {
     text += fmt::format("; replicas that move: {}, MiB to move: {}", running_moves,
                         bytes_to_move >> 20);
   }
-  if (unmet_borders > 0) text += fmt::format("; borders that wait for a split: {}", unmet_borders);
+  if (unmet_boundaries > 0)
+    text += fmt::format("; borders that wait for a split: {}", unmet_boundaries);
   if (regions_to_merge > 0) text += fmt::format("; regions that merge: {}", regions_to_merge);
   return text;
 }
@@ -74,7 +75,7 @@ BalanceWait Growth::WaitOf(const Agenda& agenda, bool is_repairing) const {
 void Growth::UpdateStatus(const Cluster& cluster, const StoreWeights& weights) {
   status_.running_moves = cluster.moves().size();
   status_.uneven_stores = balance_.uneven().size();
-  status_.unmet_borders = cluster.borders().unmet().size();
+  status_.unmet_boundaries = cluster.boundaries().unmet().size();
   status_.regions_to_merge = merges_.reserved().size();
   const bool is_delayed = status_.wait != BalanceWait::kNone && status_.wait != BalanceWait::kOff;
   const bool has_more = status_.uneven_stores > 0 && (is_delayed || status_.running_moves > 0);

@@ -39,7 +39,7 @@ struct GrowthStatus {
   uint64_t bytes_to_move = 0;     // An estimate, with the running moves.
   CompletedMoves completed = {};  // Since PD started.
   uint64_t uneven_stores = 0;
-  uint64_t unmet_borders = 0;
+  uint64_t unmet_boundaries = 0;
   uint64_t regions_to_merge = 0;  // Only those that PD has chosen so far.
 
   // Returns one line for administrators.

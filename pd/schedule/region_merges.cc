@@ -77,9 +77,9 @@ void RegionMerges::Plan(Agenda& agenda, bool may_copy) {
 
 bool RegionMerges::IsWanted(const Agenda& agenda, const KnownRegion& left,
                             const KnownRegion& right) const {
-  const std::string& border = right.region.start_key;
-  if (border.empty() || left.region.end_key != border) return false;
-  if (agenda.cluster().borders().IsKept(border)) return false;
+  const std::string& boundary = right.region.start_key;
+  if (boundary.empty() || left.region.end_key != boundary) return false;
+  if (agenda.cluster().boundaries().IsKept(boundary)) return false;
   const GrowthOptions& options = agenda.options();
   for (const KnownRegion* const known : {&left, &right}) {
     if (!known->has_stats || agenda.now_ms() < known->split_ms + *options.merge_after_ms)

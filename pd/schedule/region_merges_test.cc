@@ -42,11 +42,11 @@ TEST_CASE("no merge removes a kept border until it is released", "[pd][schedule]
   RepairWorld world = MakeWorld(3);
   world.AddNeighbours(4, {1, 2, 3}, 0);
   world.Step();
-  const std::string border = world.reports[2].region.start_key;
-  REQUIRE(world.pd->cluster.KeepBorder(border).ok());
+  const std::string boundary = world.reports[2].region.start_key;
+  REQUIRE(world.pd->cluster.KeepBoundary(boundary).ok());
   world.Step(30);
   REQUIRE(world.reports.size() == 2);
-  REQUIRE(world.pd->cluster.ReleaseBorder(border).ok());
+  REQUIRE(world.pd->cluster.ReleaseBoundary(boundary).ok());
   world.Step(5);
   REQUIRE(world.reports.size() == 1);
 }
@@ -75,10 +75,10 @@ TEST_CASE("the search rests while many small regions can't merge", "[pd][schedul
   world.AddNeighbours(6, {1}, 0);
   world.Step();
   for (size_t i = 1; i < 6; ++i) {
-    REQUIRE(world.pd->cluster.KeepBorder(world.reports[i].region.start_key).ok());
+    REQUIRE(world.pd->cluster.KeepBoundary(world.reports[i].region.start_key).ok());
   }
   world.Step(110);
-  REQUIRE(world.pd->cluster.ReleaseBorder(world.reports[3].region.start_key).ok());
+  REQUIRE(world.pd->cluster.ReleaseBoundary(world.reports[3].region.start_key).ok());
   world.Step(30);
   REQUIRE(world.reports.size() == 6);
   world.Step(80);

@@ -23,16 +23,16 @@ bool MaySplit(const Agenda& agenda, const KnownRegion& known, bool is_urgent) {
 
 // A region with many borders is split at the middle one. Then both halves continue at the same
 // time.
-void SplitAtBorders(Agenda& agenda) {
+void SplitAtBoundaries(Agenda& agenda) {
   const Cluster& cluster = agenda.cluster();
-  std::map<RegionId, std::vector<const std::string*>> borders;
+  std::map<RegionId, std::vector<const std::string*>> boundaries;
   size_t examined = 0;
-  for (const std::string& key : cluster.borders().unmet()) {
-    if (examined++ == kUnmetBordersMax) break;
+  for (const std::string& key : cluster.boundaries().unmet()) {
+    if (examined++ == kUnmetBoundariesMax) break;
     const KnownRegion* const known = cluster.regions().FindByKey(key);
-    if (known != nullptr) borders[known->region.id].push_back(&key);
+    if (known != nullptr) boundaries[known->region.id].push_back(&key);
   }
-  for (const auto& [id, keys] : borders) {
+  for (const auto& [id, keys] : boundaries) {
     const KnownRegion& known = *cluster.regions().Find(id);
     if (!MaySplit(agenda, known, /*is_urgent=*/true)) continue;
     agenda.Order(known, SplitRegion{.goal = SplitGoal::kKey, .key = *keys[keys.size() / 2]});
@@ -47,7 +47,7 @@ bool IsOverdue(const KnownRegion& known, const GrowthOptions& options) {
 }
 
 void RegionSplits::Plan(Agenda& agenda) {
-  SplitAtBorders(agenda);
+  SplitAtBoundaries(agenda);
   SplitLarge(agenda);
   SplitBusy(agenda);
 }

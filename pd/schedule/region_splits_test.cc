@@ -45,13 +45,13 @@ TEST_CASE("many borders of one region are split in a few ticks, although PD rest
   RepairWorld world = MakeWorld(0);
   world.Step();
   for (uint64_t i = 1; i < 64; ++i) {
-    REQUIRE(world.pd->cluster.KeepBorder(RepairWorld::KeyAt(i)).ok());
+    REQUIRE(world.pd->cluster.KeepBoundary(RepairWorld::KeyAt(i)).ok());
   }
   world.Step(2);
   world.RestartPd();
   world.Step(15);
   REQUIRE(world.reports.size() == 64);
-  REQUIRE(world.pd->cluster.borders().unmet().empty());
+  REQUIRE(world.pd->cluster.boundaries().unmet().empty());
 }
 
 TEST_CASE("a busy range is split, gets leaders on all stores, and stays so", "[pd][schedule]") {

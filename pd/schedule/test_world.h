@@ -100,7 +100,7 @@ class RepairWorld {
     auto next = std::make_unique<Pd>();
     next->cluster.LoadVersion(pd->cluster.version());
     if (pd->growth.has_value()) next->growth.emplace(pd->growth->options(), now_ms);
-    for (const std::string& key : pd->cluster.borders().kept()) next->cluster.LoadBorder(key);
+    for (const std::string& key : pd->cluster.boundaries().kept()) next->cluster.LoadBoundary(key);
     for (const auto& [id, move] : pd->cluster.moves()) {
       next->cluster.BeginMove(id, {.from = move.from, .to = move.to, .begun_ms = now_ms});
     }

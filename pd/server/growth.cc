@@ -66,12 +66,12 @@ std::vector<Region> PlacementDriver::FirstRegionsForLocked(StoreId id) {
   return {FirstRegionOn(id)};
 }
 
-absl::Status PlacementDriver::KeepBorder(const std::string& key) {
+absl::Status PlacementDriver::KeepBoundary(const std::string& key) {
   {
     MutexLock lock(mutex_);
     RETURN_IF_ERROR(CheckMayGrowLocked("regions can't be split"));
-    RETURN_IF_ERROR(cluster_.KeepBorder(key));
-    unsaved_plans_.NoteBorder(key);
+    RETURN_IF_ERROR(cluster_.KeepBoundary(key));
+    unsaved_plans_.NoteBoundary(key);
     const Region& region = cluster_.regions().FindByKey(key)->region;
     operators_.Withdraw(region.id, NowMs());
     // If the move can't be given up, the split follows it.
@@ -80,12 +80,12 @@ absl::Status PlacementDriver::KeepBorder(const std::string& key) {
   return SaveNextBatch();
 }
 
-absl::Status PlacementDriver::ReleaseBorder(const std::string& key) {
+absl::Status PlacementDriver::ReleaseBoundary(const std::string& key) {
   {
     MutexLock lock(mutex_);
     RETURN_IF_ERROR(CheckMayGrowLocked("regions can't be merged"));
-    RETURN_IF_ERROR(cluster_.ReleaseBorder(key));
-    unsaved_plans_.NoteBorder(key);
+    RETURN_IF_ERROR(cluster_.ReleaseBoundary(key));
+    unsaved_plans_.NoteBoundary(key);
   }
   return SaveNextBatch();
 }

@@ -111,10 +111,10 @@ TEST_CASE("more copies at a time speed up repairs too", "[pd][server]") {
   const uint32_t copies = GENERATE(4u, 16u);
   Machine machine;
   machine.Open();
-  std::vector<std::string> borders = {""};
-  for (char key = 'a'; key <= 'z'; ++key) borders.emplace_back(1, key);
-  borders.emplace_back();
-  machine.Bootstrap(borders);
+  std::vector<std::string> boundaries = {""};
+  for (char key = 'a'; key <= 'z'; ++key) boundaries.emplace_back(1, key);
+  boundaries.emplace_back();
+  machine.Bootstrap(boundaries);
   REQUIRE(machine.driver->SetScheduling({.is_paused = true, .copies_max = copies}).ok());
   machine.stores = 4;
   REQUIRE(machine.Step().empty());
@@ -219,9 +219,9 @@ TEST_CASE("PD splits at a kept border, although it restarts first", "[pd][server
   Machine machine;
   machine.Open();
   machine.Bootstrap({"", ""});
-  REQUIRE(machine.driver->KeepBorder("m").ok());
+  REQUIRE(machine.driver->KeepBoundary("m").ok());
   machine.CutPower();
-  REQUIRE(absl::IsFailedPrecondition(machine.driver->KeepBorder("m")));
+  REQUIRE(absl::IsFailedPrecondition(machine.driver->KeepBoundary("m")));
   const SplitRegion split = std::get<SplitRegion>(machine.Step().at(0).step);
   REQUIRE(split.key == "m");
   REQUIRE(split.new_region > 300u);
@@ -237,7 +237,7 @@ TEST_CASE("PD splits at a kept border, although it restarts first", "[pd][server
   REQUIRE(machine.driver->GetStats().done.splits == 1);
   machine.CutPower();
   REQUIRE(machine.driver->GetRegionByKey("x")->is_start_kept);
-  REQUIRE(machine.driver->ReleaseBorder("m").ok());
+  REQUIRE(machine.driver->ReleaseBoundary("m").ok());
   machine.CutPower();
   REQUIRE_FALSE(machine.driver->GetRegionByKey("x")->is_start_kept);
 }
@@ -249,7 +249,7 @@ TEST_CASE("the borders of an older cluster are kept when it reaches version 4",
   machine.options.merge_after = absl::Seconds(1);
   machine.Open();
   machine.Bootstrap({"", "m", ""});
-  REQUIRE(absl::IsFailedPrecondition(machine.driver->KeepBorder("c")));
+  REQUIRE(absl::IsFailedPrecondition(machine.driver->KeepBoundary("c")));
   REQUIRE(absl::IsFailedPrecondition(machine.driver->SetScheduling({.is_paused = true}).status()));
   REQUIRE(machine.driver->SetScheduling({}).ok());
   REQUIRE(machine.Greet(1).region_bytes == 0);
@@ -262,7 +262,7 @@ TEST_CASE("the borders of an older cluster are kept when it reaches version 4",
                          .environment = {&machine.files, &machine.clock, &machine.executor}},
                         &saved);
     REQUIRE(storage.ok());
-    REQUIRE(saved.borders.empty());  // An older PD would refuse the directory.
+    REQUIRE(saved.boundaries.empty());  // An older PD would refuse the directory.
   }
   machine.executor.Clear();
   machine.Open();
@@ -270,7 +270,7 @@ TEST_CASE("the borders of an older cluster are kept when it reaches version 4",
   for (uint64_t id = 1; id <= 3; ++id) machine.Greet(id);
   machine.CutPower();
   for (int i = 0; i < 3; ++i) REQUIRE(machine.Step().empty());
-  REQUIRE(machine.driver->ReleaseBorder("m").ok());
+  REQUIRE(machine.driver->ReleaseBoundary("m").ok());
   REQUIRE(std::get<MergeRegions>(machine.Step().at(0).step).right.start_key == "m");
 }
 
@@ -301,7 +301,7 @@ TEST_CASE("a setting that was not saved is an error", "[pd][server]") {
   machine.Open();
   machine.Bootstrap({"", ""});
   machine.files.FailAll(vfs::OperationKind::kSync, absl::InternalError("EIO"));
-  REQUIRE(absl::IsUnavailable(machine.driver->KeepBorder("m")));
+  REQUIRE(absl::IsUnavailable(machine.driver->KeepBoundary("m")));
   REQUIRE(absl::IsUnavailable(machine.driver->SetScheduling({.is_paused = true}).status()));
 }
 

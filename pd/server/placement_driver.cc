@@ -117,7 +117,7 @@ PlacementDriver::PlacementDriver(const PlacementOptions& options, const Placemen
           env.clock),
       ids_(saved.id_mark, options.id_start,
            [this](uint64_t high_water_mark) { return storage_->SaveIdMark(high_water_mark); }),
-      user_book_(saved.user_records, *storage_),
+      user_registry_(saved.user_records, *storage_),
       cluster_(options.liveness),
       health_(options.health),
       operators_(options.operators),
@@ -141,7 +141,7 @@ void PlacementDriver::Load(const SavedState& saved) {
   cluster_.LoadVersion(saved.cluster_version);
   cluster_.SetReplicas(saved.scheduling.replicas);
   if (saved.founder != StoreId{}) cluster_.SetFounder(saved.founder);
-  for (const std::string& key : saved.borders) cluster_.LoadBorder(key);
+  for (const std::string& key : saved.boundaries) cluster_.LoadBoundary(key);
   for (const auto& [id, move] : saved.moves) {
     cluster_.BeginMove(id, {.from = move.from, .to = move.to, .begun_ms = now_ms});
   }
@@ -157,7 +157,7 @@ void PlacementDriver::Load(const SavedState& saved) {
       for (const RegionId id : applied->dirty) {
         if (id != region.id) dirty_regions_.insert(id);
       }
-      for (const std::string& key : applied->kept_borders) unsaved_plans_.NoteBorder(key);
+      for (const std::string& key : applied->kept_boundaries) unsaved_plans_.NoteBoundary(key);
     } else {
       dirty_regions_.insert(region.id);
     }
@@ -264,7 +264,7 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
 
 void PlacementDriver::NoteChangesLocked(const Applied& applied) {
   dirty_regions_.insert(applied.dirty.begin(), applied.dirty.end());
-  for (const std::string& key : applied.kept_borders) unsaved_plans_.NoteBorder(key);
+  for (const std::string& key : applied.kept_boundaries) unsaved_plans_.NoteBoundary(key);
 }
 
 // Call this before the regions are applied, so that PD never allocates IDs that are in use.
@@ -379,7 +379,7 @@ Route PlacementDriver::RouteOfLocked(const KnownRegion& known, uint64_t now_ms) 
               .quarantined_peers = known.quarantined_peers,
               .size_bytes = known.stats.size_bytes,
               .replicas_wanted = known.replicas_wanted,
-              .is_start_kept = cluster_.borders().IsKept(known.region.start_key),
+              .is_start_kept = cluster_.boundaries().IsKept(known.region.start_key),
               .reads_per_second = known.stats.reads_per_second,
               .writes_per_second = known.stats.writes_per_second};
   for (const Peer& peer : known.region.peers) {
@@ -466,7 +466,7 @@ PlacementStats PlacementDriver::GetStats() {
   stats.growth = growth_.status();
   stats.done = operators_.done();
   stats.regions_asleep = cluster_.index().asleep();
-  stats.kept_borders = cluster_.borders().kept().size();
+  stats.kept_boundaries = cluster_.boundaries().kept().size();
   stats.restore = backups_.restore().running();
   stats.last_backup = backups_.last_backup();
   stats.tolerance = overview_.tolerance.latest();

@@ -34,7 +34,7 @@
 #include "pd/server/backup_records.h"
 #include "pd/server/task_group.h"
 #include "pd/server/unsaved_plans.h"
-#include "pd/server/user_book.h"
+#include "pd/server/user_registry.h"
 #include "pd/storage/pd_storage.h"
 #include "pd/tso/timestamp_oracle.h"
 
@@ -204,7 +204,7 @@ struct PlacementStats {
   GrowthStatus growth = {};
   DoneOperators done = {};
   uint64_t regions_asleep = 0;
-  uint64_t kept_borders = 0;
+  uint64_t kept_boundaries = 0;
   std::optional<Restore> restore = {};
   std::optional<BackupNote> last_backup = {};
   std::optional<Tolerance> tolerance = {};  // As of the last Tick(), if PD knows it.
@@ -299,8 +299,8 @@ class PlacementDriver {
 
   // Like the functions of Cluster, but durable. Also return FailedPrecondition before cluster
   // version 4. PD splits the region at a kept border soon after.
-  absl::Status KeepBorder(const std::string& key);
-  absl::Status ReleaseBorder(const std::string& key);
+  absl::Status KeepBoundary(const std::string& key);
+  absl::Status ReleaseBoundary(const std::string& key);
 
   // Changes the settings durably, and returns them. Returns the errors of CheckScheduling(), and
   // FailedPrecondition for a change before cluster version 4.
@@ -314,13 +314,13 @@ class PlacementDriver {
   // InvalidArgument for a timestamp that was not issued yet.
   absl::Status NoteBackup(const BackupNote& backup);
 
-  // Like UserBook::Apply(). Also returns FailedPrecondition before cluster version 4, and if
+  // Like UserRegistry::Apply(). Also returns FailedPrecondition before cluster version 4, and if
   // checking would begin while a store or a member doesn't require TLS. The caller names members.
   absl::StatusOr<uint64_t> ChangeUsers(const users::Change& change, uint64_t version,
                                        std::vector<std::string> members_without_tls);
 
   // Use this only to read.
-  UserBook& user_book() { return user_book_; }
+  UserRegistry& user_registry() { return user_registry_; }
 
   // Each list has at most `limit` entries, and never more than kHotSpotsMax.
   HotSpots GetHot(size_t limit);
@@ -428,7 +428,7 @@ class PlacementDriver {
   std::atomic<uint64_t> save_begun_ms_{0};
   TimestampOracle timestamps_;
   IdAllocator ids_;
-  UserBook user_book_;
+  UserRegistry user_registry_;
   GatewayList gateways_{env_.clock};
 
   Mutex mutex_;

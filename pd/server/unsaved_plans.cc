@@ -4,7 +4,7 @@ namespace nokv::pd {
 
 bool UnsavedPlans::IsDue(const Cluster& cluster) const {
   return cluster.version() >= kSplitsVersion &&
-         (has_founder_ || has_scheduling_ || !borders_.empty() || !moves_.empty());
+         (has_founder_ || has_scheduling_ || !boundaries_.empty() || !moves_.empty());
 }
 
 void UnsavedPlans::TakeDue(const Cluster& cluster, const SchedulingSettings& scheduling,
@@ -12,8 +12,8 @@ void UnsavedPlans::TakeDue(const Cluster& cluster, const SchedulingSettings& sch
   if (!IsDue(cluster)) return;
   if (has_founder_) changes.founder = cluster.founder();
   if (has_scheduling_) changes.scheduling = scheduling;
-  for (const std::string& key : borders_) {
-    (cluster.borders().IsKept(key) ? changes.kept_borders : changes.released_borders)
+  for (const std::string& key : boundaries_) {
+    (cluster.boundaries().IsKept(key) ? changes.kept_boundaries : changes.released_boundaries)
         .push_back(key);
   }
   for (const RegionId id : moves_) {
@@ -29,8 +29,8 @@ void UnsavedPlans::TakeDue(const Cluster& cluster, const SchedulingSettings& sch
 void UnsavedPlans::Restore(const StateChanges& changes) {
   if (changes.founder.has_value()) NoteFounder();
   if (changes.scheduling.has_value()) NoteScheduling();
-  borders_.insert(changes.kept_borders.begin(), changes.kept_borders.end());
-  borders_.insert(changes.released_borders.begin(), changes.released_borders.end());
+  boundaries_.insert(changes.kept_boundaries.begin(), changes.kept_boundaries.end());
+  boundaries_.insert(changes.released_boundaries.begin(), changes.released_boundaries.end());
   for (const auto& [id, move] : changes.moves) NoteMove(id);
   moves_.insert(changes.ended_moves.begin(), changes.ended_moves.end());
 }

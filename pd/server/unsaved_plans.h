@@ -21,7 +21,7 @@ class UnsavedPlans {
 
   void NoteScheduling() { has_scheduling_ = true; }
 
-  void NoteBorder(const std::string& key) { borders_.insert(key); }
+  void NoteBoundary(const std::string& key) { boundaries_.insert(key); }
 
   void NoteMove(RegionId id) { moves_.insert(id); }
 
@@ -37,7 +37,7 @@ class UnsavedPlans {
  private:
   bool has_founder_ = false;
   bool has_scheduling_ = false;
-  std::set<std::string> borders_;
+  std::set<std::string> boundaries_;
   std::set<RegionId> moves_;
 };
 

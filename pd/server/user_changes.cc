@@ -1,4 +1,4 @@
-// Decides whether the cluster is ready for a change of its users. `UserBook` makes the change.
+// Decides whether the cluster is ready for a change of its users. `UserRegistry` makes the change.
 #include "pd/server/placement_driver.h"
 
 #include <algorithm>
@@ -43,17 +43,17 @@ absl::StatusOr<uint64_t> PlacementDriver::ChangeUsers(
     const users::Change& change, uint64_t version, std::vector<std::string> members_without_tls) {
   std::vector<std::string> without_tls = std::move(members_without_tls);
   // After the loss of the directory, the cluster may need an administrator to raise its version.
-  const bool is_checking = user_book_.Current()->is_checking();
+  const bool is_checking = user_registry_.Current()->is_checking();
   {
     MutexLock lock(mutex_);
     if (!is_checking) RETURN_IF_ERROR(CheckMayGrowLocked("users can't be changed"));
     AddStoresWithoutTls(cluster_, NowMs(), without_tls);
   }
   const auto may_begin_checking = [&without_tls] { return CheckNoneLacksTls(without_tls); };
-  return user_book_.Apply({.change = change,
-                           .version = version,
-                           .now_ms = timestamps_.NowMs(),
-                           .may_begin_checking = may_begin_checking});
+  return user_registry_.Apply({.change = change,
+                               .version = version,
+                               .now_ms = timestamps_.NowMs(),
+                               .may_begin_checking = may_begin_checking});
 }
 
 }  // namespace nokv::pd

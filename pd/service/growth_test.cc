@@ -81,9 +81,9 @@ struct Machine {
 TEST_CASE("splits and merges become orders, and the status counts them", "[pd][service]") {
   Machine machine;
   machine.StatsOf(2).set_size_bytes(1'001);
-  v1::SetBorderRequest border;
-  border.set_key("55");
-  REQUIRE(machine.Call(&Service::SetBorder, border).ok());
+  v1::SetBorderRequest boundary;
+  boundary.set_key("55");
+  REQUIRE(machine.Call(&Service::SetBorder, boundary).ok());
   machine.StatsOf(9).set_size_bytes(0);
   for (int i = 0; i < 4; ++i) REQUIRE(machine.Step().orders_size() == 2);
   const v1::StoreHeartbeatResponse reply = machine.Step();

@@ -21,7 +21,7 @@ void FillStatus(PlacementDriver& driver, v1::StatusResponse* proto) {
   proto->set_clock_ahead_ms(stats.clock_held_back_ms);
   proto->set_short_gc_lag_ms(stats.gc.short_lag_ms);
   proto->set_regions_in_repair(stats.regions_in_repair);
-  proto->set_checks_users(driver.user_book().Current()->is_checking());
+  proto->set_checks_users(driver.user_registry().Current()->is_checking());
   Fill(stats, proto->mutable_balance());
   if (stats.restore.has_value()) {
     Fill(*stats.restore, proto->mutable_restore());

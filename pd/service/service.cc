@@ -171,7 +171,7 @@ absl::StatusOr<v1::SetRestoreResponse> ChangeRestore(PlacementDriver& driver,
 absl::StatusOr<v1::GetUsersResponse> ListUsers(PlacementDriver& driver,
                                                const v1::GetUsersRequest& request) {
   if (request.cluster_id() != 0) RETURN_IF_ERROR(driver.CheckClusterId(request.cluster_id()));
-  ASSIGN_OR_RETURN(const UserNews news, driver.user_book().Since(request.known_version()));
+  ASSIGN_OR_RETURN(const UserNews news, driver.user_registry().Since(request.known_version()));
   v1::GetUsersResponse response;
   response.set_cluster_id(driver.cluster_id());
   response.set_version(news.version);
@@ -295,8 +295,8 @@ void Service::SetBorder(v1::SetBorderRequest request, Reply<v1::SetBorderRespons
       std::move(reply),
       [this, request = std::move(request)]() -> absl::StatusOr<v1::SetBorderResponse> {
         RETURN_IF_ERROR(driver_.CheckClusterId(request.cluster_id()));
-        RETURN_IF_ERROR(request.is_released() ? driver_.ReleaseBorder(request.key())
-                                              : driver_.KeepBorder(request.key()));
+        RETURN_IF_ERROR(request.is_released() ? driver_.ReleaseBoundary(request.key())
+                                              : driver_.KeepBoundary(request.key()));
         return v1::SetBorderResponse();
       });
 }
@@ -349,7 +349,7 @@ void Service::NoteBackup(v1::NoteBackupRequest request, Reply<v1::NoteBackupResp
 
 // Most calls find nothing new. They must not wait behind calls that wait for the disk.
 void Service::GetUsers(v1::GetUsersRequest request, Reply<v1::GetUsersResponse> reply) {
-  if (request.known_version() == driver_.user_book().Current()->version()) {
+  if (request.known_version() == driver_.user_registry().Current()->version()) {
     return reply(ListUsers(driver_, request));
   }
   OnExecutor<v1::GetUsersResponse>(std::move(reply), [this, request = std::move(request)] {

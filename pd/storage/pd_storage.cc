@@ -129,9 +129,9 @@ absl::Status PdStorage::Load(SavedState* found) {
       ASSIGN_OR_RETURN(found->last_backup, DecodeBackupNote(value));
     } else if (IsUserRecord(key)) {
       RETURN_IF_ERROR(AddUserRecord(key, value, found->user_records));
-    } else if (key.front() == kBorderPrefix) {
-      ASSIGN_OR_RETURN(std::string border, DecodeBorder(key, value));
-      found->borders.push_back(std::move(border));
+    } else if (key.front() == kBoundaryPrefix) {
+      ASSIGN_OR_RETURN(std::string boundary, DecodeBoundary(key, value));
+      found->boundaries.push_back(std::move(boundary));
     } else if (key.front() == kMovePrefix) {
       RegionId id;
       ASSIGN_OR_RETURN(const ReplicaMove move, DecodeMove(key, value, &id));

@@ -49,7 +49,7 @@ struct SavedState {
   std::map<RegionId, uint64_t> replicas_wanted;  // See StateChanges.
   StoreId founder{};
   SchedulingSettings scheduling = {};
-  std::vector<std::string> borders;
+  std::vector<std::string> boundaries;
   std::map<RegionId, ReplicaMove> moves;
   std::optional<Restore> restore = {};
   std::optional<BackupNote> last_backup = {};

@@ -73,8 +73,8 @@ std::string KeyOfGcHold(std::string_view name) {
   return std::string(1, kGcHoldPrefix).append(name);
 }
 
-std::string KeyOfBorder(std::string_view border) {
-  return std::string(1, kBorderPrefix).append(border);
+std::string KeyOfBoundary(std::string_view boundary) {
+  return std::string(1, kBoundaryPrefix).append(boundary);
 }
 
 std::string KeyOfMove(RegionId id) { return KeyWithId(kMovePrefix, id); }
@@ -290,9 +290,9 @@ absl::StatusOr<SchedulingSettings> DecodeScheduling(std::string_view value) {
   return settings;
 }
 
-std::string EncodeBorder() { return WithVersion(); }
+std::string EncodeBoundary() { return WithVersion(); }
 
-absl::StatusOr<std::string> DecodeBorder(std::string_view key, std::string_view value) {
+absl::StatusOr<std::string> DecodeBoundary(std::string_view key, std::string_view value) {
   Decoder from(value);
   RETURN_IF_ERROR(CheckVersion(key, from));
   if (!from.done() || key.size() < 2) return Unreadable(key, "is not a valid border");

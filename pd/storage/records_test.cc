@@ -68,14 +68,14 @@ TEST_CASE("the bytes of cluster version 4 stay", "[pd][storage]") {
   const ReplicaMove move{.from = StoreId{2}, .to = StoreId{300}};
   REQUIRE(EncodeFounder(StoreId{300}) == "\x01\xac\x02"s);
   REQUIRE(EncodeScheduling(settings) == "\x01\x01\x80\x80\x80\x01\x03"s);
-  REQUIRE(KeyOfBorder("key") == "bkey");
-  REQUIRE(EncodeBorder() == "\x01"s);
+  REQUIRE(KeyOfBoundary("key") == "bkey");
+  REQUIRE(EncodeBoundary() == "\x01"s);
   REQUIRE(KeyOfMove(kRegion.id) == "m\x00\x00\x00\x00\x00\x00\x01\x02"s);
   REQUIRE(EncodeMove(move) == "\x01\x02\xac\x02"s);
 
   REQUIRE(*DecodeFounder(EncodeFounder(StoreId{300})) == StoreId{300});
   REQUIRE(*DecodeScheduling(EncodeScheduling(settings)) == settings);
-  REQUIRE(*DecodeBorder("bkey", EncodeBorder()) == "key");
+  REQUIRE(*DecodeBoundary("bkey", EncodeBoundary()) == "key");
   RegionId region;
   REQUIRE(*DecodeMove(KeyOfMove(kRegion.id), EncodeMove(move), &region) == move);
   REQUIRE(region == kRegion.id);
@@ -93,8 +93,8 @@ TEST_CASE("wrong records of cluster version 4 are damage", "[pd][storage]") {
   REQUIRE(absl::IsDataLoss(DecodeFounder(EncodeFounder(StoreId{0})).status()));
   REQUIRE(absl::IsDataLoss(DecodeScheduling(EncodeScheduling({.copies_max = 0})).status()));
   REQUIRE(absl::IsDataLoss(DecodeScheduling(EncodeScheduling({}) + "x").status()));
-  REQUIRE(absl::IsDataLoss(DecodeBorder("b", EncodeBorder()).status()));
-  REQUIRE(absl::IsDataLoss(DecodeBorder("bkey", EncodeBorder() + "x").status()));
+  REQUIRE(absl::IsDataLoss(DecodeBoundary("b", EncodeBoundary()).status()));
+  REQUIRE(absl::IsDataLoss(DecodeBoundary("bkey", EncodeBoundary() + "x").status()));
 }
 
 TEST_CASE("every shortened or lengthened record is damage", "[pd][storage]") {

@@ -37,8 +37,9 @@ absl::Status StateWriter::Save(const StateChanges& changes) {
   if (changes.scheduling.has_value()) {
     batch.Set(kSchedulingKey, EncodeScheduling(*changes.scheduling));
   }
-  for (const std::string& key : changes.released_borders) batch.Delete(KeyOfBorder(key));
-  for (const std::string& key : changes.kept_borders) batch.Set(KeyOfBorder(key), EncodeBorder());
+  for (const std::string& key : changes.released_boundaries) batch.Delete(KeyOfBoundary(key));
+  for (const std::string& key : changes.kept_boundaries)
+    batch.Set(KeyOfBoundary(key), EncodeBoundary());
   for (const RegionId id : changes.ended_moves) batch.Delete(KeyOfMove(id));
   for (const auto& [id, move] : changes.moves) batch.Set(KeyOfMove(id), EncodeMove(move));
   if (changes.ends_restore) batch.Delete(kRestoreKey);

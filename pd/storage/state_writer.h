@@ -38,8 +38,8 @@ struct StateChanges {
   // All others only from cluster version 4 on.
   std::optional<StoreId> founder = {};
   std::optional<SchedulingSettings> scheduling = {};
-  std::vector<std::string> kept_borders = {};
-  std::vector<std::string> released_borders = {};
+  std::vector<std::string> kept_boundaries = {};
+  std::vector<std::string> released_boundaries = {};
   std::map<RegionId, ReplicaMove> moves = {};
   std::vector<RegionId> ended_moves = {};
   std::optional<Restore> restore = {};

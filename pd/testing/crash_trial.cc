@@ -50,7 +50,7 @@ struct Told {
   uint32_t cluster_version = 0;
   std::optional<StoreId> founder;
   std::map<uint64_t, StoreId> joined;  // By identity.
-  std::set<std::string> borders;
+  std::set<std::string> boundaries;
   uint64_t copy_bytes_per_second = 0;  // It only rises.
 };
 
@@ -235,7 +235,7 @@ void Trial::Administer() {
     default:
       for (const Route& route : driver_->ScanRegions("", "", 1)) {
         const std::string key = route.region.start_key + "m";
-        if (driver_->KeepBorder(key).ok()) told_.borders.insert(key);
+        if (driver_->KeepBoundary(key).ok()) told_.boundaries.insert(key);
       }
   }
 }
@@ -245,8 +245,9 @@ void Trial::CheckPlans() {
   Require(
       driver_->GetStats().scheduling.settings.copy_bytes_per_second >= told_.copy_bytes_per_second,
       "the copy rate is an older one");
-  for (const std::string& key : std::exchange(told_.borders, {})) {
-    Require(!absl::IsFailedPrecondition(driver_->ReleaseBorder(key)), "a kept border is forgotten");
+  for (const std::string& key : std::exchange(told_.boundaries, {})) {
+    Require(!absl::IsFailedPrecondition(driver_->ReleaseBoundary(key)),
+            "a kept border is forgotten");
   }
   for (const auto& [identity, id] : told_.joined) Join(identity);
 }

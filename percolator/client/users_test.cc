@@ -19,13 +19,13 @@ users::Grant AllOf(const char* prefix) {
 // The fixture's own client is a node. The primary of kAcross is "a".
 struct WithUser : Wide {
   explicit WithUser(std::vector<users::Grant> grants)
-      : door({.network = world,
-              .pd = world,
-              .timer = world.time,
-              .clock = world.time,
-              .executor = world.time},
-             client, UserWith(std::move(grants))),
-        own(door.dependencies(), {.seed = 3}),
+      : as_user({.network = world,
+                 .pd = world,
+                 .timer = world.time,
+                 .clock = world.time,
+                 .executor = world.time},
+                client, UserWith(std::move(grants))),
+        own(as_user.dependencies(), {.seed = 3}),
         user(own, world.time) {}
 
   std::string Read(const std::string& key) {
@@ -43,7 +43,7 @@ struct WithUser : Wide {
     return keys;
   }
 
-  AsUser door;
+  AsUser as_user;
   Client own;
   BlockingClient user;
 };
@@ -67,7 +67,7 @@ TEST_CASE("a reader gets past the locks of a dead client whose primary is foreig
     REQUIRE(f.Keys({.start = "m", .end = "n", .is_reverse = true}) == "m");
     REQUIRE(f.Read("m") == "2");
   }
-  REQUIRE(f.door.denials == 0);
+  REQUIRE(f.as_user.denials == 0);
 }
 
 TEST_CASE("a user's write waits for a hidden lock only while it lives", "[client][users]") {
@@ -77,22 +77,22 @@ TEST_CASE("a user's write waits for a hidden lock only while it lives", "[client
   REQUIRE(took > absl::Seconds(2));
   REQUIRE(took < absl::Seconds(5));
   REQUIRE(f.All(f.Now()) == "--");
-  REQUIRE(f.door.denials == 0);
+  REQUIRE(f.as_user.denials == 0);
 }
 
 TEST_CASE("a lock that was met before checking began is settled by the store", "[client][users]") {
   WithUser f({ReadOf("m")});
   f.DieAt([](const kv::v1::Command& command) { return command.has_resolve_lock(); });
-  const users::Caller restricted = std::exchange(f.door.caller, users::Caller::Unchecked(false));
+  const users::Caller restricted = std::exchange(f.as_user.caller, users::Caller::Unchecked(false));
   const bool is_at_status = GENERATE(false, true);
   f.world.fate = [&](const std::string&, const kv::v1::Command& command) {
     if (is_at_status ? command.has_check_txn_status() : command.has_get()) {
-      f.door.caller = restricted;
+      f.as_user.caller = restricted;
     }
     return TestWorld::Fate::kArrives;
   };
   REQUIRE(f.Read("m") == "2");
-  REQUIRE(f.door.denials == 1);
+  REQUIRE(f.as_user.denials == 1);
 }
 
 TEST_CASE("a user commits, repeats, ends and asks for its own transactions", "[client][users]") {
@@ -113,7 +113,7 @@ TEST_CASE("a user commits, repeats, ends and asks for its own transactions", "[c
   REQUIRE(f.Show(f.user.Commit({.start = ended, .mutations = both})) == "aborted");
   f.world.time.RunFor(absl::Milliseconds(100));
   REQUIRE(f.world.data.Locked().empty());
-  REQUIRE(f.door.denials == 0);
+  REQUIRE(f.as_user.denials == 0);
 }
 
 TEST_CASE("a denial is final at once, and leaves no locks", "[client][users]") {
@@ -137,7 +137,7 @@ TEST_CASE("a write whose repeat is denied has an unknown outcome", "[client][use
     if (!command.has_commit() && !command.prewrite().is_one_phase()) {
       return TestWorld::Fate::kArrives;
     }
-    f.door.caller = UserWith({});
+    f.as_user.caller = UserWith({});
     return TestWorld::Fate::kUnknown;
   };
   absl::Status status;
@@ -157,7 +157,7 @@ TEST_CASE("routes from before a new grant don't make a scan miss keys", "[client
   WithUser f({ReadOf("m")});
   for (const char* const key : {"a", "m", "z"}) f.Put(key, "v");
   REQUIRE(f.Keys({.start = "m", .end = "n"}) == "m");
-  f.door.caller = UserWith({ReadOf("")});
+  f.as_user.caller = UserWith({ReadOf("")});
   SECTION("forwards") { REQUIRE(f.Keys({.start = "m"}) == "mz"); }
   SECTION("backwards") { REQUIRE(f.Keys({.end = "n", .is_reverse = true}) == "ma"); }
 }
@@ -171,7 +171,7 @@ TEST_CASE("a user finds the new leader while the old one is silent", "[client][u
     return address == silent ? TestWorld::Fate::kLost : TestWorld::Fate::kArrives;
   };
   REQUIRE(f.TimeOf([&] { REQUIRE(f.user.Write({.key = "m"}).ok()); }) < absl::Seconds(1));
-  REQUIRE(f.door.denials == 0);
+  REQUIRE(f.as_user.denials == 0);
 }
 
 TEST_CASE("a lock with the start of another transaction doesn't hide its commit from readers",

@@ -23,8 +23,8 @@ namespace nokv::txn {
 struct Core {
   const Dependencies dependencies;
   const Limits limits;
-  const net::Gate gate = dependencies.gate;
-  net::SignInRoom sign_ins = net::SignInRoom(limits.sign_ins_max);
+  const net::Authorizer authorizer = dependencies.authorizer;
+  net::AuthSlots auth_slots = net::AuthSlots(limits.auth_slots_max);
   net::StreamedService calls{v1::GetRequest::descriptor()->file(), "Transactions"};
   std::shared_ptr<net::CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;

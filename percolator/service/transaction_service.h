@@ -9,7 +9,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
-#include "lib/net/grpc/gate.h"
+#include "lib/net/grpc/authorizer.h"
 #include "lib/net/grpc/hosted_service.h"
 #include "lib/net/grpc/memory_queue.h"
 #include "percolator/client/client.h"
@@ -30,12 +30,12 @@ struct Dependencies {
   Clock& clock;
   // Parses large messages, so that the loop's thread stays free for other calls.
   Executor& executor;
-  net::Gate gate = {};
+  net::Authorizer authorizer = {};
 };
 
 struct Limits {
   size_t calls_max = 1024;                     // Concurrent calls, including scans.
-  size_t sign_ins_max = 128;                   // Calls that wait for the hash of a password.
+  size_t auth_slots_max = 128;                 // Calls that wait for the hash of a password.
   absl::Duration time_max = absl::Minutes(1);  // For a call, or for one page of a scan.
   // If a client has not read its response after this time, the call is cancelled when other calls
   // need the room.

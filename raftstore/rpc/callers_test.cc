@@ -1,6 +1,6 @@
 // Tests the callers that a store's services admit. The guard has no certificates, so passwords
 // travel in plain text here.
-#include "lib/auth/sign_in/guard.h"
+#include "lib/auth/authn/guard.h"
 #include "proto/raft.grpc.pb.h"
 #include "raftstore/rpc/copy_message.h"
 #include "raftstore/rpc/copy_service.h"
@@ -47,7 +47,7 @@ struct GuardedWorld {
   explicit GuardedWorld(const KvLimits& limits = {}) {
     users::User root{.name = "root", .is_administrator = true};
     REQUIRE(users::AddPassword(root.passwords, "right").ok());
-    sign_in.Check(&root, "root", users::DigestOf("right"), "host:1", [](users::Verdict) {});
+    verifier.Check(&root, "root", users::DigestOf("right"), "host:1", [](users::Verdict) {});
     hashes.HelpOnce();
     auto set = users::UserSet().With({.users = {root}, .is_checking = true}, 1);
     REQUIRE(set.ok());
@@ -65,7 +65,7 @@ struct GuardedWorld {
   }
 
   ~GuardedWorld() {
-    sign_in.Stop();
+    verifier.Stop();
     while (hashes.HelpOnce()) continue;
   }
 
@@ -76,17 +76,17 @@ struct GuardedWorld {
 
   HeldHashes hashes;
   users::Directory directory;
-  users::SignIn sign_in{hashes};
+  users::PasswordVerifier verifier{hashes};
   users::AuditLog audit{SystemClock(), [](const std::string&) {}};
   users::Guard guard{
-      .certificates = {}, .directory = directory, .sign_in = sign_in, .audit = audit};
+      .certificates = {}, .directory = directory, .verifier = verifier, .audit = audit};
   Echo echo;
   CopyService copies{
       7,
       [](const raft::v1::CopyRequest&, const CopyDone& done) { done(raft::v1::CopyResponse()); },
       SystemClock(),
       {},
-      net::Gate(&guard)};
+      net::Authorizer(&guard)};
   std::unique_ptr<Server> server;
   std::shared_ptr<grpc::Channel> channel;
 };
@@ -114,7 +114,7 @@ TEST_CASE("an administrator may compare replicas, but neither copy nor replicate
 }
 
 TEST_CASE("callers that are not admitted take no streams from others", "[rpc][sockets]") {
-  GuardedWorld world({.streams_max = 1, .sign_ins_max = 1});
+  GuardedWorld world({.streams_max = 1, .auth_slots_max = 1});
   const auto stub = kv::v1::Kv::NewStub(world.channel);
   grpc::ClientContext waiting;
   world.Present(waiting, "wrong");

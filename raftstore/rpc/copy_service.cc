@@ -20,8 +20,8 @@ struct CopyCore {
   const CopyHandler handler;
   Clock& clock;
   const CopyLimits limits;
-  const net::Gate gate;
-  net::SignInRoom sign_ins = net::SignInRoom(limits.calls_max / 8);
+  const net::Authorizer authorizer;
+  net::AuthSlots auth_slots = net::AuthSlots(limits.calls_max / 8);
   net::StreamedService calls{raft::v1::CopyMessage::descriptor()->file(), "RegionCopies"};
   std::shared_ptr<net::CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;
@@ -115,12 +115,12 @@ void HandleCopy(const CopyCallPointer& call) {
 }  // namespace
 
 CopyService::CopyService(uint64_t cluster_id, CopyHandler handler, Clock& clock,
-                         const CopyLimits& limits, net::Gate gate)
+                         const CopyLimits& limits, net::Authorizer authorizer)
     : core_(new CopyCore{.cluster_id = cluster_id,
                          .handler = std::move(handler),
                          .clock = clock,
                          .limits = limits,
-                         .gate = gate}) {}
+                         .authorizer = authorizer}) {}
 
 CopyService::~CopyService() = default;
 

@@ -10,7 +10,7 @@
 #pragma once
 
 #include "engine/base/clock.h"
-#include "lib/net/grpc/gate.h"
+#include "lib/net/grpc/authorizer.h"
 #include "lib/net/grpc/hosted_service.h"
 #include "raftstore/rpc/copy_request.h"
 
@@ -41,7 +41,7 @@ struct CopyCore;
 class CopyService final : public net::HostedService {
  public:
   CopyService(uint64_t cluster_id, CopyHandler handler, Clock& clock, const CopyLimits& limits = {},
-              net::Gate gate = {});
+              net::Authorizer authorizer = {});
   ~CopyService() override;
 
   std::string name() const override;

@@ -21,7 +21,7 @@ using kv::v1::CommandResult;
 // A method of the service, and its fields in Command and CommandResult.
 template <typename Request, typename Response>
 struct Method {
-  std::string_view name;  // As in door_rules.h.
+  std::string_view name;  // As in access_rules.h.
   Request* (Command::*request)();
   bool (CommandResult::*has_response)() const;
   Response* (CommandResult::*response)();

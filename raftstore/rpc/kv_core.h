@@ -5,9 +5,9 @@
 #pragma once
 
 #include "engine/base/clock.h"
+#include "lib/net/grpc/authorizer.h"
 #include "lib/net/grpc/completion_loop.h"
 #include "lib/net/grpc/deliveries.h"
-#include "lib/net/grpc/gate.h"
 #include "lib/net/grpc/unary_call.h"
 #include "proto/kv.pb.h"
 #include "raftstore/rpc/answer_budget.h"
@@ -25,8 +25,8 @@ struct KvCore {
   KvHandler& handler;
   Clock& clock;
   const KvLimits limits;
-  const net::Gate gate;
-  net::SignInRoom sign_ins = net::SignInRoom(limits.sign_ins_max);
+  const net::Authorizer authorizer;
+  net::AuthSlots auth_slots = net::AuthSlots(limits.auth_slots_max);
   net::StreamedService calls{kv::v1::Command::descriptor()->file(), "Kv"};
   std::shared_ptr<net::CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;

@@ -8,8 +8,10 @@
 
 namespace nokv::rpc {
 
-KvService::KvService(KvHandler& handler, Clock& clock, const KvLimits& limits, net::Gate gate)
-    : core_(new KvCore{.handler = handler, .clock = clock, .limits = limits, .gate = gate}) {}
+KvService::KvService(KvHandler& handler, Clock& clock, const KvLimits& limits,
+                     net::Authorizer authorizer)
+    : core_(new KvCore{
+          .handler = handler, .clock = clock, .limits = limits, .authorizer = authorizer}) {}
 
 KvService::~KvService() = default;
 

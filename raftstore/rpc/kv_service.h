@@ -9,8 +9,8 @@
 #pragma once
 
 #include "engine/base/clock.h"
+#include "lib/net/grpc/authorizer.h"
 #include "lib/net/grpc/completion_loop.h"
-#include "lib/net/grpc/gate.h"
 #include "lib/net/grpc/memory_queue.h"
 #include "raftstore/rpc/kv_handler.h"
 
@@ -38,9 +38,9 @@ struct KvLimits {
   // If more than half of `streams_max` are open, a stream ends when its client has sent nothing for
   // this long.
   absl::Duration idle_time_max = absl::Minutes(10);
-  size_t calls_max = 4096;     // Unary calls in progress.
-  size_t sign_ins_max = 256;   // Streams and calls that wait for the hash of a password.
-  size_t commands_max = 4096;  // Unanswered commands of a stream. Above this, it is not read.
+  size_t calls_max = 4096;      // Unary calls in progress.
+  size_t auth_slots_max = 256;  // Streams and calls that wait for the hash of a password.
+  size_t commands_max = 4096;   // Unanswered commands of a stream. Above this, it is not read.
 
   // Unread responses of a stream, and of all streams and calls. Above either limit, reads are
   // refused.
@@ -59,7 +59,8 @@ struct KvCore;
 
 class KvService {
  public:
-  KvService(KvHandler& handler, Clock& clock, const KvLimits& limits, net::Gate gate = {});
+  KvService(KvHandler& handler, Clock& clock, const KvLimits& limits,
+            net::Authorizer authorizer = {});
   ~KvService();
 
   // The gRPC service. The caller registers it with the server.

@@ -21,14 +21,14 @@ using Service = raft::v1::RaftTransport::WithRawMethod_Stream<raft::v1::RaftTran
 constexpr size_t kLoneFrameBytesMax = 160;
 
 // Nodes have no passwords, so only callers that will be refused wait for a hash.
-constexpr size_t kRaftSignInsMax = 8;
+constexpr size_t kRaftAuthSlotsMax = 8;
 
 }  // namespace
 
 struct RaftService::Core {
   Service service;
-  net::Gate gate;
-  net::SignInRoom sign_ins = net::SignInRoom(kRaftSignInsMax);
+  net::Authorizer authorizer;
+  net::AuthSlots auth_slots = net::AuthSlots(kRaftAuthSlotsMax);
   std::shared_ptr<transport::Acceptor> acceptor;
   std::shared_ptr<net::CompletionLoop> loop;
   grpc::ServerCompletionQueue* queue = nullptr;
@@ -168,10 +168,10 @@ class RaftService::Stream final : public Connection, public std::enable_shared_f
   net::Step<Stream> finish_{&Stream::OnFinished};
 };
 
-RaftService::RaftService(std::shared_ptr<transport::Acceptor> acceptor, net::Gate gate)
+RaftService::RaftService(std::shared_ptr<transport::Acceptor> acceptor, net::Authorizer authorizer)
     : core_(std::make_shared<Core>()) {
   core_->acceptor = std::move(acceptor);
-  core_->gate = gate;
+  core_->authorizer = authorizer;
 }
 
 RaftService::~RaftService() = default;

@@ -3,8 +3,8 @@
 // Thread-safety: call Start() once. Then events run on the loop's thread, one at a time.
 #pragma once
 
+#include "lib/net/grpc/authorizer.h"
 #include "lib/net/grpc/completion_loop.h"
-#include "lib/net/grpc/gate.h"
 #include "raftstore/transport/network.h"
 
 #include <memory>
@@ -18,7 +18,8 @@ namespace nokv::rpc {
 
 class RaftService {
  public:
-  explicit RaftService(std::shared_ptr<transport::Acceptor> acceptor, net::Gate gate = {});
+  explicit RaftService(std::shared_ptr<transport::Acceptor> acceptor,
+                       net::Authorizer authorizer = {});
   ~RaftService();
 
   // The gRPC service. The caller registers it with the server.

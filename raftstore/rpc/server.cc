@@ -20,8 +20,9 @@ class GrpcServer final : public Server {
   GrpcServer(const ServerOptions& options, const ServerDependencies& dependencies,
              std::shared_ptr<net::Poller> poller)
       : poller_(std::move(poller)),
-        kv_(dependencies.handler, dependencies.clock, options.kv, net::Gate(dependencies.guard)),
-        raft_(dependencies.acceptor, net::Gate(dependencies.guard)),
+        kv_(dependencies.handler, dependencies.clock, options.kv,
+            net::Authorizer(dependencies.guard)),
+        raft_(dependencies.acceptor, net::Authorizer(dependencies.guard)),
         others_(dependencies.services),
         health_(NamesOf(dependencies.services), options.kv.requests) {}
 

@@ -5,7 +5,7 @@ set(sources
     loop_disk.cc loop_reads.cc loop_write.cc lost_stores.cc periodic_tasks.cc recovery.cc store.cc
     compare/comparisons.cc compare/peer_comparison.cc compare/region_hashes.cc
     copy/copier.cc copy/copy_server.cc
-    health/distress.cc health/health_watch.cc
+    health/failure_reporter.cc health/health_watch.cc
     merge/merger.cc merge/seals.cc
     peer/applier.cc peer/freshness.cc
     peer/peer.cc peer/peer_core.cc peer/peer_gc.cc peer/peer_members.cc
@@ -17,13 +17,13 @@ set(sources
     replicas/catch_up_watch.cc replicas/redundancy_wait.cc
     replicas/incoming_copies.cc replicas/invitations.cc replicas/ownerless_rows.cc
     replicas/replicas.cc replicas/stale_replicas.cc
-    requests/answers.cc requests/confirmations.cc requests/empty_ranges.cc requests/forgotten.cc
+    requests/answers.cc requests/read_index_batcher.cc requests/empty_ranges.cc requests/forgotten.cc
     requests/key_traffic.cc requests/latches.cc requests/plain_reads.cc
     requests/read_job.cc requests/readers.cc requests/request.cc requests/restore_fence.cc
     requests/turns.cc requests/txn_commands.cc requests/txn_reads.cc
     runtime/alarms.cc runtime/mailbox.cc runtime/options.cc runtime/store_health.cc
-    recovery_call.cc sleep/sleepers.cc
-    split/dead_bytes.cc split/load_border.cc split/size_border.cc split/size_watch.cc
+    recovery_call.cc sleep/hibernation.cc
+    split/dead_bytes.cc split/load_boundary.cc split/size_boundary.cc split/size_watch.cc
     split/splitter.cc
     storage/engine_snapshot.cc storage/joining.cc storage/lock_index.cc storage/records.cc
     storage/merge_steps.cc storage/recover_region.cc storage/region_meta.cc
@@ -46,8 +46,8 @@ nokv_test(store_test
     store_growth_test.cc store_missed_splits_test.cc store_splits_test.cc
     store_merges_test.cc store_missed_merges_test.cc storage/merge_steps_test.cc
     health/health_test.cc
-    lost_stores_test.cc requests/key_traffic_test.cc requests/request_test.cc sleep/sleepers_test.cc
-    split/borders_test.cc split/splitter_test.cc storage/region_ranges_test.cc
+    lost_stores_test.cc requests/key_traffic_test.cc requests/request_test.cc sleep/hibernation_test.cc
+    split/boundaries_test.cc split/splitter_test.cc storage/region_ranges_test.cc
     storage/recover_region_test.cc storage/region_meta_test.cc storage/row_ingest_test.cc
     storage/rows_test.cc repair/damage_repair_test.cc replicas/catch_up_watch_test.cc
     probe/prober_test.cc

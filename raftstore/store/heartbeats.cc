@@ -1,7 +1,7 @@
 #include "raftstore/store/heartbeats.h"
 
 #include "lib/region/region_proto.h"
-#include "raftstore/store/split/load_border.h"
+#include "raftstore/store/split/load_boundary.h"
 
 #include <algorithm>
 #include <string_view>
@@ -43,7 +43,8 @@ pd::v1::RegionStats TakeStats(Peer& peer) {
   stats.set_has_one_key(peer.size.has_one_key());
   stats.set_reads_per_second(peer.load.reads_per_second());
   stats.set_writes_per_second(peer.load.writes_per_second());
-  stats.set_has_one_hot_key(BorderByLoad(peer.region(), peer.load.sampled_keys()).has_one_hot_key);
+  stats.set_has_one_hot_key(
+      BoundaryByLoad(peer.region(), peer.load.sampled_keys()).has_one_hot_key);
   peer.size.NoteReported();
   peer.load.NoteReported();
   return stats;

@@ -2,7 +2,7 @@
 
 #include "lib/region/region_proto.h"
 #include "pd/timestamp.h"
-#include "raftstore/store/health/distress.h"
+#include "raftstore/store/health/failure_reporter.h"
 #include "raftstore/store/runtime/fatal_damage.h"
 #include "raftstore/store/storage/records.h"
 
@@ -44,7 +44,7 @@ bool Loop::Round(Inputs inputs) {
   }
   TouchConfirmed();
   lost_stores_.Run();
-  if (health_.Run(sleepers_.Run())) heartbeats_.ReportStoreSoon();
+  if (health_.Run(hibernation_.Run())) heartbeats_.ReportStoreSoon();
   SubmitAll(std::move(inputs.commands));
   periodic_.Run();
   if (shared_.is_admitted) incoming_.Continue();
@@ -59,7 +59,7 @@ bool Loop::Round(Inputs inputs) {
   if (failure_.ok()) SendAll();
   WriteRound();
   Apply();
-  if (failure_.ok()) sleepers_.EndRound();
+  if (failure_.ok()) hibernation_.EndRound();
   SendAll();
   return EndRound();
 }
@@ -89,7 +89,7 @@ void Loop::ReadClock() {
 void Loop::StepAll(std::vector<Received> received) {
   for (auto& [from, messages, is_end] : received) {
     is_end ? lost_stores_.NoteLost(from) : lost_stores_.NoteHeard(from);
-    if (is_end) shared_.confirmations.NoteLost(from);
+    if (is_end) shared_.read_index_batcher.NoteLost(from);
     if (!messages.empty()) {
       heartbeats_.NoteHeard(from);
       shared_.fence.NoteMark(from, messages.back().restore_id, shared_.now_nanos);
@@ -109,7 +109,8 @@ void Loop::StepAll(std::vector<Received> received) {
         replicas_.NoteInvitation(from, envelope);
         continue;
       }
-      if (sleepers_.TouchForMessage(*peer, envelope.message)) peer->Step(from, std::move(envelope));
+      if (hibernation_.TouchForMessage(*peer, envelope.message))
+        peer->Step(from, std::move(envelope));
     }
   }
 }
@@ -117,11 +118,11 @@ void Loop::StepAll(std::vector<Received> received) {
 void Loop::TakeSignal(StoreId from, const transport::Envelope& signal) {
   if (health_.Receive(from, signal)) return;
   if (signal.signal == transport::Signal::kQuestion) {
-    outbox_[from].push_back(shared_.confirmations.AnswerTo(signal));
+    outbox_[from].push_back(shared_.read_index_batcher.AnswerTo(signal));
   } else if (signal.signal == transport::Signal::kAnswer) {
-    shared_.confirmations.TakeAnswer(from, signal, shared_.now_nanos);
+    shared_.read_index_batcher.TakeAnswer(from, signal, shared_.now_nanos);
   } else {
-    sleepers_.Receive(from, signal);
+    hibernation_.Receive(from, signal);
   }
 }
 
@@ -150,7 +151,7 @@ void Loop::SubmitAll(std::vector<std::unique_ptr<Pending>> commands) {
             ? shared_.options.timeout_default
             : std::min(absl::Milliseconds(context->timeout_ms()), shared_.options.timeout_max);
     pending->deadline_nanos = shared_.now_nanos + Nanos(timeout);
-    sleepers_.TouchForCommand(*peer);
+    hibernation_.TouchForCommand(*peer);
     peers_.Watch(*peer);
     peer->Submit(std::move(pending));
   }
@@ -248,7 +249,7 @@ void Loop::RunEvery100Ms() {
 }
 
 void Loop::RunEverySecond() {
-  if (dependencies_.distress != nullptr) dependencies_.distress->NoteAlive();
+  if (dependencies_.failure_reporter != nullptr) dependencies_.failure_reporter->NoteAlive();
   if (dependencies_.disk != nullptr) shared_.disk = dependencies_.disk();
   WatchDiskPace();
   replicas_.CleanUp();
@@ -332,10 +333,10 @@ void Loop::Forget(Peer& peer) {
   const auto is_peer = [&peer](const Taken& taken) { return taken.peer == &peer; };
   std::erase_if(taken_, is_peer);
   for (Written& round : written_) std::erase_if(round.readies, is_peer);
-  shared_.confirmations.ChangeMark();
+  shared_.read_index_batcher.ChangeMark();
   applier_.Forget(peer);
   repair_.Forget(peer);
-  sleepers_.Forget(peer);
+  hibernation_.Forget(peer);
   tried_orders_.erase(peer.region().id);
 }
 
@@ -393,7 +394,7 @@ size_t Loop::HandOver() {
 void Loop::Fail(const absl::Status& why) {
   if (!failure_.ok()) return;
   failure_ = why;
-  if (dependencies_.distress != nullptr) dependencies_.distress->NoteFailure(why);
+  if (dependencies_.failure_reporter != nullptr) dependencies_.failure_reporter->NoteFailure(why);
   if (dependencies_.on_failure != nullptr) dependencies_.on_failure(WithAdviceOnDamage(why));
 }
 

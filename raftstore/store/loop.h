@@ -43,7 +43,7 @@
 #include "raftstore/store/replicas/stale_replicas.h"
 #include "raftstore/store/runtime/dependencies.h"
 #include "raftstore/store/runtime/mailbox.h"
-#include "raftstore/store/sleep/sleepers.h"
+#include "raftstore/store/sleep/hibernation.h"
 #include "raftstore/store/split/size_watch.h"
 #include "raftstore/store/split/splitter.h"
 #include "raftstore/store/storage/home.h"
@@ -219,8 +219,8 @@ class Loop {
   RedundancyWait redundancy_{parts_};
   ProbeServer probes_{parts_};
   PeriodicTasks periodic_;
-  Sleepers sleepers_;
-  LostStores lost_stores_{shared_, peers_, sleepers_};
+  Hibernation hibernation_;
+  LostStores lost_stores_{shared_, peers_, hibernation_};
   HealthWatch health_{parts_, [this](StoreId to, transport::Envelope signal) {
                         outbox_[to].push_back(std::move(signal));
                       }};

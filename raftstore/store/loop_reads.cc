@@ -43,13 +43,13 @@ void Loop::Resume(RegionId region, WriteId write) {
 }
 
 void Loop::TouchConfirmed() {
-  for (const RegionId region : shared_.confirmations.TakeDue(shared_.now_nanos)) {
+  for (const RegionId region : shared_.read_index_batcher.TakeDue(shared_.now_nanos)) {
     if (Peer* const peer = peers_.Find(region)) peers_.Visit(*peer);
   }
 }
 
 void Loop::SendQuestions() {
-  shared_.statistics.questions += shared_.confirmations.SendQuestions(
+  shared_.statistics.questions += shared_.read_index_batcher.SendQuestions(
       shared_.now_nanos, [this](StoreId to, transport::Envelope question) {
         outbox_[to].push_back(std::move(question));
       });

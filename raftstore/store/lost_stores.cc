@@ -7,7 +7,7 @@ void LostStores::NoteLost(StoreId store) {
   for (const auto& [region, peer] : peers_.all()) {
     if (peer->StoreOf(peer->AwaitedPeer()) != store) continue;
     if (peer->is_asleep()) {
-      sleepers_.Disturb(*peer);
+      hibernation_.Disturb(*peer);
     } else {
       waiting_.insert(region);
     }

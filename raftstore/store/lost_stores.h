@@ -3,14 +3,14 @@
 // A store counts as *lost* from the end of its streams until its next message. A peer learns of the
 // loss when it is touched (Peer::NoteLostStores()), so a command or a request for a vote never
 // waits for the turns of other regions. This class touches the remaining peers, a limited number in
-// each round. Sleeping peers wake at the pace of sleep/sleepers.h.
+// each round. Sleeping peers wake at the pace of sleep/hibernation.h.
 //
 // Thread-safety: used only by the loop.
 #pragma once
 
 #include "raftstore/store/peer/peer_table.h"
 #include "raftstore/store/peer/shared.h"
-#include "raftstore/store/sleep/sleepers.h"
+#include "raftstore/store/sleep/hibernation.h"
 
 #include <cstddef>
 #include <set>
@@ -21,8 +21,8 @@ class LostStores {
  public:
   static constexpr size_t kTouchedPerRoundMax = 256;
 
-  LostStores(Shared& shared, PeerTable& peers, Sleepers& sleepers)
-      : shared_(shared), peers_(peers), sleepers_(sleepers) {}
+  LostStores(Shared& shared, PeerTable& peers, Hibernation& hibernation)
+      : shared_(shared), peers_(peers), hibernation_(hibernation) {}
 
   // Call when the last stream from `store` has ended.
   void NoteLost(StoreId store);
@@ -38,7 +38,7 @@ class LostStores {
  private:
   Shared& shared_;
   PeerTable& peers_;
-  Sleepers& sleepers_;
+  Hibernation& hibernation_;
 
   std::set<RegionId> waiting_;
 };

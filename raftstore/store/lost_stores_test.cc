@@ -10,12 +10,12 @@ namespace {
 StoreId After(StoreId id) { return id % 3 + 1; }
 
 std::vector<Region> Regions(uint64_t count) {
-  const auto border = [count](uint64_t i) {
+  const auto boundary = [count](uint64_t i) {
     return i == 0 || i == count ? std::string() : fmt::format("r{:04}", i);
   };
   std::vector<Region> regions;
   for (uint64_t i = 0; i < count; ++i) {
-    regions.push_back(TestCluster::Region(i + 1, border(i), border(i + 1)));
+    regions.push_back(TestCluster::Region(i + 1, boundary(i), boundary(i + 1)));
   }
   return regions;
 }

@@ -73,7 +73,7 @@ absl::StatusOr<std::unique_ptr<Loop>> Loop::Open(const StoreOptions& options,
       new Loop(options, dependencies, std::move(mailbox), ident, families, std::move(logs)));
   loop->shared_.lineage = loop->written_lineage_ = lineage;
   loop->shared_.process = dependencies.random.Next() | 1;
-  loop->shared_.confirmations.Start(loop->shared_.process);
+  loop->shared_.read_index_batcher.Start(loop->shared_.process);
   RETURN_IF_ERROR(loop->redundancy_.Load());
   RETURN_IF_ERROR(loop->Recover());
   return loop;
@@ -103,10 +103,10 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
       periodic_(shared_, peers_,
                 {.every_100_ms = [this] { RunEvery100Ms(); },
                  .every_second = [this] { RunEverySecond(); }}),
-      sleepers_(shared_, peers_,
-                [this](StoreId to, transport::Envelope signal) {
-                  outbox_[to].push_back(std::move(signal));
-                }),
+      hibernation_(shared_, peers_,
+                   [this](StoreId to, transport::Envelope signal) {
+                     outbox_[to].push_back(std::move(signal));
+                   }),
       applier_(
           dependencies.db, families, shared_,
           {.add_child = [this](const RegionMeta& child,

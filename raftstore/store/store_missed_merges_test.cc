@@ -116,8 +116,8 @@ TEST_CASE("a store that has missed a merge and a split gets both new regions",
           "[store][merges][copies]") {
   MergeCluster cluster({}, kSmallLogBytes);
   cluster.MissAbsorb();
-  const char* const border = GENERATE("f", "m", "t");
-  cluster.MustSplit(1, border, 3);
+  const char* const boundary = GENERATE("f", "m", "t");
+  cluster.MustSplit(1, boundary, 3);
   cluster.MustPutIn(3, "x", "new");
   OutrunLog(cluster);
   cluster.Rejoin(cluster.away);

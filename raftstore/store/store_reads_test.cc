@@ -1,5 +1,5 @@
 // Counts the messages that confirm reads, and those that tell followers of commits.
-#include "raftstore/store/requests/confirmations.h"
+#include "raftstore/store/requests/read_index_batcher.h"
 #include "raftstore/store/test_merge_cluster.h"
 
 #include <map>
@@ -202,10 +202,10 @@ TEST_CASE("a learner is no witness, and four voters need two", "[store][reads]")
 }
 
 TEST_CASE("a mark is never 0", "[store][reads]") {
-  Confirmations confirmations;
-  confirmations.Start(UINT64_MAX);
-  confirmations.ChangeMark();
-  REQUIRE(confirmations.mark() != 0);
+  ReadIndexBatcher read_index_batcher;
+  read_index_batcher.Start(UINT64_MAX);
+  read_index_batcher.ChangeMark();
+  REQUIRE(read_index_batcher.mark() != 0);
 }
 
 TEST_CASE("a lease counts only followers that have leases", "[store][reads]") {

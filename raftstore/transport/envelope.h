@@ -12,8 +12,9 @@
 namespace nokv::transport {
 
 // A message of the store itself. It is sent as a heartbeat, but Raft never gets it. In
-// raftstore/store, sleep/sleepers.h explains the fields of the first three kinds, and
-// requests/confirmations.h those of the others. Programs before cluster version 4 can't decode it.
+// raftstore/store, sleep/hibernation.h explains the fields of the first three kinds, and
+// requests/read_index_batcher.h those of the others. Programs before cluster version 4 can't decode
+// it.
 enum class Signal : uint8_t {
   kNone = 0,
   kBeat = 1,      // The store is alive. It names no region.

@@ -149,7 +149,7 @@ absl::Status RunCertsAuthority(const CertsFlags& flags) {
         "use this authority, or create a new one in another --dir");
   }
   RETURN_IF_ERROR(vfs::CreateDirectories(files, flags.directory));
-  ASSIGN_OR_RETURN(const tls::CertifiedKey made, tls::CreateAuthority(WantedValidity(flags)));
+  ASSIGN_OR_RETURN(const tls::CertifiedKey made, tls::CreateCa(WantedValidity(flags)));
   ASSIGN_OR_RETURN(const tls::Description description, DescribeMade(made));
   RETURN_IF_ERROR(CreatePemFiles(paths, made));
   PrintWritten(flags, paths, description, false);

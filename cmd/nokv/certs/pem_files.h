@@ -4,7 +4,7 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "lib/net/tls/authority.h"
+#include "lib/net/tls/ca.h"
 
 #include <string>
 #include <string_view>

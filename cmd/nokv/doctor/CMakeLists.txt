@@ -1,6 +1,6 @@
 # The checks of `nokv doctor`. Its command line, doctor.cc, is a part of the program.
 nokv_library(doctor
-  SOURCES examination.cc judge_cluster.cc judge_disk.cc judge_machine.cc judge_tls.cc knock.cc
+  SOURCES examination.cc judge_cluster.cc judge_disk.cc judge_machine.cc judge_tls.cc port_probe.cc
     observe_disk.cc observe_machine.cc plan.cc report.cc ../../nokv-redis/descriptors.cc
   DEPS nokv::base nokv::config nokv::daemon nokv::tls
   PRIVATE_DEPS nokv::text nokv::vfs absl::strings absl::time nlohmann_json::nlohmann_json)

@@ -1,5 +1,5 @@
-#include "cmd/nokv/doctor/knock.h"
 #include "cmd/nokv/doctor/observe.h"
+#include "cmd/nokv/doctor/port_probe.h"
 #include "engine/base/clock.h"
 #include "lib/net/grpc/connect.h"
 #include "lib/net/tls/probe.h"
@@ -88,7 +88,7 @@ class Visitor {
     const auto work = [&] {
       for (size_t i = next++; i < waiting.size(); i = next++) {
         Visit& visit = *waiting[i];
-        const Knocked result = Examine(visit);
+        const ProbeResult result = Examine(visit);
         visit.facts.reach = result.reach;
         visit.facts.detail = result.detail;
         if (visit.facts.store_id != 0) visit.channel.reset();
@@ -97,13 +97,13 @@ class Visitor {
     RunOnThreads(std::min(waiting.size(), caller_.threads_max), work, tick_);
   }
 
-  Knocked Examine(Visit& visit) const {
+  ProbeResult Examine(Visit& visit) const {
     const std::string& address = visit.facts.address;
     const net::Credentials credentials{.certificates = caller_.certificates};
     const bool uses_tls = net::UsesTls(credentials);
-    const Knocked knocked = Knock(address, plan_.timeout);
-    const bool may_need_tls = knocked.reach == Reach::kNeedsTls;
-    if (knocked.reach != Reach::kAnswers && !(may_need_tls && uses_tls)) return knocked;
+    const ProbeResult probed = ProbePort(address, plan_.timeout);
+    const bool may_need_tls = probed.reach == Reach::kNeedsTls;
+    if (probed.reach != Reach::kAnswers && !(may_need_tls && uses_tls)) return probed;
     if (uses_tls) {
       const absl::Status shaken =
           tls::Probe(*caller_.certificates->Current(), address, plan_.timeout);

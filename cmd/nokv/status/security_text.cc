@@ -10,23 +10,23 @@ namespace nokv::cli {
 std::string SecurityText(const pd::v1::StatusResponse& status,
                          const pd::v1::MembersResponse& members) {
   return fmt::format("the TLS mode is {}, and users are {}\n",
-                     answers::ClusterModeName(answers::ReportsOf(status, members)),
+                     health::ClusterModeName(health::ReportsOf(status, members)),
                      status.checks_users() ? "checked" : "not checked");
 }
 
 nlohmann::ordered_json SecurityJson(const pd::v1::StatusResponse& status,
                                     const pd::v1::MembersResponse& members) {
-  const answers::ProcessReports reports = answers::ReportsOf(status, members);
+  const health::ProcessReports reports = health::ReportsOf(status, members);
   nlohmann::ordered_json processes = nlohmann::ordered_json::array();
-  for (const answers::ProcessReport& report : reports) {
+  for (const health::ProcessReport& report : reports) {
     processes.push_back({{"kind", report.is_store ? "store" : "pd"},
                          {"id", report.id},
-                         {"tls_mode", answers::ReportedModeName(report.security.tls_mode())},
+                         {"tls_mode", health::ReportedModeName(report.security.tls_mode())},
                          {"listens_beyond_loopback", report.security.listens_beyond_loopback()},
                          {"certificate_expiry_ms", report.security.certificate_expiry_ms()},
                          {"users_version", report.security.users_version()}});
   }
-  return {{"tls_mode", answers::ClusterModeName(reports)},
+  return {{"tls_mode", health::ClusterModeName(reports)},
           {"checks_users", status.checks_users()},
           {"processes", processes}};
 }

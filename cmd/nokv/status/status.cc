@@ -9,7 +9,7 @@
 #include "engine/vfs/file_system.h"
 #include "lib/auth/users/refusal.h"
 #include "lib/net/grpc/dialer.h"
-#include "ops/health/answers.h"
+#include "ops/health/summary.h"
 #include "ops/topology/topology.h"
 
 #include <CLI/CLI.hpp>
@@ -87,15 +87,15 @@ PdAnswers AskPd(PdCaller& caller) {
   if (!first.ok() && !absl::IsUnimplemented(first.status())) return {.status = first.status()};
   pd::v1::StatusRequest request;
   request.set_lists_gateways(true);
-  PdAnswers answers{.status = caller.Call(&pd::PdClient::GetStatus, std::move(request))};
-  if (!first.ok()) return answers;
-  answers.is_reached = true;
-  answers.members = *first;
-  if (answers.status.ok() == (first->leader_id() != 0)) return answers;
+  PdAnswers summary{.status = caller.Call(&pd::PdClient::GetStatus, std::move(request))};
+  if (!first.ok()) return summary;
+  summary.is_reached = true;
+  summary.members = *first;
+  if (summary.status.ok() == (first->leader_id() != 0)) return summary;
   // An election has begun or ended in between.
-  answers.members =
+  summary.members =
       caller.Call(&pd::PdClient::GetMembers, pd::v1::MembersRequest()).value_or(*first);
-  return answers;
+  return summary;
 }
 
 struct StatusReport {
@@ -123,9 +123,9 @@ class StatusReporter {
           places_.pd_address);
     }
     if (!status.ok()) {
-      const answers::Answers judged = is_reached ? answers::JudgeWithoutLeader(members)
-                                                 : answers::JudgeWithoutPd(places_.pd_address);
-      const answers::Finding& worst = judged.findings.front();
+      const health::Summary judged = is_reached ? health::JudgeWithoutLeader(members)
+                                                : health::JudgeWithoutPd(places_.pd_address);
+      const health::Finding& worst = judged.findings.front();
       return StatusReport{WithoutPd(judged, members),
                           UnavailableError("{}: {}\n{}", worst.text,
                                            StdView(status.status().message()), worst.next_step)};
@@ -134,8 +134,7 @@ class StatusReporter {
     StatusReport report{flags_.json
                             ? JsonOutput(StatusJson(*status, places_.pd_address, members, now_ms))
                             : StatusText(*status, places_.pd_address, members, now_ms)};
-    const std::vector<std::string> problems =
-        ProblemTexts(answers::Judge(*status, members, now_ms));
+    const std::vector<std::string> problems = ProblemTexts(health::Judge(*status, members, now_ms));
     if (!problems.empty()) report.verdict = UnavailableError("{}", fmt::join(problems, "; "));
     return report;
   }
@@ -146,7 +145,7 @@ class StatusReporter {
   }
 
   // Shows the members of PD, and which stores accept connections. Nothing else is known.
-  std::string WithoutPd(const answers::Answers& judged,
+  std::string WithoutPd(const health::Summary& judged,
                         const pd::v1::MembersResponse& members) const {
     const std::vector<bool> are_up = Connect(places_, std::min(timeout_, kConnectTimeMax));
     Json rows = Json::array();
@@ -158,14 +157,14 @@ class StatusReporter {
       table.AddRow({std::to_string(id), address, state});
     }
     if (flags_.json) {
-      Json out = AnswersJson(judged, SystemClock().WallMillis());
+      Json out = SummaryJson(judged, SystemClock().WallMillis());
       out["pd"] = {
           {"address", places_.pd_address}, {"is_up", false}, {"members", MembersJson(members)}};
       out["stores"] = std::move(rows);
       out["gateways"] = Json::array();
       return JsonOutput(out);
     }
-    std::string text = AnswersText(judged);
+    std::string text = SummaryText(judged);
     if (members.members_size() > 1) text += "\n" + MembersText(members);
     if (!are_up.empty()) text += "\n" + table.ToString();
     return text;

@@ -23,7 +23,7 @@ namespace nokv::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
-using answers::Level;
+using health::Level;
 using pd::v1::MembersResponse;
 using pd::v1::StatusResponse;
 using pd::v1::StoreStatus;
@@ -42,9 +42,9 @@ std::string StateText(const StoreStatus& store) {
 }
 
 std::string DiskText(const StoreStatus& store) {
-  if (answers::IsFull(store)) return "full";
-  if (answers::IsSlow(store)) return "slow";
-  return answers::IsNearlyFull(store) ? "nearly full" : "";
+  if (health::IsFull(store)) return "full";
+  if (health::IsSlow(store)) return "slow";
+  return health::IsNearlyFull(store) ? "nearly full" : "";
 }
 
 std::string BytesText(const StoreStatus& store, uint64_t bytes) {
@@ -66,7 +66,7 @@ std::string StoresText(const StatusResponse& status) {
     table.AddRow({std::to_string(store.store().id()), Escape(store.store().address()),
                   StateText(store), store.is_silent() ? AgeText(store.silent_ms()) : "",
                   BytesText(store, store.stats().available_bytes()),
-                  BytesText(store, answers::DiskBytes(store.stats())), DiskText(store),
+                  BytesText(store, health::DiskBytes(store.stats())), DiskText(store),
                   std::to_string(store.leaders()), std::to_string(store.peers()),
                   HumanBytes(store.region_bytes())});
   }
@@ -147,9 +147,9 @@ std::string GatewaysText(const StatusResponse& status) {
   for (const pd::v1::GatewayStatus& gateway : status.gateways()) {
     const pd::v1::GatewayReport& report = gateway.report();
     const bool is_silent = gateway.is_silent();
-    std::string state(answers::GatewayState(gateway));
+    std::string state(health::GatewayState(gateway));
     std::replace(state.begin(), state.end(), '_', ' ');
-    table.AddRow({Escape(report.address()), answers::GatewayHost(report), state,
+    table.AddRow({Escape(report.address()), health::GatewayHost(report), state,
                   is_silent ? AgeText(gateway.silent_ms()) : "",
                   is_silent ? "" : std::to_string(report.clients()),
                   is_silent ? "" : fmt::format("{:.0f}", report.commands_per_second()),
@@ -163,10 +163,10 @@ Json GatewaysJson(const StatusResponse& status) {
   for (const pd::v1::GatewayStatus& gateway : status.gateways()) {
     const pd::v1::GatewayReport& report = gateway.report();
     rows.push_back({{"address", Escape(report.address())},
-                    {"host", answers::GatewayHost(report)},
+                    {"host", health::GatewayHost(report)},
                     {"version", Escape(report.version())},
-                    {"state", answers::GatewayState(gateway)},
-                    {"faults", answers::FaultNames(gateway)},
+                    {"state", health::GatewayState(gateway)},
+                    {"faults", health::FaultNames(gateway)},
                     {"problem", Escape(report.problem())},
                     {"silent_seconds", gateway.silent_ms() / 1'000},
                     {"uptime_seconds", report.uptime_ms() / 1'000},
@@ -177,8 +177,8 @@ Json GatewaysJson(const StatusResponse& status) {
 }
 
 // The terminal begins its lines in lower case, but "PD" stays.
-std::string ValueText(const answers::Answer& answer) {
-  std::string value = answer.value;
+std::string ValueText(const health::Indicator& indicator) {
+  std::string value = indicator.value;
   if (value.size() > 1 && !absl::ascii_isupper(static_cast<unsigned char>(value[1]))) {
     value[0] = absl::ascii_tolower(static_cast<unsigned char>(value[0]));
   }
@@ -186,11 +186,11 @@ std::string ValueText(const answers::Answer& answer) {
 }
 
 // Scripts look for the whole line "all is well". So the exceptions follow in a line of their own.
-std::string VerdictText(const answers::Answers& answers, bool has_single_replicas) {
-  if (answers.health.level > Level::kWarning) return ValueText(answers.health) + "\n";
+std::string VerdictText(const health::Summary& summary, bool has_single_replicas) {
+  if (summary.health.level > Level::kWarning) return ValueText(summary.health) + "\n";
   std::vector<std::string> exceptions;
-  if (!answers.findings.empty()) {
-    exceptions.push_back(Counted(answers.findings.size(), "warning", "warnings"));
+  if (!summary.findings.empty()) {
+    exceptions.push_back(Counted(summary.findings.size(), "warning", "warnings"));
   }
   if (has_single_replicas) exceptions.emplace_back("data that has only one copy");
   if (exceptions.empty()) return "all is well\n";
@@ -199,26 +199,26 @@ std::string VerdictText(const answers::Answers& answers, bool has_single_replica
 
 }  // namespace
 
-std::vector<std::string> ProblemTexts(const answers::Answers& answers) {
+std::vector<std::string> ProblemTexts(const health::Summary& summary) {
   std::vector<std::string> texts;
-  for (const answers::Finding& finding : answers.findings) {
+  for (const health::Finding& finding : summary.findings) {
     if (finding.level > Level::kWarning) texts.push_back(finding.text);
   }
   return texts;
 }
 
-std::string AnswersText(const answers::Answers& answers, bool has_single_replicas) {
-  std::string text = VerdictText(answers, has_single_replicas);
-  const auto add = [&text](const char* question, const answers::Answer& answer) {
-    text += fmt::format("{:<22}{} ({})\n", question, ValueText(answer), answer.detail);
+std::string SummaryText(const health::Summary& summary, bool has_single_replicas) {
+  std::string text = VerdictText(summary, has_single_replicas);
+  const auto add = [&text](const char* question, const health::Indicator& indicator) {
+    text += fmt::format("{:<22}{} ({})\n", question, ValueText(indicator), indicator.detail);
   };
-  add("stores that may fail", answers.spare_stores);
-  add("fullest disk", answers.fullest_disk);
-  add("last backup", answers.last_backup);
-  add("last scrub", answers.last_scrub);
-  add("last probe", answers.last_probe);
-  if (!answers.findings.empty()) text += "\n";
-  for (const answers::Finding& finding : answers.findings) {
+  add("stores that may fail", summary.spare_stores);
+  add("fullest disk", summary.fullest_disk);
+  add("last backup", summary.last_backup);
+  add("last scrub", summary.last_scrub);
+  add("last probe", summary.last_probe);
+  if (!summary.findings.empty()) text += "\n";
+  for (const health::Finding& finding : summary.findings) {
     text += fmt::format("{}: {}\n   next: {}\n",
                         finding.level > Level::kWarning ? "PROBLEM" : "WARNING", finding.text,
                         finding.next_step);
@@ -226,16 +226,16 @@ std::string AnswersText(const answers::Answers& answers, bool has_single_replica
   return text;
 }
 
-Json AnswersJson(const answers::Answers& answers, uint64_t now_ms) {
-  const std::vector<std::string> problems = ProblemTexts(answers);
+Json SummaryJson(const health::Summary& summary, uint64_t now_ms) {
+  const std::vector<std::string> problems = ProblemTexts(summary);
   std::vector<std::string> warnings;
-  for (const answers::Finding& finding : answers.findings) {
+  for (const health::Finding& finding : summary.findings) {
     if (finding.level == Level::kWarning) warnings.push_back(finding.text);
   }
   return {{"is_well", problems.empty()},
           {"problems", problems},
           {"warnings", warnings},
-          {"answers", answers::ToJson(answers)},
+          {"answers", health::ToJson(summary)},
           {"now_ms", now_ms}};
 }
 
@@ -254,7 +254,7 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
                   status.cluster_version(), Counted(status.regions(), "region", "regions"), pd,
                   AgeText(status.uptime_ms()));
   const std::string single_replicas = SingleReplicasText(status);
-  text += AnswersText(answers::Judge(status, members, now_ms), !single_replicas.empty());
+  text += SummaryText(health::Judge(status, members, now_ms), !single_replicas.empty());
   text += "\n" + SecurityText(status, members);
   text += single_replicas;
   text += BalanceText(status.balance());
@@ -273,7 +273,7 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
 
 Json StatusJson(const StatusResponse& status, const std::string& pd_address,
                 const MembersResponse& members, uint64_t now_ms) {
-  Json out = AnswersJson(answers::Judge(status, members, now_ms), now_ms);
+  Json out = SummaryJson(health::Judge(status, members, now_ms), now_ms);
   out.update(Json{{"security", SecurityJson(status, members)},
                   {"cluster_id", fmt::format("{:016x}", status.cluster_id())},
                   {"cluster_version", status.cluster_version()},
@@ -294,7 +294,7 @@ Json StatusJson(const StatusResponse& status, const std::string& pd_address,
                   {"gateways", GatewaysJson(status)},
                   {"without_leader", Json::array()},
                   {"replicas_behind", Json::array()}});
-  answers::Faults faults = answers::FaultsOf(status);
+  health::Faults faults = health::FaultsOf(status);
   for (const StoreStatus& store : status.stores()) {
     Json row = {{"id", store.store().id()},
                 {"address", store.store().address()},
@@ -307,11 +307,11 @@ Json StatusJson(const StatusResponse& status, const std::string& pd_address,
                 {"disk", nullptr}};
     if (store.has_stats()) {
       row["disk"] = {{"capacity_bytes", store.stats().capacity_bytes()},
-                     {"size_bytes", answers::DiskBytes(store.stats())},
+                     {"size_bytes", health::DiskBytes(store.stats())},
                      {"available_bytes", store.stats().available_bytes()},
                      {"reserve_bytes", store.stats().disk_reserve_bytes()},
                      {"is_full", store.stats().is_disk_full()},
-                     {"is_nearly_full", answers::IsNearlyFull(store)},
+                     {"is_nearly_full", health::IsNearlyFull(store)},
                      {"is_slow", store.stats().is_disk_slow()},
                      {"sync_milliseconds", store.stats().sync_ms()}};
     }

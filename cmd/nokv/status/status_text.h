@@ -3,7 +3,7 @@
 // Thread-safety: pure functions.
 #pragma once
 
-#include "ops/health/answers.h"
+#include "ops/health/summary.h"
 #include "proto/pd.pb.h"
 #include "proto/pd_group.pb.h"
 
@@ -16,13 +16,13 @@
 namespace nokv::cli {
 
 // Returns the texts of the findings that make the exit code 1.
-std::vector<std::string> ProblemTexts(const answers::Answers& answers);
+std::vector<std::string> ProblemTexts(const health::Summary& summary);
 
 // Returns the answers, and then each finding with its next step.
-std::string AnswersText(const answers::Answers& answers, bool has_single_replicas = false);
+std::string SummaryText(const health::Summary& summary, bool has_single_replicas = false);
 
 // Returns the fields "is_well", "problems", "warnings", "answers" and "now_ms".
-nlohmann::ordered_json AnswersJson(const answers::Answers& answers, uint64_t now_ms);
+nlohmann::ordered_json SummaryJson(const health::Summary& summary, uint64_t now_ms);
 
 // In the next two, `members` is empty if PD is too old to have any, and `now_ms` is the wall clock.
 

@@ -29,7 +29,7 @@ pd::v1::StatusResponse MakeStatus() {
 }
 
 Lines StatusProblems(const pd::v1::StatusResponse& status, uint64_t now_ms = 0) {
-  return ProblemTexts(answers::Judge(status, {}, now_ms));
+  return ProblemTexts(health::Judge(status, {}, now_ms));
 }
 
 void LoseLeader(pd::v1::StatusResponse& status, uint64_t region) {

@@ -2,7 +2,7 @@
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/users/user_command.h"
 #include "engine/vfs/file_system.h"
-#include "lib/auth/sign_in/passwords.h"
+#include "lib/auth/authn/passwords.h"
 #include "ops/daemon/password_source.h"
 #include "ops/text/text.h"
 

@@ -142,12 +142,12 @@ bool MaySeeOtherUsers(Call& call) {
   return call.permissions->AllowsWithoutGrants({.command = PlaceOf(*call.command)});
 }
 
-void NoteFailedSignIn(Call& call, std::string_view user) {
+void NoteFailedAuth(Call& call, std::string_view user) {
   if (!IsFirstRun(call)) return;
   AddToDenialLog(call, acl::Reason::kPassword, call.arguments[0], user);
   if (call.host.access.audit == nullptr) return;
-  call.host.access.audit->SignInFailed(user, call.session.peer_address,
-                                       "wrong password, or no such enabled user");
+  call.host.access.audit->AuthFailed(user, call.session.peer_address,
+                                     "wrong password, or no such enabled user");
 }
 
 void AuditCommand(Call& call) {

@@ -34,7 +34,7 @@ bool MayReadAllKeys(Call& call);
 bool MaySeeOtherUsers(Call& call);
 
 // Adds a failed AUTH or HELLO to ACL LOG and to the audit log.
-void NoteFailedSignIn(Call& call, std::string_view user);
+void NoteFailedAuth(Call& call, std::string_view user);
 
 // Adds the call to the audit log if it is an administrative action. An action that a user repeats
 // is logged once a minute.

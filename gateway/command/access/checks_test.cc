@@ -20,7 +20,7 @@ class ClientOfUser : public Client {
   explicit ClientOfUser(users::User user) {
     Change(std::move(user));
     session.certificate_name = "u";
-    SignInAtConnect(host, session);
+    AuthAtConnect(host, session);
   }
 
   void Change(users::User user) {
@@ -52,7 +52,7 @@ TEST_CASE("--requirepass lets nobody in while PD refuses to tell the users", "[c
   CHECK(client.session.closes_after_reply);
 
   client.session.closes_after_reply = false;
-  SignInAtConnect(client.host, client.session);
+  AuthAtConnect(client.host, client.session);
   CHECK(client.Run(SplitWords("auth secret")).starts_with("-TRYAGAIN"));
   CHECK(client.Run(SplitWords("get k")).starts_with("-NOAUTH"));
   UseUsers(client.host, std::make_shared<users::UserSet>());
@@ -161,7 +161,7 @@ TEST_CASE("a revoked user no longer learns which keys change", "[command][acl]")
 TEST_CASE("a client that came before the users is not let in by that", "[command][acl]") {
   Client client;
   client.host.access.user_set = nullptr;
-  SignInAtConnect(client.host, client.session);
+  AuthAtConnect(client.host, client.session);
   CHECK(client({"ping"}) == "+PONG\r\n");
   CHECK_THAT(client({"get", "a"}), Catch::StartsWith("-TRYAGAIN"));
   CHECK_THAT(client({"acl", "list"}), Catch::StartsWith("-TRYAGAIN"));

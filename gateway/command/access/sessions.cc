@@ -49,7 +49,7 @@ PermissionsPointer PermissionsOf(Access& access, const AccountPointer& account) 
   return compiled.permissions;
 }
 
-void SignInAs(Host& host, Session& session, const AccountPointer& account, Proof proof) {
+void AuthAs(Host& host, Session& session, const AccountPointer& account, Proof proof) {
   session.is_authenticated = true;
   session.user = account->user.name;
   session.proof = proof;
@@ -85,14 +85,14 @@ std::optional<users::Verdict> KnownVerdict(const Call& call, const AccountPointe
   const Access& access = call.host.access;
   // The time of these answers tells nobody which users exist.
   const bool has_no_hash = name == acl::kDefaultUser && account->user.passwords.hashes.empty();
-  if (access.sign_in == nullptr || access.user_set->accounts().empty() || has_no_hash ||
+  if (access.verifier == nullptr || access.user_set->accounts().empty() || has_no_hash ||
       !users::CheckName(name).ok()) {
     return users::Verdict::kWrong;
   }
   const UserJob* const job = call.has_waited ? call.session.user_job.get() : nullptr;
   if (job != nullptr && job->is_done && job->account == account) return job->verdict;
-  return access.sign_in->CheckQuickly(account == nullptr ? nullptr : &account->user, name,
-                                      users::DigestOf(password));
+  return access.verifier->CheckQuickly(account == nullptr ? nullptr : &account->user, name,
+                                       users::DigestOf(password));
 }
 
 void AwaitVerdict(Call& call, const AccountPointer& account, std::string_view name,
@@ -125,14 +125,14 @@ std::optional<NameAndSecret> CredentialsIn(const Command& command,
 }
 
 // Returns false if the client can't stay the user that it is. `before` is null for the first users.
-bool RenewSignIn(Host& host, Session& session, const users::UserSet* before) {
+bool RenewAuth(Host& host, Session& session, const users::UserSet* before) {
   const bool is_checking = host.access.user_set->is_checking();
   const AccountPointer account = FindAccount(host, session.user);
   if (account == nullptr) return false;
   const bool was_guessed =
       before == nullptr && (session.proof == Proof::kNone || !account->user.is_enabled);
   if (!session.is_authenticated || was_guessed || (is_checking && session.proof == Proof::kNone)) {
-    SignInAtConnect(host, session);
+    AuthAtConnect(host, session);
     return true;
   }
   if (is_checking && !account->user.is_enabled) return false;
@@ -198,24 +198,24 @@ bool NeedsNoPassword(const Host& host, const users::User& user) {
   return user.needs_no_password && (user.name != acl::kDefaultUser || host.config.password.empty());
 }
 
-void SignInAtConnect(Host& host, Session& session) {
+void AuthAtConnect(Host& host, Session& session) {
   if (!session.certificate_name.empty() && host.access.knows_users()) {
     const AccountPointer named = host.access.user_set->Find(session.certificate_name);
     if (named != nullptr && named->user.is_enabled) {
-      return SignInAs(host, session, named, Proof::kCertificate);
+      return AuthAs(host, session, named, Proof::kCertificate);
     }
   }
   const AccountPointer account = FindAccount(host, acl::kDefaultUser);
-  SignInAs(host, session, account, Proof::kNone);
+  AuthAs(host, session, account, Proof::kNone);
   if (account->user.is_enabled && NeedsNoPassword(host, account->user)) return;
   session.is_authenticated = false;
   session.permissions = NoPermissions();
 }
 
-bool SignInWithPassword(Call& call, std::string_view name, std::string_view password) {
+bool AuthWithPassword(Call& call, std::string_view name, std::string_view password) {
   const AccountPointer account = FindAccount(call.host, name);
   if (const std::optional<Proof> proof = ProofWithoutHash(call.host, account.get(), password)) {
-    SignInAs(call.host, call.session, account, *proof);
+    AuthAs(call.host, call.session, account, *proof);
     return true;
   }
   if (!call.host.access.knows_users() || IsClosed(*call.host.access.user_set)) {
@@ -224,11 +224,11 @@ bool SignInWithPassword(Call& call, std::string_view name, std::string_view pass
   }
   const std::optional<users::Verdict> verdict = KnownVerdict(call, account, name, password);
   if (verdict == users::Verdict::kRight) {
-    SignInAs(call.host, call.session, account, Proof::kPassword);
+    AuthAs(call.host, call.session, account, Proof::kPassword);
     return true;
   }
   if (verdict == users::Verdict::kWrong) {
-    NoteFailedSignIn(call, name);
+    NoteFailedAuth(call, name);
     call.reply.Error("WRONGPASS invalid username-password pair or user is disabled.");
   } else if (verdict || call.is_executed) {
     call.reply.Error("TRYAGAIN NoKV: the password was not checked, because too many others wait");
@@ -238,7 +238,7 @@ bool SignInWithPassword(Call& call, std::string_view name, std::string_view pass
   return false;
 }
 
-void PrepareQueuedSignIn(Call& call, const Command& command) {
+void PrepareQueuedAuth(Call& call, const Command& command) {
   const std::optional<NameAndSecret> shown = CredentialsIn(command, call.arguments);
   if (!shown || !call.host.access.knows_users()) return;
   const AccountPointer account = FindAccount(call.host, shown->name);
@@ -254,8 +254,8 @@ void HoldForUsers(Host& host, Session& session, const Command* named,
   const Command* const command = has_subcommand ? FindSubcommand(*named, words[1]) : named;
   if (command == nullptr) return;
   // The users may show that a client with a certificate needs no password.
-  const bool may_sign_in = CredentialsIn(*command, words) || !session.certificate_name.empty();
-  if (!may_sign_in && !FindDenial(host, *PermissionsWithoutUsers(), *command, words)) return;
+  const bool may_authenticate = CredentialsIn(*command, words) || !session.certificate_name.empty();
+  if (!may_authenticate && !FindDenial(host, *PermissionsWithoutUsers(), *command, words)) return;
   if (command->handler == Follow) return;
   session.is_asleep = session.is_held_for_users = session.has_waited_for_users = true;
   host.access.held.push_back({.id = session.id, .end_ms = host.now_ms() + kUsersWaitMs});
@@ -269,7 +269,7 @@ void UseUsers(Host& host, std::shared_ptr<const users::UserSet> users) {
     return FindAccount(host, entry.first) != entry.second.account;
   });
   for (const auto& [id, session] : host.clients.sessions) {
-    if (!RenewSignIn(host, *session, before.get()) || !MayKeepListening(host, *session)) {
+    if (!RenewAuth(host, *session, before.get()) || !MayKeepListening(host, *session)) {
       Dismiss(host, *session);
     }
   }
@@ -279,7 +279,7 @@ void RecheckListener(Host& host, Session& session) {
   if (!MayKeepListening(host, session)) Dismiss(host, session);
 }
 
-std::unique_ptr<Session> CopySignIn(const Session& session) {
+std::unique_ptr<Session> CopyAuth(const Session& session) {
   auto copy = std::make_unique<Session>();
   copy->is_authenticated = session.is_authenticated;
   copy->proof = session.proof;
@@ -289,10 +289,10 @@ std::unique_ptr<Session> CopySignIn(const Session& session) {
   return copy;
 }
 
-bool MayContinueSync(Host& host, Session& sign_in, const users::UserSet* before) {
-  if (before != host.access.user_set.get() && !RenewSignIn(host, sign_in, before)) return false;
-  return sign_in.permissions == nullptr ||
-         sign_in.permissions->MayReadAllKeys(RequestWithoutArguments("sync"));
+bool MayContinueSync(Host& host, Session& verifier, const users::UserSet* before) {
+  if (before != host.access.user_set.get() && !RenewAuth(host, verifier, before)) return false;
+  return verifier.permissions == nullptr ||
+         verifier.permissions->MayReadAllKeys(RequestWithoutArguments("sync"));
 }
 
 }  // namespace nokv::command

@@ -32,14 +32,14 @@ bool NeedsNoPassword(const Host& host, const users::User& user);
 
 // Makes the client the user of its certificate, or else `default` if that needs no password.
 // Otherwise the client must authenticate.
-void SignInAtConnect(Host& host, Session& session);
+void AuthAtConnect(Host& host, Session& session);
 
 // Returns false if it has replied with an error, or has set `call.wait`.
-bool SignInWithPassword(Call& call, std::string_view name, std::string_view password);
+bool AuthWithPassword(Call& call, std::string_view name, std::string_view password);
 
 // EXEC can't wait for a slow hash. So call this before AUTH or HELLO is queued: it sets `call.wait`
 // unless the password's hash is known.
-void PrepareQueuedSignIn(Call& call, const Command& command);
+void PrepareQueuedAuth(Call& call, const Command& command);
 
 // Makes the client sleep if the command needs the users. Call this only while they are unknown.
 void HoldForUsers(Host& host, Session& session, const Command* named,
@@ -53,10 +53,10 @@ void UseUsers(Host& host, std::shared_ptr<const users::UserSet> users);
 void RecheckListener(Host& host, Session& session);
 
 // Returns a session that has only the sign-in of `session`.
-std::unique_ptr<Session> CopySignIn(const Session& session);
+std::unique_ptr<Session> CopyAuth(const Session& session);
 
 // Renews the copied sign-in of a client that has left the event loop with SYNC. `before` has the
 // users of the last call. Returns false if the client may not read the rest of its file.
-bool MayContinueSync(Host& host, Session& sign_in, const users::UserSet* before);
+bool MayContinueSync(Host& host, Session& verifier, const users::UserSet* before);
 
 }  // namespace nokv::command

@@ -134,7 +134,7 @@ absl::Status AclSetUser(Call& call) {
   UserJob* const job = BeginUserChange(call);
   if (job == nullptr) return absl::OkStatus();
   job->name = name;
-  job->edit = [job, changer = UserChanger(call), sign_in = call.host.access.sign_in,
+  job->edit = [job, changer = UserChanger(call), verifier = call.host.access.verifier,
                words = std::vector<std::string>(call.arguments.begin() + 3, call.arguments.end())](
                   const users::UserSet& users) -> absl::StatusOr<users::Change> {
     RETURN_IF_ERROR(changer.CheckMayStillRun(users));
@@ -143,7 +143,7 @@ absl::Status AclSetUser(Call& call) {
         account != nullptr ? account->user : users::User{.name = job->name, .is_enabled = false};
     RETURN_IF_ERROR(changer.CheckMayChange(users, before));
     const auto hash = [&](const users::Passwords& passwords, const users::PasswordDigest& digest) {
-      const std::optional<users::PasswordHash> known = sign_in->KnownHash(passwords, digest);
+      const std::optional<users::PasswordHash> known = verifier->KnownHash(passwords, digest);
       return known ? absl::StatusOr<users::PasswordHash>(*known) : SlowHash(passwords, digest);
     };
     ASSIGN_OR_RETURN(users::User after, acl::EditUser(CommandCatalog(), before, words, hash));

@@ -5,8 +5,8 @@
 #pragma once
 
 #include "engine/base/status.h"
-#include "lib/auth/sign_in/passwords.h"
-#include "lib/auth/sign_in/sign_in.h"
+#include "lib/auth/authn/password_verifier.h"
+#include "lib/auth/authn/passwords.h"
 #include "lib/auth/users/user_set.h"
 
 #include <cstdint>

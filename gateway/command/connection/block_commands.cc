@@ -33,7 +33,7 @@ absl::Status RunQueued(Call& call) {
   uint64_t random = call.random;
   bool is_tracked = call.is_tracked;
   const acl::Permissions* permissions = call.permissions;
-  std::shared_ptr<const acl::Permissions> after_sign_in;
+  std::shared_ptr<const acl::Permissions> after_auth;
   for (const QueuedCommand& queued : commands) {
     Call inner{.arguments = queued.words,
                .named = queued.named,
@@ -59,8 +59,8 @@ absl::Status RunQueued(Call& call) {
     }
     RETURN_IF_ERROR(RunHandler(inner));
     if (queued.command->handler == Auth || queued.command->handler == Hello) {
-      after_sign_in = call.session.permissions;
-      permissions = after_sign_in.get();
+      after_auth = call.session.permissions;
+      permissions = after_auth.get();
     }
     database = inner.database;
     const bool is_client = queued.named != nullptr && queued.named->name == "client";

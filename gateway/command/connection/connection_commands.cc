@@ -115,7 +115,7 @@ absl::Status Reset(Call& call) {
   call.host.messages.tracking.Stop(call.session.id);
   call.session.prefix_bytes = 0;
   call.session.wants_replies = true;
-  SignInAtConnect(call.host, call.session);
+  AuthAtConnect(call.host, call.session);
   call.reply.Simple("RESET");
   return absl::OkStatus();
 }
@@ -127,8 +127,8 @@ absl::Status Auth(Call& call) {
   } else if (arguments.size() == 2 &&
              NeedsNoPassword(call.host, FindAccount(call.host, acl::kDefaultUser)->user)) {
     call.reply.Error(call.host.access.knows_users() ? kNeedlessPassword : kUsersUnknown);
-  } else if (SignInWithPassword(call, arguments.size() == 2 ? acl::kDefaultUser : arguments[1],
-                                arguments.back())) {
+  } else if (AuthWithPassword(call, arguments.size() == 2 ? acl::kDefaultUser : arguments[1],
+                              arguments.back())) {
     call.reply.Ok();
   }
   return absl::OkStatus();
@@ -138,7 +138,7 @@ absl::Status Hello(Call& call) {
   const std::optional<HelloOptions> options = ReadHelloOptions(call);
   if (!options) return absl::OkStatus();
   Session& session = call.session;
-  if (options->user && !SignInWithPassword(call, *options->user, options->password)) {
+  if (options->user && !AuthWithPassword(call, *options->user, options->password)) {
     return absl::OkStatus();
   }
   if (!session.is_authenticated) {

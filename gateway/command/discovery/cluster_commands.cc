@@ -20,11 +20,11 @@ bool CheckClusterMode(Call& call) {
 // Returns a line of CLUSTER NODES, without the slots. Gateways talk to each other at their port for
 // clients, so that is also the port of the bus.
 std::string NodeLine(const Call& call, const GatewayCard& gateway) {
-  const GatewayRoster& roster = call.host.roster;
+  const GatewayMembership& membership = call.host.membership;
   return fmt::format("{} {}:{}@{} {} - 0 0 {} connected", gateway.id, HostFor(call, gateway),
                      gateway.port, gateway.port,
-                     gateway.id == roster.own().id ? "myself,master" : "master",
-                     roster.highest_term());
+                     gateway.id == membership.own().id ? "myself,master" : "master",
+                     membership.highest_term());
 }
 
 void DescribeShardNode(Call& call, const GatewayCard& gateway) {
@@ -65,14 +65,14 @@ absl::Status ClusterHelp(Call& call) {
 
 absl::Status ClusterInfo(Call& call) {
   if (!CheckClusterMode(call)) return absl::OkStatus();
-  const GatewayRoster& roster = call.host.roster;
+  const GatewayMembership& membership = call.host.membership;
   call.reply.Verbatim(
       fmt::format("cluster_state:ok\r\ncluster_slots_assigned:{0}\r\ncluster_slots_ok:{0}\r\n"
                   "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:{1}\r\n"
                   "cluster_size:{1}\r\ncluster_current_epoch:{2}\r\ncluster_my_epoch:{2}\r\n"
                   "cluster_stats_messages_sent:0\r\ncluster_stats_messages_received:0\r\n"
                   "total_cluster_links_buffer_limit_exceeded:0\r\n",
-                  backend::kSlots, roster.shards().size(), roster.highest_term()));
+                  backend::kSlots, membership.shards().size(), membership.highest_term()));
   return absl::OkStatus();
 }
 
@@ -82,20 +82,20 @@ absl::Status ClusterKeySlot(Call& call) {
 }
 
 absl::Status ClusterMyId(Call& call) {
-  if (CheckClusterMode(call)) call.reply.Bulk(call.host.roster.own().id);
+  if (CheckClusterMode(call)) call.reply.Bulk(call.host.membership.own().id);
   return absl::OkStatus();
 }
 
 absl::Status ClusterNodes(Call& call) {
   if (!CheckClusterMode(call)) return absl::OkStatus();
-  const GatewayRoster& roster = call.host.roster;
+  const GatewayMembership& membership = call.host.membership;
   std::string text;
-  for (const Shard& shard : roster.shards()) {
+  for (const Shard& shard : membership.shards()) {
     text += fmt::format("{} {}-{}\n", NodeLine(call, shard.gateway), shard.slots.start,
                         shard.slots.end - 1);
   }
   // Clients expect a line with `myself`, even from a gateway that leaves.
-  if (roster.OwnSlots() == SlotRange()) text += NodeLine(call, roster.own()) + "\n";
+  if (membership.OwnSlots() == SlotRange()) text += NodeLine(call, membership.own()) + "\n";
   call.reply.Verbatim(text);
   return absl::OkStatus();
 }
@@ -103,8 +103,8 @@ absl::Status ClusterNodes(Call& call) {
 absl::Status ClusterShards(Call& call) {
   if (!CheckClusterMode(call)) return absl::OkStatus();
   resp::Writer& reply = call.reply;
-  reply.Array(call.host.roster.shards().size());
-  for (const Shard& shard : call.host.roster.shards()) {
+  reply.Array(call.host.membership.shards().size());
+  for (const Shard& shard : call.host.membership.shards()) {
     reply.Map(2);
     reply.Bulk("slots");
     reply.Array(2);
@@ -120,8 +120,8 @@ absl::Status ClusterShards(Call& call) {
 absl::Status ClusterSlots(Call& call) {
   if (!CheckClusterMode(call)) return absl::OkStatus();
   resp::Writer& reply = call.reply;
-  reply.Array(call.host.roster.shards().size());
-  for (const Shard& shard : call.host.roster.shards()) {
+  reply.Array(call.host.membership.shards().size());
+  for (const Shard& shard : call.host.membership.shards()) {
     reply.Array(3);
     reply.Integer(shard.slots.start);
     reply.Integer(shard.slots.end - 1);

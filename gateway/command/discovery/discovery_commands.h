@@ -1,5 +1,5 @@
 // The handlers of the commands with which clients find gateways. They only show what the roster
-// has decided (host/gateway_roster.h).
+// has decided (host/gateway_membership.h).
 //
 // Thread-safety: as Call.
 #pragma once

@@ -6,11 +6,12 @@ namespace discovery_test {
 
 // This gateway is a:1. The master is b:2.
 void AddSecondGateway(Client& client) {
-  GatewayRoster& roster = client.host.roster;
-  roster.SetOwn({.id = "A", .host = "a", .port = 1, .is_in_cluster_mode = true});
-  roster.NoteList({2});
-  roster.NoteCard(2, {.id = "B", .host = "b", .port = 2, .term = 5, .is_in_cluster_mode = true});
-  client.session.roster_version = roster.version();
+  GatewayMembership& membership = client.host.membership;
+  membership.SetOwn({.id = "A", .host = "a", .port = 1, .is_in_cluster_mode = true});
+  membership.NoteList({2});
+  membership.NoteCard(2,
+                      {.id = "B", .host = "b", .port = 2, .term = 5, .is_in_cluster_mode = true});
+  client.session.membership_version = membership.version();
 }
 
 TEST_CASE("SENTINEL names the master and the other gateways", "[command]") {
@@ -29,9 +30,9 @@ TEST_CASE("SENTINEL names the master and the other gateways", "[command]") {
 
 TEST_CASE("a gateway without a known host names the one that the client has used", "[command]") {
   Client client;
-  client.host.roster.SetOwn({.port = 1});
+  client.host.membership.SetOwn({.port = 1});
   if (GENERATE(false, true)) {
-    client.host.roster.SetOwn({.host = "127.0.0.1", .port = 1, .has_any_host = true});
+    client.host.membership.SetOwn({.host = "127.0.0.1", .port = 1, .has_any_host = true});
   }
   client.session.local_address = "[::1]:1";
   CHECK(client({"SENTINEL", "get-master-addr-by-name", "nokv"}) ==
@@ -62,7 +63,7 @@ TEST_CASE("a gateway serves all keys, but lists only those of its slots", "[comm
   client.session.referrals.clear();
   std::string own = "bar";
   if (GENERATE(false, true)) {
-    client.host.roster.SetOwn({.id = "A", .host = "c", .port = 1, .is_in_cluster_mode = true});
+    client.host.membership.SetOwn({.id = "A", .host = "c", .port = 1, .is_in_cluster_mode = true});
     own = "foo";
   }
   CHECK(client({"DBSIZE"}) == ":1\r\n");
@@ -76,7 +77,7 @@ TEST_CASE("an older connection gets the keys of a new gateway until MOVED names 
   Client client;
   CHECK(client({"MSET", "foo", "1", "bar", "2"}) == kOk);
   AddSecondGateway(client);
-  client.session.roster_version = 0;
+  client.session.membership_version = 0;
   CHECK(client({"DBSIZE"}) == ":2\r\n");
   CHECK_THAT(client({"SCAN", "0"}), Catch::Contains("foo"));
   CHECK(client({"SET", "foo", "3"}) == "-MOVED 12182 b:2\r\n");
@@ -90,11 +91,11 @@ TEST_CASE("an older connection gets the keys of a new gateway until MOVED names 
 TEST_CASE("a gateway that leaves redirects commands with keys, and doesn't run them", "[command]") {
   Client client;
   AddSecondGateway(client);
-  client.host.roster.Leave();
+  client.host.membership.Leave();
   CHECK(client({"SET", "bar", "1"}) == "-MOVED 5061 b:2\r\n");
   CHECK(client({"PING"}) == "+PONG\r\n");
   CHECK(client({"DBSIZE"}) == ":0\r\n");
-  client.host.roster.NoteClosed(2);
+  client.host.membership.NoteClosed(2);
   CHECK(client({"GET", "bar"}) == kNil);
 }
 

@@ -14,31 +14,32 @@ using SentinelFields = std::vector<std::pair<std::string_view, std::string>>;
 
 // Returns false if it has replied with an error.
 bool CheckServiceName(Call& call) {
-  if (call.arguments[2] == call.host.roster.own().service) return true;
+  if (call.arguments[2] == call.host.membership.own().service) return true;
   call.reply.Error("ERR No such master with that name");
   return false;
 }
 
-size_t CountOtherSentinels(const GatewayRoster& roster) {
+size_t CountOtherSentinels(const GatewayMembership& membership) {
   return static_cast<size_t>(
-      std::count_if(roster.serving().begin(), roster.serving().end(),
-                    [&](const GatewayCard& card) { return card.id != roster.own().id; }));
+      std::count_if(membership.serving().begin(), membership.serving().end(),
+                    [&](const GatewayCard& card) { return card.id != membership.own().id; }));
 }
 
 // Replies with the fields that masters and sentinels have in common, and then with `more`.
 void DescribeInstance(Call& call, const GatewayCard& gateway, bool is_master,
                       const SentinelFields& more) {
-  SentinelFields fields = {{"name", is_master ? gateway.service : gateway.id},
-                           {"ip", HostFor(call, gateway)},
-                           {"port", std::to_string(gateway.port)},
-                           {"runid", gateway.id},
-                           {"flags", is_master ? "master" : "sentinel"},
-                           {"link-pending-commands", "0"},
-                           {"link-refcount", "1"},
-                           {"last-ping-sent", "0"},
-                           {"last-ok-ping-reply", "0"},
-                           {"last-ping-reply", "0"},
-                           {"down-after-milliseconds", std::to_string(GatewayRoster::kSilenceMs)}};
+  SentinelFields fields = {
+      {"name", is_master ? gateway.service : gateway.id},
+      {"ip", HostFor(call, gateway)},
+      {"port", std::to_string(gateway.port)},
+      {"runid", gateway.id},
+      {"flags", is_master ? "master" : "sentinel"},
+      {"link-pending-commands", "0"},
+      {"link-refcount", "1"},
+      {"last-ping-sent", "0"},
+      {"last-ok-ping-reply", "0"},
+      {"last-ping-reply", "0"},
+      {"down-after-milliseconds", std::to_string(GatewayMembership::kSilenceMs)}};
   fields.insert(fields.end(), more.begin(), more.end());
   call.reply.Map(fields.size());
   for (const auto& [name, value] : fields) {
@@ -48,16 +49,16 @@ void DescribeInstance(Call& call, const GatewayCard& gateway, bool is_master,
 }
 
 void DescribeMaster(Call& call) {
-  const GatewayRoster& roster = call.host.roster;
-  DescribeInstance(call, roster.master(), /*is_master=*/true,
+  const GatewayMembership& membership = call.host.membership;
+  DescribeInstance(call, membership.master(), /*is_master=*/true,
                    {{"info-refresh", "0"},
                     {"role-reported", "master"},
                     {"role-reported-time", "0"},
-                    {"config-epoch", std::to_string(roster.highest_term())},
+                    {"config-epoch", std::to_string(membership.highest_term())},
                     {"num-slaves", "0"},
-                    {"num-other-sentinels", std::to_string(CountOtherSentinels(roster))},
+                    {"num-other-sentinels", std::to_string(CountOtherSentinels(membership))},
                     {"quorum", "1"},
-                    {"failover-timeout", std::to_string(GatewayRoster::kSilenceMs)},
+                    {"failover-timeout", std::to_string(GatewayMembership::kSilenceMs)},
                     {"parallel-syncs", "1"}});
 }
 
@@ -67,7 +68,7 @@ absl::Status SentinelCheckQuorum(Call& call) {
   if (!CheckServiceName(call)) return absl::OkStatus();
   call.reply.Simple(
       fmt::format("OK {} usable Sentinels. Quorum and failover authorization can be reached",
-                  call.host.roster.serving().size()));
+                  call.host.membership.serving().size()));
   return absl::OkStatus();
 }
 
@@ -77,7 +78,7 @@ absl::Status SentinelMaster(Call& call) {
 }
 
 absl::Status SentinelMasterAddress(Call& call) {
-  const GatewayCard& master = call.host.roster.master();
+  const GatewayCard& master = call.host.membership.master();
   if (call.arguments[2] != master.service) {
     call.reply.NullArray();
     return absl::OkStatus();
@@ -95,7 +96,7 @@ absl::Status SentinelMasters(Call& call) {
 }
 
 absl::Status SentinelMyId(Call& call) {
-  call.reply.Bulk(call.host.roster.own().id);
+  call.reply.Bulk(call.host.membership.own().id);
   return absl::OkStatus();
 }
 
@@ -107,10 +108,10 @@ absl::Status SentinelReplicas(Call& call) {
 
 absl::Status SentinelSentinels(Call& call) {
   if (!CheckServiceName(call)) return absl::OkStatus();
-  const GatewayRoster& roster = call.host.roster;
-  call.reply.Array(CountOtherSentinels(roster));
-  for (const GatewayCard& gateway : roster.serving()) {
-    if (gateway.id == roster.own().id) continue;
+  const GatewayMembership& membership = call.host.membership;
+  call.reply.Array(CountOtherSentinels(membership));
+  for (const GatewayCard& gateway : membership.serving()) {
+    if (gateway.id == membership.own().id) continue;
     DescribeInstance(
         call, gateway, /*is_master=*/false,
         {{"last-hello-message", "0"}, {"voted-leader", "?"}, {"voted-leader-epoch", "0"}});

@@ -21,7 +21,7 @@ class Permissions;
 
 namespace nokv::users {
 class AuditLog;
-class SignIn;
+class PasswordVerifier;
 }  // namespace nokv::users
 
 namespace nokv::command {
@@ -56,7 +56,7 @@ struct Access {
   std::vector<acl::KeyUse> keys;  // For each check; a member, so that its memory is reused.
 
   // A server sets these.
-  users::SignIn* sign_in = nullptr;
+  users::PasswordVerifier* verifier = nullptr;
   users::AuditLog* audit = nullptr;
   // Starts a job for a client that sleeps, and wakes it afterwards.
   std::function<void(uint64_t client, const std::shared_ptr<UserJob>&)> start_job;

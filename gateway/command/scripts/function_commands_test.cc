@@ -182,9 +182,9 @@ TEST_CASE("a trial run changes neither libraries nor their variables", "[command
   CHECK(client({"FCALL", "f", "0"}) == ":1\r\n");
 
   // The libraries are not fetched yet, so they seem absent.
-  FakeKeyspace trial(client.clock);
-  trial.set_is_trial(true);
-  const auto run_in_trial = [&](const std::vector<std::string_view>& words) {
+  FakeKeyspace dry_run(client.clock);
+  dry_run.set_is_dry_run(true);
+  const auto run_in_dry_run = [&](const std::vector<std::string_view>& words) {
     std::string out;
     resp::Writer reply(&out, resp::Protocol::kResp2);
     Call call{.arguments = words,
@@ -192,14 +192,14 @@ TEST_CASE("a trial run changes neither libraries nor their variables", "[command
               .is_authenticated = true,
               .session = client.session,
               .host = client.host,
-              .keyspace = trial,
+              .keyspace = dry_run,
               .reply = reply};
     CHECK(Dispatch(call).ok());
     return out;
   };
-  CHECK(run_in_trial({"FCALL", "f", "0"}) == ":1\r\n");
-  CHECK(run_in_trial({"FCALL", "f", "0"}) == ":2\r\n");
-  CHECK(run_in_trial({"FUNCTION", "FLUSH"}) == kOk);
+  CHECK(run_in_dry_run({"FCALL", "f", "0"}) == ":1\r\n");
+  CHECK(run_in_dry_run({"FCALL", "f", "0"}) == ":2\r\n");
+  CHECK(run_in_dry_run({"FUNCTION", "FLUSH"}) == kOk);
   CHECK(client({"FCALL", "f", "0"}) == ":2\r\n");
 }
 

@@ -29,7 +29,7 @@ absl::StatusOr<std::string_view> ReadFunctionVersion(Call& call) {
   ASSIGN_OR_RETURN(const backend::Object* found,
                    call.keyspace.Find(backend::kSystemDatabase, kFunctionVersionKey));
   if (found != nullptr) return found->payload;
-  if (!call.keyspace.is_trial()) return std::string_view();
+  if (!call.keyspace.is_dry_run()) return std::string_view();
   return std::string_view(RealFunctionsOf(call.host).version());
 }
 
@@ -41,7 +41,7 @@ absl::StatusOr<std::string> ReadFunctionDump(Call& call, std::string_view versio
   ASSIGN_OR_RETURN(const backend::Object* found,
                    call.keyspace.Find(backend::kSystemDatabase, kFunctionsKey));
   if (found != nullptr) return std::string(found->payload);
-  if (!call.keyspace.is_trial()) return std::string();
+  if (!call.keyspace.is_dry_run()) return std::string();
   return absl::CancelledError("the libraries of functions are not fetched yet");
 }
 
@@ -78,7 +78,7 @@ absl::Status PutText(Call& call, std::string_view key, std::string text) {
 
 script::LoadedFunctions& FunctionsOf(Call& call) {
   script::LoadedFunctions& real = RealFunctionsOf(call.host);
-  return call.keyspace.is_trial() ? real.ForTrials() : real;
+  return call.keyspace.is_dry_run() ? real.ForDryRuns() : real;
 }
 
 absl::Status AddLibrary(Call& call, const NewLibrary& added, FunctionLibraries* libraries) {

@@ -40,7 +40,7 @@ bool CheckScriptMayCall(Call& call, bool is_read_only) {
 }
 
 // Runs only the handler, so there are no keyspace events and no statistics.
-absl::Status RunInTrial(Call& call) {
+absl::Status RunInDryRun(Call& call) {
   const Handler handler = call.command->handler;
   if (handler == PublishToChannel || handler == PublishToShardChannel) {
     call.reply.Integer(0);
@@ -101,17 +101,17 @@ absl::Status ScriptCalls::Run(std::span<const std::string_view> words, resp::Pro
   words_.clear();
   for (const std::string_view word : words) words_.push_back(call_.keyspace.Keep(word));
   session_.protocol = protocol;
-  const bool is_trial = call_.keyspace.is_trial();
+  const bool is_dry_run = call_.keyspace.is_dry_run();
   Call inner{.arguments = words_,
              .named = named,
              .command = command,
              .database = database_,
              .is_authenticated = true,
              .is_executed = true,
-             .is_repeated = call_.is_repeated || is_trial,
+             .is_repeated = call_.is_repeated || is_dry_run,
              .random = random_++,
              .is_scripted = true,
-             .trace = is_trial ? nullptr : call_.trace,
+             .trace = is_dry_run ? nullptr : call_.trace,
              .permissions = call_.permissions,
              .session = session_,
              .host = call_.host,
@@ -120,9 +120,9 @@ absl::Status ScriptCalls::Run(std::span<const std::string_view> words, resp::Pro
   if (!CheckScriptMayCall(inner, is_read_only_) || !CheckKeysFit(inner, *command)) {
     return absl::OkStatus();
   }
-  RETURN_IF_ERROR(is_trial ? RunInTrial(inner) : RunHandler(inner));
+  RETURN_IF_ERROR(is_dry_run ? RunInDryRun(inner) : RunHandler(inner));
   if (!call_.guess.empty()) ReplaceNils(call_.guess, protocol, reply);
-  if (!is_trial) {
+  if (!is_dry_run) {
     // As in Redis, the keys that the script declares are tracked, and not those that it reads.
     if (call_.is_tracked && (command->flags & kReadOnly) != 0) NoteReads(call_);
     NoteAdditions(call_.host.clients.waiters, *command, database_, words_);
@@ -143,7 +143,7 @@ bool ScriptCalls::MayRun(std::span<const std::string_view> words) const {
 
 // As in Redis with its default settings, only notices and warnings are logged.
 void ScriptCalls::Log(script::LogLevel level, std::string_view text) {
-  if (level < script::LogLevel::kNotice || call_.keyspace.is_trial()) return;
+  if (level < script::LogLevel::kNotice || call_.keyspace.is_dry_run()) return;
   std::string line = fmt::format("script of client {}: {}", call_.session.id,
                                  text.substr(0, script::kLogBytesMax));
   std::replace_if(

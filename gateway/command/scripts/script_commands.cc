@@ -46,8 +46,8 @@ std::optional<size_t> ReadKeyCount(Call& call, std::string_view error = kNotAnIn
 // `is_kept`, the script may be forgotten later.
 const script::Script* LoadScript(Call& call, std::string_view source, bool is_kept) {
   script::Scripts& scripts = ScriptsOf(call.host);
-  const absl::StatusOr<const script::Script*> loaded = call.keyspace.is_trial()
-                                                           ? scripts.LoadForTrial(source)
+  const absl::StatusOr<const script::Script*> loaded = call.keyspace.is_dry_run()
+                                                           ? scripts.LoadForDryRun(source)
                                                        : is_kept ? scripts.Keep(source)
                                                                  : scripts.Load(source);
   if (loaded.ok()) return *loaded;
@@ -62,7 +62,7 @@ const script::Script* FindScript(Call& call, const EvalKind& kind) {
   if (!kind.is_by_sha) return LoadScript(call, text, /*is_kept=*/false);
   script::Scripts& scripts = ScriptsOf(call.host);
   const script::Script* const found =
-      call.keyspace.is_trial() ? scripts.FindForTrial(text) : scripts.Find(text);
+      call.keyspace.is_dry_run() ? scripts.FindForDryRun(text) : scripts.Find(text);
   if (found == nullptr) call.reply.Error(kUnknownScript);
   return found;
 }
@@ -160,7 +160,7 @@ absl::Status ScriptFlush(Call& call) {
   const bool is_right = modes.empty() || (modes.size() == 1 &&
                                           (IsWord(modes[0], "sync") || IsWord(modes[0], "async")));
   if (is_right) {
-    if (!call.keyspace.is_trial()) ScriptsOf(call.host).Clear();
+    if (!call.keyspace.is_dry_run()) ScriptsOf(call.host).Clear();
     call.reply.Ok();
   } else {
     call.reply.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");

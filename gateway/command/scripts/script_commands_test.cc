@@ -128,13 +128,13 @@ TEST_CASE("a trial run neither adds nor removes scripts, and logs nothing", "[co
   std::string logged;
   client.host.scripting.log = [&logged](const std::string& line) { logged = line; };
   client({"SCRIPT", "LOAD", "return 1"});
-  client.keyspace.set_is_trial(true);
+  client.keyspace.set_is_dry_run(true);
   CHECK(client({"EVAL", kGet, "1", "k"}) == kNil);
   CHECK(client({"EVALSHA", kSha, "1", "k"}) == kNil);
   client({"SCRIPT", "LOAD", "return 2"});
   client({"SCRIPT", "FLUSH"});
   client({"EVAL", "redis.log(redis.LOG_WARNING, 'text')", "0"});
-  client.keyspace.set_is_trial(false);
+  client.keyspace.set_is_dry_run(false);
   CHECK(logged.empty());
   CHECK_THAT(client({"EVALSHA", kSha, "1", "k"}), Catch::StartsWith("-NOSCRIPT "));
   CHECK_THAT(client({"INFO", "memory"}), Catch::Contains("number_of_cached_scripts:1\r\n"));
@@ -143,7 +143,7 @@ TEST_CASE("a trial run neither adds nor removes scripts, and logs nothing", "[co
 TEST_CASE("in a trial run a script goes on after a command that lacks data", "[command]") {
   Client client;
   client({"EVAL", "for i = 1, 1000 do redis.call('hset', 'h', 'field' .. i, 'value') end", "0"});
-  client.keyspace.set_is_trial(true);
+  client.keyspace.set_is_dry_run(true);
   CHECK(client({"EVAL", "return {redis.call('hget', 'h', 'field7'), 1}", "0"}) ==
         "*2\r\n$-1\r\n:1\r\n");
 }

@@ -1,7 +1,7 @@
 #include "gateway/server/tls/admission.h"
 
 #include "gateway/server/socket.h"
-#include "lib/auth/sign_in/guard.h"
+#include "lib/auth/authn/guard.h"
 
 #include <memory>
 #include <optional>

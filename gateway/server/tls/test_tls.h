@@ -6,8 +6,8 @@
 #include "engine/base/executor.h"
 #include "gateway/server/test_server.h"
 #include "gateway/server/tls/tls_filter.h"
-#include "lib/auth/sign_in/guard.h"
-#include "lib/net/tls/authority.h"
+#include "lib/auth/authn/guard.h"
+#include "lib/net/tls/ca.h"
 
 #include <memory>
 #include <string>
@@ -15,7 +15,7 @@
 
 namespace nokv::server {
 
-class TestAuthority {
+class TestCa {
  public:
   using Certificates = std::shared_ptr<tls::Certificates>;
 
@@ -30,7 +30,7 @@ class TestAuthority {
   }
 
   // Trusts this authority, but has a certificate of `other`.
-  Certificates Stranger(const TestAuthority& other) const {
+  Certificates Stranger(const TestCa& other) const {
     const tls::CertifiedKey key = *tls::IssueClientCertificate(other.own_, "eve", validity_);
     return *tls::Certificates::FromPem(
         {.ca = own_.cert_pem + other.own_.cert_pem, .cert = key.cert_pem, .key = key.key_pem},
@@ -53,7 +53,7 @@ class TestAuthority {
   }
 
   const tls::Validity validity_ = tls::ValidFor(SystemClock(), absl::Hours(24));
-  const tls::CertifiedKey own_ = *tls::CreateAuthority(validity_);
+  const tls::CertifiedKey own_ = *tls::CreateCa(validity_);
 };
 
 // A guard without users.
@@ -62,7 +62,7 @@ class TestGuard {
   explicit TestGuard(std::shared_ptr<tls::Certificates> certificates)
       : guard_{.certificates = std::move(certificates),
                .directory = directory,
-               .sign_in = sign_in_,
+               .verifier = verifier_,
                .audit = audit_} {
     directory.Publish(std::make_shared<const users::UserSet>());
   }
@@ -94,7 +94,7 @@ class TestGuard {
                            log_ += line + "\n";
                          }};
   ManualExecutor executor_;
-  users::SignIn sign_in_{executor_};
+  users::PasswordVerifier verifier_{executor_};
   const users::Guard guard_;
 };
 

@@ -18,8 +18,8 @@ struct Secured {
 
   TlsPeer Connect() const { return {fixture.port(), anonymous}; }
 
-  TestAuthority authority;
-  TestAuthority::Certificates anonymous = authority.Anonymous();
+  TestCa authority;
+  TestCa::Certificates anonymous = authority.Anonymous();
   TestGuard guard;
   Fixture fixture;
 };
@@ -163,7 +163,7 @@ TEST_CASE("a waiting TLS client is woken, but takes nothing after its end", "[tl
 
 TEST_CASE("a certificate of another authority is refused and logged", "[tls]") {
   Secured server;
-  TlsPeer client(server.fixture.port(), server.authority.Stranger(TestAuthority()));
+  TlsPeer client(server.fixture.port(), server.authority.Stranger(TestCa()));
   CHECK(client.Ask("PING\r\n", kPong.size()).empty());
   CHECK_FALSE(client.status.ok());
   server.guard.AwaitLog("the client's certificate");
@@ -239,7 +239,7 @@ TEST_CASE("gateways share messages during the switch to TLS, and after it", "[tl
 }
 
 TEST_CASE("a gateway doesn't follow a server that is not a node", "[tls]") {
-  const TestAuthority authority;
+  const TestCa authority;
   TestGuard other_guard(authority.Node());
   TestGuard guard(authority.NodeAmongOthers());
   // The log tells of a broken link only after 3 s, so the test waits for one kind of backend.
@@ -252,7 +252,7 @@ TEST_CASE("a gateway doesn't follow a server that is not a node", "[tls]") {
 }
 
 TEST_CASE("other machines are kept out until a password protects the default user", "[tls]") {
-  TestGuard guard(TestAuthority().Node());
+  TestGuard guard(TestCa().Node());
   const ServerOptions options = guard.In({.needs_password_for_others = true});
   const auto is_kept_out = [&](const users::Change& change) {
     const users::UserSet known = *users::UserSet().With(change, 1);

@@ -3,7 +3,7 @@
 #include "engine/base/mutex.h"
 #include "gateway/command/access/sessions.h"
 #include "gateway/command/access/user_job.h"
-#include "lib/auth/sign_in/guard.h"
+#include "lib/auth/authn/guard.h"
 #include "lib/auth/users/user_store.h"
 
 #include <utility>
@@ -76,8 +76,8 @@ struct UserWork::OwnParts {
   users::Directory directory;
   std::unique_ptr<users::AuditLog> audit;
   std::unique_ptr<users::UserStore> store;
-  std::unique_ptr<users::SignIn> sign_in;
-  std::unique_ptr<Executor> hasher;  // It ends before `sign_in`.
+  std::unique_ptr<users::PasswordVerifier> verifier;
+  std::unique_ptr<Executor> hasher;  // It ends before `verifier`.
 };
 
 UserWork::UserWork(command::Host& host, const ServerOptions& options, Callbacks callbacks)
@@ -89,15 +89,15 @@ UserWork::UserWork(command::Host& host, const ServerOptions& options, Callbacks 
   command::Access& access = host.access;
   if (options.guard != nullptr) {
     directory_ = &options.guard->directory;
-    access.sign_in = &options.guard->sign_in;
+    access.verifier = &options.guard->verifier;
     access.audit = &options.guard->audit;
   } else {
     own_->hasher = NewThreadPool(1);
-    own_->sign_in = std::make_unique<users::SignIn>(*own_->hasher);
+    own_->verifier = std::make_unique<users::PasswordVerifier>(*own_->hasher);
     own_->audit = std::make_unique<users::AuditLog>(host.clock, std::move(callbacks.log));
     own_->directory.Publish(std::make_shared<users::UserSet>());
     directory_ = &own_->directory;
-    access.sign_in = own_->sign_in.get();
+    access.verifier = own_->verifier.get();
     access.audit = own_->audit.get();
   }
   if (store_ == nullptr) {
@@ -119,7 +119,7 @@ UserWork::~UserWork() {
 void UserWork::Stop() {
   inbox_->Close();
   changer_.reset();
-  if (own_->sign_in != nullptr) own_->sign_in->Stop();
+  if (own_->verifier != nullptr) own_->verifier->Stop();
 }
 
 void UserWork::Start(uint64_t client, const std::shared_ptr<command::UserJob>& job) {
@@ -128,12 +128,12 @@ void UserWork::Start(uint64_t client, const std::shared_ptr<command::UserJob>& j
   if (std::exchange(job->is_started, true)) return;
   ++running_jobs_;
   if (!job->checks_password()) return StartChange(client, job);
-  host_.access.sign_in->Check(job->account == nullptr ? nullptr : &job->account->user, job->name,
-                              job->digest, job->address,
-                              [inbox = inbox_, client, job](users::Verdict verdict) {
-                                job->verdict = verdict;
-                                inbox->Add(client, job);
-                              });
+  host_.access.verifier->Check(job->account == nullptr ? nullptr : &job->account->user, job->name,
+                               job->digest, job->address,
+                               [inbox = inbox_, client, job](users::Verdict verdict) {
+                                 job->verdict = verdict;
+                                 inbox->Add(client, job);
+                               });
 }
 
 void UserWork::StartChange(uint64_t client, const std::shared_ptr<command::UserJob>& job) {

@@ -1,8 +1,8 @@
 // Does the slow work of AUTH and ACL on other threads, and tells the clients' sessions when the
 // users have changed.
 //
-// Passwords are checked by users::SignIn. Changes and long lists of users run one at a time on a
-// thread of this class, which the first of them starts.
+// Passwords are checked by users::PasswordVerifier. Changes and long lists of users run one at a
+// time on a thread of this class, which the first of them starts.
 //
 // Thread-safety: none; the event loop's thread owns it.
 #pragma once
@@ -59,7 +59,8 @@ class UserWork {
 
   command::Host& host_;
   const std::function<void(uint64_t client)> queue_;
-  const std::shared_ptr<Inbox> inbox_;  // SignIn may call back after this object has ended.
+  const std::shared_ptr<Inbox>
+      inbox_;  // PasswordVerifier may call back after this object has ended.
   std::unique_ptr<OwnParts> own_;
   users::Directory* directory_ = nullptr;
   users::UserStore* store_ = nullptr;

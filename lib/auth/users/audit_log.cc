@@ -9,13 +9,13 @@ constexpr uint64_t kAuditPeriodNanos = 10'000'000'000;
 
 }  // namespace
 
-void AuditLog::SignInFailed(std::string_view name, std::string_view address,
-                            std::string_view reason) {
+void AuditLog::AuthFailed(std::string_view name, std::string_view address,
+                          std::string_view reason) {
   std::string line =
       fmt::format("audit: sign-in of user {} from {} failed: {}", Quoted(name), address, reason);
   {
     const MutexLock lock(mutex_);
-    ++counts_.failed_sign_ins;
+    ++counts_.auth_failures;
     if (!TakeRoomLocked(line)) return;
   }
   log_(line);

@@ -25,7 +25,7 @@ class AuditLog {
   AuditLog(Clock& clock, Log log) : clock_(clock), log_(std::move(log)) {}
 
   // `name` is the user's name as the caller has sent it.
-  void SignInFailed(std::string_view name, std::string_view address, std::string_view reason);
+  void AuthFailed(std::string_view name, std::string_view address, std::string_view reason);
 
   // Logs a refused call or connection. `caller` is as Caller::Describe() returns it.
   void Refused(std::string_view caller, std::string_view address, std::string_view reason);
@@ -34,7 +34,7 @@ class AuditLog {
   void Action(std::string_view caller, std::string_view address, std::string_view action);
 
   struct Counts {
-    uint64_t failed_sign_ins = 0;
+    uint64_t auth_failures = 0;
     uint64_t refusals = 0;
   };
 

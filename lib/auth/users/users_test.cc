@@ -63,20 +63,20 @@ TEST_CASE("the rows of a set give the same set", "[users]") {
 }
 
 TEST_CASE("each kind of caller passes only its doors", "[users]") {
-  const auto doors_of = [](const Caller& caller) {
-    std::string doors;
+  const auto access_of = [](const Caller& caller) {
+    std::string admitted;
     for (const Access access : {Access::kAnybody, Access::kUsers, Access::kAdministratorsAndNodes,
                                 Access::kAdministrators, Access::kNodes}) {
-      doors += caller.Check(access).ok() ? 'y' : '-';
+      admitted += caller.Check(access).ok() ? 'y' : '-';
     }
-    return doors;
+    return admitted;
   };
   const Caller alice = Caller::Of(std::make_shared<Account>(Alice()));
-  CHECK(doors_of(Caller()) == "y----");
-  CHECK(doors_of(alice) == "yy---");
-  CHECK(doors_of(Caller::Of(std::make_shared<Account>(Root()))) == "yyyy-");
-  CHECK(doors_of(Caller::Node()) == "yyy-y");
-  CHECK(doors_of(Caller::Unchecked(false)) == "yyyy-");
+  CHECK(access_of(Caller()) == "y----");
+  CHECK(access_of(alice) == "yy---");
+  CHECK(access_of(Caller::Of(std::make_shared<Account>(Root()))) == "yyyy-");
+  CHECK(access_of(Caller::Node()) == "yyy-y");
+  CHECK(access_of(Caller::Unchecked(false)) == "yyyy-");
 
   CHECK(alice.CheckRead("r/1").ok());
   CHECK(alice.CheckRead("r/", "r0").ok());
@@ -91,7 +91,7 @@ TEST_CASE("failures can't flood the log or forge its lines", "[users]") {
   ManualClock clock;
   std::vector<std::string> lines;
   AuditLog audit(clock, [&lines](const std::string& line) { lines.push_back(line); });
-  for (int i = 0; i < 1000; ++i) audit.SignInFailed("a\nb", "10.0.0.1:5", "no such user");
+  for (int i = 0; i < 1000; ++i) audit.AuthFailed("a\nb", "10.0.0.1:5", "no such user");
   REQUIRE(lines.size() == AuditLog::kFailuresLoggedMax);
   CHECK(lines[0] == R"(audit: sign-in of user "a\x0ab" from 10.0.0.1:5 failed: no such user)");
   audit.Action("a node", "10.0.0.2:5", "changed users");
@@ -99,7 +99,7 @@ TEST_CASE("failures can't flood the log or forge its lines", "[users]") {
   clock.Advance(absl::Seconds(10));
   audit.Refused("anonymous", "10.0.0.1:5", "plain text");
   CHECK_THAT(lines.back(), Catch::Contains("950 earlier failures"));
-  CHECK(audit.counts().failed_sign_ins == 1000);
+  CHECK(audit.counts().auth_failures == 1000);
 }
 
 }  // namespace

@@ -1,8 +1,8 @@
 # What callers and servers over gRPC share.
 nokv_library(net
   SOURCES channel.cc completion_loop.cc connect.cc connection_limit.cc deliveries.cc dialer.cc
-          door_rules.cc gate.cc health.cc
-          lobby.cc log.cc message_shape.cc poller.cc poller_executor.cc port.cc
+          access_rules.cc authorizer.cc health.cc
+          port_acceptor.cc log.cc message_shape.cc poller.cc poller_executor.cc port.cc
           name_cache.cc refusals.cc sockets.cc
           memory_queue.cc request_queue.cc request_reader.cc streamed_service.cc
   DEPS nokv::rpc nokv::base nokv::sign_in nokv::tls

@@ -4,7 +4,7 @@
 // Thread-safety: call it on the poller's thread.
 #pragma once
 
-#include "lib/net/grpc/gate.h"
+#include "lib/net/grpc/authorizer.h"
 #include "lib/net/grpc/unary_call.h"
 
 #include <memory>
@@ -13,25 +13,26 @@
 
 namespace nokv::net {
 
-// Like Gate::Admit(). `core` has `gate`, `sign_ins` and `loop`, and `done` must keep it alive.
+// Like Authorizer::Admit(). `core` has `gate`, `auth_slots` and `loop`, and `done` must keep it
+// alive.
 template <typename Core>
 void AdmitCall(Core& core, const grpc::ServerContext& context, std::string_view method,
-               Gate::Done done) {
+               Authorizer::Done done) {
   struct Waiting {
-    Gate::Done done;  // Null once it has run.
-    SignInRoom* room = nullptr;
+    Authorizer::Done done;  // Null once it has run.
+    AuthSlots* room = nullptr;
   };
 
   const auto waiting = std::make_shared<Waiting>(Waiting{.done = std::move(done)});
-  core.gate.Admit(context, method, core.loop, [waiting](absl::StatusOr<Pass> pass) {
+  core.authorizer.Admit(context, method, core.loop, [waiting](absl::StatusOr<Pass> pass) {
     if (waiting->done == nullptr) return;
     if (waiting->room != nullptr) waiting->room->Leave();
     std::exchange(waiting->done, nullptr)(std::move(pass));
   });
   if (waiting->done == nullptr) return;
-  const absl::Status room = core.sign_ins.Enter();
+  const absl::Status room = core.auth_slots.Enter();
   if (!room.ok()) return std::exchange(waiting->done, nullptr)(room);
-  waiting->room = &core.sign_ins;
+  waiting->room = &core.auth_slots;
 }
 
 }  // namespace nokv::net

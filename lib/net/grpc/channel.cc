@@ -1,6 +1,6 @@
 #include "lib/net/grpc/channel.h"
 
-#include "lib/auth/sign_in/passwords.h"
+#include "lib/auth/authn/passwords.h"
 #include "lib/net/tls/certificates.h"
 
 #include <absl/strings/cord.h>

@@ -1,8 +1,8 @@
 #include "lib/net/grpc/port.h"
 
 #include "engine/base/clock.h"
-#include "lib/auth/sign_in/guard.h"
-#include "lib/net/grpc/lobby.h"
+#include "lib/auth/authn/guard.h"
+#include "lib/net/grpc/port_acceptor.h"
 #include "lib/net/grpc/sockets.h"
 #include "lib/net/tls/certificates.h"
 
@@ -79,10 +79,10 @@ class ReloadingCredentials final : private CertificateSource, public grpc::Serve
 #endif
 };
 
-class LobbyPort final : public Port {
+class AcceptingPort final : public Port {
  public:
-  LobbyPort(grpc::ServerBuilder& builder, Listeners listeners,
-            const std::shared_ptr<tls::Certificates>& certificates)
+  AcceptingPort(grpc::ServerBuilder& builder, Listeners listeners,
+                const std::shared_ptr<tls::Certificates>& certificates)
       : listeners_(std::move(listeners)),
         plain_(AddAcceptor(builder, grpc::InsecureServerCredentials())),
         tls_(certificates == nullptr
@@ -91,14 +91,15 @@ class LobbyPort final : public Port {
 
   void Start() override {
     if (listeners_.sockets.empty()) return;
-    lobby_.emplace(std::exchange(listeners_.sockets, {}), /*has_tls=*/tls_ != nullptr,
-                   [this](Opening opening, Descriptor socket, const std::string& bytes) {
-                     HandOver(opening == Opening::kTls ? *tls_ : *plain_, std::move(socket), bytes);
-                   });
+    port_acceptor_.emplace(std::exchange(listeners_.sockets, {}), /*has_tls=*/tls_ != nullptr,
+                           [this](Opening opening, Descriptor socket, const std::string& bytes) {
+                             HandOver(opening == Opening::kTls ? *tls_ : *plain_, std::move(socket),
+                                      bytes);
+                           });
   }
 
   void Close() override {
-    lobby_.reset();
+    port_acceptor_.reset();
     listeners_.sockets.clear();
   }
 
@@ -125,8 +126,8 @@ class LobbyPort final : public Port {
 
   Listeners listeners_;
   const std::unique_ptr<Acceptor> plain_;
-  const std::unique_ptr<Acceptor> tls_;  // Null without certificates.
-  std::optional<Lobby> lobby_;           // Last, because its thread uses the others.
+  const std::unique_ptr<Acceptor> tls_;        // Null without certificates.
+  std::optional<PortAcceptor> port_acceptor_;  // Last, because its thread uses the others.
 };
 
 }  // namespace
@@ -145,7 +146,7 @@ absl::StatusOr<std::unique_ptr<Port>> Port::Open(grpc::ServerBuilder& builder,
   SetLimits(builder, options);
   builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
                              static_cast<int>(absl::ToInt64Milliseconds(kHandshakeTimeMax)));
-  return std::make_unique<LobbyPort>(builder, std::move(listeners), certificates);
+  return std::make_unique<AcceptingPort>(builder, std::move(listeners), certificates);
 }
 
 }  // namespace nokv::net

@@ -1,12 +1,12 @@
 #include "lib/net/grpc/port.h"
 
 #include "engine/base/port_state.h"
-#include "lib/auth/sign_in/guard.h"
+#include "lib/auth/authn/guard.h"
 #include "lib/auth/users/refusal.h"
-#include "lib/net/grpc/lobby.h"
+#include "lib/net/grpc/port_acceptor.h"
 #include "lib/net/grpc/refusals.h"
 #include "lib/net/grpc/test_dialer.h"
-#include "lib/net/tls/authority.h"
+#include "lib/net/tls/ca.h"
 #include "lib/net/tls/stream.h"
 #include "proto/health.grpc.pb.h"
 #include "tests/support/require_ok.h"
@@ -30,7 +30,7 @@ tls::Validity OneDay() { return tls::ValidFor(SystemClock(), absl::Hours(24)); }
 
 // A node's certificate from an authority of its own.
 tls::PemTexts NewNode() {
-  const tls::CertifiedKey authority = *tls::CreateAuthority(OneDay());
+  const tls::CertifiedKey authority = *tls::CreateCa(OneDay());
   const tls::CertifiedKey node = *tls::IssueNodeCertificate(authority, {}, OneDay());
   return {.ca = authority.cert_pem, .cert = node.cert_pem, .key = node.key_pem};
 }
@@ -101,9 +101,9 @@ struct Server {
   std::shared_ptr<Replaceable> certificates;
   ManualExecutor executor;
   users::Directory directory;
-  users::SignIn sign_in{executor};
+  users::PasswordVerifier verifier{executor};
   users::AuditLog audit{SystemClock(), [](const std::string&) {}};
-  users::Guard guard{certificates, directory, sign_in, audit};
+  users::Guard guard{certificates, directory, verifier, audit};
   Mirror mirror;
   std::unique_ptr<Port> port;
   std::unique_ptr<grpc::Server> server;

@@ -1,7 +1,7 @@
 #include "lib/net/grpc/refusals.h"
 
 #include "engine/base/clock.h"
-#include "lib/auth/sign_in/busy.h"
+#include "lib/auth/authn/busy.h"
 #include "lib/auth/users/refusal.h"
 #include "lib/net/grpc/channel.h"
 #include "lib/net/grpc/connect.h"
@@ -21,9 +21,9 @@ constexpr absl::Duration kProbeTimeout = absl::Seconds(2);
 
 }  // namespace
 
-bool IsSignInBusy(const absl::Status& status) {
+bool IsAuthBusy(const absl::Status& status) {
   return absl::IsResourceExhausted(status) &&
-         StdView(status.message()).starts_with(users::kSignInBusy);
+         StdView(status.message()).starts_with(users::kAuthBusy);
 }
 
 Refusals::Refusals(const Credentials& credentials)

@@ -25,7 +25,7 @@ struct Material;
 namespace nokv::net {
 
 // True if a server has not begun a call because too many passwords wait for their check.
-bool IsSignInBusy(const absl::Status& status);
+bool IsAuthBusy(const absl::Status& status);
 
 class Refusals {
  public:

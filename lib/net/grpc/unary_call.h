@@ -8,16 +8,16 @@
 //   CheckRoom()      OK, or why one more call can't be accepted,
 //   gate             a Gate, which admits each call before its handler runs.
 // These are optional:
-//   sign_ins         a SignInRoom. Without it, calls that sign in may use all of the room.
+//   auth_slots         a AuthSlots. Without it, calls that sign in may use all of the room.
 //   user_calls       a UserRoom. Without it, ordinary users may use all of the room.
 //   Refusal(status)  returns the answer to a call that is not admitted: a status or a response.
 //
 // Thread-safety: steps run on the loop's thread; Answer() may be called from any.
 #pragma once
 
+#include "lib/net/grpc/authorizer.h"
 #include "lib/net/grpc/channel.h"
 #include "lib/net/grpc/completion_loop.h"
-#include "lib/net/grpc/gate.h"
 #include "lib/net/grpc/request_reader.h"
 #include "lib/net/grpc/streamed_service.h"
 
@@ -56,9 +56,9 @@ class Room {
 
 // Limits the calls that wait for the hash of a password, which anybody can make. The hash of a
 // refused call is still computed, so the next attempt with a right password doesn't wait.
-class SignInRoom : public Room {
+class AuthSlots : public Room {
  public:
-  explicit SignInRoom(size_t calls_max)
+  explicit AuthSlots(size_t calls_max)
       : Room(calls_max, "calls already wait for the check of a password") {}
 };
 
@@ -72,7 +72,7 @@ template <typename Core, typename Request, typename Response>
 class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Request, Response>> {
  public:
   struct Method {
-    std::string_view name = {};        // As in door_rules.h. The text must outlive the server.
+    std::string_view name = {};        // As in access_rules.h. The text must outlive the server.
     RequestQueue* requests = nullptr;  // A part of the core. Null for calls that must never wait.
     // Must answer the call, now or later.
     std::function<void(const std::shared_ptr<UnaryCall>&)> handle;
@@ -142,13 +142,13 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
     is_counted_ = true;
     ++core_->calls_under_way;
     // `end_` keeps the call alive. If the client gives up, the call stops waiting at once.
-    core_->gate.Admit(context_, method_.name, core_->loop,
-                      [weak = this->weak_from_this()](absl::StatusOr<Pass> pass) {
-                        if (const auto call = weak.lock()) call->OnDecided(std::move(pass));
-                      });
-    if constexpr (requires { core_->sign_ins; }) {
+    core_->authorizer.Admit(context_, method_.name, core_->loop,
+                            [weak = this->weak_from_this()](absl::StatusOr<Pass> pass) {
+                              if (const auto call = weak.lock()) call->OnDecided(std::move(pass));
+                            });
+    if constexpr (requires { core_->auth_slots; }) {
       if (is_decided_) return;
-      if (const absl::Status room = Enter(core_->sign_ins); !room.ok()) OnDecided(room);
+      if (const absl::Status room = Enter(core_->auth_slots); !room.ok()) OnDecided(room);
     }
   }
 

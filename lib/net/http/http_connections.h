@@ -11,7 +11,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
-#include "lib/auth/sign_in/guard.h"
+#include "lib/auth/authn/guard.h"
 #include "lib/net/http/http.h"
 #include "lib/net/tls/stream.h"
 

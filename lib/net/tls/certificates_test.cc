@@ -36,7 +36,7 @@ struct Folder {
   }
 
   vfs::MemFileSystem files;
-  TestAuthority authority;
+  TestCa authority;
   Validity validity = Days(-1, 10);
   CertifiedKey node = authority.Node(validity);
   Settings settings = {.ca_file = "ca.pem", .cert_file = "node.pem", .key_file = "node-key.pem"};
@@ -80,8 +80,8 @@ TEST_CASE("loaded files give the names, the dates and clean PEM", "[tls]") {
 
 TEST_CASE("the expiry of the authority is that of the signer, or else the latest", "[tls]") {
   Folder folder;
-  const TestAuthority later = {.lifetime = Days(-1, 500)};
-  const TestAuthority expired = {.lifetime = Days(-9, -1)};
+  const TestCa later = {.lifetime = Days(-1, 500)};
+  const TestCa expired = {.lifetime = Days(-9, -1)};
   folder.Write("ca.pem", later.own.cert_pem + expired.own.cert_pem + folder.authority.own.cert_pem);
   CHECK(ValueOf(folder.Load())->Current()->authority_expiry_ms == folder.authority.lifetime.end_ms);
   folder.settings = {.ca_file = "ca.pem"};
@@ -122,9 +122,9 @@ TEST_CASE("files that don't fit are named with the cause", "[tls]") {
   CHECK_THAT(folder.Error(), Contains("node.pem has expired at 2"));
   use(folder.authority.Node(Days(1, 3)));
   CHECK_THAT(folder.Error(), Contains("node.pem is not yet valid"));
-  use(TestAuthority().Node());
+  use(TestCa().Node());
   CHECK_THAT(folder.Error(), Contains("unknown authority \"CN=NoKV authority"));
-  use(TestAuthority().Client());  // Only the server must know its authority.
+  use(TestCa().Client());  // Only the server must know its authority.
   REQUIRE_OK(folder.Load().status());
   folder.settings.is_server = true;
   CHECK_THAT(folder.Error(), Contains("serverAuth"));
@@ -132,7 +132,7 @@ TEST_CASE("files that don't fit are named with the cause", "[tls]") {
   CHECK_THAT(folder.Error(), Contains("node.pem needs its key"));
   folder.settings = {.ca_file = "ca.pem", .key_file = "node-key.pem"};
   CHECK_THAT(folder.Error(), Contains("node-key.pem needs its certificate"));
-  folder.Write("ca.pem", TestAuthority{.lifetime = Days(-9, -1)}.own.cert_pem);
+  folder.Write("ca.pem", TestCa{.lifetime = Days(-9, -1)}.own.cert_pem);
   CHECK_THAT(folder.Error(), Contains("ca.pem has expired"));
   folder.settings.ca_file = "absent.pem";
   CHECK_THAT(folder.Error(), Contains("the authority file absent.pem does not exist"));
@@ -164,7 +164,7 @@ TEST_CASE("a reload takes new files only when they fit together", "[tls]") {
 TEST_CASE("a wildcard in a node's name stands for one label", "[tls]") {
   const Settings settings = {.node_names = {"*.db.example", "spiffe://x/nokv", ""}};
   const auto certificates =
-      ValueOf(Certificates::FromPem({.ca = TestAuthority().own.cert_pem}, SystemClock(), settings));
+      ValueOf(Certificates::FromPem({.ca = TestCa().own.cert_pem}, SystemClock(), settings));
   for (const char* name : {"a.db.example", "*.db.example", "spiffe://x/nokv"}) {
     CHECK(certificates->IsNode({.common_name = name}));
     CHECK(certificates->IsNode({.other_names = {"other", name}}));
@@ -202,7 +202,7 @@ TEST_CASE("names with a zero byte and several common names identify nobody", "[t
 }
 
 TEST_CASE("an authority refuses names that would mean something else", "[tls]") {
-  const TestAuthority authority;
+  const TestCa authority;
   for (const char* host : {"", "a:1", "a,DNS:b", "a..b", "1.2.3.400", "1.2.3.4,URI:x", "a.*"}) {
     INFO(host);
     CHECK(

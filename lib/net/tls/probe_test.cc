@@ -95,21 +95,21 @@ void ServeLikeGrpc(const Material& material, int connection) {
 }
 
 TEST_CASE("a probe finds a refusal that comes after the handshake", "[tls]") {
-  const TestAuthority authority;
+  const TestCa authority;
   const auto own = authority.Trusting(authority.Node());
   const ProbedServer server([&](int connection) { ServeLikeGrpc(*own, connection); });
   REQUIRE_OK(server.ProbeWith(authority.Trusting(authority.Client())));
   REQUIRE_OK(server.ProbeWith(authority.Trusting({})));
   REQUIRE_OK(Probe(*authority.Trusting({}), server.named_address(), absl::Minutes(2)));
 
-  const absl::Status foreign = server.ProbeWith(authority.Trusting(TestAuthority().Client()));
+  const absl::Status foreign = server.ProbeWith(authority.Trusting(TestCa().Client()));
   CHECK(absl::IsUnauthenticated(foreign));
   CHECK_THAT(MessageOf(foreign), Contains("refuses the client's certificate \"CN=alice\"") &&
                                      Contains("unknown authority"));
   ManualClock past = TwoDaysAgo();
   CHECK_THAT(MessageOf(server.ProbeWith(authority.Trusting(authority.Client(Days(-3, -1)), past))),
              Contains("has expired"));
-  CHECK_THAT(MessageOf(server.ProbeWith(TestAuthority().Trusting({}))),
+  CHECK_THAT(MessageOf(server.ProbeWith(TestCa().Trusting({}))),
              Contains("the server's certificate") && Contains("unknown authority"));
 }
 
@@ -120,13 +120,13 @@ TEST_CASE("a probe finds a server without TLS", "[tls]") {
       send(connection, "settings", 8, MSG_NOSIGNAL);
     }
   });
-  const absl::Status status = server.ProbeWith(TestAuthority().Trusting({}));
+  const absl::Status status = server.ProbeWith(TestCa().Trusting({}));
   CHECK(absl::IsUnauthenticated(status));
   CHECK_THAT(MessageOf(status), Contains("does not speak TLS"));
 }
 
 TEST_CASE("a server that starts behind a proxy is not taken for one without TLS", "[tls]") {
-  const TestAuthority authority;
+  const TestCa authority;
   const auto own = authority.Trusting(authority.Node());
   int connections = 0;
   const ProbedServer server([&](int connection) {
@@ -142,7 +142,7 @@ TEST_CASE("a server that starts behind a proxy is not taken for one without TLS"
 
 TEST_CASE("a silent name server does not hold a probe beyond its timeout", "[tls]") {
   const absl::Status status =
-      Probe(*TestAuthority().Trusting({}), fmt::format("{}:1", kStuckHost), absl::Milliseconds(20));
+      Probe(*TestCa().Trusting({}), fmt::format("{}:1", kStuckHost), absl::Milliseconds(20));
   is_lookup_stuck = false;
   is_lookup_stuck.notify_all();
   CHECK(absl::IsUnavailable(status));
@@ -150,7 +150,7 @@ TEST_CASE("a silent name server does not hold a probe beyond its timeout", "[tls
 }
 
 TEST_CASE("a server that is silent or closes at once is unavailable", "[tls]") {
-  const auto material = TestAuthority().Trusting({});
+  const auto material = TestCa().Trusting({});
   CHECK(absl::IsUnavailable(ProbedServer([](int) {}).ProbeWith(material)));
   const ProbedServer silent([](int connection) {
     while (!ReceiveSome(connection).empty()) {

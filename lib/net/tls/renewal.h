@@ -4,7 +4,7 @@
 // Thread-safety: a pure function.
 #pragma once
 
-#include "lib/net/tls/authority.h"
+#include "lib/net/tls/ca.h"
 
 #include <algorithm>
 #include <cstdint>

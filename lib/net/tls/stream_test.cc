@@ -53,7 +53,7 @@ std::shared_ptr<const Material> UpTo(int version, std::shared_ptr<const Material
 TEST_CASE("bytes arrive unchanged, however the wire is cut", "[tls]") {
   const int version = GENERATE(TLS1_2_VERSION, TLS1_3_VERSION);
   const auto piece_size = GENERATE(as<size_t>(), 1, 1000, 16'400, SIZE_MAX);
-  const TestAuthority authority;
+  const TestCa authority;
   Conversation talk(authority.Trusting(authority.Node()),
                     UpTo(version, authority.Trusting(authority.Client())), "localhost", piece_size);
   REQUIRE(talk.server.stream->peer()->common_name == "alice");
@@ -86,7 +86,7 @@ TEST_CASE("bytes arrive unchanged, however the wire is cut", "[tls]") {
 
 TEST_CASE("a client needs no certificate, and a server without authorities asks for none",
           "[tls]") {
-  const TestAuthority authority;
+  const TestCa authority;
   const CertifiedKey node = authority.Node();
   const auto without_authorities =
       ValueOf(Certificates::FromPem({.cert = node.cert_pem, .key = node.key_pem}, SystemClock()));
@@ -99,7 +99,7 @@ TEST_CASE("a client needs no certificate, and a server without authorities asks 
 }
 
 TEST_CASE("a client checks the server's host name or address", "[tls]") {
-  const TestAuthority authority;
+  const TestCa authority;
   const auto server = authority.Trusting(authority.Node());
   const auto client = authority.Trusting({});
   for (const char* host : {"", "db1.example.com", "DB1.example.com.", "10.0.0.1", "::1", "[::1]"}) {
@@ -118,10 +118,10 @@ TEST_CASE("a client checks the server's host name or address", "[tls]") {
 
 TEST_CASE("both sides learn why a certificate is refused", "[tls]") {
   const int version = GENERATE(TLS1_2_VERSION, TLS1_3_VERSION);
-  const TestAuthority authority;
+  const TestCa authority;
   ManualClock past = TwoDaysAgo();
   const auto good = UpTo(version, authority.Trusting(authority.Node()));
-  const auto foreign = UpTo(version, authority.Trusting(TestAuthority().Node()));
+  const auto foreign = UpTo(version, authority.Trusting(TestCa().Node()));
   const auto expired = UpTo(version, authority.Trusting(authority.Node(Days(-3, -1)), past));
   const auto check = [](const Conversation& talk, const std::string& whose, const char* cause) {
     for (const End* end : {&talk.server, &talk.client}) {
@@ -138,7 +138,7 @@ TEST_CASE("both sides learn why a certificate is refused", "[tls]") {
 }
 
 TEST_CASE("plain text and changed bytes end a stream", "[tls]") {
-  const TestAuthority authority;
+  const TestCa authority;
   const auto material = authority.Trusting(authority.Node());
   std::string plain;
   std::string wire;

@@ -3,7 +3,7 @@
 // Thread-safety: as Catch2's assertions.
 #pragma once
 
-#include "lib/net/tls/authority.h"
+#include "lib/net/tls/ca.h"
 #include "lib/net/tls/stream.h"
 #include "tests/support/require_ok.h"
 
@@ -31,7 +31,7 @@ inline Validity Days(int64_t begin, int64_t end) {
           .end_ms = static_cast<uint64_t>(now_ms + end * 86'400'000)};
 }
 
-struct TestAuthority {
+struct TestCa {
   CertifiedKey Node(const Validity& validity = Days(-1, 10)) const {
     return ValueOf(IssueNodeCertificate(own, {"db1.example.com", "10.0.0.1"}, validity));
   }
@@ -49,7 +49,7 @@ struct TestAuthority {
   }
 
   Validity lifetime = Days(-10, 100);
-  CertifiedKey own = ValueOf(CreateAuthority(lifetime));
+  CertifiedKey own = ValueOf(CreateCa(lifetime));
 };
 
 }  // namespace nokv::tls

@@ -2,7 +2,7 @@
 
 #include "engine/vfs/directories.h"
 #include "ops/backup/archive/divide_rows.h"
-#include "ops/backup/archive/part_borders.h"
+#include "ops/backup/archive/part_boundaries.h"
 
 #include <algorithm>
 #include <charconv>

@@ -2,7 +2,7 @@
 
 #include "engine/base/codec.h"
 #include "engine/base/crc32c.h"
-#include "ops/backup/archive/part_borders.h"
+#include "ops/backup/archive/part_boundaries.h"
 #include "tests/support/require_ok.h"
 
 #include <absl/strings/escaping.h>

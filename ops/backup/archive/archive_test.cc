@@ -1,7 +1,7 @@
 #include "ops/backup/archive/archive.h"
 
 #include "engine/vfs/fault_file_system.h"
-#include "ops/backup/archive/part_borders.h"
+#include "ops/backup/archive/part_boundaries.h"
 #include "ops/backup/archive/test_rows.h"
 
 #include <catch2/catch.hpp>

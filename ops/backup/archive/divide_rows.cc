@@ -1,7 +1,7 @@
 #include "ops/backup/archive/divide_rows.h"
 
 #include "engine/base/mutex.h"
-#include "ops/backup/archive/part_borders.h"
+#include "ops/backup/archive/part_boundaries.h"
 #include "ops/backup/archive/task_group.h"
 
 #include <deque>
@@ -156,14 +156,14 @@ class SpanScanner {
 
  private:
   absl::StatusOr<bool> Visit(const Row& row) {
-    const bool is_border = BeginsPart(row, part_bytes_);
+    const bool is_boundary = BeginsPart(row, part_bytes_);
     const bool is_beyond = end_ != nullptr && row.key >= *end_;
-    if (is_beyond && is_border) return false;
-    has_begun_ = has_begun_ || is_border;
+    if (is_beyond && is_boundary) return false;
+    has_begun_ = has_begun_ || is_boundary;
 
     const uint64_t size_bytes = row.key.size() + row.value.size();
     if (has_begun_) {
-      if (is_border || part_.content.size() + size_bytes > kLargestToAverage * part_bytes_) {
+      if (is_boundary || part_.content.size() + size_bytes > kLargestToAverage * part_bytes_) {
         EndPart();
       }
       RETURN_IF_ERROR(Add(row, size_bytes));

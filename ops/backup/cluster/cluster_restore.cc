@@ -164,7 +164,7 @@ class FencedRestore final : public ClusterRestore {
     ASSIGN_OR_RETURN(const std::vector<Span> spans, source.Spans());
     ASSIGN_OR_RETURN(const ClusterShape shape, ReadClusterShape(calls));
     const RegionPlan plan = PlanRegions(spans, shape);
-    planned_borders_ = plan.borders;
+    planned_boundaries_ = plan.boundaries;
     // The run that wrote the first rows has created the regions.
     if (state_.written.ends().empty()) RETURN_IF_ERROR(CreateRegions(calls, fence, plan, state_));
     RowCopy copy({.calls = calls,
@@ -209,7 +209,7 @@ class FencedRestore final : public ClusterRestore {
     progress.BeginStep("opening the cluster", 0);
     if (!is_opening_) {
       RETURN_IF_ERROR(fence.CheckIsOwn());
-      RETURN_IF_ERROR(ReleaseBorders(calls, state_, planned_borders_));
+      RETURN_IF_ERROR(ReleaseBoundaries(calls, state_, planned_boundaries_));
       is_opening_ = true;
     }
     RETURN_IF_ERROR(fence.Open());
@@ -243,7 +243,7 @@ class FencedRestore final : public ClusterRestore {
   const uint64_t id_;
   RestoreState state_;
   RestoredUsers users_;
-  std::vector<std::string> planned_borders_;
+  std::vector<std::string> planned_boundaries_;
   bool is_continued_ = false;
   bool is_opening_ = false;
 };

@@ -99,7 +99,7 @@ absl::Status TurnCheckingOn(users::UserStore& store, RestoredUsers& result) {
   return absl::OkStatus();
 }
 
-absl::Status SignInAgainError(const users::Change& saved, const absl::Status& refusal) {
+absl::Status AuthRequiredError(const users::Change& saved, const absl::Status& refusal) {
   const auto administrator = std::find_if(
       saved.users.begin(), saved.users.end(),
       [](const users::User& user) { return user.is_administrator && user.is_enabled; });
@@ -170,7 +170,7 @@ absl::StatusOr<RestoredUsers> RestoreUsers(const ClusterCalls& calls, RowSource&
   if (status.ok()) status = AwaitUsersEverywhere(calls, store);
   // PD's own doors learn of a change a moment later too, so this comes after the wait.
   if (status.ok()) status = AskAsAdministrator(calls);
-  if (users::IsRefusal(status)) return SignInAgainError(saved, status);
+  if (users::IsRefusal(status)) return AuthRequiredError(saved, status);
   RETURN_IF_ERROR(status);
   return result;
 }

@@ -45,15 +45,15 @@ TEST_CASE("a snapshot has PD's users among its rows, in order", "[backup][users]
   for (const auto& [key, value] : WithUserRows(rows, cluster.pd.all_users)) expected.push_back(key);
   cluster.pd.all_users = {};
 
-  const std::string border = GENERATE("key", "\xffu", "\xffub", "\xffuroot", "\xffv");
+  const std::string boundary = GENERATE("key", "\xffu", "\xffub", "\xffuroot", "\xffv");
   const size_t rows_max = GENERATE(2U, 100U);
   std::vector<std::string> keys;
   const auto visit = [&](const Row& row) -> absl::StatusOr<bool> {
     keys.emplace_back(row.key);
     return keys.size() < rows_max;
   };
-  REQUIRE_OK(snapshot->Scan({.end = border}, visit));
-  if (keys.size() < rows_max) REQUIRE_OK(snapshot->Scan({.start = border}, visit));
+  REQUIRE_OK(snapshot->Scan({.end = boundary}, visit));
+  if (keys.size() < rows_max) REQUIRE_OK(snapshot->Scan({.start = boundary}, visit));
   if (expected.size() > rows_max) expected.resize(rows_max);
   CHECK(keys == expected);
 }

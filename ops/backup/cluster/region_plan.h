@@ -19,9 +19,9 @@ struct ClusterShape {
 
 struct RegionPlan {
   // In order. Each region gets about half of `region_bytes`, or less if stores would have no work.
-  std::vector<std::string> borders = {};
+  std::vector<std::string> boundaries = {};
   // Some of `borders`. They divide the data into *lanes* of equal size, a few for each store.
-  std::vector<std::string> lane_borders = {};
+  std::vector<std::string> lane_boundaries = {};
 };
 
 // A span that is larger than a region is not divided: PD splits its region while it grows.

@@ -25,29 +25,29 @@ RegionPlan PlanForFive(const std::vector<Span>& spans) {
 
 TEST_CASE("planned regions are half full, and each store gets lanes", "[backup]") {
   const RegionPlan plan = PlanForFive(EqualSpans(128 * 30, kPlanMiB));
-  REQUIRE(plan.borders.size() == 29);
-  REQUIRE(plan.borders.front() == "00000128");
-  REQUIRE(plan.lane_borders.size() == 14);
-  REQUIRE(plan.lane_borders.front() == "00000256");
+  REQUIRE(plan.boundaries.size() == 29);
+  REQUIRE(plan.boundaries.front() == "00000128");
+  REQUIRE(plan.lane_boundaries.size() == 14);
+  REQUIRE(plan.lane_boundaries.front() == "00000256");
 }
 
 TEST_CASE("less data gets smaller regions, and little data none", "[backup]") {
-  REQUIRE(PlanForFive(EqualSpans(640, kPlanMiB)).borders.size() == 9);
-  REQUIRE(PlanForFive(EqualSpans(70, kPlanMiB)).borders.empty());
-  REQUIRE(PlanForFive(EqualSpans(1, 0)).borders.empty());
+  REQUIRE(PlanForFive(EqualSpans(640, kPlanMiB)).boundaries.size() == 9);
+  REQUIRE(PlanForFive(EqualSpans(70, kPlanMiB)).boundaries.empty());
+  REQUIRE(PlanForFive(EqualSpans(1, 0)).boundaries.empty());
 }
 
 TEST_CASE("coarse spans become regions of their own, up to the limit of borders", "[backup]") {
-  REQUIRE(PlanForFive(EqualSpans(100, 100 * kPlanMiB)).borders.size() == 99);
-  REQUIRE(PlanForFive(EqualSpans(50'000, 200 * kPlanMiB)).borders.size() <=
-          RestoreState::kBordersMax);
+  REQUIRE(PlanForFive(EqualSpans(100, 100 * kPlanMiB)).boundaries.size() == 99);
+  REQUIRE(PlanForFive(EqualSpans(50'000, 200 * kPlanMiB)).boundaries.size() <=
+          RestoreState::kBoundariesMax);
 }
 
 TEST_CASE("a planned border cuts a slot only if the slot is too large", "[backup]") {
   const std::string key = backend::EncodeObjectKey(0, "key");
   const RegionPlan plan =
       PlanForFive({{"", 128 * kPlanMiB}, {key, 128 * kPlanMiB}, {key + "more", 128 * kPlanMiB}});
-  REQUIRE(plan.borders == std::vector<std::string>{key.substr(0, 5), key + "more"});
+  REQUIRE(plan.boundaries == std::vector<std::string>{key.substr(0, 5), key + "more"});
 }
 
 }  // namespace

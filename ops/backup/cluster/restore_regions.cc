@@ -12,7 +12,7 @@
 namespace nokv::backup {
 namespace {
 
-constexpr size_t kBorderCallsMax = 64;  // At a time. PD saves them with one sync.
+constexpr size_t kBoundaryCallsMax = 64;  // At a time. PD saves them with one sync.
 
 // PD plans once a second, and a store gets its orders once a second.
 constexpr absl::Duration kSplitSilenceMax = absl::Seconds(20);
@@ -20,7 +20,7 @@ constexpr absl::Duration kIdleBalanceMax = absl::Seconds(5);
 constexpr absl::Duration kStuckMovesMax = absl::Seconds(30);
 constexpr absl::Duration kSpreadTimeMax = absl::Minutes(10);
 
-enum class BorderChange : uint8_t { kKeep, kRelease };
+enum class BoundaryChange : uint8_t { kKeep, kRelease };
 
 bool TakesReplicas(const pd::v1::StoreStatus& store) {
   return store.store().state() == meta::v1::STORE_STATE_UP;
@@ -28,17 +28,17 @@ bool TakesReplicas(const pd::v1::StoreStatus& store) {
 
 // Sends a request for each key. PD's FailedPrecondition means that there is nothing to do, or that
 // it can't split at all.
-absl::Status ChangeBorders(const ClusterCalls& calls, std::deque<std::string> keys,
-                           BorderChange change) {
+absl::Status ChangeBoundaries(const ClusterCalls& calls, std::deque<std::string> keys,
+                              BoundaryChange change) {
   using Answer = std::pair<std::string, absl::Status>;
   const auto answers = std::make_shared<Mailbox<Answer>>();
   Stopwatch silence(calls.access().clock);
   absl::Status failure;
   for (size_t in_flight = 0; !keys.empty() || in_flight > 0;) {
-    for (; !keys.empty() && in_flight < kBorderCallsMax; keys.pop_front(), ++in_flight) {
+    for (; !keys.empty() && in_flight < kBoundaryCallsMax; keys.pop_front(), ++in_flight) {
       pd::v1::SetBorderRequest request;
       request.set_key(keys.front());
-      request.set_is_released(change == BorderChange::kRelease);
+      request.set_is_released(change == BoundaryChange::kRelease);
       calls.access().pd.SetBorder(
           std::move(request),
           [answers, key = keys.front()](const absl::StatusOr<pd::v1::SetBorderResponse>& response) {
@@ -117,7 +117,7 @@ absl::Status AwaitSpread(const ClusterCalls& calls) {
 
 // Returns false if PD doesn't split.
 absl::StatusOr<bool> SplitAt(const ClusterCalls& calls, const std::deque<std::string>& keys) {
-  RETURN_IF_ERROR(ChangeBorders(calls, keys, BorderChange::kKeep));
+  RETURN_IF_ERROR(ChangeBoundaries(calls, keys, BoundaryChange::kKeep));
   ASSIGN_OR_RETURN(const bool has_split, AwaitSplits(calls, keys));
   if (!has_split) calls.progress().Say("PD has not created all regions; it splits them later");
   return has_split;
@@ -135,7 +135,7 @@ absl::StatusOr<ClusterShape> ReadClusterShape(const ClusterCalls& calls) {
 
 absl::Status CreateRegions(const ClusterCalls& calls, const RestoreFence& fence,
                            const RegionPlan& plan, RestoreState& state) {
-  if (plan.borders.empty()) return absl::OkStatus();
+  if (plan.boundaries.empty()) return absl::OkStatus();
   calls.progress().BeginStep("creating regions", 0);
   ASSIGN_OR_RETURN(const std::vector<pd::v1::Route> routes, calls.ListRoutes());
   std::set<std::string> kept;
@@ -147,13 +147,13 @@ absl::Status CreateRegions(const ClusterCalls& calls, const RestoreFence& fence,
   }
   std::deque<std::string> of_lanes;
   std::deque<std::string> others;
-  for (const std::string& key : plan.borders) {
+  for (const std::string& key : plan.boundaries) {
     const uint32_t hash = Crc32c(key);
-    const bool fits = state.borders.size() < RestoreState::kBordersMax;
-    if (kept.contains(key) || (!fits && !state.borders.contains(hash))) continue;
-    state.borders.insert(hash);
+    const bool fits = state.boundaries.size() < RestoreState::kBoundariesMax;
+    if (kept.contains(key) || (!fits && !state.boundaries.contains(hash))) continue;
+    state.boundaries.insert(hash);
     const bool is_of_lane =
-        std::binary_search(plan.lane_borders.begin(), plan.lane_borders.end(), key);
+        std::binary_search(plan.lane_boundaries.begin(), plan.lane_boundaries.end(), key);
     (is_of_lane && !is_on_all_stores ? of_lanes : others).push_back(key);
   }
   RETURN_IF_ERROR(fence.Save(state));
@@ -167,9 +167,9 @@ absl::Status CreateRegions(const ClusterCalls& calls, const RestoreFence& fence,
   return SplitAt(calls, others).status();
 }
 
-absl::Status ReleaseBorders(const ClusterCalls& calls, const RestoreState& state,
-                            const std::vector<std::string>& planned) {
-  if (state.borders.empty()) return absl::OkStatus();
+absl::Status ReleaseBoundaries(const ClusterCalls& calls, const RestoreState& state,
+                               const std::vector<std::string>& planned) {
+  if (state.boundaries.empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::vector<pd::v1::Route> routes, calls.ListRoutes());
   std::set<std::string> candidates(planned.begin(), planned.end());
   for (const pd::v1::Route& route : routes) {
@@ -177,9 +177,9 @@ absl::Status ReleaseBorders(const ClusterCalls& calls, const RestoreState& state
   }
   std::deque<std::string> own;
   for (const std::string& key : candidates) {
-    if (!key.empty() && state.borders.contains(Crc32c(key))) own.push_back(key);
+    if (!key.empty() && state.boundaries.contains(Crc32c(key))) own.push_back(key);
   }
-  return ChangeBorders(calls, std::move(own), BorderChange::kRelease);
+  return ChangeBoundaries(calls, std::move(own), BoundaryChange::kRelease);
 }
 
 }  // namespace nokv::backup

@@ -27,7 +27,7 @@ absl::Status CreateRegions(const ClusterCalls& calls, const RestoreFence& fence,
 
 // Lets PD merge at the borders that any run of the restore has kept. `planned` are those of this
 // run, which PD may not have split at.
-absl::Status ReleaseBorders(const ClusterCalls& calls, const RestoreState& state,
-                            const std::vector<std::string>& planned);
+absl::Status ReleaseBoundaries(const ClusterCalls& calls, const RestoreState& state,
+                               const std::vector<std::string>& planned);
 
 }  // namespace nokv::backup

@@ -50,8 +50,8 @@ std::string EncodeRestoreState(const RestoreState& state) {
   std::string bytes;
   PutFixed(bytes, kRestoreStateVersion);
   PutFixed(bytes, static_cast<uint8_t>(state.phase));
-  PutVarint(bytes, state.borders.size());
-  for (const uint32_t border : state.borders) PutFixed(bytes, border);
+  PutVarint(bytes, state.boundaries.size());
+  for (const uint32_t boundary : state.boundaries) PutFixed(bytes, boundary);
   for (const auto& [start, whole_end] : state.written.ends()) {
     // A shorter end only makes the range smaller.
     const std::string end = whole_end.substr(0, RestoreState::kKeyBytesMax);
@@ -73,16 +73,16 @@ absl::StatusOr<RestoreState> DecodeRestoreState(std::string_view bytes) {
         "continue it with that version, or add --start-over");
   }
   uint8_t phase = 0;
-  uint64_t borders = 0;
-  if (version == 0 || !decoder.Fixed(&phase) || !decoder.Varint(&borders) ||
+  uint64_t boundaries = 0;
+  if (version == 0 || !decoder.Fixed(&phase) || !decoder.Varint(&boundaries) ||
       phase > static_cast<uint8_t>(RestorePhase::kCopying)) {
     return DamagedStateError();
   }
   RestoreState state{.phase = static_cast<RestorePhase>(phase)};
-  for (uint64_t i = 0; i < borders; ++i) {
-    uint32_t border = 0;
-    if (!decoder.Fixed(&border)) return DamagedStateError();
-    state.borders.insert(border);
+  for (uint64_t i = 0; i < boundaries; ++i) {
+    uint32_t boundary = 0;
+    if (!decoder.Fixed(&boundary)) return DamagedStateError();
+    state.boundaries.insert(boundary);
   }
   while (decoder.remaining() > 0) {
     std::string_view start;

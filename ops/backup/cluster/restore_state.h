@@ -43,12 +43,12 @@ enum class RestorePhase : uint8_t {
 
 struct RestoreState {
   // These limits keep the state within the 64 KiB that PD accepts.
-  static constexpr size_t kBordersMax = 8192;
+  static constexpr size_t kBoundariesMax = 8192;
   static constexpr size_t kKeyBytesMax = 256;
   static constexpr size_t kBytesMax = 64 << 10;
 
   RestorePhase phase = RestorePhase::kChecking;
-  std::set<uint32_t> borders = {};
+  std::set<uint32_t> boundaries = {};
   KeyRanges written = {};
 };
 

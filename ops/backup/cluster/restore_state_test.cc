@@ -39,7 +39,7 @@ TEST_CASE("ranges of keys lack exactly the keys that were not added", "[backup]"
 }
 
 TEST_CASE("the state of a restore has its golden bytes, and others are refused", "[backup]") {
-  RestoreState state{.phase = RestorePhase::kCopying, .borders = {0x04030201}};
+  RestoreState state{.phase = RestorePhase::kCopying, .boundaries = {0x04030201}};
   state.written.Add({"", "b"});
   state.written.Add({"x", ""});
   const std::string golden("\1\2\1\1\2\3\4\0\1b\1x\0", 13);
@@ -53,7 +53,7 @@ TEST_CASE("the state of a restore has its golden bytes, and others are refused",
 
 TEST_CASE("a state with too many or too long keys fits, and claims no other rows", "[backup]") {
   RestoreState state;
-  for (uint32_t i = 0; i < RestoreState::kBordersMax; ++i) state.borders.insert(i);
+  for (uint32_t i = 0; i < RestoreState::kBoundariesMax; ++i) state.boundaries.insert(i);
   for (int i = 1000; i < 2000; ++i) {
     state.written.Add({std::to_string(i), std::to_string(i) + std::string(60'000, 'x')});
   }

@@ -29,11 +29,11 @@ RowCopy::RowCopy(const Dependencies& dependencies, size_t stores)
       since_save_(dependencies.calls.access().clock) {}
 
 absl::Status RowCopy::Run() {
-  const std::vector<std::string>& lane_borders = dependencies_.plan.lane_borders;
+  const std::vector<std::string>& lane_boundaries = dependencies_.plan.lane_boundaries;
   std::deque<KeyRange> lanes;
-  for (size_t i = 0; i <= lane_borders.size(); ++i) {
-    const KeyRange lane{.start = i == 0 ? "" : lane_borders[i - 1],
-                        .end = i == lane_borders.size() ? "" : lane_borders[i]};
+  for (size_t i = 0; i <= lane_boundaries.size(); ++i) {
+    const KeyRange lane{.start = i == 0 ? "" : lane_boundaries[i - 1],
+                        .end = i == lane_boundaries.size() ? "" : lane_boundaries[i]};
     for (KeyRange& part : dependencies_.state.written.Missing(lane)) {
       lanes.push_back(std::move(part));
     }
@@ -117,9 +117,9 @@ absl::StatusOr<std::optional<std::string>> RowCopy::CopyTurn(const KeyRange& lan
 // take two phases.
 std::string RowCopy::TurnEnd(const KeyRange& lane) const {
   std::string end = lane.end;
-  const std::vector<std::string>& borders = dependencies_.plan.borders;
-  const auto border = std::upper_bound(borders.begin(), borders.end(), lane.start);
-  if (border != borders.end() && (end.empty() || *border < end)) end = *border;
+  const std::vector<std::string>& boundaries = dependencies_.plan.boundaries;
+  const auto boundary = std::upper_bound(boundaries.begin(), boundaries.end(), lane.start);
+  if (boundary != boundaries.end() && (end.empty() || *boundary < end)) end = *boundary;
   const std::vector<Span>& spans = dependencies_.spans;
   auto next =
       std::upper_bound(spans.begin(), spans.end(), lane.start,

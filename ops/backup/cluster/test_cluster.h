@@ -187,7 +187,8 @@ class TestPd final : public pd::PdClient {
 
 class TestCluster {
  public:
-  explicit TestCluster(const std::vector<std::string>& borders = {}) : world(borders), pd(world) {
+  explicit TestCluster(const std::vector<std::string>& boundaries = {})
+      : world(boundaries), pd(world) {
     world.refuse = [this](uint64_t, const kv::v1::Command& command) { return Refusal(command); };
     ordinary_ = &NewClient(0);
   }

@@ -82,17 +82,17 @@ void CheckClusterForm(const MemoryRows& all) {
 
 // Scans between any borders give the same rows as one scan.
 void CheckPartialScans(DB& db, const MemoryRows& all, Random& random) {
-  std::set<std::string> borders = {""};
+  std::set<std::string> boundaries = {""};
   for (int i = 0; i < 12 && !all.rows.empty(); ++i) {
     const auto place = static_cast<ptrdiff_t>(random.Uniform(all.rows.size()));
     const std::string& key = std::next(all.rows.begin(), place)->first;
-    borders.insert(key.substr(0, random.OneIn(2) ? key.size() : 1 + random.Uniform(key.size())));
+    boundaries.insert(key.substr(0, random.OneIn(2) ? key.size() : 1 + random.Uniform(key.size())));
   }
   const std::unique_ptr<RowSource> source = RowsOf(db).value();
   MemoryRows parts;
-  for (auto border = borders.begin(); border != borders.end(); ++border) {
-    const auto next = std::next(border);
-    parts.Read(*source, {*border, next == borders.end() ? "" : *next});
+  for (auto boundary = boundaries.begin(); boundary != boundaries.end(); ++boundary) {
+    const auto next = std::next(boundary);
+    parts.Read(*source, {*boundary, next == boundaries.end() ? "" : *next});
   }
   CHECK((parts.rows == all.rows));
 }

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 namespace {
 
 constexpr size_t kNamesBytesMax = 60;
@@ -24,7 +24,7 @@ std::string NamesText(const std::vector<std::string>& names) {
 
 }  // namespace
 
-uint64_t EventList::Add(uint64_t at_ms, answers::Level level, std::string text) {
+uint64_t EventList::Add(uint64_t at_ms, health::Level level, std::string text) {
   events_.push_front({.id = ++last_id_, .at_ms = at_ms, .level = level, .text = std::move(text)});
   if (events_.size() > kEventsMax) events_.pop_back();
   return last_id_;
@@ -34,7 +34,7 @@ void EventList::Remove(uint64_t id) {
   std::erase_if(events_, [id](const Event& event) { return event.id == id; });
 }
 
-void Changes::Note(std::string name, answers::Level level, std::string_view what) {
+void Changes::Note(std::string name, health::Level level, std::string_view what) {
   auto change = std::find_if(changes_.begin(), changes_.end(),
                              [what](const Change& other) { return other.what == what; });
   if (change == changes_.end()) change = changes_.insert(change, {.level = level, .what = what});
@@ -49,4 +49,4 @@ void Changes::AddTo(EventList& list, uint64_t at_ms) const {
   }
 }
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

@@ -3,7 +3,7 @@
 // Thread-safety: none.
 #pragma once
 
-#include "ops/health/answer.h"
+#include "ops/health/indicator.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -12,12 +12,12 @@
 #include <string_view>
 #include <vector>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 
 struct Event {
   uint64_t id = 0;
   uint64_t at_ms = 0;  // Monotonic.
-  answers::Level level = answers::Level::kOk;
+  health::Level level = health::Level::kOk;
   std::string text = {};
 };
 
@@ -26,7 +26,7 @@ class EventList {
   static constexpr size_t kEventsMax = 200;
 
   // Returns the ID of the new event.
-  uint64_t Add(uint64_t at_ms, answers::Level level, std::string text);
+  uint64_t Add(uint64_t at_ms, health::Level level, std::string text);
   void Remove(uint64_t id);
 
   const std::deque<Event>& newest_first() const { return events_; }
@@ -43,13 +43,13 @@ class Changes {
   explicit Changes(std::string_view noun) : noun_(noun) {}
 
   // `what` follows the names, and must fit one of them as well as several: "went silent".
-  void Note(std::string name, answers::Level level, std::string_view what);
+  void Note(std::string name, health::Level level, std::string_view what);
 
   void AddTo(EventList& list, uint64_t at_ms) const;
 
  private:
   struct Change {
-    answers::Level level = answers::Level::kOk;
+    health::Level level = health::Level::kOk;
     std::string_view what = {};
     std::vector<std::string> names = {};
   };
@@ -58,4 +58,4 @@ class Changes {
   std::vector<Change> changes_;
 };
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

@@ -4,10 +4,10 @@
 
 #include <fmt/format.h>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 namespace {
 
-using answers::Level;
+using health::Level;
 
 constexpr uint64_t kElectionMs = 3'000;  // A shorter time without a leader is no event.
 constexpr uint64_t kReshapingMs = 3'600'000;
@@ -24,7 +24,7 @@ std::string ReshapingText(const Work& work, uint64_t duration_ms) {
   if (work.splits > 0) text = "split " + cli::Counted(work.splits, "region", "regions");
   if (work.splits > 0 && work.merges > 0) text += " and ";
   if (work.merges > 0) text += "merged " + cli::Counted(work.merges, "region", "regions");
-  if (duration_ms > 0) text += " within " + answers::RoughTime(duration_ms);
+  if (duration_ms > 0) text += " within " + health::RoughTime(duration_ms);
   return "PD " + text;
 }
 
@@ -235,4 +235,4 @@ void Events::CountReshaping(uint64_t now_ms, const Work& work) {
   if (reshaping.is_told && now_ms - reshaping.began_ms >= kReshapingMs) reshaping_.reset();
 }
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

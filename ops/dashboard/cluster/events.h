@@ -17,7 +17,7 @@
 #include <string>
 #include <utility>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 
 // All times are monotonic.
 class Events {
@@ -87,4 +87,4 @@ class Events {
   std::optional<Reshaping> reshaping_;
 };
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

@@ -4,7 +4,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 namespace {
 
 struct Watched {
@@ -188,4 +188,4 @@ TEST_CASE("splits, merges and many stores don't flood the list", "[page]") {
 }
 
 }  // namespace
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

@@ -11,7 +11,7 @@
 #include <numeric>
 #include <utility>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 namespace {
 
 constexpr size_t kSlotsMax = 360;
@@ -145,7 +145,7 @@ void HeatMap::Advance(uint64_t now_ms) {
 void HeatMap::Observe(uint64_t now_ms, const pd::v1::OverviewResponse& overview) {
   Advance(now_ms);
   if (overview.profile().spans_size() > 0) {
-    profile_ = std::make_shared<const Profile>(LoadOfClients(overview), borders_);
+    profile_ = std::make_shared<const Profile>(LoadOfClients(overview), boundaries_);
     profile_id_ = overview.profile().id();
   } else if (overview.pd_process() != pd_process_) {
     profile_ = nullptr;
@@ -170,7 +170,7 @@ std::vector<const Profile*> HeatMap::NewestFirst() const {
 // A span that is exactly one piece tells the number of its regions. The other pieces of a span of
 // the newest profile share the rest.
 std::vector<double> HeatMap::Positions(const std::vector<const Profile*>& profiles) const {
-  std::vector<double> regions(borders_.size());
+  std::vector<double> regions(boundaries_.size());
   for (const Profile* profile : profiles) {
     for (size_t i = 0; i < profile->spans().size(); ++i) {
       double& known = regions[profile->FirstPiece(i)];
@@ -197,11 +197,11 @@ std::vector<double> HeatMap::Positions(const std::vector<const Profile*>& profil
 std::vector<Pieces> HeatMap::HotRanges(const std::vector<const Profile*>& profiles,
                                        const std::vector<size_t>& previous) const {
   const std::array<double, kMetrics> peaks = PeaksOf(profiles);
-  std::vector<bool> is_kept(borders_.size() + 1);
-  for (const size_t border : previous) is_kept[border] = true;
+  std::vector<bool> is_kept(boundaries_.size() + 1);
+  for (const size_t boundary : previous) is_kept[boundary] = true;
   is_kept.back() = true;
   // Only the hottest range that starts at a piece counts.
-  std::vector<std::pair<double, Pieces>> ranges(borders_.size());
+  std::vector<std::pair<double, Pieces>> ranges(boundaries_.size());
   for (const Profile* profile : profiles) {
     const std::array<double, kMetrics> means = MeansOf(*profile);
     for (size_t i = 0; i < profile->spans().size(); ++i) {
@@ -228,23 +228,23 @@ void HeatMap::UpdateRows() {
   if (profiles.empty()) return row_keys_.clear();
 
   std::vector<const std::string*> keys;
-  keys.reserve(borders_.size());
-  for (auto& [key, border] : borders_) {
-    border.piece = static_cast<uint32_t>(keys.size());
+  keys.reserve(boundaries_.size());
+  for (auto& [key, boundary] : boundaries_) {
+    boundary.piece = static_cast<uint32_t>(keys.size());
     keys.push_back(&key);
   }
   std::vector<size_t> previous;
   for (const std::string& key : row_keys_) {
-    const auto found = borders_.find(key);
-    if (found != borders_.end()) previous.push_back(found->second.piece);
+    const auto found = boundaries_.find(key);
+    if (found != boundaries_.end()) previous.push_back(found->second.piece);
   }
   positions_ = Positions(profiles);
-  row_borders_ = ChooseRows(positions_, HotRanges(profiles, previous), previous);
+  row_boundaries_ = ChooseRows(positions_, HotRanges(profiles, previous), previous);
   row_keys_.clear();
   row_of_piece_.clear();
-  for (size_t row = 0; row + 1 < row_borders_.size(); ++row) {
-    row_keys_.push_back(*keys[row_borders_[row]]);
-    row_of_piece_.resize(row_borders_[row + 1], static_cast<uint8_t>(row));
+  for (size_t row = 0; row + 1 < row_boundaries_.size(); ++row) {
+    row_keys_.push_back(*keys[row_boundaries_[row]]);
+    row_of_piece_.resize(row_boundaries_[row + 1], static_cast<uint8_t>(row));
   }
 }
 
@@ -257,8 +257,8 @@ void HeatMap::Spread(const Profile& profile, ValueOf value_of, std::vector<doubl
     const size_t end = profile.EndPiece(i);
     const double width = positions_[end] - positions_[begin];
     for (size_t row = row_of_piece_[begin]; row <= row_of_piece_[end - 1]; ++row) {
-      const double inside = positions_[std::min(end, row_borders_[row + 1])] -
-                            positions_[std::max(begin, row_borders_[row])];
+      const double inside = positions_[std::min(end, row_boundaries_[row + 1])] -
+                            positions_[std::max(begin, row_boundaries_[row])];
       rows[row] += value * (inside / width);
     }
   }
@@ -349,4 +349,4 @@ nlohmann::ordered_json HeatMap::ToJson(Metric metric, int minutes, int64_t shift
   return json;
 }
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

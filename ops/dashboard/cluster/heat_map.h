@@ -21,7 +21,7 @@
 #include <string_view>
 #include <vector>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 
 // Accepts "reads", "writes" and "size".
 std::optional<Metric> MetricNamed(std::string_view name);
@@ -61,7 +61,7 @@ class HeatMap {
   // Returns the mean of each row, or nothing for a gap.
   std::vector<double> Column(Metric metric, size_t first_slot, size_t end_slot) const;
 
-  Borders borders_;                                   // It must outlive the profiles.
+  Boundaries boundaries_;                             // It must outlive the profiles.
   std::deque<std::shared_ptr<const Profile>> slots_;  // The oldest first. Null for a gap.
   uint64_t newest_slot_ = 0;                          // In units of kSlotMs.
   std::shared_ptr<const Profile> profile_;            // The newest one of `pd_process_`.
@@ -69,10 +69,10 @@ class HeatMap {
   uint64_t pd_process_ = 0;
 
   bool are_rows_current_ = false;
-  std::vector<double> positions_;    // As for ChooseRows().
-  std::vector<size_t> row_borders_;  // The result of ChooseRows().
+  std::vector<double> positions_;       // As for ChooseRows().
+  std::vector<size_t> row_boundaries_;  // The result of ChooseRows().
   std::vector<uint8_t> row_of_piece_;
   std::vector<std::string> row_keys_;  // The start of each row.
 };
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

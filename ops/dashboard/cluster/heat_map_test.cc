@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <set>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 namespace {
 
 constexpr uint64_t kRegions = 10'000;
@@ -20,12 +20,12 @@ std::string KeyOfRegion(uint64_t region) {
 // Each region has 1,000 bytes and 1 write a second. The folded spans have other borders for each
 // `number`.
 pd::v1::OverviewResponse Folded(uint64_t number, const std::set<uint64_t>& hot) {
-  std::set<uint64_t> borders = {0, kRegions};
-  for (uint64_t at = number * 7 % 50; at < kRegions; at += 50) borders.insert(at);
-  for (const uint64_t region : hot) borders.insert({region, region + 1});
+  std::set<uint64_t> boundaries = {0, kRegions};
+  for (uint64_t at = number * 7 % 50; at < kRegions; at += 50) boundaries.insert(at);
+  for (const uint64_t region : hot) boundaries.insert({region, region + 1});
   pd::v1::OverviewResponse overview;
   overview.mutable_profile()->set_id(number + 1);
-  for (auto at = borders.begin(); *at < kRegions; ++at) {
+  for (auto at = boundaries.begin(); *at < kRegions; ++at) {
     pd::v1::KeySpan& span = *overview.mutable_profile()->add_spans();
     span.set_start_key(KeyOfRegion(*at));
     span.set_regions(*std::next(at) - *at);
@@ -162,4 +162,4 @@ TEST_CASE("a time without an overview, or without a profile of the leader, is a 
 }
 
 }  // namespace
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

@@ -10,7 +10,7 @@
 #include <span>
 #include <vector>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 
 inline constexpr size_t kRowsMax = 128;
 
@@ -27,4 +27,4 @@ struct Pieces {
 std::vector<size_t> ChooseRows(std::span<const double> positions, std::span<const Pieces> hot,
                                std::span<const size_t> previous);
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

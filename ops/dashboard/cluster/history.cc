@@ -1,7 +1,7 @@
 #include "ops/dashboard/cluster/history.h"
 
 #include "ops/dashboard/cluster/state_json.h"
-#include "ops/health/answers.h"
+#include "ops/health/summary.h"
 
 #include <nlohmann/json.hpp>
 
@@ -9,7 +9,7 @@
 #include <cstdlib>
 #include <utility>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 namespace {
 
 constexpr uint64_t kStaleMs = 5'000;
@@ -70,21 +70,21 @@ bool History::IsStale(Now now) const {
   return !sample_ || now.monotonic_ms > sample_->at_ms + kStaleMs;
 }
 
-nlohmann::ordered_json History::AnswersJson(Now now) const {
+nlohmann::ordered_json History::SummaryJson(Now now) const {
   if (!sample_ && members_.leader_id() != 0) {
-    return answers::ToJson(answers::JudgeBeforeFirstStatus());
+    return health::ToJson(health::JudgeBeforeFirstStatus());
   }
-  if (!sample_ || IsStale(now)) return answers::ToJson(answers::JudgeWithoutLeader(members_));
-  answers::Answers judged = answers::Judge(sample_->overview.status(), members_, now.wall_ms);
+  if (!sample_ || IsStale(now)) return health::ToJson(health::JudgeWithoutLeader(members_));
+  health::Summary judged = health::Judge(sample_->overview.status(), members_, now.wall_ms);
   if (sample_->is_of_older_leader) {
     judged.findings.push_back(
-        {.level = answers::Level::kWarning,
+        {.level = health::Level::kWarning,
          .text = "PD's leader runs an older version, so this page lacks load, tasks and hot keys",
          .next_step = "upgrade all members of PD"});
-    answers::SortWorstFirst(judged.findings);
-    judged.health = answers::HealthOf(judged.findings);
+    health::SortWorstFirst(judged.findings);
+    judged.health = health::HealthOf(judged.findings);
   }
-  return answers::ToJson(judged);
+  return health::ToJson(judged);
 }
 
 nlohmann::ordered_json History::ClusterJson(Now now) const {
@@ -99,7 +99,7 @@ nlohmann::ordered_json History::ClusterJson(Now now) const {
   json["cluster_id"] = ClusterIdJson(members_.cluster_id());
   json["version"] = NOKV_VERSION;
   json["regions"] = sample_ ? Json(status.regions()) : Json();
-  json["answers"] = AnswersJson(now);
+  json["answers"] = SummaryJson(now);
   json["stores"] = StoresJson(status, progress_, traffic_);
   json["members"] = MembersJson(members_, page_urls_);
   json["gateways"] = GatewaysJson(status);
@@ -110,7 +110,7 @@ nlohmann::ordered_json History::ClusterJson(Now now) const {
   for (const Event& event : events_.list().newest_first()) {
     events.push_back({{"id", event.id},
                       {"at_ms", WallMs(event.at_ms)},
-                      {"level", answers::LevelName(event.level)},
+                      {"level", health::LevelName(event.level)},
                       {"text", event.text}});
   }
   return json;
@@ -124,4 +124,4 @@ nlohmann::ordered_json History::HeatMapJson(Metric metric, int minutes) {
   return heat_map_.ToJson(metric, minutes, shift_ms_);
 }
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

@@ -20,7 +20,7 @@
 #include <optional>
 #include <string>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 
 struct Now {
   uint64_t monotonic_ms = 0;
@@ -54,7 +54,7 @@ class History {
   void FollowWallClock(Now now);
   uint64_t WallMs(uint64_t monotonic_ms) const;
   bool IsStale(Now now) const;
-  nlohmann::ordered_json AnswersJson(Now now) const;
+  nlohmann::ordered_json SummaryJson(Now now) const;
 
   const std::string url_;
   int64_t shift_ms_ = 0;  // The wall clock minus the monotonic one.
@@ -68,4 +68,4 @@ class History {
   Events events_;
 };
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

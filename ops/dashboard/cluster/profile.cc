@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 namespace {
 
 // These bound the memory of a profile, whatever the leader sends.
@@ -48,7 +48,8 @@ bool Span::IsBusierThan(const Span& other) const {
   return rank(*this) > rank(other);
 }
 
-Profile::Profile(const pd::v1::KeyProfile& profile, Borders& borders) : borders_(borders) {
+Profile::Profile(const pd::v1::KeyProfile& profile, Boundaries& boundaries)
+    : boundaries_(boundaries) {
   spans_.reserve(std::min(static_cast<size_t>(profile.spans_size()), kSpansMax));
   for (const pd::v1::KeySpan& next : profile.spans()) {
     const std::string_view key =
@@ -59,15 +60,15 @@ Profile::Profile(const pd::v1::KeyProfile& profile, Borders& borders) : borders_
       continue;
     }
     Span& span = spans_.emplace_back(SpanOf(next));
-    span.start = borders_.try_emplace(std::string(key)).first;
+    span.start = boundaries_.try_emplace(std::string(key)).first;
     ++span.start->second.spans;
   }
 }
 
 Profile::~Profile() {
   for (const Span& span : spans_) {
-    if (--span.start->second.spans == 0) borders_.erase(span.start);
+    if (--span.start->second.spans == 0) boundaries_.erase(span.start);
   }
 }
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

@@ -14,20 +14,20 @@
 #include <string>
 #include <vector>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 
 enum class Metric : uint8_t { kReads, kWrites, kSize };
 inline constexpr size_t kMetrics = 3;
 
-struct Border {
+struct Boundary {
   uint32_t spans = 0;  // The number of spans that start here.
   uint32_t piece = 0;  // The border's place among all borders. HeatMap sets it.
 };
 
-using Borders = std::map<std::string, Border, std::less<>>;
+using Boundaries = std::map<std::string, Boundary, std::less<>>;
 
 struct Span {
-  Borders::iterator start = {};
+  Boundaries::iterator start = {};
   uint64_t regions = 0;                        // At least 1.
   std::array<uint64_t, kMetrics> values = {};  // By Metric.
   uint64_t region_id = 0;                      // These describe the busiest region.
@@ -41,7 +41,7 @@ struct Span {
 class Profile {
  public:
   // `profile` must have a span. `borders` must outlive this object.
-  Profile(const pd::v1::KeyProfile& profile, Borders& borders);
+  Profile(const pd::v1::KeyProfile& profile, Boundaries& boundaries);
   ~Profile();
 
   Profile(const Profile&) = delete;
@@ -53,12 +53,12 @@ class Profile {
   size_t FirstPiece(size_t span) const { return spans_[span].start->second.piece; }
 
   size_t EndPiece(size_t span) const {
-    return span + 1 < spans_.size() ? FirstPiece(span + 1) : borders_.size();
+    return span + 1 < spans_.size() ? FirstPiece(span + 1) : boundaries_.size();
   }
 
  private:
-  Borders& borders_;
+  Boundaries& boundaries_;
   std::vector<Span> spans_;
 };
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 namespace {
 
 constexpr uint64_t kMinuteMs = 60'000;
@@ -164,4 +164,4 @@ std::string_view Progress::StateOf(uint64_t store_id) const {
   return found == stores_.end() ? Store().state : found->second.state;
 }
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <utility>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 
 // A new leader needs some seconds to hear all stores and gateways. Until then, things that its
 // status lacks may still exist.
@@ -77,4 +77,4 @@ class Progress {
   std::map<uint64_t, Store> stores_;
 };
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

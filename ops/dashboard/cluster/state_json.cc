@@ -2,9 +2,9 @@
 
 #include "gateway/backend/key_encoding.h"
 #include "ops/dashboard/site/series.h"
-#include "ops/health/answer.h"
 #include "ops/health/faults.h"
 #include "ops/health/findings.h"
+#include "ops/health/indicator.h"
 #include "ops/text/stored_key.h"
 #include "ops/text/text.h"
 
@@ -16,7 +16,7 @@
 #include <string_view>
 #include <utility>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 namespace {
 
 using Json = nlohmann::ordered_json;
@@ -31,13 +31,13 @@ Json IdJson(uint64_t id) { return id == 0 ? Json() : Json(id); }
 
 Json DiskJson(const pd::v1::StoreStatus& store) {
   if (!store.has_stats() || store.is_silent()) return nullptr;
-  if (answers::IsFull(store)) return "full";
-  if (answers::IsSlow(store)) return "slow";
-  return answers::IsNearlyFull(store) ? "nearly_full" : "ok";
+  if (health::IsFull(store)) return "full";
+  if (health::IsSlow(store)) return "slow";
+  return health::IsNearlyFull(store) ? "nearly_full" : "ok";
 }
 
 Json KindJson(pd::v1::TaskKind kind) {
-  const std::string_view name = answers::TaskKindName(kind);
+  const std::string_view name = health::TaskKindName(kind);
   return name.empty() ? Json() : Json(name);
 }
 
@@ -85,7 +85,7 @@ Json ClusterIdJson(uint64_t cluster_id) {
 
 Json StoresJson(const pd::v1::StatusResponse& status, const Progress& progress,
                 const Traffic& traffic) {
-  answers::Faults faults = answers::FaultsOf(status);
+  health::Faults faults = health::FaultsOf(status);
   Json list = Json::array();
   for (const pd::v1::StoreStatus& store : status.stores()) {
     const uint64_t id = store.store().id();
@@ -100,7 +100,7 @@ Json StoresJson(const pd::v1::StatusResponse& status, const Progress& progress,
                     {"faults", faults.of_store[id]},
                     {"silent_seconds", SecondsJson(store.silent_ms())},
                     {"disk", DiskJson(store)},
-                    {"capacity_bytes", reported(answers::DiskBytes(store.stats()))},
+                    {"capacity_bytes", reported(health::DiskBytes(store.stats()))},
                     {"available_bytes", reported(store.stats().available_bytes())},
                     {"data_bytes", store.region_bytes()},
                     {"leaders", store.leaders()},
@@ -138,10 +138,10 @@ Json GatewaysJson(const pd::v1::StatusResponse& status) {
   for (const pd::v1::GatewayStatus& row : status.gateways()) {
     const pd::v1::GatewayReport& report = row.report();
     list.push_back({{"address", cli::Escape(report.address())},
-                    {"host", answers::GatewayHost(report)},
+                    {"host", health::GatewayHost(report)},
                     {"version", cli::Escape(report.version())},
-                    {"state", answers::GatewayState(row)},
-                    {"faults", answers::FaultNames(row)},
+                    {"state", health::GatewayState(row)},
+                    {"faults", health::FaultNames(row)},
                     {"problem", cli::Escape(report.problem())},
                     {"silent_seconds", SecondsJson(row.silent_ms())},
                     {"uptime_seconds", report.uptime_ms() / 1000},
@@ -203,4 +203,4 @@ Json HotKeysJson(const pd::v1::HotResponse& hot) {
           {"most_written", KeysJson(hot.most_written(), &pd::v1::HotKey::writes_per_second)}};
 }
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

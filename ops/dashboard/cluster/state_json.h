@@ -15,7 +15,7 @@
 #include <map>
 #include <string>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 
 nlohmann::ordered_json ClusterIdJson(uint64_t cluster_id);
 
@@ -36,4 +36,4 @@ nlohmann::ordered_json TasksJson(const pd::v1::OverviewResponse& overview, const
 // Leaves out keys without load, and the keys that gateways keep for themselves.
 nlohmann::ordered_json HotKeysJson(const pd::v1::HotResponse& hot);
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

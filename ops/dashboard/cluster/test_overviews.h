@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <string>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 
 inline pd::v1::StoreStatus& AddStore(pd::v1::OverviewResponse& overview, uint64_t id) {
   pd::v1::StoreStatus& store = *overview.mutable_status()->add_stores();
@@ -50,4 +50,4 @@ inline pd::v1::MembersResponse MembersOf(uint64_t leader_id) {
   return view;
 }
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

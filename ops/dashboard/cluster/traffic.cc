@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 namespace {
 
 constexpr size_t kSeriesCount = 11;
@@ -110,7 +110,7 @@ void Traffic::AddGap(uint64_t at_ms) { series_.Add(at_ms, site::Series::Point(kS
 void Traffic::Advance(Baseline& baseline, const pd::v1::StoreStatus& store, uint64_t sampled_ms,
                       Sums& sums) {
   const pd::v1::StoreStats& stats = store.stats();
-  baseline.capacity_bytes = answers::DiskBytes(stats);
+  baseline.capacity_bytes = health::DiskBytes(stats);
   baseline.used_bytes =
       baseline.capacity_bytes - std::min(stats.available_bytes(), baseline.capacity_bytes);
   if (!stats.has_traffic()) return;
@@ -153,4 +153,4 @@ std::optional<Rates> Traffic::RatesOf(uint64_t store_id) const {
   return found == baselines_.end() ? std::nullopt : found->second.rates;
 }
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

@@ -13,7 +13,7 @@
 #include <map>
 #include <optional>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 
 struct Rates {
   double reads = 0;  // All are per second.
@@ -55,4 +55,4 @@ class Traffic {
   std::map<uint64_t, Baseline> baselines_;
 };
 
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

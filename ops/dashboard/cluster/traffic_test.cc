@@ -5,7 +5,7 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-namespace nokv::page {
+namespace nokv::dashboard {
 namespace {
 
 // Two stores that each read 100 keys a second.
@@ -118,4 +118,4 @@ TEST_CASE("percentiles are those of the new commands of all stores", "[page]") {
 }
 
 }  // namespace
-}  // namespace nokv::page
+}  // namespace nokv::dashboard

@@ -1,6 +1,6 @@
 #include "ops/dashboard/gateway/findings.h"
 
-#include "ops/health/answer.h"
+#include "ops/health/indicator.h"
 #include "ops/health/scrub.h"
 #include "ops/text/text.h"
 
@@ -12,9 +12,9 @@
 namespace nokv::redis {
 namespace {
 
-using answers::Answer;
-using answers::Finding;
-using answers::Level;
+using health::Finding;
+using health::Indicator;
+using health::Level;
 
 constexpr size_t kClusterFindingsMax = 5;
 constexpr size_t kCauseBytesMax = 300;
@@ -52,8 +52,8 @@ void AddClusterFindings(const std::vector<daemon::Problem>& problems, std::vecto
                  .next_step = "Run `nokv status`, or read `/readyz` of this gateway."});
 }
 
-Answer JudgeDisk(const DatabaseState& database, std::vector<Finding>& findings) {
-  Answer disk = answers::DiskAnswer(database.capacity_bytes, database.available_bytes);
+Indicator JudgeDisk(const DatabaseState& database, std::vector<Finding>& findings) {
+  Indicator disk = health::DiskIndicator(database.capacity_bytes, database.available_bytes);
   const std::string make_room = "Free some space on the disk, enlarge it, or delete keys.";
   if (database.is_disk_full) {
     disk.level = Level::kOutage;
@@ -77,8 +77,9 @@ Answer JudgeDisk(const DatabaseState& database, std::vector<Finding>& findings) 
 }
 
 // A database that has never had a backup may be a cache, so only its answer warns.
-Answer JudgeBackup(const DatabaseState& database, uint64_t now_ms, std::vector<Finding>& findings) {
-  Answer backup = answers::BackupAnswer(database.last_backup_ms, now_ms);
+Indicator JudgeBackup(const DatabaseState& database, uint64_t now_ms,
+                      std::vector<Finding>& findings) {
+  Indicator backup = health::BackupIndicator(database.last_backup_ms, now_ms);
   if (backup.level != Level::kOk && database.last_backup_ms != 0) {
     findings.push_back({.level = Level::kWarning,
                         .text = "the last backup was " + backup.value,
@@ -89,15 +90,15 @@ Answer JudgeBackup(const DatabaseState& database, uint64_t now_ms, std::vector<F
 
 // --memory limits only the engine's buffers and caches. So a process above it is healthy, and only
 // the machine's limit causes a warning.
-Answer JudgeMemory(const GatewayState& state, std::vector<Finding>& findings) {
+Indicator JudgeMemory(const GatewayState& state, std::vector<Finding>& findings) {
   const uint64_t limit =
       std::max<uint64_t>(state.database ? state.memory_flag_bytes : state.machine_memory_bytes, 1);
   const double part = static_cast<double>(state.memory_bytes) / static_cast<double>(limit);
-  Answer memory{.value = cli::HumanBytes(state.memory_bytes),
-                .detail = fmt::format("{:.0f} % of {} ({})", 100 * part,
-                                      state.database ? "`--memory`" : "the machine or container",
-                                      cli::HumanBytes(limit)),
-                .number = part};
+  Indicator memory{.value = cli::HumanBytes(state.memory_bytes),
+                   .detail = fmt::format("{:.0f} % of {} ({})", 100 * part,
+                                         state.database ? "`--memory`" : "the machine or container",
+                                         cli::HumanBytes(limit)),
+                   .number = part};
   if (!IsNearLimit(state.memory_bytes, state.machine_memory_bytes)) return memory;
   memory.level = Level::kWarning;
   findings.push_back(
@@ -131,23 +132,23 @@ void AddProcessFindings(const GatewayState& state, std::vector<Finding>& out) {
 
 }  // namespace
 
-nlohmann::ordered_json AnswersJson(const GatewayState& state, uint64_t now_ms) {
+nlohmann::ordered_json SummaryJson(const GatewayState& state, uint64_t now_ms) {
   std::vector<Finding> findings;
   AddClusterFindings(state.cluster_problems, findings);
   AddProcessFindings(state, findings);
   nlohmann::ordered_json json = {{"health", nullptr}};  // This keeps it in the first place.
-  json["memory"] = answers::ToJson(JudgeMemory(state, findings));
+  json["memory"] = health::ToJson(JudgeMemory(state, findings));
   if (state.database) {
-    json["fullest_disk"] = answers::ToJson(JudgeDisk(*state.database, findings));
-    json["last_backup"] = answers::ToJson(JudgeBackup(*state.database, now_ms, findings));
-    const std::vector<answers::ProcessScrub> scrubs = {
+    json["fullest_disk"] = health::ToJson(JudgeDisk(*state.database, findings));
+    json["last_backup"] = health::ToJson(JudgeBackup(*state.database, now_ms, findings));
+    const std::vector<health::ProcessScrub> scrubs = {
         {"the database", "Check the disk, and restore a backup.", state.database->scrub}};
-    json["last_scrub"] = answers::ToJson(answers::ScrubAnswer(scrubs, now_ms));
-    answers::AddScrubFindings(scrubs, now_ms, findings);
+    json["last_scrub"] = health::ToJson(health::ScrubIndicator(scrubs, now_ms));
+    health::AddScrubFindings(scrubs, now_ms, findings);
   }
-  answers::SortWorstFirst(findings);
-  json["health"] = answers::ToJson(answers::HealthOf(findings));
-  json["findings"] = answers::ToJson(findings);
+  health::SortWorstFirst(findings);
+  json["health"] = health::ToJson(health::HealthOf(findings));
+  json["findings"] = health::ToJson(findings);
   return json;
 }
 

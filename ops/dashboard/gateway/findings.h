@@ -45,6 +45,6 @@ struct GatewayState {
 };
 
 // Returns the object "answers" of /api/v1/gateway. `now_ms` is the wall clock.
-nlohmann::ordered_json AnswersJson(const GatewayState& state, uint64_t now_ms);
+nlohmann::ordered_json SummaryJson(const GatewayState& state, uint64_t now_ms);
 
 }  // namespace nokv::redis

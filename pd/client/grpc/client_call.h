@@ -55,7 +55,7 @@ class ClientCall final : public CancellableCall,
   void OnFinished(bool) {
     if (status_.ok()) return answer_(std::move(response_));
     const absl::Status status = net::FromGrpc(status_);
-    if (net::IsSignInBusy(status)) {
+    if (net::IsAuthBusy(status)) {
       return answer_(UnavailableError("PD: {}", StdView(status.message())));
     }
     switch (status.code()) {

@@ -207,7 +207,7 @@ class OrderedStream final : public std::enable_shared_from_this<OrderedStream<Re
       case grpc::StatusCode::PERMISSION_DENIED:
         return net::FromGrpc(status);
       case grpc::StatusCode::RESOURCE_EXHAUSTED:
-        return net::IsSignInBusy(net::FromGrpc(status)) ? broken : net::FromGrpc(status);
+        return net::IsAuthBusy(net::FromGrpc(status)) ? broken : net::FromGrpc(status);
       default:
         return broken;
     }

@@ -1,6 +1,6 @@
 #include "percolator/client/grpc/store_refusals.h"
 
-#include "lib/net/tls/authority.h"
+#include "lib/net/tls/ca.h"
 #include "lib/net/tls/certificates.h"
 
 #include <catch2/catch.hpp>
@@ -27,7 +27,7 @@ TEST_CASE("a refusal of plain text is final only while no other store works", "[
 
 TEST_CASE("a refusal of the user is final at once, but a busy store is not", "[client][grpc]") {
   ManualClock clock;
-  const auto authority = tls::CreateAuthority(tls::ValidFor(clock, absl::Hours(1)));
+  const auto authority = tls::CreateCa(tls::ValidFor(clock, absl::Hours(1)));
   StoreRefusals refusals(
       {.certificates = *tls::Certificates::FromPem({.ca = authority->cert_pem}, clock)}, clock);
   refusals.NoteServing();

@@ -1,5 +1,5 @@
 // tests/simulation/cluster/half_working_test.cc has the scenarios that need a real PD.
-#include "raftstore/store/health/distress.h"
+#include "raftstore/store/health/failure_reporter.h"
 #include "raftstore/store/peer/readiness.h"
 #include "raftstore/store/test_cluster.h"
 
@@ -90,20 +90,20 @@ TEST_CASE("puts need a majority with space, so that deletes keep working", "[sto
 }
 
 TEST_CASE("the last heartbeat names a blocked loop or a failed disk", "[store][health]") {
-  Distress distress;
+  FailureReporter failure_reporter;
   pd::v1::StoreHeartbeatRequest heartbeat;
   heartbeat.set_accepted_for_ms(1);
-  distress.NoteHeartbeat(heartbeat);
+  failure_reporter.NoteHeartbeat(heartbeat);
   int sent = 0;
-  for (int second = 0; second < 60; ++second) sent += distress.Look().has_value() ? 1 : 0;
+  for (int second = 0; second < 60; ++second) sent += failure_reporter.Look().has_value() ? 1 : 0;
   CHECK(sent == 4);
-  CHECK(distress.fault().value().cause == HealthCause::kDiskSlow);
-  distress.NoteAlive();
-  CHECK_FALSE(distress.Look().has_value());
-  distress.NoteFailure(FailedPreconditionError("PD refuses the store"));
-  CHECK_FALSE(distress.Look().has_value());
-  distress.NoteFailure(InternalError("Input/output error"));
-  CHECK(distress.Look().value().stats().health().faults(0).cause() ==
+  CHECK(failure_reporter.fault().value().cause == HealthCause::kDiskSlow);
+  failure_reporter.NoteAlive();
+  CHECK_FALSE(failure_reporter.Look().has_value());
+  failure_reporter.NoteFailure(FailedPreconditionError("PD refuses the store"));
+  CHECK_FALSE(failure_reporter.Look().has_value());
+  failure_reporter.NoteFailure(InternalError("Input/output error"));
+  CHECK(failure_reporter.Look().value().stats().health().faults(0).cause() ==
         meta::v1::HEALTH_CAUSE_DISK_FAILED);
 }
 

@@ -1,7 +1,7 @@
 #include "raftstore/store/health/health_watch.h"
 
 #include "pd/health_report.h"
-#include "raftstore/store/health/distress.h"
+#include "raftstore/store/health/failure_reporter.h"
 
 #include <algorithm>
 
@@ -112,7 +112,8 @@ void HealthWatch::Complete(pd::v1::StoreHeartbeatRequest& request) const {
   meta::v1::ProcessHealth& own = *request.mutable_stats()->mutable_health();
   own = pd::HealthReportOf(shared_.health.faults());
   for (const StoreId store : unreachable_) own.add_unreachable_ids(store);
-  if (Distress* const distress = parts_.dependencies.distress) distress->NoteHeartbeat(request);
+  if (FailureReporter* const failure_reporter = parts_.dependencies.failure_reporter)
+    failure_reporter->NoteHeartbeat(request);
   Relay(request);
 }
 

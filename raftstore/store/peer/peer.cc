@@ -169,7 +169,7 @@ void Peer::Step(StoreId from, transport::Envelope envelope) {
 // A store adds two fields to a heartbeat reply, which older programs ignore: its mark in
 // `hint_term`, and LeaseMillis() in `hint`.
 void Peer::CompleteHeartbeatReply(raft::Message& reply) const {
-  if (reply.term == marked_term_) reply.hint_term = shared_.confirmations.mark();
+  if (reply.term == marked_term_) reply.hint_term = shared_.read_index_batcher.mark();
   reply.hint = LeaseMillis(shared_.options);
 }
 
@@ -178,7 +178,7 @@ void Peer::TakeHeartbeatReply(StoreId from, raft::Message& reply) {
     reply.sent_tick = 0;  // Raft then doesn't count the reply for its lease.
   }
   if (leading_ == 0 || reply.term != leading_) return;
-  shared_.confirmations.NoteMark(from, reply.hint_term);
+  shared_.read_index_batcher.NoteMark(from, reply.hint_term);
   reads_.witnesses().NoteReply(
       {.id = reply.from, .store = from, .mark = reply.hint_term, .heard_tick = shared_.ticks});
 }
@@ -298,7 +298,7 @@ raft::Ready Peer::TakeReady() {
   core_.raft->set_applying_bytes_max(std::clamp(share, kApplyingBytesMin, kApplyingBytesMax));
   raft::Ready ready = core_.raft->TakeReady();
   const bool has_new_term = std::exchange(marked_term_, core_.raft->term()) != core_.raft->term();
-  if (has_new_term && !Injected(Fault::kMarkOutlivesTerm)) shared_.confirmations.ChangeMark();
+  if (has_new_term && !Injected(Fault::kMarkOutlivesTerm)) shared_.read_index_batcher.ChangeMark();
   for (raft::Message& message : ready.messages_now) {
     if (message.type == raft::MessageType::kHeartbeatReply) CompleteHeartbeatReply(message);
   }

@@ -63,12 +63,12 @@ void ReadQueue::AskToRead() {
 }
 
 void ReadQueue::TakeVerdicts() {
-  using Verdict = Confirmations::Verdict;
+  using Verdict = ReadIndexBatcher::Verdict;
   for (Witnessed& next : witnessed_) {
     bool is_open = false;
     bool has_failed = false;
-    for (const Confirmations::Witness& witness : next.witnesses) {
-      const Verdict verdict = shared_.confirmations.Judge(witness);
+    for (const ReadIndexBatcher::Witness& witness : next.witnesses) {
+      const Verdict verdict = shared_.read_index_batcher.Judge(witness);
       is_open |= verdict == Verdict::kOpen;
       has_failed |= verdict == Verdict::kFailed;
     }

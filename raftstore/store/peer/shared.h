@@ -6,9 +6,9 @@
 #include "engine/base/cluster_version.h"
 #include "pd/client/pd_clock.h"
 #include "raftstore/store/peer/report.h"
-#include "raftstore/store/requests/confirmations.h"
 #include "raftstore/store/requests/key_traffic.h"
 #include "raftstore/store/requests/latches.h"
+#include "raftstore/store/requests/read_index_batcher.h"
 #include "raftstore/store/requests/readers.h"
 #include "raftstore/store/requests/restore_fence.h"
 #include "raftstore/store/runtime/alarms.h"
@@ -34,7 +34,7 @@ struct TimestampRequest {
   WriteId write = 0;
 };
 
-// The last signal of another store (sleep/sleepers.h).
+// The last signal of another store (sleep/hibernation.h).
 struct HeardStore {
   uint64_t process = 0;  // Its Shared::process.
   uint64_t tick = 0;
@@ -52,7 +52,7 @@ struct Shared {
   Alarms alarms;
   std::unique_ptr<KeyTraffic> traffic;
   RestoreFence fence;
-  Confirmations confirmations = {};
+  ReadIndexBatcher read_index_batcher = {};
 
   // State of the current round.
   Budget budget;

@@ -18,10 +18,10 @@ Witnesses::List Witnesses::Ask(PeerCore& core) const {
   // Before an entry of its own term, a leader may not know all committed entries.
   if (!raft.may_evaluate() || raft.has_lease()) return {};
   if (configuration.is_joint() || !configuration.IsVoter(raft.id())) return {};
-  Confirmations& confirmations = core.shared.confirmations;
+  ReadIndexBatcher& read_index_batcher = core.shared.read_index_batcher;
   absl::InlinedVector<std::pair<uint64_t, StoreId>, 4> by_delay;
   for (const Member& member : members_) {
-    const std::optional<uint64_t> delay = confirmations.DelayOf(member.store, member.mark);
+    const std::optional<uint64_t> delay = read_index_batcher.DelayOf(member.store, member.mark);
     if (!delay.has_value() || !configuration.IsVoter(member.id)) continue;
     if (core.shared.ticks - member.heard_tick > core.shared.options.election_ticks) continue;
     by_delay.emplace_back(*delay, member.store);
@@ -31,7 +31,7 @@ Witnesses::List Witnesses::Ask(PeerCore& core) const {
   std::sort(by_delay.begin(), by_delay.end());
   List asked;
   for (size_t i = 0; i < needed; ++i) {
-    asked.push_back(confirmations.Ask(by_delay[i].second, core.region.id));
+    asked.push_back(read_index_batcher.Ask(by_delay[i].second, core.region.id));
   }
   return asked;
 }

@@ -1,10 +1,10 @@
-// Chooses the stores that confirm a leader's reads (requests/confirmations.h).
+// Chooses the stores that confirm a leader's reads (requests/read_index_batcher.h).
 //
 // Thread-safety: used only by the loop.
 #pragma once
 
 #include "raftstore/store/peer/peer_core.h"
-#include "raftstore/store/requests/confirmations.h"
+#include "raftstore/store/requests/read_index_batcher.h"
 
 #include <absl/container/inlined_vector.h>
 
@@ -14,7 +14,7 @@ namespace nokv::store {
 
 class Witnesses {
  public:
-  using List = absl::InlinedVector<Confirmations::Witness, 2>;
+  using List = absl::InlinedVector<ReadIndexBatcher::Witness, 2>;
 
   struct Member {
     raft::PeerId id = raft::kNobody;

@@ -101,10 +101,10 @@ TEST_CASE("a restarted store has not caught up while it can't apply its log", "[
 
 TEST_CASE("a restarted store waits for the last of many sleeping regions", "[store][catch-up]") {
   constexpr uint64_t kRegions = CatchUpReport::kExamplesMax + 44;
-  const auto border = [](uint64_t i) { return i % kRegions == 0 ? "" : fmt::format("{:03}", i); };
+  const auto boundary = [](uint64_t i) { return i % kRegions == 0 ? "" : fmt::format("{:03}", i); };
   std::vector<Region> regions;
   for (uint64_t i = 0; i < kRegions; ++i) {
-    regions.push_back(TestCluster::Region(i + 1, border(i), border(i + 1)));
+    regions.push_back(TestCluster::Region(i + 1, boundary(i), boundary(i + 1)));
   }
   TestCluster cluster(regions, {.sleep_after = absl::Seconds(1)});
   AwaitAll(cluster);

@@ -35,7 +35,7 @@ class StoreTraffic;
 
 namespace nokv::store {
 
-class Distress;
+class FailureReporter;
 
 struct DiskSpace {
   uint64_t capacity_bytes = 0;
@@ -85,7 +85,7 @@ struct Dependencies {
   // loop.
   std::function<HealthFaults()> process_faults = {};
 
-  Distress* distress = nullptr;  // See health/distress.h. May be null.
+  FailureReporter* failure_reporter = nullptr;  // See health/failure_reporter.h. May be null.
 
   // Tells how the process protects its ports, for PD. Called on the loop for each heartbeat.
   std::function<meta::v1::ProcessSecurity()> security = {};

@@ -1,7 +1,7 @@
 #include "raftstore/store/split/size_watch.h"
 
 #include "raftstore/store/split/dead_bytes.h"
-#include "raftstore/store/split/size_border.h"
+#include "raftstore/store/split/size_boundary.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,14 +1,14 @@
 #include "raftstore/store/split/splitter.h"
 
-#include "raftstore/store/split/load_border.h"
-#include "raftstore/store/split/size_border.h"
+#include "raftstore/store/split/load_boundary.h"
+#include "raftstore/store/split/size_boundary.h"
 
 #include <utility>
 
 namespace nokv::store {
 namespace {
 
-constexpr size_t kBorderSearchesMax = 16;
+constexpr size_t kBoundarySearchesMax = 16;
 
 }  // namespace
 
@@ -21,35 +21,35 @@ void Splitter::CarryOut(Peer& peer, const pd::v1::SplitRegion& order) {
   }
   if (order.goal() == pd::v1::SPLIT_GOAL_SIZE) return SearchBySize(peer, child);
   if (order.goal() != pd::v1::SPLIT_GOAL_LOAD) return;
-  const LoadBorder border = BorderByLoad(peer.region(), peer.load.sampled_keys());
-  border.key.has_value() ? peer.ProposeSplit(*border.key, child) : peer.ReportSoon();
+  const LoadBoundary boundary = BoundaryByLoad(peer.region(), peer.load.sampled_keys());
+  boundary.key.has_value() ? peer.ProposeSplit(*boundary.key, child) : peer.ReportSoon();
 }
 
 void Splitter::SearchBySize(const Peer& peer, RegionId child) {
   const Region& region = peer.region();
-  if (searching_.size() >= kBorderSearchesMax || !searching_.insert(region.id).second) return;
+  if (searching_.size() >= kBoundarySearchesMax || !searching_.insert(region.id).second) return;
   SizeGoal goal{.span = SpanOf(region), .split_bytes = parts_.shared.split_bytes};
   std::optional<std::string> latest = LatestIfAscending(peer.load.written_keys());
   if (latest.has_value() && region.Contains(*latest)) goal.ascending_at = std::move(latest);
   const Search search{.region = region.id, .epoch = region.epoch, .child = child};
   // The region grows meanwhile, so the search goes before copies and garbage collection.
-  parts_.background().Submit(
-      Priority::kHigh, [this, search, goal = std::move(goal), mailbox = parts_.mailbox,
-                        families = parts_.families, &db = parts_.shared.db] {
-        const absl::StatusOr<std::optional<std::string>> border = BorderBySize(db, families, goal);
-        mailbox->Post([this, search, border] { TakeBorder(search, border); });
-      });
+  parts_.background().Submit(Priority::kHigh, [this, search, goal = std::move(goal),
+                                               mailbox = parts_.mailbox, families = parts_.families,
+                                               &db = parts_.shared.db] {
+    const absl::StatusOr<std::optional<std::string>> boundary = BoundaryBySize(db, families, goal);
+    mailbox->Post([this, search, boundary] { TakeBoundary(search, boundary); });
+  });
 }
 
-void Splitter::TakeBorder(const Search& search,
-                          const absl::StatusOr<std::optional<std::string>>& border) {
+void Splitter::TakeBoundary(const Search& search,
+                            const absl::StatusOr<std::optional<std::string>>& boundary) {
   searching_.erase(search.region);
   Peer* const peer = parts_.peers.Find(search.region);
   // If the rows can't be read, reads report the damage.
-  if (peer == nullptr || peer->region().epoch != search.epoch || !border.ok()) return;
+  if (peer == nullptr || peer->region().epoch != search.epoch || !boundary.ok()) return;
   if (replicas_.Knows(search.child)) return;
   parts_.peers.Touch(*peer);
-  if (border->has_value()) return peer->ProposeSplit(**border, search.child);
+  if (boundary->has_value()) return peer->ProposeSplit(**boundary, search.child);
   peer->size.set_has_one_key(true);
   peer->ReportSoon();
 }

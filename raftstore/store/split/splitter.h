@@ -35,7 +35,8 @@ class Splitter {
   };
 
   void SearchBySize(const Peer& peer, RegionId child);
-  void TakeBorder(const Search& search, const absl::StatusOr<std::optional<std::string>>& border);
+  void TakeBoundary(const Search& search,
+                    const absl::StatusOr<std::optional<std::string>>& boundary);
 
   const StoreParts parts_;
   const Replicas& replicas_;

@@ -20,12 +20,12 @@ struct ClientHost::Process : Machine::Process {
 
   // Returns the client of a user. `client` then stands for the stores' clients, which settle locks.
   client::Client& SignIn(absl::Duration attempt_timeout) {
-    door = std::make_unique<client::AsUser>(
+    as_user = std::make_unique<client::AsUser>(
         client::Dependencies{
             .network = network, .pd = pd, .timer = timer, .clock = clock, .executor = executor},
         client, client::UserWith({{.prefix = "", .may_read = true, .may_write = true}}));
     restricted = std::make_unique<client::Client>(
-        door->dependencies(),
+        as_user->dependencies(),
         client::ClientOptions{.seed = random.Next(), .attempt_timeout = attempt_timeout});
     return *restricted;
   }
@@ -34,7 +34,7 @@ struct ClientHost::Process : Machine::Process {
   SimPdClient pd;
   SimTimer timer;
   client::Client client;
-  std::unique_ptr<client::AsUser> door = {};
+  std::unique_ptr<client::AsUser> as_user = {};
   std::unique_ptr<client::Client> restricted = {};
   std::vector<std::unique_ptr<User>> users = {};
 };

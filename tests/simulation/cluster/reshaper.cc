@@ -23,7 +23,7 @@ Reshaper::Reshaper(Cluster& cluster, const Harm& harm)
 void Reshaper::Begin(absl::Duration time) {
   pause_max_ = time / 4;
   for (const Region& region : cluster_.regions()) {
-    if (!region.start_key.empty()) borders_.push_back(region.start_key);
+    if (!region.start_key.empty()) boundaries_.push_back(region.start_key);
   }
   if (harm_.splits || harm_.merges || harm_.moves) ActLater();
   if (harm_.moves) LookLater();
@@ -32,7 +32,7 @@ void Reshaper::Begin(absl::Duration time) {
 void Reshaper::ActLater() {
   queue().After(kWorld, queue().Between(absl::ZeroDuration(), pause_max_), [this] {
     if (is_over_) return;
-    if (harm_.merges) ReleaseBorder();
+    if (harm_.merges) ReleaseBoundary();
     if (harm_.splits) Split();
     wants_move_ = true;
     ActLater();
@@ -51,17 +51,18 @@ void Reshaper::Split() {
   request.set_cluster_id(cluster_.pd().cluster_id());
   request.set_key(key);
   pd_.SetBorder(std::move(request), [](const auto&) {});
-  if (std::find(borders_.begin(), borders_.end(), key) == borders_.end()) borders_.push_back(key);
+  if (std::find(boundaries_.begin(), boundaries_.end(), key) == boundaries_.end())
+    boundaries_.push_back(key);
 }
 
-void Reshaper::ReleaseBorder() {
-  if (borders_.empty()) return;
-  std::swap(borders_[queue().random().Uniform(borders_.size())], borders_.back());
+void Reshaper::ReleaseBoundary() {
+  if (boundaries_.empty()) return;
+  std::swap(boundaries_[queue().random().Uniform(boundaries_.size())], boundaries_.back());
   pd::v1::SetBorderRequest request;
   request.set_cluster_id(cluster_.pd().cluster_id());
-  request.set_key(borders_.back());
+  request.set_key(boundaries_.back());
   request.set_is_released(true);
-  borders_.pop_back();
+  boundaries_.pop_back();
   pd_.SetBorder(std::move(request), [](const auto&) {});
 }
 

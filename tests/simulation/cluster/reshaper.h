@@ -42,7 +42,7 @@ class Reshaper {
  private:
   void ActLater();
   void Split();
-  void ReleaseBorder();
+  void ReleaseBoundary();
   void LookLater();
   void TakeRoutes(const pd::v1::ScanRegionsResponse& known);
   void AddReplica(const Region& region);
@@ -54,7 +54,7 @@ class Reshaper {
   const Harm harm_;
   SimPdClient pd_;
   absl::Duration pause_max_;
-  std::vector<std::string> borders_;  // Those that PD probably keeps.
+  std::vector<std::string> boundaries_;  // Those that PD probably keeps.
   bool is_over_ = false;
   bool wants_move_ = false;
   uint64_t moves_ = 0;

@@ -1,7 +1,7 @@
 #include "tests/simulation/cluster/verdict.h"
 
-#include "ops/health/answers.h"
 #include "ops/health/faults.h"
+#include "ops/health/summary.h"
 #include "pd/service/monitoring_calls.h"
 
 #include <vector>
@@ -9,10 +9,10 @@
 namespace nokv::simulation {
 namespace {
 
-std::string ProblemLines(const std::vector<answers::Finding>& findings) {
+std::string ProblemLines(const std::vector<health::Finding>& findings) {
   std::string lines;
-  for (const answers::Finding& finding : findings) {
-    if (finding.level > answers::Level::kWarning) lines += finding.text + "\n";
+  for (const health::Finding& finding : findings) {
+    if (finding.level > health::Level::kWarning) lines += finding.text + "\n";
   }
   return lines;
 }
@@ -21,12 +21,12 @@ std::string ProblemLines(const std::vector<answers::Finding>& findings) {
 
 Verdict VerdictOf(Cluster& cluster) {
   const uint64_t leader = cluster.LeadingPd();
-  if (leader == 0) return {.problems = ProblemLines(answers::JudgeWithoutLeader({}).findings)};
+  if (leader == 0) return {.problems = ProblemLines(health::JudgeWithoutLeader({}).findings)};
   pd::v1::StatusRequest request;
   request.set_lists_gateways(true);
   const pd::v1::StatusResponse status = *pd::MakeStatus(*cluster.pd(leader).driver(), request);
-  Verdict verdict{.problems = ProblemLines(answers::Judge(status, {}, /*now_ms=*/0).findings)};
-  for (const auto& fault : answers::FaultsOf(status).findings) verdict.faults += fault.text + "\n";
+  Verdict verdict{.problems = ProblemLines(health::Judge(status, {}, /*now_ms=*/0).findings)};
+  for (const auto& fault : health::FaultsOf(status).findings) verdict.faults += fault.text + "\n";
   return verdict;
 }
 

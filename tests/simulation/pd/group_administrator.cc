@@ -88,7 +88,7 @@ void GroupAdministrator::LoseDisk(HostId id) {
   // Without --join, only a call of the group stops the process, and faults can delay that call.
   host.Start(world_.random().OneIn(2)
                  ? JoinFlags(id)
-                 : MemberFlags{.listen_before_founding = absl::InfiniteDuration()});
+                 : MemberFlags{.listen_before_bootstrap = absl::InfiniteDuration()});
 }
 
 void GroupAdministrator::ContinueReplacement() {

@@ -22,7 +22,7 @@ void GroupClients::Begin() {
   Repeat(&GroupClients::ReadCopyRate, absl::Milliseconds(200));
   Repeat(&GroupClients::WriteHold, absl::Milliseconds(400));
   Repeat(&GroupClients::ReadHolds, absl::Milliseconds(600));
-  Repeat(&GroupClients::WriteBorder, absl::Milliseconds(800));
+  Repeat(&GroupClients::WriteBoundary, absl::Milliseconds(800));
   Repeat(&GroupClients::EditUsers, absl::Milliseconds(800));
 }
 
@@ -141,7 +141,7 @@ void GroupClients::ReadHolds() {
       });
 }
 
-void GroupClients::WriteBorder() {
+void GroupClients::WriteBoundary() {
   if (!MayWrite()) return;
   pd::v1::SetBorderRequest request;
   request.set_cluster_id(world_.oracle.cluster_id());
@@ -152,7 +152,7 @@ void GroupClients::WriteBorder() {
                const bool is_kept = reply.ok() || absl::IsFailedPrecondition(reply.status());
                if (!is_kept) return world_.oracle.SawError(reply.status());
                world_.Count("borders");
-               world_.oracle.WroteBorder(key);
+               world_.oracle.WroteBoundary(key);
              });
 }
 

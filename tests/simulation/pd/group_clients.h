@@ -47,7 +47,7 @@ class GroupClients {
   void ReadCopyRate();
   void WriteHold();
   void ReadHolds();
-  void WriteBorder();
+  void WriteBoundary();
   void EditUsers();
   void ChangeUsers(uint64_t version, std::set<std::string> names);
 

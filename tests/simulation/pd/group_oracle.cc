@@ -90,9 +90,9 @@ void GroupOracle::SawRecords(const pd::SavedState& saved) {
   std::set<std::string> names;
   for (const pd::SavedUser& one : saved.user_records.all) names.insert(one.user.name);
   SawUsers(promises_, saved.user_records.settings.version, names);
-  std::set<std::string> borders = borders_;
-  for (const std::string& key : saved.borders) borders.erase(key);
-  if (!borders.empty()) Violate("the records lack the border " + *borders.begin());
+  std::set<std::string> boundaries = boundaries_;
+  for (const std::string& key : saved.boundaries) boundaries.erase(key);
+  if (!boundaries.empty()) Violate("the records lack the border " + *boundaries.begin());
 }
 
 }  // namespace nokv::simulation

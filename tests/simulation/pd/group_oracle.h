@@ -57,7 +57,7 @@ class GroupOracle {
   // Call this before the release is sent.
   void ForgetHold(const std::string& name) { holds_.erase(name); }
 
-  void WroteBorder(std::string key) { borders_.insert(std::move(key)); }
+  void WroteBoundary(std::string key) { boundaries_.insert(std::move(key)); }
 
   // A valid call has failed. Only an error that asks the client to try again is allowed.
   void SawError(const absl::Status& status);
@@ -85,7 +85,7 @@ class GroupOracle {
   Issued timestamps_;
   Issued ids_;
   std::map<std::string, uint64_t> holds_;  // With their place among the acknowledged ones.
-  std::set<std::string> borders_;
+  std::set<std::string> boundaries_;
   std::map<uint64_t, std::set<std::string>> users_;  // By version.
   uint64_t limits_lead_from_ms_ = UINT64_MAX;
   uint64_t lead_ms_ = 0;

@@ -89,7 +89,7 @@ void MemberHost::Launch() {
       .first_regions = {Region{.id = 1, .peers = {Peer{.id = 2, .store = 1}}}},
       .address = flags_.advertised.empty() ? address_ : flags_.advertised,
       .join = flags_.join,
-      .listen_before_founding = flags_.listen_before_founding,
+      .listen_before_bootstrap = flags_.listen_before_bootstrap,
       .log_entries_kept = world_.options.log_entries_kept,
       .page_bytes = world_.options.page_bytes,
       .expected_cluster_id = flags_.expected_cluster_id};

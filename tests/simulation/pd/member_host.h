@@ -30,7 +30,7 @@ enum class Ending : uint8_t {
 // The command line of a process.
 struct MemberFlags {
   std::vector<std::string> join = {};
-  absl::Duration listen_before_founding = pd::MemberOptions().listen_before_founding;
+  absl::Duration listen_before_bootstrap = pd::MemberOptions().listen_before_bootstrap;
   uint64_t cluster_id = 0;
   uint64_t expected_cluster_id = 0;
   std::string advertised = {};  // Empty for the machine's own address.
