@@ -309,7 +309,7 @@ for port in 6380 6381; do
     fail "port $port needs no user"
 done
 says TLS "$nokv" kv get zoe || fail "PD takes plain text"
-says "sign in" "$nokv" kv get --tls-ca "$secrets/ca.pem" zoe || fail "PD needs no user"
+says "authenticate with" "$nokv" kv get --tls-ca "$secrets/ca.pem" zoe || fail "PD needs no user"
 says 401 curl --silent --include --cacert "$secrets/ca.pem" https://127.0.0.1:9101/metrics ||
   fail "metrics need no user"
 says 401 curl --silent --include --cacert "$secrets/ca.pem" https://127.0.0.1:9110/ ||

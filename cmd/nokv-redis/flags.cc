@@ -130,8 +130,9 @@ void Describe(CLI::App& app, Words& words) {
                  "memory if that is less. With a cluster: memory of the whole gateway. Default: "
                  "that of the machine or container")
       ->type_name("BYTES");
-  app.add_option("--scrub-interval", words.scrub_interval,
-                 "How often to check all files for damage; inf: never. Default: 168h")
+  app.add_option(
+         "--scrub-interval", words.scrub_interval,
+         "Interval of the scrub, which checks all files for damage; inf: never. Default: 168h")
       ->type_name("TIME");
   DescribeSecurity(app, words);
   app.add_flag("--no-io-uring", words.avoids_io_uring,
@@ -144,8 +145,8 @@ void Describe(CLI::App& app, Words& words) {
       ->type_name("N")
       ->check(CLI::Range(0, static_cast<int>(hot::WriteLimit::kWritesPerSecondMax)));
   app.add_option("--metrics-addr", words.metrics_address,
-                 "Address for a page for browsers, and for /metrics, /debug/vars, /healthz and "
-                 "/readyz. Without this flag they are not served")
+                 "Address for the dashboard, /metrics, /debug/vars, /healthz and /readyz. Without "
+                 "this flag they are not served")
       ->type_name("HOST:PORT");
   app.add_option("--log-level", words.log_level,
                  "Log level: trace, debug, info, warning, error or off")

@@ -135,7 +135,7 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
                                 AdminPagesOf(metrics, *dashboard, service, host, is_stopping),
                                 &service.security.guard()));
     address.port = admin->port();
-    spdlog::info("page at {} and metrics on {}", PageUrl(address, settings),
+    spdlog::info("dashboard page at {} and metrics on {}", PageUrl(address, settings),
                  server::ToText(address));
     service.security.NoteListening(server::ToText(address));
   }

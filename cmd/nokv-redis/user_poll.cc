@@ -54,7 +54,8 @@ void UserPoll::NoteOutcome(const absl::Status& status) {
 }
 
 std::string_view UserPoll::problem(bool has_pd) const {
-  if (is_refused_) return "PD refuses to tell this gateway the users, so nobody can sign in";
+  if (is_refused_)
+    return "PD refuses to tell this gateway the users, so no client can authenticate";
   if (!has_pd) return {};
   if (directory_.Current() == nullptr) return "the users have not been read from PD yet";
   if (failures_ <= kPollFailuresIgnored) return {};

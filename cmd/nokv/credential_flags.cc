@@ -72,10 +72,11 @@ void AddCredentialFlags(CLI::App& command, CredentialFlags& flags) {
         ->group("Credentials")
         ->type_name("FILE");
   };
-  add("--tls-ca", flags.tls_ca, "NOKV_TLS_CA", "Use TLS, and trust the authorities in this file");
-  add("--tls-cert", flags.tls_cert, "NOKV_TLS_CERT", "Sign in with this certificate");
+  add("--tls-ca", flags.tls_ca, "NOKV_TLS_CA", "Use TLS, and trust the CAs in this file");
+  add("--tls-cert", flags.tls_cert, "NOKV_TLS_CERT",
+      "Authenticate with this client certificate (mTLS)");
   add("--tls-key", flags.tls_key, "NOKV_TLS_KEY", "Private key of the certificate");
-  add("--user", flags.user, "NOKV_USER", "Sign in as this user, with a password, over TLS")
+  add("--user", flags.user, "NOKV_USER", "Authenticate as this user, with a password, over TLS")
       ->type_name("NAME");
   command
       .add_option("--password-file", flags.password_file,
@@ -107,10 +108,11 @@ absl::StatusOr<net::Credentials> CredentialsOf(const CredentialFlags& flags,
 
 absl::Status WithCredentialHint(const absl::Status& status) {
   if (!absl::IsUnauthenticated(status)) return status;
-  return absl::UnauthenticatedError(fmt::format(
-      "{}\n--tls-ca FILE turns TLS on and names the authority; sign in with --user NAME, "
-      "or with --tls-cert FILE and --tls-key FILE",
-      StdView(status.message())));
+  return absl::UnauthenticatedError(
+      fmt::format("{}\n"
+                  "--tls-ca FILE turns TLS on and names the CA; authenticate with --user NAME, or "
+                  "with --tls-cert FILE and --tls-key FILE",
+                  StdView(status.message())));
 }
 
 }  // namespace nokv::cli

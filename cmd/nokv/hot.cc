@@ -41,8 +41,8 @@ absl::StatusOr<nlohmann::ordered_json> HotOfProcess(const HotFlags& flags,
   if (lists == variables.end()) {
     return WithHint(
         NotFoundError("the process at {} counts no hot keys, or hides them", flags.expvar),
-        "for a cluster use --pd-addr; while users are checked, only administrators see keys; an "
-        "embedded nokv-redis may need an upgrade");
+        "for a cluster use --pd-addr; while authentication is enabled, only administrators see "
+        "keys; an embedded nokv-redis may need an upgrade");
   }
   return FirstHotRows(*lists, flags.limit);
 }

@@ -103,10 +103,9 @@ void AddPlaceFlags(CLI::App& command, placement::Words& words) {
                   "topology file, else --addr, with this machine's name in place of 0.0.0.0")
       ->type_name("HOST:PORT");
   command
-      .add_option(
-          "--join", words.join,
-          "With an empty directory, become a member of the cluster of these PDs. All members "
-          "may get the list of all: then the first one founds the cluster")
+      .add_option("--join", words.join,
+                  "With an empty directory, become a member of the cluster of these PDs. All "
+                  "members may get the list of all: then the first one bootstraps the cluster")
       ->type_name("HOST:PORT,...");
   command
       .add_option("--member", words.member,
@@ -119,13 +118,13 @@ void AddFlags(CLI::App& command, placement::Words& words) {
   AddPlaceFlags(command, words);
   command
       .add_option("--metrics-addr", words.metrics_addr,
-                  "Address for the page, /metrics, /debug/vars, /healthz and /readyz. Without this "
-                  "flag they are not served")
+                  "Address for the dashboard, /metrics, /debug/vars, /healthz and /readyz. Without "
+                  "this flag they are not served")
       ->type_name("HOST:PORT");
   command
       .add_option("--advertise-metrics-addr", words.advertise_metrics_addr,
-                  "Where browsers reach the page, if a container or a proxy changes its address. "
-                  "The log and the other members' pages name it")
+                  "Where browsers reach the dashboard, if a container or a proxy changes its "
+                  "address. The log and the other members' dashboards name it")
       ->type_name("HOST:PORT");
   command
       .add_option(
@@ -138,14 +137,14 @@ void AddFlags(CLI::App& command, placement::Words& words) {
       ->check(CheckWhole);
   command
       .add_option("--gc-lag", words.gc_lag,
-                  "Keep old versions of keys for at least this long, from 1s to 720h. Snapshots "
-                  "and transactions can't be older. Without this flag: 10m, but 5s while a disk is "
-                  "full")
+                  "Lag of the GC safe point: keep old versions for at least this long, from 1s to "
+                  "720h. Snapshots and transactions can't be older. Without this flag: 10m, but 5s "
+                  "while a disk is full")
       ->type_name("TIME");
   command
       .add_option("--store-down-after", words.store_down_after,
-                  "Replace the replicas of a store that has been silent for this long, from 5s to "
-                  "720h")
+                  "Replace the replicas of a store that has been unreachable for this long, from "
+                  "5s to 720h")
       ->type_name("TIME");
   command
       .add_option("--region-size", words.region_size,
@@ -161,8 +160,9 @@ void AddFlags(CLI::App& command, placement::Words& words) {
                   "Merge small regions only this long after a split, from 1s to 720h; off: never")
       ->type_name("TIME");
   command
-      .add_option("--scrub-interval", words.scrub_interval,
-                  "How often to check all files for damage; inf: never. Default: 168h")
+      .add_option(
+          "--scrub-interval", words.scrub_interval,
+          "Interval of the scrub, which checks all files for damage; inf: never. Default: 168h")
       ->type_name("TIME");
   daemon::AddDaemonTlsFlags(command, words.tls);
   command

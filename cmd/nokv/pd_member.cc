@@ -75,7 +75,7 @@ absl::StatusOr<std::string> ChangeMember(const MemberFlags& flags,
   if (status.ok()) return member->member().address();
   if (health::CountSpareVoters(view) < 0) {
     return WithHint(UnavailableError("{}", fmt::join(MemberProblems(view), "; ")),
-                    "start the silent members; if they are lost for good, see `nokv pd-member "
+                    "start the unreachable members; if they are lost for good, see `nokv pd-member "
                     "recover --help`");
   }
   const bool may_be_done = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);

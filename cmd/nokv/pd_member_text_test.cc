@@ -32,7 +32,7 @@ TEST_CASE("silent members, wrong clocks and slow disks of PD are problems", "[cl
   view.mutable_members(2)->set_is_silent(true);
   view.mutable_members(2)->set_clock_ahead_ms(60'000);
   CHECK(MemberProblems(view) ==
-        Lines{"PD member 3 at pd3:1 is silent",
+        Lines{"PD member 3 at pd3:1 is silent (unreachable)",
               "PD member 1 at pd1:1 has a disk that hangs or is slow",
               "PD member 2 at pd2:1 has a clock that is behind the others"});
   CHECK_THAT(MembersText(view), Contains("-60.0s") && !Contains("+60.0s"));
@@ -48,7 +48,7 @@ TEST_CASE("the status names the faults and the broken links of members", "[cli]"
   fault.set_cause(meta::v1::HEALTH_CAUSE_DISK_FAILED);
   fault.set_detail("EIO\n\xff");
   CHECK(MemberProblems(view) ==
-        Lines{"PD member 3 at pd3:1 is silent",
+        Lines{"PD member 3 at pd3:1 is silent (unreachable)",
               "PD member 1 at pd1:1 can't reach PD member 2 at pd2:1",
               "PD member 3 at pd3:1 has a disk that has failed or is read-only: EIO??"});
 }

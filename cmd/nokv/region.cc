@@ -185,7 +185,7 @@ void AddChangeFlags(CLI::App& command, RegionFlags& flags) {
 
 void AddRegion(CLI::App& app, Action& chosen) {
   CLI::App& region = *app.add_subcommand(
-      "region", "Show, split, balance, compare and recover the regions of a cluster");
+      "region", "Show, split, rebalance, check and recover the regions of a cluster");
   region.require_subcommand(1);
   const auto flags = std::make_shared<RegionFlags>();
   CLI::App& list =
@@ -203,8 +203,7 @@ void AddRegion(CLI::App& app, Action& chosen) {
   AddRegionBalance(region, chosen);
   AddChangeFlags(AddPdCommand(region, chosen, flags,
                               {.name = "add-peer",
-                               .description = "Copy a region to another store, which then has "
-                                              "a vote",
+                               .description = "Add a voting replica of a region on another store",
                                .example = "nokv region add-peer 1 4"},
                               AddReplica),
                  *flags);

@@ -145,36 +145,37 @@ absl::Status ShowReplicas(const BalanceFlags& flags) {
 
 void AddRegionBalance(CLI::App& region, Action& chosen) {
   const auto flags = std::make_shared<BalanceFlags>();
-  CLI::App& balance = AddPdCommand(
-      region, chosen, flags,
-      {.name = "balance",
-       .description = "Show what PD splits, moves and merges, and change how fast it copies",
-       .example = "nokv region balance --copy-rate 64MiB --copies 4"},
-      ShowBalancing);
+  CLI::App& balance = AddPdCommand(region, chosen, flags,
+                                   {.name = "balance",
+                                    .description = "Show how PD rebalances, splits and merges "
+                                                   "regions, and limit the rate of Raft snapshots",
+                                    .example = "nokv region balance --copy-rate 64MiB --copies 4"},
+                                   ShowBalancing);
   balance
       .add_option("--copy-rate", flags->copy_rate,
-                  "Bytes a second for all copies to one store: at least 1MiB, or `default`")
+                  "Bytes a second for all Raft snapshots to one store: at least 1MiB, or `default`")
       ->type_name("BYTES");
-  balance.add_option("--copies", flags->copies, "Number of copies to one store at a time")
+  balance.add_option("--copies", flags->copies, "Number of Raft snapshots to one store at a time")
       ->check(CLI::Range(1, kCopiesMax))
       ->type_name("N");
   AddPdCommand(
       region, chosen, flags,
       {.name = "pause",
-       .description = "Stop moves, merges and splits by load. Repairs and other splits go on",
+       .description =
+           "Pause rebalancing: moves, merges and splits by load. Repairs and other splits go on",
        .example = "nokv region pause"},
       PauseBalancing);
   AddPdCommand(region, chosen, flags,
                {.name = "resume",
-                .description = "Continue moves, merges and splits by load",
+                .description = "Resume rebalancing: moves, merges and splits by load",
                 .example = "nokv region resume"},
                ResumeBalancing);
-  CLI::App& replicas =
-      AddPdCommand(region, chosen, flags,
-                   {.name = "replicas",
-                    .description = "Show or set the number of replicas of all regions",
-                    .example = "nokv region replicas 5"},
-                   ShowReplicas);
+  CLI::App& replicas = AddPdCommand(
+      region, chosen, flags,
+      {.name = "replicas",
+       .description = "Show or set the replication factor: the number of replicas of each region",
+       .example = "nokv region replicas 5"},
+      ShowReplicas);
   replicas.add_flag("--yes", flags->is_confirmed, "Lower the number without confirmation");
   replicas.add_option("number", flags->replicas, "1 to 9, or 0 to let each region keep its number")
       ->check(CLI::Range(0, kReplicasMax))

@@ -27,7 +27,7 @@ struct BoundaryFlags : PdFlags {
 absl::StatusOr<std::string> BoundaryOf(const BoundaryFlags& flags) {
   ASSIGN_OR_RETURN(std::string key, BoundFromText(flags.key));
   if (!key.empty()) return key;
-  return WithHint(InvalidArgumentError("no border can be before the first key"),
+  return WithHint(InvalidArgumentError("no boundary can be before the first key"),
                   "choose a key that is not empty, and not -");
 }
 
@@ -72,7 +72,7 @@ absl::Status SplitAtKey(const BoundaryFlags& flags) {
   } else if (*region == 0) {
     PrintLine(fmt::format("the split at {} has begun; `nokv region list` shows its result", text));
   } else {
-    PrintLine(fmt::format("region {} begins at {}; no merge removes this border", *region, text));
+    PrintLine(fmt::format("region {} begins at {}; no merge removes this boundary", *region, text));
   }
   return absl::OkStatus();
 }
@@ -89,15 +89,17 @@ absl::Status ReleaseBoundary(const BoundaryFlags& flags) {
     const nlohmann::ordered_json out = {{"key", text}, {"is_released", true}};
     PrintLine(JsonText(out));
   } else {
-    PrintLine(fmt::format("the border at {} is released: small regions beside it may merge", text));
+    PrintLine(
+        fmt::format("the boundary at {} is released: small regions beside it may merge", text));
   }
   return absl::OkStatus();
 }
 
 void AddBoundaryArgument(CLI::App& command, BoundaryFlags& flags) {
   command
-      .add_option("key", flags.key,
-                  R"(First key after the border: text with \xHH for any byte, or hex: and digits)")
+      .add_option(
+          "key", flags.key,
+          R"(Split key, the first key of the right region: text with \xHH for any byte, or hex: and digits)")
       ->required()
       ->type_name("");
 }
@@ -106,24 +108,25 @@ void AddBoundaryArgument(CLI::App& command, BoundaryFlags& flags) {
 
 void AddRegionBoundaries(CLI::App& region, Action& chosen) {
   const auto flags = std::make_shared<BoundaryFlags>();
-  CLI::App& split = AddPdCommand(
-      region, chosen, flags,
-      {.name = "split",
-       .description = "Split a region at a key, and wait until that is done. No merge removes the "
-                      "border until it is released",
-       .example = "nokv region split user:5000"},
-      SplitAtKey);
+  CLI::App& split =
+      AddPdCommand(region, chosen, flags,
+                   {.name = "split",
+                    .description = "Split a region at a key, and wait until that is done. The "
+                                   "boundary is pinned: no merge removes it until it is released",
+                    .example = "nokv region split user:5000"},
+                   SplitAtKey);
   AddBoundaryArgument(split, *flags);
-  split.add_flag("--no-wait", flags->no_wait, "Return as soon as PD has accepted the border");
+  split.add_flag("--no-wait", flags->no_wait, "Return as soon as PD has accepted the split key");
   split.add_flag("--keep")->description(
-      "Has no effect: a border that PD has made at this key is always kept");
-  AddBoundaryArgument(AddPdCommand(region, chosen, flags,
-                                   {.name = "release",
-                                    .description = "Let merges remove a border from `nokv region "
-                                                   "split` or from the topology file",
-                                    .example = "nokv region release user:5000"},
-                                   ReleaseBoundary),
-                      *flags);
+      "Has no effect: a boundary that PD has made at this key is always pinned");
+  AddBoundaryArgument(
+      AddPdCommand(region, chosen, flags,
+                   {.name = "release",
+                    .description = "Unpin a region boundary, so that merges may remove it: one "
+                                   "from `nokv region split` or from the topology file",
+                    .example = "nokv region release user:5000"},
+                   ReleaseBoundary),
+      *flags);
 }
 
 }  // namespace nokv::cli

@@ -183,8 +183,8 @@ void AddRegionCompare(CLI::App& region, Action& chosen) {
   CLI::App& command = AddPdCommand(
       region, chosen, flags,
       {.name = "compare",
-       .description = "Compare the data of a region's replicas now, or of all regions. Replicas "
-                      "that differ are replaced. The exit code is 1 if there are any",
+       .description = "Run a consistency check on the replicas of a region, or of all regions. "
+                      "Replicas that differ are replaced. The exit code is 1 if there are any",
        .example = "nokv region compare 1"},
       RunCompare);
   command.add_option("region", flags->region, "ID of the region. Default: all regions")

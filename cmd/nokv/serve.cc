@@ -85,30 +85,31 @@ void AddTimesAndLimits(CLI::App& command, serve::Words& words) {
   command
       .add_option("--raft-log-bytes-max", words.raft_log_bytes_max,
                   "Size of the Raft log to keep for stores that are down. A store that misses more "
-                  "copies its regions. Default: 10 % of the free space, from 1GiB to 16GiB")
+                  "needs Raft snapshots. Default: 10 % of the free space, from 1GiB to 16GiB")
       ->type_name("BYTES");
   command
       .add_option("--compare-interval", words.compare_interval,
-                  "How often to compare the replicas of a region that was written to; inf: never")
+                  "Interval of the consistency check of a region that was written to; inf: never")
       ->type_name("TIME");
   command
       .add_option("--scrub-interval", words.scrub_interval,
-                  "How often to check all files for damage; inf: never. Default: 168h, or a "
-                  "--compare-interval below 24h")
+                  "Interval of the scrub, which checks all files for damage; inf: never. Default: "
+                  "168h, or a --compare-interval below 24h")
       ->type_name("TIME");
   command
       .add_option("--sleep-after", words.sleep_after,
-                  "Time without requests after which a region stops its heartbeats; inf: never")
+                  "Time without requests after which a region hibernates and stops its heartbeats; "
+                  "inf: never")
       ->type_name("TIME");
   command
       .add_option("--key-writes-max", words.key_writes_max,
                   "Refuse the writes to a key that exceed so many a second. 0 for no limit")
       ->check(CheckWhole)
       ->type_name("N");
-  command.add_flag("--lease-reads", words.lease_reads,
-                   "Read without asking another store. Reads are faster, but rely on the rates of "
-                   "the clocks, and an election after a crash takes about a second. Give it to all "
-                   "stores");
+  command.add_flag(
+      "--lease-reads", words.lease_reads,
+      "Use leader leases for reads instead of ReadIndex. Reads are faster, but rely on the rates "
+      "of the clocks, and an election after a crash takes about a second. Give it to all stores");
 }
 
 void AddFlags(CLI::App& command, serve::Words& words) {
@@ -164,7 +165,7 @@ void AddFlags(CLI::App& command, serve::Words& words) {
       .add_option("--pd-addr", words.pd_addr,
                   "Addresses of members of PD. Default: from the topology file")
       ->type_name("HOST:PORT[,...]");
-  command.add_option("--pd-timeout", words.pd_timeout, "Longest time for a call to PD")
+  command.add_option("--pd-timeout", words.pd_timeout, "Timeout for a call to PD")
       ->type_name("TIME");
   command
       .add_option("--peer", words.peers,

@@ -201,7 +201,7 @@ class PdProcess final : public Process {
                                   .site = site},
                                  &security_->guard()));
     dashboard_ticker_.emplace(dashboard::Dashboard::kTickInterval, [this] { dashboard_->Tick(); });
-    spdlog::info("the cluster's page is at {}", url);
+    spdlog::info("dashboard: the cluster's page is at {}", url);
     return absl::OkStatus();
   }
 

@@ -46,10 +46,10 @@ std::vector<Figure> StoreCounters(const store::Statistics& from) {
       {"records_read", "Versions and other records of keys that reads have visited",
        from.records_read},
       {"read_confirmations", "Confirmations of leadership that reads shared", from.read_rounds},
-      {"read_questions", "Questions to other stores, each for the reads of many regions",
+      {"read_questions", "ReadIndex requests to other stores, each for many regions",
        from.questions},
       {"read_leases", "Confirmations that a lease gave without a message", from.leased_reads},
-      {"read_fallbacks", "Confirmations that needed heartbeats after a question had failed",
+      {"read_fallbacks", "ReadIndex requests that fell back to Raft heartbeats",
        from.read_fallbacks},
       {"timestamp_calls", "Calls for timestamps that writes shared", from.timestamp_calls},
       {"messages_dropped", "Messages of other stores without room or peer", from.messages_dropped},
@@ -59,17 +59,18 @@ std::vector<Figure> StoreCounters(const store::Statistics& from) {
       {"elections_after_timeout", "Won without a transfer or split", from.elections_after_timeout},
       {"splits", "Splits that peers here have applied", from.splits},
       {"merges", "Regions that peers here have absorbed", from.merges},
-      {"sleeps", "Times that a region led from here fell asleep", from.sleeps},
+      {"sleeps", "Times that a region led from here hibernated", from.sleeps},
       {"compactions", "Times that a region's log was truncated", from.compactions},
       {"versions_deleted", "Old versions of keys that garbage collection deleted from here",
        from.versions_deleted},
-      {"region_copies", "Regions copied from other stores", from.copies_done},
-      {"copied_in_bytes", "Rows received for copies of regions", from.copied_in_bytes},
-      {"copied_out_bytes", "Rows sent to stores that copy regions", from.copied_out_bytes},
-      {"comparisons", "Comparisons of replicas, in regions led from here", from.comparisons},
-      {"replicas_different", "Replicas that these comparisons found to differ from the majority",
+      {"region_copies", "Raft snapshots received", from.copies_done},
+      {"copied_in_bytes", "Rows received in Raft snapshots", from.copied_in_bytes},
+      {"copied_out_bytes", "Rows sent in Raft snapshots", from.copied_out_bytes},
+      {"comparisons", "Consistency checks in regions led from here", from.comparisons},
+      {"replicas_different", "Replicas that these checks found to differ from the majority",
        from.replicas_different},
-      {"undecided_comparisons", "Comparisons of replicas that differ without an equal majority",
+      {"undecided_comparisons",
+       "Consistency checks of replicas that differ without an equal majority",
        from.comparisons_undecided},
       {"busy_refusals", "Commands refused because the store was busy", from.refused_busy},
   };
@@ -237,8 +238,8 @@ Families Metrics::Collect() const {
                        "Above this the log is truncated, whether all stores have it or not"},
                       Number(log.held_bytes_max)));
   auto left = GaugeFamily({"nokv_store_regions_left_behind",
-                           "Regions in which a store lacks truncated entries and needs a new copy, "
-                           "as far as this store knows"});
+                           "Regions in which a store lacks truncated entries and needs a Raft "
+                           "snapshot, as far as this store knows"});
   for (const auto& [store, regions] : overview.left_behind) {
     AddValue(left, Number(regions), {{"store", std::to_string(store)}});
   }

@@ -93,7 +93,7 @@ class StoreProcess final : public Process {
     ASSIGN_OR_RETURN(db_, OpenDatabase(settings_, &report));
     summary_.recovery_seconds = report.seconds;
     const auto wait = [this](absl::Duration time) {
-      spdlog::info("waiting {} for the end of the leases that the last process has promised",
+      spdlog::info("waiting {} for the end of the leases that the last process has granted",
                    absl::FormatDuration(time));
       clock_.SleepFor(time);
     };

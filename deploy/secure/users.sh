@@ -32,7 +32,7 @@ add_prometheus() {
 
 status=$(retry manage auth status --json)
 if [[ $status == *'"is_checking": true'* ]]; then
-  echo "checking is on"
+  echo "authentication is enabled"
   exit 0
 fi
 if [[ ! -f $password_file ]] || ! grep --quiet . "$password_file"; then

@@ -41,7 +41,7 @@ class EmbeddedUserStore final : public users::UserStore {
     MutexLock lock(mutex_);
     const std::shared_ptr<const users::UserSet> before = directory_.Current();
     if (before->version() != version) {
-      return absl::AbortedError("somebody else has changed the users");
+      return absl::AbortedError("another client has changed the users");
     }
     if (change.empty()) return absl::OkStatus();
     ASSIGN_OR_RETURN(users::UserSet after, before->With(change, version + 1));

@@ -63,14 +63,14 @@ class DryRunFetcher final : public Fetcher {
   bool may_read_newest() const override { return false; }
 
   absl::Status Await(absl::FunctionRef<bool()> /*has_arrived*/) override {
-    return absl::CancelledError("a trial does not wait");
+    return absl::CancelledError("a dry run does not wait");
   }
 
   absl::Status Step(size_t steps) override {
     const bool is_time = (steps_ + steps) / kStepsPerCheck != steps_ / kStepsPerCheck;
     steps_ += steps;
     has_ended_ = has_ended_ || steps_ > steps_max_ || (is_time && !check_().ok());
-    return has_ended_ ? absl::OutOfRangeError("the trial has ended") : absl::OkStatus();
+    return has_ended_ ? absl::OutOfRangeError("the dry run has ended") : absl::OkStatus();
   }
 
   absl::StatusOr<std::optional<backend::AddOutcome>> Add(const std::string& /*key*/,

@@ -97,7 +97,7 @@ void DivideRest(const KeyScan& scan, std::vector<ScanPart>& parts) {
 
 absl::StatusOr<ScannedKeys> ScanKeys(SnapshotData& data, Fetcher& fetcher, const KeyScan& scan) {
   RETURN_IF_ERROR(fetcher.RequireSnapshot());
-  if (fetcher.is_dry_run()) return absl::CancelledError("a trial scans no keys");
+  if (fetcher.is_dry_run()) return absl::CancelledError("a dry run scans no keys");
   std::vector<ScanPart> parts = {ScanPart(scan, scan.start, scan.end, kKeyPageRowsMax)};
   while (!std::ranges::all_of(parts, &ScanPart::is_done)) {
     for (ScanPart& part : parts) {

@@ -147,7 +147,7 @@ absl::StatusOr<bool> TransactionKeyspace::Visit(Rest& rest,
       continue;
     }
     if (!part) {
-      if (is_dry_run()) return absl::CancelledError("a trial reads no long ranges");
+      if (is_dry_run()) return absl::CancelledError("a dry run reads no long ranges");
       const client::ScanRequest request = NextPageOf(rest);
       const Future<client::ScanPage> answer = data_.Scan(request);
       RETURN_IF_ERROR(fetcher_.Await([&answer] { return answer->has_value(); }));

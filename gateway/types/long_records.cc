@@ -127,7 +127,7 @@ absl::StatusOr<std::vector<std::string>> JoinPieces(Keyspace& keyspace,
   RETURN_IF_ERROR(keyspace.VisitRecords(ranges, append));
   for (size_t i = 0; i < joined.size(); ++i) {
     if (joined[i].size() == references[i].size) continue;
-    return DataLossError("the pieces of an element have {} bytes instead of {}", joined[i].size(),
+    return DataLossError("the chunks of an element have {} bytes instead of {}", joined[i].size(),
                          references[i].size);
   }
   return joined;

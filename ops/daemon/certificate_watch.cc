@@ -61,7 +61,7 @@ void CertificateWatch::WarnOfExpiry(std::vector<Line>& lines) {
   const std::shared_ptr<const tls::Material> material = certificates_.Current();
   warn("certificate", certificates_.settings().cert_file,
        {material->certificate_start_ms, material->certificate_expiry_ms});
-  warn("authority", certificates_.settings().ca_file,
+  warn("CA certificate", certificates_.settings().ca_file,
        {material->authority_start_ms, material->authority_expiry_ms});
 
   const uint64_t now_nanos = clock_.MonotonicNanos();

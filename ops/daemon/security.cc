@@ -108,11 +108,12 @@ class DaemonSecurity final : public Security {
         Gauge({"nokv_tls_reload_failing",
                "1 while the TLS files can't be used, and the previous ones stay in use"},
               is_reload_failing ? 1 : 0),
-        Counter({"nokv_sign_in_failures_total", "Sign-ins with wrong credentials"},
+        Counter({"nokv_sign_in_failures_total", "Failed authentication attempts"},
                 static_cast<double>(counts.auth_failures)),
         Counter({"nokv_refusals_total", "Calls and connections that were refused"},
                 static_cast<double>(counts.refusals)),
-        Gauge({"nokv_checks_users", "1 if callers must sign in, and have only their permissions"},
+        Gauge({"nokv_checks_users",
+               "1 if callers must authenticate, and have only their permissions"},
               users != nullptr && users->is_checking() ? 1 : 0)};
     if (guard_.certificates != nullptr) AddCertificateDates(families);
     return families;
@@ -173,7 +174,7 @@ CLI::Option* AddTlsFlag(CLI::App& app, const std::string& flag, std::string& fie
 
 void AddDaemonTlsFlags(CLI::App& app, TlsFlags& flags) {
   AddTlsFlag(app, "--tls-ca", flags.ca, "NOKV_TLS_CA",
-             "Authorities that sign nodes and clients (PEM)");
+             "CA certificates for nodes and clients (PEM)");
   AddTlsFlag(app, "--tls-cert", flags.cert, "NOKV_TLS_CERT",
              "Certificate of this process, then its chain");
   AddTlsFlag(app, "--tls-key", flags.key, "NOKV_TLS_KEY", "Private key of the certificate");
@@ -270,8 +271,9 @@ absl::StatusOr<std::unique_ptr<Security>> Security::Start(
   if (!settings) return std::make_unique<DaemonSecurity>(nullptr, nullptr);
   if (is_node && settings->ca_file.empty()) {
     return InvalidArgumentError(
-        "--tls-ca is missing\nthe processes of a cluster need the authority to check each other; "
-        "`nokv certs ca` calls its file ca.pem");
+        "--tls-ca is missing\n"
+        "the processes of a cluster need the CA to check each other; `nokv certs ca` calls its "
+        "file ca.pem");
   }
   tls::Settings of_server = *settings;
   of_server.is_server = !is_node;  // CheckIsNode() has the better message for nodes.

@@ -53,8 +53,8 @@ bool IsAwaited(const StoreStatus& store) {
 
 struct StoreTrouble {
   Level level = Level::kProblem;
-  std::string_view one = {};   // "is silent"
-  std::string_view many = {};  // "are silent"
+  std::string_view one = {};   // "has a full disk"
+  std::string_view many = {};  // "have full disks"
   std::string next_step = {};
 };
 
@@ -98,13 +98,13 @@ void AddRestore(const StatusResponse& status, uint64_t now_ms, Findings& out) {
   const pd::v1::Restore& restore = status.restore();
   out.push_back(
       {Level::kProblem,
-       fmt::format(
-           "the cluster has been closed for {}, because a restore or an import is not complete: {}",
-           ExactTime(now_ms - std::min(now_ms, restore.began_ms())),
-           cli::Escape(restore.description())),
+       fmt::format("the cluster has been in restore mode for {}, because a restore or an import is "
+                   "not complete: {}",
+                   ExactTime(now_ms - std::min(now_ms, restore.began_ms())),
+                   cli::Escape(restore.description())),
        restore.source() == kLostRestoreSource
-           ? "start all stores; if the cluster stays closed and the command has ended, run it "
-             "again with --start-over"
+           ? "start all stores; if the cluster stays in restore mode and the command has ended, "
+             "run it again with --start-over"
            : "wait: the cluster opens when it is complete; if its command has ended, run it "
              "again"});
 }
@@ -127,10 +127,11 @@ std::string StepForSilentStores(const StatusResponse& status, const std::vector<
 
 void AddStoreTroubles(const StatusResponse& status, Findings& out) {
   const std::vector<uint64_t> missed = StoresThat(status, IsMissed);
-  AddStores(
-      missed,
-      {.one = "is silent", .many = "are silent", .next_step = StepForSilentStores(status, missed)},
-      out);
+  AddStores(missed,
+            {.one = "is silent (unreachable)",
+             .many = "are silent (unreachable)",
+             .next_step = StepForSilentStores(status, missed)},
+            out);
   AddStores(StoresThat(status, IsFull),
             {.one = "has a full disk",
              .many = "have full disks",
@@ -146,12 +147,13 @@ void AddStoreTroubles(const StatusResponse& status, Findings& out) {
   for (const auto& replica : status.replicas_behind()) {
     if (replica.is_left_behind()) left.insert(replica.store_id());
   }
-  AddStores({left.begin(), left.end()},
-            {.one = "has replicas that need a new copy",
-             .many = "have replicas that need a new copy",
-             .next_step = "keep all stores running until the copies are done; they begin by "
-                          "themselves"},
-            out);
+  AddStores(
+      {left.begin(), left.end()},
+      {.one = "has replicas that need a Raft snapshot",
+       .many = "have replicas that need a Raft snapshot",
+       .next_step =
+           "keep all stores running until the snapshots have arrived; they begin by themselves"},
+      out);
   AddStores(StoresThat(status, IsNearlyFull),
             {.level = Level::kWarning,
              .one = "has a nearly full disk",
@@ -162,11 +164,12 @@ void AddStoreTroubles(const StatusResponse& status, Findings& out) {
 
 void AddTimeTroubles(const StatusResponse& status, Findings& out) {
   if (status.short_gc_lag_ms() > 0) {
-    out.push_back({Level::kProblem,
-                   fmt::format("old versions are kept for only {} while a disk is full, so that "
-                               "deletes free space; older snapshots need a hold",
-                               ExactTime(status.short_gc_lag_ms())),
-                   "make room on the full disk; then the usual time applies again"});
+    out.push_back(
+        {Level::kProblem,
+         fmt::format("old versions are kept for only {} while a disk is full, so that deletes free "
+                     "space; older snapshots need a service safe point (GC hold)",
+                     ExactTime(status.short_gc_lag_ms())),
+         "make room on the full disk; then the usual time applies again"});
   }
   if (!status.gives_timestamps()) {
     out.push_back({Level::kOutage, "PD gives no timestamps, because its disk hangs",
@@ -197,7 +200,7 @@ void AddRedundancy(const StatusResponse& status, Findings& out) {
         "shows them",
         status.tolerance().weakest_region_id());
     if (!StoresThat(status, IsMissed).empty()) {
-      next_step = "stop no other store until the silent ones are back or replaced";
+      next_step = "stop no other store until the unreachable ones are back or replaced";
     } else if (settings.replicas() == 1 || settings.replicas() == 2) {
       next_step = "raise the number of replicas with `nokv region replicas 3`";
     }
@@ -252,10 +255,12 @@ void AddGateways(const StatusResponse& status, Findings& out) {
   }
   if (!silent.empty()) {
     const bool is_one = silent.size() == 1;
-    out.push_back({Level::kWarning, GatewayNames(silent) + (is_one ? " is silent" : " are silent"),
-                   fmt::format("start {}, check the network to PD, or send the clients to another "
-                               "gateway; PD forgets a silent gateway after 5 minutes",
-                               is_one ? "it" : "them")});
+    out.push_back(
+        {Level::kWarning,
+         GatewayNames(silent) + (is_one ? " is silent (unreachable)" : " are silent (unreachable)"),
+         fmt::format("start {}, check the network to PD, or send the clients to another gateway; "
+                     "PD forgets an unreachable gateway after 5 minutes",
+                     is_one ? "it" : "them")});
   }
   // No gateway is ready while the cluster is closed, and that has its own finding.
   if (unready.empty() || status.has_restore()) return;
@@ -320,7 +325,7 @@ Findings StalledTaskFindings(const StatusResponse& status) {
   if (!status.repairs_wait_for().empty()) {
     out.push_back({Level::kWarning,
                    "the repairs make no progress: " + cli::Escape(status.repairs_wait_for()),
-                   "start the silent stores, or add a healthy store with `nokv serve`"});
+                   "start the unreachable stores, or add a healthy store with `nokv serve`"});
   }
   return out;
 }
@@ -365,11 +370,12 @@ Findings FindingsOf(const StatusResponse& status, const pd::v1::MembersResponse&
                                cli::Counted(status.regions_not_heard(), "region", "regions")),
                    "wait a few seconds until the stores have reported"});
   } else {
-    AddStores(StoresThat(status, IsAwaited),
-              {.one = "has not reported since PD's leader started",
-               .many = "have not reported since PD's leader started",
-               .next_step = "wait a few seconds; a store that doesn't run then counts as silent"},
-              out);
+    AddStores(
+        StoresThat(status, IsAwaited),
+        {.one = "has not reported since PD's leader started",
+         .many = "have not reported since PD's leader started",
+         .next_step = "wait a few seconds; a store that doesn't run then counts as unreachable"},
+        out);
   }
   for (Finding& finding : MemberFindings(members)) out.push_back(std::move(finding));
   AddScrubFindings(ScrubsOf(status, members), now_ms, out);

@@ -26,7 +26,7 @@ enum class Level : uint8_t {
 
 struct Finding {
   Level level = Level::kProblem;
-  std::string text = {};       // "store 3 is silent"
+  std::string text = {};       // "store 3 has a full disk"
   std::string next_step = {};  // Never empty. Commands stand in backquotes.
 };
 

@@ -61,7 +61,7 @@ std::vector<AgedFinding> JudgeMembers(const MembersResponse& view) {
   if (view.cluster_id() == 0) return out;
   if (CountSpareVoters(view) < 0) {
     out.push_back({{Level::kOutage, "PD has no leader, because no majority of its members runs",
-                    "start the silent members; if they are lost for good, see `nokv pd-member "
+                    "start the unreachable members; if they are lost for good, see `nokv pd-member "
                     "recover --help`"}});
   } else if (view.leader_id() == 0) {
     out.push_back({{Level::kOutage, "PD has no leader",
@@ -77,7 +77,7 @@ std::vector<AgedFinding> JudgeMembers(const MembersResponse& view) {
   }
   for (const MemberStatus& member : view.members()) {
     if (!member.is_silent()) continue;
-    out.push_back({{Level::kProblem, NameOfMember(member) + " is silent",
+    out.push_back({{Level::kProblem, NameOfMember(member) + " is silent (unreachable)",
                     "start it, or repair its network; if it is lost for good, see \"Replace a "
                     "member\" in docs/operate/pd.md"},
                    member.silent_ms()});

@@ -121,7 +121,7 @@ TEST_CASE("the cause of a store's silence is named if it is known", "[answers]")
   CHECK(cluster.Findings().size() == 2);
   cluster.Stats(2).set_clock_ms(1'000);
   cluster.Stats(2).mutable_security()->set_certificate_expiry_ms(9'000);
-  CHECK(cluster.Findings().at(0) == "problem: store 2 is silent");
+  CHECK(cluster.Findings().at(0) == "problem: store 2 is silent (unreachable)");
   cluster.status.mutable_stores(1)->set_is_heard_by_stores(true);
   CHECK_THAT(cluster.Findings().at(0), Contains("store 2 can't reach PD"));
   cluster.status.mutable_stores(1)->set_silent_ms(8'000);
@@ -188,15 +188,15 @@ TEST_CASE("one silent store is a problem, and two are an outage", "[answers]") {
   Cluster cluster;
   cluster.Silence(2);
   CHECK(cluster.Findings() ==
-        Lines{"problem: store 2 is silent",
+        Lines{"problem: store 2 is silent (unreachable)",
               "warning: no more stores may fail, or some keys become unavailable"});
   CHECK_THAT(cluster.Judged().findings[0].next_step, Contains("`nokv store decommission 2`"));
   CHECK(cluster.Judged().spare_stores.level == Level::kWarning);
   CHECK_THAT(cluster.Judged().fullest_disk.detail, Contains("store 1"));
 
   cluster.Silence(3);
-  CHECK(cluster.Findings() ==
-        Lines{"outage: region 7 has lost its majority", "problem: stores 2, 3 are silent"});
+  CHECK(cluster.Findings() == Lines{"outage: region 7 has lost its majority",
+                                    "problem: stores 2, 3 are silent (unreachable)"});
   cluster.status.set_regions_without_leader(1);
   cluster.status.add_without_leader()->set_region_id(7);
   const Summary summary = cluster.Judged();
@@ -267,12 +267,13 @@ TEST_CASE("gateways, repairs and old backups are only warnings", "[answers]") {
   cluster.status.set_regions_in_repair(2);
   cluster.status.mutable_last_backup()->set_snapshot_ts(kHourMs << 18);
   CHECK(cluster.Findings(28 * kHourMs) ==
-        Lines{"warning: PD repairs 2 regions", "warning: gateway b\\xff:1 is silent",
+        Lines{"warning: PD repairs 2 regions", "warning: gateway b\\xff:1 is silent (unreachable)",
               "warning: gateway c:1 on \\x1b[2J is not ready: no PD\\x0a",
               "warning: the last backup is older than 26 h"});
   CHECK(cluster.Judged(27 * kHourMs).health.value == "Works, 3 warnings");
   for (int i = 0; i < 10; ++i) cluster.AddGateway("d:1").set_is_silent(true);
-  CHECK(cluster.Findings()[1] == "warning: gateways b\\xff:1, d:1, d:1 and 8 more are silent");
+  CHECK(cluster.Findings()[1] ==
+        "warning: gateways b\\xff:1, d:1, d:1 and 8 more are silent (unreachable)");
 }
 
 TEST_CASE("a restore and an import say what they are, and hide no failure", "[answers]") {

@@ -72,7 +72,7 @@ class PdClient {
   }
 
   virtual void SetBorder(v1::SetBorderRequest /*request*/, Done<v1::SetBorderResponse> done) {
-    done(UnimplementedError("this client does not change borders"));
+    done(UnimplementedError("this client does not change boundaries"));
   }
 
   virtual void RecoverRegions(v1::RecoverRegionsRequest /*request*/,

@@ -76,8 +76,8 @@ absl::Status CheckRedundancy(const v1::MembersResponse& view) {
   for (const v1::MemberStatus& row : view.members()) {
     if (row.member().is_learner() || !row.is_silent()) continue;
     return UnavailableError(
-        "this PD has no vote yet, and member {0} is silent; start it, or if this PD replaces it, "
-        "run `nokv pd-member remove {0}`",
+        "this PD has no vote yet, and member {0} is unreachable; start it, or if this PD replaces "
+        "it, run `nokv pd-member remove {0}`",
         row.member().id());
   }
   // The only learner beside a single voter can't get a vote. The next one waits for both.
@@ -148,8 +148,8 @@ absl::StatusOr<NextStep> PlanRemoval(const GroupView& view, raft::PeerId id) {
   }
   if (!HasMajority(change.roster, view.running)) {
     return FailedPreconditionError(
-        "PD's majority needs member {}, because other voters are silent; start or remove those "
-        "first",
+        "PD's majority needs member {}, because other voters are unreachable; start or remove "
+        "those first",
         id);
   }
   if (id != view.leader) return NextStep(std::move(change));
@@ -169,8 +169,9 @@ absl::StatusOr<NextStep> PlanTransfer(const GroupView& view, raft::PeerId id) {
     return FailedPreconditionError("PD member {} is a learner, and can't lead; choose a voter", id);
   }
   if (!view.running.contains(id)) {
-    return FailedPreconditionError("PD member {} at {} is silent; start it, or choose another one",
-                                   id, member->address());
+    return FailedPreconditionError(
+        "PD member {} at {} is unreachable; start it, or choose another one", id,
+        member->address());
   }
   return NextStep(PassLeadership{id});
 }

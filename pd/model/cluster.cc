@@ -19,7 +19,7 @@ Refused Contradiction(const Region& region, const Region& known) {
 
 absl::Status CheckBoundary(const std::string& key) {
   if (!key.empty() && key.size() <= kBoundaryBytesMax) return absl::OkStatus();
-  return InvalidArgumentError("a border of {} bytes; 1 to {} are allowed", key.size(),
+  return InvalidArgumentError("a boundary of {} bytes; 1 to {} are allowed", key.size(),
                               kBoundaryBytesMax);
 }
 
@@ -368,14 +368,15 @@ absl::Status Cluster::KeepBoundary(const std::string& key) {
   }
   if (boundaries_.IsKept(key)) {
     return FailedPreconditionError(
-        "this key of region {} is a kept border already; choose another key", known->region.id);
+        "this key of region {} is a pinned boundary already; choose another key", known->region.id);
   }
   if (boundaries_.kept().size() >= kBoundariesMax) {
-    return FailedPreconditionError("{} borders are kept, and no more are allowed; release some",
-                                   boundaries_.kept().size());
+    return FailedPreconditionError(
+        "{} boundaries are pinned, and no more are allowed; release some",
+        boundaries_.kept().size());
   }
   if (boundaries_.unmet().size() >= kUnmetBoundariesMax) {
-    return ResourceExhaustedError("{} borders wait for their splits; try again in a few seconds",
+    return ResourceExhaustedError("{} boundaries wait for their splits; try again in a few seconds",
                                   boundaries_.unmet().size());
   }
   boundaries_.Keep(key, regions_);
@@ -386,7 +387,7 @@ absl::Status Cluster::ReleaseBoundary(const std::string& key) {
   RETURN_IF_ERROR(CheckBoundary(key));
   if (boundaries_.Release(key)) return absl::OkStatus();
   return FailedPreconditionError(
-      "this key is no kept border; `nokv region list` shows the borders");
+      "this key is no pinned boundary; `nokv region list` shows the boundaries");
 }
 
 void Cluster::SetFounder(StoreId id) {

@@ -76,7 +76,8 @@ std::string MissingRedundancy(const Cluster& cluster, const StoreReport& report,
     return "this store is new, and waits until all regions have reported to PD";
   }
   if (CouldRestore(cluster, report.id, cluster.regions_with_few_voters())) {
-    return "this store is new, and waits for copies of the regions that have too few replicas";
+    return "this store is new, and waits for Raft snapshots of the regions that have too few "
+           "replicas";
   }
   return "";
 }

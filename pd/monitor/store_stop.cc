@@ -149,8 +149,7 @@ std::string StoreStopCheck::ExplainRisks() const {
   }
   if (!silent_stores_.empty()) {
     return fmt::format(
-        "{}: {} stopped or silent; start what is stopped, and wait until it has "
-        "caught up",
+        "{}: {} stopped or unreachable; start what is stopped, and wait until it has caught up",
         loss, StoresAre(silent_stores_));
   }
   if (!behind_stores_.empty()) {
@@ -173,7 +172,7 @@ StoreStop StoreStopCheck::Finish() const {
   }
   // Silence alone proves nothing: PD may be cut off from all stores, or the store may lead.
   if (is_silent_ && is_missed_by_leader_ && !votes_unseen) {
-    return safe("is silent and seems to have stopped already, so stopping it adds no risk");
+    return safe("is unreachable and seems to have stopped already, so stopping it adds no risk");
   }
   StoreStop stop = found_;
   if (!ignorance_.empty()) {
@@ -181,7 +180,7 @@ StoreStop StoreStopCheck::Finish() const {
   } else if (found_.regions_at_risk > 0) {
     stop.explanation = ExplainRisks();
   } else if (is_silent_) {
-    return safe("is silent, and its regions have their majorities without it");
+    return safe("is unreachable, and its regions have their majorities without it");
   } else if (regions_without_leader_ > 0) {
     stop.explanation = fmt::format(
         "PD hears no leader of {} on store {} (the first is region {}); wait for the election, and "

@@ -48,7 +48,7 @@ TEST_CASE("in a rolling restart, the next store waits for the last one", "[pd][s
   REQUIRE(stop.regions_at_risk == 150);
   REQUIRE(stop.at_risk.size() == kRisksShownMax);
   REQUIRE(stop.at_risk[0].silent_stores == Stores{3});
-  REQUIRE_THAT(stop.explanation, Contains("store 3 is stopped or silent"));
+  REQUIRE_THAT(stop.explanation, Contains("store 3 is stopped or unreachable"));
 
   world.stopped = {};
   world.stores[3].is_leaving = false;

@@ -15,7 +15,7 @@ namespace {
 std::optional<std::string> StoreObstacle(const Cluster& cluster, StoreId id, uint64_t now_ms) {
   const Store* const store = cluster.FindStore(id);
   if (store == nullptr || now_ms >= store->last_report_ms + HealthOptions().silent_after_ms) {
-    return fmt::format("store {}, which is silent", id);
+    return fmt::format("store {}, which is unreachable", id);
   }
   const HealthFaults& faults = store->stats.health.faults;
   if (faults.empty()) return std::nullopt;

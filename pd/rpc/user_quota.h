@@ -64,7 +64,7 @@ class UserQuota {
       return UnavailableError("users have taken {} timestamps in {} ms; ask for fewer",
                               kTimestampsPerPeriod, kPeriodMs);
     }
-    // A larger call is refused later, and takes nothing.
+    // user_calls.cc refuses larger calls, so they don't count against the quota.
     if (count <= kSmallCallMax) timestamps_ += count;
     return absl::OkStatus();
   }

@@ -38,7 +38,7 @@ std::string GrowthStatus::Explain() const {
                         bytes_to_move >> 20);
   }
   if (unmet_boundaries > 0)
-    text += fmt::format("; borders that wait for a split: {}", unmet_boundaries);
+    text += fmt::format("; boundaries that wait for a split: {}", unmet_boundaries);
   if (regions_to_merge > 0) text += fmt::format("; regions that merge: {}", regions_to_merge);
   return text;
 }

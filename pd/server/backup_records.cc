@@ -26,8 +26,8 @@ std::optional<StoreRefused> BackupRecords::RefusalOf(StoreId store,
   if (report.is_supported || restore_.id() == 0) return std::nullopt;
   return StoreRefused{
       .reason = StoreRefused::ProgramTooOld{},
-      .message = fmt::format("the program of store {} is too old for the restore that has closed "
-                             "the cluster; start it with the program that the other stores run",
+      .message = fmt::format("the program of store {} is too old for the running restore; start it "
+                             "with the program that the other stores run",
                              store)};
 }
 

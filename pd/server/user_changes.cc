@@ -32,8 +32,8 @@ absl::Status CheckNoneLacksTls(const std::vector<std::string>& names) {
     text += fmt::format(" and {} more", names.size() - kProcessesNamedMax);
   }
   return FailedPreconditionError(
-      "checking can't begin, because these processes don't require TLS: {}; start them with "
-      "certificates and --tls-mode require",
+      "authentication can't be enabled, because these processes don't require TLS: {}; start them "
+      "with certificates and --tls-mode require",
       text);
 }
 

@@ -104,7 +104,7 @@ absl::StatusOr<uint64_t> UserRegistry::ApplyAlone(const Request& request) {
     for (const UserChangeMark& mark : before->settings.last_changes) {
       if (mark.version > request.version && mark.checksum == checksum) return mark.version;
     }
-    return absl::AbortedError("somebody else has changed the users; read them, and try again");
+    return absl::AbortedError("another client has changed the users; read them, and try again");
   }
   if (change.empty()) return request.version;
 

@@ -295,7 +295,7 @@ std::string EncodeBoundary() { return WithVersion(); }
 absl::StatusOr<std::string> DecodeBoundary(std::string_view key, std::string_view value) {
   Decoder from(value);
   RETURN_IF_ERROR(CheckVersion(key, from));
-  if (!from.done() || key.size() < 2) return Unreadable(key, "is not a valid border");
+  if (!from.done() || key.size() < 2) return Unreadable(key, "is not a valid boundary");
   return std::string(key.substr(1));
 }
 

@@ -225,7 +225,7 @@ class ProcessTest(unittest.TestCase):
                               "ssl_ca_certs": f"{self.folder}/certs/ca.pem"}
         self.upgrade(*SECURE, *BACKUPS, *OPERATOR, *values)
         self.cluster.await_ready()  # With --wait, Helm runs the hook only then.
-        self.assertIn("checking is on", self.run_hook())
+        self.assertIn("authentication is enabled", self.run_hook())
 
     def scrape_config(self):
         """Translates the PodMonitor as the Prometheus Operator does."""

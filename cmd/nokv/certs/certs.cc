@@ -146,7 +146,7 @@ absl::Status RunCertsAuthority(const CertsFlags& flags) {
     if (!files.Exists(path)) continue;
     return WithHint(
         AlreadyExistsError("{} exists, and certificates may depend on it", Escape(path)),
-        "use this authority, or create a new one in another --dir");
+        "use this CA, or create a new one in another --dir");
   }
   RETURN_IF_ERROR(vfs::CreateDirectories(files, flags.directory));
   ASSIGN_OR_RETURN(const tls::CertifiedKey made, tls::CreateCa(WantedValidity(flags)));
@@ -164,7 +164,7 @@ absl::Status CheckCertificateName(const std::string& name) {
   }
   if (name == kAuthorityFileName || name.ends_with("-key")) {
     return WithHint(InvalidArgumentError("the file name {}.pem is reserved for {}", Escape(name),
-                                         name == kAuthorityFileName ? "the authority" : "a key"),
+                                         name == kAuthorityFileName ? "the CA" : "a key"),
                     "choose another name");
   }
   return absl::OkStatus();
@@ -177,8 +177,8 @@ absl::StatusOr<tls::CertifiedKey> ReadAuthority(const std::string& directory) {
        {std::pair(paths.cert, &authority.cert_pem), std::pair(paths.key, &authority.key_pem)}) {
     absl::StatusOr<std::string> read = ReadPemFile(path);
     if (absl::IsNotFound(read.status())) {
-      return WithHint(NotFoundError("there is no authority: {} does not exist", Escape(path)),
-                      "set --dir to the authority's folder, or create one with `nokv certs ca`");
+      return WithHint(NotFoundError("cannot find the CA: {} does not exist", Escape(path)),
+                      "set --dir to the CA's folder, or create one with `nokv certs ca`");
     }
     ASSIGN_OR_RETURN(*text, std::move(read));
   }
@@ -200,20 +200,19 @@ absl::StatusOr<std::optional<tls::Description>> FindPredecessor(const std::strin
 // Fails if the authority that has signed `made` has expired, and warns if it expires first.
 absl::Status CheckAuthorityLasts(const tls::CertifiedKey& authority, const tls::Description& made) {
   ASSIGN_OR_RETURN(const std::vector<tls::Description> all,
-                   tls::Describe(authority.cert_pem, "the authority"));
+                   tls::Describe(authority.cert_pem, "the CA"));
   uint64_t end_ms = 0;
   for (const tls::Description& each : all) {
     if (each.subject == made.issuer) end_ms = std::max(end_ms, each.validity.end_ms);
   }
   if (end_ms < SystemClock().WallMillis()) {
-    return WithHint(
-        FailedPreconditionError("the authority has expired at {}", CertificateTime(end_ms)),
-        "create a new one with `nokv certs ca` in another --dir");
+    return WithHint(FailedPreconditionError("the CA has expired at {}", CertificateTime(end_ms)),
+                    "create a new one with `nokv certs ca` in another --dir");
   }
   // Without this margin, equal --days for both would cause the warning.
   constexpr uint64_t kDayMillis = 86'400'000;
   if (end_ms + kDayMillis < made.validity.end_ms) {
-    std::fputs(fmt::format("nokv: the certificate works only until its authority expires, at {}\n",
+    std::fputs(fmt::format("nokv: the certificate works only until its CA expires, at {}\n",
                            CertificateTime(end_ms))
                    .c_str(),
                stderr);
@@ -252,7 +251,7 @@ Command<CertsFlags> AddCertsCommand(CLI::App& certs, Action& chosen, const Comma
 
 void AddCreationFlags(const Command<CertsFlags>& command, int days) {
   command.flags.days = days;
-  command.app.add_option("--dir", command.flags.directory, "Folder of the authority")
+  command.app.add_option("--dir", command.flags.directory, "Folder of the CA")
       ->required()
       ->type_name("DIR");
   command.app.add_option("--days", command.flags.days, "Days until the certificate expires")
@@ -268,12 +267,13 @@ void AddCerts(CLI::App& app, Action& chosen) {
   CLI::App& certs = *app.add_subcommand("certs", "Create and show certificates for TLS");
   certs.require_subcommand(1);
 
-  AddCreationFlags(AddCertsCommand(certs, chosen,
-                                   {.name = "ca",
-                                    .description = "Create an authority: ca.pem and ca-key.pem",
-                                    .example = "nokv certs ca --dir ./tls"},
-                                   RunCertsAuthority),
-                   kAuthorityDays);
+  AddCreationFlags(
+      AddCertsCommand(certs, chosen,
+                      {.name = "ca",
+                       .description = "Create a certificate authority (CA): ca.pem and ca-key.pem",
+                       .example = "nokv certs ca --dir ./tls"},
+                      RunCertsAuthority),
+      kAuthorityDays);
 
   const Command<CertsFlags> node = AddCertsCommand(
       certs, chosen,
@@ -297,7 +297,7 @@ void AddCerts(CLI::App& app, Action& chosen) {
   const Command<CertsFlags> client = AddCertsCommand(
       certs, chosen,
       {.name = "client",
-       .description = "Create or renew the certificate with which a user signs in",
+       .description = "Create or renew the certificate with which a user authenticates",
        .example = "nokv certs client --dir ./tls alice"},
       [](const CertsFlags& flags) { return IssueCertificateFiles(flags, "client"); });
   AddCreationFlags(client, kCertificateDays);

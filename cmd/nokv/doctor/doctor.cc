@@ -107,7 +107,7 @@ void AddDoctorsFlags(CLI::App& command, doctor::Words& words) {
       ->check(CLI::Range(1, 1'000'000))
       ->type_name("N");
   AddDoctorsClusterFlags(command, words);
-  command.add_option("--timeout", words.timeout, "Longest wait for an answer of a disk or a peer")
+  command.add_option("--timeout", words.timeout, "Timeout for a reply from a disk or a peer")
       ->capture_default_str()
       ->type_name("TIME");
   daemon::AddDaemonTlsFlags(command, words.tls);

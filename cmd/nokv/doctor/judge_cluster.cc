@@ -21,8 +21,8 @@ Line JudgeAbsentPeer(const Plan& plan, const PeerFacts& peer, const std::string&
             "check the address, that its machine runs, and the routes and firewalls on the way"};
   } else if (peer.reach == Reach::kSilent) {
     line = {check, kPeerSilent,
-            fmt::format("{} is silent for {}: {}", address, absl::FormatDuration(plan.timeout),
-                        peer.detail),
+            fmt::format("{} has not replied within {}: {}", address,
+                        absl::FormatDuration(plan.timeout), peer.detail),
             "check that its machine and its process run, and that no firewall drops the packets"};
   }
   if (!peer.is_silent_for_pd) return line;

@@ -89,7 +89,7 @@ Line JudgeFileSystem(const DiskFacts& facts) {
   const bool is_fuse = mount.type.starts_with("fuse");
   if (is_fuse || std::count(kNetworkTypes.begin(), kNetworkTypes.end(), mount.type) > 0) {
     return {check, kNotLocal,
-            fmt::format("{} is served {}, so syncs and locks may not keep their promises", name,
+            fmt::format("{} is served {}, so syncs and locks may be unreliable", name,
                         is_fuse ? "by a program" : "by another machine"),
             kUseLocalDisk};
   }

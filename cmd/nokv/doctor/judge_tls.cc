@@ -73,8 +73,7 @@ void JudgeExpiry(const tls::Settings& settings, const TlsFacts& facts, uint64_t 
                      fmt::format("{} expires on {}", file, DayText(validity.end_ms)), next_step});
   };
   add(settings.cert_file, facts.certificate_validity, "renew it, such as with `nokv certs node`");
-  add(settings.ca_file, facts.authority_validity,
-      "replace the authority: see docs/operate/security.md");
+  add(settings.ca_file, facts.authority_validity, "replace the CA: see docs/operate/security.md");
 }
 
 }  // namespace
@@ -105,7 +104,7 @@ Lines JudgeTls(const Plan& plan, const TlsFacts& facts, uint64_t now_ms) {
   Lines lines;
   if (NeedsNodeCertificate(plan) && settings.ca_file.empty()) {
     lines.push_back({kCertificate, kTlsFileMissing,
-                     "the processes of a cluster need the authority to check each other",
+                     "the processes of a cluster need the CA to check each other",
                      "add --tls-ca; `nokv certs ca` calls the file ca.pem"});
   }
   if (facts.loading.ok()) {

@@ -9,9 +9,9 @@ namespace nokv::cli {
 
 std::string SecurityText(const pd::v1::StatusResponse& status,
                          const pd::v1::MembersResponse& members) {
-  return fmt::format("the TLS mode is {}, and users are {}\n",
+  return fmt::format("the TLS mode is {}, and authentication is {}\n",
                      health::ClusterModeName(health::ReportsOf(status, members)),
-                     status.checks_users() ? "checked" : "not checked");
+                     status.checks_users() ? "enabled" : "disabled");
 }
 
 nlohmann::ordered_json SecurityJson(const pd::v1::StatusResponse& status,

@@ -202,8 +202,8 @@ void AddStatus(CLI::App& app, Action& chosen) {
       app, chosen, flags,
       {.name = "status",
        .description =
-           "Show whether a cluster is well, how many stores may fail, its fullest disk, its last "
-           "backup, and each problem with its next step. The exit code is 1 if there are problems",
+           "Show a cluster's health, how many stores may fail, its fullest disk, its last backup, "
+           "and each problem with its next step. The exit code is 1 if there are problems",
        .example = "nokv status --pd-addr 127.0.0.1:2379\n"
                   "  nokv status --watch --interval 5s"},
       ShowStatus);

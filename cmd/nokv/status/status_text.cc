@@ -192,7 +192,7 @@ std::string VerdictText(const health::Summary& summary, bool has_single_replicas
   if (!summary.findings.empty()) {
     exceptions.push_back(Counted(summary.findings.size(), "warning", "warnings"));
   }
-  if (has_single_replicas) exceptions.emplace_back("data that has only one copy");
+  if (has_single_replicas) exceptions.emplace_back("data that has only one replica");
   if (exceptions.empty()) return "all is well\n";
   return fmt::format("all is well\n  EXCEPT for {}: see below\n", fmt::join(exceptions, " and "));
 }

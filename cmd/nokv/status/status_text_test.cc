@@ -71,9 +71,9 @@ TEST_CASE("the status begins with the answers, and then has each next step", "[c
           "last backup           never (make one with `nokv backup create`)\n"
           "last scrub            not known (no process reports a scrub)\n"
           "last probe            not known (no store reports a probe that has worked)\n\n"
-          "PROBLEM: store 4 is silent\n   next: start it") &&
+          "PROBLEM: store 4 is silent (unreachable)\n   next: start it") &&
           Contains("\nWARNING: store 1 listens beyond the loopback without TLS\n   next: ") &&
-          Contains("\nthe TLS mode is off, and users are not checked\n"));
+          Contains("\nthe TLS mode is off, and authentication is disabled\n"));
   const nlohmann::ordered_json json = StatusJson(status, "pd:2379");
   CHECK(json["problems"].size() == 1);
   CHECK(json["warnings"].size() == 1);
@@ -106,9 +106,10 @@ TEST_CASE("a closed cluster is a problem, with its age and the next step", "[cli
   CHECK(StatusJson(status, "pd:2379")["restore"].is_null());
   status.mutable_restore()->set_description("backup 3 of /b\n");
   status.mutable_restore()->set_began_ms(10'000);
-  CHECK(StatusProblems(status, 135'000) ==
-        Lines{"the cluster has been closed for 2m5s, because a restore or an import is not "
-              "complete: backup 3 of /b\\x0a"});
+  CHECK(
+      StatusProblems(status, 135'000) ==
+      Lines{"the cluster has been in restore mode for 2m5s, because a restore or an import is not "
+            "complete: backup 3 of /b\\x0a"});
   CHECK_THAT(StatusText(status, "pd:2379"), Contains("closed for a restore\n") &&
                                                 Contains("if its command has ended, run it again"));
   CHECK(StatusJson(status, "pd:2379", {}, 135'000)["restore"]["age_seconds"] == 125);
@@ -145,9 +146,9 @@ TEST_CASE("problems name the regions and stores", "[cli]") {
   replica.set_region_id(1);
   replica.set_store_id(3);
   replica.set_is_left_behind(true);
-  CHECK(StatusProblems(status) == Lines{"regions 2, 3 have no leader", "store 2 is silent",
-                                        "store 4 has a full disk",
-                                        "store 3 has replicas that need a new copy"});
+  CHECK(StatusProblems(status) ==
+        Lines{"regions 2, 3 have no leader", "store 2 is silent (unreachable)",
+              "store 4 has a full disk", "store 3 has replicas that need a Raft snapshot"});
   const std::string text = StatusText(status, "pd:2379");
   CHECK_THAT(text, Contains("PROBLEM: regions 2, 3 have no leader"));
   CHECK_THAT(text, Contains("silent") && Contains("36s"));

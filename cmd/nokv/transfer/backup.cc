@@ -49,7 +49,7 @@ void AddBackupCreate(CLI::App& backup, Action& chosen, const std::shared_ptr<Bac
   CLI::App& command = AddBackupCommand(
       backup, chosen, flags,
       {.name = "create",
-       .description = "Add a backup of a database or a cluster; stores only what is new",
+       .description = "Add an incremental backup of a database or a cluster",
        .example = "nokv backup create --workdir ./nokv-data --backups /mnt/backups\n"
                   "  nokv backup create --pd-addr 127.0.0.1:2379 --backups /mnt/backups --keep 7"},
       RunBackupCreate);

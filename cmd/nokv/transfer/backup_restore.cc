@@ -102,7 +102,8 @@ absl::StatusOr<RestoredUsers> FillCluster(const std::string& pd_address,
   if (status.ok()) return restore->restored_users();
   if (StdView(status.message()).find('\n') != std::string_view::npos) return status;
   return WithHint(status,
-                  "the cluster stays closed to clients; run the same command again to continue");
+                  "the cluster stays in restore mode and refuses clients; run the same command "
+                  "again to continue");
 }
 
 absl::StatusOr<RestoredUsers> EmbeddedToCluster(const BackupFlags& flags,
@@ -169,8 +170,8 @@ absl::StatusOr<RestoredUsers> RestoreAnyBackup(const BackupFlags& flags,
 std::string UncheckedWarning(const RestoredUsers& users) {
   const std::string_view reason = users.why_not_checking;
   return fmt::format(
-      "the backup had checking on, but the cluster is open WITHOUT checking: {}; correct this, "
-      "then run `nokv auth enable`",
+      "the backup had authentication enabled, but the cluster is open WITHOUT authentication: {}; "
+      "correct this, then run `nokv auth enable`",
       reason.substr(0, reason.find('\n')));
 }
 
@@ -183,8 +184,8 @@ nlohmann::ordered_json RestoredUsersJson(const RestoredUsers& users) {
 
 std::string RestoredUsersText(const RestoredUsers& users) {
   std::string text =
-      fmt::format("restored {}; checking is {}", Counted(users.restored, "user", "users"),
-                  users.is_checking ? "on" : "off");
+      fmt::format("restored {}; authentication is {}", Counted(users.restored, "user", "users"),
+                  users.is_checking ? "enabled" : "disabled");
   const size_t shown = std::min(users.kept_names.size(), kKeptUsersShownMax);
   for (size_t i = 0; i < shown; ++i) {
     text += i == 0 ? "\nthe cluster keeps its own passwords and permissions for: " : ", ";

@@ -165,7 +165,7 @@ void AddImportSources(CLI::App& command, ImportWords& words) {
     return command.add_option(name, path, help)->type_name("FILE")->needs(from);
   };
   add_file("--from-tls-ca", words.from_tls_ca,
-           "Authority of the source's certificate. Default: those of the system");
+           "CA of the source's certificate. Default: those of the system");
   CLI::Option* const cert =
       add_file("--from-tls-cert", words.from_tls_cert, "Certificate to show to the source");
   cert->needs(

@@ -123,7 +123,8 @@ absl::Status FileImport::CopyToCluster(DB& db, const std::string& hash) {
   absl::Status status = restore->Copy(*rows, *progress_);
   if (status.ok()) status = restore->Finish(*progress_);
   if (status.ok() || StdView(status.message()).find('\n') != std::string_view::npos) return status;
-  return WithHint(status, "the cluster stays closed; the same command continues the import");
+  return WithHint(status,
+                  "the cluster stays in restore mode; the same command continues the import");
 }
 
 // For errors before anything was written to a cluster.

@@ -33,7 +33,7 @@ Notes NotesWhileChecking(const UserFlags& flags, const users::UserSet& all) {
     if (account->user.is_enabled && account->user.needs_no_password) ++locked_out;
   }
   if (locked_out > 0) {
-    notes.push_back(fmt::format("Redis's `nopass` lets nobody in; {} it",
+    notes.push_back(fmt::format("Redis's `nopass` admits no client; {} it",
                                 Counted(locked_out, "user has", "users have")));
   }
   if (!flags.workdir.empty() && MayOthersRead(flags.workdir)) {
@@ -49,7 +49,7 @@ absl::Status SwitchChecking(const UserFlags& flags, bool is_on) {
   Notes notes;
   const auto edit = [&](const users::UserSet& all) -> absl::StatusOr<users::Change> {
     if (is_on && AdministratorsOf(all).empty()) {
-      return WithHint(FailedPreconditionError("checking needs an enabled administrator"),
+      return WithHint(FailedPreconditionError("authentication needs an enabled administrator"),
                       "add one with `nokv user add NAME --admin`, or make a user one with `nokv "
                       "user grant NAME admin`");
     }
@@ -59,9 +59,10 @@ absl::Status SwitchChecking(const UserFlags& flags, bool is_on) {
   };
   RETURN_IF_ERROR(WithUsers(flags, UsersUse::kChange,
                             [&](users::UserStore& store) { return users::Edit(store, edit); }));
-  const char* text = is_on ? "checking is on: callers must sign in"
-                           : "checking is off: only Redis's rules still apply";
-  if (!is_changed) text = is_on ? "checking is on already" : "checking is off already";
+  const char* text = is_on ? "authentication is enabled: clients need a password or a certificate"
+                           : "authentication is disabled: only Redis's rules still apply";
+  if (!is_changed)
+    text = is_on ? "authentication is already enabled" : "authentication is already disabled";
   PrintWithNotes(flags, text, {{"is_checking", is_on}, {"is_changed", is_changed}}, notes);
   return absl::OkStatus();
 }
@@ -76,7 +77,7 @@ absl::Status ShowChecking(const UserFlags& flags) {
     std::vector<std::string> names = AdministratorsOf(*all);
     for (std::string& name : names) name = Escape(name);
     const std::string text = fmt::format(
-        "checking is {}; {}; administrators: {}", all->is_checking() ? "on" : "off",
+        "authentication is {}; {}; administrators: {}", all->is_checking() ? "enabled" : "disabled",
         Counted(all->accounts().size(), "user", "users"),
         names.empty() ? std::string("none") : fmt::format("{}", fmt::join(names, ", ")));
     PrintWithNotes(flags, text,
@@ -91,23 +92,23 @@ absl::Status ShowChecking(const UserFlags& flags) {
 }  // namespace
 
 void AddAuth(CLI::App& app, Action& chosen) {
-  CLI::App& auth = *app.add_subcommand("auth", "Turn the checking of users on or off");
+  CLI::App& auth = *app.add_subcommand("auth", "Enable or disable authentication");
   auth.require_subcommand(1);
   const auto flags = std::make_shared<UserFlags>();
   AddUsersCommand(auth, chosen, flags,
                   {.name = "enable",
-                   .description = "Make callers sign in. Needs an administrator, and in a cluster "
-                                  "that all stores and members of PD require TLS",
+                   .description = "Require authentication. Needs an administrator, and in a "
+                                  "cluster that all stores and members of PD require TLS",
                    .example = "nokv auth enable --pd-addr 127.0.0.1:2379 --tls-ca certs/ca.pem"},
                   EnableChecking);
   AddUsersCommand(auth, chosen, flags,
                   {.name = "disable",
-                   .description = "Stop checking; the users stay",
+                   .description = "Disable authentication; the users stay",
                    .example = "nokv auth disable --config topology.json --user root"},
                   DisableChecking);
   AddUsersCommand(auth, chosen, flags,
                   {.name = "status",
-                   .description = "Show whether checking is on, and the administrators",
+                   .description = "Show whether authentication is enabled, and the administrators",
                    .example = "nokv auth status --workdir ./nokv-data"},
                   ShowChecking);
 }

@@ -132,9 +132,10 @@ absl::StatusOr<UserOutcome> EditUser(const UserFlags& flags, const std::string& 
                                               : users::Change{.removed_names = {name}};
     const absl::StatusOr<users::UserSet> after = all.With(change, all.version());
     if (absl::IsFailedPrecondition(after.status())) {
-      return WithHint(FailedPreconditionError("{} is the last administrator, and checking is on",
-                                              NameText(name)),
-                      "first add another one with `nokv user add NAME --admin`");
+      return WithHint(
+          FailedPreconditionError("{} is the last administrator, and authentication is enabled",
+                                  NameText(name)),
+          "first add another one with `nokv user add NAME --admin`");
     }
     RETURN_IF_ERROR(after.status());
     if (all.is_checking() && !HasAdministratorWithPassword(*after) &&
@@ -225,7 +226,7 @@ absl::Status RunUserRemove(const UserFlags& flags) {
   if (name == kRedisDefaultUser) {
     outcome.notes.emplace_back(
         "Redis's own default user is back, and may use all keys; it needs no password unless "
-        "checking is on or the gateway has --requirepass");
+        "authentication is enabled or the gateway has --requirepass");
   }
   PrintOutcome(flags, "removed the user " + NameText(name), outcome);
   return absl::OkStatus();
@@ -332,7 +333,7 @@ void PrintUsers(const UserFlags& flags, const users::UserSet& all) {
                   PermissionsText(flags, user)});
   }
   Print(table.ToString());
-  if (!all.is_checking()) PrintLine("checking is off: `nokv auth enable` turns it on");
+  if (!all.is_checking()) PrintLine("authentication is disabled: `nokv auth enable` turns it on");
 }
 
 absl::Status RunUserList(const UserFlags& flags) {
@@ -356,7 +357,8 @@ CLI::Option* AddNewPasswordFlags(CLI::App& command, UserFlags& flags) {
                                             "password in $NOKV_NEW_PASSWORD, else a prompt")
                                 ->type_name("FILE");
   return command
-      .add_flag("--no-password", flags.has_no_password, "The user signs in only with a certificate")
+      .add_flag("--no-password", flags.has_no_password,
+                "The user authenticates only with a certificate")
       ->excludes(file);
 }
 

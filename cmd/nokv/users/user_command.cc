@@ -79,8 +79,7 @@ CLI::App& AddUsersCommand(CLI::App& app, Action& chosen, const std::shared_ptr<U
       ->capture_default_str()
       ->check(CLI::IsMember({"host", "docker"}))
       ->type_name("SCOPE");
-  command
-      .add_option("--timeout", flags->timeout, "Stop with an error if PD is silent for this time")
+  command.add_option("--timeout", flags->timeout, "Timeout for a reply from PD")
       ->capture_default_str()
       ->type_name("TIME");
   AddJsonFlag(command, *flags);

@@ -58,7 +58,7 @@ void PrintWithNotes(const UserFlags& flags, std::string_view text, nlohmann::ord
 
 // The note for a database with checking on, if HasAdministratorWithPassword() is false.
 inline constexpr std::string_view kOnlyCertificatesNote =
-    "no administrator has a password, so only a certificate (`nokv certs client`) signs in as one; "
-    "`nokv user passwd` sets a password";
+    "no administrator has a password, so only a certificate (`nokv certs client`) authenticates as "
+    "one; `nokv user passwd` sets a password";
 
 }  // namespace nokv::cli

@@ -45,7 +45,8 @@ struct UserChanger {
     if (own != nullptr && own->user.is_enabled && own->user.is_administrator) {
       return absl::OkStatus();
     }
-    if (!has_proof) return PermissionDeniedError("checking is on now; sign in with a password");
+    if (!has_proof)
+      return PermissionDeniedError("authentication is enabled now; authenticate with a password");
     if (!changed.is_administrator && changed.grants.empty()) return absl::OkStatus();
     return PermissionDeniedError("only an administrator may change user {}, which {}",
                                  users::Quoted(changed.name),

@@ -156,7 +156,7 @@ class GatewayMembership {
   std::optional<uint64_t> first_list_ms_;  // Since the start, or since the cluster is back.
   uint64_t last_list_ms_ = 0;
   uint64_t highest_term_ = 0;
-  uint64_t behind_ms_ = 0;  // For how long a peer has been less impaired than this gateway.
+  uint64_t behind_ms_ = 0;  // Time during which another gateway has been healthier than this one.
   bool steps_aside_ = false;
   int returns_ = 0;  // How often it has lately come back after stepping aside.
   uint64_t returned_ms_ = 0;

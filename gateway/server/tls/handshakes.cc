@@ -24,7 +24,7 @@ constexpr size_t kHandshakeBytesMax = 64 << 10;  // Enough for a long chain of c
 
 constexpr std::string_view kPlainTextRefusal =
     "-ERR NoKV: this server requires TLS, but the client has sent plain text; connect with "
-    "rediss:// or redis-cli --tls, and give the client the certificate of the authority\r\n";
+    "rediss:// or redis-cli --tls, and give the client the certificate of the CA\r\n";
 
 std::string WithoutPort(const std::string& address) {
   return address.substr(0, address.rfind(':'));

@@ -46,7 +46,7 @@ void CheckInAdvance(const Guard& guard, const Presented& presented, const UserSe
       UserIn(account), presented.name, *presented.password, presented.address,
       [&audit = guard.audit, name = presented.name, address = presented.address](Verdict verdict) {
         if (verdict != Verdict::kWrong) return;
-        audit.AuthFailed(name, address, "wrong name or password, but checking is off");
+        audit.AuthFailed(name, address, "wrong name or password, but authentication is disabled");
       });
 }
 
@@ -58,7 +58,7 @@ std::optional<absl::StatusOr<Caller>> Guard::Identify(const Presented& presented
     audit.Refused("anonymous", presented.address, "plain text on a port that requires TLS");
     return absl::UnauthenticatedError(
         "the server requires TLS, but the client has sent plain text; give the client the "
-        "certificate of the authority");
+        "certificate of the CA");
   }
   const bool is_node = certificates != nullptr && presented.certificate &&
                        certificates->IsNode(*presented.certificate);

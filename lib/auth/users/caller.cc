@@ -70,7 +70,7 @@ std::string Caller::Describe() const {
 absl::Status Caller::Refusal(std::string_view action) const {
   if (account_ == nullptr && !is_node_) {
     return absl::UnauthenticatedError(
-        "the database checks its users; sign in with a password or a user's certificate");
+        "the database requires credentials; authenticate with a password or a user's certificate");
   }
   return PermissionDeniedError("{} may not {}", Describe(), action);
 }

@@ -64,7 +64,8 @@ absl::StatusOr<UserSet> UserSet::With(const Change& change, uint64_t version) co
   }
   if (next.is_checking_ && !HasAdministrator(next.accounts_)) {
     return FailedPreconditionError(
-        "checking needs an enabled administrator; first add one with `nokv user add NAME --admin`");
+        "authentication needs an enabled administrator; first add one with `nokv user add NAME "
+        "--admin`");
   }
   return next;
 }

@@ -95,7 +95,8 @@ std::optional<absl::Status> Pass::Identify() {
 
 absl::Status Pass::Renew() {
   if (guard_ == nullptr || guard_->directory.generation() == generation_) return absl::OkStatus();
-  return Identify().value_or(UnavailableError("the password needs a new check; connect again"));
+  return Identify().value_or(
+      UnavailableError("the password must be verified again; connect again"));
 }
 
 void Pass::Audit(std::string_view action) const {

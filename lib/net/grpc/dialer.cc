@@ -92,7 +92,8 @@ class Dialer::Core : public std::enable_shared_from_this<Core> {
 
   void ServeLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (waiters_.empty()) return;
-    if (is_closed_) return AnswerLocked(UnavailableError("the caller has given the address up"));
+    if (is_closed_)
+      return AnswerLocked(UnavailableError("the caller has cancelled the connection attempt"));
     if (is_attempting_) return;
     if (IsConnectedLocked()) return AnswerLocked(channel_);
     if (DialerTime() < paused_until_) return AnswerLocked(outcome_);

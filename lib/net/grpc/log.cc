@@ -53,10 +53,11 @@ void TakeGrpcLine(std::string_view line) {
   std::string_view reason = line.substr(line.rfind(':') + 1);
   if (reason.ends_with('.')) reason.remove_suffix(1);
   const bool is_certificate = reason.find("certificate verify") != std::string_view::npos;
-  Warn(reason, fmt::format("a TLS handshake has failed: {}{}", reason,
-                           is_certificate ? ". The peer's certificate has expired, or no trusted "
-                                            "authority has signed it"
-                                          : ""));
+  Warn(reason,
+       fmt::format("a TLS handshake has failed: {}{}", reason,
+                   is_certificate
+                       ? ". The peer's certificate has expired, or no trusted CA has signed it"
+                       : ""));
 }
 
 #if defined(NOKV_GRPC_LOGS_THROUGH_ABSEIL)

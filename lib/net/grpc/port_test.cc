@@ -215,7 +215,7 @@ TEST_CASE("new certificates apply to new connections, and open ones go on", "[ne
   CHECK(kept.Get() == first);
   CHECK(absl::IsAborted(Ask(first)));
   CHECK_THAT(Seen(address, CredentialsOf(new_node)), Contains("nokv-node"));
-  CHECK_THAT(RefusalOf(address, CredentialsOf(old_node)), Contains("authority"));
+  CHECK_THAT(RefusalOf(address, CredentialsOf(old_node)), Contains(" CA"));
   CHECK_THAT(
       RefusalOf(address, CredentialsOf({new_node.ca + old_node.ca, old_node.cert, old_node.key})),
       Contains("the client's certificate"));

@@ -115,8 +115,8 @@ absl::StatusOr<CertifiedKey> Certify(const Request& request, X509* issuer, EVP_P
 
 absl::StatusOr<CertifiedKey> Issue(const CertifiedKey& authority, Request request) {
   ASSIGN_OR_RETURN(const CertificateList candidates,
-                   ParseCertificates(authority.cert_pem, "the authority's certificate file"));
-  ASSIGN_OR_RETURN(const OwnedKey key, ParseKey(authority.key_pem, "the authority's key file"));
+                   ParseCertificates(authority.cert_pem, "the CA's certificate file"));
+  ASSIGN_OR_RETURN(const OwnedKey key, ParseKey(authority.key_pem, "the CA's key file"));
   // While an authority is replaced, its file has the old and the new certificate.
   const auto issuer = std::find_if(candidates.begin(), candidates.end(), [&](const auto& each) {
     return X509_check_private_key(each.get(), key.get()) == 1 && X509_check_ca(each.get()) != 0;
@@ -124,8 +124,8 @@ absl::StatusOr<CertifiedKey> Issue(const CertifiedKey& authority, Request reques
   ERR_clear_error();
   if (issuer == candidates.end()) {
     return FailedPreconditionError(
-        "the authority's key belongs to no authority in its certificate file; use the two files "
-        "that were created together");
+        "the CA's key belongs to no CA in its certificate file; use the two files that were "
+        "created together");
   }
   request.extensions.emplace_back(NID_basic_constraints, "critical,CA:FALSE");
   request.extensions.emplace_back(NID_key_usage, "critical,digitalSignature");

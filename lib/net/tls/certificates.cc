@@ -59,7 +59,7 @@ absl::StatusOr<std::string> ReadPemFile(const vfs::FileSystem& files, std::strin
 
 absl::StatusOr<PemTexts> ReadPemFiles(const Settings& settings, const vfs::FileSystem& files) {
   PemTexts texts;
-  ASSIGN_OR_RETURN(texts.ca, ReadPemFile(files, "authority", settings.ca_file));
+  ASSIGN_OR_RETURN(texts.ca, ReadPemFile(files, "CA", settings.ca_file));
   ASSIGN_OR_RETURN(texts.cert, ReadPemFile(files, "certificate", settings.cert_file));
   ASSIGN_OR_RETURN(texts.key, ReadPemFile(files, "key", settings.key_file));
   return texts;
@@ -91,7 +91,7 @@ class MaterialBuilder {
   MaterialBuilder(const Settings& settings, uint64_t now_ms)
       : settings_(settings),
         now_ms_(now_ms),
-        ca_source_(SourceText("authority", settings.ca_file)),
+        ca_source_(SourceText("CA", settings.ca_file)),
         cert_source_(SourceText("certificate", settings.cert_file)),
         key_source_(SourceText("key", settings.key_file)) {}
 
@@ -132,12 +132,11 @@ class MaterialBuilder {
     }
     if (!has_authority) {
       return FailedPreconditionError(
-          "{} has the certificate \"{}\", which is not an authority's; check whether the files are "
-          "swapped",
+          "{} has the certificate \"{}\", which is not a CA's; check whether the files are swapped",
           ca_source_, SubjectOf(*parsed_.authorities.front()));
     }
     if (material_.authority_expiry_ms < now_ms_) {
-      return FailedPreconditionError("{} has expired at {}; replace the authority", ca_source_,
+      return FailedPreconditionError("{} has expired at {}; replace the CA", ca_source_,
                                      TimeText(material_.authority_expiry_ms));
     }
     if (!MarkTrustAnchors(parsed_.authorities, now_ms_)) return LackOfMemory();

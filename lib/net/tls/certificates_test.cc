@@ -96,7 +96,7 @@ TEST_CASE("a file that can't be parsed is named with the cause", "[tls]") {
   const auto [path, text, cause] = GENERATE_REF(table<std::string, std::string, std::string>({
       {"ca.pem", "", "is empty"},
       {"ca.pem", "hello", "is not PEM"},
-      {"ca.pem", cert, "is not an authority's"},
+      {"ca.pem", cert, "is not a CA's"},
       {"node.pem", "\x30\x82\x01", "is DER"},
       {"node.pem", folder.node.key_pem, "swapped"},
       {"node.pem", cert + cert.substr(0, 200), "block 2 has no END line"},
@@ -123,7 +123,7 @@ TEST_CASE("files that don't fit are named with the cause", "[tls]") {
   use(folder.authority.Node(Days(1, 3)));
   CHECK_THAT(folder.Error(), Contains("node.pem is not yet valid"));
   use(TestCa().Node());
-  CHECK_THAT(folder.Error(), Contains("unknown authority \"CN=NoKV authority"));
+  CHECK_THAT(folder.Error(), Contains("unknown CA \"CN=NoKV authority"));
   use(TestCa().Client());  // Only the server must know its authority.
   REQUIRE_OK(folder.Load().status());
   folder.settings.is_server = true;
@@ -135,7 +135,7 @@ TEST_CASE("files that don't fit are named with the cause", "[tls]") {
   folder.Write("ca.pem", TestCa{.lifetime = Days(-9, -1)}.own.cert_pem);
   CHECK_THAT(folder.Error(), Contains("ca.pem has expired"));
   folder.settings.ca_file = "absent.pem";
-  CHECK_THAT(folder.Error(), Contains("the authority file absent.pem does not exist"));
+  CHECK_THAT(folder.Error(), Contains("the CA file absent.pem does not exist"));
 }
 
 TEST_CASE("a reload takes new files only when they fit together", "[tls]") {

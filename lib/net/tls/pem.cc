@@ -100,8 +100,7 @@ absl::StatusOr<CertificateList> ParseCertificates(std::string_view text,
   }
   if (blocks.front().label.ends_with("CERTIFICATE REQUEST")) {
     return FailedPreconditionError(
-        "{} has a request for a certificate; use the certificate that the authority has returned",
-        source);
+        "{} has a request for a certificate; use the certificate that the CA has returned", source);
   }
   return FailedPreconditionError("{} has no line -----BEGIN CERTIFICATE-----", source);
 }

@@ -189,8 +189,7 @@ absl::Status SilentRefusal(const Material& material) {
   }
   const Description& own = chain->front();
   std::string cause = fmt::format(
-      "probably \"{}\" is an unknown authority there; use a certificate of an authority in the "
-      "server's --tls-ca",
+      "probably \"{}\" is an unknown CA there; use a certificate of a CA in the server's --tls-ca",
       own.issuer);
   if (material.certificate_expiry_ms < SystemClock().WallMillis()) {
     cause = fmt::format("it has expired at {}; renew it", TimeText(material.certificate_expiry_ms));

@@ -104,13 +104,13 @@ TEST_CASE("a probe finds a refusal that comes after the handshake", "[tls]") {
 
   const absl::Status foreign = server.ProbeWith(authority.Trusting(TestCa().Client()));
   CHECK(absl::IsUnauthenticated(foreign));
-  CHECK_THAT(MessageOf(foreign), Contains("refuses the client's certificate \"CN=alice\"") &&
-                                     Contains("unknown authority"));
+  CHECK_THAT(MessageOf(foreign),
+             Contains("refuses the client's certificate \"CN=alice\"") && Contains("unknown CA"));
   ManualClock past = TwoDaysAgo();
   CHECK_THAT(MessageOf(server.ProbeWith(authority.Trusting(authority.Client(Days(-3, -1)), past))),
              Contains("has expired"));
   CHECK_THAT(MessageOf(server.ProbeWith(TestCa().Trusting({}))),
-             Contains("the server's certificate") && Contains("unknown authority"));
+             Contains("the server's certificate") && Contains("unknown CA"));
 }
 
 TEST_CASE("a probe finds a server without TLS", "[tls]") {

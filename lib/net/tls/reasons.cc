@@ -25,8 +25,8 @@ std::string WhyAlerted(int alert, std::string_view peer, std::string_view own) {
   switch (alert) {
     case SSL_AD_UNKNOWN_CA:
       return fmt::format(
-          "{}: unknown authority; use a certificate of an authority that the {} trusts, or add "
-          "this authority to the {}'s authority file",
+          "{}: unknown CA; use a certificate of a CA that the {} trusts, or add this CA to the "
+          "{}'s CA file",
           refuses, peer, peer);
     case SSL_AD_CERTIFICATE_EXPIRED:
       return refuses + ": it has expired; renew it, and compare the clocks of both machines";
@@ -37,7 +37,7 @@ std::string WhyAlerted(int alert, std::string_view peer, std::string_view own) {
     case SSL_AD_CERTIFICATE_UNKNOWN:
     case SSL_AD_CERTIFICATE_REVOKED:
     case SSL_AD_DECRYPT_ERROR:
-      return fmt::format("{} ({}); check its names, its dates and its authority", refuses,
+      return fmt::format("{} ({}); check its names, its dates and its CA", refuses,
                          SSL_alert_desc_string_long(alert));
     case SSL_AD_CERTIFICATE_REQUIRED:
       return "the server demands a client certificate; give one with --tls-cert and --tls-key";
@@ -58,10 +58,9 @@ std::string WhyInvalid(const X509_STORE_CTX& check, std::string_view whose,
   const X509* culprit = X509_STORE_CTX_get_current_cert(&check);
   if (culprit == nullptr) culprit = leaf;
   const std::string named = fmt::format("{} \"{}\"", whose, SubjectOf(*leaf));
-  const std::string blamed =
-      X509_STORE_CTX_get_error_depth(&check) == 0
-          ? named
-          : fmt::format("the authority \"{}\" of {}", SubjectOf(*culprit), named);
+  const std::string blamed = X509_STORE_CTX_get_error_depth(&check) == 0
+                                 ? named
+                                 : fmt::format("the CA \"{}\" of {}", SubjectOf(*culprit), named);
   switch (error) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
       return fmt::format("{} has expired at {}; renew it", blamed,
@@ -75,13 +74,13 @@ std::string WhyInvalid(const X509_STORE_CTX& check, std::string_view whose,
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
       return fmt::format(
-          "{} is signed by the unknown authority \"{}\"; the authority file (--tls-ca) must have "
-          "a CA of its chain, and the certificate file all intermediate CAs below that one",
+          "{} is signed by the unknown CA \"{}\"; the CA file (--tls-ca) must have a CA of its "
+          "chain, and the certificate file all intermediate CAs below that one",
           named, IssuerOf(*culprit));
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
       return fmt::format(
-          "{} is signed by an unknown authority with the name of a known one, \"{}\"; check the "
-          "authority file (--tls-ca)",
+          "{} is signed by an unknown CA with the name of a known one, \"{}\"; check the CA file "
+          "(--tls-ca)",
           blamed, IssuerOf(*culprit));
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:

@@ -130,8 +130,8 @@ TEST_CASE("both sides learn why a certificate is refused", "[tls]") {
     }
     CHECK_FALSE(talk.server.stream->peer().has_value());
   };
-  check(Conversation(good, foreign), "client", "unknown authority");
-  check(Conversation(foreign, good), "server", "unknown authority");
+  check(Conversation(good, foreign), "client", "unknown CA");
+  check(Conversation(foreign, good), "server", "unknown CA");
   check(Conversation(good, expired), "client", "has expired");
   check(Conversation(expired, good), "server", "has expired");
   check(Conversation(authority.Trusting(authority.Client()), good, ""), "server", "serverAuth");

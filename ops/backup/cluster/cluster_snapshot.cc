@@ -28,8 +28,8 @@ absl::Status CheckIsOpen(const ClusterCalls& calls) {
 
 absl::Status LostHoldError() {
   return FailedPreconditionError(
-      "the snapshot is lost: its hold on garbage collection could not be renewed for {} s, and the "
-      "cluster has deleted old versions\n"
+      "the snapshot is lost: its service safe point (GC hold) could not be renewed for {} s, and "
+      "the cluster has deleted old versions\n"
       "check the connection to PD, and run this command again",
       absl::ToInt64Seconds(SnapshotHold::kLifetime));
 }

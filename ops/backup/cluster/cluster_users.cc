@@ -104,10 +104,10 @@ absl::Status AuthRequiredError(const users::Change& saved, const absl::Status& r
       saved.users.begin(), saved.users.end(),
       [](const users::User& user) { return user.is_administrator && user.is_enabled; });
   return PermissionDeniedError(
-      "the cluster now checks users, as the source of the backup did, and refuses this command: "
-      "{}\n"
-      "the cluster stays closed; to continue, run the same command with --user or the certificate "
-      "of an administrator{}",
+      "the cluster now requires authentication, as the source of the backup did, and refuses this "
+      "command: {}\n"
+      "the cluster stays in restore mode; to continue, run the same command with --user or the "
+      "certificate of an administrator{}",
       StdView(refusal.message()),
       administrator == saved.users.end() ? "" : ", such as " + users::Quoted(administrator->name));
 }
@@ -131,7 +131,7 @@ absl::Status AwaitUsersEverywhere(const ClusterCalls& calls, users::UserStore& u
     if (waiting.time() >= kStoresLearnUsersTimeMax) {
       return UnavailableError(
           "store {} has not got the restored users from PD\n"
-          "look at its log; the cluster stays closed until you run this command again",
+          "look at its log; the cluster stays in restore mode until you run this command again",
           behind->store().id());
     }
     RETURN_IF_ERROR(calls.Pause());

@@ -32,7 +32,7 @@ absl::StatusOr<std::optional<pd::v1::Restore>> ReadRestore(const ClusterCalls& c
       calls.Call(&pd::PdClient::SetRestore, pd::v1::SetRestoreRequest());
   if (absl::IsUnimplemented(response.status())) {
     return UnimplementedError(
-        "PD runs an older version, which can't close the cluster for a restore\n"
+        "PD runs an older version, which has no restore mode\n"
         "upgrade the cluster first: see docs/operate/upgrade.md");
   }
   RETURN_IF_ERROR(response.status());
@@ -59,7 +59,7 @@ absl::Status RestoreFence::CheckIsOwn() const {
   if (restore.has_value() && restore->id() == id_) return absl::OkStatus();
   return FailedPreconditionError(
       "another command has taken this restore over, so this one has stopped\n"
-      "`nokv status` shows whether the cluster is still closed, and for what");
+      "`nokv status` shows whether the cluster is still in restore mode, and for what");
 }
 
 absl::Status RestoreFence::Save(const RestoreState& state) const {

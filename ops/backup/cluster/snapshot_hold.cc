@@ -73,7 +73,7 @@ absl::StatusOr<std::unique_ptr<SnapshotHold>> SnapshotHold::Take(const ClusterCa
     return std::unique_ptr<SnapshotHold>(new SnapshotHold(std::move(renewal)));
   }
   return UnavailableError(
-      "garbage collection has passed each new snapshot before PD could hold it\n"
+      "garbage collection has passed each new snapshot before PD could set its service safe point\n"
       "start PD with a longer --gc-lag");
 }
 

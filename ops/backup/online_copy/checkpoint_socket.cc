@@ -68,7 +68,8 @@ absl::StatusOr<vfs::FileDescriptor> ConnectTo(const std::string& directory) {
   if (::connect(place.socket.get(), place.general(), sizeof(place.address)) == 0) {
     return std::move(place.socket);
   }
-  if (errno == ECONNREFUSED) return NotFoundError("{}: nobody listens", place.path);
+  if (errno == ECONNREFUSED)
+    return NotFoundError("{}: no process listens on this socket", place.path);
   return ErrnoStatus(errno, "connect to", place.path);
 }
 

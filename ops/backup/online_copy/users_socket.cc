@@ -57,7 +57,7 @@ std::string PieceAt(std::string_view bytes, size_t offset) {
 
 absl::Status AppendPiece(std::string_view piece, std::string& bytes) {
   if (piece.size() % 2 != 0 || !std::all_of(piece.begin(), piece.end(), absl::ascii_isxdigit)) {
-    return DataLossError("a piece of the users has other characters than pairs of hex digits");
+    return DataLossError("a chunk of the user list is not valid hex");
   }
   if (bytes.size() + piece.size() / 2 > kUserRowsBytesMax) {
     return ResourceExhaustedError("the users have more than {} bytes", kUserRowsBytesMax);

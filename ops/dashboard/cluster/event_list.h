@@ -42,7 +42,7 @@ class Changes {
   // `noun` is like "Store". Its plural ends in "s".
   explicit Changes(std::string_view noun) : noun_(noun) {}
 
-  // `what` follows the names, and must fit one of them as well as several: "went silent".
+  // `what` follows the names, and must fit one of them as well as several: "became unreachable".
   void Note(std::string name, health::Level level, std::string_view what);
 
   void AddTo(EventList& list, uint64_t at_ms) const;

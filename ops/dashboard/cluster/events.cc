@@ -43,7 +43,7 @@ void Events::ObserveMembers(uint64_t now_ms, const pd::v1::MembersResponse& view
     if (before == is_member_silent_.end()) {
       if (!is_member_silent_.empty()) changes.Note(std::to_string(id), Level::kOk, "joined");
     } else if (row.is_silent() && !before->second) {
-      changes.Note(std::to_string(id), Level::kProblem, "went silent");
+      changes.Note(std::to_string(id), Level::kProblem, "became unreachable");
     } else if (!row.is_silent() && before->second) {
       changes.Note(std::to_string(id), Level::kOk, "came back");
     }
@@ -103,8 +103,9 @@ Events::Store Events::Compare(const Store& before, const pd::v1::StoreStatus& ro
   }
   const bool has_restarted = before.process != 0 && after.process != before.process;
   const bool is_back = before.is_silent && !after.is_silent;
-  note(!before.is_silent && after.is_silent, Level::kProblem, "went silent");
-  note(!before.is_down && after.is_down, Level::kProblem, "went down after a long silence");
+  note(!before.is_silent && after.is_silent, Level::kProblem, "became unreachable");
+  note(!before.is_down && after.is_down, Level::kProblem,
+       "went down after being unreachable for too long");
   note(is_back, Level::kOk, has_restarted ? "came back after a restart" : "came back");
   note(has_restarted && !is_back, Level::kWarning, "restarted");
   note(!before.is_draining && after.is_draining, Level::kOk, "began to drain");
@@ -148,7 +149,7 @@ void Events::CompareGateways(uint64_t now_ms, const pd::v1::StatusResponse& stat
       note(Level::kOk, "restarted");
     } else if (before.mapped().is_silent != row.is_silent()) {
       note(row.is_silent() ? Level::kWarning : Level::kOk,
-           row.is_silent() ? "went silent" : "came back");
+           row.is_silent() ? "became unreachable" : "came back");
     }
   }
   // A new leader may hear the missing ones soon. The limit holds if leaders change all the time.
@@ -200,7 +201,7 @@ void Events::CompareCluster(uint64_t now_ms, const pd::v1::StatusResponse& statu
   }
   if (after.is_restoring != before.is_restoring) {
     add(after.is_restoring ? Level::kWarning : Level::kOk,
-        after.is_restoring ? "A restore began, and the cluster is closed"
+        after.is_restoring ? "A restore began, and the cluster refuses clients"
                            : "The restore ended, and the cluster is open");
   }
   if (after.is_paused != before.is_paused) {

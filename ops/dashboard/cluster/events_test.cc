@@ -68,10 +68,10 @@ TEST_CASE("the life of a store is told", "[page]") {
   REQUIRE(cluster.progress.StateOf(4) == "up");
 
   store.set_is_silent(true);
-  REQUIRE(cluster.Step() == "Store 4 went silent");
+  REQUIRE(cluster.Step() == "Store 4 became unreachable");
   REQUIRE(cluster.Step().empty());
   store.mutable_store()->set_state(meta::v1::STORE_STATE_DOWN);
-  REQUIRE(cluster.Step() == "Store 4 went down after a long silence");
+  REQUIRE(cluster.Step() == "Store 4 went down after being unreachable for too long");
   REQUIRE(cluster.progress.StateOf(4) == "down");
   store.mutable_store()->set_state(meta::v1::STORE_STATE_UP);
   store.set_is_silent(false);
@@ -112,7 +112,7 @@ TEST_CASE("a new leader's ignorance is no event", "[page]") {
   StoreOf(cluster.overview, 3).set_is_silent(true);
   cluster.overview.mutable_tasks()->set_replicas_to_replace(5);
   REQUIRE(cluster.Step() ==
-          "Store 3 went silent; Gateways a:1 and <b>\\xff:1 joined; A repair began");
+          "Store 3 became unreachable; Gateways a:1 and <b>\\xff:1 joined; A repair began");
   cluster.overview.mutable_tasks()->set_replicas_replaced(2);
   cluster.Step();
 
@@ -126,14 +126,14 @@ TEST_CASE("a new leader's ignorance is no event", "[page]") {
   cluster.overview.mutable_tasks()->set_replicas_replaced(3);
   REQUIRE(cluster.Step(10) == "Gateway <b>\\xff:1 left; The repair ended: PD replaced 5 replicas");
   gateway.set_is_silent(true);
-  REQUIRE(cluster.Step() == "Gateway a:1 went silent");
+  REQUIRE(cluster.Step() == "Gateway a:1 became unreachable");
 }
 
 TEST_CASE("changes of PD's members are told", "[page]") {
   Watched cluster;
   cluster.members.set_leader_id(0);
   cluster.members.mutable_members(1)->set_is_silent(true);
-  REQUIRE(cluster.Step() == "PD member 2 went silent");
+  REQUIRE(cluster.Step() == "PD member 2 became unreachable");
   REQUIRE(cluster.Step(3) == "This member lost contact with PD's leader");
   cluster.members = MembersOf(2);
   REQUIRE(cluster.Step() == "PD member 2 came back; Member 2 leads PD again");
@@ -151,7 +151,8 @@ TEST_CASE("changes of the whole cluster are told", "[page]") {
   cluster.status.mutable_last_backup()->set_snapshot_ts(1);
   cluster.status.mutable_last_backup()->set_size_bytes(17);
   cluster.status.mutable_restore();
-  REQUIRE(cluster.Step() == "A backup of 17 B ended; A restore began, and the cluster is closed");
+  REQUIRE(cluster.Step() ==
+          "A backup of 17 B ended; A restore began, and the cluster refuses clients");
 
   pd::v1::BalanceStatus& balance = *cluster.status.mutable_balance();
   balance.set_running_moves(1);

@@ -79,7 +79,8 @@ nlohmann::ordered_json History::SummaryJson(Now now) const {
   if (sample_->is_of_older_leader) {
     judged.findings.push_back(
         {.level = health::Level::kWarning,
-         .text = "PD's leader runs an older version, so this page lacks load, tasks and hot keys",
+         .text =
+             "PD's leader runs an older version, so this dashboard lacks load, tasks and hot keys",
          .next_step = "upgrade all members of PD"});
     health::SortWorstFirst(judged.findings);
     judged.health = health::HealthOf(judged.findings);

@@ -73,7 +73,8 @@ std::string RepairExplanation(const pd::v1::OverviewResponse& overview) {
                      std::any_of(stores.begin(), stores.end(), [](const auto& store) {
                        return store.is_silent() && store.peers() > 0;
                      });
-  return waits ? "PD replaces the replicas of a store once it was silent for `--store-down-after`"
+  return waits ? "PD replaces the replicas of a store once it was unreachable for "
+                 "`--store-down-after`"
                : cli::Escape(overview.tasks().repair_explanation());
 }
 

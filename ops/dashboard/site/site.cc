@@ -44,7 +44,7 @@ HttpResponse FileReply(std::string_view name, const HttpRequest& request) {
             .body = std::string(asset.content),
             .headers = fmt::format("Cache-Control: private, no-cache\r\nETag: {}\r\n", tag)};
   }
-  return {.status = 404, .body = "the page has no such file\n"};
+  return {.status = 404, .body = "the dashboard has no such file\n"};
 }
 
 HttpResponse JsonReply(int status, const Json& json) {

@@ -28,7 +28,7 @@ export function healthOf(state, { kind }) {
   const health = state?.answers.health;
   const isAlarm = health?.level === "problem" || health?.level === "outage";
   if (health && (kind === "live" || (kind === "behind" && isAlarm))) return health;
-  const detail = kind === "waiting" ? "waiting for new data" : "the page gets no new data";
+  const detail = kind === "waiting" ? "waiting for new data" : "the dashboard gets no new data";
   return { level: "unknown", value: "Not known", detail, number: null };
 }
 

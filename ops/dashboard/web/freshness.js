@@ -30,23 +30,23 @@ export function judgeFreshness({ server, state, silentSeconds, failure }) {
   const data = old ? `The data below is ${old} old.` : "There is no data yet.";
 
   if (failure?.status === 401) {
-    const text = `Reload the page, and sign in as an administrator. ${data}`;
-    return { kind: "refused", label, title: "You are not signed in", text };
+    const text = `Reload the page, and authenticate as an administrator. ${data}`;
+    return { kind: "refused", label, title: "Authentication is required", text };
   }
   if (failure?.status === 403) {
     const text = `Only an administrator may see it, and only over HTTPS. ${data}`;
-    return { kind: "refused", label, title: "You may not see this page", text };
+    return { kind: "refused", label, title: "You may not see this dashboard", text };
   }
   if (failure) {
     const title = failure.status
       ? `${server} answers with the error ${failure.status}`
       : `${server} does not answer`;
     const cause = failure.status && failure.text ? `It says: ${failure.text}. ` : "";
-    return { kind: "lost", label, title, text: `${cause}${data} The page keeps trying.` };
+    return { kind: "lost", label, title, text: `${cause}${data} The dashboard keeps trying.` };
   }
   if (!state || silentSeconds > PAUSED_SECONDS) return { kind: "waiting", label: "Updating" };
   if (state.is_stale) {
-    const text = `${data} The page continues when a leader answers.`;
+    const text = `${data} The dashboard continues when a leader answers.`;
     return { kind: "behind", label, title: `${server} has no contact with a leader`, text };
   }
   return { kind: "live", label: "Live" };

@@ -20,7 +20,7 @@ const CONDITIONS = {
   draining: { tone: "busy", text: "Draining" },
   unknown: { tone: "unknown", text: "Not heard yet" },
   not_ready: { tone: "warning", text: "Not ready" },
-  silent: { tone: "problem", text: "Silent" },
+  silent: { tone: "problem", text: "Unreachable" },
   down: { tone: "problem", text: "Down" },
   nearly_full: { tone: "warning", text: "Disk nearly full" },
   full: { tone: "problem", text: "Disk full" },
@@ -37,7 +37,7 @@ const FAULTS = {
   not_accepting: "Not accepting",
   certificate_expired: "Certificate expired",
   cpu_starved: "Starved of CPU",
-  unreachable: "Unreachable",
+  unreachable: "Partly unreachable",
   probe_fails: "Probe fails",
   requests_fail: "Requests fail",
 };
@@ -143,7 +143,7 @@ const members = new Table(byId("members"), {
     { title: "Role", order: (member) => member.role,
       cell: (member) => [element(member.role === "leader" ? "b" : "span", {}, member.role)] },
     numberColumn("Entries behind", (member) => member.entries_behind, count),
-    { title: "Page", order: (member) => member.page_url ?? "",
+    { title: "Dashboard", order: (member) => member.page_url ?? "",
       cell: (member) => [member.is_self ? "this one" : pageLink(member.page_url, "Open") ?? "–"] },
   ],
 });
@@ -179,13 +179,14 @@ function showStores() {
 filter.addEventListener("input", showStores);
 
 /**
- * Returns a text such as "4 up · 1 silent".
+ * Returns a text such as "4 up · 1 unreachable".
  * @param {{state: string, faults?: string[]}[]} processes
  */
 function tally(processes) {
   const states = processes.map(({ state, faults }) => (state === "up" && faults?.length ? "unhealthy" : state));
+  const named = (/** @type {string} */ state) => (state === "silent" ? "unreachable" : state.replace("_", " "));
   return joined(...[...new Set(states)].sort().reverse().map((state) =>
-    `${count(states.filter((other) => other === state).length)} ${state.replace("_", " ")}`));
+    `${count(states.filter((other) => other === state).length)} ${named(state)}`));
 }
 
 /** @param {Api.Cluster} cluster */

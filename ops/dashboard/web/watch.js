@@ -70,12 +70,12 @@ export function watch({ path, server, show, onRecovery }) {
 function showNotice({ kind, title, text }, members) {
   // A silent member keeps its link, because this member may be the one that is cut off.
   const links = members.filter((member) => !member.is_self).flatMap((member) =>
-    pageLink(member.page_url, `Member ${member.id}${member.is_silent ? " (silent)" : ""}`) ?? []);
+    pageLink(member.page_url, `Member ${member.id}${member.is_silent ? " (unreachable)" : ""}`) ?? []);
   byId("notice").hidden = !title;
   update(byId("notice"),
     icon("warning"),
     element("h2", {}, title),
     element("p", {}, text),
     kind !== "refused" && links.length > 0 &&
-      element("p", { class: "others" }, "The other members have this page too:", ...links));
+      element("p", { class: "others" }, "The other members have this dashboard too:", ...links));
 }

@@ -76,7 +76,7 @@ absl::StatusOr<std::unique_ptr<Connection>> ConnectByTcp(const std::string& host
   const int error = ::getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &found);
   if (error != 0) return UnavailableError("{}", ::gai_strerror(error));
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
-  absl::Status status = UnavailableError("the name has no address");
+  absl::Status status = UnavailableError("the host name does not resolve to an address");
   for (const addrinfo* address = found; address != nullptr; address = address->ai_next) {
     const int socket = ::socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (socket < 0) {

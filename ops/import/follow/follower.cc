@@ -289,9 +289,11 @@ absl::StatusOr<FollowResult> CopyServer(const FollowOptions& options, Unsupporte
   if (absl::IsUnavailable(status) && !options.finishes_now) {
     status = WithAdvice(status, "if the source is gone for good, --finish keeps the copy as it is");
   }
-  return WithAdvice(status, fmt::format("the import is not complete, and {} stays closed; the same "
-                                        "command continues it",
-                                        options.cluster ? "the cluster" : path));
+  return WithAdvice(
+      status,
+      fmt::format(
+          "the import is not complete, and {} stays in restore mode; the same command continues it",
+          options.cluster ? "the cluster" : path));
 }
 
 }  // namespace nokv::backup

@@ -48,7 +48,7 @@ absl::StatusOr<net::Credentials> CredentialsOf(const ConnectionOptions& options)
   }
   if (!options.user.empty() && !net::UsesTls(credentials)) {
     return InvalidArgumentError(
-        "a password is never sent without TLS; give the authority's certificate in `tls_ca_file`");
+        "a password is never sent without TLS; give the CA's certificate in `tls_ca_file`");
   }
   return credentials;
 }

@@ -24,8 +24,9 @@ std::string ShortfallText(const CatchUpReport::Replica& replica) {
     return fmt::format("region {} has no leader that this store knows of", replica.region);
   }
   return fmt::format("region {} is catching up: {}", replica.region,
-                     replica.shortfall == Shortfall::kCopy ? "this store needs a copy of it"
-                                                           : "this store lacks some of its writes");
+                     replica.shortfall == Shortfall::kCopy
+                         ? "this store needs a Raft snapshot of it"
+                         : "this store lacks some of its writes");
 }
 
 void AddCatchUpReasons(const CatchUpReport& report, std::vector<UnreadyReason>& reasons) {

@@ -55,7 +55,7 @@ void RestoreFence::Learn(RestoreStage stage, uint64_t asked_nanos) {
   }
   asked_nanos_ = asked_nanos;
   NoteEnded(id());
-  // PD has answered after these marks were made, so it would name their restore if that still ran.
+  // A mark from before our request belongs to a finished restore, unless PD's reply names it.
   for (const auto& [store, mark] : std::exchange(marks_, {})) {
     if (mark.since_nanos < asked_nanos) NoteEnded(mark.id);
   }

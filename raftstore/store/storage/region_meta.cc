@@ -363,7 +363,7 @@ absl::StatusOr<RegionMeta> WithChange(const RegionMeta& region, const raft::Conf
 
 absl::StatusOr<Halves> WithSplit(const RegionMeta& region, std::string_view key, RegionId child) {
   if (!region.Contains(key) || key == region.start_key) {
-    return InvalidArgumentError("{}: the border of a split must be inside it", ToString(region));
+    return InvalidArgumentError("{}: the boundary of a split must be inside it", ToString(region));
   }
   if (child == region.id) {
     return InvalidArgumentError("{}: the new region needs another ID", ToString(region));

@@ -163,11 +163,11 @@ class Commands(Case):
 
     def check_wrong_commands(self):
         for code, why, *words in [
-                (FAILURE, "border already", "split", "b"),
+                (FAILURE, "boundary already", "split", "b"),
                 (USAGE, "before the first key", "split", "-"),
                 (USAGE, "two hex digits", "split", "hex:f"),
                 (USAGE, "65537", "split", "k" * 65537),
-                (FAILURE, "border", "release", "x"),
+                (FAILURE, "boundary", "release", "x"),
                 (USAGE, "--copy-rate", "balance", "--copies", 5, "--copy-rate", "1KiB"),
                 (USAGE, "--copies", "balance", "--copies", 17, "--copy-rate", "2MiB")]:
             self.refused(code, why, "region", *words, *self.cluster.pd_flags)

@@ -340,7 +340,7 @@ class Group(unittest.TestCase):
         self.wait_for("the read", lambda: cluster.ask("GET", "kept") == b"$3\r\nyes\r\n")
         shown = self.ask("status", "--json")
         self.fails(shown, "nothing can be written")
-        self.assertIn(f"PD member {ids[2]} at {cluster.pd_addresses[2]} is silent",
+        self.assertIn(f"PD member {ids[2]} at {cluster.pd_addresses[2]} is silent (unreachable)",
                       json.loads(shown.stdout)["problems"])
         self.fails(self.ask("pd-member", "remove", ids[1]), "majority", "recover")
 

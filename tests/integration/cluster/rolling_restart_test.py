@@ -79,7 +79,7 @@ class RollingRestart(cluster_operator.OperatorCase):
             return self.metric(3, "copied_in_bytes_total") > 0
 
         self.wait_for("store 3 copies", is_copying)
-        self.assertIn("this store needs a copy",
+        self.assertIn("this store needs a Raft snapshot",
                       processes.page(cluster.metrics_of_store[3], "/readyz")[1])
         self.wait_for("PD names store 3", lambda: [3] in [
             region["behind_store_ids"] for region in self.unsafe(2)["at_risk"]])

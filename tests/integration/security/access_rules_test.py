@@ -19,7 +19,7 @@ from harness import cluster_processes as processes, grpc_client, redis_server, s
 
 TABLE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "access_rules.txt")
 HEADING = """\
-# The callers that each door admits while checking is on. access_rules_test.py makes this table.
+# The callers that each endpoint admits while authentication is enabled. access_rules_test.py makes this table.
 # Requests name the key app/k. The reader may read app/, the writer may also write it, and `other`
 # may do both with other/. Each Kv command gets the same result in KvBatch and through PD's relay.
 """

@@ -105,7 +105,7 @@ class Command(Case):
         with open(self.path("node-key.pem"), "rb") as reader:
             renewal = self.certs("node", "--json")
             self.assertEqual(reader.read(), old_key)
-        self.assertIn("until its authority expires", renewal.stderr)
+        self.assertIn("until its CA expires", renewal.stderr)
         second = json.loads(renewal.stdout)
         self.assertEqual((second["renewed"], second["hosts"]), (True, first["hosts"]))
         self.assertNotEqual(self.read("node-key.pem"), old_key)
@@ -266,7 +266,7 @@ class OtherAuthorities(Case):
         for name, caller, cause in (
                 ("db", self.holder("alice"), "refuses the client's certificate"),
                 ("db", Caller(self.path("root.pem")), "no certificate|demands a client certificate"),
-                ("db", self.holder("db", ca="other"), "server's certificate.*unknown authority"),
+                ("db", self.holder("db", ca="other"), "server's certificate.*unknown CA"),
                 ("far", self.holder("db"), "only for far.example.com"),
                 ("plain", self.holder("db"), "does not speak TLS")):
             result = run_nokv(PROGRAMS, "store", "list", "--pd-addr", f"127.0.0.1:{ports[name]}",

@@ -149,7 +149,7 @@ class PdUsers(unittest.TestCase):
             f"{member} shows the stores",
             lambda: self.cluster.store_address(1) in self.run_at(member, admin, "status").stdout)
         for caller, error in ((admin.but(password="wrong"), "wrong password"),
-                              (self.alice, "administrator"), (self.cluster.anonymous, "sign in")):
+                              (self.alice, "administrator"), (self.cluster.anonymous, "authenticate with")):
             result = self.run_at(member, caller, "user", "list")
             self.assertNotEqual(result.returncode, 0)
             self.assertIn(error, result.stderr)
@@ -172,7 +172,7 @@ class PdUsers(unittest.TestCase):
         members = ("pd-member", "list")
         cluster.wait_until("a lone member admits the administrator", lambda: self.members[2] in
                            self.run_at(self.members[0], cluster.admin, *members).stdout)
-        self.assertIn("sign in", self.run_at(self.members[0], cluster.anonymous, *members).stderr)
+        self.assertIn("authenticate with", self.run_at(self.members[0], cluster.anonymous, *members).stderr)
         cluster.pds[2].start()
         cluster.pds[3].start()
         joiner = cluster.add_pd()
@@ -199,9 +199,9 @@ class LostDirectory(unittest.TestCase):
         for _ in range(2):  # The state outlasts a restart.
             cluster.pd.kill()
             cluster.pd.start()
-            cluster.wait_until("PD answers", lambda: "checking is on; 0 users" in checking())
+            cluster.wait_until("PD answers", lambda: "authentication is enabled; 0 users" in checking())
         for words in (("user", "add", "eve", "--admin", "--no-password"), ("auth", "disable")):
-            self.assertIn("sign in", cluster.run(cluster.anonymous, *words).stderr)
+            self.assertIn("authenticate with", cluster.run(cluster.anonymous, *words).stderr)
         self.assertIn("admits only nodes", cluster.logs())
 
         # Store 3 stays away, so the cluster has version 1.
@@ -211,11 +211,11 @@ class LostDirectory(unittest.TestCase):
             cluster.wait_until("a store checks", lambda at=port: cluster.metric(at, "nokv_checks_users"))
         cluster.admin = None
         root = cluster.add_user("root", "admin")
-        self.assertIn("checking is on; 1 user", checking())
+        self.assertIn("authentication is enabled; 1 user", checking())
         cluster.stores[3].start()
         cluster.wait_until("the data is back",
                            lambda: "value" in cluster.run(root, "kv", "get", "key").stdout)
-        self.assertIn("sign in", cluster.run(cluster.anonymous, "kv", "get", "key").stderr)
+        self.assertIn("authenticate with", cluster.run(cluster.anonymous, "kv", "get", "key").stderr)
 
 
 if __name__ == "__main__":

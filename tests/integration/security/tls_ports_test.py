@@ -87,9 +87,9 @@ class Ports(unittest.TestCase):
     def test_a_refused_client_learns_the_cause(self):
         other = secured_cluster.Authority(cluster_case.PROGRAMS, os.path.join(self.folder, "other"))
         causes = {"requires TLS": Caller(),
-                  "sign in": self.cluster.anonymous,
+                  "authenticate with": self.cluster.anonymous,
                   "wrong password": self.alice.but(password="wrong"),
-                  "unknown authority": other.anonymous,
+                  "unknown CA": other.anonymous,
                   "refuses the client's certificate": other.client("alice").but(ca=self.alice.ca)}
         for address in (self.cluster.pd_addresses[1], self.cluster.pd_address):
             for cause, caller in causes.items():

@@ -170,15 +170,15 @@ class Certificates(Case):
                                     http=plain.metrics_of_pd)
 
     def test_no_certificate_and_no_password(self):
-        self.refused_everywhere(cluster.anonymous, "sign in", "--user", "--tls-cert")
+        self.refused_everywhere(cluster.anonymous, "authenticate with", "--user", "--tls-cert")
         self.refused_everywhere(cluster.node.but(cert=scratch + "/absent.pem"), "does not exist")
 
     def test_another_authority(self):
         other = Authority(cluster_case.PROGRAMS, os.path.join(scratch, "other"))
-        self.refused_everywhere(alice.but(ca=other.ca), "unknown authority")
+        self.refused_everywhere(alice.but(ca=other.ca), "unknown CA")
         stranger = other.client("alice")
         both = saved("both.pem", read_bytes(other.ca) + read_bytes(chain.folder + "/root.pem"))
-        self.refused_everywhere(stranger.but(ca=both), "refuses", "unknown authority")
+        self.refused_everywhere(stranger.but(ca=both), "refuses", "unknown CA")
 
     def test_an_expired_certificate(self):
         expired = chain.issue("expired", "alice", days=-1)
@@ -217,7 +217,7 @@ class Certificates(Case):
         for server, host, cause in [
                 (chain.issue("expired", "nokv-node", days=-1), "127.0.0.1", "has expired"),
                 (chain.issue("misnamed", "nokv-node", "DNS:db.invalid"), "127.0.0.1", "for the host"),
-                (other.node(), "127.0.0.1", "unknown authority"),
+                (other.node(), "127.0.0.1", "unknown CA"),
                 (user, "localhost", "server's certificate"),
                 (cluster.node, "127.0.0.1", None)]:
             headers = []
@@ -322,7 +322,7 @@ class Passwords(Case):
         self.assertIn(BORDER, output_of(nokv(Caller(), *listing, cluster.config)))
         topology = {**cluster.topology, "tls": {**cluster.topology["tls"], "key_file": "/absent"}}
         self.refused(nokv(Caller(), *listing, saved("far.json", json.dumps(topology).encode())),
-                     "sign in")
+                     "authenticate with")
         self.refused(nokv(alice.but(ca=None), "status", "--config", cluster.config),
                      'user "alice" may not')
 
@@ -332,14 +332,14 @@ class Passwords(Case):
                         ["region", "balance"], ["region", "compare", "1"], ["mvcc", KEY],
                         ["backup", "create", *backups]):
             with self.subTest(command=command):
-                self.refused(cluster.run(cluster.anonymous, *command), "sign in")
-                self.assertNotIn("sign in", cluster.run(cluster.admin, *command).stderr)
+                self.refused(cluster.run(cluster.anonymous, *command), "authenticate with")
+                self.assertNotIn("authenticate with", cluster.run(cluster.admin, *command).stderr)
         self.refused(cluster.run(alice, "region", "compare", "1"), "may not")
         rdb = saved("empty.rdb", b"REDIS0009\xff" + bytes(8))
         for command in (["backup", "restore", "1", *backups],
                         ["import", "--rdb", rdb, "--staging", os.path.join(scratch, "staging")]):
             with self.subTest(command=command):
-                self.refused(cluster.run(cluster.anonymous, *command), "sign in")
+                self.refused(cluster.run(cluster.anonymous, *command), "authenticate with")
                 self.refused(cluster.run(cluster.admin, *command), "not empty")
 
 

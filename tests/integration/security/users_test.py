@@ -157,10 +157,10 @@ class Embedded(UsersCase):
 
         self.says(manage("user", "grant", "list", "admin"), 0)
         self.says(manage("auth", "enable"), 0, "only a certificate")
-        self.says(manage("auth", "enable"), 0, "on already")
+        self.says(manage("auth", "enable"), 0, "already enabled")
         self.says(manage("user", "remove", "list"), FAILURE, "last administrator")
         self.says(manage("user", "revoke", "list", "admin"), FAILURE, "last administrator")
-        self.says(manage("auth", "disable"), 0, "checking is off")
+        self.says(manage("auth", "disable"), 0, "authentication is disabled")
         self.says(manage("user", "remove", "list"), 0)
         self.assertEqual(self.json(manage("auth", "status", "--json")),
                          {"is_checking": False, "users": 1, "administrators": [], "notes": []})
@@ -319,7 +319,7 @@ class Backups(UsersCase):
         # Checking begins during the restore, and then a node's certificate is not enough.
         first = self.empty_cluster("first")
         restore = ["backup", "restore", "--backups", embedded, 1, "--json"]
-        self.says(first.run(first.node, *restore), FAILURE, "stays closed", '"admin"')
+        self.says(first.run(first.node, *restore), FAILURE, "stays in restore mode", '"admin"')
         first.admin = database.admin.but(ca=first.node.ca)
         self.assertEqual(self.json(first.manage(*restore))["users"],
                          {"restored": MANY_USERS, "kept": [], "is_checking": True})
@@ -341,7 +341,7 @@ class Backups(UsersCase):
         second.admin = second.anonymous.but(user="admin", password="own")
         second.enable_checking()
         self.says(second.manage("backup", "restore", "--backups", of_cluster, 1), 0,
-                  f"restored {MANY_USERS - 1} users; checking is on", "permissions for: admin")
+                  f"restored {MANY_USERS - 1} users; authentication is enabled", "permissions for: admin")
         self.check_cluster(second, alice)
 
         self.assertEqual(second.ask("FLUSHALL"), OK)
@@ -356,7 +356,7 @@ class Backups(UsersCase):
         self.says(database.manage("backup", "create", "--backups", self.path("backups")), 0)
         plain = self.empty_cluster("plain", processes.Cluster)
         restore = ["backup", "restore", "--backups", self.path("backups"), 1, *plain.pd_flags]
-        self.says(self.nokv(*restore), 0, "restored 1 user; checking is off", "WITHOUT checking")
+        self.says(self.nokv(*restore), 0, "restored 1 user; authentication is disabled", "WITHOUT authentication")
         if IS_LONG:
             result = self.json(self.nokv(*restore, "--json"))
             self.assertEqual(result["users"], {"restored": 1, "kept": [], "is_checking": False})

@@ -294,7 +294,7 @@ class Certificates(Case):
         self.finds("tls_file_missing", *flags[2:], "--pd-addr", address())
         self.refuses("letter", *self.tls(key=write(self.path("letter"), "dear reader")))
         self.refuses("does not match", *self.tls(key=self.path("other", "node-key.pem")))
-        self.refuses("unknown authority", *self.tls(ca="other"))
+        self.refuses("unknown CA", *self.tls(ca="other"))
         for mode, names in [(0o640, ""), (0o644, "tls_key_exposed")]:
             os.chmod(self.path("tls", "node-key.pem"), mode)
             self.finds(names, *flags)

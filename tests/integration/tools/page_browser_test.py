@@ -180,7 +180,7 @@ class Cluster(Case):
         # This test runs while PD collects its first points.
         self.open(self.gateway_port)
         browser.wait_for_text("#commands", "incr")
-        self.assertIn("The page of PD has the hot keys", browser.text("#calls"))
+        self.assertIn("PD's dashboard has the hot keys", browser.text("#calls"))
         browser.look("gateway-of-cluster")
         self.check_no_waterfall()
         self.check_quiet_and_private()
@@ -296,8 +296,8 @@ class Cluster(Case):
         self.wait_for_health("problem")
         browser.wait("no spare store", lambda: browser.text("#spare_stores .value") == "0")
         self.assertIn("nokv store decommission 3", browser.text(".step code"))
-        self.assertRegex(browser.text("#stores tbody tr:first-child"), r"^Store 3.*Silent for")
-        self.assertIn("Store 3 went silent", browser.text("#events"))
+        self.assertRegex(browser.text("#stores tbody tr:first-child"), r"^Store 3.*Unreachable for")
+        self.assertIn("Store 3 became unreachable", browser.text("#events"))
         browser.wait_for_text("#announcement", "problem")
         browser.look("store-killed")
 
@@ -320,7 +320,7 @@ class Cluster(Case):
         history = browser.text("#events li p").split("\n")[0]
         self.kill(self.cluster.pds[leader])
         browser.wait_for_text("#events", "PD's leader changed")
-        browser.wait_for_text("#members", "Silent")
+        browser.wait_for_text("#members", "Unreachable")
         browser.wait_for_text(".freshness", "Live")
         browser.run("document.querySelector('#events .more').click()")
         self.assertIn(history, browser.text("#events"))
@@ -330,7 +330,7 @@ class Cluster(Case):
         self.kill(self.cluster.pds[(leader + 1) % 3 + 1])
         self.check_stale("has no contact with a leader")
         self.wait_for_health("outage")
-        browser.wait_for_text("#notice a", "(silent)")
+        browser.wait_for_text("#notice a", "(unreachable)")
         browser.look("pd-without-leader")
         self.doCleanups()
         self.wait_until_well()
@@ -419,10 +419,10 @@ class Others(Case):
         open_as(olga)
         browser.wait_for_text("#stores", "Store 1")
         secured_cluster.output_of(cluster.manage("user", "revoke", "olga", "admin"))
-        self.check_stale("You may not see this page")
+        self.check_stale("You may not see this dashboard")
         browser.look("not-an-administrator")
         secured_cluster.output_of(cluster.manage("user", "remove", "olga"))
-        self.check_stale("You are not signed in")
+        self.check_stale("Authentication is required")
 
     def test_ten_thousand_regions(self):
         if reason := grpc_client.missing():

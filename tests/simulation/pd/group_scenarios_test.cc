@@ -359,7 +359,7 @@ TEST_CASE("a member that the majority needs is not removed", "[simulation][pd]")
     REQUIRE_THAT(scene.Remove(2, scene.IdOf(id)).ToString(), Contains("majority needs member"));
   }
   REQUIRE_THAT(scene.Remove(2, 9).ToString(), Contains("no member 9"));
-  REQUIRE_THAT(scene.MoveLeader(2, silent_id).ToString(), Contains("is silent"));
+  REQUIRE_THAT(scene.MoveLeader(2, silent_id).ToString(), Contains("is unreachable"));
   REQUIRE(scene.Roster(1) == roster);
   REQUIRE_OK(scene.Timestamp(2));
 }
