@@ -12,8 +12,10 @@ endforeach()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME tidy_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy_test.py)
 set_tests_properties(tidy_test PROPERTIES LABELS lint SKIP_RETURN_CODE 77)
-add_test(NAME skips_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/skips_test.py)
-set_tests_properties(skips_test PROPERTIES LABELS lint)
+foreach(test links_test skips_test)
+  add_test(NAME ${test} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py)
+  set_tests_properties(${test} PROPERTIES LABELS lint)
+endforeach()
 
 add_test(NAME web_test
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/web_test.py ${CMAKE_CURRENT_BINARY_DIR}/web_checks)

@@ -152,9 +152,6 @@ std::vector<SourceFile> LoadSources(const std::string& root) {
       if (IsForeignFolder(walk->path())) walk.disable_recursion_pending();
       continue;
     }
-    if (walk->path().extension() == ".png") {  // Documents link to pictures, which have no text.
-      files.push_back({.path = fs::relative(walk->path(), root).generic_string(), .text = {}});
-    }
     if (!walk->is_regular_file() || !IsOurText(walk->path())) continue;
     std::ifstream in(walk->path(), std::ios::binary);
     files.push_back({.path = fs::relative(walk->path(), root).generic_string(),
@@ -375,26 +372,6 @@ Complaints CheckText(const SourceFile& file) {
     for (std::string_view path : kPrivatePaths) {
       if (line.find(path) == std::string_view::npos) continue;
       complaints.push_back(Complain(file, i, fmt::format("{} is a path of one machine", path)));
-    }
-  }
-  return complaints;
-}
-
-Complaints CheckLinks(const SourceFile& file, const std::set<std::string>& paths) {
-  if (!file.path.ends_with(".md")) return {};
-  Complaints complaints;
-  const fs::path folder = fs::path(file.path).parent_path();
-  const std::vector<std::string_view> lines = Lines(file.text);
-  for (size_t i = 0; i < lines.size(); ++i) {
-    for (size_t at = lines[i].find("]("); at != std::string_view::npos;
-         at = lines[i].find("](", at + 1)) {
-      std::string_view link = lines[i].substr(at + 2);
-      link = link.substr(0, link.find_first_of(")#"));
-      if (link.empty() || link.find("://") != std::string_view::npos) continue;
-      const std::string target = (folder / link).lexically_normal().generic_string();
-      const auto inside = paths.lower_bound(target);  // A folder exists if a file in it does.
-      if (inside != paths.end() && inside->starts_with(target)) continue;
-      complaints.push_back(Complain(file, i, fmt::format("links to {}, which is not there", link)));
     }
   }
   return complaints;

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -78,8 +77,5 @@ Complaints CheckLength(const SourceFile& file, const std::vector<Row>& exception
 // Trailing spaces, tabs in code, a missing end of line, TODO without an issue, a path of one
 // developer's machine.
 Complaints CheckText(const SourceFile& file);
-
-// Finds links of a Markdown file to files that are not among `paths`.
-Complaints CheckLinks(const SourceFile& file, const std::set<std::string>& paths);
 
 }  // namespace nokv::lint

@@ -156,14 +156,6 @@ TEST_CASE("every component has a README", "[lint]") {
   RequireNone(complaints);
 }
 
-TEST_CASE("links in documents lead somewhere", "[lint]") {
-  std::set<std::string> paths;
-  for (const SourceFile& file : Tree()) paths.insert(file.path);
-  Complaints complaints;
-  for (const SourceFile& file : Tree()) AddTo(complaints, CheckLinks(file, paths));
-  RequireNone(complaints);
-}
-
 TEST_CASE("tests that documents quote are there", "[lint]") {
   Complaints complaints;
   for (const SourceFile& file : Tree()) AddTo(complaints, CheckQuotes(file, Tree()));
@@ -290,17 +282,6 @@ TEST_CASE("untidy text is found", "[lint]") {
   REQUIRE(CheckText(File("a.cc", "// TODO(#12): good\n")).empty());
   REQUIRE(CheckText(File("a.cc", "// TODO: bad\n")).size() == 1);
   REQUIRE(CheckText(File("a.sh", "cd /home/somebody\n")).size() == 1);
-}
-
-TEST_CASE("a link to nowhere is found", "[lint]") {
-  const std::set<std::string> paths = {"README.md", "docs/a.md", "engine/db.h"};
-  const auto count = [&paths](std::string text) {
-    return CheckLinks(File("docs/a.md", std::move(text)), paths).size();
-  };
-  REQUIRE(count("[a](a.md) [r](../README.md#start) [e](../engine/db.h) [f](../engine/)\n") == 0);
-  REQUIRE(count("[w](https://example.org/a.md) [s](#here)\n") == 0);
-  REQUIRE(count("[b](b.md) and [c](../c.md)\n") == 2);
-  REQUIRE(CheckLinks(File("a.cc", "[b](b.md)\n"), paths).empty());
 }
 
 TEST_CASE("a quote of a test that is not there is found", "[lint]") {
