@@ -1,5 +1,5 @@
 // nokv-scale: runs the real PD against simulated stores, and prints the figures of
-// docs/operate/scaling.md.
+// docs/reference/limits.md.
 //
 // PD's clock is simulated, and one thread runs everything. The figures are the real time that PD's
 // calls take, without the network and without encoding messages.
