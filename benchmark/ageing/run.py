@@ -10,14 +10,11 @@ import contextlib
 import json
 import os
 import sys
-import tempfile
-import urllib.request
 from collections.abc import Iterator
-from subprocess import PIPE, Popen, run
+from subprocess import PIPE, Popen
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
-from processes import (MEMBERS, NO_SPLITS, Processes, await_true, free_ports,  # noqa: E402
-                       nokv_topology, record_ranges)
+from processes import BaseCluster, cluster_processes, nokv_topology, record_ranges, scratch  # noqa: E402
 
 WORKLOADS = ("queue", "queue-back", "reload", "expiry", "locked")
 MODES = ("embedded", "cluster")
@@ -25,37 +22,27 @@ MODES = ("embedded", "cluster")
 Totals = dict[str, float]
 
 
-class Cluster:
+class Cluster(BaseCluster):
     """PD and three stores with one region."""
 
-    def __init__(self, programs: str, folder: str, processes: Processes) -> None:
-        ports = free_ports(7)
-        self.pd, self.metrics_ports = f"127.0.0.1:{ports[0]}", ports[4:]
-        self.first_store = os.path.join(folder, "store-1")
-        nokv, topology = os.path.join(programs, "nokv"), os.path.join(folder, "topology.json")
-        with open(topology, "w") as file:
-            json.dump(nokv_topology(ports[0], ports[1:4], record_ranges(1)), file)
-        processes.start("pd", [nokv, "pd", "--config", topology, "--gc-lag", "30s", *NO_SPLITS,
-                               "--workdir", os.path.join(folder, "pd")])
-        for i, port in zip(MEMBERS, self.metrics_ports):
-            processes.start(f"store-{i}", [
-                nokv, "serve", "--config", topology, "--store-id", str(i), "--metrics-addr",
-                f"127.0.0.1:{port}", "--workdir", os.path.join(folder, f"store-{i}")])
-        commit = [nokv, "txn", "--pd-addr", self.pd]
-        await_true("the cluster commits", lambda: run(
-            commit, input=b"put ready yes", capture_output=True, check=False).returncode == 0, processes)
-        await_true("the metrics count the first election", lambda: self.totals()["elections"] > 0, processes)
+    with_metrics = ("store",)
+
+    def start(self) -> None:
+        self.pd.command += ["--gc-lag", "30s", *cluster_processes.NO_SPLITS]
+        self.pd_flags = ["--pd-addr", self.pd_address]
+        self.start_all()
+        self.wait_until("the cluster commits", lambda: self.nokv("txn", stdin="put ready yes").returncode == 0)
+        self.wait_until("the metrics count the first election", lambda: self.totals()["elections"] > 0)
 
     def totals(self) -> Totals:
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        lines = [line.split() for port in self.metrics_ports for line in
-                 opener.open(f"http://127.0.0.1:{port}/metrics").read().decode().splitlines()]
+        lines = [line.split() for port in self.metrics_of_store.values() for line in
+                 cluster_processes.HTTP.open(f"http://127.0.0.1:{port}/metrics").read().decode().splitlines()]
 
         def total(*ends: str) -> float:
             return sum(float(words[1]) for words in lines if words and words[0].endswith(ends))
 
         disk_bytes = 0
-        for entry in os.scandir(self.first_store):
+        for entry in os.scandir(self.workdir("store-1")):
             with contextlib.suppress(FileNotFoundError):
                 disk_bytes += entry.stat().st_size
         return {"rows_visited": total("_records_read_total", "_skipped_rows_total"),
@@ -64,11 +51,12 @@ class Cluster:
 
 def measure(options: argparse.Namespace, mode: str, workload: str) -> Iterator[Totals]:
     """Yields the totals at the start and after each interval."""
-    with tempfile.TemporaryDirectory(dir=options.dir) as folder, contextlib.ExitStack() as stack:
-        processes = Processes(folder)
-        stack.callback(processes.stop)
-        cluster = Cluster(options.bin, folder, processes) if mode == "cluster" else None
-        where = ["--pd-addr", cluster.pd] if cluster else ["--dir", os.path.join(folder, "db")]
+    with scratch(options.dir) as folder, contextlib.ExitStack() as stack:
+        cluster = None
+        if mode == "cluster":
+            cluster = stack.enter_context(Cluster(options.bin, folder, nokv_topology(folder, record_ranges(1))))
+            cluster.start()
+        where = cluster.pd_flags if cluster else ["--dir", os.path.join(folder, "db")]
         yield {"seconds": 0, "steps": 0, "rows_visited": 0, **(cluster.totals() if cluster else {})}
         with Popen([os.path.join(options.bin, "nokv-ageing"), "--workload", workload, *where,
                     "--seconds", str(options.seconds)], stdout=PIPE) as program:

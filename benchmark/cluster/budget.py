@@ -41,7 +41,7 @@ def count_records(options: argparse.Namespace, filler: Filler, variant: Variant)
     with scratch_processes(options.dir) as processes:
         cluster = Nokv(variant.programs, processes, record_ranges(variant.regions, options.records),
                        store_flags=variant.store_flags)
-        flags = filler.fill(["--pd-addr", cluster.pd_addr])
+        flags = filler.fill(cluster.pd_flags)
         out = os.path.join(processes.folder, "result.json")
         counted = []
         with subprocess.Popen([bench_of(variant), *flags, *clients_flag(options.clients), "--json", out,
@@ -51,7 +51,7 @@ def count_records(options: argparse.Namespace, filler: Filler, variant: Variant)
             # The program prints a line at the end of each measurement, and begins the next warm-up.
             for _ in range(len(options.operations) * len(options.clients)):
                 time.sleep(options.warmup)
-                counted.append(Counts([bench.pid, *processes.ids()], options.seconds - MARGIN_SECONDS))
+                counted.append(Counts([bench.pid, *processes.process_ids().values()], options.seconds - MARGIN_SECONDS))
                 time.sleep(options.seconds - MARGIN_SECONDS)
                 counted[-1].stop()
                 print(bench.stdout.readline(), end="", file=sys.stderr)
@@ -75,7 +75,7 @@ def count_gateway(options: argparse.Namespace, variant: Variant) -> list[Row]:
                 with redis_load.Load(server.port, command, data, clients=GATEWAY_CLIENTS,
                                      pipeline=pipeline) as load:
                     seconds = redis_load.whole_reports(options.seconds)
-                    counts = Counts([load.child.pid, *processes.ids()], seconds - MARGIN_SECONDS)
+                    counts = Counts([load.child.pid, *processes.process_ids().values()], seconds - MARGIN_SECONDS)
                     rate = load.rate(seconds)
                     counts.stop()
                 rows.append(row_of(f"{command}, `-P {pipeline}`", GATEWAY_CLIENTS, rate, counts))

@@ -13,16 +13,14 @@ import asyncio
 import base64
 import json
 import os
-import socket
 import statistics
 import sys
-import tempfile
 import time
 from collections.abc import Awaitable, Callable
 from typing import Any
 
 from clusters import Etcd, Nokv
-from processes import Processes, await_found, await_true, free_ports, record_ranges
+from processes import Group, daemons, record_ranges, scratch_processes
 
 VICTIMS = {"store": "NoKV: the store that leads", "pd": "NoKV: PD's leader", "etcd": "etcd: its leader"}
 INTERVAL_SECONDS = 0.01
@@ -117,7 +115,7 @@ class Load:
                 "writes": len(self.writes), "failed_writes": len(self.writes) - len(ends)}
 
 
-def measure(options: argparse.Namespace, kind: str, processes: Processes) -> list[dict[str, Any]]:
+def measure(options: argparse.Namespace, kind: str, processes: Group) -> list[dict[str, Any]]:
     """Starts a cluster, and kills the leader of this kind again and again."""
     write: Write
     if kind == "etcd":
@@ -125,34 +123,28 @@ def measure(options: argparse.Namespace, kind: str, processes: Processes) -> lis
         find_leader, write, addresses = etcd.leader, write_to_etcd, etcd.addresses
     else:
         nokv = Nokv(options.bin, processes, record_ranges(1), pds=3)
-        find_leader = nokv.store_leader if kind == "store" else nokv.pd_leader
-        write, addresses = write_to_gateway, {"gateway": start_gateway(options, nokv, processes)}
+        find_leader = nokv.store_leader if kind == "store" else nokv.settled_pd_leader
+        write, addresses = write_to_gateway, {"gateway": start_gateway(nokv, processes)}
     rows = []
     for number in range(1, options.kills + 1):
-        await_found("all processes have caught up", find_leader, processes)
+        processes.wait_until("all processes have caught up", find_leader)
         time.sleep(options.settle)
-        victim = await_found("there is a leader", find_leader, processes)
+        victim = processes.wait_until("there is a leader", find_leader)
         load = Load(next(address for name, address in addresses.items() if name != victim), write)
-        child = dict(processes.started)[victim]
-        row = asyncio.run(load.measure(child.kill))
-        processes.start_again(victim)
+        daemon = next(daemon for daemon in processes.daemons() if daemon.name == victim)
+        row = asyncio.run(load.measure(daemon.send_kill))
+        daemon.kill()
+        daemon.start()
         print(f"kill {number} of {victim}: {row['pause_seconds']:.3f} s", file=sys.stderr)
         rows.append({"victim": kind, "process": victim, **row})
     return rows
 
 
-def start_gateway(options: argparse.Namespace, nokv: Nokv, processes: Processes) -> str:
-    address = f"127.0.0.1:{free_ports(1)[0]}"
-    processes.start("gateway", [os.path.join(options.bin, "nokv-redis"), "--pd-addr", nokv.pd_addr,
-                                "--addr", address])
-    await_true("the gateway listens", lambda: listens(address), processes)
-    return address
-
-
-def listens(address: str) -> bool:
-    host, port = address.rsplit(":", 1)
-    with socket.socket() as probe:
-        return probe.connect_ex((host, int(port))) == 0
+def start_gateway(nokv: Nokv, processes: Group) -> str:
+    gateway, port = nokv.new_gateway("gateway")
+    processes.add(gateway)
+    processes.wait_until("the gateway listens", lambda: daemons.listens(port))
+    return f"127.0.0.1:{port}"
 
 
 def print_table(rows: list[dict[str, Any]]) -> None:
@@ -184,15 +176,10 @@ def main() -> None:
     if "etcd" in options.victims and not os.path.exists(os.path.join(options.etcd, "etcdctl")):
         parser.error(f"there is no etcdctl in {options.etcd}: install etcd-server and etcd-client, "
                      "or use --victims store pd")
-    os.makedirs(options.dir, exist_ok=True)
     rows: list[dict[str, Any]] = []
     for kind in options.victims:
-        with tempfile.TemporaryDirectory(prefix=f"failover-{kind}-", dir=options.dir) as folder:
-            processes = Processes(folder)
-            try:
-                rows += measure(options, kind, processes)
-            finally:
-                processes.stop()
+        with scratch_processes(options.dir) as processes:
+            rows += measure(options, kind, processes)
     if options.json:
         with open(options.json, "w") as file:
             json.dump(rows, file, indent=2)

@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from processes import Processes, cpu_seconds, scratch_processes
+from processes import Group, cpu_seconds, scratch_processes
 from redis_load import COMMANDS, STANDARD_COMMANDS, Data, Load, fill
 from redis_servers import Server, start_embedded, start_nokv, start_peer, start_redis
 from variants import add_secured_option, add_variant_options, numbers, spread, variants_of
@@ -35,7 +35,7 @@ def measure(options: argparse.Namespace, target: str, server: Server) -> list[Ro
             server.await_idle()
             with Load(server.port, command, data, clients=options.clients, pipeline=pipeline,
                       ca=server.ca) as load:
-                ids = [load.child.pid, *server.processes.ids()]
+                ids = [load.child.pid, *server.processes.process_ids().values()]
                 begin, cpu_begin = time.monotonic(), cpu_seconds(ids)
                 rate = load.rate(options.seconds)
                 cores = (cpu_seconds(ids) - cpu_begin) / (time.monotonic() - begin)
@@ -92,7 +92,7 @@ def main() -> None:
     for program in ("redis-benchmark", options.redis, *peers.values()):
         if program and not shutil.which(program):
             parser.error(f"there is no program {program}")
-    starts: dict[str, Callable[[Processes], Server]] = {
+    starts: dict[str, Callable[[Group], Server]] = {
         name: functools.partial(start_peer, name.lower(), path) for name, path in peers.items()}
     if options.redis:
         starts["Redis"] = functools.partial(start_redis, options.redis, None)

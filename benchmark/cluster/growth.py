@@ -11,16 +11,14 @@ from __future__ import annotations
 import argparse
 import json
 import os
-import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Callable
 from typing import Any
 
-from processes import Processes, await_true, free_ports
+from processes import BaseCluster, cluster_processes, daemons, scratch
 
 VALUE_BYTES = 4000
 FIRST_STORES, ALL_STORES = 3, 5
@@ -31,60 +29,35 @@ QUIET_SECONDS = 10  # PD has done its work if it does nothing for so long.
 PATIENCE_SECONDS = 3000
 
 
-class Cluster(Processes):
+class Cluster(BaseCluster):
+    patience_seconds = PATIENCE_SECONDS
+    poll_seconds = 1  # Each question takes CPU time from the cluster.
+
     def __init__(self, options: argparse.Namespace, folder: str) -> None:
-        super().__init__(folder)
+        super().__init__(options.bin, folder)
         self.options = options
         self.records: int = (options.mib << 20) // VALUE_BYTES
-        self.program = os.path.join(options.bin, "nokv")
-        self.free_addresses = [f"127.0.0.1:{port}" for port in free_ports(1 + ALL_STORES)]
-        self.pd = self.free_addresses.pop()
-
-    def start_pd(self) -> None:
-        self.start("pd", [self.program, "pd", "--addr", self.pd, "--split-requests", "off",
-                          "--region-size", self.options.region_size,
-                          "--workdir", os.path.join(self.folder, "pd")])
+        self.pd.command += ["--split-requests", "off", "--region-size", options.region_size]
 
     def add_stores(self, count: int) -> None:
         for _ in range(count):
-            name = f"store-{len(self.started)}"
-            self.start(name, [self.program, "serve", "--pd-addr", self.pd, "--addr",
-                              self.free_addresses.pop(), "--workdir", os.path.join(self.folder, name)])
-
-    def nokv(self, *words: str, must_succeed: bool = True) -> dict[str, Any]:
-        done = subprocess.run([self.program, *words, "--pd-addr", self.pd, "--json"],
-                              capture_output=True, text=True, check=False)
-        if must_succeed and done.returncode != 0:
-            sys.exit(f"growth.py: nokv {' '.join(words)}: {done.stderr}")
-        return json.loads(done.stdout or "{}")
-
-    def status(self) -> dict[str, Any]:
-        return self.nokv("status", must_succeed=False)
+            self.join()
 
     def stores_with_replicas(self) -> int:
-        return sum(1 for store in self.status().get("stores", []) if store.get("replicas"))
-
-    def wait_until(self, what: str, condition: Callable[[], bool]) -> None:
-        """Asks only once a second, because each question takes processor time from the cluster."""
-        until = time.monotonic() + PATIENCE_SECONDS
-        while not condition():
-            self.check()
-            if time.monotonic() > until:
-                sys.exit(f"growth.py: not within {PATIENCE_SECONDS} s: {what}")
-            time.sleep(1)
+        return sum(1 for store in self.shown("status").get("stores", []) if store.get("replicas"))
 
     def is_quiet(self) -> bool:
-        before = self.status()["balance"]
+        before = self.shown("status")["balance"]
         time.sleep(QUIET_SECONDS)
-        return bool(self.status()["balance"] == before and not before["running_moves"])
+        return bool(self.shown("status")["balance"] == before and not before["running_moves"])
 
     def is_even(self) -> bool:
-        status = self.status()
+        status = self.shown("status")
         return (sum(1 for store in status["stores"] if store["replicas"]) == ALL_STORES and
                 not status["balance"]["bytes_to_move"] and not status["balance"]["running_moves"])
 
     def bench(self, operation: str, records: int, *flags: object) -> list[str]:
-        return [os.path.join(self.options.bin, "nokv-cluster-bench"), "--pd-addr", self.pd,
+        return [os.path.join(self.options.bin, "nokv-cluster-bench"), *self.pd_flags,
                 "--operations", operation, "--records", str(records),
                 "--value-bytes", str(VALUE_BYTES), *map(str, flags)]
 
@@ -123,7 +96,7 @@ class Cluster(Processes):
         count = self.options.splits
         for i in range(count):
             record = 1 + i // 2 if i % 2 == 0 else SPLIT_RECORDS - 1 - i // 2
-            self.nokv("region", "split", f"user{record:020}", "--keep")
+            cluster_processes.output_of(self.nokv("region", "split", f"user{record:020}", "--keep"))
             time.sleep(self.options.seconds / count)
 
     def grow(self) -> None:
@@ -132,11 +105,11 @@ class Cluster(Processes):
 
 
 def measure(options: argparse.Namespace, folder: str) -> dict[str, Any]:
-    cluster = Cluster(options, folder)
-    try:
-        cluster.start_pd()
+    with Cluster(options, folder) as cluster:
+        cluster.pd.start()
         cluster.add_stores(FIRST_STORES)
-        await_true("three replicas", lambda: cluster.stores_with_replicas() == FIRST_STORES, cluster)
+        daemons.wait_until("three replicas", lambda: cluster.stores_with_replicas() == FIRST_STORES,
+                           watched=cluster.daemons())
         subprocess.run(cluster.bench("put", cluster.records, "--clients", 1, "--seconds", 0.01),
                        check=True, stdout=subprocess.DEVNULL)
         cluster.wait_until("PD comes to rest", cluster.is_quiet)
@@ -144,11 +117,9 @@ def measure(options: argparse.Namespace, folder: str) -> dict[str, Any]:
                                       lambda: time.sleep(options.seconds))
         rows += cluster.measure_during("regions split", SPLIT_RECORDS, cluster.split)
         rows += cluster.measure_during("data moves", cluster.records, cluster.grow)
-        status = cluster.status()
+        status = cluster.shown("status")
         return {"regions": status["regions"], "moved_bytes": status["balance"]["moved_bytes"],
                 "rows": rows}
-    finally:
-        cluster.stop()
 
 
 def print_table(found: dict[str, Any]) -> None:
@@ -182,12 +153,8 @@ def main() -> None:
     if options.mib << 20 < SPLIT_RECORDS * VALUE_BYTES or options.splits > SPLIT_RECORDS // 2:
         parser.error(f"--mib must be at least 4, and --splits at most {SPLIT_RECORDS // 2}")
 
-    os.makedirs(options.dir, exist_ok=True)
-    folder = tempfile.mkdtemp(prefix="growth-", dir=options.dir)
-    try:
+    with scratch(options.dir) as folder:
         found = measure(options, folder)
-    finally:
-        shutil.rmtree(folder)
     if options.json:
         with open(options.json, "w", encoding="utf-8") as file:
             json.dump(found, file, indent=2)

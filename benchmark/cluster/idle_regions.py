@@ -15,17 +15,13 @@ import concurrent.futures
 import json
 import os
 import random
-import shutil
-import signal
 import subprocess
 import sys
-import tempfile
 import time
-import urllib.request
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from typing import Any
 
-from processes import Processes, free_ports
+from processes import BaseCluster, cluster_processes, daemons, scratch
 
 STORES = (1, 2, 3)
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
@@ -49,109 +45,55 @@ def first_borders(regions: int) -> list[str]:
     return all_borders(regions)[step - 1::step]
 
 
-def topology(pd_port: int, store_ports: list[int], borders: list[str]) -> dict[str, Any]:
-    bounds = ["-", *borders, "-"]
-    return {
-        "pd": {"addr": f"127.0.0.1:{pd_port}"},
-        "stores": [{"store_id": i, "addr": f"127.0.0.1:{port}"}
-                   for i, port in zip(STORES, store_ports)],
-        "regions": [{"id": region, "start_key": bounds[region - 1], "end_key": bounds[region],
-                     "peers": [{"store_id": i, "peer_id": 1_000_000 * i + region} for i in STORES],
-                     "leader_store_id": STORES[region % len(STORES)]}
-                    for region in range(1, len(bounds))],
-    }
+class Cluster(BaseCluster):
+    with_metrics = ("pd", "store")
 
-
-class Cluster(Processes):
     def __init__(self, options: argparse.Namespace, folder: str) -> None:
-        super().__init__(folder)
         self.regions: int = options.regions
-        gateway_port, *ports = free_ports(1 + 2 * (1 + len(STORES)))
-        metrics = ports[len(STORES) + 1:]
-        self.config = os.path.join(folder, "topology.json")
-        with open(self.config, "w", encoding="utf-8") as file:
-            json.dump(topology(ports[0], ports[1:1 + len(STORES)], first_borders(self.regions)), file)
-        self.program = os.path.join(options.bin, "nokv")
-        self.pd = f"127.0.0.1:{ports[0]}"
-        names = ["pd", *(f"store-{i}" for i in STORES)]
-        verbs = [["pd"], *(["serve", "--store-id", str(i)] for i in STORES)]
-        self.metrics = dict(zip(names, metrics))
-        self.commands = {
-            name: [self.program, *verb, "--config", self.config,
-                   "--workdir", os.path.join(folder, name),
-                   "--metrics-addr", f"127.0.0.1:{self.metrics[name]}"]
-            for name, verb in zip(names, verbs)}
-        gateway = os.path.join(options.bin, "nokv-redis")
-        if os.path.exists(gateway):  # It must not keep the regions awake.
-            self.commands["gateway"] = [gateway, "--pd-addr", self.pd,
-                                        "--addr", f"127.0.0.1:{gateway_port}"]
+        ranges = cluster_processes.raw_ranges(first_borders(self.regions))
+        super().__init__(options.bin, folder, cluster_processes.topology_of(folder, ranges, len(STORES)))
+        self.pd_flags = ["--pd-addr", self.pd_address]
+        if os.path.exists(os.path.join(options.bin, "nokv-redis")):  # It must not keep the regions awake.
+            self.added.append(self.new_gateway("gateway")[0])
 
-    def children(self) -> dict[str, subprocess.Popen[bytes]]:
-        return dict(self.started)
+    def variables(self, store: int) -> dict[str, Any]:
+        return cluster_processes.variables(self.metrics_of_store[store], seconds=10)
 
-    def stores(self) -> list[str]:
-        return [name for name in self.commands if name.startswith("store")]
-
-    def start_all(self, names: Iterable[str]) -> None:
-        for name in names:
-            self.start(name, self.commands[name])
-
-    def kill(self, names: Iterable[str]) -> None:
-        """Kills all these processes first, and then waits for each of them."""
-        victims = [entry for entry in self.started if entry[0] in names]
-        for _, child in victims:
-            child.send_signal(signal.SIGKILL)
-        for entry in victims:
-            entry[1].wait()
-            self.started.remove(entry)
-
-    def variables(self, name: str) -> dict[str, Any]:
-        try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.metrics[name]}/debug/vars",
-                                        timeout=10) as page:
-                return json.load(page)
-        except OSError:
-            return {}
-
-    def figures(self, name: str) -> dict[str, int]:
-        return self.variables(name).get("NoKV.Store", {})
+    def figures(self, store: int) -> dict[str, int]:
+        return self.variables(store).get("NoKV.Store", {})
 
     def led(self) -> int:
         """The number of regions with a leader, according to the stores that lead them."""
-        return sum(self.figures(name).get("regions_led", 0)
-                   for name in self.stores() if name in self.children())
+        return sum(self.figures(store).get("regions_led", 0) for store in STORES if self.stores[store].runs())
 
-    def caught_up(self, name: str) -> bool:
+    def caught_up(self, store: int) -> bool:
         """Whether each region of a store knows a leader and has what is committed. A store lists the
         regions with the largest lags."""
-        variables = self.variables(name)
+        variables = self.variables(store)
         figures = variables.get("NoKV.Store", {})
         return (figures.get("regions") == self.regions and not figures["regions_without_leader"] and
                 not any(region["lag"] for region in variables["NoKV.Regions"]))
 
-    def nokv(self, *words: str) -> str:
+    def succeed(self, *words: str) -> str:
         """Repeats the command while PD has too many splits to do."""
-        until = time.monotonic() + PATIENCE_SECONDS
-        while True:
-            done = subprocess.run([self.program, *words, "--pd-addr", self.pd, "--timeout", "60s"],
-                                  capture_output=True, text=True, check=False)
-            if done.returncode == 0:
-                return done.stdout
-            if "wait for their splits" not in done.stderr or time.monotonic() > until:
-                sys.exit(f"idle_regions.py: nokv {' '.join(words)}: {done.stderr}")
-            time.sleep(1)
+        def attempt() -> subprocess.CompletedProcess[str] | None:
+            done = self.nokv(*words, "--timeout", "60s")
+            return None if done.returncode != 0 and "wait for their splits" in done.stderr else done
+
+        return cluster_processes.output_of(
+            daemons.wait_until("PD accepts more splits", attempt, seconds=PATIENCE_SECONDS, poll_seconds=1))
 
     def split(self) -> None:
         """Makes the regions that the topology file lacks."""
         self.seconds_until("regions can split", lambda: all(
-            self.figures(name).get("cluster_version", 0) >= SPLITS_VERSION for name in self.stores()))
+            self.figures(store).get("cluster_version", 0) >= SPLITS_VERSION for store in STORES))
         missing = sorted(set(all_borders(self.regions)) - set(first_borders(self.regions)))
         with concurrent.futures.ThreadPoolExecutor(2) as threads:
-            list(threads.map(lambda key: self.nokv("region", "split", key, "--no-wait"), missing))
+            list(threads.map(lambda key: self.succeed("region", "split", key, "--no-wait"), missing))
 
     def keys_led_by(self, store: int) -> list[str]:
         """For some regions that the store leads: a key as hex digits."""
-        regions = json.loads(self.nokv("region", "list", "--limit", "0", "--json"))["regions"]
+        regions = json.loads(self.succeed("region", "list", "--limit", "0", "--json"))["regions"]
         keys = [border.removeprefix("hex:")
                 for border, region in zip(all_borders(self.regions), regions[1:])
                 if region["leader_store_id"] == store]
@@ -161,17 +103,13 @@ class Cluster(Processes):
         """Writes all keys at the same time. Returns how long the slowest write took."""
         begin = time.monotonic()
         with concurrent.futures.ThreadPoolExecutor(WRITES_AFTER_KILL) as threads:
-            list(threads.map(lambda key: self.nokv("kv", "put", "--hex", key, "00"), keys))
+            list(threads.map(lambda key: self.succeed("kv", "put", "--hex", key, "00"), keys))
         return time.monotonic() - begin
 
     def seconds_until(self, what: str, condition: Callable[[], bool]) -> float:
         begin = time.monotonic()
-        while not condition():
-            self.check()
-            if time.monotonic() - begin > PATIENCE_SECONDS:
-                sys.exit(f"idle_regions.py: not within {PATIENCE_SECONDS} s: {what}; "
-                         f"{self.led()} of {self.regions} regions have a leader")
-            time.sleep(0.1)
+        daemons.wait_until(lambda: f"{what}; {self.led()} of {self.regions} regions have a leader", condition,
+                           seconds=PATIENCE_SECONDS, poll_seconds=0.1, watched=self.daemons())
         seconds = time.monotonic() - begin
         print(f"{seconds:8.1f} s  {what}", file=sys.stderr)
         return seconds
@@ -183,15 +121,16 @@ class Cluster(Processes):
 
     def usage(self) -> dict[str, tuple[float, int]]:
         """By process: processor seconds since its start, and bytes of memory now."""
-        return {name: process_usage(child.pid) for name, child in self.started}
+        return {name: process_usage(pid) for name, pid in self.process_ids().items()}
 
     def messages(self) -> dict[str, tuple[int, int, int]]:
         """By store, since its start: Raft messages that it sent, rounds of its loop, log entries."""
         found = {}
-        for name in self.stores():
-            variables = self.variables(name)
-            found[name] = (sum(lane["messages"] for lane in variables["NoKV.Lanes"]),
-                           variables["NoKV.Store"]["rounds"], variables["NoKV.Store"]["log_entries"])
+        for store in STORES:
+            variables = self.variables(store)
+            found[self.stores[store].name] = (
+                sum(lane["messages"] for lane in variables["NoKV.Lanes"]),
+                variables["NoKV.Store"]["rounds"], variables["NoKV.Store"]["log_entries"])
         return found
 
 
@@ -219,11 +158,9 @@ def measure_idle(cluster: Cluster, seconds: float) -> list[dict[str, Any]]:
 
 
 def measure(options: argparse.Namespace, folder: str) -> dict[str, Any]:
-    cluster = Cluster(options, folder)
-    try:
-        everything, stores = list(cluster.commands), cluster.stores()
+    with Cluster(options, folder) as cluster:
         begin = time.monotonic()
-        cluster.start_all(everything)
+        cluster.start_all()
         cluster.split()
         found: dict[str, Any] = {
             "regions": options.regions,
@@ -231,25 +168,23 @@ def measure(options: argparse.Namespace, folder: str) -> dict[str, Any]:
         time.sleep(options.settle)
         found["idle"] = measure_idle(cluster, options.seconds)
 
-        keys = cluster.keys_led_by(STORES[0])
-        cluster.kill(stores[:1])
+        keys = cluster.keys_led_by(1)
+        cluster.stores[1].kill()
         begin = time.monotonic()
         found["writes_after_kill"] = len(keys)
         found["write_after_kill_seconds"] = cluster.seconds_of_writes(keys)
         found["one_store_lost_seconds"] = cluster.seconds_until_led("kill -9 of one store", begin)
-        cluster.start_all(stores[:1])
+        cluster.stores[1].start()
         found["one_store_back_seconds"] = cluster.seconds_until(
-            "the killed store has caught up", lambda: cluster.caught_up(stores[0]))
+            "the killed store has caught up", lambda: cluster.caught_up(1))
 
-        cluster.kill(everything)
+        cluster.kill()
         begin = time.monotonic()
-        cluster.start_all(everything)
+        cluster.start_all()
         found["all_killed_seconds"] = cluster.seconds_until_led("kill -9 of everything", begin)
         time.sleep(options.settle)
         found["idle_after_restart"] = measure_idle(cluster, options.seconds)
         return found
-    finally:
-        cluster.stop()
 
 
 def print_rows(title: str, rows: list[dict[str, Any]]) -> None:
@@ -280,12 +215,8 @@ def main() -> None:
     version = subprocess.run([os.path.join(options.bin, "nokv"), "--version"], check=True,
                              capture_output=True, text=True).stdout.strip()
 
-    os.makedirs(options.dir, exist_ok=True)
-    folder = tempfile.mkdtemp(prefix="idle-regions-", dir=options.dir)
-    try:
+    with scratch(options.dir) as folder:
         found: dict[str, Any] = {"version": version, **measure(options, folder)}
-    finally:
-        shutil.rmtree(folder)
     if options.json:
         with open(options.json, "w", encoding="utf-8") as file:
             json.dump(found, file, indent=2)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import binascii
 import dataclasses
 import re
 import subprocess
@@ -10,7 +9,7 @@ import sys
 from collections.abc import Iterator
 from types import TracebackType
 
-from processes import SLOTS
+from processes import cluster_processes
 from redis_servers import call
 from secured import PASSWORD, USER
 
@@ -36,8 +35,7 @@ class Data:
 
 def fill(port: int, data: Data, ca: str | None = None) -> None:
     """Writes every key that GET can ask for. In the order of their slots, an MSET uses few regions."""
-    keys = sorted((f"key:{i:012}" for i in range(data.keys)),
-                  key=lambda key: binascii.crc_hqx(key.encode(), 0) % SLOTS)
+    keys = sorted((f"key:{i:012}" for i in range(data.keys)), key=cluster_processes.slot_of)
     value = "x" * data.value_bytes
     for first in range(0, len(keys), FILL_KEYS):
         call(port, "MSET", *(word for key in keys[first:first + FILL_KEYS] for word in (key, value)),

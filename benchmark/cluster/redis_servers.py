@@ -12,7 +12,7 @@ import sys
 from typing import Any
 
 from clusters import Nokv
-from processes import MEMBERS, READY_SECONDS, Processes, await_true, free_ports, slot_ranges
+from processes import MEMBERS, Group, daemons, slot_ranges
 from secured import ADMIN, PASSWORD, USER, Secrets
 from variants import Variant
 
@@ -48,7 +48,7 @@ def ask(connection: socket.socket, *words: str) -> Any:
 def call(port: int, *words: str, ca: str | None = None) -> Any:
     """Sends one command of ASCII words over a new connection. An error reply raises OSError. With
     `ca`, it uses TLS and signs in as the administrator."""
-    with socket.create_connection(("127.0.0.1", port), READY_SECONDS) as connection:
+    with socket.create_connection(("127.0.0.1", port), daemons.PATIENCE_SECONDS) as connection:
         if ca is None:
             return ask(connection, *words)
         context = ssl.create_default_context(cafile=ca)
@@ -69,7 +69,7 @@ def info(port: int, section: str, ca: str | None = None) -> dict[str, str]:
 class Server:
     """Clients use `port`. Only the peers have `replica_ports`. A secured server has `ca`."""
 
-    def __init__(self, processes: Processes, port: int, replica_ports: list[int],
+    def __init__(self, processes: Group, port: int, replica_ports: list[int],
                  ca: str | None = None) -> None:
         self.ca = ca
         self.processes = processes
@@ -90,32 +90,32 @@ class Server:
 
     def await_idle(self) -> None:
         """Waits until no work is left from earlier clients, so that the next ones don't pay for it."""
-        await_true("the clients are gone and the replicas have caught up", self.is_idle, self.processes)
+        self.processes.wait_until("the clients are gone and the replicas have caught up", self.is_idle)
 
 
-def start_gateway(variant: Variant, processes: Processes, flags: list[str],
+def start_gateway(variant: Variant, processes: Group, flags: list[str],
                   secrets: Secrets | None) -> Server:
-    server = Server(processes, free_ports(1)[0], [], secrets.ca if secrets else None)
-    processes.start("gateway", [os.path.join(variant.programs, "nokv-redis"), *flags,
-                                "--addr", f"127.0.0.1:{server.port}"])
+    server = Server(processes, daemons.free_port(), [], secrets.ca if secrets else None)
+    processes.add(processes.daemon("gateway", [os.path.join(variant.programs, "nokv-redis"), *flags,
+                                               "--addr", f"127.0.0.1:{server.port}"]))
     server.await_idle()
     if secrets:  # redis-benchmark begins with this command.
         call(server.port, "ACL", "SETUSER", USER, "+config|get", ca=server.ca)
     return server
 
 
-def start_nokv(variant: Variant, processes: Processes) -> Server:
+def start_nokv(variant: Variant, processes: Group) -> Server:
     secrets = Secrets(variant.programs, processes) if variant.is_secured else None
     tls_flags = secrets.node_flags if secrets else []
     cluster = Nokv(variant.programs, processes, slot_ranges(variant.regions),
                    store_flags=variant.store_flags, tls_flags=tls_flags)
-    flags = ["--pd-addr", cluster.pd_addr, *tls_flags]
+    flags = [*cluster.pd_flags, *tls_flags]
     if secrets:
         secrets.enable_checking(flags, KEY_PREFIXES)
     return start_gateway(variant, processes, flags, secrets)
 
 
-def start_embedded(variant: Variant, processes: Processes) -> Server:
+def start_embedded(variant: Variant, processes: Group) -> Server:
     """Starts a gateway with a database of its own, which doesn't sync each write."""
     flags = ["--workdir", os.path.join(processes.folder, "data")]
     if not variant.is_secured:
@@ -125,11 +125,11 @@ def start_embedded(variant: Variant, processes: Processes) -> Server:
     return start_gateway(variant, processes, [*flags, *secrets.node_flags], secrets)
 
 
-def start_redis(program: str, programs_of_nokv: str | None, processes: Processes) -> Server:
+def start_redis(program: str, programs_of_nokv: str | None, processes: Group) -> Server:
     """Starts one redis-server, which syncs once a second. With `programs_of_nokv`, which make the
     certificates, it is secured like a gateway."""
     secrets = Secrets(programs_of_nokv, processes) if programs_of_nokv else None
-    server = Server(processes, free_ports(1)[0], [], secrets.ca if secrets else None)
+    server = Server(processes, daemons.free_port(), [], secrets.ca if secrets else None)
     lines = ["bind 127.0.0.1", f'dir "{processes.folder}"', "appendonly yes", 'save ""',
              f"port {0 if secrets else server.port}"]
     if secrets:
@@ -142,14 +142,14 @@ def start_redis(program: str, programs_of_nokv: str | None, processes: Processes
     config = os.path.join(processes.folder, "redis.conf")
     with open(config, "w") as file:
         file.write("\n".join(lines) + "\n")
-    processes.start("redis", [program, config])
+    processes.add(processes.daemon("redis", [program, config]))
     server.await_idle()
     return server
 
 
-def start_peer(kind: str, program: str, processes: Processes) -> Server:
+def start_peer(kind: str, program: str, processes: Group) -> Server:
     """Starts a primary and two replicas, and checks that they have taken their settings."""
-    ports = free_ports(len(MEMBERS))
+    ports = daemons.free_ports(len(MEMBERS))
     for i, port in zip(MEMBERS, ports):
         folder = os.path.join(processes.folder, f"{kind}-{i}")
         os.makedirs(folder)
@@ -159,8 +159,9 @@ def start_peer(kind: str, program: str, processes: Processes) -> Server:
             lines.append(f"slaveof 127.0.0.1 {ports[0]}")
         with open(f"{folder}.conf", "w") as file:
             file.write("\n".join(lines) + "\n")
-        processes.start(f"{kind}-{i}", [program, *(["-c"] if kind == "kvrocks" else []), f"{folder}.conf"])
-        await_true(f"{kind}-{i} answers", lambda: bool(info(port, "server")), processes)
+        processes.add(processes.daemon(f"{kind}-{i}", [
+            program, *(["-c"] if kind == "kvrocks" else []), f"{folder}.conf"]))
+        processes.wait_until(f"{kind}-{i} answers", lambda: bool(info(port, "server")))
     server = Server(processes, ports[0], ports[1:])
     server.await_idle()
     for port in ports:

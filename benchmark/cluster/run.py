@@ -20,7 +20,7 @@ from collections.abc import Callable
 from typing import Any
 
 from clusters import Etcd, Nokv
-from processes import MEMBERS, RECORDS, Processes, record_ranges, scratch_processes
+from processes import MEMBERS, RECORDS, Group, record_ranges, scratch_processes
 from record_load import Filler, bench_of, clients_flag
 from secured import Secrets
 from variants import Variant, add_secured_option, add_variant_options, numbers, spread, variants_of
@@ -29,12 +29,12 @@ Row = dict[str, Any]
 Cells = dict[tuple[str, int], dict[str, list[Row]]]  # The rounds by operation and clients, then by label.
 
 
-def start_cluster(options: argparse.Namespace, variant: Variant, processes: Processes) -> list[str]:
+def start_cluster(options: argparse.Namespace, variant: Variant, processes: Group) -> list[str]:
     """Returns the flags with which nokv-cluster-bench reaches it."""
     secrets = Secrets(variant.programs, processes) if variant.is_secured else None
     cluster = Nokv(variant.programs, processes, record_ranges(variant.regions, options.records),
                    options.pds, variant.store_flags, secrets.node_flags if secrets else ())
-    flags = ["--pd-addr", cluster.pd_addr]
+    flags = cluster.pd_flags
     if secrets is None:
         return flags
     secrets.enable_checking([*flags, *secrets.node_flags], ["user"])
@@ -52,8 +52,10 @@ def measure(options: argparse.Namespace, filler: Filler, target: str, variant: V
         else:
             flags = start_cluster(options, variant, processes)
         flags = filler.fill(["--target", target, *flags])
+        for name, pid in processes.process_ids().items():
+            flags += ["--process", f"{name}={pid}"]
         out = os.path.join(processes.folder, "result.json")
-        subprocess.run([bench_of(variant), *flags, *clients_flag(options.clients), *processes.flags(),
+        subprocess.run([bench_of(variant), *flags, *clients_flag(options.clients),
                         "--json", out, *options.more], stdout=sys.stderr, check=True)
         processes.check()
         with open(out) as file:

@@ -7,7 +7,7 @@ import secrets
 import subprocess
 from collections.abc import Sequence
 
-from processes import Processes, await_true
+from processes import Group
 
 ADMIN, USER = "admin", "bench"
 PASSWORD = secrets.token_hex(16)  # Both users have it.
@@ -16,7 +16,7 @@ PASSWORD = secrets.token_hex(16)  # Both users have it.
 class Secrets:
     """Daemons get `node_flags`, and nokv-cluster-bench gets `user_flags`."""
 
-    def __init__(self, programs: str, processes: Processes) -> None:
+    def __init__(self, programs: str, processes: Group) -> None:
         self.program, self.processes = os.path.join(programs, "nokv"), processes
         folder = os.path.join(processes.folder, "certs")
         for kind in ("ca", "node"):
@@ -35,9 +35,8 @@ class Secrets:
         """Adds both users to the database that `flags` name. USER gets the prefixes."""
         def await_success(*words: str) -> None:
             # A new cluster refuses until all its processes have reported to PD.
-            await_true(f"nokv {' '.join(words[:2])} succeeds", lambda: subprocess.run(
-                [self.program, *words, *flags], capture_output=True, check=False).returncode == 0,
-                self.processes)
+            self.processes.wait_until(f"nokv {' '.join(words[:2])} succeeds", lambda: subprocess.run(
+                [self.program, *words, *flags], capture_output=True, check=False).returncode == 0)
 
         password = ["--new-password-file", self.password_file]
         await_success("user", "add", ADMIN, "--admin", *password)

@@ -27,7 +27,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
-from processes import Processes, await_true, free_ports  # noqa: E402
+from processes import BaseCluster, cluster_processes, scratch  # noqa: E402
 
 MIB = 1 << 20
 STORES = 3
@@ -66,47 +66,32 @@ def is_in_few_ranges(number: int) -> bool:
     return binascii.crc_hqx(key_of(number), 0) % SLOTS % (SLOTS // RANGES) < SLOTS / RANGES / 100
 
 
-class Cluster:
+class Cluster(BaseCluster):
     def __init__(self, options: argparse.Namespace, folder: str, stores: int = STORES) -> None:
-        os.makedirs(folder)
-        self.options = options
-        self.folder = folder
-        self.processes = Processes(folder)
-        self.gateway_port, *ports = free_ports(2 + stores)
-        self.pd, *self.stores = (f"127.0.0.1:{port}" for port in ports)
+        super().__init__(options.bin, folder)
+        self.options, self.store_count = options, stores
+        self.pd.command += ["--region-size", options.region_size]
+        self.gateway, self.gateway_port = self.new_gateway("gateway")
 
     def command(self, program: str, *words: object) -> list[str]:
-        return [os.path.join(self.options.bin, program), *map(str, words), "--pd-addr", self.pd]
-
-    def status(self) -> dict[str, Any]:
-        return json.loads(subprocess.run(self.command("nokv", "status", "--json"), text=True,
-                                         capture_output=True, check=False).stdout or "{}")
-
-    def __enter__(self) -> Cluster:
-        return self
+        return [os.path.join(self.options.bin, program), *map(str, words), *self.pd_flags]
 
     def __exit__(self, *_: object) -> None:
-        self.processes.stop()
+        self.kill()
         shutil.rmtree(self.folder)
 
     def start(self) -> None:
-        start = self.processes.start
-        start("pd", [os.path.join(self.options.bin, "nokv"), "pd", "--addr", self.pd,
-                     "--region-size", self.options.region_size, "--workdir", f"{self.folder}/pd"])
-        for number, address in enumerate(self.stores):
-            start(f"store-{number}", self.command("nokv", "serve", "--addr", address,
-                                                  "--workdir", f"{self.folder}/store-{number}"))
-        start("gateway", self.command("nokv-redis", "--addr", f"127.0.0.1:{self.gateway_port}"))
-        await_true("the cluster has all its replicas", self.is_ready, self.processes)
+        self.pd.start()
+        for _ in range(self.store_count):
+            self.join()
+        self.add(self.gateway)
+        self.wait_until("the cluster has all its replicas", self.is_ready)
 
     def is_ready(self) -> bool:
-        listed = subprocess.run(self.command("nokv", "region", "list", "--json"), text=True,
-                                capture_output=True, check=False).stdout
-        states = [replica["state"] for region in json.loads(listed or "{}").get("regions", [])
+        states = [replica["state"] for region in self.shown("region", "list").get("regions", [])
                   for replica in region["replicas"]]
-        size = subprocess.run(["redis-cli", "-p", str(self.gateway_port), "DBSIZE"], text=True,
-                              capture_output=True, check=False).stdout
-        return states == ["voter"] * len(self.stores) and size.strip() == "0"
+        size = cluster_processes.ask(self.gateway_port, "DBSIZE")
+        return states == ["voter"] * len(self.stores) and size == b":0\r\n"
 
     def pipe(self, numbers: Iterable[int], seed: int) -> Run:
         """Sets these keys. Their values are hex digits, so they compress to half of their size."""
@@ -121,7 +106,7 @@ class Cluster:
         return piped
 
     def scan(self) -> Run:
-        return run([os.path.join(self.options.bin, "nokv-plain-scan"), self.pd])
+        return run([os.path.join(self.options.bin, "nokv-plain-scan"), self.pd_address])
 
     def back_up(self, backups: str, *flags: str) -> Run:
         return run(self.command("nokv", "backup", "create", "--json", "--backups", backups, *flags))
@@ -170,7 +155,7 @@ def measure_backups(cluster: Cluster, backups: str, keys: int) -> dict[str, Any]
     found.update(scan_seconds=scans, backup_seconds=[one.seconds for one in runs],
                  backup_peak_bytes=max(one.peak_bytes for one in runs),
                  backup_bytes=json.loads(runs[-1].output)["size_bytes"],
-                 regions=cluster.status()["regions"])
+                 regions=cluster.shown("status")["regions"])
     for seed, (name, numbers) in enumerate([("ranges", filter(is_in_few_ranges, range(keys))),
                                             ("evenly", range(0, keys, 100))], start=1):
         cluster.pipe(numbers, seed)
@@ -251,12 +236,8 @@ def main() -> None:
         print("skipped: there is no redis-cli (deploy/install_deps.sh installs it)")
         sys.exit(77)
 
-    os.makedirs(options.dir, exist_ok=True)
-    folder = tempfile.mkdtemp(prefix="backup-", dir=options.dir)
-    try:
+    with scratch(options.dir) as folder:
         found = measure(options, folder)
-    finally:
-        shutil.rmtree(folder)
     if options.json:
         with open(options.json, "w", encoding="utf-8") as file:
             json.dump(found, file, indent=2)

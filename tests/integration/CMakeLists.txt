@@ -179,3 +179,9 @@ nokv_cluster_test_long(cluster_history_test $<TARGET_FILE:nokv_stalled_disk>)
 nokv_cluster_test_long(cluster_txn_history_test $<TARGET_FILE:nokv_stalled_disk>)
 nokv_cluster_test_long(cluster_failover_test $<TARGET_FILE:nokv_stalled_disk>)
 nokv_cluster_test_long(health_table_test $<TARGET_FILE:nokv_stalled_disk>)
+
+# Only the build may excuse programs that can't serve a cluster.
+if(NOT TARGET nokv_client_grpc)
+  get_directory_property(tests TESTS)
+  set_property(TEST ${tests} APPEND PROPERTY ENVIRONMENT NOKV_TEST_WITHOUT_CLUSTER=1)
+endif()

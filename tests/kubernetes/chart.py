@@ -1,18 +1,23 @@
 """The chart, Helm, and what the tests of this folder share."""
 
+import functools
 import os
 import subprocess
-import time
+import sys
 
 import yaml
 
 SOURCES = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path.append(os.path.join(SOURCES, "tests", "integration"))  # For all modules of this folder.
+from harness import daemons  # noqa: E402
+
 CHART = os.path.join(SOURCES, "deploy", "helm")
 ALERTS = os.path.join(SOURCES, "deploy", "prometheus", "alerts.yml")
 HELMS = os.environ.get("NOKV_TEST_HELMS", "helm").split(":")
 PROGRAMS = os.environ.get("NOKV_TEST_PROGRAMS", os.path.join(SOURCES, "build", "release", "bin"))
 NAMESPACE = "data"
 PATIENCE_SECONDS = 180
+wait_until = functools.partial(daemons.wait_until, seconds=PATIENCE_SECONDS, poll_seconds=0.2)
 
 SECURE = ["--set=tls.secret=nokv-tls,auth.adminSecret=nokv-admin,auth.monitoringSecret=nokv-metrics"]
 BACKUPS = ["--set=backup.claim=nokv-backups,backup.keep=2,backup.rate=50MiB"]
@@ -51,13 +56,3 @@ def render(*values, helm=HELMS[0]):
     text = run(helm, "template", "nokv", CHART, f"--namespace={NAMESPACE}", *values).stdout
     return {(each["kind"], each["metadata"]["name"]): each
             for each in yaml.safe_load_all(text) if each}
-
-
-def wait_until(what, condition):
-    """Returns the first true result of `condition`."""
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not (result := condition()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"waited in vain until {what}")
-        time.sleep(0.2)
-    return result

@@ -6,23 +6,16 @@ The nodes are only objects, so no pod starts.
 import json
 import os
 import secrets
-import socket
-import subprocess
 import tempfile
 import unittest
 
 from chart import CHART, HELMS, PATIENCE_SECONDS, PROGRAMS, VARIANTS, run, wait_until
+from harness.daemons import Daemon, free_port
 
 ZONE = "topology.kubernetes.io/zone"
 # Most nodes are in one zone, so pods that spread only over nodes would gather there.
 ZONES = {f"node-{i}": zone for i, zone in enumerate("aaaaabc")}
 CONTROLLERS = "statefulset,deployment,replicaset,job,serviceaccount,persistentvolume-binder"
-
-
-def free_port():
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
 
 
 def kubectl(*words, **options):
@@ -35,18 +28,10 @@ def create(kind, name, version="v1", labels=None, **fields):
 
 
 def start(folder, *command):
-    with open(os.path.join(folder, f"{command[0]}.log"), "wb") as log:
-        process = subprocess.Popen(command, stdout=log, stderr=log)
-    unittest.addModuleCleanup(process.wait)
-    unittest.addModuleCleanup(process.kill)
-    return process
-
-
-def is_serving(folder, server):
-    if server.poll() is not None:
-        with open(f"{folder}/kube-apiserver.log", encoding="utf-8") as log:
-            raise AssertionError(f"the API server has ended:\n{log.read()[-2000:]}")
-    return kubectl("get", "--raw=/readyz", check=False).returncode == 0
+    daemon = Daemon(command[0], command, os.path.join(folder, f"{command[0]}.log"))
+    daemon.start()
+    unittest.addModuleCleanup(daemon.kill)
+    return daemon
 
 
 def start_control_plane(folder):
@@ -78,7 +63,8 @@ def start_control_plane(folder):
         f"--service-account-signing-key-file={folder}/node-key.pem",
         "--disable-admission-plugins=TaintNodesByCondition",
         "--feature-gates=PodTopologyLabelsAdmission=true")  # This is the default from 1.35 on.
-    wait_until("the API server is ready", lambda: is_serving(folder, server))
+    wait_until("the API server is ready", lambda: kubectl("get", "--raw=/readyz", check=False).returncode == 0,
+               watched=[server])
     shared = [f"--kubeconfig={config}", "--leader-elect=false", "--secure-port=0"]
     start(folder, "kube-controller-manager", *shared, f"--controllers={CONTROLLERS}",
           f"--flex-volume-plugin-dir={folder}/plugins")

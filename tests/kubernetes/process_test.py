@@ -15,13 +15,11 @@ import urllib.request
 import redis
 import yaml
 
-from chart import ALERTS, BACKUPS, OPERATOR, PROGRAMS, SECURE, SOURCES, render, run, wait_until
+from chart import ALERTS, BACKUPS, OPERATOR, PROGRAMS, SECURE, render, run, wait_until
+from harness import cluster_history_network as namespaces
 from load import Load
 from pod_network import DOMAIN, PodNetwork
 from pods import STALE_SECONDS, UNKNOWN_SECONDS, Cluster, read_file
-
-sys.path.append(os.path.join(SOURCES, "tests", "integration"))
-from harness import cluster_history_network as namespaces
 
 OWNERS = ("nokv-pd", "nokv-store", "nokv-gateway")
 

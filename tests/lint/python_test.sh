@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks all Python code with flake8, whose rules are in .flake8, and the types of the code outside tests
-# with mypy.
+# and of the harness's core with mypy.
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -12,9 +12,13 @@ for tool in flake8 mypy; do
 done
 flake8 benchmark deploy examples tests
 
+export MYPYPATH=tests/integration:benchmark/cluster
+flags=(--strict --no-warn-return-any --ignore-missing-imports --follow-imports silent --cache-dir /dev/null)
+mypy "${flags[@]}" tests/integration/harness/{daemons,cluster_processes}.py
+
 # Each folder has programs of its own, which may share names with those of other folders.
 find benchmark deploy examples tests/lint -name "*.py" ! -name "*_pb2*" -printf '%h\n' | sort -u |
   while read -r folder; do
     find "$folder" -maxdepth 1 -name "*.py" ! -name "*_pb2*" ! -name "*_test.py" -exec \
-      mypy --strict --no-warn-return-any --ignore-missing-imports --cache-dir /dev/null {} +
+      mypy "${flags[@]}" {} +
   done

@@ -17,11 +17,11 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent.parent / "integration"))
 from harness import redis_server  # noqa: E402
+from harness.daemons import free_port, listens, wait_until  # noqa: E402
 
 LIBRARY = "#!lua name=library\nredis.register_function('seven', function() return 7 end)"
 
@@ -46,25 +46,16 @@ NEWER = {
 }
 
 
-def wait_for(attempt):
-    deadline = time.monotonic() + redis_server.READY_SECONDS
-    while time.monotonic() < deadline:
-        with contextlib.suppress(OSError):
-            if result := attempt():
-                return result
-        time.sleep(0.05)
-    raise TimeoutError("the server is not ready")
-
-
 @contextlib.contextmanager
 def saving(program, name, *flags):
     """Yields a client of a new server, and then saves its data."""
-    port = redis_server.free_port()
+    port = free_port()
     with tempfile.TemporaryDirectory() as folder:
         server = subprocess.Popen([program, "--bind", "127.0.0.1", "--port", str(port), "--save", "",
                                    "--dir", folder, *LIMITS, *flags], stdout=subprocess.DEVNULL)
         try:
-            client = wait_for(lambda: redis_server.Raw(port))
+            wait_until("the server listens", lambda: listens(port))
+            client = redis_server.Raw(port)
             yield client
             assert client.ask("SAVE") == b"+OK\r\n"
             shutil.copyfile(f"{folder}/dump.rdb", HERE / f"{name}.rdb")
@@ -90,10 +81,10 @@ def make(program):
         client.ask("FUNCTION", "LOAD", LIBRARY)
     if name in ("redis-6.2", "redis-7.0", "redis-7.2"):
         return
-    cluster = ["--cluster-enabled", "yes", "--cluster-port", str(redis_server.free_port())]
+    cluster = ["--cluster-enabled", "yes", "--cluster-port", str(free_port())]
     with saving(program, f"{name}-newer", *cluster) as client:
         client.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
-        wait_for(lambda: b"cluster_state:ok" in client.ask("CLUSTER", "INFO"))
+        wait_until("the cluster is up", lambda: b"cluster_state:ok" in client.ask("CLUSTER", "INFO"))
         for key, lines in NEWER.items():
             if any(client.ask(*line.split()).startswith(b"-") for line in lines):
                 client.ask("DEL", key)

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Runs `nokv backup` with its flags, and with damaged, missing, newer and locked files.
 
-usage: backup_command_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run backup_command_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import contextlib

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Runs the recipes of docs/operate/backup.md, with the gateway and the clusters that they name.
 
-usage: backup_manual_test.py FOLDER_OF_PROGRAMS MANUAL [--update]
+usage: run backup_manual_test FOLDER_OF_PROGRAMS MANUAL [--update]
 
 manual_test.py explains the comparison and --update. tests/docker.sh runs the recipe for containers.
 """
@@ -11,26 +10,23 @@ import os
 import re
 import subprocess
 import sys
-import time
 
 from harness import cluster_processes as processes, redis_server
+from harness.daemons import Daemon, free_port, wait_until
 from tools import manual_test
 
 PD_ADDRESSES = ["127.0.0.1:2379", "new-pd:2379", "other-pd:2379"]  # The last two are empty.
 
 
 def wait_for_reply(port, expected, *words):
-    deadline = time.monotonic() + processes.PATIENCE_SECONDS
-    while (reply := processes.ask(port, *words)) != expected:
-        if time.monotonic() > deadline:
-            raise RuntimeError(f"{words} gives {reply!r}")
-        time.sleep(0.05)
+    wait_until(lambda: f"{words} gives {expected!r}, not {processes.ask(port, *words)!r}",
+               lambda: processes.ask(port, *words) == expected)
 
 
 def start_servers(stack, programs, scratch):
     """Returns the clusters by their address in the manual."""
-    port = redis_server.free_port()
-    gateway = processes.Daemon("embedded", [
+    port = free_port()
+    gateway = Daemon("embedded", [
         os.path.join(programs, "nokv-redis"), "--workdir", os.path.join(scratch, "nokv-data"),
         "--addr", f"127.0.0.1:{port}"], os.path.join(scratch, "embedded.log"))
     stack.callback(gateway.kill)

@@ -1,10 +1,10 @@
-#!/usr/bin/python3
 """Backs up a running embedded gateway, and moves data between the two modes.
 
-usage: backup_modes_test.py FOLDER_OF_PROGRAMS [TEST...]
+usage: run backup_modes_test FOLDER_OF_PROGRAMS [TEST...]
 """
 
 import contextlib
+import functools
 import json
 import os
 import random
@@ -18,7 +18,8 @@ import unittest
 
 import redis
 
-from harness import cluster_case, cluster_processes as processes, redis_data, redis_server
+from harness import cluster_case, cluster_processes as processes, daemons, redis_data, redis_server
+from harness.daemons import free_port
 
 IS_LONG = os.environ.get("NOKV_TEST_SCALE") == "long"
 HAS_OWN_MOUNTS = "NOKV_OWN_MOUNTS" in os.environ  # The test restarts itself with them if it may.
@@ -28,13 +29,7 @@ NOBODY = 65534
 LONG_ELEMENT = random.Random(1).randbytes(10_000_000)
 LONG_MEMBER = random.Random(2).randbytes(100_000)
 
-
-def wait_until(what, holds):
-    deadline = time.monotonic() + processes.PATIENCE_SECONDS
-    while not holds():
-        if time.monotonic() > deadline:
-            raise AssertionError(f"waited in vain until {what}")
-        time.sleep(0.005)
+wait_until = functools.partial(daemons.wait_until, poll_seconds=0.005)  # Some states last only moments.
 
 
 def client_of(port):
@@ -70,7 +65,7 @@ class Gateways(cluster_case.Case):
         return os.path.join(self.scratch, name)
 
     def start(self, directory, **options):
-        metrics = redis_server.free_port()
+        metrics = free_port()
         gateway = redis_server.Nokv(
             options.pop("program", os.path.join(cluster_case.PROGRAMS, "nokv-redis")), directory,
             "--memory", "64MiB", "--metrics-addr", f"127.0.0.1:{metrics}", **options)

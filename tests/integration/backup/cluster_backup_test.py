@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Backups of a running cluster, and their restores into other clusters: under load, with killed
 processes, and on full disks. Each restored cluster must equal the snapshot, key by key.
 
-usage: cluster_backup_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_backup_test FOLDER_OF_PROGRAMS [unittest arguments]
 
 NOKV_TEST_SCALE=long has more data and more kills. NOKV_TEST_SEED repeats the moments of the kills.
 """
@@ -419,5 +418,5 @@ if __name__ == "__main__":
         redis_server.skip(grpc_client.missing())
     with redis_server.scratch() as generated:
         grpc_client.load(generated)
-        cluster_rows.load(generated)
+        cluster_rows.load()
         cluster_case.main(__doc__)

@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """`nokv import --from` gives the data of a running Redis, under writes, broken connections and kills.
 
 NOKV_TEST_REDIS_SERVERS names other programs than redis-server. NOKV_TEST_SCALE=long writes and kills
 more.
 
-Usage: redis_follow_test.py PROGRAMS [unittest arguments]
+Usage: run redis_follow_test PROGRAMS [unittest arguments]
 """
 
 import json
@@ -15,8 +14,9 @@ import subprocess
 import time
 import unittest.mock
 
-from harness import cluster_case, cluster_processes as processes, redis_server
+from harness import cluster_case, cluster_processes as processes
 from harness.cluster_case import FAILURE
+from harness.daemons import free_port
 from harness.follow_case import PATIENCE, SEED, Case, read, redis, redis_data, wait_until
 
 IS_LONG = os.environ.get("NOKV_TEST_SCALE") == "long"
@@ -343,9 +343,9 @@ class Refusals(Case):
 
     def test_other_sources_get_a_clear_error(self):
         self.start_source("redis-server", "--cluster-enabled", "yes",
-                          "--cluster-port", str(redis_server.free_port()))
+                          "--cluster-port", str(free_port()))
         self.refused(self.command(), "Redis Cluster")
-        self.port = redis_server.free_port()
+        self.port = free_port()
         self.refused(self.command(), "refused", "check the address")
         self.assertFalse(os.path.exists(self.workdir))
 

@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """`nokv import --rdb` gives the data of Redis, in a directory and in a cluster. Bad files, kills and a
 full disk leave nothing that looks complete. Also runs the commands of docs/develop/from-redis.md.
 
 NOKV_TEST_REDIS_SERVERS names other programs than redis-server. NOKV_TEST_SCALE=long kills more often.
 
-Usage: redis_import_test.py PROGRAMS [unittest arguments]
+Usage: run redis_import_test PROGRAMS [unittest arguments]
 """
 
 import gzip
@@ -20,6 +19,7 @@ import time
 
 from harness import cluster_case, cluster_processes as processes, redis_server
 from harness.cluster_case import FAILURE, USAGE
+from harness.daemons import free_port
 from tools import manual_test
 
 try:
@@ -56,6 +56,8 @@ def many_strings(count, size):
 
 
 class Case(cluster_case.Case):
+    poll_seconds = 0.005
+
     def setUp(self):
         super().setUp()
         print(f"(NOKV_TEST_SEED={SEED}) ", end="", flush=True)
@@ -69,12 +71,6 @@ class Case(cluster_case.Case):
         with open(self.file, "wb") as file:
             file.write(data)
 
-    def wait_until(self, what, holds):
-        deadline = time.monotonic() + PATIENCE
-        while not holds():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.005)
-
     def start(self, command, **popen):
         process = self.enter(subprocess.Popen(command, **popen))
         self.addCleanup(process.kill)
@@ -82,12 +78,12 @@ class Case(cluster_case.Case):
 
     def source(self, program="redis-server", keys=600, large=True):
         """Starts a server, fills it, and lets it save `self.file`."""
-        port = redis_server.free_port()
+        port = free_port()
         if os.path.exists(self.file):
             os.remove(self.file)
         self.start([program, "--port", str(port), "--bind", "127.0.0.1", "--save", "",
                     "--dir", self.scratch], stdout=subprocess.DEVNULL)
-        self.wait_until("Redis starts", lambda: processes.ask(port, "PING") == b"+PONG\r\n")
+        self.wait_for("Redis starts", lambda: processes.ask(port, "PING") == b"+PONG\r\n")
         with redis.Redis(port=port) as client:
             redis_data.fill(client, SEED, keys, large)
             client.save()
@@ -263,7 +259,7 @@ class Interruptions(Case):
         process = self.start(self.command(file="-"), stdin=subprocess.PIPE, stderr=subprocess.PIPE)
         process.stdin.write(many_strings(10, 10)[:-20])
         process.stdin.flush()
-        self.wait_until("the import begins", lambda: os.path.exists(self.workdir + "/incomplete"))
+        self.wait_for("the import begins", lambda: os.path.exists(self.workdir + "/incomplete"))
         self.assert_nothing_opens()
         process.send_signal(signal.SIGTERM)
         self.assertEqual(process.wait(PATIENCE), FAILURE)
@@ -302,7 +298,7 @@ class Interruptions(Case):
         # Each step takes about half a second at this rate.
         rate = ["--rate", str(2 * os.path.getsize(self.file))]
         process = self.start(self.command(*flags, *rate), stderr=subprocess.DEVNULL)
-        self.wait_until("the cluster is closed", lambda: is_closed() or process.poll() is not None)
+        self.wait_for("the cluster is closed", lambda: is_closed() or process.poll() is not None)
         time.sleep(self.rng.uniform(0, 0.3))
         process.kill()
         process.wait()
@@ -310,7 +306,7 @@ class Interruptions(Case):
         self.assertEqual(result.returncode, FAILURE)
         if "--start-over" in result.stderr:  # On a busy machine, the kill may have come too late.
             self.imported(*flags)
-        self.wait_until("the cluster is open", lambda: not is_closed())
+        self.wait_for("the cluster is open", lambda: not is_closed())
         self.assert_equal_content(source, self.cluster.port)
         self.assertFalse(os.path.exists(self.staging) and os.listdir(self.staging))
 
@@ -322,7 +318,7 @@ class Manual(Case):
         source = self.source(keys=20, large=False)
         processes.ask(source, "SET", "greeting", "hello")
         self.empty_cluster()
-        ports = {str(port): str(redis_server.free_port()) for port in range(6380, 6391)}
+        ports = {str(port): str(free_port()) for port in range(6380, 6391)}
         ports.update({"6379": str(source), "2379": self.cluster.pd_address.split(":")[1]})
         script = ["exec 2>&1"]
         for command, _, _ in examples:

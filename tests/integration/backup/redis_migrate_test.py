@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """MIGRATE between nokv-redis and redis-server, in both directions.
 
-Usage: redis_migrate_test.py NOKV_REDIS_BINARY
+Usage: run redis_migrate_test NOKV_REDIS_BINARY
 """
 
 import sys

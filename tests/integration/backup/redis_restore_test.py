@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Copies random data of all types from real servers with RESTORE and MIGRATE, in both modes.
 
-Usage: redis_restore_test.py FOLDER_OF_THE_PROGRAMS
+Usage: run redis_restore_test FOLDER_OF_THE_PROGRAMS
 NOKV_TEST_REDIS_SERVERS names other servers than this machine's, of version 7.0 or later.
 """
 

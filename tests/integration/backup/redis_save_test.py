@@ -1,21 +1,21 @@
-#!/usr/bin/env python3
 """SAVE, BGSAVE and `redis-cli --rdb`, with an embedded database and on a cluster.
 
-usage: redis_save_test.py PROGRAMS [unittest's arguments]
+usage: run redis_save_test PROGRAMS [unittest's arguments]
 
 Each server in NOKV_TEST_REDIS_SERVERS loads the files, and the client beside it fetches them.
 """
 
 import contextlib
+import functools
 import os
 import shutil
 import subprocess
 import sys
 import tempfile
 import threading
-import time
 
-from harness import cluster_case, cluster_processes, gateway_case, redis_server
+from harness import cluster_case, cluster_processes, daemons, gateway_case, redis_server
+from harness.daemons import free_port
 from harness.redis_server import encode
 
 try:
@@ -31,13 +31,7 @@ BUSY = b"-ERR Background save already in progress\r\n"
 SYNC = encode("REPLCONF", "capa", "eof", "rdb-only", 1) + encode("SYNC")
 ACCOUNTS = 50
 
-
-def wait_until(what, holds):
-    deadline = time.monotonic() + cluster_processes.PATIENCE_SECONDS
-    while not holds():
-        if time.monotonic() > deadline:
-            raise AssertionError(f"waited in vain until {what}")
-        time.sleep(0.005)
+wait_until = functools.partial(daemons.wait_until, poll_seconds=0.005)  # Some states last only moments.
 
 
 def client_of(server):
@@ -49,7 +43,7 @@ def client_of(server):
 @contextlib.contextmanager
 def loaded(path, server=None):
     """Starts a server with a copy of the file, and yields its port."""
-    port = redis_server.free_port()
+    port = free_port()
     with tempfile.TemporaryDirectory() as folder, tempfile.TemporaryFile() as log:
         shutil.copy(path, os.path.join(folder, "dump.rdb"))
         process = subprocess.Popen(
@@ -250,7 +244,7 @@ class Embedded(BothModes, gateway_case.Embedded):
                       'mount -t tmpfs -o size=4m tmpfs "$0" && exec "$@"', volume]
         if subprocess.run([*small_disk, "true"], capture_output=True).returncode != 0:
             self.skipTest("this user may not mount a small disk")
-        metrics = redis_server.free_port()
+        metrics = free_port()
         self.restart("--rdb-file", volume + "/my.rdb", "--metrics-addr", f"127.0.0.1:{metrics}",
                      prefix=small_disk)
         inside = f"/proc/{self.gateway.process.pid}/root{volume}"
@@ -280,7 +274,7 @@ class Embedded(BothModes, gateway_case.Embedded):
     def test_a_wrong_path_is_refused_at_the_start(self):
         for path in ("", self.scratch + "/", self.scratch + "/absent/dump.rdb"):
             self.refused(["nokv-redis", "--workdir", self.scratch + "/other", "--rdb-file", path,
-                          "--addr", f"127.0.0.1:{redis_server.free_port()}"],
+                          "--addr", f"127.0.0.1:{free_port()}"],
                          "--rdb-file", codes=(cluster_case.USAGE,))
 
 

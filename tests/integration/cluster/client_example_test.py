@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Runs the client example of examples/README.md, built outside the source tree, against a real cluster.
 
-usage: client_example_test.py FOLDER_OF_PROGRAMS EXAMPLE [unittest arguments]
+usage: run client_example_test FOLDER_OF_PROGRAMS EXAMPLE [unittest arguments]
 """
 
 import os

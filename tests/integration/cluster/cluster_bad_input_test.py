@@ -1,18 +1,18 @@
-#!/usr/bin/env python3
 """Wrong input by users: every kind of malformed topology, and keys and values that are too large or
 belong to the system. Each gives a clear error, and the cluster goes on as before.
 
 A clock that goes back is tested without processes: pd/tso, and the faults of tests/simulation.
 
-usage: cluster_bad_input_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_bad_input_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import copy
 import json
 import os
 
-from harness import cluster_case, redis_server
+from harness import cluster_case
 from harness.cluster_case import FAILURE, USAGE, Case, checksums
+from harness.daemons import free_port
 
 MIB = 1 << 20
 
@@ -115,7 +115,7 @@ class Topologies(Case):
         self.refused(["nokv-config", "validate", "--config", config], place, words)
         for command in (["nokv", "pd", "--workdir", self.pd_directory()],
                         ["nokv", "serve", "--store-id", "1", "--workdir", self.directory(1)],
-                        ["nokv-redis", "--addr", f"127.0.0.1:{redis_server.free_port()}"]):
+                        ["nokv-redis", "--addr", f"127.0.0.1:{free_port()}"]):
             self.refused([*command, "--config", config], place, words, codes=(USAGE,))
 
     def test_files_that_can_not_be_read(self):

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Copies of a cluster's directories run beside it: as they are, as a clone, and as a moved store.
 
-usage: cluster_copies_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_copies_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import json
@@ -10,6 +9,7 @@ import shutil
 import subprocess
 
 from harness import cluster_case, cluster_operator, cluster_processes as processes, redis_server
+from harness.daemons import Daemon, free_port
 
 CLONE_ID = "5a1e0001"
 
@@ -114,15 +114,15 @@ class Copies(cluster_operator.OperatorCase):
             cluster.add_pd()
         cluster.wait_for_pd_voters(3)
         store = cluster.stores[3]
-        old = processes.Daemon("old", list(store.command), store.log + ".old")
+        old = Daemon("old", list(store.command), store.log + ".old")
         self.addCleanup(old.kill)
         self.wait_for("the store knows the members",
                       lambda: os.path.exists(os.path.join(directory(store), "PD_MEMBERS")))
         self.assertEqual(store.stop(), 0)
         cluster.pd.kill()
         set_flag(store, "--workdir", shutil.copytree(directory(store), directory(store) + "-moved"))
-        set_flag(store, "--addr", f"127.0.0.1:{redis_server.free_port()}")
-        set_flag(old, "--metrics-addr", f"127.0.0.1:{redis_server.free_port()}")
+        set_flag(store, "--addr", f"127.0.0.1:{free_port()}")
+        set_flag(old, "--metrics-addr", f"127.0.0.1:{free_port()}")
         store.start()
         cluster.wait_until_stores_are_ready()
         cluster.stores[1].kill()

@@ -1,13 +1,11 @@
-#!/usr/bin/env python3
 """Garbage collection in a cluster of real processes deletes old versions, and nothing else.
 
-usage: cluster_gc_test.py FOLDER_OF_PROGRAMS SNAPSHOT_CLIENTS [unittest arguments]
+usage: run cluster_gc_test FOLDER_OF_PROGRAMS SNAPSHOT_CLIENTS [unittest arguments]
 
 With NOKV_TEST_SCALE=long, 100,000 keys are overwritten 50 times.
 """
 
 import contextlib
-import importlib
 import json
 import os
 import subprocess
@@ -72,12 +70,8 @@ class GarbageCollection(unittest.TestCase):
         """It would stop garbage collection. Gateways use keys that clients must not use."""
         if grpc_client.missing():
             self.skipTest(grpc_client.missing())
-        protos = [f"proto/{name}.proto" for name in ("meta", "errors", "kv", "pd")]
-        subprocess.run([sys.executable, "-m", "grpc_tools.protoc", "-I.", f"--python_out={self.folder}",
-                        f"--grpc_python_out={self.folder}", *protos], cwd=grpc_client.SOURCES, check=True)
-        sys.path.insert(0, self.folder)
-        grpc, kv, kv_service, pd, pd_service = map(importlib.import_module, (
-            "grpc", "proto.kv_pb2", "proto.kv_pb2_grpc", "proto.pd_pb2", "proto.pd_pb2_grpc"))
+        grpc, kv, kv_service, pd, pd_service = grpc_client.modules(
+            "grpc", "proto.kv_pb2", "proto.kv_pb2_grpc", "proto.pd_pb2", "proto.pd_pb2_grpc")
         driver = pd_service.PdStub(grpc.insecure_channel(self.cluster.topology["pd"]["addr"]))
         stores = {store["store_id"]: kv_service.KvStub(grpc.insecure_channel(store["addr"]))
                   for store in self.cluster.topology["stores"]}

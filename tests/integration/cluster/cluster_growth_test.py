@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """A cluster without a topology grows and shrinks by itself: regions split by size and by load, move
 to new stores, and merge after deletes. Clients must see no error.
 
-usage: cluster_growth_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_growth_test FOLDER_OF_PROGRAMS [unittest arguments]
 
 With NOKV_TEST_SCALE=long there are 3 GiB in regions of 32 MiB, which needs 20 GiB of disk. Prints
 sizes and times, and checks no time.

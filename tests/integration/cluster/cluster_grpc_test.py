@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """The gRPC API for transactions on a cluster of real processes. The Python client is made from the
 .proto file alone.
 
-usage: cluster_grpc_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_grpc_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import concurrent.futures
@@ -16,6 +15,7 @@ import time
 import unittest
 
 from harness import cluster_processes as processes, grpc_client, redis_server
+from harness.daemons import free_port
 from harness.grpc_client import put, reason
 
 PROGRAMS = None  # Set below from the command line.
@@ -66,7 +66,7 @@ class Transactions(Case):
     """Results of each call."""
 
     def test_the_example_moves_money_until_there_is_none(self):
-        nobody = f"127.0.0.1:{redis_server.free_port()}"
+        nobody = f"127.0.0.1:{free_port()}"
         for stores in ([self.addresses[1]], [nobody, self.addresses[2]], [self.addresses[3]]):
             result = self.transfer(*stores)
             self.assertEqual(result.returncode, 0, result.stderr)

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """`nokv kv` on a cluster of real processes: keys, ranges, sums, and the error without a cluster.
 
-usage: cluster_kv_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_kv_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import os
@@ -11,6 +10,7 @@ import time
 import unittest
 
 from harness import cluster_processes as processes, redis_server
+from harness.daemons import free_ports
 
 PROGRAMS = None  # Set below from the command line.
 TIMEOUT_SECONDS = 60
@@ -76,7 +76,7 @@ class Kv(unittest.TestCase):
         self.assertEqual(self.run_kv("scan", "--start", "\\xff"), "")
 
     def test_no_cluster_is_told_in_time_with_what_to_look_at(self):
-        nobody = f"127.0.0.1:{processes.free_ports(1)[0]}"
+        nobody = f"127.0.0.1:{free_ports(1)[0]}"
         for command in (["get", "k"], ["put", "k", "v"], ["scan"]):
             text = self.run_kv(*command, code=FAILURE, pd=nobody, timeout="1s")
             self.assertIn(nobody, text)

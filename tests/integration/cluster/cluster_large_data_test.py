@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Measures what clients notice while a cluster copies or scans much data. Prints times, and checks
 none of them.
 
-usage: cluster_large_data_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_large_data_test FOLDER_OF_PROGRAMS [unittest arguments]
 
 Needs nokv-cluster-bench in the same folder, and root to limit the memory of stores.
 

@@ -1,18 +1,16 @@
-#!/usr/bin/env python3
 """Runs the manual's recipes for lost majorities and lost regions, with real processes.
 
-usage: cluster_recovery_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_recovery_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
-import importlib
 import json
 import os
 import shutil
 import subprocess
-import sys
 import time
 
-from harness import cluster_case, cluster_operator, cluster_processes as processes, grpc_client
+from harness import cluster_case, cluster_operator, grpc_client
+from harness.daemons import free_ports
 
 
 class Case(cluster_operator.OperatorCase):
@@ -56,13 +54,8 @@ class Case(cluster_operator.OperatorCase):
 class Recovery(Case):
     def leave_lock(self, key, primary):
         """Locks a key like a client that dies. Returns a function that gets PD's diagnosis."""
-        folder = self.cluster.folder
-        protos = [f"proto/{name}.proto" for name in ("meta", "errors", "kv", "pd")]
-        subprocess.run([sys.executable, "-m", "grpc_tools.protoc", "-I.", f"--python_out={folder}",
-                        f"--grpc_python_out={folder}", *protos], cwd=grpc_client.SOURCES, check=True)
-        sys.path.insert(0, folder)
-        grpc, kv, kv_service, pd, pd_service = map(importlib.import_module, (
-            "grpc", "proto.kv_pb2", "proto.kv_pb2_grpc", "proto.pd_pb2", "proto.pd_pb2_grpc"))
+        grpc, kv, kv_service, pd, pd_service = grpc_client.modules(
+            "grpc", "proto.kv_pb2", "proto.kv_pb2_grpc", "proto.pd_pb2", "proto.pd_pb2_grpc")
         driver = pd_service.PdStub(grpc.insecure_channel(self.cluster.pd_address))
         found = driver.GetRegionByKey(pd.GetRegionByKeyRequest(key=key), timeout=20)
         region = found.route.region
@@ -85,7 +78,7 @@ class Recovery(Case):
         self.recover("copy")
         cluster.pd.kill()
         copy = cluster.daemon("copy", [*cluster.serve(3, self.directory("copy")),
-                                       "--addr", f"127.0.0.1:{processes.free_ports(1)[0]}"])
+                                       "--addr", f"127.0.0.1:{free_ports(1)[0]}"])
         self.addCleanup(copy.kill)
         cluster.pd.start()
         for _ in range(2):

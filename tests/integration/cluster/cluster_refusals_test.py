@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Refusals by PD and stores: foreign directories, wrong IDs, two processes on one directory, a
 changed topology, addresses in use. Each gives a clear error, and damages nothing.
 
-usage: cluster_refusals_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_refusals_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import copy
@@ -11,6 +10,7 @@ import shutil
 
 from harness import cluster_case, cluster_processes as processes, redis_server
 from harness.cluster_case import USAGE, Case, checksums
+from harness.daemons import free_port
 
 
 class Directories(Case):
@@ -95,7 +95,7 @@ class Directories(Case):
             self.refused(["nokv", "set", "--workdir", path, "k", "v"], path, owner, "nokv kv")
             self.refused(["nokv", "del", "--workdir", path, "k"], path, owner, "nokv kv")
             self.refused(["nokv-redis", "--workdir", path, "--addr",
-                          f"127.0.0.1:{redis_server.free_port()}"], path, owner, "--workdir")
+                          f"127.0.0.1:{free_port()}"], path, owner, "--workdir")
             self.assertEqual(checksums(path), before)
         self.cluster.start()
         self.check_written()

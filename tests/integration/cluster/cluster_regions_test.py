@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Clusters with and without a topology while their regions change: stores that join and restart, the
 commands of `nokv region`, wrong input, sleep, and scans during splits and merges.
 
-usage: cluster_regions_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_regions_test FOLDER_OF_PROGRAMS [unittest arguments]
 
 With NOKV_TEST_SCALE=long the scans go on for 100 splits and merges.
 """
@@ -15,10 +14,10 @@ import random
 import subprocess
 import time
 
-from harness import (cluster_case, cluster_load, cluster_operator, cluster_processes as processes, cluster_reshaper,
-                     redis_server)
+from harness import cluster_case, cluster_load, cluster_operator, cluster_processes as processes, cluster_reshaper
 from harness.cluster_case import FAILURE, USAGE
 from harness.cluster_reshaper import slot_border
+from harness.daemons import free_port
 
 CHANGES = 100 if os.environ.get("NOKV_TEST_SCALE") == "long" else 4
 # PD merges only regions that have few requests.
@@ -175,7 +174,7 @@ class Commands(Case):
     def check_wrong_daemons(self):
         cluster = self.cluster
         new = os.path.join(cluster.folder, "new")
-        address = f"127.0.0.1:{redis_server.free_port()}"
+        address = f"127.0.0.1:{free_port()}"
         for flag, text in (("--region-size", "1KiB"), ("--split-requests", "0"),
                            ("--merge-after", "soon")):
             self.refused(USAGE, flag, "pd", "--workdir", new, "--addr", address, flag, text)

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """A cluster of real processes repairs itself after a store was away, wiped, lost or decommissioned.
 
-usage: cluster_repair_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_repair_test FOLDER_OF_PROGRAMS [unittest arguments]
 
 With NOKV_TEST_SCALE=long, the stores keep 256 MiB of Raft log, and one of them misses five times as
 much. Prints how long repairs took, and how much was copied.
@@ -15,6 +14,7 @@ import subprocess
 import time
 
 from harness import cluster_case, cluster_load as load, cluster_operator, cluster_processes as processes
+from harness.daemons import free_ports
 
 IS_LONG = os.environ.get("NOKV_TEST_SCALE") == "long"
 MIB = 1 << 20
@@ -228,7 +228,7 @@ class Repair(cluster_operator.OperatorCase):
         shutil.copytree(self.directory(3), self.directory("copy"))
         cluster.stores[3].start()
         self.wait_for("store 3 is ready", lambda: self.is_ready(3))
-        address = f"127.0.0.1:{processes.free_ports(1)[0]}"
+        address = f"127.0.0.1:{free_ports(1)[0]}"
         copy = cluster.daemon("copy", [*cluster.serve(3, self.directory("copy")),
                                        "--addr", address])
         self.addCleanup(copy.kill)

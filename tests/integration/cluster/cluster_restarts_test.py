@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Restarts the stores of a cluster in turn, with 200 regions under load. Clients must see no error.
 Then any store can be lost. Operators must see meanwhile which replicas are missing or lag.
 
-usage: cluster_restarts_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_restarts_test FOLDER_OF_PROGRAMS [unittest arguments]
 
 NOKV_TEST_SECONDS sets for how long stores are restarted. With NOKV_TEST_SCALE=long it is 10 minutes,
 otherwise each store is restarted once.

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Kills processes of a real cluster with SIGKILL: each store, PD, the gateway, and all at once.
 Service must return, and acknowledged writes must be there.
 
-usage: cluster_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_test FOLDER_OF_PROGRAMS [unittest arguments]
 
 With NOKV_TEST_SCALE=long it kills more often. Prints how long the loss of a leader stopped writes.
 """
@@ -14,7 +13,7 @@ import sys
 import time
 import unittest
 
-from harness import cluster_processes as processes, redis_server
+from harness import cluster_case, cluster_processes as processes, redis_server
 from harness.cluster_load import Writer
 
 PROGRAMS = None  # Set below from the command line.
@@ -27,14 +26,9 @@ REPORT_SECONDS = 2.0  # A store's metrics show an election by then.
 SLOT_REGION = 2  # The id of the first region of slots.
 
 
-class Case(unittest.TestCase):
+class Case(cluster_case.BaseCase):
     def setUp(self):
         self.scratch = self.enter(redis_server.scratch())
-
-    def enter(self, context):
-        value = context.__enter__()
-        self.addCleanup(context.__exit__, None, None, None)
-        return value
 
     def start(self, **options):
         return self.enter(processes.Cluster(PROGRAMS, self.scratch, **options)).start()

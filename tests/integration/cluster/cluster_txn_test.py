@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Transactions over several regions from the command line, on a cluster of real processes.
 
-usage: cluster_txn_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cluster_txn_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import json

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """PD, stores and the gateway under shells, scripts and service managers: a terminal that is closed
 later, closed standard descriptors, few file descriptors, a limit of the file size.
 
-usage: daemon_surroundings_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run daemon_surroundings_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import resource

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Runs the manual's recipes for disasters that no other test runs. README.md lists all recipes.
 
-usage: disaster_recipes_test.py FOLDER_OF_PROGRAMS CHANGE_VALUE [unittest arguments]
+usage: run disaster_recipes_test FOLDER_OF_PROGRAMS CHANGE_VALUE [unittest arguments]
 """
 
 import json

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Bits flip at random places of one store's files while clients work. No client gets a wrong value,
 and in the end all stores in service have intact files and equal replicas.
 
-usage: flipped_bits_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run flipped_bits_test FOLDER_OF_PROGRAMS [unittest arguments]
 
 The cluster has 16 MiB of values, or 1 GiB with NOKV_TEST_SCALE=long. NOKV_TEST_MIB sets another size.
 """

@@ -1,15 +1,14 @@
-#!/usr/bin/env python3
 """The recipes of docs/operate/pd.md for a second cluster and for new addresses, and --expect-cluster-id.
 
-usage: pd_accidents_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run pd_accidents_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import os
 import shutil
 import time
-import unittest
 
 from harness import cluster_case, cluster_processes as processes, redis_server, secured_cluster
+from harness.daemons import free_port
 
 
 def directory_of(daemon):
@@ -20,7 +19,9 @@ def nokv(*words):
     return secured_cluster.run_nokv(cluster_case.PROGRAMS, *words)
 
 
-class Accidents(unittest.TestCase):
+class Accidents(cluster_case.BaseCase):
+    poll_seconds = 0.1
+
     def start(self, pds, stores):
         cluster = self.cluster = self.enterContext(processes.PlainCluster(
             cluster_case.PROGRAMS, self.enterContext(redis_server.scratch()), pds=pds))
@@ -33,13 +34,6 @@ class Accidents(unittest.TestCase):
         cluster.gateway.start()
         cluster.wait_until_it_serves(["kept"])
         return cluster
-
-    def wait_for(self, what, holds):
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while not holds():
-            if time.monotonic() > deadline:
-                self.fail(f"{what}: not in time\n{self.cluster.ends_of_logs()}")
-            time.sleep(0.1)
 
     def check_data(self):
         self.cluster.wait_until_it_serves()
@@ -135,7 +129,7 @@ class Accidents(unittest.TestCase):
         moved = {}
         for addresses in (cluster.pd_addresses, cluster.addresses):
             for number, old in addresses.items():
-                addresses[number] = moved[old] = f"127.0.0.1:{redis_server.free_port()}"
+                addresses[number] = moved[old] = f"127.0.0.1:{free_port()}"
         survivor = cluster.pds[2]
         for daemon in cluster.daemons():
             daemon.kill()

@@ -1,23 +1,20 @@
-#!/usr/bin/env python3
 """PD as a group of real processes: members join, fail, are replaced and recovered, and mistakes of
 the operator are refused. Timestamps are taken with plain gRPC from one address, as old clients do.
 
-usage: pd_group_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run pd_group_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
-import importlib
 import json
 import os
 import shutil
 import subprocess
-import sys
-import tempfile
 import threading
 import time
 import unittest
 
 from harness import cluster_case, cluster_processes as processes, grpc_client, redis_server
 from harness.cluster_processes import PATIENCE_SECONDS, page
+from harness.daemons import Daemon, free_port
 
 KILLS = 30 if os.environ.get("NOKV_TEST_SCALE") == "long" else 3
 grpc, messages, relay = None, None, None  # Modules, once they are loaded.
@@ -27,14 +24,7 @@ def setUpModule():
     global grpc, messages, relay  # pylint: disable=global-statement
     if grpc_client.missing():
         raise unittest.SkipTest(grpc_client.missing())
-    with tempfile.TemporaryDirectory(prefix="nokv-pd-group-") as folder:
-        files = [f"proto/{name}" for name in os.listdir(os.path.join(grpc_client.SOURCES, "proto"))
-                 if name.endswith(".proto")]
-        subprocess.run([sys.executable, "-m", "grpc_tools.protoc", "-I.", f"--python_out={folder}",
-                        *files], cwd=grpc_client.SOURCES, check=True)
-        sys.path.insert(0, folder)
-        grpc, messages, relay = map(importlib.import_module,
-                                    ["grpc", "proto.pd_pb2", "proto.relay_pb2"])
+    grpc, messages, relay = grpc_client.modules("grpc", "proto.pd_pb2", "proto.relay_pb2")
 
 
 def call(address, method, request, response_type):
@@ -87,12 +77,7 @@ class Timestamps:
                 self.counts[address] += 1
 
 
-class Group(unittest.TestCase):
-    def enter(self, context):
-        value = context.__enter__()
-        self.addCleanup(context.__exit__, None, None, None)
-        return value
-
+class Group(cluster_case.BaseCase):
     def make_cluster(self, pds):
         return self.enter(processes.PlainCluster(cluster_case.PROGRAMS,
                                                  self.enter(redis_server.scratch()), pds=pds))
@@ -110,13 +95,6 @@ class Group(unittest.TestCase):
         self.cluster.join()
         self.cluster.gateway.start()
         self.cluster.wait_until_it_serves()
-
-    def wait_for(self, what, holds):
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while not holds():
-            if time.monotonic() > deadline:
-                self.fail(f"{what}: not in time\n{self.cluster.ends_of_logs()}")
-            time.sleep(0.05)
 
     def running(self):
         return [self.cluster.pd_addresses[number]
@@ -281,7 +259,7 @@ class Group(unittest.TestCase):
 
     def test_a_closed_cluster_and_the_last_backup_outlast_the_leader(self):
         cluster = self.start()
-        gateway_metrics = redis_server.free_port()
+        gateway_metrics = free_port()
         cluster.gateway.command += ["--metrics-addr", f"127.0.0.1:{gateway_metrics}"]
         self.start_store_and_gateway()
         backup = {"snapshot_ts": timestamp(self.running()[0], self.cluster_id), "size_bytes": 5}
@@ -399,7 +377,7 @@ class Group(unittest.TestCase):
         """Starts an empty PD without --join. On a busy machine the group may call it too late."""
         folder = self.enter(redis_server.scratch())
         log = os.path.join(folder, "log")
-        alone = processes.Daemon("alone", [
+        alone = Daemon("alone", [
             os.path.join(cluster_case.PROGRAMS, "nokv"), "pd", "--workdir", os.path.join(folder, "pd"),
             "--addr", self.cluster.pd_addresses[number]], log)
         self.addCleanup(alone.kill)

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Runs the recipes of "Replacing a disk or a machine" in docs/operate/stores.md.
 
-usage: replaced_disk_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run replaced_disk_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import os

@@ -1,14 +1,12 @@
-#!/usr/bin/env python3
 """A value is changed in the directory of a stopped store. `nokv region compare` finds the replica,
 and the store gets the right value back from the others.
 
-usage: replica_comparison_test.py FOLDER_OF_PROGRAMS CHANGE_VALUE [unittest arguments]
+usage: run replica_comparison_test FOLDER_OF_PROGRAMS CHANGE_VALUE [unittest arguments]
 """
 
 import json
 import subprocess
 import sys
-import time
 
 from harness import cluster_case, cluster_load as load, cluster_processes as processes
 from harness.cluster_processes import page
@@ -20,6 +18,8 @@ DATA_BYTES = 16 << 20
 
 
 class ReplicaComparison(cluster_case.Case):
+    poll_seconds = 0.2
+
     def setUp(self):
         super().setUp()
         self.cluster.start()
@@ -39,13 +39,8 @@ class ReplicaComparison(cluster_case.Case):
         self.assertEqual(result.returncode, code, f"{result.stdout}\n{result.stderr}")
         return {shown["id"]: shown for shown in json.loads(result.stdout)["regions"]}
 
-    def wait_for(self, what, holds):
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while not holds():
-            if time.monotonic() > deadline:
-                shown = self.nokv("region", "list").stdout
-                self.fail(f"{what}: not in time\n{shown}\n{self.cluster.ends_of_logs()}")
-            time.sleep(0.2)
+    def state(self):
+        return self.nokv("region", "list").stdout
 
     def states(self):
         """The states of the region's replicas, by store."""

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """`nokv store safe-to-stop` and a store's /readyz say when the next store may be restarted.
 
-usage: rolling_restart_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run rolling_restart_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import concurrent.futures

@@ -1,6 +1,6 @@
 """The scrub of PD and of an embedded gateway finds damage that no client has met.
 
-Usage: scrub_test.py PROGRAMS
+Usage: run scrub_test PROGRAMS
 """
 
 import glob
@@ -9,6 +9,7 @@ import os
 import random
 
 from harness import cluster_case, cluster_operator, cluster_processes as processes, redis_server
+from harness.daemons import wait_until
 from tools import gateway_api_test
 
 OFTEN = ["--scrub-interval", "1s"]
@@ -36,7 +37,7 @@ class Embedded(gateway_api_test.Case):
         client.ask("SET", "good", good)
         name, = damage(directory, bad[5_000:5_100])
         finding = f"the database has damage in 1 file, last found in {name}"
-        gateway_api_test.wait_for(finding, lambda: finding in self.findings())
+        wait_until(finding, lambda: finding in self.findings())
         self.assertEqual(processes.metric(self.http, "nokv_scrub_damaged_files"), 1)
         self.assertIn(name, gateway.end_of_log())
         self.assertEqual(client.ask("GET", "bad")[:1], b"-")

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Measures reads that meet locks, and reads after many commits, on a cluster of real processes.
 Prints how long they take.
 
-usage: transaction_reads_test.py FOLDER_OF_PROGRAMS TRANSACTION_READS [unittest arguments]
+usage: run transaction_reads_test FOLDER_OF_PROGRAMS TRANSACTION_READS [unittest arguments]
 """
 
 import json

@@ -4,13 +4,8 @@ timestamps stay in order.
 
 import bisect
 import collections
-import importlib
 import itertools
-import os
-import shutil
 import statistics
-import subprocess
-import sys
 import threading
 import time
 
@@ -32,18 +27,10 @@ Timestamp = collections.namedtuple("Timestamp", "begin end value ahead_seconds s
 
 
 def load(folder):
-    """Generates the clients of stores and of PD in `folder`."""
+    """Generates the clients of stores and of PD."""
     global pd, transfer  # pylint: disable=global-statement
     grpc_client.load(folder)
-    files = [f"proto/{name}.proto" for name in ("errors", "meta", "pd")]
-    os.mkdir(os.path.join(folder, "proto"))
-    for file in files:
-        shutil.copy(os.path.join(grpc_client.SOURCES, file), os.path.join(folder, file))
-    subprocess.run([sys.executable, "-m", "grpc_tools.protoc", "-I.", "--python_out=.", *files],
-                   cwd=folder, check=True)
-    importlib.invalidate_caches()
-    pd = importlib.import_module("proto.pd_pb2")
-    transfer = importlib.import_module("transfer")
+    pd, transfer = grpc_client.modules("proto.pd_pb2", "transfer")
 
 
 class Loop(threading.Thread):

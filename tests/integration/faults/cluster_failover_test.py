@@ -1,11 +1,10 @@
-#!/usr/bin/env python3
 """One process of a cluster with three PDs fails at a time, under load.
 
 After kill -9 of a store or a PD, no client may get an error. While a process is stopped or cut off,
 service must come back, and the histories must be correct. Timestamps must always be unique and in
 order. The tests print how long writes paused.
 
-usage: cluster_failover_test.py FOLDER_OF_PROGRAMS STALLED_DISK_LIBRARY [unittest arguments]
+usage: run cluster_failover_test FOLDER_OF_PROGRAMS STALLED_DISK_LIBRARY [unittest arguments]
 
 With NOKV_TEST_SCALE=long there are 100 kills, each other fault comes five times, and service must be
 back within 5 s. NOKV_TEST_KILLS and NOKV_TEST_ROUNDS set these numbers. NOKV_TEST_SEED repeats the
@@ -50,8 +49,7 @@ class Case(history.Case):
         self.probes, self.readers, self.running = [], [], []
 
     def enter(self, cluster):
-        self.cluster = cluster.__enter__()
-        self.addCleanup(cluster.__exit__, None, None, None)
+        self.cluster = self.enterContext(cluster)
         return cluster
 
     def start_clients(self, more):
@@ -72,14 +70,8 @@ class Case(history.Case):
         for client in self.running:
             client.stop()
 
-    def wait_for(self, what, holds):
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while not holds():
-            ended = [daemon.name for daemon in self.cluster.daemons() if daemon.has_failed()]
-            if ended or time.monotonic() > deadline:
-                self.fail(f"not in time: {what}; ended by themselves: {ended}\n"
-                          f"{self.cluster.ends_of_logs()}")
-            time.sleep(0.05)
+    def watched(self):
+        return self.cluster.daemons()
 
     def wait_until_served(self, seconds):
         """Waits so long, and then until each probe has made a new write."""
@@ -223,7 +215,7 @@ class Silences(Case):
         with last:
             self.wait_for("a transaction commits", lambda: last.transact(last.read_all))
         self.judge_transactions([first, last, *workers])
-        self.assertEqual(cluster.ended_by_themselves(), [], cluster.ends_of_logs())
+        cluster.check()
         if IS_LONG:
             self.assertLessEqual(max(map(max, pauses.values())), BACK_SECONDS_MAX)
         self.passed = True

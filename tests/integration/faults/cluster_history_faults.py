@@ -21,21 +21,15 @@ def harass(cluster, faults, seconds, rng, tell, overlapping=False):
     end = time.monotonic() + seconds
     left = []
     while time.monotonic() < end:
-        insist_that_none_ended(cluster)  # Before a fault restarts it.
+        cluster.check()  # Before a fault restarts it.
         with contextlib.ExitStack() as active:
             for _ in range(2 if overlapping and rng.random() < SHARE_OF_PAIRS else 1):
                 left = left or rng.sample(faults, len(faults))
                 tell(active.enter_context(left.pop()(cluster, rng)))
             time.sleep(rng.uniform(*rng.choice([SHORT_SECONDS, LONG_SECONDS])))
-            insist_that_none_ended(cluster)
+            cluster.check()
         tell("healed")
         time.sleep(rng.uniform(*CALM_SECONDS))
-
-
-def insist_that_none_ended(cluster):
-    ended = cluster.ended_by_themselves()
-    if ended:
-        raise RuntimeError(f"{ended} ended by themselves\n{cluster.ends_of_logs()}")
 
 
 def names(daemons):

@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """Checks that the answers of a cluster of real processes are linearizable for each key, while
 processes are killed and paused, packets lost and disks stalled, and while regions split, merge and
 move. Some clients send pipelines with scripts and MULTI blocks, which must be atomic across regions.
 
-usage: cluster_history_test.py FOLDER_OF_PROGRAMS STALLED_DISK_LIBRARY [unittest arguments]
+usage: run cluster_history_test FOLDER_OF_PROGRAMS STALLED_DISK_LIBRARY [unittest arguments]
 
 With NOKV_TEST_SCALE=long rounds are longer and more, and there are mixed ones, whose number
 NOKV_TEST_ROUNDS sets. NOKV_TEST_SEED repeats the choices of a run, though not its timing. A failed
@@ -24,7 +23,8 @@ import unittest
 import cluster_history_clients as clients
 import cluster_history_faults as faults
 from cluster_history_cluster import HOSTS, Cluster
-from harness import cluster_history_network as networks, cluster_processes as processes, cluster_reshaper, redis_server
+from harness import (cluster_case, cluster_history_network as networks, cluster_processes as processes,
+                     cluster_reshaper, redis_server)
 
 PROGRAMS = STALLED_DISK = NETWORK = None  # Set below.
 NETWORK_REFUSAL = None
@@ -100,7 +100,7 @@ def check(files, picture):
     return done.returncode, done.stdout + done.stderr
 
 
-class Case(unittest.TestCase):
+class Case(cluster_case.BaseCase):
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="nokv-history-")
         self.rng = random.Random(f"{SEED}/{self.id()}")
@@ -135,7 +135,7 @@ class Case(unittest.TestCase):
                 self.judge(clients_of_round)
                 shutil.rmtree(folder)
             felt = [path for path in cluster.stall_while.values() if os.path.exists(path + ".felt")]
-            self.assertEqual(cluster.ended_by_themselves(), [], cluster.ends_of_logs())
+            cluster.check()
         self.passed = True
         return felt
 

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Checks that transactions over gRPC are isolated, while processes of the cluster are killed and
 paused, packets lost and disks stalled, and while regions split, merge and move.
 
-usage: cluster_txn_history_test.py FOLDER_OF_PROGRAMS STALLED_DISK_LIBRARY [unittest arguments]
+usage: run cluster_txn_history_test FOLDER_OF_PROGRAMS STALLED_DISK_LIBRARY [unittest arguments]
 
 With NOKV_TEST_SCALE=long rounds are longer and more. NOKV_TEST_ROUNDS sets their number.
 NOKV_TEST_SEED repeats the choices of a run, though not its timing.
@@ -59,7 +58,7 @@ class Histories(unittest.TestCase):
             with Cluster(PROGRAMS, STALLED_DISK, folder, NETWORK, clients.BORDERS) as cluster:
                 cluster.wait_until_it_serves(processes.PATIENCE_SECONDS)
                 everybody = self.work(cluster, folder, level)
-                self.assertEqual(cluster.ended_by_themselves(), [], cluster.ends_of_logs())
+                cluster.check()
             self.judge(everybody, level)
             shutil.rmtree(folder)
         shutil.rmtree(self.folder)

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Ports accept again after descriptors have run out, and names inside the cluster need no DNS
 server outside it.
 
-usage: connection_recovery_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run connection_recovery_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import contextlib
@@ -12,9 +11,9 @@ import socket
 import struct
 import subprocess
 import threading
-import time
 
 from harness import cluster_case, cluster_history_network as namespaces, cluster_processes as processes
+from harness.daemons import free_ports
 
 GREETING = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"
 DOMAIN = "data.svc.cluster.local"
@@ -49,15 +48,7 @@ def descriptor_limit(daemon, limit):
     resource.prlimit(daemon.process.pid, resource.RLIMIT_NOFILE, before)
 
 
-class Case(cluster_case.Case):
-    def wait_for(self, what, holds):
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while not holds():
-            self.assertLess(time.monotonic(), deadline, f"{what}\n{self.cluster.ends_of_logs()}")
-            time.sleep(0.05)
-
-
-class Ports(Case):
+class Ports(cluster_case.Case):
     def test_each_port_accepts_again(self):
         cluster, http = self.cluster.start(), b"GET /healthz HTTP/1.0\r\n\r\n"
         requests = {port_of(cluster.pd_address): GREETING, cluster.metrics_of_pd: http,
@@ -75,7 +66,7 @@ class Ports(Case):
         cluster.wait_until_it_serves()
 
     def test_a_full_port_is_a_fault_until_the_leak_ends(self):
-        cluster, (gateway_page,) = self.cluster, processes.free_ports(1)
+        cluster, (gateway_page,) = self.cluster, free_ports(1)
         cluster.gateway.command += ["--maxclients", "50", "--metrics-addr", f"127.0.0.1:{gateway_page}"]
         cluster.start()
 
@@ -93,7 +84,7 @@ class Ports(Case):
         self.assertNotIn("Too many open files", cluster.pd.end_of_log(1000))
 
 
-class Names(Case):
+class Names(cluster_case.Case):
     """As in a pod, the search list ends with a domain outside the cluster. Its server is silent."""
 
     def setUp(self):

@@ -8,7 +8,8 @@ import threading
 import time
 
 from harness import cluster_processes as processes, grpc_client, redis_server
-from health_table_cluster import AWAKE, PORT, PREFIXES, Failure
+from harness.daemons import Failure
+from health_table_cluster import AWAKE, PORT, PREFIXES
 
 CALL_SECONDS = 3
 SLOW_SECONDS = 1  # A slower write and read count as an interruption in the table, but don't fail a row.

@@ -3,24 +3,19 @@ Each process has its own host, certificate and file system.
 """
 
 import contextlib
-import json
 import os
 import re
-import time
 
 from harness import cluster_history_network as networks, cluster_processes as processes, secured_cluster
+from harness.daemons import Daemon, wait_until
 
-NAMES = ["pd-1", "pd-2", "pd-3", "store-1", "store-2", "store-3", "gateway-1", "gateway-2"]
+NAMES = ["pd", "pd-2", "pd-3", "store-1", "store-2", "store-3", "gateway-1", "gateway-2"]
 TEST = "test"  # The host of the clients and of `nokv status`.
 PORT, METRICS_PORT = 7000, 7001
 # The keys of gRPC and those of Redis each have six regions. The second three sleep between faults.
 PREFIXES = "abcdef"
 AWAKE = 3
 POLL_SECONDS = 0.7
-
-
-class Failure(Exception):
-    """The cluster has not done what a row expects."""
 
 
 class Network(networks.Network):
@@ -41,12 +36,12 @@ class Network(networks.Network):
                      f"ip saddr {self.host_of[caller]} tcp dport {PORT} drop")
 
 
-class Node(processes.Daemon):
+class Node(Daemon):
     """A daemon. `stall_file` controls its stalled_disk.cc, and `title` matches its name in findings."""
 
-    def __init__(self, name, host, folder, authority):
-        super().__init__(name, [], os.path.join(folder, name + ".log"))
-        self.role, self.number = name.split("-")
+    def __init__(self, name, command, host, folder, authority):
+        super().__init__(name, command, os.path.join(folder, name + ".log"))
+        self.role, _, self.number = name.partition("-")
         self.host, self.address = host, f"{host}:{PORT}"
         self.disk = os.path.join(folder, name)
         self.stall_file = self.disk + ".stall"
@@ -55,56 +50,56 @@ class Node(processes.Daemon):
                       "gateway": rf"gateway {self.address}( on \S+)?"}[self.role]
 
 
-class Cluster(contextlib.ExitStack):
+class Cluster(processes.BaseCluster):
     """A context manager that ends the processes, and then frees what they have used."""
 
+    store_flags = ("--sleep-after", "2s")
+
     def __init__(self, programs, folder, network):
-        super().__init__()
-        self.programs, self.network = programs, network
+        self.network, self.resources = network, contextlib.ExitStack()
         self.authority = secured_cluster.Authority(programs, os.path.join(folder, "certs"))
         self.operator = self.authority.node("operator")
-        self.nodes = [Node(name, network.host_of[name], folder, self.authority) for name in NAMES]
         self.findings = []  # From the last status.
         topology = processes.topology(folder, 3, len(PREFIXES), PREFIXES[1:], pds=3)
-        for node, place in zip(self.nodes, [*processes.pd_places(topology), *topology["stores"]]):
-            place["addr"] = node.address
+        for name, place in zip(NAMES, [*processes.pd_places(topology), *topology["stores"]]):
+            place["addr"] = f"{self.host(name)}:{PORT}"
         self.slot_regions = topology["regions"][len(PREFIXES):]
-        self.config = os.path.join(folder, "topology.json")
-        with open(self.config, "w", encoding="utf-8") as file:
-            json.dump(topology, file)
+        super().__init__(programs, folder, topology)
+        for pd in self.pds.values():
+            pd.command += processes.NO_SPLITS
+        self.added = [self.new_gateway(name, "--insecure", port=PORT)[0] for name in NAMES[-2:]]
+        self.nodes = self.daemons()
+        self.client_flags = self.operator.flags()  # Only now, because the daemons have their own.
+
+    def host(self, name):
+        return self.network.host_of[name]
+
+    def workdir(self, name):
+        return os.path.join(self.folder, name, "data")
+
+    def daemon(self, name, command):
+        return Node(name, super().daemon(name, command).command, self.host(name), self.folder, self.authority)
 
     def start(self, stalled_disk):
         for node in self.nodes:
             os.mkdir(node.disk)
             networks.run("mount", "-t", "tmpfs", "-o", "size=4g", "none", node.disk)
-            self.callback(networks.run, "umount", node.disk)
-            workdir = ["--workdir", os.path.join(node.disk, "data")]
-            program, *words = {
-                "pd": ["nokv", "pd", "--member", node.number, *workdir, *processes.NO_SPLITS],
-                "store": ["nokv", "serve", "--store-id", node.number, *workdir, "--sleep-after", "2s"],
-                "gateway": ["nokv-redis", "--addr", node.address, "--insecure"]}[node.role]
+            self.resources.callback(networks.run, "umount", node.disk)
             # Linux may share the CPU by session. Then one busy daemon doesn't starve the others.
             node.command = ["setsid", *self.network.at(node.name), "env", f"LD_PRELOAD={stalled_disk}",
-                            f"NOKV_STALLED_WHILE={node.stall_file}", os.path.join(self.programs, program),
-                            *words, "--config", self.config, *node.credentials.flags(),
+                            f"NOKV_STALLED_WHILE={node.stall_file}", *node.command, *node.credentials.flags(),
                             "--metrics-addr", f"{node.host}:{METRICS_PORT}"]
             node.start()
 
     def __exit__(self, *error):
-        for node in self.nodes:
-            node.kill()
-        return super().__exit__(*error)
+        self.kill()
+        self.resources.close()
 
     def having(self, *roles, but=None):
         return [node for node in self.nodes if node.role in roles and node is not but]
 
-    def ask(self, *words):
-        """The JSON of a `nokv` command. Empty if it prints none."""
-        return json.loads(secured_cluster.run_nokv(
-            self.programs, *words, "--json", "--config", self.config, *self.operator.flags()).stdout or "{}")
-
     def status(self):
-        status = self.ask("status")
+        status = self.shown("status")
         self.findings = status.get("problems", ["no status"]) + status.get("warnings", [])
         return status
 
@@ -121,28 +116,23 @@ class Cluster(contextlib.ExitStack):
         if not asleep or int(asleep[1]) <= len(PREFIXES) - AWAKE:
             return None
         if role == "store":
-            regions = self.ask("region", "list").get("regions", [])
+            regions = self.shown("region", "list").get("regions", [])
 
             def kinds_led(node):  # The kinds are awake or asleep, for gRPC or Redis.
                 return len({(region["id"] - 1) // AWAKE for region in regions
                             if region["leader_store_id"] == int(node.number)})
             return max(self.having(role), key=kinds_led)
         if role == "pd":
-            leaders = [member["address"] for member in self.ask("pd-member", "list").get("members", [])
+            leaders = [member["address"] for member in self.shown("pd-member", "list").get("members", [])
                        if member["is_leader"]]
             return next((node for node in self.nodes if node.address in leaders), None)
         return self.having(role)[0]
 
     def leader_of_slots(self):
         """The name of the store that leads the first region of slots, or None."""
-        return next((f"store-{region['leader_store_id']}" for region in self.ask("region", "list").get("regions", [])
+        return next((f"store-{region['leader_store_id']}" for region in self.shown("region", "list").get("regions", [])
                      if region["id"] == self.slot_regions[0]["id"] and region["leader_store_id"]), None)
 
     def wait_until(self, what, holds):
-        """Returns the first true result of `holds`."""
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while not (result := holds()):
-            if time.monotonic() > deadline:
-                raise Failure(f"waited in vain until {what}")
-            time.sleep(POLL_SECONDS)
-        return result
+        """A failure has no logs, because it becomes a line of the table."""
+        return wait_until(what, holds, poll_seconds=POLL_SECONDS)

@@ -11,7 +11,8 @@ import uuid
 
 import stepping_aside_test
 from harness import cluster_history_network as networks, memory_group
-from health_table_cluster import TEST, Failure
+from harness.daemons import Failure
+from health_table_cluster import TEST
 
 FAKETIME = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
 DAY_SECONDS = 86_400
@@ -109,7 +110,7 @@ def expired_certificate(cluster, victim):
 
 @contextlib.contextmanager
 def starved(cluster, victim):
-    group = cluster.enter_context(CpuGroup())
+    group = cluster.resources.enter_context(CpuGroup())
     group.add(victim.process)
     yield
     group.lift()

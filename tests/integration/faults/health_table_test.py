@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """Gives a store, PD's leader or a gateway one fault at a time, and prints a table. In each row the other
 processes must serve all regions, `nokv status` must name the process and the cause, all must be well
 after the fault, and no acknowledged write may be lost. The test prints times, and checks none.
 
-usage: health_table_test.py FOLDER_OF_PROGRAMS STALLED_DISK_LIBRARY [ROW...]
+usage: run health_table_test FOLDER_OF_PROGRAMS STALLED_DISK_LIBRARY [ROW...]
 
 A ROW is a name or a pattern, such as 'store/disk-*'. Without any, a few rows run, or with
 NOKV_TEST_SCALE=long all of them.
@@ -19,8 +18,9 @@ import time
 
 import health_table_faults as faults
 from harness import cluster_history_network as networks, cluster_processes as processes, grpc_client, redis_server
+from harness.daemons import Failure
 from health_table_clients import Client
-from health_table_cluster import PREFIXES, Cluster, Failure, Network
+from health_table_cluster import PREFIXES, Cluster, Network
 
 SHORT_RUN = ["store/disk-full", "store/one-peer-firewall-in", "store/pd-drop-out", "pd/disk-sync-hangs",
              "gateway/certificate-expired"]

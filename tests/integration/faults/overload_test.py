@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Three stores and two gateways, each with default flags in a cgroup of 512 MiB, get ten times as many
 clients as saturate them. No process may be killed, no leader may lose its region by a timeout, and the
 cluster must recover. Needs root to limit the memory.
@@ -6,7 +5,7 @@ cluster must recover. Needs root to limit the memory.
 Each workload first runs alone, to compare its rate under overload with its peak. Then all run together:
 for 5 minutes with NOKV_TEST_SCALE=long. Rates and times are printed, not asserted.
 
-Usage: overload_test.py PROGRAMS [unittest arguments]
+Usage: run overload_test PROGRAMS [unittest arguments]
 """
 
 import concurrent.futures
@@ -15,7 +14,7 @@ import resource
 import time
 
 import overload_clients as clients
-from harness import cluster_case, cluster_processes as processes, gateway_case, grpc_client, memory_group, redis_server
+from harness import cluster_case, cluster_processes as processes, gateway_case, grpc_client, memory_group
 
 MIB = 1 << 20
 MEMORY_BYTES = 512 * MIB
@@ -52,9 +51,8 @@ class Overload(cluster_case.Case):
         groups = [self.enter(memory_group.MemoryGroup(str(number), MEMORY_BYTES)) for number in range(5)]
         super().setUp()
         cluster = self.cluster
-        self.ports = [cluster.port, redis_server.free_port()]
-        second = cluster.daemon("gateway-2", ["nokv-redis", *cluster.pd_flags,
-                                              "--addr", f"127.0.0.1:{self.ports[1]}"])
+        second, port = cluster.new_gateway("gateway-2")
+        self.ports = [cluster.port, port]
         self.addCleanup(second.kill)
         self.limited = [*cluster.stores.values(), cluster.gateway, second]
         for daemon, group in zip(self.limited, groups):

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Bursts of large gRPC messages wait their turn in a store, and careless clients block nobody.
 
-usage: store_memory_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run store_memory_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import collections

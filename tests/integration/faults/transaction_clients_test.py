@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Many clients of the C++ library at once, on a cluster of real processes.
 
-usage: transaction_clients_test.py FOLDER_OF_PROGRAMS TRANSACTION_CLIENTS [unittest arguments]
+usage: run transaction_clients_test FOLDER_OF_PROGRAMS TRANSACTION_CLIENTS [unittest arguments]
 """
 
 import json

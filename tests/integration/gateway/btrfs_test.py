@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """A database on btrfs keeps all acknowledged values when another program fills the volume.
 
-usage: btrfs_test.py FOLDER_OF_PROGRAMS
+usage: run btrfs_test FOLDER_OF_PROGRAMS
 
 Needs root, mkfs.btrfs and a kernel that can mount a file as a volume.
 """
@@ -12,10 +11,10 @@ import os
 import shutil
 import subprocess
 import sys
-import time
 import unittest
 
 from harness import redis_server
+from harness.daemons import wait_until
 
 CLONE_NEWNS = 0x20000
 IMAGE_BYTES = 400 << 20
@@ -82,10 +81,7 @@ class Btrfs(unittest.TestCase):
             self.assertEqual(client.ask("GET", key), b"$%d\r\n%s\r\n" % (len(value), value))
 
         os.unlink(os.path.join(VOLUME, "other"))
-        begin = time.monotonic()
-        while client.ask("SET", "after", "value") != b"+OK\r\n":
-            self.assertLess(time.monotonic() - begin, 30)
-            time.sleep(0.2)
+        wait_until("a write", lambda: client.ask("SET", "after", "value") == b"+OK\r\n", seconds=30, poll_seconds=0.2)
 
 
 if __name__ == "__main__":

@@ -1,15 +1,14 @@
-#!/usr/bin/env python3
 """Uses gateways as a cache with libraries for Node.js, whose scripts are in applications/. Meanwhile a
 gateway is killed and started again.
 
-Usage: caches_test.py PROGRAMS
+Usage: run caches_test PROGRAMS
 """
 
 import os
 import subprocess
 import threading
 
-from harness import cluster_case, cluster_processes, gateway_case, npm_packages, redis_server
+from harness import cluster_case, cluster_processes, gateway_case, npm_packages
 
 
 class Caches:
@@ -55,10 +54,7 @@ class OnCluster(Caches, gateway_case.OnCluster):
 
     def setUp(self):
         super().setUp()
-        self.other_port = redis_server.free_port()
-        other = self.cluster.daemon("other-gateway", [
-            "nokv-redis", "--config", self.cluster.config, "--addr", f"127.0.0.1:{self.other_port}",
-            *gateway_case.WAIT])
+        other, self.other_port = self.cluster.new_gateway("other-gateway", *gateway_case.WAIT)
         other.start()
         self.addCleanup(other.kill)
 

@@ -2,9 +2,9 @@
 
 import os
 import subprocess
-import time
 
-from harness import cluster_processes, npm_packages
+from harness import npm_packages
+from harness.daemons import Daemon, wait_until
 
 WORKERS = 2
 PYTHON = "/usr/bin/python3"  # The Python of the distribution, which has its packages.
@@ -42,8 +42,8 @@ class JobQueue:
         self.workers = [self.daemon(f"worker-{i}", work) for i in range(WORKERS)]
 
     def daemon(self, name, command):
-        return cluster_processes.Daemon(f"{self.name} {name}", command,
-                                        os.path.join(self.folder, name + ".log"))
+        return Daemon(f"{self.name} {name}", command,
+                      os.path.join(self.folder, name + ".log"))
 
     def __enter__(self):
         self.want(0)
@@ -77,13 +77,6 @@ class JobQueue:
     def wait(self, state, count=None):
         """Waits until this many jobs, or all wanted ones, are `added` or `done`."""
         count = count or self.wanted
-        deadline = time.monotonic() + cluster_processes.PATIENCE_SECONDS
-        while len(self.jobs(state)) < count:
-            ended = [daemon.name for daemon in (self.adder, *self.workers) if daemon.has_failed()]
-            if ended or time.monotonic() > deadline:
-                missing = sorted(self.jobs("added") - self.jobs("done"))
-                logs = "\n".join(daemon.end_of_log(50) for daemon in (self.adder, *self.workers)
-                                 if os.path.exists(daemon.log))
-                raise AssertionError(f"{self.name}: fewer than {count} jobs are {state}; ended by themselves: "
-                                     f"{ended}; added and not done: {missing}\n{logs}")
-            time.sleep(0.05)
+        wait_until(lambda: f"{count} jobs of {self.name} are {state}; added and not done: "
+                           f"{sorted(self.jobs('added') - self.jobs('done'))}",
+                   lambda: len(self.jobs(state)) >= count, watched=[self.adder, *self.workers])

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs job queues of other projects with many jobs, on a gateway with its default settings. A fifth or
 more of the jobs are due at the same moment, some have 1 MB, and a tenth fail once. Then the library
 cleans up. Each job must be done once, and no call may fail. Prints the times, and checks none of them.
@@ -6,7 +5,7 @@ cleans up. Each job must be done once, and no call may fail. Prints the times, a
 With NOKV_TEST_SCALE=long each queue has 50,000 jobs, and also runs on redis-server. NOKV_TEST_QUEUES has
 the names of the queues to run, for example "BullMQ RQ"; the default is all.
 
-Usage: job_queues_bulk_test.py PROGRAMS [unittest arguments]
+Usage: run job_queues_bulk_test PROGRAMS [unittest arguments]
 """
 
 import base64
@@ -21,6 +20,7 @@ import unittest
 
 import job_queues
 from harness import cluster_case, cluster_processes as processes, gateway_case, npm_packages, redis_server
+from harness.daemons import Daemon
 from job_queues import PYTHON
 
 IS_LONG = os.environ.get("NOKV_TEST_SCALE") == "long"
@@ -64,8 +64,8 @@ class BulkQueue:
         self.environment = ["env", "--chdir", npm_packages.APPLICATIONS, f"JOBS={folder}",
                             f"REDIS_URL=redis://127.0.0.1:{port}/0", f"NODE_PATH={modules}/node_modules"]
         work = SIDEKIQ_WORKER if name == "Sidekiq" else [*SCRIPTS[name], "work"]
-        self.workers = [processes.Daemon(f"{name} worker {i}", [*self.environment, *work],
-                                         os.path.join(folder, f"worker-{i}.log")) for i in range(WORKERS[name])]
+        self.workers = [Daemon(f"{name} worker {i}", [*self.environment, *work],
+                               os.path.join(folder, f"worker-{i}.log")) for i in range(WORKERS[name])]
 
     def run(self):
         """Returns the seconds of each step."""

@@ -1,11 +1,10 @@
-#!/usr/bin/env python3
 """Runs job queues of other projects on a gateway, while processes of the database are killed. Each job
 that a queue has accepted must be done.
 
 With NOKV_TEST_SCALE=long it kills ten times as often. NOKV_TEST_QUEUES has the names of the queues to
 run, for example "BullMQ RQ"; the default is all.
 
-Usage: job_queues_test.py PROGRAMS
+Usage: run job_queues_test PROGRAMS
 """
 
 import os

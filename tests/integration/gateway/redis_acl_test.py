@@ -1,20 +1,18 @@
-#!/usr/bin/env python3
 """Redis's ACL, with an embedded database and on a cluster of real processes.
 
-Usage: redis_acl_test.py PROGRAMS [TEST...]
+Usage: run redis_acl_test PROGRAMS [TEST...]
 
 With NOKV_WRITE_TABLE=1, the test of the table writes tests/data/redis_permissions.txt.
 """
 
 import os
 import pathlib
-import time
 import types
-import unittest
 
 import job_queues
 import redis_acl_rules
 from harness import cluster_case, cluster_processes as processes, redis_server, secured_cluster
+from harness.daemons import Daemon, free_port
 from harness.redis_server import encode
 from redis_acl_rules import decode, fields
 
@@ -67,25 +65,14 @@ def column_of(caller, port, entries):
     return column
 
 
-class Case(unittest.TestCase):
+class Case(cluster_case.BaseCase):
     def setUp(self):
         self.scratch = self.enter(redis_server.scratch())
-
-    def enter(self, context):
-        value = context.__enter__()
-        self.addCleanup(context.__exit__, None, None, None)
-        return value
 
     def connect(self, caller, port):
         client = caller.redis(port)
         self.addCleanup(client.close)
         return client
-
-    def wait_for(self, what, holds):
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while not holds():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.05)
 
     def compare_with_redis(self, port, rounds):
         if not redis_server.RealRedis.available():
@@ -117,8 +104,8 @@ class Case(unittest.TestCase):
 class Embedded(Case):
     def start_plain(self):
         """Its log is a file, because nobody would read a pipe."""
-        port = redis_server.free_port()
-        gateway = processes.Daemon("gateway", [
+        port = free_port()
+        gateway = Daemon("gateway", [
             os.path.join(cluster_case.PROGRAMS, "nokv-redis"), "--addr", f"127.0.0.1:{port}",
             "--workdir", redis_server.workdir(self.scratch)], os.path.join(self.scratch, "gateway.log"))
         gateway.start()

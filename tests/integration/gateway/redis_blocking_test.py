@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Clients that wait for elements of lists, sorted sets and streams. Each test also runs with redis-server 7.0, if there
 is one, to show that it behaves the same.
 
-Usage: redis_blocking_test.py NOKV_REDIS_BINARY
+Usage: run redis_blocking_test NOKV_REDIS_BINARY
 """
 
 import os
@@ -11,6 +10,7 @@ import time
 import unittest
 
 from harness import redis_server
+from harness.daemons import wait_until
 from harness.redis_server import Nokv, RealRedis, encode
 
 BINARY = sys.argv[1] if len(sys.argv) > 1 else ""
@@ -40,10 +40,8 @@ class Waiting:
         return client
 
     def wait_until_blocked(self, count):
-        deadline = time.monotonic() + 10
-        while b"blocked_clients:%d\r" % count not in self.other.ask("INFO", "clients"):
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.002)
+        wait_until(f"{count} waiters", lambda: b"blocked_clients:%d\r" % count in self.other.ask("INFO", "clients"),
+                   seconds=10, poll_seconds=0.002)
 
     def blocked(self, *words):
         """A client that waits."""

@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """The commands with which clients and tools look at the server and control other clients.
 
 Each conversation takes place with nokv-redis and with redis-server 7.0. The same bytes must come
 back, except for times, addresses and IDs.
 
-Usage: redis_clients_test.py NOKV_REDIS_BINARY
+Usage: run redis_clients_test NOKV_REDIS_BINARY
 """
 
 import contextlib

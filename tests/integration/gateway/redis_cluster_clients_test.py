@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """The conversations of redis_clients_test.py with a gateway on a cluster.
 
-Usage: redis_cluster_clients_test.py PROGRAMS
+Usage: run redis_cluster_clients_test PROGRAMS
 """
 
 import redis_clients_test

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Sends random commands to a cluster of real processes and to redis-server 7.0, also in MULTI
 blocks. The same bytes must come back.
 
-Usage: redis_cluster_differential_test.py PROGRAMS
+Usage: run redis_cluster_differential_test PROGRAMS
 """
 
 import os

@@ -1,11 +1,10 @@
-#!/usr/bin/env python3
 """Commands that create or remove millions of elements work on a cluster. A gateway that is killed
 while it stores a large value leaves the old value, and the space comes back. Prints times, and checks
 none of them.
 
 NOKV_TEST_ELEMENTS is the number of elements, a multiple of 10,000; the default is 2,000,000.
 
-Usage: redis_cluster_large_values_test.py PROGRAMS [unittest arguments]
+Usage: run redis_cluster_large_values_test PROGRAMS [unittest arguments]
 """
 
 import os

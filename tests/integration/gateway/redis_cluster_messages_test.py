@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Pub/sub, keyspace events and functions on a cluster of real processes with two gateways.
 
-Usage: redis_cluster_messages_test.py PROGRAMS
+Usage: run redis_cluster_messages_test PROGRAMS
 """
 
 import time
@@ -21,9 +20,7 @@ class Messages(cluster_case.Case):
     def setUp(self):
         super().setUp()
         self.cluster.start()
-        self.other_port = processes.free_ports(1)[0]
-        self.other = self.cluster.daemon("other-gateway", [
-            "nokv-redis", "--config", self.cluster.config, "--addr", f"127.0.0.1:{self.other_port}"])
+        self.other, self.other_port = self.cluster.new_gateway("other-gateway")
         self.other.start()
         self.addCleanup(self.other.kill)
         self.wait_for_other()
@@ -36,12 +33,6 @@ class Messages(cluster_case.Case):
         client = redis_server.Raw(port or self.cluster.port)
         self.addCleanup(client.close)
         return client
-
-    def wait_for(self, what, condition):
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.05)
 
     def subscribe(self, port, pattern):
         """A subscriber that all gateways know."""

@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """Scripts with many keys and long pipelines work on a cluster. Prints times, and checks none of them.
 
 With NOKV_TEST_SCALE=long the pipeline has 200,000 commands instead of 20,000.
 
-Usage: redis_cluster_sizes_test.py PROGRAMS [unittest arguments]
+Usage: run redis_cluster_sizes_test PROGRAMS [unittest arguments]
 """
 
 import concurrent.futures
@@ -13,6 +12,7 @@ import threading
 import time
 
 from harness import cluster_case, cluster_processes as processes
+from harness.daemons import free_ports
 from harness.redis_server import encode
 
 IS_LONG = os.environ.get("NOKV_TEST_SCALE") == "long"
@@ -53,7 +53,7 @@ def integer(number):
 class Case(cluster_case.Case):
     def setUp(self):
         super().setUp()
-        self.metrics_port, = processes.free_ports(1)
+        self.metrics_port, = free_ports(1)
         self.cluster.gateway.command += ["--metrics-addr", f"127.0.0.1:{self.metrics_port}"]
         self.cluster.start()
         self.client = self.connect()

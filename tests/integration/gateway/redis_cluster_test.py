@@ -1,37 +1,20 @@
-#!/usr/bin/env python3
 """A cluster of real processes stops answering: the Redis client gets an error in time, and the
 operator can see it.
 
-Usage: redis_cluster_test.py PROGRAMS
+Usage: run redis_cluster_test PROGRAMS
 """
 
 import collections
 import signal
 import threading
 import time
-import urllib.error
-import urllib.request
 
 import redis_blocking_test
 from harness import cluster_case, cluster_processes as processes, redis_server
-
-
-def page(port, path):
-    """Returns the text of the page, also if its status is an error."""
-    try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=10) as answer:
-            return answer.read().decode()
-    except urllib.error.HTTPError as refusal:
-        return refusal.read().decode()
+from harness.daemons import free_ports
 
 
 class ClusterAway(cluster_case.Case):
-    def wait_for(self, what, condition):
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.1)
-
     def test_a_client_is_answered_before_it_sends_again(self):
         """go-redis gives up after 3 s and sends an INCR once more, which must not count twice."""
         self.cluster.start()
@@ -76,9 +59,7 @@ class ClusterAway(cluster_case.Case):
 
     def test_a_push_through_another_gateway_wakes_a_waiting_client(self):
         self.cluster.start()
-        port = processes.free_ports(1)[0]
-        other = self.cluster.daemon("other-gateway", [
-            "nokv-redis", "--config", self.cluster.config, "--addr", f"127.0.0.1:{port}"])
+        other, port = self.cluster.new_gateway("other-gateway")
         other.start()
         self.addCleanup(other.kill)
         waiting = self.cluster.connect()
@@ -148,10 +129,10 @@ class ClusterAway(cluster_case.Case):
             self.assertGreater(pushed[key], 0)
 
     def test_regions_that_are_lost_are_named(self):
-        port = processes.free_ports(1)[0]
+        port = free_ports(1)[0]
         self.cluster.gateway.command += ["--metrics-addr", f"127.0.0.1:{port}"]
         self.cluster.start()
-        self.wait_for("all is well", lambda: page(port, "/readyz") == "ok\n")
+        self.wait_for("all is well", lambda: processes.page(port, "/readyz")[1] == "ok\n")
         lost = [f"region {region['id']} can't be reached"
                 for region in self.cluster.topology["regions"][1:]]
         lines = [f"{line}, since " for line in lost] + [f"solved: {line}\n" for line in lost]
@@ -165,15 +146,15 @@ class ClusterAway(cluster_case.Case):
         for store in (1, 2):
             self.cluster.stores[store].kill()
         self.wait_for("the regions are missed",
-                      lambda: all(line in page(port, "/readyz") for line in lost))
-        self.assertRegex(page(port, "/readyz"), r"^region \d can't be reached, since \d{4}-\d\d")
+                      lambda: all(line in processes.page(port, "/readyz")[1] for line in lost))
+        self.assertRegex(processes.page(port, "/readyz")[1], r"^region \d can't be reached, since \d{4}-\d\d")
         self.assertIn('nokv_gateway_problem_seconds{problem="%s"} ' % lost[0],
-                      page(port, "/metrics"))
+                      processes.page(port, "/metrics")[1])
         self.wait_for("the log names them",
                       lambda: all(now > old for now, old in zip(counts()[:len(lost)], before)))
         for store in (1, 2):
             self.cluster.stores[store].start()
-        self.wait_for("all is well again", lambda: page(port, "/readyz") == "ok\n")
+        self.wait_for("all is well again", lambda: processes.page(port, "/readyz")[1] == "ok\n")
         self.assertEqual(counts(), [count + 1 for count in before])
 
 

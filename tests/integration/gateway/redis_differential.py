@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Sends random commands to nokv-redis and to redis-server 7.0. The same bytes must come back.
 
-Usage: redis_differential.py NOKV_REDIS_BINARY [SEED [COMMANDS]]
+Usage: run redis_differential NOKV_REDIS_BINARY [SEED [COMMANDS]]
 Skipped (exit code 77) where there is no redis-server 7.0.
 """
 

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Keyspace events are those of redis-server 7.0, for random commands, blocks, scripts and expired keys.
 
-Usage: redis_events_test.py NOKV_REDIS_BINARY
+Usage: run redis_events_test NOKV_REDIS_BINARY
 The environment variables NOKV_TEST_SEED and NOKV_TEST_COMMANDS choose other random commands.
 """
 

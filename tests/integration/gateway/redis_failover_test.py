@@ -1,20 +1,19 @@
-#!/usr/bin/env python3
 """Redis clients find another gateway, through Sentinel and in cluster mode. Real clients go on
 without a restart when their gateway ends, and no acknowledged write is lost.
 
 With NOKV_TEST_SCALE=long it ends five times as many gateways.
 
-Usage: redis_failover_test.py PROGRAMS [unittest arguments]
+Usage: run redis_failover_test PROGRAMS [unittest arguments]
 """
 
 import logging
 import os
 import signal
-import time
 
 import job_queues
 from harness import cluster_case, cluster_processes, npm_packages, redis_server
 from harness.cluster_processes import ask
+from harness.daemons import Daemon, free_port
 from harness.redis_server import encode
 
 try:
@@ -33,7 +32,7 @@ MASTER = ("SENTINEL", "get-master-addr-by-name", "nokv")
 SIDEKIQ_TAKERS = 3 * job_queues.WORKERS
 
 
-class Writer(cluster_processes.Daemon):
+class Writer(Daemon):
     """A client that writes keys, and ends at the first error that its library doesn't handle."""
 
     def __init__(self, name, mode, folder, variables):
@@ -51,6 +50,7 @@ class Writer(cluster_processes.Daemon):
 class TwoGateways(cluster_case.Case):
     """`gateways` has the daemons by port. All have `flags`."""
 
+    poll_seconds = 0.02
     flags = []
 
     def setUp(self):
@@ -66,23 +66,15 @@ class TwoGateways(cluster_case.Case):
         self.wait_for_agreement()
 
     def add_gateway(self, *flags):
-        port = redis_server.free_port()
-        gateway = self.gateways[port] = self.cluster.daemon(f"gateway-{port}", [
-            "nokv-redis", *self.cluster.pd_flags, "--addr", f"127.0.0.1:{port}", "--timeout", "30s",
-            *self.flags, *flags])
+        port = free_port()
+        gateway, _ = self.cluster.new_gateway(f"gateway-{port}", "--timeout", "30s", *self.flags, *flags, port=port)
+        self.gateways[port] = gateway
         self.addCleanup(gateway.kill)
         gateway.start()
         return port
 
-    def wait_until(self, what, is_true):
-        deadline = time.monotonic() + cluster_processes.PATIENCE_SECONDS
-        while not is_true():
-            daemons = [*self.gateways.values(), *self.writers]
-            failed = [daemon.name for daemon in daemons if daemon.has_failed()]
-            if failed or time.monotonic() > deadline:
-                self.fail(f"not true: {what}; ended by themselves: {failed}\n" +
-                          "\n".join(daemon.end_of_log(40) for daemon in daemons))
-            time.sleep(0.02)
+    def watched(self):
+        return [*self.gateways.values(), *self.writers]
 
     def wait_for_agreement(self, ports=None):
         """Waits until these gateways know exactly each other, and name one master. Returns its reply."""
@@ -96,7 +88,7 @@ class TwoGateways(cluster_case.Case):
                 named.add(ask(port, *MASTER))
             return len(named) == 1
 
-        self.wait_until("the gateways agree", agree)
+        self.wait_for("the gateways agree", agree)
         return named.pop()
 
     def master(self, ports=None):
@@ -125,7 +117,7 @@ class TwoGateways(cluster_case.Case):
 
     def wait_for_writes(self):
         wanted = {writer: len(writer.written()) + 50 for writer in self.writers}
-        self.wait_until("the clients write", lambda: all(
+        self.wait_for("the clients write", lambda: all(
             len(writer.written()) >= count for writer, count in wanted.items()))
 
     def end(self, port, sig):
@@ -166,12 +158,12 @@ class Sentinel(TwoGateways):
         subscriber = self.subscribe(new)
         sentinel = redis.Redis(port=new)
         self.addCleanup(sentinel.close)
-        self.wait_until("there is a term", lambda: sentinel.sentinel_master("nokv")["config-epoch"] > 0)
+        self.wait_for("there is a term", lambda: sentinel.sentinel_master("nokv")["config-epoch"] > 0)
         term = sentinel.sentinel_master("nokv")["config-epoch"]
         cluster_processes.pause(self.gateways[old].process)
         self.expect_switch(subscriber, old, new)
         # A new term shows that the successor has claimed the place.
-        self.wait_until("there is a new term", lambda: sentinel.sentinel_master("nokv")["config-epoch"] > term)
+        self.wait_for("there is a new term", lambda: sentinel.sentinel_master("nokv")["config-epoch"] > term)
         self.gateways[old].process.send_signal(signal.SIGCONT)
         self.assertEqual(self.master(), new)
 
@@ -201,7 +193,7 @@ class Sentinel(TwoGateways):
                     self.skipTest(reason)
                 # REDIS_URL has no gateway, so that only Sentinel can lead to one.
                 queues.append(self.enter(job_queues.JobQueue(
-                    name, os.path.join(self.scratch, name), redis_server.free_port(), self.variables)))
+                    name, os.path.join(self.scratch, name), free_port(), self.variables)))
         return queues
 
     def end_master(self, sig, queues):

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """A gateway with 512 MiB of memory refuses values that are too large, and goes on serving. Needs root
 to limit the memory.
 
-Usage: redis_memory_limit_test.py PROGRAMS [unittest arguments]
+Usage: run redis_memory_limit_test PROGRAMS [unittest arguments]
 """
 
 import struct

@@ -1,32 +1,27 @@
-#!/usr/bin/env python3
 """Redis clients beside others that are many, slow, busy or stuck, on real processes.
 
-Usage: redis_neighbours_test.py PROGRAMS
+Usage: run redis_neighbours_test PROGRAMS
 """
 
 import concurrent.futures
 import os
 import resource
-import time
 
 from harness import cluster_case, cluster_processes as processes, redis_server
+from harness.daemons import free_port
 from harness.redis_server import encode
 
 OK = b"+OK\r\n"
 
 
 class Case(cluster_case.Case):
+    poll_seconds = 0.02
+
     def connect(self, port):
         client = redis_server.Raw(port)
         client.socket.settimeout(processes.PATIENCE_SECONDS)
         self.addCleanup(client.close)
         return client
-
-    def wait_for(self, what, condition):
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.02)
 
     def threads(self, count):
         return self.enter(concurrent.futures.ThreadPoolExecutor(count))
@@ -76,7 +71,7 @@ class LostRegion(Case):
             region["peers"] = [peer for peer in region["peers"] if peer["store_id"] == store]
             region["leader_store_id"] = store
         self.cluster.write_config()
-        metrics = redis_server.free_port()
+        metrics = free_port()
         self.cluster.gateway.command += ["--timeout", "60s", "--metrics-addr", f"127.0.0.1:{metrics}"]
         self.cluster.start()
         self.healthy, self.lost = (f"{{{key}}}" for key in self.cluster.keys)
@@ -112,9 +107,7 @@ class OnCluster(Case):
         self.client = self.connect(self.cluster.port)
 
     def add_gateway(self, name):
-        port = redis_server.free_port()
-        gateway = self.cluster.daemon(name, ["nokv-redis", "--config", self.cluster.config,
-                                             "--addr", f"127.0.0.1:{port}", "--timeout", "8s"])
+        gateway, port = self.cluster.new_gateway(name, "--timeout", "8s")
         self.addCleanup(gateway.kill)
         gateway.start()
         self.wait_for("the gateway serves", lambda: processes.ask(port, "GET", "none") == b"$-1\r\n")

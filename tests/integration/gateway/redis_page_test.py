@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Checks that docs/reference/redis-commands.md lists the commands that the gateway has, with a database and on a cluster.
 
-Usage: redis_page_test.py NOKV_REDIS_BINARY [--write]
+Usage: run redis_page_test NOKV_REDIS_BINARY [--write]
 With --write it updates the page instead.
 """
 
@@ -11,6 +10,7 @@ import subprocess
 import sys
 
 from harness import redis_server
+from harness.daemons import free_port
 
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/redis-commands.md"
 BEGIN = "writes this table from the gateway's commands. -->\n"
@@ -87,7 +87,7 @@ def ask_gateways(binary):
         gateways = [
             redis_server.Nokv(binary, redis_server.workdir(scratch)),
             # A gateway starts without its cluster, and this command needs no data.
-            redis_server.Nokv(binary, None, "--pd-addr", "127.0.0.1:%d" % redis_server.free_port()),
+            redis_server.Nokv(binary, None, "--pd-addr", "127.0.0.1:%d" % free_port()),
         ]
         found = [commands_of(gateway) for gateway in gateways]
         for gateway in gateways:

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Subscribers get the messages and replies that they would get from redis-server 7.0.
 
-Usage: redis_pubsub_test.py NOKV_REDIS_BINARY
+Usage: run redis_pubsub_test NOKV_REDIS_BINARY
 """
 
 import sys

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Lua scripts in the real nokv-redis: the same replies as from redis-server, client libraries, and limits.
 
-Usage: redis_script_test.py NOKV_REDIS_BINARY
+Usage: run redis_script_test NOKV_REDIS_BINARY
 """
 
 import random

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Long streams in a real nokv-redis process.
 
-Usage: redis_stream_test.py NOKV_REDIS_BINARY
+Usage: run redis_stream_test NOKV_REDIS_BINARY
 """
 
 import re

@@ -1,6 +1,6 @@
 """Runs units of the Redis test suite against new servers, and counts the results.
 
-Usage: redis_suite.py [--cluster] FOLDER PROGRAMS [UNIT...]
+Usage: run redis_suite [--cluster] FOLDER PROGRAMS [UNIT...]
 
 FOLDER has the source of Redis in `source`, and gets the output of each unit. tests/redis_suite.sh
 prepares it.

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """The real nokv-redis process: its protocol, its data after kills, its flags, and how it ends.
 
-Usage: redis_test.py NOKV_REDIS_BINARY
+Usage: run redis_test NOKV_REDIS_BINARY
 """
 
 import os
@@ -17,6 +16,7 @@ import urllib.error
 import urllib.request
 
 from harness import redis_server
+from harness.daemons import free_port, wait_until
 from harness.redis_server import Nokv, encode
 
 INFO_FIELDS = """
@@ -259,16 +259,14 @@ class Durability(Case):
         server = self.start()
         client = server.connect()
         # The last keys expire within 20 ms. Then nothing changes any more.
-        deadline = time.monotonic() + 10
-        while client.ask("EXISTS", *["b%d" % i for i in range(7)]) != b":0\r\n":
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.01)
+        wait_until("the keys are gone", lambda: client.ask("EXISTS", *["b%d" % i for i in range(7)]) == b":0\r\n",
+                   seconds=10, poll_seconds=0.01)
         total = 0
         for start in range(0, 200000, 10000):
             total += int(client.ask("EXISTS", *["a%d" % i for i in range(start, start + 10000)])[1:])
-        while client.ask("DBSIZE") != b":%d\r\n" % total and time.monotonic() < deadline:
-            time.sleep(0.01)  # Expired keys count until they are noticed.
-        self.assertEqual(client.ask("DBSIZE"), b":%d\r\n" % total)
+        # Expired keys count until they are noticed.
+        wait_until(lambda: f"{total} keys, not {client.ask('DBSIZE')}",
+                   lambda: client.ask("DBSIZE") == b":%d\r\n" % total, seconds=10, poll_seconds=0.01)
 
     def test_flushall_survives_a_kill(self):
         server = self.start()
@@ -289,7 +287,7 @@ class Durability(Case):
         if subprocess.run([*small_disk, "true"], capture_output=True).returncode != 0:
             self.skipTest("this user may not mount a small disk")
         self.directory = redis_server.workdir(volume)
-        port = redis_server.free_port()
+        port = free_port()
         client = self.start("--memory", "64MiB", "--metrics-addr", "127.0.0.1:%d" % port,
                             prefix=small_disk).connect()
         count = 0
@@ -473,7 +471,7 @@ class Process(Case):
             self.assertIn(flag, result.stdout)
 
     def test_metrics(self):
-        port = redis_server.free_port()
+        port = free_port()
         server = self.start("--metrics-addr", "127.0.0.1:%d" % port)
         client = server.connect()
         client.ask("SET", "k", "v")

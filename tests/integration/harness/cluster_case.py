@@ -1,30 +1,52 @@
-"""Base class for tests in which a cluster of real processes refuses something: each refusal must
-give a clear error and damage nothing.
-"""
+"""Base classes for tests with a cluster of real processes, and their main function."""
 
 import hashlib
 import os
 import subprocess
 import sys
+import time
 import unittest
 
 from harness import cluster_processes as processes, redis_server
+from harness.daemons import POLL_SECONDS, free_port, wait_until
 
 PROGRAMS = None  # Set by main() from the command line.
 FAILURE, USAGE = 1, 2
 
 
-class Case(unittest.TestCase):
+class BaseCase(unittest.TestCase):
+    """A test that waits for processes. It may set `cluster`, whose logs then explain a failure."""
+
+    patience_seconds = processes.PATIENCE_SECONDS
+    poll_seconds = POLL_SECONDS
+    enter = unittest.TestCase.enterContext
+
+    def state(self):
+        """Text that helps to understand a failure."""
+        return ""
+
+    def watched(self):
+        """The daemons that must not end by themselves while the test waits."""
+        return []
+
+    def wait_for(self, what, holds):
+        """Waits until `holds` returns true. Returns how many seconds it took."""
+        def description():
+            logs = self.cluster.ends_of_logs() if hasattr(self, "cluster") and not self.watched() else ""
+            return f"{what() if callable(what) else what}\n{self.state()}\n{logs}"
+
+        start = time.monotonic()
+        wait_until(description, holds, seconds=self.patience_seconds, poll_seconds=self.poll_seconds,
+                   watched=self.watched())
+        return time.monotonic() - start
+
+
+class Case(BaseCase):
     """Each test has a cluster of its own, which it starts."""
 
     def setUp(self):
         self.scratch = self.enter(redis_server.scratch())
         self.cluster = self.enter(processes.Cluster(PROGRAMS, os.path.join(self.scratch, "own")))
-
-    def enter(self, context):
-        value = context.__enter__()
-        self.addCleanup(context.__exit__, None, None, None)
-        return value
 
     def run_program(self, *command):
         return subprocess.run([os.path.join(PROGRAMS, command[0]), *command[1:]],
@@ -41,14 +63,14 @@ class Case(unittest.TestCase):
             self.assertNotIn(unwanted, result.stderr)
 
     def pd(self, directory, port=None):
-        address = f"127.0.0.1:{port or redis_server.free_port()}"
+        address = f"127.0.0.1:{port or free_port()}"
         return ["nokv", "pd", "--config", self.cluster.config, "--workdir", directory,
                 "--addr", address]
 
     def serve_elsewhere(self, store, directory):
         """The command that starts a store on an address of its own."""
         return [*self.cluster.serve(store, directory),
-                "--addr", f"127.0.0.1:{redis_server.free_port()}"]
+                "--addr", f"127.0.0.1:{free_port()}"]
 
     def directory(self, store):
         return os.path.join(self.cluster.folder, f"store-{store}")

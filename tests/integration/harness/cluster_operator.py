@@ -5,22 +5,15 @@ metrics and /readyz.
 import json
 import os
 import subprocess
-import time
-import unittest
 
 from harness import cluster_case, cluster_processes as processes, redis_server
 from harness.cluster_processes import page
 
 
-class OperatorCase(unittest.TestCase):
+class OperatorCase(cluster_case.BaseCase):
     """Each test has a cluster of its own. `wait_for` gives up after `patience_seconds`."""
 
-    patience_seconds = processes.PATIENCE_SECONDS
-
-    def enter(self, context):
-        value = context.__enter__()
-        self.addCleanup(context.__exit__, None, None, None)
-        return value
+    poll_seconds = 0.2
 
     def start(self, stores=3, pd_flags=(), store_flags=(), memory=None, **regions):
         """Starts a cluster. Stores 1 to 3 have all replicas, further ones are empty, and stay so
@@ -67,16 +60,8 @@ class OperatorCase(unittest.TestCase):
             [replica["state"] for replica in region["replicas"]] == ["voter"] * count
             for region in self.regions().values()))
 
-    def wait_for(self, what, holds):
-        """Waits until `holds` returns true. Returns how many seconds it took."""
-        start = time.monotonic()
-        while not holds():
-            ended = [daemon.name for daemon in self.cluster.daemons() if daemon.has_failed()]
-            self.assertEqual(ended, [], f"{what}: they ended\n{self.cluster.ends_of_logs()}")
-            if time.monotonic() - start > self.patience_seconds:
-                self.fail(f"{what}: not in time\n{self.state()}\n{self.cluster.ends_of_logs()}")
-            time.sleep(0.2)
-        return time.monotonic() - start
+    def watched(self):
+        return self.cluster.daemons()
 
     def state(self):
         pages = "\n".join(f"store {store}: {page(port, '/readyz')}"

@@ -3,10 +3,6 @@ stores. It shares no code with `nokv backup`.
 """
 
 import collections
-import importlib
-import os
-import subprocess
-import sys
 import time
 
 from harness import cluster_processes, grpc_client
@@ -16,16 +12,10 @@ Row = collections.namedtuple("Row", "value expiry_ms commit_ts")
 grpc, pd, kv, pd_service, kv_service = (None,) * 5  # Modules, once they are loaded.
 
 
-def load(folder):
-    """Generates the clients in `folder`."""
+def load():
     global grpc, pd, kv, pd_service, kv_service  # pylint: disable=global-statement
-    protos = [os.path.join("proto", f"{name}.proto") for name in ("errors", "meta", "pd", "kv")]
-    subprocess.run([sys.executable, "-m", "grpc_tools.protoc", "-I.", f"--python_out={folder}",
-                    f"--grpc_python_out={folder}", *protos], cwd=grpc_client.SOURCES, check=True)
-    sys.path.insert(0, folder)
-    grpc = importlib.import_module("grpc")
-    pd, kv, pd_service, kv_service = (importlib.import_module(f"proto.{name}") for name in (
-        "pd_pb2", "kv_pb2", "pd_pb2_grpc", "kv_pb2_grpc"))
+    grpc, pd, kv, pd_service, kv_service = grpc_client.modules(
+        "grpc", "proto.pd_pb2", "proto.kv_pb2", "proto.pd_pb2_grpc", "proto.kv_pb2_grpc")
 
 
 def is_of_gateways(key):

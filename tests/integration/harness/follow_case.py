@@ -1,15 +1,16 @@
 """Base class for tests of `nokv import --from`: a source, writers, and the running import."""
 
 import contextlib
+import functools
 import json
 import os
 import random
 import signal
 import subprocess
 import threading
-import time
 
-from harness import cluster_case, cluster_processes as processes, redis_server
+from harness import cluster_case, cluster_processes as processes, daemons, redis_server
+from harness.daemons import free_port
 
 try:
     import redis
@@ -20,13 +21,7 @@ except ImportError:
 SEED = int(os.environ.get("NOKV_TEST_SEED", random.randrange(10 ** 9)))
 PATIENCE = processes.PATIENCE_SECONDS
 
-
-def wait_until(what, holds):
-    deadline = time.monotonic() + PATIENCE
-    while not holds():
-        if time.monotonic() > deadline:
-            raise AssertionError(f"waited in vain until {what() if callable(what) else what}")
-        time.sleep(0.01)
+wait_until = functools.partial(daemons.wait_until, poll_seconds=0.01)  # Some states last only moments.
 
 
 def read(path):
@@ -92,7 +87,7 @@ class Case(cluster_case.Case):
 
     def start_source(self, program="redis-server", *flags):
         """Sets `port`, `client` and `server`."""
-        self.port = redis_server.free_port()
+        self.port = free_port()
         self.server = self.enter(subprocess.Popen(
             [program, "--port", str(self.port), "--bind", "127.0.0.1", "--save", "",
              "--dir", self.new_folder(), "--repl-diskless-sync-delay", "0",

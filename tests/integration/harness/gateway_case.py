@@ -1,9 +1,9 @@
 """Base classes for tests of applications that run on a gateway."""
 
 import os
-import time
 
 from harness import cluster_case, cluster_processes, redis_server
+from harness.daemons import Daemon, free_port, wait_until
 
 # Workers of Celery and RQ end if a command fails, so the gateway waits longer for regions without a
 # leader. Sidekiq waits 5 s for a reply.
@@ -12,11 +12,8 @@ WAIT = ["--timeout", "5s"]
 
 def wait_until_it_stores_large_values(port):
     """A new gateway of a cluster refuses them until it has read the list of gateways."""
-    deadline = time.monotonic() + cluster_processes.PATIENCE_SECONDS
-    while cluster_processes.ask(port, "SETRANGE", "probe", 9_999_999, "x") != b":10000000\r\n":
-        if time.monotonic() > deadline:
-            raise RuntimeError(f"the server on port {port} stores no string of 10 MB")
-        time.sleep(0.02)
+    wait_until(f"the server on port {port} stores a string of 10 MB",
+               lambda: cluster_processes.ask(port, "SETRANGE", "probe", 9_999_999, "x") == b":10000000\r\n")
 
 
 class Embedded(cluster_case.Case):
@@ -27,8 +24,8 @@ class Embedded(cluster_case.Case):
 
     def setUp(self):
         self.scratch = self.enter(redis_server.scratch())
-        self.port = redis_server.free_port()
-        self.gateway = cluster_processes.Daemon("gateway", [
+        self.port = free_port()
+        self.gateway = Daemon("gateway", [
             *self.prefix, os.path.join(cluster_case.PROGRAMS, "nokv-redis"), *self.flags,
             "--workdir", os.path.join(self.scratch, "data"), "--addr", f"127.0.0.1:{self.port}",
         ], os.path.join(self.scratch, "gateway.log"))

@@ -2,6 +2,7 @@
 loses a reply.
 """
 
+import functools
 import importlib.util
 import os
 import shutil
@@ -9,6 +10,7 @@ import socket
 import struct
 import subprocess
 import sys
+import tempfile
 import threading
 
 SOURCES = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
@@ -36,6 +38,26 @@ def load(folder):
     grpc = importlib.import_module("grpc")
     txn = importlib.import_module("txn_pb2")
     service = importlib.import_module("txn_pb2_grpc")
+
+
+@functools.cache
+def load_internal_protos():
+    names = ("errors", "meta", "kv", "pd", "relay")
+    with tempfile.TemporaryDirectory(prefix="nokv-protos-") as folder:
+        subprocess.run([sys.executable, "-m", "grpc_tools.protoc", "-I.", f"--python_out={folder}",
+                        f"--grpc_python_out={folder}", *(f"proto/{name}.proto" for name in names)],
+                       cwd=SOURCES, check=True)
+        sys.path.insert(0, folder)
+        for name in names:
+            importlib.import_module(f"proto.{name}_pb2")
+            importlib.import_module(f"proto.{name}_pb2_grpc")
+        sys.path.remove(folder)
+
+
+def modules(*names):
+    """Imports modules such as `grpc`, `proto.pd_pb2` and `proto.kv_pb2_grpc`."""
+    load_internal_protos()
+    return [importlib.import_module(name) for name in names]
 
 
 def put(key, value):

@@ -1,7 +1,6 @@
 """Starts the real nokv-redis (or redis-server) for a test, and speaks RESP over a raw socket."""
 
 import os
-import random
 import select
 import shutil
 import signal
@@ -11,35 +10,10 @@ import sys
 import tempfile
 import time
 
+from harness.daemons import free_port, listens, wait_until
+
 READY_SECONDS = 30
 REPLY_SECONDS = 15
-
-
-held_ports = []
-
-
-def hold_port(port):
-    """Reserves a port until this process ends. Returns False if it is in use."""
-    holder = socket.socket(socket.AF_UNIX)  # Its name is free again when this process ends.
-    try:
-        holder.bind(f"\0nokv-test-port-{port}")
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", port))
-    except OSError:
-        holder.close()
-        return False
-    held_ports.append(holder)
-    return True
-
-
-def free_port(count=1):
-    """A port that only this test uses until it ends, or the first of `count` in a row. Linux gives
-    the ports from 32768 on to any program that asks for none in particular, also between this call
-    and the start of a server."""
-    while True:
-        port = random.randrange(10_000, 32_769 - count)
-        if all(hold_port(port + i) for i in range(count)):
-            return port
 
 
 def encode(*words):
@@ -54,14 +28,14 @@ def bulk(value):
 class Raw:
     """One connection. Replies are returned as raw bytes."""
 
-    def __init__(self, port):
+    def __init__(self, port: int) -> None:
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=REPLY_SECONDS)
         self.buffer = bytearray()  # Grows in place, so that a large reply takes linear time.
 
     def send(self, data):
         self.socket.sendall(data)
 
-    def ask(self, *words):
+    def ask(self, *words: object) -> bytes:
         self.send(encode(*words))
         return self.reply()
 
@@ -81,7 +55,7 @@ class Raw:
             pass
         return self._take(len(self.buffer))
 
-    def close(self):
+    def close(self) -> None:
         self.socket.close()
 
     def _fill(self):
@@ -149,15 +123,7 @@ class RealRedis:
             [program, "--port", str(self.port), "--save", "", "--dir", self.directory, *flags],
             stdout=subprocess.DEVNULL,
         )
-        deadline = time.monotonic() + READY_SECONDS
-        while True:
-            try:
-                Raw(self.port).close()
-                return
-            except OSError:
-                if time.monotonic() > deadline:
-                    raise
-                time.sleep(0.05)
+        wait_until(f"{program} listens", lambda: listens(self.port), seconds=READY_SECONDS)
 
     @staticmethod
     def available():

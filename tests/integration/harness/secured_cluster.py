@@ -15,27 +15,11 @@ import json
 import os
 import socket
 import ssl
-import subprocess
 import time
 
 from harness import cluster_processes as processes, redis_server
-from harness.cluster_processes import PATIENCE_SECONDS
-
-
-def run_nokv(programs, *words, variables=None, stdin=""):
-    """Runs `nokv` without the credentials that the environment of the test may have."""
-    environment = {name: value for name, value in os.environ.items()
-                   if not name.startswith(("NOKV_TLS_", "NOKV_USER", "NOKV_PASSWORD"))}
-    return subprocess.run([os.path.join(programs, "nokv"), *map(str, words)], input=stdin,
-                          env={**environment, **(variables or {})}, capture_output=True, text=True,
-                          timeout=PATIENCE_SECONDS, check=False)
-
-
-def output_of(result):
-    """The output of a command that must have succeeded."""
-    if result.returncode != 0:
-        raise RuntimeError(f"{result.args} ended with {result.returncode}: {result.stderr}")
-    return result.stdout
+from harness.cluster_processes import PATIENCE_SECONDS, output_of, run_nokv
+from harness.daemons import Daemon, free_ports, wait_until
 
 
 def read_bytes(path):
@@ -163,6 +147,8 @@ class SecuredCluster(processes.Cluster):
     `node`, it makes an `authority`.
     """
 
+    poll_seconds = 0.1
+
     def __init__(self, programs, folder, stores=3, slot_regions=2, borders=(), *, pds=1,
                  mode="require", node=None):
         super().__init__(programs, folder, stores, slot_regions, borders, pds=pds)
@@ -173,12 +159,7 @@ class SecuredCluster(processes.Cluster):
         self.topology["tls"] = {"ca_file": self.node.ca, "cert_file": self.node.cert,
                                 "key_file": self.node.key, "mode": mode}
         self.write_config()
-        self.metrics_of_gateway = redis_server.free_port()
-        self.gateway.command += ["--metrics-addr", f"127.0.0.1:{self.metrics_of_gateway}"]
-        self.more_gateways = []
-
-    def daemons(self):
-        return super().daemons() + self.more_gateways
+        self.metrics_of_gateway = self.serve_metrics(self.gateway)
 
     def store_address(self, store):
         return self.topology["stores"][store - 1]["addr"]
@@ -191,11 +172,9 @@ class SecuredCluster(processes.Cluster):
 
     def add_gateway(self, *flags):
         """Starts one more gateway, and returns its port once it is ready."""
-        port, metrics = processes.free_ports(2)
-        self.more_gateways.append(self.daemon(f"gateway-{port}", [
-            "nokv-redis", "--config", self.config, "--addr", f"127.0.0.1:{port}",
-            "--metrics-addr", f"127.0.0.1:{metrics}", *flags]))
-        self.more_gateways[-1].start()
+        gateway, port = self.new_gateway(f"gateway-{len(self.added) + 2}", *flags)
+        metrics = self.serve_metrics(gateway)
+        self.add(gateway)
         self.wait_until("a gateway is ready", lambda: self.page(metrics, "/readyz")[0] == 200)
         return port
 
@@ -230,13 +209,6 @@ class SecuredCluster(processes.Cluster):
                             lambda at=port: mark.page(at, "/metrics")[0] == 200)
         output_of(self.manage("user", "remove", mark.user))
 
-    def wait_until(self, what, holds):
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while not holds():
-            if time.monotonic() > deadline:
-                raise RuntimeError(f"waited in vain until {what}\n{self.ends_of_logs()}")
-            time.sleep(0.1)
-
     def logs(self):
         return "".join(read_bytes(daemon.log).decode(errors="replace")
                        for daemon in self.daemons() if os.path.exists(daemon.log))
@@ -254,18 +226,6 @@ class SecuredCluster(processes.Cluster):
     def connect(self):
         return (self.admin or self.anonymous).redis(self.port)
 
-    def ask(self, *words):
-        try:
-            client = self.connect()
-        except (OSError, EOFError):
-            return None
-        try:
-            return client.ask(*words)
-        except (OSError, EOFError):
-            return None
-        finally:
-            client.close()
-
 
 class SecuredDatabase:
     """An embedded database in `folder`, and its gateway with TLS. Users can be added while no
@@ -275,8 +235,8 @@ class SecuredDatabase:
         self.programs, self.workdir = programs, redis_server.workdir(folder)
         self.authority = Authority(programs, os.path.join(folder, "certs"))
         self.node, self.anonymous, self.admin = self.authority.node(), self.authority.anonymous, None
-        self.port, self.metrics_port = processes.free_ports(2)
-        self.gateway = processes.Daemon("gateway", [
+        self.port, self.metrics_port = free_ports(2)
+        self.gateway = Daemon("gateway", [
             os.path.join(programs, "nokv-redis"), "--workdir", self.workdir, *self.node.flags(),
             "--addr", f"127.0.0.1:{self.port}", "--metrics-addr", f"127.0.0.1:{self.metrics_port}"],
             os.path.join(folder, "gateway.log"))
@@ -299,9 +259,6 @@ class SecuredDatabase:
 
     def start(self):
         self.gateway.start()
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while self.anonymous.page(self.metrics_port, "/readyz")[0] != 200:
-            if self.gateway.has_failed() or time.monotonic() > deadline:
-                raise RuntimeError(f"the gateway is not ready\n{self.gateway.end_of_log()}")
-            time.sleep(0.05)
+        wait_until("the gateway is ready", lambda: self.anonymous.page(self.metrics_port, "/readyz")[0] == 200,
+                   watched=[self.gateway])
         return self

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Calls every RPC and HTTP path of a secured cluster as every kind of caller, and compares who gets
 in with access_rules.txt. redis_acl_test.py does the same for the commands of Redis.
 
-usage: access_rules_test.py FOLDER_OF_PROGRAMS [--update]
+usage: run access_rules_test FOLDER_OF_PROGRAMS [--update]
 
 The methods come from the descriptors of proto/, and the paths from the servers' own list. So a new
 one fails this test until it has a rule and a line in the table.

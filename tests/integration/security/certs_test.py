@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """`nokv certs`, and certificates of other authorities, which the program openssl makes here.
 
-usage: certs_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run certs_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import concurrent.futures
@@ -15,11 +14,11 @@ import ssl
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 from harness import cluster_processes as processes, redis_server
 from harness.cluster_processes import PATIENCE_SECONDS
+from harness.daemons import Daemon, free_port, wait_until
 from harness.secured_cluster import Caller, run_nokv
 
 PROGRAMS = None  # Set below from the command line.
@@ -139,25 +138,20 @@ class OtherAuthorities(Case):
     def setUp(self):
         super().setUp()
         self.make("root", *AUTHORITY)
-        self.port = redis_server.free_port()
+        self.port = free_port()
 
     def command(self, own):
         return [os.path.join(PROGRAMS, "nokv-redis"), "--workdir", self.path("data"),
                 "--addr", f"127.0.0.1:{self.port}", *own.flags()]
 
     def serve(self, own):
-        gateway = processes.Daemon("gateway", self.command(own), self.path("gateway.log"))
+        gateway = Daemon("gateway", self.command(own), self.path("gateway.log"))
         self.addCleanup(gateway.kill)
         gateway.start()
-        self.wait_until(lambda: self.ping(Caller(self.path("root.pem"))) or gateway.has_failed())
+        wait_until(lambda: "a handshake\n" + self.read("gateway.log"),
+                   lambda: self.ping(Caller(self.path("root.pem"))) or gateway.has_failed())
         self.assertFalse(gateway.has_failed(), gateway.end_of_log())
         return gateway
-
-    def wait_until(self, holds):
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while not holds():
-            self.assertLess(time.monotonic(), deadline, self.read("gateway.log"))
-            time.sleep(0.05)
 
     def ping(self, caller, version=ssl.TLSVersion.TLSv1_3):
         """The serial number of the server's certificate, if the server replies."""
@@ -244,7 +238,8 @@ class OtherAuthorities(Case):
 
         os.symlink("2", self.path("..next"))
         os.replace(self.path("..next"), self.path("..data"))
-        self.wait_until(lambda: self.ping(Caller(self.path("root.pem"))) not in (None, first))
+        wait_until(lambda: "a handshake\n" + self.read("gateway.log"),
+                   lambda: self.ping(Caller(self.path("root.pem"))) not in (None, first))
         self.assertIsNone(self.ping(self.holder("alice")))
 
     @unittest.skipUnless(importlib.util.find_spec("grpc"), "there is no python3-grpcio")

@@ -1,16 +1,12 @@
-#!/usr/bin/env python3
 """Three PDs with TLS keep the users, check their callers without stores, and hide others' keys.
 
-usage: pd_users_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run pd_users_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
-import glob
-import importlib
 import json
 import os
 import queue
 import shutil
-import subprocess
 import sys
 import unittest
 
@@ -21,16 +17,6 @@ PROGRAMS = None  # Set below from the command line.
 BORDERS = ("a-secret", "m/5", "n-secret", "p-secret", "t/5", "z-secret")
 
 grpc, pd, kv, relay = None, None, None, None  # Modules, once they are loaded.
-
-
-def load_messages(folder):
-    global grpc, pd, kv, relay  # pylint: disable=global-statement
-    files = glob.glob(os.path.join(grpc_client.SOURCES, "proto", "*.proto"))
-    subprocess.run([sys.executable, "-m", "grpc_tools.protoc", "-I" + grpc_client.SOURCES,
-                    "--python_out=" + folder, *files], check=True)
-    sys.path.insert(0, folder)
-    grpc, pd, kv, relay = map(importlib.import_module,
-                              ["grpc", "proto.pd_pb2", "proto.kv_pb2", "proto.relay_pb2"])
 
 
 def call(caller, address, method, request, response):
@@ -49,7 +35,6 @@ class PdUsers(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         folder = cls.enterClassContext(redis_server.scratch())
-        load_messages(folder)
         cls.cluster = cls.enterClassContext(SecuredCluster(PROGRAMS, folder, borders=BORDERS, pds=3))
         cls.cluster.start()
         cls.alice = cls.cluster.add_user("alice", ("readwrite", "m/"))
@@ -225,4 +210,5 @@ if __name__ == "__main__":
     REASON = processes.missing(PROGRAMS) or grpc_client.missing()
     if REASON:
         redis_server.skip(REASON)
+    grpc, pd, kv, relay = grpc_client.modules("grpc", "proto.pd_pb2", "proto.kv_pb2", "proto.relay_pb2")
     unittest.main(verbosity=2)

@@ -1,12 +1,9 @@
-#!/usr/bin/env python3
 """Permissions at the stores of a real cluster, through Python's gRPC and the C++ library.
 
-usage: permissions_test.py FOLDER_OF_PROGRAMS USER_CLIENT [unittest arguments]
+usage: run permissions_test FOLDER_OF_PROGRAMS USER_CLIENT [unittest arguments]
 """
 
 import concurrent.futures
-import glob
-import importlib
 import json
 import os
 import queue
@@ -26,15 +23,6 @@ BORDERS = ("a-SECRET", "m/5", "p-SECRET")
 HASH = 0x1122334455667788
 
 kv, pd = None, None  # Modules, once they are loaded.
-
-
-def load_messages(folder):
-    global kv, pd  # pylint: disable=global-statement
-    files = [name for name in glob.glob(os.path.join(grpc_client.SOURCES, "proto", "*.proto"))
-             if not name.endswith("txn.proto")]
-    subprocess.run([sys.executable, "-m", "grpc_tools.protoc", "-I" + grpc_client.SOURCES,
-                    "--python_out=" + folder, *files], check=True)
-    kv, pd = map(importlib.import_module, ["proto.kv_pb2", "proto.pd_pb2"])
 
 
 def serialize(message):
@@ -357,5 +345,5 @@ if __name__ == "__main__":
         redis_server.skip(REASON)
     with redis_server.scratch() as generated:
         grpc_client.load(generated)
-        load_messages(generated)
+        kv, pd = grpc_client.modules("proto.kv_pb2", "proto.pd_pb2")
         unittest.main(verbosity=2)

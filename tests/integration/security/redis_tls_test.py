@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Real clients use the Redis port over TLS, and `nokv import` copies a Redis that has TLS.
 
-usage: redis_tls_test.py FOLDER_OF_PROGRAMS [unittest's arguments]
+usage: run redis_tls_test FOLDER_OF_PROGRAMS [unittest's arguments]
 """
 
 import ctypes
@@ -15,6 +14,7 @@ import struct
 import subprocess
 
 from harness import cluster_case, follow_case, npm_packages, port_forward, redis_server
+from harness.daemons import free_port
 from harness.follow_case import PATIENCE, read, wait_until
 from harness.redis_server import bulk, encode
 from harness.secured_cluster import Authority, Caller, SecuredCluster, SecuredDatabase
@@ -297,7 +297,7 @@ class Import(follow_case.Case):
         if not redis_server.RealRedis.available():
             self.skipTest("there is no redis-server 7.0")
         self.authority = Authority(cluster_case.PROGRAMS, self.new_folder())
-        node, self.tls_port = self.authority.node(), redis_server.free_port()
+        node, self.tls_port = self.authority.node(), free_port()
         self.start_source("redis-server", "--tls-port", str(self.tls_port), "--tls-ca-cert-file",
                           node.ca, "--tls-cert-file", node.cert, "--tls-key-file", node.key)
         holder = self.authority.client("copier")

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Runs the steps of docs/operate/security.md in one shell, on a cluster that the quick start has left.
 
-usage: security_manual_test.py FOLDER_OF_PROGRAMS MANUAL [--update]
+usage: run security_manual_test FOLDER_OF_PROGRAMS MANUAL [--update]
 
 manual_test.py explains the comparison and --update. The cluster has free ports, and the test waits
 where a reader would wait.
@@ -16,6 +15,7 @@ import subprocess
 import sys
 
 from harness import cluster_processes as processes, grpc_client, redis_server
+from harness.daemons import free_port
 from tools import manual_test
 
 SCRIPT = "deploy/run_local_cluster.sh"
@@ -53,7 +53,7 @@ def run_steps(commands, programs, scratch):
     topology = processes.topology(os.path.join(scratch, "data"), pds=3)
     with open(os.path.join(scratch, "topology.json"), "w", encoding="utf-8") as file:
         json.dump(topology, file)
-    port = redis_server.free_port()
+    port = free_port()
     script = shlex.join([os.path.join(grpc_client.SOURCES, SCRIPT), "--bin", programs, "--config",
                          "topology.json", "--workdir", "data", "--metrics-port", "0",
                          "--redis-addr", f"127.0.0.1:{port}"])

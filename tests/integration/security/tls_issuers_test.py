@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """A cluster works with the certificates of other issuers: an intermediate CA as trust anchor, larger
 curves, short lifetimes, and a public CA's certificate for Redis clients.
 
-usage: tls_issuers_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run tls_issuers_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import glob

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """The gRPC ports of a cluster with TLS: refused clients learn the cause, and connections that never
 finish their handshake harm nobody.
 
-usage: tls_ports_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run tls_ports_test FOLDER_OF_PROGRAMS [unittest arguments]
 
 With NOKV_TEST_SCALE=long, each port gets 20,000 such connections instead of 2,400.
 """
@@ -16,6 +15,7 @@ import ssl
 import unittest
 
 from harness import cluster_case, cluster_processes as processes, redis_server, secured_cluster
+from harness.daemons import free_ports
 from harness.secured_cluster import Caller
 
 CONNECTIONS = 20_000 if os.environ.get("NOKV_TEST_SCALE") == "long" else 2_400
@@ -98,7 +98,7 @@ class Ports(unittest.TestCase):
         self.assertIn("a TLS handshake has failed: certificate verify failed", self.cluster.logs())
 
     def test_a_wrong_host_name_and_a_plain_server_are_named_but_others_serve(self):
-        port, plain_port = processes.free_ports(2)
+        port, plain_port = free_ports(2)
         for name, address, flags, cause in (
                 ("misnamed", f"127.0.0.2:{port}", self.cluster.node.flags(), "127.0.0.2"),
                 ("plain", f"127.0.0.1:{plain_port}", [], "TLS")):

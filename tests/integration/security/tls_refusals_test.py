@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """Wrong certificates and passwords at the command line and the HTTP ports of real processes. Each
 must give a message that names the cause, and no data.
 
 The cluster's certificates come from openssl: a chain with RSA keys, saved as on Windows.
 
-usage: tls_refusals_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run tls_refusals_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import collections
@@ -24,6 +23,7 @@ import unittest
 
 from harness import cluster_case, cluster_processes as processes, grpc_client, redis_server
 from harness.cluster_processes import PATIENCE_SECONDS
+from harness.daemons import Daemon, free_port
 from harness.secured_cluster import Authority, Caller, SecuredCluster, output_of, read_bytes, run_nokv
 
 KEY, VALUE, BORDER = "alice/hidden-key", "hidden-value", "hidden-border"
@@ -256,7 +256,7 @@ class Certificates(Case):
             for daemon in (["pd"], ["serve", "--pd-addr", cluster.pd_address]):
                 with self.subTest(daemon=daemon, cause=cause):
                     result = nokv(caller, *daemon, *workdir,
-                                  "--addr", f"127.0.0.1:{redis_server.free_port()}")
+                                  "--addr", f"127.0.0.1:{free_port()}")
                     self.assertNotEqual(result.returncode, 0)
                     self.assertIn(cause, result.stderr)
                     self.assertNotIn("--workdir", result.stderr)
@@ -366,13 +366,13 @@ class Pages(Case):
 
     @unittest.skipUnless(shutil.which("prometheus"), "there is no Prometheus")
     def test_prometheus_scrapes_as_a_user(self):
-        port = redis_server.free_port()
+        port = free_port()
         job = {"job_name": "nokv", "scheme": "https", "scrape_interval": "1s",
                "tls_config": {"ca_file": chain.folder + "/root.pem"},
                "basic_auth": {"username": alice.user, "password": alice.password},
                "static_configs": [{"targets": [f"127.0.0.1:{own}" for own in http_ports()]}]}
         config = saved("prometheus.yml", json.dumps({"scrape_configs": [job]}).encode())
-        prometheus = processes.Daemon("prometheus", [
+        prometheus = Daemon("prometheus", [
             "prometheus", f"--config.file={config}", f"--storage.tsdb.path={scratch}/prometheus",
             f"--web.listen-address=127.0.0.1:{port}"], scratch + "/prometheus.log")
         prometheus.start()

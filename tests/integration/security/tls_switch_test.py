@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """A plain cluster switches to TLS under load, one process at a time. Then its authority changes
 without a restart. Clients must see no error, and lose no write.
 
-usage: tls_switch_test.py FOLDER_OF_PROGRAMS STEADY_WRITER [unittest arguments]
+usage: run tls_switch_test FOLDER_OF_PROGRAMS STEADY_WRITER [unittest arguments]
 """
 
 import os
@@ -46,16 +45,11 @@ class TwoGateways(processes.Cluster):
 
     def __init__(self, folder):
         super().__init__(cluster_case.PROGRAMS, folder, borders=("m",), pds=3)
-        port, *metrics = processes.free_ports(3)
-        second = self.daemon("gateway-2", ["nokv-redis", "--config", self.config,
-                                           "--addr", f"127.0.0.1:{port}"])
+        second, port = self.new_gateway("gateway-2")
+        self.added.append(second)
         self.gateways = {self.port: self.gateway, port: second}
-        for gateway, own in zip(self.gateways.values(), metrics):
-            gateway.command += ["--metrics-addr", f"127.0.0.1:{own}"]
+        metrics = map(self.serve_metrics, self.gateways.values())
         self.http_ports = [*self.metrics_of_pds.values(), *self.metrics_of_store.values(), *metrics]
-
-    def daemons(self):
-        return [*self.pds.values(), *self.stores.values(), *self.gateways.values()]
 
 
 class Clients:
@@ -176,12 +170,6 @@ class Switch(cluster_case.Case):
         self.clients.append(Clients(self.cluster, name, caller))
         self.addCleanup(self.clients[-1].close)
         self.wait_for_writes()
-
-    def wait_for(self, what, holds):
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while not holds():
-            self.assertLess(time.monotonic(), deadline, f"{what}\n{self.cluster.ends_of_logs()}")
-            time.sleep(0.05)
 
     def wait_for_writes(self):
         def counts():

@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """Runs `nokv user` and `nokv auth` in both modes, and carries users through backups.
 
-usage: users_test.py FOLDER_OF_PROGRAMS [TEST...]
+usage: run users_test FOLDER_OF_PROGRAMS [TEST...]
 
 NOKV_TEST_SCALE=long has more users, and more restores.
 """
@@ -16,6 +15,7 @@ import unittest
 
 from harness import cluster_case, cluster_processes as processes, redis_server, secured_cluster as secured
 from harness.cluster_case import FAILURE, USAGE
+from harness.daemons import Failure
 
 OK = b"+OK\r\n"
 IS_LONG = os.environ.get("NOKV_TEST_SCALE") == "long"
@@ -105,7 +105,7 @@ class Embedded(UsersCase):
             file.write("secret\n\n")
         flag = ["--new-password-file", path]
         db.gateway.command += ["--requirepass-file", path]
-        self.assertRaisesRegex(RuntimeError, "empty line", db.start)
+        self.assertRaisesRegex(Failure, "empty line", db.start)
         self.says(db.manage("user", "add", "alice", *flag), USAGE, path, "empty line")
         self.says(self.nokv("user", "add", "alice", "--workdir", db.workdir, "--new-password-file", "-",
                             stdin="shop\nsecret\n"), USAGE, "more lines")

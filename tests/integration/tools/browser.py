@@ -7,10 +7,9 @@ import json
 import os
 import shutil
 import subprocess
-import time
 
 from harness import redis_server
-from harness.cluster_processes import PATIENCE_SECONDS
+from harness.daemons import free_port, listens, wait_until
 
 DESKTOP, PHONE = (1440, 900), (390, 844)
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
@@ -45,15 +44,10 @@ class Browser:
         """Selenium only connects to the driver. If it started one, it might download one."""
         from selenium import webdriver
         from selenium.webdriver.chromium.remote_connection import ChromiumRemoteConnection
-        from selenium.webdriver.common.utils import is_connectable
-        profile, port = stack.enter_context(redis_server.scratch()), redis_server.free_port()
+        profile, port = stack.enter_context(redis_server.scratch()), free_port()
         stack.enter_context(subprocess.Popen(["sh", "-c", DRIVER, str(port)], stdin=subprocess.PIPE,
                                              stdout=subprocess.DEVNULL, start_new_session=True))
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while not is_connectable(port, "127.0.0.1"):
-            if time.monotonic() > deadline:
-                raise RuntimeError(f"chromedriver does not listen on port {port}")
-            time.sleep(0.05)
+        wait_until("chromedriver listens", lambda: listens(port))
 
         options = webdriver.ChromeOptions()
         options.binary_location = shutil.which("chromium")
@@ -130,12 +124,8 @@ class Browser:
         self.settle()
 
     def wait(self, what, holds):
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while not holds():
-            if time.monotonic() > deadline:
-                shown = self.run("return document.body.innerText")
-                raise AssertionError(f"waited in vain for {what}:\n{shown}\n{self.errors()}")
-            time.sleep(0.2)
+        wait_until(lambda: f"{what}:\n{self.run('return document.body.innerText')}\n{self.errors()}", holds,
+                   poll_seconds=0.2)
 
     def wait_for_text(self, selector, wanted):
         self.wait(f"{wanted!r} in {selector}", lambda: wanted in self.text(selector))

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Reads and changes with `nokv` what Redis clients wrote through `nokv-redis`, and the other way round.
 The gateway is stopped meanwhile: a directory has one process at a time.
 
-usage: cli_redis_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run cli_redis_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import json

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Runs every command of `nokv` as a user would: on good, absent, foreign, locked and damaged
 directories, with and without --json, and with wrong command lines.
 
-usage: cli_test.py PATH_OF_NOKV [unittest arguments]
+usage: run cli_test PATH_OF_NOKV [unittest arguments]
 """
 
 import base64

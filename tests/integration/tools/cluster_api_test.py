@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Checks the JSON API of PD's page against docs/reference/http-api.md, with real processes.
 
-Usage: cluster_api_test.py FOLDER_OF_PROGRAMS [TEST...]
+Usage: run cluster_api_test FOLDER_OF_PROGRAMS [TEST...]
 
 With NOKV_TEST_SCALE=long it also prints how much CPU time and memory an open page costs PD.
 """
@@ -16,6 +15,7 @@ import unittest
 
 import many_regions
 from harness import cluster_case, cluster_processes as processes, grpc_client, redis_server, secured_cluster
+from harness.daemons import wait_until
 
 PATHS = {"cluster": 2, "history": 5, "heatmap": 10}  # With the seconds between a page's requests.
 
@@ -43,11 +43,8 @@ class Api(unittest.TestCase):
         return json.loads(text)
 
     def wait_for(self, path, holds, pd=1):
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while not holds(reply := self.get(path, pd)):
-            self.assertLess(time.monotonic(), deadline, reply)
-            time.sleep(0.2)
-        return reply
+        return wait_until(lambda: f"another {path} than {self.get(path, pd)}",
+                          lambda: holds(reply := self.get(path, pd)) and reply, poll_seconds=0.2)
 
 
 class ThreeMembers(Api):

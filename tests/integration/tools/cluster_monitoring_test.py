@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """The operator's view of a cluster: `nokv status`, /readyz, metrics, logs, and the alerts of
 deploy/prometheus in a real Prometheus. Two of four stores are stopped, PD is stopped, a disk is
 full.
 
-usage: cluster_monitoring_test.py FOLDER_OF_PROGRAMS FOLDER_OF_SCRIPTS [unittest arguments]
+usage: run cluster_monitoring_test FOLDER_OF_PROGRAMS FOLDER_OF_SCRIPTS [unittest arguments]
 
 Prints how long it took until the alerts had fired.
 """
@@ -16,8 +15,9 @@ import sys
 import time
 import unittest
 
-from harness import cluster_processes as processes, redis_server
+from harness import cluster_case, cluster_processes as processes, redis_server
 from harness.cluster_processes import page
+from harness.daemons import free_port
 from prometheus_server import Prometheus, project_config
 
 PROGRAMS = None  # Both set below from the command line.
@@ -30,7 +30,9 @@ ABSENT = {1: 4, 2: 1, 3: 3}
 STOPPED, LOST = (1, 2), (1, 3)
 
 
-class Monitoring(unittest.TestCase):
+class Monitoring(cluster_case.BaseCase):
+    poll_seconds = 0.2
+
     def setUp(self):
         self.scratch = self.enter(redis_server.scratch())
         self.cluster = self.enter(processes.Cluster(PROGRAMS, os.path.join(self.scratch, "cluster"),
@@ -40,28 +42,16 @@ class Monitoring(unittest.TestCase):
             region["peers"] = [peer for peer in region["peers"] if peer["store_id"] != absent]
             region["leader_store_id"] = region["peers"][0]["store_id"]
         self.cluster.write_config()
-        self.metrics_of_gateway = redis_server.free_port()
+        self.metrics_of_gateway = free_port()
         self.cluster.gateway.command += ["--metrics-addr", f"127.0.0.1:{self.metrics_of_gateway}"]
-
-    def enter(self, context):
-        value = context.__enter__()
-        self.addCleanup(context.__exit__, None, None, None)
-        return value
 
     def status(self, *flags):
         return subprocess.run([os.path.join(PROGRAMS, "nokv"), "status", *flags],
                               capture_output=True, text=True, timeout=processes.PATIENCE_SECONDS,
                               check=False)
 
-    def wait_for(self, what, holds):
-        """Waits until `holds` returns true. Returns how many seconds it took."""
-        start = time.monotonic()
-        while not holds():
-            if time.monotonic() - start > processes.PATIENCE_SECONDS:
-                shown = self.status("--config", self.cluster.config)
-                self.fail(f"{what}: not in time\n{shown.stdout}\n{self.cluster.ends_of_logs()}")
-            time.sleep(0.2)
-        return time.monotonic() - start
+    def state(self):
+        return self.status("--config", self.cluster.config).stdout
 
     def is_well(self):
         return self.status("--config", self.cluster.config).returncode == OK
@@ -118,7 +108,7 @@ class Monitoring(unittest.TestCase):
             self.assertIn(name, text)
 
     def test_the_metrics_of_a_single_database_and_the_rules_are_well_formed(self):
-        port = redis_server.free_port()
+        port = free_port()
         database = redis_server.Nokv(os.path.join(PROGRAMS, "nokv-redis"),
                                      os.path.join(self.scratch, "db"),
                                      "--metrics-addr", f"127.0.0.1:{port}")

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """The scripts of deploy/ as a user runs them: a local cluster from start to end, one store by
 itself, and wrong command lines.
 
-usage: cluster_script_test.py FOLDER_OF_PROGRAMS FOLDER_OF_SCRIPTS [unittest arguments]
+usage: run cluster_script_test FOLDER_OF_PROGRAMS FOLDER_OF_SCRIPTS [unittest arguments]
 """
 
 import json
@@ -13,11 +12,11 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 import unittest
 import urllib.request
 
 from harness import cluster_processes as processes, redis_server, secured_cluster
+from harness.daemons import STOP_SECONDS, Daemon, free_port, wait_until
 
 PROGRAMS = None  # Both set below from the command line.
 SCRIPTS = None
@@ -115,7 +114,7 @@ class LocalCluster:
     """deploy/run_local_cluster.sh, from its start to "ready"."""
 
     def __init__(self, case, *options):
-        self.port = redis_server.free_port()
+        self.port = free_port()
         self.output = case.data("output")
         with open(self.output, "wb") as output:
             self.process = subprocess.Popen(
@@ -133,15 +132,13 @@ class LocalCluster:
             return file.read()
 
     def wait_for(self, text):
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while text not in self.text():
-            if self.process.poll() is not None or time.monotonic() > deadline:
-                raise RuntimeError(f"no '{text}' but:\n{self.text()}")
-            time.sleep(0.02)
+        wait_until(lambda: f"'{text}' in:\n{self.text()}",
+                   lambda: text in self.text() or self.process.poll() is not None, poll_seconds=0.02)
+        assert text in self.text(), f"no '{text}' but:\n{self.text()}"
 
     def stop(self, sig=signal.SIGTERM):
         self.process.send_signal(sig)
-        return self.process.wait(2 * processes.STOP_SECONDS)
+        return self.process.wait(2 * STOP_SECONDS)
 
     def end(self):
         if self.process.poll() is None:
@@ -171,12 +168,6 @@ class Scripts(Case):
             self.skipTest(NO_CLUSTER)
         super().setUp()
 
-    def wait_until(self, condition, what):
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.05)
-
     def test_a_local_cluster_serves_and_ends_and_is_there_again(self):
         cluster = LocalCluster(self)
         self.assertEqual(sorted(cluster.processes),
@@ -203,7 +194,7 @@ class Scripts(Case):
                          ["logs", "pd", "store-1", "store-2", "store-3"])
 
     def test_the_script_prints_where_the_page_is(self):
-        port = redis_server.free_port(11)
+        port = free_port(11)
         cluster = LocalCluster(self, "--metrics-port", str(port))
         url = f"http://127.0.0.1:{port + 10}/"
         self.assertIn(f"==> the cluster's page is at {url}", cluster.text())
@@ -236,8 +227,7 @@ class Scripts(Case):
         for name in cluster.processes:
             cluster.wait_for(f"{name} was killed by SIGKILL; starting it again")
 
-        self.wait_until(lambda: cluster.ask("GET", "kept") == b"$3\r\nyes\r\n",
-                        "the data is not there after all were killed")
+        wait_until("the value is back", lambda: cluster.ask("GET", "kept") == b"$3\r\nyes\r\n")
         self.assertEqual(cluster.stop(), OK)
 
     def write_topology(self, topology):
@@ -250,7 +240,7 @@ class Scripts(Case):
         first = cluster.processes["pd"]
         os.kill(first, signal.SIGSTOP)  # The script would start a killed one again.
         try:
-            self.wait_until(lambda: cluster.ask("SET", "k", "v") == b"+OK\r\n", "no write succeeds")
+            wait_until("a write", lambda: cluster.ask("SET", "k", "v") == b"+OK\r\n")
         finally:
             os.kill(first, signal.SIGKILL)
         cluster.wait_for("pd was killed by SIGKILL; starting it again")
@@ -258,7 +248,7 @@ class Scripts(Case):
 
     def test_three_pds_take_over_the_directories_of_a_cluster_with_one(self):
         topology = processes.topology(self.data("topology"))
-        topology["pd"]["addr"] = f"127.0.0.1:{redis_server.free_port(count=3)}"
+        topology["pd"]["addr"] = f"127.0.0.1:{free_port(count=3)}"
         self.write_topology(topology)
         cluster = LocalCluster(self)
         self.assertEqual(cluster.ask("SET", "kept", "yes"), b"+OK\r\n")
@@ -290,26 +280,26 @@ class Scripts(Case):
         cluster = LocalCluster(self)
         self.assertIn(b"TLS", cluster.ask("GET", "k"))
         admin = secured_cluster.add_user(manage, node.ca, "admin", ["admin"])
-        self.wait_until(lambda: manage("auth", "enable").returncode == OK, "checking stays off")
+        wait_until("`auth enable` succeeds", lambda: manage("auth", "enable").returncode == OK)
         self.assertEqual(cluster.stop(), OK, cluster.text())
 
         cluster = LocalCluster(self)
         client = admin.redis(cluster.port)
         self.addCleanup(client.close)
-        self.wait_until(lambda: client.ask("SET", "k", "v") == b"+OK\r\n", "no write succeeds")
+        wait_until("a write", lambda: client.ask("SET", "k", "v") == b"+OK\r\n")
         self.assertEqual(cluster.stop(), OK, cluster.text())
 
     def test_nothing_is_left_when_the_script_itself_is_killed(self):
         cluster = LocalCluster(self)
         cluster.process.kill()
         for name, pid in cluster.processes.items():
-            self.wait_until(lambda pid=pid: not is_running(pid), f"{name} goes on")
+            wait_until(f"{name} ends", lambda pid=pid: not is_running(pid))
 
     def second(self, config):
         """Starts a second script with its own gateway on the same directories. Returns stderr."""
         result = script("run_local_cluster.sh", "--config", config, "--bin", PROGRAMS, "--workdir",
                         self.data("run"), "--metrics-port", "0", "--redis-addr",
-                        f"127.0.0.1:{redis_server.free_port()}")
+                        f"127.0.0.1:{free_port()}")
         self.assertEqual(result.returncode, FAILURE, result.stdout)
         self.assertNotIn("==> ready", result.stdout)
         return result.stderr
@@ -343,9 +333,9 @@ class Scripts(Case):
 
     def test_directories_can_be_made_in_advance_and_again(self):
         with open(self.config, encoding="utf-8") as file:
-            pd = processes.Daemon("pd", [os.path.join(PROGRAMS, "nokv"), "pd", "--config",
-                                         self.config, "--addr", json.load(file)["pd"]["addr"],
-                                         "--workdir", self.data("pd")], self.data("pd.log"))
+            pd = Daemon("pd", [os.path.join(PROGRAMS, "nokv"), "pd", "--config",
+                               self.config, "--addr", json.load(file)["pd"]["addr"],
+                               "--workdir", self.data("pd")], self.data("pd.log"))
         self.addCleanup(pd.kill)
         pd.start()
         for _ in range(2):
@@ -363,8 +353,7 @@ class Scripts(Case):
         self.addCleanup(store.wait)
         self.addCleanup(store.kill)
         program = os.path.realpath(os.path.join(PROGRAMS, "nokv"))
-        self.wait_until(lambda: os.path.realpath(f"/proc/{store.pid}/exe") == program,
-                        "the script does not become the daemon")
+        wait_until("the script becomes the store", lambda: os.path.realpath(f"/proc/{store.pid}/exe") == program)
 
 
 if __name__ == "__main__":

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Runs every command of `nokv-config` as a user or a script would: on the shipped example, on files
 with problems, on paths that are no files, and with wrong command lines.
 
-usage: config_test.py PATH_OF_NOKV_CONFIG FOLDER_OF_THE_EXAMPLE [unittest arguments]
+usage: run config_test PATH_OF_NOKV_CONFIG FOLDER_OF_THE_EXAMPLE [unittest arguments]
 """
 
 import json

@@ -10,8 +10,8 @@ import os
 import shutil
 import subprocess
 import tempfile
-import time
-import unittest
+
+from harness import cluster_case
 
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 PATIENCE_SECONDS = 90
@@ -46,7 +46,8 @@ def write(path, text="", mode=0o600):
     return path
 
 
-class DoctorCase(unittest.TestCase):
+class DoctorCase(cluster_case.BaseCase):
+    poll_seconds = 0.02
     programs = scratch = None  # The test's main program sets these three.
     has_namespaces = False
     caused = set()
@@ -123,12 +124,6 @@ class DoctorCase(unittest.TestCase):
         self.addCleanup(process.communicate)
         self.addCleanup(process.kill)
         return process
-
-    def wait_until(self, holds):
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while not holds():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.02)
 
     def certs(self, *arguments, folder="tls", prefix=()):
         subprocess.run([*prefix, self.nokv, "certs", *arguments, "--dir", self.path(folder)],

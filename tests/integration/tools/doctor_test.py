@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Causes each problem that `nokv doctor` claims to find. Unless a case was skipped, the test fails if
 the program or the manual has a finding that no case has caused.
 
-usage: doctor_test.py FOLDER_OF_PROGRAMS LIBRARY_OF_STALLED_DISK LIBRARY_OF_KERNEL_CLOCK [CASE...]
+usage: run doctor_test FOLDER_OF_PROGRAMS LIBRARY_OF_STALLED_DISK LIBRARY_OF_KERNEL_CLOCK [CASE...]
 
 Many cases need root. None changes the machine's clock or its settings.
 """
@@ -22,6 +21,7 @@ import unittest
 
 from doctor_case import DoctorCase, enter_namespaces, write
 from harness import cluster_processes, memory_group, redis_server
+from harness.daemons import free_port
 
 SOURCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..")
 STALLED_DISK = KERNEL_CLOCK = None  # Set below.
@@ -34,7 +34,7 @@ class ProcessGroup(memory_group.MemoryGroup):
 
 
 def address():
-    return f"127.0.0.1:{redis_server.free_port()}"
+    return f"127.0.0.1:{free_port()}"
 
 
 def accepts(where):
@@ -62,7 +62,7 @@ class Case(DoctorCase):
     def start_redis(self, *flags):
         where = address()
         process = self.start(os.path.join(self.programs, "nokv-redis"), "--addr", where, *flags)
-        self.wait_until(lambda: accepts(where))
+        self.wait_for("the gateway listens", lambda: accepts(where))
         return where, process
 
 
@@ -145,7 +145,7 @@ class Disk(Case):
     def test_a_running_database_is_found_and_left_alone(self):
         where, process = self.start_redis("--workdir", "data")
         port = int(where.split(":")[1])
-        self.wait_until(lambda: cluster_processes.ask(port, "SET", "k", "v") == b"+OK\r\n")
+        self.wait_for("a write", lambda: cluster_processes.ask(port, "SET", "k", "v") == b"+OK\r\n")
         flags = ["redis", "--workdir", "data", "--addr", where, "--durability", "L2"]
         lines = self.finds("directory_in_use port_in_use", *flags)
         self.assertIn(f"process {process.pid} ", lines[0]["text"])
@@ -174,12 +174,12 @@ class Disk(Case):
         for name in ("real", "served"):
             os.mkdir(self.path(name))
         server = self.start("bindfs", "-f", "real", "served")
-        self.wait_until(lambda: os.path.ismount(self.path("served")) or server.poll() is not None)
+        self.wait_for("the mount", lambda: os.path.ismount(self.path("served")) or server.poll() is not None)
         self.need(server.poll() is None, "FUSE")
         self.addCleanup(subprocess.run, ["umount", "--lazy", "--no-canonicalize", self.path("served")])
         self.addCleanup(server.kill)
         self.finds("file_system_not_local", "--workdir", "served")
-        self.wait_until(lambda: not os.listdir(self.path("real")))
+        self.wait_for("an empty folder", lambda: not os.listdir(self.path("real")))
         cluster_processes.pause(server)
         self.finds("disk_hangs", "--workdir", "served/data", "--timeout", "300ms")
 
@@ -208,7 +208,7 @@ class Disk(Case):
         doctor = self.start(self.nokv, "doctor", "--json", "--timeout", "80s", text=True,
                             env={**os.environ, **variables}, stdout=subprocess.PIPE,
                             stderr=subprocess.PIPE)
-        self.wait_until(lambda: os.path.exists(stall + ".felt"))
+        self.wait_for("the disk stalls", lambda: os.path.exists(stall + ".felt"))
         time.sleep(1)
         self.assertIn("waiting for the disk of .", doctor.stderr.readline())
         os.unlink(stall)
@@ -235,7 +235,7 @@ class Machine(Case):
         stranger = [*self.as_stranger(), "prlimit"]
         self.finds("processes_low", "--workdir", "own", prefix=[*stranger, "--nproc=100"])
         self.finds("processes_too_low", "--workdir", "own", "--pd-addr", address(),
-                   "--addr", f"localhost:{redis_server.free_port()}", prefix=[*stranger, "--nproc=1"])
+                   "--addr", f"localhost:{free_port()}", prefix=[*stranger, "--nproc=1"])
 
     def test_a_container_with_few_processes(self):
         with contextlib.ExitStack() as stack:
@@ -344,7 +344,7 @@ class Peers(Case):
     def start_pd(self, *flags, where=None):
         where = where or address()
         process = self.start(self.nokv, "pd", "--workdir", where, "--addr", where, *flags)
-        self.wait_until(lambda: accepts(where))
+        self.wait_for("the port is open", lambda: accepts(where))
         return where, process
 
     def status(self, pd, *flags):
@@ -354,7 +354,7 @@ class Peers(Case):
 
     def start_serving_pd(self, *flags):
         where, process = self.start_pd(*flags)
-        self.wait_until(lambda: self.status(where, *flags).get("pd", {}).get("is_up"))
+        self.wait_for("PD is up", lambda: self.status(where, *flags).get("pd", {}).get("is_up"))
         return where, process
 
     def test_a_cluster_from_its_first_process_to_a_lost_store(self):
@@ -377,7 +377,7 @@ class Peers(Case):
             lines = self.finds("", *config, "--store-id", "3")
             self.assertEqual([line["check"] for line in lines_of("store", lines)],
                              ["store 1", "store 2"])
-            self.wait_until(lambda: any(
+            self.wait_for("the status", lambda: any(
                 store["id"] == 3 and store["state"] != "up"
                 for store in self.status(cluster.pd_address).get("stores", [])))
             self.finds("peer_down", *new_store)
@@ -400,7 +400,7 @@ class Peers(Case):
         with socket.create_server(("127.0.0.1", 0), backlog=0) as listener:
             host, port = listener.getsockname()
             with socket.create_connection((host, port)):
-                self.wait_until(lambda: select.select([listener], [], [], 0)[0])
+                self.wait_for("a connection", lambda: select.select([listener], [], [], 0)[0])
                 lines = self.finds("peer_silent", "redis", "--addr", address(),
                                    "--pd-addr", f"{host}:{port}", "--timeout", "300ms")
         self.assertIn("does not accept the connection", lines_of("PD", lines)[0]["text"])
@@ -442,8 +442,8 @@ class Peers(Case):
         other = self.new_tls("other")
         pd, _ = self.start_serving_pd(*flags)
         self.start(self.nokv, "serve", "--workdir", "store", "--addr", address(), "--pd-addr", pd, *flags)
-        self.wait_until(lambda: self.status(pd, *flags).get("stores"))
-        self.wait_until(lambda: accepts(self.status(pd, *flags)["stores"][0]["address"]))
+        self.wait_for("a store", lambda: self.status(pd, *flags).get("stores"))
+        self.wait_for("the store listens", lambda: accepts(self.status(pd, *flags)["stores"][0]["address"]))
         self.assertEqual(lines_of("store ", self.finds("", "--pd-addr", pd, *flags))[0]["result"], "ok")
         self.finds("peer_tls_mismatch", "--pd-addr", pd)
         self.finds("peer_tls_mismatch", "--pd-addr", pd, *other)

@@ -1,6 +1,6 @@
 """The JSON API of a gateway's page, its reports to PD, and its stop.
 
-Usage: gateway_api_test.py PROGRAMS
+Usage: run gateway_api_test PROGRAMS
 """
 
 import contextlib
@@ -8,11 +8,11 @@ import json
 import os
 import signal
 import socket
-import time
 import unittest
 
 from harness import (cluster_case, cluster_processes as processes, cluster_rows, grpc_client, redis_server,
                      secured_cluster)
+from harness.daemons import STOP_SECONDS, Daemon, free_ports, wait_until
 from harness.redis_server import encode
 
 ODD_KEY = b"<img src=x onerror=\"alert('k')\">\\\xff\n"
@@ -22,31 +22,21 @@ SERIES = {"commands_per_second", "errors_per_second", "p50_seconds", "p99_second
           "memory_bytes", "data_bytes", "disk_available_bytes"}
 
 
-def wait_for(what, get):
-    """Returns the first true result of `get`."""
-    deadline = time.monotonic() + processes.PATIENCE_SECONDS
-    while not (result := get()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"waited in vain for {what}")
-        time.sleep(0.05)
-    return result
-
-
 class Case(unittest.TestCase):
     """A gateway has the Redis port `port` and the HTTP port `http`."""
 
     def setUp(self):
         self.scratch = self.enterContext(redis_server.scratch())
-        self.port, self.http = processes.free_ports(2)
+        self.port, self.http = free_ports(2)
 
     def start_gateway(self, *flags):
-        gateway = processes.Daemon("gateway", [
+        gateway = Daemon("gateway", [
             os.path.join(cluster_case.PROGRAMS, "nokv-redis"), "--addr", f"127.0.0.1:{self.port}",
             "--metrics-addr", f"127.0.0.1:{self.http}", *flags],
             os.path.join(self.scratch, "tested.log"))
         self.addCleanup(gateway.kill)
         gateway.start()
-        wait_for("the gateway", lambda: processes.page(self.http, "/healthz")[0] == 200)
+        wait_until("the gateway", lambda: processes.page(self.http, "/healthz")[0] == 200)
         return gateway
 
     def connect(self):
@@ -76,12 +66,12 @@ class Case(unittest.TestCase):
             point = {name: values[-1] for name, values in self.api("history")["series"].items()}
             return point if point["errors_per_second"] and point["p50_seconds"] else None
 
-        point = wait_for("a sample with traffic", newest_busy_point)
+        point = wait_until("a sample with traffic", newest_busy_point)
         self.assertEqual(set(point), SERIES)
         self.assertGreater(point["commands_per_second"], point["errors_per_second"])
         self.assertLessEqual(point["p50_seconds"], point["p99_seconds"])
-        wait_for("one client, and no gateway that counts as one",
-                 lambda: self.api("history")["series"]["clients"][-1] == 1)
+        wait_until("one client, and no gateway that counts as one",
+                   lambda: self.api("history")["series"]["clients"][-1] == 1)
         self.assertGreater(point["memory_bytes"], 0)
         history = self.api("history?minutes=1")
         times = history["at_ms"]
@@ -182,7 +172,7 @@ class Embedded(Case):
             while (answer := processes.page(self.http, "/readyz"))[0] == 200:
                 pass
             size, replies = len(reader.rest()), counter.rest().count(b"\r\n")
-            self.assertEqual(gateway.process.wait(processes.STOP_SECONDS), 0)
+            self.assertEqual(gateway.process.wait(STOP_SECONDS), 0)
             if answer[0] is not None and size > 12 << 20:
                 break
         self.assertEqual(answer, (503, "the gateway is stopping\n"))
@@ -215,7 +205,7 @@ class OnCluster(Case):
     def test_each_field_and_the_reports_to_pd(self):
         if reason := grpc_client.missing():
             self.skipTest(reason)
-        cluster_rows.load(self.scratch)
+        cluster_rows.load()
         cluster = self.enterContext(processes.Cluster(cluster_case.PROGRAMS, self.scratch, stores=1))
         cluster.start()
         gateway = self.start_gateway("--config", cluster.config, "--timeout", "30s",
@@ -227,7 +217,7 @@ class OnCluster(Case):
 
         # The cluster's own gateway has no --metrics-addr.
         own, other = f"127.0.0.1:{cluster.port}", f"localhost:{self.port}"
-        wait_for("both gateways", lambda: set(self.listed(cluster)) == {own, other})
+        wait_until("both gateways", lambda: set(self.listed(cluster)) == {own, other})
         client = self.connect()
 
         def busy_report():
@@ -236,14 +226,14 @@ class OnCluster(Case):
             is_busy = report.clients == 2 and report.commands_per_second > 0
             return report if is_busy and not report.problem else None
 
-        report = wait_for("a report with traffic", busy_report)
+        report = wait_until("a report with traffic", busy_report)
         self.assertEqual((report.host, report.version), (socket.gethostname(), state["version"]))
         self.assertGreater(report.uptime_ms, 0)
         self.assertEqual(cluster.gateway.stop(), 0)
-        wait_for("the gateway to leave", lambda: set(self.listed(cluster)) == {other})
+        wait_until("the gateway to leave", lambda: set(self.listed(cluster)) == {other})
 
         cluster.pd.kill()
-        wait_for("a finding", lambda: "PD can't be reached" in self.findings())
+        wait_until("a finding", lambda: "PD can't be reached" in self.findings())
         self.assertEqual(self.api("gateway")["answers"]["health"]["level"], "outage")
         self.assertEqual(gateway.stop(), 0)
 
@@ -257,7 +247,7 @@ class OnCluster(Case):
             file.writelines(secured_cluster.read_bytes(ca) for ca in (other.ca, cluster.node.ca))
         self.start_gateway("--pd-addr", cluster.pd_address, "--requirepass", "secret",
                            *other.node().but(ca=both).flags())
-        wait_for("the refusal", lambda: "PD refuses" in processes.page(self.http, "/readyz")[1])
+        wait_until("the refusal", lambda: "PD refuses" in processes.page(self.http, "/readyz")[1])
         client = self.enterContext(contextlib.closing(other.anonymous.redis(self.port)))
         self.assertTrue(client.ask("AUTH", "secret").startswith(b"-TRYAGAIN"))
         self.assertTrue(client.ask("CONFIG", "GET", "dir").startswith(b"-NOAUTH"))

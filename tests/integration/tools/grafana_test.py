@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Checks the dashboard of deploy/grafana: its layout, and that each of its queries returns data
 from a real Prometheus, which reads a cluster under a little load.
 
-usage: grafana_test.py FOLDER_OF_PROGRAMS FOLDER_OF_SCRIPTS [unittest arguments]
+usage: run grafana_test FOLDER_OF_PROGRAMS FOLDER_OF_SCRIPTS [unittest arguments]
 """
 
 import itertools
@@ -14,11 +13,11 @@ import shutil
 import subprocess
 import sys
 import threading
-import time
 import unittest
 import urllib.parse
 
-from harness import cluster_processes as processes, redis_server
+from harness import cluster_case, cluster_processes as processes, redis_server
+from harness.daemons import free_port
 from prometheus_server import Prometheus
 
 PROGRAMS = None  # Both set below from the command line.
@@ -66,12 +65,14 @@ class Layout(unittest.TestCase):
                     self.assertIn(f'{name}=~"${name}"', labels, title)
 
 
-class Queries(unittest.TestCase):
+class Queries(cluster_case.BaseCase):
+    poll_seconds = 0.3
+
     def setUp(self):
         self.scratch = self.enterContext(redis_server.scratch())
         self.cluster = self.enterContext(
             processes.Cluster(PROGRAMS, os.path.join(self.scratch, "cluster")))
-        gateway = redis_server.free_port()
+        gateway = free_port()
         self.cluster.gateway.command += ["--metrics-addr", f"127.0.0.1:{gateway}"]
         ports = [self.cluster.metrics_of_pd, *self.cluster.metrics_of_store.values(), gateway]
         # One Prometheus has the labels of several clusters, and one has none.
@@ -101,20 +102,12 @@ class Queries(unittest.TestCase):
         path = "query?" + urllib.parse.urlencode({"query": expanded(query, choice)})
         return [float(row["value"][1]) for row in prometheus.ask(path).get("result", [])]
 
-    def wait_until(self, what, holds):
-        """`what` returns the text for a failure."""
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while not holds():
-            if time.monotonic() > deadline:
-                self.fail(f"{what()}\n{self.cluster.ends_of_logs()}")
-            time.sleep(0.3)
-
     def expect(self, title, holds):
         """Waits until the only value of a query satisfies `holds`."""
         def shown():
             return self.values(self.plain, dict(queries())[title], ALL)
-        self.wait_until(lambda: f"{title} shows {shown()}",
-                        lambda: [holds(value) for value in shown()] == [True])
+        self.wait_for(lambda: f"{title} shows {shown()}",
+                      lambda: [holds(value) for value in shown()] == [True])
 
     def check_queries(self, prometheus, choice):
         waiting = dict(queries())
@@ -125,7 +118,7 @@ class Queries(unittest.TestCase):
                 if values and all(map(math.isfinite, values)):
                     del waiting[title]
             return not waiting
-        self.wait_until(lambda: f"no data for {list(waiting)}", all_have_data)
+        self.wait_for(lambda: f"no data for {list(waiting)}", all_have_data)
 
     def check_variables(self):
         """Returns the values that the variables offer."""

@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """Runs deploy/install_deps.sh while other processes have apt's locks, as on a new machine that updates
 itself. apt is the real one, with its state in a scratch folder: nothing is installed there, and no
 source has packages, so the script ends with apt's message about that.
 
-usage: install_deps_test.py PATH_OF_THE_SCRIPT [unittest arguments]
+usage: run install_deps_test PATH_OF_THE_SCRIPT [unittest arguments]
 """
 
 import fcntl

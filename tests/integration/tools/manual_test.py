@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Runs the commands of docs/reference/cli.md in their order, as a reader would, and compares what they print
 with what the manual shows: the same fields, columns and words, whatever the figures.
 
-usage: manual_test.py MANUAL FOLDER_OF_PROGRAMS [--update]
+usage: run manual_test MANUAL FOLDER_OF_PROGRAMS [--update]
 
 They run in a scratch folder with a copy of the folder deploy/, which the manual's commands name.
 
@@ -18,6 +17,7 @@ import sys
 import tempfile
 
 from harness import redis_server
+from harness.daemons import free_port
 
 MARK = "@@ end of command"
 TIMEOUT_SECONDS = 60
@@ -39,7 +39,7 @@ def examples(text):
 
 def run_all(commands, folder, deploy):
     """Runs all commands in one shell, so that background programs stay. Returns the outputs."""
-    ports = {"6380": str(redis_server.free_port()), "9100": str(redis_server.free_port())}
+    ports = {"6380": str(free_port()), "9100": str(free_port())}
     script = ["exec 2>&1"]
     for command in commands:
         for documented, free in ports.items():

@@ -15,6 +15,7 @@ import threading
 import time
 
 from harness import cluster_processes as processes, grpc_client
+from harness.daemons import free_ports, wait_until
 
 CLUSTER_ID = 0xabc
 STORES = (1, 2, 3)
@@ -59,7 +60,7 @@ class ManyRegions(processes.PlainCluster):
         self.pd.command += ["--cluster-id", f"{CLUSTER_ID:x}", *processes.NO_SPLITS,
                             "--merge-after", "off"]
         self.regions, self.key_bytes, self.hot_region = regions, key_bytes, regions * 2 // 3
-        self.store_ports = dict(zip(STORES, processes.free_ports(len(STORES))))
+        self.store_ports = dict(zip(STORES, free_ports(len(STORES))))
         self.calls, self.failure, self.began = None, None, time.monotonic()
         self.ends = threading.Event()
         self.player = threading.Thread(target=self.play, daemon=True)
@@ -73,18 +74,15 @@ class ManyRegions(processes.PlainCluster):
         """Returns when the heat map has all regions."""
         self.pd.start()
         self.calls = PdCalls(self.pd_address, self.folder)
-        deadline = time.monotonic() + processes.PATIENCE_SECONDS
-        while self.page(self.metrics_of_pd, "/readyz")[0] != 200 and time.monotonic() < deadline:
-            time.sleep(0.05)
+        self.wait_until("PD is ready", lambda: self.page(self.metrics_of_pd, "/readyz")[0] == 200)
         self.player.start()
-        while True:
-            status, text = self.page(self.metrics_of_pd, "/api/v1/heatmap")
-            rows = json.loads(text)["rows"] if status == 200 else []
-            if sum(row["regions"] for row in rows) >= self.regions:
-                return self
-            if self.failure or time.monotonic() > deadline:
-                raise RuntimeError(f"the heat map lacks regions: {self.failure or text[:500]}")
-            time.sleep(0.2)
+        wait_until("the heat map has all regions", self.has_all_regions, poll_seconds=0.2)
+        return self
+
+    def has_all_regions(self):
+        assert not self.failure, self.failure
+        status, text = self.page(self.metrics_of_pd, "/api/v1/heatmap")
+        return status == 200 and sum(row["regions"] for row in json.loads(text)["rows"]) >= self.regions
 
     def __exit__(self, kind, error, trace):
         self.ends.set()

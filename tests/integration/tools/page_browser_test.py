@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Looks at the pages of real clusters and gateways in headless Chromium.
 
-Usage: page_browser_test.py PROGRAMS [TEST...]
+Usage: run page_browser_test PROGRAMS [TEST...]
 
 With NOKV_SCREENSHOTS=DIR, it saves each state at 1440 and 390 pixels.
 """
@@ -21,6 +20,7 @@ import urllib.parse
 import browser as browsers
 import many_regions
 from harness import cluster_case, cluster_processes as processes, grpc_client, redis_server, secured_cluster
+from harness.daemons import free_port
 
 ODD_TEXT = "<img src=x onerror=\"alert('x')\">"
 ODD_BYTES, ODD_BYTES_TEXT = ODD_TEXT.encode() + b"\xff\xc3", ODD_TEXT + "\\xff\\xc3"
@@ -148,7 +148,7 @@ class Cluster(Case):
         cluster.stores[1].command += ["--zone", ODD_TEXT, "--rack", "<b>'1'</b>", "--host-name", "a&amp;\\b"]
         prefix = with_host_name(ODD_BYTES)
         cls.has_odd_host = bool(prefix)
-        cls.gateway_port = redis_server.free_port()
+        cls.gateway_port = free_port()
         cluster.gateway.command = [*prefix, *cluster.gateway.command,
                                    "--metrics-addr", f"127.0.0.1:{cls.gateway_port}"]
         cluster.start()
@@ -379,7 +379,7 @@ class Others(Case):
         self.scratch = self.enterContext(redis_server.scratch())
 
     def test_embedded_gateway(self):
-        port = redis_server.free_port()
+        port = free_port()
         gateway = redis_server.Nokv(os.path.join(cluster_case.PROGRAMS, "nokv-redis"), self.scratch,
                                     "--metrics-addr", f"127.0.0.1:{port}")
         self.addCleanup(gateway.kill)

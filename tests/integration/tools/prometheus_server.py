@@ -3,10 +3,9 @@
 import json
 import os
 import re
-import subprocess
 
-from harness import redis_server
 from harness.cluster_processes import page
+from harness.daemons import Group, free_port
 
 
 def project_config(scripts, targets):
@@ -23,26 +22,17 @@ def project_config(scripts, targets):
     return config.replace("- alerts.yml", "- " + json.dumps(alerts))
 
 
-class Prometheus:
+class Prometheus(Group):
     """A context manager for the process. `config` is the text of its configuration."""
 
     def __init__(self, folder, config):
-        self.port = redis_server.free_port()
-        os.makedirs(folder)
+        self.port = free_port()
+        super().__init__(folder)
         with open(os.path.join(folder, "prometheus.yml"), "w", encoding="utf-8") as file:
             file.write(config)
-        with open(os.path.join(folder, "log"), "w", encoding="utf-8") as log:
-            self.process = subprocess.Popen(
-                ["prometheus", f"--config.file={folder}/prometheus.yml",
-                 f"--storage.tsdb.path={folder}/data",
-                 f"--web.listen-address=127.0.0.1:{self.port}"], stdout=log, stderr=log)
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
+        self.add(self.daemon("prometheus", [
+            "prometheus", f"--config.file={folder}/prometheus.yml", f"--storage.tsdb.path={folder}/data",
+            f"--web.listen-address=127.0.0.1:{self.port}"]))
 
     def ask(self, path):
         status, text = page(self.port, "/api/v1/" + path)

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """`nokv status` measures that all is well, and names what is not.
 
-usage: status_findings_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run status_findings_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import socket

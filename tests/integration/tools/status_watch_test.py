@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """`nokv status --watch` in a pipe and on a terminal, while PD ends and comes back.
 
-usage: status_watch_test.py FOLDER_OF_PROGRAMS [unittest arguments]
+usage: run status_watch_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import json

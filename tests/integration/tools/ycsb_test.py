@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """The command line of nokv-ycsb: what it refuses and when, and which files it leaves then.
 
-usage: ycsb_test.py PATH_OF_NOKV_YCSB [unittest arguments]
+usage: run ycsb_test PATH_OF_NOKV_YCSB [unittest arguments]
 """
 
 import glob

@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """Upgrades a running cluster, one process at a time, as docs/operate/upgrade.md says. Clients must see no
 error. The cluster's version must rise when the last store is new. Then regions can split, also while
 old clients use them, and replicas can be moved. The only PD can become a group of three, which then
 goes on without it.
 
-usage: cluster_upgrade_test.py FOLDER_OF_NEW_PROGRAMS FOLDER_OF_OLD_PROGRAMS OLD_VERSION [unittest arguments]
+usage: run cluster_upgrade_test FOLDER_OF_NEW_PROGRAMS FOLDER_OF_OLD_PROGRAMS OLD_VERSION [unittest arguments]
 
 OLD_VERSION is the highest cluster version that the old programs support.
 """
@@ -21,6 +20,7 @@ from harness import cluster_operator, cluster_processes as processes, redis_serv
 from harness.cluster_load import StrictWriter
 from harness.cluster_processes import page, variables
 from harness.cluster_reshaper import slot_border
+from harness.daemons import free_ports
 
 NEW = OLD = OLD_VERSION = None  # Set below from the command line.
 NEW_VERSION = processes.CLUSTER_VERSION
@@ -294,9 +294,7 @@ class Upgrade(Case):
         cluster = self.cluster
         old = cluster.gateway
         self.addCleanup(old.kill)
-        port, = processes.free_ports(1)
-        cluster.gateway = cluster.daemon("new-gateway", ["nokv-redis", "--config", cluster.config,
-                                                         "--addr", f"127.0.0.1:{port}"])
+        cluster.gateway, port = cluster.new_gateway("new-gateway")
         cluster.gateway.start()
         self.wait_for("the new gateway answers", lambda: processes.ask(port, "PING"))
         cluster.port = port
@@ -344,7 +342,7 @@ class Upgrade(Case):
         self.refused(["nokv", "serve", "--store-id", "5",
                       "--workdir", os.path.join(cluster.folder, "store-5"),
                       "--pd-addr", cluster.topology["pd"]["addr"],
-                      "--addr", f"127.0.0.1:{processes.free_ports(1)[0]}"],
+                      "--addr", f"127.0.0.1:{free_ports(1)[0]}"],
                      "the program of store 5 is too old")
         self.assertEqual(cluster.pd.stop(), 0)
         self.refused(cluster.pd.command, f"unknown kind|supports versions up to {OLD_VERSION}")

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Opens an embedded database that an older program wrote. All values must be there, and scans must
 get them copied into key order in the background.
 
-usage: engine_upgrade_test.py FOLDER_OF_NEW_PROGRAMS FOLDER_OF_OLD_PROGRAMS [unittest arguments]
+usage: run engine_upgrade_test FOLDER_OF_NEW_PROGRAMS FOLDER_OF_OLD_PROGRAMS [unittest arguments]
 """
 
 import os
@@ -13,7 +12,8 @@ import time
 import unittest
 import urllib.request
 
-from harness.redis_server import Nokv, encode, free_port
+from harness.daemons import free_port
+from harness.redis_server import Nokv, encode
 
 NEW = OLD = None  # Folders of programs. Set below from the command line.
 KEYS = 100_000  # With their values, enough for several flushes and a merge.

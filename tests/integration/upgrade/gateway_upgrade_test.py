@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """An old and a new gateway serve one cluster side by side. The new one writes format 4 of Redis data
 only after the old one has gone, as docs/formats.md says.
 
-usage: gateway_upgrade_test.py FOLDER_OF_NEW_PROGRAMS FOLDER_OF_OLD_GATEWAY [unittest arguments]
+usage: run gateway_upgrade_test FOLDER_OF_NEW_PROGRAMS FOLDER_OF_OLD_GATEWAY [unittest arguments]
 """
 
 import os
@@ -52,9 +51,7 @@ class SideBySide(cluster_operator.OperatorCase):
         cluster.gateway.command[0] = os.path.join(OLD, "nokv-redis")
         cluster.start()
         self.old = self.connect(cluster.port)
-        port, = processes.free_ports(1)
-        gateway = cluster.daemon("new-gateway", ["nokv-redis", "--config", cluster.config,
-                                                 "--addr", f"127.0.0.1:{port}"])
+        gateway, port = cluster.new_gateway("new-gateway")
         self.addCleanup(gateway.kill)
         gateway.start()
         subscriber = self.connect(cluster.port)
