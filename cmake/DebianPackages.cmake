@@ -48,6 +48,10 @@ file(WRITE ${package_files}/topology.json "${topology}")
 install_config(${package_files}/topology.json WORLD_READ)
 install(FILES ${PROJECT_SOURCE_DIR}/deploy/raft_config.schema.json DESTINATION share/nokv
   COMPONENT programs EXCLUDE_FROM_ALL)
+foreach(program IN ITEMS nokv nokv-config nokv-redis)
+  install(FILES ${PROJECT_SOURCE_DIR}/deploy/completion.bash RENAME ${program}
+    DESTINATION share/bash-completion/completions COMPONENT programs EXCLUDE_FROM_ALL)
+endforeach()
 install(FILES ${debian}/README.md DESTINATION share/doc/nokv RENAME README.Debian
   COMPONENT programs EXCLUDE_FROM_ALL)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/nokv RENAME copyright

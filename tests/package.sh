@@ -90,6 +90,9 @@ for unit in nokv-redis nokv-pd nokv-serve@1; do
   expect inactive on systemctl show --property ActiveState --value "$unit"
 done
 on nokv --version
+for program in nokv nokv-config nokv-redis; do
+  quietly on bash -c ". /usr/share/bash-completion/completions/$program && complete -p $program"
+done
 quietly on nokv-config validate --config /etc/nokv/topology.json
 
 say "systemctl start nokv-redis"

@@ -10,8 +10,8 @@ namespace nokv::cli {
 void AddClusterFlags(CLI::App& command, ClusterFlags& flags) {
   command
       .add_option("--pd-addr", flags.pd_address,
-                  "Addresses of members of the cluster's placement driver (PD)")
-      ->capture_default_str()
+                  "Addresses of members of the placement driver (PD). Default: $NOKV_PD_ADDR, else "
+                  "127.0.0.1:2379")
       ->type_name("HOST:PORT[,...]");
   command.add_option("--timeout", flags.timeout, "Stop with an error after this time")
       ->capture_default_str()

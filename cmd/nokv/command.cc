@@ -70,6 +70,14 @@ bool IsVacant(const std::string& workdir) {
 
 }  // namespace
 
+void AddGroup(CLI::App& app, Action& chosen, const std::string& title,
+              std::initializer_list<void (*)(CLI::App&, Action&)> commands) {
+  for (const auto add : commands) {
+    add(app, chosen);
+    app.get_subcommands([](CLI::App*) { return true; }).back()->group(title);
+  }
+}
+
 CLI::App& AddBareCommand(CLI::App& app, const CommandText& text, std::function<void()> is_called) {
   CLI::App* command = app.add_subcommand(text.name, text.description);
   command->footer("Example:\n  " + text.example);

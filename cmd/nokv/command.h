@@ -15,6 +15,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include <functional>
+#include <initializer_list>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -30,6 +31,13 @@ inline constexpr int kExitFailure = 1;  // The command has failed, or has found 
 inline constexpr int kExitUsage = 2;    // The command line was wrong.
 
 using Action = std::function<absl::Status()>;
+
+// The commands of this group take a daemon's flags, and so ignore NOKV_PD_ADDR.
+inline constexpr const char* kDaemonGroup = "Daemons";
+
+// Calls functions that add one command each. `nokv --help` lists the commands under `title`.
+void AddGroup(CLI::App& app, Action& chosen, const std::string& title,
+              std::initializer_list<void (*)(CLI::App&, Action&)> commands);
 
 void AddStats(CLI::App& app, Action& chosen);
 void AddManifest(CLI::App& app, Action& chosen);

@@ -231,6 +231,7 @@ void AddKv(CLI::App& app, Action& chosen) {
       kv, chosen, flags,
       {.name = "put", .description = "Set a key", .example = "nokv kv put --ttl 24h user:1 alice"},
       Put);
+  put.alias("set");
   put.add_option("--ttl", flags->ttl, "The key expires after this time")->type_name("TIME");
   AddKeyArgument(put, *flags);
   put.add_option("value", flags->value, "Value; a backslash has no special meaning")

@@ -4,6 +4,7 @@
 #include "cmd/nokv/transfer/import.h"
 #include "cmd/nokv/users/user_command.h"
 #include "ops/daemon/flags.h"
+#include "ops/daemon/password_source.h"
 #include "ops/daemon/process_setup.h"
 
 #include <CLI/CLI.hpp>
@@ -13,6 +14,7 @@
 #include <cstdio>
 #include <cstring>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace nokv::cli {
@@ -37,6 +39,23 @@ int ExitCode(const absl::Status& status) {
   return status.code() == absl::StatusCode::kInvalidArgument ? kExitUsage : kExitFailure;
 }
 
+// Gives NOKV_PD_ADDR to the parsed command as --pd-addr, if it is a client without another target.
+// Returns whether it did. CLI11's envname() would override --config, and conflict with --workdir.
+bool ApplyPdVariable(CLI::App& app) {
+  CLI::App* command = &app;
+  while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
+  CLI::Option* const pd = command->get_option_no_throw("--pd-addr");
+  const std::string address = daemon::Variable("NOKV_PD_ADDR");
+  if (pd == nullptr || address.empty() || command->get_group() == kDaemonGroup) return false;
+  for (CLI::Option* given : command->parse_order()) {
+    const bool is_target = given == pd || given->check_lname("config") ||
+                           given->check_lname("workdir") || pd->get_excludes().contains(given);
+    if (is_target) return false;
+  }
+  pd->add_result(address)->run_callback();
+  return true;
+}
+
 int Main(int argc, char** argv) {
   daemon::SetUpProgram();
   // Debian's Abseil detects deadlocks, which slows down every lock in gRPC. Switch this off.
@@ -50,27 +69,21 @@ int Main(int argc, char** argv) {
   app.footer("`nokv COMMAND --help` shows the flags of a command and an example.");
 
   Action chosen;
-  AddStats(app, chosen);
-  AddManifest(app, chosen);
-  AddVlog(app, chosen);
-  AddVerify(app, chosen);
-  AddGet(app, chosen);
-  AddScan(app, chosen);
-  AddSet(app, chosen);
-  AddDel(app, chosen);
-  AddCheckpoint(app, chosen);
-  AddBackup(app, chosen);
-  AddImport(app, chosen);
-  AddCompact(app, chosen);
-  AddUser(app, chosen);
-  AddAuth(app, chosen);
-  AddCerts(app, chosen);
+  AddGroup(
+      app, chosen, "Database directory",
+      {AddGet, AddScan, AddSet, AddDel, AddStats, AddManifest, AddVlog, AddVerify, AddCompact});
+  AddGroup(app, chosen, "Backups and imports", {AddBackup, AddCheckpoint, AddImport});
+  AddGroup(app, chosen, "Users and TLS", {AddUser, AddAuth, AddCerts});
   AddClusterCommands(app, chosen);
-  AddDoctor(app, chosen);
+  AddGroup(app, chosen, kDaemonGroup, {AddDoctor});
 
   if (const std::optional<int> code = daemon::Parse(app, argc, argv)) return *code;
 
-  const absl::Status status = WithCredentialHint(chosen());
+  const bool uses_variable = ApplyPdVariable(app);
+  absl::Status status = WithCredentialHint(chosen());
+  if (uses_variable && StdView(status.message()).find("--pd-addr") != std::string_view::npos) {
+    status = WithHint(status, "the value of --pd-addr comes from NOKV_PD_ADDR");
+  }
   if (!status.ok()) PrintError(status);
   // Report a failure if the output could not be written, for example to a file on a full disk.
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {

@@ -3,6 +3,8 @@
 
 namespace nokv::cli {
 
-void AddClusterCommands(CLI::App& app, Action& chosen) { AddHotWithoutCluster(app, chosen); }
+void AddClusterCommands(CLI::App& app, Action& chosen) {
+  AddGroup(app, chosen, "Running gateway", {AddHotWithoutCluster});
+}
 
 }  // namespace nokv::cli

@@ -19,7 +19,7 @@ void AddPdFlags(CLI::App& command, PdFlags& flags) {
   command
       .add_option("--pd-addr", flags.pd_address,
                   "Addresses of members of the placement driver (PD). Default: from the topology "
-                  "file, else 127.0.0.1:2379")
+                  "file, else $NOKV_PD_ADDR, else 127.0.0.1:2379")
       ->type_name("HOST:PORT[,...]");
   command
       .add_option("--config", flags.config,

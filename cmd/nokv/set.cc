@@ -105,6 +105,7 @@ void AddSet(CLI::App& app, Action& chosen) {
        .description = "Set a key. Creates the database if the directory is missing or empty",
        .example = "nokv set --workdir ./nokv-data --ttl 24h user:1 alice"},
       Set);
+  command.alias("put");
   AddKeyFlags(command, flags);
   AddSystemFlag(command, flags);
   AddRedisFlags(command, flags);

@@ -52,6 +52,7 @@ absl::StatusOr<std::optional<Line>> ParseLine(const TxnFlags& flags, std::string
   if (line.verb.empty() || line.verb.front() == '#') return std::nullopt;
   std::transform(line.verb.begin(), line.verb.end(), line.verb.begin(),
                  [](unsigned char c) { return std::tolower(c); });
+  if (line.verb == "set") line.verb = "put";
   if (line.verb != "get" && line.verb != "put" && line.verb != "del") {
     return InvalidArgumentError("unknown command \"{}\"; use get, put or del", Escape(line.verb));
   }

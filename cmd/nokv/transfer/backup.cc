@@ -30,7 +30,8 @@ CLI::Option& AddBackupId(CLI::App& command, BackupFlags& flags) {
 void AddClusterInstead(CLI::App& command, BackupFlags& flags, CLI::Option* directory) {
   command
       .add_option("--pd-addr", flags.pd_address,
-                  "For a cluster: addresses of members of its placement driver (PD)")
+                  "For a cluster: addresses of members of its placement driver (PD). Default "
+                  "without another target: $NOKV_PD_ADDR")
       ->excludes(directory)
       ->type_name("HOST:PORT[,...]");
   command.add_option("--config", flags.config, "For a cluster: its topology file")

@@ -183,11 +183,12 @@ void AddImportTargets(CLI::App& command, ImportWords& words) {
   CLI::Option* const workdir =
       command.add_option("--workdir", words.workdir, "Directory for the database; empty or absent")
           ->type_name("DIR");
-  CLI::Option* const pd =
-      command
-          .add_option("--pd-addr", words.pd_address, "Placement driver (PD) of an empty cluster")
-          ->type_name("HOST:PORT[,...]")
-          ->excludes(workdir);
+  CLI::Option* const pd = command
+                              .add_option("--pd-addr", words.pd_address,
+                                          "Placement driver (PD) of an empty cluster. Default "
+                                          "without another target: $NOKV_PD_ADDR")
+                              ->type_name("HOST:PORT[,...]")
+                              ->excludes(workdir);
   command.add_option("--config", words.config, "Topology file of an empty cluster")
       ->type_name("FILE")
       ->excludes(workdir)

@@ -67,7 +67,8 @@ CLI::App& AddUsersCommand(CLI::App& app, Action& chosen, const std::shared_ptr<U
           ->type_name("DIR");
   command
       .add_option("--pd-addr", flags->pd_address,
-                  "For a cluster: addresses of members of its placement driver (PD)")
+                  "For a cluster: addresses of members of its placement driver (PD). Default "
+                  "without another target: $NOKV_PD_ADDR")
       ->excludes(workdir)
       ->type_name("HOST:PORT[,...]");
   command.add_option("--config", flags->config, "For a cluster: its topology file")
