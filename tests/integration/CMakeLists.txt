@@ -26,6 +26,8 @@ endfunction()
 
 nokv_cluster_test(cluster_test WAITS)
 nokv_cluster_test(cluster_kv_test WAITS)
+nokv_cluster_test(command_line_test WAITS)
+nokv_cluster_test(start_manual_test WAITS)
 nokv_cluster_test(cluster_txn_test WAITS)
 nokv_cluster_test(cluster_grpc_test WAITS)
 nokv_cluster_test(cluster_refusals_test WAITS)

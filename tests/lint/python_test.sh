@@ -10,14 +10,14 @@ for tool in flake8 mypy; do
     exit 77
   fi
 done
-flake8 benchmark deploy examples tests
+flake8 benchmark deploy docs examples tests
 
 export MYPYPATH=tests/integration:benchmark/cluster
 flags=(--strict --no-warn-return-any --ignore-missing-imports --follow-imports silent --cache-dir /dev/null)
 mypy "${flags[@]}" tests/integration/harness/{daemons,cluster_processes}.py
 
 # Each folder has programs of its own, which may share names with those of other folders.
-find benchmark deploy examples tests/lint -name "*.py" ! -name "*_pb2*" -printf '%h\n' | sort -u |
+find benchmark deploy docs examples tests/lint -name "*.py" ! -name "*_pb2*" -printf '%h\n' | sort -u |
   while read -r folder; do
     find "$folder" -maxdepth 1 -name "*.py" ! -name "*_pb2*" ! -name "*_test.py" -exec \
       mypy "${flags[@]}" {} +

@@ -56,6 +56,7 @@ class Txn(unittest.TestCase):
         self.nokv("txn", lines="# Names\r\n\r\n  PUT\tanna Anna  Smith \r\nput zed x\r\ndel zed")
         self.assertEqual(self.txn("get anna\nget zed")["reads"],
                          {"anna": "Anna  Smith ", "zed": None})
+        self.assertEqual(self.txn("SET anna 1\nget anna")["reads"], {"anna": "1"})
 
     def test_files_are_taken_as_editors_save_them(self):
         command = [os.path.join(PROGRAMS, "nokv"), "txn", "--pd-addr", self.cluster.topology["pd"]["addr"]]

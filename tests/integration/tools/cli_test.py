@@ -436,7 +436,7 @@ class CommandLines(CliTest):
         overview = run("--help")
         self.assertEqual(overview.returncode, OK)
         for command in COMMANDS:
-            self.assertIn(f"  {command} ", overview.stdout.decode())
+            self.assertRegex(overview.stdout.decode(), f"\n  {command},? ")
             result = run(command, "--help")
             self.assertEqual(result.returncode, OK)
             self.assertRegex(result.stdout.decode(), rf"Example:\n  nokv {command} --workdir ")
