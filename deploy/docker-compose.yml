@@ -4,10 +4,10 @@
 # to the store. A store that gets an empty volume replaces the old one, and is healthy only when the
 # replicas are restored. Wait for that before you touch the next volume.
 #
-#   docker compose --file deploy/docker-compose.yml up --build
+#   docker compose up --build
 #
 # If Docker was installed from Debian's package, the command is docker-compose instead of docker
-# compose. The file .env sets the name of the project, nokv.
+# compose. It works here and in the top folder: the .env of each names the same project, nokv.
 #
 # Each PD prints the address of the cluster's page: http://127.0.0.1:9110/, 9111 and 9112.
 #

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Tests the compose file of deploy/ as a user runs it, in its own project and with its own volumes:
 #
-# 1. Builds and starts the containers, and waits until all are healthy.
-# 2. Writes keys through the gateways.
+# 1. Builds the containers, starts them from the top folder without --file, and waits until all are healthy.
+# 2. Writes keys through the gateways. New containers, started with --file, must have them.
 # 3. Kills the container of a store, and then that of PD's leader. The next commands must succeed.
 # 4. Kills the gateway that Sentinel names, and finds the other one through Sentinel, on its published port.
 # 5. Ends a store without an error. Docker must start it again.
@@ -40,7 +40,7 @@ for tool in openssl redis-cli; do
 done
 
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-unset NOKV_GATEWAY_OPTIONS
+unset NOKV_GATEWAY_OPTIONS NOKV_PD_ADDR COMPOSE_FILE
 old_commit=${1:-} old_files=
 nokv=${NOKV_PROGRAM:-build/cluster/bin/nokv}
 [[ -x $nokv ]] || { echo "docker.sh: there is no $nokv; use tests/run.sh docker" >&2; exit 2; }
@@ -198,8 +198,13 @@ clean_up() {
 trap clean_up EXIT
 trap 'exit 130' INT TERM
 
-say "${compose[*]} build"
+say "${compose[*]} config, with and without --file"
 "${project[@]}" config --quiet
+diff <("${compose[@]}" config) <("${compose[@]}" --file deploy/docker-compose.yml config)
+# Compose 1 doesn't print the project's name, which selects the volumes.
+diff <(grep ^COMPOSE_PROJECT_NAME= .env) <(grep ^COMPOSE_PROJECT_NAME= deploy/.env)
+
+say "${compose[*]} build"
 "${project[@]}" build
 
 if [[ -n $old_commit ]]; then
@@ -209,12 +214,18 @@ if [[ -n $old_commit ]]; then
   use_files_in "$old_files/deploy"
   up
   write_first_keys
-  use_files_in deploy
 fi
 
 say "${compose[*]} up"
+project=("${compose[@]}" --project-name "$name")
 up
 [[ -n $old_commit ]] || write_first_keys
+wait_until_all_serve
+
+say "the command with --file finds the same data"
+"${project[@]}" down
+use_files_in deploy
+up
 wait_until_all_serve
 port=6381 expect "hello, all" GET greeting
 
