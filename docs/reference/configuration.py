@@ -4,6 +4,7 @@
 usage: docs/reference/configuration.py FOLDER_OF_PROGRAMS
 """
 
+import os
 import re
 import subprocess
 import sys
@@ -55,7 +56,9 @@ def sections(folder: Path, command: list[str], shared: dict[str, str]) -> Iterat
 
     `shared` collects the groups of flags that are printed only once, by their titles.
     """
-    text = subprocess.check_output([str(folder / command[0]), *command[1:], "--help"], text=True)
+    # The help shows the values of some variables as defaults.
+    env = {name: value for name, value in os.environ.items() if not name.startswith("NOKV_")}
+    text = subprocess.check_output([folder / command[0], *command[1:], "--help"], env=env, text=True)
     yield f"{'#' * (len(command) + 1)} {' '.join(command)}"
     yield prose(text.partition("\n")[0].rstrip(".")) + "."
     header = ["argument", "meaning"]
