@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Checks the grouped help, aliases, NOKV_PD_ADDR, bash completion and the reference of all flags.
 
 usage: command_line_test.py FOLDER_OF_PROGRAMS [unittest arguments]
@@ -14,7 +13,8 @@ import subprocess
 from pathlib import Path
 from unittest import mock
 
-from harness import cluster_case, redis_server
+from harness import cluster_case
+from harness.daemons import free_port
 
 SOURCES = Path(__file__).resolve().parents[3]
 GENERATOR = "docs/reference/configuration.py"
@@ -84,7 +84,7 @@ class PdVariable(Case):
         self.nokv("backup restore --backups b 1 --to restored")
         self.assertEqual(self.nokv("get --workdir restored k"), "v")
         self.assertNotIn(INVALID, repr(self.run_program("nokv", "doctor")))
-        unused = f"127.0.0.1:{redis_server.free_port()}"
+        unused = f"127.0.0.1:{free_port()}"
         for line in ["user list --workdir db", "user list --workdir ''", "status --config absent",
                      "backup restore --backups b 1 --to ''", "import --rdb absent --workdir new",
                      "region recover --workdir db --all", f"hot --expvar {unused}",

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs the commands of docs/start.md in a scratch folder, with a copy of deploy/ and free ports.
 
 A block `sh` starts a server, after Ctrl-C for the one before. The commands that install and build
@@ -15,7 +14,7 @@ import unittest
 from pathlib import Path
 
 from harness import cluster_case, cluster_processes as processes, redis_server
-from harness.follow_case import wait_until
+from harness.daemons import free_port, wait_until
 
 SOURCES = Path(__file__).resolve().parents[3]
 PORTS = {6380: 1, 2379: 3, 20170: 3, 9100: 13}  # The first port of each range, and its length.
@@ -28,7 +27,7 @@ class StartPage(unittest.TestCase):
         self.top = Path(self.enterContext(redis_server.scratch()))
         self.ports = {}
         for first, count in PORTS.items():
-            free = redis_server.free_port(count)
+            free = free_port(count)
             self.ports.update({str(first + i): str(free + i) for i in range(count)})
         shutil.copytree(SOURCES / "deploy", self.top / "deploy")
         for name in "deploy/run_local_cluster.sh", "deploy/raft_config.example.json":
