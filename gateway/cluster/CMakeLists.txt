@@ -17,7 +17,7 @@ nokv_test(gateway_cluster_test
     cluster_backend_test.cc collection_test.cc expired_keys_test.cc
     expiry_test.cc function_test.cc gateway_list_test.cc hot_key_test.cc long_commands_test.cc
     many_regions_test.cc overlap_test.cc region_watch_test.cc script_test.cc shared_writes_test.cc
-    cluster_snapshot_test.cc few_requests_test.cc hidden_keys_test.cc stream_test.cc
+    cluster_snapshot_test.cc few_requests_test.cc hidden_keys_test.cc scheduler_test.cc stream_test.cc
     ${files_with_faults}
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_data.cc
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_world.cc

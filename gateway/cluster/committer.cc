@@ -78,13 +78,18 @@ bool IsLarge(const TransactionKeyspace& keyspace) {
 }
 
 // Sorting or listing millions of changes can take longer than the timeout, and counts as progress.
-absl::Status Committer::Commit(bool notes_expiries) {
+absl::StatusOr<Outcome> Committer::Commit(bool notes_expiries) {
   const bool is_large = IsLarge(keyspace_);
   if (is_large) RETURN_IF_ERROR(BuildLargeCollections());
   client::CommitRequest request{.mutations = Mutations(notes_expiries), .is_only_call = true};
   if (is_large) deadline_.Extend();
   if (request.mutations.size() > 1 || data_.snapshot()) {
     ASSIGN_OR_RETURN(request.start, ChooseStart());
+  }
+  if (data_.snapshot() && request.start != *data_.snapshot()) {
+    RETURN_IF_ERROR(CheckNoRestoreSince(*data_.snapshot()));
+    ASSIGN_OR_RETURN(const Entry* const changed, FindChangedRead(request.start));
+    if (changed != nullptr) return Conflict{changed->key};
   }
   if (request.mutations.size() == 1) return Write(std::move(request.mutations[0]), request.start);
   RETURN_IF_ERROR(builder_.EndLeases(request));
@@ -98,11 +103,10 @@ absl::Status Committer::Commit(bool notes_expiries) {
   };
   ASSIGN_OR_RETURN(const client::CommitOutcome outcome, task_.Await<client::CommitOutcome>(commit));
   if (const auto* const committed = std::get_if<client::Committed>(&outcome)) {
-    version_ = committed->at;
-    return absl::OkStatus();
+    return Done{committed->at};
   }
   const auto* const conflict = std::get_if<client::Conflict>(&outcome);
-  return Conflict(conflict == nullptr ? "" : conflict->key);
+  return Conflict{conflict == nullptr ? "" : conflict->key};
 }
 
 // Returns the work of a commit, as a share of the largest one. Its regions count only if the
@@ -211,7 +215,7 @@ void Committer::AddObject(const Entry& entry, bool notes_expiries,
 }
 
 // Only a write that depends on a read can conflict.
-absl::Status Committer::Write(Mutation mutation, mvcc::Timestamp start) {
+absl::StatusOr<Outcome> Committer::Write(Mutation mutation, mvcc::Timestamp start) {
   using Kind = client::WriteRequest::Kind;
   const auto& entries = keyspace_.entries();
   const auto entry = std::ranges::find_if(entries, &Entry::is_changed);
@@ -225,10 +229,9 @@ absl::Status Committer::Write(Mutation mutation, mvcc::Timestamp start) {
   const auto write = [&](auto done) { context_.client.Write(std::move(request), std::move(done)); };
   ASSIGN_OR_RETURN(const client::WriteOutcome outcome, task_.Await<client::WriteOutcome>(write));
   if (const auto* const committed = std::get_if<client::Committed>(&outcome)) {
-    version_ = committed->at;
-    return absl::OkStatus();
+    return Done{committed->at};
   }
-  return Conflict(entry->key);
+  return Conflict{entry->key};
 }
 
 // An old snapshot may have objects that have expired since, and whose records the sweep removes.
@@ -242,11 +245,7 @@ absl::StatusOr<mvcc::Timestamp> Committer::ChooseStart() {
   const auto ask = [this](auto done) {
     context_.client.GetTimestamp(deadline_.TimeLeft(), std::move(done));
   };
-  ASSIGN_OR_RETURN(const mvcc::Timestamp start, task_.Await<mvcc::Timestamp>(ask));
-  if (!snapshot) return start;
-  RETURN_IF_ERROR(CheckNoRestoreSince(*snapshot));
-  RETURN_IF_ERROR(CheckReadsAt(start));
-  return start;
+  return task_.Await<mvcc::Timestamp>(ask);
 }
 
 // A restore deletes the collections that were built for this commit. Stores refuse a transaction
@@ -265,7 +264,8 @@ absl::Status Committer::CheckNoRestoreSince(mvcc::Timestamp snapshot) {
   return client::CauseOf(status) == client::Cause::kSnapshotTooOld ? absl::OkStatus() : status;
 }
 
-absl::Status Committer::CheckReadsAt(mvcc::Timestamp snapshot) {
+// Returns null if all keys that were read are the same at `snapshot`.
+absl::StatusOr<const Committer::Entry*> Committer::FindChangedRead(mvcc::Timestamp snapshot) {
   SnapshotData later(context_, task_, deadline_, {});
   later.SetSnapshot(snapshot);
   for (const Entry& entry : keyspace_.entries()) {
@@ -280,14 +280,9 @@ absl::Status Committer::CheckReadsAt(mvcc::Timestamp snapshot) {
     if (!entry.is_read) continue;
     const SnapshotData::Row& row = later.Want(entry.key);
     RETURN_IF_ERROR(row.status);
-    if (stamp_of(row) != stamp_of(*data_.Find(entry.key))) return Conflict(entry.key);
+    if (stamp_of(row) != stamp_of(*data_.Find(entry.key))) return &entry;
   }
-  return absl::OkStatus();
-}
-
-absl::Status Committer::Conflict(std::string key) {
-  conflict_key_ = std::move(key);
-  return absl::AbortedError("a conflict with another write");
+  return nullptr;
 }
 
 }  // namespace nokv::cluster

@@ -12,6 +12,7 @@
 #include "gateway/cluster/collection_builder.h"
 #include "gateway/cluster/context.h"
 #include "gateway/cluster/fibers/tasks.h"
+#include "gateway/cluster/outcome.h"
 #include "gateway/cluster/snapshot_data.h"
 #include "gateway/cluster/transaction_keyspace.h"
 
@@ -42,15 +43,9 @@ class Committer {
         keyspace_(keyspace),
         builder_(context, task, deadline) {}
 
-  // Aborted after a conflict. With `notes_expiries`, also stores a due record for each new expiry
+  // Returns Done or Conflict. With `notes_expiries`, also stores a due record for each new expiry
   // (expired_keys.h).
-  absl::Status Commit(bool notes_expiries);
-
-  // After a conflict: its key, if that is known.
-  const std::string& conflict_key() const { return conflict_key_; }
-
-  // After a success: the version of the changed keys.
-  mvcc::Timestamp version() const { return version_; }
+  absl::StatusOr<Outcome> Commit(bool notes_expiries);
 
  private:
   using Entry = TransactionKeyspace::Entry;
@@ -60,11 +55,10 @@ class Committer {
   bool MayTakeLong(mvcc::Timestamp start) const;
   std::vector<client::Mutation> Mutations(bool notes_expiries) const;
   void AddObject(const Entry& entry, bool notes_expiries, std::vector<client::Mutation>& to) const;
-  absl::Status Write(client::Mutation mutation, mvcc::Timestamp start);
+  absl::StatusOr<Outcome> Write(client::Mutation mutation, mvcc::Timestamp start);
   absl::StatusOr<mvcc::Timestamp> ChooseStart();
   absl::Status CheckNoRestoreSince(mvcc::Timestamp snapshot);
-  absl::Status CheckReadsAt(mvcc::Timestamp snapshot);
-  absl::Status Conflict(std::string key);
+  absl::StatusOr<const Entry*> FindChangedRead(mvcc::Timestamp snapshot);
 
   Context& context_;
   Task& task_;
@@ -73,8 +67,6 @@ class Committer {
   TransactionKeyspace& keyspace_;
   CollectionBuilder builder_;
   absl::flat_hash_map<backend::Collection, backend::Collection> built_;  // By source.
-  std::string conflict_key_;
-  mvcc::Timestamp version_;
 };
 
 }  // namespace nokv::cluster

@@ -84,8 +84,10 @@ class Pipeline {
     learned_commands_ = commands;
   }
 
-  // True only the first time for each command: it waits once for the regions that have failed.
-  bool TakeWaitForRegions() { return !std::exchange(has_awaited_regions_, true); }
+  // Each command waits only once for the regions that have failed.
+  bool has_awaited_regions() const { return has_awaited_regions_; }
+
+  void NoteWaitForRegions() { has_awaited_regions_ = true; }
 
   // True only the first few times for each command: its transaction begins anew with more runs.
   bool TakeRegrouping() { return ++regroupings_ <= kRegroupingsMax; }

@@ -15,11 +15,6 @@ constexpr uint64_t kOvertakenNanosMax = 50'000'000;
 // Writes wait for company only while so many runs of their regions are under way.
 constexpr size_t kBusyWritersMin = 8;
 
-struct Regions {
-  std::vector<uint64_t> ids;
-  std::vector<std::string> failing_keys;  // One of each region whose last request has failed.
-};
-
 Regions RegionsOf(client::Client& client, const std::vector<std::string>& sorted_keys) {
   const std::vector<std::string_view> keys(sorted_keys.begin(), sorted_keys.end());
   const std::vector<client::KeyPlace> places = client.Locate(keys);
@@ -37,7 +32,97 @@ bool SharesWrites(const TransactionPlan& plan) {
   return !plan.written_regions.empty() && plan.members.size() > 1;
 }
 
+// A transaction ends at the deadline of its oldest run. That may cost the others half of their
+// time.
+bool MayJoin(const TransactionPlan& plan, const Waiting& waiting, uint64_t now_nanos) {
+  const Run& run = waiting.run;
+  return run.sharing != Sharing::kNone && plan.members.front().run.sharing != Sharing::kNone &&
+         plan.commands + run.commands <= kSharedCommandsMax &&
+         2 * (plan.deadline_nanos - now_nanos) >= waiting.deadline_nanos - now_nanos;
+}
+
+// A refused run needs no keys, so it gets its error without further waiting.
+void RefuseIfLate(Waiting& waiting, uint64_t now_nanos) {
+  if (now_nanos < waiting.deadline_nanos || waiting.is_refused) return;
+  Pipeline& pipeline = *waiting.pipeline;
+  pipeline.Refuse(UnavailableError("not executed: other commands use its keys for too long"));
+  waiting.run = pipeline.PlanRun(/*are_reads_single=*/false);
+  waiting.is_refused = true;
+  waiting.blocker = 0;
+}
+
+bool HasWaitedLong(const Waiting& waiting, const Round& round) {
+  return round.now_nanos > waiting.since_nanos + kOvertakenNanosMax;
+}
+
+// Returns the plan that owns keys of the run, or 0 if the run needs no key that has an owner.
+std::variant<uint64_t, KeepWaiting> FindPartner(const Waiting& waiting, const Round& round) {
+  uint64_t partner = 0;
+  if (!waiting.run.may_write) return partner;
+  for (const std::string& key : waiting.run.keys) {
+    const uint64_t owner = round.owners.OwnerOf(key);
+    if (owner == 0 && round.reserved.contains(key)) return KeepWaiting{};
+    if (owner == 0 || owner == partner) continue;
+    const auto plan = round.plans.find(owner);
+    if (partner == 0 && plan != round.plans.end() &&
+        MayJoin(plan->second, waiting, round.now_nanos)) {
+      partner = owner;
+      continue;
+    }
+    // If the owner waits for a region, the other keys of this run must stay free.
+    const auto begun = round.running.find(owner);
+    const bool is_stuck =
+        begun != round.running.end() &&
+        round.now_nanos > begun->second.begun_nanos + Nanos(round.options.patience);
+    return KeepWaiting{.blocker = owner,
+                       .reserves_keys = HasWaitedLong(waiting, round) && !is_stuck};
+  }
+  return partner;
+}
+
+// Chooses the plan of the runs that use the same regions, or of the single reads of the same key.
+Decision ShareOpenPlan(const Waiting& waiting, std::vector<uint64_t> regions, const Round& round) {
+  const auto find = [](const auto& plans, const auto& key) -> uint64_t {
+    const auto found = plans.find(key);
+    return found == plans.end() ? 0 : found->second;
+  };
+  const Run& run = waiting.run;
+  std::pair group(run.may_write, std::move(regions));
+  const uint64_t id =
+      run.is_single_read ? find(round.by_key, run.wanted.front()) : find(round.by_regions, group);
+  if (id != 0 && MayJoin(round.plans.at(id), waiting, round.now_nanos)) return JoinPlan{.id = id};
+  return StartPlan{.is_open = true, .regions = std::move(group.second)};
+}
+
 }  // namespace
+
+Decision Place(const Waiting& waiting, const Round& round, absl::FunctionRef<Regions()> locate) {
+  const bool is_blocked = !HasWaitedLong(waiting, round) && round.running.contains(waiting.blocker);
+  const bool is_full = round.tasks + round.plans.size() >= round.options.transactions_max;
+  if (is_blocked || (is_full && !waiting.is_refused)) return KeepWaiting{waiting.blocker};
+
+  const Run& run = waiting.run;
+  const std::string* const busy =
+      run.may_write ? round.busy_keys.FindAny(run.keys, round.now_nanos) : nullptr;
+  const bool is_blind = run.commands == 1 && run.keys.size() == 1 && run.wanted.empty();
+  // Alone, these never conflict. But they must not cause conflicts of this gateway's transactions.
+  const bool skips_turn = busy != nullptr && (run.is_addition || is_blind) &&
+                          round.owners.OwnerOf(*busy) == 0 && !round.reserved.contains(*busy);
+  if (skips_turn) return StartPlan{.skips_turn = true};
+
+  const auto partner = FindPartner(waiting, round);
+  if (const auto* const wait = std::get_if<KeepWaiting>(&partner)) return *wait;
+  Regions regions = run.is_single_read ? Regions() : locate();
+  const bool would_hold_keys = run.may_write && regions.ids.size() > 1;
+  if (would_hold_keys && !regions.failing_keys.empty() && !waiting.has_awaited_regions) {
+    return KeepWaiting{.failing_keys = std::move(regions.failing_keys)};
+  }
+  if (const uint64_t id = std::get<uint64_t>(partner)) return JoinPlan{.id = id, .busy_key = busy};
+  if (run.sharing == Sharing::kSameRegions && busy == nullptr && !run.keys.empty()) {
+    return ShareOpenPlan(waiting, std::move(regions.ids), round);
+  }
+  return StartPlan{.busy_key = busy};
+}
 
 void Scheduler::Add(Pipeline& pipeline) {
   if (pipeline.is_done()) return on_done_(pipeline);
@@ -57,7 +142,12 @@ void Scheduler::Add(Pipeline& pipeline) {
     const auto owner = running_.find(owners_.OwnerOf(run.keys.front()));
     if (owner != running_.end()) ++owner->second.plan->latecomers;
   }
-  waiting_.push_back({.pipeline = &pipeline, .run = std::move(run), .since_nanos = now_nanos});
+  waiting_.push_back({.pipeline = &pipeline,
+                      .run = std::move(run),
+                      .since_nanos = now_nanos,
+                      .deadline_nanos = pipeline.deadline_nanos(),
+                      .is_refused = !pipeline.refusal().ok(),
+                      .has_awaited_regions = pipeline.has_awaited_regions()});
   has_news_ = true;
 }
 
@@ -66,17 +156,20 @@ bool Scheduler::StartTransactions(bool has_ticked) {
   if (waiting_.empty() && growing_.empty()) return false;
   if (!(std::exchange(has_news_, false) || has_ticked)) return false;
   const size_t tasks_before = tasks_.size();
-  Round round{.now_nanos = context_.clock.MonotonicNanos()};
+  Round round{context_.options, running_, owners_, busy_keys_, context_.clock.MonotonicNanos()};
   for (TransactionPlan& plan : std::exchange(growing_, {})) {
     const uint64_t id = plan.id;
     round.by_regions[{true, plan.written_regions}] = id;
     round.plans[id] = std::move(plan);
   }
   // Runs that are tried again keep their places.
-  std::ranges::stable_sort(waiting_, std::less(),
-                           [](const Waiting& each) { return each.pipeline->deadline_nanos(); });
+  std::ranges::stable_sort(waiting_, std::less(), &Waiting::deadline_nanos);
   for (Waiting& waiting : std::exchange(waiting_, {})) {
-    if (!Place(waiting, round)) waiting_.push_back(std::move(waiting));
+    RefuseIfLate(waiting, round.now_nanos);
+    round.tasks = tasks_.size();
+    const auto locate = [&] { return RegionsOf(context_.client, waiting.run.keys); };
+    std::visit([&](auto decision) { Apply(std::move(decision), waiting, round); },
+               Place(waiting, round, locate));
   }
   for (auto& [id, plan] : round.plans) {
     if (!has_ticked && ShouldGrow(plan, round)) {
@@ -88,94 +181,39 @@ bool Scheduler::StartTransactions(bool has_ticked) {
   return tasks_.size() > tasks_before || has_news_;
 }
 
-// Returns false if the run must go on waiting.
-bool Scheduler::Place(Waiting& waiting, Round& round) {
-  Pipeline& pipeline = *waiting.pipeline;
-  if (round.now_nanos >= pipeline.deadline_nanos() && pipeline.refusal().ok()) {
-    pipeline.Refuse(UnavailableError("not executed: other commands use its keys for too long"));
-    waiting.run = pipeline.PlanRun(/*are_reads_single=*/false);
-    waiting.blocker = 0;
+void Scheduler::Apply(KeepWaiting wait, Waiting& waiting, Round& round) {
+  if (!wait.failing_keys.empty()) {
+    return AwaitRegions(*waiting.pipeline, std::move(wait.failing_keys));
   }
-  const bool is_old = round.now_nanos > waiting.since_nanos + kOvertakenNanosMax;
-  if (!is_old && running_.contains(waiting.blocker)) return false;
-  if (pipeline.refusal().ok() &&
-      tasks_.size() + round.plans.size() >= context_.options.transactions_max) {
-    return false;
-  }
-  Run& run = waiting.run;
-  const std::string* busy = run.may_write ? busy_keys_.FindAny(run.keys, round.now_nanos) : nullptr;
-  const bool is_blind = run.commands == 1 && run.keys.size() == 1 && run.wanted.empty();
-  // Alone, these never conflict. But they must not cause conflicts of this gateway's transactions.
-  const bool skips_turn = busy != nullptr && (run.is_addition || is_blind) &&
-                          owners_.OwnerOf(*busy) == 0 && !round.reserved.contains(*busy);
-  if (skips_turn) {
-    run = {.commands = 1, .may_write = true, .sharing = Sharing::kNone};
-    busy = nullptr;
-  }
-  std::optional<uint64_t> id = run.may_write ? FindPartner(waiting, round) : 0;
-  if (!id) return false;
-  Regions regions = run.is_single_read ? Regions() : RegionsOf(context_.client, run.keys);
-  const bool would_hold_keys = run.may_write && regions.ids.size() > 1;
-  if (would_hold_keys && !regions.failing_keys.empty() && pipeline.TakeWaitForRegions()) {
-    AwaitRegions(pipeline, std::move(regions.failing_keys));
-    return true;
-  }
-  if (*id == 0 && run.sharing == Sharing::kSameRegions && busy == nullptr && !run.keys.empty()) {
-    id = FindBatch(waiting, std::move(regions.ids), round);
-  }
-  if (*id == 0) id = next_id_++;
-  TransactionPlan& plan = round.plans[*id];
-  plan.id = *id;
-  plan.commands += run.commands;
-  plan.deadline_nanos = std::min(plan.deadline_nanos, pipeline.deadline_nanos());
+  if (wait.reserves_keys) round.reserved.insert(waiting.run.keys.begin(), waiting.run.keys.end());
+  waiting.blocker = wait.blocker;
+  waiting_.push_back(std::move(waiting));
+}
+
+void Scheduler::Apply(JoinPlan join, Waiting& waiting, Round& round) {
+  TransactionPlan& plan = round.plans[join.id];
+  plan.id = join.id;
+  plan.commands += waiting.run.commands;
+  plan.deadline_nanos = std::min(plan.deadline_nanos, waiting.deadline_nanos);
+  const std::string* const busy = join.busy_key;
   if (busy != nullptr && (plan.busy_key.empty() || *busy < plan.busy_key)) plan.busy_key = *busy;
-  for (const std::string& key : run.keys) {
-    if (run.may_write) owners_.Take(plan.id, key);
+  for (const std::string& key : waiting.run.keys) {
+    if (waiting.run.may_write) owners_.Take(plan.id, key);
   }
-  plan.members.push_back({.pipeline = &pipeline, .run = std::move(run)});
-  return true;
+  plan.members.push_back({.pipeline = waiting.pipeline, .run = std::move(waiting.run)});
 }
 
-// Returns the plan that owns keys of the run, or 0 if they are all free. Returns nullopt if the run
-// must wait.
-std::optional<uint64_t> Scheduler::FindPartner(Waiting& waiting, Round& round) {
-  const std::vector<std::string>& keys = waiting.run.keys;
-  uint64_t partner = 0;
-  waiting.blocker = 0;
-  for (const std::string& key : keys) {
-    const uint64_t owner = owners_.OwnerOf(key);
-    if (owner == 0 && round.reserved.contains(key)) return std::nullopt;
-    if (owner == 0 || owner == partner) continue;
-    const auto plan = round.plans.find(owner);
-    const bool may_join = partner == 0 && plan != round.plans.end() &&
-                          MayJoin(plan->second, waiting, round.now_nanos);
-    if (may_join) {
-      partner = owner;
-      continue;
-    }
-    waiting.blocker = owner;
-    // If the owner waits for a region, the other keys of this run must stay free.
-    const auto begun = running_.find(owner);
-    const bool is_stuck =
-        begun != running_.end() &&
-        round.now_nanos > begun->second.begun_nanos + Nanos(context_.options.patience);
-    if (round.now_nanos > waiting.since_nanos + kOvertakenNanosMax && !is_stuck) {
-      round.reserved.insert(keys.begin(), keys.end());
-    }
-    return std::nullopt;
+void Scheduler::Apply(StartPlan start, Waiting& waiting, Round& round) {
+  const uint64_t id = next_id_++;
+  Run& run = waiting.run;
+  if (start.skips_turn) run = {.commands = 1, .may_write = true, .sharing = Sharing::kNone};
+  if (start.is_open && run.is_single_read) {
+    round.by_key[run.wanted.front()] = id;
+  } else if (start.is_open) {
+    round.by_regions[{run.may_write, start.regions}] = id;
+    if (run.may_write) round.plans[id].written_regions = std::move(start.regions);
   }
-  return partner;
-}
-
-// Returns the plan of the runs that use the same regions, or of the single reads of the same key.
-uint64_t Scheduler::FindBatch(const Waiting& waiting, std::vector<uint64_t> regions, Round& round) {
-  const Run& run = waiting.run;
-  uint64_t& open = run.is_single_read ? round.by_key[run.wanted.front()]
-                                      : round.by_regions[{run.may_write, regions}];
-  if (open != 0 && MayJoin(round.plans[open], waiting, round.now_nanos)) return open;
-  open = next_id_++;
-  if (run.may_write) round.plans[open].written_regions = std::move(regions);
-  return open;
+  Apply(JoinPlan{.id = id, .busy_key = start.busy_key}, waiting, round);
 }
 
 // A commit costs about the same for few runs as for many. So writes to busy regions wait until they
@@ -188,27 +226,19 @@ bool Scheduler::ShouldGrow(const TransactionPlan& plan, const Round& round) cons
   return takes_more && has_time && plan.members.size() < writers->second;
 }
 
-// A transaction ends at the deadline of its oldest run. That may cost the others half of their
-// time.
-bool Scheduler::MayJoin(const TransactionPlan& plan, const Waiting& waiting, uint64_t now_nanos) {
-  const Run& run = waiting.run;
-  return run.sharing != Sharing::kNone && plan.members.front().run.sharing != Sharing::kNone &&
-         plan.commands + run.commands <= kSharedCommandsMax &&
-         2 * (plan.deadline_nanos - now_nanos) >= waiting.pipeline->deadline_nanos() - now_nanos;
-}
-
 void Scheduler::Start(TransactionPlan plan) {
   const auto shared = std::make_shared<TransactionPlan>(std::move(plan));
   running_[shared->id] = {.plan = shared, .begun_nanos = context_.clock.MonotonicNanos()};
   if (SharesWrites(*shared)) writers_[shared->written_regions] += shared->members.size();
   const absl::Status started = tasks_.Start([this, shared](Task& task) {
     Transaction transaction(context_, owners_, task, *shared);
-    transaction.Execute();
+    const Outcome outcome = transaction.Execute();
     const uint64_t now_nanos = context_.clock.MonotonicNanos();
-    if (!transaction.conflict_key().empty()) {
-      busy_keys_.NoteConflict(transaction.conflict_key(), now_nanos);
+    if (const auto* conflict = std::get_if<Conflict>(&outcome);
+        conflict && !conflict->key.empty()) {
+      busy_keys_.NoteConflict(conflict->key, now_nanos);
     }
-    if (transaction.has_missed_pd()) {
+    if (const auto* why = std::get_if<Replan>(&outcome); why && *why == Replan::kNoTimestamp) {
       single_reads_until_nanos_ = now_nanos + Nanos(context_.options.snapshot_pause);
     }
     End(*shared);
@@ -223,6 +253,7 @@ void Scheduler::Start(TransactionPlan plan) {
 // A transaction that waits for a region without a leader must not hold keys of other regions, or
 // their clients would wait too. So a run first reads from the regions that have failed.
 void Scheduler::AwaitRegions(Pipeline& pipeline, std::vector<std::string> keys) {
+  pipeline.NoteWaitForRegions();
   const absl::Status started = tasks_.Start([this, &pipeline, keys = std::move(keys)](Task& task) {
     const Deadline deadline(context_, pipeline.admission(), pipeline.deadline_nanos());
     for (const std::string& key : keys) {

@@ -18,17 +18,76 @@
 
 #include <absl/container/flat_hash_map.h>
 #include <absl/container/flat_hash_set.h>
+#include <absl/functional/function_ref.h>
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace nokv::cluster {
+
+struct Waiting {
+  Pipeline* pipeline = nullptr;
+  Run run = {};
+  uint64_t since_nanos = 0;
+  uint64_t deadline_nanos = 0;  // This and the next two are copied from the pipeline.
+  bool is_refused = false;
+  bool has_awaited_regions = false;
+  uint64_t blocker = 0;  // The transaction for which the run waits.
+};
+
+struct Running {
+  std::shared_ptr<TransactionPlan> plan;
+  uint64_t begun_nanos = 0;
+};
+
+// The transactions that are being put together, and the rest of the state that Place() reads.
+struct Round {
+  const ClusterOptions& options;
+  const absl::flat_hash_map<uint64_t, Running>& running;
+  const KeyOwners& owners;
+  const BusyKeys& busy_keys;
+  uint64_t now_nanos = 0;
+  size_t tasks = 0;
+  std::map<uint64_t, TransactionPlan> plans = {};  // By ID.
+  // Plans that take more runs: by whether they write, and by their regions.
+  std::map<std::pair<bool, std::vector<uint64_t>>, uint64_t> by_regions = {};
+  absl::flat_hash_map<std::string, uint64_t> by_key = {};  // The same for single reads.
+  absl::flat_hash_set<std::string> reserved = {};          // For runs that have waited for long.
+};
+
+struct Regions {
+  std::vector<uint64_t> ids;
+  std::vector<std::string> failing_keys;  // One of each region whose last request has failed.
+};
+
+struct KeepWaiting {
+  uint64_t blocker = 0;
+  bool reserves_keys = false;
+  std::vector<std::string> failing_keys = {};  // If there are any, the run waits for their regions.
+};
+
+struct JoinPlan {
+  uint64_t id = 0;
+  const std::string* busy_key = nullptr;  // One of the run's keys, or null.
+};
+
+struct StartPlan {
+  const std::string* busy_key = nullptr;
+  bool skips_turn = false;  // The run is alone and owns no keys.
+  bool is_open = false;  // Runs of the same `regions`, or single reads of the same key, may join.
+  std::vector<uint64_t> regions = {};
+};
+
+using Decision = std::variant<KeepWaiting, JoinPlan, StartPlan>;
+
+// Decides where a run goes, and changes nothing. Calls `locate` only if the run's regions matter.
+Decision Place(const Waiting& waiting, const Round& round, absl::FunctionRef<Regions()> locate);
 
 class Scheduler {
  public:
@@ -44,32 +103,9 @@ class Scheduler {
   bool StartTransactions(bool has_ticked);
 
  private:
-  struct Waiting {
-    Pipeline* pipeline = nullptr;
-    Run run = {};
-    uint64_t since_nanos = 0;
-    uint64_t blocker = 0;  // The transaction for which the run waits.
-  };
-
-  struct Running {
-    std::shared_ptr<TransactionPlan> plan;
-    uint64_t begun_nanos = 0;
-  };
-
-  // The transactions that are being put together.
-  struct Round {
-    uint64_t now_nanos = 0;
-    std::map<uint64_t, TransactionPlan> plans = {};  // By ID.
-    // Plans that take more runs: by whether they write, and by their regions.
-    std::map<std::pair<bool, std::vector<uint64_t>>, uint64_t> by_regions = {};
-    absl::flat_hash_map<std::string, uint64_t> by_key = {};  // The same for single reads.
-    absl::flat_hash_set<std::string> reserved = {};          // For runs that have waited for long.
-  };
-
-  bool Place(Waiting& waiting, Round& round);
-  std::optional<uint64_t> FindPartner(Waiting& waiting, Round& round);
-  uint64_t FindBatch(const Waiting& waiting, std::vector<uint64_t> regions, Round& round);
-  static bool MayJoin(const TransactionPlan& plan, const Waiting& waiting, uint64_t now_nanos);
+  void Apply(KeepWaiting wait, Waiting& waiting, Round& round);
+  void Apply(JoinPlan join, Waiting& waiting, Round& round);
+  void Apply(StartPlan start, Waiting& waiting, Round& round);
   bool ShouldGrow(const TransactionPlan& plan, const Round& round) const;
   void Start(TransactionPlan plan);
   void AwaitRegions(Pipeline& pipeline, std::vector<std::string> keys);

@@ -106,36 +106,49 @@ void Transaction::AddMembers() {
   }
 }
 
-void Transaction::Execute() {
+Outcome Transaction::Execute() {
   if (!plan_.busy_key.empty()) TakeStoreTurn();
-  const absl::Status status = RunAndCommit();
+  Outcome outcome = RunAndCommit();
   if (store_turn_ != 0) context_.client.EndTurns({plan_.busy_key}, store_turn_);
   if (keeps_snapshot_) context_.client.DropSnapshot(data_.snapshot().value());
-  if (!regroups_) Settle(status);
+  const Replan* const replan = std::get_if<Replan>(&outcome);
+  if (replan == nullptr || *replan != Replan::kLatecomers) Settle(outcome);
+  return outcome;
 }
 
 // The result holds for all of `commands_`.
-absl::Status Transaction::RunAndCommit() {
+Outcome Transaction::RunAndCommit() {
   wants_snapshot_ = NeedsSnapshot();
   while (true) {
-    if (std::exchange(wants_snapshot_, false)) TakeSnapshot();
-    if (has_missed_pd_) return absl::CancelledError("PD does not answer");
-    if (regroups_) return absl::CancelledError("more commands have come");
+    if (std::exchange(wants_snapshot_, false)) {
+      if (const std::optional<Replan> replan = TakeSnapshot()) return *replan;
+    }
     TransactionKeyspace keyspace(context_, data_, *this, NowMs());
     keyspace_ = &keyspace;
     AdoptCache(keyspace);
-    absl::Status status = RunCommands(keyspace);
+    const std::optional<Outcome> stopped = RunCommands(keyspace);
     if (wants_snapshot_) continue;
-    if (status.ok()) {
-      status = Commit(keyspace);
-      status.ok() ? NoteCollections(keyspace) : LearnKeys();
-      return NameHotKey(status, keyspace);
+    if (!stopped) {
+      Outcome outcome = Commit(keyspace);
+      const Done* const done = std::get_if<Done>(&outcome);
+      done != nullptr ? NoteCollections(keyspace, *done) : LearnKeys();
+      return outcome;
     }
-    if (current_ == commands_.size()) return status;
+    if (current_ == commands_.size()) return *stopped;
     troubled_ = commands_[current_].member;
     commands_.resize(std::max<size_t>(current_, 1));
-    if (current_ == 0) return NameHotKey(status, keyspace);
+    if (current_ == 0) return *stopped;
   }
+}
+
+// Handlers can pass on only a Status. Cancelled is that of SnapshotData::Share.
+Outcome Transaction::OutcomeOf(const absl::Status& error) const {
+  if (absl::IsCancelled(error)) return Replan::kAdmission;
+  const absl::Status named = NameHotKey(error, *keyspace_);
+  if (plan_.commands == 1 || absl::IsUnknown(named) || absl::IsDeadlineExceeded(named)) {
+    return Failed{named};
+  }
+  return RunAlone{named};
 }
 
 // Waits until the transactions of other gateways that came earlier have changed the key. The turn
@@ -164,23 +177,24 @@ bool Transaction::NeedsSnapshot() const {
 }
 
 // After a failure the commands run all the same, because some may need no data.
-void Transaction::TakeSnapshot() {
-  if (!refusal_.ok()) return;
+std::optional<Replan> Transaction::TakeSnapshot() {
+  if (!refusal_.ok()) return std::nullopt;
   const bool only_reads = plan_.commands > 1 && !plan_.members.front().run.may_write;
   const absl::Duration timeout =
       only_reads ? std::min(deadline_.TimeLeft(), context_.options.patience) : deadline_.TimeLeft();
   const absl::StatusOr<mvcc::Timestamp> snapshot = task_.Await<mvcc::Timestamp>(
       [&](auto done) { context_.client.GetTimestamp(timeout, std::move(done)); });
   refusal_ = snapshot.status();
-  has_missed_pd_ = only_reads && absl::IsUnavailable(refusal_);
-  regroups_ = snapshot.ok() && ShouldRegroup();
-  if (!snapshot.ok() || regroups_) return;
+  if (only_reads && absl::IsUnavailable(refusal_)) return Replan::kNoTimestamp;
+  if (!snapshot.ok()) return std::nullopt;
+  if (ShouldRegroup()) return Replan::kLatecomers;
   data_.SetSnapshot(*snapshot);
   for (const Member& member : plan_.members) {
     for (const std::string& key : member.run.wanted) data_.Want(key);
   }
   data_.Request();
   AwaitMost();
+  return std::nullopt;
 }
 
 // The clients of a busy key send their next commands just after the next transaction has begun. A
@@ -207,7 +221,8 @@ backend::CommandBatch& Transaction::BatchOf(size_t command) const {
   return plan_.members[placed.member].pipeline->batch();
 }
 
-absl::Status Transaction::RunCommands(TransactionKeyspace& keyspace) {
+// Returns nullopt if the changes are ready for the commit.
+std::optional<Outcome> Transaction::RunCommands(TransactionKeyspace& keyspace) {
   const uint64_t end_nanos = context_.clock.MonotonicNanos() + Nanos(context_.options.patience / 3);
   steps_ = steps_checked_ = 0;
   used_.clear();
@@ -226,15 +241,17 @@ absl::Status Transaction::RunCommands(TransactionKeyspace& keyspace) {
     for (const TransactionKeyspace::Entry* const entry : keyspace.TakeUsed()) {
       used_.emplace_back(command.member, entry);
     }
-    RETURN_IF_ERROR(status);
-    if (plan_.commands > 1 && IsLarge(keyspace)) return absl::OutOfRangeError("too large to share");
+    if (!status.ok()) return OutcomeOf(status);
+    if (plan_.commands > 1 && IsLarge(keyspace)) return RunAlone{};
     if (Injected(Fault::kReadJoinsSentRequest) || Injected(Fault::kWriteJoinsOldSnapshot)) {
       AddMembers();
     }
   }
-  RETURN_IF_ERROR(keyspace.End());
+  absl::Status status = keyspace.End();
   // A change must fail if another client has changed what was read.
-  return data_.keys() > 0 && keyspace.has_changes() ? RequireSnapshot() : absl::OkStatus();
+  if (status.ok() && data_.keys() > 0 && keyspace.has_changes()) status = RequireSnapshot();
+  if (!status.ok()) return OutcomeOf(status);
+  return std::nullopt;
 }
 
 // Notes which keys each member has used, for its next attempt.
@@ -267,7 +284,7 @@ void Transaction::AdoptCache(TransactionKeyspace& keyspace) {
 }
 
 // Call this only after a success, because the caches include the changes.
-void Transaction::NoteCollections(TransactionKeyspace& keyspace) {
+void Transaction::NoteCollections(TransactionKeyspace& keyspace, const Done& done) {
   for (const TransactionKeyspace::Entry& entry : keyspace.entries()) {
     const backend::Collection collection =
         entry.object ? entry.object->collection : backend::Collection();
@@ -278,92 +295,82 @@ void Transaction::NoteCollections(TransactionKeyspace& keyspace) {
     KnownCollections::Cache cache = std::move(*keyspace.CacheOf(collection));
     if (cache == nullptr) continue;
     const mvcc::Timestamp version =
-        entry.is_changed ? version_ : data_.Find(entry.key)->value.value().commit;
+        entry.is_changed ? done.version : data_.Find(entry.key)->value.value().commit;
     context_.collections.KeepCache(entry.key, version, std::move(cache));
   }
 }
 
-// Cancelled if the commands should be planned again with these keys.
-absl::Status Transaction::TakeUnnamedKeys(const TransactionKeyspace& keyspace) {
+// Returns false if such a key has another owner, or if several clients would wait for its region.
+bool Transaction::TakeUnnamedKeys(const TransactionKeyspace& keyspace) {
   // A command with more keys would not learn them all, and could never wait for its turn.
-  if (keyspace.entries().size() >= kLearnedKeysMax) return absl::OkStatus();
+  if (keyspace.entries().size() >= kLearnedKeysMax) return true;
   std::vector<std::string_view> unnamed;
   for (const TransactionKeyspace::Entry& entry : keyspace.entries()) {
     if (!IsClientKey(entry.key) || owners_.OwnerOf(entry.key) == plan_.id) continue;
-    if (!owners_.Take(plan_.id, entry.key)) {
-      return absl::CancelledError("another transaction uses a key that was not named");
-    }
+    if (!owners_.Take(plan_.id, entry.key)) return false;
     if (plan_.members.size() > 1) unnamed.push_back(entry.key);
   }
-  if (std::ranges::any_of(context_.client.Locate(unnamed), &client::KeyPlace::is_failing)) {
-    return absl::CancelledError(
-        "all clients would wait for the region of a key that was not named");
-  }
-  return absl::OkStatus();
+  return std::ranges::none_of(context_.client.Locate(unnamed), &client::KeyPlace::is_failing);
 }
 
-// The records of a collection can be in other regions than its object. Fails if several clients
-// would wait for such a region because of one of them. They are then tried alone.
-absl::Status Transaction::CheckRegionsOfRecords(const TransactionKeyspace& keyspace) const {
-  if (plan_.members.size() == 1 || keyspace.record_changes().size() == 0) return absl::OkStatus();
+// The records of a collection can be in other regions than its object. True if several clients
+// would wait for such a region because of one of them.
+bool Transaction::SharesFailingRegion(const TransactionKeyspace& keyspace) const {
+  if (plan_.members.size() == 1 || keyspace.record_changes().size() == 0) return false;
   std::vector<std::string_view> keys;
   for (const auto& change : keyspace.record_changes().sorted()) keys.push_back(change.first);
-  if (std::ranges::none_of(context_.client.Locate(keys), &client::KeyPlace::is_failing)) {
-    return absl::OkStatus();
-  }
-  return absl::OutOfRangeError("a region of records may have no leader");
+  return std::ranges::any_of(context_.client.Locate(keys), &client::KeyPlace::is_failing);
 }
 
-absl::Status Transaction::Commit(TransactionKeyspace& keyspace) {
-  if (!keyspace.has_changes()) return absl::OkStatus();
-  RETURN_IF_ERROR(refusal_);
+Outcome Transaction::Commit(TransactionKeyspace& keyspace) {
+  if (!keyspace.has_changes()) return Done{};
+  if (!refusal_.ok()) return OutcomeOf(refusal_);
   NoteProgress();
-  if (deadline_.has_passed()) return UnavailableError("not executed: the time is used up");
-  RETURN_IF_ERROR(TakeUnnamedKeys(keyspace));
-  RETURN_IF_ERROR(CheckRegionsOfRecords(keyspace));
+  if (deadline_.has_passed()) {
+    return OutcomeOf(UnavailableError("not executed: the time is used up"));
+  }
+  if (!TakeUnnamedKeys(keyspace)) return Replan::kUnnamedKeys;
+  if (SharesFailingRegion(keyspace)) return RunAlone{};
   Committer committer(context_, task_, deadline_, data_, keyspace);
-  absl::Status status = committer.Commit(BatchOf(0).wants_expired_keys());
+  const absl::StatusOr<Outcome> outcome = committer.Commit(BatchOf(0).wants_expired_keys());
   // A commit that has failed may have built collections, or may have happened all the same.
   if (NeedsSweep(keyspace, data_)) ++context_.writes;
-  conflict_key_ = committer.conflict_key();
-  version_ = committer.version();
-  return status;
+  return outcome.ok() ? *outcome : OutcomeOf(outcome.status());
 }
 
-void Transaction::Settle(const absl::Status& status) {
+void Transaction::Settle(const Outcome& outcome) {
+  const bool is_done = std::holds_alternative<Done>(outcome);
   std::vector<size_t> commands(plan_.members.size());
   for (const Placed& command : commands_) ++commands[command.member];
   for (size_t i = 0; i < commands.size(); ++i) {
     Pipeline& pipeline = *plan_.members[i].pipeline;
-    if (commands[i] > 0) SettleMember(i, commands[i], status);
+    if (commands[i] > 0) SettleMember(i, commands[i], outcome);
     if (troubled_ == i && plan_.commands > 1) {
       // If the commands before the troubled one were not done, they come first.
-      pipeline.Separate(Sharing::kNone, status.ok() ? 1 : commands[i]);
+      pipeline.Separate(Sharing::kNone, is_done ? 1 : commands[i]);
     } else if ((troubled_ || data_.has_many_bytes()) && commands[i] == 0) {
       pipeline.Separate(Sharing::kSameKeys);
-    } else if (status.ok() && commands[i] > 0 && commands[i] < plan_.members[i].run.commands) {
+    } else if (is_done && commands[i] > 0 && commands[i] < plan_.members[i].run.commands) {
       pipeline.Separate(Sharing::kSameRegions, 2 * commands[i]);  // More were too much work.
     }
   }
 }
 
-// Cancelled and Aborted mean that nothing was done, and that another attempt may succeed.
-void Transaction::SettleMember(size_t member, size_t commands, const absl::Status& status) {
+void Transaction::SettleMember(size_t member, size_t commands, const Outcome& outcome) {
   Pipeline& pipeline = *plan_.members[member].pipeline;
-  if (status.ok()) return pipeline.NoteDone(commands);
-  if (absl::IsCancelled(status) || absl::IsAborted(status)) {
+  if (std::holds_alternative<Done>(outcome)) {
+    pipeline.NoteDone(commands);
+  } else if (const auto* const failed = std::get_if<Failed>(&outcome)) {
+    pipeline.Fail(commands, failed->error);
+  } else if (const auto* const alone = std::get_if<RunAlone>(&outcome)) {
+    const bool is_late = context_.clock.MonotonicNanos() >= pipeline.deadline_nanos();
+    if (is_late && absl::IsUnavailable(alone->error)) return pipeline.Refuse(alone->error);
+    pipeline.Separate(Sharing::kNone, plan_.members.size() > 1 ? commands : commands / 2);
+  } else {  // Replan or Conflict.
     pipeline.Learn(std::move(learned_[member]), commands);
     if (deadline_.was_extended() || pipeline.admission().IsNeeded(0)) pipeline.RestartTurn();
-    if (absl::IsAborted(status)) pipeline.NoteConflict(commands);
-    return;
+    if (std::holds_alternative<Conflict>(outcome)) pipeline.NoteConflict(commands);
   }
-  const bool is_final =
-      plan_.commands == 1 || absl::IsUnknown(status) || absl::IsDeadlineExceeded(status);
-  if (is_final) return pipeline.Fail(commands, status);
-  if (absl::IsUnavailable(status) && context_.clock.MonotonicNanos() >= pipeline.deadline_nanos()) {
-    return pipeline.Refuse(status);
-  }
-  pipeline.Separate(Sharing::kNone, plan_.members.size() > 1 ? commands : commands / 2);
 }
 
 }  // namespace nokv::cluster

@@ -13,6 +13,7 @@
 #include "gateway/cluster/fetcher.h"
 #include "gateway/cluster/fibers/tasks.h"
 #include "gateway/cluster/key_owners.h"
+#include "gateway/cluster/outcome.h"
 #include "gateway/cluster/pipeline.h"
 #include "gateway/cluster/snapshot_data.h"
 #include "gateway/cluster/transaction_keyspace.h"
@@ -46,13 +47,7 @@ class Transaction final : private Fetcher {
   // The arguments must outlive the transaction, which must live until the task ends.
   Transaction(Context& context, KeyOwners& owners, Task& task, const TransactionPlan& plan);
 
-  void Execute();
-
-  // The key of a conflict, if there was one and it is known.
-  const std::string& conflict_key() const { return conflict_key_; }
-
-  // True if PD has not answered within the patience.
-  bool has_missed_pd() const { return has_missed_pd_; }
+  Outcome Execute();
 
  private:
   // A command, and its place in `plan_.members`.
@@ -62,20 +57,21 @@ class Transaction final : private Fetcher {
   };
 
   void AddMembers();
-  absl::Status RunAndCommit();
+  Outcome RunAndCommit();
   void TakeStoreTurn();
-  void TakeSnapshot();
+  std::optional<Replan> TakeSnapshot();
   bool ShouldRegroup() const;
   bool NeedsSnapshot() const;
-  absl::Status RunCommands(TransactionKeyspace& keyspace);
-  absl::Status Commit(TransactionKeyspace& keyspace);
-  absl::Status TakeUnnamedKeys(const TransactionKeyspace& keyspace);
-  absl::Status CheckRegionsOfRecords(const TransactionKeyspace& keyspace) const;
+  std::optional<Outcome> RunCommands(TransactionKeyspace& keyspace);
+  Outcome Commit(TransactionKeyspace& keyspace);
+  bool TakeUnnamedKeys(const TransactionKeyspace& keyspace);
+  bool SharesFailingRegion(const TransactionKeyspace& keyspace) const;
+  Outcome OutcomeOf(const absl::Status& error) const;
   void LearnKeys();
   void AdoptCache(TransactionKeyspace& keyspace);
-  void NoteCollections(TransactionKeyspace& keyspace);
-  void Settle(const absl::Status& status);
-  void SettleMember(size_t member, size_t commands, const absl::Status& status);
+  void NoteCollections(TransactionKeyspace& keyspace, const Done& done);
+  void Settle(const Outcome& outcome);
+  void SettleMember(size_t member, size_t commands, const Outcome& outcome);
 
   void NoteProgress();
   void DoDryRun();
@@ -109,10 +105,7 @@ class Transaction final : private Fetcher {
   absl::Status refusal_;          // Why there can be no more requests.
   uint64_t store_turn_ = 0;       // The owner of the turn, if there is one.
   bool keeps_snapshot_ = false;
-  bool wants_snapshot_ = false;
-  bool has_missed_pd_ = false;
-  bool regroups_ = false;
-  mvcc::Timestamp version_;  // Of the commit.
+  bool wants_snapshot_ = false;  // See RequireSnapshot().
 
   size_t current_ = 0;  // The running command; after the last one, the size of `commands_`.
   uint64_t current_since_nanos_ = 0;
@@ -131,7 +124,6 @@ class Transaction final : private Fetcher {
 
   std::vector<std::vector<std::string>> learned_;  // By member.
   std::optional<size_t> troubled_;                 // The member whose command was left out.
-  std::string conflict_key_;
 };
 
 }  // namespace nokv::cluster

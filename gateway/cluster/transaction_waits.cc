@@ -123,7 +123,7 @@ absl::Status Transaction::CheckPatience() const {
   if (plan_.commands == 1 || !is_running || nanos < Nanos(context_.options.patience)) {
     return absl::OkStatus();
   }
-  return absl::OutOfRangeError("too slow to share");
+  return absl::ResourceExhaustedError("too slow to share");
 }
 
 void Transaction::RefreshEstimate() {
