@@ -140,11 +140,11 @@ Json Experiment::MeasureCalls() {
   out["overview_ms"] = Millis(NanosOf([this] {
     driver_->GetHealth();
     driver_->GetStats();
-    driver_->GetOverview({});
-    driver_->GetHot(10);
+    driver_->monitor().GetOverview({});
+    driver_->monitor().GetHot(10);
   }));
   out["stop_check_ms"] =
-      Millis(NanosOf([this] { driver_->CheckStoreStop(StoreId{1}).IgnoreError(); }));
+      Millis(NanosOf([this] { driver_->monitor().CheckStoreStop(StoreId{1}).IgnoreError(); }));
   out["diagnosis_ms"] = Millis(NanosOf([this] { driver_->Diagnose(); }));
   return out;
 }

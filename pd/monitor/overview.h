@@ -1,13 +1,12 @@
-// The parts that prepare PD's overview in each tick, so that a call only copies their results.
+// The values of PD's overview, which `Monitor` in pd/server prepares in each tick.
 //
-// Thread-safety: none. Overview is a value.
+// Thread-safety: these are values.
 #pragma once
 
 #include "pd/monitor/crowded_places.h"
 #include "pd/monitor/dashboard_urls.h"
 #include "pd/monitor/key_sweep.h"
 #include "pd/monitor/task_list.h"
-#include "pd/monitor/tolerance_watch.h"
 
 #include <cstdint>
 #include <memory>
@@ -16,16 +15,7 @@
 
 namespace nokv::pd {
 
-struct OverviewSources {
-  KeySweep keys;
-  ToleranceWatch tolerance = ToleranceWatch();
-  TaskList tasks = {};
-  CrowdedPlaces crowded = CrowdedPlaces();
-  DashboardUrls pages = {};
-  std::string repair_explanation = {};  // A fresh one would cost as much as the repairs of a tick.
-};
-
-// The parts of StatusResponse in proto/pd.proto that come from these sources.
+// The parts of StatusResponse in proto/pd.proto that come from the overview.
 struct Concerns {
   std::vector<CrowdedPlace> crowded_places = {};
   std::vector<RegionTask> stalled_tasks = {};

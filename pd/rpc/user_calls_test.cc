@@ -165,7 +165,7 @@ TEST_CASE("calls that wait for the check of a password leave room for others", "
   Found(pd);
   const users::Change change{.users = {{.name = "al", .is_administrator = true}},
                              .is_checking = true};
-  REQUIRE(pd.driver()->ChangeUsers(change, 0, {}).ok());
+  REQUIRE(pd.driver()->user_registry().ChangeUsers(change, 0, {}).ok());
   pd.Stop();
   pd.limits = {.calls_max = 4};
   pd.guard = &guard;
@@ -240,7 +240,7 @@ TEST_CASE("calls and streams of users leave room for others", "[pd][users]") {
   hasher.RunUntilIdle();
   TestPd pd;
   Found(pd);
-  REQUIRE(pd.driver()->ChangeUsers(change, 0, {}).ok());
+  REQUIRE(pd.driver()->user_registry().ChangeUsers(change, 0, {}).ok());
   pd.Stop();
   pd.limits = {.calls_max = 4, .streams_max = 4};
   pd.guard = &guard;

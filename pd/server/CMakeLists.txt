@@ -1,9 +1,9 @@
 # The implementation of PD, with plain structs as its interface. The network service only
 # translates.
 nokv_library(pd
-  SOURCES backup_records.cc backups.cc garbage_collection.cc growth.cc monitoring.cc
+  SOURCES backups.cc garbage_collection.cc growth.cc monitoring.cc
           placement_driver.cc repair.cc saving.cc scheduling.cc task_group.cc unsaved_plans.cc
-          user_registry.cc user_changes.cc replacing.cc
+          user_registry.cc replacing.cc shared_state.cc
   DEPS nokv::base nokv::pd_gc nokv::pd_model nokv::pd_id nokv::pd_tso nokv::pd_schedule nokv::pd_storage
        nokv::pd_monitor nokv::users)
 

@@ -1,51 +1,104 @@
-// Closes and opens the cluster for restores, and notes backups.
-#include "pd/server/placement_driver.h"
+#include "pd/server/backups.h"
+
+#include "pd/timestamp.h"
 
 namespace nokv::pd {
 
-absl::StatusOr<RestoreStatus> PlacementDriver::SetRestore(const RestoreChange& change) {
+Backups::Backups(SharedState& state, const SavedState& saved)
+    : state_(state),
+      restore_(saved.restore),
+      saved_stage_(restore_.stage()),
+      last_backup_(saved.last_backup),
+      saved_backup_(saved.last_backup) {}
+
+absl::StatusOr<RestoreStatus> Backups::SetRestore(const RestoreChange& change) {
   using Kind = RestoreChange::Kind;
-  const uint64_t wall_ms = timestamps_.NowMs();
+  const uint64_t wall_ms = state_.timestamps.NowMs();
   const bool begins = change.kind == Kind::kBegin || change.kind == Kind::kStartOver;
   RestoreChange stamped = change;
   if (begins || change.begins_writing || change.kind == Kind::kEnd) {
-    ASSIGN_OR_RETURN(const TimestampRange now, GetTimestamps(1));
+    ASSIGN_OR_RETURN(const TimestampRange now, state_.timestamps.Take(1));
+    state_.CountTimestamps(now);
     stamped.stage_ts = now.first;
   }
   RestoreStatus status;
   {
-    MutexLock lock(mutex_);
-    const uint64_t now_ms = NowMs();
+    MutexLock lock(state_.mutex);
+    const uint64_t now_ms = state_.NowMs();
     if (begins) {
-      RETURN_IF_ERROR(CheckMayGrowLocked("nothing can be restored"));
-      RETURN_IF_ERROR(backups_.restore().CheckStores(cluster_, now_ms));
+      RETURN_IF_ERROR(state_.CheckMayGrowLocked("nothing can be restored"));
+      RETURN_IF_ERROR(restore_.CheckStores(state_.cluster, now_ms));
     }
-    if (change.kind != Kind::kEnd && !backups_.restore().DoStoresKeepStages(cluster_, now_ms)) {
+    if (change.kind != Kind::kEnd && !restore_.DoStoresKeepStages(state_.cluster, now_ms)) {
       stamped.stage_ts = RestoreStage::kUnordered;
     }
-    RETURN_IF_ERROR(backups_.Apply(stamped, wall_ms));
-    status = {.restore = backups_.restore().running(),
-              .unconfirmed = backups_.restore().Unconfirmed(cluster_, now_ms)};
+    ASSIGN_OR_RETURN(const bool is_changed, restore_.Apply(stamped, wall_ms));
+    if (is_changed) ++restore_changes_;
+    status = {.restore = restore_.running(),
+              .unconfirmed = restore_.Unconfirmed(state_.cluster, now_ms)};
     // A call that changes nothing waits too, because it may repeat one whose save is not complete.
-    if (!backups_.IsDue(cluster_.version())) return status;
+    if (!IsDueLocked()) return status;
   }
-  RETURN_IF_ERROR(SaveNextBatch());
+  RETURN_IF_ERROR(state_.SaveNextBatch());
   return status;
 }
 
-absl::Status PlacementDriver::NoteBackup(const BackupNote& backup) {
+absl::Status Backups::NoteBackup(const BackupNote& backup) {
   // A timestamp of the future would hide all later backups.
-  const uint64_t lead_ms = timestamps_.LeadMs();
-  if (backup.snapshot_ts == 0 || PhysicalMs(backup.snapshot_ts) > timestamps_.NowMs() + lead_ms) {
+  const uint64_t lead_ms = state_.timestamps.LeadMs();
+  if (backup.snapshot_ts == 0 ||
+      PhysicalMs(backup.snapshot_ts) > state_.timestamps.NowMs() + lead_ms) {
     return InvalidArgumentError("PD has not issued the timestamp {} of this backup",
                                 backup.snapshot_ts);
   }
   {
-    MutexLock lock(mutex_);
-    backups_.NoteBackup(backup);
-    if (!backups_.IsDue(cluster_.version())) return absl::OkStatus();
+    MutexLock lock(state_.mutex);
+    if (!last_backup_ || last_backup_->snapshot_ts < backup.snapshot_ts) last_backup_ = backup;
+    if (!IsDueLocked()) return absl::OkStatus();
   }
-  return SaveNextBatch();
+  return state_.SaveNextBatch();
+}
+
+std::optional<StoreRefused> Backups::RefusalOfLocked(StoreId store,
+                                                     const RestoreReport& report) const {
+  if (report.is_supported || restore_.id() == 0) return std::nullopt;
+  return StoreRefused{
+      .reason = StoreRefused::ProgramTooOld{},
+      .message = fmt::format("the program of store {} is too old for the running restore; start it "
+                             "with the program that the other stores run",
+                             store)};
+}
+
+RestoreStage Backups::AnswerLocked(StoreId store, const RestoreReport& report) {
+  const bool was_closed = restore_.id() != 0;
+  if (restore_.Adopt(report, PhysicalMs(report.stage_ts))) {
+    if (was_closed || report.id != 0) ++restore_changes_;
+    saved_stage_ = added_stage_ = restore_.stage();
+  }
+  restore_.NoteReport(store, report, saved_stage_.id);
+  return saved_stage_;
+}
+
+bool Backups::IsDueLocked() const {
+  return state_.cluster.version() >= kSplitsVersion &&
+         (saved_changes_ != restore_changes_ || saved_backup_ != last_backup_);
+}
+
+void Backups::AddDueLocked(StateChanges& changes) {
+  if (!IsDueLocked()) return;
+  if (saved_backup_ != last_backup_) changes.last_backup = last_backup_;
+  if (saved_changes_ == restore_changes_) return;
+  added_changes_ = restore_changes_;
+  added_stage_ = restore_.stage();
+  changes.restore = restore_.running();
+  changes.ends_restore = !changes.restore.has_value();
+}
+
+void Backups::NoteSavedLocked(const StateChanges& changes) {
+  if (changes.last_backup.has_value()) saved_backup_ = changes.last_backup;
+  if (!changes.restore.has_value() && !changes.ends_restore) return;
+  saved_changes_ = added_changes_;
+  saved_stage_ = added_stage_;
 }
 
 }  // namespace nokv::pd

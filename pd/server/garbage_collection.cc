@@ -12,20 +12,23 @@ namespace nokv::pd {
 void PlacementDriver::RaiseGcLimits() {
   bool wants_save = false;
   {
-    MutexLock lock(mutex_);
-    if (saved_version_ < kTransactionsVersion) return;
-    for (std::string& name : gc_.Expire(NowMs())) dirty_gc_holds_.insert(std::move(name));
-    const absl::StatusOr<uint64_t> pd_ms = timestamps_.TrustedMs();
-    gc_.SetFullDisk(HasFullDisk(cluster_, NowMs()), OldestCommit(cluster_, NowMs()));
-    if (pd_ms.ok()) gc_.Advance(*pd_ms, GcProgressOf(cluster_, saved_gc_limits_.limit_ts));
-    wants_save = HasDirtyLocked() && !is_saving_;
+    MutexLock lock(state_.mutex);
+    if (state_.saved_version < kTransactionsVersion) return;
+    for (std::string& name : state_.gc.Expire(state_.NowMs()))
+      state_.dirty_gc_holds.insert(std::move(name));
+    const absl::StatusOr<uint64_t> pd_ms = state_.timestamps.TrustedMs();
+    state_.gc.SetFullDisk(HasFullDisk(state_.cluster, state_.NowMs()),
+                          OldestCommit(state_.cluster, state_.NowMs()));
+    if (pd_ms.ok())
+      state_.gc.Advance(*pd_ms, GcProgressOf(state_.cluster, state_.saved_gc_limits.limit_ts));
+    wants_save = state_.HasDirtyLocked() && !state_.is_saving;
   }
-  if (wants_save) RequestSave();
+  if (wants_save) state_.RequestSave();
 }
 
 absl::StatusOr<uint64_t> PlacementDriver::HoldGc(const GcHold& hold) {
-  const uint64_t lead_ms = timestamps_.LeadMs();
-  const uint64_t newest_ms = timestamps_.NowMs() + lead_ms;
+  const uint64_t lead_ms = state_.timestamps.LeadMs();
+  const uint64_t newest_ms = state_.timestamps.NowMs() + lead_ms;
   if (PhysicalMs(hold.start_ts) > newest_ms) {
     return InvalidArgumentError("GC hold '{}': PD has not issued the start timestamp {} yet",
                                 hold.name, hold.start_ts);
@@ -39,18 +42,18 @@ absl::StatusOr<uint64_t> PlacementDriver::HoldGc(const GcHold& hold) {
   }
   uint64_t limit_ts = 0;
   {
-    MutexLock lock(mutex_);
-    if (saved_version_ < kTransactionsVersion) {
+    MutexLock lock(state_.mutex);
+    if (state_.saved_version < kTransactionsVersion) {
       return FailedPreconditionError(
           "the cluster has version {}, which keeps all old versions; hold them again once all "
           "stores are upgraded",
-          saved_version_);
+          state_.saved_version);
     }
-    ASSIGN_OR_RETURN(const bool is_changed, gc_.Hold(hold, NowMs()));
-    if (is_changed) dirty_gc_holds_.insert(hold.name);
-    limit_ts = gc_.limits().limit_ts;
+    ASSIGN_OR_RETURN(const bool is_changed, state_.gc.Hold(hold, state_.NowMs()));
+    if (is_changed) state_.dirty_gc_holds.insert(hold.name);
+    limit_ts = state_.gc.limits().limit_ts;
   }
-  RETURN_IF_ERROR(SaveGc(hold.name));
+  RETURN_IF_ERROR(state_.SaveGc(hold.name));
   return limit_ts;
 }
 

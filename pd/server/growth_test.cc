@@ -42,7 +42,8 @@ struct Machine {
   }
 
   absl::StatusOr<StoreId> Join(uint64_t identity) {
-    return driver->JoinStore({.identity = identity, .address = fmt::format("s{}:1", identity)});
+    return driver->growth().JoinStore(
+        {.identity = identity, .address = fmt::format("s{}:1", identity)});
   }
 
   StoreHeartbeatReply Greet(uint64_t id, bool has_regions = false) {
@@ -92,7 +93,7 @@ struct Machine {
   // Lets a fourth store join. Returns the index of a region that has got a learner there.
   size_t BeginMove() {
     Bootstrap({"", "g", "m", ""});
-    REQUIRE(driver->SetScheduling({.copies_max = 1}).ok());
+    REQUIRE(driver->growth().SetScheduling({.copies_max = 1}).ok());
     stores = 4;
     const std::vector<Operator> orders = Step();
     REQUIRE(orders.size() == 1);
@@ -115,7 +116,7 @@ TEST_CASE("more copies at a time speed up repairs too", "[pd][server]") {
   for (char key = 'a'; key <= 'z'; ++key) boundaries.emplace_back(1, key);
   boundaries.emplace_back();
   machine.Bootstrap(boundaries);
-  REQUIRE(machine.driver->SetScheduling({.is_paused = true, .copies_max = copies}).ok());
+  REQUIRE(machine.driver->growth().SetScheduling({.is_paused = true, .copies_max = copies}).ok());
   machine.stores = 4;
   REQUIRE(machine.Step().empty());
   REQUIRE(machine.driver->SetStoreIntent(StoreId{3}, StoreIntent::kDraining).ok());
@@ -219,9 +220,9 @@ TEST_CASE("PD splits at a kept border, although it restarts first", "[pd][server
   Machine machine;
   machine.Open();
   machine.Bootstrap({"", ""});
-  REQUIRE(machine.driver->KeepBoundary("m").ok());
+  REQUIRE(machine.driver->growth().KeepBoundary("m").ok());
   machine.CutPower();
-  REQUIRE(absl::IsFailedPrecondition(machine.driver->KeepBoundary("m")));
+  REQUIRE(absl::IsFailedPrecondition(machine.driver->growth().KeepBoundary("m")));
   const SplitRegion split = std::get<SplitRegion>(machine.Step().at(0).step);
   REQUIRE(split.key == "m");
   REQUIRE(split.new_region > 300u);
@@ -237,7 +238,7 @@ TEST_CASE("PD splits at a kept border, although it restarts first", "[pd][server
   REQUIRE(machine.driver->GetStats().done.splits == 1);
   machine.CutPower();
   REQUIRE(machine.driver->GetRegionByKey("x")->is_start_kept);
-  REQUIRE(machine.driver->ReleaseBoundary("m").ok());
+  REQUIRE(machine.driver->growth().ReleaseBoundary("m").ok());
   machine.CutPower();
   REQUIRE_FALSE(machine.driver->GetRegionByKey("x")->is_start_kept);
 }
@@ -249,9 +250,10 @@ TEST_CASE("the borders of an older cluster are kept when it reaches version 4",
   machine.options.merge_after = absl::Seconds(1);
   machine.Open();
   machine.Bootstrap({"", "m", ""});
-  REQUIRE(absl::IsFailedPrecondition(machine.driver->KeepBoundary("c")));
-  REQUIRE(absl::IsFailedPrecondition(machine.driver->SetScheduling({.is_paused = true}).status()));
-  REQUIRE(machine.driver->SetScheduling({}).ok());
+  REQUIRE(absl::IsFailedPrecondition(machine.driver->growth().KeepBoundary("c")));
+  REQUIRE(absl::IsFailedPrecondition(
+      machine.driver->growth().SetScheduling({.is_paused = true}).status()));
+  REQUIRE(machine.driver->growth().SetScheduling({}).ok());
   REQUIRE(machine.Greet(1).region_bytes == 0);
   machine.driver.reset();
   {
@@ -270,7 +272,7 @@ TEST_CASE("the borders of an older cluster are kept when it reaches version 4",
   for (uint64_t id = 1; id <= 3; ++id) machine.Greet(id);
   machine.CutPower();
   for (int i = 0; i < 3; ++i) REQUIRE(machine.Step().empty());
-  REQUIRE(machine.driver->ReleaseBoundary("m").ok());
+  REQUIRE(machine.driver->growth().ReleaseBoundary("m").ok());
   REQUIRE(std::get<MergeRegions>(machine.Step().at(0).step).right.start_key == "m");
 }
 
@@ -281,18 +283,18 @@ TEST_CASE("a pause stops the balance, says so, and survives a power cut", "[pd][
   machine.reports[1].leader = machine.reports[1].region.peers[0].id;
   ++machine.reports[1].term;
   REQUIRE(machine.Step().size() == 1);
-  REQUIRE(machine.driver->SetScheduling({.is_paused = true}).ok());
+  REQUIRE(machine.driver->growth().SetScheduling({.is_paused = true}).ok());
   REQUIRE(machine.driver->Diagnose().ended.back().end == OperatorEnd::kPaused);
-  REQUIRE(machine.driver->SetScheduling({.copy_bytes_per_second = 1 << 20}).ok());
+  REQUIRE(machine.driver->growth().SetScheduling({.copy_bytes_per_second = 1 << 20}).ok());
   REQUIRE(absl::IsInvalidArgument(
-      machine.driver->SetScheduling({.is_paused = false, .copies_max = 17}).status()));
+      machine.driver->growth().SetScheduling({.is_paused = false, .copies_max = 17}).status()));
   machine.CutPower();
   machine.stores = 4;
   REQUIRE(machine.Step().empty());
   REQUIRE(machine.driver->Diagnose().is_paused);
   REQUIRE_THAT(machine.driver->Diagnose().growth, Contains("paused"));
   REQUIRE(machine.Greet(4).scheduling.copy_bytes_per_second == 1 << 20);
-  REQUIRE(machine.driver->SetScheduling({.is_paused = false}).ok());
+  REQUIRE(machine.driver->growth().SetScheduling({.is_paused = false}).ok());
   REQUIRE_FALSE(machine.Step().empty());
 }
 
@@ -301,8 +303,9 @@ TEST_CASE("a setting that was not saved is an error", "[pd][server]") {
   machine.Open();
   machine.Bootstrap({"", ""});
   machine.files.FailAll(vfs::OperationKind::kSync, absl::InternalError("EIO"));
-  REQUIRE(absl::IsUnavailable(machine.driver->KeepBoundary("m")));
-  REQUIRE(absl::IsUnavailable(machine.driver->SetScheduling({.is_paused = true}).status()));
+  REQUIRE(absl::IsUnavailable(machine.driver->growth().KeepBoundary("m")));
+  REQUIRE(
+      absl::IsUnavailable(machine.driver->growth().SetScheduling({.is_paused = true}).status()));
 }
 
 TEST_CASE("a move goes on after a power cut", "[pd][server][crash]") {

@@ -12,25 +12,9 @@
 namespace nokv::pd {
 namespace {
 
-// Returns the first millisecond for which no timestamp below `timestamp` was issued.
-uint64_t FirstMillisecond(uint64_t timestamp) {
-  return PhysicalMs(timestamp) + (CounterOf(timestamp) > 0 ? 1 : 0);
-}
-
 constexpr size_t kHoldersShownMax = 8;
 // This is longer than one saved window of timestamps lasts.
 constexpr uint64_t kSaveHangsMs = 5'000;
-
-GrowthOptions GrowthOptionsOf(const PlacementOptions& options) {
-  GrowthOptions growth{.region_bytes = options.region_bytes,
-                       .merge_after_ms = std::nullopt,
-                       .balances_replicas = options.balances_replicas,
-                       .load = options.load};
-  if (options.merge_after != absl::InfiniteDuration()) {
-    growth.merge_after_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(options.merge_after));
-  }
-  return growth;
-}
 
 }  // namespace
 
@@ -99,71 +83,48 @@ std::unique_ptr<PlacementDriver> PlacementDriver::Resume(const PlacementOptions&
 PlacementDriver::PlacementDriver(const PlacementOptions& options, const PlacementEnvironment& env,
                                  std::shared_ptr<StateWriter> storage, const SavedState& saved,
                                  uint64_t process)
-    : options_(options),
-      env_(env),
-      storage_(std::move(storage)),
-      cluster_id_(saved.cluster_id),
-      process_(process),
-      started_ms_(NowMs()),
-      timestamps_(
-          options.timestamps,
-          std::max(saved.time_mark_ms, FirstMillisecond(options.timestamp_start)),
-          [this](uint64_t high_water_ms) {
-            save_begun_ms_.store(NowMs());
-            const absl::Status status = storage_->SaveTimeMark(high_water_ms);
-            save_begun_ms_.store(0);
-            return status;
-          },
-          env.clock),
-      ids_(saved.id_mark, options.id_start,
-           [this](uint64_t high_water_mark) { return storage_->SaveIdMark(high_water_mark); }),
-      user_registry_(saved.user_records, *storage_),
-      cluster_(options.liveness),
-      health_(options.health),
-      operators_(options.operators),
-      growth_(GrowthOptionsOf(options), started_ms_),
-      scheduling_(saved.scheduling),
-      backups_(saved),
-      last_tick_ms_(started_ms_),
-      saved_version_(saved.cluster_version),
-      gc_(options.gc),
-      saved_gc_limits_(saved.gc_limits),
-      tasks_(env.executor) {}
+    : cluster_id_(saved.cluster_id),
+      state_(options, env, std::move(storage), saved, process),
+      backups_(state_, saved),
+      user_registry_(state_, saved.user_records),
+      health_(options.health) {}
 
 PlacementDriver::~PlacementDriver() {
-  tasks_.Close();
-  SaveNow().IgnoreError();
+  state_.tasks.Close();
+  state_.SaveNow().IgnoreError();
 }
 
 void PlacementDriver::Load(const SavedState& saved) {
-  const uint64_t now_ms = NowMs();
-  MutexLock lock(mutex_);
-  cluster_.LoadVersion(saved.cluster_version);
-  cluster_.SetReplicas(saved.scheduling.replicas);
-  if (saved.founder != StoreId{}) cluster_.SetFounder(saved.founder);
-  for (const std::string& key : saved.boundaries) cluster_.LoadBoundary(key);
+  const uint64_t now_ms = state_.NowMs();
+  MutexLock lock(state_.mutex);
+  state_.batched.push_back(&backups_);
+  state_.cluster.LoadVersion(saved.cluster_version);
+  state_.cluster.SetReplicas(saved.scheduling.replicas);
+  if (saved.founder != StoreId{}) state_.cluster.SetFounder(saved.founder);
+  for (const std::string& key : saved.boundaries) state_.cluster.LoadBoundary(key);
   for (const auto& [id, move] : saved.moves) {
-    cluster_.BeginMove(id, {.from = move.from, .to = move.to, .begun_ms = now_ms});
+    state_.cluster.BeginMove(id, {.from = move.from, .to = move.to, .begun_ms = now_ms});
   }
-  gc_.Load(saved.gc_limits, saved.gc_holds, now_ms);
-  for (const StoreRecord& store : saved.stores) cluster_.Load(store, now_ms);
+  state_.gc.Load(saved.gc_limits, saved.gc_holds, now_ms);
+  for (const StoreRecord& store : saved.stores) state_.cluster.Load(store, now_ms);
   for (const Region& region : saved.regions) {
     const auto wanted = saved.replicas_wanted.find(region.id);
     const RegionOutcome outcome =
-        cluster_.Load(region, wanted == saved.replicas_wanted.end() ? 0 : wanted->second);
+        state_.cluster.Load(region, wanted == saved.replicas_wanted.end() ? 0 : wanted->second);
     if (const auto* applied = std::get_if<Applied>(&outcome)) {
       // After a crash, the directory may contain both an old region and its successor. The next
       // save removes the old one.
       for (const RegionId id : applied->dirty) {
-        if (id != region.id) dirty_regions_.insert(id);
+        if (id != region.id) state_.dirty_regions.insert(id);
       }
-      for (const std::string& key : applied->kept_boundaries) unsaved_plans_.NoteBoundary(key);
+      for (const std::string& key : applied->kept_boundaries)
+        state_.unsaved_plans.NoteBoundary(key);
     } else {
-      dirty_regions_.insert(region.id);
+      state_.dirty_regions.insert(region.id);
     }
   }
   for (const auto& [region, replicas] : saved.replicas_wanted) {
-    const KnownRegion* const known = cluster_.regions().Find(region);
+    const KnownRegion* const known = state_.cluster.regions().Find(region);
     if (known == nullptr || known->replicas_after_removal == 0) continue;
     removals_[region] = now_ms + kRemovalMsMax;
   }
@@ -171,11 +132,9 @@ void PlacementDriver::Load(const SavedState& saved) {
 }
 
 void PlacementDriver::CompareClocksLocked(uint64_t now_ms) {
-  const StoreClocks clocks = CompareClocks(cluster_, now_ms);
-  timestamps_.SetWitnesses({.are_awaited = clocks.are_awaited, .wall_ms = clocks.wall_ms});
+  const StoreClocks clocks = CompareClocks(state_.cluster, now_ms);
+  state_.timestamps.SetWitnesses({.are_awaited = clocks.are_awaited, .wall_ms = clocks.wall_ms});
 }
-
-uint64_t PlacementDriver::NowMs() const { return env_.clock.MonotonicNanos() / 1'000'000; }
 
 absl::Status PlacementDriver::CheckClusterId(uint64_t cluster_id) const {
   if (cluster_id == cluster_id_) return absl::OkStatus();
@@ -183,110 +142,77 @@ absl::Status PlacementDriver::CheckClusterId(uint64_t cluster_id) const {
                                  cluster_id);
 }
 
-void PlacementDriver::CountTimestamps(const TimestampRange& range) {
-  timestamps_given_.fetch_add(range.count, std::memory_order_relaxed);
-  if (timestamps_.TakeExtendRequest()) {
-    tasks_.Submit(Priority::kHigh, [this] { timestamps_.Extend(); });
-  }
-}
-
 absl::StatusOr<TimestampRange> PlacementDriver::GetTimestamps(uint64_t count) {
-  ASSIGN_OR_RETURN(const TimestampRange range, timestamps_.Take(count));
-  CountTimestamps(range);
+  ASSIGN_OR_RETURN(const TimestampRange range, state_.timestamps.Take(count));
+  state_.CountTimestamps(range);
   return range;
 }
 
 absl::StatusOr<std::optional<TimestampRange>> PlacementDriver::TryGetTimestamps(uint64_t count) {
-  ASSIGN_OR_RETURN(const std::optional<TimestampRange> range, timestamps_.TryTake(count));
-  if (range.has_value()) CountTimestamps(*range);
+  ASSIGN_OR_RETURN(const std::optional<TimestampRange> range, state_.timestamps.TryTake(count));
+  if (range.has_value()) state_.CountTimestamps(*range);
   return range;
-}
-
-absl::StatusOr<uint64_t> PlacementDriver::AllocateIds(uint64_t count) {
-  ASSIGN_OR_RETURN(const uint64_t first, ids_.Take(count));
-  ids_given_.fetch_add(count, std::memory_order_relaxed);
-  return first;
 }
 
 absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
     const StoreHeartbeat& heartbeat) {
   if (heartbeat.cluster_id != 0) RETURN_IF_ERROR(CheckClusterId(heartbeat.cluster_id));
   const StoreId id = heartbeat.report.id;
-  if (id <= kIdMax) RETURN_IF_ERROR(ids_.Observe(id));
+  if (id <= kIdMax) RETURN_IF_ERROR(state_.ids.Observe(id));
   // No report names a region that was merged away. Larger IDs need `id_start` after a loss of PD.
   if (heartbeat.highest_region_id != 0 && heartbeat.highest_region_id <= kChosenIdMax) {
-    RETURN_IF_ERROR(ids_.Observe(heartbeat.highest_region_id));
+    RETURN_IF_ERROR(state_.ids.Observe(heartbeat.highest_region_id));
   }
-  StoreHeartbeatReply reply{.cluster_id = cluster_id_, .process = process_};
+  StoreHeartbeatReply reply{.cluster_id = cluster_id_, .process = state_.process};
   {
-    MutexLock lock(mutex_);
+    MutexLock lock(state_.mutex);
     ++store_heartbeats_;
-    reply.refusal = backups_.RefusalOf(id, heartbeat.restore);
+    reply.refusal = backups_.RefusalOfLocked(id, heartbeat.restore);
     if (reply.refusal.has_value()) return reply;
-    const uint64_t now_ms = NowMs();
-    if (!options_.creates_first_region) {
-      const bool is_recovery = options_.id_start > 1 && options_.timestamp_start > 1;
-      RETURN_IF_ERROR(CheckUnknownHost(cluster_, heartbeat.report, is_recovery));
-      RETURN_IF_ERROR(first_starts_.Check(cluster_, heartbeat.report));
+    const uint64_t now_ms = state_.NowMs();
+    if (!state_.options.creates_first_region) {
+      const bool is_recovery = state_.options.id_start > 1 && state_.options.timestamp_start > 1;
+      RETURN_IF_ERROR(CheckUnknownHost(state_.cluster, heartbeat.report, is_recovery));
+      RETURN_IF_ERROR(first_starts_.Check(state_.cluster, heartbeat.report));
     }
-    ASSIGN_OR_RETURN(StoreOutcome outcome, cluster_.Apply(heartbeat.report, now_ms));
+    ASSIGN_OR_RETURN(StoreOutcome outcome, state_.cluster.Apply(heartbeat.report, now_ms));
     if (auto* const refused = std::get_if<StoreRefused>(&outcome)) {
       reply.refusal = std::move(*refused);
       return reply;
     }
-    if (std::get<StoreAdmitted>(outcome).is_changed) dirty_stores_.insert(id);
-    reply.state = cluster_.StateOf(*cluster_.FindStore(id), now_ms);
-    reply.orders = operators_.OrdersFor(id, now_ms);
-    if (cluster_.RaiseVersion(now_ms)) {
+    if (std::get<StoreAdmitted>(outcome).is_changed) state_.dirty_stores.insert(id);
+    reply.state = state_.cluster.StateOf(*state_.cluster.FindStore(id), now_ms);
+    reply.orders = state_.operators.OrdersFor(id, now_ms);
+    if (state_.cluster.RaiseVersion(now_ms)) {
       // Save all stores again, because from some versions on their records have more fields.
-      for (const auto& [store, state] : cluster_.stores()) dirty_stores_.insert(store);
+      for (const auto& [store, state] : state_.cluster.stores()) state_.dirty_stores.insert(store);
     }
-    reply.first_regions = FirstRegionsForLocked(id);
-    reply.empty_regions = cluster_.EmptyRegionsFor(id);
-    reply.cluster_version = cluster_.version();
-    if (reply.cluster_version >= kSplitsVersion) reply.region_bytes = options_.region_bytes;
-    reply.scheduling = scheduling_;
-    reply.restore = backups_.Answer(id, heartbeat.restore);
-    reply.missing_redundancy = MissingRedundancy(cluster_, heartbeat.report, now_ms);
-    reply.gc_limits = saved_gc_limits_;
-    reply.is_disk_slow = IsMuchSlower(cluster_, id, now_ms);
+    reply.first_regions = growth_.FirstRegionsForLocked(id);
+    reply.empty_regions = state_.cluster.EmptyRegionsFor(id);
+    reply.cluster_version = state_.cluster.version();
+    if (reply.cluster_version >= kSplitsVersion) reply.region_bytes = state_.options.region_bytes;
+    reply.scheduling = state_.scheduling;
+    reply.restore = backups_.AnswerLocked(id, heartbeat.restore);
+    reply.missing_redundancy = MissingRedundancy(state_.cluster, heartbeat.report, now_ms);
+    reply.gc_limits = state_.saved_gc_limits;
+    reply.is_disk_slow = IsMuchSlower(state_.cluster, id, now_ms);
     reply.is_cut_off = cut_off_.contains(id);
-    reply.watched = StoresToWatch(cluster_, id, now_ms);
-    reply.wants_oldest_commit = gc_.is_lag_short();
-    if (!timestamps_.has_begun()) CompareClocksLocked(now_ms);  // Later each Tick() is enough.
+    reply.watched = StoresToWatch(state_.cluster, id, now_ms);
+    reply.wants_oldest_commit = state_.gc.is_lag_short();
+    if (!state_.timestamps.has_begun())
+      CompareClocksLocked(now_ms);  // Later each Tick() is enough.
   }
   // Save the store before the reply, after which the store may vote. From then on, PD must refuse
   // other stores with the same ID and older copies of the directory, even after a restart. It must
   // also not forget a cluster version that a store uses.
-  RETURN_IF_ERROR(SaveStore(id));
+  RETURN_IF_ERROR(state_.SaveStore(id));
   return reply;
-}
-
-void PlacementDriver::NoteChangesLocked(const Applied& applied) {
-  dirty_regions_.insert(applied.dirty.begin(), applied.dirty.end());
-  for (const std::string& key : applied.kept_boundaries) unsaved_plans_.NoteBoundary(key);
-}
-
-// Call this before the regions are applied, so that PD never allocates IDs that are in use.
-absl::Status PlacementDriver::ObserveIds(std::span<const Region* const> regions) {
-  uint64_t largest = 0;
-  const auto note = [&largest](uint64_t id) {
-    if (id <= kIdMax) largest = std::max(largest, id);  // Regions with larger IDs are refused.
-  };
-  for (const Region* const region : regions) {
-    note(region->id);
-    for (const Peer& peer : region->peers) {
-      note(peer.id);
-      note(peer.store);
-    }
-  }
-  return largest == 0 ? absl::OkStatus() : ids_.Observe(largest);
 }
 
 absl::StatusOr<bool> PlacementDriver::Bootstrap(const std::vector<Region>& regions) {
   if (regions.empty()) return false;
   // First add all regions to a separate `Cluster`. If one of them is invalid, none may be added.
-  Cluster trial(options_.liveness);
+  Cluster trial(state_.options.liveness);
   std::vector<const Region*> pointers;
   for (const Region& region : regions) {
     RETURN_IF_ERROR(CheckRegion(region));
@@ -297,15 +223,15 @@ absl::StatusOr<bool> PlacementDriver::Bootstrap(const std::vector<Region>& regio
     trial.Load(region);
     pointers.push_back(&region);
   }
-  RETURN_IF_ERROR(ObserveIds(pointers));
+  RETURN_IF_ERROR(state_.ObserveIds(pointers));
   {
-    MutexLock lock(mutex_);
-    if (cluster_.regions().size() > 0 || cluster_.founder() != StoreId{}) return false;
+    MutexLock lock(state_.mutex);
+    if (state_.cluster.regions().size() > 0 || state_.cluster.founder() != StoreId{}) return false;
     for (const Region& region : regions) {
-      NoteChangesLocked(std::get<Applied>(cluster_.Load(region)));
+      state_.NoteChangesLocked(std::get<Applied>(state_.cluster.Load(region)));
     }
   }
-  RETURN_IF_ERROR(SaveNow());
+  RETURN_IF_ERROR(state_.SaveNow());
   return true;
 }
 
@@ -318,14 +244,14 @@ RegionOutcome PlacementDriver::ApplyLocked(StoreId sender, RegionReport report, 
                              ToString(report.region), sender, leader->id, leader->store)};
   }
   report.received_ms = now_ms;
-  report.told_gc_limit_ts = saved_gc_limits_.limit_ts;
-  RegionOutcome outcome = cluster_.Apply(std::move(report));
+  report.told_gc_limit_ts = state_.saved_gc_limits.limit_ts;
+  RegionOutcome outcome = state_.cluster.Apply(std::move(report));
   if (const auto* applied = std::get_if<Applied>(&outcome)) {
-    NoteChangesLocked(*applied);
+    state_.NoteChangesLocked(*applied);
     for (const RegionId changed : applied->dirty) {
-      operators_.Observe(changed, cluster_.regions().Find(changed), now_ms);
+      state_.operators.Observe(changed, state_.cluster.regions().Find(changed), now_ms);
     }
-    operators_.Observe(id, cluster_.regions().Find(id), now_ms);
+    state_.operators.Observe(id, state_.cluster.regions().Find(id), now_ms);
   }
   return outcome;
 }
@@ -342,13 +268,13 @@ absl::StatusOr<std::vector<RegionOutcome>> PlacementDriver::HandleRegionHeartbea
     regions.push_back(&report.region);
     for (const Region& child : report.children) regions.push_back(&child);
   }
-  RETURN_IF_ERROR(ObserveIds(regions));
+  RETURN_IF_ERROR(state_.ObserveIds(regions));
   std::vector<RegionOutcome> outcomes;
   outcomes.reserve(reports.size());
   bool wants_save = false;
   {
-    MutexLock lock(mutex_);
-    const Store* const store = cluster_.FindStore(sender);
+    MutexLock lock(state_.mutex);
+    const Store* const store = state_.cluster.FindStore(sender);
     if (store != nullptr && store->record.intent == StoreIntent::kTombstone) {
       return FailedPreconditionError("store {} reports regions, but was removed", sender);
     }
@@ -356,133 +282,127 @@ absl::StatusOr<std::vector<RegionOutcome>> PlacementDriver::HandleRegionHeartbea
       return FailedPreconditionError("store {} reports regions, but has not reported itself",
                                      sender);
     }
-    const uint64_t now_ms = NowMs();
+    const uint64_t now_ms = state_.NowMs();
     for (RegionReport& report : reports) {
       outcomes.push_back(ApplyLocked(sender, std::move(report), now_ms));
       if (std::holds_alternative<Refused>(outcomes.back())) ++region_reports_refused_;
     }
     region_reports_ += reports.size();
     // If a save is running, it will request the next one.
-    wants_save = HasDirtyLocked() && !is_saving_;
+    wants_save = state_.HasDirtyLocked() && !state_.is_saving;
   }
-  if (wants_save) RequestSave();
+  if (wants_save) state_.RequestSave();
   return outcomes;
 }
 
-Route PlacementDriver::RouteOfLocked(const KnownRegion& known, uint64_t now_ms) {
-  Route route{.region = known.region,
-              .leader = known.leader,
-              .peers = {},
-              .pending_peers = known.pending_peers,
-              .down_peers = known.down_peers,
-              .left_behind_peers = known.left_behind_peers,
-              .quarantined_peers = known.quarantined_peers,
-              .size_bytes = known.stats.size_bytes,
-              .replicas_wanted = known.replicas_wanted,
-              .is_start_kept = cluster_.boundaries().IsKept(known.region.start_key),
-              .reads_per_second = known.stats.reads_per_second,
-              .writes_per_second = known.stats.writes_per_second};
-  for (const Peer& peer : known.region.peers) {
-    PeerAddress address{.peer = peer};
-    if (const Store* store = cluster_.FindStore(peer.store); store != nullptr) {
-      address.address = ConfirmedAddress(*store);
-      address.state = cluster_.StateOf(*store, now_ms);
-    }
-    route.peers.push_back(std::move(address));
-  }
-  return route;
-}
-
 std::optional<Route> PlacementDriver::GetRegionByKey(std::string_view key) {
-  MutexLock lock(mutex_);
-  const KnownRegion* const known = cluster_.regions().FindByKey(key);
+  MutexLock lock(state_.mutex);
+  const KnownRegion* const known = state_.cluster.regions().FindByKey(key);
   if (known == nullptr) return std::nullopt;
-  return RouteOfLocked(*known, NowMs());
+  return state_.RouteOfLocked(*known, state_.NowMs());
 }
 
 std::vector<Route> PlacementDriver::ScanRegions(std::string_view start, std::string_view end,
                                                 size_t limit) {
-  MutexLock lock(mutex_);
-  const uint64_t now_ms = NowMs();
+  MutexLock lock(state_.mutex);
+  const uint64_t now_ms = state_.NowMs();
   std::vector<Route> routes;
   for (const KnownRegion* known :
-       cluster_.regions().Scan(start, end, std::min(limit, kRoutesPerCallMax))) {
-    routes.push_back(RouteOfLocked(*known, now_ms));
+       state_.cluster.regions().Scan(start, end, std::min(limit, kRoutesPerCallMax))) {
+    routes.push_back(state_.RouteOfLocked(*known, now_ms));
   }
   return routes;
 }
 
 bool PlacementDriver::HasStoreAt(const std::string& address) {
-  MutexLock lock(mutex_);
-  return std::any_of(cluster_.stores().begin(), cluster_.stores().end(), [&](const auto& item) {
-    const StoreRecord& record = item.second.record;
-    return !address.empty() && ConfirmedAddress(item.second) == address &&
-           record.intent != StoreIntent::kTombstone;
-  });
+  MutexLock lock(state_.mutex);
+  return std::any_of(state_.cluster.stores().begin(), state_.cluster.stores().end(),
+                     [&](const auto& item) {
+                       const StoreRecord& record = item.second.record;
+                       return !address.empty() && ConfirmedAddress(item.second) == address &&
+                              record.intent != StoreIntent::kTombstone;
+                     });
+}
+
+absl::StatusOr<bool> PlacementDriver::RemoveRegion(RegionId id) {
+  bool is_known = false;
+  {
+    MutexLock lock(state_.mutex);
+    is_known = state_.cluster.RemoveRegion(id);
+    if (is_known) state_.dirty_regions.insert(id);
+    state_.operators.Observe(id, nullptr, state_.NowMs());
+  }
+  RETURN_IF_ERROR(state_.SaveNow());
+  return is_known;
 }
 
 absl::Status PlacementDriver::SetStoreIntent(StoreId id, StoreIntent intent) {
   {
-    MutexLock lock(mutex_);
-    const uint64_t now_ms = NowMs();
-    const Store* const store = cluster_.FindStore(id);
+    MutexLock lock(state_.mutex);
+    const uint64_t now_ms = state_.NowMs();
+    const Store* const store = state_.cluster.FindStore(id);
     const bool is_drained = store != nullptr && store->record.intent == StoreIntent::kServing &&
                             intent == StoreIntent::kDraining;
-    if (is_drained) RETURN_IF_ERROR(CheckCanDrain(cluster_, id, now_ms));
-    if (intent == StoreIntent::kTombstone) RETURN_IF_ERROR(CheckNoWorkOn(cluster_, operators_, id));
-    ASSIGN_OR_RETURN(const bool is_changed, cluster_.SetIntent(id, intent, now_ms));
-    if (is_changed) dirty_stores_.insert(id);
+    if (is_drained) RETURN_IF_ERROR(CheckCanDrain(state_.cluster, id, now_ms));
+    if (intent == StoreIntent::kTombstone)
+      RETURN_IF_ERROR(CheckNoWorkOn(state_.cluster, state_.operators, id));
+    ASSIGN_OR_RETURN(const bool is_changed, state_.cluster.SetIntent(id, intent, now_ms));
+    if (is_changed) state_.dirty_stores.insert(id);
     // Update the health, so that the next GetHealth() shows the new intent.
-    health_.Observe(cluster_, now_ms);
+    health_.Observe(state_.cluster, now_ms);
   }
-  return SaveStore(id);
+  return state_.SaveStore(id);
 }
 
 PlacementStats PlacementDriver::GetStats() {
-  PlacementStats stats{.uptime_ms = NowMs() - started_ms_,
-                       .timestamps = timestamps_given_.load(std::memory_order_relaxed),
-                       .ids = ids_given_.load(std::memory_order_relaxed),
-                       .timestamp_lead_ms = timestamps_.LeadMs() + timestamps_.AheadMs(),
-                       .clock_held_back_ms = timestamps_.HeldBackMs()};
-  const uint64_t pd_ms = timestamps_.NowMs();
-  MutexLock lock(mutex_);
-  const uint64_t now_ms = NowMs();
-  stats.regions = cluster_.regions().size();
-  for (const auto& [id, store] : cluster_.stores()) {
-    ++stats.stores[cluster_.StateOf(store, now_ms)];
+  PlacementStats stats{
+      .uptime_ms = state_.NowMs() - state_.started_ms,
+      .timestamps = state_.timestamps_given.load(std::memory_order_relaxed),
+      .ids = state_.ids_given.load(std::memory_order_relaxed),
+      .timestamp_lead_ms = state_.timestamps.LeadMs() + state_.timestamps.AheadMs(),
+      .clock_held_back_ms = state_.timestamps.HeldBackMs()};
+  const uint64_t pd_ms = state_.timestamps.NowMs();
+  MutexLock lock(state_.mutex);
+  const uint64_t now_ms = state_.NowMs();
+  stats.regions = state_.cluster.regions().size();
+  for (const auto& [id, store] : state_.cluster.stores()) {
+    ++stats.stores[state_.cluster.StateOf(store, now_ms)];
   }
   stats.store_heartbeats = store_heartbeats_;
   stats.region_reports = region_reports_;
   stats.region_reports_refused = region_reports_refused_;
-  stats.operators_running = operators_.running().size();
-  stats.operators_done = operators_.done_count();
-  stats.operators_failed = operators_.failed_count();
+  stats.operators_running = state_.operators.running().size();
+  stats.operators_done = state_.operators.done_count();
+  stats.operators_failed = state_.operators.failed_count();
   stats.regions_in_repair = regions_in_repair_;
-  stats.replicas_to_replace = replicas_to_replace_;
-  stats.replicas_replaced = operators_.replaced_count();
-  stats.version = VersionLocked();
-  stats.gc = gc_.StatusAt(pd_ms);
-  stats.scheduling = SchedulingLocked();
-  stats.growth = growth_.status();
-  stats.done = operators_.done();
-  stats.regions_asleep = cluster_.index().asleep();
-  stats.kept_boundaries = cluster_.boundaries().kept().size();
-  stats.restore = backups_.restore().running();
-  stats.last_backup = backups_.last_backup();
-  stats.tolerance = overview_.tolerance.latest();
+  stats.replicas_to_replace = state_.replicas_to_replace;
+  stats.replicas_replaced = state_.operators.replaced_count();
+  stats.version = state_.VersionLocked();
+  stats.gc = state_.gc.StatusAt(pd_ms);
+  stats.scheduling = growth_.SchedulingLocked();
+  stats.growth = growth_.StatusLocked();
+  stats.done = state_.operators.done();
+  stats.regions_asleep = state_.cluster.index().asleep();
+  stats.kept_boundaries = state_.cluster.boundaries().kept().size();
+  stats.restore = backups_.RestoreLocked();
+  stats.last_backup = backups_.LastLocked();
+  stats.tolerance = tolerance_.latest();
   return stats;
 }
 
+Health PlacementDriver::GetHealth() {
+  MutexLock lock(state_.mutex);
+  // Before the first tick, the health would show a cluster without stores and problems.
+  if (health_.latest().at_ms == 0) health_.Observe(state_.cluster, state_.NowMs());
+  return health_.latest();
+}
+
 bool PlacementDriver::GivesTimestamps() {
-  const uint64_t begun_ms = save_begun_ms_.load();
-  if (begun_ms != 0 && NowMs() - begun_ms >= kSaveHangsMs) return false;
-  return timestamps_.LeadMs() <= options_.timestamps.lead_ms_max;
+  const uint64_t begun_ms = state_.save_begun_ms.load();
+  if (begun_ms != 0 && state_.NowMs() - begun_ms >= kSaveHangsMs) return false;
+  return state_.timestamps.LeadMs() <= state_.options.timestamps.lead_ms_max;
 }
 
-VersionStatus PlacementDriver::VersionLocked() const {
-  return {.version = saved_version_, .holders = cluster_.VersionHolders(NowMs())};
-}
-
-absl::Status PlacementDriver::health() { return storage_->health(); }
+absl::Status PlacementDriver::health() { return state_.storage->health(); }
 
 }  // namespace nokv::pd

@@ -68,10 +68,10 @@ struct Site {
     Pass(seconds);
   }
 
-  ReplacementPlan Recover() { return driver->ReplaceRegions({own, 5'000}).value(); }
+  ReplacementPlan Recover() { return driver->replacer().ReplaceRegions({own, 5'000}).value(); }
 
   absl::StatusOr<ReplacementPlan> GiveUp(RegionId id, const std::string& key) {
-    return driver->ReplaceRegions({GiveUpRequest{id, key}, 5'000});
+    return driver->replacer().ReplaceRegions({GiveUpRequest{id, key}, 5'000});
   }
 
   RegionOutcome Report(const Region& region) {
@@ -109,7 +109,7 @@ TEST_CASE("no recovered region replaces one that may have a live majority", "[pd
     site.LeaveOnly({});
     RecoveryRequest other = site.own;
     other.store = other.identity = 2;
-    CHECK_FALSE(site.driver->ReplaceRegions({other})->awaited.empty());
+    CHECK_FALSE(site.driver->replacer().ReplaceRegions({other})->awaited.empty());
     CHECK(site.Recover().alive.size() == 1);
   }
   SECTION("all stores restart") {
@@ -218,8 +218,8 @@ TEST_CASE("the number of replicas is durable, and a dead voter leaves first", "[
   const Region region = On(1, "", "", 1, {2, 3, 4});
   Site site({region});
   const uint32_t replicas = GENERATE(2U, 5U);
-  CHECK_FALSE(site.driver->SetScheduling({.replicas = kReplicasMax + 1}).ok());
-  REQUIRE(site.driver->SetScheduling({.replicas = replicas}).ok());
+  CHECK_FALSE(site.driver->growth().SetScheduling({.replicas = kReplicasMax + 1}).ok());
+  REQUIRE(site.driver->growth().SetScheduling({.replicas = replicas}).ok());
   site.CutPower();
   CHECK(site.driver->GetRegionByKey("")->replicas_wanted == replicas);
   site.LeaveOnly({2, 3, 5});

@@ -35,9 +35,40 @@ absl::Status CheckChangeFits(const WriteBatch& batch) {
                                 bytes, kUserChangeBytesMax);
 }
 
+constexpr size_t kProcessesNamedMax = 10;
+
+void AddStoresWithoutTls(const Cluster& cluster, uint64_t now_ms, std::vector<std::string>& names) {
+  for (const auto& [id, store] : cluster.stores()) {
+    const std::optional<StoreSecurity>& security = store.stats.security;
+    if (store.record.intent == StoreIntent::kTombstone ||
+        IsDown(store, cluster.liveness(), now_ms) ||
+        (security.has_value() && security->tls == StoreSecurity::Tls::kRequire)) {
+      continue;
+    }
+    const std::string& address = store.record.address;
+    names.push_back(fmt::format("store {}{}{}{}", id, address.empty() ? "" : " at ", address,
+                                HasReported(store) ? "" : " (it has not reported yet)"));
+  }
+}
+
+absl::Status CheckNoneLacksTls(const std::vector<std::string>& names) {
+  if (names.empty()) return absl::OkStatus();
+  std::string text;
+  for (size_t i = 0; i < std::min(names.size(), kProcessesNamedMax); ++i) {
+    text += (i == 0 ? "" : ", ") + names[i];
+  }
+  if (names.size() > kProcessesNamedMax) {
+    text += fmt::format(" and {} more", names.size() - kProcessesNamedMax);
+  }
+  return FailedPreconditionError(
+      "authentication can't be enabled, because these processes don't require TLS: {}; start them "
+      "with certificates and --tls-mode require",
+      text);
+}
+
 }  // namespace
 
-UserRegistry::UserRegistry(const SavedUsers& saved, StateWriter& writer) : writer_(writer) {
+UserRegistry::UserRegistry(SharedState& shared, const SavedUsers& saved) : shared_(shared) {
   State state{.settings = saved.settings};
   users::Change all{.is_checking = saved.settings.is_checking};
   for (const SavedUser& one : saved.all) {
@@ -52,12 +83,12 @@ UserRegistry::UserRegistry(const SavedUsers& saved, StateWriter& writer) : write
     state.set = users::UserSet::Closed();
     state.validity = DataLossError("PD's users are invalid: {}", StdView(set.status().message()));
   }
-  state_ = std::make_shared<const State>(std::move(state));
+  latest_ = std::make_shared<const State>(std::move(state));
 }
 
 std::shared_ptr<const UserRegistry::State> UserRegistry::Latest() {
   MutexLock lock(mutex_);
-  return state_;
+  return latest_;
 }
 
 std::shared_ptr<const users::UserSet> UserRegistry::Current() {
@@ -82,17 +113,26 @@ absl::StatusOr<UserNews> UserRegistry::Since(uint64_t known_version) {
   return news;
 }
 
-absl::StatusOr<uint64_t> UserRegistry::Apply(const Request& request) {
+absl::StatusOr<uint64_t> UserRegistry::ChangeUsers(const users::Change& change, uint64_t version,
+                                                   std::vector<std::string> without_tls) {
+  // After the loss of the directory, the cluster may need an administrator to raise its version.
+  const bool is_checking = Current()->is_checking();
+  {
+    MutexLock lock(shared_.mutex);
+    if (!is_checking) RETURN_IF_ERROR(shared_.CheckMayGrowLocked("users can't be changed"));
+    AddStoresWithoutTls(shared_.cluster, shared_.NowMs(), without_tls);
+  }
+  const Request request{change, version, shared_.timestamps.NowMs(), without_tls};
   {
     MutexLock lock(mutex_);
     while (is_changing_) changed_.Wait(mutex_);
     is_changing_ = true;
   }
-  absl::StatusOr<uint64_t> version = ApplyAlone(request);
+  absl::StatusOr<uint64_t> new_version = ApplyAlone(request);
   MutexLock lock(mutex_);
   is_changing_ = false;
   changed_.SignalAll();
-  return version;
+  return new_version;
 }
 
 absl::StatusOr<uint64_t> UserRegistry::ApplyAlone(const Request& request) {
@@ -111,7 +151,7 @@ absl::StatusOr<uint64_t> UserRegistry::ApplyAlone(const Request& request) {
   const uint64_t version = std::max(request.version + 1, request.now_ms);
   ASSIGN_OR_RETURN(users::UserSet set, before->set.With(change, version));
   if (set.is_checking() && !before->set.is_checking()) {
-    RETURN_IF_ERROR(request.may_begin_checking());
+    RETURN_IF_ERROR(CheckNoneLacksTls(request.without_tls));
   }
   State next{.settings = before->settings, .set = std::move(set), .versions = before->versions};
   WriteBatch batch;
@@ -131,9 +171,9 @@ absl::StatusOr<uint64_t> UserRegistry::ApplyAlone(const Request& request) {
   if (marks.size() > kUserChangesKept) marks.erase(marks.begin());
   batch.Set(kUserSettingsKey, EncodeUserSettings(next.settings));
   RETURN_IF_ERROR(CheckChangeFits(batch));
-  RETURN_IF_ERROR(writer_.Write(batch));
+  RETURN_IF_ERROR(shared_.storage->Write(batch));
   MutexLock lock(mutex_);
-  state_ = std::make_shared<const State>(std::move(next));
+  latest_ = std::make_shared<const State>(std::move(next));
   return version;
 }
 

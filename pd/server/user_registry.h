@@ -9,10 +9,8 @@
 #include "engine/base/mutex.h"
 #include "engine/base/status.h"
 #include "lib/auth/users/user_set.h"
-#include "pd/storage/state_writer.h"
+#include "pd/server/shared_state.h"
 #include "pd/storage/user_records.h"
-
-#include <absl/functional/function_ref.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -36,26 +34,29 @@ struct UserNews {
 
 class UserRegistry {
  public:
-  // `writer` must outlive the book.
-  UserRegistry(const SavedUsers& saved, StateWriter& writer);
+  // `shared` must outlive the registry.
+  UserRegistry(SharedState& shared, const SavedUsers& saved);
 
   // Returns UserSet::Closed() if the saved users are invalid, or were lost with a directory.
   std::shared_ptr<const users::UserSet> Current();
 
   absl::StatusOr<UserNews> Since(uint64_t known_version);
 
+  // Returns the version after the change, also if an earlier call has made it. Returns Aborted for
+  // another version, and the errors of UserSet::With() and of the writer. Returns
+  // FailedPrecondition before cluster version 4, and for enabling authentication while a process
+  // doesn't require TLS. The caller names such members of PD in `without_tls`.
+  absl::StatusOr<uint64_t> ChangeUsers(const users::Change& change, uint64_t version,
+                                       std::vector<std::string> without_tls);
+
+ private:
   struct Request {
     const users::Change& change;
     uint64_t version;  // The change needs this one.
     uint64_t now_ms;
-    absl::FunctionRef<absl::Status()> may_begin_checking;
+    const std::vector<std::string>& without_tls;
   };
 
-  // Returns the version after the change, also if an earlier call has made it. Returns Aborted for
-  // another version, and the errors of UserSet::With() and of the writer.
-  absl::StatusOr<uint64_t> Apply(const Request& request);
-
- private:
   struct State {
     UserSettings settings = {};
     users::UserSet set = {};
@@ -66,11 +67,11 @@ class UserRegistry {
   std::shared_ptr<const State> Latest();
   absl::StatusOr<uint64_t> ApplyAlone(const Request& request);
 
-  StateWriter& writer_;
+  SharedState& shared_;
   Mutex mutex_;
   CondVar changed_;
   bool is_changing_ ABSL_GUARDED_BY(mutex_) = false;
-  std::shared_ptr<const State> state_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<const State> latest_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace nokv::pd

@@ -11,7 +11,7 @@ namespace {
 // The health is read first. So the tolerance is never older than the list of silent stores.
 void FillStatus(PlacementDriver& driver, v1::StatusResponse* proto) {
   Fill(driver.GetHealth(), proto);
-  Fill(driver.GetConcerns(), proto);
+  Fill(driver.monitor().GetConcerns(), proto);
   const PlacementStats stats = driver.GetStats();
   proto->set_cluster_id(driver.cluster_id());
   proto->set_cluster_version(stats.version.version);
@@ -55,14 +55,15 @@ absl::StatusOr<v1::OverviewResponse> MakeOverview(PlacementDriver& driver,
   FillStatus(driver, response.mutable_status());
   FillGateways(driver, response.mutable_status());
   const MemberPage page{.member_id = request.page().member_id(), .url = request.page().url()};
-  Fill(driver.GetOverview(page), request.known_profile_id(), &response);
+  Fill(driver.monitor().GetOverview(page), request.known_profile_id(), &response);
   return response;
 }
 
 absl::StatusOr<v1::StoreStopResponse> JudgeStoreStop(PlacementDriver& driver,
                                                      const v1::StoreStopRequest& request) {
   if (request.cluster_id() != 0) RETURN_IF_ERROR(driver.CheckClusterId(request.cluster_id()));
-  ASSIGN_OR_RETURN(const StoreStop stop, driver.CheckStoreStop(StoreId{request.store_id()}));
+  ASSIGN_OR_RETURN(const StoreStop stop,
+                   driver.monitor().CheckStoreStop(StoreId{request.store_id()}));
   v1::StoreStopResponse response;
   Fill(stop, &response);
   return response;

@@ -16,9 +16,9 @@ absl::StatusOr<v1::RecoverRegionsResponse> Recover(PlacementDriver& driver,
   for (const v1::SurvivingReplica& replica : request.replicas()) {
     recovery.replicas.push_back({nokv::FromProto(replica.region()), replica.is_changing()});
   }
-  ASSIGN_OR_RETURN(
-      const ReplacementPlan plan,
-      driver.ReplaceRegions({std::move(recovery), request.waited_ms(), request.is_dry_run()}));
+  ASSIGN_OR_RETURN(const ReplacementPlan plan,
+                   driver.replacer().ReplaceRegions(
+                       {std::move(recovery), request.waited_ms(), request.is_dry_run()}));
   v1::RecoverRegionsResponse response;
   response.set_awaited(plan.awaited);
   response.set_refusal(plan.refusal);
@@ -34,8 +34,9 @@ absl::StatusOr<v1::GiveUpRegionResponse> GiveUp(PlacementDriver& driver,
                                                 const v1::GiveUpRegionRequest& request) {
   RETURN_IF_ERROR(driver.CheckClusterId(request.cluster_id()));
   const GiveUpRequest lost{.region = request.region_id(), .key = request.key()};
-  ASSIGN_OR_RETURN(const ReplacementPlan plan,
-                   driver.ReplaceRegions({lost, request.waited_ms(), request.is_dry_run()}));
+  ASSIGN_OR_RETURN(
+      const ReplacementPlan plan,
+      driver.replacer().ReplaceRegions({lost, request.waited_ms(), request.is_dry_run()}));
   v1::GiveUpRegionResponse response;
   response.set_awaited(plan.awaited);
   if (plan.awaited.empty()) {

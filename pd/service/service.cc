@@ -145,7 +145,8 @@ absl::StatusOr<v1::HotResponse> FindHot(PlacementDriver& driver, const v1::HotRe
     return InvalidArgumentError("{} hot keys at once; at most {} are allowed", request.limit(),
                                 kHotSpotsMax);
   }
-  const HotSpots hot = driver.GetHot(request.limit() == 0 ? kHotSpotsDefault : request.limit());
+  const HotSpots hot =
+      driver.monitor().GetHot(request.limit() == 0 ? kHotSpotsDefault : request.limit());
   v1::HotResponse response;
   for (const HotKey& key : hot.most_read) Fill(key, response.add_most_read());
   for (const HotKey& key : hot.most_written) Fill(key, response.add_most_written());
@@ -160,7 +161,8 @@ absl::StatusOr<v1::HotResponse> FindHot(PlacementDriver& driver, const v1::HotRe
 absl::StatusOr<v1::SetRestoreResponse> ChangeRestore(PlacementDriver& driver,
                                                      const v1::SetRestoreRequest& request) {
   if (request.cluster_id() != 0) RETURN_IF_ERROR(driver.CheckClusterId(request.cluster_id()));
-  ASSIGN_OR_RETURN(const RestoreStatus status, driver.SetRestore(RestoreChangeFrom(request)));
+  ASSIGN_OR_RETURN(const RestoreStatus status,
+                   driver.backups().SetRestore(RestoreChangeFrom(request)));
   v1::SetRestoreResponse response;
   response.set_cluster_id(driver.cluster_id());
   if (status.restore.has_value()) Fill(*status.restore, response.mutable_restore());
@@ -282,7 +284,7 @@ void Service::JoinStore(v1::JoinStoreRequest request, Reply<v1::JoinStoreRespons
         if (request.cluster_id() != 0)
           RETURN_IF_ERROR(driver_.CheckClusterId(request.cluster_id()));
         const JoinRequest join{.identity = request.identity(), .address = request.address()};
-        ASSIGN_OR_RETURN(const StoreId id, driver_.JoinStore(join));
+        ASSIGN_OR_RETURN(const StoreId id, driver_.growth().JoinStore(join));
         v1::JoinStoreResponse response;
         response.set_cluster_id(driver_.cluster_id());
         response.set_store_id(id);
@@ -295,8 +297,8 @@ void Service::SetBorder(v1::SetBorderRequest request, Reply<v1::SetBorderRespons
       std::move(reply),
       [this, request = std::move(request)]() -> absl::StatusOr<v1::SetBorderResponse> {
         RETURN_IF_ERROR(driver_.CheckClusterId(request.cluster_id()));
-        RETURN_IF_ERROR(request.is_released() ? driver_.ReleaseBoundary(request.key())
-                                              : driver_.KeepBoundary(request.key()));
+        RETURN_IF_ERROR(request.is_released() ? driver_.growth().ReleaseBoundary(request.key())
+                                              : driver_.growth().KeepBoundary(request.key()));
         return v1::SetBorderResponse();
       });
 }
@@ -317,7 +319,7 @@ void Service::SetScheduling(v1::SetSchedulingRequest request, Reply<v1::Scheduli
       std::move(reply), [this, request = std::move(request)]() -> absl::StatusOr<v1::Scheduling> {
         RETURN_IF_ERROR(driver_.CheckClusterId(request.cluster_id()));
         ASSIGN_OR_RETURN(const SchedulingStatus scheduling,
-                         driver_.SetScheduling(SchedulingChangeFrom(request)));
+                         driver_.growth().SetScheduling(SchedulingChangeFrom(request)));
         v1::Scheduling response;
         Fill(scheduling, &response);
         return response;
@@ -342,7 +344,7 @@ void Service::NoteBackup(v1::NoteBackupRequest request, Reply<v1::NoteBackupResp
       std::move(reply),
       [this, request = std::move(request)]() -> absl::StatusOr<v1::NoteBackupResponse> {
         RETURN_IF_ERROR(driver_.CheckClusterId(request.cluster_id()));
-        RETURN_IF_ERROR(driver_.NoteBackup(BackupNoteFrom(request.backup())));
+        RETURN_IF_ERROR(driver_.backups().NoteBackup(BackupNoteFrom(request.backup())));
         return v1::NoteBackupResponse();
       });
 }
@@ -367,8 +369,9 @@ void Service::ChangeUsers(v1::ChangeUsersRequest request, Reply<v1::ChangeUsersR
         ASSIGN_OR_RETURN(const users::Change change, UserChangeFrom(request));
         std::vector<std::string> members;
         if (options_.members_without_tls) members = options_.members_without_tls();
-        ASSIGN_OR_RETURN(const uint64_t version,
-                         driver_.ChangeUsers(change, request.version(), std::move(members)));
+        ASSIGN_OR_RETURN(
+            const uint64_t version,
+            driver_.user_registry().ChangeUsers(change, request.version(), std::move(members)));
         v1::ChangeUsersResponse response;
         response.set_version(version);
         return response;

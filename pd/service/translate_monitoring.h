@@ -8,6 +8,7 @@
 #include "pd/monitor/gateway_list.h"
 #include "pd/monitor/overview.h"
 #include "pd/monitor/store_stop.h"
+#include "pd/monitor/tolerance_watch.h"
 #include "proto/pd.pb.h"
 
 #include <cstdint>

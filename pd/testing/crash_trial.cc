@@ -209,8 +209,8 @@ void Trial::CheckStores() {
 }
 
 void Trial::Join(uint64_t identity) {
-  const absl::StatusOr<StoreId> id =
-      driver_->JoinStore({.identity = identity, .address = fmt::format("new{}:1", identity)});
+  const absl::StatusOr<StoreId> id = driver_->growth().JoinStore(
+      {.identity = identity, .address = fmt::format("new{}:1", identity)});
   if (!id.ok()) return;
   for (const auto& [other, other_id] : told_.joined) {
     Require((other == identity) == (other_id == *id),
@@ -227,7 +227,7 @@ void Trial::Administer() {
       return Join(1 + random_.Uniform(3));
     case 2: {
       const uint64_t rate = told_.copy_bytes_per_second + kCopyBytesPerSecondMin;
-      if (driver_->SetScheduling({.copy_bytes_per_second = rate}).ok()) {
+      if (driver_->growth().SetScheduling({.copy_bytes_per_second = rate}).ok()) {
         told_.copy_bytes_per_second = rate;
       }
       return;
@@ -235,7 +235,7 @@ void Trial::Administer() {
     default:
       for (const Route& route : driver_->ScanRegions("", "", 1)) {
         const std::string key = route.region.start_key + "m";
-        if (driver_->KeepBoundary(key).ok()) told_.boundaries.insert(key);
+        if (driver_->growth().KeepBoundary(key).ok()) told_.boundaries.insert(key);
       }
   }
 }
@@ -246,7 +246,7 @@ void Trial::CheckPlans() {
       driver_->GetStats().scheduling.settings.copy_bytes_per_second >= told_.copy_bytes_per_second,
       "the copy rate is an older one");
   for (const std::string& key : std::exchange(told_.boundaries, {})) {
-    Require(!absl::IsFailedPrecondition(driver_->ReleaseBoundary(key)),
+    Require(!absl::IsFailedPrecondition(driver_->growth().ReleaseBoundary(key)),
             "a kept border is forgotten");
   }
   for (const auto& [identity, id] : told_.joined) Join(identity);
