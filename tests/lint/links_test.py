@@ -18,7 +18,7 @@ def load_tree():
     for folder, subfolders, names in os.walk(ROOT):
         subfolders[:] = [name for name in subfolders if not FOREIGN_FOLDER.fullmatch(name)]
         for path in (Path(folder, name) for name in names):
-            if path.is_file():
+            if path.is_file() and path.stat().st_size < 1 << 20:  # Larger files are data, not sources.
                 tree[str(path.relative_to(ROOT))] = path.read_text(encoding="utf-8", errors="replace")
     return tree
 
