@@ -75,7 +75,9 @@ void GatewayMembership::Advance(uint64_t elapsed_ms) {
   const bool is_behind = std::any_of(peers_.begin(), peers_.end(), [this](const auto& item) {
     return item.second.card.impairment() < own_.impairment() && Serves(item.first, item.second);
   });
-  behind_ms_ = is_behind ? behind_ms_ + step_ms : 0;
+  // Without descriptors a gateway can't connect to new peers, so it never gets their cards.
+  const bool may_be_behind = own_.impairment() == Impairment::kNoNewClients && HearsNoPeer();
+  behind_ms_ = is_behind || may_be_behind ? behind_ms_ + step_ms : 0;
   DecideOnSteppingAside();
   own_.is_leaving = has_left_ || steps_aside();
   Decide();
@@ -94,12 +96,11 @@ void GatewayMembership::DecideOnSteppingAside() {
   }
 }
 
-bool GatewayMembership::MayBeWorseOff() const {
+bool GatewayMembership::HearsNoPeer() const {
   const auto is_heard = [this](const auto& peer) {
     return now_ms_ < peer.second.heard_ms + kSilenceMs;
   };
-  return steps_aside() ||
-         (!listed_.empty() && std::none_of(peers_.begin(), peers_.end(), is_heard));
+  return !listed_.empty() && std::none_of(peers_.begin(), peers_.end(), is_heard);
 }
 
 SlotRange GatewayMembership::OwnSlots() const {

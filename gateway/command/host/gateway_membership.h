@@ -130,7 +130,7 @@ class GatewayMembership {
   bool is_cut_off() const { return steps_aside() && own_.impairment() >= Impairment::kBadService; }
 
   // True if a peer is better off, or may be, because this gateway hears none of its peers.
-  bool MayBeWorseOff() const;
+  bool MayBeWorseOff() const { return steps_aside() || HearsNoPeer(); }
 
   uint64_t highest_term() const { return highest_term_; }
 
@@ -146,6 +146,7 @@ class GatewayMembership {
   void DecideOnSteppingAside();
   void Decide();
   bool Serves(uint64_t id, const Peer& peer) const;
+  bool HearsNoPeer() const;
   bool MayClaim() const;
   void DivideSlots();
 

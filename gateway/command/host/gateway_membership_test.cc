@@ -91,6 +91,15 @@ TEST_CASE("a gateway with a fault steps aside only while a peer is better off", 
   CHECK(master.shards().size() == 2);
 }
 
+TEST_CASE("a gateway without descriptors steps aside for a peer that it can't hear",
+          "[membership]") {
+  Gateways gateways(2);
+  gateways.cuts.insert({2, 1});
+  gateways.memberships[2].NoteFaults(Impairment::kNoNewClients);
+  gateways.Run(10'000);
+  CHECK(gateways.Masters()[0] == 1);
+}
+
 TEST_CASE("clients that fill each master move it less and less often", "[roster]") {
   Gateways gateways(2);
   int moves = 0;
