@@ -113,11 +113,12 @@ absl::Status Raft::RequireLeader() const {
 void Raft::Tick(uint64_t ticks) {
   now_ += ticks;
   if (!failure_.ok()) return;
+  const bool has_timed_out = now_ >= election_due_ + election_delay_ + grace_;
   if (is_leader()) {
     TickLeader();
-  } else if (is_hurrying() && now_ >= hurry_due_ && now_ < election_due_ + election_delay_) {
+  } else if (is_hurrying() && now_ >= hurry_due_ && !has_timed_out) {
     Hurry();
-  } else if (now_ >= election_due_ + election_delay_) {
+  } else if (has_timed_out) {
     ResetElectionTimer();
     if (can_lead()) {
       // StartElection() fails while a configuration change is not applied. The next timeout tries
@@ -146,7 +147,7 @@ void Raft::SkipTicks(uint64_t ticks, absl::FunctionRef<uint64_t(PeerId)> silent_
 }
 
 uint64_t Raft::ticks_until_action() const {
-  uint64_t due = is_leader() ? heartbeat_due_ : election_due_ + election_delay_;
+  uint64_t due = is_leader() ? heartbeat_due_ : election_due_ + election_delay_ + grace_;
   if (is_hurrying() && hurry_due_ < hurry_until_) due = std::min(due, hurry_due_);
   if (transferee_ != kNobody) due = std::min(due, transfer_due_);
   return due > now_ ? due - now_ : 1;

@@ -141,6 +141,10 @@ class Raft {
   // first.
   void set_election_delay(uint64_t ticks) { election_delay_ = ticks; }
 
+  // Lengthens the election timeout, and a leader's wait for its quorum, for peers that are known to
+  // be slow. Leases, and elections after a lost connection, keep their times.
+  void set_grace(uint64_t ticks) { grace_ = ticks; }
+
   // Reports that recent messages to `peer` were lost, so that the leader probes the peer's log
   // again.
   void ReportUnreachable(PeerId peer);
@@ -339,6 +343,7 @@ class Raft {
   bool may_campaign_ = true;
   Term asked_term_ = 0;  // The term for which this peer was last asked to campaign.
   uint64_t election_delay_ = 0;
+  uint64_t grace_ = 0;
   PeerId leader_ = kNobody;
   bool needs_snapshot_ = false;  // From the leader's latest heartbeat.
   Index leader_commit_ = 0;      // The leader's commit index, from its heartbeats and appends.

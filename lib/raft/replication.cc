@@ -237,7 +237,7 @@ void Raft::TickLeader() {
   heartbeat_due_ = now_ + options_.heartbeat_ticks;
   if (options_.check_quorum) {
     const uint64_t heard = Reached([](const Progress& peer) { return peer.contact_tick; }, now_);
-    if (now_ - std::min(now_, heard) > options_.election_ticks) {
+    if (now_ - std::min(now_, heard) > options_.election_ticks + grace_) {
       BecomeFollower(term_, kNobody);
       return;
     }

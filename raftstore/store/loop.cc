@@ -71,6 +71,7 @@ bool Loop::EndRound() {
   }
   if (failure_.ok()) heartbeats_.SendUrgent();
   peers_.EndRound();
+  health_.EndRound();
   if (!failure_.ok() || !taken_.empty()) return false;
   return !peers_.touched().empty() || applier_.has_work() || lost_stores_.has_work();
 }
@@ -242,6 +243,7 @@ void Loop::RunEvery100Ms() {
   CollectGarbage();
   LearnTime();
   replicas_.OpenDelayed();
+  splitter_.ElectForChildren();
   incoming_.Run();
   merger_.Run();
   if (shared_.is_admitted) repair_.Run();
@@ -303,6 +305,7 @@ void Loop::CarryOut(const pd::v1::Order& order) {
 
 void Loop::TakeSplit(Peer& parent, const RegionMeta& child) {
   Peer* const peer = replicas_.TakeChild(parent, child);
+  splitter_.NoteChild(child.id, parent.region().id);
   parent.load.Narrow(parent.region());  // The child has taken its part.
   // The rows that differ may be in either half.
   if (peer != nullptr && parent.is_quarantined()) Quarantine(*peer);

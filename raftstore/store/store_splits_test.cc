@@ -42,6 +42,19 @@ TEST_CASE("both halves of a split accept writes without waiting for a timeout", 
   }
 }
 
+TEST_CASE("a child needs no timeout if its parent gets another leader", "[store][splits]") {
+  SplitCluster cluster;
+  const StoreId leader = cluster.Leader();
+  cluster.Filter([leader](StoreId from, StoreId, transport::Envelope& envelope) {
+    return from == leader && envelope.region == 2;
+  });
+  cluster.MustSplit(1, "m", 2);
+  cluster.node(leader).store->HandOver([](size_t) {});
+  const StoreId next = cluster.Leader(2);
+  CHECK(next == cluster.Leader(1));
+  CHECK(cluster.StatisticsOf(next).elections_after_timeout == 0);
+}
+
 TEST_CASE("a command for the child waits for its first election", "[store][splits]") {
   SplitCluster cluster;
   const StoreId leader = cluster.Leader();

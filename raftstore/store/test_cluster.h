@@ -57,8 +57,9 @@ class TestCluster {
     // Speed of the disk for background tasks, set before the store is opened. 0 for no limit.
     uint64_t disk_bytes_per_second = 0;
     std::unique_ptr<vfs::FaultFileSystem> slow_disk;
-    bool has_read = false;    // A background task has used the disk in this Settle().
-    bool is_reading = false;  // A background task is running.
+    bool has_read = false;     // A background task has used the disk in this Settle().
+    bool is_reading = false;   // A background task is running.
+    absl::Duration send_time;  // The next sending takes this long, and its round too.
     DiskSpace space = {.capacity_bytes = uint64_t{1} << 40, .available_bytes = uint64_t{1} << 39};
   };
 
@@ -142,7 +143,8 @@ class TestCluster {
                   .background = &node.background,
                   .readers = node.has_readers ? &node.readers : nullptr,
                   .send =
-                      [this, id](StoreId to, auto envelopes) {
+                      [this, id, &node](StoreId to, auto envelopes) {
+                        clock_.Advance(std::exchange(node.send_time, {}));
                         wire_.push_back({id, to, std::move(envelopes)});
                       },
                   .ask_for_copy =
@@ -250,8 +252,7 @@ class TestCluster {
   }
 
   void Pass(absl::Duration duration) {
-    const absl::Duration step = absl::Milliseconds(20);
-    for (absl::Duration passed; passed < duration; passed += step) {
+    for (absl::Duration passed, step = absl::Milliseconds(20); passed < duration; passed += step) {
       clock_.Advance(step);
       for (auto& [id, node] : nodes_) {
         if (node->store != nullptr) node->store->Tick();
@@ -485,14 +486,13 @@ inline StoreId LeaderOfBoth(TestCluster& cluster) {
   const StoreId first = cluster.Leader(1);
   const StoreId second = cluster.Leader(2);
   if (first == second) return first;
-  pd::v1::StoreHeartbeatResponse& reply = cluster.pd(second).store_reply;
-  pd::v1::Order& order = *reply.add_orders();
+  pd::v1::Order& order = *cluster.pd(second).store_reply.add_orders();
   order.set_region_id(2);
   order.mutable_epoch()->set_version(1);
   order.mutable_epoch()->set_conf_version(1);
   order.mutable_transfer_leader()->mutable_to()->set_id(20 + first);
   cluster.Pass(absl::Seconds(2));
-  reply.clear_orders();
+  cluster.pd(second).store_reply.clear_orders();
   REQUIRE(cluster.Leader(2) == first);
   return first;
 }

@@ -62,6 +62,28 @@ TEST_CASE("an unhealthy store leaves an election to a healthy one", "[store][hea
   }
 }
 
+TEST_CASE("a leader with long rounds may be silent for longer, but not for ever",
+          "[store][health]") {
+  TestCluster cluster;
+  const StoreId leader = cluster.Leader();
+  const auto survives_silence = [&](absl::Duration time) {
+    cluster.Isolate(leader);
+    cluster.Pass(time);
+    cluster.Rejoin(leader);
+    cluster.Pass(absl::Seconds(1));
+    return cluster.StatusOf(leader, 1)->may_evaluate;
+  };
+  cluster.node(leader).send_time = absl::Milliseconds(500);
+  cluster.Pass(absl::Seconds(1));
+  REQUIRE(survives_silence(absl::Seconds(3)));
+
+  SECTION("the grace period has a limit") { CHECK_FALSE(survives_silence(absl::Seconds(10))); }
+  SECTION("it ends after the overload") {
+    cluster.Pass(absl::Minutes(1));
+    CHECK_FALSE(survives_silence(absl::Seconds(3)));
+  }
+}
+
 TEST_CASE("a full leader stays if no new one could serve reads", "[store][health]") {
   TestCluster cluster;
   cluster.MustPut("k", "v");

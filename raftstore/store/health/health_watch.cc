@@ -16,6 +16,11 @@ constexpr int kRelayedStoresMax = 16;  // As in pd.proto.
 // A region accepts no writes during a transfer, so one that fails is not repeated at once.
 constexpr uint64_t kHandOverRetryNanos = 4'000'000'000;
 
+// A heartbeat and its reply wait for up to two rounds at each store, and the next rounds may take
+// twice as long.
+constexpr uint64_t kGraceRounds = 8;
+constexpr uint64_t kGraceTimeoutsMax = 3;
+
 }  // namespace
 
 bool HealthWatch::Receive(StoreId from, const transport::Envelope& signal) {
@@ -29,6 +34,7 @@ bool HealthWatch::Receive(StoreId from, const transport::Envelope& signal) {
   const Standing standing{.now = static_cast<Troubles>(message.log_term),
                           .recent = static_cast<Troubles>(message.commit)};
   shared_.health.NoteStanding(from, message.force ? std::optional(standing) : std::nullopt);
+  NoteGrace(from, message.hint);
   return true;
 }
 
@@ -48,6 +54,20 @@ bool HealthWatch::Run(bool has_sent_beats) {
   if (health.steps_aside()) HandOverSome();
   const std::vector<StoreId> missed = std::exchange(unreachable_, health.Unreachable());
   return has_changed || missed != unreachable_;
+}
+
+void HealthWatch::EndRound() {
+  const absl::Duration time =
+      absl::Nanoseconds(parts_.dependencies.clock.MonotonicNanos() - shared_.now_nanos);
+  if (time < shared_.options.tick) return;
+  NoteGrace(shared_.ident.store_id,
+            static_cast<uint64_t>(kGraceRounds * time / shared_.options.tick));
+  pings_due_nanos_ = 0;
+}
+
+void HealthWatch::NoteGrace(StoreId store, uint64_t ticks) {
+  shared_.health.NoteGrace(store,
+                           std::min(ticks, kGraceTimeoutsMax * shared_.options.election_ticks));
 }
 
 void HealthWatch::ChooseStores() {
@@ -85,8 +105,9 @@ void HealthWatch::Ping() {
 
 void HealthWatch::Send(StoreId to, transport::Signal signal) {
   const Standing& own = shared_.health.standing();
-  post_(to,
-        {.message = {.force = true, .log_term = own.now, .commit = own.recent}, .signal = signal});
+  const uint64_t grace = shared_.health.GraceOf(shared_.ident.store_id);
+  post_(to, {.message = {.force = true, .log_term = own.now, .commit = own.recent, .hint = grace},
+             .signal = signal});
 }
 
 // A sleeping leader wakes only if it has a successor.

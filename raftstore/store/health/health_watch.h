@@ -3,7 +3,7 @@
 //
 // A *ping* is a kQuestion with 0 in `sent_tick`, where questions for reads name a process. Its
 // kAnswer repeats the 0, so older programs answer it too. If `force` is set in either, `log_term`
-// and `commit` have `now` and `recent` of the sender's Standing.
+// and `commit` have `now` and `recent` of the sender's Standing, and `hint` has its grace period.
 //
 // Thread-safety: used only by the loop.
 #pragma once
@@ -36,11 +36,15 @@ class HealthWatch {
   // Returns true if PD should learn of a change.
   bool Run(bool has_sent_beats);
 
+  // Call at the end of each round. A long one earns the store a grace period.
+  void EndRound();
+
   // Adds the health to a heartbeat that has all other fields.
   void Complete(pd::v1::StoreHeartbeatRequest& request) const;
   void Take(const pd::v1::StoreHeartbeatResponse& reply);
 
  private:
+  void NoteGrace(StoreId store, uint64_t ticks);
   void ChooseStores();
   StoreHealth::Observation Look(uint64_t passed_ms);
   void Ping();

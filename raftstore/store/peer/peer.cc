@@ -112,6 +112,7 @@ bool Peer::CampaignsLate() const {
 
 void Peer::SetElectionDelay() {
   core_.raft->set_election_delay(CampaignsLate() ? 2 * shared_.options.election_ticks : 0);
+  core_.raft->set_grace(shared_.health.GraceOf(core_.region));
 }
 
 void Peer::NoteLostStores() {

@@ -101,6 +101,7 @@ void Peer::Wake() {
     if (DependsOn(member.store)) sleep_.untold.push_back(member.store);
   }
   sleep_.has_lost_leader = !core_.raft->is_leader() && !HasHeard(core_.raft->leader());
+  SetElectionDelay();
   core_.raft->SkipTicks(shared_.ticks - ticks_given_,
                         [this](raft::PeerId member) { return SilentTicksAsleep(member); });
   for (auto& [member, tick] : heard_ticks_) {

@@ -11,6 +11,9 @@ namespace {
 constexpr uint64_t kTroubleLastsMs = 2'500;
 constexpr uint64_t kTroubleLingersMs = 5'000;
 
+// Overload comes in bursts, so a grace period shrinks slowly: by one tick in this time.
+constexpr uint64_t kGraceDecayMs = 2'000;
+
 constexpr uint64_t kProbationMsMin = 10'000;
 constexpr uint64_t kProbationMsMax = 600'000;
 constexpr uint64_t kProbationFactor = 4;
@@ -58,6 +61,7 @@ void StoreHealth::NoteStanding(StoreId store, std::optional<Standing> standing) 
 
 void StoreHealth::Observe(Observation observation) {
   now_ms_ += observation.passed_ms;
+  std::erase_if(grace_ends_ms_, [this](const auto& end) { return end.second <= now_ms_; });
   if (observation.has_new_timestamp) timestamp_ms_ = now_ms_;
   const bool has_pd = now_ms_ - timestamp_ms_ < kSilentMs;
   faults_ = std::move(observation.faults);
@@ -106,6 +110,21 @@ void StoreHealth::NoteHandOver() {
   if (std::exchange(has_handed_over_, true)) return;
   probation_ms_ = std::clamp(probation_ms_ * kProbationFactor, kProbationMsMin, kProbationMsMax);
   probation_ends_ms_ = now_ms_ + probation_ms_;
+}
+
+void StoreHealth::NoteGrace(StoreId store, uint64_t ticks) {
+  if (ticks > GraceOf(store)) grace_ends_ms_[store] = now_ms_ + ticks * kGraceDecayMs;
+}
+
+uint64_t StoreHealth::GraceOf(StoreId store) const {
+  const auto end = grace_ends_ms_.find(store);
+  return end == grace_ends_ms_.end() ? 0 : (end->second - now_ms_) / kGraceDecayMs;
+}
+
+uint64_t StoreHealth::GraceOf(const Region& region) const {
+  uint64_t ticks = 0;
+  for (const nokv::Peer& peer : region.peers) ticks = std::max(ticks, GraceOf(peer.store));
+  return ticks;
 }
 
 std::vector<StoreId> StoreHealth::Unreachable() const {

@@ -56,6 +56,7 @@ class StoreHealth {
   void NoteStanding(StoreId store, std::optional<Standing> standing);  // Older programs have none.
   void Observe(Observation observation);
   void NoteHandOver();
+  void NoteGrace(StoreId store, uint64_t ticks);  // For this store too.
 
   // --- This store.
 
@@ -90,6 +91,10 @@ class StoreHealth {
 
   // --- Regions. `self` is this store.
 
+  // Returns the ticks by which Raft's timeouts are longer, because a store has had long rounds.
+  uint64_t GraceOf(const Region& region) const;
+  uint64_t GraceOf(StoreId store) const;
+
   // True if the voter here should let the others campaign first.
   bool ShouldCampaignLate(const Region& region, StoreId self) const;
 
@@ -118,6 +123,7 @@ class StoreHealth {
   uint64_t now_ms_ = 0;
   uint64_t timestamp_ms_ = 0;
   std::map<StoreId, Other> others_;
+  std::map<StoreId, uint64_t> grace_ends_ms_;
   std::array<Episode, 32> episodes_ = {};
   HealthFaults faults_;
   Standing own_;

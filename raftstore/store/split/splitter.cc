@@ -54,4 +54,17 @@ void Splitter::TakeBoundary(const Search& search,
   peer->ReportSoon();
 }
 
+void Splitter::ElectForChildren() {
+  std::erase_if(parents_, [this](const auto& ids) {
+    Peer* const child = parts_.peers.Find(ids.first);
+    const Peer* const parent = parts_.peers.Find(ids.second);
+    if (child == nullptr || parent == nullptr) return true;
+    raft::Raft& raft = child->raft();
+    if (raft.term() > raft::kBootstrapTerm || raft.role() != raft::Role::kFollower) return true;
+    if (!parent->raft().is_leader()) return false;
+    parts_.peers.Touch(*child);
+    return raft.Campaign().ok();
+  });
+}
+
 }  // namespace nokv::store

@@ -13,6 +13,7 @@
 #include "raftstore/store/replicas/replicas.h"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -26,6 +27,12 @@ class Splitter {
 
   // The caller has checked the order's epoch, and has touched the peer.
   void CarryOut(Peer& peer, const pd::v1::SplitRegion& order);
+
+  void NoteChild(RegionId child, RegionId parent) { parents_[child] = parent; }
+
+  // If a split was applied during a change of leader, no replica of the child has campaigned. The
+  // one beside the parent's new leader does so now. Call this several times a second.
+  void ElectForChildren();
 
  private:
   struct Search {
@@ -41,6 +48,7 @@ class Splitter {
   const StoreParts parts_;
   const Replicas& replicas_;
   std::set<RegionId> searching_;
+  std::map<RegionId, RegionId> parents_;  // For each child before its first election.
 };
 
 }  // namespace nokv::store
