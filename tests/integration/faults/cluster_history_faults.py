@@ -15,12 +15,18 @@ CALM_SECONDS = (0.3, 1.2)  # Between two faults.
 SHARE_OF_PAIRS = 0.3  # Share of faults that come in pairs, if they may overlap.
 
 
-def harass(cluster, faults, seconds, rng, tell, overlapping=False):
-    """Injects one fault after the other for `seconds`, each kind equally often. All are healed at
-    the end. RuntimeError if a process ended that no fault has killed."""
+def for_at_least(seconds, has_done_enough):
+    """Returns a `goes_on` for harass(). Random faults can keep a majority down for a whole round, so
+    it gets up to a minute more, until the clients have done enough to prove something."""
     end = time.monotonic() + seconds
+    return lambda: time.monotonic() < end + (0 if has_done_enough() else 60)
+
+
+def harass(cluster, faults, goes_on, rng, tell, overlapping=False):
+    """Injects one fault after the other while `goes_on()`, each kind equally often. All are healed
+    at the end. RuntimeError if a process ended that no fault has killed."""
     left = []
-    while time.monotonic() < end:
+    while goes_on():
         cluster.check()  # Before a fault restarts it.
         with contextlib.ExitStack() as active:
             for _ in range(2 if overlapping and rng.random() < SHARE_OF_PAIRS else 1):

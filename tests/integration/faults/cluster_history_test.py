@@ -84,6 +84,9 @@ class Round:
     def count(self, outcome):
         return sum(client.outcomes[outcome] for client in [*self.clients, *self.readers])
 
+    def has_enough_answers(self):
+        return self.count("ok") > ANSWERS_MIN
+
     def files(self):
         return [client.path for client in [*self.clients, *self.readers]]
 
@@ -127,7 +130,8 @@ class Case(cluster_case.BaseCase):
                 folder = os.path.join(self.folder, f"round-{number}")
                 with Round(cluster, folder, f"{SEED}/{number}") as clients_of_round:
                     with cluster.reshaper(clients_of_round.borders, f"{SEED}/{number}") as reshaper:
-                        faults.harass(cluster, kinds, ROUND_SECONDS, self.rng, self.tell, overlapping)
+                        goes_on = faults.for_at_least(ROUND_SECONDS, clients_of_round.has_enough_answers)
+                        faults.harass(cluster, kinds, goes_on, self.rng, self.tell, overlapping)
                     seconds = cluster.wait_until_it_serves(SERVE_SECONDS)
                 self.changes.update(reshaper.counts)
                 self.tell(f"{dict(reshaper.counts)}; every region serves {seconds:.2f} s after the "

@@ -74,9 +74,11 @@ class Histories(unittest.TestCase):
         for worker in workers:
             worker.start()
         kinds = [*faults.KILLS, *faults.PAUSES, *faults.STALLS]
+        goes_on = faults.for_at_least(
+            ROUND_SECONDS, lambda: sum(worker.outcomes["committed"] for worker in workers) > COMMITS_MIN)
         with cluster.reshaper([*clients.ACCOUNTS, *clients.LISTS, *clients.ROWS],
                               self.rng.random()) as reshaper:
-            faults.harass(cluster, kinds + (faults.PARTITIONS if NETWORK else []), ROUND_SECONDS,
+            faults.harass(cluster, kinds + (faults.PARTITIONS if NETWORK else []), goes_on,
                           self.rng, self.tell)
         self.changes.update(reshaper.counts)
         self.tell(str(dict(reshaper.counts)))
