@@ -156,9 +156,10 @@ nokv_cluster_test_long(job_queues_bulk_test)
 nokv_cluster_test_long(redis_failover_test)
 nokv_cluster_test_long(redis_import_test)
 nokv_cluster_test_long(redis_follow_test)
+nokv_cluster_test(overload_test)
 nokv_cluster_test_long(overload_test)
 # It takes all CPUs, and other tests would fail beside it.
-set_tests_properties(overload_test_long PROPERTIES RUN_SERIAL ON)
+set_tests_properties(overload_test overload_test_long PROPERTIES RUN_SERIAL ON)
 nokv_cluster_test_long(redis_cluster_sizes_test)
 nokv_cluster_test_long(redis_cluster_large_values_test)
 set_tests_properties(job_queues_bulk_test_long redis_cluster_large_values_test_long
