@@ -25,7 +25,7 @@ install(EXPORT nokvTargets NAMESPACE nokv:: DESTINATION ${package_dir})
 file(GLOB public_headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/engine/*.h)
 list(REMOVE_ITEM public_headers ${PROJECT_SOURCE_DIR}/engine/c.h)
 install(FILES ${public_headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/nokv/engine)
-set(interface_headers check.h clock.h executor.h mutex.h random.h status.h)
+set(interface_headers call_results.h check.h clock.h executor.h mutex.h random.h status.h)
 list(TRANSFORM interface_headers PREPEND ${PROJECT_SOURCE_DIR}/engine/base/)
 install(FILES ${interface_headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/nokv/engine/base)
 install(FILES ${PROJECT_SOURCE_DIR}/engine/vfs/file_system.h

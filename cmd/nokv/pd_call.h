@@ -4,10 +4,10 @@
 #pragma once
 
 #include "cmd/nokv/command.h"
+#include "engine/base/call_results.h"
 #include "engine/base/executor.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 
-#include <future>
 #include <memory>
 #include <string>
 #include <utility>
@@ -51,11 +51,9 @@ class PdCaller {
   template <typename Request, typename Response>
   absl::StatusOr<Response> Call(void (pd::PdClient::*call)(Request, pd::Done<Response>),
                                 Request request) {
-    std::promise<absl::StatusOr<Response>> answer;
-    (client_.*call)(std::move(request), [&answer](absl::StatusOr<Response> response) {
-      answer.set_value(std::move(response));
-    });
-    return answer.get_future().get();
+    const CallResults<absl::StatusOr<Response>> answer;
+    (client_.*call)(std::move(request), answer.callback());
+    return answer.Await();
   }
 
  private:

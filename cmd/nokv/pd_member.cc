@@ -3,6 +3,7 @@
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/pd_member_text.h"
+#include "engine/base/call_results.h"
 #include "engine/base/clock.h"
 #include "engine/vfs/file_system.h"
 #include "ops/health/member_health.h"
@@ -14,7 +15,6 @@
 #include <nlohmann/json.hpp>
 
 #include <cstdio>
-#include <future>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -102,21 +102,21 @@ absl::Status RemovePdMember(const MemberFlags& flags) {
 // Two groups that both run would give out the same timestamps.
 absl::Status CheckGroupHasEnded(const pd::Survivor& survivor) {
   const auto& members = survivor.roster.members();
-  std::vector<std::promise<bool>> answers(static_cast<size_t>(members.size()));
+  std::vector<CallResults<bool>> answers(static_cast<size_t>(members.size()));
   pd::GrpcMemberNetwork network(SystemClock(), net::Poller::OfCalls());
   pd::v1::MemberRequest request;
   request.mutable_members();
   for (int i = 0; i < members.size(); ++i) {
     network.Call(members[i].address(), request, kSurvivorAnswerTime,
-                 [&survivor, answer = &answers[static_cast<size_t>(i)]](const auto& response) {
+                 [&survivor, answer = answers[static_cast<size_t>(i)]](const auto& response) {
                    // A member that requires TLS refuses this call.
-                   answer->set_value(response.ok()
-                                         ? response->members().cluster_id() == survivor.cluster_id
-                                         : absl::IsUnauthenticated(response.status()));
+                   answer.Put(response.ok()
+                                  ? response->members().cluster_id() == survivor.cluster_id
+                                  : absl::IsUnauthenticated(response.status()));
                  });
   }
   for (int i = 0; i < members.size(); ++i) {
-    if (!answers[static_cast<size_t>(i)].get_future().get()) continue;
+    if (!answers[static_cast<size_t>(i)].Await()) continue;
     return WithHint(
         FailedPreconditionError("a member of this cluster still runs at {}; nothing was changed",
                                 members[i].address()),

@@ -1,5 +1,6 @@
 #include "cmd/pd/metrics.h"
 
+#include "engine/base/call_results.h"
 #include "engine/base/clock.h"
 #include "ops/daemon/metrics.h"
 #include "ops/daemon/process_health.h"
@@ -13,8 +14,6 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
-#include <future>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -298,17 +297,14 @@ void AddStoreFaults(const pd::v1::StatusResponse& status, Families& out) {
 
 // Adds the answers of `nokv status` that no other metric has, so that a dashboard need not judge.
 void AddAnswers(pd::Member& member, const pd::v1::MembersResponse& view, Families& out) {
-  using Status = absl::StatusOr<pd::v1::StatusResponse>;
-  const auto promise = std::make_shared<std::promise<Status>>();
-  std::future<Status> future = promise->get_future();
+  const CallResults<absl::StatusOr<pd::v1::StatusResponse>> answer;
   pd::v1::StatusRequest request;
   request.set_lists_gateways(true);
-  member.Call(&pd::Service::GetStatus, std::move(request),
-              [promise](Status status) { promise->set_value(std::move(status)); });
+  member.Call(&pd::Service::GetStatus, std::move(request), answer.callback());
   // The call waits only if this member has just lost its leadership.
-  if (future.wait_for(std::chrono::seconds(1)) != std::future_status::ready) return;
-  const Status status = future.get();
-  if (!status.ok()) return;
+  const auto arrived = answer.Take(absl::Seconds(1));
+  if (arrived.empty() || !arrived.front().ok()) return;
+  const auto& status = arrived.front();
   const health::Summary judged = health::Judge(*status, view, SystemClock().WallMillis());
   out.push_back(daemon::Gauge(
       {"nokv_pd_health_level", "0 if all is well, 1 with a warning, 2 a problem, 3 an outage"},

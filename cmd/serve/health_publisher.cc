@@ -1,13 +1,13 @@
 #include "cmd/serve/health_publisher.h"
 
 #include "cmd/serve/readiness.h"
+#include "engine/base/call_results.h"
 #include "engine/base/executor.h"
 #include "lib/net/grpc/poller.h"
 
 #include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
-#include <atomic>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -57,7 +57,7 @@ void HealthPublisher::WatchProblems() {
 void HealthPublisher::ReportLoopFailure(const pd::GrpcPdClient& pd) {
   std::optional<pd::v1::StoreHeartbeatRequest> heartbeat = failure_reporter_.Look();
   if (!heartbeat.has_value()) return;
-  std::atomic<bool> has_ended = false;
+  const CallResults<absl::StatusOr<pd::v1::StoreHeartbeatResponse>> answer;
   const std::unique_ptr<Executor> executor = NewThreadPool(1);
   pd::GrpcPdClient client({.address = pd_address_,
                            .cluster_id = heartbeat->cluster_id(),
@@ -65,8 +65,8 @@ void HealthPublisher::ReportLoopFailure(const pd::GrpcPdClient& pd) {
                            .remembered_members = {pd.address()},
                            .credentials = store_security_.credentials()},
                           *executor, clock_, net::Poller::OfCalls());
-  client.StoreHeartbeat(*std::move(heartbeat), [&](const auto&) { has_ended = true; });
-  while (!has_ended) clock_.SleepFor(absl::Milliseconds(10));
+  client.StoreHeartbeat(*std::move(heartbeat), answer.callback());
+  answer.Await().IgnoreError();
 }
 
 absl::Status HealthPublisher::CheckReady() {

@@ -1,6 +1,6 @@
 #include "cmd/serve/round_executor.h"
 
-#include "engine/base/mutex.h"
+#include "engine/base/call_results.h"
 
 #include <algorithm>
 #include <utility>
@@ -30,16 +30,9 @@ void RoundExecutor::Submit(Priority priority, Task task) {
 }
 
 void WaitFor(Executor& executor) {
-  Mutex mutex;
-  CondVar has_passed;
-  bool is_over = false;
-  executor.Submit(Priority::kLow, [&] {
-    MutexLock lock(mutex);
-    is_over = true;
-    has_passed.SignalAll();
-  });
-  MutexLock lock(mutex);
-  while (!is_over) has_passed.Wait(mutex);
+  const CallResults<bool> passed;
+  executor.Submit(Priority::kLow, [passed] { passed.Put(true); });
+  passed.Await();
 }
 
 }  // namespace nokv::serve

@@ -1,12 +1,10 @@
 // The snapshots of a cluster: scans at one timestamp, which is protected from garbage collection.
-#include "engine/base/mutex.h"
+#include "engine/base/call_results.h"
 #include "gateway/backend/snapshot.h"
 #include "gateway/cluster/cluster_backend.h"
 #include "gateway/cluster/key_scan.h"
 
-#include <chrono>
 #include <memory>
-#include <optional>
 #include <utility>
 
 namespace nokv::cluster {
@@ -14,39 +12,17 @@ namespace {
 
 // A page waits this long for a region without a leader. No client's command depends on it.
 constexpr absl::Duration kSnapshotPageTimeout = absl::Minutes(1);
-constexpr std::chrono::milliseconds kCancelPeriod(50);
+constexpr absl::Duration kCancelPeriod = absl::Milliseconds(50);
 
-// An answer of the cluster. It may arrive when nobody waits for it any more.
 template <typename T>
-class LateAnswer {
- public:
-  client::Done<T> callback() const {
-    return [box = box_](absl::StatusOr<T> answer) {
-      MutexLock lock(box->mutex);
-      box->answer = std::move(answer);
-      box->has_arrived.SignalOne();
-    };
+T AwaitUnlessCancelled(const CallResults<T>& answer, Executor& executor,
+                       const std::atomic<bool>& is_cancelled) {
+  while (!is_cancelled.load()) {
+    auto arrived = answer.Take(kCancelPeriod, &executor);
+    if (!arrived.empty()) return std::move(arrived.front());
   }
-
-  absl::StatusOr<T> Await(Executor& executor, const std::atomic<bool>& is_cancelled) const {
-    Box& box = *box_;
-    for (bool may_sleep = false; !is_cancelled.load(); may_sleep = !executor.HelpOnce()) {
-      MutexLock lock(box.mutex);
-      if (!box.answer && may_sleep) box.has_arrived.WaitFor(box.mutex, kCancelPeriod);
-      if (box.answer) return *std::move(box.answer);
-    }
-    return absl::CancelledError("the snapshot is no longer wanted");
-  }
-
- private:
-  struct Box {
-    Mutex mutex;
-    CondVar has_arrived;
-    std::optional<absl::StatusOr<T>> answer ABSL_GUARDED_BY(mutex);
-  };
-
-  std::shared_ptr<Box> box_ = std::make_shared<Box>();
-};
+  return absl::CancelledError("the snapshot is no longer wanted");
+}
 
 class ClusterSnapshot final : public backend::Snapshot {
  public:
@@ -64,7 +40,7 @@ class ClusterSnapshot final : public backend::Snapshot {
 
  private:
   PendingPage Scan(const Range& range) override {
-    const LateAnswer<client::ScanPage> answer;
+    const CallResults<absl::StatusOr<client::ScanPage>> answer;
     client_.Scan({.start = range.start,
                   .end = range.end,
                   .is_reverse = range.is_reverse,
@@ -76,7 +52,8 @@ class ClusterSnapshot final : public backend::Snapshot {
                   .page_time = kPageTime},
                  answer.callback());
     return [this, answer]() -> absl::StatusOr<Page> {
-      ASSIGN_OR_RETURN(client::ScanPage scanned, answer.Await(executor_, is_unwanted_));
+      ASSIGN_OR_RETURN(client::ScanPage scanned,
+                       AwaitUnlessCancelled(answer, executor_, is_unwanted_));
       return ToPage(std::move(scanned));
     };
   }
@@ -103,9 +80,9 @@ class ClusterSnapshot final : public backend::Snapshot {
 
 absl::StatusOr<std::shared_ptr<backend::Snapshot>> ClusterBackend::OpenSnapshot(
     const std::atomic<bool>& is_cancelled) {
-  const LateAnswer<mvcc::Timestamp> answer;
+  const CallResults<absl::StatusOr<mvcc::Timestamp>> answer;
   context_.client.GetTimestamp(context_.options.command_timeout, answer.callback());
-  ASSIGN_OR_RETURN(const mvcc::Timestamp at, answer.Await(executor_, is_cancelled));
+  ASSIGN_OR_RETURN(const mvcc::Timestamp at, AwaitUnlessCancelled(answer, executor_, is_cancelled));
   return std::make_shared<ClusterSnapshot>(context_.client, executor_, at, is_cancelled);
 }
 

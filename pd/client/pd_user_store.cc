@@ -1,9 +1,9 @@
 #include "pd/client/pd_user_store.h"
 
+#include "engine/base/call_results.h"
 #include "engine/base/mutex.h"
 #include "lib/auth/users/refusal.h"
 
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -15,21 +15,9 @@ using SharedUsers = std::shared_ptr<const users::UserSet>;
 template <typename Request, typename Response>
 absl::StatusOr<Response> CallAndWait(PdClient& pd, void (PdClient::*call)(Request, Done<Response>),
                                      Request request) {
-  struct Slot {
-    Mutex mutex;
-    CondVar filled;
-    std::optional<absl::StatusOr<Response>> answer ABSL_GUARDED_BY(mutex);
-  };
-
-  const auto slot = std::make_shared<Slot>();
-  (pd.*call)(std::move(request), [slot](absl::StatusOr<Response> answer) {
-    MutexLock lock(slot->mutex);
-    slot->answer = std::move(answer);
-    slot->filled.SignalAll();
-  });
-  MutexLock lock(slot->mutex);
-  while (!slot->answer.has_value()) slot->filled.Wait(slot->mutex);
-  return *std::move(slot->answer);
+  const CallResults<absl::StatusOr<Response>> answer;
+  (pd.*call)(std::move(request), answer.callback());
+  return answer.Await();
 }
 
 // Keeps the accounts of unchanged users also after a complete answer, so that their open

@@ -6,7 +6,7 @@
 // Thread-safety: see the members.
 #pragma once
 
-#include "engine/base/mutex.h"
+#include "engine/base/call_results.h"
 #include "engine/vfs/mem_file_system.h"
 #include "lib/auth/authn/guard.h"
 #include "pd/client/grpc/grpc_pd_client.h"
@@ -22,7 +22,6 @@
 #include <functional>
 #include <memory>
 #include <netinet/in.h>
-#include <optional>
 #include <string>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -142,21 +141,9 @@ struct TestPd {
 template <typename Request, typename Response>
 absl::StatusOr<Response> Await(PdClient& client, void (PdClient::*call)(Request, Done<Response>),
                                Request request) {
-  struct Answer {
-    Mutex mutex;
-    CondVar changed;
-    std::optional<absl::StatusOr<Response>> response;
-  };
-
-  const auto answer = std::make_shared<Answer>();
-  (client.*call)(std::move(request), [answer](absl::StatusOr<Response> response) {
-    MutexLock lock(answer->mutex);
-    answer->response = std::move(response);
-    answer->changed.SignalAll();
-  });
-  MutexLock lock(answer->mutex);
-  while (!answer->response.has_value()) answer->changed.Wait(answer->mutex);
-  return *std::move(answer->response);
+  const CallResults<absl::StatusOr<Response>> answer;
+  (client.*call)(std::move(request), answer.callback());
+  return answer.Await();
 }
 
 }  // namespace nokv::pd

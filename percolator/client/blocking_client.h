@@ -3,10 +3,9 @@
 // Thread-safety: safe.
 #pragma once
 
-#include "engine/base/mutex.h"
+#include "engine/base/call_results.h"
 #include "percolator/client/client.h"
 
-#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -17,27 +16,9 @@ namespace nokv::client {
 // single-threaded tests, this function runs its tasks.
 template <typename T, typename Start>
 absl::StatusOr<T> Await(Executor& executor, Start&& start) {
-  struct Mailbox {
-    Mutex mutex;
-    CondVar is_there;
-    std::optional<absl::StatusOr<T>> answer ABSL_GUARDED_BY(mutex);
-  };
-
-  const auto mailbox = std::make_shared<Mailbox>();
-  start([mailbox](absl::StatusOr<T> answer) {
-    MutexLock lock(mailbox->mutex);
-    mailbox->answer = std::move(answer);
-    mailbox->is_there.SignalOne();
-  });
-  while (true) {
-    {
-      MutexLock lock(mailbox->mutex);
-      if (mailbox->answer) return *std::move(mailbox->answer);
-    }
-    if (executor.HelpOnce()) continue;
-    MutexLock lock(mailbox->mutex);
-    while (!mailbox->answer) mailbox->is_there.Wait(mailbox->mutex);
-  }
+  const CallResults<absl::StatusOr<T>> answer;
+  start(answer.callback());
+  return answer.Await(&executor);
 }
 
 class BlockingClient {

@@ -3,9 +3,8 @@
 // Thread-safety: none.
 #pragma once
 
+#include "engine/base/call_results.h"
 #include "lib/net/grpc/dialer.h"
-
-#include <future>
 
 namespace nokv::net {
 
@@ -20,9 +19,9 @@ class TestDialer {
   }
 
   Connected Dial(absl::Duration timeout = absl::InfiniteDuration()) {
-    const auto result = std::make_shared<std::promise<Connected>>();
-    dialer_.Dial(timeout, [result](const Connected& channel) { result->set_value(channel); });
-    return result->get_future().get();
+    const CallResults<Connected> result;
+    dialer_.Dial(timeout, result.callback());
+    return result.Await();
   }
 
   std::shared_ptr<grpc::Channel> Get() { return Dial().value(); }

@@ -1,7 +1,7 @@
 #include "ops/backup/cluster/batch_writer.h"
 
+#include "engine/base/call_results.h"
 #include "engine/base/mutex.h"
-#include "ops/backup/cluster/mailbox.h"
 #include "percolator/client/cause.h"
 #include "percolator/client/client.h"
 
@@ -60,7 +60,7 @@ class BatchWriter::Attempts : public std::enable_shared_from_this<Attempts> {
  public:
   explicit Attempts(client::Client& client) : client_(client) {}
 
-  Mailbox<Result>& results() { return results_; }
+  CallResults<Result>& results() { return results_; }
 
   void Begin(CommitId id, std::vector<Mutation> mutations) {
     client_.GetTimestamp(
@@ -89,7 +89,7 @@ class BatchWriter::Attempts : public std::enable_shared_from_this<Attempts> {
   }
 
   client::Client& client_;
-  Mailbox<Result> results_;
+  CallResults<Result> results_;
   Mutex mutex_;
   bool is_stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };
@@ -144,7 +144,7 @@ void BatchWriter::Start(uint64_t batch, std::vector<Mutation> mutations,
 }
 
 absl::Status BatchWriter::AwaitResults() {
-  const std::vector<Result> results = attempts_->results().Await(calls_.access().executor);
+  const std::vector<Result> results = calls_.Poll(attempts_->results());
   return results.empty() ? calls_.progress().Advance(0) : Settle(results);
 }
 

@@ -3,6 +3,7 @@
 // Thread-safety: see each class.
 #pragma once
 
+#include "engine/base/call_results.h"
 #include "ops/backup/cluster/cluster_access.h"
 #include "ops/backup/rows/progress.h"
 #include "pd/client/pd_client.h"
@@ -57,6 +58,12 @@ class ClusterCalls {
 
   // Sleeps before the next attempt. Cancelled if the user wants the work to stop.
   absl::Status Pause() const;
+
+  // Waits only briefly for a result, so that the caller notices when the user wants to stop.
+  template <typename T>
+  std::vector<T> Poll(const CallResults<T>& results) const {
+    return results.Take(absl::Milliseconds(200), &access_.executor);
+  }
 
   template <typename Request, typename Response>
   absl::StatusOr<Response> Call(void (pd::PdClient::*call)(Request, pd::Done<Response>),

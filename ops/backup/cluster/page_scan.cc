@@ -1,11 +1,10 @@
 #include "ops/backup/cluster/page_scan.h"
 
+#include "engine/base/call_results.h"
 #include "gateway/backend/key_encoding.h"
-#include "ops/backup/cluster/mailbox.h"
 #include "percolator/client/cause.h"
 #include "percolator/client/client.h"
 
-#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,7 +30,7 @@ class PageReader {
   absl::StatusOr<client::ScanPage> Await() {
     const Stopwatch trouble(calls_.access().clock);
     while (true) {
-      std::vector<Answer> answers = answers_->Await(calls_.access().executor);
+      std::vector<Answer> answers = calls_.Poll(answers_);
       if (answers.empty()) {
         RETURN_IF_ERROR(calls_.progress().Advance(0));
         continue;
@@ -60,22 +59,20 @@ class PageReader {
     if (!options_.at.has_value()) {
       ASSIGN_OR_RETURN(at, calls_.GetTimestamp());
     }
-    calls_.access().client.Scan(
-        {.start = start_,
-         .end = options_.range.end,
-         .is_keys_only = options_.is_keys_only,
-         .at = at,
-         .rows_max = kPageRowsMax,
-         .bytes_max = kPageBytesMax,
-         .page_time = kPageTime},
-        [answers = answers_](Answer answer) { answers->Put(std::move(answer)); });
+    calls_.access().client.Scan({.start = start_,
+                                 .end = options_.range.end,
+                                 .is_keys_only = options_.is_keys_only,
+                                 .at = at,
+                                 .rows_max = kPageRowsMax,
+                                 .bytes_max = kPageBytesMax,
+                                 .page_time = kPageTime},
+                                answers_.callback());
     return absl::OkStatus();
   }
 
   const ClusterCalls& calls_;
   const PageScanOptions& options_;
-  // Shared, because a scan may end before its next page has arrived.
-  const std::shared_ptr<Mailbox<Answer>> answers_ = std::make_shared<Mailbox<Answer>>();
+  const CallResults<Answer> answers_;
   std::string start_;
 };
 

@@ -1,11 +1,10 @@
 #include "ops/backup/cluster/restore_regions.h"
 
+#include "engine/base/call_results.h"
 #include "engine/base/crc32c.h"
-#include "ops/backup/cluster/mailbox.h"
 
 #include <algorithm>
 #include <deque>
-#include <memory>
 #include <set>
 #include <utility>
 
@@ -31,7 +30,7 @@ bool TakesReplicas(const pd::v1::StoreStatus& store) {
 absl::Status ChangeBoundaries(const ClusterCalls& calls, std::deque<std::string> keys,
                               BoundaryChange change) {
   using Answer = std::pair<std::string, absl::Status>;
-  const auto answers = std::make_shared<Mailbox<Answer>>();
+  const CallResults<Answer> answers;
   Stopwatch silence(calls.access().clock);
   absl::Status failure;
   for (size_t in_flight = 0; !keys.empty() || in_flight > 0;) {
@@ -42,11 +41,11 @@ absl::Status ChangeBoundaries(const ClusterCalls& calls, std::deque<std::string>
       calls.access().pd.SetBorder(
           std::move(request),
           [answers, key = keys.front()](const absl::StatusOr<pd::v1::SetBorderResponse>& response) {
-            answers->Put({key, response.status()});
+            answers.Put({key, response.status()});
           });
     }
     bool must_pause = false;
-    for (auto& [key, status] : answers->Await(calls.access().executor)) {
+    for (auto& [key, status] : calls.Poll(answers)) {
       --in_flight;
       if (status.ok() || absl::IsFailedPrecondition(status)) {
         silence.Restart();
