@@ -5,9 +5,9 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
+#include "engine/base/task_group.h"
 #include "pd/group/member_options.h"
 #include "pd/group/replica.h"
-#include "pd/server/task_group.h"
 #include "pd/storage/pd_storage.h"
 
 #include <absl/functional/function_ref.h>

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "engine/base/mutex.h"
+#include "engine/base/task_group.h"
 #include "pd/group/address_probe.h"
 #include "pd/group/bootstrap_guard.h"
 #include "pd/group/group.h"
@@ -17,7 +18,6 @@
 #include "pd/group/member_users.h"
 #include "pd/group/retired_leader_states.h"
 #include "pd/group/router.h"
-#include "pd/server/task_group.h"
 #include "pd/service/heartbeat_session.h"
 
 #include <atomic>

@@ -2,7 +2,7 @@
 # translates.
 nokv_library(pd
   SOURCES backups.cc garbage_collection.cc growth.cc monitoring.cc
-          placement_driver.cc repair.cc saving.cc scheduling.cc task_group.cc unsaved_plans.cc
+          placement_driver.cc repair.cc saving.cc scheduling.cc unsaved_plans.cc
           user_registry.cc replacing.cc shared_state.cc
   DEPS nokv::base nokv::pd_gc nokv::pd_model nokv::pd_id nokv::pd_tso nokv::pd_schedule nokv::pd_storage
        nokv::pd_monitor nokv::users)
@@ -10,5 +10,4 @@ nokv_library(pd
 nokv_test(pd_server_test
   SOURCES cluster_version_test.cc garbage_collection_test.cc growth_test.cc known_faults_test.cc
           old_directory_test.cc placement_driver_test.cc repair_test.cc replacing_test.cc
-          task_group_test.cc
   DEPS nokv::pd nokv::vfs SANITIZE thread)

@@ -13,8 +13,8 @@
 #pragma once
 
 #include "engine/base/executor.h"
+#include "engine/base/task_group.h"
 #include "pd/server/placement_driver.h"
-#include "pd/server/task_group.h"
 #include "proto/pd.pb.h"
 
 #include <atomic>

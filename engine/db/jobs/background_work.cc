@@ -1,7 +1,7 @@
 #include "engine/db/jobs/background_work.h"
 
 #include "engine/base/fork.h"
-#include "engine/db/state/wait.h"
+#include "engine/base/wait.h"
 #include "engine/lsm/small_files.h"
 
 #include <utility>

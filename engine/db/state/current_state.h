@@ -10,8 +10,8 @@
 
 #include "engine/base/executor.h"
 #include "engine/base/mutex.h"
+#include "engine/base/wait.h"
 #include "engine/db/state/read_state.h"
-#include "engine/db/state/wait.h"
 #include "engine/db/state/write_throttle.h"
 #include "engine/lsm/version.h"
 

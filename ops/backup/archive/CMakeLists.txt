@@ -1,7 +1,6 @@
 # The files of a cluster's backups.
 nokv_library(backup_archive
   SOURCES archive.cc archive_format.cc archived_rows.cc divide_rows.cc part_boundaries.cc part_files.cc
-          task_group.cc
   DEPS nokv::backup_rows nokv::base nokv::vfs absl::flat_hash_set
   PRIVATE_DEPS OpenSSL::Crypto PkgConfig::XXHASH PkgConfig::ZSTD)
 

@@ -1,6 +1,6 @@
 #include "ops/backup/archive/archived_rows.h"
 
-#include "ops/backup/archive/task_group.h"
+#include "ops/backup/rows/background_job.h"
 
 #include <algorithm>
 #include <span>
@@ -30,7 +30,7 @@ std::string ArchivedRows::Fingerprint() const {
 }
 
 absl::Status ArchivedRows::Verify(HashSet& checked, Executor& executor, Progress& progress) const {
-  TaskGroup tasks(executor);
+  BackgroundJob tasks(executor);
   const auto check_page = [&](const PartRef& page) -> absl::Status {
     ASSIGN_OR_RETURN(const std::vector<PartRef> parts, parts_.ReadPage(page));
     for (const PartRef& part : parts) {

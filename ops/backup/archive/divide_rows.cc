@@ -2,7 +2,7 @@
 
 #include "engine/base/mutex.h"
 #include "ops/backup/archive/part_boundaries.h"
-#include "ops/backup/archive/task_group.h"
+#include "ops/backup/rows/background_job.h"
 
 #include <deque>
 #include <optional>
@@ -32,7 +32,7 @@ struct Piece {
 // Hands out the spans, and collects their parts into pages in the order of the keys.
 class PageBuilder {
  public:
-  PageBuilder(size_t spans, PartWriter& writer, TaskGroup& tasks)
+  PageBuilder(size_t spans, PartWriter& writer, BackgroundJob& tasks)
       : spans_(spans), writer_(writer), tasks_(tasks) {}
 
   // Returns nothing if all spans are taken. Each span needs a call of FinishSpan().
@@ -117,7 +117,7 @@ class PageBuilder {
 
   const size_t spans_;
   PartWriter& writer_;
-  TaskGroup& tasks_;
+  BackgroundJob& tasks_;
 
   Mutex mutex_;
   CondVar span_finished_;
@@ -131,7 +131,7 @@ class PageBuilder {
 // Builds the parts from the first border in one span to the first border after it.
 class SpanScanner {
  public:
-  SpanScanner(const DivisionPlan& plan, size_t span, PageBuilder& pages, TaskGroup& tasks,
+  SpanScanner(const DivisionPlan& plan, size_t span, PageBuilder& pages, BackgroundJob& tasks,
               Progress& progress)
       : part_bytes_(plan.part_bytes),
         span_(span),
@@ -205,7 +205,7 @@ class SpanScanner {
   const std::string& start_;
   const std::string* const end_;  // Null for the last span.
   PageBuilder& pages_;
-  TaskGroup& tasks_;
+  BackgroundJob& tasks_;
   Progress& progress_;
 
   bool has_begun_;
@@ -230,7 +230,7 @@ absl::StatusOr<std::vector<PartRef>> DivideRows(RowSource& source, const Divisio
                                                 PartWriter& writer, Executor& executor,
                                                 Progress& progress) {
   RETURN_IF_ERROR(CheckSpansAscend(plan.spans));
-  TaskGroup tasks(executor);
+  BackgroundJob tasks(executor);
   PageBuilder pages(plan.spans.size(), writer, tasks);
   for (int i = 0; i < plan.scanners; ++i) {
     tasks.Submit([&] {

@@ -51,7 +51,7 @@ absl::Status RowSorter::StartRun() {
   RETURN_IF_ERROR(background_.Wait());
   if (filling_->empty()) return absl::OkStatus();
   std::swap(filling_, sorting_);
-  background_.Start([this] {
+  background_.Submit([this] {
     RunWriter writer(place_, next_run_++);
     RETURN_IF_ERROR(sorting_->WriteSorted(writer));
     return KeepRun(writer);
@@ -98,9 +98,9 @@ absl::Status RowSorter::Merge(std::span<const Run> runs, Progress& progress,
   RunMerge merge(place_, runs, memory_bytes_);
   std::string taken;
   std::string merged;
-  BackgroundStep reader(executor_);
+  BackgroundJob reader(executor_);
   while (true) {
-    reader.Start([&] { return merge.Read(kMergeBlockBytes, &merged); });
+    reader.Submit([&] { return merge.Read(kMergeBlockBytes, &merged); });
     RETURN_IF_ERROR(take(taken));
     RETURN_IF_ERROR(progress.Advance(taken.size()));
     RETURN_IF_ERROR(reader.Wait());

@@ -7,9 +7,9 @@
 // Thread-safety: none. After an error, only destroy the object. It may leave files behind.
 #pragma once
 
+#include "ops/backup/rows/background_job.h"
 #include "ops/backup/rows/progress.h"
 #include "ops/backup/rows/row.h"
-#include "ops/import/rdb/background_step.h"
 #include "ops/import/rdb/run_buffer.h"
 #include "ops/import/rdb/run_files.h"
 
@@ -55,7 +55,7 @@ class RowSorter {
   std::unique_ptr<RunBuffer> sorting_;
   std::vector<Run> runs_;
   uint64_t next_run_ = 0;
-  BackgroundStep background_;
+  BackgroundJob background_;
 };
 
 }  // namespace nokv::backup

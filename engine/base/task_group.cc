@@ -1,10 +1,16 @@
-#include "pd/server/task_group.h"
+#include "engine/base/task_group.h"
+
+#include "engine/base/wait.h"
 
 #include <utility>
 
-namespace nokv::pd {
+namespace nokv {
 
 void TaskGroup::Submit(Priority priority, Executor::Task task) {
+  {
+    MutexLock lock(state_->mutex);
+    ++state_->unfinished;
+  }
   executor_.Submit(priority, [state = state_, task = std::move(task)] {
     {
       MutexLock lock(state->mutex);
@@ -13,8 +19,16 @@ void TaskGroup::Submit(Priority priority, Executor::Task task) {
     }
     task();
     MutexLock lock(state->mutex);
+    --state->unfinished;
     if (--state->running == 0) state->done.SignalAll();
   });
+}
+
+void TaskGroup::Wait() {
+  State& state = *state_;
+  MutexLock lock(state.mutex);
+  WaitUntil(executor_, state.mutex, state.done,
+            [&]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return state.unfinished == 0; });
 }
 
 void TaskGroup::Close() {
@@ -23,4 +37,4 @@ void TaskGroup::Close() {
   while (state_->running > 0) state_->done.Wait(state_->mutex);
 }
 
-}  // namespace nokv::pd
+}  // namespace nokv

@@ -1,4 +1,4 @@
-#include "ops/backup/archive/task_group.h"
+#include "ops/backup/rows/background_job.h"
 
 #include <utility>
 
@@ -10,7 +10,7 @@ constexpr uint64_t kGroupBytesMax = 16 << 20;
 
 }  // namespace
 
-void TaskGroup::Submit(Task task) {
+void BackgroundJob::Submit(Task task) {
   {
     MutexLock lock(mutex_);
     ++tasks_;
@@ -18,7 +18,7 @@ void TaskGroup::Submit(Task task) {
   Start(0, std::move(task));
 }
 
-void TaskGroup::SubmitOrRun(uint64_t size_bytes, Task task) {
+void BackgroundJob::SubmitOrRun(uint64_t size_bytes, Task task) {
   bool has_room = false;
   {
     MutexLock lock(mutex_);
@@ -36,31 +36,28 @@ void TaskGroup::SubmitOrRun(uint64_t size_bytes, Task task) {
   }
 }
 
-void TaskGroup::Start(uint64_t size_bytes, Task task) {
-  executor_.Submit(Priority::kLow, [this, size_bytes, task = std::move(task)] {
+void BackgroundJob::Start(uint64_t size_bytes, Task task) {
+  group_.Submit(Priority::kLow, [this, size_bytes, task = std::move(task)] {
     if (status().ok()) Note(task());
     MutexLock lock(mutex_);
     held_bytes_ -= size_bytes;
-    if (--tasks_ == 0) ended_.SignalAll();
+    --tasks_;
   });
 }
 
-void TaskGroup::Note(const absl::Status& status) {
+void BackgroundJob::Note(const absl::Status& status) {
   MutexLock lock(mutex_);
   status_.Update(status);
 }
 
-absl::Status TaskGroup::status() const {
+absl::Status BackgroundJob::status() const {
   MutexLock lock(mutex_);
   return status_;
 }
 
-absl::Status TaskGroup::Wait() {
-  while (executor_.HelpOnce()) {
-  }
-  MutexLock lock(mutex_);
-  while (tasks_ > 0) ended_.Wait(mutex_);
-  return status_;
+absl::Status BackgroundJob::Wait() {
+  group_.Wait();
+  return status();
 }
 
 }  // namespace nokv::backup

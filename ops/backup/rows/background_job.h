@@ -1,11 +1,13 @@
-// Runs tasks on an executor, waits for them, and keeps their first error.
+// A group of tasks that can fail. The first error ends the job.
 //
-// Thread-safety: safe. Call Wait() before the destructor.
+// Thread-safety: safe. The destructor waits for running tasks, so declare the job after everything
+// that they use.
 #pragma once
 
 #include "engine/base/executor.h"
 #include "engine/base/mutex.h"
 #include "engine/base/status.h"
+#include "engine/base/task_group.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -13,11 +15,11 @@
 
 namespace nokv::backup {
 
-class TaskGroup {
+class BackgroundJob {
  public:
   using Task = std::function<absl::Status()>;
 
-  explicit TaskGroup(Executor& executor) : executor_(executor) {}
+  explicit BackgroundJob(Executor& executor) : group_(executor) {}
 
   // Runs `task` later. After an error, tasks that have not begun are dropped.
   void Submit(Task task);
@@ -37,12 +39,11 @@ class TaskGroup {
  private:
   void Start(uint64_t size_bytes, Task task);
 
-  Executor& executor_;
   mutable Mutex mutex_;
-  CondVar ended_;
   size_t tasks_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t held_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::Status status_ ABSL_GUARDED_BY(mutex_);
+  TaskGroup group_;  // Last, because its tasks use the other members.
 };
 
 }  // namespace nokv::backup

@@ -1,14 +1,14 @@
-#include "pd/server/task_group.h"
+#include "engine/base/task_group.h"
 
 #include <catch2/catch.hpp>
 
 #include <atomic>
 #include <memory>
 
-namespace nokv::pd::task_group_test {
+namespace nokv::task_group_test {
 namespace {
 
-TEST_CASE("a task that was not started before its group closed never runs", "[pd][server]") {
+TEST_CASE("a task that was not started before its group closed never runs", "[base]") {
   ManualExecutor executor;
   int run = 0;
   {
@@ -21,7 +21,7 @@ TEST_CASE("a task that was not started before its group closed never runs", "[pd
   REQUIRE(run == 1);
 }
 
-TEST_CASE("closing a group waits for the tasks that are running", "[pd][server]") {
+TEST_CASE("closing a group waits for the tasks that are running", "[base]") {
   const std::unique_ptr<Executor> pool = NewThreadPool(2);
   for (int round = 0; round < 200; ++round) {
     auto used = std::make_unique<std::atomic<int>>(0);
@@ -36,5 +36,15 @@ TEST_CASE("closing a group waits for the tasks that are running", "[pd][server]"
   }
 }
 
+TEST_CASE("Wait() also waits for the tasks that tasks submit", "[base]") {
+  const std::unique_ptr<Executor> executor =
+      GENERATE(true, false) ? NewThreadPool(2) : std::make_unique<ManualExecutor>();
+  bool has_run = false;
+  TaskGroup tasks(*executor);
+  tasks.Submit(Priority::kLow, [&] { tasks.Submit(Priority::kLow, [&] { has_run = true; }); });
+  tasks.Wait();
+  REQUIRE(has_run);
+}
+
 }  // namespace
-}  // namespace nokv::pd::task_group_test
+}  // namespace nokv::task_group_test

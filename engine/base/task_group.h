@@ -8,7 +8,7 @@
 
 #include <memory>
 
-namespace nokv::pd {
+namespace nokv {
 
 class TaskGroup {
  public:
@@ -22,6 +22,9 @@ class TaskGroup {
   // Runs `task` on the executor, unless Close() is called first.
   void Submit(Priority priority, Executor::Task task);
 
+  // Waits until all submitted tasks have run. Must not be called by a task, or after Close().
+  void Wait();
+
   // Waits for running tasks. Must not be called by a task.
   void Close();
 
@@ -30,6 +33,7 @@ class TaskGroup {
   struct State {
     Mutex mutex;
     CondVar done;
+    int unfinished ABSL_GUARDED_BY(mutex) = 0;  // Queued or running.
     int running ABSL_GUARDED_BY(mutex) = 0;
     bool is_closed ABSL_GUARDED_BY(mutex) = false;
   };
@@ -38,4 +42,4 @@ class TaskGroup {
   const std::shared_ptr<State> state_ = std::make_shared<State>();
 };
 
-}  // namespace nokv::pd
+}  // namespace nokv
