@@ -4,6 +4,7 @@
 #include "cmd/nokv-redis/process_figures.h"
 #include "cmd/nokv-redis/watch.h"
 #include "engine/base/random.h"
+#include "engine/base/retry.h"
 #include "gateway/backend/format_record.h"
 #include "gateway/cluster/expired_keys.h"
 #include "gateway/cluster/gateway_list.h"
@@ -98,9 +99,8 @@ class Gateways {
 
   // Gives up after kFirstListWaitMax, because a gateway also serves while its cluster is down.
   void AwaitFirstList() const {
-    for (absl::Duration slept; !has_list_ && slept < kFirstListWaitMax; slept += kFirstListPause) {
-      SystemClock().SleepFor(kFirstListPause);
-    }
+    Retry retry(SystemClock(), {.pause = kFirstListPause, .timeout = kFirstListWaitMax});
+    retry.Until([this] { return has_list_.load(); });
   }
 
  private:

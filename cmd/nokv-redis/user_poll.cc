@@ -1,6 +1,7 @@
 #include "cmd/nokv-redis/user_poll.h"
 
 #include "engine/base/clock.h"
+#include "engine/base/retry.h"
 #include "lib/auth/users/refusal.h"
 #include "pd/client/pd_user_store.h"
 
@@ -29,9 +30,8 @@ UserPoll::UserPoll(pd::PdClient& pd, users::Directory& directory)
           kUserPollPeriod) {}
 
 void UserPoll::AwaitFirstUsers() const {
-  for (absl::Duration slept; !has_tried_ && slept < kFirstUsersWaitMax; slept += kFirstUsersPause) {
-    SystemClock().SleepFor(kFirstUsersPause);
-  }
+  Retry retry(SystemClock(), {.pause = kFirstUsersPause, .timeout = kFirstUsersWaitMax});
+  retry.Until([this] { return has_tried_.load(); });
 }
 
 // Clients can't sign in before the first users. So the poll doesn't wait a whole period for those.

@@ -6,6 +6,7 @@
 #include "cmd/nokv/region_routes.h"
 #include "cmd/nokv/region_text.h"
 #include "engine/base/clock.h"
+#include "engine/base/retry.h"
 #include "ops/topology/key_text.h"
 
 #include <CLI/CLI.hpp>
@@ -77,43 +78,38 @@ struct Goal {
 // Waits until the region has reached the goal. Gives up after kOrderTimeMax without progress: the
 // state of the replica has not changed, and it is not catching up.
 absl::Status Await(const RegionFlags& flags, PdCaller& pd, const Goal& goal) {
-  Clock& clock = SystemClock();
   std::string start_key;
   std::string state;
-  uint64_t changed_ns = clock.MonotonicNanos();
+  Retry retry(SystemClock(), {.pause = kPollPause, .timeout = kOrderTimeMax});
   for (;;) {
     const absl::StatusOr<Route> route = FindRoute(pd, flags.region, start_key);
     if (!route.ok()) return WithPdHint(route.status());
     if (goal.is_reached(*route, flags.store)) return absl::OkStatus();
     const std::string now = StateOn(*route, flags.store);
     const bool is_copying = now == "catching up";
-    if (now != state || is_copying) changed_ns = clock.MonotonicNanos();
+    if (now != state || is_copying) retry.NoteProgress();
     if (now != state && !now.empty() && now != "voter") {
       std::fputs(
           fmt::format("nokv: the replica on store {} is now: {}\n", flags.store, now).c_str(),
           stderr);
     }
     state = now;
-    if (absl::Nanoseconds(clock.MonotonicNanos() - changed_ns) > kOrderTimeMax) {
+    if (!retry.Pause()) {
       return WithHint(UnavailableError("region {} has not carried out the change", flags.region),
                       "check its state with `nokv region list`, then try again");
     }
-    clock.SleepFor(kPollPause);
   }
 }
 
 // Requests the change from PD. A region can have only one change at a time, and PD also moves
 // leaders itself. So this function first waits for a change in progress, or for an election.
 absl::Status Begin(PdCaller& pd, const pd::v1::ChangeRegionRequest& request) {
-  Clock& clock = SystemClock();
-  const uint64_t begin_ns = clock.MonotonicNanos();
+  Retry retry(SystemClock(), {.pause = kPollPause, .timeout = kOrderTimeMax});
   for (;;) {
     const absl::Status begun = pd.Call(&pd::PdClient::ChangeRegion, request).status();
     const bool has_no_leader = absl::IsAborted(begun);
     if (!has_no_leader && !absl::IsResourceExhausted(begun)) return WithPdHint(begun);
-    const absl::Duration wait_max = has_no_leader ? kElectionTimeMax : kOrderTimeMax;
-    if (absl::Nanoseconds(clock.MonotonicNanos() - begin_ns) > wait_max) return begun;
-    clock.SleepFor(kPollPause);
+    if ((has_no_leader && retry.elapsed() > kElectionTimeMax) || !retry.Pause()) return begun;
   }
 }
 

@@ -5,6 +5,7 @@
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/region_text.h"
 #include "engine/base/clock.h"
+#include "engine/base/retry.h"
 #include "ops/topology/key_text.h"
 
 #include <CLI/CLI.hpp>
@@ -43,13 +44,11 @@ absl::StatusOr<uint64_t> RegionFrom(PdCaller& pd, const std::string& key) {
 
 // Returns the ID of the new region. Continues to wait if PD is restarted.
 absl::StatusOr<uint64_t> AwaitSplit(PdCaller& pd, const std::string& key) {
-  Clock& clock = SystemClock();
-  const uint64_t begin_ns = clock.MonotonicNanos();
-  while (absl::Nanoseconds(clock.MonotonicNanos() - begin_ns) < kSplitTimeMax) {
+  Retry retry(SystemClock(), {.pause = kSplitPause, .timeout = kSplitTimeMax});
+  do {
     const uint64_t region = RegionFrom(pd, key).value_or(0);
     if (region != 0) return region;
-    clock.SleepFor(kSplitPause);
-  }
+  } while (retry.Pause());
   return WithHint(UnavailableError("the region has not split at {} yet", config::KeyToText(key)),
                   "PD keeps trying until `nokv region release`; `nokv status` shows what is wrong");
 }

@@ -8,6 +8,7 @@
 #include "cmd/nokv/region_routes.h"
 #include "cmd/nokv/region_text.h"
 #include "engine/base/clock.h"
+#include "engine/base/retry.h"
 #include "lib/auth/users/refusal.h"
 #include "lib/net/grpc/connect.h"
 #include "proto/raft.grpc.pb.h"
@@ -102,13 +103,12 @@ absl::StatusOr<raft::v1::Comparison> Comparer::Ask(const Route& route, uint64_t 
 
 absl::StatusOr<raft::v1::ComparisonResult> Comparer::Compare(uint64_t region,
                                                              std::string start_key) {
-  Clock& clock = SystemClock();
   std::string reason;  // Why the comparison has not begun. Empty if it has.
   uint64_t index_min = 0;
   std::optional<Route> route;
-  uint64_t ran_ns = clock.MonotonicNanos();
   const absl::Duration time_max = std::max(begin_time_, kBeginTimeMin);
-  while (absl::Nanoseconds(clock.MonotonicNanos() - ran_ns) < time_max) {
+  Retry retry(SystemClock(), {.pause = kAskPause, .timeout = time_max});
+  do {
     if (!route.has_value()) {
       ASSIGN_OR_RETURN(route, FindRoute(pd_, region, start_key));
     }
@@ -124,14 +124,13 @@ absl::StatusOr<raft::v1::ComparisonResult> Comparer::Compare(uint64_t region,
       now = answer->result().failure();
       index_min = 0;  // The next request must begin a new comparison.
     }
-    if (now.empty()) ran_ns = clock.MonotonicNanos();
+    if (now.empty()) retry.NoteProgress();
     if (now != reason && !now.empty()) {
       std::fputs(fmt::format("nokv: region {} is not compared yet: {}\n", region, now).c_str(),
                  stderr);
     }
     reason = std::move(now);
-    clock.SleepFor(kAskPause);
-  }
+  } while (retry.Pause());
   begin_time_ -= time_max;
   raft::v1::ComparisonResult result;
   result.set_failure(reason);

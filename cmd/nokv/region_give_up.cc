@@ -5,6 +5,7 @@
 #include "cmd/nokv/region_routes.h"
 #include "cmd/nokv/region_text.h"
 #include "engine/base/clock.h"
+#include "engine/base/retry.h"
 #include "ops/topology/key_text.h"
 
 #include <CLI/CLI.hpp>
@@ -19,7 +20,8 @@ namespace nokv::cli {
 namespace {
 
 constexpr int kGiveUpPauseMs = 250;
-constexpr int kGiveUpMsMax = 45'000;
+constexpr RetryLimits kGiveUpRetries{.pause = absl::Milliseconds(kGiveUpPauseMs),
+                                     .retries_max = 45'000 / kGiveUpPauseMs};
 
 struct GiveUpFlags : PdFlags {
   uint64_t region = 0;
@@ -28,28 +30,26 @@ struct GiveUpFlags : PdFlags {
 };
 
 // Repeats the call until PD has decided, and returns the empty region.
-absl::StatusOr<meta::v1::Region> AskToGiveUp(PdCaller& pd, pd::v1::GiveUpRegionRequest& request) {
+absl::StatusOr<meta::v1::Region> AskToGiveUp(PdCaller& pd, pd::v1::GiveUpRegionRequest& request,
+                                             Retry& retry) {
   for (;; request.set_waited_ms(request.waited_ms() + kGiveUpPauseMs)) {
     const auto answer = pd.Call(&pd::PdClient::GiveUpRegion, request);
     if (!answer.ok()) return WithPdHint(answer.status());
     if (answer->awaited().empty()) return answer->empty_region();
-    if (request.waited_ms() >= kGiveUpMsMax) {
+    if (request.waited_ms() == 2'000) std::fputs((answer->awaited() + "\n").c_str(), stderr);
+    if (!retry.Pause()) {
       return WithHint(UnavailableError("nothing was changed: {}", answer->awaited()),
                       "other stores still hear it; repair its connection to PD");
     }
-    if (request.waited_ms() == 2'000) std::fputs((answer->awaited() + "\n").c_str(), stderr);
-    SystemClock().SleepFor(absl::Milliseconds(kGiveUpPauseMs));
   }
 }
 
 absl::Status AwaitEmptyRegion(PdCaller& pd, const meta::v1::Region& region) {
-  for (int waited_ms = 0; waited_ms < kGiveUpMsMax; waited_ms += kGiveUpPauseMs) {
+  const auto has_leader = [&] {
     const auto routes = ListRoutes(pd, region.start_key(), 1);
-    if (routes.ok() && !routes->empty() && routes->front().leader_peer_id() != 0) {
-      return absl::OkStatus();
-    }
-    SystemClock().SleepFor(absl::Milliseconds(kGiveUpPauseMs));
-  }
+    return routes.ok() && !routes->empty() && routes->front().leader_peer_id() != 0;
+  };
+  if (Retry(SystemClock(), kGiveUpRetries).Until(has_leader)) return absl::OkStatus();
   return WithHint(UnavailableError("the keys are given up, but store {} has not created region {}",
                                    region.peers(0).store_id(), region.id()),
                   "PD keeps asking it; read its log, and upgrade it if it runs an older program");
@@ -69,7 +69,8 @@ absl::Status GiveUpLostRegion(const GiveUpFlags& flags) {
     RETURN_IF_ERROR(WithPdHint(FindRoute(*pd, flags.region, *request.mutable_key()).status()));
   }
   request.set_is_dry_run(true);
-  ASSIGN_OR_RETURN(const meta::v1::Region lost, AskToGiveUp(*pd, request));
+  Retry retry(SystemClock(), kGiveUpRetries);
+  ASSIGN_OR_RETURN(const meta::v1::Region lost, AskToGiveUp(*pd, request, retry));
   const std::string start = config::KeyToText(lost.start_key());
   const std::string end = config::KeyToText(lost.end_key());
   const std::string warning = fmt::format(
@@ -78,7 +79,7 @@ absl::Status GiveUpLostRegion(const GiveUpFlags& flags) {
   std::fputs(warning.c_str(), flags.json ? stderr : stdout);
   if (!flags.is_confirmed) RETURN_IF_ERROR(AskForYes("Give up these keys?"));
   request.set_is_dry_run(false);
-  ASSIGN_OR_RETURN(const meta::v1::Region empty, AskToGiveUp(*pd, request));
+  ASSIGN_OR_RETURN(const meta::v1::Region empty, AskToGiveUp(*pd, request, retry));
   RETURN_IF_ERROR(AwaitEmptyRegion(*pd, empty));
   const nlohmann::ordered_json out = {{"region_id", flags.region},
                                       {"start_key", start},

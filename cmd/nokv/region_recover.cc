@@ -5,6 +5,7 @@
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/region_text.h"
 #include "engine/base/clock.h"
+#include "engine/base/retry.h"
 #include "ops/text/text.h"
 #include "ops/topology/key_text.h"
 #include "raftstore/store/recovery_call.h"
@@ -63,7 +64,7 @@ absl::StatusOr<std::vector<store::Survivor>> ChooseSurvivors(const RecoverFlags&
 absl::Status AddRefusalOfPd(const RecoverFlags& flags, DB& db,
                             std::vector<store::Survivor>& survivors) {
   constexpr int kPauseMs = 250;
-  constexpr int kWaitMsMax = 3'000;
+  constexpr int kRetriesMax = 3'000 / kPauseMs;
   std::set<RegionId> regions;
   for (const store::Survivor& survivor : survivors) {
     if (MayRecover(survivor)) regions.insert(survivor.region.id);
@@ -72,16 +73,15 @@ absl::Status AddRefusalOfPd(const RecoverFlags& flags, DB& db,
   ASSIGN_OR_RETURN(const std::unique_ptr<PdCaller> driver, ConnectToPd(flags));
   ASSIGN_OR_RETURN(pd::v1::RecoverRegionsRequest request, store::RecoveryCallFor(db, regions));
   request.set_is_dry_run(true);
-  for (; request.waited_ms() <= kWaitMsMax; request.set_waited_ms(request.waited_ms() + kPauseMs)) {
+  Retry retry(SystemClock(), {.pause = absl::Milliseconds(kPauseMs), .retries_max = kRetriesMax});
+  for (;; request.set_waited_ms(request.waited_ms() + kPauseMs)) {
     const auto answer = driver->Call(&pd::PdClient::RecoverRegions, request);
     if (!answer.ok()) return WithPdHint(answer.status());
     for (store::Survivor& survivor : survivors) {
       if (MayRecover(survivor)) survivor.refusal = store::WhyNotRecovered(*answer);
     }
-    if (answer->awaited().empty()) break;
-    SystemClock().SleepFor(absl::Milliseconds(kPauseMs));
+    if (answer->awaited().empty() || !retry.Pause()) return absl::OkStatus();
   }
-  return absl::OkStatus();
 }
 
 absl::StatusOr<std::vector<store::Survivor>> ReadSurvivors(const RecoverFlags& flags) {

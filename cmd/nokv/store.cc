@@ -5,6 +5,7 @@
 #include "cmd/nokv/pd_call.h"
 #include "cmd/nokv/store_text.h"
 #include "engine/base/clock.h"
+#include "engine/base/retry.h"
 #include "ops/health/faults.h"
 #include "ops/health/findings.h"
 #include "ops/text/text.h"
@@ -12,7 +13,6 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-#include <algorithm>
 #include <cstdio>
 #include <memory>
 #include <optional>
@@ -24,7 +24,7 @@ namespace {
 using pd::v1::StatusResponse;
 
 constexpr absl::Duration kDrainPause = absl::Seconds(1);
-constexpr int kCountTriesMax = 5;
+constexpr int kCountRetriesMax = 4;
 constexpr int kOrderPausesMax = 45;  // PD gives up an order earlier.
 
 // If the number of replicas doesn't change for this many pauses, the command prints what PD is
@@ -59,11 +59,11 @@ absl::Status SetIntent(PdCaller& pd, uint64_t store, pd::v1::StoreIntent intent)
   pd::v1::SetStoreIntentRequest request;
   request.set_store_id(store);
   request.set_intent(intent);
-  absl::Status status = pd.Call(&pd::PdClient::SetStoreIntent, request).status();
-  for (int pauses = 0; absl::IsResourceExhausted(status) && pauses < kOrderPausesMax; ++pauses) {
-    SystemClock().SleepFor(kDrainPause);
+  Retry retry(SystemClock(), {.pause = kDrainPause, .retries_max = kOrderPausesMax});
+  absl::Status status;
+  do {
     status = pd.Call(&pd::PdClient::SetStoreIntent, request).status();
-  }
+  } while (absl::IsResourceExhausted(status) && retry.Pause());
   if (absl::IsNotFound(status)) return WithHint(status, "`nokv store list` shows all stores");
   return WithPdHint(status);
 }
@@ -83,10 +83,10 @@ absl::StatusOr<uint64_t> CountReplicas(PdCaller& pd, uint64_t store) {
 }
 
 absl::StatusOr<uint64_t> AwaitCount(PdCaller& pd, uint64_t store) {
-  for (int tries = 1;; ++tries) {
+  Retry retry(SystemClock(), {.pause = kDrainPause, .retries_max = kCountRetriesMax});
+  while (true) {
     absl::StatusOr<uint64_t> count = CountReplicas(pd, store);
-    if (tries == kCountTriesMax || !absl::IsUnavailable(count.status())) return count;
-    SystemClock().SleepFor(kDrainPause);
+    if (!absl::IsUnavailable(count.status()) || !retry.Pause()) return count;
   }
 }
 
@@ -108,8 +108,8 @@ void PrintObstacles(PdCaller& pd) {
 // Waits until the store has no replicas left. Continues to wait if PD is restarted.
 absl::Status AwaitEmpty(PdCaller& pd, uint64_t store, uint64_t left) {
   int pauses = 0;  // Number of pauses since the last change.
-  while (left > 0) {
-    SystemClock().SleepFor(kDrainPause);
+  Retry retry(SystemClock(), {.pause = kDrainPause});
+  while (left > 0 && retry.Pause()) {
     const absl::StatusOr<uint64_t> now = CountReplicas(pd, store);
     if (!now.ok() && !absl::IsUnavailable(now.status()) &&
         !absl::IsDeadlineExceeded(now.status())) {
@@ -189,12 +189,10 @@ absl::StatusOr<pd::v1::StoreStopResponse> AskToStop(PdCaller& pd, uint64_t store
 // to ask while PD restarts or elects a leader.
 absl::StatusOr<pd::v1::StoreStopResponse> AwaitSafeToStop(PdCaller& pd, uint64_t store,
                                                           absl::Duration wait) {
-  Clock& clock = SystemClock();
-  const uint64_t begun_nanos = clock.MonotonicNanos();
   absl::Duration progress_due;
-  while (true) {
+  for (Retry retry(SystemClock(), {.pause = kStopPause, .timeout = wait});; retry.Pause()) {
     auto answer = AskToStop(pd, store);
-    const absl::Duration waited = absl::Nanoseconds(clock.MonotonicNanos() - begun_nanos);
+    const absl::Duration waited = retry.elapsed();
     const bool may_change = answer.ok() ? !answer->is_safe() : absl::IsUnavailable(answer.status());
     if (!may_change || waited >= wait) return answer;
     if (waited >= progress_due) {
@@ -204,7 +202,6 @@ absl::StatusOr<pd::v1::StoreStopResponse> AwaitSafeToStop(PdCaller& pd, uint64_t
           fmt::format("waiting: {}", answer.ok() ? Escape(answer->explanation())
                                                  : std::string(error.substr(0, error.find('\n')))));
     }
-    clock.SleepFor(std::min(kStopPause, wait - waited));
   }
 }
 

@@ -9,6 +9,7 @@
 #include "engine/base/health_text.h"
 #include "engine/base/periodic_call.h"
 #include "engine/base/random.h"
+#include "engine/base/retry.h"
 #include "engine/vfs/directories.h"
 #include "engine/vfs/file_system.h"
 #include "lib/net/grpc/poller.h"
@@ -281,9 +282,8 @@ class PdProcess final : public Process {
   }
 
   void Leave() {
-    for (absl::Duration waited; !member_->Leave() && waited < kLeaveTime; waited += kShortPause) {
-      clock_.SleepFor(kShortPause);
-    }
+    Retry retry(clock_, {.pause = kShortPause, .timeout = kLeaveTime});
+    retry.Until([this] { return member_->Leave(); });
   }
 
   absl::Status CheckReady() {

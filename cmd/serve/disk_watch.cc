@@ -1,5 +1,7 @@
 #include "cmd/serve/disk_watch.h"
 
+#include "engine/base/retry.h"
+
 namespace nokv::serve {
 
 void DiskWatch::Start() {
@@ -27,12 +29,8 @@ absl::Status DiskWatch::status() {
 }
 
 bool DiskWatch::EndsWithin(absl::Duration time, Clock& clock) {
-  constexpr absl::Duration kPause = absl::Milliseconds(10);
-  for (absl::Duration waited; is_looking(); waited += kPause) {
-    if (waited >= time) return false;
-    clock.SleepFor(kPause);
-  }
-  return true;
+  Retry retry(clock, {.pause = absl::Milliseconds(10), .timeout = time});
+  return retry.Until([this] { return !is_looking(); });
 }
 
 bool DiskWatch::is_looking() {

@@ -1,13 +1,13 @@
 #include "cmd/serve/new_store.h"
 
+#include "engine/base/retry.h"
 #include "raftstore/store/storage/joining.h"
 
 namespace nokv::serve {
 namespace {
 
 // PD refuses the address of a store until that has been silent for 3 s.
-constexpr int kJoinTriesMax = 24;
-constexpr absl::Duration kJoinPause = absl::Milliseconds(250);
+constexpr RetryLimits kJoinRetries{.pause = absl::Milliseconds(250), .retries_max = 23};
 
 absl::StatusOr<uint64_t> LearnClusterId(const PatientPd& driver) {
   pd::v1::GetRegionByKeyRequest request;
@@ -43,11 +43,11 @@ absl::Status CheckIdIsUnused(const PatientPd& driver, const store::StoreOptions&
 
 absl::StatusOr<pd::v1::JoinStoreResponse> AskToJoin(const PatientPd& driver,
                                                     const pd::v1::JoinStoreRequest& request) {
-  for (int tries = 1;; ++tries) {
+  Retry retry(driver.clock, kJoinRetries);
+  while (true) {
     absl::StatusOr<pd::v1::JoinStoreResponse> answer =
         CallPatiently(driver, &pd::PdClient::JoinStore, request, "the ID of this store");
-    if (tries == kJoinTriesMax || !absl::IsFailedPrecondition(answer.status())) return answer;
-    driver.clock.SleepFor(kJoinPause);
+    if (!absl::IsFailedPrecondition(answer.status()) || !retry.Pause()) return answer;
   }
 }
 

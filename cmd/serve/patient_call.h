@@ -5,17 +5,16 @@
 // Thread-safety: the caller waits. Replies may arrive on any thread.
 #pragma once
 
+#include "engine/base/call_results.h"
 #include "engine/base/clock.h"
-#include "engine/base/mutex.h"
+#include "engine/base/retry.h"
 #include "engine/base/status.h"
 #include "pd/client/pd_client.h"
 
 #include <absl/time/time.h>
 #include <spdlog/spdlog.h>
 
-#include <algorithm>
 #include <functional>
-#include <memory>
 #include <string>
 #include <utility>
 
@@ -27,33 +26,6 @@ struct PatientPd {
   std::string address;  // For messages.
   Clock& clock;
   std::function<bool()> should_stop;
-};
-
-// Stores the latest reply. May be used by several threads.
-template <typename Response>
-class LatestAnswer {
- public:
-  // Marks a call as running. Returns true if another call was already running.
-  bool Take() {
-    MutexLock lock(mutex_);
-    return std::exchange(is_under_way_, true);
-  }
-
-  void Set(const absl::StatusOr<Response>& answer) {
-    MutexLock lock(mutex_);
-    is_under_way_ = false;
-    answer_ = answer;
-  }
-
-  absl::StatusOr<Response> Get() {
-    MutexLock lock(mutex_);
-    return answer_;
-  }
-
- private:
-  Mutex mutex_;
-  bool is_under_way_ ABSL_GUARDED_BY(mutex_) = false;
-  absl::StatusOr<Response> answer_ ABSL_GUARDED_BY(mutex_) = UnavailableError("no answer");
 };
 
 // True if PD would give the same answer to a further call.
@@ -71,24 +43,23 @@ absl::StatusOr<Response> CallPatiently(const PatientPd& driver,
   constexpr absl::Duration kFirstPause = absl::Milliseconds(1);  // PD usually answers at once.
   constexpr absl::Duration kPauseMax = absl::Milliseconds(100);
   constexpr absl::Duration kPatience = absl::Seconds(5);
-  const auto last = std::make_shared<LatestAnswer<Response>>();
-  absl::Duration waited = absl::ZeroDuration();
-  absl::Duration pause = kFirstPause;
+  const CallResults<absl::StatusOr<Response>> replies;
+  bool is_in_flight = false;
+  absl::Status failure = UnavailableError("no answer");
+  Retry retry(driver.clock, {.pause = kFirstPause, .pause_max = kPauseMax});
   absl::Duration complain_at = kPatience;
   while (!driver.should_stop()) {
-    if (!last->Take()) {
-      (driver.client.*call)(request,
-                            [last](const absl::StatusOr<Response>& reply) { last->Set(reply); });
+    if (!std::exchange(is_in_flight, true)) (driver.client.*call)(request, replies.callback());
+    retry.Pause();
+    for (absl::StatusOr<Response>& reply : replies.Take()) {
+      if (reply.ok() || IsFinalRefusal(reply.status())) return std::move(reply);
+      failure = reply.status();
+      is_in_flight = false;
     }
-    driver.clock.SleepFor(pause);
-    absl::StatusOr<Response> answer = last->Get();
-    if (answer.ok() || IsFinalRefusal(answer.status())) return answer;
-    waited += pause;
-    pause = std::min(2 * pause, kPauseMax);
-    if (waited < complain_at) continue;
-    complain_at += kPatience;
+    if (retry.elapsed() < complain_at) continue;
+    complain_at = retry.elapsed() + kPatience;
     spdlog::warn("waiting for PD at {}, to learn {}: {}", driver.address, what,
-                 StdView(answer.status().message()));
+                 StdView(failure.message()));
   }
   return absl::CancelledError("stopped while waiting for PD");
 }

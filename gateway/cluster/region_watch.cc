@@ -1,11 +1,11 @@
 #include "gateway/cluster/region_watch.h"
 
-#include "engine/base/mutex.h"
+#include "engine/base/call_results.h"
+#include "engine/base/retry.h"
 #include "gateway/backend/key_encoding.h"
 #include "pd/client/pd_client.h"
 
 #include <algorithm>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -31,18 +31,11 @@ class RegionWatch::Calls {
   // Calls `send` with the callback for the answer.
   template <typename T, typename Send>
   absl::StatusOr<T> Await(const Send& send) {
-    const auto mailbox = std::make_shared<Mailbox<T>>();
-    send([mailbox](absl::StatusOr<T> answer) {
-      MutexLock lock(mailbox->mutex);
-      mailbox->answer = std::move(answer);
-    });
-    for (absl::Duration pause = kPauseMin;; pause = std::min(2 * pause, kPauseMax)) {
-      {
-        MutexLock lock(mailbox->mutex);
-        if (mailbox->answer.has_value()) return *std::move(mailbox->answer);
-      }
+    const CallResults<absl::StatusOr<T>> answer;
+    send(answer.callback());
+    for (Retry retry(clock_, {.pause = kPauseMin, .pause_max = kPauseMax});; retry.Pause()) {
+      if (auto arrived = answer.Take(); !arrived.empty()) return std::move(arrived.front());
       if (is_stopping_()) return absl::CancelledError("the process is stopping");
-      clock_.SleepFor(pause);
     }
   }
 
@@ -58,12 +51,6 @@ class RegionWatch::Calls {
   }
 
  private:
-  template <typename T>
-  struct Mailbox {
-    Mutex mutex;
-    std::optional<absl::StatusOr<T>> answer ABSL_GUARDED_BY(mutex);
-  };
-
   pd::PdClient& pd_;
   Clock& clock_;
   const std::function<bool()>& is_stopping_;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "engine/base/call_results.h"
+#include "engine/base/retry.h"
 #include "engine/vfs/mem_file_system.h"
 #include "lib/auth/authn/guard.h"
 #include "pd/client/grpc/grpc_pd_client.h"
@@ -49,10 +50,8 @@ inline uint16_t FreeTestPort() {
 
 // The test fails if `holds` stays false for a minute.
 inline void AwaitThat(const std::function<bool()>& holds) {
-  for (int pauses = 0; !holds(); ++pauses) {
-    if (pauses == 30'000) FAIL("the condition did not come true");
-    SystemClock().SleepFor(absl::Milliseconds(2));
-  }
+  Retry retry(SystemClock(), {.pause = absl::Milliseconds(2), .retries_max = 30'000});
+  if (!retry.Until(holds)) FAIL("the condition did not come true");
 }
 
 struct TestPd {

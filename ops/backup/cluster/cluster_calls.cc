@@ -5,11 +5,6 @@
 #include <string_view>
 
 namespace nokv::backup {
-namespace {
-
-constexpr absl::Duration kPauseBetweenAttempts = absl::Milliseconds(50);
-
-}  // namespace
 
 bool IsPassing(const absl::Status& failure) {
   if (absl::IsResourceExhausted(failure)) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "engine/base/call_results.h"
+#include "engine/base/retry.h"
 #include "ops/backup/cluster/cluster_access.h"
 #include "ops/backup/rows/progress.h"
 #include "pd/client/pd_client.h"
@@ -83,14 +84,16 @@ class ClusterCalls {
   absl::StatusOr<std::vector<pd::v1::Route>> ListRoutes() const;
 
  private:
+  static constexpr absl::Duration kPauseBetweenAttempts = absl::Milliseconds(50);
+
   template <typename T, typename Start>
   absl::StatusOr<T> Repeat(const Start& start, absl::Duration time_max) const {
-    const Stopwatch trouble(access_.clock);
+    Retry retry(access_.clock, {.pause = kPauseBetweenAttempts, .timeout = time_max});
     while (true) {
       absl::StatusOr<T> answer = client::Await<T>(access_.executor, start);
       if (answer.ok() || !IsPassing(answer.status())) return answer;
-      if (trouble.time() >= time_max) return LastingFailure(answer.status(), trouble.time());
-      NOKV_RETURN_IF_ERROR(Pause());
+      if (!retry.Pause()) return LastingFailure(answer.status(), retry.elapsed());
+      NOKV_RETURN_IF_ERROR(progress_.Advance(0));
     }
   }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "engine/base/clock.h"
+#include "engine/base/retry.h"
 
 #include <absl/time/time.h>
 
@@ -12,12 +13,8 @@ namespace nokv::rpc::testing {
 // Returns true if `condition` becomes true within about 20 s.
 template <typename Condition>
 bool Eventually(const Condition& condition) {
-  constexpr int kTries = 20'000;
-  for (int i = 0; i < kTries; ++i) {
-    if (condition()) return true;
-    SystemClock().SleepFor(absl::Milliseconds(1));
-  }
-  return condition();
+  Retry retry(SystemClock(), {.pause = absl::Milliseconds(1), .retries_max = 20'000});
+  return retry.Until(condition);
 }
 
 }  // namespace nokv::rpc::testing
