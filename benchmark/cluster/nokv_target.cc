@@ -1,6 +1,7 @@
 #include "benchmark/cluster/target.h"
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
+#include "engine/base/periodic_call.h"
 #include "engine/base/random.h"
 #include "lib/net/grpc/poller_executor.h"
 #include "pd/client/grpc/grpc_pd_client.h"
@@ -8,9 +9,7 @@
 #include "percolator/client/grpc/grpc_kv_network.h"
 #include "percolator/client/routing/tick_timer.h"
 
-#include <atomic>
 #include <optional>
-#include <thread>
 #include <utility>
 
 namespace nokv::bench {
@@ -32,19 +31,7 @@ class NokvTarget final : public Target {
                                                                       .timer = timer_,
                                                                       .clock = SystemClock(),
                                                                       .executor = *executor_},
-                                                 client::ClientOptions{.seed = EntropySeed()})),
-        ticker_([this] {
-          while (!is_stopping_) {
-            timer_.Tick();
-            SystemClock().SleepFor(kTickPeriod);
-          }
-        }) {}
-
-  ~NokvTarget() override {
-    is_stopping_ = true;
-    ticker_.join();
-    client_.reset();
-  }
+                                                 client::ClientOptions{.seed = EntropySeed()})) {}
 
   void Put(size_t /*client*/, std::string key, std::string value, PutDone done) override {
     client_->Write({.key = std::move(key), .value = std::move(value)},
@@ -95,14 +82,13 @@ class NokvTarget final : public Target {
                     });
   }
 
-  std::atomic<bool> is_stopping_{false};
   const std::shared_ptr<net::Poller> poller_ = net::Poller::OfCalls();
   const std::unique_ptr<Executor> executor_;
   client::TickTimer timer_;
   client::GrpcKvNetwork network_;
   pd::GrpcPdClient pd_;
   std::unique_ptr<client::Client> client_;
-  std::thread ticker_;
+  PeriodicCall ticker_{kTickPeriod, [this] { timer_.Tick(); }};
 };
 
 }  // namespace

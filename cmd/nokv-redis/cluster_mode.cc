@@ -2,6 +2,7 @@
 #include "cmd/nokv-redis/gateways.h"
 #include "cmd/nokv-redis/modes.h"
 #include "cmd/nokv-redis/user_poll.h"
+#include "engine/base/periodic_call.h"
 #include "engine/vfs/file_system.h"
 #include "gateway/cluster/cluster_backend.h"
 #include "gateway/cluster/collection_sweep.h"
@@ -56,18 +57,16 @@ absl::Status ServeCluster(const Settings& settings, daemon::Security& security) 
       },
       kRegionWatchPeriod);
   cluster::CollectionSweep sweep(connection->client(), connection->executor());
-  const Watch sweeper(
-      [&sweep, &backend, &closed_looks](const auto& is_stopping) {
-        // A restore counts as a write, because it brings collections that may expire.
-        sweep.NoteWrites(backend.writes() + closed_looks);
-        const absl::Status swept = sweep.Run(is_stopping);
-        if (!swept.ok() && !client::IsBeingRestored(swept)) {
-          spdlog::warn("deleted large values keep their space until the next sweep: {}",
-                       StdView(swept.message()));
-        }
-        return std::vector<daemon::Problem>();
-      },
-      cluster::CollectionSweep::kPeriod);
+  const PeriodicCall sweeper([&sweep, &backend, &closed_looks](const auto& is_stopping) {
+    // A restore counts as a write, because it brings collections that may expire.
+    sweep.NoteWrites(backend.writes() + closed_looks);
+    const absl::Status swept = sweep.Run(is_stopping);
+    if (!swept.ok() && !client::IsBeingRestored(swept)) {
+      spdlog::warn("deleted large values keep their space until the next sweep: {}",
+                   StdView(swept.message()));
+    }
+    return cluster::CollectionSweep::kPeriod;
+  });
   RETURN_IF_ERROR(ServeClients(
       settings, {.backend = backend,
                  .security = security,

@@ -57,12 +57,7 @@ Dashboard::Dashboard(const Settings& settings, const Service& service, const com
       due_ms_(started_ms_),
       series_(NewSeries()) {
   SampleIfDue();  // The first request needs a sample.
-  sampler_.emplace(
-      [this](const auto&) {
-        SampleIfDue();
-        return std::vector<daemon::Problem>();
-      },
-      kDueCheckPeriod);
+  sampler_.emplace(kDueCheckPeriod, [this] { SampleIfDue(); });
 }
 
 void Dashboard::SampleIfDue() {

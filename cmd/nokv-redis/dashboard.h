@@ -4,8 +4,8 @@
 #pragma once
 
 #include "cmd/nokv-redis/modes.h"
-#include "cmd/nokv-redis/watch.h"
 #include "engine/base/mutex.h"
+#include "engine/base/periodic_call.h"
 #include "ops/dashboard/gateway/findings.h"
 #include "ops/dashboard/gateway/traffic.h"
 #include "ops/dashboard/site/series.h"
@@ -50,7 +50,7 @@ class Dashboard {
   Traffic traffic_ ABSL_GUARDED_BY(mutex_);
   std::optional<DatabaseState> database_ ABSL_GUARDED_BY(mutex_);
 
-  std::optional<Watch> sampler_;  // The last member, because its thread uses the others.
+  std::optional<PeriodicCall> sampler_;  // The last member, because its thread uses the others.
 };
 
 }  // namespace nokv::redis

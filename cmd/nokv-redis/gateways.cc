@@ -3,6 +3,7 @@
 #include "cmd/nokv-redis/heartbeat.h"
 #include "cmd/nokv-redis/process_figures.h"
 #include "cmd/nokv-redis/watch.h"
+#include "engine/base/periodic_call.h"
 #include "engine/base/random.h"
 #include "engine/base/retry.h"
 #include "gateway/backend/format_record.h"
@@ -81,11 +82,9 @@ class Gateways {
         server_(server),
         host_(host),
         expired_(connection_.client(), connection_.executor()),
-        watch_(
-            std::in_place, [this](const auto& is_stopping) { return Look(is_stopping); }, kPeriod),
-        expiry_watch_(
-            std::in_place, [this](const auto& is_stopping) { return ReportExpired(is_stopping); },
-            kExpiryPeriod) {}
+        watch_(std::in_place, [this](const auto&) { return Look(); }),
+        expiry_watch_(std::in_place,
+                      [this](const auto& is_stopping) { return ReportExpired(is_stopping); }) {}
 
   ~Gateways() {
     expiry_watch_.reset();
@@ -104,17 +103,13 @@ class Gateways {
   }
 
  private:
-  // Returns no problems, because other checks already report that the cluster can't be reached.
-  std::vector<daemon::Problem> Look(const std::function<bool()>& is_stopping) {
+  // Returns the next pause. Other checks report a cluster that can't be reached.
+  absl::Duration Look() {
     host_.impairment = command::ImpairmentOf(health_.faults());
-    if (!list_ && !Begin()) return {};
+    if (!list_ && !Begin()) return kPeriod;
     absl::StatusOr<std::vector<cluster::GatewayRecord>> others = list_->Meet();
     // Until the first list, commands can't write the newest format. So don't wait a whole period.
-    while (!others.ok() && !has_list_ && !is_stopping()) {
-      SystemClock().SleepFor(5 * kFirstListPause);
-      others = list_->Meet();
-    }
-    if (!others.ok()) return {};
+    if (!others.ok()) return has_list_ ? kPeriod : 5 * kFirstListPause;
     backend_.set_format_max(list_->CommonFormat());
     WarnOfOlderGateways(*others);
     std::vector<server::PeerGateway> peers;
@@ -128,7 +123,7 @@ class Gateways {
     }
     server_.SetPeers(std::move(peers), own_host_);
     has_list_ = true;
-    return {};
+    return kPeriod;
   }
 
   void WarnOfOlderGateways(const std::vector<cluster::GatewayRecord>& others) {
@@ -148,7 +143,7 @@ class Gateways {
   }
 
   // Reports expired keys. After a failure, a later call reports them.
-  std::vector<daemon::Problem> ReportExpired(const std::function<bool()>& is_stopping) {
+  absl::Duration ReportExpired(const std::function<bool()>& is_stopping) {
     server::ExpiredInbox& inbox = server_.expired_keys();
     bool has_more = true;
     while (has_more && inbox.is_wanted() && !inbox.is_full() && !is_stopping()) {
@@ -159,7 +154,7 @@ class Gateways {
       for (const backend::DecodedKey& key : page->keys) reported.push_back({key.database, key.key});
       inbox.Add(std::move(reported));
     }
-    return {};
+    return kExpiryPeriod;
   }
 
   // Returns false if this gateway's own address isn't known yet.
@@ -203,8 +198,8 @@ class Gateways {
   std::atomic<bool> has_list_ = false;
   cluster::ExpiredKeys expired_;
   // These must be the last members, because their threads use the others.
-  std::optional<Watch> watch_;
-  std::optional<Watch> expiry_watch_;
+  std::optional<PeriodicCall> watch_;
+  std::optional<PeriodicCall> expiry_watch_;
 };
 
 }  // namespace

@@ -1,6 +1,5 @@
 #include "cmd/nokv-redis/heartbeat.h"
 
-#include "engine/base/mutex.h"
 #include "engine/base/random.h"
 #include "ops/text/text.h"
 
@@ -8,7 +7,6 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <unistd.h>
 #include <utility>
 #include <vector>
@@ -18,6 +16,7 @@ namespace {
 
 constexpr uint64_t kReportPeriodMs = 2000;
 constexpr uint64_t kLeaveWaitMs = 500;
+constexpr uint64_t kLateAnswerPauseMs = 10;
 
 // PD refuses longer texts.
 constexpr size_t kHostBytesMax = 128;
@@ -42,14 +41,6 @@ std::string SummaryOf(const std::vector<daemon::Problem>& problems) {
 
 }  // namespace
 
-struct Heartbeat::Shared {
-  Mutex mutex;
-  CondVar changed;
-  bool is_in_flight ABSL_GUARDED_BY(mutex) = false;
-  bool has_failed ABSL_GUARDED_BY(mutex) = false;    // The last report that has ended.
-  uint64_t leave_end_ms ABSL_GUARDED_BY(mutex) = 0;  // 0 until Leave().
-};
-
 Heartbeat::Heartbeat(pd::PdClient& pd, std::string address, const command::Host& host,
                      const Watch& readiness, const GatewayHealth& health)
     : pd_(pd),
@@ -59,28 +50,27 @@ Heartbeat::Heartbeat(pd::PdClient& pd, std::string address, const command::Host&
       health_(health),
       process_(EntropySeed() | 1),
       started_ms_(host.now_ms()),
-      shared_(std::make_shared<Shared>()),
       sent_ms_(started_ms_),
-      thread_([this] { Run(); }) {}
+      ticker_(std::in_place, [this](const auto&) { return Report(); }) {}
 
 Heartbeat::~Heartbeat() {
   Leave();
-  thread_.join();
+  if (!has_left_ && AwaitAnswer(leave_end_ms_)) Send(/*is_leaving=*/true);
+  AwaitAnswer(leave_end_ms_);
 }
 
 void Heartbeat::Leave() {
-  MutexLock lock(shared_->mutex);
-  if (shared_->leave_end_ms == 0) shared_->leave_end_ms = host_.now_ms() + kLeaveWaitMs;
-  shared_->changed.SignalAll();
+  if (!ticker_) return;
+  ticker_.reset();
+  leave_end_ms_ = host_.now_ms() + kLeaveWaitMs;
+  if (AwaitAnswer(/*end_ms=*/0)) Send(/*is_leaving=*/true);
 }
 
-void Heartbeat::Run() {
-  do {
-    Send(/*is_leaving=*/false);
-  } while (AwaitNextReport());
-  if (!AwaitAnswer()) return;
-  Send(/*is_leaving=*/true);
-  AwaitAnswer();
+absl::Duration Heartbeat::Report() {
+  AwaitAnswer(/*end_ms=*/0);
+  if (is_in_flight_) return absl::Milliseconds(kLateAnswerPauseMs);
+  Send(/*is_leaving=*/false);
+  return absl::Milliseconds(kReportPeriodMs);
 }
 
 void Heartbeat::Send(bool is_leaving) {
@@ -103,48 +93,25 @@ void Heartbeat::Send(bool is_leaving) {
                                  static_cast<double>(period_ms));
   report.set_problem(SummaryOf(readiness_.problems()));
   *report.mutable_health() = health_.Report();
-  {
-    MutexLock lock(shared_->mutex);
-    shared_->is_in_flight = true;
-  }
+  has_left_ = is_leaving;
+  is_in_flight_ = true;
   // Other checks report a PD that is down or refuses. An older PD may be upgraded at any time, so
   // the reports go on after Unimplemented.
-  pd_.GatewayHeartbeat(std::move(request), [shared = shared_](const auto& answer) {
+  pd_.GatewayHeartbeat(std::move(request), [results = answers_](const auto& answer) {
     if (!answer.ok()) spdlog::debug("cannot report to PD: {}", StdView(answer.status().message()));
-    MutexLock lock(shared->mutex);
-    shared->is_in_flight = false;
-    shared->has_failed = !answer.ok();
-    shared->changed.SignalAll();
+    results.Put(answer.ok());
   });
 }
 
-// Returns false if the gateway leaves instead.
-bool Heartbeat::AwaitNextReport() {
-  const uint64_t due_ms = sent_ms_ + kReportPeriodMs;
-  MutexLock lock(shared_->mutex);
-  while (shared_->leave_end_ms == 0) {
-    const uint64_t now_ms = host_.now_ms();
-    if (now_ms < due_ms) {
-      shared_->changed.WaitFor(shared_->mutex, std::chrono::milliseconds(due_ms - now_ms));
-    } else if (shared_->is_in_flight) {
-      shared_->changed.Wait(shared_->mutex);
-    } else {
-      return true;
-    }
+// Returns true if PD has accepted the last report by `end_ms`. Doesn't wait after a failure.
+bool Heartbeat::AwaitAnswer(uint64_t end_ms) {
+  const absl::Duration left = absl::Milliseconds(end_ms) - absl::Milliseconds(host_.now_ms());
+  const bool may_wait = is_in_flight_ && !has_failed_;
+  for (const bool is_accepted : answers_.Take(may_wait ? left : absl::ZeroDuration())) {
+    is_in_flight_ = false;
+    has_failed_ = !is_accepted;
   }
-  return false;
-}
-
-// Returns true if PD has accepted the last report within the time for leaving.
-bool Heartbeat::AwaitAnswer() {
-  MutexLock lock(shared_->mutex);
-  while (shared_->is_in_flight && !shared_->has_failed) {
-    const uint64_t now_ms = host_.now_ms();
-    if (now_ms >= shared_->leave_end_ms) return false;
-    shared_->changed.WaitFor(shared_->mutex,
-                             std::chrono::milliseconds(shared_->leave_end_ms - now_ms));
-  }
-  return !shared_->has_failed;
+  return !is_in_flight_ && !has_failed_;
 }
 
 }  // namespace nokv::redis

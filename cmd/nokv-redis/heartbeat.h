@@ -3,18 +3,19 @@
 // At most one report is in flight. So no report overtakes the one that says that the gateway
 // leaves.
 //
-// Thread-safety: safe.
+// Thread-safety: none.
 #pragma once
 
 #include "cmd/nokv-redis/gateway_health.h"
 #include "cmd/nokv-redis/watch.h"
+#include "engine/base/call_results.h"
+#include "engine/base/periodic_call.h"
 #include "gateway/command/host.h"
 #include "pd/client/pd_client.h"
 
 #include <cstdint>
-#include <memory>
+#include <optional>
 #include <string>
-#include <thread>
 
 namespace nokv::redis {
 
@@ -36,12 +37,9 @@ class Heartbeat {
   void Leave();
 
  private:
-  struct Shared;
-
-  void Run();
+  absl::Duration Report();
   void Send(bool is_leaving);
-  bool AwaitNextReport();
-  bool AwaitAnswer();
+  bool AwaitAnswer(uint64_t end_ms);
 
   pd::PdClient& pd_;
   const std::string address_;
@@ -50,13 +48,17 @@ class Heartbeat {
   const GatewayHealth& health_;
   const uint64_t process_;
   const uint64_t started_ms_;
-  const std::shared_ptr<Shared> shared_;  // PD may answer after this object has ended.
+  const CallResults<bool> answers_;  // True for a report that PD has accepted.
+  uint64_t leave_end_ms_ = 0;
 
-  // These two belong to the thread, and describe the time of the last report.
+  // These describe the last report, and belong to the thread until Leave().
   uint64_t sent_ms_;
   uint64_t sent_commands_ = 0;
+  bool has_left_ = false;
+  bool is_in_flight_ = false;
+  bool has_failed_ = false;  // The last report that has ended.
 
-  std::thread thread_;
+  std::optional<PeriodicCall> ticker_;
 };
 
 }  // namespace nokv::redis

@@ -22,12 +22,7 @@ constexpr uint64_t kPollFailuresIgnored = 2;  // An election in PD causes some.
 UserPoll::UserPoll(pd::PdClient& pd, users::Directory& directory)
     : directory_(directory),
       store_(pd::NewPdUserStore(pd, directory)),
-      watch_(
-          [this](const auto& is_stopping) {
-            Poll(is_stopping);
-            return std::vector<daemon::Problem>();
-          },
-          kUserPollPeriod) {}
+      ticker_([this](const auto&) { return Poll(); }) {}
 
 void UserPoll::AwaitFirstUsers() const {
   Retry retry(SystemClock(), {.pause = kFirstUsersPause, .timeout = kFirstUsersWaitMax});
@@ -35,13 +30,9 @@ void UserPoll::AwaitFirstUsers() const {
 }
 
 // Clients can't sign in before the first users. So the poll doesn't wait a whole period for those.
-void UserPoll::Poll(const std::function<bool()>& is_stopping) {
+absl::Duration UserPoll::Poll() {
   NoteOutcome(store_->Read().status());
-  while (directory_.Current() == nullptr) {
-    SystemClock().SleepFor(10 * kFirstUsersPause);
-    if (is_stopping()) return;
-    NoteOutcome(store_->Read().status());
-  }
+  return directory_.Current() == nullptr ? 10 * kFirstUsersPause : kUserPollPeriod;
 }
 
 void UserPoll::NoteOutcome(const absl::Status& status) {

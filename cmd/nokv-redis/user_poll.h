@@ -3,13 +3,12 @@
 // Thread-safety: safe.
 #pragma once
 
-#include "cmd/nokv-redis/watch.h"
+#include "engine/base/periodic_call.h"
 #include "lib/auth/users/user_set.h"
 #include "lib/auth/users/user_store.h"
 #include "pd/client/pd_client.h"
 
 #include <atomic>
-#include <functional>
 #include <memory>
 #include <string_view>
 
@@ -30,7 +29,7 @@ class UserPoll {
   std::string_view problem(bool has_pd) const;
 
  private:
-  void Poll(const std::function<bool()>& is_stopping);
+  absl::Duration Poll();
   void NoteOutcome(const absl::Status& status);
 
   users::Directory& directory_;
@@ -39,7 +38,7 @@ class UserPoll {
   std::atomic<bool> is_refused_ = false;
   std::atomic<uint64_t> failures_ = 0;                    // In a row.
   absl::StatusCode logged_code_ = absl::StatusCode::kOk;  // Belongs to the thread.
-  Watch watch_;  // The last member, because its thread uses the others.
+  PeriodicCall ticker_;  // The last member, because its thread uses the others.
 };
 
 }  // namespace nokv::redis

@@ -10,29 +10,15 @@ namespace nokv::redis {
 
 Watch::Watch(Look look, absl::Duration period)
     : look_(std::move(look)),
-      period_(period),
       problems_(SystemClock(), [](const std::string& line) { spdlog::warn("{}", line); }),
-      thread_([this] { Run(); }) {}
+      ticker_([this, period](const auto& is_stopping) {
+        LookNow(is_stopping);
+        return period;
+      }) {}
 
-Watch::~Watch() {
-  is_stopping_.store(true);
-  thread_.join();
-}
-
-void Watch::Run() {
-  // The thread notices a stop within this time, unless `look_` is running.
-  constexpr absl::Duration kNap = absl::Milliseconds(50);
-  while (!is_stopping_.load()) {
-    LookNow();
-    for (absl::Duration slept; slept < period_ && !is_stopping_.load(); slept += kNap) {
-      SystemClock().SleepFor(kNap);
-    }
-  }
-}
-
-void Watch::LookNow() {
-  const std::vector<daemon::Problem> found = look_([this] { return is_stopping_.load(); });
-  if (is_stopping_.load()) return;
+void Watch::LookNow(const PeriodicCall::IsStopping& is_stopping) {
+  const std::vector<daemon::Problem> found = look_(is_stopping);
+  if (is_stopping()) return;
   problems_.Observe(found);
   has_looked_.store(true);
 }

@@ -1,10 +1,10 @@
 // Calls a function regularly on its own thread, and keeps the problems that it finds. Used to check
-// whether the gateway can serve clients, and for other periodic work.
+// whether the gateway can serve clients.
 //
 // Thread-safety: safe.
 #pragma once
 
-#include "engine/base/mutex.h"
+#include "engine/base/periodic_call.h"
 #include "engine/base/status.h"
 #include "ops/daemon/problems.h"
 
@@ -13,7 +13,6 @@
 #include <atomic>
 #include <functional>
 #include <string>
-#include <thread>
 #include <vector>
 
 namespace nokv::redis {
@@ -28,12 +27,8 @@ class Watch {
   // Calls `look` at this interval. If LookNow() is used, several threads may call `look` at the
   // same time.
   Watch(Look look, absl::Duration period);
-  ~Watch();
 
-  Watch(const Watch&) = delete;
-  Watch& operator=(const Watch&) = delete;
-
-  void LookNow();
+  void LookNow(const PeriodicCall::IsStopping& is_stopping = [] { return false; });
 
   // Returns Unavailable if the last check has found problems, or if no check has ended yet.
   absl::Status status() const;
@@ -44,14 +39,10 @@ class Watch {
   std::string ToText() const { return problems_.ToText(); }
 
  private:
-  void Run();
-
   const Look look_;
-  const absl::Duration period_;
   daemon::Problems problems_;
   std::atomic<bool> has_looked_{false};
-  std::atomic<bool> is_stopping_{false};
-  std::thread thread_;
+  PeriodicCall ticker_;  // Last, because its thread uses the other members.
 };
 
 }  // namespace nokv::redis

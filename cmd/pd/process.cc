@@ -23,7 +23,6 @@
 #include "ops/health/member_health.h"
 #include "pd/group/member.h"
 #include "pd/rpc/grpc_member_network.h"
-#include "pd/rpc/member_ticker.h"
 #include "pd/rpc/server.h"
 #include "pd/scrub_report.h"
 #include "pd/server/placement_driver.h"
@@ -147,7 +146,7 @@ class PdProcess final : public Process {
                            .guard = &guard},
                           *member_, poller_));
     server_->SetServing(CheckReady().ok());
-    ticker_.emplace(*member_);
+    ticker_.emplace([this](const auto&) { return member_->Tick(); });
     metrics_.emplace(Sources{
         .member = *member_,
         .security = *security_,
@@ -401,7 +400,7 @@ class PdProcess final : public Process {
       clock_, poller_, {.certificates = security_->guard().certificates}};
   std::unique_ptr<pd::Member> member_;
   std::unique_ptr<daemon::Scrub> scrub_;
-  std::optional<pd::MemberTicker> ticker_;  // The server waits for calls that need its ticks.
+  std::optional<PeriodicCall> ticker_;  // The server waits for calls that need its ticks.
   std::optional<Relay> relay_;
   std::unique_ptr<pd::Server> server_;
   std::optional<Metrics> metrics_;

@@ -8,5 +8,5 @@ nokv_library(base
 nokv_test(base_test
   SOURCES codec_test.cc crc32c_test.cc epoch_test.cc executor_test.cc key_buffer_test.cc
     key_compare_test.cc machine_memory_test.cc poller_test.cc random_test.cc status_test.cc
-    task_group_test.cc zeroed_memory_test.cc
+    task_group_test.cc waiting_test.cc zeroed_memory_test.cc
   DEPS nokv::base SANITIZE address thread)

@@ -7,13 +7,13 @@
 #pragma once
 
 #include "engine/base/call_results.h"
+#include "engine/base/periodic_call.h"
 #include "engine/base/retry.h"
 #include "engine/vfs/mem_file_system.h"
 #include "lib/auth/authn/guard.h"
 #include "pd/client/grpc/grpc_pd_client.h"
 #include "pd/group/member.h"
 #include "pd/rpc/grpc_member_network.h"
-#include "pd/rpc/member_ticker.h"
 #include "pd/rpc/server.h"
 
 #include <catch2/catch.hpp>
@@ -66,7 +66,7 @@ struct TestPd {
   std::unique_ptr<Executor> executor = NewThreadPool(2);
   std::unique_ptr<GrpcMemberNetwork> network;
   std::unique_ptr<Member> member;
-  std::unique_ptr<MemberTicker> ticker;
+  std::unique_ptr<PeriodicCall> ticker;
   std::unique_ptr<Server> server;
 
   TestPd() { Start(); }
@@ -100,7 +100,7 @@ struct TestPd {
     INFO(started.status().ToString());
     REQUIRE(started.ok());
     server = *std::move(started);
-    ticker = std::make_unique<MemberTicker>(*member);
+    ticker = std::make_unique<PeriodicCall>([this](const auto&) { return member->Tick(); });
     AwaitThat([this] { return member->CheckJoined().ok(); });
     if (members().members_size() == 1) AwaitThat([this] { return leads(); });
   }

@@ -14,9 +14,7 @@
 #include "percolator/client/routing/store_reach.h"
 #include "percolator/client/routing/tick_timer.h"
 
-#include <atomic>
 #include <optional>
-#include <thread>
 #include <utility>
 
 namespace nokv::client {
@@ -77,13 +75,7 @@ class Connection::Parts {
                  .timer = timer_,
                  .clock = SystemClock(),
                  .executor = *executor_},
-                client_options),
-        ticker_([this] { Tick(); }) {}
-
-  ~Parts() {
-    is_stopping_.store(true);
-    ticker_.join();
-  }
+                client_options) {}
 
   // After a failure the old certificates stay, so the files may be replaced one at a time.
   void KeepReloading(const std::shared_ptr<tls::Certificates>& certificates) {
@@ -99,13 +91,6 @@ class Connection::Parts {
   Executor& executor() { return *executor_; }
 
  private:
-  void Tick() {
-    while (!is_stopping_.load()) {
-      timer_.Tick();
-      SystemClock().SleepFor(kTickPeriod);
-    }
-  }
-
   const std::shared_ptr<net::Poller> poller_;
   const std::unique_ptr<Executor> executor_;
   TickTimer timer_;
@@ -114,8 +99,7 @@ class Connection::Parts {
   RelayedKvNetwork network_;
   StoreReach reach_{network_};
   Client client_;
-  std::atomic<bool> is_stopping_{false};
-  std::thread ticker_;
+  PeriodicCall ticker_{kTickPeriod, [this] { timer_.Tick(); }};
   std::optional<PeriodicCall> reloader_;
 };
 
