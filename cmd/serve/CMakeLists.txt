@@ -3,7 +3,7 @@ nokv_library(serve
   SOURCES address_file.cc addresses.cc client_traffic.cc cluster_client.cc command_watch.cc
           database.cc memory_plan.cc disk_faults.cc health_publisher.cc
           disk_watch.cc first_regions.cc metrics.cc new_store.cc old_locks.cc overview.cc
-          pd_members_file.cc process.cc store_security.cc readiness.cc round_executor.cc settings.cc
+          process.cc store_security.cc readiness.cc round_executor.cc settings.cc
           saved_addresses.cc recovery.cc thread_priority.cc user_watch.cc
   DEPS nokv::config nokv::daemon nokv::store nokv::store_rpc nokv::pd_client_grpc nokv::client_grpc
        nokv::txn_service nokv::pd_client nokv::engine nokv::hot nokv::vfs nlohmann_json::nlohmann_json

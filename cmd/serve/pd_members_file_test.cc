@@ -1,5 +1,4 @@
-#include "cmd/serve/pd_members_file.h"
-
+#include "cmd/serve/address_file.h"
 #include "engine/vfs/directories.h"
 #include "engine/vfs/mem_file_system.h"
 

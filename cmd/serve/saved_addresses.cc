@@ -1,7 +1,6 @@
 #include "cmd/serve/saved_addresses.h"
 
 #include "cmd/serve/address_file.h"
-#include "cmd/serve/pd_members_file.h"
 
 #include <spdlog/spdlog.h>
 
