@@ -27,10 +27,6 @@ struct GroupRecord {
     return kind == log::RecordKind::kGroupEntry || kind == log::RecordKind::kGroupMoved;
   }
 
-  bool is_state() const {
-    return kind == log::RecordKind::kGroupState || kind == log::RecordKind::kGroupRestart;
-  }
-
   friend bool operator==(const GroupRecord&, const GroupRecord&) = default;
 };
 

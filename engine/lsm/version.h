@@ -72,13 +72,6 @@ using TableList = std::vector<TableRef>;
 struct Family {
   std::string name;
   std::array<TableList, kLevels> levels;
-
-  bool HasTables() const {
-    for (const TableList& level : levels) {
-      if (!level.empty()) return true;
-    }
-    return false;
-  }
 };
 
 struct SegmentSpace {

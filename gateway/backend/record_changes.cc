@@ -178,10 +178,4 @@ bool VisitRange(const RecordRange& range, const EncodedRange& bounds,
   return true;
 }
 
-size_t CountChanges(const RecordChanges& changes, const EncodedRange& bounds) {
-  if (changes.size() == 0 || bounds.start >= bounds.end) return 0;
-  return static_cast<size_t>(std::distance(changes.sorted().lower_bound(bounds.start),
-                                           changes.sorted().lower_bound(bounds.end)));
-}
-
 }  // namespace nokv::backend

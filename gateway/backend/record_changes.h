@@ -109,7 +109,4 @@ bool VisitRange(const RecordRange& range, const EncodedRange& bounds,
                 const RecordChanges::Map& changes, StoredRecords& stored,
                 absl::FunctionRef<bool(const Record&)> visit);
 
-// Counts the changes within the bounds.
-size_t CountChanges(const RecordChanges& changes, const EncodedRange& bounds);
-
 }  // namespace nokv::backend

@@ -183,22 +183,6 @@ absl::StatusOr<std::vector<bool>> Stream::Contains(std::span<const StreamId> ids
   return contains;
 }
 
-absl::StatusOr<std::vector<StreamId>> Stream::NodeStarts() {
-  std::vector<StreamId> starts;
-  if (state_.head.size > 0) {
-    starts.push_back(state_.head.first);
-    const std::string start = stream_keys::AfterNode(state_.head.first);
-    const std::string end = stream_keys::End(stream_keys::kNodes);
-    RecordRange nodes{.collection = {}, .start = start, .end = end, .wants_values = false};
-    RETURN_IF_ERROR(records_.Visit({&nodes, 1}, [&](size_t, const Record& record) {
-      starts.push_back(stream_keys::IdIn(record.key));
-      return true;
-    }));
-  }
-  if (state_.tail.size > 0) starts.push_back(state_.tail.first);
-  return starts;
-}
-
 absl::Status Stream::Add(const StreamId& id, std::span<const std::string_view> words,
                          const NodeLimits& limits) {
   if (state_.tail.IsFull(words, limits)) RETURN_IF_ERROR(CloseTail());

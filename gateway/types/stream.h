@@ -104,9 +104,6 @@ class Stream {
 
   absl::StatusOr<std::vector<bool>> Contains(std::span<const StreamId> ids);
 
-  // Returns the ID of the first entry that each node has ever had. It may have been removed since.
-  absl::StatusOr<std::vector<StreamId>> NodeStarts();
-
   // The changes below take effect with Store(). `id` must be higher than `last_id`.
   absl::Status Add(const StreamId& id, std::span<const std::string_view> words,
                    const NodeLimits& limits = {});

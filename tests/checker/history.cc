@@ -194,10 +194,6 @@ std::string EndLine(const Operation& operation) {
   return fmt::format("{} {} ok{}\n", operation.end, operation.client, Results(operation));
 }
 
-std::string FailLine(const Operation& operation, Time end) {
-  return fmt::format("{} {} fail\n", end, operation.client);
-}
-
 std::string FormatHistory(const History& history) {
   std::vector<const Operation*> operations;
   operations.reserve(history.size());

@@ -63,9 +63,6 @@ std::string CallLine(const Operation& operation);
 // unknown.
 std::string EndLine(const Operation& operation);
 
-// The line for an operation that certainly had no effect.
-std::string FailLine(const Operation& operation, Time end);
-
 // Header and lines, in order of time.
 std::string FormatHistory(const History& history);
 

@@ -260,8 +260,6 @@ class ReadState {
 
   const lsm::Version& version() const { return *version_; }
 
-  const std::shared_ptr<const lsm::Version>& shared_version() const { return version_; }
-
   // The sequence of the newest bulk load in the version, or 0 if this process made none.
   Sequence newest_load() const { return newest_load_; }
 

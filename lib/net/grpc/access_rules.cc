@@ -84,8 +84,6 @@ constexpr AccessRule kAccessRules[] = {
 
 }  // namespace
 
-std::span<const AccessRule> AccessRules() { return kAccessRules; }
-
 std::optional<Access> AccessOf(std::string_view method) {
   // The map is never destroyed, because the poller may still admit calls while the process ends.
   static const auto* const by_method = [] {

@@ -6,7 +6,6 @@
 #include "lib/auth/users/caller.h"
 
 #include <optional>
-#include <span>
 #include <string_view>
 
 namespace nokv::net {
@@ -15,8 +14,6 @@ struct AccessRule {
   std::string_view method;  // "nokv.pd.v1.Pd/Tso"
   users::Access access;
 };
-
-std::span<const AccessRule> AccessRules();
 
 std::optional<users::Access> AccessOf(std::string_view method);
 

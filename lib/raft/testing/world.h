@@ -63,8 +63,6 @@ class World {
   // Adds one of the first peers of the group, or a later peer if `configuration` is empty.
   Host& AddHost(const RaftOptions& options, const Configuration& configuration);
 
-  void RemoveHost(PeerId id) { hosts_.erase(id); }
-
   Host* Find(PeerId id);
 
   std::map<PeerId, Host>& hosts() { return hosts_; }
