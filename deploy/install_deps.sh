@@ -20,7 +20,6 @@ run_packages=(
   ca-certificates
   ccache
   libcli11-dev
-  libcpp-httplib-dev
   libjemalloc-dev
   libjs-chart.js
   liblua5.1-0-dev
@@ -64,6 +63,7 @@ test_packages=(
   git
   iproute2
   libclang-rt-dev
+  libcpp-httplib-dev
   libfaketime
   libleveldb-dev
   liblmdb-dev

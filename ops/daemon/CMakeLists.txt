@@ -1,7 +1,8 @@
 # Code that all daemons share: process setup, flags, logging, signals, security, the admin server
 # and metrics.
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(CPP_HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
+if(NOKV_TESTS)
+  pkg_check_modules(CPP_HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
+endif()
 
 nokv_library(daemon
   SOURCES admin_server.cc allocator.cc certificate_watch.cc disk_usage.cc flags.cc
