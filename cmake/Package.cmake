@@ -43,7 +43,7 @@ install(FILES ${PROJECT_BINARY_DIR}/nokv.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/
 # nokv::client is the library that can connect.
 if(TARGET nokv_client_grpc)
   set(client_targets nokv_client nokv_client_grpc nokv_mvcc nokv_net nokv_pd_client
-    nokv_pd_client_grpc nokv_proto nokv_rpc nokv_sign_in nokv_tls nokv_users)
+    nokv_pd_client_grpc nokv_proto nokv_rpc nokv_sign_in nokv_socket nokv_tls nokv_users)
   set_target_properties(nokv_client PROPERTIES EXPORT_NAME client_core)
   set_target_properties(nokv_client_grpc PROPERTIES EXPORT_NAME client)
   set_target_properties(nokv_proto PROPERTIES EXPORT_NAME proto)

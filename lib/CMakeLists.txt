@@ -1,5 +1,6 @@
 add_subdirectory(auth/users)
 add_subdirectory(hot)
+add_subdirectory(net/socket)
 add_subdirectory(raft)
 add_subdirectory(region)
 if(NOKV_DAEMONS OR NOKV_CLUSTER)  # These need OpenSSL.

@@ -5,11 +5,12 @@
 #include "engine/vfs/file_system.h"
 #include "gateway/server/memory_plan.h"
 #include "lib/hot/write_limit.h"
+#include "lib/net/socket/listener.h"
+#include "lib/net/socket/resolver.h"
 #include "ops/daemon/flags.h"
 #include "ops/daemon/memory_limit.h"
 #include "ops/daemon/password_source.h"
 #include "ops/daemon/scrub.h"
-#include "ops/topology/address.h"
 
 #include <CLI/CLI.hpp>
 
@@ -157,10 +158,22 @@ void Describe(CLI::App& app, Words& words) {
       "Exit codes: 0 stopped by a signal, 1 failure, 2 invalid command line.");
 }
 
-absl::StatusOr<server::HostAndPort> AddressOf(std::string_view flag, const std::string& text) {
-  absl::StatusOr<server::HostAndPort> address = server::ParseAddress(text);
-  if (address.ok()) return address;
-  return InvalidArgumentError("{} {}", flag, StdView(address.status().message()));
+// Replaces a name by one of its IP addresses on this machine, with IPv4 first. So the check for a
+// password, the listener and the other gateways all see the same address.
+absl::StatusOr<net::Address> AddressOf(std::string_view flag, const std::string& text) {
+  const auto refusal = [&](const absl::Status& why) {
+    return InvalidArgumentError("{} \"{}\": {}; write an address such as 127.0.0.1:6380", flag,
+                                text, StdView(why.message()));
+  };
+  const absl::StatusOr<net::Address> address = net::ParseListenAddress(text);
+  if (!address.ok()) return refusal(address.status());
+  const auto ips = net::LookUpIps(address->host == "localhost" ? "127.0.0.1" : address->host);
+  if (!ips.ok()) return refusal(ips.status());
+  const auto rank = [](const std::string& ip) {
+    return std::pair(net::TryToBind({.host = ip}) != 0, net::IsIpv6(ip));
+  };
+  const auto is_better = [&](const auto& a, const auto& b) { return rank(a) < rank(b); };
+  return net::Address{*std::min_element(ips->begin(), ips->end(), is_better), address->port};
 }
 
 // Returns the settings of the cluster, or nullopt for an embedded database. Returns an error if
@@ -189,7 +202,7 @@ absl::StatusOr<std::optional<ClusterSettings>> ClusterOf(const CLI::App& app, co
     cluster = read.ok() ? *std::move(read) : ClusterSettings{.topology_error = read.status()};
   }
   if (!words.pd_address.empty()) {
-    RETURN_IF_ERROR(config::CheckAddressList("--pd-addr", words.pd_address));
+    RETURN_IF_ERROR(net::CheckAddressList("--pd-addr", words.pd_address));
     cluster.pd_address = words.pd_address;
   }
   if (!absl::ParseDuration(AbslView(words.timeout), &cluster.command_timeout) ||
@@ -213,8 +226,8 @@ absl::Status ReadDiscovery(const Words& words, Settings& settings) {
   settings.sentinel_name = name;
   settings.is_in_cluster_mode = words.is_in_cluster_mode;
   if (words.advertised_address.empty()) return absl::OkStatus();
-  const absl::StatusOr<config::Address> address = config::ParseAddress(words.advertised_address);
-  if (!address.ok() || config::IsWildcard(*address)) {
+  const absl::StatusOr<net::Address> address = net::ParseAddress(words.advertised_address);
+  if (!address.ok() || net::IsWildcard(*address)) {
     return InvalidArgumentError("--advertise-addr {}: {}", words.advertised_address,
                                 address.ok() ? "no client can connect to this address"
                                              : StdView(address.status().message()));
@@ -274,7 +287,7 @@ absl::Status ReadSecurity(const Words& words, Settings& settings) {
   ASSIGN_OR_RETURN(settings.tls,
                    daemon::DaemonTlsSettings(
                        words.tls, settings.cluster ? settings.cluster->tls : std::nullopt));
-  if (server::IsLoopback(settings.address) || !settings.password.empty() || words.is_insecure) {
+  if (net::IsLoopbackIp(settings.address.host) || !settings.password.empty() || words.is_insecure) {
     return absl::OkStatus();
   }
   // The stored users may protect the port. They are known only later, and can change.

@@ -6,9 +6,8 @@
 #include "engine/options.h"
 #include "gateway/command/host/memory_limits.h"
 #include "gateway/server/options.h"
-#include "gateway/server/socket.h"
+#include "lib/net/socket/address.h"
 #include "lib/net/tls/certificates.h"
-#include "ops/topology/address.h"
 
 #include <absl/time/time.h>
 
@@ -30,11 +29,11 @@ struct Settings {
   std::optional<ClusterSettings> cluster;
   std::string workdir = "./nokv-data";
   std::string rdb_file = {};  // For SAVE and BGSAVE. Absolute, if the current directory is known.
-  server::HostAndPort address;
-  std::optional<config::Address> advertised_address = {};  // Where clients reach `address`.
+  net::Address address;
+  std::optional<net::Address> advertised_address = {};  // Where clients reach `address`.
   std::string sentinel_name = "nokv";
   bool is_in_cluster_mode = false;  // Appears as Redis Cluster, with or without `cluster`.
-  std::optional<server::HostAndPort> metrics_address;
+  std::optional<net::Address> metrics_address;
   Durability durability = Durability::kProcess;
   uint64_t memory_bytes = 512ull << 20;
   size_t script_bytes_max = 256 << 20;  // Memory of one Lua script.

@@ -9,19 +9,16 @@
 #include "gateway/backend/format_record.h"
 #include "gateway/cluster/expired_keys.h"
 #include "gateway/cluster/gateway_list.h"
-#include "lib/net/tls/host_lookup.h"
-#include "ops/topology/address.h"
+#include "lib/net/socket/resolver.h"
+#include "lib/net/socket/socket.h"
 
 #include <spdlog/spdlog.h>
 
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <netdb.h>
 #include <optional>
 #include <set>
-#include <sys/socket.h>
-#include <unistd.h>
 #include <utility>
 #include <vector>
 
@@ -33,40 +30,14 @@ constexpr absl::Duration kExpiryPeriod = absl::Milliseconds(200);
 constexpr absl::Duration kFirstListPause = absl::Milliseconds(10);
 constexpr absl::Duration kFirstListWaitMax = absl::Milliseconds(500);
 
-// Returns the addresses in a list such as "A,B,C".
-std::vector<std::string> SplitAddresses(std::string_view list) {
-  std::vector<std::string> addresses(1);
-  for (const char letter : list) {
-    if (letter == ',') {
-      addresses.emplace_back();
-    } else {
-      addresses.back() += letter;
-    }
-  }
-  return addresses;
-}
-
 // Returns the IP address that this machine uses to reach `address`. Sends nothing to `address`.
 std::optional<std::string> OwnAddressTowards(const std::string& address) {
-  const absl::StatusOr<config::Address> parsed = config::ParseAddress(address);
+  const absl::StatusOr<net::Address> parsed = net::ParseAddress(address);
   if (!parsed.ok()) return std::nullopt;
-  addrinfo wanted{};
-  wanted.ai_socktype = SOCK_DGRAM;
-  addrinfo* found = nullptr;
-  if (tls::GetAddressInfo(parsed->host, std::to_string(parsed->port), wanted, &found) != 0) {
-    return std::nullopt;
-  }
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> addresses(found, freeaddrinfo);
-  const int descriptor = socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  if (descriptor < 0) return std::nullopt;
-  std::optional<std::string> own;
-  if (connect(descriptor, found->ai_addr, found->ai_addrlen) == 0) {
-    const absl::StatusOr<server::HostAndPort> local =
-        server::ParseAddress(server::AddressOf(descriptor, server::End::kLocal));
-    if (local.ok()) own = local->host;
-  }
-  close(descriptor);
-  return own;
+  const absl::StatusOr<net::IpAddresses> ips = net::LookUpIps(parsed->host);
+  if (!ips.ok()) return std::nullopt;
+  const absl::StatusOr<std::string> own = net::OwnIpTowards({ips->front(), parsed->port});
+  return own.ok() ? std::optional(*own) : std::nullopt;
 }
 
 // Regularly tells the server which other gateways there are, and which keys have expired.
@@ -114,7 +85,7 @@ class Gateways {
     WarnOfOlderGateways(*others);
     std::vector<server::PeerGateway> peers;
     for (const cluster::GatewayRecord& other : *others) {
-      const absl::StatusOr<server::HostAndPort> address = server::ParseAddress(other.address);
+      const absl::StatusOr<net::Address> address = net::ParseAddress(other.address);
       if (!address.ok()) continue;
       peers.push_back({.id = other.id,
                        .address = *address,
@@ -159,11 +130,11 @@ class Gateways {
 
   // Returns false if this gateway's own address isn't known yet.
   bool Begin() {
-    server::HostAndPort own{.host = settings_.address.host, .port = server_.port()};
-    if (own.host == "0.0.0.0" || own.host == "::") {
+    net::Address own{.host = settings_.address.host, .port = server_.port()};
+    if (net::IsWildcard(own)) {
       // The name of a PD whose container is down may not resolve.
       std::optional<std::string> host;
-      for (const std::string& pd : SplitAddresses(settings_.cluster->pd_address)) {
+      for (const std::string& pd : net::SplitAddressList(settings_.cluster->pd_address)) {
         if (!host) host = OwnAddressTowards(pd);
       }
       if (!host) return false;
@@ -172,14 +143,12 @@ class Gateways {
     own_host_ = own.host;
     list_.emplace(connection_.client(), connection_.executor(), SystemClock(),
                   cluster::GatewayRecord{.id = host_.peers.gateway_id,
-                                         .address = server::ToText(own),
+                                         .address = net::ToText(own),
                                          .token = host_.peers.token,
                                          .format_max = backend::kNewestFormat,
                                          .knows_users = true});
-    if (const std::optional<config::Address>& advertised = settings_.advertised_address) {
-      own = {.host = advertised->host, .port = advertised->port};
-    }
-    heartbeat_.emplace(connection_.pd(), server::ToText(own), host_, readiness_, health_);
+    own = settings_.advertised_address.value_or(own);
+    heartbeat_.emplace(connection_.pd(), net::ToText(own), host_, readiness_, health_);
     return true;
   }
 

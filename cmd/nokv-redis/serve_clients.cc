@@ -49,9 +49,9 @@ void DescribeTo(command::Host& host, const Settings& settings, const Service& se
 }
 
 command::GatewayCard OwnCard(const Settings& settings, const command::Host& host) {
-  config::Address address = settings.advertised_address.value_or(
-      config::Address{.host = settings.address.host, .port = host.process.port});
-  if (config::IsWildcard(address)) address.host.clear();
+  net::Address address = settings.advertised_address.value_or(
+      net::Address{.host = settings.address.host, .port = host.process.port});
+  if (net::IsWildcard(address)) address.host.clear();
   return {.id = host.process.run_id,
           .service = settings.sentinel_name,
           .host = address.host,
@@ -79,15 +79,15 @@ daemon::AdminPages AdminPagesOf(const Metrics& metrics, const Dashboard& dashboa
 }
 
 // A browser can't open a wildcard, so the URL then names this machine.
-std::string PageUrl(const server::HostAndPort& address, const Settings& settings) {
-  const bool is_wildcard = config::IsWildcard({.host = address.host, .port = address.port});
+std::string PageUrl(const net::Address& address, const Settings& settings) {
+  const bool is_wildcard = net::IsWildcard(address);
   return fmt::format("{}://{}/", settings.tls ? "https" : "http",
-                     server::ToText({is_wildcard ? "localhost" : address.host, address.port}));
+                     net::ToText({is_wildcard ? "localhost" : address.host, address.port}));
 }
 
 // Prints the line that tells a parent process that the server is ready.
-void AnnounceReady(const server::HostAndPort& address, const Service& service) {
-  fmt::print("nokv-redis ready on {}, {}\n", server::ToText(address), service.ready);
+void AnnounceReady(const net::Address& address, const Service& service) {
+  fmt::print("nokv-redis ready on {}, {}\n", net::ToText(address), service.ready);
   std::fflush(stdout);
 }
 
@@ -112,7 +112,7 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
     host.config.settings["tls-port"] = std::to_string(server->port());
     host.config.settings["tls-auth-clients"] = "optional";
   }
-  service.security.NoteListening(server::ToText({settings.address.host, server->port()}));
+  service.security.NoteListening(net::ToText({settings.address.host, server->port()}));
   host.membership.SetOwn(OwnCard(settings, host));
 
   const Metrics metrics({.statistics = host.statistics,
@@ -128,7 +128,7 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
   std::optional<Dashboard> dashboard;
   std::unique_ptr<daemon::AdminServer> admin;
   if (settings.metrics_address) {
-    server::HostAndPort address = *settings.metrics_address;
+    net::Address address = *settings.metrics_address;
     dashboard.emplace(settings, service, host, is_stopping);
     ASSIGN_OR_RETURN(admin, daemon::AdminServer::Start(
                                 address.host, address.port,
@@ -136,8 +136,8 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
                                 &service.security.guard()));
     address.port = admin->port();
     spdlog::info("dashboard page at {} and metrics on {}", PageUrl(address, settings),
-                 server::ToText(address));
-    service.security.NoteListening(server::ToText(address));
+                 net::ToText(address));
+    service.security.NoteListening(net::ToText(address));
   }
   const std::shared_ptr<void> others = service.join ? service.join(*server, host) : nullptr;
   daemon::SetUpSignals([&server, &is_stopping] {

@@ -1,7 +1,7 @@
 #include "cmd/nokv/cluster_flags.h"
 
+#include "lib/net/socket/address.h"
 #include "ops/text/text.h"
-#include "ops/topology/address.h"
 
 #include <CLI/CLI.hpp>
 
@@ -32,7 +32,7 @@ absl::StatusOr<absl::Duration> TimeOf(std::string_view flag, const std::string& 
 
 absl::Status CheckPdAddresses(std::string_view list) {
   const bool is_grpc_target = list.starts_with("dns:/") || list.starts_with("unix:");
-  return is_grpc_target ? absl::OkStatus() : config::CheckAddressList("--pd-addr", list);
+  return is_grpc_target ? absl::OkStatus() : net::CheckAddressList("--pd-addr", list);
 }
 
 client::ConnectionOptions ConnectionOptionsOf(const std::string& pd_address,

@@ -4,6 +4,7 @@
 #include "engine/vfs/file_system.h"
 #include "lib/auth/authn/passwords.h"
 #include "lib/net/http/http_client.h"
+#include "lib/net/socket/resolver.h"
 #include "lib/net/tls/certificates.h"
 #include "ops/text/text.h"
 
@@ -28,9 +29,12 @@ absl::StatusOr<daemon::PageRequest> PageRequestOf(const HttpAddress& address,
     ASSIGN_OR_RETURN(credentials.certificates,
                      tls::Certificates::Load({}, vfs::PosixFileSystem(), SystemClock()));
   }
-  daemon::PageRequest request{.host = address.host, .port = address.port, .path = address.path};
+  daemon::PageRequest request{.server = {.host = address.host}, .path = address.path};
   if (credentials.certificates != nullptr) request.tls = credentials.certificates->Current();
-  if (request.port.empty()) request.port = request.tls == nullptr ? "80" : "443";
+  std::optional<uint16_t> port = request.tls == nullptr ? 80 : 443;
+  if (!address.port.empty()) port = net::LookUpPort(address.port);
+  if (!port) return InvalidArgumentError("--expvar: {} is not a port", Escape(address.port));
+  request.server.port = *port;
   if (!credentials.user.empty()) {
     request.authorization = users::ToAuthorization({credentials.user, credentials.password});
   }
@@ -38,9 +42,8 @@ absl::StatusOr<daemon::PageRequest> PageRequestOf(const HttpAddress& address,
 }
 
 std::string UrlOf(const daemon::PageRequest& request) {
-  const bool is_ipv6 = request.host.find(':') != std::string::npos;
-  return fmt::format("{}://{}:{}{}", request.tls == nullptr ? "http" : "https",
-                     is_ipv6 ? "[" + request.host + "]" : request.host, request.port, request.path);
+  return fmt::format("{}://{}{}", request.tls == nullptr ? "http" : "https", ToText(request.server),
+                     request.path);
 }
 
 absl::StatusOr<std::string> FetchBody(const daemon::PageRequest& request) {
@@ -72,21 +75,17 @@ absl::StatusOr<HttpAddress> ParseExpvarUrl(const std::string& url) {
     rest.remove_prefix(scheme.size());
   }
   const size_t slash = std::min(rest.find('/'), rest.size());
-  std::string_view host = rest.substr(0, slash);
+  const net::AddressParts parts = net::SplitAddress(rest.substr(0, slash));
   if (rest.find('@') != std::string_view::npos) {  // The error must not repeat the password.
     return InvalidArgumentError("--expvar takes no user or password\nadd --user NAME instead");
   }
-  if (const size_t colon = host.rfind(':'); colon != std::string_view::npos && host.back() != ']') {
-    address.port = host.substr(colon + 1);
-    host = host.substr(0, colon);
-  }
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  if (host.empty() || rest.find("://") != std::string_view::npos ||
+  if (parts.host.empty() || rest.find("://") != std::string_view::npos ||
       rest.find_first_of(" \r\n") != std::string_view::npos) {
     return InvalidArgumentError("--expvar {} is not an address such as http://127.0.0.1:9100",
                                 Escape(url));
   }
-  address.host = host;
+  address.host = parts.host;
+  address.port = parts.port.value_or("");
   address.path = rest.size() - slash <= 1 ? "/debug/vars" : rest.substr(slash);
   return address;
 }

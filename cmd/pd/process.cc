@@ -179,10 +179,8 @@ class PdProcess final : public Process {
   }
 
  private:
-  absl::Status ServeHttp(const config::Address& http) {
-    const bool is_ipv6 = http.host.find(':') != std::string::npos;
-    security_->NoteListening(
-        fmt::format("{}:{}", is_ipv6 ? "[" + http.host + "]" : http.host, http.port));
+  absl::Status ServeHttp(const net::Address& http) {
+    security_->NoteListening(ToText(http));
     const bool uses_tls = settings_.tls && settings_.tls->mode != tls::Mode::kAccept;
     const std::string url =
         dashboard::UrlOf(settings_.page_address.value_or(http), settings_.address, uses_tls);

@@ -22,12 +22,6 @@ constexpr uint64_t kSplitRequestsMin = 100;  // Leaders don't report changes of 
 constexpr absl::Duration kMergeAfterMin = absl::Seconds(1);
 constexpr absl::Duration kMergeAfterMax = absl::Hours(720);
 
-absl::StatusOr<config::Address> AddressOf(std::string_view flag, const std::string& text) {
-  absl::StatusOr<config::Address> address = config::ParseAddress(text);
-  if (address.ok()) return address;
-  return InvalidArgumentError("{} {}: {}", flag, text, StdView(address.status().message()));
-}
-
 absl::Status TakeClusterIds(const Words& words, Settings& settings) {
   ASSIGN_OR_RETURN(settings.cluster_id, daemon::ParseClusterId("--cluster-id", words.cluster_id));
   ASSIGN_OR_RETURN(settings.expected_cluster_id,
@@ -89,13 +83,10 @@ absl::StatusOr<absl::Duration> MergeAfterOf(const std::string& text) {
 
 absl::StatusOr<std::vector<std::string>> JoinListOf(const std::string& text) {
   std::vector<std::string> list;
-  for (size_t begin = 0; begin <= text.size();) {
-    const size_t end = std::min(text.find(',', begin), text.size());
-    std::string item = text.substr(begin, end - begin);
-    begin = end + 1;
+  for (std::string& item : net::SplitAddressList(text)) {
     if (item.empty()) return InvalidArgumentError("--join '{}' has an empty address", text);
-    ASSIGN_OR_RETURN(const config::Address address, AddressOf("--join", item));
-    if (config::IsWildcard(address)) {
+    ASSIGN_OR_RETURN(const net::Address address, net::ParseAddressFlag("--join", item));
+    if (net::IsWildcard(address)) {
       return InvalidArgumentError("--join {}: that can be listened on, but not be reached", item);
     }
     if (std::find(list.begin(), list.end(), item) == list.end()) list.push_back(std::move(item));
@@ -104,14 +95,14 @@ absl::StatusOr<std::vector<std::string>> JoinListOf(const std::string& text) {
 }
 
 absl::StatusOr<std::string> AdvertisedAddressOf(const Words& words) {
-  ASSIGN_OR_RETURN(const config::Address listen, AddressOf("--addr", words.addr));
+  ASSIGN_OR_RETURN(const net::Address listen, net::ParseAddressFlag("--addr", words.addr));
   if (words.advertise_addr.empty()) {
-    if (!config::IsWildcard(listen)) return words.addr;
+    if (!net::IsWildcard(listen)) return words.addr;
     return fmt::format("{}:{}", words.host_name, listen.port);
   }
-  ASSIGN_OR_RETURN(const config::Address given,
-                   AddressOf("--advertise-addr", words.advertise_addr));
-  if (!config::IsWildcard(given)) return words.advertise_addr;
+  ASSIGN_OR_RETURN(const net::Address given,
+                   net::ParseAddressFlag("--advertise-addr", words.advertise_addr));
+  if (!net::IsWildcard(given)) return words.advertise_addr;
   return InvalidArgumentError("--advertise-addr {}: that can be listened on, but not be reached",
                               words.advertise_addr);
 }
@@ -133,8 +124,8 @@ absl::Status TakeMemberFrom(const config::Topology& topology, Words& words) {
   const config::PdPlace& place = topology.pd_members[number - 1].At(scope);
   if (words.addr.empty()) words.addr = place.addr;
   if (words.workdir.empty()) words.workdir = place.work_dir;
-  ASSIGN_OR_RETURN(const config::Address listen, AddressOf("--addr", words.addr));
-  if (words.advertise_addr.empty() && (count > 1 || config::IsWildcard(listen))) {
+  ASSIGN_OR_RETURN(const net::Address listen, net::ParseAddressFlag("--addr", words.addr));
+  if (words.advertise_addr.empty() && (count > 1 || net::IsWildcard(listen))) {
     words.advertise_addr = place.addr;
   }
   if (words.join || count == 1) return absl::OkStatus();
@@ -160,14 +151,15 @@ absl::Status TakeFrom(const config::Topology& topology, Words& words, Settings& 
 
 absl::Status TakeHttpAddresses(const Words& words, Settings& settings) {
   if (!words.metrics_addr.empty()) {
-    ASSIGN_OR_RETURN(settings.metrics_address, AddressOf("--metrics-addr", words.metrics_addr));
+    ASSIGN_OR_RETURN(settings.metrics_address,
+                     net::ParseAddressFlag("--metrics-addr", words.metrics_addr));
   }
   if (words.advertise_metrics_addr.empty()) return absl::OkStatus();
   if (!settings.metrics_address) {
     return InvalidArgumentError("--advertise-metrics-addr needs --metrics-addr");
   }
   ASSIGN_OR_RETURN(settings.page_address,
-                   AddressOf("--advertise-metrics-addr", words.advertise_metrics_addr));
+                   net::ParseAddressFlag("--advertise-metrics-addr", words.advertise_metrics_addr));
   return absl::OkStatus();
 }
 
@@ -175,6 +167,8 @@ absl::Status TakeHttpAddresses(const Words& words, Settings& settings) {
 
 absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* topology) {
   Words words = given;
+  words.addr = net::ExpandListenAddress(words.addr);
+  words.metrics_addr = net::ExpandListenAddress(words.metrics_addr);
   Settings settings{.id_start = words.id_start, .timestamp_start = words.ts_start};
   if (words.scope != "host" && words.scope != "docker") {
     return InvalidArgumentError("--scope {} is neither host nor docker", words.scope);

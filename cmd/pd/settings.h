@@ -4,9 +4,9 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "lib/net/socket/address.h"
 #include "lib/region/region.h"
 #include "ops/daemon/security.h"
-#include "ops/topology/address.h"
 #include "ops/topology/topology.h"
 
 #include <absl/time/time.h>
@@ -49,8 +49,8 @@ struct Settings {
   std::string listen_address = {};
   std::string address = {};  // Where others reach this process.
   std::vector<std::string> join = {};
-  std::optional<config::Address> metrics_address = {};
-  std::optional<config::Address> page_address = {};  // Where browsers reach `metrics_address`.
+  std::optional<net::Address> metrics_address = {};
+  std::optional<net::Address> page_address = {};  // Where browsers reach `metrics_address`.
   uint64_t cluster_id = 0;  // 0 uses the ID stored in the directory, or a new one.
   uint64_t expected_cluster_id = 0;
   uint64_t id_start = 1;

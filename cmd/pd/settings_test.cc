@@ -39,7 +39,7 @@ TEST_CASE("the page may have another address than the port for metrics", "[place
   REQUIRE_THAT(Interpret(words, nullptr).status().ToString(),
                Catch::Contains("needs --metrics-addr"));
   words.metrics_addr = "0.0.0.0:9100";
-  REQUIRE(Interpret(words, nullptr)->page_address.value_or(config::Address()).port == 8080);
+  REQUIRE(Interpret(words, nullptr)->page_address.value_or(net::Address()).port == 8080);
   words.advertise_metrics_addr = "proxy";
   REQUIRE_THAT(Interpret(words, nullptr).status().ToString(),
                Catch::Contains("--advertise-metrics-addr proxy"));

@@ -1,6 +1,6 @@
 #include "cmd/serve/address_file.h"
 
-#include "ops/topology/address.h"
+#include "lib/net/socket/address.h"
 
 #include <charconv>
 #include <cstdint>
@@ -74,7 +74,7 @@ absl::StatusOr<std::vector<std::string>> ReadPdMembers(const vfs::FileSystem& fi
                                                        const std::string& directory) {
   std::vector<std::string> addresses;
   const auto parse = [&](const std::string& line) {
-    return config::ParseAddress(addresses.emplace_back(line)).ok();
+    return net::ParseAddress(addresses.emplace_back(line)).ok();
   };
   RETURN_IF_ERROR(ReadListFile(files, directory, kMembersFile, parse));
   return addresses;
@@ -86,7 +86,7 @@ absl::Status WritePdMembers(vfs::FileSystem& files, const std::string& directory
   if (addresses.size() <= 1 && !files.Exists(path)) return absl::OkStatus();
   std::string text(kMembersFile.head);
   for (const std::string& address : addresses) {
-    if (config::ParseAddress(address).ok()) text += address + "\n";
+    if (net::ParseAddress(address).ok()) text += address + "\n";
   }
   return vfs::ReplaceFile(files, path, text);
 }

@@ -361,8 +361,8 @@ class StoreProcess final : public Process {
                              .security = store_security_.security(),
                              .scrub = *scrub_});
     if (!settings_.metrics_address) return absl::OkStatus();
-    const config::Address& address = *settings_.metrics_address;
-    store_security_.security().NoteListening(fmt::format("{}:{}", address.host, address.port));
+    const net::Address& address = *settings_.metrics_address;
+    store_security_.security().NoteListening(ToText(address));
     ASSIGN_OR_RETURN(
         admin_, daemon::AdminServer::Start(
                     address.host, address.port,

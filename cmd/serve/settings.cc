@@ -22,9 +22,8 @@ constexpr size_t kPlaceBytesMax = 128;
 
 // Returns `text`, or an error if it isn't HOST:PORT.
 absl::StatusOr<std::string> CheckAddress(std::string_view flag, const std::string& text) {
-  const absl::StatusOr<config::Address> address = config::ParseAddress(text);
-  if (address.ok()) return text;
-  return InvalidArgumentError("{} {}: {}", flag, text, StdView(address.status().message()));
+  RETURN_IF_ERROR(net::ParseAddressFlag(flag, text).status());
+  return text;
 }
 
 absl::StatusOr<absl::Duration> DurationOf(std::string_view flag, const std::string& text) {
@@ -73,13 +72,13 @@ const config::Store* FindStore(const config::Topology& topology, uint64_t id) {
 // True if the flags put both the store and PD elsewhere than the topology does. The directory may
 // then be a copy that is started with the real cluster's file.
 bool IsElsewhere(const Words& words, const config::StorePlace& place, const std::string& pds) {
-  const store::Home of_file{.pd_addresses = pd::SplitAddressList(pds)};
-  if (store::HasSamePd(of_file, {.pd_addresses = pd::SplitAddressList(words.pd_addr)}))
+  const store::Home of_file{.pd_addresses = net::SplitAddressList(pds)};
+  if (store::HasSamePd(of_file, {.pd_addresses = net::SplitAddressList(words.pd_addr)}))
     return false;
   if (!words.advertise_addr.empty()) return words.advertise_addr != place.addr;
-  const absl::StatusOr<config::Address> listen = config::ParseAddress(words.addr);
+  const absl::StatusOr<net::Address> listen = net::ParseAddress(words.addr);
   return words.addr != place.listen_addr && words.addr != place.addr && listen.ok() &&
-         !config::IsWildcard(*listen);
+         !net::IsWildcard(*listen);
 }
 
 // Takes settings that are missing in the command line from the topology.
@@ -160,6 +159,8 @@ uint64_t DefaultRaftLogBytes(uint64_t free_bytes) {
 
 absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* topology) {
   Words words = given;
+  words.addr = net::ExpandListenAddress(words.addr);
+  words.metrics_addr = net::ExpandListenAddress(words.metrics_addr);
   Settings settings;
   if (topology != nullptr) RETURN_IF_ERROR(TakeFrom(*topology, words, settings));
   RETURN_IF_ERROR(CheckGiven(words));
@@ -170,9 +171,9 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   settings.workdir = words.workdir;
   settings.is_bootstrap_only = words.is_bootstrap_only;
   ASSIGN_OR_RETURN(settings.listen_address, CheckAddress("--addr", words.addr));
-  RETURN_IF_ERROR(config::CheckAddressList("--pd-addr", words.pd_addr));
+  RETURN_IF_ERROR(net::CheckAddressList("--pd-addr", words.pd_addr));
   settings.pd_address = words.pd_addr;
-  settings.store.pd_addresses = pd::SplitAddressList(words.pd_addr);
+  settings.store.pd_addresses = net::SplitAddressList(words.pd_addr);
   ASSIGN_OR_RETURN(settings.pd_timeout, DurationOf("--pd-timeout", words.pd_timeout));
   ASSIGN_OR_RETURN(
       settings.memory_bytes,
@@ -193,15 +194,15 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
     settings.addresses[peer.first] = peer.second;
   }
   if (!words.metrics_addr.empty()) {
-    RETURN_IF_ERROR(CheckAddress("--metrics-addr", words.metrics_addr).status());
-    ASSIGN_OR_RETURN(settings.metrics_address, config::ParseAddress(words.metrics_addr));
+    ASSIGN_OR_RETURN(settings.metrics_address,
+                     net::ParseAddressFlag("--metrics-addr", words.metrics_addr));
   }
 
   settings.store.store_id = words.store_id;
   ASSIGN_OR_RETURN(settings.store.cluster_id,
                    daemon::ParseClusterId(daemon::kExpectClusterFlag, words.expect_cluster_id));
   ASSIGN_OR_RETURN(settings.store.address, CheckAddress("--advertise-addr", words.advertise_addr));
-  if (config::IsWildcard(*config::ParseAddress(settings.store.address))) {
+  if (net::IsWildcard(*net::ParseAddress(settings.store.address))) {
     return InvalidArgumentError(
         "--advertise-addr {}: other machines cannot reach this address; give one that they can "
         "reach",

@@ -5,9 +5,9 @@
 
 #include "cmd/serve/memory_plan.h"
 #include "engine/base/status.h"
+#include "lib/net/socket/address.h"
 #include "lib/region/region.h"
 #include "ops/daemon/security.h"
-#include "ops/topology/address.h"
 #include "ops/topology/topology.h"
 #include "raftstore/store/runtime/options.h"
 
@@ -57,7 +57,7 @@ struct Settings {
   std::string listen_address = {};
   std::string pd_address = {};
   absl::Duration pd_timeout = {};
-  std::optional<config::Address> metrics_address = {};
+  std::optional<net::Address> metrics_address = {};
   std::map<StoreId, std::string> addresses = {};  // Known addresses of stores.
   std::vector<Region> regions = {};               // The regions with which the store begins.
   store::StoreOptions store = {};

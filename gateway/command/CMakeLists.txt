@@ -36,7 +36,7 @@ nokv_library(gateway_command
     strings/lcs_command.cc strings/set_command.cc strings/string_commands.cc
   DEPS nokv::base nokv::gateway_acl nokv::gateway_clients nokv::gateway_keys nokv::gateway_rdb
     nokv::gateway_text nokv::gateway_types nokv::hot nokv::resp nokv::script nokv::sign_in
-    nokv::users absl::btree absl::flat_hash_map absl::flat_hash_set)
+    nokv::users absl::btree absl::flat_hash_map absl::flat_hash_set nokv::socket)
 
 # One program also has the tests of the small folders beside this one. Some of them run commands.
 nokv_test(gateway_command_test

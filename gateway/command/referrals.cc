@@ -2,6 +2,7 @@
 
 #include "gateway/backend/key_encoding.h"
 #include "gateway/command/host.h"
+#include "lib/net/socket/address.h"
 
 #include <algorithm>
 
@@ -46,10 +47,7 @@ SlotRange SpanOfSlots(SlotRange a, SlotRange b) {
 
 std::string HostFor(const Call& call, const GatewayCard& gateway) {
   if (!gateway.host.empty() && !gateway.has_any_host) return gateway.host;
-  const std::string& address = call.session.local_address;
-  std::string host = address.substr(0, address.rfind(':'));
-  std::erase_if(host, [](char letter) { return letter == '[' || letter == ']'; });
-  return host;
+  return std::string(net::SplitAddress(call.session.local_address).host);
 }
 
 std::string RedirectionOf(Call& call, const Command& command) {

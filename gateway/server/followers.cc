@@ -41,7 +41,7 @@ void Server::SetPeers(std::vector<PeerGateway> peers, std::string own_host) {
 
 void Server::AddFollower(uint64_t client, Connection& connection) {
   connection.is_follower = true;
-  AbandonAfter(connection.session().file_descriptor, kSilenceSeconds);
+  net::AbandonAfter(connection.session().file_descriptor, kSilenceSeconds);
   followers_.push_back(client);
   host_.statistics.followers.Add();
   host_.messages.subscriptions.SetIsFollower(connection.session().gateway_id, true);

@@ -1,5 +1,6 @@
 // Tests MIGRATE between two servers, and with a server whose replies the test writes.
 #include "gateway/server/test_server.h"
+#include "lib/net/socket/listener.h"
 
 #include <poll.h>
 
@@ -18,14 +19,14 @@ void Expect(Peer& client, const std::string& command, const std::string& reply) 
 // Accepts connections, and replies only what the test says.
 class SilentServer {
  public:
-  SilentServer() : listener_(*Listen({"127.0.0.1", 0})) {}
+  SilentServer() : listener_(net::ListenOnFirst({"127.0.0.1", 0}, "--addr")->Release()) {}
 
   ~SilentServer() {
     close(listener_);
     for (const int client : clients_) close(client);
   }
 
-  uint16_t port() const { return LocalPort(listener_); }
+  uint16_t port() const { return net::LocalAddressOf(listener_).port; }
 
   // Waits for the next connection, and returns what it sends up to these words.
   std::string Accept(std::string_view last_words) {

@@ -106,7 +106,7 @@ void PeerLinks::TellMembership(const std::vector<PeerGateway>& peers, std::strin
   if (host_.membership.own().host.empty()) {
     command::GatewayCard own = host_.membership.own();
     own.host = std::move(own_host);
-    own.has_any_host = IsLoopback({.host = own.host, .port = own.port});
+    own.has_any_host = net::IsLoopbackIp(own.host);
     host_.membership.SetOwn(std::move(own));
   }
   std::set<uint64_t> registered;
@@ -130,11 +130,11 @@ void PeerLinks::Maintain() {
 }
 
 void PeerLinks::Connect(Link& link) {
-  const absl::StatusOr<int> socket = StartToConnect(link.peer.address);
+  absl::StatusOr<net::Descriptor> socket = net::BeginToConnect(link.peer.address);
   if (!socket.ok()) return Close(link, StdView(socket.status().message()));
-  link.socket = *socket;
+  link.socket = socket->Release();
   link.handshake_end_ms = host_.now_ms() + kLinkConnectMs;
-  KeepAlive(link.socket, kKeepAliveSeconds);
+  net::KeepAlive(link.socket, kKeepAliveSeconds);
   epoll_event event{};
   event.events = EPOLLOUT;
   event.data.u64 = link.peer.id;
@@ -142,10 +142,8 @@ void PeerLinks::Connect(Link& link) {
 }
 
 void PeerLinks::FinishConnect(Link& link) {
-  int error = 0;
-  socklen_t size = sizeof(error);
-  getsockopt(link.socket, SOL_SOCKET, SO_ERROR, &error, &size);
-  if (error != 0) return Close(link, std::strerror(error));
+  const absl::Status outcome = net::OutcomeOfConnect(link.socket);
+  if (!outcome.ok()) return Close(link, StdView(outcome.message()));
   epoll_event event{};
   event.events = EPOLLIN;
   event.data.u64 = link.peer.id;

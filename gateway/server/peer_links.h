@@ -25,8 +25,8 @@
 #include "engine/base/status.h"
 #include "gateway/command/host.h"
 #include "gateway/resp/parser.h"
-#include "gateway/server/socket.h"
 #include "gateway/server/tls/tls_filter.h"
+#include "lib/net/socket/socket.h"
 
 #include <cstdint>
 #include <functional>
@@ -41,7 +41,7 @@ namespace nokv::server {
 
 struct PeerGateway {
   uint64_t id = 0;  // Unique in the cluster.
-  HostAndPort address;
+  net::Address address;
   std::string token;  // Sent to the peer, as proof that this gateway belongs to its cluster.
   // False: the gateway's record in the cluster has vanished. Follow it only until the link breaks.
   bool is_registered = true;

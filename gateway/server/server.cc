@@ -4,6 +4,7 @@
 #include "gateway/command/arguments.h"
 #include "gateway/server/tls/admission.h"
 #include "lib/auth/authn/guard.h"
+#include "lib/net/socket/listener.h"
 
 #include <algorithm>
 #include <array>
@@ -33,7 +34,7 @@ constexpr uint32_t kClientEvents = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Server>> Server::Create(const HostAndPort& address,
+absl::StatusOr<std::unique_ptr<Server>> Server::Create(const net::Address& address,
                                                        const ServerOptions& options,
                                                        command::Host& host,
                                                        backend::Backend& backend, Log log) {
@@ -82,8 +83,9 @@ Server::~Server() {
   }
 }
 
-absl::Status Server::Open(const HostAndPort& address) {
-  ASSIGN_OR_RETURN(listener_, Listen(address));
+absl::Status Server::Open(const net::Address& address) {
+  ASSIGN_OR_RETURN(net::Descriptor listener, net::ListenOnFirst(address, "--addr"));
+  listener_ = listener.Release();
   host_.process.port = port();
   if (processors_ > 1) sender_ = std::make_unique<ReplySender>();
   spare_descriptor_ = open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -106,10 +108,10 @@ absl::Status Server::Register(int descriptor, uint64_t id, uint32_t events) {
   event.events = events;
   event.data.u64 = id;
   if (epoll_ctl(poller_, EPOLL_CTL_ADD, descriptor, &event) == 0) return absl::OkStatus();
-  return ErrnoStatus(errno, "cannot poll", AddressOf(descriptor, End::kPeer));
+  return ErrnoStatus(errno, "cannot poll", ToText(net::PeerAddressOf(descriptor)));
 }
 
-uint16_t Server::port() const { return LocalPort(listener_); }
+uint16_t Server::port() const { return net::LocalAddressOf(listener_).port; }
 
 void Server::Stop() {
   is_stopping_.store(true);
@@ -343,16 +345,15 @@ bool Server::Admit(Arrival& arrival) {
     NoteRefusal("the limit is reached (--maxclients, ulimit -n)");
     return false;
   }
-  std::string peer_address = AddressOf(descriptor, End::kPeer);
+  std::string peer_address = ToText(net::PeerAddressOf(descriptor));
   const bool is_outsider = IsOutsider(options_, peer_address, arrival);
   if (is_outsider && !outsider_refusal_.empty()) {
     SendRefusal(arrival, outsider_refusal_);
     NoteRefusal("other machines need a password (nokv auth enable, --requirepass-file)");
     return false;
   }
-  const int one = 1;
-  setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-  KeepAlive(descriptor, host_.config.keepalive_seconds());
+  net::SetSocketOption(descriptor, IPPROTO_TCP, TCP_NODELAY, 1);
+  net::KeepAlive(descriptor, host_.config.keepalive_seconds());
   const uint64_t id = next_id_;
   if (absl::Status status = Register(descriptor, id, kClientEvents); !status.ok()) {
     log_(std::string(StdView(status.message())));
@@ -366,9 +367,9 @@ bool Server::Admit(Arrival& arrival) {
   NoteCertificate(options_, arrival, session);
   if (arrival.tls != nullptr) connection->UseTls(std::move(arrival.tls), arrival.input);
   session.peer_address = std::move(peer_address);
-  session.local_address = AddressOf(descriptor, End::kLocal);
-  const absl::StatusOr<HostAndPort> peer = ParseAddress(session.peer_address);
-  connection->shares_processor = processors_ == 2 && peer.ok() && IsLoopback(*peer);
+  session.local_address = ToText(net::LocalAddressOf(descriptor));
+  connection->shares_processor =
+      processors_ == 2 && net::IsLoopbackIp(net::SplitAddress(session.peer_address).host);
   session.connected_ms = session.active_ms = host_.now_ms();
   session.membership_version = host_.membership.version();
   command::AuthAtConnect(host_, session);

@@ -33,11 +33,11 @@
 #include "gateway/server/ready_clients.h"
 #include "gateway/server/recent_changes.h"
 #include "gateway/server/shared_calls.h"
-#include "gateway/server/socket.h"
 #include "gateway/server/tls/handshakes.h"
 #include "gateway/server/transfers.h"
 #include "gateway/server/users/user_work.h"
 #include "gateway/server/wakeups.h"
+#include "lib/net/socket/socket.h"
 
 #include <atomic>
 #include <functional>
@@ -60,7 +60,7 @@ class Server {
   using Log = std::function<void(const std::string& line)>;
 
   // Starts to listen. `host` and `backend` must outlive the server.
-  static absl::StatusOr<std::unique_ptr<Server>> Create(const HostAndPort& address,
+  static absl::StatusOr<std::unique_ptr<Server>> Create(const net::Address& address,
                                                         const ServerOptions& options,
                                                         command::Host& host,
                                                         backend::Backend& backend, Log log);
@@ -92,7 +92,7 @@ class Server {
  private:
   Server(const ServerOptions& options, command::Host& host, backend::Backend& backend, Log log);
 
-  absl::Status Open(const HostAndPort& address);
+  absl::Status Open(const net::Address& address);
   absl::Status Register(int descriptor, uint64_t id, uint32_t events);
   absl::Status ServeOnce();
   absl::Status SendClientsAway();

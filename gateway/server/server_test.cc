@@ -1,6 +1,7 @@
 // Tests the event loop with real loopback sockets and a backend in memory. Timeouts of the sockets
 // limit how long a test can wait.
 #include "gateway/server/test_server.h"
+#include "lib/net/socket/listener.h"
 
 #include <netinet/tcp.h>
 
@@ -380,14 +381,14 @@ TEST_CASE("a MULTI block has the same effect if its commands run again", "[serve
 }
 
 TEST_CASE("a connection is asked whether it lives as CONFIG says", "[server]") {
-  const int listener = *Listen({"127.0.0.1", 0});
+  const int listener = net::ListenOnFirst({"127.0.0.1", 0}, "--addr")->Release();
   const auto option = [listener](int name) {
     int value = 0;
     socklen_t size = sizeof(value);
     REQUIRE(getsockopt(listener, IPPROTO_TCP, name, &value, &size) == 0);
     return value;
   };
-  KeepAlive(listener, 300);
+  net::KeepAlive(listener, 300);
   CHECK(option(TCP_KEEPIDLE) == 300);
   CHECK(option(TCP_KEEPINTVL) == 100);
   CHECK(option(TCP_KEEPCNT) == 3);
@@ -405,30 +406,18 @@ TEST_CASE("a server that stops closes its connections", "[server]") {
 
 TEST_CASE("an address that can't be listened on is refused, with what to do", "[server]") {
   Fixture fixture;
-  const absl::Status in_use = Listen({"127.0.0.1", fixture.port()}).status();
+  const absl::Status in_use = net::ListenOnFirst({"127.0.0.1", fixture.port()}, "--addr").status();
   CHECK(absl::IsAlreadyExists(in_use));
   CHECK_THAT(std::string(in_use.message()),
              Catch::StartsWith(
                  fmt::format("cannot listen on 127.0.0.1:{}: another program", fixture.port())) &&
                  Catch::Contains("stop it, or choose another --addr"));
   // An address from a range that is reserved for documentation (RFC 5737).
-  const absl::Status not_ours = Listen({"192.0.2.1", 0}).status();
-  CHECK(absl::IsInvalidArgument(not_ours));
+  const absl::Status not_ours = net::ListenOnFirst({"192.0.2.1", 0}, "--addr").status();
+  CHECK(absl::IsUnavailable(not_ours));
   CHECK_THAT(std::string(not_ours.message()),
              Catch::StartsWith("cannot listen on 192.0.2.1:0: this machine has no such address") &&
                  Catch::Contains("choose an --addr"));
-}
-
-TEST_CASE("addresses are read strictly", "[server]") {
-  CHECK(ToText(*ParseAddress("127.0.0.1:6380")) == "127.0.0.1:6380");
-  CHECK(ToText(*ParseAddress("[::1]:6380")) == "[::1]:6380");
-  CHECK(ToText(*ParseAddress("localhost:1")) == "127.0.0.1:1");
-  CHECK(ToText(*ParseAddress(":1")) == "0.0.0.0:1");
-  for (const char* text : {"", "6380", "127.0.0.1", "127.0.0.1:", "127.0.0.1:x", "127.0.0.1:70000",
-                           "nowhere:1", "127.0.0.1:1 "}) {
-    CAPTURE(text);
-    CHECK_FALSE(ParseAddress(text).ok());
-  }
 }
 
 }  // namespace

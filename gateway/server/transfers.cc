@@ -2,68 +2,33 @@
 
 #include "engine/base/clock.h"
 #include "gateway/resp/writer.h"
+#include "lib/net/socket/tcp_client.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <netdb.h>
 #include <optional>
-#include <poll.h>
 #include <string>
 #include <string_view>
-#include <sys/socket.h>
-#include <unistd.h>
 #include <utility>
 
 namespace nokv::server {
 namespace {
 
-constexpr int kPollMs = 100;                 // How soon a transfer notices that it must end.
 constexpr size_t kReplyBytesMax = 64 << 10;  // A longer line is no reply to RESTORE.
 
 // A connection to the other server. Each step has the same time limit.
 class Target {
  public:
   Target(const std::atomic<bool>& is_stopping, const command::Transfer& transfer)
-      : is_stopping_(is_stopping), transfer_(transfer) {}
+      : client_(SystemClock(),
+                {.each = absl::Milliseconds(transfer.timeout_ms),
+                 .is_cancelled = [&] { return is_stopping || transfer.is_cancelled; }}) {}
 
-  ~Target() {
-    if (socket_ >= 0) close(socket_);
+  bool Connect(const std::string& host, const std::string& service) {
+    const std::optional<uint16_t> port = net::LookUpPort(service);
+    return port && client_.Connect({host, *port}).ok();
   }
 
-  Target(const Target&) = delete;
-  Target& operator=(const Target&) = delete;
-
-  bool Connect(const std::string& host, const std::string& port) {
-    addrinfo wanted{};
-    wanted.ai_socktype = SOCK_STREAM;
-    addrinfo* found = nullptr;
-    if (getaddrinfo(host.c_str(), port.c_str(), &wanted, &found) != 0) return false;
-    const std::unique_ptr<addrinfo, void (*)(addrinfo*)> addresses(found, freeaddrinfo);
-    for (const addrinfo* address = found; address != nullptr; address = address->ai_next) {
-      if (socket_ >= 0) close(socket_);
-      socket_ = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-      if (socket_ < 0) continue;
-      const int result = connect(socket_, address->ai_addr, address->ai_addrlen);
-      if (result != 0 && (errno != EINPROGRESS || !Await(POLLOUT))) continue;
-      int error = 0;
-      socklen_t size = sizeof(error);
-      getsockopt(socket_, SOL_SOCKET, SO_ERROR, &error, &size);
-      if (error == 0) return true;
-    }
-    return false;
-  }
-
-  bool Send(std::string_view bytes) {
-    while (!bytes.empty()) {
-      const ssize_t count = send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-      if (count > 0) {
-        bytes.remove_prefix(static_cast<size_t>(count));
-      } else if (errno != EINTR && (errno != EAGAIN || !Await(POLLOUT))) {
-        return false;
-      }
-    }
-    return true;
-  }
+  bool Send(std::string_view bytes) { return client_.Send(bytes).ok(); }
 
   // Returns the next line without its end.
   std::optional<std::string> ReadLine() {
@@ -75,37 +40,14 @@ class Target {
         return line;
       }
       if (input_.size() > kReplyBytesMax) return std::nullopt;
-      char buffer[4096];
-      const ssize_t count = recv(socket_, buffer, sizeof(buffer), 0);
-      if (count > 0) {
-        input_.append(buffer, static_cast<size_t>(count));
-      } else if (count == 0 || (errno != EINTR && (errno != EAGAIN || !Await(POLLIN)))) {
-        return std::nullopt;
-      }
+      const std::string more = client_.Receive().value_or("");
+      if (more.empty()) return std::nullopt;
+      input_ += more;
     }
   }
 
  private:
-  bool Await(short events) {
-    const uint64_t deadline_ms = NowMs() + transfer_.timeout_ms;
-    while (!is_stopping_.load(std::memory_order_relaxed) &&
-           !transfer_.is_cancelled.load(std::memory_order_relaxed)) {
-      const uint64_t now_ms = NowMs();
-      if (now_ms >= deadline_ms) return false;
-      pollfd polled{.fd = socket_, .events = events, .revents = 0};
-      const auto wait_ms = static_cast<int>(std::min<uint64_t>(deadline_ms - now_ms, kPollMs));
-      const int count = poll(&polled, 1, wait_ms);
-      if (count > 0) return true;
-      if (count < 0 && errno != EINTR) return false;
-    }
-    return false;
-  }
-
-  static uint64_t NowMs() { return SystemClock().MonotonicNanos() / 1'000'000; }
-
-  const std::atomic<bool>& is_stopping_;
-  const command::Transfer& transfer_;
-  int socket_ = -1;
+  net::TcpClient client_;
   std::string input_;
 };
 

@@ -6,14 +6,10 @@
 #include "lib/auth/authn/guard.h"
 #include "lib/net/http/http.h"
 #include "lib/net/http/http_connections.h"
+#include "lib/net/socket/listener.h"
 
-#include <cerrno>
-#include <cstring>
-#include <netdb.h>
 #include <optional>
-#include <sys/socket.h>
 #include <thread>
-#include <unistd.h>
 #include <utility>
 
 namespace nokv::daemon {
@@ -21,66 +17,12 @@ namespace {
 
 constexpr int kPageThreads = 2;
 
-// Returns an error with advice for a failed bind() or listen(). `error` is its errno.
-absl::Status CannotListen(const std::string& host, uint16_t port, int error) {
-  const std::string text = fmt::format(
-      "cannot listen on {}:{} for metrics: {}; choose another "
-      "--metrics-addr",
-      host, port, std::strerror(error));
-  const absl::StatusCode code =
-      error == EADDRINUSE ? absl::StatusCode::kAlreadyExists : absl::StatusCode::kUnavailable;
-  return absl::Status(code, AbslView(text));
-}
-
 // Returns the result of /readyz as a metric, for alerts.
 std::string ReadyMetric(bool is_ready) {
   return fmt::format(
       "# HELP nokv_ready 1 if /readyz reports that the process is ready\n"
       "# TYPE nokv_ready gauge\nnokv_ready {}\n",
       is_ready ? 1 : 0);
-}
-
-// Returns a listening socket, or -1 and sets errno.
-int ListenOn(const addrinfo& at) {
-  const int socket = ::socket(at.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (socket == -1) return -1;
-  const int one = 1;
-  setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
-  if (bind(socket, at.ai_addr, at.ai_addrlen) == 0 && listen(socket, SOMAXCONN) == 0) return socket;
-  const int error = errno;
-  close(socket);
-  errno = error;
-  return -1;
-}
-
-absl::StatusOr<int> ListenOn(const std::string& host, uint16_t port) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_PASSIVE;
-  addrinfo* found = nullptr;
-  const int unknown = getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &found);
-  if (unknown != 0) {
-    return UnavailableError("cannot listen on {}:{} for metrics: {}", host, port,
-                            gai_strerror(unknown));
-  }
-  int socket = -1;
-  for (const addrinfo* at = found; at != nullptr && socket == -1; at = at->ai_next) {
-    socket = ListenOn(*at);
-  }
-  const int error = errno;
-  freeaddrinfo(found);
-  if (socket == -1) return CannotListen(host, port, error);
-  return socket;
-}
-
-uint16_t PortOf(int socket) {
-  sockaddr_storage address{};
-  socklen_t size = sizeof(address);
-  char port[NI_MAXSERV] = "0";
-  getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size);
-  getnameinfo(reinterpret_cast<const sockaddr*>(&address), size, nullptr, 0, port, sizeof(port),
-              NI_NUMERICSERV);
-  return static_cast<uint16_t>(std::atoi(port));
 }
 
 bool IsServed(const PathRule& rule, const AdminPages& pages) {
@@ -121,7 +63,7 @@ class HttpServer final : public AdminServer {
   HttpServer(int socket, AdminPages pages, const users::Guard* guard)
       : pages_(std::move(pages)),
         guard_(guard),
-        port_(PortOf(socket)),
+        port_(net::LocalAddressOf(socket).port),
         connections_(
             socket, SystemClock(), guard,
             [this](uint64_t id, const HttpRequest& request, const users::Presented& client) {
@@ -255,8 +197,8 @@ class HttpServer final : public AdminServer {
 absl::StatusOr<std::unique_ptr<AdminServer>> AdminServer::Start(const std::string& host,
                                                                 uint16_t port, AdminPages pages,
                                                                 const users::Guard* guard) {
-  ASSIGN_OR_RETURN(const int socket, ListenOn(host, port));
-  return std::make_unique<HttpServer>(socket, std::move(pages), guard);
+  ASSIGN_OR_RETURN(net::Descriptor socket, net::ListenOnFirst({host, port}, "--metrics-addr"));
+  return std::make_unique<HttpServer>(socket.Release(), std::move(pages), guard);
 }
 
 }  // namespace nokv::daemon

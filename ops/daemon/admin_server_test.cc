@@ -54,8 +54,7 @@ struct GuardedServer {
   }
 
   PageRequest Plain() const {
-    return {
-        .host = "127.0.0.1", .port = std::to_string(server->port()), .timeout = absl::Seconds(60)};
+    return {.server = {"127.0.0.1", server->port()}, .timeout = absl::Seconds(60)};
   }
 
   PageRequest With(const tls::CertifiedKey& own = {}) const {

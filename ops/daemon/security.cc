@@ -4,6 +4,7 @@
 #include "engine/base/executor.h"
 #include "engine/base/periodic_call.h"
 #include "engine/vfs/file_system.h"
+#include "lib/net/socket/resolver.h"
 #include "lib/net/tls/grpc_curves.h"
 #include "lib/net/tls/renewal.h"
 #include "ops/daemon/certificate_watch.h"
@@ -21,26 +22,12 @@
 #include <algorithm>
 #include <atomic>
 #include <list>
-#include <netdb.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
 #include <utility>
 
 namespace nokv::daemon {
 namespace {
 
 constexpr absl::Duration kReloadPause = absl::Seconds(1);
-
-bool IsLoopbackSocket(const addrinfo& at) {
-  if (at.ai_family == AF_INET) {
-    const in_addr address = reinterpret_cast<const sockaddr_in*>(at.ai_addr)->sin_addr;
-    return ntohl(address.s_addr) >> 24 == IN_LOOPBACKNET;
-  }
-  if (at.ai_family != AF_INET6) return false;
-  const in6_addr& address = reinterpret_cast<const sockaddr_in6*>(at.ai_addr)->sin6_addr;
-  return IN6_IS_ADDR_LOOPBACK(&address) ||
-         (IN6_IS_ADDR_V4MAPPED(&address) && address.s6_addr[12] == IN_LOOPBACKNET);
-}
 
 absl::Status CheckIsNode(const tls::Certificates& certificates) {
   const tls::Identity identity = certificates.Current()->identity;
@@ -252,18 +239,8 @@ absl::StatusOr<std::optional<tls::Settings>> DaemonTlsSettings(
 
 bool IsLoopback(std::string_view address) {
   if (address.starts_with("unix:")) return true;
-  std::string_view host = address.substr(0, address.rfind(':'));
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  if (getaddrinfo(std::string(host).c_str(), nullptr, &hints, &found) != 0) return false;
-  bool is_loopback = true;
-  for (const addrinfo* at = found; at != nullptr; at = at->ai_next) {
-    is_loopback = is_loopback && IsLoopbackSocket(*at);
-  }
-  freeaddrinfo(found);
-  return is_loopback;
+  const auto ips = net::LookUpIps(std::string(net::SplitAddress(address).host));
+  return ips.ok() && std::all_of(ips->begin(), ips->end(), net::IsLoopbackIp);
 }
 
 absl::StatusOr<std::unique_ptr<Security>> Security::Start(

@@ -1,12 +1,12 @@
 # The topology of a cluster: one JSON file, which all tools read and validate with this library.
 nokv_library(config
-  SOURCES address.cc checks.cc document.cc draft.cc fields.cc key_text.cc problem_list.cc
+  SOURCES checks.cc document.cc draft.cc fields.cc key_text.cc problem_list.cc
     saved_text.cc topology.cc
-  DEPS nokv::base nokv::vfs nokv::region
+  DEPS nokv::base nokv::vfs nokv::region nokv::socket
   PRIVATE_DEPS nlohmann_json::nlohmann_json)
 
 nokv_test(config_test
-  SOURCES address_test.cc document_test.cc key_text_test.cc problems_test.cc saved_text_test.cc
+  SOURCES document_test.cc key_text_test.cc problems_test.cc saved_text_test.cc
     schema_test.cc topology_fuzz_test.cc topology_test.cc
   DEPS nokv::config nlohmann_json::nlohmann_json SANITIZE address)
 if(NOKV_TESTS)

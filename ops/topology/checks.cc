@@ -1,6 +1,6 @@
 #include "ops/topology/checks.h"
 
-#include "ops/topology/address.h"
+#include "lib/net/socket/address.h"
 #include "ops/topology/key_text.h"
 
 #include <algorithm>
@@ -44,7 +44,7 @@ class Claims {
 void ClaimWorkDir(Claims& claims, const Value& owner, const std::string& addr,
                   const std::string& work_dir) {
   const Value* at = owner.Find("work_dir");
-  const absl::StatusOr<Address> address = ParseAddress(addr);
+  const absl::StatusOr<net::Address> address = net::ParseAddress(addr);
   if (at == nullptr || !address.ok() || work_dir.empty()) return;
   claims.Claim(fmt::format("work_dir {} on host {}", work_dir, address->host), *at);
 }
@@ -58,7 +58,7 @@ void ClaimAddress(Claims& claims, const Value& owner, std::string_view member,
 // Checks that no other store listens on the same address. A wildcard may be used several times,
 // because each store may be on its own machine.
 void ClaimListenAddress(Claims& claims, const Value& store, const std::string& listen_addr) {
-  const absl::StatusOr<Address> address = ParseAddress(listen_addr);
+  const absl::StatusOr<net::Address> address = net::ParseAddress(listen_addr);
   if (address.ok() && !IsWildcard(*address)) {
     ClaimAddress(claims, store, "listen_addr", listen_addr);
   }

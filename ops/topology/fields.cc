@@ -1,6 +1,6 @@
 #include "ops/topology/fields.h"
 
-#include "ops/topology/address.h"
+#include "lib/net/socket/address.h"
 #include "ops/topology/key_text.h"
 
 #include <fmt/format.h>
@@ -114,7 +114,7 @@ std::optional<std::string> Fields::Address(Field field, AddressUse use) {
   constexpr std::string_view kExpected = "an address HOST:PORT";
   const Value* member = Find(field, Kind::kString, kExpected);
   if (member == nullptr) return std::nullopt;
-  const absl::StatusOr<config::Address> address = ParseAddress(member->string);
+  const absl::StatusOr<net::Address> address = net::ParseAddress(member->string);
   if (!address.ok()) {
     Expected(*member, kExpected, StdView(address.status().message()));
     return std::nullopt;

@@ -1,7 +1,8 @@
 #include "pd/client/known_members.h"
 
+#include "lib/net/socket/address.h"
+
 #include <algorithm>
-#include <charconv>
 
 namespace nokv::pd {
 namespace {
@@ -10,13 +11,9 @@ namespace {
 constexpr size_t kContactsMax = 64;
 
 bool HasHostAndPort(std::string_view address) {
-  const size_t colon = address.rfind(':');
-  if (colon == std::string_view::npos || colon == 0) return false;
-  if (address.find(' ') != std::string_view::npos) return false;
-  uint16_t port = 0;
-  const char* const end = address.data() + address.size();
-  const auto [stop, error] = std::from_chars(address.data() + colon + 1, end, port);
-  return error == std::errc() && stop == end && port != 0;
+  const net::AddressParts parts = net::SplitAddress(address);
+  return !parts.host.empty() && address.find(' ') == std::string_view::npos &&
+         net::ParsePort(parts.port.value_or("")).value_or(0) != 0;
 }
 
 std::string ProblemOf(const Contact& contact, uint64_t cluster_id) {
@@ -30,19 +27,9 @@ std::string ProblemOf(const Contact& contact, uint64_t cluster_id) {
 
 }  // namespace
 
-std::vector<std::string> SplitAddressList(std::string_view list) {
-  std::vector<std::string> addresses;
-  while (true) {
-    const size_t comma = list.find(',');
-    addresses.emplace_back(list.substr(0, comma));
-    if (comma == std::string_view::npos) return addresses;
-    list.remove_prefix(comma + 1);
-  }
-}
-
 absl::Status CheckAddressList(std::string_view list) {
   if (list.empty()) return InvalidArgumentError("the address of PD is empty");
-  const std::vector<std::string> addresses = SplitAddressList(list);
+  const std::vector<std::string> addresses = net::SplitAddressList(list);
   if (addresses.size() == 1) return absl::OkStatus();
   for (const std::string& address : addresses) {
     if (HasHostAndPort(address)) continue;

@@ -19,9 +19,6 @@
 
 namespace nokv::pd {
 
-// Splits a list such as "a:1,b:2" at its commas. The result has at least one element.
-std::vector<std::string> SplitAddressList(std::string_view list);
-
 // Returns InvalidArgument if `list` is empty, or if it has several elements and one of them is not
 // HOST:PORT. A single address may be any target of gRPC.
 absl::Status CheckAddressList(std::string_view list);

@@ -1,5 +1,7 @@
 #include "pd/client/member_choice.h"
 
+#include "lib/net/socket/address.h"
+
 #include <catch2/catch.hpp>
 
 #include <algorithm>
@@ -76,7 +78,7 @@ struct Scene {
 };
 
 TEST_CASE("a list of addresses has no empty or malformed element", "[pd][client]") {
-  CHECK(SplitAddressList("a:1,[::1]:2") == Addresses{"a:1", "[::1]:2"});
+  CHECK(net::SplitAddressList("a:1,[::1]:2") == Addresses{"a:1", "[::1]:2"});
   for (const char* good : {"a:1", "a:1,[::1]:2", "a:1,a:1", "unix:/pd"}) {
     CHECK(CheckAddressList(good).ok());
   }

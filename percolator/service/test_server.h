@@ -100,8 +100,8 @@ struct TestServer {
         service({.client = client, .clock = clock, .executor = *requests}, limits) {
     const std::unique_ptr<grpc::ServerBuilder> builder = poller->TakeBuilder();
     int port = 0;
-    net::Listen(*builder, "127.0.0.1:0",
-                {.message_bytes_max = static_cast<int>(service.message_bytes_max())}, &port);
+    builder->AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
+    net::SetLimits(*builder, {.message_bytes_max = static_cast<int>(service.message_bytes_max())});
     builder->RegisterService(&service.service());
     server = builder->BuildAndStart();
     REQUIRE(server != nullptr);

@@ -10,7 +10,7 @@ template <typename Settings>
 absl::Status TakeSharedSettings(const Settings& settings, Plan& plan) {
   plan.directory = settings.workdir;
   plan.tls = settings.tls;
-  ASSIGN_OR_RETURN(const config::Address address, config::ParseAddress(settings.listen_address));
+  ASSIGN_OR_RETURN(const net::Address address, net::ParseAddress(settings.listen_address));
   plan.ports.push_back({.flag = "--addr", .address = address});
   if (settings.metrics_address) {
     plan.ports.push_back({.flag = "--metrics-addr", .address = *settings.metrics_address});

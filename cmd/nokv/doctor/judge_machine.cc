@@ -111,14 +111,14 @@ Line JudgeMemory(const Plan& plan, const LimitFacts& facts) {
   return {check, kMemoryLow, text + ", which leaves little for requests and the page cache", lower};
 }
 
-bool IsSamePort(const config::Address& a, const config::Address& b) {
+bool IsSamePort(const net::Address& a, const net::Address& b) {
   return a.port != 0 && a.port == b.port &&
-         (a.host == b.host || config::IsWildcard(a) || config::IsWildcard(b));
+         (a.host == b.host || net::IsWildcard(a) || net::IsWildcard(b));
 }
 
 Line JudgePort(const Port& port, const PortFacts& facts) {
   const std::string check = "port";
-  const std::string name = fmt::format("{} {}", port.flag, AddressText(port.address));
+  const std::string name = fmt::format("{} {}", port.flag, net::ToText(port.address));
   const std::string use_own = "use an address that `ip address` shows, or 0.0.0.0";
   if (!facts.lookup_failure.empty()) {
     return {check, kPortNotLocal, fmt::format("{} is not known: {}", name, facts.lookup_failure),
@@ -193,7 +193,7 @@ Lines JudgePorts(const Plan& plan, const std::vector<PortFacts>& facts) {
     if (i == 0 || !IsSamePort(plan.ports[0].address, port.address)) continue;
     lines.back() = {"port", kPortInUse,
                     fmt::format("{} {} is also the port of {}", port.flag,
-                                AddressText(port.address), plan.ports[0].flag),
+                                net::ToText(port.address), plan.ports[0].flag),
                     "give each its own port"};
   }
   return lines;

@@ -6,20 +6,11 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <arpa/inet.h>
 
 namespace nokv::doctor {
 namespace {
 
 constexpr char kCertificate[] = "certificate";
-
-// Returns an empty string for a name.
-std::string IpBytesOf(const std::string& host) {
-  char bytes[sizeof(in6_addr)] = {};
-  if (inet_pton(AF_INET, host.c_str(), bytes) == 1) return {bytes, sizeof(in_addr)};
-  if (inet_pton(AF_INET6, host.c_str(), bytes) == 1) return {bytes, sizeof(in6_addr)};
-  return {};
-}
 
 bool MatchesName(const std::string& pattern, std::string name) {
   if (name.ends_with('.')) name.pop_back();
@@ -55,7 +46,7 @@ void JudgeNames(const Plan& plan, const TlsFacts& facts, Lines& lines) {
     return;
   }
   if (!settings.redis_cert_file.empty()) return;  // Clients check the host in that one.
-  const absl::StatusOr<config::Address> own = config::ParseAddress(plan.own_address);
+  const absl::StatusOr<net::Address> own = net::ParseAddress(plan.own_address);
   if (!own.ok() || IsValidForHost(facts.own, own->host)) return;
   lines.push_back(
       {kCertificate, kTlsWrongHost,
@@ -80,10 +71,10 @@ void JudgeExpiry(const tls::Settings& settings, const TlsFacts& facts, uint64_t 
 
 // The rules are OpenSSL's: the common name counts only if the certificate has no DNS name.
 bool IsValidForHost(const tls::Description& certificate, const std::string& host) {
-  const std::string ip = IpBytesOf(host);
+  const std::string ip = net::IpBytesOf(host);
   bool has_name = false;
   for (const std::string& listed : certificate.hosts) {
-    const std::string listed_ip = IpBytesOf(listed);
+    const std::string listed_ip = net::IpBytesOf(listed);
     has_name = has_name || listed_ip.empty();
     if (ip.empty() ? MatchesName(listed, host) : listed_ip == ip) return true;
   }

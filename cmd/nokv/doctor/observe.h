@@ -35,7 +35,7 @@ LimitFacts ObserveLimits();
 
 ClockFacts ObserveClock();
 
-PortFacts ObservePort(const config::Address& address, absl::Duration timeout);
+PortFacts ObservePort(const net::Address& address, absl::Duration timeout);
 
 // Sets `certificates` if the files can be loaded.
 TlsFacts ObserveTls(const Plan& plan, std::shared_ptr<tls::Certificates>& certificates);

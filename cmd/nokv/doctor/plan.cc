@@ -2,11 +2,9 @@
 
 #include "ops/daemon/flags.h"
 
-#include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
-#include <arpa/inet.h>
 
 namespace nokv::doctor {
 namespace {
@@ -26,37 +24,13 @@ absl::StatusOr<Program> ProgramOf(const Words& words) {
   return words.config.empty() && words.pd_addr.empty() ? Program::kDatabase : Program::kGateway;
 }
 
-absl::StatusOr<config::Address> AddressOfFlag(std::string_view flag, const std::string& text) {
-  absl::StatusOr<config::Address> address = config::ParseAddress(text);
-  if (address.ok()) return address;
-  return InvalidArgumentError("{} {}: {}", flag, text, StdView(address.status().message()));
-}
-
-// nokv-redis looks up no names, and takes ":6380" and port 0.
-absl::StatusOr<config::Address> RedisAddressOf(std::string_view flag, const std::string& text) {
-  const size_t colon = text.rfind(':');
-  std::string host = text.substr(0, colon);
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  if (host.empty()) host = "0.0.0.0";
-  if (host == "localhost") host = "127.0.0.1";
-  in6_addr bytes = {};
-  uint32_t port = 0;
-  if (colon != std::string::npos && absl::SimpleAtoi(text.substr(colon + 1), &port) &&
-      port <= UINT16_MAX &&
-      (inet_pton(AF_INET, host.c_str(), &bytes) == 1 ||
-       inet_pton(AF_INET6, host.c_str(), &bytes) == 1)) {
-    return config::Address{.host = host, .port = static_cast<uint16_t>(port)};
-  }
-  return InvalidArgumentError("{} {} is not an address such as 127.0.0.1:6380 or [::1]:6380", flag,
-                              text);
-}
-
 absl::Status AddPort(const std::string& flag, const std::string& text, Plan& plan) {
   if (text.empty()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const config::Address address, plan.program == Program::kAny
-                                                      ? AddressOfFlag(flag, text)
-                                                      : RedisAddressOf(flag, text));
-  plan.ports.push_back({.flag = flag, .address = address});
+  absl::StatusOr<net::Address> address = net::ParseListenAddress(text);
+  if (!address.ok()) return net::ParseAddressFlag(flag, text).status();
+  // nokv-redis doesn't listen on ::1 for this name.
+  if (plan.program != Program::kAny && address->host == "localhost") address->host = "127.0.0.1";
+  plan.ports.push_back({.flag = flag, .address = *address});
   return absl::OkStatus();
 }
 
@@ -75,14 +49,14 @@ absl::Status AddOtherSettings(const Words& words, const config::Topology* topolo
       AddPort("--addr", is_redis && words.addr.empty() ? "127.0.0.1:6380" : words.addr, plan));
   RETURN_IF_ERROR(AddPort("--metrics-addr", words.metrics_addr, plan));
   if (!words.advertise_addr.empty()) {
-    RETURN_IF_ERROR(AddressOfFlag("--advertise-addr", words.advertise_addr).status());
+    RETURN_IF_ERROR(net::ParseAddressFlag("--advertise-addr", words.advertise_addr).status());
     // No process of NoKV calls nokv-redis there. Clients may use another name, as on Kubernetes.
     if (!is_redis) plan.own_address = words.advertise_addr;
   }
   if (topology != nullptr) plan.tls = config::TlsSettingsOf(*topology);
   ASSIGN_OR_RETURN(plan.tls, daemon::DaemonTlsSettings(words.tls, plan.tls));
   if (words.pd_addr.empty()) return absl::OkStatus();
-  RETURN_IF_ERROR(config::CheckAddressList("--pd-addr", words.pd_addr));
+  RETURN_IF_ERROR(net::CheckAddressList("--pd-addr", words.pd_addr));
   plan.pd_addresses = AddressesIn(words.pd_addr);
   return absl::OkStatus();
 }
@@ -137,12 +111,6 @@ std::vector<std::string> AddressesIn(std::string_view list) {
     if (std::count(addresses.begin(), addresses.end(), address) == 0) addresses.push_back(address);
   }
   return addresses;
-}
-
-std::string AddressText(const config::Address& address) {
-  return address.host.find(':') == std::string::npos
-             ? fmt::format("{}:{}", address.host, address.port)
-             : fmt::format("[{}]:{}", address.host, address.port);
 }
 
 }  // namespace nokv::doctor

@@ -5,8 +5,8 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "lib/net/socket/address.h"
 #include "ops/daemon/security.h"
-#include "ops/topology/address.h"
 #include "ops/topology/topology.h"
 
 #include <absl/time/time.h>
@@ -51,7 +51,7 @@ enum class Program : uint8_t {
 
 struct Port {
   std::string flag;
-  config::Address address;
+  net::Address address;
 };
 
 struct Plan {
@@ -82,7 +82,5 @@ absl::Status AddNodeSettings(const Words& words, const config::Topology* topolog
 
 // Returns the items of "A,B,C", each once.
 std::vector<std::string> AddressesIn(std::string_view list);
-
-std::string AddressText(const config::Address& address);
 
 }  // namespace nokv::doctor

@@ -6,6 +6,7 @@
 #include "gateway/command/host.h"
 #include "gateway/text/words.h"
 #include "lib/auth/users/audit_log.h"
+#include "lib/net/socket/address.h"
 
 #include <algorithm>
 #include <array>
@@ -165,7 +166,7 @@ void AuditCommand(Call& call) {
   const std::string_view address = client.peer_address;
   if (access.logged_actions.size() >= kLoggedActionsMax) access.logged_actions.clear();
   const auto [found, is_new] = access.logged_actions.try_emplace(
-      fmt::format("{} {} {}", client.user, address.substr(0, address.rfind(':')), action));
+      fmt::format("{} {} {}", client.user, net::SplitAddress(address).host, action));
   Access::LoggedAction& logged = found->second;
   const uint64_t now_ms = call.host.now_ms();
   if (!is_new && now_ms < logged.time_ms + kRepeatedActionMs) {

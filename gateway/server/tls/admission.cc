@@ -1,7 +1,7 @@
 #include "gateway/server/tls/admission.h"
 
-#include "gateway/server/socket.h"
 #include "lib/auth/authn/guard.h"
+#include "lib/net/socket/address.h"
 
 #include <memory>
 #include <optional>
@@ -24,8 +24,7 @@ bool IsOfNode(const users::Guard& guard, const Arrival& arrival) {
 
 bool IsOutsider(const ServerOptions& options, std::string_view address, const Arrival& arrival) {
   if (!options.needs_password_for_others) return false;
-  const absl::StatusOr<HostAndPort> peer = ParseAddress(address);
-  if (peer.ok() && IsLoopback(*peer)) return false;
+  if (net::IsLoopbackIp(net::SplitAddress(address).host)) return false;
   return options.guard == nullptr || !IsOfNode(*options.guard, arrival);
 }
 

@@ -1,7 +1,7 @@
 #include "gateway/server/tls/handshakes.h"
 
-#include "gateway/server/socket.h"
 #include "lib/auth/authn/guard.h"
+#include "lib/net/socket/socket.h"
 
 #include <algorithm>
 #include <array>
@@ -27,7 +27,7 @@ constexpr std::string_view kPlainTextRefusal =
     "rediss:// or redis-cli --tls, and give the client the certificate of the CA\r\n";
 
 std::string WithoutPort(const std::string& address) {
-  return address.substr(0, address.rfind(':'));
+  return std::string(net::SplitAddress(address).host);
 }
 
 }  // namespace
@@ -135,7 +135,7 @@ void Handshakes::Begin(int socket) {
   const uint64_t id = next_id_++;
   Unfinished& connection = unfinished_[id];
   connection.socket = socket;
-  connection.address = AddressOf(socket, End::kPeer);
+  connection.address = ToText(net::PeerAddressOf(socket));
   connection.deadline_nanos = clock_.MonotonicNanos() + options_.handshake_ms_max * 1'000'000;
   by_host_[WithoutPort(connection.address)].insert(id);
   epoll_event event{};

@@ -1,6 +1,7 @@
 #include "lib/auth/authn/password_verifier.h"
 
 #include "lib/auth/users/user_set.h"
+#include "lib/net/socket/address.h"
 
 #include <utility>
 
@@ -13,8 +14,6 @@ constexpr size_t kOtherHashesMax = 4096;
 bool CanAuthenticate(const User* user) {
   return user != nullptr && user->is_enabled && !user->passwords.hashes.empty();
 }
-
-std::string_view HostOf(std::string_view address) { return address.substr(0, address.rfind(':')); }
 
 }  // namespace
 
@@ -74,7 +73,8 @@ void PasswordVerifier::Check(const User* user, std::string_view name, const Pass
   // Unknown names share a lane, because there are as many as a caller likes.
   const bool is_known = CanAuthenticate(user);
   const Passwords passwords = is_known ? user->passwords : StandIn(name);
-  Hash(passwords, digest, fmt::format("{} {}", HostOf(address), is_known ? name : ""),
+  Hash(passwords, digest,
+       fmt::format("{} {}", net::SplitAddress(address).host, is_known ? name : ""),
        [passwords, done = std::move(done)](std::optional<PasswordHash> hash) {
          if (!hash) return done(Verdict::kBusy);
          done(HasHash(passwords, *hash) ? Verdict::kRight : Verdict::kWrong);

@@ -40,15 +40,6 @@ std::shared_ptr<grpc::ChannelCredentials> CallerCredentials(const std::optional<
   return grpc::SslCredentials(options);
 }
 
-std::shared_ptr<grpc::ServerCredentials> ListenerCredentials(const std::optional<Tls>& tls) {
-  if (!tls) return grpc::InsecureServerCredentials();
-  grpc::SslServerCredentialsOptions options(
-      GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
-  options.pem_root_certs = tls->ca;
-  options.pem_key_cert_pairs.push_back({tls->key, tls->certificate});
-  return grpc::SslServerCredentials(options);
-}
-
 // Adds the password to each call. gRPC's credentials plug-ins would start threads for each channel,
 // and a real interceptor would slow down each message.
 class PasswordHeader final : public grpc::experimental::ClientInterceptorFactoryInterface {
@@ -110,12 +101,6 @@ std::shared_ptr<grpc::Channel> NewChannel(const std::string& address,
     return NewTlsChannel(address, options.credentials, arguments);
   }
   return grpc::CreateCustomChannel(address, CallerCredentials(options.tls), arguments);
-}
-
-void Listen(grpc::ServerBuilder& builder, const std::string& address, const ListenOptions& options,
-            int* port) {
-  builder.AddListeningPort(address, ListenerCredentials(options.tls), port);
-  SetLimits(builder, options);
 }
 
 void SetLimits(grpc::ServerBuilder& builder, const ListenOptions& options) {

@@ -56,16 +56,11 @@ struct ListenOptions {
   int streams_max = 768;  // Streams and calls of one connection. More wait in the client.
   // For the receive buffers of all connections. The last resort: above it, gRPC resets any stream.
   uint64_t memory_bytes = 256 << 20;
-  std::optional<Tls> tls = {};
   int window_bytes = 64 << 10;  // A client may send this much of a message that is not being read.
 };
 
-// Configures everything but the services. `port` gets the port that was bound, or 0 on failure.
-// Daemons use Port instead, because gRPC's listener ends for ever when descriptors run out.
-void Listen(grpc::ServerBuilder& builder, const std::string& address, const ListenOptions& options,
-            int* port);
-
-// The part of Listen() that doesn't depend on the address.
+// Configures everything but the services and the address. Daemons listen with Port, because gRPC's
+// own listener ends for ever when descriptors run out.
 void SetLimits(grpc::ServerBuilder& builder, const ListenOptions& options);
 
 // A payload of this name in an absl::Status is sent to the client as the trailer of the same name.

@@ -90,7 +90,9 @@ class SilentServer {
  public:
   SilentServer(const std::string& host, int port) {
     grpc::ServerBuilder builder;
-    Listen(builder, fmt::format("{}:{}", host, port), {}, &port_);
+    builder.AddListeningPort(fmt::format("{}:{}", host, port), grpc::InsecureServerCredentials(),
+                             &port_);
+    SetLimits(builder, {});
     queue_ = builder.AddCompletionQueue();
     server_ = builder.BuildAndStart();
     REQUIRE(port_ != 0);

@@ -2,7 +2,7 @@
 
 #include "engine/base/clock.h"
 #include "lib/net/grpc/name_cache.h"
-#include "lib/net/grpc/sockets.h"
+#include "lib/net/socket/socket.h"
 
 #include <fmt/ranges.h>
 #include <grpc/support/time.h>
@@ -28,7 +28,7 @@ using IsOver = std::function<bool()>;
 class SocketRace {
  public:
   // Replaces the second socket to `ip`. The first goes on, because a slow network needs longer.
-  void Add(const std::string& ip, const std::string& port) {
+  void Add(const std::string& ip, uint16_t port) {
     const auto has_ip = [&ip](const Runner& runner) { return runner.ip == ip; };
     std::erase_if(runners_,
                   [&](const Runner& runner) { return has_ip(runner) && !runner.is_first; });
@@ -49,7 +49,7 @@ class SocketRace {
     for (size_t i = 0; i < events.size(); ++i) {
       if (events[i].revents == 0) continue;
       std::string ip = runners_[i].ip;
-      const absl::Status outcome = OutcomeOfConnect(runners_[i].socket);
+      const absl::Status outcome = OutcomeOfConnect(runners_[i].socket.number());
       if (outcome.ok()) return ip;
       Fail(ip, outcome);
       return Wait();
@@ -77,20 +77,19 @@ class SocketRace {
 
 // gRPC tries the others if the handshake with `first` fails. A target has only one family, so IPv4
 // addresses are mapped to IPv6. gRPC maps them back on a machine without IPv6.
-std::string TargetOfIps(const std::string& first, IpAddresses ips, const std::string& port) {
+std::string TargetOfIps(const std::string& first, IpAddresses ips, uint16_t port) {
   std::erase(ips, first);
   ips.insert(ips.begin(), first);
-  const auto is_v4 = [](const std::string& ip) { return ip.find(':') == std::string::npos; };
-  const bool are_all_v4 = std::all_of(ips.begin(), ips.end(), is_v4);
+  const bool are_all_v4 = std::none_of(ips.begin(), ips.end(), IsIpv6);
   for (std::string& ip : ips) {
     if (const size_t zone = ip.find('%'); zone != std::string::npos) ip.insert(zone + 1, "25");
-    if (!are_all_v4) ip = fmt::format("[{}{}]", is_v4(ip) ? "::ffff:" : "", ip);
-    ip += ":" + port;
+    if (!are_all_v4) ip = fmt::format("[{}{}]", IsIpv6(ip) ? "" : "::ffff:", ip);
+    ip += fmt::format(":{}", port);
   }
   return fmt::format("{}:{}", are_all_v4 ? "ipv4" : "ipv6", fmt::join(ips, ","));
 }
 
-absl::StatusOr<std::string> FindTarget(const HostPort& server, const IsOver& is_over) {
+absl::StatusOr<std::string> FindTarget(const Address& server, const IsOver& is_over) {
   SocketRace race;
   IpAddresses ips;
   uint64_t next_syn_nanos = 0;
@@ -123,6 +122,18 @@ Connected AwaitHandshake(std::shared_ptr<grpc::Channel> channel, const IsOver& i
   }
 }
 
+// Takes HOST:PORT and dns:///HOST:PORT. Returns nothing for gRPC's other targets.
+std::optional<Address> ServerOfTarget(std::string_view target) {
+  constexpr std::string_view kScheme = "dns:///";
+  if (target.starts_with(kScheme)) target.remove_prefix(kScheme.size());
+  const AddressParts parts = SplitAddress(target);
+  const std::optional<uint16_t> port = ParsePort(parts.port.value_or(""));
+  if (!port || (!parts.has_brackets && parts.host.find_first_of(":/") != std::string_view::npos)) {
+    return std::nullopt;
+  }
+  return Address{.host = std::string(parts.host), .port = *port};
+}
+
 bool HasUserChosenResolver() {
   const char* const resolver = std::getenv("GRPC_DNS_RESOLVER");
   return resolver != nullptr && *resolver != '\0';
@@ -136,7 +147,7 @@ Connected Connect(const std::string& address, const ChannelOptions& options, abs
     return (is_cancelled != nullptr && is_cancelled->load()) ||
            absl::Nanoseconds(SystemClock().MonotonicNanos() - begun_nanos) >= timeout;
   };
-  const std::optional<HostPort> server = SplitHostPort(address);
+  const std::optional<Address> server = ServerOfTarget(address);
   if (!server || (HasUserChosenResolver() && !IsIpAddress(server->host))) {
     return AwaitHandshake(NewChannel(address, options), is_over);
   }

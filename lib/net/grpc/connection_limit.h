@@ -8,7 +8,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/port_state.h"
-#include "lib/net/grpc/sockets.h"
+#include "lib/net/socket/socket.h"
 
 #include <cstddef>
 #include <cstdint>

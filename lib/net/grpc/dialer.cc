@@ -3,7 +3,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
 #include "engine/base/reconnect_backoff.h"
-#include "lib/net/grpc/detached_thread.h"
+#include "lib/net/socket/detached_thread.h"
 
 #include <grpc/support/time.h>
 

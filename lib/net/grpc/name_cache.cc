@@ -1,8 +1,7 @@
 #include "lib/net/grpc/name_cache.h"
 
 #include "engine/base/reconnect_backoff.h"
-#include "lib/net/grpc/detached_thread.h"
-#include "lib/net/grpc/sockets.h"
+#include "lib/net/socket/detached_thread.h"
 
 namespace nokv::net {
 namespace {

@@ -10,6 +10,7 @@
 #include "engine/base/mutex.h"
 #include "engine/base/random.h"
 #include "engine/base/status.h"
+#include "lib/net/socket/resolver.h"
 
 #include <absl/time/time.h>
 
@@ -22,8 +23,6 @@
 #include <vector>
 
 namespace nokv::net {
-
-using IpAddresses = std::vector<std::string>;
 
 class NameCache : public std::enable_shared_from_this<NameCache> {
  public:

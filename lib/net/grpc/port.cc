@@ -3,7 +3,7 @@
 #include "engine/base/clock.h"
 #include "lib/auth/authn/guard.h"
 #include "lib/net/grpc/port_acceptor.h"
-#include "lib/net/grpc/sockets.h"
+#include "lib/net/socket/listener.h"
 #include "lib/net/tls/certificates.h"
 
 #include <grpc/grpc.h>
@@ -142,7 +142,7 @@ absl::StatusOr<std::unique_ptr<Port>> Port::Open(grpc::ServerBuilder& builder,
     return InvalidArgumentError("cannot listen on {} with TLS: give a certificate and its key",
                                 address);
   }
-  ASSIGN_OR_RETURN(Listeners listeners, ListenOn(address));
+  ASSIGN_OR_RETURN(Listeners listeners, ListenOnAll(address));
   SetLimits(builder, options);
   builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
                              static_cast<int>(absl::ToInt64Milliseconds(kHandshakeTimeMax)));

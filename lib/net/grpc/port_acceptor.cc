@@ -141,7 +141,7 @@ void PortAcceptor::Accept(const Descriptor& listener) {
     Read(arrival);
     if (!arrival.socket.is_open()) continue;
     if (arrivals_.size() >= arrivals_max_) {
-      WarnOfCrowd(PeerOf(arrivals_.front().socket));
+      WarnOfCrowd(ToText(PeerAddressOf(arrivals_.front().socket.number())));
       arrivals_.pop_front();
     }
     arrivals_.push_back(std::move(arrival));
@@ -162,7 +162,7 @@ void PortAcceptor::Read(Arrival& arrival) {
     Warn("full",
          fmt::format("connections use a third of the file descriptors, so new ones are refused, "
                      "such as one from {}. Stop the client that leaks them, or raise `ulimit -n`",
-                     PeerOf(arrival.socket)));
+                     ToText(PeerAddressOf(arrival.socket.number()))));
     arrival.socket = Descriptor();
   } else if (opening == Opening::kTls && has_tls_) {
     BeginHandshake(arrival);
@@ -183,7 +183,7 @@ void PortAcceptor::BeginHandshake(Arrival& arrival) {
   if (handshakes_.size() >= handshakes_max_) DropOldestHandshake();
   Handshake handshake{.socket = std::move(arrival.socket),
                       .since_nanos = SystemClock().MonotonicNanos()};
-  handshake.peer = PeerOf(handshake.socket);
+  handshake.peer = ToText(PeerAddressOf(handshake.socket.number()));
   Descriptor duplicate(fcntl(handshake.socket.number(), F_DUPFD_CLOEXEC, 0));
   if (!duplicate.is_open()) {
     // The last descriptor should serve a client. gRPC's timeout still applies.

@@ -14,7 +14,7 @@
 #pragma once
 
 #include "lib/net/grpc/connection_limit.h"
-#include "lib/net/grpc/sockets.h"
+#include "lib/net/socket/socket.h"
 
 #include <absl/time/time.h>
 

@@ -6,6 +6,7 @@
 #include "lib/net/grpc/port_acceptor.h"
 #include "lib/net/grpc/refusals.h"
 #include "lib/net/grpc/test_dialer.h"
+#include "lib/net/socket/listener.h"
 #include "lib/net/tls/ca.h"
 #include "lib/net/tls/stream.h"
 #include "proto/health.grpc.pb.h"
@@ -184,12 +185,12 @@ TEST_CASE("a port listens on names and wildcards, and never on a used address", 
   const tls::PemTexts node = NewNode();
   const Server server(node, GENERATE("localhost:0", "0.0.0.0:0", "[::]:0"));
   CHECK_THAT(Seen(server.address, CredentialsOf(node)), Contains("ipv4:127.0.0.1:"));
-  CHECK(absl::IsAlreadyExists(ListenOn(server.address).status()));
-  CHECK(absl::IsAlreadyExists(ListenOn("no port").status()));
+  CHECK(absl::IsAlreadyExists(ListenOnAll(server.address).status()));
+  CHECK(absl::IsAlreadyExists(ListenOnAll("no port").status()));
 }
 
 TEST_CASE("connections send small packets at once", "[net][port]") {
-  const absl::StatusOr<Listeners> listeners = ListenOn("127.0.0.1:0");
+  const absl::StatusOr<Listeners> listeners = ListenOnAll("127.0.0.1:0");
   REQUIRE_OK(listeners.status());
   const Descriptor client = Connect(listeners->port, "");
   REQUIRE(HasEvent(listeners->sockets[0], POLLIN, -1));
@@ -271,7 +272,7 @@ TEST_CASE("calls share a failed handshake", "[net][dialer]") {
 }
 
 TEST_CASE("callers that time out leave the attempt running", "[net][dialer]") {
-  const Listeners mute = ListenOn("127.0.0.1:0").value();
+  const Listeners mute = ListenOnAll("127.0.0.1:0").value();
   const auto own = std::make_shared<Replaceable>(NewNode());
   TestDialer dialer(fmt::format("127.0.0.1:{}", mute.port), {.credentials = {.certificates = own}});
   for (int i = 0; i < 20; ++i) {

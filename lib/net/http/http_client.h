@@ -7,6 +7,7 @@
 
 #include "engine/base/status.h"
 #include "lib/net/http/http.h"
+#include "lib/net/socket/address.h"
 
 #include <absl/time/time.h>
 
@@ -21,8 +22,7 @@ struct Material;
 namespace nokv::daemon {
 
 struct PageRequest {
-  std::string host = {};  // An IPv6 address has no brackets.
-  std::string port = {};
+  net::Address server = {};
   std::string path = {};
   std::shared_ptr<const tls::Material> tls = {};  // Null for plain text.
   std::string authorization = {};                 // The header's value. Only TLS sends it.

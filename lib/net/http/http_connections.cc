@@ -1,8 +1,9 @@
 #include "lib/net/http/http_connections.h"
 
+#include "lib/net/socket/resolver.h"
+
 #include <algorithm>
 #include <cerrno>
-#include <netdb.h>
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -22,15 +23,6 @@ constexpr absl::Duration kNoDescriptorPause = absl::Milliseconds(100);
 constexpr uint64_t kAnsweredBonusNanos = 2'000'000'000;
 
 bool WouldBlock() { return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR; }
-
-std::string ClientAddressText(const sockaddr_storage& address, socklen_t size) {
-  char host[NI_MAXHOST] = "";
-  char port[NI_MAXSERV] = "";
-  getnameinfo(reinterpret_cast<const sockaddr*>(&address), size, host, sizeof(host), port,
-              sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV);
-  return address.ss_family == AF_INET6 ? fmt::format("[{}]:{}", host, port)
-                                       : fmt::format("{}:{}", host, port);
-}
 
 }  // namespace
 
@@ -217,10 +209,8 @@ void HttpConnections::Accept() {
   const auto idle_for_longest = std::min_element(
       connections_.begin(), connections_.end(),
       [&rank](const auto& a, const auto& b) { return rank(a.second) < rank(b.second); });
-  sockaddr_storage address{};
-  socklen_t size = sizeof(address);
-  const int socket = accept4(listener_, reinterpret_cast<sockaddr*>(&address), &size,
-                             SOCK_NONBLOCK | SOCK_CLOEXEC);
+  net::SocketAddress client;
+  const int socket = accept4(listener_, client.get(), &client.size, SOCK_NONBLOCK | SOCK_CLOEXEC);
   const bool lacks_descriptors =
       socket == -1 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM);
   const bool is_full = connections_.size() >= kHttpConnectionsMax;
@@ -232,7 +222,7 @@ void HttpConnections::Accept() {
   }
   if (socket == -1) return;
   connections_[++last_id_] = {.socket = socket,
-                              .address = ClientAddressText(address, size),
+                              .address = ToText(client.ToAddress()),
                               .moved_nanos = clock_.MonotonicNanos()};
 }
 

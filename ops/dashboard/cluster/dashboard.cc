@@ -47,12 +47,10 @@ class Dashboard::Mailbox {
   Content content_ ABSL_GUARDED_BY(mutex_);
 };
 
-std::string UrlOf(const config::Address& http, std::string_view own_address, bool uses_tls) {
-  const absl::StatusOr<config::Address> own = config::ParseAddress(own_address);
-  const std::string& host = config::IsWildcard(http) && own.ok() ? own->host : http.host;
-  const bool is_ipv6 = host.find(':') != std::string::npos;
-  return fmt::format("{}://{}:{}/", uses_tls ? "https" : "http", is_ipv6 ? "[" + host + "]" : host,
-                     http.port);
+std::string UrlOf(const net::Address& http, std::string_view own_address, bool uses_tls) {
+  const absl::StatusOr<net::Address> own = net::ParseAddress(own_address);
+  const std::string& host = net::IsWildcard(http) && own.ok() ? own->host : http.host;
+  return fmt::format("{}://{}/", uses_tls ? "https" : "http", net::ToText({host, http.port}));
 }
 
 Dashboard::Dashboard(Clock& clock, Calls calls, std::string url)

@@ -8,9 +8,9 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutex.h"
 #include "lib/net/http/http.h"
+#include "lib/net/socket/address.h"
 #include "ops/dashboard/cluster/history.h"
 #include "ops/dashboard/site/site.h"
-#include "ops/topology/address.h"
 
 #include <absl/time/time.h>
 
@@ -33,7 +33,7 @@ struct Calls {
 };
 
 // Returns the URL of the page at `http`. A wildcard is replaced by the host of `own_address`.
-std::string UrlOf(const config::Address& http, std::string_view own_address, bool uses_tls);
+std::string UrlOf(const net::Address& http, std::string_view own_address, bool uses_tls);
 
 class Dashboard {
  public:

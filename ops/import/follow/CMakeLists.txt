@@ -5,7 +5,7 @@ nokv_library(backup_follow
     source_address.cc source_link.cc source_watch.cc spool.cc stream_translation.cc translation.cc
     tls_connection.cc
   DEPS nokv::backup_embedded nokv::backup_import nokv::backup_rows nokv::engine
-    nokv::gateway_backend nokv::gateway_command nokv::resp nokv::tls nokv::vfs
+    nokv::gateway_backend nokv::gateway_command nokv::resp nokv::tls nokv::vfs nokv::socket
   PRIVATE_DEPS absl::strings)
 
 nokv_test(backup_follow_test

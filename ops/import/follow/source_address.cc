@@ -1,5 +1,7 @@
 #include "ops/import/follow/source_address.h"
 
+#include "lib/net/socket/address.h"
+
 #include <charconv>
 
 namespace nokv::backup {
@@ -32,29 +34,20 @@ absl::StatusOr<std::string> DecodePercents(std::string_view text) {
 }
 
 absl::Status ParseHostAndPort(std::string_view text, SourceAddress* address) {
-  const size_t colon = text.rfind(':');
-  if (colon != std::string_view::npos && !text.ends_with(']')) {
-    if (!ParseAll(text.substr(colon + 1), 10, &address->port) || address->port == 0) {
-      return BadUrl("has an invalid port");
-    }
-    text = text.substr(0, colon);
-  }
-  if (text.starts_with('[') && text.ends_with(']')) {
-    text = text.substr(1, text.size() - 2);
-  } else if (text.find(':') != std::string_view::npos) {
+  const net::AddressParts parts = net::SplitAddress(text);
+  if (parts.port) address->port = net::ParsePort(*parts.port).value_or(0);
+  if (address->port == 0) return BadUrl("has an invalid port");
+  if (net::IsIpv6(parts.host) && !parts.has_brackets) {
     return BadUrl("has an invalid host; an IPv6 address needs brackets");
   }
-  if (text.empty()) return BadUrl("has no host");
-  address->host = text;
+  if (parts.host.empty()) return BadUrl("has no host");
+  address->host = parts.host;
   return absl::OkStatus();
 }
 
 }  // namespace
 
-std::string SourceAddress::Name() const {
-  if (host.find(':') != std::string::npos) return fmt::format("[{}]:{}", host, port);
-  return fmt::format("{}:{}", host, port);
-}
+std::string SourceAddress::Name() const { return net::ToText({host, port}); }
 
 absl::StatusOr<SourceAddress> ParseSourceAddress(std::string_view url) {
   SourceAddress address;

@@ -1,5 +1,7 @@
 #include "pd/client/grpc/dispatcher.h"
 
+#include "lib/net/socket/address.h"
+
 #include <algorithm>
 
 namespace nokv::pd {
@@ -24,7 +26,7 @@ Dispatcher::Dispatcher(const GrpcPdOptions& options, Executor& executor, Clock& 
       clock_(clock),
       loop_(std::move(loop)),
       refusals_(options.credentials),
-      choice_(KnownMembers(SplitAddressList(options.address), options.remembered_members),
+      choice_(KnownMembers(net::SplitAddressList(options.address), options.remembered_members),
               options.cluster_id),
       channels_(options.credentials, loop_),
       reported_members_(options.remembered_members),
@@ -62,7 +64,7 @@ void Dispatcher::SetStore(uint64_t cluster_id, uint64_t store_id) {
   store_question_.set_store_cluster_id(cluster_id);
   store_question_.set_store_id(store_id);
   // The given addresses have led to the store's cluster.
-  if (!choice_.members().empty()) former_addresses_ = SplitAddressList(options_.address);
+  if (!choice_.members().empty()) former_addresses_ = net::SplitAddressList(options_.address);
 }
 
 std::string Dispatcher::address() {

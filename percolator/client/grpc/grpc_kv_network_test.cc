@@ -2,7 +2,7 @@
 
 #include "engine/base/mutex.h"
 #include "lib/net/grpc/poller_executor.h"
-#include "lib/net/grpc/sockets.h"
+#include "lib/net/socket/listener.h"
 #include "percolator/client/blocking_client.h"
 #include "percolator/client/grpc/connection.h"
 #include "percolator/client/grpc/store_stream.h"
@@ -42,7 +42,9 @@ class FakeStore final : public kv::v1::Kv::Service {
  public:
   explicit FakeStore(int port = 0) {
     grpc::ServerBuilder builder;
-    net::Listen(builder, fmt::format("127.0.0.1:{}", port), {}, &port_);
+    builder.AddListeningPort(fmt::format("127.0.0.1:{}", port), grpc::InsecureServerCredentials(),
+                             &port_);
+    net::SetLimits(builder, {});
     builder.RegisterService(this);
     server_ = builder.BuildAndStart();
     REQUIRE(server_ != nullptr);
@@ -256,7 +258,8 @@ TEST_CASE("a connection sends while a callback waits", "[client][sockets]") {
   OneRegionPd pd(store.address());
   int port = 0;
   grpc::ServerBuilder builder;
-  net::Listen(builder, "127.0.0.1:0", {}, &port);
+  builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
+  net::SetLimits(builder, {});
   const std::unique_ptr<grpc::Server> server = builder.RegisterService(&pd).BuildAndStart();
   const auto connection =
       Connection::Open({.pd_address = fmt::format("127.0.0.1:{}", port)}).value();
@@ -314,7 +317,7 @@ TEST_CASE("calls don't wait for a lost store whose address is silent", "[client]
   Caller caller({.connect_time_max = absl::Hours(1)});
   const std::string address = FakeStore().address();
   REQUIRE(WasNotSent(caller.Ask(address, "a").status()));
-  const net::Listeners mute = net::ListenOn(address).value();
+  const net::Listeners mute = net::ListenOnAll(address).value();
   CHECK(Eventually([&] {
     const absl::Status status = caller.Wait(caller.Call(address, "a", absl::Hours(1))).status();
     return WasNotSent(status) && StdView(status.message()).ends_with("no connection yet");

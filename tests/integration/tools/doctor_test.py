@@ -89,7 +89,7 @@ class CommandLine(Case):
         for flags in (["--none"], ["other"], ["--workdir", ""], ["--timeout", "0s"], ["serve"],
                       ["--memory", "much"], ["--addr", "nowhere"], ["pd", "--store-id", "1"],
                       ["--tls-cert", "alone.pem"], ["--pd-addr", "a:1,"],
-                      ["redis", "--addr", "name:1"], ["redis", "--pd-addr", "a:1", "--workdir", "x"]):
+                      ["redis", "--addr", "a b:1"], ["redis", "--pd-addr", "a:1", "--workdir", "x"]):
             result = self.run_doctor(*flags)
             self.assertEqual((result.returncode, result.stdout), (2, ""), flags)
 

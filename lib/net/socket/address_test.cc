@@ -1,15 +1,15 @@
-#include "ops/topology/address.h"
+#include "lib/net/socket/address.h"
 
 #include <catch2/catch.hpp>
 
-namespace nokv::config {
+namespace nokv::net {
 namespace {
 
 std::string Reason(std::string_view text) {
   return std::string(StdView(ParseAddress(text).status().message()));
 }
 
-TEST_CASE("an address is a host and a port", "[config]") {
+TEST_CASE("an address is a host and a port", "[socket]") {
   const auto check = [](std::string_view text, std::string_view host, int port) {
     CAPTURE(text);
     const auto address = ParseAddress(text);
@@ -29,7 +29,7 @@ TEST_CASE("an address is a host and a port", "[config]") {
   check(std::string(63, 'a') + ":1", std::string(63, 'a'), 1);
 }
 
-TEST_CASE("what is no address is refused with the reason", "[config]") {
+TEST_CASE("what is no address is refused with the reason", "[socket]") {
   for (const char* text : {"", "host", "127.0.0.1", "[::1]"}) {
     CAPTURE(text);
     CHECK(Reason(text) == "there is no port");
@@ -64,7 +64,7 @@ TEST_CASE("what is no address is refused with the reason", "[config]") {
   CHECK_FALSE(ParseAddress(longest + ".a:80").ok());
 }
 
-TEST_CASE("a wildcard stands for every address of a machine", "[config]") {
+TEST_CASE("a wildcard stands for every address of a machine", "[socket]") {
   CHECK(IsWildcard(ParseAddress("0.0.0.0:1").value()));
   CHECK(IsWildcard(ParseAddress("[::]:1").value()));
   CHECK(IsWildcard(ParseAddress("[0:0:0:0:0:0:0:0]:1").value()));
@@ -73,5 +73,27 @@ TEST_CASE("a wildcard stands for every address of a machine", "[config]") {
   CHECK_FALSE(IsWildcard(ParseAddress("a:1").value()));
 }
 
+TEST_CASE("an address to listen on may have a short form", "[socket]") {
+  for (const char* text : {"127.0.0.1:6380", "[::1]:6380", "localhost:1", "name:0"}) {
+    CHECK(ToText(ParseListenAddress(text).value()) == text);
+  }
+  CHECK(ExpandListenAddress(":1") == "0.0.0.0:1");
+  CHECK(ExpandListenAddress(":::1") == "[::]:1");
+  CHECK(ExpandListenAddress("[127.0.0.1]:1") == "127.0.0.1:1");
+  CHECK(ExpandListenAddress("a:01") == "a:01");
+  for (const char* text : {"", "6380", "127.0.0.1", "127.0.0.1:", "127.0.0.1:x", "127.0.0.1:70000",
+                           "no where:1", "127.0.0.1:1 ", "::1"}) {
+    CAPTURE(text);
+    CHECK_FALSE(ParseListenAddress(text).ok());
+  }
+}
+
+TEST_CASE("no name counts as a loopback address", "[socket]") {
+  for (const char* host : {"127.3.2.1", "::1", "::ffff:127.0.0.1"}) CHECK(IsLoopbackIp(host));
+  for (const char* host : {"", "?", "127.example", "0.0.0.0", "::", "7f00::", "::ffff:10.0.0.1"}) {
+    CHECK_FALSE(IsLoopbackIp(host));
+  }
+}
+
 }  // namespace
-}  // namespace nokv::config
+}  // namespace nokv::net
