@@ -18,6 +18,7 @@ include(Accelerators)
 include(BuildFlags)
 include(Dependencies)
 include(NokvTargets)
+include(Sanitizers)
 
 if(NOKV_TESTS)
   enable_testing()

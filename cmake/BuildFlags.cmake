@@ -23,9 +23,3 @@ elseif(CMAKE_SYSTEM_PROCESSOR MATCHES "aarch64|arm64" AND NOT CMAKE_CXX_FLAGS MA
   # Servers and the Raspberry Pi from model 3 on have the CRC instructions.
   target_compile_options(nokv_build_flags INTERFACE -march=armv8-a+crc)
 endif()
-if(NOKV_SANITIZE)
-  target_compile_options(nokv_build_flags INTERFACE
-    -fsanitize=${NOKV_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all
-    -Wno-maybe-uninitialized)  # What the sanitizers insert confuses it, in standard headers too.
-  target_link_options(nokv_build_flags INTERFACE -fsanitize=${NOKV_SANITIZE})
-endif()

@@ -1,16 +1,5 @@
-# A sanitized build is there for its tests: without a target it builds the tests that it runs, and what
-# they need.
-function(nokv_build_on_demand target)
-  if(NOKV_SANITIZE)
-    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
-  endif()
-endfunction()
-
 if(NOKV_TESTS)
   add_custom_target(fault_tests)  # See nokv_test().
-endif()
-if(NOKV_SANITIZE)
-  add_custom_target(on_demand_tests)  # See nokv_test().
 endif()
 
 # nokv_library(NAME SOURCES a.cc ... DEPS targets ...): one module, its sources and what it may use.
@@ -27,7 +16,6 @@ function(nokv_library name)
     PRIVATE $<BUILD_INTERFACE:nokv_build_flags> ${arg_PRIVATE_DEPS})
   set_target_properties(nokv_${name} PROPERTIES EXPORT_NAME ${name})
   set_property(GLOBAL APPEND PROPERTY NOKV_LIBRARIES nokv_${name})
-  nokv_build_on_demand(nokv_${name})
 endfunction()
 
 # nokv_library_with_faults(NAME MODULES a b ... DEPS targets ...): the library nokv::NAME_with_faults. It has
@@ -66,12 +54,12 @@ endfunction()
 # nokv_test(NAME SOURCES a_test.cc ... DEPS targets ... [LABELS unit] [SANITIZE address thread] [SLOW]): one
 # Catch2 program and one ctest entry.
 #
-# SANITIZE names the sanitizers under which CI runs the test. Under the others it has the
-# label on-demand, and only the target on_demand_tests builds it.
+# SANITIZE names the sanitizers under which CI runs the test. With HEAVY_CASES, it leaves the cases with
+# the tag [heavy] to asan-all and tsan-all.
 #
 # A test that depends on a library with faults has the label faults, and only the target fault_tests builds it.
 function(nokv_test name)
-  cmake_parse_arguments(arg "SLOW" "TIMEOUT" "SOURCES;DEPS;LABELS;SANITIZE" ${ARGN})
+  cmake_parse_arguments(arg "HEAVY_CASES;SLOW" "TIMEOUT" "SOURCES;DEPS;LABELS;SANITIZE" ${ARGN})
   if(NOT NOKV_TESTS)
     return()
   endif()
@@ -91,19 +79,29 @@ function(nokv_test name)
   if(CMAKE_CROSSCOMPILING)  # An emulator runs it.
     math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 10")
   endif()
-  string(REGEX MATCH "^[a-z]+" sanitizer "${NOKV_SANITIZE}")
-  if(sanitizer AND NOT sanitizer IN_LIST arg_SANITIZE)
-    nokv_build_on_demand(${name})
-    if(arg_LABELS STREQUAL "unit" OR (sanitizer STREQUAL "address" AND arg_LABELS MATCHES "sim|crash"))
+  if(NOT "${arg_SANITIZE}" MATCHES "^(address|thread|address;thread)?$")
+    message(SEND_ERROR "${name}: SANITIZE takes address, thread, or both in this order")
+  endif()
+  set(cases)
+  if(NOKV_SANITIZE)
+    math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 4")
+    if(arg_HEAVY_CASES)
+      set(cases "~[heavy]~[.]")
+      add_test(NAME ${name}_heavy COMMAND ${name} "[heavy]")
+      set_tests_properties(${name}_heavy PROPERTIES LABELS "${arg_LABELS}" TIMEOUT 7200)
+    endif()
+    if(NOKV_SANITIZER IN_LIST arg_SANITIZE)
+      add_dependencies(sanitized_tests ${name})
+      list(APPEND arg_LABELS sanitized)
+    elseif(arg_LABELS STREQUAL "unit" OR (NOKV_SANITIZER STREQUAL "address" AND arg_LABELS MATCHES "sim|crash"))
       add_dependencies(on_demand_tests ${name})
     endif()
-    list(APPEND arg_LABELS on-demand)
   endif()
   if(arg_SLOW AND NOT CMAKE_CROSSCOMPILING)  # Real clusters that run beside it need the CPU in time.
-    add_test(NAME ${name} COMMAND nice -n 3 $<TARGET_FILE:${name}>)
+    add_test(NAME ${name} COMMAND nice -n 3 $<TARGET_FILE:${name}> ${cases})
     math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 2")  # It gets half of the usual share.
   else()
-    add_test(NAME ${name} COMMAND ${name})
+    add_test(NAME ${name} COMMAND ${name} ${cases})
   endif()
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT})
   if(arg_SLOW)  # It starts early, or it would run alone in the end.
@@ -116,5 +114,4 @@ function(nokv_binary name)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${arg_SOURCES})
   target_link_libraries(${name} PRIVATE ${arg_DEPS} nokv_build_flags)
-  nokv_build_on_demand(${name})
 endfunction()

@@ -21,5 +21,4 @@ if(TARGET nokv_db)
   target_link_options(nokv_c PRIVATE -Wl,--version-script=${exports})
   set_target_properties(nokv_c PROPERTIES
     OUTPUT_NAME nokv VERSION ${PROJECT_VERSION} SOVERSION 0 LINK_DEPENDS ${exports})
-  nokv_build_on_demand(nokv_c)
 endif()

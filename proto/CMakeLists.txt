@@ -25,7 +25,6 @@ add_library(nokv::proto ALIAS nokv_proto)
 set_target_properties(nokv_proto PROPERTIES UNITY_BUILD OFF)  # Generated files share names.
 target_include_directories(nokv_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${generated}>)
 target_link_libraries(nokv_proto PUBLIC protobuf::libprotobuf Threads::Threads)
-nokv_build_on_demand(nokv_proto)
 if(NOT NOKV_GRPC)
   return()
 endif()

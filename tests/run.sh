@@ -21,10 +21,13 @@ Installs what is missing (with apt), builds what the kinds need and tests it. Wi
                  Python, TypeScript and ESLint for the pages, and the syntax of other JavaScript and of Ruby
   bench-smoke    every benchmark, for a moment: that it runs, not how fast
   faults         the libraries built again with injected faults, each of which a test must find
-  asan           the engine, Raft, parsers and scripts under the address and undefined-behaviour sanitizers
-  asan-all       the same for all of unit, sim and crash that needs no gRPC
-  tsan           the unit tests with threads, under the thread sanitizer; without gRPC and the gateway
-  tsan-all       the same for the unit tests with one thread too
+  asan           the engine, Raft, the store, the client, the gateway, authentication and the parsers under the
+                 address and undefined-behaviour sanitizers
+  asan-all       the same for all of unit, sim and crash
+  asan-daemons   the same for clusters of real processes
+  tsan           the unit tests with threads and without gRPC, under the thread sanitizer
+  tsan-all       the same for all of unit
+  tsan-daemons   the same for clusters of real processes
   tidy           clang-tidy, with thread-safety analysis: fails on a finding in a new file or a changed line
   tidy-changed   the same, but only for files that changed since tidy last passed (tidy_passed in this script)
   headers        every header compiles alone
@@ -53,12 +56,12 @@ export CMAKE_BUILD_PARALLEL_LEVEL=$jobs CTEST_OUTPUT_ON_FAILURE=1
 
 # A commit at which the kind tidy passed. Without a cache, tidy-changed needs some seconds for each file that
 # changed after it. When that becomes too long, run the kind tidy and put its commit here.
-tidy_passed=979311d0
+tidy_passed=dae2549e
 
 release_kinds=(unit sim crash integration lint bench-smoke)
 all_kinds=(tidy headers asan-all tsan-all release faults)
 if [[ $* == everything ]]; then
-  exec tests/everything.sh "${all_kinds[@]}" \
+  exec tests/everything.sh "${all_kinds[@]}" asan-daemons tsan-daemons \
     upgrade redis-versions kubernetes docker package fuzz fresh-machine debian-13 arm64 long
 fi
 kinds=()
@@ -126,7 +129,24 @@ test_preset() {
   shift
   echo "==> test-$preset: ctest --preset $preset $*"
   ctest --preset "$preset" -j "$jobs" --no-tests=error "$@" || code=$?
-  test_logs+=("build/$preset/Testing/Temporary/LastTest.log")
+  test_logs+=("$logs/test-$preset-${#test_logs[@]}.log")  # A later kind may use the same preset.
+  cp "build/$preset/Testing/Temporary/LastTest.log" "${test_logs[-1]}"
+  return "$code"
+}
+
+# test_daemons PRESET: fails on a sanitizer's report from any process, even if no test noticed it.
+test_daemons() {
+  local reports=$logs/reports-$1 code=0
+  local log="log_path='$reports/report':log_exe_name=1"
+  rm -rf "$reports"
+  mkdir "$reports"
+  # Beside ASan, GCC's UBSan writes only to stderr. So it aborts, and ASan reports the place.
+  ASAN_OPTIONS=$log:handle_abort=1 UBSAN_OPTIONS=$log:abort_on_error=1 TSAN_OPTIONS=$log \
+    jobs=1 test_preset "$1" -L daemons || code=$?
+  if grep -rv -m 40 "ASan doesn't fully support makecontext" "$reports"; then
+    echo "==> test-$1: FAILED, the sanitizer's reports are in ${reports#"$root"/}" >&2
+    return 1
+  fi
   return "$code"
 }
 
@@ -135,7 +155,7 @@ for kind in "${kinds[@]}"; do
   case "$kind" in
     release) labels+=("${release_kinds[@]}") ;;
     unit | sim | crash | integration | lint | bench-smoke | faults | long) labels+=("$kind") ;;
-    asan | asan-all | tsan | tsan-all | tidy | tidy-changed | headers) ;;
+    asan | asan-all | asan-daemons | tsan | tsan-all | tsan-daemons | tidy | tidy-changed | headers) ;;
     fuzz | redis-versions | upgrade | package | fresh-machine | debian-13 | arm64 | docker | kubernetes) ;;
     -h | --help)
       usage
@@ -166,15 +186,19 @@ for kind in "${kinds[@]}"; do
     faults | long) build release fault_tests ;;
     asan | tsan)
       build "$kind"
-      test_preset "$kind" -L '^(unit|sim|crash)$' -LE on-demand
+      test_preset "$kind" -L sanitized
       ;;
     asan-all)
-      build asan all on_demand_tests
+      build asan sanitized_tests on_demand_tests
       test_preset asan -L '^(unit|sim|crash)$'
       ;;
     tsan-all)
-      build tsan all on_demand_tests
+      build tsan sanitized_tests on_demand_tests
       test_preset tsan -L '^unit$'
+      ;;
+    asan-daemons | tsan-daemons)
+      build "${kind%-*}" nokv nokv-redis nokv-config
+      test_daemons "${kind%-*}"
       ;;
     fuzz) test_script tests/fuzz/run.sh ;;
     redis-versions)

@@ -21,7 +21,7 @@ nokv_test(gateway_cluster_test
     ${files_with_faults}
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_data.cc
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_world.cc
-  DEPS nokv::gateway_cluster nokv::gateway_server)
+  DEPS nokv::gateway_cluster nokv::gateway_server SANITIZE address HEAVY_CASES)
 if(NOKV_TESTS)
   target_compile_definitions(gateway_cluster_test PRIVATE NOKV_INJECTED_FAULTS)
 endif()

@@ -95,7 +95,7 @@ TEST_CASE("sets of a cluster agree with a model after random commands", "[cluste
   RunRandomCommands<types::RandomSets>(f, GENERATE(1, 2));
 }
 
-TEST_CASE("sorted sets of a cluster agree with a model after random commands", "[cluster]") {
+TEST_CASE("sorted sets of a cluster agree with a model after random commands", "[cluster][heavy]") {
   SeveralRegions f;
   RunRandomCommands<types::RandomSortedSets>(f, GENERATE(1, 2));
   CHECK(types::CheckAllCounts(f.StoredRecords()) >= 1);

@@ -102,7 +102,8 @@ TEST_CASE("a script gets many undeclared keys with few requests", "[cluster]") {
   CHECK(f.Expect(add, Integer(2 * keys)) < 20 + keys / 100);
 }
 
-TEST_CASE("scripts that need the values or scan the keys also need few requests", "[cluster]") {
+TEST_CASE("scripts that need the values or scan the keys also need few requests",
+          "[cluster][heavy]") {
   ThreeRegions f;
   f.Expect({"EVAL", "for i = 1, 3000 do redis.call('mset', 'k' .. i, 1, 'j' .. i, '{}') end", "0"},
            kNil);
@@ -124,7 +125,7 @@ TEST_CASE("scripts that need the values or scan the keys also need few requests"
 }
 
 TEST_CASE("scripts that walk through a collection or put the time into it need few requests",
-          "[cluster]") {
+          "[cluster][heavy]") {
   ThreeRegions f;
   f.Expect({"EVAL", "for i = 1, 2000 do redis.call('zadd', 'z', i, 'm' .. i) end", "0"}, kNil);
   CHECK(
@@ -227,7 +228,8 @@ TEST_CASE("a command may take longer than the timeout to parse its arguments", "
   CHECK(f.TakeReplies(1) == Integer(members));
 }
 
-TEST_CASE("a large command may take longer than the timeout to list its changes", "[cluster]") {
+TEST_CASE("a large command may take longer than the timeout to list its changes",
+          "[cluster][heavy]") {
   ThreeRegions f;
   f.FillSet("set", 10'000);
   const int members = GENERATE(30'000, 100'000);  // For one commit, and for a copy.
@@ -241,7 +243,7 @@ TEST_CASE("a large command may take longer than the timeout to list its changes"
   CHECK(f.TakeReplies(1) == Integer(members));
 }
 
-TEST_CASE("a copy keeps its lease while it passes only removed records", "[cluster]") {
+TEST_CASE("a copy keeps its lease while it passes only removed records", "[cluster][heavy]") {
   ThreeRegions f;
   f.FillSet("set", 130'000);
   f.world.fate = [&f](const std::string&, const kv::v1::Command& command) {
@@ -325,7 +327,7 @@ TEST_CASE("clients share a transaction, and one that fails doesn't fail the othe
 }
 
 TEST_CASE("values with more records than a transaction can have are built and changed",
-          "[cluster]") {
+          "[cluster][heavy]") {
   ThreeRegions f;
   f.FillSet("source", 120'000);
   f.Expect({"COPY", "source", "copy"}, Integer(1));

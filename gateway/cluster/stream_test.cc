@@ -81,7 +81,7 @@ TEST_CASE("a very long stream can be trimmed to an exact size", "[cluster]") {
   CHECK(f.world.commands - commands < 20);
 }
 
-TEST_CASE("a group with many pending entries can be removed", "[cluster]") {
+TEST_CASE("a group with many pending entries can be removed", "[cluster][heavy]") {
   Fixture f;
   Fill(f, "s", 1, 60'000);
   CHECK(f({"XGROUP", "CREATE", "s", "g", "0"}) == kOk);

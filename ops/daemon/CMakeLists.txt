@@ -15,7 +15,7 @@ target_compile_definitions(nokv_daemon PRIVATE NOKV_VERSION="${PROJECT_VERSION}"
 nokv_test(daemon_test
   SOURCES admin_server_test.cc daemon_test.cc memory_limit_test.cc
     password_source_test.cc problems_test.cc process_health_test.cc scrub_test.cc security_test.cc
-  DEPS nokv::daemon nokv::engine nokv::vfs PkgConfig::CPP_HTTPLIB)
+  DEPS nokv::daemon nokv::engine nokv::vfs PkgConfig::CPP_HTTPLIB SANITIZE address)
 nokv_test(process_setup_test SOURCES process_setup_test.cc DEPS nokv::daemon)  # Forks: no threads.
 if(TARGET process_setup_test)
   nokv_skippable_test(process_setup_test namespaces)

@@ -51,7 +51,7 @@ nokv_test(store_test
     storage/recover_region_test.cc storage/region_meta_test.cc storage/row_ingest_test.cc
     storage/rows_test.cc repair/damage_repair_test.cc replicas/catch_up_watch_test.cc
     probe/prober_test.cc
-  DEPS nokv::store nokv::vfs)
+  DEPS nokv::store nokv::vfs SANITIZE address)
 
 # The same library with the injected faults of runtime/injected_fault.h compiled in.
 if(NOKV_TESTS AND NOT NOKV_SANITIZE)

@@ -46,7 +46,6 @@ set(scratch ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc)
 
 add_executable(kill_writer kill_writer.cc kill_load.cc)
 target_link_libraries(kill_writer PRIVATE nokv::engine_trials nokv::db nokv_build_flags)
-nokv_build_on_demand(kill_writer)
 nokv_test(kill_test SOURCES kill_test.cc kill_load.cc ${scratch}
   DEPS nokv::engine_trials nokv::db LABELS crash)
 target_compile_definitions(kill_test PRIVATE NOKV_KILL_WRITER="$<TARGET_FILE:kill_writer>")

@@ -9,6 +9,10 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 # Two such tests run beside one of the others. More clusters would slow each other down until their timeouts
 # end. These tests start first, so that the other tests run beside them.
 set(lane 0)
+set(timeout 600)
+if(NOKV_SANITIZE)
+  set(timeout 2400)
+endif()
 function(nokv_cluster_test name)
   cmake_parse_arguments(arg "WAITS" "" "" ${ARGN})
   set(lock cluster)
@@ -21,7 +25,7 @@ function(nokv_cluster_test name)
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run ${name}
       $<TARGET_FILE_DIR:nokv> ${arg_UNPARSED_ARGUMENTS})
   set_tests_properties(${name} PROPERTIES
-    LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77 RESOURCE_LOCK ${lock} COST 50)
+    LABELS integration TIMEOUT ${timeout} SKIP_RETURN_CODE 77 RESOURCE_LOCK ${lock} COST 50)
 endfunction()
 
 nokv_cluster_test(cluster_test WAITS)
@@ -135,6 +139,11 @@ if(NOT NOKV_SANITIZE)  # Sanitizers need more address space than its limits leav
   nokv_cluster_test(doctor_test WAITS
     $<TARGET_FILE:nokv_stalled_disk> $<TARGET_FILE:nokv_kernel_clock>)
 endif()
+
+# The kinds asan-daemons and tsan-daemons run these.
+set_property(TEST backup_command_test cluster_api_test cluster_grpc_test cluster_regions_test cluster_test
+  cluster_txn_test gateway_api_test pd_group_test redis_cluster_messages_test redis_cluster_test users_test
+  APPEND PROPERTY LABELS daemons)
 
 # The same tests with longer runs.
 function(nokv_cluster_test_long name)

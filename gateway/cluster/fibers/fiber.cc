@@ -6,6 +6,8 @@
 
 #ifdef __SANITIZE_ADDRESS__
 #include <sanitizer/asan_interface.h>
+#elif defined(__SANITIZE_THREAD__)
+#include <sanitizer/tsan_interface.h>
 #endif
 
 namespace nokv::cluster {
@@ -43,6 +45,8 @@ absl::StatusOr<std::unique_ptr<Fiber>> Fiber::Create() {
 Fiber::~Fiber() {
 #ifdef __SANITIZE_ADDRESS__
   ASAN_UNPOISON_MEMORY_REGION(stack_, kStackBytes);  // Main() never returns.
+#elif defined(__SANITIZE_THREAD__)
+  if (tsan_fiber_ != nullptr) __tsan_destroy_fiber(tsan_fiber_);
 #endif
   ::munmap(stack_, kStackBytes);
 }
@@ -61,7 +65,15 @@ bool Fiber::Resume() {
   resumed_fiber = this;
   void* saved = nullptr;
   kBeginSwitch(&saved, stack_, kStackBytes);
+#ifdef __SANITIZE_THREAD__
+  void* const tsan_caller = __tsan_get_current_fiber();
+  if (tsan_fiber_ == nullptr) tsan_fiber_ = __tsan_create_fiber(0);
+  __tsan_switch_to_fiber(tsan_fiber_, 0);
+#endif
   const int result = ::swapcontext(&caller_, &own_);
+#ifdef __SANITIZE_THREAD__
+  __tsan_switch_to_fiber(tsan_caller, 0);
+#endif
   kEndSwitch(saved, nullptr, nullptr);
   NOKV_CHECK(result == 0);
   return function_ == nullptr;

@@ -49,6 +49,9 @@ class Fiber {
   ucontext_t caller_ = {};
   const void* caller_stack_ = nullptr;  // For the address sanitizer.
   size_t caller_stack_bytes_ = 0;
+#ifdef __SANITIZE_THREAD__
+  void* tsan_fiber_ = nullptr;
+#endif
 };
 
 }  // namespace nokv::cluster

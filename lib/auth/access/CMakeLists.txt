@@ -5,4 +5,4 @@ nokv_library(command_access
 
 nokv_test(command_access_test
   SOURCES command_access_test.cc
-  DEPS nokv::command_access)
+  DEPS nokv::command_access SANITIZE address)

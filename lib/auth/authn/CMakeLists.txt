@@ -4,4 +4,4 @@ nokv_library(sign_in
   DEPS nokv::tls nokv::users
   PRIVATE_DEPS absl::strings OpenSSL::Crypto)
 
-nokv_test(sign_in_test SOURCES password_verifier_test.cc DEPS nokv::sign_in)
+nokv_test(sign_in_test SOURCES password_verifier_test.cc DEPS nokv::sign_in SANITIZE address)

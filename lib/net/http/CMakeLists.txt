@@ -3,4 +3,4 @@ nokv_library(http
   DEPS nokv::base nokv::sign_in nokv::tls nokv::socket
   PRIVATE_DEPS absl::strings absl::time)
 
-nokv_test(http_test SOURCES http_test.cc DEPS nokv::http)
+nokv_test(http_test SOURCES http_test.cc DEPS nokv::http SANITIZE address)
