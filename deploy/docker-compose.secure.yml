@@ -24,14 +24,14 @@ x-node: &node
   <<: *tls
   depends_on: *after-certs
 
-# The Redis ports open only when checking is on.
+# The Redis ports open only when authentication is enabled.
 x-gateway: &gateway
   <<: *tls
   depends_on:
     nokv-users: {condition: service_completed_successfully}
 
 services:
-  # Only this service has the key of the authority. It runs before nokv-pd, which builds the image
+  # Only this service has the key of the CA. It runs before nokv-pd, which builds the image
   # nokv, so it needs an image of its own. Both have the same layers. If you add a store, add its name
   # to the command.
   nokv-certs:

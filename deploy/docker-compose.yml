@@ -9,7 +9,7 @@
 # If Docker was installed from Debian's package, the command is docker-compose instead of docker
 # compose. It works here and in the top folder: the .env of each names the same project, nokv.
 #
-# Each PD prints the address of the cluster's page: http://127.0.0.1:9110/, 9111 and 9112.
+# Each PD prints the address of the cluster's dashboard: http://127.0.0.1:9110/, 9111 and 9112.
 #
 # Clients on the host need the ports of all three PDs, so that any one may fail:
 #
@@ -24,7 +24,7 @@ x-service: &service
   stop_grace_period: 30s
 
 # The service nokv-pd builds the image, so the others come after it. They must not wait until it is
-# healthy: the first PD founds a cluster only when the other two answer, and after a restart it needs
+# healthy: the first PD bootstraps a cluster only when the other two answer, and after a restart it needs
 # one of them for a majority. Stores and gateways wait for PD by themselves.
 x-after-build: &after-build
   <<: *service

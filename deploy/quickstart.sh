@@ -12,7 +12,7 @@ usage: deploy/quickstart.sh [option...]
 
 Without `cluster`, the script installs missing packages (with apt), builds nokv-redis and nokv in
 build/quickstart, and starts nokv-redis: an embedded database for Redis clients on 127.0.0.1:6380.
-The data is in ./nokv-data. Ctrl-C stops the database. The next start uses the same data. A page at
+The data is in ./nokv-data. Ctrl-C stops the database. The next start uses the same data. A dashboard at
 http://127.0.0.1:9100/ shows the database. If that port is in use, the log names another one.
 
   --addr HOST:PORT   listen on another address
@@ -22,7 +22,7 @@ http://127.0.0.1:9100/ shows the database. If that port is in use, the log names
 With `cluster`, the script builds in build/cluster and runs deploy/run_local_cluster.sh. This starts
 the cluster of deploy/raft_config.example.json: three members of the placement driver (PD), three
 stores, and the gateway for Redis clients on 127.0.0.1:6380. The data is in ./artifacts/cluster.
-A page at http://127.0.0.1:9110/ shows the cluster. Ctrl-C stops all.
+A dashboard at http://127.0.0.1:9110/ shows the cluster. Ctrl-C stops all.
 
   option...          any option of deploy/run_local_cluster.sh; its --help lists them
 TEXT
@@ -81,7 +81,7 @@ gives --addr "$@" || defaults+=(--addr 127.0.0.1:6380)
 gives --workdir "$@" || defaults+=(--workdir ./nokv-data)
 if ! gives --metrics-addr "$@"; then
   page_port=9100
-  # The port 0 chooses a free one, so that the page never keeps the database from starting.
+  # The port 0 chooses a free one, so that the dashboard never keeps the database from starting.
   if (: <>"/dev/tcp/127.0.0.1/$page_port") 2>/dev/null; then page_port=0; fi
   defaults+=(--metrics-addr "127.0.0.1:$page_port")
 fi

@@ -31,7 +31,7 @@ If the topology has a `tls` block, all processes use its certificates.
   --no-redis            do not start the gateway
   --metrics-port PORT   serve metrics on 127.0.0.1: the gateway on PORT, store ID on PORT + ID, and
                         the PDs from PORT + 10 on (default: 9100; 0 for no metrics); each PD
-                        shows the cluster's page there
+                        shows the cluster's dashboard there
   --bin DIR             folder of the programs (default: build/cluster/bin, or build/release/bin)
 TEXT
 }

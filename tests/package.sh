@@ -137,7 +137,7 @@ quietly on systemctl restart nokv-pd nokv-serve@1 nokv-serve@2 nokv-serve@3 nokv
 credentials=(--tls --cacert "$tls/ca.pem")
 wait_for "the cluster serves with TLS" is_ready
 quietly as_told "nokv user add"
-wait_for "checking is on" as_told "nokv auth enable"
+wait_for "auth is enabled" as_told "nokv auth enable"
 wait_for "the gateway asks for a user" asks_for_user
 credentials+=(--user admin --pass secret --no-auth-warning)
 expect "hello, all" redis GET greeting

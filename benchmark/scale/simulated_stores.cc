@@ -27,7 +27,8 @@ std::string SimulatedStores::StartOf(uint64_t index) {
   return index == 0 ? std::string() : fmt::format("user{:020}", index);
 }
 
-// The regions have version 2, because PD would keep the borders of regions that were never split.
+// The regions have version 2, because PD would keep the boundaries of regions that were never
+// split.
 SimulatedStores::SimulatedStores(const ClusterShape& shape) : shape_(shape) {
   AddStores(shape.stores);
   Random random(shape.seed);

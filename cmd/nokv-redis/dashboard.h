@@ -1,4 +1,4 @@
-// Samples the gateway every 5 s on a thread of its own, and answers the requests for its page.
+// Samples the gateway every 5 s on a thread of its own, and answers the requests for its dashboard.
 //
 // Thread-safety: safe.
 #pragma once

@@ -1,4 +1,4 @@
-// Collects the faults and problems of a cluster's gateway, for its heartbeat, its roster, its
+// Collects the faults and problems of a cluster's gateway, for its heartbeat, its membership, its
 // metrics and /readyz.
 //
 // Thread-safety: safe.

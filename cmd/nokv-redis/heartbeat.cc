@@ -23,7 +23,7 @@ constexpr size_t kHostBytesMax = 128;
 constexpr size_t kProblemBytesMax = 256;
 
 // A string of protobuf must be UTF-8, but the name of a machine may have any bytes. Readers show
-// the result with answers::GatewayHost().
+// the result with health::GatewayHost().
 std::string MachineName() {
   std::array<char, kHostBytesMax + 1> name = {};
   if (gethostname(name.data(), kHostBytesMax) != 0) return "";

@@ -29,7 +29,8 @@ void UserPoll::AwaitFirstUsers() const {
   retry.Until([this] { return has_tried_.load(); });
 }
 
-// Clients can't sign in before the first users. So the poll doesn't wait a whole period for those.
+// Clients can't authenticate before the first users. So the poll doesn't wait a whole period for
+// those.
 absl::Duration UserPoll::Poll() {
   NoteOutcome(store_->Read().status());
   return directory_.Current() == nullptr ? 10 * kFirstUsersPause : kUserPollPeriod;

@@ -34,7 +34,7 @@ struct CredentialFlags {
 void AddCredentialFlags(CLI::App& command, CredentialFlags& flags);
 
 // Loads the files and gets the password. `config` is the path of a topology file, or empty. Its
-// `tls` block supplies the authority. It also supplies the certificate, if this process may read it
+// `tls` block supplies the CA. It also supplies the certificate, if this process may read it
 // and the flags name no user and no certificate.
 absl::StatusOr<net::Credentials> CredentialsOf(const CredentialFlags& flags,
                                                const std::string& config);

@@ -36,17 +36,17 @@ absl::Status WithClient(const KvFlags& flags, Act&& act) {
   });
 }
 
-// Reads the value of a string in pieces, in the snapshot in which the object was read.
-absl::Status ReadClusterPieces(BlockingClient& client, mvcc::Timestamp at, absl::Duration timeout,
+// Reads the value of a string in chunks, in the snapshot in which the object was read.
+absl::Status ReadClusterChunks(BlockingClient& client, mvcc::Timestamp at, absl::Duration timeout,
                                RedisObject* object) {
   object->value.resize(object->header.size);
-  std::optional<std::string> start = backend::RecordKey(object->pieces, {});
-  const std::string end = backend::RecordsEnd(object->pieces);
+  std::optional<std::string> start = backend::RecordKey(object->chunks, {});
+  const std::string end = backend::RecordsEnd(object->chunks);
   while (start) {
     ASSIGN_OR_RETURN(const client::ScanPage page,
                      client.Scan({.start = *start, .end = end, .at = at, .timeout = timeout}));
     for (const client::Row& row : page.rows) {
-      AddPiece({.key = row.key, .value = row.value.bytes}, object);
+      AddChunk({.key = row.key, .value = row.value.bytes}, object);
     }
     start = page.resume;
   }
@@ -66,7 +66,7 @@ absl::StatusOr<std::optional<std::string>> GetRedis(BlockingClient& client, int 
   ASSIGN_OR_RETURN(std::optional<RedisObject> object, DecodeRedisObject(value->bytes));
   if (!object) return std::nullopt;
   RETURN_IF_ERROR(CheckIsString(*object));
-  if (object->pieces) RETURN_IF_ERROR(ReadClusterPieces(client, now, timeout, &*object));
+  if (object->chunks) RETURN_IF_ERROR(ReadClusterChunks(client, now, timeout, &*object));
   return std::move(object->value);
 }
 

@@ -37,7 +37,7 @@ class OneChange final : public backend::CommandBatch {
   absl::Status status_;
 };
 
-absl::StatusOr<std::optional<RedisObject>> GetWithoutPieces(DB& db, int database,
+absl::StatusOr<std::optional<RedisObject>> GetWithoutChunks(DB& db, int database,
                                                             std::string_view key) {
   RETURN_IF_ERROR(CheckFitsRedis(key));
   ASSIGN_OR_RETURN(const std::optional<std::string> value, db.Get(RedisKeyInEngine(database, key)));
@@ -83,7 +83,7 @@ absl::StatusOr<std::optional<RedisObject>> DecodeRedisObject(std::string_view va
                       .value = {},
                       .expiry_ms = object.expiry_ms};
   if (is_string && object.collection) {
-    decoded.pieces = object.collection;
+    decoded.chunks = object.collection;
     decoded.header = backend::DecodeStringHeader(object.payload);
   } else if (is_string) {
     decoded.value = object.payload;
@@ -91,26 +91,26 @@ absl::StatusOr<std::optional<RedisObject>> DecodeRedisObject(std::string_view va
   return decoded;
 }
 
-void AddPiece(const backend::Record& encoded, RedisObject* object) {
-  const backend::StringPart part = backend::DecodeStringPiece(
+void AddChunk(const backend::Record& encoded, RedisObject* object) {
+  const backend::StringPart part = backend::DecodeStringChunk(
       object->header,
       {.key = encoded.key.substr(backend::kRecordPrefixBytes), .value = encoded.value});
   object->value.replace(part.offset, part.bytes.size(), part.bytes);
 }
 
-absl::Status ReadPieces(DB& db, RedisObject* object) {
-  if (!object->pieces) return absl::OkStatus();
+absl::Status ReadChunks(DB& db, RedisObject* object) {
+  if (!object->chunks) return absl::OkStatus();
   object->value.resize(object->header.size);
-  const std::unique_ptr<Iterator> piece =
+  const std::unique_ptr<Iterator> chunk =
       db.NewIterator({.snapshot = nullptr,
-                      .lower_bound = backend::RecordKey(object->pieces, {}),
-                      .upper_bound = backend::RecordsEnd(object->pieces)});
-  for (piece->SeekToFirst(); piece->Valid(); piece->Next()) {
-    const backend::Record record{.key = piece->key(), .value = piece->value()};
-    RETURN_IF_ERROR(piece->status());  // If a value can't be read, it looks empty.
-    AddPiece(record, object);
+                      .lower_bound = backend::RecordKey(object->chunks, {}),
+                      .upper_bound = backend::RecordsEnd(object->chunks)});
+  for (chunk->SeekToFirst(); chunk->Valid(); chunk->Next()) {
+    const backend::Record record{.key = chunk->key(), .value = chunk->value()};
+    RETURN_IF_ERROR(chunk->status());  // If a value can't be read, it looks empty.
+    AddChunk(record, object);
   }
-  return piece->status();
+  return chunk->status();
 }
 
 absl::Status CheckIsString(const RedisObject& object) {
@@ -121,8 +121,8 @@ absl::Status CheckIsString(const RedisObject& object) {
 
 absl::StatusOr<std::optional<RedisObject>> GetRedisObject(DB& db, int database,
                                                           std::string_view key) {
-  ASSIGN_OR_RETURN(std::optional<RedisObject> object, GetWithoutPieces(db, database, key));
-  if (object) RETURN_IF_ERROR(ReadPieces(db, &*object));
+  ASSIGN_OR_RETURN(std::optional<RedisObject> object, GetWithoutChunks(db, database, key));
+  if (object) RETURN_IF_ERROR(ReadChunks(db, &*object));
   return object;
 }
 
@@ -141,7 +141,7 @@ std::string HintForOtherKey(DB& db, const CommonFlags& flags, std::string_view k
     if (value.ok() && *value) return "this key exists, but not as a Redis key: leave out --redis";
   }
   for (int i = 0; i < backend::kDatabases; ++i) {
-    const absl::StatusOr<std::optional<RedisObject>> object = GetWithoutPieces(db, i, key);
+    const absl::StatusOr<std::optional<RedisObject>> object = GetWithoutChunks(db, i, key);
     if (!object.ok() || !*object) continue;
     return fmt::format("Redis database {0} has this key: add --redis --db {0}", i);
   }

@@ -6,7 +6,7 @@
 
 #include "cmd/nokv/command.h"
 #include "gateway/backend/keyspace.h"
-#include "gateway/backend/string_pieces.h"
+#include "gateway/backend/string_chunks.h"
 
 #include <functional>
 #include <optional>
@@ -19,8 +19,8 @@ struct RedisObject {
   std::string type;        // "string", "hash", ...
   std::string value;       // Set only for strings.
   uint64_t expiry_ms = 0;  // 0 for never.
-  // Set for a string in pieces. Its value is empty until ReadPieces() or AddPiece() fills it.
-  backend::Collection pieces = {};
+  // Set for a string in chunks. Its value is empty until ReadChunks() or AddChunk() fills it.
+  backend::Collection chunks = {};
   backend::StringHeader header = {};
 };
 
@@ -43,11 +43,11 @@ std::string RedisKeyInEngine(int database, std::string_view key);
 // Returns nullopt if the object has expired.
 absl::StatusOr<std::optional<RedisObject>> DecodeRedisObject(std::string_view value);
 
-// Copies a record of `object->pieces` into the value, which must have its full size already.
-void AddPiece(const backend::Record& encoded, RedisObject* object);
+// Copies a record of `object->chunks` into the value, which must have its full size already.
+void AddChunk(const backend::Record& encoded, RedisObject* object);
 
-// Reads the value of a string in pieces. Does nothing for other objects.
-absl::Status ReadPieces(DB& db, RedisObject* object);
+// Reads the value of a string in chunks. Does nothing for other objects.
+absl::Status ReadChunks(DB& db, RedisObject* object);
 
 // Returns nullopt if there is no such key.
 absl::StatusOr<std::optional<RedisObject>> GetRedisObject(DB& db, int database,

@@ -1,4 +1,4 @@
-// `nokv region split` and `release`: make a border between two regions that no merge removes, and
+// `nokv region split` and `release`: make a boundary between two regions that no merge removes, and
 // give it back to PD.
 #include "cmd/nokv/command.h"
 #include "cmd/nokv/layout.h"

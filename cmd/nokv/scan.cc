@@ -193,7 +193,7 @@ class Scanner {
     RETURN_IF_ERROR(iterator_->status());
     ASSIGN_OR_RETURN(std::optional<RedisObject> object, DecodeRedisObject(value));
     if (!object) return std::nullopt;
-    if (wants_value) RETURN_IF_ERROR(ReadPieces(db_, &*object));
+    if (wants_value) RETURN_IF_ERROR(ReadChunks(db_, &*object));
     return Entry{.key = std::move(key->key),
                  .value = object->type == "string" ? std::move(object->value)
                                                    : fmt::format("({})", object->type),

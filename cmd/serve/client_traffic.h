@@ -1,4 +1,5 @@
-// Counts the keys that clients read and write, their conflicts and their latencies, for PD's page.
+// Counts the keys that clients read and write, their conflicts and their latencies, for PD's
+// dashboard.
 //
 // Keys count as in a region's load (raftstore/store/peer/region_load.h). Commands with a region
 // error don't count, because their clients repeat them. Nor do the commands with which gateways

@@ -34,7 +34,8 @@ class HealthPublisher {
   // Logs the problems that have begun or ended.
   void WatchProblems();
 
-  // Call as store::FailureReporter::Look() says. In distress it waits for PD, for a second at most.
+  // Call as store::FailureReporter::Look() says. After a failure of the loop it waits for PD, for a
+  // second at most.
   void ReportLoopFailure(const pd::GrpcPdClient& pd);
 
   // The verdict and the further lines of /readyz.

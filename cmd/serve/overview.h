@@ -20,7 +20,7 @@ namespace nokv::serve {
 inline constexpr size_t kPeersShownMax = 256;
 inline constexpr size_t kOldLockRegionsMax = 4'096;
 
-// A region that this store leads, and that may have locks of transactions below its GC limit.
+// A region that this store leads, and that may have locks of transactions below its GC safe point.
 struct OldLockRegion {
   RegionId id = 0;
   std::string start_key = {};

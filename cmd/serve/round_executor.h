@@ -1,7 +1,7 @@
 // Chooses the thread for the rounds of a store's loop.
 //
 // Short rounds run on the thread that waits for gRPC, because waking another thread costs more than
-// such a round. Long rounds run on a thread of their own. Then a second processor can read and
+// such a round. Long rounds run on a thread of their own. Then a second CPU can read and
 // parse messages meanwhile, and a busy store still reads all its connections.
 //
 // Thread-safety: safe. Tasks on different threads may overlap; the store's mailbox prevents that

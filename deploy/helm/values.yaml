@@ -81,9 +81,9 @@ tls:
   nodeNames: []  # Names that mark a certificate as a node's, instead of nokv-node.
 
 # Secrets with the keys `username` and `password`. They need TLS. After each install and upgrade, a
-# job sets these passwords and turns checking on.
+# job sets these passwords and enables authentication.
 auth:
-  adminSecret: ""  # An administrator. Backups sign in as this user.
+  adminSecret: ""  # An administrator. Backups authenticate as this user.
   monitoringSecret: ""  # A user without permissions, for Prometheus.
   deadlineSeconds: 3600  # The job fails after this time.
   env: []

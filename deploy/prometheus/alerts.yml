@@ -73,7 +73,7 @@ groups:
         expr: >-
           max without (instance) (last_over_time(nokv_pd_spare_stores[30s])) <= 0
           and count without (store) (max without (instance) (last_over_time(nokv_pd_store_up[30s]))) >= 3
-        for: 30m  # A silent store has its own alert, and a rolling restart takes some time.
+        for: 30m  # An unreachable store has its own alert, and a rolling restart takes some time.
         labels:
           severity: ticket
         annotations:
@@ -131,9 +131,9 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: "{{ $value }} replicas on store {{ $labels.store }} still need a new copy"
+          summary: "{{ $value }} replicas on store {{ $labels.store }} still need a Raft snapshot"
           description: >-
-            The store was away for too long. It copies these regions from other stores once it runs.
+            The store was away for too long. It gets snapshots from other stores once it runs.
             Until then they stop working if one more store fails.
 
       - alert: NokvReplicaCatchingUp
@@ -149,7 +149,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: A replica differed from the others, and was copied again
+          summary: A replica failed the consistency check, and was replaced
           description: >-
             The log of the store at {{ $labels.instance }} names the region and the store of the replica.
             If the same store is named again, replace its machine.
@@ -159,7 +159,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: Replicas of a region differ, and nobody knows which one is right
+          summary: Replicas of a region differ, and no majority agrees
           description: The log of the store at {{ $labels.instance }} names the region and its stores.
 
       - alert: NokvDamageFound
@@ -271,7 +271,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Member {{ $labels.member }} of PD is silent
+          summary: Member {{ $labels.member }} of PD is unreachable
           description: Start it again. If its directory is lost, replace it as docs/operate/pd.md describes.
 
       - alert: NokvPdNoSpareVoter
@@ -362,7 +362,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: A restore or an import has kept the cluster closed for an hour
+          summary: A restore or an import has kept the cluster in restore mode for an hour
           description: >-
             Clients can't read or write. `nokv status` says what is restored. If that command has
             ended, run it again.
@@ -434,5 +434,5 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: More than 100 sign-ins have failed at {{ $labels.instance }} within 10 minutes
+          summary: More than 100 authentications have failed at {{ $labels.instance }} within 10 minutes
           description: A client has an old password, or somebody guesses. The log has the users and addresses.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The service nokv-certs of ../docker-compose.secure.yml. It creates the authority once, and new
+# The service nokv-certs of ../docker-compose.secure.yml. It creates the CA once, and new
 # certificates for the daemons and for Prometheus each time. Running daemons reload them.
 #
 # usage: certificates.sh HOST...
@@ -7,7 +7,7 @@ set -euo pipefail
 
 authority=/authority
 
-# publish FILE FOLDER OWNER MODE: copies a file of the authority's folder. Readers never see a part.
+# publish FILE FOLDER OWNER MODE: copies a file of the CA's folder. Readers never see a part.
 publish() {
   install --owner "$3" --mode "$4" "$authority/$1" "$2/$1.tmp"
   mv "$2/$1.tmp" "$2/$1"

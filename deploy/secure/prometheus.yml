@@ -1,5 +1,5 @@
 # The configuration of Prometheus for ../docker-compose.secure.yml. It is ../docker-prometheus.yml with
-# TLS. Prometheus signs in as the user prometheus, with a certificate.
+# TLS. Prometheus authenticates as the user prometheus, with a certificate.
 global:
   scrape_interval: 5s
   scrape_timeout: 4s

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The service nokv-users of ../docker-compose.secure.yml. It adds the users admin and prometheus, and
-# turns checking on. It signs in with the nodes' certificate. If checking is on already, it changes
+# enables authentication. It authenticates with the nodes' certificate. If authentication is enabled already, it changes
 # nothing, so a new password of admin stays.
 #
 # usage: users.sh PD_ADDRESSES PASSWORD_FILE
@@ -25,7 +25,7 @@ retry() {
 # An interrupted run may have added the users already.
 add_admin() { manage user add admin --admin --update --new-password-file "$password_file"; }
 
-# Prometheus signs in with its certificate. It needs no grant to read metrics.
+# Prometheus authenticates with its certificate. It needs no grant to read metrics.
 add_prometheus() {
   manage user add prometheus --no-password || [[ $(manage user list --json) == *'"prometheus"'* ]]
 }

@@ -1,4 +1,4 @@
-// The entries of ACL LOG: refused commands and failed sign-ins, the newest first.
+// The entries of ACL LOG: refused commands and authentication failures, the newest first.
 //
 // Thread-safety: none.
 #pragma once

@@ -1,7 +1,7 @@
 # The keyspace interface that commands use, and its implementation over the embedded engine.
 nokv_library(gateway_keys
   SOURCES collection_caches.cc format_record.cc hot_key_error.cc key_encoding.cc key_index.cc
-    key_page.cc object_encoding.cc record_changes.cc snapshot.cc string_pieces.cc
+    key_page.cc object_encoding.cc record_changes.cc snapshot.cc string_chunks.cc
   DEPS nokv::base absl::btree absl::flat_hash_map absl::function_ref
   PRIVATE_DEPS PkgConfig::XXHASH)
 # For short keys, a call into the shared library takes longer than the hash.
@@ -9,7 +9,7 @@ target_compile_definitions(nokv_gateway_keys PRIVATE XXH_INLINE_ALL)
 
 nokv_test(gateway_keys_test
   SOURCES collection_caches_test.cc key_encoding_test.cc key_index_test.cc key_page_test.cc
-    object_encoding_test.cc record_changes_test.cc string_pieces_test.cc
+    object_encoding_test.cc record_changes_test.cc string_chunks_test.cc
   DEPS nokv::gateway_keys)
 
 if(TARGET nokv::engine)

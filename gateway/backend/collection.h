@@ -1,9 +1,9 @@
 // Value types for the records of large collections.
 //
 // A small list, set, hash, sorted set or stream is the payload of its object. A large one has
-// records: pieces of data with keys of their own, ordered by these keys. Then the payload is only a
+// records: chunks of data with keys of their own, ordered by these keys. Then the payload is only a
 // header, and Object::collection identifies the records. A long string has records too
-// (string_pieces.h).
+// (string_chunks.h).
 //
 // Thread-safety: values.
 #pragma once

@@ -43,10 +43,10 @@ absl::Status EmbeddedBackend::LoadFormat() {
   ASSIGN_OR_RETURN(FormatRecord format, DecodeFormat(record));
   bool is_old = record != EncodeFormat(format);
   ASSIGN_OR_RETURN(const std::optional<std::string> user_settings, db_.Get(users::kRowsStart));
-  if (user_settings.has_value() && !format.has_pieces_or_users) {
+  if (user_settings.has_value() && !format.has_chunks_or_users) {
     // A batch has overwritten the format of the first user, and a crash has prevented the repair in
     // PendingChanges::NoteWritten(). A full disk must not prevent the start.
-    format.has_pieces_or_users = true;
+    format.has_chunks_or_users = true;
     is_old = !db_.Set(FormatKey(), EncodeFormat(format), {Durability::kPower}).ok();
   }
   changes_.set_format(format, is_old);

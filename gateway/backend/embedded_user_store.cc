@@ -65,7 +65,7 @@ class EmbeddedUserStore final : public users::UserStore {
     const auto write = [&rows](Transaction& transaction) -> absl::Status {
       ASSIGN_OR_RETURN(const std::optional<std::string> record, transaction.Get(FormatKey()));
       ASSIGN_OR_RETURN(FormatRecord format, FormatOrFirst(record));
-      format.has_pieces_or_users = true;
+      format.has_chunks_or_users = true;
       transaction.Set(FormatKey(), EncodeFormat(format));
       for (const users::UserRow& row : rows) {
         row.value.has_value() ? transaction.Set(row.key, *row.value) : transaction.Delete(row.key);
@@ -113,7 +113,7 @@ absl::StatusOr<std::unique_ptr<users::UserStore>> OpenEmbeddedUserStore(
     return DataLossError("the stored users are damaged: {}", StdView(all.status().message()));
   }
   directory.Publish(std::make_shared<const users::UserSet>(*std::move(all)));
-  const bool is_marked = format.has_pieces_or_users && stored.is_checking.has_value();
+  const bool is_marked = format.has_chunks_or_users && stored.is_checking.has_value();
   return std::make_unique<EmbeddedUserStore>(db, directory, is_marked);
 }
 

@@ -11,7 +11,7 @@ constexpr char kWithoutCollections = 1;
 
 std::string EncodeFormat(const FormatRecord& format) {
   if (format == FormatRecord()) return {kWithoutCollections};
-  const int version = format.has_pieces_or_users ? kFormatWithPieces : kFormatWithJournals;
+  const int version = format.has_chunks_or_users ? kFormatWithChunks : kFormatWithJournals;
   std::string record(1, static_cast<char>(version));
   PutFixed<uint64_t>(record, format.next_collection);
   return record;
@@ -24,7 +24,7 @@ absl::StatusOr<FormatRecord> DecodeFormat(std::string_view record) {
   bool is_complete = decoder.Fixed(&version);
   if (version > kWithoutCollections) {
     // Only users raise the version of a database that has never had a collection.
-    const uint64_t next_collection_min = version == kFormatWithPieces ? 1 : 2;
+    const uint64_t next_collection_min = version == kFormatWithChunks ? 1 : 2;
     is_complete = decoder.Fixed(&next_collection) && next_collection >= next_collection_min;
   }
   if (version > kNewestFormat) {
@@ -36,7 +36,7 @@ absl::StatusOr<FormatRecord> DecodeFormat(std::string_view record) {
                          record.size(), version);
   }
   return FormatRecord{.next_collection = next_collection,
-                      .has_pieces_or_users = version == kFormatWithPieces};
+                      .has_chunks_or_users = version == kFormatWithChunks};
 }
 
 }  // namespace nokv::backend

@@ -7,9 +7,9 @@
 //   version 4: 04 next_collection:u64
 //
 // Version 2 allows large collections (collection.h), version 3 also journals of sorted sets
-// (gateway/types/rank_journal.h), and version 4 also objects with pieces (string_pieces.h,
+// (gateway/types/rank_journal.h), and version 4 also objects with chunks (string_chunks.h,
 // gateway/types/long_records.h) and users (embedded_user_store.h). The version becomes 3 with the
-// first change of a large collection, and 4 with the first user or object that has pieces. So older
+// first change of a large collection, and 4 with the first user or object that has chunks. So older
 // programs refuse the database instead of misreading it.
 //
 // Thread-safety: pure functions.
@@ -24,8 +24,8 @@
 namespace nokv::backend {
 
 inline constexpr int kFormatWithJournals = 3;
-inline constexpr int kFormatWithPieces = 4;
-inline constexpr int kNewestFormat = kFormatWithPieces;
+inline constexpr int kFormatWithChunks = 4;
+inline constexpr int kNewestFormat = kFormatWithChunks;
 
 // Ends the message of a refusal that Keyspace::format_max() has caused.
 inline constexpr std::string_view kUpgradeAdvice =
@@ -33,7 +33,7 @@ inline constexpr std::string_view kUpgradeAdvice =
 
 struct FormatRecord {
   uint64_t next_collection = 1;      // The ID of the next new collection; 1 if there has been none.
-  bool has_pieces_or_users = false;  // Stays true when they are gone.
+  bool has_chunks_or_users = false;  // Stays true when they are gone.
 
   friend bool operator==(const FormatRecord&, const FormatRecord&) = default;
 };

@@ -122,14 +122,14 @@ TEST_CASE("records follow the objects of their slot", "[keys]") {
 
 TEST_CASE("the format is refused if it is newer or damaged", "[keys]") {
   const FormatRecord large{.next_collection = 7};
-  const FormatRecord pieces{.next_collection = 7, .has_pieces_or_users = true};
-  const FormatRecord only_users{.has_pieces_or_users = true};
+  const FormatRecord chunks{.next_collection = 7, .has_chunks_or_users = true};
+  const FormatRecord only_users{.has_chunks_or_users = true};
   CHECK(EncodeFormat(only_users) == std::string("\x04\x01\0\0\0\0\0\0\0", 9));
   CHECK(EncodeFormat({}) == "\x01");
   CHECK(EncodeFormat(large) == std::string("\x03\x07\0\0\0\0\0\0\0", 9));
-  CHECK(EncodeFormat(pieces) == std::string("\x04\x07\0\0\0\0\0\0\0", 9));
+  CHECK(EncodeFormat(chunks) == std::string("\x04\x07\0\0\0\0\0\0\0", 9));
   CHECK(DecodeFormat(std::string("\x02\x07\0\0\0\0\0\0\0", 9)).value() == large);
-  for (const FormatRecord& format : {FormatRecord(), large, pieces, only_users}) {
+  for (const FormatRecord& format : {FormatRecord(), large, chunks, only_users}) {
     CHECK(DecodeFormat(EncodeFormat(format)).value() == format);
   }
   CHECK(absl::IsUnimplemented(DecodeFormat("\x05").status()));

@@ -47,7 +47,7 @@ enum class ObjectType : uint8_t {
 
 struct Object {
   ObjectType type = ObjectType::kString;
-  bool has_pieces = false;     // The collection may have records of format 4 (format_record.h).
+  bool has_chunks = false;     // The collection may have records of format 4 (format_record.h).
   Collection collection = {};  // The records that the object owns, if it has any.
   uint64_t expiry_ms = 0;      // Unix milliseconds after which the object is gone; 0 for never.
   std::string_view payload;

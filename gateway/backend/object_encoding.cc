@@ -7,7 +7,7 @@ namespace {
 
 constexpr unsigned kPlainFormat = 1;
 constexpr unsigned kCollectionFormat = 2;
-constexpr unsigned kPiecesFormat = 3;
+constexpr unsigned kChunksFormat = 3;
 constexpr unsigned kHasExpiry = 1;
 constexpr unsigned kHasCollection = 2;
 
@@ -22,7 +22,7 @@ bool ReadCollection(Decoder& decoder, Collection* collection) {
 void EncodeObject(const Object& object, std::string* out) {
   const Collection& collection = object.collection;
   unsigned format = kPlainFormat;
-  if (collection) format = object.has_pieces ? kPiecesFormat : kCollectionFormat;
+  if (collection) format = object.has_chunks ? kChunksFormat : kCollectionFormat;
   out->clear();
   out->push_back(static_cast<char>(format << 4 | static_cast<unsigned>(object.type)));
   out->push_back(static_cast<char>((object.expiry_ms != 0 ? kHasExpiry : 0) |
@@ -69,10 +69,10 @@ absl::Status DecodeObject(std::string_view encoded, Object* object) {
   *object = {};
   bool is_valid = decoder.Fixed(&head) && decoder.Fixed(&flags);
   const unsigned format = head >> 4;
-  if (is_valid && format > kPiecesFormat) {
+  if (is_valid && format > kChunksFormat) {
     return UnimplementedError(
         "a Redis value of {} bytes has format {}, but this program supports only {}",
-        encoded.size(), format, kPiecesFormat);
+        encoded.size(), format, kChunksFormat);
   }
   const unsigned type = head & 15u;
   const bool has_collection = (flags & kHasCollection) != 0;
@@ -86,7 +86,7 @@ absl::Status DecodeObject(std::string_view encoded, Object* object) {
                          encoded.size(), head, flags);
   }
   object->type = static_cast<ObjectType>(type);
-  object->has_pieces = format == kPiecesFormat;
+  object->has_chunks = format == kChunksFormat;
   return decoder.Bytes(decoder.remaining(), &object->payload)
              ? absl::OkStatus()
              : InternalError("a Redis value has no payload");

@@ -2,13 +2,13 @@
 //
 //   object     = head flags [expiry_ms:u64] [collection] payload
 //   head       = format (high four bits), type (low four bits)
-//   format     = 1; 2 if a collection follows; 3 if it may also have pieces (Object::has_pieces).
+//   format     = 1; 2 if a collection follows; 3 if it may also have chunks (Object::has_chunks).
 //                So a program refuses an object that it would misread.
 //   flags      = 1 an expiry follows, 2 a collection follows; the other bits are 0
 //   collection = id:u64 part:u32 slot:u16 database:u8
 //
-// Numbers are little-endian. The payload of a string is its bytes, unless it has pieces
-// (string_pieces.h). The README of gateway/types describes the payloads of other types.
+// Numbers are little-endian. The payload of a string is its bytes, unless it has chunks
+// (string_chunks.h). The README of gateway/types describes the payloads of other types.
 //
 // Thread-safety: pure functions.
 #pragma once

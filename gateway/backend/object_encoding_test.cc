@@ -40,11 +40,11 @@ TEST_CASE("invalid objects are reported as damaged or too new", "[keys]") {
 
 TEST_CASE("an object with pieces has format 3", "[keys]") {
   std::string encoded;
-  EncodeObject({.has_pieces = true, .collection = {.id = 1}, .payload = "x"}, &encoded);
+  EncodeObject({.has_chunks = true, .collection = {.id = 1}, .payload = "x"}, &encoded);
   CHECK(encoded == std::string("\x31\x02\x01\0\0\0\0\0\0\0\0\0\0\0\0\0\0x", 18));
   Object object;
   REQUIRE(DecodeObject(encoded, &object).ok());
-  CHECK(object.has_pieces);
+  CHECK(object.has_chunks);
   CHECK(absl::IsDataLoss(DecodeObject(std::string_view("\x31\0", 2), &object)));
 }
 

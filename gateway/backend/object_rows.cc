@@ -14,7 +14,7 @@ absl::Status ObjectRows::Add(std::string_view object_key, const Object& object,
   KeyCounts& counts = counts_[static_cast<size_t>(DatabaseOf(object_key))];
   ++counts.keys;
   format_.next_collection = std::max(format_.next_collection, object.collection.id + 1);
-  format_.has_pieces_or_users |= object.has_pieces;
+  format_.has_chunks_or_users |= object.has_chunks;
   if (object.expiry_ms != 0) {
     ++counts.expiring;
     RETURN_IF_ERROR(sink(ExpiryKey(object.expiry_ms, object_key), {}, 0));

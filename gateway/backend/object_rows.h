@@ -30,7 +30,7 @@ class ObjectRows {
   absl::Status AddDropped(const Collection& collection, EngineRowSink sink);
 
   // For a database with rows of users, which the caller stores.
-  void NoteUsers() { format_.has_pieces_or_users = true; }
+  void NoteUsers() { format_.has_chunks_or_users = true; }
 
   // Passes on the counts and the format record. Call this after the last object.
   absl::Status Finish(EngineRowSink sink) const;

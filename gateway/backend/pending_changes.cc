@@ -18,11 +18,11 @@ constexpr size_t kScratchBytesKept = 4 << 20;
 // Another thread adds users, and raises the stored format (embedded_user_store.h). Returns true if
 // `format` didn't know this yet.
 bool NoticeUsers(DB& db, FormatRecord& format) {
-  if (format.has_pieces_or_users) return false;
+  if (format.has_chunks_or_users) return false;
   const char key[] = {kSystemByte, kUserSpace};
   uint64_t expiry_ms = 0;
-  format.has_pieces_or_users = db.GetExpiry({}, {key, sizeof(key)}, &expiry_ms).value_or(true);
-  return format.has_pieces_or_users;
+  format.has_chunks_or_users = db.GetExpiry({}, {key, sizeof(key)}, &expiry_ms).value_or(true);
+  return format.has_chunks_or_users;
 }
 
 }  // namespace
@@ -50,7 +50,7 @@ void PendingChanges::Begin(uint64_t now_ms, const AllCounts& counts, const AllCo
   caches_.Begin();
   records_.Begin();
   arena_.Clear();
-  has_collections_ = has_new_collections_ = stores_format_ = stores_pieces_ = omits_records_ =
+  has_collections_ = has_new_collections_ = stores_format_ = stores_chunks_ = omits_records_ =
       false;
   dropped_.clear();
   is_cleared_.fill(false);
@@ -226,7 +226,7 @@ absl::StatusOr<KeyStamp> PendingChanges::Stamp(int database, std::string_view ke
 void PendingChanges::NoteWritten() {
   if (!omits_records_) caches_.NoteWritten();
   if (stores_format_) is_format_old_ = false;
-  format_.has_pieces_or_users |= stores_pieces_;
+  format_.has_chunks_or_users |= stores_chunks_;
   if (stores_format_ && NoticeUsers(db_, format_)) {
     // The first user has come during the write, which may have lowered the format again.
     is_format_old_ = !db_.Set(FormatKey(), EncodeFormat(format_), {Durability::kPower}).ok();
@@ -419,7 +419,7 @@ void PendingChanges::AddCollections(WriteBatch* batch, BatchKind kind) {
     const Entry& entry = entries_[i];
     const Collection& collection = entry.object.collection;
     if (!collection) continue;
-    stores_pieces_ |= entry.is_changed && entry.object.has_pieces;
+    stores_chunks_ |= entry.is_changed && entry.object.has_chunks;
     if (entry.is_changed || (kind == BatchKind::kNormal && caches_.IsUsed(collection))) {
       owned.insert(collection);
     }
@@ -438,10 +438,10 @@ void PendingChanges::AddCollections(WriteBatch* batch, BatchKind kind) {
   records_.Build(owned, batch);
   const bool changes_records = kind == BatchKind::kNormal && records_.changes() > 0;
   FormatRecord format = format_;
-  format.has_pieces_or_users |= stores_pieces_;
+  format.has_chunks_or_users |= stores_chunks_;
   stores_format_ = has_new_collections_ || format != format_ || (is_format_old_ && changes_records);
   if (!stores_format_) return;
-  format.has_pieces_or_users |= NoticeUsers(db_, format_);
+  format.has_chunks_or_users |= NoticeUsers(db_, format_);
   batch->Set(FormatKey(), EncodeFormat(format));
 }
 

@@ -262,7 +262,7 @@ class PendingChanges final : public Keyspace {
   bool has_collections_ = false;  // An object in entries_ owns a collection, or did.
   bool has_new_collections_ = false;
   bool stores_format_ = false;  // In the built batch.
-  bool stores_pieces_ = false;  // An object in the built batch has pieces.
+  bool stores_chunks_ = false;  // An object in the built batch has chunks.
   bool omits_records_ = false;  // The built batch does, so the caches are ahead of the engine.
   bool is_format_old_ = false;  // Not reset by Begin().
   std::vector<Collection> dropped_;

@@ -1,8 +1,8 @@
-// Trial runs find many missing keys for one request. A trial runs all commands of a transaction
+// Dry runs find many missing keys for one request. A dry runs all commands of a transaction
 // from the beginning without waiting for data, and has no effect (Keyspace::is_dry_run()).
 //
-// A trial is allowed when the waits since the last one have cost as much as it will. So trials at
-// most double the cost of the waits, and the work of a command stays linear.
+// A dry run is allowed when the waits since the last one have cost as much as it will. So dry runs
+// at most double the cost of the waits, and the work of a command stays linear.
 //
 // Thread-safety: none.
 #pragma once
@@ -28,7 +28,7 @@ class DryRuns {
   // A script may never end over wrong data.
   static size_t StepsMax(size_t real_steps) { return kStepsMin + 2 * real_steps; }
 
-  // `found` is the number of keys and pages that the trial has added to the request.
+  // `found` is the number of keys and pages that the dry run has added to the request.
   void NoteDryRun(size_t steps, size_t found) {
     if (was_fruitful_ && free_dry_runs_ > 0) --free_dry_runs_;
     is_first_ = false;
@@ -42,15 +42,15 @@ class DryRuns {
   static constexpr size_t kStepsMin = 100'000;
 
   bool is_first_ = true;
-  bool was_fruitful_ = false;  // The last trial has saved more than it has cost.
-  int free_dry_runs_ = 16;     // After a fruitful trial, the next one needs no waits.
+  bool was_fruitful_ = false;  // The last dry run has saved more than it has cost.
+  int free_dry_runs_ = 16;     // After a fruitful dry run, the next one needs no waits.
   size_t last_steps_ = 0;
   size_t waits_ = 0;
 };
 
 class DryRunFetcher final : public Fetcher {
  public:
-  // `check` is called now and then, and may end the trial.
+  // `check` is called now and then, and may end the dry run.
   DryRunFetcher(size_t steps_max, std::function<absl::Status()> check)
       : steps_max_(steps_max), check_(std::move(check)) {}
 

@@ -1,5 +1,5 @@
 // The interface through which the keyspace of a transaction waits for data. A real run is suspended
-// meanwhile. A trial run is not: it only collects what is wanted.
+// meanwhile. A dry run is not: it only collects what is wanted.
 //
 // Thread-safety: none.
 #pragma once
@@ -28,7 +28,7 @@ class Fetcher {
   // True if the commands may read the newest version of one key instead.
   virtual bool may_read_newest() const = 0;
 
-  // Requests what is wanted, and returns when `has_arrived` is true. Cancelled in a trial.
+  // Requests what is wanted, and returns when `has_arrived` is true. Cancelled in a dry run.
   virtual absl::Status Await(absl::FunctionRef<bool()> has_arrived) = 0;
 
   // Counts work: one step for each key or record. Lets other commands run now and then.

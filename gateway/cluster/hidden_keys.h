@@ -1,7 +1,7 @@
 // Removes stored keys from the errors of a cluster, before a client sees them.
 //
 // Clients share transactions, so such a key can be another client's. It can also be the primary key
-// of a lock, or the border of a region.
+// of a lock, or the boundary of a region.
 //
 // Thread-safety: a pure function.
 #pragma once
@@ -12,7 +12,7 @@
 namespace nokv::cluster {
 
 // Replaces each key that mvcc::ShowKey() has written for the system's part of the key space, and
-// the borders of each region.
+// the boundaries of each region.
 std::string WithoutStoredKeys(std::string_view message);
 
 }  // namespace nokv::cluster

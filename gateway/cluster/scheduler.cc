@@ -12,7 +12,7 @@ constexpr size_t kSharedCommandsMax = 1024;
 // After this time, later runs can't take the keys of a waiting one.
 constexpr uint64_t kOvertakenNanosMax = 50'000'000;
 
-// Writes wait for company only while so many runs of their regions are under way.
+// Writes wait to form a batch only while so many runs of their regions are under way.
 constexpr size_t kBusyWritersMin = 8;
 
 Regions RegionsOf(client::Client& client, const std::vector<std::string>& sorted_keys) {

@@ -1,5 +1,5 @@
 // Gives a command the same answers of TIME in each run of a transaction. Scripts put the time into
-// the names of keys and members, so a trial with another time would fetch the wrong ones.
+// the names of keys and members, so a dry run with another time would fetch the wrong ones.
 //
 // Thread-safety: none.
 #pragma once

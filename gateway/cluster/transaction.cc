@@ -264,8 +264,8 @@ void Transaction::LearnKeys() {
   }
 }
 
-// Takes only one cache, because trials can't use it. With more of them, each collection would wait
-// for its records by itself.
+// Takes only one cache, because dry runs can't use it. With more of them, each collection would
+// wait for its records by itself.
 void Transaction::AdoptCache(TransactionKeyspace& keyspace) {
   adopted_ = {};
   if (!context_.collections.has_caches() || !data_.snapshot()) return;

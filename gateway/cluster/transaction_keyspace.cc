@@ -235,7 +235,7 @@ std::vector<KeyChange> TransactionKeyspace::ChangesFrom(const backend::ListReque
   });
 }
 
-// A trial can't get past a scan. So a command that uses one of the keys that it has listed reads
+// A dry run can't get past a scan. So a command that uses one of the keys that it has listed reads
 // the following ones too, and more each time.
 void TransactionKeyspace::WantListedAfter(const std::string& key) {
   auto next = std::ranges::lower_bound(listed_, key);

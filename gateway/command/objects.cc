@@ -28,7 +28,7 @@ absl::StatusOr<FoundObject> FindObject(Call& call, std::string_view key, backend
 
 bool CheckMemberFits(Call& call, std::string_view member) {
   if (types::MemberFits(member)) return true;
-  if (call.keyspace.format_max() >= backend::kFormatWithPieces) return true;
+  if (call.keyspace.format_max() >= backend::kFormatWithChunks) return true;
   call.reply.Error(fmt::format(
       "ERR NoKV: a field or member of {} bytes is too long; use at most 65000 bytes, or {}",
       member.size(), backend::kUpgradeAdvice));

@@ -24,7 +24,7 @@ struct FoundObject {
 // Replies with WRONGTYPE if the key has another type.
 absl::StatusOr<FoundObject> FindObject(Call& call, std::string_view key, backend::ObjectType type);
 
-// Replies with an error and returns false if the name of a field or member needs pieces, but the
+// Replies with an error and returns false if the name of a field or member needs chunks, but the
 // keyspace allows none.
 bool CheckMemberFits(Call& call, std::string_view member);
 

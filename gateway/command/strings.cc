@@ -74,7 +74,7 @@ bool CheckStringSize(Call& call, size_t size, size_t added) {
 
 bool CheckFitsKeyspace(Call& call, size_t size) {
   const size_t bytes_max = call.keyspace.payload_bytes_max();
-  if (size <= bytes_max || call.keyspace.format_max() >= backend::kFormatWithPieces) return true;
+  if (size <= bytes_max || call.keyspace.format_max() >= backend::kFormatWithChunks) return true;
   call.reply.Error(
       fmt::format("ERR NoKV: a value can have at most {} bytes; this one would have {}; {}",
                   bytes_max, size, backend::kUpgradeAdvice));

@@ -1,4 +1,4 @@
-// Finds, stores and replies with strings, whole or in pieces (gateway/types/string_value.h).
+// Finds, stores and replies with strings, whole or in chunks (gateway/types/string_value.h).
 //
 // Thread-safety: as Call.
 #pragma once
@@ -27,7 +27,7 @@ inline types::String OpenString(Call& call, std::string_view key, const backend:
 absl::StatusOr<std::string_view> ReadString(Call& call, const backend::Object* object,
                                             std::string* buffer);
 
-// Returns the text in which to look for a number. It is empty for a string in pieces, because such
+// Returns the text in which to look for a number. It is empty for a string in chunks, because such
 // a string is too long to be a number.
 inline std::string_view NumberText(const backend::Object& object) {
   return object.collection ? std::string_view() : object.payload;
@@ -58,7 +58,7 @@ absl::Status ChangeString(types::String& text, std::span<const types::StringPart
 // Replies with an error and returns false if a string of `size` + `added` bytes would be too long.
 bool CheckStringSize(Call& call, size_t size, size_t added);
 
-// Replies with an error and returns false if a string or an element of this size needs pieces, but
+// Replies with an error and returns false if a string or an element of this size needs chunks, but
 // the keyspace allows none.
 bool CheckFitsKeyspace(Call& call, size_t size);
 

@@ -1,4 +1,4 @@
-// Drives the roster (command/host/gateway_membership.h), and tells others what it has decided.
+// Drives the membership (command/host/gateway_membership.h), and tells others what it has decided.
 // Other gateways get this gateway's card, and subscribers of `+switch-master` get each new master.
 //
 //   card = gateway ID SERVICE HOST PORT STARTED TERM CLUSTER-MODE LEAVING HAS-CLUSTER ANY-HOST

@@ -93,7 +93,7 @@ void ClientBatch::TryCommand(const Entry& entry, const command::Command& named,
   for (size_t i = places.first; i < places.end; i += places.step) {
     if (!backend::KeyFits(words[i])) return;
   }
-  // A function can keep data in its variables, so even a trial must not read the keys of others.
+  // A function can keep data in its variables, so even a dry run must not read the keys of others.
   const acl::Permissions* const permissions =
       (entry.has_run ? entry.permissions : entry.session->permissions).get();
   if (permissions != nullptr && command::FindDenial(host_, *permissions, named, words)) return;

@@ -57,7 +57,7 @@ class Exports {
   struct Export {
     std::string client = {};                              // For the log; empty for a save.
     std::unique_ptr<command::Session> verifier = {};      // Null for a save.
-    std::shared_ptr<const users::UserSet> user_set = {};  // The sign-in is valid for these users.
+    std::shared_ptr<const users::UserSet> user_set = {};  // The users at the last check.
     std::thread thread = {};
     absl::Status outcome = {};  // Belongs to the thread until `is_done`.
     std::atomic<bool> has_snapshot = false;

@@ -105,7 +105,7 @@ absl::StatusOr<LongMembers::Spot> LongMembers::Search(uint64_t score,
 
 absl::Status LongMembers::MoveToIndex(Place* place) const {
   if (!IsLong(place->member)) return absl::OkStatus();
-  if (object_.has_pieces) {
+  if (object_.has_chunks) {
     ASSIGN_OR_RETURN(const Spot spot, Search(place->score, place->member));
     if (spot.has_labels) {
       place->member = LabelledName(place->member, spot.high);
@@ -169,7 +169,7 @@ absl::Status LongMembers::MakeRoom(const Scored& element, const Spot& spot,
 }
 
 // Spreads the members evenly over `labels` numbers from `first` on. Returns false and changes
-// nothing if they reach the limit of their range. Reads no pieces.
+// nothing if they reach the limit of their range. Reads no chunks.
 absl::StatusOr<bool> LongMembers::Relabel(const Scored& element, const RecordRange& members,
                                           uint64_t first, uint64_t labels, RankIndex* index) const {
   const uint64_t score = NumberOfScore(element.score);

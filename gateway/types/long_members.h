@@ -1,7 +1,7 @@
 // Orders the long members of a large sorted set.
 //
 // The index (rank_index.h) has the members in its keys, but a key has at most 64 KiB. So in a
-// sorted set with pieces (Object::has_pieces), a member of more than kHeadBytes gets a shorter name
+// sorted set with chunks (Object::has_chunks), a member of more than kHeadBytes gets a shorter name
 // there:
 //
 //   element = '0' score head label:u64 -> link      link: LinkToKey() for the member's own record
@@ -12,7 +12,7 @@
 // label of a member. It reads one member in a group of one. In a group of n it usually reads about
 // log(n), and more where labels are crowded.
 //
-// Members that were added before the set had pieces have their own names in the index, and no link.
+// Members that were added before the set had chunks have their own names in the index, and no link.
 // Invariant: either all members of a group have labels, or none. If a new member finds a group
 // without labels, the whole group gets some. If it finds no free label, its neighbours get new
 // ones.

@@ -1,4 +1,4 @@
-// Objects with pieces over the real engine.
+// Objects with chunks over the real engine.
 #include "gateway/backend/key_encoding.h"
 #include "gateway/server/test_embedded.h"
 #include "gateway/types/test_replies.h"

@@ -202,13 +202,13 @@ absl::Status SampleMembers(Keyspace& keyspace, const Object& object, uint64_t si
     size_t current = SIZE_MAX;
     size_t position = 0;
     bool goes_on = true;
-    std::string referring;  // The key of a chosen record with pieces. Only its pieces are read.
+    std::string referring;  // The key of a chosen record with chunks. Only its chunks are read.
     const auto visit = [&](size_t range, const Record& record) {
       position = range == current ? position + 1 : 1;
       current = range;
       if (position < picks.ranges()[range].records_max) return true;
       misses = 0;
-      if (object.has_pieces && HasReference(record)) {
+      if (object.has_chunks && HasReference(record)) {
         referring = record.key;
         return false;
       }

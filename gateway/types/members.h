@@ -28,10 +28,10 @@ namespace nokv::types {
 using backend::kMemberPrefixBytes;
 using backend::kMemberSpace;
 
-// Returns the length of the longest member that can be stored without pieces (long_records.h).
+// Returns the length of the longest member that can be stored without chunks (long_records.h).
 size_t MemberBytesMax();
 
-// Returns false if the member needs pieces. Members of up to 65,000 bytes fit.
+// Returns false if the member needs chunks. Members of up to 65,000 bytes fit.
 bool MemberFits(std::string_view member);
 
 // A list with one item for each member that a command names. Most commands name one or a few, and

@@ -38,7 +38,7 @@ class RecordMap {
   bool is_large() const { return static_cast<bool>(object_.collection); }
 
   // False if all keys are in their exact order.
-  bool may_have_long_keys() const { return object_.has_pieces; }
+  bool may_have_long_keys() const { return object_.has_chunks; }
 
   // Reads several records in one request, so that Find() needs none for them. On a cluster, each
   // request takes a round trip.

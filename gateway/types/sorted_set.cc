@@ -184,7 +184,7 @@ absl::Status SortedSet::MoveToIndex(PlaceRange* range) const {
 // Visits ranges from RankIndex::Elements().
 absl::Status SortedSet::VisitElements(std::span<RecordRange> ranges,
                                       absl::FunctionRef<bool(const Scored&)> visit) const {
-  for (RecordRange& range : ranges) range.wants_values = object_.has_pieces;  // For the links.
+  for (RecordRange& range : ranges) range.wants_values = object_.has_chunks;  // For the links.
   return VisitWholeRecords(keyspace_, object_, ranges, [&](size_t, const Record& record) {
     return visit(LongMembers::ElementOf(record));
   });
@@ -362,7 +362,7 @@ absl::StatusOr<bool> SortedSet::ChangePacked(std::span<const ScoreChange> change
 
 absl::Status SortedSet::ChangeRecords(std::span<const ScoreChange> changes) {
   size_t bytes = 0;
-  bool has_labels = object_.has_pieces;
+  bool has_labels = object_.has_chunks;
   for (const ScoreChange& change : changes) {
     const bool fits = MemberFits(change.member);
     bytes += kBytesPerChange + (fits ? 3 : 1) * change.member.size();

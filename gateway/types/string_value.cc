@@ -15,9 +15,9 @@ using backend::RecordRead;
 
 constexpr uint64_t kChangedStringBytesMax = 16 << 10;  // Write() splits a longer string.
 
-// Small pieces suit a string that is built by small changes. Large ones need fewer records.
-constexpr uint8_t kSmallPieceBits = 12;
-constexpr uint8_t kLargePieceBits = 14;
+// Small chunks suit a string that is built by small changes. Large ones need fewer records.
+constexpr uint8_t kSmallChunkBits = 12;
+constexpr uint8_t kLargeChunkBits = 14;
 
 // Returns what the part has of the range.
 StringPart ClipPart(const StringPart& part, const ByteRange& range) {
@@ -57,22 +57,22 @@ absl::Status String::VisitStored(ByteRange range, Visitor visit) const {
     visit(ClipPart({.bytes = object_.payload}, range));
     return absl::OkStatus();
   }
-  const auto visit_piece = [&](size_t, const Record& record) {
-    const StringPart part = ClipPart(backend::DecodeStringPiece(header_, record), range);
+  const auto visit_chunk = [&](size_t, const Record& record) {
+    const StringPart part = ClipPart(backend::DecodeStringChunk(header_, record), range);
     return part.bytes.empty() || visit(part);
   };
-  const uint64_t first = range.start / header_.piece_bytes();
-  const uint64_t last = (range.end - 1) / header_.piece_bytes();
-  const std::string start = backend::StringPieceKey(first);
+  const uint64_t first = range.start / header_.chunk_bytes();
+  const uint64_t last = (range.end - 1) / header_.chunk_bytes();
+  const std::string start = backend::StringChunkKey(first);
   if (first == last) {  // Reading a record by its key is faster than visiting a range.
     RecordRead read{.collection = object_.collection, .key = start};
     RETURN_IF_ERROR(keyspace_.ReadRecords({&read, 1}));
-    if (read.is_found) visit_piece(0, Record{.key = start, .value = read.value});
+    if (read.is_found) visit_chunk(0, Record{.key = start, .value = read.value});
     return absl::OkStatus();
   }
-  const std::string end = backend::StringPieceKey(last + 1);
+  const std::string end = backend::StringChunkKey(last + 1);
   const RecordRange records{.collection = object_.collection, .start = start, .end = end};
-  return keyspace_.VisitRecords({&records, 1}, visit_piece);
+  return keyspace_.VisitRecords({&records, 1}, visit_chunk);
 }
 
 absl::StatusOr<std::string_view> String::Read(ByteRange range, std::string* buffer) const {
@@ -91,34 +91,34 @@ absl::StatusOr<std::vector<std::string>> String::ReadPadded(
     std::span<const ByteRange> ranges) const {
   std::vector<std::string> texts;
   texts.reserve(ranges.size());
-  const uint64_t piece_bytes = header_.piece_bytes();
-  Pieces pieces;
+  const uint64_t chunk_bytes = header_.chunk_bytes();
+  Chunks chunks;
   for (const ByteRange& range : ranges) {
     std::string& text = texts.emplace_back(range.end - range.start, '\0');
     if (!object_.collection) {
       CopyPart({.bytes = object_.payload}, range, &text);
       continue;
     }
-    for (uint64_t i = range.start / piece_bytes; i * piece_bytes < range.end; ++i) {
-      pieces.try_emplace(i);
+    for (uint64_t i = range.start / chunk_bytes; i * chunk_bytes < range.end; ++i) {
+      chunks.try_emplace(i);
     }
   }
-  if (pieces.empty()) return texts;
-  RETURN_IF_ERROR(LoadPieces(&pieces));
+  if (chunks.empty()) return texts;
+  RETURN_IF_ERROR(LoadChunks(&chunks));
   for (size_t k = 0; k < ranges.size(); ++k) {
-    for (uint64_t i = ranges[k].start / piece_bytes; i * piece_bytes < ranges[k].end; ++i) {
-      CopyPart({.offset = i * piece_bytes, .bytes = pieces[i]}, ranges[k], &texts[k]);
+    for (uint64_t i = ranges[k].start / chunk_bytes; i * chunk_bytes < ranges[k].end; ++i) {
+      CopyPart({.offset = i * chunk_bytes, .bytes = chunks[i]}, ranges[k], &texts[k]);
     }
   }
   return texts;
 }
 
-// Reads the pieces whose indexes are in the map.
-absl::Status String::LoadPieces(Pieces* pieces) const {
+// Reads the chunks whose indexes are in the map.
+absl::Status String::LoadChunks(Chunks* chunks) const {
   std::vector<std::string> keys;
-  for (const auto& entry : *pieces) {
-    if (entry.first * header_.piece_bytes() >= header_.size) break;
-    keys.push_back(backend::StringPieceKey(entry.first));
+  for (const auto& entry : *chunks) {
+    if (entry.first * header_.chunk_bytes() >= header_.size) break;
+    keys.push_back(backend::StringChunkKey(entry.first));
   }
   if (keys.empty()) return absl::OkStatus();
   std::vector<RecordRead> reads;
@@ -127,19 +127,19 @@ absl::Status String::LoadPieces(Pieces* pieces) const {
     reads.push_back({.collection = object_.collection, .key = key});
   }
   RETURN_IF_ERROR(keyspace_.ReadRecords(reads));
-  auto piece = pieces->begin();
+  auto chunk = chunks->begin();
   for (const RecordRead& read : reads) {
     if (read.is_found) {
-      StringPart part = backend::DecodeStringPiece(header_, {.key = read.key, .value = read.value});
-      part.offset %= header_.piece_bytes();
-      OverwritePart(part, &piece->second);
+      StringPart part = backend::DecodeStringChunk(header_, {.key = read.key, .value = read.value});
+      part.offset %= header_.chunk_bytes();
+      OverwritePart(part, &chunk->second);
     }
-    ++piece;
+    ++chunk;
   }
   return absl::OkStatus();
 }
 
-bool String::MaySplit() const { return keyspace_.format_max() >= backend::kFormatWithPieces; }
+bool String::MaySplit() const { return keyspace_.format_max() >= backend::kFormatWithChunks; }
 
 absl::Status String::Write(std::span<const StringPart> parts) {
   uint64_t new_size = size();
@@ -157,60 +157,60 @@ absl::Status String::Write(std::span<const StringPart> parts) {
     return absl::OkStatus();
   }
   if (!object_.collection) RETURN_IF_ERROR(Split(Bytes::kTemporary, added_bytes));
-  RETURN_IF_ERROR(WritePieces(parts));
+  RETURN_IF_ERROR(WriteChunks(parts));
   header_.size = new_size;
   return absl::OkStatus();
 }
 
-absl::Status String::WritePieces(std::span<const StringPart> parts) {
-  const uint64_t piece_bytes = header_.piece_bytes();
-  Pieces cut;  // The pieces of which the parts overwrite only some bytes.
+absl::Status String::WriteChunks(std::span<const StringPart> parts) {
+  const uint64_t chunk_bytes = header_.chunk_bytes();
+  Chunks cut;  // The chunks of which the parts overwrite only some bytes.
   for (const StringPart& part : parts) {
     if (part.bytes.empty()) continue;
-    if (part.offset % piece_bytes != 0) cut.try_emplace(part.offset / piece_bytes);
-    if (part.end() % piece_bytes != 0) cut.try_emplace(part.end() / piece_bytes);
+    if (part.offset % chunk_bytes != 0) cut.try_emplace(part.offset / chunk_bytes);
+    if (part.end() % chunk_bytes != 0) cut.try_emplace(part.end() / chunk_bytes);
   }
-  RETURN_IF_ERROR(LoadPieces(&cut));
+  RETURN_IF_ERROR(LoadChunks(&cut));
   for (const StringPart& part : parts) {
     for (uint64_t offset = part.offset; offset < part.end();) {
-      const uint64_t start = offset % piece_bytes;
-      const std::string_view bytes = part.bytes.substr(offset - part.offset, piece_bytes - start);
-      if (bytes.size() == piece_bytes) {
-        PutPiece(offset / piece_bytes, bytes, Bytes::kTemporary);
+      const uint64_t start = offset % chunk_bytes;
+      const std::string_view bytes = part.bytes.substr(offset - part.offset, chunk_bytes - start);
+      if (bytes.size() == chunk_bytes) {
+        PutChunk(offset / chunk_bytes, bytes, Bytes::kTemporary);
       } else {
-        OverwritePart({.offset = start, .bytes = bytes}, &cut[offset / piece_bytes]);
+        OverwritePart({.offset = start, .bytes = bytes}, &cut[offset / chunk_bytes]);
       }
       offset += bytes.size();
     }
   }
-  for (const auto& [index, piece] : cut) PutPiece(index, piece, Bytes::kTemporary);
+  for (const auto& [index, chunk] : cut) PutChunk(index, chunk, Bytes::kTemporary);
   return absl::OkStatus();
 }
 
 // `header_` must still have the size before the change.
-void String::PutPiece(uint64_t index, std::string_view piece, Bytes bytes) {
-  const std::string key = backend::StringPieceKey(index);
+void String::PutChunk(uint64_t index, std::string_view chunk, Bytes bytes) {
+  const std::string key = backend::StringChunkKey(index);
   std::string buffer;
-  const std::string_view value = backend::EncodeStringPiece(piece, &buffer);
+  const std::string_view value = backend::EncodeStringChunk(chunk, &buffer);
   if (!value.empty() && bytes == Bytes::kLasting && buffer.empty()) {
     keyspace_.PutRecord(object_.collection, key, value);
   } else if (!value.empty()) {
     keyspace_.PutRecordCopy(object_.collection, key, value);
-  } else if (index * header_.piece_bytes() < header_.size) {
+  } else if (index * header_.chunk_bytes() < header_.size) {
     keyspace_.RemoveRecord(object_.collection, key);
   }
 }
 
-// Moves the payload into pieces. The caller will write `added_bytes` more.
+// Moves the payload into chunks. The caller will write `added_bytes` more.
 absl::Status String::Split(Bytes payload, uint64_t added_bytes) {
   ASSIGN_OR_RETURN(object_.collection, keyspace_.NewCollection(database_, key_));
-  object_.has_pieces = true;
+  object_.has_chunks = true;
   const std::string_view text = object_.payload;
   const bool is_large = text.size() + added_bytes > kWholeStringBytesMax;
-  header_ = {.size = 0, .piece_bits = is_large ? kLargePieceBits : kSmallPieceBits};
-  const uint64_t piece_bytes = header_.piece_bytes();
-  for (uint64_t i = 0; i * piece_bytes < text.size(); ++i) {
-    PutPiece(i, text.substr(i * piece_bytes, piece_bytes), payload);
+  header_ = {.size = 0, .chunk_bits = is_large ? kLargeChunkBits : kSmallChunkBits};
+  const uint64_t chunk_bytes = header_.chunk_bytes();
+  for (uint64_t i = 0; i * chunk_bytes < text.size(); ++i) {
+    PutChunk(i, text.substr(i * chunk_bytes, chunk_bytes), payload);
   }
   header_.size = text.size();
   return absl::OkStatus();

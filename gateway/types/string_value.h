@@ -1,17 +1,17 @@
 // A Redis string. It has two storage formats:
 //
 //   whole:     the payload is its bytes
-//   in pieces: a header, and records of 4 or 16 KiB (gateway/backend/string_pieces.h)
+//   in chunks: a header, and records of 4 or 16 KiB (gateway/backend/string_chunks.h)
 //
 // One value is fastest for SET and GET, so they split a string only above kWholeStringBytesMax. A
 // command that changes a part would write the whole string, so it splits above 16 KiB. A string
-// stays in pieces until it is replaced. No string is split while the keyspace allows no pieces.
+// stays in chunks until it is replaced. No string is split while the keyspace allows no chunks.
 //
 // Thread-safety: as Keyspace.
 #pragma once
 
 #include "gateway/backend/keyspace.h"
-#include "gateway/backend/string_pieces.h"
+#include "gateway/backend/string_chunks.h"
 
 #include <absl/functional/function_ref.h>
 
@@ -70,23 +70,23 @@ class String {
   absl::Status Store();
 
  private:
-  // Pieces by their indexes. Each may lack zeros at its end.
-  using Pieces = std::map<uint64_t, std::string>;
+  // Chunks by their indexes. Each may lack zeros at its end.
+  using Chunks = std::map<uint64_t, std::string>;
 
   enum class Bytes { kLasting, kTemporary };  // Lasting bytes are valid until the batch ends.
 
   bool MaySplit() const;
   absl::Status StoreLarge();
   absl::Status Split(Bytes payload, uint64_t added_bytes);
-  absl::Status LoadPieces(Pieces* pieces) const;
-  absl::Status WritePieces(std::span<const StringPart> parts);
-  void PutPiece(uint64_t index, std::string_view piece, Bytes bytes);
+  absl::Status LoadChunks(Chunks* chunks) const;
+  absl::Status WriteChunks(std::span<const StringPart> parts);
+  void PutChunk(uint64_t index, std::string_view chunk, Bytes bytes);
 
   backend::Keyspace& keyspace_;
   const int database_;
   const std::string_view key_;
   backend::Object object_;
-  backend::StringHeader header_;  // Used only if the string is in pieces.
+  backend::StringHeader header_;  // Used only if the string is in chunks.
 };
 
 }  // namespace nokv::types

@@ -1,6 +1,6 @@
 // Whether a restore has closed the cluster, and since when. PD and the stores exchange this in
 // heartbeats, and the later stage wins. So the stores correct a PD that has lost its records.
-// pd/README.md, "A closed cluster", has the design.
+// pd/README.md, "Restore mode", has the design.
 //
 // Thread-safety: values.
 #pragma once

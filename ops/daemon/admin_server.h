@@ -38,7 +38,7 @@ inline constexpr std::array<PathRule, 7> kPathRules = {
      {"/healthz", users::Access::kAnybody},
      {"/readyz", users::Access::kAnybody}}};
 
-// Only `variables` and `site` may show keys, also as the borders of regions.
+// Only `variables` and `site` may show keys, also as the boundaries of regions.
 struct AdminPages {
   std::function<std::string()> metrics;       // The metrics in Prometheus's text format.
   std::function<std::string()> variables;     // Returns JSON for /debug/vars.

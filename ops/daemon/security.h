@@ -65,8 +65,8 @@ class Security {
   virtual void NoteListening(std::string_view address) = 0;
   virtual bool listens_beyond_loopback() const = 0;
 
-  // Expiry of the certificates, failed reloads, failed sign-ins, refusals, and whether checking is
-  // on.
+  // Expiry of the certificates, failed reloads, authentication failures, refusals, and whether
+  // authentication is enabled.
   virtual std::vector<prometheus::MetricFamily> Metrics() const = 0;
 };
 

@@ -1,4 +1,4 @@
-// The parts of a first screen: short answers, and findings with their next steps. A cluster and a
+// The parts of a health summary: indicators, and findings with their next steps. A cluster and a
 // gateway share them.
 //
 // All texts are printable ASCII: callers escape the bytes of users and hosts.
@@ -64,10 +64,10 @@ Indicator DiskIndicator(uint64_t capacity_bytes, uint64_t available_bytes);
 // and so is an old backup.
 Indicator BackupIndicator(uint64_t last_backup_ms, uint64_t now_ms);
 
-// The answer to a question whose facts are missing. `why` becomes the detail.
+// An indicator whose facts are missing. `why` becomes the detail.
 Indicator NotKnown(std::string why);
 
-// These return an answer and the array "findings" of docs/reference/http-api.md.
+// These return an indicator and the array "findings" of docs/reference/http-api.md.
 nlohmann::ordered_json ToJson(const Indicator& indicator);
 nlohmann::ordered_json ToJson(const std::vector<Finding>& findings);
 

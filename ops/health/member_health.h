@@ -1,4 +1,5 @@
-// Judges one member's view of PD's group, for its log, its metrics, its page and `nokv status`.
+// Judges one member's view of PD's group, for its log, its metrics, its dashboard and `nokv
+// status`.
 //
 // Thread-safety: pure functions.
 #pragma once

@@ -1,5 +1,5 @@
-// Answers an operator's first questions about a cluster. `nokv status` and PD's page show the same
-// answers.
+// Answers an operator's first questions about a cluster. `nokv status` and PD's dashboard show the
+// same answers.
 //
 // All texts are printable ASCII: bytes from users and hosts are escaped.
 //
@@ -32,13 +32,13 @@ struct Summary {
 Summary Judge(const pd::v1::StatusResponse& status, const pd::v1::MembersResponse& members,
               uint64_t now_ms);
 
-// The answers of a member that knows PD's leader, but has had no time to ask it.
+// The summary of a member that knows PD's leader, but has had no time to ask it.
 Summary JudgeBeforeFirstStatus();
 
-// The answers while PD has no leader, so that only the members are known.
+// The summary while PD has no leader, so that only the members are known.
 Summary JudgeWithoutLeader(const pd::v1::MembersResponse& members);
 
-// The answers while no member of PD can be reached.
+// The summary while no member of PD can be reached.
 Summary JudgeWithoutPd(std::string_view pd_address);
 
 // Returns the object "answers" of docs/reference/http-api.md.

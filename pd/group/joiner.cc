@@ -125,7 +125,7 @@ absl::Status Joiner::CheckTargets(uint64_t cluster_id, const v1::Roster& roster)
         whose, options_.placement.directory, cluster_id);
   };
   const std::vector<std::string>& join = options_.join;
-  // A single PD has joined nobody. But it may have founded its cluster with this list.
+  // A single PD has joined nobody. But it may have bootstrapped its cluster with this list.
   if (roster.highest_id() == 1 && !join.empty() &&
       std::find(join.begin(), join.end(), options_.address) == join.end()) {
     return refuse(join.front(), "");

@@ -1,7 +1,7 @@
-// Finds out whether an empty directory joins a cluster or founds one.
+// Finds out whether an empty directory joins a cluster or bootstraps one.
 //
-// A process that was told to join never founds a cluster because nobody answers. Otherwise a member
-// that has lost its directory could begin a second cluster at the old address.
+// A process that was told to join never bootstraps a cluster because nobody answers. Otherwise a
+// member that has lost its directory could begin a second cluster at the old address.
 //
 // Thread-safety: safe.
 #pragma once
@@ -37,7 +37,7 @@ class Joiner {
   // PD at one of these addresses must not stop it.
   absl::Status CheckTargets(uint64_t cluster_id, const v1::Roster& roster);
 
-  // Set when the question is decided. Its cluster ID is 0 if this process founds the cluster.
+  // Set when the question is decided. Its cluster ID is 0 if this process bootstraps the cluster.
   std::optional<v1::JoinGroupResponse> admission();
 
   // Unavailable, with what the joiner waits for.

@@ -25,7 +25,7 @@ inline constexpr raft::Term kSingleTerm = raft::kBootstrapTerm;
 
 class LeaderState {
  public:
-  // All must outlive the term.
+  // All must outlive this object.
   struct Parts {
     const MemberOptions& options;
     const MemberEnvironment& env;
@@ -51,7 +51,7 @@ class LeaderState {
     if (writer_ == nullptr) return ((*service_).*method)(std::move(request), std::move(reply));
     // Errors are held too. A refusal from a deposed leader could stop a store.
     auto hold = [this, reply = std::move(reply)](absl::StatusOr<Response> response) {
-      // A repeated call may be refused because of its own first attempt: "the border is kept
+      // A repeated call may be refused because of its own first attempt: "the boundary is kept
       // already". So a refusal needs the saves too.
       const bool is_refusal = absl::IsFailedPrecondition(response.status());
       if (is_refusal && writer_->has_unsaved_changes()) {

@@ -138,7 +138,8 @@ HealthFaults Member::ProcessFaults() const {
   return faults;
 }
 
-// A member without records must publish nothing, because no users means that checking is off.
+// A member without records must publish nothing, because no users means that authentication is
+// disabled.
 bool Member::NeedsUsersLocked() {
   if (!users_.IsLoadDue()) return false;
   return group_ == nullptr ? is_single_.load() : group_->Read(&Replica::has_records);

@@ -65,8 +65,8 @@ class Member {
   // Null unless this member leads. Keep the result only for a moment. Call its Tick() each second.
   std::shared_ptr<PlacementDriver> driver();
 
-  // OK once this process has founded a cluster, or has joined one and copied its records. Otherwise
-  // says what it waits for.
+  // OK once this process has bootstrapped a cluster, or has joined one and copied its records.
+  // Otherwise says what it waits for.
   absl::Status CheckJoined();
 
   // The users of this member's own records. The directory is empty until CheckJoined() is OK.

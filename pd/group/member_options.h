@@ -28,12 +28,13 @@ struct MemberOptions {
   std::string address = {};                // Where other members and clients reach this one.
 
   // An empty directory joins the cluster of these PDs. The list may contain `address`, so that all
-  // members get the same one. Then the first founds the cluster, once all others have answered that
-  // they have none.
+  // members get the same one. Then the first bootstraps the cluster, once all others have answered
+  // that they have none.
   std::vector<std::string> join = {};
 
-  // Without `join`, an empty directory founds a cluster after this time. If a group calls it until
-  // then, it is a member that has lost its directory, and fails. With 0, Open() founds the cluster.
+  // Without `join`, an empty directory bootstraps a cluster after this time. If a group calls it
+  // until then, it is a member that has lost its directory, and fails. With 0, Open() bootstraps
+  // the cluster.
   absl::Duration listen_before_bootstrap = absl::Milliseconds(300);
 
   uint64_t log_entries_kept = 4096;  // A member that lacks older entries copies all records.

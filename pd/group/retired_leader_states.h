@@ -1,4 +1,4 @@
-// Terms that nobody uses any more. Destroying a term waits for its tasks and may take long, so the
+// Leader states of past terms. Destroying one waits for its tasks and may take long, so the
 // thread that drops the last reference must not do it.
 //
 // Thread-safety: safe, but only one thread at a time may call DestroyAll().
@@ -15,7 +15,7 @@ namespace nokv::pd {
 
 class RetiredLeaderStates {
  public:
-  // The term retires when the last copy of the result is gone. That must happen before this object
+  // The state retires when the last copy of the result is gone. That must happen before this object
   // is destroyed.
   std::shared_ptr<LeaderState> Share(std::unique_ptr<LeaderState> state) {
     MutexLock lock(mutex_);
@@ -28,7 +28,7 @@ class RetiredLeaderStates {
     return !states_.empty();
   }
 
-  // Returns true if no term exists any more.
+  // Returns true if no state exists any more.
   bool DestroyAll() {
     std::vector<std::unique_ptr<LeaderState>> states;  // Destroyed after the lock is released.
     MutexLock lock(mutex_);

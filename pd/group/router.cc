@@ -138,7 +138,7 @@ void Router::Tick() {
     const uint64_t now_nanos = clock_.MonotonicNanos();
     for (auto at = pending_.begin(); at != pending_.end();) {
       Pending& pending = at->second;
-      // The term answers its calls, however long the disk takes.
+      // The leader answers its calls, however long the disk takes.
       if (pending.place != Place::kHere && now_nanos >= pending.deadline_nanos) {
         expired.push_back(std::move(pending));
         at = pending_.erase(at);

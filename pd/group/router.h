@@ -78,7 +78,7 @@ class Router {
  public:
   struct Target {
     std::shared_ptr<LeaderState> leader_state = {};
-    std::string leader_address = {};  // Used if there is no term.
+    std::string leader_address = {};  // Used if there is no `leader_state`.
     absl::Status refusal = {};        // If there is neither: OK lets calls wait.
   };
 

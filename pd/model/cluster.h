@@ -35,9 +35,8 @@ namespace nokv::pd {
 struct Applied {
   // Regions to save. If a region no longer exists, delete its record.
   std::vector<RegionId> dirty = {};
-  std::vector<std::string> kept_boundaries =
-      {};                    // Borders that are kept from now on. Save them too.
-  uint64_t gc_limit_ts = 0;  // For the leader: RegionReport::told_gc_limit_ts.
+  std::vector<std::string> kept_boundaries = {};  // Pinned from now on. Save them too.
+  uint64_t gc_limit_ts = 0;                       // For the leader: RegionReport::told_gc_limit_ts.
 };
 
 inline constexpr size_t kCurrentRegionsMax = 16;

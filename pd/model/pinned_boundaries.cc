@@ -15,7 +15,7 @@ bool PinnedBoundaries::Release(const std::string& key) {
   return kept_.erase(key) > 0;
 }
 
-// A border may become unmet again, if it was set while its regions were merging.
+// A boundary may become unmet again, if it was set while its regions were merging.
 void PinnedBoundaries::Observe(const Region& region) {
   unmet_.erase(region.start_key);
   unmet_.erase(region.end_key);

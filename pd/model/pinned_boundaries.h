@@ -1,5 +1,5 @@
-// The kept borders: keys at which a region must begin. PD splits a region that contains such a key,
-// and no merge removes the border.
+// The pinned boundaries: keys at which a region must begin. PD splits a region that contains such a
+// key, and no merge removes the boundary.
 //
 // Thread-safety: none.
 #pragma once
@@ -12,11 +12,11 @@
 
 namespace nokv::pd {
 
-// The record of a border has one more byte in its key. A border that is too long for it always
+// The record of a boundary has one more byte in its key. A boundary that is too long for it always
 // counts as kept.
 inline constexpr size_t kBoundaryBytesMax = kRegionKeyBytesMax - 1;
 
-// Limits for the borders that administrators set.
+// Limits for the boundaries that administrators set.
 inline constexpr size_t kBoundariesMax = 100'000;
 inline constexpr size_t kUnmetBoundariesMax = 1'024;
 
@@ -26,7 +26,7 @@ class PinnedBoundaries {
     return key.size() > kBoundaryBytesMax || kept_.contains(key);
   }
 
-  // Both return true if this changes the kept borders. The empty key is no border.
+  // Both return true if this changes the pinned boundaries. The empty key is no boundary.
   bool Keep(const std::string& key, const RegionTree& regions);
   bool Release(const std::string& key);
 
@@ -35,7 +35,7 @@ class PinnedBoundaries {
 
   const std::set<std::string>& kept() const { return kept_; }
 
-  // The kept borders that were inside a region when PD last knew a region for them.
+  // The pinned boundaries that were inside a region when PD last knew a region for them.
   const std::set<std::string>& unmet() const { return unmet_; }
 
  private:

@@ -38,7 +38,7 @@ struct RegionReport {
   bool is_asleep = false;
   uint64_t sequence = 0;     // Orders the reports of one term.
   uint64_t received_ms = 0;  // Set by PD, from its monotonic clock.
-  // Set by PD: the GC limit in its answer. The leader accepts no older locks afterwards.
+  // Set by PD: the GC safe point in its answer. The leader accepts no older locks afterwards.
   uint64_t told_gc_limit_ts = 0;
 };
 

@@ -1,5 +1,5 @@
 // The restore that has closed the cluster, and the stores that have confirmed it. ../README.md,
-// "A closed cluster", has the design.
+// "Restore mode", has the design.
 //
 // The caller saves the restore. Confirmations are not saved, because each heartbeat repeats them.
 //

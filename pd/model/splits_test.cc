@@ -1,4 +1,4 @@
-// Tests what PD knows after splits and merges: regions, estimates, sums and kept borders.
+// Tests what PD knows after splits and merges: regions, estimates, sums and pinned boundaries.
 #include "engine/base/random.h"
 #include "pd/model/cluster.h"
 #include "pd/model/health.h"
@@ -202,7 +202,7 @@ TEST_CASE("a kept border is unmet while it is inside a region", "[pd][model]") {
   REQUIRE(boundaries.unmet().contains("m"));
   fixture.Apply(fixture.right);
   REQUIRE(boundaries.unmet().empty());
-  fixture.Apply(ReportOf(1, "", "", 3));  // The merge had begun before the border was set.
+  fixture.Apply(ReportOf(1, "", "", 3));  // The merge had begun before the boundary was set.
   REQUIRE(boundaries.unmet().contains("m"));
   REQUIRE(fixture.cluster.ReleaseBoundary("m").ok());
   REQUIRE(boundaries.unmet().empty());

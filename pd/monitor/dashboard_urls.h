@@ -1,5 +1,5 @@
-// The addresses at which the members of PD serve their pages. Each member repeats its own every
-// second.
+// The addresses at which the members of PD serve their dashboards. Each member repeats its own
+// every second.
 //
 // The caller passes the present time, in monotonic milliseconds.
 //

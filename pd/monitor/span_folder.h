@@ -4,8 +4,8 @@
 // If there are at most kSpansMax regions, each is a span. Otherwise:
 //
 // 1. A *grid* divides the regions into cells with about the same number of regions. It keeps the
-//    borders of the last grid while the cells are neither too small nor too large. So a split or a
-//    merge doesn't shift the rows of a heat map.
+//    boundaries of the last grid while the cells are neither too small nor too large. So a split or
+//    a merge doesn't shift the rows of a heat map.
 // 2. A region with twice the mean requests or twice the mean size stands *alone*, and divides its
 //    cell. If there are too many, only the busiest and the largest ones stay alone.
 //

@@ -30,7 +30,7 @@ void HideRoute(const users::KeyRanges& usable, v1::Route& route) {
 }
 
 // Collects one page of routes in steps. Each step jumps over the hidden regions to the user's next
-// keys. The leader never gets the user's end key: comparing that with real borders would reveal
+// keys. The leader never gets the user's end key: comparing that with real boundaries would reveal
 // them.
 class HiddenScan : public std::enable_shared_from_this<HiddenScan> {
  public:

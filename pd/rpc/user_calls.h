@@ -1,7 +1,7 @@
 // The calls that an ordinary user may make. The leader doesn't know callers, so the member that the
 // client reaches rewrites the request and the response.
 //
-// Routes lose all borders that aren't the user's own keys (lib/auth/users/key_ranges.h), and all
+// Routes lose all boundaries that aren't the user's own keys (lib/auth/users/key_ranges.h), and all
 // that their regions tell about the data of others. Holds get names that only this user can reach.
 //
 // Thread-safety: safe. `caller` must have an account.

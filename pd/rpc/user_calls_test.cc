@@ -44,7 +44,7 @@ absl::StatusOr<Response> AskAs(TestPd& pd, const users::Caller& caller, Request 
   return ReplyOf<Response>([&](auto reply) { CallAsUser(*pd.member, caller, request, reply); });
 }
 
-// Gives the cluster regions with these borders, a store, and the newest version.
+// Gives the cluster regions with these boundaries, a store, and the newest version.
 void Found(TestPd& pd, const std::vector<std::string>& boundaries = {}) {
   std::vector<Region> regions;
   for (uint64_t i = 0; i <= boundaries.size(); ++i) {
@@ -186,7 +186,7 @@ TEST_CASE("calls that wait for the check of a password leave room for others", "
     caller = std::thread([&] { without_room += absl::IsUnavailable(ask("wrong")) ? 1 : 0; });
   }
   AwaitThat([&] { return without_room == 7; });
-  CHECK(absl::IsUnauthenticated(ask("")));  // It has reached the gate.
+  CHECK(absl::IsUnauthenticated(ask("")));  // It has reached the authorizer.
   may_hash.set_value();
   for (std::thread& caller : callers) caller.join();
   CHECK(without_room == 7);

@@ -21,7 +21,7 @@ bool MaySplit(const Agenda& agenda, const KnownRegion& known, bool is_urgent) {
   return is_urgent || !cluster.regions_with_changes().contains(known.region.id);
 }
 
-// A region with many borders is split at the middle one. Then both halves continue at the same
+// A region with many boundaries is split at the middle one. Then both halves continue at the same
 // time.
 void SplitAtBoundaries(Agenda& agenda) {
   const Cluster& cluster = agenda.cluster();

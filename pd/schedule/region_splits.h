@@ -1,5 +1,5 @@
-// Decides which regions are split: at kept borders, because of their size, and because of their
-// requests.
+// Decides which regions are split: at pinned boundaries, because of their size, and because of
+// their requests.
 //
 // Some loads can't be divided, such as one hot key, or keys that ascend. Usually the leader says
 // so. If it doesn't, PD sees that a split has not helped, and waits twice as long before the next

@@ -35,7 +35,7 @@ class Backups final : public BatchedRecords {
     return last_backup_;
   }
 
-  // Returns the refusal of a store whose program would serve clients of a closed cluster.
+  // Returns the refusal of a store whose program would serve clients of a cluster in restore mode.
   std::optional<StoreRefused> RefusalOfLocked(StoreId store, const RestoreReport& report) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(&SharedState::mutex);
 

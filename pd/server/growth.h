@@ -18,7 +18,7 @@ class ClusterGrowth {
   absl::StatusOr<StoreId> JoinStore(const JoinRequest& request);
 
   // Like the functions of Cluster, but durable. Also return FailedPrecondition before cluster
-  // version 4. PD splits the region at a kept border soon after.
+  // version 4. PD splits the region at a pinned boundary soon after.
   absl::Status KeepBoundary(const std::string& key);
   absl::Status ReleaseBoundary(const std::string& key);
 

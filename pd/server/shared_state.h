@@ -85,7 +85,7 @@ struct Route {
   std::vector<PeerId> quarantined_peers = {};
   uint64_t size_bytes = 0;       // As last reported by the leader. 0: unknown.
   uint64_t replicas_wanted = 0;  // If the region has fewer voters, PD adds replicas.
-  bool is_start_kept = false;    // No merge removes the border at its start.
+  bool is_start_kept = false;    // No merge removes the boundary at its start.
   uint64_t reads_per_second = 0;
   uint64_t writes_per_second = 0;
 };

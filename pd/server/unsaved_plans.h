@@ -1,8 +1,8 @@
 // Tracks which of PD's records of cluster version 4 have changed since they were saved: the
-// founder, the settings of the scheduling, kept borders, and moves of replicas.
+// founder, the settings of the scheduling, pinned boundaries, and moves of replicas.
 //
-// A batch contains all of them. So the borders of an older cluster are in the batch that raises its
-// version.
+// A batch contains all of them. So the boundaries of an older cluster are in the batch that raises
+// its version.
 //
 // Thread-safety: none.
 #pragma once

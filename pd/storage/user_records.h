@@ -31,7 +31,8 @@ struct UserSettings {
   bool is_checking = false;
   std::vector<UserChangeMark> last_changes = {};  // Oldest first.
 
-  // True from the loss of PD's directory until the first change: checking is on without users.
+  // True from the loss of PD's directory until the first change: authentication is enabled without
+  // users.
   bool is_closed() const { return is_checking && version == 0; }
 
   friend bool operator==(const UserSettings&, const UserSettings&) = default;

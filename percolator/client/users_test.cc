@@ -1,4 +1,4 @@
-// Tests the client of a user, who sees neither the primary keys of locks nor foreign borders.
+// Tests the client of a user, who sees neither the primary keys of locks nor foreign boundaries.
 #include "percolator/client/testing/as_user.h"
 #include "percolator/client/testing/test_fixture.h"
 

@@ -1,5 +1,5 @@
 // Finds the start of the oldest commit in progress. PD needs it while it shortens the GC lag,
-// because a transaction that began below the GC limit is ended.
+// because a transaction that began below the GC safe point is ended.
 //
 // A commit in progress keeps the lock of its primary key alive. Each call reads a bounded number of
 // locks, so a pass through all of them may take several calls.

@@ -3,7 +3,7 @@
 // A store counts as *lost* from the end of its streams until its next message. A peer learns of the
 // loss when it is touched (Peer::NoteLostStores()), so a command or a request for a vote never
 // waits for the turns of other regions. This class touches the remaining peers, a limited number in
-// each round. Sleeping peers wake at the pace of sleep/hibernation.h.
+// each round. Hibernated peers wake at the pace of sleep/hibernation.h.
 //
 // Thread-safety: used only by the loop.
 #pragma once

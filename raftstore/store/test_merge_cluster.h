@@ -1,4 +1,4 @@
-// For tests: regions 1 and 2, with the border "m" and one leader's store, ready to merge.
+// For tests: regions 1 and 2, with the boundary "m" and one leader's store, ready to merge.
 //
 // Thread-safety: none.
 #pragma once

@@ -26,7 +26,7 @@ struct Settings {
 struct Cost {
   std::string name;
   std::function<ProbeOr()> new_probe;
-  const EchoProcess* server = nullptr;  // Its processor time counts, too.
+  const EchoProcess* server = nullptr;  // Its CPU time counts, too.
   std::vector<double> cpu_micros = {};  // For one event, in each round.
   std::vector<double> latency_micros = {};
 };

@@ -1,4 +1,4 @@
-// `nokv certs`: creates an authority and certificates in a folder, and shows certificates.
+// `nokv certs`: creates a CA and certificates in a folder, and shows certificates.
 
 #include "cmd/nokv/certs/pem_files.h"
 #include "cmd/nokv/command.h"
@@ -31,7 +31,7 @@ struct CertsFlags : CommonFlags {
   int days = kCertificateDays;
 };
 
-// "authority", "node" (by the default name), "server" or "client".
+// "CA", "node" (by the default name), "server" or "client".
 std::string_view CertificateKind(const tls::Description& certificate) {
   const std::vector<std::string>& names = certificate.identity.other_names;
   if (certificate.is_authority) return "authority";
@@ -197,7 +197,7 @@ absl::StatusOr<std::optional<tls::Description>> FindPredecessor(const std::strin
                   "choose another name");
 }
 
-// Fails if the authority that has signed `made` has expired, and warns if it expires first.
+// Fails if the CA that has signed `made` has expired, and warns if it expires first.
 absl::Status CheckAuthorityLasts(const tls::CertifiedKey& authority, const tls::Description& made) {
   ASSIGN_OR_RETURN(const std::vector<tls::Description> all,
                    tls::Describe(authority.cert_pem, "the CA"));

@@ -1,4 +1,4 @@
-// Tests the borders and the cases that tests/integration/tools/doctor_test.py can't cause
+// Tests the boundaries and the cases that tests/integration/tools/doctor_test.py can't cause
 // everywhere.
 #include "cmd/nokv/doctor/judge.h"
 

@@ -43,7 +43,7 @@ uint64_t ThreadsLeftForUser() {
   return limit - std::min(limit, used);
 }
 
-// The limit of a control group also counts its other processes, such as those of a container.
+// The limit of a cgroup also counts its other processes, such as those of a container.
 uint64_t ThreadsLeftInGroup() {
   const auto smallest = [groups = ControlGroups::OfThisProcess()](const char* file) {
     return groups.Limit(

@@ -12,7 +12,7 @@
 
 namespace nokv::cli {
 
-// Returns one line with the TLS mode, and whether checking is on.
+// Returns one line with the TLS mode, and whether authentication is enabled.
 std::string SecurityText(const pd::v1::StatusResponse& status,
                          const pd::v1::MembersResponse& members);
 

@@ -1,4 +1,4 @@
-// `nokv auth`: turns the checking of users on and off.
+// `nokv auth`: enables and disables authentication.
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/users/user_command.h"
 #include "engine/vfs/file_system.h"

@@ -20,7 +20,7 @@
 namespace nokv::cli {
 namespace {
 
-// Redis clients that name no user sign in as this one. It exists even if it is not stored.
+// Redis clients that name no user authenticate as this one. It exists even if it is not stored.
 constexpr std::string_view kRedisDefaultUser = "default";
 
 nlohmann::ordered_json UserJson(const UserFlags& flags, const users::User& user) {

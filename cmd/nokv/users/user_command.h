@@ -22,7 +22,7 @@ struct UserFlags : CommonFlags {
   std::string pd_address;
   std::string config;
   std::string scope = "host";
-  std::string timeout = "10s";  // A first sign-in waits for a slow hash.
+  std::string timeout = "10s";  // A first authentication waits for a slow hash.
 
   // The name and the prefix are as they were typed.
   std::string name;
@@ -56,7 +56,7 @@ absl::Status WithClusterUsers(const UserFlags& flags, const UsersAction& act);
 void PrintWithNotes(const UserFlags& flags, std::string_view text, nlohmann::ordered_json result,
                     const Notes& notes);
 
-// The note for a database with checking on, if HasAdministratorWithPassword() is false.
+// The note for a database with authentication enabled, if HasAdministratorWithPassword() is false.
 inline constexpr std::string_view kOnlyCertificatesNote =
     "no administrator has a password, so only a certificate (`nokv certs client`) authenticates as "
     "one; `nokv user passwd` sets a password";

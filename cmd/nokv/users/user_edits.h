@@ -15,7 +15,7 @@ namespace nokv::cli {
 // Sentences that tell the operator of a consequence that may come as a surprise.
 using Notes = std::vector<std::string>;
 
-// InvalidArgument if a user with this name could not sign in.
+// InvalidArgument if a user with this name could not authenticate.
 absl::Status CheckNewUserName(std::string_view name);
 
 // Merges the rights into the user's grant for the same prefix. Grants stay sorted by prefix.

@@ -1,6 +1,6 @@
 {{/*
-The pod of the CronJob and of the toolbox, without its command. It signs in as the administrator, so
-it gets the authority, but not the nodes' key.
+The pod of the CronJob and of the toolbox, without its command. It authenticates as the administrator, so
+it gets the CA, but not the nodes' key.
 */}}
 {{- define "nokv.backupPod" -}}
 {{- $tls := .Values.tls.secret -}}

@@ -17,10 +17,10 @@
 {{- fail "tls.caKey needs the object that has this key: set tls.caSecret or tls.caConfigMap" }}
 {{- end }}
 {{- if and .auth.monitoringSecret (not .auth.adminSecret) }}
-{{- fail "auth.monitoringSecret has no effect while nobody is checked: set auth.adminSecret too" }}
+{{- fail "auth.monitoringSecret has no effect without authentication: set auth.adminSecret too" }}
 {{- end }}
 {{- if and .monitoring.podMonitor .auth.adminSecret (not .auth.monitoringSecret) }}
-{{- fail "Prometheus must sign in: set auth.monitoringSecret" }}
+{{- fail "Prometheus must authenticate: set auth.monitoringSecret" }}
 {{- end }}
 {{- if and .auth.adminSecret .gateway.passwordSecret }}
 {{- fail "gateway.passwordSecret would open all keys beside the users of auth.adminSecret: remove one of them" }}

@@ -24,7 +24,7 @@ spec:
             - --advertise-addr=$(POD_IP):6380
             - --pd-addr={{ include "nokv.pds" . }}
             - --metrics-addr=0.0.0.0:9100
-            {{- /* With users, the gateway lets nobody in until checking is on. */}}
+            {{- /* With users, the gateway lets nobody in until authentication is enabled. */}}
             {{- if .Values.gateway.passwordSecret }}
             - --requirepass-file=/etc/nokv/password/password
             {{- else if not .Values.auth.adminSecret }}

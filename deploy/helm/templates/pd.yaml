@@ -17,7 +17,7 @@ spec:
             - --workdir=/var/lib/nokv/pd
             - --addr=0.0.0.0:2379
             - --advertise-addr=$(POD_NAME).{{ include "nokv.peers" . }}:2379
-            {{- /* The first member founds a cluster only if all others answer that they have none. */}}
+            {{- /* The first member bootstraps a cluster only if all others answer that they have none. */}}
             - --join={{ include "nokv.pds" . }}
             - --metrics-addr=0.0.0.0:9100
             {{- with .Values.expectClusterId }}

@@ -1,6 +1,6 @@
 {{- if .Values.auth.adminSecret }}
 {{- $secrets := dict "admin" .Values.auth.adminSecret "monitoring" .Values.auth.monitoringSecret }}
-# Adds the users and turns checking on, with a node's certificate. Each step can be repeated.
+# Adds the users and enables authentication, with a node's certificate. Each step can be repeated.
 apiVersion: batch/v1
 kind: Job
 metadata:

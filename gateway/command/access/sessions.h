@@ -1,4 +1,5 @@
-// Decides which user a client is, when it connects, when it signs in, and when the users change.
+// Decides which user a client is, when it connects, when it authenticates, and when the users
+// change.
 //
 // `--requirepass` is this gateway's own password of the user `default`, and cancels its `nopass`.
 //
@@ -52,11 +53,11 @@ void UseUsers(Host& host, std::shared_ptr<const users::UserSet> users);
 // for. Call this after an EXEC with older permissions, which may have subscribed since UseUsers().
 void RecheckListener(Host& host, Session& session);
 
-// Returns a session that has only the sign-in of `session`.
+// Returns a session that has only the authentication of `session`.
 std::unique_ptr<Session> CopyAuth(const Session& session);
 
-// Renews the copied sign-in of a client that has left the event loop with SYNC. `before` has the
-// users of the last call. Returns false if the client may not read the rest of its file.
+// Renews the copied authentication of a client that has left the event loop with SYNC. `before` has
+// the users of the last call. Returns false if the client may not read the rest of its file.
 bool MayContinueSync(Host& host, Session& verifier, const users::UserSet* before);
 
 }  // namespace nokv::command

@@ -71,8 +71,8 @@ absl::StatusOr<uint64_t> StreamBytes(Call& call, const backend::Object& object, 
   return sample.Extrapolate(stream.state().size);
 }
 
-// Extrapolates from the first pieces, so the zeros that a sparse bitmap doesn't store don't count.
-absl::StatusOr<uint64_t> PiecesBytes(Call& call, const backend::Object& object, uint64_t samples) {
+// Extrapolates from the first chunks, so the zeros that a sparse bitmap doesn't store don't count.
+absl::StatusOr<uint64_t> ChunksBytes(Call& call, const backend::Object& object, uint64_t samples) {
   const types::String text(call.keyspace, call.database, call.arguments[2], &object);
   Sample sample;
   uint64_t end = text.size();  // Of the sampled bytes.
@@ -86,7 +86,7 @@ absl::StatusOr<uint64_t> PiecesBytes(Call& call, const backend::Object& object, 
 
 // Estimates the size of a large value's records.
 absl::StatusOr<uint64_t> RecordBytes(Call& call, const backend::Object& object, uint64_t samples) {
-  if (object.type == backend::ObjectType::kString) return PiecesBytes(call, object, samples);
+  if (object.type == backend::ObjectType::kString) return ChunksBytes(call, object, samples);
   if (object.type == backend::ObjectType::kList) return ListBytes(call, object, samples);
   if (object.type == backend::ObjectType::kStream) return StreamBytes(call, object, samples);
   Sample sample;

@@ -1,4 +1,4 @@
-// The handlers of the commands with which clients find gateways. They only show what the roster
+// The handlers of the commands with which clients find gateways. They only show what the membership
 // has decided (host/gateway_membership.h).
 //
 // Thread-safety: as Call.

@@ -1,4 +1,4 @@
-// The users as this gateway knows them, and its records of their sign-ins and commands.
+// The users as this gateway knows them, and its records of their authentications and commands.
 //
 // Thread-safety: none; the event loop's thread owns it.
 #pragma once
@@ -48,7 +48,7 @@ struct Access {
 
   // Null until a gateway of a cluster has reached PD.
   std::shared_ptr<const users::UserSet> user_set = std::make_shared<users::UserSet>();
-  std::map<std::string, Compiled, std::less<>> compiled;  // For the users that have signed in.
+  std::map<std::string, Compiled, std::less<>> compiled;  // For the users that have authenticated.
   std::deque<HeldClient> held;                            // These clients wait for `user_set`.
 
   acl::DenialLog denials;

@@ -73,7 +73,7 @@ struct SlotRange {
 struct Shard {
   SlotRange slots;
   GatewayCard gateway;
-  uint64_t since_version = 0;  // The roster's version when this address got slots. Unique.
+  uint64_t since_version = 0;  // The membership's version when this address got slots. Unique.
 };
 
 class GatewayMembership {

@@ -10,7 +10,7 @@
 namespace nokv::command {
 
 struct MemoryLimits {
-  // The bytes of a string that a command may read at once, and the table of LCS. A string in pieces
+  // The bytes of a string that a command may read at once, and the table of LCS. A string in chunks
   // can still grow to kStringBytesMax, because its changes need little memory.
   size_t read_string_bytes_max = kStringBytesMax;
 

@@ -196,7 +196,7 @@ class PatternValues {
   std::string_view suffix_;
   std::optional<std::string_view> field_;
   std::string key_;
-  size_t kept_bytes_ = 0;  // Of strings that were joined from their pieces.
+  size_t kept_bytes_ = 0;  // Of strings that were joined from their chunks.
 };
 
 struct Weighed {

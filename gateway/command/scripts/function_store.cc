@@ -23,7 +23,7 @@ script::LoadedFunctions& RealFunctionsOf(Host& host) {
   return *host.scripting.functions;
 }
 
-// Returns the version of the libraries in the keyspace; empty if there are none. In a trial run the
+// Returns the version of the libraries in the keyspace; empty if there are none. In a dry run the
 // key may only seem absent. The best guess is then that the libraries haven't changed.
 absl::StatusOr<std::string_view> ReadFunctionVersion(Call& call) {
   ASSIGN_OR_RETURN(const backend::Object* found,

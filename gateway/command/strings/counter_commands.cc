@@ -31,7 +31,7 @@ absl::Status AddToCounter(Call& call, int64_t delta) {
   if (!call.is_executed) {
     ASSIGN_OR_RETURN(const std::optional<backend::AddOutcome> outcome,
                      call.keyspace.Add(call.database, key, delta));
-    // A store takes a string in pieces for another type, so look at the object in that case.
+    // A store takes a string in chunks for another type, so look at the object in that case.
     if (outcome && *outcome != backend::AddOutcome(backend::AddRefusal::kWrongType)) {
       AnswerSum(call, *outcome);
       return absl::OkStatus();

@@ -1,4 +1,4 @@
-// Tests strings that are stored in pieces.
+// Tests strings that are stored in chunks.
 #include "engine/base/random.h"
 #include "gateway/command/test_client.h"
 #include "gateway/types/test_replies.h"
@@ -12,7 +12,7 @@ namespace {
 
 using types::Bulk;
 
-// Returns a command for strings of about 40 kB. Most offsets are near the border of two pieces.
+// Returns a command for strings of about 40 kB. Most offsets are near the boundary of two chunks.
 std::vector<std::string> RandomCommand(Random& random) {
   const auto pick = [&](const std::vector<std::string>& words) {
     return words[random.Uniform(words.size())];

@@ -16,7 +16,7 @@ namespace nokv::server {
 bool IsOutsider(const ServerOptions& options, std::string_view address, const Arrival& arrival);
 
 // Returns the error reply for an outsider, or an empty text if these users protect the port.
-// `known` must be the set with which sessions sign in. It is null until the users are known.
+// `known` must be the set with which sessions authenticate. It is null until the users are known.
 std::string_view RefusalOfOutsiders(const users::UserSet* known);
 
 // Sends an error reply if the socket takes it at once. The caller then closes the socket.

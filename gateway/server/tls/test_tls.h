@@ -29,7 +29,7 @@ class TestCa {
     return Of(*tls::IssueClientCertificate(own_, name, validity_));
   }
 
-  // Trusts this authority, but has a certificate of `other`.
+  // Trusts this CA, but has a certificate of `other`.
   Certificates Stranger(const TestCa& other) const {
     const tls::CertifiedKey key = *tls::IssueClientCertificate(other.own_, "eve", validity_);
     return *tls::Certificates::FromPem(

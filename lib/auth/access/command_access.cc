@@ -27,7 +27,7 @@ absl::Status CheckAnyUse(const Caller& caller, std::string_view key) {
 
 // The store tells whether a bound lies in its region. So even the bounds of an empty range must be
 // the caller's, and none may lie among the system's keys. Otherwise a search with such ranges would
-// find the borders.
+// find the boundaries.
 absl::Status CheckRange(const Caller& caller, std::string_view start, std::string_view end) {
   RETURN_IF_ERROR(caller.CheckRead(start, end));
   if (end > kFirstSystemKey) return NotForUsers(caller, kReadSystemKeys);

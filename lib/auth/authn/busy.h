@@ -1,5 +1,6 @@
-// The error for a sign-in that finds no room to wait for its hash. Clients must tell it from other
-// errors of its code, because only this one is passing. Its first words are part of the protocol.
+// The error for an authentication that finds no room to wait for its hash. Clients must tell it
+// from other errors of its code, because only this one is passing. Its first words are part of the
+// protocol.
 //
 // Thread-safety: pure functions.
 #pragma once

@@ -34,8 +34,8 @@ absl::StatusOr<Caller> ByCertificate(const Guard& guard, const Presented& presen
       Quoted(name)));
 }
 
-// Checks a password that doesn't count yet. So the log tells of clients that checking would lock
-// out, and the others need not wait when it begins.
+// Checks a password that doesn't count yet. So the log tells of clients that authentication would
+// lock out, and the others need not wait when it begins.
 void CheckInAdvance(const Guard& guard, const Presented& presented, const UserSet& users) {
   const std::shared_ptr<const Account> account = users.Find(presented.name);
   if (!presented.password ||
@@ -64,7 +64,8 @@ std::optional<absl::StatusOr<Caller>> Guard::Identify(const Presented& presented
                        certificates->IsNode(*presented.certificate);
   const std::shared_ptr<const UserSet> users = directory.Current();
   if (users == nullptr) {
-    // Checking begins only when all processes require TLS, so the others need not wait for PD.
+    // Authentication begins only when all processes require TLS, so the others need not wait for
+    // PD.
     if (!requires_tls) return Caller::Unchecked(true);
     if (is_node && !presented.password) return Caller::Node();
     return UnavailableError("the server has not got the users from PD yet; try again");

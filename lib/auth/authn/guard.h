@@ -35,7 +35,7 @@ struct Guard {
   std::optional<absl::StatusOr<Caller>> Identify(const Presented& presented) const;
 
   // Hashes the password. Calls `done` inside this call or later on another thread, with
-  // ResourceExhausted if too many sign-ins wait.
+  // ResourceExhausted if too many authentications wait.
   void Prepare(const Presented& presented, std::function<void(absl::Status)> done) const;
 
   std::shared_ptr<tls::Certificates> certificates;  // Null without TLS.

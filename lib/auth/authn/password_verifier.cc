@@ -10,7 +10,8 @@ namespace {
 
 constexpr size_t kOtherHashesMax = 4096;
 
-// Guessing at an unknown name, or at a user that can't sign in, must look like a wrong password.
+// Guessing at an unknown name, or at a user that can't authenticate, must look like a wrong
+// password.
 bool CanAuthenticate(const User* user) {
   return user != nullptr && user->is_enabled && !user->passwords.hashes.empty();
 }

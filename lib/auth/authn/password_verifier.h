@@ -2,8 +2,8 @@
 //
 // Slow hashes run on the executor, one at a time, and their results are remembered. So only a
 // password's first use in a process waits. Waiting attempts are in *lanes*, one for each host and
-// user, which take turns. So a stream of wrong passwords delays the first sign-in of another user,
-// or of another host, by one hash.
+// user, which take turns. So a stream of wrong passwords delays the first authentication of another
+// user, or of another host, by one hash.
 //
 // Thread-safety: safe. The executor must have finished its tasks before the destructor runs.
 #pragma once

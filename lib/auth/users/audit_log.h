@@ -1,4 +1,4 @@
-// Logs sign-ins that fail and administrative actions, with the user and the address.
+// Logs authentications that fail and administrative actions, with the user and the address.
 //
 // Anybody can cause failures, so at most kFailuresLoggedMax are logged in ten seconds. The next
 // line tells how many were left out. Actions are always logged.

@@ -1,6 +1,6 @@
 // The caller of a gRPC call or an HTTP request, and its permissions at one moment.
 //
-// A failed check returns Unauthenticated if the caller has not signed in, and otherwise
+// A failed check returns Unauthenticated if the caller has not authenticated, and otherwise
 // PermissionDenied. The message names only keys that the caller has sent.
 //
 // Thread-safety: a constant value.
@@ -16,10 +16,10 @@
 
 namespace nokv::users {
 
-// The callers that a door admits.
+// The callers that an endpoint admits.
 enum class Access : uint8_t {
   kAnybody,
-  kUsers,  // Also administrators and nodes. The door then checks each key.
+  kUsers,  // Also administrators and nodes. The endpoint then checks each key.
   kAdministratorsAndNodes,
   kAdministrators,
   kNodes,
@@ -27,10 +27,10 @@ enum class Access : uint8_t {
 
 class Caller {
  public:
-  // A caller that has not signed in, while checking is on.
+  // A caller that has not authenticated, while authentication is enabled.
   Caller() = default;
 
-  // A caller while checking is off. It may do what an administrator may.
+  // A caller while authentication is disabled. It may do what an administrator may.
   static Caller Unchecked(bool is_node);
   static Caller Node();
   static Caller Of(std::shared_ptr<const Account> account);
@@ -49,7 +49,7 @@ class Caller {
 
   bool is_node() const { return is_node_; }
 
-  // Null unless a user has signed in.
+  // Null unless a user has authenticated.
   const Account* account() const { return account_.get(); }
 
   // `user "alice"`, `a node` or `anonymous`, for logs.

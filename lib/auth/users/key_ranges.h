@@ -24,12 +24,12 @@ class KeyRanges {
   // stands for the end of the clients' keys.
   bool Covers(std::string_view start, std::string_view end) const;
 
-  // The next functions hide the borders of regions, which are made from keys.
+  // The next functions hide the boundaries of regions, which are made from keys.
   //
-  // Look up the region of LookupKey(key), and pass its borders through HideStart() and HideEnd().
-  // The result contains `key`, has exactly the covered keys of the real region, and its borders
-  // tell nothing about other keys. A list of regions must leave out those for which IsHidden() is
-  // true. The others have no gaps between them.
+  // Look up the region of LookupKey(key), and pass its boundaries through HideStart() and
+  // HideEnd(). The result contains `key`, has exactly the covered keys of the real region, and its
+  // boundaries tell nothing about other keys. A list of regions must leave out those for which
+  // IsHidden() is true. The others have no gaps between them.
   std::string LookupKey(std::string_view key) const;
   std::string HideStart(std::string_view start) const;
   std::string HideEnd(std::string_view end) const;

@@ -35,7 +35,7 @@ struct HashCost {
 };
 
 // A user may have several passwords, so that clients can change theirs one at a time. They share
-// the salt, so a sign-in costs one hash.
+// the salt, so an authentication costs one hash.
 struct Passwords {
   HashCost cost = {};
   std::string salt = {};  // May be empty while there is no hash.
@@ -56,7 +56,7 @@ struct Grant {
 struct User {
   std::string name = {};
   bool is_enabled = true;
-  // Redis's `nopass`. It has no effect while checking is on.
+  // Redis's `nopass`. It has no effect while authentication is enabled.
   bool needs_no_password = false;
   // An administrator may use all keys, and manage the cluster and its users.
   bool is_administrator = false;

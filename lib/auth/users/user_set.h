@@ -1,6 +1,7 @@
 // All users of a database at one version, and the directory that has a process's newest set.
 //
-// Invariant: while checking is on, an enabled administrator exists. Only Closed() is an exception.
+// Invariant: while authentication is enabled, an enabled administrator exists. Only Closed() is an
+// exception.
 //
 // Thread-safety: a UserSet is constant. A Directory is safe.
 #pragma once
@@ -48,20 +49,22 @@ class UserSet {
  public:
   using Accounts = std::map<std::string, std::shared_ptr<const Account>, std::less<>>;
 
-  // No users, and checking is off. The version is 0.
+  // No users, and authentication is disabled. The version is 0.
   UserSet() = default;
 
-  // Checking is on, and nobody can sign in. For a process that PD doesn't tell its users.
+  // Authentication is enabled, and nobody can authenticate. For a process that PD doesn't tell its
+  // users.
   static UserSet Closed();
 
   // Returns the set after the change, with the given version. InvalidArgument for a bad name or a
-  // user that is too large, ResourceExhausted for too many, FailedPrecondition if checking would be
-  // on without an administrator.
+  // user that is too large, ResourceExhausted for too many, FailedPrecondition if authentication
+  // would be on without an administrator.
   absl::StatusOr<UserSet> With(const Change& change, uint64_t version) const;
 
   uint64_t version() const { return version_; }
 
-  // True if callers must sign in, and have only their permissions. Redis's rules apply regardless.
+  // True if callers must authenticate, and have only their permissions. Redis's rules apply
+  // regardless.
   bool is_checking() const { return is_checking_; }
 
   // Null if there is no such user.

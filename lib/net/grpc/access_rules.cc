@@ -41,7 +41,7 @@ constexpr AccessRule kAccessRules[] = {
     {"nokv.relay.v1.Relay/Call", Access::kUsers},
 
     {"nokv.raft.v1.RaftTransport/Stream", Access::kNodes},
-    // An administrator may only ask for a comparison of replicas.
+    // An administrator may only ask for a consistency check.
     {"nokv.raft.v1.RegionCopies/Copy", Access::kAdministratorsAndNodes},
 
     {"nokv.pd.v1.Pd/Tso", Access::kUsers},

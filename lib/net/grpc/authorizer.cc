@@ -29,7 +29,7 @@ std::vector<std::string> PeerProperty(const grpc::AuthContext& context, const ch
   return values;
 }
 
-// gRPC reports only the first common name, but the authority may have checked another one. The
+// gRPC reports only the first common name, but the CA may have checked another one. The
 // subject has the syntax of RFC 2253.
 bool HasSeveralCommonNames(const grpc::AuthContext& peer) {
   int count = 0;

@@ -66,7 +66,8 @@ class Authorizer {
   // Admits everybody, as a node.
   Authorizer() = default;
 
-  // If `guard` is null, the gate admits everybody. Otherwise the guard must outlive all passes.
+  // If `guard` is null, the authorizer admits everybody. Otherwise the guard must outlive all
+  // passes.
   explicit Authorizer(const users::Guard* guard) : guard_(guard) {}
 
   // `method` is a constant such as "nokv.pd.v1.Pd/Tso". Calls `done` inside this call, or later as

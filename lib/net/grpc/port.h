@@ -26,8 +26,8 @@ namespace nokv::net {
 class Port {
  public:
   // Configures everything but the services. If `guard` has certificates, the port takes TLS and
-  // plain text, and the Gate refuses calls in plain text where TLS is required. So their clients
-  // learn the reason. `guard` may be null. AlreadyExists if the address is used.
+  // plain text, and the Authorizer refuses calls in plain text where TLS is required. So their
+  // clients learn the reason. `guard` may be null. AlreadyExists if the address is used.
   static absl::StatusOr<std::unique_ptr<Port>> Open(grpc::ServerBuilder& builder,
                                                     const std::string& address,
                                                     const ListenOptions& options,

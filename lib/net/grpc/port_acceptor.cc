@@ -148,7 +148,7 @@ void PortAcceptor::Accept(const Descriptor& listener) {
   }
 }
 
-// Leaves the arrival without a socket if the lobby is done with it.
+// Leaves the arrival without a socket if the acceptor is done with it.
 void PortAcceptor::Read(Arrival& arrival) {
   char buffer[4'096];
   const ssize_t size = recv(arrival.socket.number(), buffer, sizeof(buffer), 0);

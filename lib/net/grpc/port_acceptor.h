@@ -5,12 +5,12 @@
 //
 // The first message is a TLS record, or HTTP/2's preface and its first frame. gRPC doesn't tell
 // when a handshake has ended. But a server writes nothing between its answer to the first record
-// and that end, so the lobby watches the number of bytes that were written to the socket.
+// and that end, so the acceptor watches the number of bytes that were written to the socket.
 //
 // Both stages have a limit. Above it, the oldest connection is dropped. gRPC's connections have a
 // limit too. Above it, new ones are closed.
 //
-// Thread-safety: none. The lobby has a thread of its own, which calls `hand_over`.
+// Thread-safety: none. The acceptor has a thread of its own, which calls `hand_over`.
 #pragma once
 
 #include "lib/net/grpc/connection_limit.h"

@@ -29,7 +29,7 @@ using Catch::Contains;
 
 tls::Validity OneDay() { return tls::ValidFor(SystemClock(), absl::Hours(24)); }
 
-// A node's certificate from an authority of its own.
+// A node's certificate from a CA of its own.
 tls::PemTexts NewNode() {
   const tls::CertifiedKey authority = *tls::CreateCa(OneDay());
   const tls::CertifiedKey node = *tls::IssueNodeCertificate(authority, {}, OneDay());

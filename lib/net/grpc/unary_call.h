@@ -6,9 +6,9 @@
 //   loop, queue      which serve it,
 //   calls_under_way  an atomic counter,
 //   CheckRoom()      OK, or why one more call can't be accepted,
-//   gate             a Gate, which admits each call before its handler runs.
+//   authorizer       an Authorizer, which admits each call before its handler runs.
 // These are optional:
-//   auth_slots         a AuthSlots. Without it, calls that sign in may use all of the room.
+//   auth_slots       AuthSlots. Without them, calls that authenticate may use all of the room.
 //   user_calls       a UserRoom. Without it, ordinary users may use all of the room.
 //   Refusal(status)  returns the answer to a call that is not admitted: a status or a response.
 //

@@ -117,7 +117,7 @@ absl::StatusOr<CertifiedKey> Issue(const CertifiedKey& authority, Request reques
   ASSIGN_OR_RETURN(const CertificateList candidates,
                    ParseCertificates(authority.cert_pem, "the CA's certificate file"));
   ASSIGN_OR_RETURN(const OwnedKey key, ParseKey(authority.key_pem, "the CA's key file"));
-  // While an authority is replaced, its file has the old and the new certificate.
+  // While a CA is replaced, its file has the old and the new certificate.
   const auto issuer = std::find_if(candidates.begin(), candidates.end(), [&](const auto& each) {
     return X509_check_private_key(each.get(), key.get()) == 1 && X509_check_ca(each.get()) != 0;
   });

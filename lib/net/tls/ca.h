@@ -1,10 +1,10 @@
-// Creates an authority, and certificates for nodes and clients, in memory. Keys are EC P-256.
+// Creates a CA, and certificates for nodes and clients, in memory. Keys are EC P-256.
 //
 //   const Validity validity = ValidFor(SystemClock(), absl::Hours(24));
-//   auto authority = CreateCa(validity);
-//   auto node = IssueNodeCertificate(*authority, {"db1.example.com"}, validity);
+//   auto ca = CreateCa(validity);
+//   auto node = IssueNodeCertificate(*ca, {"db1.example.com"}, validity);
 //   auto certificates = Certificates::FromPem(
-//       {.ca = authority->cert_pem, .cert = node->cert_pem, .key = node->key_pem}, SystemClock());
+//       {.ca = ca->cert_pem, .cert = node->cert_pem, .key = node->key_pem}, SystemClock());
 //
 // Thread-safety: safe.
 #pragma once
@@ -33,7 +33,7 @@ struct Validity {
 // Ends after `duration`. It has begun an hour ago, so that machines with slow clocks accept it.
 Validity ValidFor(Clock& clock, absl::Duration duration);
 
-// Each authority gets another name, so that messages can tell an old one from its successor.
+// Each CA gets another name, so that messages can tell an old one from its successor.
 absl::StatusOr<CertifiedKey> CreateCa(const Validity& validity);
 
 // The certificate has the common name kNodeName, and is valid for servers and clients. It names

@@ -125,7 +125,7 @@ class MaterialBuilder {
     ASSIGN_OR_RETURN(parsed_.authorities, ParseCertificates(text, ca_source_));
     bool has_authority = false;
     for (const OwnedCertificate& each : parsed_.authorities) {
-      // A server's certificate that has signed itself is its own authority.
+      // A server's certificate that has signed itself is its own CA.
       if (X509_check_ca(each.get()) == 0 && X509_self_signed(each.get(), 0) != 1) continue;
       has_authority = true;
       if (ExpiryMillis(*each) > material_.authority_expiry_ms) TakeAuthorityDates(*each);
@@ -207,8 +207,8 @@ class MaterialBuilder {
     return absl::OkStatus();
   }
 
-  // Only a node's certificate must be signed by one of the authorities. Others may be signed by an
-  // authority that only their peers trust.
+  // Only a node's certificate must be signed by one of the CAs. Others may be signed by a
+  // CA that only their peers trust.
   absl::Status FindAuthority() {
     if (parsed_.authorities.empty()) return absl::OkStatus();
     const Owned<X509_STORE, X509_STORE_free> trusted(X509_STORE_new());
@@ -249,7 +249,7 @@ class MaterialBuilder {
       if (ExpiryMillis(*intermediate) < material_.authority_expiry_ms) {
         TakeAuthorityDates(*intermediate);
       }
-      // They are in the authority file then. Peers that have only the root need them.
+      // They are in the CA file then. Peers that have only the root need them.
       if (lacks_intermediates && X509_up_ref(intermediate) == 1) {
         parsed_.chain.emplace_back(intermediate);
       }

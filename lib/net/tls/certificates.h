@@ -1,8 +1,8 @@
-// The authorities, the certificate and the key of a process, loaded from PEM files.
+// The CAs, the certificate and the key of a process, loaded from PEM files.
 //
 // Reload() takes new files only if they fit together. So a process keeps working while somebody
 // replaces its certificate and its key one after the other. A node's certificate must be signed by
-// one of the authorities, and only another node's certificate can replace it.
+// one of the CAs, and only another node's certificate can replace it.
 //
 // Thread-safety: safe. Material is constant.
 #pragma once
@@ -34,7 +34,7 @@ enum class Mode : uint8_t {
 inline constexpr std::string_view kNodeName = "nokv-node";
 
 struct Settings {
-  // One or more authorities. If it is empty, a client trusts those of the system, and a server
+  // One or more CAs. If it is empty, a client trusts those of the system, and a server
   // asks for no certificates.
   std::string ca_file = {};
   std::string cert_file = {};  // The certificate, then its chain. Optional for a client.
@@ -58,7 +58,7 @@ struct PemTexts {
   bool operator==(const PemTexts&) const = default;
 };
 
-// The names in a certificate that an authority has confirmed.
+// The names in a certificate that a CA has confirmed.
 struct Identity {
   std::string common_name = {};               // A user's certificate has the user's name here.
   std::vector<std::string> other_names = {};  // DNS and URI names.
@@ -72,7 +72,7 @@ struct Material {
   std::string key_pem = {};
   Identity identity = {};
   uint64_t certificate_expiry_ms = 0;  // The earliest of the chain. 0 without a certificate.
-  uint64_t authority_expiry_ms = 0;    // Of the authority that has signed it, or else the latest.
+  uint64_t authority_expiry_ms = 0;    // Of the CA that has signed it, or else the latest.
   uint64_t certificate_start_ms = 0;   // When these two certificates became valid.
   uint64_t authority_start_ms = 0;
   // For Stream. A server asks for a client's certificate, but doesn't demand one.

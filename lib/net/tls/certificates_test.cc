@@ -124,7 +124,7 @@ TEST_CASE("files that don't fit are named with the cause", "[tls]") {
   CHECK_THAT(folder.Error(), Contains("node.pem is not yet valid"));
   use(TestCa().Node());
   CHECK_THAT(folder.Error(), Contains("unknown CA \"CN=NoKV authority"));
-  use(TestCa().Client());  // Only the server must know its authority.
+  use(TestCa().Client());  // Only the server must know its CA.
   REQUIRE_OK(folder.Load().status());
   folder.settings.is_server = true;
   CHECK_THAT(folder.Error(), Contains("serverAuth"));

@@ -5,7 +5,7 @@
 namespace nokv::tls {
 namespace {
 
-// AES-128 is the fastest of these on processors with instructions for it.
+// AES-128 is the fastest of these on CPUs with instructions for it.
 constexpr const char* kCiphersOfTls13 =
     "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
 constexpr const char* kCiphersOfTls12 = "ECDHE+AES128+AESGCM:ECDHE+AESGCM:ECDHE+CHACHA20";
@@ -71,7 +71,7 @@ bool SetProtocol(SSL_CTX* context) {
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET |
                                    SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
   // A resumed session would skip the check of the certificate, which may have expired since, or
-  // whose authority may have been removed.
+  // whose CA may have been removed.
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_max_cert_list(context, kPeerChainBytesMax);
@@ -90,10 +90,10 @@ bool SetOwnCertificate(SSL_CTX* context, const ParsedFiles& files) {
   return SSL_CTX_use_PrivateKey(context, files.key.get()) == 1;
 }
 
-// A server doesn't send the names of its authorities. A client with a certificate of another one
-// would then show none, and would not learn why it is not signed in.
+// A server doesn't send the names of its CAs. A client with a certificate of another one
+// would then show none, and would not learn why it is not authenticated.
 bool SetAuthorities(SSL_CTX* context, const CertificateList& authorities, Side side) {
-  // A server never trusts the system's authorities: anybody can get a certificate from them.
+  // A server never trusts the system's CAs: anybody can get a certificate from them.
   if (authorities.empty() && side == Side::kServer) return true;
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NoteRefusal);
   if (authorities.empty()) return SSL_CTX_set_default_verify_paths(context) == 1;

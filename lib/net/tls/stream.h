@@ -1,7 +1,7 @@
 // One TLS connection as a filter between bytes on the wire and plain text. It does no I/O, so an
 // event loop can use any socket calls with it.
 //
-// Errors name the cause: an expired certificate, an unknown authority, a wrong host name. After an
+// Errors name the cause: an expired certificate, an unknown CA, a wrong host name. After an
 // error, send the remaining `wire` bytes, which tell the peer the reason, and close the socket.
 // All errors of a connection are Unauthenticated, and later calls repeat the first one. A stream
 // stays valid when its Material is destroyed.

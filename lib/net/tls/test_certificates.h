@@ -40,11 +40,11 @@ struct TestCa {
     return ValueOf(IssueClientCertificate(own, "alice", validity));
   }
 
-  // The result trusts this authority, and shows `shown`.
+  // The result trusts this CA, and shows `shown`.
   std::shared_ptr<const Material> Trusting(const CertifiedKey& shown,
                                            Clock& clock = SystemClock()) const {
     const PemTexts texts = {.ca = own.cert_pem, .cert = shown.cert_pem, .key = shown.key_pem};
-    // No name is a node's, so `shown` may come from another authority.
+    // No name is a node's, so `shown` may come from another CA.
     return ValueOf(Certificates::FromPem(texts, clock, {.node_names = {}}))->Current();
   }
 

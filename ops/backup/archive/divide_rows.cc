@@ -128,7 +128,7 @@ class PageBuilder {
   std::vector<PartRef> pages_ ABSL_GUARDED_BY(mutex_);
 };
 
-// Builds the parts from the first border in one span to the first border after it.
+// Builds the parts from the first boundary in one span to the first boundary after it.
 class SpanScanner {
  public:
   SpanScanner(const DivisionPlan& plan, size_t span, PageBuilder& pages, BackgroundJob& tasks,

@@ -1,8 +1,8 @@
 // Divides the rows of a source into parts and pages, and stores them.
 //
-// Several scanners take spans in turn. Each skips to the first border in its span. If there is
-// one, it reads on to the first border after the span. So the parts don't depend on the spans or on
-// the scanners. Other tasks compress and sync the files meanwhile.
+// Several scanners take spans in turn. Each skips to the first boundary in its span. If there is
+// one, it reads on to the first boundary after the span. So the parts don't depend on the spans or
+// on the scanners. Other tasks compress and sync the files meanwhile.
 //
 // Thread-safety: none. The call blocks.
 #pragma once

@@ -1,7 +1,7 @@
 // Decides where parts and pages begin. Each test looks at one row only. So equal data gets equal
-// parts, wherever a scan begins, and a change moves no border elsewhere.
+// parts, wherever a scan begins, and a change moves no boundary elsewhere.
 //
-// Any borders can be read. But if these functions change, the next backup stores all data again.
+// Any boundaries can be read. But if these functions change, the next backup stores all data again.
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -25,8 +25,8 @@ inline constexpr uint64_t kPartsPerPage = 32;
 // above. Small parts make the next backup small, and large ones need fewer files.
 uint64_t PartBytesFor(uint64_t data_bytes);
 
-// True once in about `part_bytes` of rows. Only the magnitude of the row's size counts, so a border
-// rarely moves when its value changes.
+// True once in about `part_bytes` of rows. Only the magnitude of the row's size counts, so a
+// boundary rarely moves when its value changes.
 bool BeginsPart(const Row& row, uint64_t part_bytes);
 
 // True for the first key of one in kPartsPerPage parts.

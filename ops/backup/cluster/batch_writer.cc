@@ -120,8 +120,8 @@ absl::Status BatchWriter::Flush() {
   return absl::OkStatus();
 }
 
-// If the client doesn't know a border yet, the commit across it takes two phases. After that, the
-// client knows the border.
+// If the client doesn't know a boundary yet, the commit across it takes two phases. After that, the
+// client knows the boundary.
 void BatchWriter::Start(uint64_t batch, std::vector<Mutation> mutations,
                         const std::optional<Stopwatch>& trouble) {
   std::vector<std::string_view> keys;

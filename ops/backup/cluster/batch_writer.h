@@ -1,5 +1,5 @@
-// Writes rows to a closed cluster with many commits in flight. Each commit has the keys of one
-// region and fits into one request, so it needs one phase and leaves no locks.
+// Writes rows to a cluster in restore mode with many commits in flight. Each commit has the keys of
+// one region and fits into one request, so it needs one phase and leaves no locks.
 //
 // A commit that fails is repeated with a new start timestamp. The commits are not blind: an attempt
 // that arrives late conflicts with its repetition, so it can't undo a later change of its keys.

@@ -111,7 +111,7 @@ absl::StatusOr<std::optional<pd::v1::Restore>> CheckTarget(const ClusterAccess& 
   return unfinished;
 }
 
-// The state with which a restore replaces an unfinished one. It inherits the kept borders.
+// The state with which a restore replaces an unfinished one. It inherits the pinned boundaries.
 RestoreState StateAfter(const pd::v1::Restore& replaced) {
   RestoreState state = DecodeRestoreState(replaced.progress())
                            .value_or(RestoreState{.phase = RestorePhase::kErasing});
@@ -157,7 +157,8 @@ class FencedRestore final : public ClusterRestore {
 
   absl::Status Copy(RowSource& source, Progress& progress) override {
     const ClusterCalls calls(access_, progress);
-    // Users come first. If checking locks the caller out, it learns this before the long part.
+    // Users come first. If authentication locks the caller out, it learns this before the long
+    // part.
     ASSIGN_OR_RETURN(users_, RestoreUsers(calls, source));
     if (state_.written.Missing({}).empty()) return absl::OkStatus();
     const RestoreFence fence(calls, id_);

@@ -31,7 +31,7 @@ struct RestoredUsers {
   uint64_t restored = 0;                     // The cluster has so many exactly as in the source.
   std::vector<std::string> kept_names = {};  // The cluster keeps other users with these names.
   bool is_checking = false;
-  std::string why_not_checking = {};  // PD's reason, if only the source has checking on.
+  std::string why_not_checking = {};  // PD's reason, if only the source has authentication enabled.
 };
 
 class ClusterRestore : public RowTarget {

@@ -98,7 +98,7 @@ class HeldSnapshot final : public ClusterSnapshot {
   }
 
  private:
-  // A store refuses reads below its GC limit. So a lost hold can't cause missing rows.
+  // A store refuses reads below its GC safe point. So a lost hold can't cause missing rows.
   absl::Status ScanStores(const KeyRange& range, RowVisitor visit) const {
     if (hold_->is_lost()) return LostHoldError();
     const absl::Status status = ScanPages(

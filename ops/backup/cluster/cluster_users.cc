@@ -112,8 +112,8 @@ absl::Status AuthRequiredError(const users::Change& saved, const absl::Status& r
       administrator == saved.users.end() ? "" : ", such as " + users::Quoted(administrator->name));
 }
 
-// Otherwise a small restore could open the cluster while some doors still admit everybody. A silent
-// store needs PD to open too.
+// Otherwise a small restore could open the cluster while some endpoints still admit everybody. A
+// silent store needs PD to open too.
 absl::Status AwaitUsersEverywhere(const ClusterCalls& calls, users::UserStore& user_store) {
   ASSIGN_OR_RETURN(const std::shared_ptr<const users::UserSet> all, user_store.Read());
   const uint64_t version = all->version();
@@ -146,7 +146,7 @@ absl::Status CheckIsAdministrator(const ClusterCalls& calls, std::string_view wo
   if (!users::IsRefusal(status)) return status;
   return PermissionDeniedError(
       "{} needs an administrator: {}\n"
-      "sign in as one with --user, or with its certificate; a node's certificate is not enough",
+      "authenticate with its password (--user) or certificate; a node's certificate is not enough",
       work, StdView(status.message()));
 }
 
@@ -168,7 +168,7 @@ absl::StatusOr<RestoredUsers> RestoreUsers(const ClusterCalls& calls, RowSource&
     status = TurnCheckingOn(store, result);
   }
   if (status.ok()) status = AwaitUsersEverywhere(calls, store);
-  // PD's own doors learn of a change a moment later too, so this comes after the wait.
+  // PD's own endpoints learn of a change a moment later too, so this comes after the wait.
   if (status.ok()) status = AskAsAdministrator(calls);
   if (users::IsRefusal(status)) return AuthRequiredError(saved, status);
   RETURN_IF_ERROR(status);

@@ -22,10 +22,10 @@ absl::Status CheckIsAdministrator(const ClusterCalls& calls, std::string_view wo
 // Returns the rows in order. A PD that is too old to know users has none.
 absl::StatusOr<std::vector<users::UserRow>> ReadUserRows(const ClusterCalls& calls);
 
-// Adds the source's users whose names the cluster lacks. Turns checking on if the source has it on
-// and PD allows it. Then waits until the stores know the users. Can be repeated.
+// Adds the source's users whose names the cluster lacks. Enables authentication if the source has
+// it on and PD allows it. Then waits until the stores know the users. Can be repeated.
 //
-// PermissionDenied if the caller is no administrator once checking is on.
+// PermissionDenied if the caller is no administrator once authentication is enabled.
 absl::StatusOr<RestoredUsers> RestoreUsers(const ClusterCalls& calls, RowSource& source);
 
 }  // namespace nokv::backup

@@ -38,7 +38,7 @@ RegionPlan PlanRegions(const std::vector<Span>& spans, const ClusterShape& shape
 
   RegionPlan plan;
   uint64_t before_bytes = 0;  // The size of all spans before this one.
-  uint64_t region_bytes = 0;  // The size of those since the last border.
+  uint64_t region_bytes = 0;  // The size of those since the last boundary.
   for (const Span& span : spans) {
     const bool is_full =
         region_bytes >= target_bytes ||

@@ -57,7 +57,7 @@ absl::Status ChangeBoundaries(const ClusterCalls& calls, std::deque<std::string>
       keys.push_back(std::move(key));
     }
     if (!must_pause) continue;
-    // Too many borders wait for splits that don't happen. AwaitSplits() tells the user.
+    // Too many boundaries wait for splits that don't happen. AwaitSplits() tells the user.
     if (absl::IsResourceExhausted(failure) && silence.time() >= kSplitSilenceMax) break;
     if (silence.time() >= kTroubleTimeMax) return LastingFailure(failure, silence.time());
     RETURN_IF_ERROR(calls.Pause());
@@ -65,7 +65,7 @@ absl::Status ChangeBoundaries(const ClusterCalls& calls, std::deque<std::string>
   return absl::OkStatus();
 }
 
-// Returns false if PD has stopped splitting before all keys are borders.
+// Returns false if PD has stopped splitting before all keys are boundaries.
 absl::StatusOr<bool> AwaitSplits(const ClusterCalls& calls, const std::deque<std::string>& keys) {
   std::set<std::string> missing(keys.begin(), keys.end());
   Stopwatch silence(calls.access().clock);

@@ -1,8 +1,8 @@
 // How far a restore is. PD stores this in `Restore.progress`, so that a later run can continue.
 //
-//   state   = version:u8 phase:u8 borders range*
+//   state   = version:u8 phase:u8 pinned range*
 //   version = 1
-//   borders = count:varint crc32c:u32*     of the keys of the borders that the restore has kept
+//   pinned  = count:varint crc32c:u32*     of the split keys that the restore has pinned
 //   range   = start end                    rows that are written; each key as size:varint bytes
 //
 // Thread-safety: values.

@@ -113,8 +113,8 @@ absl::StatusOr<std::optional<std::string>> RowCopy::CopyTurn(const KeyRange& lan
   return std::move(turn.end);
 }
 
-// A turn also ends with its region. A commit across a border that the client doesn't know yet would
-// take two phases.
+// A turn also ends with its region. A commit across a boundary that the client doesn't know yet
+// would take two phases.
 std::string RowCopy::TurnEnd(const KeyRange& lane) const {
   std::string end = lane.end;
   const std::vector<std::string>& boundaries = dependencies_.plan.boundaries;

@@ -1,4 +1,5 @@
-// Copies the rows of a source into a closed cluster, and saves in PD which ranges are written.
+// Copies the rows of a source into a cluster in restore mode, and saves in PD which ranges are
+// written.
 //
 // One thread reads the lanes in turns of about 1 MiB. The commits of many turns are in flight at a
 // time, so the stores of all lanes work, and they fill at the same rate.

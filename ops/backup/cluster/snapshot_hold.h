@@ -1,5 +1,5 @@
-// Keeps garbage collection from deleting the versions of one timestamp. The client's timer renews
-// the hold, so this goes on while the owner sleeps or waits for a disk.
+// A service safe point: keeps GC from deleting the versions of one timestamp. The client's timer
+// renews the hold, so this goes on while the owner sleeps or waits for a disk.
 //
 // Client::KeepSnapshot() is not enough for a backup: it doesn't tell whether the hold came in time.
 //

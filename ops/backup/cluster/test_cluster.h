@@ -1,4 +1,4 @@
-// A TestWorld whose PD can also close the cluster and keep borders, and sources of rows for it.
+// A TestWorld whose PD can also close the cluster and keep boundaries, and sources of rows for it.
 //
 // Thread-safety: none.
 #pragma once

@@ -118,7 +118,7 @@ class Planner {
   void AddLongObject(std::string_view key, const backend::Object& object) {
     const std::optional<backend::DecodedKey> name = backend::DecodeObjectKey(key);
     if (!name) return plan_.misfits.Add(kForeignKeys, key);
-    // Gateways read the libraries of functions only in one piece.
+    // Gateways read the libraries of functions only in one chunk.
     if (object.type != backend::ObjectType::kString || name->database == backend::kSystemDatabase) {
       return plan_.misfits.Add("values of more than 6 MiB that can't be split", name->key);
     }
@@ -127,9 +127,9 @@ class Planner {
                                    .part = Crc32c(key),
                                    .slot = backend::SlotOf(name->key),
                                    .database = static_cast<uint8_t>(name->database)};
-    while (plan_.pieces.contains(backend::RecordKey(collection, {}))) ++collection.part;
+    while (plan_.chunks.contains(backend::RecordKey(collection, {}))) ++collection.part;
     plan_.long_strings.emplace(key, collection);
-    AddPieces({.kind = Rewrite::Kind::kStringPieces,
+    AddChunks({.kind = Rewrite::Kind::kStringChunks,
                .start = backend::RecordKey(collection, {}),
                .end = backend::RecordsEnd(collection),
                .source = std::string(key)});
@@ -138,14 +138,14 @@ class Planner {
   void AddLongRecord(std::string_view key) {
     const backend::Collection collection = backend::CollectionOf(key);
     const std::string_view own_key = key.substr(backend::kRecordPrefixBytes);
-    plan_.getting_pieces.insert(collection);
-    AddPieces({.kind = Rewrite::Kind::kValuePieces,
-               .start = backend::RecordKey(collection, types::KeyOfValuePiece(own_key, 0)),
-               .end = backend::RecordKey(collection, types::KeyOfValuePiece(own_key, UINT32_MAX)),
+    plan_.getting_chunks.insert(collection);
+    AddChunks({.kind = Rewrite::Kind::kValueChunks,
+               .start = backend::RecordKey(collection, types::KeyOfValueChunk(own_key, 0)),
+               .end = backend::RecordKey(collection, types::KeyOfValueChunk(own_key, UINT32_MAX)),
                .source = std::string(key)});
   }
 
-  void AddPieces(const Rewrite& rewrite) { plan_.pieces[rewrite.start] = rewrite; }
+  void AddChunks(const Rewrite& rewrite) { plan_.chunks[rewrite.start] = rewrite; }
 
   DB& db_;
   const Snapshot& snapshot_;
@@ -161,9 +161,9 @@ std::optional<Rewrite> ClusterPlan::NextRewrite(std::string_view key) const {
       journals.begin(), journals.end(),
       [&](const JournaledSet& each) { return RewriteOfCounts(each).end <= key; });
   if (set != journals.end()) next = RewriteOfCounts(*set);
-  auto split = pieces.upper_bound(key);
-  if (split != pieces.begin() && std::prev(split)->second.end > key) --split;
-  if (split != pieces.end() && (!next || split->first < next->start)) next = split->second;
+  auto split = chunks.upper_bound(key);
+  if (split != chunks.begin() && std::prev(split)->second.end > key) --split;
+  if (split != chunks.end() && (!next || split->first < next->start)) next = split->second;
   return next;
 }
 

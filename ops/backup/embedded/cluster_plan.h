@@ -1,6 +1,6 @@
 // Finds the parts of an embedded database that a cluster must get in another form.
 //
-// A conversion changes rows in distant places: a long element gets pieces before its record, and
+// A conversion changes rows in distant places: a long element gets chunks before its record, and
 // its object gets a flag. Neither an object nor the engine knows the sizes of the records. So the
 // whole database is read once before its first row is passed on.
 //
@@ -32,8 +32,8 @@ namespace nokv::backup {
 struct Rewrite {
   enum class Kind : uint8_t {
     kCounts,        // The counts and the journal of a sorted set at or shortly after `source`.
-    kValuePieces,   // The pieces of the record at `source`.
-    kStringPieces,  // The pieces of the string at `source`.
+    kValueChunks,   // The chunks of the record at `source`.
+    kStringChunks,  // The chunks of the string at `source`.
   };
 
   Kind kind = Kind::kCounts;
@@ -54,9 +54,9 @@ struct ClusterPlan {
   std::optional<Rewrite> NextRewrite(std::string_view key) const;
 
   std::vector<Span> spans = {};
-  std::map<std::string, Rewrite, std::less<>> pieces = {};  // By their starts.
+  std::map<std::string, Rewrite, std::less<>> chunks = {};  // By their starts.
   std::deque<JournaledSet> journals = {};                   // Sorted by their prefixes.
-  absl::flat_hash_set<backend::Collection> getting_pieces = {};
+  absl::flat_hash_set<backend::Collection> getting_chunks = {};
   std::map<std::string, backend::Collection, std::less<>> long_strings = {};  // By encoded keys.
   Misfits misfits = {};
 };

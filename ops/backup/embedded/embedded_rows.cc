@@ -2,7 +2,7 @@
 
 #include "engine/base/mutex.h"
 #include "gateway/backend/key_encoding.h"
-#include "gateway/backend/string_pieces.h"
+#include "gateway/backend/string_chunks.h"
 #include "gateway/types/long_records.h"
 #include "gateway/types/rank_index_keys.h"
 #include "gateway/types/rank_journal.h"
@@ -20,7 +20,7 @@ namespace {
 using backend::Collection;
 using backend::kRecordPrefixBytes;
 
-constexpr uint8_t kConvertedPieceBits = 14;  // As SET splits a long string.
+constexpr uint8_t kConvertedChunkBits = 14;  // As SET splits a long string.
 
 // One call of RowSource::Scan().
 class EmbeddedScan {
@@ -89,12 +89,12 @@ class EmbeddedScan {
     ASSIGN_OR_RETURN(backend::Object object, DecodeObjectAt(key, value));
     std::string header;
     if (object.collection) {
-      object.has_pieces |= plan_.getting_pieces.contains(object.collection);
+      object.has_chunks |= plan_.getting_chunks.contains(object.collection);
     } else if (const auto split = plan_.long_strings.find(key); split != plan_.long_strings.end()) {
-      header = backend::EncodeStringHeader({object.payload.size(), kConvertedPieceBits});
+      header = backend::EncodeStringHeader({object.payload.size(), kConvertedChunkBits});
       object.payload = header;
       object.collection = split->second;
-      object.has_pieces = true;
+      object.has_chunks = true;
     }
     RETURN_IF_ERROR(Pass(RowOfObject(key, object, &buffer_)));
     if (!object.collection) return absl::OkStatus();
@@ -104,7 +104,7 @@ class EmbeddedScan {
 
   absl::Status PassRecord(std::string_view key, std::string_view value) {
     if (key.size() + value.size() <= kClusterRowBytesMax) return Pass({key, value});
-    return Pass({key, types::ReferenceToPieces({key.substr(kRecordPrefixBytes), value})});
+    return Pass({key, types::ReferenceToChunks({key.substr(kRecordPrefixBytes), value})});
   }
 
   absl::Status PassRewritten(const Rewrite& rewrite) {
@@ -115,30 +115,30 @@ class EmbeddedScan {
     ASSIGN_OR_RETURN(const bool is_found,
                      db_.Get({.snapshot = &snapshot_}, rewrite.source, &source));
     if (!is_found) return absl::OkStatus();  // A string has expired since the plan was made.
-    if (rewrite.kind == Rewrite::Kind::kValuePieces) {
+    if (rewrite.kind == Rewrite::Kind::kValueChunks) {
       const std::string_view key = std::string_view(rewrite.source).substr(kRecordPrefixBytes);
-      return PassValuePieces(collection, {key, source.value()});
+      return PassValueChunks(collection, {key, source.value()});
     }
     ASSIGN_OR_RETURN(const backend::Object object, DecodeObjectAt(rewrite.source, source.value()));
-    return PassStringPieces(collection, object.payload);
+    return PassStringChunks(collection, object.payload);
   }
 
-  absl::Status PassValuePieces(const Collection& collection, backend::Record rest) {
+  absl::Status PassValueChunks(const Collection& collection, backend::Record rest) {
     for (uint64_t i = 0; !rest.value.empty() && !has_ended_; ++i) {
-      const std::string_view piece = rest.value.substr(0, types::kLongPieceBytes);
-      RETURN_IF_ERROR(PassIfInRange(collection, {types::KeyOfValuePiece(rest.key, i), piece}));
-      rest.value.remove_prefix(piece.size());
+      const std::string_view chunk = rest.value.substr(0, types::kLongChunkBytes);
+      RETURN_IF_ERROR(PassIfInRange(collection, {types::KeyOfValueChunk(rest.key, i), chunk}));
+      rest.value.remove_prefix(chunk.size());
     }
     return absl::OkStatus();
   }
 
-  absl::Status PassStringPieces(const Collection& collection, std::string_view rest) {
+  absl::Status PassStringChunks(const Collection& collection, std::string_view rest) {
     for (uint64_t i = 0; !rest.empty() && !has_ended_; ++i) {
-      const std::string_view piece = rest.substr(0, size_t{1} << kConvertedPieceBits);
-      rest.remove_prefix(piece.size());
-      const std::string_view value = backend::EncodeStringPiece(piece, &buffer_);
+      const std::string_view chunk = rest.substr(0, size_t{1} << kConvertedChunkBits);
+      rest.remove_prefix(chunk.size());
+      const std::string_view value = backend::EncodeStringChunk(chunk, &buffer_);
       if (value.empty()) continue;
-      RETURN_IF_ERROR(PassIfInRange(collection, {backend::StringPieceKey(i), value}));
+      RETURN_IF_ERROR(PassIfInRange(collection, {backend::StringChunkKey(i), value}));
     }
     return absl::OkStatus();
   }

@@ -80,7 +80,7 @@ void CheckClusterForm(const MemoryRows& all) {
   CHECK((owners == expected));
 }
 
-// Scans between any borders give the same rows as one scan.
+// Scans between any boundaries give the same rows as one scan.
 void CheckPartialScans(DB& db, const MemoryRows& all, Random& random) {
   std::set<std::string> boundaries = {""};
   for (int i = 0; i < 12 && !all.rows.empty(); ++i) {
@@ -193,7 +193,7 @@ TEST_CASE("the plan has no keys for journals, and nothing for dropped collection
     const ClusterPlan plan = PlanForCluster(db, *db.NewSnapshot(), NoProgress()).value();
     CHECK(plan.journals.size() == kSets);
     CHECK(sizeof(plan.journals.front()) == 32);
-    CHECK(plan.pieces.size() == 1);
+    CHECK(plan.chunks.size() == 1);
   }
 
   MoveThroughRows(server, random);
@@ -219,7 +219,7 @@ TEST_CASE("elements and strings that are too long for a cluster become pieces") 
   (*server)({"HSET", "long field", long_field, value});
   (*server)({"RPUSH", "list", "first", value, "last"});
   (*server)({"XADD", "stream", "1-1", "field", value});
-  // Programs before format 4 stored every string in one piece.
+  // Programs before format 4 stored every string in one chunk.
   server->storage.Run({backend::Put(0, "string", text, server->storage.now() + 5000)});
 
   MoveThroughRows(server, random);
@@ -236,7 +236,7 @@ TEST_CASE("elements and strings that are too long for a cluster become pieces") 
   CHECK(run({"HSET", "hash", "field", "short"}) == ":0\r\n");
   CHECK(run({"LSET", "list", "1", "short"}) == "+OK\r\n");
   CHECK(run({"XDEL", "stream", "1-1"}) == ":1\r\n");
-  CHECK(AllRowsOf(*run.storage.db).rows.size() < 20);  // No pieces are left.
+  CHECK(AllRowsOf(*run.storage.db).rows.size() < 20);  // No chunks are left.
 }
 
 TEST_CASE("a row is gone at its expiry, and an object one millisecond after its own") {

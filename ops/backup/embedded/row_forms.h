@@ -26,7 +26,7 @@ enum class KeyKind : uint8_t {
   kDropped,
   kExpiry,
   kSummary,     // The counts of a database, or the format.
-  kUser,        // A user, or whether checking is on.
+  kUser,        // A user, or whether authentication is enabled.
   kOfClusters,  // Owners, gateways and due keys.
   kForeign,     // Begins with FF, but is none of these.
 };

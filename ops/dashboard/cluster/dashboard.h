@@ -1,5 +1,5 @@
-// The page of one member of PD. It asks the leader for an overview each second, and answers HTTP
-// requests from its own memory.
+// The dashboard of one member of PD. It asks the leader for an overview each second, and answers
+// HTTP requests from its own memory.
 //
 // Thread-safety: safe, but call Tick() on one thread only. An answer of the leader may arrive after
 // the destructor has run.
@@ -32,7 +32,7 @@ struct Calls {
   std::function<void(pd::v1::StatusRequest, Done<pd::v1::StatusResponse>)> status;
 };
 
-// Returns the URL of the page at `http`. A wildcard is replaced by the host of `own_address`.
+// Returns the URL of the dashboard at `http`. A wildcard is replaced by the host of `own_address`.
 std::string UrlOf(const net::Address& http, std::string_view own_address, bool uses_tls);
 
 class Dashboard {

@@ -14,7 +14,7 @@
 namespace nokv::dashboard {
 namespace {
 
-// A page whose leader answers only when the test says so.
+// A dashboard whose leader answers only when the test says so.
 struct Asked {
   ManualClock clock;
   pd::v1::MembersResponse members = MembersOf(2);
@@ -207,7 +207,7 @@ pd::v1::OverviewResponse LargestOverview(uint64_t stores, int gateways) {
   return overview;
 }
 
-// Lets more than an hour pass. Each profile has 10,000 regions, and only new borders.
+// Lets more than an hour pass. Each profile has 10,000 regions, and only new boundaries.
 Now FillHour(History& history, pd::v1::OverviewResponse overview) {
   Now now;
   for (uint64_t step = 1; step <= 730; ++step) {

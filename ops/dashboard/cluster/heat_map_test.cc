@@ -17,7 +17,7 @@ std::string KeyOfRegion(uint64_t region) {
   return region == 0 ? "" : fmt::format("k{:05}", region);
 }
 
-// Each region has 1,000 bytes and 1 write a second. The folded spans have other borders for each
+// Each region has 1,000 bytes and 1 write a second. The folded spans have other boundaries for each
 // `number`.
 pd::v1::OverviewResponse Folded(uint64_t number, const std::set<uint64_t>& hot) {
   std::set<uint64_t> boundaries = {0, kRegions};

@@ -1,7 +1,7 @@
 // Chooses the rows of the heat map.
 //
-// The borders of all profiles divide the keys into *pieces*, which are numbered in order of keys.
-// A row is a run of pieces.
+// The boundaries of all profiles divide the keys into *pieces*, which are numbered in order of
+// keys. A row is a run of pieces.
 //
 // Thread-safety: a pure function.
 #pragma once
@@ -22,8 +22,8 @@ struct Pieces {
 // Returns the first piece of each row, and then the number of pieces.
 //
 // `positions` ascends, and has the number of regions before each piece and after the last one. The
-// first ranges of `hot` get their borders. The other rows get about equally many regions. The rows
-// of `previous`, an earlier result, stay unless they have become very uneven.
+// first ranges of `hot` get their boundaries. The other rows get about equally many regions. The
+// rows of `previous`, an earlier result, stay unless they have become very uneven.
 std::vector<size_t> ChooseRows(std::span<const double> positions, std::span<const Pieces> hot,
                                std::span<const size_t> previous);
 

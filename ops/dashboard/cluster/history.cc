@@ -30,7 +30,7 @@ void History::Observe(Sample sample) {
   progress_.Observe(sample.at_ms, overview);
   events_.Observe(sample.at_ms, overview.status(), progress_);
   for (const pd::v1::MemberPage& page : overview.pages()) {
-    // The page makes a link of it.
+    // The dashboard makes a link of it.
     const bool is_web = page.url().starts_with("http://") || page.url().starts_with("https://");
     if (is_web) page_urls_[page.member_id()] = page.url();
   }

@@ -1,4 +1,4 @@
-// All that one member of PD knows for its page: the last overview, and one hour of history.
+// All that one member of PD knows for its dashboard: the last overview, and one hour of history.
 //
 // It keeps monotonic times, and turns them into Unix times only in its replies. So a jump of the
 // wall clock moves the whole history, and changes nothing else.
@@ -35,7 +35,7 @@ struct Sample {
 
 class History {
  public:
-  // `url` is that of this member's page.
+  // `url` is that of this member's dashboard.
   History(Now now, std::string url);
 
   void Observe(Sample sample);

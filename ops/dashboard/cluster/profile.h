@@ -1,5 +1,5 @@
 // A KeyProfile in the form in which the heat map keeps it. Profiles share the keys of their
-// borders.
+// boundaries.
 //
 // Thread-safety: none.
 #pragma once
@@ -21,7 +21,7 @@ inline constexpr size_t kMetrics = 3;
 
 struct Boundary {
   uint32_t spans = 0;  // The number of spans that start here.
-  uint32_t piece = 0;  // The border's place among all borders. HeatMap sets it.
+  uint32_t piece = 0;  // The boundary's place among all boundaries. HeatMap sets it.
 };
 
 using Boundaries = std::map<std::string, Boundary, std::less<>>;

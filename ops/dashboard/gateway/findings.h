@@ -1,4 +1,4 @@
-// Judges the state of a gateway, for the first screen of its page.
+// Judges the state of a gateway, for the first screen of its dashboard.
 //
 // Thread-safety: pure functions.
 #pragma once

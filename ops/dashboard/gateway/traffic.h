@@ -1,4 +1,4 @@
-// Turns the gateway's counters into the rates and lists of its page.
+// Turns the gateway's counters into the rates and lists of its dashboard.
 //
 // Thread-safety: any thread may call these functions, also while the event loop counts.
 #pragma once

@@ -21,7 +21,7 @@ constexpr std::string_view kApiPath = "/api/v1/";
 constexpr int kMinutesMax = 60;
 
 // The browser then loads nothing from other servers, and runs no script that a key has put into
-// the page.
+// the dashboard.
 constexpr std::string_view kSafetyHeaders =
     "Content-Security-Policy: default-src 'self'; base-uri 'none'; form-action 'none'; "
     "frame-ancestors 'none'\r\n"

@@ -1,4 +1,4 @@
-// Serves a page for browsers: its files from web/, and its JSON API below /api/v1/.
+// Serves a dashboard for browsers: its files from web/, and its JSON API below /api/v1/.
 //
 // Thread-safety: safe, if the functions of the API are.
 #pragma once

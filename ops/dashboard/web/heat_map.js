@@ -3,7 +3,7 @@
 import { byId, choice, element, update } from "./dom.js";
 import { bytes, clock, counted } from "./format.js";
 import { drawHeatMap, frameCell } from "./heat_picture.js";
-import { borderName, keyBytes } from "./keys.js";
+import { boundaryName, keyBytes } from "./keys.js";
 import { showNote } from "./marks.js";
 import { poll } from "./poll.js";
 
@@ -165,7 +165,7 @@ function factsOf(map, cell, subject) {
   const fact = (name, title, ...content) => element("div", { "data-key": name },
     element("dt", {}, title), element("dd", {}, ...content));
   /** @type {(key: string, otherwise: string) => import("./dom.js").Child} */
-  const border = (key, otherwise) => (key ? element("code", { title: key }, borderName(key)) : otherwise);
+  const border = (key, otherwise) => (key ? element("code", { title: key }, boundaryName(key)) : otherwise);
   return [
     fact("value", subject, value === undefined ? "no data" : amount),
     fact("time", "Time", `${clock(endMs - map.step_ms)} – ${clock(endMs)}`),

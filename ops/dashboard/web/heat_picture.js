@@ -4,7 +4,7 @@ import { roundUp, timeTicks } from "./axes.js";
 import { byId, element, themed, update } from "./dom.js";
 import { bytes, rate } from "./format.js";
 import { heatShades, shadeOf } from "./heat_colours.js";
-import { borderName } from "./keys.js";
+import { boundaryName } from "./keys.js";
 
 /** @typedef {{column: number, row: number}} Cell */
 
@@ -70,7 +70,7 @@ function drawCells({ rows, values }, colourOf) {
 function drawKeys(rows) {
   const every = Math.ceil((LABEL_PIXELS * rows.length) / Math.max(canvas.clientHeight, 1));
   const places = rows.map((_, i) => i).filter((i) => i % every === 0 && i + every <= rows.length);
-  const names = places.map((i) => (rows[i].start ? borderName(rows[i].start) : "first key"));
+  const names = places.map((i) => (rows[i].start ? boundaryName(rows[i].start) : "first key"));
   // Long neighbours often differ only near their ends, so the common beginning gives way.
   const labels = names.map((name, i) => {
     const shared = Math.max(sharedLength(name, names[i - 1]), sharedLength(name, names[i + 1]));

@@ -9,11 +9,11 @@ export function keyBytes(key) {
 }
 
 /**
- * Names a border between ranges. A stored Redis key begins with bytes that tell a reader nothing,
+ * Names a boundary between ranges. A stored Redis key begins with bytes that tell a reader nothing,
  * so its slot is named instead. gateway/backend/key_encoding.h has the format.
  * @param {string} key Not empty.
  */
-export function borderName(key) {
+export function boundaryName(key) {
   const bytes = keyBytes(key);
   if (bytes === "\xff") return "Redis slot 0";
   if (!bytes.startsWith("\xffr") || bytes.length < 5) return key;

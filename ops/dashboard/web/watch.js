@@ -1,6 +1,6 @@
 // Keeps the top of a page true: it polls the state, and shows the answers and how fresh they are.
 
-import { healthOf, showAnswers } from "./answers.js";
+import { healthOf, showSummary } from "./summary.js";
 import { byId, element, update } from "./dom.js";
 import { joined } from "./format.js";
 import { judgeFreshness } from "./freshness.js";
@@ -30,7 +30,7 @@ export function watch({ path, server, show, onRecovery }) {
     const health = healthOf(state, freshness);
     document.body.dataset.freshness = freshness.kind;
     document.body.classList.toggle("blank", !state);
-    showAnswers(state, freshness);
+    showSummary(state, freshness);
     showNotice(freshness, state?.members ?? []);
     update(byId("pulse"),
       health.level !== "unknown" && badge(health.level, health.value),

@@ -4,7 +4,7 @@
 // Silence alone proves nothing, because a live leader may be busy with a long command. So while an
 // attempt is late, the client sends *probes* to the region's other voters: reads that find no
 // value. The attempt is abandoned only if one of them serves the probe, and so leads the region, or
-// shows that the route is outdated. A probe also makes a sleeping region elect its next leader.
+// shows that the route is outdated. A probe also makes a hibernated region elect its next leader.
 //
 // The cached route may lack the voters that were added since, so PD is asked for it too.
 //

@@ -8,7 +8,7 @@ namespace {
 
 constexpr size_t kKeyBytesPerCommand = 1 << 20;
 
-// A command that no border has cut short has so many shares. Every command has at least one.
+// A command that no boundary has cut short has so many shares. Every command has at least one.
 constexpr size_t kSharesPerCommand = 16;
 
 constexpr size_t kKeysAheadMax = 64;

@@ -1,6 +1,6 @@
 // Scan: reads the regions of a range in their order, and several at once if they have few rows.
 //
-// The range that is left is a list of pieces. A piece is cut at the border of its region when its
+// The range that is left is a list of pieces. A piece is cut at the boundary of its region when its
 // command is sent. Only the first piece adds rows to the page. The pieces after it are read ahead,
 // and wait with their rows or their failure until they are the first one.
 #include "percolator/client/calls/operation.h"

@@ -1,5 +1,5 @@
-// Speaks for a store whose loop can't: it has ended after an error of the disk, or it is blocked in
-// a write. PD then gets the last heartbeat again, with the cause.
+// Reports for a store whose loop can't: it has ended after an error of the disk, or it is blocked
+// in a write. PD then gets the last heartbeat again, with the cause.
 //
 // Thread-safety: safe. No function waits for the loop.
 #pragma once

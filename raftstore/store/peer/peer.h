@@ -218,7 +218,7 @@ class Peer {
   // pause the right region until its timeout.
   bool IsFitToMerge() const;
 
-  // --- Sleep: peer_sleep.cc. A sleeping peer gets no ticks. sleep/hibernation.h has the protocol.
+  // --- Hibernation: peer_sleep.cc. A hibernated peer gets no ticks. See sleep/hibernation.h.
 
   bool is_asleep() const { return sleep_.is_asleep; }
 

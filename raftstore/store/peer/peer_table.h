@@ -6,7 +6,7 @@
 // the condition again. Conditions may depend on the time, because a peer's timer touches it at
 // least once in an election timeout.
 //
-// A sleeping peer has no such timer. It is on few lists, and an alarm brings it onto those that
+// A hibernated peer has no such timer. It is on few lists, and an alarm brings it onto those that
 // depend on the time.
 //
 // Thread-safety: used only by the loop.
@@ -75,7 +75,7 @@ class PeerTable {
   // peers. Tells it if its leader's store is lost.
   void Touch(Peer& peer);
 
-  // Like Touch(), but a sleeping peer sleeps on. For work that needs no other peer.
+  // Like Touch(), but a hibernated peer sleeps on. For work that needs no other peer.
   void Visit(Peer& peer);
 
   // Visits the peers whose timers or alarms are due.
@@ -105,7 +105,8 @@ class PeerTable {
   // the start of the list.
   std::vector<Peer*> In(WorkList list, RegionId after = 0, size_t count_max = SIZE_MAX) const;
 
-  // Returns up to `count_max` sleeping leaders whose Peer::NextGarbageTs() is at most `delete_ts`.
+  // Returns up to `count_max` hibernated leaders whose Peer::NextGarbageTs() is at most
+  // `delete_ts`.
   std::vector<Peer*> SleepingWithGarbage(uint64_t delete_ts, size_t count_max) const;
 
  private:
@@ -121,7 +122,7 @@ class PeerTable {
   All peers_;
   absl::flat_hash_map<uint64_t, Peer*> index_;  // Find() runs for each message and command.
   Timers timers_;
-  Schedule alarms_;  // Of sleeping leaders, like `garbage_`.
+  Schedule alarms_;  // Of hibernated leaders, like `garbage_`.
   Schedule garbage_;
   std::map<StoreId, size_t> stores_;
   std::vector<Peer*> touched_;

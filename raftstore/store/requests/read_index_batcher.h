@@ -1,4 +1,4 @@
-// Confirms the reads of all regions with one question to another store, without a clock.
+// ReadIndex for all regions with one request (a *question*) to another store, without a clock.
 //
 // A store has a *mark*: a number that changes whenever one of its peers begins a newer term or is
 // destroyed, and with each start. Each heartbeat reply names the mark under which its sender was in

@@ -1,5 +1,5 @@
-// Keeps clients away from the data of a restore that is not complete. ../README.md, "A closed
-// cluster", has the design.
+// Keeps clients away from the data of a restore that is not complete. ../README.md, "Restore mode",
+// has the design.
 //
 // PD's replies name the running restore. A store that doesn't reach PD may miss one, so closed
 // stores also mark their messages with its ID. The store then refuses clients while another store

@@ -1,5 +1,5 @@
-// Puts idle regions to sleep and wakes them. For all sleeping regions together, two stores exchange
-// only one signal for each heartbeat interval.
+// Hibernates idle regions and wakes them. For all hibernated regions together, two stores
+// exchange only one signal for each heartbeat interval.
 //
 //   kBeat   The store is alive. `force` asks for beats in return.
 //   kSleep  From a leader. `term` and `commit` name its last entry. A follower that can't sleep
@@ -48,7 +48,7 @@ class Hibernation {
   // Touches the peer for a command. A follower sleeps on if it can name its leader.
   void TouchForCommand(Peer& peer);
 
-  // Makes a sleeping peer wake in its turn, or at once for a command.
+  // Makes a hibernated peer wake in its turn, or at once for a command.
   void Disturb(Peer& peer);
 
   // Call in each round, after its signals. Sends beats, and wakes the peers whose turn it is.

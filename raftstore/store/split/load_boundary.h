@@ -1,4 +1,4 @@
-// Chooses the border of a split from samples of the requested keys (peer/region_load.h).
+// Chooses the boundary of a split from samples of the requested keys (peer/region_load.h).
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -13,12 +13,12 @@ namespace nokv::store {
 
 struct LoadBoundary {
   std::optional<std::string> key = {};  // Strictly inside the region.
-  bool has_one_hot_key = false;         // There are enough samples, but no border.
+  bool has_one_hot_key = false;         // There are enough samples, but no boundary.
 };
 
-// Returns the border in the middle of the samples, if it gives each half a quarter of them. A whole
-// slot of Redis data is cut only if there is no other border, and no sample is a record of a
-// collection. Ascending keys have no border, because one half would get all further requests.
+// Returns the boundary in the middle of the samples, if it gives each half a quarter of them. A
+// whole slot of Redis data is cut only if there is no other boundary, and no sample is a record of
+// a collection. Ascending keys have no boundary, because one half would get all further requests.
 LoadBoundary BoundaryByLoad(const Region& region, std::span<const std::string> samples);
 
 // If the samples ascend with time, returns one of the latest.

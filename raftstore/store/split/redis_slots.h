@@ -1,7 +1,7 @@
 // The slots of Redis data, whose keys begin with FF 'r' database slot:u16
 // (gateway/backend/key_encoding.h).
 //
-// A slot has its objects first, and then the records of their collections. A border inside a slot
+// A slot has its objects first, and then the records of their collections. A boundary inside a slot
 // is correct, but writes to these collections then need two phases.
 //
 // Thread-safety: pure functions.

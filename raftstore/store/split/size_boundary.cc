@@ -14,7 +14,7 @@ namespace nokv::store {
 namespace {
 
 constexpr int kBisectionsMax = 128;
-constexpr uint64_t kBoundaryPrecision = 64;  // A border may miss by this part of the data.
+constexpr uint64_t kBoundaryPrecision = 64;  // A boundary may miss by this part of the data.
 
 size_t CommonKeyBytes(std::string_view a, std::string_view b) {
   return static_cast<size_t>(std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first -
@@ -66,8 +66,8 @@ class BoundarySearch {
     return low;
   }
 
-  // Returns the border of `key`'s slot that divides the data and is nearest to the target. Returns
-  // nullopt if there is none, or if the slot is too large to stay whole.
+  // Returns the boundary of `key`'s slot that divides the data and is nearest to the target.
+  // Returns nullopt if there is none, or if the slot is too large to stay whole.
   absl::StatusOr<std::optional<std::string>> SlotBoundary(const std::string& key,
                                                           uint64_t target_bytes,
                                                           uint64_t slot_bytes_max) const {

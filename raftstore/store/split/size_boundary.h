@@ -1,4 +1,4 @@
-// Measures the rows of a range of keys, and chooses the border of a split by their size.
+// Measures the rows of a range of keys, and chooses the boundary of a split by their size.
 //
 // Thread-safety: safe. The functions read a few blocks for each step, so they may wait for the
 // disk.
@@ -30,8 +30,8 @@ struct SizeGoal {
 // Returns a key with data on both sides, or nullopt if HasOneKey().
 //
 // The key is in the middle of the data. If the written keys ascend, the keys before them get no
-// more data, so that half is made nine tenths full. In Redis data the key is the nearest border of
-// a slot, unless the slot is larger than `split_bytes` or has all the data.
+// more data, so that half is made nine tenths full. In Redis data the key is the nearest boundary
+// of a slot, unless the slot is larger than `split_bytes` or has all the data.
 absl::StatusOr<std::optional<std::string>> BoundaryBySize(DB& db, const Families& families,
                                                           const SizeGoal& goal);
 

@@ -77,7 +77,7 @@ void SizeWatch::Take(const std::vector<Measurement>& done) {
       peer->deleted_rows -= std::min(peer->deleted_rows, measurement.deleted_rows);
     }
     peer->size.set_has_one_key(measurement.has_one_key);
-    // A sleeping region has no later report that would bring PD a small change.
+    // A hibernated region has no later report that would bring PD a small change.
     if (peer->size.HasNews(parts_.shared.split_bytes) ||
         (peer->is_asleep() && peer->size.HasChanged())) {
       peer->ReportSoon();

@@ -1,7 +1,8 @@
-// Carries out PD's orders to split a region: chooses the border if PD names none, and proposes it.
+// Carries out PD's orders to split a region: chooses the boundary if PD names none, and proposes
+// it.
 //
 // PD repeats an order until the region has split, so one that can't be carried out now is dropped.
-// If there is no border, the next report of the region says why.
+// If there is no boundary, the next report of the region says why.
 //
 // Thread-safety: used only by the loop. Searches by size run in the background. They use the
 // database, but no other state of the store.

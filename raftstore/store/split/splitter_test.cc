@@ -1,4 +1,4 @@
-// Tests that a leader chooses the border of a split, and tells PD what it needs to order one.
+// Tests that a leader chooses the boundary of a split, and tells PD what it needs to order one.
 #include "raftstore/store/peer/region_size.h"
 #include "raftstore/store/test_split_cluster.h"
 

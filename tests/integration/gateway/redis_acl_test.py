@@ -17,7 +17,7 @@ from harness.redis_server import encode
 from redis_acl_rules import decode, fields
 
 TABLE = pathlib.Path(__file__).resolve().parents[2] / "data" / "redis_permissions.txt"
-TABLE_HEAD = """# Who may run each Redis command while checking is on. All keys and channels begin with app/.
+TABLE_HEAD = """# Who may run each Redis command with authentication. All keys and channels begin with app/.
 # redis_acl_test.py compares this table with a gateway's replies.
 #
 # `other` may read and write another prefix. `reader`, `writer` and `both` have grants for app/.

@@ -197,7 +197,7 @@ class SecuredCluster(processes.Cluster):
         """Adds `admin`, and returns when all daemons check their callers."""
         self.admin = self.admin or self.add_user("admin", "admin")
         # PD refuses until it has heard from all processes that they require TLS.
-        self.wait_until("checking is on", lambda: self.manage("auth", "enable").returncode == 0)
+        self.wait_until("auth is enabled", lambda: self.manage("auth", "enable").returncode == 0)
         for name, port in self.metrics_ports().items():
             self.wait_until(f"{name} checks", lambda at=port: self.metric(at, "nokv_checks_users"))
 

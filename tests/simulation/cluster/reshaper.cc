@@ -39,7 +39,7 @@ void Reshaper::ActLater() {
   });
 }
 
-// The border is a key of the clients, or lies between two of them. PD refuses one that it has.
+// The boundary is a key of the clients, or lies between two of them. PD refuses one that it has.
 void Reshaper::Split() {
   Random& random = queue().random();
   const WorkloadOptions& workload = cluster_.options().workload;

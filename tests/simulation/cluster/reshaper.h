@@ -1,5 +1,5 @@
 // Asks PD to split regions, to merge them and to move their replicas, while clients work and faults
-// happen. All regions are small, so PD merges two as soon as their border is released.
+// happen. All regions are small, so PD merges two as soon as their boundary is released.
 //
 // A move is two commands: add a replica, and remove the oldest follower. Calls may be lost or late,
 // and a region may split in between. So the reshaper remembers no moves. It looks at PD's routes

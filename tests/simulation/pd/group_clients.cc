@@ -148,7 +148,7 @@ void GroupClients::WriteBoundary() {
   request.set_key(fmt::format("{}-{}", world_.random().Uniform(10), ++writes_));
   group_.Ask(group_.AnyHost(), &pd::Service::SetBorder, request,
              [this, key = request.key()](const absl::StatusOr<pd::v1::SetBorderResponse>& reply) {
-               // If a member has repeated the call, the leader says that the border is kept.
+               // If a member has repeated the call, the leader says that the boundary is kept.
                const bool is_kept = reply.ok() || absl::IsFailedPrecondition(reply.status());
                if (!is_kept) return world_.oracle.SawError(reply.status());
                world_.Count("borders");

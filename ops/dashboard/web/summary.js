@@ -36,7 +36,7 @@ export function healthOf(state, { kind }) {
  * @param {Api.State | null} state
  * @param {Freshness} freshness
  */
-export function showAnswers(state, freshness) {
+export function showSummary(state, freshness) {
   const health = healthOf(state, freshness);
   const isLive = freshness.kind === "live";
   update(byId("answers"),
