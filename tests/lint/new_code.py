@@ -9,9 +9,11 @@ import subprocess
 
 # The programs in tests/consumer/names compile only with a header that their test writes.
 PATTERNS = ("*.cc", "*.h", ":!tests/consumer/names")
-HUNK = re.compile(r"@@ -\S+ \+(\d+)")
+DIFF = ("diff", "--unified=0", "--inter-hunk-context=0", "--find-renames", "-l0", "--ignore-cr-at-eol",
+        "--diff-filter=d", "--no-color", "--no-ext-diff", "--text", "--src-prefix=a/", "--dst-prefix=b/")
+HUNK = re.compile(r"\n@@ -\S+ \+(\d+).*")
 # A move changes the includes and comments that name the file. They are not code to check.
-NO_CODE = re.compile(r"\s*(#\s*include\b.*|//.*)?")
+NO_CODE = re.compile(r'^\s*(#\s*include\b.*|//.*)?$|\s+// (?!NOLINT)[^"]*$')
 
 
 class NoHistory(Exception):
@@ -38,29 +40,36 @@ def path_in_diff(header: str) -> str:
     return name.removeprefix("b/")
 
 
+def moves_since(root: pathlib.Path, commit: str) -> dict[str, str]:
+    """Maps moved files to their paths in `commit`. One diff misses those that have also changed much."""
+    log = git(root, "log", "--reverse", "--format=", "--name-status", "--find-renames", "-l0", "--diff-filter=R",
+              "--relative", f"{commit}..HEAD", "--", *PATTERNS)
+    moves: dict[str, str] = {}
+    for old, new in re.findall(r"^R\d+\t(.*)\t(.*)", log, re.MULTILINE):
+        moves[new] = moves.pop(old, old)
+    existed = set(git(root, "ls-tree", "-r", "--name-only", commit).split("\n"))
+    return {new: old for new, old in moves.items() if old in existed}
+
+
 def changes_since(root: pathlib.Path, commit: str) -> dict[str, set[int]]:
     """Returns the files whose code differs from `commit`, each with the numbers of its new lines.
 
     Changes that are not committed count. A file that only lost lines has an empty set.
     """
-    diff = git(root, "diff", "--unified=0", "--inter-hunk-context=0", "--find-renames", "-l0", "--ignore-cr-at-eol",
-               "--diff-filter=d", "--no-color", "--no-ext-diff", "--text", "--relative",
-               "--src-prefix=a/", "--dst-prefix=b/", commit, "--", *PATTERNS)
     changes: dict[str, set[int]] = {}
-    path = ""
-    number = 0  # In the new file; 0 before the first hunk of a file.
-    for line in diff.split("\n"):
-        if line.startswith("diff --git "):
-            number = 0
-        elif hunk := HUNK.match(line):
-            number = max(int(hunk[1]), 1)
-        elif number == 0:
-            if line.startswith("+++ "):
-                path = path_in_diff(line)
-        elif line.startswith(("+", "-")):
-            if not NO_CODE.fullmatch(line[1:]):
-                changes.setdefault(path, set()).update([number] if line[0] == "+" else [])
-            number += line[0] == "+"
+    old_paths = moves_since(root, commit)
+    for diff in git(root, *DIFF, "--relative", commit, "--", *PATTERNS).split("\ndiff --git "):
+        if not (header := re.search(r"^--- (.*)\n(\+\+\+ .*)", diff, re.MULTILINE)):
+            continue
+        path = path_in_diff(header[2])
+        if header[1] == "/dev/null" and path in old_paths:
+            diff = git(root, *DIFF, f"{commit}:./{old_paths[path]}", "--", path)
+        parts = HUNK.split(diff)
+        for start, hunk in zip(parts[1::2], parts[2::2]):
+            removed, added = ([NO_CODE.sub("", line[1:]) for line in hunk.split("\n") if line.startswith(sign)]
+                              for sign in "-+")
+            if list(filter(None, removed)) != list(filter(None, added)):
+                changes.setdefault(path, set()).update(n for n, code in enumerate(added, int(start)) if code)
     untracked = git(root, "ls-files", "-z", "--others", "--exclude-standard", "--", *PATTERNS)
     for path in filter(None, untracked.split("\0")):
         changes[path] = set(range(1, (root / path).read_bytes().count(b"\n") + 2))

@@ -106,9 +106,12 @@ class TidyTest(unittest.TestCase):
         moved = OLD.replace("status.h", "engine/status.h")
         self.write("engine/part/old.cc", moved)
         self.commit()
+        self.write("engine/part/old.cc", moved.replace("Save(); }", "Save(); }  // A comment."))
         self.assertEqual(json.loads(self.run_tidy().stdout)["files"], 0)
         self.write("engine/part/old.cc", moved + "void New() { Save(); }\n")
         self.assertEqual(self.findings(), ["engine/part/old.cc:7"])
+        self.write("engine/part/old.cc", moved + "".join(f"int Added{i}();\n" for i in range(50)))
+        self.assertEqual(self.findings(), [])  # Although it no longer resembles the old file.
 
     def test_new_files_that_no_target_uses_are_checked(self):
         self.write("examples/unlisted.cc", DROPS_A_STATUS)
