@@ -69,7 +69,7 @@ void Server::NoteFirstTracking() {
 // begun.
 void Server::NoteChange(const command::Message& message) {
   const bool is_one_key = message.kind == Topic::kChangedKey;
-  if (host_.messages.tracking.is_on()) {
+  if (backend_.may_overlap() && host_.messages.tracking.is_on()) {
     const uint64_t now_nanos = host_.clock.MonotonicNanos();
     if (is_one_key) {
       recent_changes_.Note(message.channel, now_nanos);
