@@ -7,8 +7,11 @@ string(REGEX MATCH "^[a-z]+" NOKV_SANITIZER ${NOKV_SANITIZE})  # As in the SANIT
 target_compile_options(nokv_build_flags INTERFACE
   -fsanitize=${NOKV_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all
   -Wno-maybe-uninitialized  # The inserted code confuses it, in standard headers too.
-  # These save a third of the compile time. ASan still reports each access through a null pointer.
-  $<$<CXX_COMPILER_ID:GNU>:-fno-inline-functions-called-once -fno-sanitize=null$<COMMA>vptr>)
+  $<$<CXX_COMPILER_ID:GNU>:-fno-inline-functions-called-once>)  # It compiles faster.
+# These checks are slow to compile, so only asan-all has them. ASan reports accesses through null anyway.
+if(NOT DEFINED ENV{NOKV_ALL_CHECKS})
+  target_compile_options(nokv_build_flags INTERFACE -fno-sanitize=null,vptr)
+endif()
 target_link_options(nokv_build_flags INTERFACE -fsanitize=${NOKV_SANITIZE})
 
 if(NOKV_SANITIZER STREQUAL "thread" AND TARGET nokv::grpc)

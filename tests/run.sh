@@ -189,7 +189,7 @@ for kind in "${kinds[@]}"; do
       test_preset "$kind" -L sanitized
       ;;
     asan-all)
-      build asan sanitized_tests on_demand_tests
+      NOKV_ALL_CHECKS=1 build asan sanitized_tests on_demand_tests
       test_preset asan -L '^(unit|sim|crash)$'
       ;;
     tsan-all)
