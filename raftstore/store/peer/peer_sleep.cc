@@ -100,7 +100,8 @@ void Peer::Wake() {
   for (const nokv::Peer& member : core_.region.peers) {
     if (DependsOn(member.store)) sleep_.untold.push_back(member.store);
   }
-  sleep_.has_lost_leader = !core_.raft->is_leader() && !HasHeard(core_.raft->leader());
+  sleep_.has_lost_leader = !core_.raft->is_leader() && !HasHeard(core_.raft->leader()) &&
+                           shared_.health.GraceOf(StoreOf(core_.raft->leader())) == 0;
   SetElectionDelay();
   core_.raft->SkipTicks(shared_.ticks - ticks_given_,
                         [this](raft::PeerId member) { return SilentTicksAsleep(member); });
