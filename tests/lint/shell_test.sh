@@ -10,4 +10,5 @@ fi
 # Scripts without a suffix, as those of the Debian package, are executable.
 find . \( -path ./build -o -path ./.git \) -prune -o \
   -type f \( -name "*.sh" -o -name "*.bash" -o -perm -u+x ! -name "*.*" \) -print0 |
+  xargs -0 grep --files-without-match --null '^#!.*python' |
   xargs -0 shellcheck --external-sources

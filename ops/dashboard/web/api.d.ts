@@ -23,6 +23,7 @@ declare namespace Api {
     fullest_disk?: Answer | null;
     last_backup?: Answer | null;
     last_scrub?: Answer | null;
+    last_probe?: Answer | null;
     findings: Finding[];
   }
 

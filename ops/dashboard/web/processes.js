@@ -184,9 +184,9 @@ filter.addEventListener("input", showStores);
  */
 function tally(processes) {
   const states = processes.map(({ state, faults }) => (state === "up" && faults?.length ? "unhealthy" : state));
-  const named = (/** @type {string} */ state) => (state === "silent" ? "unreachable" : state.replace("_", " "));
+  const wordFor = (/** @type {string} */ state) => (state === "silent" ? "unreachable" : state.replace("_", " "));
   return joined(...[...new Set(states)].sort().reverse().map((state) =>
-    `${count(states.filter((other) => other === state).length)} ${named(state)}`));
+    `${count(states.filter((other) => other === state).length)} ${wordFor(state)}`));
 }
 
 /** @param {Api.Cluster} cluster */
