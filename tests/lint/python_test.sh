@@ -10,7 +10,7 @@ for tool in flake8 mypy; do
     exit 77
   fi
 done
-flake8 benchmark deploy docs examples tests
+flake8 benchmark deploy docs examples tests tests/integration/run
 
 export MYPYPATH=tests/integration:benchmark/cluster
 flags=(--strict --no-warn-return-any --ignore-missing-imports --follow-imports silent --cache-dir /dev/null)
