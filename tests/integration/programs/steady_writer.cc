@@ -12,11 +12,13 @@
 #include <poll.h>
 #include <string>
 #include <unistd.h>
+#include <vector>
 
 namespace nokv::client {
 namespace {
 
 constexpr int kPauseMillis = 10;
+constexpr size_t kKeysPerRead = 200;
 
 // The keys of one transaction are in different regions.
 std::array<std::string, 2> KeysOf(const std::string& prefix, int number) {
@@ -41,11 +43,16 @@ void WriteAndCheck(Connection& connection, const std::string& prefix) {
     std::puts("committed");
     std::fflush(stdout);
   }
-  for (int number = 0; number < count; ++number) {
-    for (const std::string& key : KeysOf(prefix, number)) {
-      const auto value = connection.Begin().Get(key);
-      if (!value.ok()) Stop("read", value.status());
-      if (*value != key) Stop("read", DataLossError("{} is lost", key));
+  // Single reads would take minutes on a busy machine.
+  for (int number = 0; number < count;) {
+    std::vector<std::string> keys;
+    for (; number < count && keys.size() < kKeysPerRead; ++number) {
+      for (const std::string& key : KeysOf(prefix, number)) keys.push_back(key);
+    }
+    const auto values = connection.Begin().BatchGet(keys);
+    if (!values.ok()) Stop("read", values.status());
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (values->at(i) != keys[i]) Stop("read", DataLossError("{} is lost", keys[i]));
     }
   }
 }
