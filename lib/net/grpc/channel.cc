@@ -128,6 +128,9 @@ void SetLimits(grpc::ServerBuilder& builder, const ListenOptions& options) {
 }
 
 absl::Status FromGrpc(const grpc::Status& status) {
+  if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED && status.error_message().empty()) {
+    return UnimplementedError("the server does not know this call; check its address and version");
+  }
   return {static_cast<absl::StatusCode>(status.error_code()), AbslView(status.error_message())};
 }
 

@@ -58,6 +58,12 @@ class Txn(unittest.TestCase):
                          {"anna": "Anna  Smith ", "zed": None})
         self.assertEqual(self.txn("SET anna 1\nget anna")["reads"], {"anna": "1"})
 
+    def test_a_store_that_is_taken_for_pd_gives_a_reason(self):
+        store = self.cluster.topology["stores"][0]["addr"]
+        result = subprocess.run([os.path.join(PROGRAMS, "nokv"), "kv", "get", "k", "--pd-addr", store],
+                                capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
+        self.assertIn("check its address", result.stderr)
+
     def test_files_are_taken_as_editors_save_them(self):
         command = [os.path.join(PROGRAMS, "nokv"), "txn", "--pd-addr", self.cluster.topology["pd"]["addr"]]
         for encoding, end in (("utf-8-sig", "\r\n"), ("utf-16", "\r\n"), ("utf-8", "\r")):
