@@ -163,6 +163,9 @@ struct WriteRequest {
   // own timestamp: InvalidArgument if another write has used this one.
   std::optional<mvcc::Timestamp> snapshot = {};
   absl::Duration timeout = kDefaultTimeout;
+  uint64_t ttl_ms = 0;  // Instead of `expiry_ms`: the key expires this long after the call.
+  // For a blind write: an ID from GetWriteIds(). With it, any client can repeat the write.
+  mvcc::Timestamp id = {};
 };
 
 struct Committed {
@@ -173,7 +176,8 @@ struct Committed {
 // with this if an older transaction that has not committed is in its way. Then `other_commit` is 0.
 struct Conflict {
   mvcc::Timestamp other_commit;
-  std::string key = {};  // For a transaction: the key with the conflict, if known.
+  std::string key = {};          // For a transaction: the key with the conflict, if known.
+  bool is_failed_check = false;  // The key has another version than its VersionCheck names.
 };
 
 using WriteOutcome = std::variant<Committed, Conflict>;
@@ -186,6 +190,7 @@ struct AddRequest {
   int64_t delta = 0;
   std::string header = {};
   absl::Duration timeout = kDefaultTimeout;
+  mvcc::Timestamp id = {};  // As in WriteRequest.
 };
 
 struct Sum {
@@ -210,6 +215,40 @@ struct TurnRequest {
 };
 
 struct Turn {};
+
+// A transaction asks for a turn after it has lost so many conflicts.
+inline constexpr int kLossesBeforeTurn = 2;
+
+// How often the owner of a turn calls KeepTurns().
+inline constexpr absl::Duration kKeepTurnsInterval = absl::Seconds(1);
+
+// A request for one turn on all keys of a transaction.
+struct TurnsRequest {
+  TurnKeys keys = {};
+  uint64_t owner = 0;  // Random ID of the attempt.
+  absl::Duration timeout = kDefaultTimeout;
+};
+
+struct WriteIds {
+  std::vector<mvcc::Timestamp> ids;
+  absl::Duration life;  // Begin no write with these IDs after this time.
+};
+
+struct CountRequest {
+  KeyRange range = {};
+  mvcc::Timestamp at = {};
+  absl::Duration timeout = kDefaultTimeout;
+};
+
+struct DeletePartRequest {
+  KeyRange range = {};
+  absl::Duration timeout = kDefaultTimeout;
+};
+
+struct DeletedPart {
+  uint64_t keys = 0;
+  std::optional<std::string> resume;  // Set if there may be more keys: the next range's start.
+};
 
 struct SettleRequest {
   mvcc::Timestamp reader = {};   // A live transaction will commit only above this. 0 for a writer.
@@ -268,6 +307,14 @@ class Client {
 
   void Add(AddRequest request, Done<AddOutcome> done);
 
+  // Returns up to `count` IDs for blind writes and additions, and at least one.
+  void GetWriteIds(uint32_t count, absl::Duration timeout, Done<WriteIds> done);
+
+  void Count(CountRequest request, Done<uint64_t> done);
+
+  // Deletes the first keys of a range, in bounded memory. It never conflicts, and is not atomic.
+  void DeletePart(DeletePartRequest request, Done<DeletedPart> done);
+
   // Commits a transaction that made its reads at `start`. A CommitOutcome is final for all calls
   // with this request. So is a refusal for a full disk, a hot key or a restore. Other statuses
   // except Unknown mean only that this call has written nothing (README.md, "Outcomes").
@@ -291,6 +338,17 @@ class Client {
   // Ends the owner's turns (TakeTurn()) on the keys. Reports no failure, because turns expire
   // anyway.
   void EndTurns(std::vector<std::string> keys, uint64_t owner);
+
+  // Waits until the owner has its turn on all the keys, and earlier writes of them have ended. Take
+  // the snapshot afterwards. Owners that call this once never wait for each other in a circle.
+  // After a failure the owner has no turn.
+  void TakeTurns(TurnsRequest request, Done<Turn> done);
+
+  // Extends a turn once. A turn that isn't extended ends within 3 s.
+  void KeepTurns(const TurnKeys& keys, uint64_t owner);
+
+  // Ends a turn without a commit, or stops waiting for it.
+  void ReleaseTurns(const TurnKeys& keys, uint64_t owner);
 
   // Returns the versions and the lock of a key. System keys are allowed.
   void InspectKey(InspectRequest request, Done<kv::v1::KeyHistory> done);

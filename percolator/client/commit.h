@@ -42,6 +42,7 @@ struct Mutation {
   std::string value = {};  // For a put or insert.
   // For a put or insert: when the key expires, in Unix milliseconds by PD's clock; 0: never.
   uint64_t expiry_ms = 0;
+  uint64_t ttl_ms = 0;  // Instead of `expiry_ms`: the key expires this long after Commit() begins.
 
   bool operator==(const Mutation&) const = default;
 };
@@ -52,6 +53,24 @@ struct KeyRange {
   std::string end = {};
 
   bool operator==(const KeyRange&) const = default;
+};
+
+// The keys of a transaction's turn, in any order. They may overlap.
+struct TurnKeys {
+  std::vector<std::string> write_keys = {};
+  std::vector<KeyRange> write_ranges = {};
+  std::vector<std::string> read_keys = {};  // Turns that only read a key share it.
+  std::vector<KeyRange> read_ranges = {};
+
+  bool empty() const {
+    return write_keys.empty() && write_ranges.empty() && read_keys.empty() && read_ranges.empty();
+  }
+};
+
+// A condition of a commit: the key's value was committed at `version`; 0: it has no value.
+struct VersionCheck {
+  std::string key = {};
+  mvcc::Timestamp version = {};
 };
 
 struct CommitRequest {
@@ -75,6 +94,18 @@ struct CommitRequest {
   // owner by guessing its mutations. No other client can repeat such a commit. `is_only_call` has
   // this effect too.
   bool has_secret_hash = false;
+
+  // All keys of the turn of `turn_owner`. The commit keeps the turn while it runs, and ends it with
+  // any outcome.
+  TurnKeys turn = {};
+
+  std::vector<VersionCheck> checks = {};  // See Conflict::is_failed_check.
+  // Deleted before the mutations apply. Their keys count for the limits of the transaction.
+  std::vector<KeyRange> delete_ranges = {};
+
+  // Instead of `start`, reads and a turn: the client takes the snapshot, and tries again after a
+  // conflict, unless a check has failed.
+  bool takes_snapshot = false;
 };
 
 // An insert failed because its key has a value. Nothing was written.
