@@ -153,6 +153,7 @@ StoreReport StoreReportFrom(const v1::StoreHeartbeatRequest& proto) {
                      .stats = {.capacity_bytes = proto.stats().capacity_bytes(),
                                .available_bytes = proto.stats().available_bytes(),
                                .disk_bytes = proto.stats().disk_bytes(),
+                               .txn_service_version = proto.stats().txn_service_version(),
                                .is_busy = proto.stats().is_busy(),
                                .is_disk_full = proto.stats().is_disk_full(),
                                .disk_reserve_bytes = proto.stats().disk_reserve_bytes(),
@@ -408,6 +409,7 @@ void Fill(const Health& health, v1::StatusResponse* proto) {
     stats->set_capacity_bytes(store.stats.capacity_bytes);
     stats->set_available_bytes(store.stats.available_bytes);
     stats->set_disk_bytes(store.stats.disk_bytes);
+    stats->set_txn_service_version(store.stats.txn_service_version);
     stats->set_is_busy(store.stats.is_busy);
     stats->set_is_disk_full(store.stats.is_disk_full);
     stats->set_disk_reserve_bytes(store.stats.disk_reserve_bytes);

@@ -12,11 +12,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 namespace nokv::txn {
 
 inline constexpr int kBatchKeysMax = 4096;
 inline constexpr size_t kBatchBytesMax = 16 << 20;  // Limit for a BatchGet response.
+inline constexpr int kTurnKeysMax = 100'000;        // Keys and ranges together.
 
 template <typename Request, typename Response>
 using Operation = void(client::Client& client, Request request, absl::Duration timeout,
@@ -27,12 +29,34 @@ Operation<v1::GetRequest, v1::GetResponse> Get;
 Operation<v1::BatchGetRequest, v1::BatchGetResponse> BatchGet;
 Operation<v1::CommitRequest, v1::CommitResponse> Commit;
 Operation<v1::GetStatusRequest, v1::GetStatusResponse> GetStatus;
+Operation<v1::BeginAndGetRequest, v1::BeginAndGetResponse> BeginAndGet;
+Operation<v1::KeepAliveRequest, v1::KeepAliveResponse> KeepAlive;
+Operation<v1::AbandonRequest, v1::AbandonResponse> Abandon;
+Operation<v1::WriteRequest, v1::WriteResponse> Write;
+Operation<v1::GetWriteIdsRequest, v1::GetWriteIdsResponse> GetWriteIds;
+Operation<v1::CountRequest, v1::CountResponse> Count;
+Operation<v1::GetClusterRequest, v1::GetClusterResponse> GetCluster;
 
-// Like Get() and BatchGet(). They fail with TOO_LARGE if the response would exceed `bytes_max`.
+// Deletes the first part of the range. The response counts only this part.
+Operation<v1::DeleteRangeRequest, v1::DeleteRangeResponse> DeletePart;
+
+// Like KeepAlive() and Abandon(), for the user with this name. Each user has its own kept snapshots.
+void RunAs(client::Client& client, v1::KeepAliveRequest request, std::string_view user,
+           absl::Duration timeout, client::Done<v1::KeepAliveResponse> done);
+void RunAs(client::Client& client, v1::AbandonRequest request, std::string_view user,
+           absl::Duration timeout, client::Done<v1::AbandonResponse> done);
+
+// Ends the turn of a response that won't reach its caller.
+void Discard(client::Client& client, const v1::BeginAndGetResponse& response);
+
+// Like Get(), BatchGet() and BeginAndGet(). They fail with TOO_LARGE if the keys and values found
+// exceed `bytes_max`.
 void ReadUpTo(client::Client& client, v1::GetRequest request, size_t bytes_max,
               absl::Duration timeout, client::Done<v1::GetResponse> done);
 void ReadUpTo(client::Client& client, v1::BatchGetRequest request, size_t bytes_max,
               absl::Duration timeout, client::Done<v1::BatchGetResponse> done);
+void ReadUpTo(client::Client& client, v1::BeginAndGetRequest request, size_t bytes_max,
+              absl::Duration timeout, client::Done<v1::BeginAndGetResponse> done);
 
 // A scan that is read in pages. Each page is one operation of the client library.
 class PagedScan {

@@ -17,5 +17,13 @@ absl::Status CheckPermitted(const users::Caller& caller, const v1::BatchGetReque
 absl::Status CheckPermitted(const users::Caller& caller, const v1::ScanRequest& request);
 absl::Status CheckPermitted(const users::Caller& caller, const v1::CommitRequest& request);
 absl::Status CheckPermitted(const users::Caller& caller, const v1::GetStatusRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::BeginAndGetRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::KeepAliveRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::AbandonRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::WriteRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::GetWriteIdsRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::CountRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::GetClusterRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::DeleteRangeRequest& request);
 
 }  // namespace nokv::txn

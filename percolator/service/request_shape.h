@@ -8,12 +8,17 @@
 
 #include <string_view>
 
+namespace google::protobuf {
+class Descriptor;
+}
+
 namespace nokv::txn {
 
-// Checks a CommitRequest.
-absl::Status CheckCommitShape(std::string_view request);
+absl::Status CheckShapeOf(const google::protobuf::Descriptor& type, std::string_view request);
 
-// Checks a request of any other type than CommitRequest.
-absl::Status CheckShape(std::string_view request);
+template <typename Request>
+absl::Status CheckShape(std::string_view request) {
+  return CheckShapeOf(*Request::descriptor(), request);
+}
 
 }  // namespace nokv::txn

@@ -133,6 +133,7 @@ pd::v1::StoreStats Heartbeats::MakeStats() {
   stats.set_capacity_bytes(shared_.disk.capacity_bytes);
   stats.set_available_bytes(shared_.disk.available_bytes);
   stats.set_disk_bytes(shared_.disk.disk_bytes);
+  stats.set_txn_service_version(1);
   stats.set_is_busy(shared_.has_disk_stalled() || shared_.health.RefusesWork() ||
                     shared_.is_leaving);
   stats.set_is_disk_full(shared_.is_disk_full());

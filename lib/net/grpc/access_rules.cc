@@ -19,6 +19,14 @@ constexpr AccessRule kAccessRules[] = {
     {"nokv.txn.v1.Transactions/Scan", Access::kUsers},
     {"nokv.txn.v1.Transactions/Commit", Access::kUsers},
     {"nokv.txn.v1.Transactions/GetStatus", Access::kUsers},
+    {"nokv.txn.v1.Transactions/BeginAndGet", Access::kUsers},
+    {"nokv.txn.v1.Transactions/KeepAlive", Access::kUsers},
+    {"nokv.txn.v1.Transactions/Abandon", Access::kUsers},
+    {"nokv.txn.v1.Transactions/Write", Access::kUsers},
+    {"nokv.txn.v1.Transactions/GetWriteIds", Access::kUsers},
+    {"nokv.txn.v1.Transactions/Count", Access::kUsers},
+    {"nokv.txn.v1.Transactions/GetCluster", Access::kUsers},
+    {"nokv.txn.v1.Transactions/DeleteRange", Access::kUsers},
 
     // lib/auth/access decides on each command, wherever it arrives.
     {"nokv.kv.v1.Kv/KvGet", Access::kUsers},
