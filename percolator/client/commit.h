@@ -15,6 +15,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <variant>
 #include <vector>
@@ -106,6 +107,12 @@ struct CommitRequest {
   // Instead of `start`, reads and a turn: the client takes the snapshot, and tries again after a
   // conflict, unless a check has failed.
   bool takes_snapshot = false;
+
+  // If not 0, a commit that may have locks at its `timeout` is answered with Unknown, and goes on
+  // for this time. Then it is rolled back. So it leaves no locks, and others can still repeat it.
+  absl::Duration finish_timeout = absl::ZeroDuration();
+  // The client keeps this object while it has the mutations, which may be after the answer.
+  std::shared_ptr<void> memory = {};
 };
 
 // An insert failed because its key has a value. Nothing was written.

@@ -18,6 +18,7 @@ enum class Fault : uint8_t {
   // In the client library.
   kEarlyCommitTimestamp,      // The commit timestamp is taken before the last prewrite is answered.
   kRetryAfterUnknownOutcome,  // A transaction of unknown outcome is run again.
+  kEveryRefusalLasts,  // A commit that has only given way frees its locks, and leaves no record.
   kDeleteRangeMissesInsert,   // A commit does not check its deleted ranges for new keys.
 
   // In the transaction rules.
