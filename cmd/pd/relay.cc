@@ -99,8 +99,7 @@ struct Relay::Core {
   net::UserRoom user_calls{kRelayedCallsMax / 2};
   net::StreamedService calls{relay::v1::RelayRequest::descriptor()->file(), "Relay"};
   std::optional<net::RequestQueue> requests;
-  std::shared_ptr<net::CompletionLoop> loop;
-  grpc::ServerCompletionQueue* queue = nullptr;
+  net::Loops loops;
   std::atomic<size_t> calls_under_way = 0;
   Mutex mutex;
   std::unique_ptr<client::KvNetwork> network ABSL_GUARDED_BY(mutex);
@@ -129,11 +128,10 @@ size_t Relay::message_bytes_max() const {
   return static_cast<size_t>(net::ChannelOptions().message_bytes_max);
 }
 
-void Relay::Start(std::shared_ptr<net::CompletionLoop> loop, grpc::ServerCompletionQueue* queue) {
-  core_->loop = std::move(loop);
-  core_->queue = queue;
+void Relay::Start(const net::Loops& loops) {
+  core_->loops = loops;
   core_->requests.emplace(net::MemoryLimits{.process_bytes = daemon::OwnMemoryBytes}, SystemClock(),
-                          core_->loop);
+                          loops.front());
   Core::Call::AcceptNext(core_, {.name = "nokv.relay.v1.Relay/Call",
                                  .requests = &*core_->requests,
                                  .handle = [](const std::shared_ptr<Core::Call>& call) {

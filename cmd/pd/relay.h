@@ -35,8 +35,7 @@ class Relay final : public net::HostedService {
   std::string name() const override;
   grpc::Service& service() override;
   size_t message_bytes_max() const override;
-  void Start(std::shared_ptr<net::CompletionLoop> loop,
-             grpc::ServerCompletionQueue* queue) override;
+  void Start(const net::Loops& loops) override;
 
   // Drops the calls that wait for stores. Call it before the server stops, which waits for them.
   void Stop();

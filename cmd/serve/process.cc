@@ -157,7 +157,7 @@ class StoreProcess final : public Process {
       cluster_client_->system_client().ResolveOldLocks(std::move(request), std::move(done));
     });
     const net::Authorizer authorizer(store_security_.guard());
-    transactions_.emplace(txn::Dependencies{.client = cluster_client_->client(),
+    transactions_.emplace(txn::Dependencies{.clients = {&cluster_client_->client()},
                                             .clock = clock_,
                                             .executor = *request_thread_,
                                             .authorizer = authorizer},

@@ -51,7 +51,7 @@ class GrpcServer final : public Server {
     group_->loop = core_->loop;
     AcceptEverything(core_);
     AcceptEverything(group_);
-    if (hosted != nullptr) hosted->Start(core_->loop, core_->queue);
+    if (hosted != nullptr) hosted->Start({core_->loop});
     health_.Start(core_->loop, core_->queue);
     port_->Start();
     return absl::OkStatus();

@@ -26,8 +26,7 @@ struct Core {
   const net::Authorizer authorizer = dependencies.authorizer;
   net::AuthSlots auth_slots = net::AuthSlots(limits.auth_slots_max);
   net::StreamedService calls{v1::GetRequest::descriptor()->file(), "Transactions"};
-  std::shared_ptr<net::CompletionLoop> loop = {};
-  grpc::ServerCompletionQueue* queue = nullptr;
+  net::Loops loops = {};
   std::atomic<size_t> calls_under_way = 0;  // Calls in flight, including scans.
   std::optional<net::RequestQueue> requests =
       {};  // All but commits, so reads don't wait for those.
@@ -37,6 +36,10 @@ struct Core {
   net::SizeHistory get_sizes = {};
   net::SizeHistory batch_sizes = {};
   net::Deliveries deliveries = {};
+
+  client::Client& ClientOf(const net::CompletionLoop& loop) const {
+    return *dependencies.clients[loop.index()];
+  }
 
   // Fails if the service can't accept another call. If room is scarce, it first cancels calls whose
   // clients have stopped reading.

@@ -57,12 +57,13 @@ void ScanStream::ReadPage(uint64_t bytes_max) {
   client::ScanRequest request = scan_.NextPage(call_.core()->TimeFor(call_.context()));
   request.bytes_max = bytes_max;
   page_.BeginWork();
-  call_.core()->dependencies.client.Scan(
-      std::move(request),
-      [this, call = call_.shared_from_this()](absl::StatusOr<client::ScanPage> page) {
-        if (page.ok()) return Write(*std::move(page));
-        call->Finish(FailureFor(call->pass().caller(), Translate(page.status())));
-      });
+  call_.core()
+      ->ClientOf(*call_.loop())
+      .Scan(std::move(request),
+            [this, call = call_.shared_from_this()](absl::StatusOr<client::ScanPage> page) {
+              if (page.ok()) return Write(*std::move(page));
+              call->Finish(FailureFor(call->pass().caller(), Translate(page.status())));
+            });
 }
 
 void ScanStream::Write(client::ScanPage page) {
@@ -82,7 +83,7 @@ void ScanStream::Write(client::ScanPage page) {
     return call_.Finish(Translate(InternalError("a page of the scan can't be encoded")));
   }
   has_written_ = true;
-  void* const tag = write_.Begin(call_.core()->loop, {call_.shared_from_this(), this});
+  void* const tag = write_.Begin(call_.loop(), {call_.shared_from_this(), this});
   if (tag != nullptr) call_.stream().Write(bytes, tag);
 }
 

@@ -97,7 +97,7 @@ struct TestServer {
       : client(
             {.network = thread, .pd = thread, .timer = thread, .clock = thread, .executor = thread},
             {}),
-        service({.client = client, .clock = clock, .executor = *requests}, limits) {
+        service({.clients = {&client}, .clock = clock, .executor = *requests}, limits) {
     const std::unique_ptr<grpc::ServerBuilder> builder = poller->TakeBuilder();
     int port = 0;
     builder->AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
@@ -105,7 +105,7 @@ struct TestServer {
     builder->RegisterService(&service.service());
     server = builder->BuildAndStart();
     REQUIRE(server != nullptr);
-    service.Start(loop, poller->server_queue());
+    service.Start({loop});
     address = "127.0.0.1:" + std::to_string(port);
     channel = net::NewChannel(address, {.message_bytes_max = 128 << 20});
     stub = v1::Transactions::NewStub(channel);

@@ -29,15 +29,13 @@ size_t TransactionService::message_bytes_max() const {
   return client::kTransactionBytesMax + kOtherBytesMax;
 }
 
-void TransactionService::Start(std::shared_ptr<net::CompletionLoop> loop,
-                               grpc::ServerCompletionQueue* queue) {
-  core_->loop = std::move(loop);
-  core_->queue = queue;
+void TransactionService::Start(const net::Loops& loops) {
+  core_->loops = loops;
   Clock& clock = core_->dependencies.clock;
-  core_->requests.emplace(core_->limits.requests, clock, core_->loop);
-  core_->commit_requests.emplace(core_->limits.requests, clock, core_->loop);
-  core_->commits = net::NewMemoryQueue(core_->limits.commits, clock, core_->loop);
-  core_->answers = net::NewMemoryQueue(core_->limits.answers, clock, core_->loop);
+  core_->requests.emplace(core_->limits.requests, clock, loops.front());
+  core_->commit_requests.emplace(core_->limits.requests, clock, loops.front());
+  core_->commits = net::NewMemoryQueue(core_->limits.commits, clock, loops.front());
+  core_->answers = net::NewMemoryQueue(core_->limits.answers, clock, loops.front());
   AcceptUnaryCalls(core_);
   ScanStream::AcceptNext(core_);
 }

@@ -3,7 +3,7 @@
 // It passes each call to the client library, which works on the store's own cluster. It keeps no
 // state between calls. `Limits` bounds the number of calls, their memory and their time.
 //
-// Thread-safety: call Start() once. Calls are then served on the completion loop's thread, on
+// Thread-safety: call Start() once. Calls are then served on the threads of the loops, on
 // `Dependencies::executor` and on the client library's executor.
 #pragma once
 
@@ -20,13 +20,15 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace nokv::txn {
 
 // Dependencies of the service. Stop the gRPC server first, then the executor, then the other
 // dependencies.
 struct Dependencies {
-  client::Client& client;
+  // One for each loop of the server, so that the threads share no lock of a client.
+  std::vector<client::Client*> clients;
   Clock& clock;
   // Parses large messages, so that the loop's thread stays free for other calls.
   Executor& executor;
@@ -55,8 +57,7 @@ class TransactionService final : public net::HostedService {
   std::string name() const override;
   grpc::Service& service() override;
   size_t message_bytes_max() const override;
-  void Start(std::shared_ptr<net::CompletionLoop> loop,
-             grpc::ServerCompletionQueue* queue) override;
+  void Start(const net::Loops& loops) override;
 
  private:
   const std::shared_ptr<Core> core_;

@@ -80,7 +80,7 @@ class UnaryWork {
   void Run(const CallPointer& call) {
     if (call->is_over()) return call->Finish(absl::CancelledError());
     held_.BeginWork();
-    client::Client& client = core_.dependencies.client;
+    client::Client& client = core_.ClientOf(*call->loop());
     const absl::Duration timeout = core_.TimeFor(call->context());
     const auto done = [this, call](const absl::StatusOr<Response>& response) {
       Answer(call, response);

@@ -23,8 +23,7 @@ struct CopyCore {
   const net::Authorizer authorizer;
   net::AuthSlots auth_slots = net::AuthSlots(limits.calls_max / 8);
   net::StreamedService calls{raft::v1::CopyMessage::descriptor()->file(), "RegionCopies"};
-  std::shared_ptr<net::CompletionLoop> loop = {};
-  grpc::ServerCompletionQueue* queue = nullptr;
+  net::Loops loops = {};
   std::atomic<size_t> calls_under_way = 0;
   net::ByteBudget responses = net::ByteBudget(limits.response_bytes_max);
   net::Deliveries deliveries = {};
@@ -130,10 +129,8 @@ grpc::Service& CopyService::service() { return core_->calls; }
 
 size_t CopyService::message_bytes_max() const { return kCopyBytesMax; }
 
-void CopyService::Start(std::shared_ptr<net::CompletionLoop> loop,
-                        grpc::ServerCompletionQueue* queue) {
-  core_->loop = std::move(loop);
-  core_->queue = queue;
+void CopyService::Start(const net::Loops& loops) {
+  core_->loops = loops;
   CopyCall::AcceptNext(core_, {.name = "nokv.raft.v1.RegionCopies/Copy", .handle = &HandleCopy});
 }
 

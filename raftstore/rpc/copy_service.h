@@ -47,8 +47,7 @@ class CopyService final : public net::HostedService {
   std::string name() const override;
   grpc::Service& service() override;
   size_t message_bytes_max() const override;
-  void Start(std::shared_ptr<net::CompletionLoop> loop,
-             grpc::ServerCompletionQueue* queue) override;
+  void Start(const net::Loops& loops) override;
 
  private:
   const std::shared_ptr<CopyCore> core_;

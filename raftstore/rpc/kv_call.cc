@@ -77,13 +77,15 @@ void AnswerCall(const KvCallPointer& call, const Method<Request, Response>& meth
   }
   call->Keep(std::make_shared<SentResult>(call, result));
   call->core()->EndThoseWhoTakeNothing();
-  grpc::ByteBuffer bytes;
-  bool is_owned = false;
-  const Response& response = *(result.*method.response)();
-  if (!grpc::SerializationTraits<Response>::Serialize(response, &bytes, &is_owned).ok()) {
-    return call->Finish(InternalError("the response can't be encoded"));
-  }
-  call->Answer(std::move(bytes));
+  // The store's loop must not spend its time on encoding and sending.
+  call->loop()->Run([call, response = std::move(*(result.*method.response)())] {
+    grpc::ByteBuffer bytes;
+    bool is_owned = false;
+    if (!grpc::SerializationTraits<Response>::Serialize(response, &bytes, &is_owned).ok()) {
+      return call->Finish(InternalError("the response can't be encoded"));
+    }
+    call->Answer(std::move(bytes));
+  });
 }
 
 // Passes the command to the handler, unless it returns an error.

@@ -28,8 +28,7 @@ struct KvCore {
   const net::Authorizer authorizer;
   net::AuthSlots auth_slots = net::AuthSlots(limits.auth_slots_max);
   net::StreamedService calls{kv::v1::Command::descriptor()->file(), "Kv"};
-  std::shared_ptr<net::CompletionLoop> loop = {};
-  grpc::ServerCompletionQueue* queue = nullptr;
+  net::Loops loops = {};
   std::atomic<size_t> calls_under_way = 0;
   std::optional<net::RequestQueue> requests = {};
   std::shared_ptr<net::MemoryQueue> batches = {};

@@ -17,13 +17,11 @@ KvService::~KvService() = default;
 
 grpc::Service& KvService::service() { return core_->calls; }
 
-void KvService::Start(std::shared_ptr<net::CompletionLoop> loop,
-                      grpc::ServerCompletionQueue* queue) {
-  core_->loop = std::move(loop);
-  core_->queue = queue;
-  core_->requests.emplace(core_->limits.requests, core_->clock, core_->loop);
-  core_->batches = net::NewMemoryQueue(core_->limits.requests, core_->clock, core_->loop);
-  KvStream::AcceptNext(core_);
+void KvService::Start(const net::Loops& loops) {
+  core_->loops = loops;
+  core_->requests.emplace(core_->limits.requests, core_->clock, loops.front());
+  core_->batches = net::NewMemoryQueue(core_->limits.requests, core_->clock, loops.front());
+  for (const auto& loop : loops) KvStream::AcceptNext(core_, loop);
   AcceptKvCalls(core_);
 }
 

@@ -4,7 +4,7 @@
 // All resources that clients can use are limited: streams, calls, unanswered commands of a stream,
 // and unread responses, both for each stream and for all clients together.
 //
-// Thread-safety: call Start() once. Then the loop's thread serves the calls, and the handler may
+// Thread-safety: call Start() once. Then the loops serve the calls, and the handler may
 // return results on any thread.
 #pragma once
 
@@ -21,7 +21,6 @@
 #include <memory>
 
 namespace grpc {
-class ServerCompletionQueue;
 class Service;
 }  // namespace grpc
 
@@ -67,8 +66,8 @@ class KvService {
   grpc::Service& service();
 
   // Starts to serve calls. Call this when the server is running. Later, shut down the server before
-  // stopping the loop, and destroy this object last.
-  void Start(std::shared_ptr<net::CompletionLoop> loop, grpc::ServerCompletionQueue* queue);
+  // stopping the loops, and destroy this object last.
+  void Start(const net::Loops& loops);
 
  private:
   const std::shared_ptr<KvCore> core_;

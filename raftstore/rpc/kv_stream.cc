@@ -32,19 +32,20 @@ KvStream::~KvStream() {
   core_->answers.Give(result_bytes_ + writing_bytes_);
 }
 
-void KvStream::AcceptNext(const std::shared_ptr<KvCore>& core) {
-  const auto stream = std::make_shared<KvStream>(core);
-  void* const tag = stream->accept_.Begin(core->loop, stream);
+void KvStream::AcceptNext(const std::shared_ptr<KvCore>& core,
+                          const std::shared_ptr<net::CompletionLoop>& loop) {
+  const auto stream = std::make_shared<KvStream>(core, loop);
+  void* const tag = stream->accept_.Begin(loop, stream);
   if (tag == nullptr) return;
   stream->context_.AsyncNotifyWhenDone(stream->end_.tag());
-  core->calls.Accept(kBatchMethod, &stream->context_, &stream->stream_, core->queue, tag);
+  core->calls.Accept(kBatchMethod, &stream->context_, &stream->stream_, loop->server_queue(), tag);
 }
 
 void KvStream::OnAccepted(bool ok) {
   if (!ok) return;  // The server is shutting down.
-  end_.Expect(core_->loop, shared_from_this());
-  AcceptNext(core_);
-  net::AdmitCall(*core_, context_, kBatchMethod,
+  end_.Expect(loop_, shared_from_this());
+  AcceptNext(core_, loop_);
+  net::AdmitCall(*core_, loop_, context_, kBatchMethod,
                  [self = shared_from_this()](auto pass) { self->OnAdmitted(std::move(pass)); });
 }
 
@@ -53,7 +54,9 @@ void KvStream::OnAdmitted(absl::StatusOr<net::Pass> pass) {
   if (!pass.ok()) return End(pass.status());
   pass_ = *std::move(pass);
   const uint64_t now_nanos = core_->clock.MonotonicNanos();
-  for (const std::shared_ptr<KvStream>& idle : core_->stream_limit.Idle(now_nanos)) idle->EndIdle();
+  for (const std::shared_ptr<KvStream>& idle : core_->stream_limit.Idle(now_nanos)) {
+    idle->loop_->Run([idle] { idle->EndIdle(); });
+  }
   const absl::StatusOr<StreamLimit::Place> place =
       core_->stream_limit.Take(weak_from_this(), context_.peer(), now_nanos);
   if (!place.ok()) return End(place.status());
@@ -62,7 +65,7 @@ void KvStream::OnAdmitted(absl::StatusOr<net::Pass> pass) {
 }
 
 void KvStream::Read() {
-  void* const tag = read_.Begin(core_->loop, shared_from_this());
+  void* const tag = read_.Begin(loop_, shared_from_this());
   if (tag != nullptr) stream_.Read(&received_, tag);
 }
 
@@ -79,8 +82,10 @@ void KvStream::OnRead(bool ok) {
   waiting_bytes_ = bytes;
   claim_ = std::make_shared<net::Claim>(core_->batches, net::ConnectionOf(context_));
   claim_->Ask({.bytes = bytes, .wait_max = kBatchWaitMax},
-              [weak = weak_from_this()](const absl::Status&) {
-                if (const std::shared_ptr<KvStream> self = weak.lock()) self->RunBatch();
+              [weak = weak_from_this(), loop = loop_](const absl::Status&) {
+                loop->Run([weak] {
+                  if (const std::shared_ptr<KvStream> self = weak.lock()) self->RunBatch();
+                });
               });
 }
 
@@ -134,8 +139,8 @@ void KvStream::Answer(uint64_t id, kv::v1::CommandResult answer) {
   core_->EndThoseWhoTakeNothing();
   if (!is_first) return;
   // Results that come before the loop's thread wakes up are sent in the same message.
-  void* const tag = wake_.Begin(core_->loop, shared_from_this());
-  if (tag != nullptr) alarm_.Set(core_->queue, gpr_inf_past(GPR_CLOCK_MONOTONIC), tag);
+  void* const tag = wake_.Begin(loop_, shared_from_this());
+  if (tag != nullptr) alarm_.Set(loop_->queue(), gpr_inf_past(GPR_CLOCK_MONOTONIC), tag);
 }
 
 // Queues a result. Returns true if the caller must wake the loop's thread.
@@ -186,7 +191,7 @@ void KvStream::Write() {
   if (!Traits<kv::v1::KvBatchResponse>::Serialize(response, &bytes, &is_owned).ok()) {
     return End(InternalError("{} results can't be encoded", response.results_size()));
   }
-  void* const tag = write_.Begin(core_->loop, shared_from_this());
+  void* const tag = write_.Begin(loop_, shared_from_this());
   if (tag == nullptr) return;
   writing_ = static_cast<size_t>(response.results_size());
   delivery_ = core_->deliveries.Begin(core_->clock.MonotonicNanos(), [weak = weak_from_this()] {
@@ -232,7 +237,7 @@ void KvStream::Finish() {
     results_.clear();
     core_->answers.Give(std::exchange(result_bytes_, 0));
   }
-  void* const tag = finish_.Begin(core_->loop, shared_from_this());
+  void* const tag = finish_.Begin(loop_, shared_from_this());
   if (tag != nullptr) stream_.Finish(net::ToGrpc(why_), tag);
 }
 

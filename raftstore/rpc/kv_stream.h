@@ -30,12 +30,14 @@ namespace nokv::rpc {
 
 class KvStream final : public std::enable_shared_from_this<KvStream> {
  public:
-  explicit KvStream(std::shared_ptr<KvCore> core) : core_(std::move(core)), stream_(&context_) {}
+  KvStream(std::shared_ptr<KvCore> core, std::shared_ptr<net::CompletionLoop> loop)
+      : core_(std::move(core)), loop_(std::move(loop)), stream_(&context_) {}
 
   ~KvStream();
 
   // Accepts the next stream and all later ones.
-  static void AcceptNext(const std::shared_ptr<KvCore>& core);
+  static void AcceptNext(const std::shared_ptr<KvCore>& core,
+                         const std::shared_ptr<net::CompletionLoop>& loop);
 
  private:
   struct Result {
@@ -66,6 +68,7 @@ class KvStream final : public std::enable_shared_from_this<KvStream> {
   void Finish();
 
   const std::shared_ptr<KvCore> core_;
+  const std::shared_ptr<net::CompletionLoop> loop_;
   grpc::ServerContext context_;
   grpc::ServerAsyncReaderWriter<grpc::ByteBuffer, grpc::ByteBuffer> stream_;
   grpc::Alarm alarm_;

@@ -71,7 +71,7 @@ class RaftService::Stream final : public Connection, public std::enable_shared_f
   void OnAccepted(bool ok) {
     if (!ok) return;  // The server is shutting down.
     AcceptNext(core_);
-    net::AdmitCall(*core_, context_, "nokv.raft.v1.RaftTransport/Stream",
+    net::AdmitCall(*core_, core_->loop, context_, "nokv.raft.v1.RaftTransport/Stream",
                    [self = shared_from_this()](auto pass) { self->OnAdmitted(std::move(pass)); });
   }
 

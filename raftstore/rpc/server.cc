@@ -29,6 +29,7 @@ class GrpcServer final : public Server {
   ~GrpcServer() override {
     if (server_ == nullptr) return;
     Drain(absl::ZeroDuration());
+    for (const auto& loop : worker_loops_) loop->Stop();
     if (loop_ != nullptr) loop_->Stop();
   }
 
@@ -59,10 +60,14 @@ class GrpcServer final : public Server {
     }
     grpc::ServerCompletionQueue* const queue = poller_->server_queue();
     loop_ = std::make_shared<net::CompletionLoop>(poller_);
-    kv_.Start(loop_, queue);
+    for (const auto& worker : poller_->workers()) {
+      worker_loops_.push_back(std::make_shared<net::CompletionLoop>(worker, worker_loops_.size()));
+    }
+    const net::Loops loops = worker_loops_.empty() ? net::Loops{loop_} : worker_loops_;
+    kv_.Start(loops);
     raft_.Start(loop_, queue);
     health_.Start(loop_, queue);
-    for (net::HostedService* const other : others_) other->Start(loop_, queue);
+    for (net::HostedService* const other : others_) other->Start(loops);
     port_->Start();
     return absl::OkStatus();
   }
@@ -90,6 +95,7 @@ class GrpcServer final : public Server {
   const std::vector<net::HostedService*> others_;
   net::Health health_;
   std::shared_ptr<net::CompletionLoop> loop_;
+  net::Loops worker_loops_;
   std::unique_ptr<net::Port> port_;
   std::unique_ptr<grpc::Server> server_;  // Destroyed before `loop_`, which serves it.
 };

@@ -1,8 +1,8 @@
 // The gRPC server of a store. It serves Kv, RaftTransport, health, reflection and the services in
 // ServerDependencies on one port.
 //
-// The process's poller serves all calls. It posts commands and Raft messages to the store's loop,
-// and never waits for it.
+// The process's poller serves Raft and health checks. Its workers, if it has any, serve the other
+// calls. They all post to the store's loop, and never wait for it.
 //
 // Thread-safety: safe. The destructor cancels all calls in progress.
 #pragma once

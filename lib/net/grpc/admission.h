@@ -1,7 +1,7 @@
 // Admits a call that is no UnaryCall, with the same limit for calls that wait for a password's
 // hash.
 //
-// Thread-safety: call it on the poller's thread.
+// Thread-safety: call it on the thread of `loop`.
 #pragma once
 
 #include "lib/net/grpc/authorizer.h"
@@ -13,18 +13,18 @@
 
 namespace nokv::net {
 
-// Like Authorizer::Admit(). `core` has `gate`, `auth_slots` and `loop`, and `done` must keep it
+// Like Authorizer::Admit(). `core` has `authorizer` and `auth_slots`, and `done` must keep it
 // alive.
 template <typename Core>
-void AdmitCall(Core& core, const grpc::ServerContext& context, std::string_view method,
-               Authorizer::Done done) {
+void AdmitCall(Core& core, const std::shared_ptr<CompletionLoop>& loop,
+               const grpc::ServerContext& context, std::string_view method, Authorizer::Done done) {
   struct Waiting {
     Authorizer::Done done;  // Null once it has run.
     AuthSlots* room = nullptr;
   };
 
   const auto waiting = std::make_shared<Waiting>(Waiting{.done = std::move(done)});
-  core.authorizer.Admit(context, method, core.loop, [waiting](absl::StatusOr<Pass> pass) {
+  core.authorizer.Admit(context, method, loop, [waiting](absl::StatusOr<Pass> pass) {
     if (waiting->done == nullptr) return;
     if (waiting->room != nullptr) waiting->room->Leave();
     std::exchange(waiting->done, nullptr)(std::move(pass));

@@ -21,6 +21,16 @@ void CompletionLoop::Close() {
   is_closed_ = true;
 }
 
+void CompletionLoop::Run(std::function<void()> task) {
+  if (!Begin()) return;
+  auto step = [self = shared_from_this(), task = std::move(task)]() mutable {
+    std::exchange(task, nullptr)();  // Its captures must be gone before Stop() returns.
+    self->End();
+  };
+  if (poller_->IsThisThread()) return step();
+  poller_->Post(std::move(step));
+}
+
 bool CompletionLoop::Begin() {
   MutexLock lock(mutex_);
   if (is_closed_) return false;

@@ -17,8 +17,10 @@
 #include "lib/net/grpc/poller.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <utility>
+#include <vector>
 
 namespace nokv::net {
 
@@ -31,9 +33,13 @@ class Completion {
   ~Completion() = default;
 };
 
-class CompletionLoop {
+class CompletionLoop : public std::enable_shared_from_this<CompletionLoop> {
  public:
-  explicit CompletionLoop(std::shared_ptr<Poller> poller) : poller_(std::move(poller)) {}
+  explicit CompletionLoop(std::shared_ptr<Poller> poller, size_t index = 0)
+      : poller_(std::move(poller)), index_(index) {}
+
+  // The position of this loop in the `Loops` of its server.
+  size_t index() const { return index_; }
 
   // After this call no operation can begin.
   void Close();
@@ -42,8 +48,14 @@ class CompletionLoop {
   // poller's thread.
   void Stop();
 
-  // Use this only for an operation that has begun.
+  // Use these only for an operation that has begun.
   grpc::CompletionQueue* queue() const { return &poller_->queue(); }
+
+  grpc::ServerCompletionQueue* server_queue() const { return poller_->server_queue(); }
+
+  // Runs `task` as a step: inside this call if it is made on the poller's thread, otherwise soon. A
+  // closed loop drops the task.
+  void Run(std::function<void()> task);
 
   // Ends the operation with this tag on the poller's thread, after the tasks that wait there.
   void CompleteSoon(void* tag) const {
@@ -58,12 +70,17 @@ class CompletionLoop {
   void End();
 
   std::shared_ptr<Poller> poller_;
+  const size_t index_;
 
   Mutex mutex_;
   CondVar idle_;
   bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t under_way_ ABSL_GUARDED_BY(mutex_) = 0;
 };
+
+// The loops that serve one service, each on a thread of its own. A call stays on the loop that has
+// accepted it. State that calls share must be thread-safe.
+using Loops = std::vector<std::shared_ptr<CompletionLoop>>;
 
 // One kind of operation of an owner, which may have at most one of them pending.
 //

@@ -1,6 +1,6 @@
 // A gRPC service that a server hosts in addition to its own, without knowing what it does.
 //
-// Thread-safety: the server's thread calls these functions; the service itself runs on the poller.
+// Thread-safety: the server's thread calls these functions; the service itself runs on its loops.
 #pragma once
 
 #include "lib/net/grpc/completion_loop.h"
@@ -10,7 +10,6 @@
 #include <string>
 
 namespace grpc {
-class ServerCompletionQueue;
 class Service;
 }  // namespace grpc
 
@@ -31,9 +30,9 @@ class HostedService {
   // message itself.
   virtual size_t message_bytes_max() const = 0;
 
-  // Called when the server runs. The service is used until the server has shut down and `loop` is
+  // Called when the server runs. The service is used until the server has shut down and `loops` are
   // stopped.
-  virtual void Start(std::shared_ptr<CompletionLoop> loop, grpc::ServerCompletionQueue* queue) = 0;
+  virtual void Start(const Loops& loops) = 0;
 };
 
 }  // namespace nokv::net

@@ -76,9 +76,23 @@ class Poller::Tasks final : public Completion {
 
 std::shared_ptr<Poller> Poller::OfCalls() { return std::shared_ptr<Poller>(new Poller()); }
 
-std::shared_ptr<Poller> Poller::OfServer() {
+std::shared_ptr<Poller> Poller::OfServer(size_t workers) {
+  KeepGrpc();
   grpc::reflection::InitProtoReflectionServerBuilderPlugin();  // For builders created later.
-  return std::shared_ptr<Poller>(new Poller(std::make_unique<grpc::ServerBuilder>()));
+  auto builder = std::make_unique<grpc::ServerBuilder>();
+  // gRPC's own threads serve only reflection, so one is enough.
+  builder->SetSyncServerOption(grpc::ServerBuilder::NUM_CQS, 1);
+  builder->SetSyncServerOption(grpc::ServerBuilder::MIN_POLLERS, 1);
+  builder->SetSyncServerOption(grpc::ServerBuilder::MAX_POLLERS, 1);
+  // gRPC assigns connections in turn to the queues with this mark. A call goes to the queue of its
+  // connection if that accepts the method right now, and otherwise to the next one that does.
+  std::shared_ptr<Poller> poller(
+      new Poller(builder->AddCompletionQueue(/*is_frequently_polled=*/workers == 0)));
+  while (poller->workers_.size() < workers) {
+    poller->workers_.push_back(std::shared_ptr<Poller>(new Poller(builder->AddCompletionQueue())));
+  }
+  poller->builder_ = std::move(builder);
+  return poller;
 }
 
 Poller::Poller()
@@ -88,18 +102,11 @@ Poller::Poller()
   KeepGrpc();
 }
 
-Poller::Poller(std::unique_ptr<grpc::ServerBuilder> builder)
-    : builder_(std::move(builder)), tasks_(std::make_unique<Tasks>()) {
-  KeepGrpc();
-  // gRPC's own threads serve only reflection, so one is enough.
-  builder_->SetSyncServerOption(grpc::ServerBuilder::NUM_CQS, 1);
-  builder_->SetSyncServerOption(grpc::ServerBuilder::MIN_POLLERS, 1);
-  builder_->SetSyncServerOption(grpc::ServerBuilder::MAX_POLLERS, 1);
-  std::unique_ptr<grpc::ServerCompletionQueue> queue = builder_->AddCompletionQueue();
-  server_queue_ = queue.get();
-  queue_ = std::move(queue);
-  thread_ = std::thread([this] { Run(); });
-}
+Poller::Poller(std::unique_ptr<grpc::ServerCompletionQueue> queue)
+    : server_queue_(queue.get()),
+      queue_(std::move(queue)),
+      tasks_(std::make_unique<Tasks>()),
+      thread_([this] { Run(); }) {}
 
 Poller::~Poller() {
   NOKV_CHECK(!IsThisThread());

@@ -1,8 +1,9 @@
 // The thread of a process that waits for gRPC, and its completion queue.
 //
 // gRPC has one set of connections for the whole process. Any thread that waits gets the events of
-// all queues, and has to wake the threads of the other queues. So a process has only one poller.
-// Its server and all its clients share the poller, and each of them has its own CompletionLoop.
+// all queues, and has to wake the threads of the other queues. So a server and all clients of its
+// process share one poller, and each of them has its own CompletionLoop. With CPUs to spare, a
+// server also has workers: more pollers, which serve the calls of its clients.
 //
 // The thread also runs tasks (poller_executor.h). Before it runs them, it handles the completions
 // that are ready. So one task can serve all messages that have arrived.
@@ -14,6 +15,7 @@
 #include <functional>
 #include <memory>
 #include <thread>
+#include <vector>
 
 namespace grpc {
 class CompletionQueue;
@@ -31,7 +33,9 @@ class Poller {
   // For a process that serves. It may call others too, even before it serves. The server must have
   // reflection: without it, gRPC answers calls of unknown methods on this queue, and no loop would
   // know that these calls still use the server.
-  static std::shared_ptr<Poller> OfServer();
+  static std::shared_ptr<Poller> OfServer(size_t workers = 0);
+
+  const std::vector<std::shared_ptr<Poller>>& workers() const { return workers_; }
 
   Poller(const Poller&) = delete;
   Poller& operator=(const Poller&) = delete;
@@ -53,14 +57,15 @@ class Poller {
   class Tasks;
 
   Poller();
-  explicit Poller(std::unique_ptr<grpc::ServerBuilder> builder);
+  explicit Poller(std::unique_ptr<grpc::ServerCompletionQueue> queue);
 
   void Run();
   void CompleteReady();
 
   std::unique_ptr<grpc::ServerBuilder> builder_;  // Null once it is taken.
-  std::unique_ptr<grpc::CompletionQueue> queue_;
+  std::vector<std::shared_ptr<Poller>> workers_;
   grpc::ServerCompletionQueue* server_queue_ = nullptr;
+  std::unique_ptr<grpc::CompletionQueue> queue_;
   const std::unique_ptr<Tasks> tasks_;
 
   std::thread thread_;  // Last, because it uses the others.

@@ -1,6 +1,6 @@
 // Runs memory queues on a server's poller, and decides when the request of a call is read.
 //
-// Thread-safety: SizeHistory and the functions are safe. Use the rest on the poller's thread.
+// Thread-safety: safe. The callback of a claim may run on the thread of another call.
 #pragma once
 
 #include "lib/net/grpc/completion_loop.h"

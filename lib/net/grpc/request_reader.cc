@@ -16,19 +16,25 @@ void RequestReader::Read(const std::shared_ptr<void>& call, std::shared_ptr<Comp
 }
 
 void RequestReader::Enter() {
-  queue_->Enter(claim_, connection_, context_, [weak = self_](const absl::Status& status) {
-    if (const auto self = weak.lock()) status.ok() ? self->OnTurn() : self->End(status);
-  });
+  queue_->Enter(claim_, connection_, context_,
+                [weak = self_, loop = loop_](const absl::Status& status) {
+                  loop->Run([weak, status] {
+                    if (const auto self = weak.lock())
+                      status.ok() ? self->OnTurn() : self->End(status);
+                  });
+                });
 }
 
 void RequestReader::OnTurn() {
   if (claim_) {
     if (queue_->IsInWrongLane(*claim_, connection_)) return Enter();
-    claim_->Begin(Claim::Transfer::kUpload, [weak = self_] {
-      const auto self = weak.lock();
-      if (self == nullptr) return;
-      self->End(ResourceExhaustedError(
-          "this request is large or arrives slowly, and other calls need its memory; try again"));
+    claim_->Begin(Claim::Transfer::kUpload, [weak = self_, loop = loop_] {
+      loop->Run([weak] {
+        const auto self = weak.lock();
+        if (self == nullptr) return;
+        self->End(ResourceExhaustedError(
+            "this request is large or arrives slowly, and other calls need its memory; try again"));
+      });
     });
   }
   if (void* const tag = read_.Begin(loop_, self_.lock())) read_from_stream_(tag);

@@ -1,6 +1,6 @@
 // Reads the only request of a call, when it is the call's turn.
 //
-// Thread-safety: Read() and its callback run on the poller's thread.
+// Thread-safety: Read() and its callback run on the thread of the call's loop.
 #pragma once
 
 #include "lib/net/grpc/request_queue.h"

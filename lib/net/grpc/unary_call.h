@@ -3,7 +3,7 @@
 //
 // `Core` holds what the calls of one service share:
 //   calls            a StreamedService,
-//   loop, queue      which serve it,
+//   loop, or loops   which serve it,
 //   calls_under_way  an atomic counter,
 //   CheckRoom()      OK, or why one more call can't be accepted,
 //   authorizer       an Authorizer, which admits each call before its handler runs.
@@ -78,8 +78,8 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
     std::function<void(const std::shared_ptr<UnaryCall>&)> handle;
   };
 
-  UnaryCall(std::shared_ptr<Core> core, const Method& method)
-      : core_(std::move(core)), method_(method), stream_(&context_) {}
+  UnaryCall(std::shared_ptr<Core> core, std::shared_ptr<CompletionLoop> loop, const Method& method)
+      : core_(std::move(core)), loop_(std::move(loop)), method_(method), stream_(&context_) {}
 
   ~UnaryCall() {
     LeaveRoom();
@@ -88,12 +88,14 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
 
   // Accepts the next call, and then the one after it.
   static void AcceptNext(const std::shared_ptr<Core>& core, const Method& method) {
-    const auto call = std::make_shared<UnaryCall>(core, method);
-    void* const tag = call->accept_.Begin(core->loop, call);
-    if (tag == nullptr) return;
-    call->context_.AsyncNotifyWhenDone(call->end_.tag());
-    core->calls.Accept(method.name, &call->context_, &call->stream_, core->queue, tag);
+    if constexpr (requires { core->loops; }) {
+      for (const auto& loop : core->loops) AcceptOn(core, loop, method);
+    } else {
+      AcceptOn(core, core->loop, method);
+    }
   }
+
+  const std::shared_ptr<CompletionLoop>& loop() const { return loop_; }
 
   const std::shared_ptr<Core>& core() const { return core_; }
 
@@ -129,20 +131,29 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
   }
 
  private:
+  static void AcceptOn(const std::shared_ptr<Core>& core,
+                       const std::shared_ptr<CompletionLoop>& loop, const Method& method) {
+    const auto call = std::make_shared<UnaryCall>(core, loop, method);
+    void* const tag = call->accept_.Begin(loop, call);
+    if (tag == nullptr) return;
+    call->context_.AsyncNotifyWhenDone(call->end_.tag());
+    core->calls.Accept(method.name, &call->context_, &call->stream_, loop->server_queue(), tag);
+  }
+
   void* BeginFinish() {
     reader_.Release();
-    return finish_.Begin(core_->loop, this->shared_from_this());
+    return finish_.Begin(loop_, this->shared_from_this());
   }
 
   void OnAccepted(bool ok) {
     if (!ok) return;  // The server is shutting down.
-    end_.Expect(core_->loop, this->shared_from_this());
-    AcceptNext(core_, method_);
+    end_.Expect(loop_, this->shared_from_this());
+    AcceptOn(core_, loop_, method_);
     if (const absl::Status room = core_->CheckRoom(); !room.ok()) return Answer(room);
     is_counted_ = true;
     ++core_->calls_under_way;
     // `end_` keeps the call alive. If the client gives up, the call stops waiting at once.
-    core_->authorizer.Admit(context_, method_.name, core_->loop,
+    core_->authorizer.Admit(context_, method_.name, loop_,
                             [weak = this->weak_from_this()](absl::StatusOr<Pass> pass) {
                               if (const auto call = weak.lock()) call->OnDecided(std::move(pass));
                             });
@@ -162,7 +173,7 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
     }
     if (!pass.ok()) return Refuse(pass.status());
     pass_ = *std::move(pass);
-    reader_.Read(this->shared_from_this(), core_->loop, method_.requests,
+    reader_.Read(this->shared_from_this(), loop_, method_.requests,
                  [this](const absl::Status& status) { OnRead(status); });
   }
 
@@ -199,6 +210,7 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
   void OnEnded(bool) { is_over_ = true; }
 
   const std::shared_ptr<Core> core_;
+  const std::shared_ptr<CompletionLoop> loop_;
   const Method method_;
   bool is_counted_ = false;
   bool is_decided_ = false;
