@@ -23,6 +23,8 @@ enum class Cause : uint8_t {
   kKeyTooHot = 8,         // A key gets more writes than its store allows: see TooHotKeyOf().
   kBeingRestored = 9,     // The cluster is closed, because a restore or an import is not complete.
   kRefusedByStore = 10,   // A store has found a command invalid. The message has its words.
+  kRolledBack =
+      11,  // An earlier attempt of the write has failed. Nothing was written: use a new ID.
 };
 
 // Attaches the cause to a failure.

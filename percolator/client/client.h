@@ -104,6 +104,11 @@ struct GetRequest {
   absl::Duration timeout = kDefaultTimeout;
   // Limit for the size of key and value. Above it, the operation fails (Cause::kTooLarge).
   size_t bytes_max = SIZE_MAX;
+  // Instead of `at`: saves a round trip, but the value may be stale. Use it only to prepare a
+  // WriteIf(). The read fails if it meets a lock or an older store.
+  bool is_unconfirmed = false;
+  // If this has a key, an unconfirmed read fails unless it sees this version in the same region.
+  VersionCheck guard = {};
 };
 
 struct BatchGetRequest {
@@ -112,6 +117,8 @@ struct BatchGetRequest {
   // Limit for the total size of the keys and values found. Above it, the operation fails.
   size_t bytes_max = SIZE_MAX;
   absl::Duration timeout = kDefaultTimeout;
+  bool is_unconfirmed = false;  // These two are as in GetRequest.
+  VersionCheck guard = {};
 };
 
 // Scans keys [start, end); an empty end has no bound. It skips system keys unless the client's
@@ -129,6 +136,8 @@ struct ScanRequest {
   // After this time, a page that has passed many regions or deleted keys ends below its limits,
   // even without rows. With a time well below `timeout`, no range is too long for a scan.
   absl::Duration page_time = absl::InfiniteDuration();
+  bool is_unconfirmed = false;  // These two are as in GetRequest.
+  VersionCheck guard = {};
 };
 
 struct Row {
@@ -166,6 +175,13 @@ struct WriteRequest {
   uint64_t ttl_ms = 0;  // Instead of `expiry_ms`: the key expires this long after the call.
   // For a blind write: an ID from GetWriteIds(). With it, any client can repeat the write.
   mvcc::Timestamp id = {};
+};
+
+// Puts and deletes without a snapshot. They are written if all checks hold at the commit timestamp.
+struct WriteIfRequest {
+  std::vector<Mutation> mutations = {};   // At least one, without `ttl_ms`. Each key only once.
+  std::vector<VersionCheck> checks = {};  // At least one.
+  absl::Duration timeout = kDefaultTimeout;
 };
 
 struct Committed {
@@ -306,6 +322,10 @@ class Client {
   void Write(WriteRequest request, Done<WriteOutcome> done);
 
   void Add(AddRequest request, Done<AddOutcome> done);
+
+  // Unimplemented if one command can't do it, as with several regions or an older store. Then
+  // nothing was written: use Commit().
+  void WriteIf(WriteIfRequest request, Done<WriteOutcome> done);
 
   // Returns up to `count` IDs for blind writes and additions, and at least one.
   void GetWriteIds(uint32_t count, absl::Duration timeout, Done<WriteIds> done);

@@ -2,7 +2,7 @@
 nokv_library(mvcc
   SOURCES change.cc check_reads.cc commit.cc empty_range.cc garbage.cc heartbeat.cc history.cc integer_text.cc
     key_codec.cc key_past.cc lock_tag.cc mutation.cc one_phase.cc prewrite.cc reader.cc record.cc resolve.cc rollback.cc
-    txn_status.cc version_walk.cc
+    conditions.cc txn_status.cc version_walk.cc
   DEPS nokv::base)
 
 nokv_test(mvcc_test

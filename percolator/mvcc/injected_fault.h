@@ -19,13 +19,15 @@ enum class Fault : uint8_t {
   kEarlyCommitTimestamp,      // The commit timestamp is taken before the last prewrite is answered.
   kRetryAfterUnknownOutcome,  // A transaction of unknown outcome is run again.
   kEveryRefusalLasts,  // A commit that has only given way frees its locks, and leaves no record.
-  kDeleteRangeMissesInsert,   // A commit does not check its deleted ranges for new keys.
+  kDeleteRangeMissesInsert,  // A commit does not check its deleted ranges for new keys.
 
   // In the transaction rules.
   kReadsIgnoreLocks,     // Reads ignore locks that must block them.
   kSecondaryLockPushed,  // Readers raise min_commit_ts of the blocking lock, not of the primary.
   kLockLifeCountsTimestamps,  // A lock lives for a number of timestamps, not for a time.
   kNoRollbackRecord,          // A rollback leaves no record.
+  kAdditionAppliedTwice,      // A repeated addition doesn't find its own commit.
+  kOnePhaseSkipsCheck,        // A serializable commit in one phase doesn't check its reads.
 
   // In garbage collection.
   kOldLocksStay,          // Old versions are deleted although older transactions still have locks.

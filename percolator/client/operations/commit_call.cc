@@ -126,9 +126,11 @@ void CommitCall::Build(size_t begin, size_t end, kv::v1::Command* command) {
   request.set_txn_size(request_.mutations.size());
   request.set_turn_owner(request_.turn_owner);
   const bool is_whole = begin == 0 && end == request_.mutations.size();
-  is_one_phase_ = is_whole && !has_own_locks_ && !checks_reads();
+  is_one_phase_ =
+      is_whole && !has_own_locks_ && (!checks_reads() || AttachReads(core_, request_, request));
   has_tried_one_phase_ |= is_one_phase_;
-  request.set_is_one_phase(is_one_phase_);
+  request.set_is_one_phase(is_one_phase_ && !checks_reads());
+  CoveredReads::Ask(request_, request);
   sent_after_ = core_.timestamps.latest();
 }
 
@@ -160,6 +162,10 @@ void CommitCall::TakeDone(Part& part, const kv::v1::PrewriteDone& done) {
     TakeCommitted(commit, is_by_this ? request_.mutations.size() : 0);
   } else {
     has_own_locks_ = true;
+    // The leader may answer a one-phase attempt with locks.
+    if (std::exchange(is_one_phase_, false) && !part.has_open_attempt())
+      has_tried_one_phase_ = false;
+    if (done.covers_reads()) covered_reads_.Add(part.begin(), part.end());
     if (!std::exchange(is_kept_alive_, true)) KeepAlive();
   }
   part.Done();
@@ -235,6 +241,7 @@ void CommitCall::Fail(const Part& part, const absl::Status& status) {
 
 void CommitCall::Ended() {
   has_ended_ = true;
+  if (phase_ == Phase::kPrewriting) covered_reads_.RemoveFrom(request_);
   phase_ == Phase::kPrewriting ? TakeCommitTimestamp() : Clean();
 }
 

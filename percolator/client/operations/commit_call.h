@@ -4,7 +4,7 @@
 //      │                                │ changed                          ▲
 //      └─ refused ──► roll back the primary ───────────────────────────────┘
 //
-// If one prewrite has all keys and no reads must be checked, that prewrite commits the keys itself
+// If one prewrite has all keys and can check all reads, that prewrite commits the keys itself
 // (one phase). ../README.md, "One phase or two", says why this is safe when regions split or other
 // processes commit the same transaction.
 //
@@ -18,6 +18,7 @@
 #include "percolator/client/calls/parted_call.h"
 #include "percolator/client/client.h"
 #include "percolator/client/commit.h"
+#include "percolator/client/operations/prewrite_reads.h"
 #include "percolator/client/operations/read_check.h"
 
 #include <cstdint>
@@ -92,6 +93,7 @@ class CommitCall final : public PartedCall {
   const size_t bytes_;  // Total size of keys and values.
   Done<CommitOutcome> done_;
   LargeWrites::Ticket ticket_;  // Until the answer.
+  CoveredReads covered_reads_;
 
   Phase phase_ = Phase::kPrewriting;
   bool is_one_phase_ = false;  // Whether the last prewrite sent was one-phase.
