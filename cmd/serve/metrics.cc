@@ -181,6 +181,15 @@ void AddClientTraffic(const ClientTraffic& from, Families& out) {
                         Number(traffic.conflicts())));
 }
 
+void AddCalls(const txn::CallCounts& counts, Families& out) {
+  auto calls = CounterFamily({"nokv_store_txn_calls_total", "Ended calls of nokv.txn.v1"});
+  for (const txn::CallCounts::Row& row : counts.Rows()) {
+    AddValue(calls, Number(row.calls),
+             {{"method", std::string(row.method)}, {"code", absl::StatusCodeToString(row.code)}});
+  }
+  out.push_back(std::move(calls));
+}
+
 void AddLanes(transport::Transport& transport, Families& out) {
   auto messages = CounterFamily({"nokv_store_lane_messages_total", "Raft messages sent"});
   auto frames = CounterFamily({"nokv_store_lane_frames_total", "Frames that carried them"});
@@ -250,6 +259,7 @@ Families Metrics::Collect() const {
   AddLags(overview, out);
   AddCommands(sources_.commands.Get(), overview.statistics, out);
   AddClientTraffic(sources_.commands.Traffic(), out);
+  AddCalls(sources_.calls, out);
   AddLanes(sources_.transport, out);
   for (auto& family : sources_.security.Metrics()) out.push_back(std::move(family));
   for (auto& family : sources_.scrub.Metrics()) out.push_back(std::move(family));

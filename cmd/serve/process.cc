@@ -356,6 +356,7 @@ class StoreProcess final : public Process {
   absl::Status StartAdmin() {
     metrics_.emplace(Sources{.overview = [this] { return *health_.LatestOverview(); },
                              .commands = *commands_,
+                             .calls = transactions_->counts(),
                              .transport = *transport_,
                              .db = *db_,
                              .security = store_security_.security(),

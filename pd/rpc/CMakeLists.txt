@@ -1,7 +1,7 @@
 # PD's services over gRPC, and the calls between its members.
 nokv_library(pd_rpc
   SOURCES actions.cc grpc_member_network.cc methods.cc server.cc
-          user_calls.cc
+          unknown_calls.cc user_calls.cc
   DEPS nokv::net nokv::rpc nokv::pd_group nokv::pd_service nokv::sign_in nokv::users
        absl::strings absl::time)
 

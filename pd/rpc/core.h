@@ -16,6 +16,7 @@
 #include <atomic>
 #include <cstddef>
 #include <grpcpp/completion_queue.h>
+#include <grpcpp/generic/async_generic_service.h>
 #include <memory>
 #include <optional>
 
@@ -32,6 +33,7 @@ struct Core {
   const ServerLimits limits;
   const net::Authorizer authorizer;
   net::StreamedService calls{v1::TsoRequest::descriptor()->file(), "Pd"};
+  grpc::AsyncGenericService unknown_calls = {};
   std::optional<net::RequestQueue> requests = {};
   std::shared_ptr<net::CompletionLoop> loop = {};
   grpc::ServerCompletionQueue* queue = nullptr;
@@ -41,6 +43,7 @@ struct Core {
   net::AuthSlots auth_slots{AuthSlotsMax(limits)};
   net::UserRoom user_calls{UserCallsMax(limits)};
   net::Room user_streams{limits.streams_max - limits.streams_max / 4, "streams of users are open"};
+  net::Room store_lookups{16, "unknown calls wait for the addresses of the stores"};
   UserQuota user_quota{SystemClock()};
 
   absl::Status CheckRoom() const {

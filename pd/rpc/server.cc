@@ -4,6 +4,7 @@
 #include "lib/net/grpc/health.h"
 #include "lib/net/grpc/port.h"
 #include "pd/rpc/core.h"
+#include "pd/rpc/unknown_calls.h"
 
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
@@ -36,6 +37,7 @@ class GrpcServer final : public Server {
     ASSIGN_OR_RETURN(port_, net::Port::Open(*builder, options.address, {}, options.guard));
     builder->RegisterService(&core_->calls);
     builder->RegisterService(&group_->calls);
+    builder->RegisterAsyncGenericService(&core_->unknown_calls);
     builder->RegisterService(&health_.service());
     if (hosted != nullptr) builder->RegisterService(&hosted->service());
     server_ = builder->BuildAndStart();
@@ -51,6 +53,7 @@ class GrpcServer final : public Server {
     group_->loop = core_->loop;
     AcceptEverything(core_);
     AcceptEverything(group_);
+    AcceptUnknownCalls(core_);
     if (hosted != nullptr) hosted->Start({core_->loop});
     health_.Start(core_->loop, core_->queue);
     port_->Start();

@@ -388,6 +388,10 @@ class Client {
   void KeepSnapshot(mvcc::Timestamp snapshot);
   void DropSnapshot(mvcc::Timestamp snapshot);
 
+  // Like KeepSnapshot(), until the result is destroyed or `life` has passed. The result may outlive
+  // the client.
+  std::shared_ptr<void> LeaseSnapshot(mvcc::Timestamp snapshot, absl::Duration life);
+
   // Gets a timestamp that is greater than every timestamp handed out before the call.
   void GetTimestamp(absl::Duration timeout, Done<mvcc::Timestamp> done);
 
@@ -407,6 +411,11 @@ class Client {
   Clock& clock() const;
 
   Timer& timer() const;
+
+  pd::PdClient& pd() const;
+
+  // 0 until PD has answered this client.
+  uint64_t ClusterId();
 
   // InvalidArgument for a key that this client can't use.
   absl::Status CheckKey(std::string_view key) const;

@@ -1,8 +1,10 @@
 # Transactions over gRPC, for clients in any language.
 nokv_library(txn_service
-  SOURCES core.cc failure.cc operations.cc permissions.cc request_shape.cc scan_stream.cc
+  SOURCES core.cc failure.cc operations.cc permissions.cc request_shape.cc
+          call_counts.cc pd_operations.cc range_streams.cc requests.cc
           transaction_service.cc unary_calls.cc
-  DEPS nokv::client nokv::net nokv::rpc nokv::users nokv::base)
+  DEPS nokv::client nokv::net nokv::rpc nokv::users nokv::base
+  PRIVATE_DEPS PkgConfig::XXHASH)
 
 nokv_test(txn_service_test
   SOURCES operations_test.cc transaction_service_test.cc

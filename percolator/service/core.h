@@ -36,6 +36,9 @@ struct Core {
   net::SizeHistory get_sizes = {};
   net::SizeHistory batch_sizes = {};
   net::Deliveries deliveries = {};
+  CallCounts counts = {};
+
+  void NoteEnd(std::string_view method, absl::StatusCode code) { counts.Note(method, code); }
 
   client::Client& ClientOf(const net::CompletionLoop& loop) const {
     return *dependencies.clients[loop.index()];

@@ -34,6 +34,8 @@ absl::StatusCode CodeOf(v1::ErrorReason reason) {
     case v1::ERROR_REASON_SNAPSHOT_TOO_OLD:
     case v1::ERROR_REASON_OUTCOME_FORGOTTEN:
     case v1::ERROR_REASON_BEING_RESTORED:
+    case v1::ERROR_REASON_CHECK_FAILED:
+    case v1::ERROR_REASON_CANNOT_ADD:
       return absl::StatusCode::kFailedPrecondition;
     case v1::ERROR_REASON_OUTCOME_UNKNOWN:
     case v1::ERROR_REASON_PD_UNAVAILABLE:
@@ -42,7 +44,10 @@ absl::StatusCode CodeOf(v1::ErrorReason reason) {
     case v1::ERROR_REASON_BUSY:
     case v1::ERROR_REASON_DISK_FULL:
     case v1::ERROR_REASON_KEY_TOO_HOT:
+    case v1::ERROR_REASON_TOO_MANY_SNAPSHOTS:
       return absl::StatusCode::kResourceExhausted;
+    case v1::ERROR_REASON_NOT_UPGRADED:
+      return absl::StatusCode::kUnimplemented;
     case v1::ERROR_REASON_NOT_SIGNED_IN:
       return absl::StatusCode::kUnauthenticated;
     case v1::ERROR_REASON_NOT_PERMITTED:
@@ -72,6 +77,8 @@ v1::ErrorReason ReasonOf(const absl::Status& failure) {
       return v1::ERROR_REASON_KEY_TOO_HOT;
     case client::Cause::kBeingRestored:
       return v1::ERROR_REASON_BEING_RESTORED;
+    case client::Cause::kRolledBack:
+      return v1::ERROR_REASON_ROLLED_BACK;
     case client::Cause::kRefusedByStore:
     case client::Cause::kOther:
       break;
@@ -87,6 +94,8 @@ v1::ErrorReason ReasonOf(const absl::Status& failure) {
       return v1::ERROR_REASON_INVALID_REQUEST;
     case absl::StatusCode::kResourceExhausted:
       return v1::ERROR_REASON_BUSY;
+    case absl::StatusCode::kUnimplemented:
+      return v1::ERROR_REASON_NOT_UPGRADED;
     default:
       return v1::ERROR_REASON_UNSPECIFIED;
   }
@@ -103,6 +112,7 @@ bool MayNameKeys(const absl::Status& failure) {
     case client::Cause::kFromFuture:
     case client::Cause::kKeyTooHot:
     case client::Cause::kBeingRestored:
+    case client::Cause::kRolledBack:
       return false;
     case client::Cause::kPdUnavailable:
     case client::Cause::kRefusedByStore:
@@ -119,6 +129,8 @@ std::string_view MessageWithoutKeys(v1::ErrorReason reason) {
       return "it is not known whether the transaction was committed; repeat the call";
     case v1::ERROR_REASON_PD_UNAVAILABLE:
       return "PD has not answered in time; repeat the call";
+    case v1::ERROR_REASON_NOT_UPGRADED:
+      return "a store runs an older program, so nothing was written; finish the upgrade";
     case v1::ERROR_REASON_NO_ANSWER:
       return "a store or PD has not answered in time, or a key has stayed locked; repeat the call";
     case v1::ERROR_REASON_INVALID_REQUEST:
@@ -183,11 +195,20 @@ absl::Status FailureFor(const users::Caller& caller, const absl::Status& failure
 
 absl::Status StatusOf(const client::CommitOutcome& outcome) {
   if (const auto* conflict = std::get_if<client::Conflict>(&outcome)) {
-    return Failure(v1::ERROR_REASON_CONFLICT,
-                   fmt::format("key {} was changed by another transaction, so nothing was written; "
-                               "begin a new transaction",
-                               mvcc::ShowKey(conflict->key)),
-                   conflict->key);
+    if (conflict->is_failed_check) {
+      return Failure(v1::ERROR_REASON_CHECK_FAILED,
+                     fmt::format("key {} has another version than the check names, so nothing was "
+                                 "written; read it again",
+                                 mvcc::ShowKey(conflict->key)),
+                     conflict->key);
+    }
+    return Failure(
+        v1::ERROR_REASON_CONFLICT,
+        fmt::format(
+            "key {} was written or locked by another transaction, so nothing was written; begin a "
+            "new transaction. Two LOCK mutations of a key conflict: to share it, name it in reads",
+            mvcc::ShowKey(conflict->key)),
+        conflict->key);
   }
   if (const auto* exists = std::get_if<client::AlreadyExists>(&outcome)) {
     return Failure(

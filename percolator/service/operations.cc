@@ -2,8 +2,10 @@
 
 #include "percolator/mvcc/key_codec.h"
 #include "percolator/service/failure.h"
+#include "percolator/service/requests.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -16,13 +18,9 @@ namespace {
 constexpr uint32_t kRowsPerPage = 1024;
 // Most clients refuse messages above 4 MiB. Only a page of one row may be larger than this.
 constexpr size_t kPageBytesMax = 3 << 20;
-
-// Returns an error with ERROR_REASON_INVALID_KEY if clients can't use the key.
-absl::Status CheckKey(const client::Client& client, const std::string& key) {
-  const absl::Status status = client.CheckKey(key);
-  if (status.ok()) return status;
-  return Failure(v1::ERROR_REASON_INVALID_KEY, StdView(status.message()), key);
-}
+constexpr uint64_t kOwnerMax = (uint64_t{1} << 53) - 1;  // Fits exactly into a double.
+// A commit goes on for so long after its caller's deadline, so that it leaves no locks.
+constexpr absl::Duration kCommitFinishTime = absl::Seconds(10);
 
 void Fill(std::string key, client::Value value, v1::KeyValue& to) {
   to.set_key(std::move(key));
@@ -31,52 +29,105 @@ void Fill(std::string key, client::Value value, v1::KeyValue& to) {
   to.set_expiry_ms(value.expiry_ms);
 }
 
-absl::StatusOr<client::Mutation::Kind> KindOf(const v1::Mutation& mutation) {
-  switch (mutation.kind()) {
-    case v1::MUTATION_KIND_PUT:
-      return client::Mutation::Kind::kPut;
-    case v1::MUTATION_KIND_DELETE:
-      return client::Mutation::Kind::kDelete;
-    case v1::MUTATION_KIND_LOCK:
-      return client::Mutation::Kind::kLock;
-    case v1::MUTATION_KIND_CHECK_ABSENT:
-      return client::Mutation::Kind::kCheckAbsent;
-    case v1::MUTATION_KIND_INSERT:
-      return client::Mutation::Kind::kInsert;
-    default:
-      return Failure(
-          v1::ERROR_REASON_INVALID_REQUEST,
-          fmt::format("key {} has a mutation of kind {}, which this store does not support",
-                      mvcc::ShowKey(mutation.key()), static_cast<int>(mutation.kind())),
-          mutation.key());
-  }
+absl::Duration TimeSince(client::Client& client, uint64_t nanos) {
+  return absl::Nanoseconds(static_cast<int64_t>(client.clock().MonotonicNanos() - nanos));
 }
 
-absl::StatusOr<client::CommitRequest> ToClient(const client::Client& client,
-                                               v1::CommitRequest& from, absl::Duration timeout) {
-  client::CommitRequest to{.start = mvcc::Timestamp(from.start_ts()), .timeout = timeout};
-  to.mutations.reserve(static_cast<size_t>(from.mutations_size()));
-  for (v1::Mutation& mutation : *from.mutable_mutations()) {
-    RETURN_IF_ERROR(CheckKey(client, mutation.key()));
-    ASSIGN_OR_RETURN(const client::Mutation::Kind kind, KindOf(mutation));
-    to.mutations.push_back({.kind = kind,
-                            .key = std::move(*mutation.mutable_key()),
-                            .value = std::move(*mutation.mutable_value()),
-                            .expiry_ms = mutation.expiry_ms()});
+absl::Status CheckBatch(const client::Client& client, const v1::BatchGetRequest& request) {
+  if (request.keys_size() > kBatchKeysMax) {
+    return Failure(v1::ERROR_REASON_TOO_LARGE,
+                   fmt::format("a batch can have at most {} keys; this one has {}", kBatchKeysMax,
+                               request.keys_size()));
   }
-  to.is_serializable = from.has_reads();
-  for (std::string& key : *from.mutable_reads()->mutable_keys()) {
-    RETURN_IF_ERROR(CheckKey(client, key));
-    to.read_keys.push_back(std::move(key));
+  for (const std::string& key : request.keys()) RETURN_IF_ERROR(CheckKey(client, key));
+  return absl::OkStatus();
+}
+
+// Reads a batch that has its `read_ts`.
+void ReadBatch(client::Client& client, v1::BatchGetRequest request, size_t bytes_max,
+               absl::Duration timeout, client::Done<v1::BatchGetResponse> done) {
+  client::BatchGetRequest batch{.keys = {request.keys().begin(), request.keys().end()},
+                                .at = mvcc::Timestamp(request.read_ts()),
+                                .bytes_max = bytes_max,
+                                .timeout = timeout};
+  client.BatchGet(std::move(batch),
+                  [request = std::move(request), done = std::move(done)](
+                      absl::StatusOr<std::vector<std::optional<client::Value>>> values) {
+                    if (!values.ok()) return done(Translate(values.status()));
+                    v1::BatchGetResponse response;
+                    if (request.new_snapshot()) response.set_read_ts(request.read_ts());
+                    auto key = request.keys().begin();
+                    for (std::optional<client::Value>& value : *values) {
+                      if (value) Fill(*key, *std::move(value), *response.add_found());
+                      ++key;
+                    }
+                    done(std::move(response));
+                  });
+}
+
+// The part of BeginAndGet that follows the wait for the turn.
+struct FirstReads {
+  client::Client& client;
+  client::Done<v1::BeginAndGetResponse> done;
+  v1::BatchGetRequest batch = {};
+  client::TurnKeys turn = {};
+  v1::BeginAndGetResponse response = {};
+
+  static void Run(const std::shared_ptr<FirstReads>& self, size_t bytes_max,
+                  absl::Duration timeout) {
+    ReadUpTo(self->client, std::move(self->batch), bytes_max, timeout,
+             [self, began_nanos = self->client.clock().MonotonicNanos()](
+                 absl::StatusOr<v1::BatchGetResponse> read) {
+               self->End(std::move(read), TimeSince(self->client, began_nanos));
+             });
   }
-  for (v1::KeyRange& range : *from.mutable_reads()->mutable_ranges()) {
-    to.read_ranges.push_back({.start = std::move(*range.mutable_start_key()),
-                              .end = std::move(*range.mutable_end_key())});
+
+  void End(absl::StatusOr<v1::BatchGetResponse> read, absl::Duration time) {
+    if (!read.ok()) {
+      Discard(client, response);
+      return done(read.status());
+    }
+    // The caller counts the time until its first KeepAlive from the response.
+    if (!turn.empty() && time > client::kKeepTurnsInterval / 4) {
+      client.KeepTurns(turn, response.turn().owner());
+    }
+    response.set_start_ts(read->read_ts());
+    response.set_start_ms(mvcc::Timestamp(read->read_ts()).millis());
+    response.mutable_found()->Swap(read->mutable_found());
+    done(std::move(response));
   }
-  return to;
+};
+
+absl::StatusOr<v1::WriteResponse> ResponseOf(const std::string& key,
+                                             const client::AddOutcome& outcome) {
+  if (const auto* refusal = std::get_if<client::CannotAdd>(&outcome)) {
+    return Failure(v1::ERROR_REASON_CANNOT_ADD,
+                   fmt::format("key {}: {}, so nothing was written", mvcc::ShowKey(key),
+                               *refusal == client::CannotAdd::kOutOfRange
+                                   ? "the sum needs more than 64 bits"
+                                   : "the value is not a decimal integer"),
+                   key);
+  }
+  v1::WriteResponse response;
+  response.set_commit_ts(std::get<client::Sum>(outcome).commit.bits());
+  response.set_sum(std::get<client::Sum>(outcome).value);
+  return response;
 }
 
 }  // namespace
+
+void ChooseSnapshot(client::Client& client, uint64_t read_ts, bool is_new, absl::Duration timeout,
+                    client::Done<Snapshot> done) {
+  if (!is_new) return done(Snapshot{.at = mvcc::Timestamp(read_ts), .time_left = timeout});
+  if (read_ts != 0) {
+    return done(Failure(v1::ERROR_REASON_INVALID_REQUEST, "set read_ts or new_snapshot, not both"));
+  }
+  client.GetTimestamp(timeout, [&client, timeout, began_nanos = client.clock().MonotonicNanos(),
+                                done = std::move(done)](const absl::StatusOr<mvcc::Timestamp>& at) {
+    if (!at.ok()) return done(Translate(at.status()));
+    done(Snapshot{.at = *at, .time_left = timeout - TimeSince(client, began_nanos)});
+  });
+}
 
 void Begin(client::Client& client, v1::BeginRequest, absl::Duration timeout,
            client::Done<v1::BeginResponse> done) {
@@ -117,42 +168,157 @@ void BatchGet(client::Client& client, v1::BatchGetRequest request, absl::Duratio
 
 void ReadUpTo(client::Client& client, v1::BatchGetRequest request, size_t bytes_max,
               absl::Duration timeout, client::Done<v1::BatchGetResponse> done) {
-  absl::Status status;
-  if (request.keys_size() > kBatchKeysMax) {
-    status = Failure(v1::ERROR_REASON_TOO_LARGE,
-                     fmt::format("a batch can have at most {} keys; this one has {}", kBatchKeysMax,
-                                 request.keys_size()));
-  }
-  for (const std::string& key : request.keys()) status.Update(CheckKey(client, key));
-  if (!status.ok()) return done(status);
+  if (absl::Status status = CheckBatch(client, request); !status.ok()) return done(status);
+  const uint64_t read_ts = request.read_ts();
+  const bool is_new = request.new_snapshot();
+  ChooseSnapshot(client, read_ts, is_new, timeout,
+                 [&client, bytes_max, request = std::move(request),
+                  done = std::move(done)](const absl::StatusOr<Snapshot>& snapshot) mutable {
+                   if (!snapshot.ok()) return done(snapshot.status());
+                   request.set_read_ts(snapshot->at.bits());
+                   ReadBatch(client, std::move(request), bytes_max, snapshot->time_left,
+                             std::move(done));
+                 });
+}
 
-  client::BatchGetRequest batch{.keys = {request.keys().begin(), request.keys().end()},
-                                .at = mvcc::Timestamp(request.read_ts()),
-                                .bytes_max = bytes_max,
-                                .timeout = timeout};
-  client.BatchGet(std::move(batch),
-                  [keys = std::move(*request.mutable_keys()), done = std::move(done)](
-                      absl::StatusOr<std::vector<std::optional<client::Value>>> values) {
-                    if (!values.ok()) return done(Translate(values.status()));
-                    v1::BatchGetResponse response;
-                    auto key = keys.begin();
-                    for (std::optional<client::Value>& value : *values) {
-                      if (value) Fill(*key, *std::move(value), *response.add_found());
-                      ++key;
-                    }
-                    done(std::move(response));
-                  });
+void BeginAndGet(client::Client& client, v1::BeginAndGetRequest request, absl::Duration timeout,
+                 client::Done<v1::BeginAndGetResponse> done) {
+  ReadUpTo(client, std::move(request), kBatchBytesMax, timeout, std::move(done));
+}
+
+void ReadUpTo(client::Client& client, v1::BeginAndGetRequest request, size_t bytes_max,
+              absl::Duration timeout, client::Done<v1::BeginAndGetResponse> done) {
+  const auto reads =
+      std::make_shared<FirstReads>(FirstReads{.client = client, .done = std::move(done)});
+  reads->batch.set_new_snapshot(true);
+  reads->batch.mutable_keys()->Swap(request.mutable_keys());
+  reads->batch.mutable_keys()->MergeFrom(request.for_update());
+  if (absl::Status status = CheckBatch(client, reads->batch); !status.ok()) {
+    return reads->done(status);
+  }
+  v1::Turn& turn = *request.mutable_turn();
+  turn.mutable_write_keys()->MergeFrom(request.for_update());
+  if (turn.owner() == 0) turn.set_owner(1 + client.RandomNumber() % kOwnerMax);
+  absl::StatusOr<client::TurnKeys> keys = KeysOf(client, turn);
+  if (!keys.ok()) return reads->done(keys.status());
+  if (keys->empty()) return FirstReads::Run(reads, bytes_max, timeout);
+
+  reads->turn = *std::move(keys);
+  reads->response.mutable_turn()->Swap(&turn);
+  client.TakeTurns(
+      {.keys = reads->turn, .owner = reads->response.turn().owner(), .timeout = timeout},
+      [reads, bytes_max, timeout,
+       began_nanos = client.clock().MonotonicNanos()](const absl::StatusOr<client::Turn>& taken) {
+        if (!taken.ok()) return reads->done(Translate(taken.status()));
+        FirstReads::Run(reads, bytes_max, timeout - TimeSince(reads->client, began_nanos));
+      });
+}
+
+void Discard(client::Client& client, const v1::BeginAndGetResponse& response) {
+  const absl::StatusOr<client::TurnKeys> keys = KeysOf(client, response.turn());
+  if (keys.ok() && !keys->empty()) client.ReleaseTurns(*keys, response.turn().owner());
+}
+
+void Count(client::Client& client, v1::CountRequest request, absl::Duration timeout,
+           client::Done<v1::CountResponse> done) {
+  client::KeyRange range{.start = std::move(*request.mutable_start_key()),
+                         .end = std::move(*request.mutable_end_key())};
+  auto count = [&client, range = std::move(range),
+                done = std::move(done)](const absl::StatusOr<Snapshot>& snapshot) {
+    if (!snapshot.ok()) return done(snapshot.status());
+    client.Count({.range = range, .at = snapshot->at, .timeout = snapshot->time_left},
+                 [at = snapshot->at, done](const absl::StatusOr<uint64_t>& keys) {
+                   if (!keys.ok()) return done(Translate(keys.status()));
+                   v1::CountResponse response;
+                   response.set_count(*keys);
+                   response.set_read_ts(at.bits());
+                   done(std::move(response));
+                 });
+  };
+  ChooseSnapshot(client, request.read_ts(), request.new_snapshot(), timeout, std::move(count));
+}
+
+void Write(client::Client& client, v1::WriteRequest request, absl::Duration timeout,
+           client::Done<v1::WriteResponse> done) {
+  if (absl::Status status = CheckWrite(client, request); !status.ok()) return done(status);
+  const mvcc::Timestamp id(request.id());
+  if (request.has_add()) {
+    return client.Add({.key = request.key(), .delta = request.add(), .timeout = timeout, .id = id},
+                      [key = request.key(),
+                       done = std::move(done)](const absl::StatusOr<client::AddOutcome>& outcome) {
+                        if (!outcome.ok()) return done(Translate(outcome.status()));
+                        done(ResponseOf(key, *outcome));
+                      });
+  }
+  using Kind = client::WriteRequest::Kind;
+  const Kind kind = request.has_put() ? Kind::kPut : Kind::kDelete;
+  client.Write({.kind = kind,
+                .key = std::move(*request.mutable_key()),
+                .value = std::move(*request.mutable_put()),
+                .timeout = timeout,
+                .ttl_ms = request.ttl_ms(),
+                .id = id},
+               [done = std::move(done)](const absl::StatusOr<client::WriteOutcome>& outcome) {
+                 if (!outcome.ok()) return done(Translate(outcome.status()));
+                 if (const auto* conflict = std::get_if<client::Conflict>(&*outcome)) {
+                   return done(StatusOf(*conflict));
+                 }
+                 v1::WriteResponse response;
+                 response.set_commit_ts(std::get<client::Committed>(*outcome).at.bits());
+                 done(std::move(response));
+               });
+}
+
+void GetWriteIds(client::Client& client, v1::GetWriteIdsRequest request, absl::Duration timeout,
+                 client::Done<v1::GetWriteIdsResponse> done) {
+  client.GetWriteIds(
+      std::max(request.count(), 1U), timeout,
+      [done = std::move(done)](const absl::StatusOr<client::WriteIds>& found) {
+        if (!found.ok()) return done(Translate(found.status()));
+        v1::GetWriteIdsResponse response;
+        for (const mvcc::Timestamp id : found->ids) response.add_ids(id.bits());
+        response.set_ttl_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(found->life)));
+        done(std::move(response));
+      });
+}
+
+void DeletePart(client::Client& client, v1::DeleteRangeRequest request, absl::Duration timeout,
+                client::Done<v1::DeleteRangeResponse> done) {
+  if (request.start_key().empty() && request.end_key().empty() && !request.all_keys()) {
+    return done(
+        Failure(v1::ERROR_REASON_INVALID_REQUEST,
+                "the range has neither start_key nor end_key; to delete all keys, set all_keys"));
+  }
+  client::KeyRange range{.start = std::move(*request.mutable_start_key()),
+                         .end = std::move(*request.mutable_end_key())};
+  client.DeletePart({.range = std::move(range), .timeout = timeout},
+                    [done = std::move(done)](const absl::StatusOr<client::DeletedPart>& part) {
+                      if (!part.ok()) return done(Translate(part.status()));
+                      v1::DeleteRangeResponse response;
+                      response.set_deleted(part->keys);
+                      // An empty key would mean the end. The smallest key is one zero byte.
+                      if (part->resume)
+                        response.set_resume_key(std::max(*part->resume, std::string(1, '\0')));
+                      done(std::move(response));
+                    });
 }
 
 void Commit(client::Client& client, v1::CommitRequest request, absl::Duration timeout,
             client::Done<v1::CommitResponse> done) {
-  absl::StatusOr<client::CommitRequest> commit = ToClient(client, request, timeout);
-  if (!commit.ok()) return done(commit.status());
+  absl::StatusOr<client::TurnKeys> turn = KeysOf(client, request.turn());
+  if (!turn.ok()) return done(turn.status());
+  const uint64_t owner = turn->empty() ? 0 : request.turn().owner();
+  client::CommitRequest commit{.turn_owner = owner, .timeout = timeout, .turn = *std::move(turn)};
+  commit.finish_timeout = kCommitFinishTime;
+  if (const absl::Status status = MoveCommit(client, request, commit); !status.ok()) {
+    if (owner != 0) client.ReleaseTurns(commit.turn, owner);
+    return done(status);
+  }
   // A commit that has no lock yet must be able to learn its outcome, even with a short GC lag.
-  const mvcc::Timestamp start = commit->start;
+  const mvcc::Timestamp start = commit.start;
   client.KeepSnapshot(start);
-  client.Commit(*std::move(commit), [&client, start, done = std::move(done)](
-                                        const absl::StatusOr<client::CommitOutcome>& outcome) {
+  client.Commit(std::move(commit), [&client, start, done = std::move(done)](
+                                       const absl::StatusOr<client::CommitOutcome>& outcome) {
     client.DropSnapshot(start);
     const absl::Status status = outcome.ok() ? StatusOf(*outcome) : Translate(outcome.status());
     if (!status.ok()) return done(status);
@@ -192,7 +358,8 @@ PagedScan::PagedScan(v1::ScanRequest request)
             .is_reverse = request.reverse(),
             .is_keys_only = request.key_only(),
             .at = mvcc::Timestamp(request.read_ts())},
-      rows_left_(request.limit() == 0 ? UINT64_MAX : request.limit()) {}
+      rows_left_(request.limit() == 0 ? UINT64_MAX : request.limit()),
+      tells_snapshot_(request.new_snapshot()) {}
 
 client::ScanRequest PagedScan::NextPage(absl::Duration timeout) const {
   client::ScanRequest page = rest_;
@@ -204,6 +371,7 @@ client::ScanRequest PagedScan::NextPage(absl::Duration timeout) const {
 
 v1::ScanResponse PagedScan::Take(client::ScanPage page) {
   v1::ScanResponse response;
+  if (tells_snapshot_) response.set_read_ts(rest_.at.bits());
   size_t bytes = 0;
   for (client::Row& row : page.rows) {
     bytes += row.key.size() + row.value.bytes.size();

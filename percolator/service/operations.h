@@ -2,7 +2,7 @@
 // the client library, and the result into a response or a typed failure.
 //
 // Thread-safety: the functions are safe. `done` runs on the client's executor, or inside the call
-// if the request is invalid. A PagedScan belongs to one call.
+// if the request is invalid or needs no answer of others. A PagedScan belongs to one call.
 #pragma once
 
 #include "percolator/client/client.h"
@@ -40,7 +40,8 @@ Operation<v1::GetClusterRequest, v1::GetClusterResponse> GetCluster;
 // Deletes the first part of the range. The response counts only this part.
 Operation<v1::DeleteRangeRequest, v1::DeleteRangeResponse> DeletePart;
 
-// Like KeepAlive() and Abandon(), for the user with this name. Each user has its own kept snapshots.
+// Like KeepAlive() and Abandon(), for the user with this name. Each user has its own kept
+// snapshots.
 void RunAs(client::Client& client, v1::KeepAliveRequest request, std::string_view user,
            absl::Duration timeout, client::Done<v1::KeepAliveResponse> done);
 void RunAs(client::Client& client, v1::AbandonRequest request, std::string_view user,
@@ -58,10 +59,20 @@ void ReadUpTo(client::Client& client, v1::BatchGetRequest request, size_t bytes_
 void ReadUpTo(client::Client& client, v1::BeginAndGetRequest request, size_t bytes_max,
               absl::Duration timeout, client::Done<v1::BeginAndGetResponse> done);
 
+struct Snapshot {
+  mvcc::Timestamp at;
+  absl::Duration time_left;
+};
+
+// Returns the snapshot of a request with the fields `read_ts` and `new_snapshot`.
+void ChooseSnapshot(client::Client& client, uint64_t read_ts, bool is_new, absl::Duration timeout,
+                    client::Done<Snapshot> done);
+
 // A scan that is read in pages. Each page is one operation of the client library.
 class PagedScan {
  public:
   PagedScan() = default;
+  // The request needs its `read_ts`, also with `new_snapshot`.
   explicit PagedScan(v1::ScanRequest request);
 
   // Whether there is another page. It may be empty.
@@ -75,6 +86,7 @@ class PagedScan {
  private:
   client::ScanRequest rest_;
   uint64_t rows_left_ = 0;
+  bool tells_snapshot_ = false;
 };
 
 }  // namespace nokv::txn

@@ -2,6 +2,7 @@
 
 #include "percolator/service/failure.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 
@@ -19,6 +20,41 @@ absl::Status MayWrite(const users::Caller& caller, std::string_view key) {
 template <typename Range>
 absl::Status MayReadRange(const users::Caller& caller, const Range& range) {
   return TranslateRefusal(caller.CheckRead(range.start_key(), range.end_key()), range.start_key());
+}
+
+// The count of deleted keys, and the key of a conflict, tell what a range has held.
+absl::Status MayDeleteRange(const users::Caller& caller, std::string_view start,
+                            std::string_view end) {
+  RETURN_IF_ERROR(TranslateRefusal(caller.CheckWrite(start, end), start));
+  return TranslateRefusal(caller.CheckRead(start, end), start);
+}
+
+absl::Status MayMutate(const users::Caller& caller, const v1::Mutation& mutation) {
+  switch (mutation.kind()) {
+    case v1::MUTATION_KIND_PUT:
+    case v1::MUTATION_KIND_PUT_WITH_TTL:
+    case v1::MUTATION_KIND_DELETE:
+    case v1::MUTATION_KIND_LOCK:
+      return MayWrite(caller, mutation.key());
+    case v1::MUTATION_KIND_CHECK_VERSION:
+      return MayRead(caller, mutation.key());
+    case v1::MUTATION_KIND_DELETE_RANGE:
+      return MayDeleteRange(caller, mutation.key(), mutation.end_key());
+    default:  // The other kinds tell whether the key has a value.
+      RETURN_IF_ERROR(MayWrite(caller, mutation.key()));
+      return MayRead(caller, mutation.key());
+  }
+}
+
+absl::Status MayHaveTurn(const users::Caller& caller, const v1::Turn& turn) {
+  for (const std::string& key : turn.write_keys()) RETURN_IF_ERROR(MayWrite(caller, key));
+  for (const v1::KeyRange& range : turn.write_ranges()) {
+    RETURN_IF_ERROR(
+        TranslateRefusal(caller.CheckWrite(range.start_key(), range.end_key()), range.start_key()));
+  }
+  for (const std::string& key : turn.read_keys()) RETURN_IF_ERROR(MayRead(caller, key));
+  for (const v1::KeyRange& range : turn.read_ranges()) RETURN_IF_ERROR(MayReadRange(caller, range));
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -42,13 +78,15 @@ absl::Status CheckPermitted(const users::Caller& caller, const v1::ScanRequest& 
 
 absl::Status CheckPermitted(const users::Caller& caller, const v1::CommitRequest& request) {
   if (!caller.is_restricted()) return absl::OkStatus();
+  RETURN_IF_ERROR(MayHaveTurn(caller, request.turn()));
+  // A commit that has nothing but checks locks one of their keys.
+  const bool only_checks = std::all_of(request.mutations().begin(), request.mutations().end(),
+                                       [](const v1::Mutation& mutation) {
+                                         return mutation.kind() == v1::MUTATION_KIND_CHECK_VERSION;
+                                       });
   for (const v1::Mutation& mutation : request.mutations()) {
-    RETURN_IF_ERROR(MayWrite(caller, mutation.key()));
-    // The other kinds tell whether the key has a value.
-    const bool only_writes = mutation.kind() == v1::MUTATION_KIND_PUT ||
-                             mutation.kind() == v1::MUTATION_KIND_DELETE ||
-                             mutation.kind() == v1::MUTATION_KIND_LOCK;
-    if (!only_writes) RETURN_IF_ERROR(MayRead(caller, mutation.key()));
+    RETURN_IF_ERROR(MayMutate(caller, mutation));
+    if (only_checks) RETURN_IF_ERROR(MayWrite(caller, mutation.key()));
   }
   for (const std::string& key : request.reads().keys()) RETURN_IF_ERROR(MayRead(caller, key));
   for (const v1::KeyRange& range : request.reads().ranges()) {
@@ -60,6 +98,45 @@ absl::Status CheckPermitted(const users::Caller& caller, const v1::CommitRequest
 absl::Status CheckPermitted(const users::Caller& caller, const v1::GetStatusRequest& request) {
   if (!request.must_end() && caller.CheckRead(request.primary_key()).ok()) return absl::OkStatus();
   return MayWrite(caller, request.primary_key());
+}
+
+absl::Status CheckPermitted(const users::Caller& caller, const v1::BeginAndGetRequest& request) {
+  for (const std::string& key : request.keys()) RETURN_IF_ERROR(MayRead(caller, key));
+  for (const std::string& key : request.for_update()) {
+    RETURN_IF_ERROR(MayRead(caller, key));
+    RETURN_IF_ERROR(MayWrite(caller, key));
+  }
+  return MayHaveTurn(caller, request.turn());
+}
+
+absl::Status CheckPermitted(const users::Caller& caller, const v1::KeepAliveRequest& request) {
+  return MayHaveTurn(caller, request.turn());
+}
+
+absl::Status CheckPermitted(const users::Caller& caller, const v1::AbandonRequest& request) {
+  return MayHaveTurn(caller, request.turn());
+}
+
+absl::Status CheckPermitted(const users::Caller& caller, const v1::WriteRequest& request) {
+  RETURN_IF_ERROR(MayWrite(caller, request.key()));
+  // The sum tells the value.
+  return request.has_add() ? MayRead(caller, request.key()) : absl::OkStatus();
+}
+
+absl::Status CheckPermitted(const users::Caller&, const v1::GetWriteIdsRequest&) {
+  return absl::OkStatus();
+}
+
+absl::Status CheckPermitted(const users::Caller& caller, const v1::CountRequest& request) {
+  return MayReadRange(caller, request);
+}
+
+absl::Status CheckPermitted(const users::Caller&, const v1::GetClusterRequest&) {
+  return absl::OkStatus();
+}
+
+absl::Status CheckPermitted(const users::Caller& caller, const v1::DeleteRangeRequest& request) {
+  return MayDeleteRange(caller, request.start_key(), request.end_key());
 }
 
 }  // namespace nokv::txn

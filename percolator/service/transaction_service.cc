@@ -2,7 +2,7 @@
 
 #include "percolator/client/commit.h"
 #include "percolator/service/core.h"
-#include "percolator/service/scan_stream.h"
+#include "percolator/service/range_streams.h"
 #include "percolator/service/unary_calls.h"
 
 #include <utility>
@@ -25,6 +25,8 @@ std::string TransactionService::name() const { return "nokv.txn.v1.Transactions"
 
 grpc::Service& TransactionService::service() { return core_->calls; }
 
+const CallCounts& TransactionService::counts() const { return core_->counts; }
+
 size_t TransactionService::message_bytes_max() const {
   return client::kTransactionBytesMax + kOtherBytesMax;
 }
@@ -37,7 +39,7 @@ void TransactionService::Start(const net::Loops& loops) {
   core_->commits = net::NewMemoryQueue(core_->limits.commits, clock, loops.front());
   core_->answers = net::NewMemoryQueue(core_->limits.answers, clock, loops.front());
   AcceptUnaryCalls(core_);
-  ScanStream::AcceptNext(core_);
+  AcceptRangeStreams(core_);
 }
 
 }  // namespace nokv::txn

@@ -13,6 +13,7 @@
 #include "lib/net/grpc/hosted_service.h"
 #include "lib/net/grpc/memory_queue.h"
 #include "percolator/client/client.h"
+#include "percolator/service/call_counts.h"
 
 #include <absl/time/time.h>
 
@@ -58,6 +59,8 @@ class TransactionService final : public net::HostedService {
   grpc::Service& service() override;
   size_t message_bytes_max() const override;
   void Start(const net::Loops& loops) override;
+
+  const CallCounts& counts() const;
 
  private:
   const std::shared_ptr<Core> core_;

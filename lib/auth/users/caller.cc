@@ -62,6 +62,14 @@ absl::Status Caller::CheckRead(std::string_view start, std::string_view end) con
                              Quoted(start), end.empty() ? "the end" : Quoted(end)));
 }
 
+absl::Status Caller::CheckWrite(std::string_view start, std::string_view end) const {
+  if (!is_restricted() || (account_ && account_->writable.Covers(start, end))) {
+    return absl::OkStatus();
+  }
+  return Refusal(fmt::format("write all keys from {} to {}; keep the range within a granted prefix",
+                             Quoted(start), end.empty() ? "the end" : Quoted(end)));
+}
+
 std::string Caller::Describe() const {
   if (account_ != nullptr) return "user " + Quoted(account_->user.name);
   return is_node_ && !is_administrator_ ? "a node" : "anonymous";

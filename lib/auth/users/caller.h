@@ -42,6 +42,7 @@ class Caller {
 
   // The range is as in KeyRanges::Covers().
   absl::Status CheckRead(std::string_view start, std::string_view end) const;
+  absl::Status CheckWrite(std::string_view start, std::string_view end) const;
 
   // True unless the caller may use all keys, also the system's. Replies to such a caller must name
   // no key of others.

@@ -6,11 +6,17 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include "engine/base/codec.h"
+
 #include <cstddef>
 #include <span>
 #include <string_view>
 
 namespace nokv::net {
+
+// Reads the number of one field, and its content if it is length-prefixed. False if the bytes are
+// not a field.
+bool ReadField(Decoder& in, int* field, std::string_view* content);
 
 // Counts the fields of `message` in counts[0], the fields of the messages in it in counts[1], and
 // so on for as many levels as there are counts. Every length-prefixed field counts as a message, so

@@ -11,6 +11,7 @@
 //   auth_slots       AuthSlots. Without them, calls that authenticate may use all of the room.
 //   user_calls       a UserRoom. Without it, ordinary users may use all of the room.
 //   Refusal(status)  returns the answer to a call that is not admitted: a status or a response.
+//   NoteEnd(method, code)  learns how each call has ended.
 //
 // Thread-safety: steps run on the loop's thread; Answer() may be called from any.
 #pragma once
@@ -123,11 +124,12 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
   // Call this or Finish() once.
   void Answer(const absl::StatusOr<Response>& answer) {
     if (!answer.ok()) return Finish(answer.status());
-    if (void* const tag = BeginFinish()) stream_.WriteAndFinish(*answer, {}, grpc::Status::OK, tag);
+    void* const tag = BeginFinish(absl::StatusCode::kOk);
+    if (tag != nullptr) stream_.WriteAndFinish(*answer, {}, grpc::Status::OK, tag);
   }
 
   void Finish(const absl::Status& status) {
-    if (void* const tag = BeginFinish()) stream_.Finish(ToGrpc(status), tag);
+    if (void* const tag = BeginFinish(status.code())) stream_.Finish(ToGrpc(status), tag);
   }
 
  private:
@@ -140,7 +142,8 @@ class UnaryCall final : public std::enable_shared_from_this<UnaryCall<Core, Requ
     core->calls.Accept(method.name, &call->context_, &call->stream_, loop->server_queue(), tag);
   }
 
-  void* BeginFinish() {
+  void* BeginFinish([[maybe_unused]] absl::StatusCode code) {
+    if constexpr (requires { &Core::NoteEnd; }) core_->NoteEnd(method_.name, code);
     reader_.Release();
     return finish_.Begin(loop_, this->shared_from_this());
   }

@@ -102,6 +102,12 @@ void Client::DropSnapshot(mvcc::Timestamp snapshot) {
   gate_->EnterFromUser([&] { core_->gc_hold.Remove(snapshot); });
 }
 
+std::shared_ptr<void> Client::LeaseSnapshot(mvcc::Timestamp snapshot, absl::Duration life) {
+  std::shared_ptr<void> owner = std::make_shared<bool>();
+  gate_->EnterFromUser([&] { core_->gc_hold.AddLease(snapshot, owner, life); });
+  return owner;
+}
+
 uint64_t Client::RandomNumber() {
   uint64_t number = 0;
   gate_->EnterFromUser([&] { number = core_->environment.random.Next(); });
@@ -115,6 +121,14 @@ absl::Status Client::CheckKey(std::string_view key) const {
 Clock& Client::clock() const { return core_->environment.dependencies.clock; }
 
 Timer& Client::timer() const { return core_->environment.dependencies.timer; }
+
+pd::PdClient& Client::pd() const { return core_->environment.dependencies.pd; }
+
+uint64_t Client::ClusterId() {
+  uint64_t id = 0;
+  gate_->EnterFromUser([&] { id = core_->environment.cluster_id; });
+  return id;
+}
 
 void Client::InspectKey(InspectRequest request, Done<kv::v1::KeyHistory> done) {
   gate_->EnterFromUser([&] { StartInspectKey(*core_, std::move(request), std::move(done)); });

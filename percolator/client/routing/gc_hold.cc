@@ -1,5 +1,6 @@
 #include "percolator/client/routing/gc_hold.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -23,19 +24,35 @@ void GcHold::Remove(mvcc::Timestamp snapshot) {
   if (found != snapshots_.end()) snapshots_.erase(found);
 }
 
+void GcHold::AddLease(mvcc::Timestamp snapshot, std::weak_ptr<void> owner, absl::Duration life) {
+  leases_.push_back({.snapshot = snapshot,
+                     .owner = std::move(owner),
+                     .end_nanos = environment_.DeadlineAfter(life)});
+  Add(snapshot);
+}
+
 void GcHold::Check() {
   const uint64_t now_nanos = environment_.now_nanos();
-  if (snapshots_.empty()) {
+  std::erase_if(leases_, [&](const Lease& lease) {
+    const bool is_over = lease.owner.expired() || lease.end_nanos <= now_nanos;
+    if (is_over) Remove(lease.snapshot);
+    return is_over;
+  });
+  // PD ignores a hold below its limit. So a lost snapshot must not stand for the younger ones.
+  const uint64_t limit_ts = std::max<uint64_t>(*limit_ts_, 1);
+  const auto first = snapshots_.lower_bound(limit_ts);
+  if (first == snapshots_.end()) {
     if (std::exchange(held_ts_, 0) != 0) Tell(0);
     return;
   }
-  const mvcc::Timestamp oldest(*snapshots_.begin());
+  const mvcc::Timestamp oldest(*first);
   // The client doesn't know the time if it has received no timestamp from PD. Then it only reads at
   // past timestamps that it got elsewhere, so its snapshots count as old.
   const std::optional<uint64_t> now_ms = environment_.pd_clock.Millis(now_nanos);
   const bool is_old = !now_ms.has_value() || oldest.millis() + kAgeMs <= *now_ms;
   const auto since_told = absl::Nanoseconds(static_cast<int64_t>(now_nanos - told_nanos_));
-  const bool is_held = held_ts_ != 0 && held_ts_ <= oldest.bits() && since_told < kRenewPeriod;
+  const bool is_held =
+      held_ts_ >= limit_ts && held_ts_ <= oldest.bits() && since_told < kRenewPeriod;
   if (!is_held && is_old) {
     held_ts_ = oldest.bits();
     told_nanos_ = now_nanos;
@@ -61,8 +78,11 @@ void GcHold::Tell(uint64_t start_ts) {
   request.set_start_ts(start_ts);
   request.set_ttl_ms(kTtlMs);
   // The answer may come inside the call, so it must not enter the gate.
-  environment_.dependencies.pd.HoldGc(std::move(request),
-                                      [](const absl::StatusOr<pd::v1::HoldGcResponse>&) {});
+  environment_.dependencies.pd.HoldGc(
+      std::move(request),
+      [limit_ts = limit_ts_](const absl::StatusOr<pd::v1::HoldGcResponse>& response) {
+        if (response.ok()) *limit_ts = response->gc_limit_ts();
+      });
 }
 
 }  // namespace nokv::client

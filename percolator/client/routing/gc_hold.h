@@ -10,9 +10,12 @@
 #include "percolator/client/routing/environment.h"
 #include "percolator/mvcc/timestamp.h"
 
+#include <atomic>
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace nokv::client {
 
@@ -24,12 +27,25 @@ class GcHold {
   void Add(mvcc::Timestamp snapshot);
   void Remove(mvcc::Timestamp snapshot);
 
+  // Keeps `snapshot` readable while `owner` exists, for `life` at most.
+  void AddLease(mvcc::Timestamp snapshot, std::weak_ptr<void> owner, absl::Duration life);
+
  private:
+  struct Lease {
+    mvcc::Timestamp snapshot;
+    std::weak_ptr<void> owner;
+    uint64_t end_nanos = 0;
+  };
+
   void Check();
   void Tell(uint64_t start_ts);
 
   Environment& environment_;
   std::multiset<uint64_t> snapshots_;  // Timestamps of the snapshots in use.
+  std::vector<Lease> leases_;          // Each has an element of `snapshots_`.
+  // The GC limit in PD's latest answer. The answer arrives without the client's lock.
+  const std::shared_ptr<std::atomic<uint64_t>> limit_ts_ =
+      std::make_shared<std::atomic<uint64_t>>(0);
   std::string name_;
   uint64_t held_ts_ = 0;  // Timestamp of the hold at PD; 0: no hold.
   uint64_t told_nanos_ = 0;

@@ -298,9 +298,11 @@ void TestWorld::Tso(pd::v1::TsoRequest request, pd::Done<pd::v1::TsoResponse> do
 void TestWorld::HoldGc(pd::v1::HoldGcRequest request, pd::Done<pd::v1::HoldGcResponse> done) {
   time.After(kLatency, [=, this] {
     if (is_pd_down) return done(UnavailableError("PD is away"));
-    gc_holds[request.name()] = request.start_ts();
+    if (request.start_ts() >= gc_limit_at_pd) gc_holds[request.name()] = request.start_ts();
     if (request.start_ts() == 0) gc_holds.erase(request.name());
-    done(pd::v1::HoldGcResponse());
+    pd::v1::HoldGcResponse response;
+    response.set_gc_limit_ts(gc_limit_at_pd);
+    done(response);
   });
 }
 
