@@ -16,7 +16,7 @@ constexpr std::array<Growth, kWaits> kGrowth = {{
     {.base_us = 5'000, .cap_us = 500'000},     // kUnreachable
     {.base_us = 2'000, .cap_us = 100'000},     // kStale
     {.base_us = 20'000, .cap_us = 2'000'000},  // kBusy
-    {.base_us = 5'000, .cap_us = 500'000},     // kLocked
+    {.base_us = 5'000, .cap_us = 100'000},     // kLocked
     {.base_us = 20'000, .cap_us = 200'000},    // kDriver
     {.base_us = 0, .cap_us = 0},               // kNone
     {.base_us = 1'000, .cap_us = 200'000},     // kConflict

@@ -71,11 +71,12 @@ absl::StatusOr<PrewriteAnswer> EvaluatePrewrite(const Snapshot& snapshot,
     }
     is_undecided |= key == prewrite.primary;
     if (past.is_rolled_back) return RolledBack{};
-    if (lock.has_value()) return Blocked{.key = std::string(key), .lock = *std::move(lock)};
+    // A conflict comes first, so that a transaction that has lost waits for no lock.
     if (past.newest_commit > transaction.start) {
       return Conflict{
           .key = std::string(key), .start = past.newest_commit_start, .commit = past.newest_commit};
     }
+    if (lock.has_value()) return Blocked{.key = std::string(key), .lock = *std::move(lock)};
     if (mutation.must_be_absent) {
       ASSIGN_OR_RETURN(const bool exists, HasValue(snapshot, key, transaction.start));
       if (exists) return Exists{std::string(key)};

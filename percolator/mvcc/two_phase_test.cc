@@ -202,6 +202,7 @@ TEST_CASE("what was committed since the start, or is locked, stands in the way",
   Lock(store, Puts(20, {"a"}));
   const PrewriteAnswer blocked = Unwrap(EvaluatePrewrite(store, Puts(30, {"a"})));
   REQUIRE(std::get<Blocked>(blocked).lock.start == Ts(20));
+  REQUIRE(std::holds_alternative<Conflict>(Unwrap(EvaluatePrewrite(store, Puts(10, {"a"})))));
 }
 
 TEST_CASE("a key that must be absent is judged at the snapshot", "[mvcc][two-phase]") {

@@ -7,7 +7,7 @@ set(sources
     copy/copier.cc copy/copy_server.cc
     health/failure_reporter.cc health/health_watch.cc
     merge/merger.cc merge/seals.cc
-    peer/applier.cc peer/freshness.cc
+    peer/applier.cc peer/freshness.cc peer/lock_waiters.cc
     peer/peer.cc peer/peer_core.cc peer/peer_gc.cc peer/peer_members.cc
     peer/peer_merges.cc peer/peer_sleep.cc peer/peer_splits.cc peer/peer_table.cc
     peer/proposals.cc peer/read_queue.cc peer/readiness.cc

@@ -88,6 +88,36 @@ class Txns {
 
 }  // namespace
 
+TEST_CASE("commands that ask for it wait for a young lock", "[store][txn]") {
+  TestCluster cluster(TwoRegions());
+  Txns txns(cluster);
+  const StoreId leader = cluster.Leader();
+  cluster.next_timestamp() += uint64_t{60'000} << 18;  // Ahead of the store's estimate.
+  cluster.MustPut("b", "tells the time");
+  const uint64_t start = cluster.GetTimestamp();
+  REQUIRE(txns.Prewrite(start, "a", "1").has_done());
+  Command put = cluster.PutCommand(leader, "a", "2", cluster.GetTimestamp());
+  put.mutable_prewrite()->mutable_context()->set_waits_for_locks_after(start);
+  REQUIRE(txns.Run(leader, put).prewrite().key_errors().errors(0).has_locked());
+  put.mutable_prewrite()->mutable_context()->set_waits_for_locks_after(1);
+  Command get = cluster.GetCommand(leader, "a", UINT64_MAX);
+  get.mutable_get()->mutable_context()->set_waits_for_locks_after(1);
+  const ReplyPtr write = cluster.Submit(leader, put);
+  const ReplyPtr read = cluster.Submit(leader, get);
+  cluster.Settle();
+  REQUIRE_FALSE((write->is_there() || read->is_there()));
+  SECTION("until it is gone") {
+    REQUIRE(txns.Commit(start, "a", cluster.GetTimestamp()).has_done());
+    CHECK(write->prewrite().key_errors().errors(0).has_write_conflict());
+    CHECK(read->get().found().value() == "1");
+  }
+  SECTION("until it is old") {
+    cluster.Pass(absl::Milliseconds(400));
+    CHECK(write->prewrite().key_errors().errors(0).has_locked());
+    CHECK(read->get().key_error().has_locked());
+  }
+}
+
 TEST_CASE("two keys in two regions are committed together", "[store][txn]") {
   TestCluster cluster(TwoRegions());
   Txns txns(cluster);

@@ -3,6 +3,7 @@
 // Thread-safety: none; used only under the client's lock (gate.h).
 #pragma once
 
+#include "percolator/client/calls/contended_keys.h"
 #include "percolator/client/calls/large_writes.h"
 #include "percolator/client/calls/leader_search.h"
 #include "percolator/client/calls/lock_cleaner.h"
@@ -51,6 +52,7 @@ struct Core {
   GcHold gc_hold;
   LargeWrites large_writes;
   UsedStarts used_starts;
+  ContendedKeys contended{environment};
   size_t operations = 0;    // Operations in flight.
   size_t pieces_ahead = 0;  // Of all scans: commands whose rows may not be needed (scan.cc).
 };

@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_set>
+#include <utility>
 #include <vector>
 
 namespace nokv::client {
@@ -35,6 +36,11 @@ class LockCleaner {
   explicit LockCleaner(Core& core) : core_(core) {}
 
   void Clean(Cleaning cleaning);
+
+  // For regions that may not answer. They leave half of the calls to others.
+  void CleanIfIdle(Cleaning cleaning) {
+    if (calls_ < kCallsMax / 2) Clean(std::move(cleaning));
+  }
 
   // Cleans all locks of the lock's transaction in its region.
   void CleanRegion(const MetLock& lock, mvcc::Timestamp commit);

@@ -22,10 +22,9 @@ constexpr size_t kBytesPerLifeMs = 16 << 10;  // Locks live 1 ms longer for each
 
 constexpr absl::Duration kDriverTimeAge = absl::Seconds(10);
 
-// How long a transaction that has locks waits for the lock of an older transaction. Then it fails
-// with a conflict. It would conflict anyway if the older one commits, so it doesn't wait longer
-// than a healthy commit takes.
-constexpr absl::Duration kPatienceWithOlder = absl::Milliseconds(20);
+// How long a transaction that has locks waits for another one: see MustGiveWay().
+constexpr absl::Duration kWaitForYounger = absl::Milliseconds(200);
+constexpr absl::Duration kWaitWithTurn = absl::Milliseconds(400);
 
 void Fill(const Mutation& from, kv::v1::Mutation& to) {
   to.set_key(from.key);
@@ -67,6 +66,9 @@ absl::StatusOr<CommitOutcome> OutcomeOf(const errors::v1::KeyError& error) {
 // Whether every later attempt gets the same refusal, because the store has derived it from the
 // records of the keys or from the GC limit.
 bool IsLasting(const absl::StatusOr<CommitOutcome>& why) {
+  // Without `other_commit`, the transaction has only given way to a lock or a turn.
+  const auto* const conflict = why.ok() ? std::get_if<Conflict>(&*why) : nullptr;
+  if (conflict != nullptr) return conflict->other_commit != mvcc::Timestamp();
   const Cause cause = CauseOf(why.status());
   return why.ok() || cause == Cause::kOtherMutations || cause == Cause::kOutcomeForgotten;
 }
@@ -93,7 +95,7 @@ void CommitCall::Begin(const LargeWrites::Ticket& ticket) {
   Environment& environment = core_.environment;
   const uint64_t now_nanos = environment.now_nanos();
   const auto start = [this, self = self()](const absl::Status& status) {
-    status.ok() ? Start() : Tell(status);
+    status.ok() ? StartPrewrites() : Tell(status);
   };
   const bool is_fresh = environment.pd_clock.IsFresh(kDriverTimeAge, now_nanos);
   if (is_fresh && !mvcc::Injected(mvcc::Fault::kEarlyCommitTimestamp)) {
@@ -103,6 +105,26 @@ void CommitCall::Begin(const LargeWrites::Ticket& ticket) {
     if (!now.ok()) return start(now.status());
     core_.timestamps.CheckGiven(request_.start, deadline_nanos(), start);
   });
+}
+
+// A small transaction first locks the region of its most contended key. It probably loses there or
+// nowhere, and then has no other locks.
+void CommitCall::StartPrewrites() {
+  const size_t keys = request_.mutations.size();
+  if (is_finishing_ || request_.turn_owner != 0 || CommandEnd(0, keys) < keys) return Start();
+  size_t worst = 0;
+  uint64_t conflicts_max = 0;
+  for (size_t i = 0; i < keys; ++i) {
+    const uint64_t conflicts = core_.contended.ConflictsOf(KeyAt(i));
+    if (conflicts > conflicts_max) worst = i;
+    conflicts_max = std::max(conflicts_max, conflicts);
+  }
+  if (conflicts_max == 0) return Start();
+  if (const std::optional<Target> target = core_.cache.Find(KeyAt(worst))) {
+    while (!Contains(*target->region, KeyAt(first_begin_))) ++first_begin_;
+    while (!Contains(*target->region, KeyAt(first_end_ - 1))) --first_end_;
+  }
+  Add(first_begin_, first_end_);
 }
 
 size_t CommitCall::CommandEnd(size_t begin, size_t end) const {
@@ -131,6 +153,11 @@ void CommitCall::Build(size_t begin, size_t end, kv::v1::Command* command) {
   has_tried_one_phase_ |= is_one_phase_;
   request.set_is_one_phase(is_one_phase_ && !checks_reads());
   CoveredReads::Ask(request_, request);
+  may_have_locks_ |= !request.is_one_phase();
+  is_first_command_ &= begin == first_begin_ && end == first_end_ && !has_own_locks_;
+  // With other locks it waits only for younger transactions, so that no circle can form.
+  request.mutable_context()->set_waits_for_locks_after(
+      is_first_command_ ? kWaitsForAllLocks : transaction_.start.bits());
   sent_after_ = core_.timestamps.latest();
 }
 
@@ -167,6 +194,9 @@ void CommitCall::TakeDone(Part& part, const kv::v1::PrewriteDone& done) {
       has_tried_one_phase_ = false;
     if (done.covers_reads()) covered_reads_.Add(part.begin(), part.end());
     if (!std::exchange(is_kept_alive_, true)) KeepAlive();
+    const size_t keys = request_.mutations.size();
+    Add(0, std::exchange(first_begin_, 0));
+    if (phase_ == Phase::kPrewriting) Add(std::exchange(first_end_, keys), keys);
   }
   part.Done();
 }
@@ -185,26 +215,30 @@ void CommitCall::MeetLock(const std::shared_ptr<Part>& part, const errors::v1::K
     other.mutable_other_mutations()->set_start_ts(lock.start_ts());
     return Refuse(*part, StatusOf(other));
   }
-  const bool is_older = lock.start_ts() < transaction_.start.bits();
+  const mvcc::Timestamp other(lock.start_ts());
   core_.locks.Clear(
       error, deadline_nanos(),
-      [this, self = self(), part, is_older, key = error.key()](const absl::StatusOr<Wait>& wait) {
+      [this, self = self(), part, other, key = error.key()](const absl::StatusOr<Wait>& wait) {
         if (!wait.ok()) return part->GiveUp(wait.status());
         if (*wait == Wait::kNone) blocked_nanos_.reset();
-        if (*wait == Wait::kLocked && is_older && MustGiveWay()) {
+        if (*wait == Wait::kLocked && MustGiveWay(other)) {
           return Refuse(*part, CommitOutcome(Conflict{.other_commit = {}, .key = key}));
         }
         part->TryAgain(*wait);
       });
 }
 
-// Returns true if the transaction has waited too long for an older one, and must fail with a
-// conflict. Otherwise two transactions could wait for each other's locks.
-bool CommitCall::MustGiveWay() {
+// Returns true if the transaction must fail with a conflict, and not wait for a live one. It would
+// lose anyway if that one commits, and its own locks hold up others meanwhile. Of two transactions
+// that wait for each other, the one without a turn gives way first, or else the younger one.
+bool CommitCall::MustGiveWay(mvcc::Timestamp other_start) {
   const uint64_t now_nanos = core_.environment.now_nanos();
   if (!blocked_nanos_) blocked_nanos_ = now_nanos;
   const auto blocked = absl::Nanoseconds(static_cast<int64_t>(now_nanos - *blocked_nanos_));
-  return has_own_locks_ && blocked >= kPatienceWithOlder;
+  if (!has_own_locks_) return false;
+  const bool is_younger = transaction_.start > other_start;
+  if (request_.turn_owner != 0) return is_younger && blocked >= kWaitWithTurn;
+  return is_younger || blocked >= kWaitForYounger;
 }
 
 void CommitCall::Refuse(Part& part, const absl::StatusOr<CommitOutcome>& why) {
@@ -213,15 +247,26 @@ void CommitCall::Refuse(Part& part, const absl::StatusOr<CommitOutcome>& why) {
 }
 
 // Ends the commit after any refusal of a prewrite. The primary's rollback record makes the refusal
-// true for all attempts. Only one phase can do without it: see ../README.md, "A refusal is true".
+// true for all attempts. A call without locks may need none: see ../README.md, "A refusal is true".
 void CommitCall::Reject(const Part& part, const absl::StatusOr<CommitOutcome>& why) {
   is_commit_open_ |= part.has_open_attempt();
   if (phase_ != Phase::kPrewriting) return;
-  const bool may_have_locks = !is_one_phase_ || (why.ok() && std::holds_alternative<Aborted>(*why));
-  if (may_have_locks || is_commit_open_) return RollBack(why);
+  const auto* const conflict = why.ok() ? std::get_if<Conflict>(&*why) : nullptr;
+  if (conflict != nullptr) core_.contended.Note(conflict->key);
+  if (conflict != nullptr && mvcc::Injected(mvcc::Fault::kEveryRefusalLasts)) {
+    FreeSecondaries();
+    return Tell(why);
+  }
+  if (is_commit_open_ || (why.ok() && std::holds_alternative<Aborted>(*why))) return RollBack(why);
+  // No attempt can lock this key, so none can commit.
+  const bool has_lost = why.ok() && IsLasting(why);
   const bool needs_no_record =
-      request_.is_only_call || IsLasting(why) || IsAboutClient(why.status());
-  needs_no_record ? Tell(why) : RollBack(why);
+      is_one_phase_ && !is_finishing_
+          ? request_.is_only_call || IsLasting(why) || IsAboutClient(why.status())
+          : has_lost && is_first_command_;
+  if (needs_no_record) return Tell(why);
+  if (has_lost) FreeSecondaries();
+  RollBack(why);
 }
 
 bool CommitCall::IsAboutClient(const absl::Status& status) {
@@ -232,7 +277,7 @@ bool CommitCall::IsAboutClient(const absl::Status& status) {
 void CommitCall::Fail(const Part& part, const absl::Status& status) {
   const bool is_open = part.has_open_attempt();  // Only a one-phase attempt can be open.
   if (absl::IsUnavailable(status) || absl::IsUnknown(status)) {
-    // Don't roll back. The caller may have repeated the same commit in another process, and a
+    // Don't roll back yet. The caller may have repeated the same commit in another process, and a
     // rollback could end that commit.
     return Tell(is_open ? absl::UnknownError(status.message()) : status);
   }

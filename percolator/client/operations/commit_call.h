@@ -39,9 +39,11 @@ class CommitCall final : public PartedCall {
  private:
   class PrimaryCommit;
 
-  enum class Phase : uint8_t { kPrewriting, kDeciding, kOver };
+  enum class Phase : uint8_t { kPrewriting, kDeciding, kRollingBack, kOver };
 
   // The prewrite, implemented in commit_call.cc.
+  void StartPrewrites();
+
   std::string_view KeyAt(size_t i) const override { return request_.mutations[i].key; }
 
   size_t CommandEnd(size_t begin, size_t end) const override;
@@ -52,7 +54,7 @@ class CommitCall final : public PartedCall {
   void Accept(const std::shared_ptr<Part>& part, const Answer& answer) override;
   void TakeDone(Part& part, const kv::v1::PrewriteDone& done);
   void MeetLock(const std::shared_ptr<Part>& part, const errors::v1::KeyError& error);
-  bool MustGiveWay();
+  bool MustGiveWay(mvcc::Timestamp other_start);
   void Refuse(Part& part, const absl::StatusOr<CommitOutcome>& why);
   void Reject(const Part& part, const absl::StatusOr<CommitOutcome>& why);
   void Fail(const Part& part, const absl::Status& status) override;
@@ -65,10 +67,14 @@ class CommitCall final : public PartedCall {
   void CheckReads(mvcc::Timestamp commit);
   void CommitPrimary(mvcc::Timestamp commit);
   void RollBack(const absl::StatusOr<CommitOutcome>& why);
+  void SendRollback(uint64_t deadline_nanos, Done<kv::v1::CommandResult> done);
   void TakeRollback(const absl::StatusOr<CommitOutcome>& why,
                     const absl::StatusOr<kv::v1::CommandResult>& result);
   void TakeCommitted(mvcc::Timestamp commit, size_t committed_keys);
   void Tell(absl::StatusOr<CommitOutcome> outcome);
+  void FinishLater();
+  void UndoLater();
+  void FreeSecondaries();
   void Clean();
 
   std::string Describe() const override;
@@ -96,6 +102,12 @@ class CommitCall final : public PartedCall {
   CoveredReads covered_reads_;
 
   Phase phase_ = Phase::kPrewriting;
+  // The keys [first_begin_, first_end_) are locked before all others.
+  size_t first_begin_ = 0;
+  size_t first_end_ = request_.mutations.size();
+  bool is_first_command_ = true;  // All prewrites so far had exactly these keys, and none is done.
+  bool may_have_locks_ = false;
+  bool is_finishing_ = false;  // This call continues one whose caller has got its answer.
   bool is_one_phase_ = false;  // Whether the last prewrite sent was one-phase.
   bool has_tried_one_phase_ = false;
   // The latest timestamp from PD when the last prewrite was sent.
@@ -103,12 +115,9 @@ class CommitCall final : public PartedCall {
   bool has_own_locks_ = false;  // The transaction has locks, so it commits in two phases.
   bool is_kept_alive_ = false;
   std::optional<uint64_t> blocked_nanos_ = {};  // When a live transaction first blocked this one.
-  // While the reads were checked, an older transaction had a lock on a key that this one has read.
-  // This one can still commit, but must not try again with a higher commit timestamp.
-  bool has_met_older_ = false;
+  bool has_met_older_ = false;                  // As in ReadVerdict.
+  bool was_pushed_ = false;      // Readers have made the leader refuse a commit timestamp.
   bool is_commit_open_ = false;  // A commit of the primary, in one phase or two, got no reply.
-
-  bool is_abandoned_ = false;  // The time was up, and `is_only_call` lets the locks be removed.
 
   // All prewrites have ended, so no new lock can appear and cleaning can begin.
   bool has_ended_ = false;

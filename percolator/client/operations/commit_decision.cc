@@ -13,6 +13,17 @@ namespace {
 
 constexpr size_t kKeysWithPrimary = 256;
 
+// Locks expire after this time anyway.
+constexpr absl::Duration kUndoTimeout = absl::Seconds(3);
+
+// Returns the answer for a commit that goes on after `failure`.
+absl::Status StillRunning(const absl::Status& failure) {
+  const absl::Status unknown = absl::UnknownError(
+      fmt::format("{}; it may still be committed, so repeat the call", StdView(failure.message())));
+  const Cause cause = CauseOf(failure);
+  return cause == Cause::kOther ? unknown : WithCause(cause, unknown);
+}
+
 }  // namespace
 
 // Commits the primary, together with secondary keys that lie in the same region.
@@ -47,10 +58,12 @@ class CommitCall::PrimaryCommit final : public RegionCall {
       whole_->TakeCommitted(mvcc::Timestamp(response.done().commit_ts()), keys_);
     } else if (response.key_error().has_commit_ts_too_small()) {
       // Readers have raised `min_commit_ts`, which never goes down. So no earlier attempt can
-      // commit.
+      // commit. The leader now lets further readers wait, unless it runs an older program.
       whole_->is_commit_open_ = false;
-      whole_->has_met_older_ ? whole_->RollBack(CommitOutcome(Conflict{}))
-                             : whole_->TakeCommitTimestamp();
+      const bool gives_way = std::exchange(whole_->was_pushed_, true) && whole_->has_met_older_;
+      gives_way
+          ? whole_->RollBack(CommitOutcome(Conflict{.other_commit = {}, .key = whole_->primary()}))
+          : whole_->TakeCommitTimestamp();
     } else {
       // The lock is gone. The rollback finds out whether the transaction was committed.
       whole_->is_commit_open_ |= has_open_attempt();
@@ -91,8 +104,10 @@ void CommitCall::CheckReads(mvcc::Timestamp commit) {
                       .ranges = request_.read_ranges,
                       .start = transaction_.start,
                       .commit = commit,
-                      .deadline_nanos = deadline_nanos()},
+                      .deadline_nanos = deadline_nanos(),
+                      .holds_readers = was_pushed_},
                      [this, self = self(), commit](const absl::StatusOr<ReadVerdict>& verdict) {
+                       if (absl::IsUnavailable(verdict.status())) return Tell(verdict.status());
                        if (!verdict.ok()) return RollBack(verdict.status());
                        has_met_older_ = verdict->has_met_older;
                        if (!verdict->conflict) return CommitPrimary(commit);
@@ -108,9 +123,17 @@ void CommitCall::CommitPrimary(mvcc::Timestamp commit) {
 // commit the transaction fails, in this process or another one. If the transaction was already
 // committed, the outcome is Committed.
 void CommitCall::RollBack(const absl::StatusOr<CommitOutcome>& why) {
-  phase_ = Phase::kDeciding;
+  phase_ = Phase::kRollingBack;
   Stop();
-  KeyCommand call{.goal = {.key = primary(), .deadline_nanos = deadline_nanos()},
+  if (request_.is_only_call && !is_commit_open_ && why.ok()) FreeSecondaries();
+  SendRollback(deadline_nanos(),
+               [this, self = self(), why](const absl::StatusOr<kv::v1::CommandResult>& result) {
+                 TakeRollback(why, result);
+               });
+}
+
+void CommitCall::SendRollback(uint64_t deadline_nanos, Done<kv::v1::CommandResult> done) {
+  KeyCommand call{.goal = {.key = primary(), .deadline_nanos = deadline_nanos},
                   .command = {},
                   .what = fmt::format("rollback of transaction {}", transaction_.start.bits())};
   kv::v1::BatchRollbackRequest& request = *call.command.mutable_batch_rollback();
@@ -118,10 +141,7 @@ void CommitCall::RollBack(const absl::StatusOr<CommitOutcome>& why) {
   request.set_primary_key(primary());
   request.set_start_ts(transaction_.start.bits());
   request.set_mutations_hash(transaction_.mutations_hash);
-  Send(core_, std::move(call),
-       [this, self = self(), why](const absl::StatusOr<kv::v1::CommandResult>& result) {
-         TakeRollback(why, result);
-       });
+  Send(core_, std::move(call), std::move(done));
 }
 
 void CommitCall::TakeRollback(const absl::StatusOr<CommitOutcome>& why,
@@ -145,27 +165,68 @@ void CommitCall::TakeRollback(const absl::StatusOr<CommitOutcome>& why,
   if (response.done().commit_ts() != 0) {
     return TakeCommitted(mvcc::Timestamp(response.done().commit_ts()), 0);
   }
-  final_ = mvcc::Timestamp();
-  clean_keys_ = 1;
+  FreeSecondaries();
   Tell(why);
 }
 
 void CommitCall::TakeCommitted(mvcc::Timestamp commit, size_t committed_keys) {
   final_ = commit;
-  clean_keys_ = committed_keys;
+  clean_keys_ = std::max(clean_keys_, committed_keys);
   Tell(CommitOutcome(Committed{.at = commit}));
 }
 
 void CommitCall::Tell(absl::StatusOr<CommitOutcome> outcome) {
   if (phase_ == Phase::kOver) return;
-  phase_ = Phase::kOver;
+  const bool was_rolling_back = std::exchange(phase_, Phase::kOver) == Phase::kRollingBack;
   Stop();
-  // If no other call can commit the transaction, it has ended, even without a rollback record.
-  is_abandoned_ =
-      request_.is_only_call && !has_tried_one_phase_ && absl::IsUnavailable(outcome.status());
-  if (is_abandoned_) final_ = mvcc::Timestamp();
+  const bool is_unavailable = absl::IsUnavailable(outcome.status());
+  if (may_have_locks_ && (is_unavailable || absl::IsUnknown(outcome.status()))) {
+    if (was_rolling_back || is_finishing_ || request_.is_only_call) {
+      // If no other call can commit the transaction, it has ended, even without a rollback record.
+      if (request_.is_only_call && !has_tried_one_phase_ && is_unavailable) FreeSecondaries();
+      UndoLater();
+    } else if (request_.finish_timeout > absl::ZeroDuration()) {
+      outcome = StillRunning(outcome.status());
+      FinishLater();
+    }
+  }
   core_.large_writes.Leave(std::exchange(ticket_, {}), outcome.ok());
   End<CommitOutcome>(core_, std::move(done_), std::move(outcome));
+  if (request_.memory != nullptr) {
+    for (Mutation& mutation : request_.mutations) std::string().swap(mutation.value);
+    core_.environment.gate->Leave([memory = std::move(request_.memory)] {});
+  }
+  if (is_finishing_) core_.gc_hold.Remove(transaction_.start);
+  Clean();
+}
+
+// Repeats the commit as an operation of its own, for which nobody waits.
+void CommitCall::FinishLater() {
+  request_.timeout = request_.finish_timeout;
+  const auto call = std::make_shared<CommitCall>(core_, std::exchange(request_, {}),
+                                                 transaction_.mutations_hash, [](const auto&) {});
+  call->is_finishing_ = call->may_have_locks_ = true;
+  call->is_first_command_ = false;
+  call->has_own_locks_ = has_own_locks_;
+  ++core_.operations;
+  core_.gc_hold.Add(transaction_.start);
+  call->StartPrewrites();
+}
+
+// Rolls the primary back after the answer, unless it is committed. The other keys follow it.
+void CommitCall::UndoLater() {
+  SendRollback(core_.environment.DeadlineAfter(kUndoTimeout),
+               [this, self = self()](const absl::StatusOr<kv::v1::CommandResult>& result) {
+                 if (!result.ok() || !result->batch_rollback().has_done()) return;
+                 final_ = mvcc::Timestamp(result->batch_rollback().done().commit_ts());
+                 Clean();
+               });
+}
+
+// Call this once it is certain that no attempt of the transaction has committed or can commit.
+void CommitCall::FreeSecondaries() {
+  final_ = mvcc::Timestamp();
+  clean_keys_ = std::max<size_t>(clean_keys_, 1);
   Clean();
 }
 
@@ -174,16 +235,17 @@ void CommitCall::Clean() {
   if (!has_ended_ || !final_ || clean_keys_ >= request_.mutations.size()) return;
   Cleaning cleaning{
       .transaction = transaction_, .commit = *final_, .turn_owner = request_.turn_owner};
+  // Keys of a region without a leader would hold up the cleaning of all others.
+  Cleaning failing = cleaning;
+  std::optional<Target> target;
   for (size_t i = clean_keys_; i < request_.mutations.size(); ++i) {
-    if (is_abandoned_) {
-      // Keys of a region without a leader would hold up the cleaning of all others.
-      const std::optional<Target> target = core_.cache.Find(KeyAt(i));
-      if (target && target->is_failing) continue;
-    }
-    cleaning.keys.push_back(std::move(request_.mutations[i].key));
+    if (!target || !Contains(*target->region, KeyAt(i))) target = core_.cache.Find(KeyAt(i));
+    (target && target->is_failing ? failing : cleaning)
+        .keys.push_back(std::move(request_.mutations[i].key));
   }
   clean_keys_ = request_.mutations.size();
   core_.cleaner.Clean(std::move(cleaning));
+  core_.cleaner.CleanIfIdle(std::move(failing));
 }
 
 }  // namespace nokv::client

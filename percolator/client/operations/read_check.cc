@@ -14,6 +14,7 @@ namespace {
 
 constexpr size_t kKeysPerCheck = 1024;
 constexpr size_t kRangesAtOnce = 64;
+constexpr absl::Duration kWaitForOlderCheck = absl::Milliseconds(200);
 
 // The whole check. One KeysCheck checks all keys. Each RangeCheck checks a range in one region.
 struct ReadsCheck {
@@ -40,6 +41,15 @@ void Fill(const ReadsCheck& check, kv::v1::CheckReadsRequest& request) {
   check.point.FillIgnored(request);
 }
 
+// Two transactions that both hold their readers may wait for each other's decision. So the younger
+// one fails, unless `*has_passed` is set in time.
+void GiveWayLater(Core& core, const CheckPointer& check, const std::string& key,
+                  const std::shared_ptr<bool>& has_passed) {
+  core.environment.After(kWaitForOlderCheck, [check, key, has_passed] {
+    if (!*has_passed) check->End(ReadVerdict{.conflict = Conflict{.other_commit = {}, .key = key}});
+  });
+}
+
 // Handles a key error. If the reads may be unchanged, calls `next` with the wait before the retry.
 void TakeError(Core& core, const CheckPointer& check, const errors::v1::KeyError& error,
                const std::function<void(Wait)>& next) {
@@ -50,9 +60,13 @@ void TakeError(Core& core, const CheckPointer& check, const errors::v1::KeyError
     return check->End(check->verdict);
   }
   if (!error.has_locked()) return check->End(StatusOf(error));
-  check->verdict.has_met_older |= error.locked().start_ts() < check->request.start.bits();
+  const bool is_older = error.locked().start_ts() < check->request.start.bits();
+  check->verdict.has_met_older |= is_older;
+  const auto has_passed = std::make_shared<bool>(false);
+  if (is_older && check->request.holds_readers) GiveWayLater(core, check, error.key(), has_passed);
   core.locks.Pass(error, check->point, check->request.deadline_nanos,
-                  [check, next](const absl::StatusOr<Wait>& wait) {
+                  [check, next, has_passed](const absl::StatusOr<Wait>& wait) {
+                    *has_passed = true;
                     if (!wait.ok()) return check->End(wait.status());
                     next(*wait);
                   });

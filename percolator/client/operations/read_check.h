@@ -24,13 +24,14 @@ struct ReadCheckRequest {
   mvcc::Timestamp start = {};
   mvcc::Timestamp commit = {};
   uint64_t deadline_nanos = 0;
+  bool holds_readers = false;  // Readers of the transaction's locks wait for its decision.
 };
 
 struct ReadVerdict {
   std::optional<Conflict> conflict = {};  // Unset: the reads are unchanged.
   // An older transaction has locked a key that this one read. The check has forced the older one to
   // commit above `commit`. The older one may do the same to this one, so this one must not retry
-  // with a higher commit timestamp.
+  // with higher commit timestamps for ever.
   bool has_met_older = false;
 };
 

@@ -28,6 +28,11 @@ absl::Status ValuesTooLarge(std::string_view what, size_t bytes_max) {
                              what, bytes_max));
 }
 
+// The lock of a contended key ends soon. Passing it would cost more, and delay its owner.
+void WaitIfContended(const Core& core, std::string_view key, kv::v1::Context& context) {
+  if (core.contended.ConflictsOf(key) > 0) context.set_waits_for_locks_after(kWaitsForAllLocks);
+}
+
 class GetCall final : public RegionCall {
  public:
   static void Start(Core& core, GetRequest request, uint64_t deadline_nanos,
@@ -47,6 +52,7 @@ class GetCall final : public RegionCall {
 
   void Build(const meta::v1::Region&, kv::v1::Command* command) override {
     command->mutable_get()->set_key(goal().key);
+    WaitIfContended(core_, goal().key, *command->mutable_get()->mutable_context());
     if (bytes_max_ != SIZE_MAX) command->mutable_get()->set_bytes_max(bytes_max_);
     point_.Fill(*command->mutable_get());
   }
@@ -129,7 +135,10 @@ class BatchGetCall final : public PartedCall {
 
   void Build(size_t begin, size_t end, kv::v1::Command* command) override {
     kv::v1::BatchGetRequest& request = *command->mutable_batch_get();
-    for (size_t i = begin; i < end; ++i) request.add_keys(keys_.sorted[i]);
+    for (size_t i = begin; i < end; ++i) {
+      request.add_keys(keys_.sorted[i]);
+      WaitIfContended(core_, keys_.sorted[i], *request.mutable_context());
+    }
     if (bytes_max_ != SIZE_MAX) request.set_bytes_max(bytes_max_);
     point_.Fill(request);
   }

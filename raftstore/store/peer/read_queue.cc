@@ -3,6 +3,7 @@
 #include "engine/base/memory_reads.h"
 #include "percolator/mvcc/key_codec.h"
 #include "percolator/mvcc/record.h"
+#include "raftstore/store/peer/lock_waiters.h"
 #include "raftstore/store/requests/forgotten.h"
 #include "raftstore/store/requests/plain_reads.h"
 #include "raftstore/store/requests/request.h"
@@ -137,6 +138,7 @@ void ReadQueue::Expire() {
   end_late(arrived_);
   end_late(ready_reads_);
   end_late(blocked_);
+  was_released_ = true;  // Locks may no longer be young.
   for (Witnessed& next : witnessed_) end_late(next.reads.waiters);
   for (auto& [context, waiters] : confirming_) end_late(waiters);
   for (Confirmed& confirmed : confirmed_) end_late(confirmed.waiters);
@@ -197,7 +199,7 @@ void ReadQueue::Serve(Waiter waiter, mvcc::MvccReader& reader,
   if (absl::IsUnavailable(answer.status())) return core_.RefuseBusy(*waiter.pending, "the time");
   if (answer.ok()) {
     shared_.budget.Spend(answer->ByteSizeLong());
-    if (MustWaitForWrite(*answer)) {
+    if (MustWaitForWrite(*waiter.pending, *answer)) {
       blocked_.push_back(std::move(waiter));
       return;
     }
@@ -277,11 +279,12 @@ void ReadQueue::ForgetEmptyRanges() {
 
 // True if a read has found a lock, and another command for the same key is in progress. The read
 // then waits for that command and starts again. The command is usually the commit, and waiting for
-// it is faster than asking for the transaction's status.
-bool ReadQueue::MustWaitForWrite(const CommandResult& answer) const {
-  if (core_.latches.empty()) return false;
+// it is faster than asking for the transaction's status. A read can also ask to wait for young
+// locks.
+bool ReadQueue::MustWaitForWrite(const Pending& read, const CommandResult& answer) const {
   const KeyError* const lock = LockIn(answer);
-  return lock != nullptr && core_.latches.IsWanted(lock->key());
+  return lock != nullptr &&
+         (core_.latches.IsWanted(lock->key()) || MayWaitForLock(read, lock->locked(), shared_));
 }
 
 bool ReadQueue::IsBlocked(const Waiter& waiter) const {

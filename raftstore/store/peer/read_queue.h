@@ -104,7 +104,7 @@ class ReadQueue {
   void Dismiss(std::vector<Waiter>& waiters);
   void Serve(Waiter waiter, mvcc::MvccReader& reader, std::shared_ptr<const Snapshot>& state);
   void HandOff(Waiter waiter, std::shared_ptr<const Snapshot>& state);
-  bool MustWaitForWrite(const CommandResult& answer) const;
+  bool MustWaitForWrite(const Pending& read, const CommandResult& answer) const;
   absl::StatusOr<CommandResult> Read(const Command& command, mvcc::MvccReader& reader);
   mvcc::ReadView ViewOf(const Command& command);
   void LimitEmptyRanges();

@@ -88,6 +88,7 @@ Refusal WritePipeline::CheckThrottle(const Command& command) {
 }
 
 void WritePipeline::Work() {
+  for (std::unique_ptr<Pending>& pending : lock_waiters_.TakeReady()) Add(std::move(pending));
   AddPermitted();
   if (core_.raft->may_evaluate() || Injected(Fault::kEvaluateBeforeOwnTerm)) EvaluateRunnable();
   ProposeStamped();
@@ -295,6 +296,7 @@ void WritePipeline::Applied(raft::Index index, raft::Term term, std::span<const 
     for (const WriteId id : proposal.writes) Refuse(id, StaleCommand(core_.region));
   }
   if (!own.has_value()) return;
+  lock_waiters_.NoteChange();
   for (size_t i = 0; i < own->writes.size(); ++i) {
     const WriteId id = own->writes[i];
     const bool had_effect = i >= effects.size() || effects[i];
@@ -336,6 +338,7 @@ void WritePipeline::Refuse(WriteId id, RegionError error) {
 // this peer still leads.
 void WritePipeline::AnswerNothingWritten(WriteId id, CommandResult answer) {
   const auto found = writes_.find(id);
+  if (lock_waiters_.TryAdd(found->second.pending, answer)) return Finish(id);
   reads_.AddAnswer(std::move(found->second.pending), std::move(answer));
   Finish(id);
 }
@@ -375,6 +378,7 @@ void WritePipeline::DismissUnproposed() {
   }
   runnable_.clear();
   stamped_.clear();
+  lock_waiters_.DismissAll();
   DismissUnpermitted();
   turns_.Clear([this](Pending& pending) { core_.Dismiss(pending); });
 }
@@ -399,6 +403,7 @@ void WritePipeline::LoseLeadership() {
 }
 
 void WritePipeline::Expire() {
+  lock_waiters_.NoteChange();
   std::vector<WriteId> refused;
   for (auto& [id, write] : writes_) {
     Pending& pending = *write.pending;

@@ -15,6 +15,7 @@
 #include "engine/base/memory_reads.h"
 #include "percolator/mvcc/one_phase.h"
 #include "raftstore/command/command.h"
+#include "raftstore/store/peer/lock_waiters.h"
 #include "raftstore/store/peer/peer_core.h"
 #include "raftstore/store/peer/proposals.h"
 #include "raftstore/store/peer/read_queue.h"
@@ -67,9 +68,13 @@ class WritePipeline {
   void Close();
 
   // Writes count only after this leader has applied an entry of its own term.
-  bool has_work() const { return !runnable_.empty() && core_.raft->may_evaluate(); }
+  bool has_work() const {
+    return (!runnable_.empty() || lock_waiters_.has_work()) && core_.raft->may_evaluate();
+  }
 
-  bool has_waiting() const { return !writes_.empty() || !turns_.empty() || !unpermitted_.empty(); }
+  bool has_waiting() const {
+    return !writes_.empty() || !turns_.empty() || !unpermitted_.empty() || !lock_waiters_.empty();
+  }
 
   // Returns true if prewrites wait for Peer::PermitLocks(): once after each has arrived, and once
   // after each Expire().
@@ -140,6 +145,7 @@ class WritePipeline {
   std::deque<WriteId> runnable_;  // Writes that hold their latches and wait for their evaluation.
   std::vector<WriteId> stamped_;  // Writes that have a timestamp and wait to be proposed.
   Proposals proposals_;
+  LockWaiters lock_waiters_{core_};
   Turns turns_;
   std::vector<std::unique_ptr<Pending>> unpermitted_;  // Prewrites, until the peer may lock.
   bool wants_permit_ = false;
