@@ -178,6 +178,7 @@ void Writer::SyncForAll() {
   is_syncing_ = false;
   if (needs_active) {
     last_sync_nanos_ = end - start;
+    burst_.NoteSync(last_sync_nanos_);
     expected_ = waiting_ + covered_waiters_;
   }
   if (status.ok()) {
@@ -223,9 +224,14 @@ absl::Status Writer::SyncTo(Position position) {
 void Writer::SyncTo(Position position, std::function<void(absl::Status)> done) {
   MutexLock lock(sync_mutex_);
   requests_.push_back({position, std::move(done)});
-  if (is_serving_) return;
+  const uint64_t now_nanos = options_.clock->MonotonicNanos();
+  if (is_serving_) return burst_.NoteRequest(now_nanos);
+  const absl::Duration delay = burst_.Begin(now_nanos);
   is_serving_ = true;
-  options_.executor->Submit(Priority::kHigh, [this] { ServeRequests(); });
+  options_.executor->Submit(Priority::kHigh, [this, delay] {
+    if (delay > absl::ZeroDuration()) options_.clock->SleepFor(delay);
+    ServeRequests();
+  });
 }
 
 void Writer::ServeRequests() {

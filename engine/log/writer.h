@@ -15,6 +15,7 @@
 #include "engine/base/mutex.h"
 #include "engine/base/poller.h"
 #include "engine/base/status.h"
+#include "engine/log/burst_delay.h"
 #include "engine/log/segment.h"
 #include "engine/log/spares.h"
 #include "engine/vfs/file_system.h"
@@ -168,6 +169,7 @@ class Writer {
   int syncs_without_gathering_ ABSL_GUARDED_BY(sync_mutex_) = 0;
   bool is_syncing_ ABSL_GUARDED_BY(sync_mutex_) = false;
   std::vector<SyncRequest> requests_ ABSL_GUARDED_BY(sync_mutex_);
+  BurstDelay burst_ ABSL_GUARDED_BY(sync_mutex_);
   bool is_serving_ ABSL_GUARDED_BY(sync_mutex_) = false;  // ServeRequests() runs or is submitted.
   absl::Status sync_failure_ ABSL_GUARDED_BY(sync_mutex_);
   // In log order; the active segment is the last.

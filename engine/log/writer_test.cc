@@ -335,6 +335,31 @@ TEST_CASE("writers that poll return when their records are durable, or the sync 
   REQUIRE(writer.syncs() == 100);
 }
 
+TEST_CASE("only a slow disk with bursts of requests delays a sync", "[log][writer]") {
+  const bool is_slow = GENERATE(false, true);
+  const absl::Duration sync = absl::Microseconds(is_slow ? 8000 : 800);
+  FaultyLog log;
+  log.StartFaulty();
+  log.faulty.SetHook([&](const vfs::Operation& operation) {
+    if (operation.kind == vfs::OperationKind::kSync) log.clock.Advance(sync);
+    return vfs::FaultAction::Pass();
+  });
+  const auto time_of = [&](int requests) {
+    const uint64_t begin = log.clock.MonotonicNanos();
+    for (int i = 0; i < requests; ++i) {
+      log.Set("a");
+      log.writer->SyncTo(log.writer->appended(), [](const absl::Status&) {});
+    }
+    log.executor.RunUntilIdle();
+    REQUIRE(log.writer->durable() == log.writer->appended());
+    return absl::Nanoseconds(log.clock.MonotonicNanos() - begin);
+  };
+  for (const int requests : {1, 1, 1, 3}) CHECK(time_of(requests) == sync);
+  CHECK(time_of(3) == (is_slow ? sync + sync / 8 : sync));
+  for (int i = 0; i < 4; ++i) time_of(1);
+  CHECK(time_of(1) == sync);
+}
+
 TEST_CASE("a roll on a full disk leaves the log as it was", "[log][writer]") {
   FaultyLog log;
   log.StartFaulty();
