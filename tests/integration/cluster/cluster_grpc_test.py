@@ -5,6 +5,7 @@ usage: run cluster_grpc_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
 import concurrent.futures
+import contextlib
 import json
 import os
 import signal
@@ -258,6 +259,28 @@ class BadInput(Case):
                 self.assertEqual(found.state, state)
             self.assert_refused("ABORTED", "ROLLED_BACK", self.stores[3].commit, start_ts, mutations)
             self.assertEqual(self.stores[1].read("ended", "zended"), {})
+
+    def test_a_commit_that_meets_its_deadline_leaves_no_locks(self):
+        keys = [(f"cart{n}", f"stock{n}") for n in range(16)]
+        for n, pair in enumerate(keys):
+            with contextlib.suppress(grpc_client.grpc.RpcError):
+                self.stores[1].commit(self.stores[1].begin(), [put(key, "1") for key in pair],
+                                      seconds=0.001 + n / 3000)
+        end = time.monotonic() + processes.PATIENCE_SECONDS
+        for pair in keys:
+            while any(self.history(key).get("lock") for key in pair):  # This resolves no lock.
+                self.assertLess(time.monotonic(), end)
+            self.assertIn(len(self.stores[2].read(*pair)), (0, 2))
+
+    def test_readers_do_not_starve_a_serializable_commit(self):
+        self.stores[1].write(**{f"bill/{n}": "1" for n in range(20_000)})
+        reads = grpc_client.txn.Reads(ranges=[{"start_key": b"bill/", "end_key": b"bill0"}])
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            commit = pool.submit(self.stores[1].commit, self.stores[1].begin(),
+                                 [put("total", "20000")], reads)
+            while not commit.done():
+                self.stores[2].read("total")
+        self.assertEqual(self.stores[3].read("total", read_ts=commit.result()), {"total": "20000"})
 
     def test_pd_is_down(self):
         start_ts = self.stores[1].begin()
