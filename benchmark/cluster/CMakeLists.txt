@@ -23,14 +23,15 @@ target_link_libraries(nokv_bench_etcd PUBLIC protobuf::libprotobuf nokv::grpc)
 # NoKV's servers use jemalloc too.
 pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
 nokv_binary(nokv-cluster-bench
-  SOURCES closed_loop.cc etcd_target.cc main.cc nokv_target.cc process_usage.cc
+  SOURCES closed_loop.cc etcd_target.cc main.cc nokv_target.cc process_usage.cc service_link.cc
+          service_target.cc shop.cc
   DEPS nokv_bench_etcd nokv::bench_core nokv::cli_access nokv::client nokv::client_grpc nokv::net
-       nokv::pd_client_grpc CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::JEMALLOC)
+       nokv::pd_client_grpc nokv::rpc CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::JEMALLOC)
 
 add_subdirectory(floor)
 
 nokv_test(cluster_bench_test
-  SOURCES closed_loop.cc closed_loop_test.cc
+  SOURCES closed_loop.cc closed_loop_test.cc shop.cc
   DEPS nokv::bench_core LABELS bench-smoke)
 
 if(NOKV_TESTS AND TARGET nokv)
@@ -50,9 +51,9 @@ if(NOKV_TESTS AND TARGET nokv)
   add_test(NAME cluster_run_smoke
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py
       --bin $<TARGET_FILE_DIR:nokv> --dir ${CMAKE_CURRENT_BINARY_DIR}
-      --bin tls=$<TARGET_FILE_DIR:nokv> --secured tls --targets nokv
-      --regions 3 --rounds 1 --details
-      -- --records 300 --clients 2 --operations put txn-far --seconds 0.1 --warmup 0)
+      --bin tls=$<TARGET_FILE_DIR:nokv> --secured tls --targets nokv,stream,unary,basic
+      --regions 3 --rounds 1 --details --round-trip-ms 1
+      -- --records 300 --clients 2 --operations put txn-far orders --seconds 0.1 --warmup 0)
   add_test(NAME budget_smoke
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/budget.py
       --bin $<TARGET_FILE_DIR:nokv> --dir ${CMAKE_CURRENT_BINARY_DIR}

@@ -1,5 +1,6 @@
 #include "benchmark/cluster/closed_loop.h"
 
+#include "benchmark/cluster/shop.h"
 #include "engine/base/mutex.h"
 #include "engine/base/random.h"
 
@@ -14,7 +15,6 @@ namespace {
 constexpr int kFillAttempts = 10;
 
 constexpr uint64_t kTxnKeys = 3;
-constexpr size_t kTxnReads = 2;
 
 // Random bytes, which compress badly. Values are cut from them.
 const std::string& Noise() {
@@ -79,16 +79,14 @@ class Filler {
       group_.Leave();
     };
     const uint64_t end = std::min<uint64_t>(first + options_.batch_records, records_.count);
-    std::vector<std::string> keys;
-    std::vector<std::string> values;
+    Puts puts;
     for (uint64_t record = first; record < end; ++record) {
-      keys.push_back(KeyOf(record));
-      values.push_back(ValueOf(record, records_.value_bytes));
+      puts.emplace_back(KeyOf(record), ValueOf(record, records_.value_bytes));
     }
-    if (keys.size() == 1) {
-      target_.Put(client, std::move(keys[0]), std::move(values[0]), std::move(done));
+    if (puts.size() == 1) {
+      target_.Put(client, std::move(puts[0].first), std::move(puts[0].second), std::move(done));
     } else {
-      target_.Transact(client, std::move(keys), std::move(values), /*reads=*/0, std::move(done));
+      target_.Transact(client, WriteOnly(std::move(puts)), std::move(done));
     }
   }
 
@@ -129,6 +127,9 @@ class Runner {
     result_.seconds = static_cast<double>(end - begin) * 1e-9;
     return result_;
   }
+
+  // Also those outside the measured time.
+  uint64_t commits() const { return commits_; }
 
  private:
   void SleepWhileMeasuring(uint64_t begin) {
@@ -179,7 +180,9 @@ class Runner {
   void Begin(size_t client, uint64_t begin) {
     const uint64_t record = randoms_[client].Uniform(records_.count);
     if (load_.operation == Operation::kTxnNear || load_.operation == Operation::kTxnFar) {
-      Transact(client, record, begin);
+      Transact(client, Rewrite(record), begin);
+    } else if (load_.operation == Operation::kOrders) {
+      Transact(client, Shop(records_.count).NextSale(randoms_[client]), begin);
     } else if (load_.operation == Operation::kPut) {
       target_.Put(
           client, KeyOf(record), ValueOf(record, records_.value_bytes),
@@ -192,21 +195,26 @@ class Runner {
     }
   }
 
-  void Transact(size_t client, uint64_t record, uint64_t begin) {
+  Transaction Rewrite(uint64_t record) const {
     const uint64_t step = load_.operation == Operation::kTxnNear ? 1 : records_.count / kTxnKeys;
-    std::vector<std::string> keys;
-    std::vector<std::string> values;
-    for (uint64_t i = 0; i < kTxnKeys; ++i) {
-      const uint64_t written = (record + i * step) % records_.count;
-      keys.push_back(KeyOf(written));
-      values.push_back(ValueOf(written, records_.value_bytes));
-    }
-    target_.Transact(client, std::move(keys), std::move(values), kTxnReads,
-                     [this, client, record, begin](const absl::Status& status) {
-                       if (!absl::IsAborted(status) || is_over_) return End(client, begin, status);
-                       if (is_measuring_) ++conflicts_;
-                       Transact(client, record, begin);
-                     });
+    const auto nth = [this, record, step](uint64_t n) { return (record + n * step) % records_.count; };
+    return {.reads = {KeyOf(nth(0)), KeyOf(nth(1))},
+            .change = [this, nth](const std::vector<std::string>&) {
+              Puts puts;
+              for (uint64_t n = 0; n < kTxnKeys; ++n) {
+                puts.emplace_back(KeyOf(nth(n)), ValueOf(nth(n), records_.value_bytes));
+              }
+              return puts;
+            }};
+  }
+
+  void Transact(size_t client, const Transaction& work, uint64_t begin) {
+    target_.Transact(client, work, [this, client, work, begin](const absl::Status& status) {
+      if (status.ok()) ++commits_;
+      if (!absl::IsAborted(status) || is_over_) return End(client, begin, status);
+      if (is_measuring_) ++conflicts_;
+      Transact(client, work, begin);
+    });
   }
 
   absl::Status Check(uint64_t record, const absl::StatusOr<std::string>& value) const {
@@ -240,6 +248,7 @@ class Runner {
   std::atomic<bool> is_measuring_{false};
   std::atomic<bool> is_over_{false};
   std::atomic<uint64_t> conflicts_{0};
+  std::atomic<uint64_t> commits_{0};
   Mutex mutex_;
   LoadResult result_ ABSL_GUARDED_BY(mutex_);
   CondVar is_client_free_;
@@ -269,7 +278,18 @@ absl::Status Fill(Target& target, const Records& records, const FillOptions& opt
 
 LoadResult Run(Target& target, Clock& clock, const Records& records, const Load& load,
                const std::function<void()>& mark) {
-  return Runner(target, clock, records, load).Run(mark);
+  Runner runner(target, clock, records, load);
+  if (load.operation != Operation::kOrders) return runner.Run(mark);
+  const Shop shop(records.count);
+  const absl::StatusOr<uint64_t> before = shop.CountSales(target);
+  LoadResult result = runner.Run(mark);
+  const absl::StatusOr<uint64_t> after = shop.CountSales(target);
+  absl::Status books = before.ok() ? after.status() : before.status();
+  if (books.ok() && *after - *before != runner.commits()) {
+    books = DataLossError("the books have {} of {} sales", *after - *before, runner.commits());
+  }
+  if (!books.ok() && ++result.failures == 1) result.first_failure = StdView(books.message());
+  return result;
 }
 
 }  // namespace nokv::bench

@@ -33,6 +33,7 @@ enum class Operation : uint8_t {
   // or each is in another third of all records (far).
   kTxnNear,
   kTxnFar,
+  kOrders,  // See shop.h. The run has a failure if the books don't add up.
 };
 
 struct Load {

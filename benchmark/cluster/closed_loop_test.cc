@@ -1,5 +1,6 @@
 #include "benchmark/cluster/closed_loop.h"
 
+#include "benchmark/cluster/shop.h"
 #include "engine/base/executor.h"
 #include "engine/base/mutex.h"
 
@@ -25,13 +26,14 @@ class FakeTarget final : public Target {
     });
   }
 
-  void Transact(size_t client, std::vector<std::string> keys, std::vector<std::string> values,
-                size_t /*reads*/, PutDone done) override {
-    {
-      MutexLock lock(mutex_);
-      for (size_t i = 0; i + 1 < keys.size(); ++i) values_[keys[i]] = values[i];
-    }
-    Put(client, std::move(keys.back()), std::move(values.back()), std::move(done));
+  void Transact(size_t /*client*/, const Transaction& work, PutDone done) override {
+    MutexLock lock(mutex_);
+    std::vector<std::string> read(work.reads.size());
+    for (size_t i = 0; i < read.size() && !is_lying; ++i) read[i] = values_[work.reads[i]];
+    for (const auto& [key, value] : work.change(read)) values_[key] = value;
+    executor_->Submit(Priority::kHigh, [this, done = std::move(done)] {
+      done(is_away ? absl::UnavailableError("away") : absl::OkStatus());
+    });
   }
 
   void Get(size_t /*client*/, std::string key, GetDone done) override {
@@ -43,7 +45,7 @@ class FakeTarget final : public Target {
         const auto found = values_.find(key);
         value = found == values_.end() ? "" : found->second;
       }
-      if (is_lying) value[30] ^= 1;
+      if (is_lying && value.size() > 30) value[30] ^= 1;
       value.empty() ? done(absl::NotFoundError("no such key")) : done(value);
     });
   }
@@ -133,6 +135,15 @@ TEST_CASE("a target that is away, or lies, is found out", "[bench]") {
   REQUIRE_FALSE(RunShortly(target, false).first_failure.empty());
   target.is_away = true;
   REQUIRE(absl::IsUnavailable(Fill(target, kRecords, {.clients = 7})));
+}
+
+TEST_CASE("the books of the shop show lost updates", "[bench]") {
+  FakeTarget target;
+  target.is_lying = GENERATE(false, true);
+  const Shop shop(100);
+  Random random(1);
+  for (int i = 0; i < 200; ++i) target.Transact(0, shop.NextSale(random), [](const auto&) {});
+  CHECK((shop.CountSales(target).value_or(0) == 200) == !target.is_lying);
 }
 
 }  // namespace

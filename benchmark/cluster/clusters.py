@@ -8,6 +8,7 @@ import os
 import subprocess
 from collections.abc import Sequence
 
+from delay import Network
 from processes import MEMBERS, BaseCluster, Group, Json, cluster_processes, daemons, nokv_topology
 
 
@@ -15,13 +16,16 @@ class Nokv(BaseCluster):
     """Starts pd-1, pd-2, ... and store-1 to store-3 as part of `processes`."""
 
     def __init__(self, programs: str, processes: Group, ranges: list[Json], pds: int = 1,
-                 store_flags: Sequence[str] = (), tls_flags: Sequence[str] = ()) -> None:
+                 store_flags: Sequence[str] = (), tls_flags: Sequence[str] = (), network: Network = Network()) -> None:
         self.store_flags, self.client_flags = store_flags, tls_flags
         super().__init__(programs, processes.folder, nokv_topology(processes.folder, ranges, pds))
         self.pd.name, self.pd_flags = "pd-1", ["--pd-addr", self.pd_address]
         # With slots, the region of the raw keys is idle, so its leader may be anywhere.
         self.used_regions = sum("start_slot" in key_range for key_range in ranges) or len(ranges)
-        for pd in self.pds.values():
+        for number, store in self.stores.items():
+            store.command += ["--addr", network.listen_address(self.addresses[number])]
+        for number, pd in self.pds.items():
+            pd.command[pd.command.index("--addr") + 1] = network.listen_address(self.pd_addresses[number])
             pd.command += cluster_processes.NO_SPLITS
         for daemon in self.daemons():
             processes.add(daemon)
@@ -65,17 +69,18 @@ class Nokv(BaseCluster):
 class Etcd:
     """The processes etcd-1 to etcd-3. `addresses` has the address for clients of each."""
 
-    def __init__(self, programs: str, processes: Group) -> None:
+    def __init__(self, programs: str, processes: Group, network: Network = Network()) -> None:
         self.programs = programs
         self.addresses = {f"etcd-{i}": f"127.0.0.1:{daemons.free_port()}" for i in MEMBERS}
         peers = {name: f"http://127.0.0.1:{daemons.free_port()}" for name in self.addresses}
         together = ",".join(f"{name}={peer}" for name, peer in peers.items())
         for name, peer in peers.items():
             client = f"http://{self.addresses[name]}"
+            for_clients, for_peers = ("http://" + network.listen_address(url.split("//")[1]) for url in (client, peer))
             processes.add(processes.daemon(name, [
                 os.path.join(programs, "etcd"), "--name", name, "--data-dir",
-                os.path.join(processes.folder, name), "--listen-client-urls", client,
-                "--advertise-client-urls", client, "--listen-peer-urls", peer,
+                os.path.join(processes.folder, name), "--listen-client-urls", for_clients,
+                "--advertise-client-urls", client, "--listen-peer-urls", for_peers,
                 "--initial-advertise-peer-urls", peer, "--initial-cluster", together,
                 "--initial-cluster-state", "new", "--log-level", "error",
                 "--quota-backend-bytes", str(8 << 30)]))

@@ -1,43 +1,14 @@
 #include "benchmark/cluster/etcd.grpc.pb.h"
 #include "benchmark/cluster/target.h"
+#include "benchmark/cluster/unary_call.h"
 #include "lib/net/grpc/channel.h"
-#include "lib/net/grpc/completion_loop.h"
 
 #include <grpcpp/channel.h>
-#include <grpcpp/client_context.h>
-#include <grpcpp/completion_queue.h>
-#include <grpcpp/support/async_unary_call.h>
 #include <utility>
 
 namespace nokv::bench {
 namespace {
 
-template <typename Response>
-class Call final : public std::enable_shared_from_this<Call<Response>> {
- public:
-  using Done = std::function<void(const grpc::Status&, Response&)>;
-
-  explicit Call(Done done) : done_(std::move(done)) {}
-
-  template <typename Prepare>
-  void Start(const std::shared_ptr<net::CompletionLoop>& loop, const Prepare& prepare) {
-    void* const tag = finish_.Begin(loop, this->shared_from_this());
-    if (tag == nullptr) return;
-    reader_ = prepare(&context_, loop->queue());
-    reader_->StartCall();
-    reader_->Finish(&response_, &status_, tag);
-  }
-
- private:
-  void OnFinished(bool) { done_(status_, response_); }
-
-  const Done done_;
-  grpc::ClientContext context_;
-  std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> reader_;
-  Response response_;
-  grpc::Status status_;
-  net::Step<Call> finish_{&Call::OnFinished};
-};
 
 class EtcdTarget final : public Target {
  public:
@@ -78,17 +49,15 @@ class EtcdTarget final : public Target {
     });
   }
 
-  void Transact(size_t client, std::vector<std::string> keys, std::vector<std::string> values,
-                size_t reads, PutDone done) override {
+  void Transact(size_t client, const Transaction& work, PutDone done) override {
     etcdserverpb::TxnRequest request;
-    for (size_t i = 0; i < reads; ++i) {
-      request.add_success()->mutable_request_range()->set_key(keys[i]);
+    for (const std::string& key : work.reads) {
+      request.add_success()->mutable_request_range()->set_key(key);
     }
-    Send(client, request,
-         [this, client, keys = std::move(keys), values = std::move(values), done = std::move(done)](
+    Send(client, request, [this, client, work, done = std::move(done)](
              const grpc::Status& status, const etcdserverpb::TxnResponse& read) {
            if (!status.ok()) return done(net::FromGrpc(status));
-           Commit(client, keys, values, read, done);
+           Commit(client, work, read, done);
          });
   }
 
@@ -103,21 +72,22 @@ class EtcdTarget final : public Target {
   }
 
   // Writes all keys if the keys that were read still have the same revisions.
-  void Commit(size_t client, const std::vector<std::string>& keys,
-              const std::vector<std::string>& values, const etcdserverpb::TxnResponse& read,
+  void Commit(size_t client, const Transaction& work, const etcdserverpb::TxnResponse& read,
               const PutDone& done) {
     etcdserverpb::TxnRequest request;
+    std::vector<std::string> values;
     for (int i = 0; i < read.responses_size(); ++i) {
       const etcdserverpb::RangeResponse& found = read.responses(i).response_range();
       etcdserverpb::Compare& compare = *request.add_compare();
       compare.set_target(etcdserverpb::Compare::MOD);
-      compare.set_key(keys[static_cast<size_t>(i)]);
+      compare.set_key(work.reads[static_cast<size_t>(i)]);
       compare.set_mod_revision(found.kvs_size() == 0 ? 0 : found.kvs(0).mod_revision());
+values.push_back(found.kvs_size() == 0 ? "" : found.kvs(0).value());
     }
-    for (size_t i = 0; i < keys.size(); ++i) {
+    for (auto& [key, value] : work.change(values)) {
       etcdserverpb::PutRequest& put = *request.add_success()->mutable_request_put();
-      put.set_key(keys[i]);
-      put.set_value(values[i]);
+      put.set_key(std::move(key));
+      put.set_value(std::move(value));
     }
     Send(client, request,
          [done](const grpc::Status& status, const etcdserverpb::TxnResponse& response) {

@@ -49,33 +49,48 @@ class NokvTarget final : public Target {
                  });
   }
 
-  void Transact(size_t /*client*/, std::vector<std::string> keys, std::vector<std::string> values,
-                size_t reads, PutDone done) override {
-    client_->GetTimestamp(
-        client::kDefaultTimeout,
-        [this, keys = std::move(keys), values = std::move(values), reads,
-         done = std::move(done)](absl::StatusOr<mvcc::Timestamp> start) mutable {
-          if (!start.ok()) return done(start.status());
-          std::vector<std::string> read(keys.begin(), keys.begin() + static_cast<ptrdiff_t>(reads));
-          client_->BatchGet({.keys = std::move(read), .at = *start},
-                            [this, start = *start, keys = std::move(keys),
-                             values = std::move(values), done = std::move(done)](
-                                absl::StatusOr<std::vector<std::optional<client::Value>>> found) {
-                              if (!found.ok()) return done(found.status());
-                              Commit(start, keys, values, done);
-                            });
-        });
+  void Transact(size_t /*client*/, const Transaction& work, PutDone done) override {
+    const auto attempt = std::make_shared<Attempt>(Attempt{.work = work, .done = std::move(done)});
+    if (work.for_update == 0) return Read(attempt);
+    client::CommitRequest& request = attempt->request;
+    request.turn.write_keys = work.reads;
+    request.turn.write_keys.resize(work.for_update);
+    request.turn_owner = client_->RandomNumber() | 1;
+    client_->TakeTurns({.keys = request.turn, .owner = request.turn_owner},
+                       [this, attempt](const absl::StatusOr<client::Turn>& turn) {
+                         turn.ok() ? Read(attempt) : attempt->done(turn.status());
+                       });
   }
 
  private:
-  void Commit(mvcc::Timestamp start, const std::vector<std::string>& keys,
-              const std::vector<std::string>& values, const PutDone& done) {
-    client::CommitRequest request{.start = start};
-    for (size_t i = 0; i < keys.size(); ++i) {
-      request.mutations.push_back({.key = keys[i], .value = values[i]});
+  struct Attempt {
+    Transaction work;
+    PutDone done;
+    client::CommitRequest request = {};
+  };
+
+  void Read(const std::shared_ptr<Attempt>& attempt) {
+    client_->GetTimestamp(client::kDefaultTimeout, [this, attempt](const auto& start) {
+      if (!start.ok()) return attempt->done(start.status());
+      attempt->request.start = *start;
+      client_->BatchGet({.keys = attempt->work.reads, .at = *start}, [this, attempt](auto found) {
+        found.ok() ? Commit(*attempt, *found) : attempt->done(found.status());
+      });
+    });
+  }
+
+  void Commit(Attempt& attempt, std::vector<std::optional<client::Value>>& found) {
+    std::vector<std::string> values;
+    values.reserve(found.size());
+    for (auto& value : found) values.push_back(value ? std::move(value->bytes) : "");
+    client::CommitRequest& request = attempt.request;
+    for (auto& [key, value] : attempt.work.change(values)) {
+      request.mutations.push_back({.key = std::move(key), .value = std::move(value)});
     }
+    request.is_serializable = attempt.work.is_serializable;
+    if (request.is_serializable) request.read_keys = attempt.work.reads;
     client_->Commit(std::move(request),
-                    [done](const absl::StatusOr<client::CommitOutcome>& outcome) {
+                    [done = attempt.done](const absl::StatusOr<client::CommitOutcome>& outcome) {
                       if (!outcome.ok()) return done(outcome.status());
                       const bool is_committed = std::holds_alternative<client::Committed>(*outcome);
                       done(is_committed ? absl::OkStatus() : absl::AbortedError("a conflict"));

@@ -1,5 +1,7 @@
 #include "benchmark/cluster/process_usage.h"
 
+#include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <string>
@@ -15,17 +17,15 @@ std::string ContentsOf(const std::string& path) {
   return contents.str();
 }
 
-}  // namespace
-
-absl::StatusOr<ProcessUsage> UsageOf(int process_id) {
-  const std::string folder = fmt::format("/proc/{}", process_id);
+// Reads the folder of a process or of a thread.
+absl::StatusOr<ProcessUsage> UsageIn(const std::string& folder) {
   const std::string stat = ContentsOf(folder + "/stat");
   // The process's name is in brackets and may contain any character, so fields are counted from the
   // last bracket. Fields 12 and 13 are ticks of user and system time, 22 is the number of resident
   // pages (proc(5)).
   const size_t name_end = stat.rfind(')');
   if (name_end == std::string::npos) {
-    return NotFoundError("process {} can't be looked at", process_id);
+    return NotFoundError("process {} can't be looked at", folder);
   }
   std::istringstream fields(stat.substr(name_end + 1));
   ProcessUsage usage;
@@ -36,6 +36,30 @@ absl::StatusOr<ProcessUsage> UsageOf(int process_id) {
     }
     if (i == 22) usage.resident_bytes = std::stoull(field) * static_cast<uint64_t>(getpagesize());
   }
+  return usage;
+}
+
+}  // namespace
+
+double BusiestThreadSeconds(const ProcessUsage& before, const ProcessUsage& after) {
+  double most = 0;
+  for (const auto& [thread, seconds] : after.thread_cpu_seconds) {
+    const auto earlier = before.thread_cpu_seconds.find(thread);
+    const bool is_new = earlier == before.thread_cpu_seconds.end();
+    most = std::max(most, is_new ? seconds : seconds - earlier->second);
+  }
+  return most;
+}
+
+absl::StatusOr<ProcessUsage> UsageOf(int process_id) {
+  const std::string folder = fmt::format("/proc/{}", process_id);
+  ASSIGN_OR_RETURN(ProcessUsage usage, UsageIn(folder));
+  std::error_code ignored;
+  for (const auto& task : std::filesystem::directory_iterator(folder + "/task", ignored)) {
+    usage.thread_cpu_seconds[task.path().filename()] =
+        UsageIn(task.path()).value_or(ProcessUsage()).cpu_seconds;
+  }
+  std::string field;
   std::istringstream counters(ContentsOf(folder + "/io"));
   while (counters >> field) {
     uint64_t value = 0;

@@ -11,9 +11,24 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace nokv::bench {
+
+using Puts = std::vector<std::pair<std::string, std::string>>;
+
+struct Transaction {
+  std::vector<std::string> reads = {};
+  size_t for_update = 0;  // A target that has turns takes one on so many of the first reads.
+  bool is_serializable = false;
+  // Gets the value of each read, which is empty for a missing key.
+  std::function<Puts(const std::vector<std::string>&)> change = {};
+};
+
+inline Transaction WriteOnly(Puts puts) {
+  return {.change = [puts = std::move(puts)](const std::vector<std::string>&) { return puts; }};
+}
 
 class Target {
  public:
@@ -22,11 +37,8 @@ class Target {
 
   virtual ~Target() = default;
 
-  // Reads the first `reads` keys, then writes all keys together. Aborted if a key that was read has
-  // changed meanwhile, and in a NoKV cluster also if another of the keys has. `values` has one
-  // value for each key, in the same order.
-  virtual void Transact(size_t client, std::vector<std::string> keys,
-                        std::vector<std::string> values, size_t reads, PutDone done) = 0;
+  // Makes one attempt. Aborted after a conflict.
+  virtual void Transact(size_t client, const Transaction& work, PutDone done) = 0;
 
   // `client` is the number of the calling client, by which the target may choose a connection.
   virtual void Put(size_t client, std::string key, std::string value, PutDone done) = 0;
@@ -37,6 +49,16 @@ class Target {
 // The client library finds the leaders.
 std::unique_ptr<Target> NewNokvTarget(const std::string& pd_address,
                                       const net::Credentials& credentials);
+
+enum class ServiceUse : uint8_t {
+  kBasic,   // Only Begin, Get, BatchGet and Commit, at random stores.
+  kUnary,   // Also Write and BeginAndGet.
+  kStream,  // The same through Multiplex, at the leaders that the stores name.
+};
+
+// A target for a NoKV cluster that uses only txn.proto.
+std::unique_ptr<Target> NewServiceTarget(const std::vector<std::string>& stores, ServiceUse use,
+                                         const net::Credentials& credentials);
 
 // A target for an etcd cluster, with the same guarantees. The clients share `connections`
 // connections to the given members.
