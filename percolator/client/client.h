@@ -283,6 +283,12 @@ struct KeyPlace {
   bool is_failing = false;  // It may have no leader, because its last command has failed.
 };
 
+struct RangeLeader {
+  KeyRange range;
+  uint64_t store_id = 0;
+  std::string address;
+};
+
 // Whether `status` means that an attempt to write got no reply in time. The attempt may have
 // succeeded, or may still succeed.
 inline bool IsUndetermined(const absl::Status& status) {
@@ -347,6 +353,9 @@ class Client {
 
   // Returns a place for each key. Sends no request.
   std::vector<KeyPlace> Locate(std::span<const std::string_view> keys);
+
+  // Returns the known leaders of the keys' regions, each region once. Sends no request.
+  std::vector<RangeLeader> LeadersOf(std::vector<std::string_view> keys);
 
   // Asks whether a transaction has committed, and ends it if its locks have expired.
   void GetStatus(StatusRequest request, Done<TransactionStatus> done);

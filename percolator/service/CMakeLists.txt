@@ -3,11 +3,12 @@ nokv_library(txn_service
   SOURCES core.cc failure.cc operations.cc permissions.cc request_shape.cc
           call_counts.cc pd_operations.cc range_streams.cc requests.cc
           transaction_service.cc unary_calls.cc
+          leader_hints.cc multiplex_stream.cc
   DEPS nokv::client nokv::net nokv::rpc nokv::users nokv::base
   PRIVATE_DEPS PkgConfig::XXHASH)
 
 nokv_test(txn_service_test
-  SOURCES operations_test.cc transaction_service_test.cc
+  SOURCES multiplex_stream_test.cc operations_test.cc transaction_service_test.cc
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_data.cc
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_world.cc
   DEPS nokv::txn_service LABELS integration)

@@ -3,6 +3,7 @@
 // Thread-safety: the counters are safe. Everything else is set before the first call.
 #pragma once
 
+#include "lib/net/grpc/byte_budget.h"
 #include "lib/net/grpc/completion_loop.h"
 #include "lib/net/grpc/deliveries.h"
 #include "lib/net/grpc/unary_call.h"
@@ -25,6 +26,9 @@ struct Core {
   const Limits limits;
   const net::Authorizer authorizer = dependencies.authorizer;
   net::AuthSlots auth_slots = net::AuthSlots(limits.auth_slots_max);
+  net::Room streams = net::Room(limits.streams_max, "streams are open at this store");
+  net::ByteBudget stream_calls = net::ByteBudget(limits.stream_bytes_max);
+  net::ByteBudget stream_replies = net::ByteBudget(2 * limits.stream_bytes_max);  // Scarce at half.
   net::StreamedService calls{v1::GetRequest::descriptor()->file(), "Transactions"};
   net::Loops loops = {};
   std::atomic<size_t> calls_under_way = 0;  // Calls in flight, including scans.

@@ -41,6 +41,7 @@ absl::StatusCode CodeOf(v1::ErrorReason reason) {
     case v1::ERROR_REASON_PD_UNAVAILABLE:
     case v1::ERROR_REASON_NO_ANSWER:
       return absl::StatusCode::kUnavailable;
+    case v1::ERROR_REASON_NEEDS_OWN_CALL:
     case v1::ERROR_REASON_BUSY:
     case v1::ERROR_REASON_DISK_FULL:
     case v1::ERROR_REASON_KEY_TOO_HOT:
@@ -174,6 +175,12 @@ absl::Status Translate(const absl::Status& failure) {
     translated.SetPayload(kMayNameKeys, absl::Cord(std::string(1, static_cast<char>(reason))));
   }
   return translated;
+}
+
+v1::ErrorStatus ToMessage(const absl::Status& failure) {
+  v1::ErrorStatus message;
+  message.ParseFromString(std::string(*Translate(failure).GetPayload(net::kStatusDetails)));
+  return message;
 }
 
 absl::Status TranslateRefusal(const absl::Status& refusal, std::string_view key) {

@@ -27,6 +27,9 @@ absl::Status TranslateRefusal(const absl::Status& refusal, std::string_view key 
 // messages may name the border of a region, or the primary key of another transaction.
 absl::Status FailureFor(const users::Caller& caller, const absl::Status& failure);
 
+// Returns a failure as a reply in a stream has it.
+v1::ErrorStatus ToMessage(const absl::Status& failure);
+
 // Why a transaction was not committed; OK if it was.
 absl::Status StatusOf(const client::CommitOutcome& outcome);
 

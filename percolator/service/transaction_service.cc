@@ -2,6 +2,7 @@
 
 #include "percolator/client/commit.h"
 #include "percolator/service/core.h"
+#include "percolator/service/multiplex_stream.h"
 #include "percolator/service/range_streams.h"
 #include "percolator/service/unary_calls.h"
 
@@ -38,6 +39,7 @@ void TransactionService::Start(const net::Loops& loops) {
   core_->commit_requests.emplace(core_->limits.requests, clock, loops.front());
   core_->commits = net::NewMemoryQueue(core_->limits.commits, clock, loops.front());
   core_->answers = net::NewMemoryQueue(core_->limits.answers, clock, loops.front());
+  for (const auto& loop : core_->loops) MultiplexStream::AcceptNext(core_, loop);
   AcceptUnaryCalls(core_);
   AcceptRangeStreams(core_);
 }

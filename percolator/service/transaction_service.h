@@ -34,6 +34,7 @@ struct Dependencies {
   // Parses large messages, so that the loop's thread stays free for other calls.
   Executor& executor;
   net::Authorizer authorizer = {};
+  uint64_t store_id = 0;
 };
 
 struct Limits {
@@ -46,6 +47,8 @@ struct Limits {
   net::MemoryLimits requests = {};  // Requests that are being read, or wait for `commits`.
   net::MemoryLimits commits = {};   // Large commits in progress.
   net::MemoryLimits answers = {};   // Large answers and pages, until their clients have read them.
+  size_t streams_max = 4096;  // Calls of Multiplex. They don't count for `calls_max`.
+  uint64_t stream_bytes_max = 16 << 20;  // For the running calls of all streams; also for replies.
 };
 
 struct Core;

@@ -81,6 +81,23 @@ std::vector<KeyPlace> Client::Locate(std::span<const std::string_view> keys) {
   return places;
 }
 
+std::vector<RangeLeader> Client::LeadersOf(std::vector<std::string_view> keys) {
+  std::sort(keys.begin(), keys.end());
+  std::vector<RangeLeader> leaders;
+  gate_->EnterFromUser([&] {
+    std::optional<Target> target;
+    for (const std::string_view key : keys) {
+      if (target && Contains(*target->region, key)) continue;
+      target = core_->cache.Find(key);
+      if (!target || target->is_guess || target->is_failing) continue;
+      leaders.push_back({.range = {target->region->start_key(), target->region->end_key()},
+                         .store_id = target->peer.store_id(),
+                         .address = target->address});
+    }
+  });
+  return leaders;
+}
+
 void Client::GetStatus(StatusRequest request, Done<TransactionStatus> done) {
   gate_->EnterFromUser([&] { StartGetStatus(*core_, std::move(request), std::move(done)); });
 }
