@@ -197,7 +197,9 @@ class Runner {
 
   Transaction Rewrite(uint64_t record) const {
     const uint64_t step = load_.operation == Operation::kTxnNear ? 1 : records_.count / kTxnKeys;
-    const auto nth = [this, record, step](uint64_t n) { return (record + n * step) % records_.count; };
+    const auto nth = [this, record, step](uint64_t n) {
+      return (record + n * step) % records_.count;
+    };
     return {.reads = {KeyOf(nth(0)), KeyOf(nth(1))},
             .change = [this, nth](const std::vector<std::string>&) {
               Puts puts;

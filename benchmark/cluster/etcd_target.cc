@@ -9,7 +9,6 @@
 namespace nokv::bench {
 namespace {
 
-
 class EtcdTarget final : public Target {
  public:
   EtcdTarget(const std::vector<std::string>& members, size_t connections)
@@ -54,8 +53,9 @@ class EtcdTarget final : public Target {
     for (const std::string& key : work.reads) {
       request.add_success()->mutable_request_range()->set_key(key);
     }
-    Send(client, request, [this, client, work, done = std::move(done)](
-             const grpc::Status& status, const etcdserverpb::TxnResponse& read) {
+    Send(client, request,
+         [this, client, work, done = std::move(done)](const grpc::Status& status,
+                                                      const etcdserverpb::TxnResponse& read) {
            if (!status.ok()) return done(net::FromGrpc(status));
            Commit(client, work, read, done);
          });
@@ -82,7 +82,7 @@ class EtcdTarget final : public Target {
       compare.set_target(etcdserverpb::Compare::MOD);
       compare.set_key(work.reads[static_cast<size_t>(i)]);
       compare.set_mod_revision(found.kvs_size() == 0 ? 0 : found.kvs(0).mod_revision());
-values.push_back(found.kvs_size() == 0 ? "" : found.kvs(0).value());
+      values.push_back(found.kvs_size() == 0 ? "" : found.kvs(0).value());
     }
     for (auto& [key, value] : work.change(values)) {
       etcdserverpb::PutRequest& put = *request.add_success()->mutable_request_put();

@@ -54,7 +54,8 @@ struct Settings {
 constexpr std::pair<Operation, const char*> kOperations[] = {{Operation::kGet, "get"},
                                                              {Operation::kPut, "put"},
                                                              {Operation::kTxnNear, "txn-near"},
-                                                             {Operation::kTxnFar, "txn-far"},{Operation::kOrders, "orders"}};
+                                                             {Operation::kTxnFar, "txn-far"},
+                                                             {Operation::kOrders, "orders"}};
 
 Operation OperationOf(const std::string& name) {
   for (const auto& [operation, known] : kOperations) {
@@ -104,7 +105,7 @@ Json ToJson(const Settings& settings, const Load& load, const LoadResult& result
     const ProcessUsage& after = marks[1][i];
     parts[components[i].first] = {
         {"cpu_us_per_op", (after.cpu_seconds - before.cpu_seconds) * 1e6 / count},
-{"busiest_thread_us_per_op", BusiestThreadSeconds(before, after) * 1e6 / count},
+        {"busiest_thread_us_per_op", BusiestThreadSeconds(before, after) * 1e6 / count},
         {"written_bytes_per_op",
          static_cast<double>(after.written_bytes - before.written_bytes) / count},
         {"resident_bytes", after.resident_bytes}};
@@ -147,7 +148,9 @@ void PrintRow(const Json& row) {
 std::unique_ptr<Target> NewTarget(const Settings& settings, const net::Credentials& credentials) {
   if (settings.target == "nokv") return NewNokvTarget(settings.pd_addr, credentials);
   if (settings.target == "etcd") return NewEtcdTarget(settings.members, settings.connections);
-  const ServiceUse use = settings.target == "stream" ? ServiceUse::kStream : settings.target == "unary" ? ServiceUse::kUnary : ServiceUse::kBasic;
+  const ServiceUse use = settings.target == "stream"  ? ServiceUse::kStream
+                         : settings.target == "unary" ? ServiceUse::kUnary
+                                                      : ServiceUse::kBasic;
   return NewServiceTarget(settings.members, use, credentials);
 }
 
@@ -156,8 +159,7 @@ absl::Status Measure(const Settings& settings) {
   ASSIGN_OR_RETURN(const Components components, ComponentsOf(settings));
   ASSIGN_OR_RETURN(const net::Credentials credentials,
                    cli::CredentialsOf(settings.credentials, /*config=*/""));
-  const std::unique_ptr<Target> target =
-NewTarget(settings, credentials);
+  const std::unique_ptr<Target> target = NewTarget(settings, credentials);
   const FillOptions fill{.clients = settings.fill_batch == 1 ? kFillClients : kBatchFillClients,
                          .batch_records = settings.fill_batch};
   if (!settings.is_filled) RETURN_IF_ERROR(Fill(*target, settings.records, fill));
@@ -189,10 +191,13 @@ NewTarget(settings, credentials);
 
 void Describe(CLI::App& app, Settings& settings) {
   app.option_defaults()->always_capture_default();
-  app.add_option("--target", settings.target, "nokv: the C++ library. stream, unary: the gRPC service, with and without Multiplex. basic: only its Begin, Get, BatchGet and Commit")
+  app.add_option("--target", settings.target,
+                 "nokv: the C++ library. stream, unary: the gRPC service, with and without "
+                 "Multiplex. basic: only its Begin, Get, BatchGet and Commit")
       ->check(CLI::IsMember({"nokv", "stream", "unary", "basic", "etcd"}));
   app.add_option("--pd-addr", settings.pd_addr, "Members of PD of a cluster of ours: A,B,C");
-  app.add_option("--members", settings.members, "Stores, or members of etcd, to call")->delimiter(',');
+  app.add_option("--members", settings.members, "Stores, or members of etcd, to call")
+      ->delimiter(',');
   app.add_option("--connections", settings.connections, "To etcd, which its clients share")
       ->check(CLI::Range(1, 1024));
   app.add_option("--clients", settings.clients, "Numbers of clients, one after the other")

@@ -17,7 +17,8 @@ class ServiceTarget final : public Target {
       : stores_(stores), use_(use) {
     for (const std::string& store : stores) {
       const auto channel = net::NewChannel(store, {.credentials = credentials});
-      links_.push_back(std::make_shared<ServiceLink>(loop_, txn::v1::Transactions::NewStub(channel)));
+      links_.push_back(
+          std::make_shared<ServiceLink>(loop_, txn::v1::Transactions::NewStub(channel)));
       if (use != ServiceUse::kStream) continue;
       poller_->Post([this, link = links_.back()] {
         link->OpenStream([this](const txn::v1::Leader& leader) { Learn(leader); });

@@ -1,5 +1,5 @@
-// Orders and payments in the style of TPC-C, with two warehouses. An order reads its warehouse's tax
-// and its customer, and counts up a district and five of 1,000 items. A payment counts up a
+// Orders and payments in the style of TPC-C, with two warehouses. An order reads its warehouse's
+// tax and its customer, and counts up a district and five of 1,000 items. A payment counts up a
 // customer, a district and a warehouse. Both add a row. The tables lie evenly among the records.
 //
 // Thread-safety: constant.

@@ -160,7 +160,8 @@ class StoreProcess final : public Process {
     transactions_.emplace(txn::Dependencies{.clients = {&cluster_client_->client()},
                                             .clock = clock_,
                                             .executor = *request_thread_,
-                                            .authorizer = authorizer},
+                                            .authorizer = authorizer,
+                                            .store_id = ident.store_id},
                           settings_.plan.transactions);
     copies_.emplace(
         ident.cluster_id,

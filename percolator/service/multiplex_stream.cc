@@ -50,7 +50,8 @@ void MultiplexStream::AcceptNext(const std::shared_ptr<Core>& core,
   void* const tag = stream->accept_.Begin(loop, stream);
   if (tag == nullptr) return;
   stream->context_.AsyncNotifyWhenDone(stream->ended_.tag());
-  core->calls.Accept(kMultiplexMethod, &stream->context_, &stream->stream_, loop->server_queue(), tag);
+  core->calls.Accept(kMultiplexMethod, &stream->context_, &stream->stream_, loop->server_queue(),
+                     tag);
 }
 
 void MultiplexStream::OnAccepted(bool ok) {
@@ -107,21 +108,26 @@ void MultiplexStream::Run(v1::Call& call) {
     case v1::Call::kGet:
       return Start("Get", &Get, call, *call.mutable_get(), &v1::Reply::mutable_get);
     case v1::Call::kBatchGet:
-      return Start("BatchGet", &BatchGet, call, *call.mutable_batch_get(), &v1::Reply::mutable_batch_get);
+      return Start("BatchGet", &BatchGet, call, *call.mutable_batch_get(),
+                   &v1::Reply::mutable_batch_get);
     case v1::Call::kCommit:
       return Start("Commit", &Commit, call, *call.mutable_commit(), &v1::Reply::mutable_commit);
     case v1::Call::kGetStatus:
-      return Start("GetStatus", &GetStatus, call, *call.mutable_get_status(), &v1::Reply::mutable_get_status);
+      return Start("GetStatus", &GetStatus, call, *call.mutable_get_status(),
+                   &v1::Reply::mutable_get_status);
     case v1::Call::kBeginAndGet:
-      return Start("BeginAndGet", &BeginAndGet, call, *call.mutable_begin_and_get(), &v1::Reply::mutable_begin_and_get);
+      return Start("BeginAndGet", &BeginAndGet, call, *call.mutable_begin_and_get(),
+                   &v1::Reply::mutable_begin_and_get);
     case v1::Call::kKeepAlive:
-      return Start("KeepAlive", &KeepAlive, call, *call.mutable_keep_alive(), &v1::Reply::mutable_keep_alive);
+      return Start("KeepAlive", &KeepAlive, call, *call.mutable_keep_alive(),
+                   &v1::Reply::mutable_keep_alive);
     case v1::Call::kAbandon:
       return Start("Abandon", &Abandon, call, *call.mutable_abandon(), &v1::Reply::mutable_abandon);
     case v1::Call::kWrite:
       return Start("Write", &Write, call, *call.mutable_write(), &v1::Reply::mutable_write);
     case v1::Call::kGetWriteIds:
-      return Start("GetWriteIds", &GetWriteIds, call, *call.mutable_get_write_ids(), &v1::Reply::mutable_get_write_ids);
+      return Start("GetWriteIds", &GetWriteIds, call, *call.mutable_get_write_ids(),
+                   &v1::Reply::mutable_get_write_ids);
     case v1::Call::REQUEST_NOT_SET:
       break;
   }
@@ -131,11 +137,14 @@ void MultiplexStream::Run(v1::Call& call) {
 
 template <typename Request, typename Response>
 void MultiplexStream::Start(std::string_view method, Operation<Request, Response>* run,
-                            const v1::Call& call, Request& request, Response* (v1::Reply::*field)()) {
+                            const v1::Call& call, Request& request,
+                            Response* (v1::Reply::*field)()) {
   const uint64_t bytes = request.ByteSizeLong();
-  absl::Status refusal = bytes > net::kSmallMessageBytes ? NeedsOwnCall() : Authorize(pass_, request);
+  absl::Status refusal =
+      bytes > net::kSmallMessageBytes ? NeedsOwnCall() : Authorize(pass_, request);
   // A transaction that has its turn must get past the calls that wait for it.
-  const bool may_end_waits = call.commit().has_turn() || call.has_keep_alive() || call.has_abandon();
+  const bool may_end_waits =
+      call.commit().has_turn() || call.has_keep_alive() || call.has_abandon();
   if (refusal.ok() && (running_ >= (may_end_waits ? 2 : 1) * kCallsMax ||
                        !core_->stream_calls.TryTake(bytes + kCallStateBytes))) {
     refusal = Failure(v1::ERROR_REASON_BUSY, "too many calls are running; try again later");

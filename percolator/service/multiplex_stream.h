@@ -26,12 +26,14 @@ class MultiplexStream final : public std::enable_shared_from_this<MultiplexStrea
   static constexpr size_t kCallsMax = 1024;  // Calls that run at a time, and calls in a message.
   static constexpr size_t kMessageBytesMax = 256 << 10;
 
-  MultiplexStream(std::shared_ptr<Core> core, std::shared_ptr<net::CompletionLoop> loop) : core_(std::move(core)), loop_(std::move(loop)), client_(core_->ClientOf(*loop_)) {}
+  MultiplexStream(std::shared_ptr<Core> core, std::shared_ptr<net::CompletionLoop> loop)
+      : core_(std::move(core)), loop_(std::move(loop)), client_(core_->ClientOf(*loop_)) {}
 
   ~MultiplexStream();
 
   // Accepts the next stream, and then the one after it.
-  static void AcceptNext(const std::shared_ptr<Core>& core, const std::shared_ptr<net::CompletionLoop>& loop);
+  static void AcceptNext(const std::shared_ptr<Core>& core,
+                         const std::shared_ptr<net::CompletionLoop>& loop);
 
  private:
   struct Reply {
@@ -44,8 +46,9 @@ class MultiplexStream final : public std::enable_shared_from_this<MultiplexStrea
   void OnRead(bool ok);
   absl::Status RunMessage();
   void Run(v1::Call& call);
-template <typename Request, typename Response>
-void Start(std::string_view method, Operation<Request, Response>* run, const v1::Call& call, Request& request, Response* (v1::Reply::*field)());
+  template <typename Request, typename Response>
+  void Start(std::string_view method, Operation<Request, Response>* run, const v1::Call& call,
+             Request& request, Response* (v1::Reply::*field)());
   void Send(uint64_t id, v1::Reply reply);
   void OnWoken(bool ok);
   void Advance();

@@ -38,7 +38,8 @@ void RunCall([[maybe_unused]] Operation<Request, Response>* run, const CallSetti
              Request request, std::type_identity_t<client::Done<Response>> done) {
   client::Client& client = setting.client;
   if constexpr (kReturnsValues<Request>) {
-    ReadUpTo(client, std::move(request), setting.answer_bytes_max, setting.timeout, std::move(done));
+    ReadUpTo(client, std::move(request), setting.answer_bytes_max, setting.timeout,
+             std::move(done));
   } else if constexpr (requires { RunAs(client, request, "", setting.timeout, done); }) {
     const users::Account* const account = setting.caller.account();
     RunAs(client, std::move(request), account == nullptr ? "" : account->user.name, setting.timeout,

@@ -47,7 +47,7 @@ struct Limits {
   net::MemoryLimits requests = {};  // Requests that are being read, or wait for `commits`.
   net::MemoryLimits commits = {};   // Large commits in progress.
   net::MemoryLimits answers = {};   // Large answers and pages, until their clients have read them.
-  size_t streams_max = 4096;  // Calls of Multiplex. They don't count for `calls_max`.
+  size_t streams_max = 4096;        // Calls of Multiplex. They don't count for `calls_max`.
   uint64_t stream_bytes_max = 16 << 20;  // For the running calls of all streams; also for replies.
 };
 

@@ -5,8 +5,8 @@
 #include "percolator/mvcc/key_codec.h"
 #include "percolator/service/failure.h"
 #include "percolator/service/operations.h"
-#include "percolator/service/permissions.h"
 #include "percolator/service/request_shape.h"
+#include "percolator/service/run_call.h"
 
 #include <algorithm>
 #include <grpcpp/support/byte_buffer.h>
@@ -22,7 +22,7 @@ constexpr uint64_t kUnexpectedAnswerBytes = 256 << 10;
 
 // The work of one call, which owns it.
 template <typename Request, typename Response, Operation<Request, Response>* kRun>
-class UnaryWork {
+class UnaryWork : public std::enable_shared_from_this<UnaryWork<Request, Response, kRun>> {
  public:
   static void Accept(const std::shared_ptr<Core>& core, std::string_view name) {
     Call::AcceptNext(core, {.name = name,
@@ -38,10 +38,10 @@ class UnaryWork {
       : core_(*call->core()), held_(call, kIsCommit ? core_.commits : core_.answers) {}
 
  private:
-  static constexpr bool kIsCommit = std::is_same_v<Request, v1::CommitRequest>;
-  static constexpr bool kIsBatch = std::is_same_v<Request, v1::BatchGetRequest>;
-  // Only reads have large responses, and they can be repeated.
-  static constexpr bool kIsRead = kIsBatch || std::is_same_v<Request, v1::GetRequest>;
+  static constexpr bool kIsCommit =
+      std::is_same_v<Request, v1::CommitRequest> || std::is_same_v<Request, v1::WriteRequest>;
+  static constexpr bool kIsRead = kReturnsValues<Request>;
+  static constexpr bool kIsBatch = kIsRead && !std::is_same_v<Request, v1::GetRequest>;
   static constexpr size_t kAnswerBytesMax =
       kIsBatch ? kBatchBytesMax : client::kValueBytesMax + mvcc::kUserKeyBytesMax;
 
@@ -61,14 +61,10 @@ class UnaryWork {
 
   void Parse(const CallPointer& call) {
     if (call->is_over()) return call->Finish(absl::CancelledError());
-    const absl::Status status =
-        net::ParseChecked(call->request(), kIsCommit ? &CheckCommitShape : &CheckShape, &request_);
+    const absl::Status status = net::ParseChecked(call->request(), &CheckShape<Request>, &request_);
     if (!status.ok()) return call->Finish(Translate(status));
-    const absl::Status refusal = CheckPermitted(call->pass().caller(), request_);
-    if (!refusal.ok()) {
-      call->pass().NoteRefusal(refusal);
-      return call->Finish(refusal);
-    }
+    const absl::Status refusal = Authorize(call->pass(), request_);
+    if (!refusal.ok()) return call->Finish(refusal);
     kIsRead ? RunWith(sizes().Estimate(call->reader().connection())) : Run(call);
   }
 
@@ -80,16 +76,16 @@ class UnaryWork {
   void Run(const CallPointer& call) {
     if (call->is_over()) return call->Finish(absl::CancelledError());
     held_.BeginWork();
-    client::Client& client = core_.ClientOf(*call->loop());
-    const absl::Duration timeout = core_.TimeFor(call->context());
-    const auto done = [this, call](const absl::StatusOr<Response>& response) {
-      Answer(call, response);
-    };
-    if constexpr (kIsRead) {
-      ReadUpTo(client, request_, fetch_bytes_max_, timeout, done);
-    } else {
-      kRun(client, std::exchange(request_, {}), timeout, done);
-    }
+    // The callback keeps the memory, because a commit may go on after its answer.
+    RunCall(kRun,
+            {.client = core_.ClientOf(*call->loop()),
+             .caller = call->pass().caller(),
+             .timeout = core_.TimeFor(call->context()),
+             .answer_bytes_max = fetch_bytes_max_},
+            kIsRead ? Request(request_) : std::exchange(request_, {}),
+            [self = this->shared_from_this(), call](const absl::StatusOr<Response>& response) {
+              self->Answer(call, response);
+            });
   }
 
   void Answer(const CallPointer& call, const absl::StatusOr<Response>& response) {
@@ -98,7 +94,12 @@ class UnaryWork {
     if (!response.ok()) return call->Finish(FailureFor(call->pass().caller(), response.status()));
     const uint64_t size_bytes = kIsRead ? response->ByteSizeLong() : 0;
     if (kIsRead) sizes().Note(call->reader().connection(), size_bytes);
-    if (!held_.TryDeliver(size_bytes)) return RunWith(size_bytes);
+    if (call->is_over() || !held_.TryDeliver(size_bytes)) {
+      if constexpr (std::is_same_v<Response, v1::BeginAndGetResponse>) {
+        Discard(core_.ClientOf(*call->loop()), *response);
+      }
+      return call->is_over() ? call->Finish(absl::CancelledError()) : RunWith(size_bytes);
+    }
     grpc::ByteBuffer bytes;
     bool is_owned = false;
     if (!grpc::SerializationTraits<Response>::Serialize(*response, &bytes, &is_owned).ok()) {
@@ -114,18 +115,27 @@ class UnaryWork {
   size_t fetch_bytes_max_ = 0;
 };
 
+template <auto kRun, typename Request, typename Response>
+UnaryWork<Request, Response, kRun> WorkOf(Operation<Request, Response>*);
+
+template <auto kRun>
+using Unary = decltype(WorkOf<kRun>(kRun));
+
 }  // namespace
 
 void AcceptUnaryCalls(const std::shared_ptr<Core>& core) {
-  UnaryWork<v1::BeginRequest, v1::BeginResponse, &Begin>::Accept(core,
-                                                                 "nokv.txn.v1.Transactions/Begin");
-  UnaryWork<v1::GetRequest, v1::GetResponse, &Get>::Accept(core, "nokv.txn.v1.Transactions/Get");
-  UnaryWork<v1::BatchGetRequest, v1::BatchGetResponse, &BatchGet>::Accept(
-      core, "nokv.txn.v1.Transactions/BatchGet");
-  UnaryWork<v1::CommitRequest, v1::CommitResponse, &Commit>::Accept(
-      core, "nokv.txn.v1.Transactions/Commit");
-  UnaryWork<v1::GetStatusRequest, v1::GetStatusResponse, &GetStatus>::Accept(
-      core, "nokv.txn.v1.Transactions/GetStatus");
+  Unary<&Begin>::Accept(core, "nokv.txn.v1.Transactions/Begin");
+  Unary<&Get>::Accept(core, "nokv.txn.v1.Transactions/Get");
+  Unary<&BatchGet>::Accept(core, "nokv.txn.v1.Transactions/BatchGet");
+  Unary<&Commit>::Accept(core, "nokv.txn.v1.Transactions/Commit");
+  Unary<&GetStatus>::Accept(core, "nokv.txn.v1.Transactions/GetStatus");
+  Unary<&BeginAndGet>::Accept(core, "nokv.txn.v1.Transactions/BeginAndGet");
+  Unary<&KeepAlive>::Accept(core, "nokv.txn.v1.Transactions/KeepAlive");
+  Unary<&Abandon>::Accept(core, "nokv.txn.v1.Transactions/Abandon");
+  Unary<&Write>::Accept(core, "nokv.txn.v1.Transactions/Write");
+  Unary<&GetWriteIds>::Accept(core, "nokv.txn.v1.Transactions/GetWriteIds");
+  Unary<&Count>::Accept(core, "nokv.txn.v1.Transactions/Count");
+  Unary<&GetCluster>::Accept(core, "nokv.txn.v1.Transactions/GetCluster");
 }
 
 }  // namespace nokv::txn
