@@ -1,11 +1,11 @@
 # Checks whether transactions that clients recorded are isolated as their level promises.
 nokv_library(transaction_checker
-  SOURCES bank.cc commit_order.cc dependencies.cc dependency_graph.cc history.cc isolation.cc
+  SOURCES bank.cc calls.cc commit_order.cc dependencies.cc dependency_graph.cc history.cc isolation.cc
           observations.cc read_observer.cc snapshots.cc time_order.cc version_order.cc violation.cc
   DEPS nokv::base nokv::checker absl::flat_hash_map absl::flat_hash_set)
 
 nokv_test(transaction_checker_test
-  SOURCES anomalies_test.cc history_test.cc simulated_transactions_test.cc snapshots_test.cc
+  SOURCES anomalies_test.cc calls_test.cc history_test.cc simulated_transactions_test.cc snapshots_test.cc
           test_store.cc
   DEPS nokv::transaction_checker)
 

@@ -27,6 +27,14 @@ class WatchedNetwork final : public client::KvNetwork {
       world_.queue.After(host_, absl::Milliseconds(1), [done, result = *refusal] { done(result); });
       return;
     }
+    if (world_.on_one_phase && command.has_prewrite()) {
+      done = [&world = world_, request = command.prewrite(),
+              answer = std::move(done)](absl::StatusOr<kv::v1::CommandResult> result) {
+        if (result.ok() && result->prewrite().done().one_phase_commit_ts() != 0)
+          world.on_one_phase(request);
+        answer(std::move(result));
+      };
+    }
     const absl::Duration delay =
         world_.on_command ? world_.on_command(host_, address, command) : absl::ZeroDuration();
     if (delay == absl::ZeroDuration()) {

@@ -57,6 +57,9 @@ struct World {
   std::function<absl::Duration(HostId from, const std::string& address, const kv::v1::Command&)>
       on_command = {};
 
+  // Called when a client learns that its prewrite has committed in one phase.
+  std::function<void(const kv::v1::PrewriteRequest&)> on_one_phase = {};
+
   // Called when a store begins or continues to copy a region from another one.
   std::function<void(StoreId receiver, StoreId sender)> on_copy = {};
 

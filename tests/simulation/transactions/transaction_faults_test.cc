@@ -1,6 +1,7 @@
 // Proves that the simulation of transactions detects faults: injects each fault in turn, and some
 // seed must report a violation.
 #include "percolator/mvcc/injected_fault.h"
+#include "tests/simulation/transactions/service_simulation.h"
 #include "tests/simulation/transactions/transaction_simulation.h"
 #include "tests/support/child.h"
 
@@ -24,7 +25,7 @@ constexpr uint64_t kSeconds = 10;  // Simulated seconds of each seed.
 struct Case {
   Fault fault;
   std::string_view name;
-  WorkloadKind workload;
+  std::optional<WorkloadKind> workload;  // Unset: the calls of the service.
   Harm harm;
   std::optional<uint64_t> keys = {};
   TransactionUserOptions user = {};
@@ -59,26 +60,34 @@ const std::vector<Case>& Cases() {
        kHandovers,
        {},
        kSlow},
+      {Fault::kAdditionAppliedTwice, "an addition that is applied twice", {}, kNone},
+      {Fault::kOnePhaseSkipsCheck, "a check that is skipped in one phase", {}, kNone},
+      {Fault::kDeleteRangeMissesInsert,
+       "a delete range that misses a concurrent insert",
+       {},
+       kNone},
   };
   return all;
 }
 
-TransactionSimulationResult Run(uint64_t seed, const Case& injected) {
-  return SimulateTransactions({.seed = seed,
-                               .seconds = kSeconds,
-                               .workload = injected.workload,
-                               .level = Level::kSnapshot,
-                               .harm = injected.harm,
-                               .keys = injected.keys,
-                               .user = injected.user});
+std::string ViolationOf(uint64_t seed, const Case& injected) {
+  const TransactionSimulationOptions options{.seed = seed,
+                                             .seconds = kSeconds,
+                                             .workload = injected.workload,
+                                             .level = Level::kSnapshot,
+                                             .harm = injected.harm,
+                                             .keys = injected.keys,
+                                             .user = injected.user};
+  return injected.workload ? SimulateTransactions(options).violation
+                           : SimulateService(options).violation;
 }
 
 bool Hunt(const Case& injected) {
   mvcc::injected_fault = injected.fault;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    const TransactionSimulationResult result = Run(seed, injected);
-    if (result.violation.empty()) continue;
-    fmt::print("{}: found by seed {}: {}\n", injected.name, seed, result.violation.substr(0, 400));
+    const std::string violation = ViolationOf(seed, injected);
+    if (violation.empty()) continue;
+    fmt::print("{}: found by seed {}: {}\n", injected.name, seed, violation.substr(0, 400));
     return true;
   }
   return false;
@@ -100,9 +109,9 @@ TEST_CASE("every injected fault of transactions is found", "[simulation][transac
 TEST_CASE("the same transactions without an injected fault are isolated",
           "[simulation][transactions][faults]") {
   for (const Case& injected : Cases()) {
-    const TransactionSimulationResult result = Run(1, injected);
-    INFO(injected.name << ": " << result.violation);
-    REQUIRE(result.violation.empty());
+    const std::string violation = ViolationOf(1, injected);
+    INFO(injected.name << ": " << violation);
+    REQUIRE(violation.empty());
   }
 }
 

@@ -168,22 +168,27 @@ std::string ToString(const TransactionSimulationResult& result) {
       ToString(result.turnover));
 }
 
-TransactionSimulationResult SimulateTransactions(const TransactionSimulationOptions& options) {
+TransactionSetting DrawSetting(const TransactionSimulationOptions& options) {
   Random random(options.seed * 5);
   Harm drawn = options.has_turnover ? DrawTurnoverHarm(random) : DrawTransactionHarm(random);
   if (options.has_splits) drawn = WithSplits(drawn, random);
   drawn.sleep = options.has_sleep;
   const Harm harm = options.harm.value_or(drawn);
-  const auto kind =
-      options.workload.value_or(static_cast<WorkloadKind>(options.seed % kWorkloadKinds));
-  const Level level = options.level.value_or(
-      options.seed / kWorkloadKinds % 2 == 0 ? Level::kSnapshot : Level::kSerializable);
   ClusterOptions cluster = DrawTransactionCluster(options.seed);
   if (options.has_turnover) cluster = WithTurnover(std::move(cluster));
   if (harm.moves) cluster.stores = std::max<uint64_t>(cluster.stores, 4);
   cluster.leases = options.leases;
   if (options.user.repeats_commits) cluster.store.key_writes_max = 10;
   cluster.registers = options.keys.value_or(cluster.registers);
+  return {std::move(cluster), harm};
+}
+
+TransactionSimulationResult SimulateTransactions(const TransactionSimulationOptions& options) {
+  const auto [cluster, harm] = DrawSetting(options);
+  const auto kind =
+      options.workload.value_or(static_cast<WorkloadKind>(options.seed % kWorkloadKinds));
+  const Level level = options.level.value_or(
+      options.seed / kWorkloadKinds % 2 == 0 ? Level::kSnapshot : Level::kSerializable);
   TransactionUserOptions user = options.user;
   user.level = level;
   user.timeout = cluster.workload.timeout;

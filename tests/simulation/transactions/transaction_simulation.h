@@ -31,6 +31,13 @@ struct TransactionSimulationOptions {
   Leases leases = Leases::kNone;
 };
 
+struct TransactionSetting {
+  ClusterOptions cluster;
+  Harm harm;
+};
+
+TransactionSetting DrawSetting(const TransactionSimulationOptions& options);
+
 struct TransactionSimulationResult {
   std::string violation = {};  // The first violation; empty if there was none.
   std::string setting = {};    // The seed's decisions, as text.

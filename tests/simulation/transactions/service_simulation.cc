@@ -1,0 +1,76 @@
+#include "tests/simulation/transactions/service_simulation.h"
+
+#include "percolator/mvcc/record.h"
+#include "tests/simulation/cluster/cluster_run.h"
+#include "tests/simulation/transactions/service_user.h"
+
+#include <memory>
+
+namespace nokv::simulation {
+namespace {
+
+constexpr int kApplications = 10;
+// Garbage collection needs several heartbeats of a second each until it deletes a version.
+constexpr absl::Duration kCopyInterval = absl::Milliseconds(400);
+
+absl::Status CopyVersions(DB& db, transactions::VersionLog& log) {
+  const auto records = db.NewIterator({.column_family = *db.FindColumnFamily("write")});
+  for (records->SeekToFirst(); records->Valid(); records->Next()) {
+    ASSIGN_OR_RETURN(const mvcc::WriteRecord record, mvcc::DecodeWrite(records->value()));
+    if (!mvcc::IsVersion(record.kind)) continue;
+    ASSIGN_OR_RETURN(const mvcc::VersionKeyParts parts, mvcc::SplitVersionKey(records->key()));
+    ASSIGN_OR_RETURN(const std::string key, mvcc::DecodeUserKey(parts.prefix));
+    const transactions::StoredVersion version{std::optional<std::string>(record.value),
+                                              record.expiry_ms};
+    if (log[key].try_emplace(parts.timestamp.bits(), version).first->second != version) {
+      return InternalError("key {} has two versions at {}", key, parts.timestamp.bits());
+    }
+  }
+  return records->status();
+}
+
+void KeepCopyingVersions(Cluster& cluster, transactions::VersionLog& log) {
+  for (uint64_t store = 1; store <= cluster.stores(); ++store) {
+    cluster.store(store).WithDatabase([&](DB& db) {
+      const absl::Status status = CopyVersions(db, log);
+      if (!status.ok()) cluster.world().oracle.Violate(status.ToString());
+    });
+  }
+  cluster.world().queue.After(kWorld, kCopyInterval,
+                              [&cluster, &log] { KeepCopyingVersions(cluster, log); });
+}
+
+}  // namespace
+
+ServiceSimulationResult SimulateService(const TransactionSimulationOptions& options) {
+  const TransactionSetting setting = DrawSetting(options);
+  ServiceRecord record;
+  transactions::VersionLog log;
+  ServiceHosts hosts;
+  ClusterRun run(hosts.Install(setting.cluster), setting.harm);
+  record.keys = run.cluster().options().workload.registers;
+  for (int i = 0; i < kApplications; ++i) hosts.Add(std::make_unique<ServiceUser>(hosts, record));
+  run.world().on_one_phase = [&record](const kv::v1::PrewriteRequest& request) {
+    if (!request.read_keys().empty()) ++record.coverage["one phase with read keys"];
+    if (!request.read_ranges().empty()) ++record.coverage["one phase with read ranges"];
+  };
+  run.AwaitTransactions();
+  KeepCopyingVersions(run.cluster(), log);
+  run.Run(options.seconds);
+  run.world().queue.RunFor(kCopyInterval);
+
+  transactions::CallRules rules{.counter_bits = mvcc::Timestamp::kCounterBits};
+  if (!setting.harm.pd && !setting.harm.clocks && setting.cluster.pds == 1)
+    rules.ttl_error_ms = 100;
+  record.coverage["calls"] = record.calls.size();
+  record.coverage["splits"] = run.cluster().splits();
+  record.coverage["merges"] = run.cluster().merges();
+  record.coverage["deleted versions"] = run.cluster().versions_deleted();
+  return {.violation =
+              run.is_well() ? CheckCalls(record.calls, log, rules) : run.world().oracle.violation(),
+          .setting = Describe(setting.harm),
+          .trace = run.world().queue.trace(),
+          .coverage = record.coverage};
+}
+
+}  // namespace nokv::simulation
