@@ -102,6 +102,7 @@ if(TARGET nokv_client_grpc)
   add_executable(transaction_clients programs/transaction_clients.cc)
   target_link_libraries(transaction_clients PRIVATE nokv::client_grpc nokv_build_flags)
   nokv_cluster_test(transaction_clients_test $<TARGET_FILE:transaction_clients>)
+  nokv_cluster_test(contention_test $<TARGET_FILE:transaction_clients>)
 
   add_executable(transaction_reads programs/transaction_reads.cc)
   target_link_libraries(transaction_reads PRIVATE nokv::client_grpc nokv_build_flags)

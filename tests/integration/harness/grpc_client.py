@@ -28,10 +28,10 @@ def missing():
     return None
 
 
-def load(folder):
+def load(folder, proto=os.path.join(SOURCES, "proto", "txn.proto")):
     """Generates the client in `folder`, from txn.proto alone."""
     global grpc, txn, service  # pylint: disable=global-statement
-    shutil.copy(os.path.join(SOURCES, "proto", "txn.proto"), folder)
+    shutil.copy(proto, folder)
     subprocess.run([sys.executable, "-m", "grpc_tools.protoc", "-I.", "--python_out=.",
                     "--grpc_python_out=.", "txn.proto"], cwd=folder, check=True)
     sys.path[:0] = [folder, os.path.dirname(EXAMPLE)]

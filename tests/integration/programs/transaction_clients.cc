@@ -1,4 +1,4 @@
-// Clients of a real cluster for tests/integration/faults/transaction_clients_test.py. They print
+// Clients of a real cluster for transaction_clients_test.py and contention_test.py. They print
 // their results as JSON.
 //
 //   transaction_clients PD increment KEY CLIENTS SECONDS  all add to one key, each in turn
@@ -6,6 +6,9 @@
 //   transaction_clients PD count PREFIX                   how many keys one snapshot has
 //   transaction_clients PD pairs CLIENTS SECONDS          each adds to two keys of its own; a byte
 //                                                         on standard input: a store is dead
+//   transaction_clients PD contend CLIENTS KEYS PICKS MS  each adds to PICKS of KEYS keys, which
+//                                                         takes MS, until standard input ends
+//   transaction_clients PD hold KEY                       keeps a turn until standard input ends
 #include "engine/base/mutex.h"
 #include "percolator/client/grpc/connection.h"
 #include "tests/integration/programs/stop.h"
@@ -13,9 +16,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
+#include <set>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -52,6 +57,68 @@ void Increment(Connection& connection, const std::string& key, size_t clients, i
   std::puts(fmt::format(R"({{"value": {}, "runs": {}, "commits": [{}]}})", value->value_or("0"),
                         runs.load(), fmt::join(commits, ", "))
                 .c_str());
+}
+
+absl::Status AddToAll(Transaction& transaction, const std::vector<std::string>& keys) {
+  ASSIGN_OR_RETURN(const auto values, transaction.BatchGet(keys));
+  for (size_t i = 0; i < keys.size(); ++i) {
+    RETURN_IF_ERROR(
+        transaction.Put(keys[i], std::to_string(std::stoll(values[i].value_or("0")) + 1)));
+  }
+  return absl::OkStatus();
+}
+
+// Prints a line when each client has committed once, and the result at the end.
+void Contend(Connection& connection, size_t clients, size_t choices, size_t picks,
+             absl::Duration work) {
+  std::vector<int> attempts_max(clients);
+  std::atomic<uint64_t> added{0};
+  std::atomic<size_t> served{0};
+  std::atomic<bool> is_over{false};
+  const auto contend = [&](size_t client) {
+    while (!is_over.load()) {
+      std::set<std::string> keys;
+      while (keys.size() < picks)
+        keys.insert(fmt::format("k{:02}", connection.client().RandomNumber() % choices));
+      int attempts = 0;
+      const auto commit =
+          connection.Run({.timeout = absl::Minutes(2)}, [&](Transaction& transaction) {
+            ++attempts;
+            absl::Status status = AddToAll(transaction, {keys.begin(), keys.end()});
+            connection.client().clock().SleepFor(work);
+            return status;
+          });
+      if (!commit.ok()) Stop("contend", commit.status());
+      added += picks;
+      if (attempts_max[client] == 0 && ++served == clients) {
+        std::puts("{}");
+        std::fflush(stdout);
+      }
+      attempts_max[client] = std::max(attempts_max[client], attempts);
+    }
+  };
+  std::vector<std::thread> threads;
+  for (size_t i = 0; i < clients; ++i) threads.emplace_back(contend, i);
+  std::getchar();
+  is_over.store(true);
+  for (std::thread& thread : threads) thread.join();
+  fmt::print(R"({{"added": {}, "attempts": [{}]}})", added.load(), fmt::join(attempts_max, ", "));
+}
+
+// Prints a line when it has the turn.
+void Hold(Connection& connection, const std::string& key) {
+  int losses = 0;
+  const auto commit = connection.Run({}, [&](Transaction& transaction) {
+    RETURN_IF_ERROR(AddToAll(transaction, {key}));
+    if (losses++ < kLossesBeforeTurn) {
+      return connection.Run({}, [&](Transaction& rival) { return rival.Put(key, "0"); }).status();
+    }
+    std::puts("{}");
+    std::fflush(stdout);
+    std::getchar();
+    return absl::OkStatus();
+  });
+  if (!commit.ok()) Stop("hold", commit.status());
 }
 
 void Die(Connection& connection, const std::string& prefix, int keys) {
@@ -178,6 +245,11 @@ int Main(const std::vector<std::string>& words) {
   if (!connection.ok()) Stop("open", connection.status());
   if (words[2] == "increment" && words.size() == 6) {
     Increment(**connection, words[3], std::stoul(words[4]), std::stoi(words[5]));
+  } else if (words[2] == "contend" && words.size() == 7) {
+    Contend(**connection, std::stoul(words[3]), std::stoul(words[4]), std::stoul(words[5]),
+            absl::Milliseconds(std::stoi(words[6])));
+  } else if (words[2] == "hold" && words.size() == 4) {
+    Hold(**connection, words[3]);
   } else if (words[2] == "die" && words.size() == 5) {
     Die(**connection, words[3], std::stoi(words[4]));
   } else if (words[2] == "count" && words.size() == 4) {
