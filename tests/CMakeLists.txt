@@ -11,8 +11,7 @@ add_subdirectory(simulation)
 foreach(test IN ITEMS crash_test injected_faults_test metamorphic_test fault_test damage_test kill_test
     concurrency_test space_test raft_simulation_test raft_explorer_test
     transport_simulation_test cluster_simulation_test cluster_turnover_test transaction_checker_test
-    service_simulation_test
-    transaction_simulation_test)
+    service_simulation_test transaction_simulation_test)
   if(TARGET ${test})
     add_test(NAME ${test}_long COMMAND ${test})
     set_tests_properties(${test}_long PROPERTIES

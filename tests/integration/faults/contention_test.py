@@ -108,7 +108,8 @@ class Contention(cluster_operator.OperatorCase):
             if turn and seconds:
                 self.call(stub.KeepAlive, txn.KeepAliveRequest(turn=turn))
             puts = [grpc_client.put(key, str(values.get(key, 0) + 1)) for key in keys]
-            if self.call(stub.Commit, txn.CommitRequest(start_ts=begun.start_ts, mutations=puts, turn=turn)):
+            commit = txn.CommitRequest(start_ts=begun.start_ts, mutations=puts, turn=turn, will_take_turn=takes_turns)
+            if self.call(stub.Commit, commit):
                 return losses + 1
 
     @staticmethod

@@ -96,6 +96,7 @@ struct Contender {
       for (const api::KeyValue& row : begun->found()) values[row.key()] = std::stoull(row.value());
       api::CommitRequest commit;
       commit.set_start_ts(begun->start_ts());
+      commit.set_will_take_turn(takes_turns);
       if (begun->has_turn()) *commit.mutable_turn() = begun->turn();
       for (const auto& [key, value] : values) AddPut(key, value + 1, commit);
       Work(commit, attempt, work_seconds);

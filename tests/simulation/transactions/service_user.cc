@@ -303,6 +303,7 @@ void ServiceUser::Commit() {
     *request.mutable_turn() = turn_;
     features_.insert("turn");
   }
+  request.set_will_take_turn(!request.new_snapshot() && random().OneIn(2));
   DrawMutations(request);
   call_.is_serializable = !request.new_snapshot() && !random().OneIn(3);
   if (call_.is_serializable) {

@@ -60,6 +60,7 @@ const std::vector<Case>& Cases() {
        kHandovers,
        {},
        kSlow},
+      {Fault::kEveryRefusalLasts, "a commit that gives way without a rollback record", {}, kNone},
       {Fault::kAdditionAppliedTwice, "an addition that is applied twice", {}, kNone},
       {Fault::kOnePhaseSkipsCheck, "a check that is skipped in one phase", {}, kNone},
       {Fault::kDeleteRangeMissesInsert,

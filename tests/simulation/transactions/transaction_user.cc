@@ -139,6 +139,9 @@ void TransactionUser::Commit() {
   request.is_serializable = options_.level == transactions::Level::kSerializable;
   if (request.is_serializable) AddReads(request);
   if (options_.repeats_commits && random().OneIn(2)) return CommitTwice(request);
+  request.is_only_call = options_.repeats_commits && random().OneIn(2);
+  if (request.is_only_call && random().OneIn(3))
+    request.timeout = absl::Milliseconds(1 + random().Uniform(8));
   client_.Commit(std::move(request), [this, sent_nanos = world_.queue.now_nanos()](
                                          const absl::StatusOr<client::CommitOutcome>& outcome) {
     TakeOutcome(outcome, sent_nanos);
@@ -149,27 +152,34 @@ void TransactionUser::Commit() {
 void TransactionUser::CommitTwice(const client::CommitRequest& request) {
   client::CommitRequest first = request;
   if (random().OneIn(3)) first.timeout = absl::Milliseconds(1 + random().Uniform(8));
+  if (random().OneIn(2)) first.finish_timeout = absl::Seconds(1);
   client_.Commit(std::move(first), [this, request](const auto& outcome) {
-    const bool is_committed = outcome.ok() && std::holds_alternative<client::Committed>(*outcome);
+    Outcome before = Outcome::kUnknown;
+    if (outcome.ok()) {
+      before = std::holds_alternative<client::Committed>(*outcome) ? Outcome::kCommitted
+                                                                   : Outcome::kAborted;
+    }
     if (!random().OneIn(4)) world_.services.refusals[start_.bits()] = DrawRefusals(random());
     client::CommitRequest repeat = request;
     repeat.timeout = absl::Milliseconds(300);
     client_.Commit(std::move(repeat),
-                   [this, is_committed](const auto& last) { TakeRepeat(last, is_committed); });
+                   [this, before](const auto& last) { TakeRepeat(last, before); });
   });
 }
 
 void TransactionUser::TakeRepeat(const absl::StatusOr<client::CommitOutcome>& outcome,
-                                 bool is_committed) {
+                                 Outcome before) {
   world_.services.refusals.erase(start_.bits());
   if (outcome.ok() && std::holds_alternative<client::Committed>(*outcome)) {
+    if (before == Outcome::kAborted)
+      world_.oracle.Violate("the repeat of a refused transaction commits");
     record().commit_ts = std::get<client::Committed>(*outcome).at.bits();
     return End(Outcome::kCommitted);
   }
   const absl::Status& status = outcome.status();
   const bool is_refused = outcome.ok() || absl::IsResourceExhausted(status) ||
                           absl::IsInvalidArgument(status) || client::IsBeingRestored(status);
-  if (is_refused && is_committed) {
+  if (is_refused && before == Outcome::kCommitted) {
     world_.oracle.Violate("the repeat of a committed transaction is refused: " + status.ToString());
   }
   End(is_refused ? Outcome::kAborted : Outcome::kUnknown);

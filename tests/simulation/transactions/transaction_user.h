@@ -79,7 +79,8 @@ class TransactionUser final : public User {
 
   void Commit();
   void CommitTwice(const client::CommitRequest& request);
-  void TakeRepeat(const absl::StatusOr<client::CommitOutcome>& outcome, bool is_committed);
+  void TakeRepeat(const absl::StatusOr<client::CommitOutcome>& outcome,
+                  transactions::Outcome before);
   void AddReads(client::CommitRequest& request) const;
   void TakeOutcome(const absl::StatusOr<client::CommitOutcome>& outcome, uint64_t sent_nanos);
   void Fail(const absl::Status& why);
