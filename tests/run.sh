@@ -197,7 +197,7 @@ for kind in "${kinds[@]}"; do
       test_preset tsan -L '^unit$'
       ;;
     asan-daemons | tsan-daemons)
-      build "${kind%-*}" nokv nokv-redis nokv-config
+      build "${kind%-*}" nokv nokv-redis nokv-config nokv-check-transactions
       test_daemons "${kind%-*}"
       ;;
     fuzz) test_script tests/fuzz/run.sh ;;

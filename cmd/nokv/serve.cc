@@ -83,6 +83,13 @@ void AddTimesAndLimits(CLI::App& command, serve::Words& words) {
                   "memory if that is less")
       ->type_name("BYTES");
   command
+      .add_option("--threads", words.threads,
+                  "Threads that serve requests, at most 32. Default: the CPUs that the cgroup and "
+                  "the affinity allow, at most 16")
+      ->default_str("")
+      ->check(CheckWhole)
+      ->type_name("N");
+  command
       .add_option("--raft-log-bytes-max", words.raft_log_bytes_max,
                   "Size of the Raft log to keep for stores that are down. A store that misses more "
                   "needs Raft snapshots. Default: 10 % of the free space, from 1GiB to 16GiB")

@@ -1,4 +1,4 @@
-// Counts the commands that arrive over the network, with their durations and errors. Shows their
+// Counts the commands of all clients, with their durations and errors. Shows their
 // answers to the prober, whose probes don't count.
 //
 // Thread-safety: safe.

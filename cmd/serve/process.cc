@@ -18,12 +18,11 @@
 #include "cmd/serve/saved_addresses.h"
 #include "cmd/serve/store_handler.h"
 #include "cmd/serve/store_security.h"
-#include "cmd/serve/thread_priority.h"
+#include "cmd/serve/store_threads.h"
 #include "engine/base/mutex.h"
 #include "engine/db.h"
 #include "engine/vfs/directories.h"
 #include "engine/vfs/file_system.h"
-#include "lib/net/grpc/poller_executor.h"
 #include "ops/daemon/admin_server.h"
 #include "ops/daemon/allocator.h"
 #include "ops/daemon/disk_usage.h"
@@ -45,6 +44,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdlib>
+#include <deque>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -60,7 +60,6 @@ constexpr absl::Duration kHandOverTime = absl::Seconds(3);
 // A report visits the replicas that are awake, on the store's loop. So a store with more of them
 // than this makes one less often than once a second.
 constexpr uint64_t kReportedReplicasPerSecond = 2'500;
-constexpr int kReaderThreads = 4;
 constexpr absl::Duration kDrainTime = absl::Milliseconds(200);
 // Maximum time for which the shutdown waits for the disk.
 constexpr absl::Duration kDiskTime = absl::Seconds(5);
@@ -68,18 +67,7 @@ constexpr absl::Duration kDiskTime = absl::Seconds(5);
 class StoreProcess final : public Process {
  public:
   StoreProcess(const Settings& settings, std::unique_ptr<daemon::Security> security)
-      : settings_(settings),
-        store_security_(std::move(security)),
-        random_(EntropySeed()),
-        loop_(std::make_unique<RoundExecutor>(net::NewPollerExecutor(poller_), NewThreadPool(1),
-                                              clock_)),
-        edge_(net::NewPollerExecutor(poller_)),
-        disk_thread_(NewThreadPool(1)),
-        search_thread_(NewThreadPool(1)),
-        reader_threads_(NewThreadPool(kReaderThreads)),
-        request_thread_(NewThreadPool(1)) {
-    search_thread_->Submit(Priority::kHigh, LowerPriorityOfThread);
-  }
+      : settings_(settings), store_security_(std::move(security)), random_(EntropySeed()) {}
 
   ~StoreProcess() override { End(); }
 
@@ -90,7 +78,9 @@ class StoreProcess final : public Process {
     }
     summary_.raft_log_bytes_max = settings_.raft_log_bytes_max;
     RecoveryReport report;
-    ASSIGN_OR_RETURN(db_, OpenDatabase(settings_, &report));
+    absl::StatusOr<std::unique_ptr<DB>> db;
+    StartNamed("nokv-engine", [&] { db = OpenDatabase(settings_, &report); });
+    ASSIGN_OR_RETURN(db_, std::move(db));
     summary_.recovery_seconds = report.seconds;
     const auto wait = [this](absl::Duration time) {
       spdlog::info("waiting {} for the end of the leases that the last process has granted",
@@ -99,7 +89,7 @@ class StoreProcess final : public Process {
     };
     RETURN_IF_ERROR(store::OutlastPromises(vfs::PosixFileSystem(), settings_.workdir,
                                            store::PromiseOf(settings_.store), wait));
-    disk_ = std::make_unique<DiskWatch>([this] { return LookAtDisk(); }, *disk_thread_);
+    disk_ = std::make_unique<DiskWatch>([this] { return LookAtDisk(); }, *threads_.disk);
     disk_->Start();
     ASSIGN_OR_RETURN(const std::optional<store::Ident> ident, store::ReadIdent(*db_));
     if (ident) settings_.store.cluster_id = ident->cluster_id;
@@ -137,29 +127,23 @@ class StoreProcess final : public Process {
     const store::Ident& ident = store_->ident();
     addresses_ = std::make_shared<Addresses>(
         ident.cluster_id, *pd_, clock_, FirstAddresses(), [this](const Addresses::Known& known) {
-          disk_thread_->Submit(Priority::kLow, [this, known] { saved_->SaveStores(known); });
+          threads_.disk->Submit(Priority::kLow, [this, known] { saved_->SaveStores(known); });
         });
     ASSIGN_OR_RETURN(transport_, transport::Transport::Create({.cluster = ident.cluster_id,
                                                                .store = ident.store_id,
                                                                .incarnation = ident.incarnation},
                                                               settings_.plan.transport,
                                                               TransportDependencies()));
-    copy_client_.emplace(*addresses_, poller_,
+    copy_client_.emplace(*addresses_, threads_.sender,
                          rpc::CopyClientOptions{.credentials = store_security_.credentials()});
-    cluster_client_ = std::make_unique<ClusterClient>(
-        ClusterClientOptions{.pd_address = settings_.pd_address,
-                             .remembered_pd_members = saved_->pd_members(),
-                             .cluster_id = ident.cluster_id,
-                             .seed = EntropySeed(),
-                             .credentials = store_security_.credentials()},
-        clock_, poller_);
+    const std::vector<client::Client*> clients = StartClients();
     old_locks_.emplace([this](client::OldLocksRequest request, client::Done<size_t> done) {
-      cluster_client_->system_client().ResolveOldLocks(std::move(request), std::move(done));
+      clients_.front().system_client().ResolveOldLocks(std::move(request), std::move(done));
     });
     const net::Authorizer authorizer(store_security_.guard());
-    transactions_.emplace(txn::Dependencies{.clients = {&cluster_client_->client()},
+    transactions_.emplace(txn::Dependencies{.clients = clients,
                                             .clock = clock_,
-                                            .executor = *request_thread_,
+                                            .executor = *threads_.parsers,
                                             .authorizer = authorizer,
                                             .store_id = ident.store_id},
                           settings_.plan.transactions);
@@ -169,15 +153,16 @@ class StoreProcess final : public Process {
           store_->Copy(std::move(request), std::move(done));
         },
         clock_, settings_.plan.copies, authorizer);
-    handler_.emplace(*store_, cluster_client_->system_client());
-    commands_.emplace(*handler_, clock_, ident, cluster_client_->SenderTo(settings_.store.address));
+    handler_.emplace(*store_, clients_.front().system_client());
+    commands_.emplace(*handler_, clock_, ident, clients_.front().SenderTo(settings_.store.address));
+    for (ClusterClient& client : clients_) client.local().SetHandler(&*commands_);
     ASSIGN_OR_RETURN(server_, rpc::Server::Start(settings_.plan.server,
                                                  {.handler = *commands_,
                                                   .clock = clock_,
                                                   .acceptor = transport_->acceptor(),
                                                   .services = {&*transactions_, &*copies_},
                                                   .guard = store_security_.guard()},
-                                                 poller_));
+                                                 threads_.server));
     store_security_.security().NoteListening(settings_.listen_address);
     store_->Start();
     return StartAdmin();
@@ -198,7 +183,7 @@ class StoreProcess final : public Process {
  private:
   void ConnectToPd(const store::Home& home) {
     const auto save = [this](const std::vector<std::string>& members) {
-      disk_thread_->Submit(Priority::kLow, [this, members] { saved_->SavePdMembers(members); });
+      threads_.disk->Submit(Priority::kLow, [this, members] { saved_->SavePdMembers(members); });
     };
     pd_ = std::make_unique<pd::GrpcPdClient>(
         pd::GrpcPdOptions{.address = settings_.pd_address,
@@ -208,13 +193,27 @@ class StoreProcess final : public Process {
                           .remembered_members = saved_->pd_members(),
                           .credentials = store_security_.credentials(),
                           .former_addresses = home.pd_addresses},
-        *edge_, clock_, poller_);
+        *threads_.edge, clock_, threads_.sender);
+  }
+
+  std::vector<client::Client*> StartClients() {
+    std::vector<client::Client*> clients;
+    for (const std::shared_ptr<net::Poller>& poller : threads_.ClientPollers()) {
+      const ClusterClientOptions options{.store_address = settings_.store.address,
+                                         .pd_address = settings_.pd_address,
+                                         .remembered_pd_members = saved_->pd_members(),
+                                         .cluster_id = store_->ident().cluster_id,
+                                         .seed = EntropySeed(),
+                                         .credentials = store_security_.credentials()};
+      clients.push_back(&clients_.emplace_back(options, clock_, poller).client());
+    }
+    return clients;
   }
 
   absl::Status Tick() {
     clock_.SleepFor(kTick);
     store_->Tick();
-    cluster_client_->Tick();
+    for (ClusterClient& client : clients_) client.Tick();
     if (tick_ % kTransportTicks == 0) transport_->Tick();
     if (tick_ % kTransportTicks == 0) retained_.Check();
     if (tick_ % kTransportTicks == 0) commands_->prober().Tick();
@@ -257,16 +256,20 @@ class StoreProcess final : public Process {
 
   store::Dependencies StoreDependencies() {
     return {.db = *db_,
-            .loop = *loop_,
+            .loop = *threads_.loop,
             .clock = clock_,
             .random = random_,
             .pd = *pd_,
-            .background = search_thread_.get(),
-            .readers = reader_threads_.get(),
+            .background = threads_.search.get(),
+            .readers = threads_.readers.get(),
+            .workers = threads_.workers.get(),
+            .sender = threads_.workers == nullptr ? nullptr : threads_.edge.get(),
             .disk_faults = DiskFaultsOfThread,
             .send =
                 [this](StoreId to, std::vector<transport::Envelope> envelopes) {
-                  if (!is_ending_) transport_->Send(to, std::move(envelopes));
+                  threads_.Send([this, to, envelopes = std::move(envelopes)]() mutable {
+                    if (!is_ending_) transport_->Send(to, std::move(envelopes));
+                  });
                 },
             .ask_for_copy =
                 [this](StoreId to, const raft::v1::CopyRequest& request, store::CopyReply done) {
@@ -292,10 +295,10 @@ class StoreProcess final : public Process {
   transport::Dependencies TransportDependencies() {
     return {.network = *network_,
             .resolver = *addresses_,
-            .executor = *edge_,
+            .executor = *threads_.edge,
             .clock = clock_,
             .inbox = *store_,
-            .random = random_,
+            .random = transport_random_,
             .on_refusal = [](const absl::Status& why) {
               spdlog::warn("a connection between stores was refused: {}", StdView(why.message()));
             }};
@@ -384,27 +387,29 @@ class StoreProcess final : public Process {
     admin_.reset();
     server_.reset();
     store_security_.StopWatch();
-    request_thread_.reset();
+    threads_.parsers.reset();
+    for (ClusterClient& client : clients_) client.local().SetHandler(nullptr);
     handler_.reset();
-    cluster_client_.reset();
+    clients_.clear();
     is_ending_ = true;
     if (copy_client_) copy_client_->Close();  // Later calls by the store get an error.
     if (transport_ != nullptr) transport_->Close();
-    WaitFor(loop_->for_short());
-    WaitFor(loop_->for_long());
-    WaitFor(*edge_);
-    network_.reset();  // Its last reports run on `edge_`.
-    WaitFor(*edge_);
+    threads_.WaitForLoop();
+    WaitFor(*threads_.edge);
+    network_.reset();  // Its last reports run on `edge`.
+    WaitFor(*threads_.edge);
     EndDiskThread();
     store_.reset();
-    WaitFor(*search_thread_);
-    reader_threads_.reset();  // These threads read the database, so it must be closed after them.
+    WaitFor(*threads_.edge);   // It may still have calls of the last round.
+    threads_.workers.reset();  // Before the readers, to which they pass reads.
+    WaitFor(*threads_.search);
+    threads_.readers.reset();  // The database must be closed after them.
     pd_.reset();
     transport_.reset();
-    loop_.reset();
-    edge_.reset();
-    disk_thread_.reset();
-    search_thread_.reset();
+    threads_.loop.reset();
+    threads_.edge.reset();
+    threads_.disk.reset();
+    threads_.search.reset();
   }
 
   // If the disk has stalled, its thread never ends, and the database can't be closed. Then the
@@ -416,7 +421,7 @@ class StoreProcess final : public Process {
       spdlog::shutdown();
       std::_Exit(EXIT_FAILURE);
     }
-    WaitFor(*disk_thread_);
+    WaitFor(*threads_.disk);
   }
 
   Settings settings_;
@@ -425,19 +430,14 @@ class StoreProcess final : public Process {
   daemon::RetainedMemory retained_{settings_.plan.process_bytes};
   Clock& clock_ = SystemClock();
   Random random_;
+  Random transport_random_{EntropySeed()};  // The transport may send on another thread.
   HealthPublisher health_{store_security_, settings_.pd_address, clock_};
 
   std::unique_ptr<DB> db_;
   std::unique_ptr<daemon::Scrub> scrub_;
-  const std::shared_ptr<net::Poller> poller_ = net::Poller::OfServer();
-  std::optional<rpc::RaftNetwork> network_{std::in_place, poller_, store_security_.credentials()};
-  std::unique_ptr<RoundExecutor> loop_;  // Runs the store.
-  // Runs the callbacks of calls to PD, and the work of the transport.
-  std::unique_ptr<Executor> edge_;
-  std::unique_ptr<Executor> disk_thread_;     // Checks the free space, and saves addresses.
-  std::unique_ptr<Executor> search_thread_;   // Finds old versions, and copies regions.
-  std::unique_ptr<Executor> reader_threads_;  // Run reads that may wait for the disk.
-  std::unique_ptr<Executor> request_thread_;  // Decodes large requests of transactions.
+  StoreThreads threads_{settings_.threads, clock_};
+  std::optional<rpc::RaftNetwork> network_{std::in_place, threads_.sender,
+                                           store_security_.credentials()};
   std::unique_ptr<DiskWatch> disk_;
   bool is_disk_known_ = true;  // Used only by the main thread.
   uint64_t tick_ = 0;          // Used only by the main thread.
@@ -448,7 +448,7 @@ class StoreProcess final : public Process {
   std::optional<rpc::CopyClient> copy_client_;
   std::unique_ptr<store::Store> store_;
   std::unique_ptr<transport::Transport> transport_;
-  std::unique_ptr<ClusterClient> cluster_client_;
+  std::deque<ClusterClient> clients_;  // The first also does the work of the store itself.
   std::optional<OldLocks> old_locks_;
   std::optional<txn::TransactionService> transactions_;
   std::optional<rpc::CopyService> copies_;

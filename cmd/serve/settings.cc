@@ -1,5 +1,6 @@
 #include "cmd/serve/settings.h"
 
+#include "cmd/serve/store_threads.h"
 #include "engine/base/machine_memory.h"
 #include "lib/hot/write_limit.h"
 #include "ops/daemon/flags.h"
@@ -141,6 +142,22 @@ absl::Status TakeTimesAndLimits(const Words& words, store::StoreOptions& options
   return absl::OkStatus();
 }
 
+absl::Status TakeThreads(uint32_t threads, Settings& settings) {
+  if (threads > kThreadsMax) {
+    return InvalidArgumentError(
+        "--threads {}: at most {} are allowed; run several stores to use more CPUs", threads,
+        kThreadsMax);
+  }
+  settings.threads =
+      threads > 0 ? threads : DefaultThreads(CpusOfAffinity(), ControlGroups::OfThisProcess());
+  const size_t workers = WorkersOf(settings.threads);
+  // Waking a worker costs the loop as much as a few reads.
+  if (workers > 0) settings.store.loop_reads_max = 4;
+  // Each worker of each other store may open a stream.
+  settings.plan.server.kv.streams_max += 256 * workers;
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<Region>> RegionsOf(const config::Topology& topology, StoreId store) {
@@ -217,6 +234,7 @@ absl::StatusOr<Settings> Interpret(const Words& given, const config::Topology* t
   settings.plan = PlanMemory(
       {.engine_bytes = settings.memory_bytes, .limit_bytes = MemoryLimitBytes()}, settings.store);
   settings.plan.server.address = settings.listen_address;
+  RETURN_IF_ERROR(TakeThreads(words.threads, settings));
   RETURN_IF_ERROR(store::Validate(settings.store));
   return settings;
 }

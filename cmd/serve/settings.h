@@ -41,6 +41,7 @@ struct Words {
   uint32_t election_ticks = 10;
   uint32_t heartbeat_ticks = 3;
   std::string memory = {};  // If empty: 512 MiB, or half of the machine's memory if that is less.
+  uint32_t threads = 0;     // 0 follows the CPUs that the process may use.
   std::string raft_log_bytes_max = {};
   std::string compare_interval = "24h";
   std::string sleep_after = "5s";
@@ -62,6 +63,7 @@ struct Settings {
   std::vector<Region> regions = {};               // The regions with which the store begins.
   store::StoreOptions store = {};
   uint64_t memory_bytes = 0;
+  uint32_t threads = 1;
   MemoryPlan plan = {};
   uint64_t raft_log_bytes_max = 0;  // If 0, DefaultRaftLogBytes() is used.
   bool is_bootstrap_only = false;

@@ -20,12 +20,19 @@ std::string TextOf(const std::string& path) {
 }
 
 // Returns the limit in a file. If the file contains "max" or -1, or doesn't exist, there is no
-// limit, and the result is UINT64_MAX.
+// limit, and the result is UINT64_MAX. A CPU quota is converted to the usual period of 100 ms.
 uint64_t LimitIn(const std::string& path) {
   const std::string text = TextOf(path);
   uint64_t limit = UINT64_MAX;
   std::from_chars(text.data(), text.data() + text.size(), limit);
-  return limit;
+  uint64_t period = UINT64_MAX;
+  if (path.ends_with("/cpu.cfs_quota_us")) {
+    period = LimitIn(path.substr(0, path.rfind('/')) + "/cpu.cfs_period_us");
+  } else if (const size_t space = text.find(' '); space != std::string::npos) {
+    std::from_chars(text.data() + space + 1, text.data() + text.size(), period);
+  }
+  return limit == UINT64_MAX || period == UINT64_MAX || period == 0 ? limit
+                                                                    : limit * 100'000 / period;
 }
 
 // Returns the smallest limit of a control group and its parents, because all of them apply. In a

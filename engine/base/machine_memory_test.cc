@@ -31,6 +31,10 @@ class Groups {
 
   uint64_t Limit(std::string_view groups) { return MemoryWithinGroups(groups, root_, kMachine); }
 
+  uint64_t Quota(const std::string& groups) {
+    return ControlGroups{groups, root_}.Limit({"cpu", "cpu.cfs_quota_us", "cpu.max"});
+  }
+
   bool HasQuota(const std::string& groups) { return HasProcessorQuota({groups, root_}); }
 
  private:
@@ -71,6 +75,15 @@ TEST_CASE("a container's limit of processor time is noticed", "[processors]") {
   CHECK_FALSE(groups.HasQuota("3:cpuset:/limited\n2:cpu,cpuacct:/free\n0::/free\n"));
   CHECK(groups.HasQuota("0::/limited/service\n"));
   CHECK(groups.HasQuota("2:cpu,cpuacct:/limited\n"));
+}
+
+TEST_CASE("a CPU quota counts in relation to its period", "[processors]") {
+  Groups groups;
+  groups.Write("a/cpu.max", "40000 10000");
+  groups.Write("cpu/a/cpu.cfs_quota_us", "3000000");
+  groups.Write("cpu/a/cpu.cfs_period_us", "1000000");
+  CHECK(groups.Quota("0::/a\n") == 400'000);
+  CHECK(groups.Quota("2:cpu:/a\n") == 300'000);
 }
 
 }  // namespace

@@ -60,7 +60,6 @@ struct GroupCore {
   net::StreamedService calls{v1::MemberRequest::descriptor()->file(), "PdGroup"};
   std::optional<net::RequestQueue> requests = {};
   std::shared_ptr<net::CompletionLoop> loop = {};
-  grpc::ServerCompletionQueue* queue = nullptr;
 
   std::atomic<size_t> calls_under_way{0};
   net::AuthSlots auth_slots{AuthSlotsMax(limits)};

@@ -49,7 +49,6 @@ class GrpcServer final : public Server {
     }
     core_->queue = poller_->server_queue();
     core_->loop = std::make_shared<net::CompletionLoop>(poller_);
-    group_->queue = core_->queue;
     group_->loop = core_->loop;
     AcceptEverything(core_);
     AcceptEverything(group_);

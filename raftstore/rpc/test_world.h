@@ -97,12 +97,13 @@ class NobodyCalls final : public transport::Acceptor {
   }
 };
 
+// A test with a world runs twice: without and with workers.
 struct World {
   explicit World(const KvLimits& limits = {}, Clock& clock = SystemClock()) {
     auto started = Server::Start(
         {.address = "127.0.0.1:0", .kv = limits},
         {.handler = echo, .clock = clock, .acceptor = std::make_shared<NobodyCalls>()},
-        net::Poller::OfServer());
+        net::Poller::OfServer(GENERATE(0U, 3U)));
     REQUIRE(started.ok());
     server = *std::move(started);
     address = fmt::format("127.0.0.1:{}", server->port());

@@ -245,6 +245,47 @@ bool SleepsWithoutLeader() {
          !cluster.StatusOf(NextOf(NextOf(leader)), 1)->is_leader;
 }
 
+// A transaction commits its first key while a read of both keys waits for a worker.
+bool ReadsHalfOfTransaction() {
+  TestCluster cluster({TestCluster::Region(1, "", "")}, {.loop_reads_max = 0});
+  for (const StoreId id : {1, 2, 3}) {
+    cluster.Stop(id);
+    cluster.node(id).has_readers = true;
+    cluster.Open(id);
+  }
+  const StoreId leader = cluster.Leader();
+  const auto run = [&](const kv::v1::Command& command) {
+    ReplyPtr reply = cluster.Submit(leader, command);
+    cluster.Settle();
+    return reply;
+  };
+  cluster.node(leader).holds_reads = true;
+  kv::v1::Command command;
+  *command.mutable_batch_get()->mutable_context() = cluster.ContextFor(leader);
+  command.mutable_batch_get()->set_read_ts(UINT64_MAX);
+  for (const char* key : {"a", "b"}) command.mutable_batch_get()->add_keys(key);
+  const ReplyPtr read = run(command);
+  const uint64_t start = cluster.GetTimestamp();
+  for (const char* key : {"a", "b"}) {
+    command = cluster.PutCommand(leader, key, "v", start);
+    command.mutable_prewrite()->set_is_one_phase(false);
+    command.mutable_prewrite()->set_primary_key("a");
+    command.mutable_prewrite()->set_mutations_hash(1);
+    command.mutable_prewrite()->set_lock_ttl_ms(3'000);
+    REQUIRE(run(command)->prewrite().has_done());
+  }
+  kv::v1::CommitRequest& commit = *command.mutable_commit();
+  *commit.mutable_context() = cluster.ContextFor(leader);
+  commit.add_keys("a");
+  commit.set_start_ts(start);
+  commit.set_commit_ts(cluster.GetTimestamp());
+  commit.set_mutations_hash(1);
+  REQUIRE(run(command)->result().commit().has_done());
+  cluster.node(leader).holds_reads = false;
+  cluster.Settle();
+  return read->result().batch_get().found().pairs_size() == 1;
+}
+
 struct Case {
   Fault fault;
   const char* name;
@@ -261,6 +302,7 @@ constexpr Case kCases[] = {
     {Fault::kConfirmedByEarlierQuestion, "an answer from before the read", TrustsEarlierAnswer},
     {Fault::kLeaseWithoutPromise, "a lease that no follower protects",
      TrustsFollowersWithoutLeases},
+    {Fault::kWorkerReadsLaterState, "a worker that sees half a commit", ReadsHalfOfTransaction},
     {Fault::kProposalKnownByIndexOnly, "the wrong acknowledgement", AcknowledgesAnothersEntry},
     {Fault::kUnknownIsRefused, "a refusal of what happens", RefusesWhatHappens},
     {Fault::kAnswerBeforeApply, "an answer before it is committed", AnswersUncommitted},

@@ -183,11 +183,14 @@ void Loop::AskForTimestamps(size_t count, std::function<void(std::optional<uint6
   request.set_cluster_id(shared_.ident.cluster_id);
   request.set_count(static_cast<uint32_t>(count));
   const Asked asked{.count = count, .nanos = shared_.now_nanos, .above = shared_.last_timestamp};
-  dependencies_.pd.Tso(std::move(request), [this, mailbox = mailbox_, asked,
-                                            take = std::move(take)](
-                                               absl::StatusOr<pd::v1::TsoResponse> reply) {
+  auto done = [this, mailbox = mailbox_, asked,
+               take = std::move(take)](absl::StatusOr<pd::v1::TsoResponse> reply) {
     mailbox->Post([this, asked, take, reply = std::move(reply)] { take(LearnFrom(reply, asked)); });
-  });
+  };
+  const auto call = [&pd = dependencies_.pd, request, done = std::move(done)] {
+    pd.Tso(request, done);
+  };
+  dependencies_.sender == nullptr ? call() : dependencies_.sender->Submit(Priority::kHigh, call);
 }
 
 // Returns the first timestamp of a reply. Returns nullopt if the reply has the wrong count, or

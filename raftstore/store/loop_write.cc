@@ -146,6 +146,7 @@ void Loop::Apply() {
   if (!applied.empty()) CollectGarbage();
   shared_.budget.Begin();
   for (Peer* const peer : peers_.touched()) peer->reads().Settle();
+  shared_.readers->EndRound();
   CompactLogs();
 }
 

@@ -122,6 +122,24 @@ TEST_CASE("a get leaves the loop only if its data is not in memory", "[store][re
   REQUIRE(cluster.StatisticsOf(leader).reads_handed_off == 1);
 }
 
+TEST_CASE("workers serve the gets of a round beyond the loop's part", "[store][readers]") {
+  TestCluster cluster({TestCluster::Region(1, "", "")}, {.loop_reads_max = 2});
+  cluster.MustPut("k", "v");
+  const bool is_cold = GENERATE(false, true);
+  is_cold ? RestartCold(cluster) : RestartWithReaders(cluster);
+  const StoreId leader = cluster.Leader();
+  if (!is_cold) REQUIRE(cluster.MustGet("k") == "v");
+  cluster.node(leader).holds_reads = true;
+  std::vector<ReplyPtr> replies(50);
+  for (ReplyPtr& reply : replies) reply = cluster.Get(leader, "k");
+  cluster.Settle();
+  int answered = 0;
+  for (const ReplyPtr& reply : replies) answered += reply->is_there() ? 1 : 0;
+  REQUIRE(answered == (is_cold ? 0 : 2));
+  Release(cluster, leader);
+  for (const ReplyPtr& reply : replies) REQUIRE(reply->get().found().value() == "v");
+}
+
 TEST_CASE("a write whose records are not in memory waits for a reader thread, and not the loop",
           "[store][readers]") {
   TestCluster cluster;

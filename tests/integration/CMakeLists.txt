@@ -132,6 +132,7 @@ add_library(nokv_stalled_disk MODULE programs/stalled_disk.cc)
 target_link_libraries(nokv_stalled_disk PRIVATE nokv_build_flags)
 nokv_cluster_test(cluster_history_test $<TARGET_FILE:nokv_stalled_disk>)
 nokv_cluster_test(cluster_txn_history_test $<TARGET_FILE:nokv_stalled_disk>)
+nokv_cluster_test(store_threads_test)
 nokv_cluster_test(cluster_failover_test $<TARGET_FILE:nokv_stalled_disk>)
 nokv_cluster_test(health_table_test WAITS $<TARGET_FILE:nokv_stalled_disk>)
 if(NOT NOKV_SANITIZE)  # Sanitizers need more address space than its limits leave.
@@ -144,6 +145,7 @@ endif()
 # The kinds asan-daemons and tsan-daemons run these.
 set_property(TEST backup_command_test cluster_api_test cluster_grpc_test cluster_regions_test cluster_test
   cluster_txn_test gateway_api_test pd_group_test redis_cluster_messages_test redis_cluster_test users_test
+  store_threads_test
   APPEND PROPERTY LABELS daemons)
 
 # The same tests with longer runs.

@@ -191,6 +191,9 @@ void ReadQueue::Serve(Waiter waiter, mvcc::MvccReader& reader,
   }
   ++shared_.statistics.reads;
   if (shared_.readers->MustTake(waiter.pending->command)) return HandOff(std::move(waiter), state);
+  if (shared_.readers->IsForWorker(waiter.pending->command)) {
+    return HandOff(std::move(waiter), state, Thread::kWorker);
+  }
   const MemoryReads memory(shared_.readers->LoopSources(shared_.now_nanos));
   absl::StatusOr<CommandResult> answer = Read(waiter.pending->command, reader);
   if (!answer.ok() && memory.has_missed()) return HandOff(std::move(waiter), state);
@@ -207,9 +210,9 @@ void ReadQueue::Serve(Waiter waiter, mvcc::MvccReader& reader,
   waiter.pending->Answer(std::move(answer));
 }
 
-// Passes the read to a reader thread, which answers the client. All checks were done: the current
+// Passes the read to another thread, which answers the client. All checks were done: the current
 // state contains every write that the read must see.
-void ReadQueue::HandOff(Waiter waiter, std::shared_ptr<const Snapshot>& state) {
+void ReadQueue::HandOff(Waiter waiter, std::shared_ptr<const Snapshot>& state, Thread to) {
   if (state == nullptr) state = shared_.db.NewSnapshot();
   const mvcc::ReadView view = ViewOf(waiter.pending->command);
   ReadJob job{.pending = std::move(waiter.pending),
@@ -223,6 +226,7 @@ void ReadQueue::HandOff(Waiter waiter, std::shared_ptr<const Snapshot>& state) {
   job.begun = empty_ranges_.Now();
   const absl::Status prepared = PrepareRead(shared_.locks, shared_.options, job);
   if (!prepared.ok()) return job.pending->Answer(prepared);
+  if (to == Thread::kWorker) return shared_.readers->AddToBatch(std::move(job));
   if (!shared_.readers->Submit(job)) return core_.RefuseBusy(*job.pending, "room for reads");
   ++shared_.statistics.reads_handed_off;
 }
@@ -236,10 +240,10 @@ void ReadQueue::TakeBack(ReadJob& job, absl::StatusOr<CommandResult> answer) {
   }
   if (!answer.ok()) return core_.RefuseBusy(*waiter.pending, "time");
   const std::string& key = LockIn(*answer)->key();
-  if (core_.latches.IsWanted(key)) {
-    blocked_.push_back(std::move(waiter));
-  } else if (!shared_.locks.Contains(mvcc::KeyPrefix(key))) {
+  if (!shared_.locks.Contains(mvcc::KeyPrefix(key)) && !core_.latches.IsWanted(key)) {
     ready_reads_.push_back(std::move(waiter));
+  } else if (MustWaitForWrite(*waiter.pending, *answer)) {
+    blocked_.push_back(std::move(waiter));
   } else {
     waiter.pending->Answer(std::move(answer));
   }

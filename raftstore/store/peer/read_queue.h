@@ -83,6 +83,8 @@ class ReadQueue {
   bool TakeTurn() { return std::exchange(had_turn_, false) || ready_reads_.empty(); }
 
  private:
+  enum class Thread : uint8_t { kReader, kWorker };
+
   struct Waiter {
     std::unique_ptr<Pending> pending;
     std::optional<CommandResult> answer = {};  // Set if the command is a write.
@@ -103,7 +105,7 @@ class ReadQueue {
   void AskRaft(std::vector<Waiter> waiters);
   void Dismiss(std::vector<Waiter>& waiters);
   void Serve(Waiter waiter, mvcc::MvccReader& reader, std::shared_ptr<const Snapshot>& state);
-  void HandOff(Waiter waiter, std::shared_ptr<const Snapshot>& state);
+  void HandOff(Waiter waiter, std::shared_ptr<const Snapshot>& state, Thread to = Thread::kReader);
   bool MustWaitForWrite(const Pending& read, const CommandResult& answer) const;
   absl::StatusOr<CommandResult> Read(const Command& command, mvcc::MvccReader& reader);
   mvcc::ReadView ViewOf(const Command& command);

@@ -10,6 +10,9 @@
 // reads them until one of these reads waits for the disk. After that, they are read here, until
 // none has waited for a second.
 //
+// The gets of a round beyond `loop_reads_max` go to workers in batches. Workers read only from
+// memory too, so these gets never queue behind reads that wait for the disk.
+//
 // Without an executor for readers, all reads run on the loop.
 //
 // Thread-safety: used only by the loop. Tasks on reader threads use no other state of the store,
@@ -68,6 +71,15 @@ class Readers : public std::enable_shared_from_this<Readers> {
   // doesn't change the job.
   bool Submit(ReadJob& job);
 
+  // Counts a read that the loop could serve. True if a worker should serve it instead.
+  bool IsForWorker(const Command& command);
+
+  // Adds the read to a worker's batch. The store's limit for commands bounds these reads.
+  void AddToBatch(ReadJob job);
+
+  // Call after the reads of each round.
+  void EndRound();
+
   // Loads into memory the records that are needed to evaluate a write. Then calls on_prefetched.
   void Prefetch(RegionId region, WriteId write, std::vector<std::string> keys);
 
@@ -95,13 +107,18 @@ class Readers : public std::enable_shared_from_this<Readers> {
   };
 
  private:
-  void Run(const std::shared_ptr<ReadJob>& job);
+  void SubmitBatch();
+  void RunBatch(std::vector<ReadJob>& jobs);
+  void Run(ReadJob& job);
+  absl::StatusOr<CommandResult> Read(const ReadJob& job, ReadFindings& findings);
+  void Finish(ReadJob& job, absl::StatusOr<CommandResult> answer, ReadFindings findings);
 
   uint64_t DiskFaults() const { return disk_faults_ == nullptr ? 0 : disk_faults_(); }
 
   void NoteColdValue();
 
   Executor* const executor_;
+  Executor* const workers_;
   DB& db_;
   Clock& clock_;
   const std::function<uint64_t()> disk_faults_;
@@ -113,6 +130,8 @@ class Readers : public std::enable_shared_from_this<Readers> {
   std::atomic<uint64_t> cold_until_nanos_ = 0;
   std::atomic<uint64_t> records_read_ = 0;
   VersionGapCache gaps_;
+  size_t round_reads_ = 0;
+  std::vector<ReadJob> batch_;
 };
 
 }  // namespace nokv::store

@@ -64,6 +64,13 @@ struct Dependencies {
   // end or be dropped before the database is closed.
   Executor* readers = nullptr;
 
+  // Runs batches of gets, which read only from memory. If null, `readers` runs them. These tasks
+  // must end before `readers` does.
+  Executor* workers = nullptr;
+
+  // Sends the requests for timestamps. If null, `loop` does. These tasks must end before `pd` does.
+  Executor* sender = nullptr;
+
   // Returns how many page faults of the calling thread had to wait for the disk. If empty, the loop
   // assumes that all values in the log are in memory.
   std::function<uint64_t()> disk_faults = {};

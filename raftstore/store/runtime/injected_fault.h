@@ -26,6 +26,9 @@ enum class Fault : uint8_t {
   kConfirmedByEarlierQuestion,  // A question that was sent before a read arrived confirms it.
   kLeaseWithoutPromise,         // A lease relies on a follower whose store keeps no leases.
 
+  // Reads outside the loop.
+  kWorkerReadsLaterState,  // A worker reads a newer state than the one whose locks it was given.
+
   // Outcomes of proposals.
   kProposalKnownByIndexOnly,  // Another leader's entry at the same index counts as the proposal.
   kUnknownIsRefused,          // A deposed leader refuses writes that may still be committed.

@@ -104,6 +104,9 @@ struct StoreOptions {
   uint32_t keys_max = 4'096;            // In one command, or in one page of a scan.
   uint64_t page_bytes_max = 1 << 20;    // One page of a scan.
 
+  // The loop serves so many gets in a round, and passes the others to Dependencies::workers.
+  size_t loop_reads_max = SIZE_MAX;
+
   // --- Reads on reader threads. Above these limits, reads are refused with ServerIsBusy.
   size_t reads_max = 4'096;
   uint64_t read_bytes_max = 256 << 20;  // Their expected responses, and their copies of locks.

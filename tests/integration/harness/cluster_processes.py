@@ -200,6 +200,8 @@ class BaseCluster(Group):
         return os.path.join(self.folder, name)
 
     def daemon(self, name: str, command: list[str]) -> Daemon:
+        if command[:2] == ["nokv", "serve"] and "NOKV_TEST_THREADS" in os.environ and "--threads" not in command:
+            command = [*command, "--threads", os.environ["NOKV_TEST_THREADS"]]
         return super().daemon(name, [os.path.join(self.programs, command[0]), *command[1:]])
 
     def daemons(self) -> list[Daemon]:

@@ -156,6 +156,8 @@ ClusterOptions DrawCluster(uint64_t seed) {
   options.store.store_heartbeat_interval = absl::Seconds(1);
   options.store.region_heartbeat_interval = absl::Seconds(1 + random.Uniform(10));
   options.store.compare_interval = absl::Seconds(1 + random.Uniform(10));
+  // Half of the seeds have workers, as with `--threads 8`. Simulated rounds have few reads.
+  if (seed / 3 % 2 == 1) options.store.loop_reads_max = random.OneIn(4) ? 1 : 0;
   return options;
 }
 

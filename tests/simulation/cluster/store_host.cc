@@ -74,7 +74,8 @@ struct StoreHost::Process : Machine::Process {
         copies(machine.world().calls, machine.world().services, machine.host()),
         kv(machine.world().calls, machine.world().services, machine.host()),
         readers(machine.world().queue, machine.host(),
-                {.delay_max = machine.world().disk_delay_max}) {}
+                {.delay_max = machine.world().disk_delay_max}),
+        workers(machine.world().queue, machine.host(), {}) {}
 
   AddressBook addresses;
   std::unique_ptr<transport::Network> view;
@@ -84,6 +85,7 @@ struct StoreHost::Process : Machine::Process {
   std::optional<store::Prober> prober = {};
   std::unique_ptr<DB> db = {};
   DiskExecutor readers;  // Its tasks must be destroyed before `db`.
+  DiskExecutor workers;  // These too. Its delays stand for the scheduler of threads.
   std::unique_ptr<store::Store> store = {};
   std::unique_ptr<transport::Transport> transport = {};
   std::unique_ptr<OldLocks> old_locks = {};
@@ -180,6 +182,8 @@ absl::Status StoreHost::Make(uint64_t cluster_id) {
       .pd = process.pd,
       .background = &process.readers,
       .readers = options_.has_readers ? &process.readers : nullptr,
+      .workers = &process.workers,
+      .sender = options_.store.loop_reads_max == SIZE_MAX ? nullptr : &process.workers,
       .send = [this](
                   StoreId to,
                   std::vector<transport::Envelope> envelopes) { Send(to, std::move(envelopes)); },
