@@ -44,6 +44,13 @@ absl::StatusOr<bool> HasValue(const Snapshot& snapshot, std::string_view key, Ti
   return version->write.expiry_ms == 0 || version->write.expiry_ms > at.millis();
 }
 
+absl::StatusOr<bool> WillExpire(const Snapshot& snapshot, std::string_view key, Timestamp at) {
+  uint64_t records = 0;
+  VersionWalk walk(snapshot, key, records);
+  ASSIGN_OR_RETURN(const std::optional<Version> version, walk.SkipToVersion(walk.Seek(at)));
+  return version.has_value() && version->write.expiry_ms > at.millis();
+}
+
 absl::StatusOr<PrewriteAnswer> EvaluatePrewrite(const Snapshot& snapshot,
                                                 const Prewrite& prewrite) {
   const TransactionName& transaction = prewrite.transaction;

@@ -42,4 +42,7 @@ absl::StatusOr<PrewriteAnswer> EvaluatePrewrite(const Snapshot& snapshot, const 
 // Whether the key has a value for a reader at `at`.
 absl::StatusOr<bool> HasValue(const Snapshot& snapshot, std::string_view key, Timestamp at);
 
+// Whether the key's value at `at` expires later.
+absl::StatusOr<bool> WillExpire(const Snapshot& snapshot, std::string_view key, Timestamp at);
+
 }  // namespace nokv::mvcc

@@ -58,12 +58,22 @@ absl::Status CheckOwnLocks(const Caller& caller, const Request& request) {
   return CheckWriteKeys(caller, request);
 }
 
+// Unlike a scan, a check of reads doesn't stop before the system's keys.
+template <typename Ranges>
+absl::Status CheckReadRanges(const Caller& caller, const Ranges& ranges) {
+  for (const kv::v1::KeyRange& range : ranges) {
+    RETURN_IF_ERROR(CheckRange(caller, range.start_key(), range.end_key()));
+    if (range.end_key().empty()) return NotForUsers(caller, kReadSystemKeys);
+  }
+  return absl::OkStatus();
+}
+
 // These mutations tell something about the key's value.
 bool RevealsValue(const kv::v1::Mutation& mutation) {
   const bool only_writes = mutation.kind() == kv::v1::MUTATION_KIND_PUT ||
                            mutation.kind() == kv::v1::MUTATION_KIND_DELETE ||
                            mutation.kind() == kv::v1::MUTATION_KIND_LOCK;
-  return !only_writes || mutation.must_be_absent();
+  return !only_writes || mutation.must_be_absent() || mutation.was_read();
 }
 
 absl::Status CheckRequest(const Caller& caller, const kv::v1::GetRequest& request) {
@@ -84,6 +94,11 @@ absl::Status CheckRequest(const Caller& caller, const kv::v1::PrewriteRequest& r
   for (const kv::v1::Mutation& mutation : request.mutations()) {
     RETURN_IF_ERROR(caller.CheckWrite(mutation.key()));
     if (RevealsValue(mutation)) RETURN_IF_ERROR(caller.CheckRead(mutation.key()));
+  }
+  for (const std::string& key : request.read_keys()) RETURN_IF_ERROR(caller.CheckRead(key));
+  RETURN_IF_ERROR(CheckReadRanges(caller, request.read_ranges()));
+  for (const kv::v1::VersionCheck& check : request.checks()) {
+    RETURN_IF_ERROR(caller.CheckRead(check.key()));
   }
   if (request.is_one_phase() && request.primary_key().empty()) return absl::OkStatus();
   return caller.CheckWrite(request.primary_key());
@@ -119,12 +134,8 @@ absl::Status CheckRequest(const Caller& caller, const kv::v1::TxnHeartBeatReques
   return caller.CheckWrite(request.primary_key());
 }
 
-// Unlike a scan, this command doesn't stop before the system's keys.
 absl::Status CheckRequest(const Caller& caller, const kv::v1::CheckReadsRequest& request) {
-  for (const kv::v1::KeyRange& range : request.ranges()) {
-    RETURN_IF_ERROR(CheckRange(caller, range.start_key(), range.end_key()));
-    if (range.end_key().empty()) return NotForUsers(caller, kReadSystemKeys);
-  }
+  RETURN_IF_ERROR(CheckReadRanges(caller, request.ranges()));
   return CheckReadKeys(caller, request);
 }
 

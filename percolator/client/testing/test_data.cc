@@ -1,5 +1,6 @@
 #include "percolator/client/testing/test_data.h"
 
+#include "percolator/client/testing/test_messages.h"
 #include "percolator/mvcc/check_reads.h"
 #include "percolator/mvcc/commit.h"
 #include "percolator/mvcc/heartbeat.h"
@@ -22,6 +23,10 @@ namespace {
 using errors::v1::KeyError;
 using mvcc::Timestamp;
 using mvcc::Unwrap;
+using test_messages::ConditionsOf;
+using test_messages::ErrorOf;
+using test_messages::MutationsOf;
+using test_messages::Refusal;
 
 template <typename Request>
 mvcc::TransactionName NameOf(const Request& request) {
@@ -46,92 +51,6 @@ mvcc::ReadView ViewOf(const Request& request, const TestData::Scene& scene) {
   view.ignored = SpanOf(request.ignored_start_ts());
   view.ignored_tags = SpanOf(request.ignored_tags());
   return view;
-}
-
-KeyError ErrorOf(const mvcc::Blocked& blocked) {
-  KeyError error;
-  error.set_key(blocked.key);
-  errors::v1::Locked& locked = *error.mutable_locked();
-  locked.set_primary_key(blocked.lock.primary);
-  locked.set_start_ts(blocked.lock.start.bits());
-  locked.set_ttl_ms(blocked.lock.ttl_ms);
-  locked.set_min_commit_ts(blocked.lock.min_commit.bits());
-  locked.set_txn_size(blocked.lock.txn_size);
-  locked.set_mutations_hash(blocked.lock.mutations_hash);
-  locked.set_tag(mvcc::TagOf(blocked.lock));
-  return error;
-}
-
-KeyError ErrorOf(const mvcc::Conflict& conflict) {
-  KeyError error;
-  error.set_key(conflict.key);
-  error.mutable_write_conflict()->set_conflict_start_ts(conflict.start.bits());
-  error.mutable_write_conflict()->set_conflict_commit_ts(conflict.commit.bits());
-  return error;
-}
-
-KeyError ErrorOf(const mvcc::Exists& exists) {
-  KeyError error;
-  error.set_key(exists.key);
-  error.mutable_already_exists();
-  return error;
-}
-
-KeyError ErrorOf(const mvcc::OtherMutations& other) {
-  KeyError error;
-  error.set_key(other.key);
-  error.mutable_other_mutations();
-  return error;
-}
-
-KeyError ErrorOf(const mvcc::RolledBack&) {
-  KeyError error;
-  error.mutable_rolled_back();
-  return error;
-}
-
-KeyError ErrorOf(const mvcc::NoLock& missing) {
-  KeyError error;
-  error.set_key(missing.key);
-  error.mutable_lock_not_found()->set_is_rolled_back(missing.is_rolled_back);
-  return error;
-}
-
-// The response to a prewrite that failed, in one phase or two.
-template <typename Answer>
-kv::v1::PrewriteResponse Refusal(const Answer& answer) {
-  kv::v1::PrewriteResponse response;
-  std::visit(
-      [&](const auto& obstacle) {
-        if constexpr (requires { ErrorOf(obstacle); }) {
-          *response.mutable_key_errors()->add_errors() = ErrorOf(obstacle);
-        }
-      },
-      answer);
-  REQUIRE(response.has_key_errors());
-  return response;
-}
-
-std::vector<mvcc::Mutation> MutationsOf(const kv::v1::PrewriteRequest& request) {
-  std::vector<mvcc::Mutation> mutations;
-  for (const kv::v1::Mutation& mutation : request.mutations()) {
-    mvcc::Mutation read{.key = mutation.key(),
-                        .value = mutation.value(),
-                        .expiry_ms = mutation.expiry_ms(),
-                        .header = mutation.add_header(),
-                        .delta = mutation.delta(),
-                        .must_be_absent = mutation.must_be_absent()};
-    if (mutation.kind() == kv::v1::MUTATION_KIND_DELETE) read.kind = mvcc::MutationKind::kDelete;
-    if (mutation.kind() == kv::v1::MUTATION_KIND_ADD) read.kind = mvcc::MutationKind::kAdd;
-    if (mutation.kind() == kv::v1::MUTATION_KIND_LOCK) read.kind = mvcc::MutationKind::kLock;
-    if (mutation.kind() == kv::v1::MUTATION_KIND_CHECK_ABSENT) {
-      read.kind = mvcc::MutationKind::kLock;
-      read.must_be_absent = true;
-    }
-    mutations.push_back(read);
-  }
-  REQUIRE_OK(mvcc::CheckMutations(mutations, mvcc::KeyOwner::kSystem));
-  return mutations;
 }
 
 void Fill(std::string key, mvcc::Found found, kv::v1::KeyValue* pair) {
@@ -194,7 +113,8 @@ kv::v1::CommandResult TestData::Serve(const kv::v1::Command& command, const Scen
       *result.mutable_scan() = Scan(command.scan(), scene);
       break;
     case Command::kPrewrite:
-      *result.mutable_prewrite() = command.prewrite().is_one_phase()
+      *result.mutable_prewrite() = command.prewrite().is_one_phase() ||
+                                           (!is_old && ConditionsOf(command.prewrite()).size() > 0)
                                        ? OnePhase(command.prewrite(), scene)
                                        : Prewrite(command.prewrite());
       break;
@@ -243,12 +163,22 @@ kv::v1::PrewriteResponse TestData::Prewrite(const kv::v1::PrewriteRequest& reque
                                 .min_commit = Timestamp(request.min_commit_ts()),
                                 .txn_size = static_cast<uint32_t>(request.txn_size()),
                                 .mutations = MutationsOf(request)};
-  REQUIRE(request.mutations_hash() != 0);
-  const mvcc::PrewriteAnswer answer = Unwrap(mvcc::EvaluatePrewrite(store, prewrite));
   kv::v1::PrewriteResponse response;
+  if (request.mutations_hash() == 0) {
+    REQUIRE(request.checks_size() > 0);
+    response.mutable_region_error()->set_message("mutations_hash is 0");
+    return response;
+  }
+  const mvcc::PrewriteAnswer answer = Unwrap(mvcc::EvaluatePrewrite(store, prewrite));
   if (const auto* done = std::get_if<mvcc::Prewritten>(&answer)) {
     store.Apply(done->changes);
     response.mutable_done()->set_min_commit_ts(done->min_commit.bits());
+    const auto expires = [&](const kv::v1::Mutation& each) {
+      return each.was_read() &&
+             Unwrap(mvcc::WillExpire(store, each.key(), prewrite.transaction.start));
+    };
+    response.mutable_done()->set_covers_reads(
+        !is_old && std::none_of(request.mutations().begin(), request.mutations().end(), expires));
   } else if (const auto* committed = std::get_if<mvcc::Committed>(&answer)) {
     response.mutable_done()->set_one_phase_commit_ts(committed->commit.bits());
   } else {
@@ -278,6 +208,15 @@ kv::v1::PrewriteResponse TestData::OnePhase(const kv::v1::PrewriteRequest& reque
   const auto* clear = std::get_if<mvcc::NoConflict>(&answer);
   if (clear == nullptr) return Refusal(answer);
   const Timestamp commit(scene.timestamp());
+  if (commit <= write.start) {
+    response.mutable_key_errors()->add_errors()->mutable_commit_ts_too_small()->set_commit_ts(
+        commit.bits());
+    return response;
+  }
+  const mvcc::ConditionsAnswer checked =
+      Unwrap(mvcc::CheckConditions(store, ConditionsOf(request), write.start, commit));
+  if (std::holds_alternative<mvcc::Undecided>(checked)) return Prewrite(request);
+  if (std::holds_alternative<mvcc::Conflict>(checked)) return Refusal(checked);
   const mvcc::WriteAnswer written = Unwrap(mvcc::WriteOnePhase(write, *clear, commit));
   if (const auto* cannot = std::get_if<mvcc::CannotAdd>(&written)) {
     KeyError& error = *response.mutable_key_errors()->add_errors();

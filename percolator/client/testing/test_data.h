@@ -46,6 +46,7 @@ class TestData {
   kv::v1::CommandResult Serve(const kv::v1::Command& command, const Scene& scene);
 
   mvcc::TestStore store;
+  bool is_old = false;  // Like an older store, it knows no conditions and no unconfirmed reads.
 
  private:
   kv::v1::PrewriteResponse Prewrite(const kv::v1::PrewriteRequest& request);

@@ -2,6 +2,7 @@
 
 #include "raftstore/store/requests/forgotten.h"
 #include "raftstore/store/requests/txn_commands.h"
+#include "raftstore/store/requests/write_conditions.h"
 #include "raftstore/store/runtime/injected_fault.h"
 
 #include <algorithm>
@@ -16,6 +17,9 @@ constexpr size_t kNoticedEntryBytes = 64 << 10;
 }  // namespace
 
 void WritePipeline::Add(std::unique_ptr<Pending> pending) {
+  if (pending->command.has_prewrite()) {
+    ChoosePhases(*pending->command.mutable_prewrite(), core_.region);
+  }
   const Command& command = pending->command;
   if (command.has_take_turn() || command.has_end_turns()) return AddTurnCommand(std::move(pending));
   IsTxnCommand(command) ? AddTxnCommand(std::move(pending)) : AddOnePhase(std::move(pending));
@@ -129,6 +133,7 @@ void WritePipeline::Evaluate(WriteId id, Write& write) {
         command.prewrite().start_ts(), core_.region.gc_limit_ts));
     return Finish(id);
   }
+  if (write.state == WriteState::kChecking) return CheckConditions(id, write);
   IsTxnCommand(write.pending->command) ? EvaluateTxn(id, write) : EvaluateOnePhase(id, write);
 }
 
@@ -197,8 +202,15 @@ void WritePipeline::Stamp(WriteId id, const absl::StatusOr<mvcc::Timestamp>& com
     return Refuse(id, std::move(error));
   }
   write.commit = *commit;
-  write.state = WriteState::kStamped;
   core_.latches.SetCommit(id, *commit);
+  WakeChecks();
+  write.conditions = ConditionsOf(write.pending->command.prewrite());
+  if (write.conditions.size() > 0) {
+    write.state = WriteState::kChecking;
+    write.stamped = core_.latches.Now();
+    return runnable_.push_back(id);
+  }
+  write.state = WriteState::kStamped;
   stamped_.push_back(id);
 }
 
@@ -346,6 +358,7 @@ void WritePipeline::AnswerNothingWritten(WriteId id, CommandResult answer) {
 void WritePipeline::Finish(WriteId id) {
   writes_.erase(id);
   reads_.NoteReleased();
+  WakeChecks();
   std::vector<WriteId> woken;
   core_.latches.Release(id, woken);
   for (const WriteId next : woken) {

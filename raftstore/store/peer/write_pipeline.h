@@ -1,6 +1,6 @@
 // The write commands of one region, from their arrival at the leader until they are answered.
 //
-//   latches ─► evaluated ─► timestamp ─► proposed ─► applied ─► answered
+//   latches ─► evaluated ─► timestamp ─► [conditions] ─► proposed ─► applied ─► answered
 //                 └─ nothing to write ─► joins the read queue, with its answer
 //
 // Invariants:
@@ -13,6 +13,7 @@
 #pragma once
 
 #include "engine/base/memory_reads.h"
+#include "percolator/mvcc/conditions.h"
 #include "percolator/mvcc/one_phase.h"
 #include "raftstore/command/command.h"
 #include "raftstore/store/peer/lock_waiters.h"
@@ -84,7 +85,14 @@ class WritePipeline {
   bool TakeTurn() { return std::exchange(had_turn_, false) || !has_work(); }
 
  private:
-  enum class WriteState : uint8_t { kLatching, kRunnable, kAwaitingTimestamp, kStamped, kProposed };
+  enum class WriteState : uint8_t {
+    kLatching,
+    kRunnable,
+    kAwaitingTimestamp,
+    kChecking,
+    kStamped,
+    kProposed
+  };
 
   struct Write {
     std::unique_ptr<Pending> pending;
@@ -96,6 +104,8 @@ class WritePipeline {
     raft::Term term = 0;         // The term in which it was evaluated.
     mvcc::NoConflict clear = {};
     mvcc::Timestamp commit = {};
+    mvcc::Conditions conditions = {};  // Only in the state kChecking. They point into the command.
+    Moment stamped = 0;
     std::vector<int64_t> sums = {};
     // The result of the evaluation of a transaction command. Not used for one-phase writes.
     std::vector<mvcc::Change> changes = {};
@@ -128,6 +138,10 @@ class WritePipeline {
   void Finish(WriteId id);
   void ForgetBody(Write& write);
 
+  // write_pipeline_conditions.cc
+  void CheckConditions(WriteId id, Write& write);
+  void WakeChecks();
+
   // write_pipeline_txns.cc
   void AddTxnCommand(std::unique_ptr<Pending> pending);
   void AddPermitted();
@@ -143,7 +157,8 @@ class WritePipeline {
 
   std::unordered_map<WriteId, Write> writes_;
   std::deque<WriteId> runnable_;  // Writes that hold their latches and wait for their evaluation.
-  std::vector<WriteId> stamped_;  // Writes that have a timestamp and wait to be proposed.
+  std::vector<WriteId> waiting_checks_;  // They wait until another write is stamped or ends.
+  std::vector<WriteId> stamped_;         // Writes that have a timestamp and wait to be proposed.
   Proposals proposals_;
   LockWaiters lock_waiters_{core_};
   Turns turns_;

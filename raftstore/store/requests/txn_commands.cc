@@ -135,6 +135,17 @@ kv::v1::PrewriteDone DoneAt(Timestamp min_commit, Timestamp committed = {}) {
   return done;
 }
 
+absl::StatusOr<bool> CoversReads(const kv::v1::PrewriteRequest& request,
+                                 const mvcc::Snapshot& snapshot) {
+  for (const kv::v1::Mutation& mutation : request.mutations()) {
+    if (!mutation.was_read()) continue;
+    ASSIGN_OR_RETURN(const bool expires,
+                     mvcc::WillExpire(snapshot, mutation.key(), Timestamp(request.start_ts())));
+    if (expires) return false;
+  }
+  return true;
+}
+
 absl::StatusOr<Evaluated> Prewrite(const Command& command, const mvcc::Snapshot& snapshot) {
   const kv::v1::PrewriteRequest& request = command.prewrite();
   mvcc::Prewrite prewrite{.transaction = NameOf(request),
@@ -155,6 +166,8 @@ absl::StatusOr<Evaluated> Prewrite(const Command& command, const mvcc::Snapshot&
   if (auto* done = std::get_if<mvcc::Prewritten>(&answer)) {
     evaluated.changes = std::move(done->changes);
     *response.mutable_done() = DoneAt(done->min_commit);
+    ASSIGN_OR_RETURN(const bool covers_reads, CoversReads(request, snapshot));
+    response.mutable_done()->set_covers_reads(covers_reads);
   } else if (const auto* committed = std::get_if<mvcc::Committed>(&answer)) {
     *response.mutable_done() = DoneAt(committed->commit, committed->commit);
   } else {

@@ -65,6 +65,10 @@ enum class Fault : uint8_t {
   kReadIgnoresLatches,  // A snapshot read ignores a write that may commit below its timestamp.
   kWritesShareKeys,     // Two writes of a key are evaluated at the same time.
 
+  // Conditions of one-phase writes.
+  kCheckIgnoresLatches,  // A check ignores a write in progress that commits below it.
+  kCheckAtStart,         // Versions and their expiry are checked at the start timestamp.
+
   // Durability.
   kSendBeforeSync,  // Votes and acknowledgements are sent before they are durable.
 
