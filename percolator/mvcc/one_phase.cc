@@ -1,6 +1,7 @@
 #include "percolator/mvcc/one_phase.h"
 
 #include "engine/base/check.h"
+#include "percolator/mvcc/injected_fault.h"
 #include "percolator/mvcc/prewrite.h"
 
 #include <algorithm>
@@ -99,7 +100,8 @@ absl::Status CheckRequest(const OnePhase& write, KeyOwner owner) {
   return CheckMutations(write.mutations, owner);
 }
 
-absl::StatusOr<OnePhaseAnswer> CheckOnePhase(const Snapshot& snapshot, const OnePhase& write) {
+absl::StatusOr<OnePhaseAnswer> CheckOnePhase(const Snapshot& snapshot, const OnePhase& write,
+                                             const BlindLookBack& look_back) {
   NOKV_CHECK(write.start.is_issued() && !write.mutations.empty());
   const TransactionName transaction{.start = write.start, .mutations_hash = write.mutations_hash};
   const Since since = write.is_blind ? Since::kAnything : Since::kConflicts;
@@ -111,8 +113,13 @@ absl::StatusOr<OnePhaseAnswer> CheckOnePhase(const Snapshot& snapshot, const One
     const std::string_view key = mutation.key;
     // Look for the transaction's own record before any lock, so that a retry gets its outcome even
     // if another transaction has locked the key.
-    ASSIGN_OR_RETURN(const KeyPast past, LookBack(snapshot, key, write.start, since, records));
-    if (past.own_commit.has_value()) {
+    ASSIGN_OR_RETURN(const KeyPast past,
+                     write.is_blind&& look_back
+                         ? look_back(key, records)
+                         : LookBack(snapshot, key, write.start, since, records));
+    const bool adds_again =
+        Injected(Fault::kAdditionAppliedTwice) && mutation.kind == MutationKind::kAdd;
+    if (past.own_commit.has_value() && !adds_again) {
       if (is_undecided || !past.IsCommitOf(transaction, key == write.primary)) {
         return OtherMutations{std::string(key)};
       }

@@ -24,6 +24,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -70,11 +71,16 @@ struct NoConflict {
 using OnePhaseAnswer =
     std::variant<NoConflict, Blocked, Conflict, Committed, RolledBack, Exists, OtherMutations>;
 
+// Does the job of LookBack() for a key of a blind write.
+using BlindLookBack =
+    std::function<absl::StatusOr<KeyPast>(std::string_view key, uint64_t& records)>;
+
 // Checks a write that has passed CheckRequest(). The first key whose answer is not NoConflict
 // decides, and then nothing is written. InvalidArgument if another write with this start has
 // committed and did not add to the same keys. FailedPrecondition if too many records were committed
 // after the start to search them all: then it is unknown whether the transaction has committed.
-absl::StatusOr<OnePhaseAnswer> CheckOnePhase(const Snapshot& snapshot, const OnePhase& write);
+absl::StatusOr<OnePhaseAnswer> CheckOnePhase(const Snapshot& snapshot, const OnePhase& write,
+                                             const BlindLookBack& look_back = {});
 
 struct Written {
   std::vector<Change> changes;

@@ -13,7 +13,7 @@ set(sources
     peer/proposals.cc peer/read_queue.cc peer/readiness.cc
     peer/region_load.cc peer/witnesses.cc peer/write_pipeline.cc peer/write_pipeline_txns.cc
     probe/probe_server.cc probe/prober.cc
-    peer/write_pipeline_conditions.cc requests/write_conditions.cc
+    peer/write_pipeline_conditions.cc requests/commit_index.cc requests/write_conditions.cc
     repair/damage_repair.cc repair/row_patch.cc
     replicas/catch_up_watch.cc replicas/redundancy_wait.cc
     replicas/incoming_copies.cc replicas/invitations.cc replicas/ownerless_rows.cc

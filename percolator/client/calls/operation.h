@@ -70,6 +70,7 @@ void StartBatchGet(Core& core, BatchGetRequest request,
 void StartScan(Core& core, ScanRequest request, Done<ScanPage> done);
 void StartWrite(Core& core, WriteRequest request, Done<WriteOutcome> done);
 void StartAdd(Core& core, AddRequest request, Done<AddOutcome> done);
+void StartGetWriteIds(Core& core, uint32_t count, absl::Duration timeout, Done<WriteIds> done);
 // `check` is the result of Prepare() for `request`.
 void StartCommit(Core& core, const absl::Status& check, CommitRequest request,
                  uint64_t mutations_hash, Done<CommitOutcome> done);

@@ -38,6 +38,10 @@ void Client::Write(WriteRequest request, Done<WriteOutcome> done) {
   gate_->EnterFromUser([&] { StartWrite(*core_, std::move(request), std::move(done)); });
 }
 
+void Client::GetWriteIds(uint32_t count, absl::Duration timeout, Done<WriteIds> done) {
+  gate_->EnterFromUser([&] { StartGetWriteIds(*core_, count, timeout, std::move(done)); });
+}
+
 void Client::Add(AddRequest request, Done<AddOutcome> done) {
   gate_->EnterFromUser([&] { StartAdd(*core_, std::move(request), std::move(done)); });
 }

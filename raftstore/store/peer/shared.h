@@ -6,6 +6,7 @@
 #include "engine/base/cluster_version.h"
 #include "pd/client/pd_clock.h"
 #include "raftstore/store/peer/report.h"
+#include "raftstore/store/requests/commit_index.h"
 #include "raftstore/store/requests/key_traffic.h"
 #include "raftstore/store/requests/latches.h"
 #include "raftstore/store/requests/read_index_batcher.h"
@@ -91,6 +92,7 @@ struct Shared {
   uint64_t peers = 0;              // Number of peers on this store.
   uint64_t uncommitted_bytes = 0;  // Entries of all peers that are not yet committed.
   uint64_t empty_range_bytes = 0;  // Memory for the EmptyRanges of all peers.
+  CommitIndex commit_index = CommitIndex();
 
   uint64_t split_bytes = 0;  // PD splits regions above this size. 0 if it splits none.
 

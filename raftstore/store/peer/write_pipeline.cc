@@ -125,7 +125,7 @@ void WritePipeline::Evaluate(WriteId id, Write& write) {
   const Command& command = write.pending->command;
   if (std::optional<KeyError> forgotten = RefuseForgotten(command, core_.region)) {
     // The client can't repeat a blind write with a newer snapshot, so report an unknown outcome.
-    if (!command.prewrite().is_blind()) {
+    if (!command.prewrite().is_blind() || command.prewrite().reports_forgotten()) {
       return AnswerNothingWritten(id, RefuseKey(command, *std::move(forgotten)));
     }
     write.pending->Answer(FailedPreconditionError(
@@ -156,6 +156,10 @@ void WritePipeline::Resume(WriteId id) {
 void WritePipeline::EvaluateOnePhase(WriteId id, Write& write) {
   const Command& command = write.pending->command;
   if (write.request.is_blind && IsTooOld(write.request.start)) {
+    if (command.prewrite().reports_forgotten()) {
+      const uint64_t limit_ts = write.request.start.bits() + 1;
+      return AnswerNothingWritten(id, RefuseKey(command, *RefuseBelow(command, limit_ts)));
+    }
     write.pending->Answer(FailedPreconditionError(
         "region {}: the write's start timestamp {} is more than {} s behind {}, the newest one",
         core_.region.id, write.request.start.bits(),
@@ -163,8 +167,10 @@ void WritePipeline::EvaluateOnePhase(WriteId id, Write& write) {
     return Finish(id);
   }
   const MemoryReads memory(SourcesFor(write));
-  absl::StatusOr<mvcc::OnePhaseAnswer> answer =
-      mvcc::CheckOnePhase(shared_.snapshot, write.request);
+  absl::StatusOr<mvcc::OnePhaseAnswer> answer = mvcc::CheckOnePhase(
+      shared_.snapshot, write.request, [&](std::string_view key, uint64_t& records) {
+        return shared_.commit_index.LookBack(shared_.snapshot, key, write.request.start, records);
+      });
   if (!answer.ok() && memory.has_missed()) return Prefetch(id, write);
   if (absl::IsInvalidArgument(answer.status())) {
     return Refuse(id, NotServed(StdView(answer.status().message())));
