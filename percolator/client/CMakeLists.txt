@@ -8,7 +8,7 @@ nokv_library(client
     operations/client.cc operations/commit_call.cc operations/commit_decision.cc
     operations/get_status.cc operations/inspect.cc operations/lock_settler.cc
     operations/old_locks.cc
-    operations/prewrite_reads.cc
+    operations/prewrite_reads.cc operations/write_if.cc
     operations/prepare_commit.cc operations/read_check.cc operations/reads.cc operations/scan.cc
     operations/turns.cc operations/writes.cc
     routing/commands.cc routing/gc_hold.cc routing/kv_network.cc routing/reactions.cc

@@ -327,7 +327,7 @@ TEST_CASE("blind writes of one caller share their calls to PD", "[client]") {
 TEST_CASE("while PD is away reads go on, and writes wait for it", "[client]") {
   Fixture f;
   f.Put("k", "v");
-  f.world.time.RunFor(absl::Milliseconds(30));  // All prefetched start timestamps are too old now.
+  f.world.time.RunFor(absl::Seconds(16));  // All prefetched start timestamps are too old now.
   SECTION("it refuses") { f.world.is_pd_down = true; }
   SECTION("it is silent") { f.world.is_pd_silent = true; }
   REQUIRE(f.Get("k") == "v");

@@ -247,10 +247,17 @@ TEST_CASE("a write that follows another needs no question to PD first", "[client
 TEST_CASE("the name of a write is young", "[client]") {
   Fixture f;
   f.Put("k", "1");
-  f.world.time.RunFor(absl::Milliseconds(30));
-  const uint64_t now = f.world.last_timestamp += 1000;
+  f.world.time.RunFor(absl::Seconds(16));
+  uint64_t now = f.world.last_timestamp += 1000;
   f.Put("k", "2");
   REQUIRE(f.world.data.Versions("k").at(1).start > now);
+
+  // After a shorter pause, only the first write has an old start. It doesn't wait for PD.
+  f.world.time.RunFor(absl::Seconds(10));
+  now = f.world.last_timestamp += 1000;
+  REQUIRE(f.world.RoundTrips([&] { f.Put("k", "3"); }) == 1);
+  f.Put("k", "4");
+  REQUIRE(f.world.data.Versions("k").at(3).start > now);
 
   f.world.time.RunFor(absl::Seconds(1));
   const int calls_before = f.world.tso_calls;

@@ -77,7 +77,8 @@ bool RevealsValue(const kv::v1::Mutation& mutation) {
 }
 
 absl::Status CheckRequest(const Caller& caller, const kv::v1::GetRequest& request) {
-  if (request.read_ts() == kProbeTs) return CheckAnyUse(caller, request.key());
+  const bool is_probe = request.read_ts() == kProbeTs && !request.has_unconfirmed_guard();
+  if (is_probe) return CheckAnyUse(caller, request.key());
   return caller.CheckRead(request.key());
 }
 
@@ -155,6 +156,10 @@ template <typename Request>
 absl::Status CheckWithContext(const Caller& caller, const Request& request) {
   if (request.context().may_use_system_keys()) return NotForUsers(caller, "use the system's keys");
   if (request.context().restore_id() != 0) return NotForUsers(caller, "take part in a restore");
+  if constexpr (requires { request.unconfirmed_guard(); }) {
+    const std::string& guard = request.unconfirmed_guard().key();
+    if (!guard.empty()) RETURN_IF_ERROR(caller.CheckRead(guard));
+  }
   return CheckRequest(caller, request);
 }
 

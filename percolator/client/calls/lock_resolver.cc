@@ -23,6 +23,10 @@ absl::StatusOr<Wait> WaitAfter(const absl::Status& failure) {
 
 void LockResolver::Pass(const errors::v1::KeyError& error, ReadPoint& read, uint64_t deadline_nanos,
                         Next next) {
+  if (read.guard) {
+    return next(FailedPreconditionError("key {} is locked; read it at a timestamp",
+                                        mvcc::ShowKey(error.key())));
+  }
   if (read.at == mvcc::Timestamp::Max()) {
     // Read at `now` - 1, which includes everything that was committed before the read began. The
     // lock's transaction can then commit at `now`, which no other transaction uses.

@@ -13,11 +13,13 @@
 #include "percolator/client/backoff.h"
 #include "percolator/client/calls/lock_cleaner.h"
 #include "percolator/client/calls/status_source.h"
+#include "percolator/client/commit.h"
 #include "percolator/mvcc/timestamp.h"
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <vector>
 
 namespace nokv::client {
@@ -35,9 +37,20 @@ struct ReadPoint {
   mvcc::Timestamp at = {};
   bool is_of_many_keys = false;
   std::vector<Ignored> ignored = {};
+  std::optional<VersionCheck> guard = {};  // Set for an unconfirmed read. Then `at` is ignored.
+
+  template <typename Request>
+  static std::optional<VersionCheck> GuardOf(const Request& request) {
+    return request.is_unconfirmed ? std::optional(request.guard) : std::nullopt;
+  }
 
   template <typename Request>
   void Fill(Request& request) const {
+    if (guard) {
+      request.mutable_unconfirmed_guard()->set_key(guard->key);
+      request.mutable_unconfirmed_guard()->set_version(guard->version.bits());
+      return;
+    }
     request.set_read_ts(at.bits());
     FillIgnored(request);
   }

@@ -69,6 +69,7 @@ void StartBatchGet(Core& core, BatchGetRequest request,
                    Done<std::vector<std::optional<Value>>> done);
 void StartScan(Core& core, ScanRequest request, Done<ScanPage> done);
 void StartWrite(Core& core, WriteRequest request, Done<WriteOutcome> done);
+void StartWriteIf(Core& core, WriteIfRequest request, Done<WriteOutcome> done);
 void StartAdd(Core& core, AddRequest request, Done<AddOutcome> done);
 void StartGetWriteIds(Core& core, uint32_t count, absl::Duration timeout, Done<WriteIds> done);
 // `check` is the result of Prepare() for `request`.

@@ -42,6 +42,10 @@ void Client::GetWriteIds(uint32_t count, absl::Duration timeout, Done<WriteIds> 
   gate_->EnterFromUser([&] { StartGetWriteIds(*core_, count, timeout, std::move(done)); });
 }
 
+void Client::WriteIf(WriteIfRequest request, Done<WriteOutcome> done) {
+  gate_->EnterFromUser([&] { StartWriteIf(*core_, std::move(request), std::move(done)); });
+}
+
 void Client::Add(AddRequest request, Done<AddOutcome> done) {
   gate_->EnterFromUser([&] { StartAdd(*core_, std::move(request), std::move(done)); });
 }

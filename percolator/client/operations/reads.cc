@@ -47,7 +47,7 @@ class GetCall final : public RegionCall {
   GetCall(Core& core, Goal goal, const GetRequest& request, Done<std::optional<Value>> done)
       : RegionCall(core, std::move(goal)),
         bytes_max_(request.bytes_max),
-        point_{.at = request.at},
+        point_{.at = request.at, .guard = ReadPoint::GuardOf(request)},
         done_(std::move(done)) {}
 
   void Build(const meta::v1::Region&, kv::v1::Command* command) override {
@@ -123,7 +123,7 @@ class BatchGetCall final : public PartedCall {
                           .parts_max = kBatchPartsMax}),
         keys_(std::move(keys)),
         bytes_max_(request.bytes_max),
-        point_{.at = request.at, .is_of_many_keys = true},
+        point_{.at = request.at, .is_of_many_keys = true, .guard = ReadPoint::GuardOf(request)},
         values_(keys_.sorted.size()),
         done_(std::move(done)) {}
 
@@ -171,7 +171,7 @@ class BatchGetCall final : public PartedCall {
   // InvalidArgument can mean that the response was too large, so the part is split into halves. Any
   // other failure fails the batch.
   void Fail(const Part& part, const absl::Status& status) override {
-    if (absl::IsInvalidArgument(status) && part.end() - part.begin() > 1) {
+    if (absl::IsInvalidArgument(status) && !point_.guard && part.end() - part.begin() > 1) {
       const size_t middle = part.begin() + (part.end() - part.begin()) / 2;
       Add(part.begin(), middle);
       Add(middle, part.end());
@@ -218,7 +218,7 @@ BatchGetCall::Keys::Keys(std::vector<std::string> asked) : places(asked.size()) 
 }
 
 absl::Status CheckBatch(const Core& core, const BatchGetRequest& request) {
-  if (!request.at.is_issued()) {
+  if (!request.at.is_issued() && !request.is_unconfirmed) {
     return InvalidArgumentError(
         "{} is not a timestamp to read at; use the start timestamp of a transaction",
         request.at.bits());
@@ -234,7 +234,7 @@ absl::Status CheckBatch(const Core& core, const BatchGetRequest& request) {
 }
 
 absl::Status CheckGet(const Core& core, const GetRequest& request) {
-  if (request.at == mvcc::Timestamp()) {
+  if (request.at == mvcc::Timestamp() && !request.is_unconfirmed) {
     return InvalidArgumentError(
         "0 is not a timestamp to read at; use a timestamp from PD, or Timestamp::Max() for the "
         "newest version");
@@ -250,7 +250,7 @@ void StartGet(Core& core, GetRequest request, Done<std::optional<Value>> done) {
   if (request.at == mvcc::Timestamp::Max()) {
     return GetCall::Start(core, std::move(request), deadline_nanos, std::move(done));
   }
-  const mvcc::Timestamp at = request.at;
+  const mvcc::Timestamp at = request.is_unconfirmed ? mvcc::Timestamp() : request.at;
   StartAt(core, at, deadline_nanos, std::move(done),
           [&core, request = std::move(request), deadline_nanos](auto then) mutable {
             GetCall::Start(core, std::move(request), deadline_nanos, std::move(then));
@@ -265,7 +265,7 @@ void StartBatchGet(Core& core, BatchGetRequest request,
                                                   std::vector<std::optional<Value>>());
   }
   const uint64_t deadline_nanos = core.environment.DeadlineAfter(request.timeout);
-  const mvcc::Timestamp at = request.at;
+  const mvcc::Timestamp at = request.is_unconfirmed ? mvcc::Timestamp() : request.at;
   StartAt(core, at, deadline_nanos, std::move(done),
           [&core, request = std::move(request), deadline_nanos](auto then) mutable {
             BatchGetCall::Start(core, std::move(request), deadline_nanos, std::move(then));

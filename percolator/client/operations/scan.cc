@@ -45,7 +45,7 @@ class PageScan final : public std::enable_shared_from_this<PageScan> {
   PageScan(Core& core, ScanRequest request)
       : core_(core),
         request_(std::move(request)),
-        point_{.at = request_.at, .is_of_many_keys = true},
+        point_{.at = request_.at, .is_of_many_keys = true, .guard = ReadPoint::GuardOf(request_)},
         deadline_nanos_(core.environment.DeadlineAfter(request_.timeout)),
         page_end_nanos_(core.environment.DeadlineAfter(request_.page_time)) {}
 
@@ -255,7 +255,7 @@ void PageScan::Finish(absl::StatusOr<ScanPage> page) {
 }
 
 absl::Status CheckScan(const ScanRequest& request) {
-  if (!request.at.is_issued()) {
+  if (!request.at.is_issued() && !request.is_unconfirmed) {
     return InvalidArgumentError(
         "{} is not a timestamp to read at; use the start timestamp of a transaction",
         request.at.bits());
@@ -284,7 +284,7 @@ void StartScan(Core& core, ScanRequest request, Done<ScanPage> done) {
   if (!request.end.empty() && request.start >= request.end) {
     return End<ScanPage>(core, std::move(done), ScanPage());
   }
-  const mvcc::Timestamp at = request.at;
+  const mvcc::Timestamp at = request.is_unconfirmed ? mvcc::Timestamp() : request.at;
   const auto scan = std::make_shared<PageScan>(core, std::move(request));
   StartAt(core, at, scan->deadline_nanos(), std::move(done),
           [scan](Done<ScanPage> then) { scan->Start(std::move(then)); });

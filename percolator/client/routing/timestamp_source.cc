@@ -14,8 +14,11 @@ static_assert(mvcc::Timestamp::kCounterBits == pd::kCounterBits);
 constexpr size_t kSparesMax = 4096;
 
 // A write with an old start is slow, because the store searches all versions of the key above the
-// start.
-constexpr absl::Duration kSpareAgeMax = absl::Milliseconds(20);
+// start. So each write replaces the spares that are no longer fresh, in the background.
+constexpr absl::Duration kFreshSpareAge = absl::Milliseconds(20);
+
+// Older stores search 65,536 versions at most. No key gets so many in this time.
+constexpr absl::Duration kSpareAgeMax = absl::Seconds(15);
 
 }  // namespace
 
@@ -42,6 +45,9 @@ void TimestampSource::GetPrefetched(uint64_t deadline_nanos, WaiterDone done) {
   while (!spares_.empty() && now_nanos - spares_.front().asked_nanos > age_max) {
     spares_.pop_front();
   }
+  if (const size_t fresh = FreshSpares(now_nanos); fresh > 0) {
+    while (spares_.size() > fresh) spares_.pop_front();
+  }
   CountWrite(now_nanos);
   if (spares_.empty()) {
     wants_spares_ = true;
@@ -49,16 +55,16 @@ void TimestampSource::GetPrefetched(uint64_t deadline_nanos, WaiterDone done) {
   }
   const mvcc::Timestamp name = spares_.front().timestamp;
   spares_.pop_front();
-  if (2 * spares_.size() < writes_per_period_ && !std::exchange(is_refilling_, true)) {
+  if (2 * FreshSpares(now_nanos) < writes_per_period_ && !std::exchange(is_refilling_, true)) {
     wants_spares_ = true;
-    Get(environment_.DeadlineAfter(kSpareAgeMax),
+    Get(environment_.DeadlineAfter(kFreshSpareAge),
         [this](const absl::StatusOr<mvcc::Timestamp>&) { is_refilling_ = false; });
   }
   done(name);
 }
 
 void TimestampSource::CountWrite(uint64_t now_nanos) {
-  const auto period_nanos = static_cast<uint64_t>(absl::ToInt64Nanoseconds(kSpareAgeMax / 2));
+  const auto period_nanos = static_cast<uint64_t>(absl::ToInt64Nanoseconds(kFreshSpareAge / 2));
   const uint64_t period = now_nanos / period_nanos;
   if (period != period_) {
     writes_per_period_ = period == period_ + 1 ? writes_in_period_ : 0;
@@ -68,11 +74,18 @@ void TimestampSource::CountWrite(uint64_t now_nanos) {
   writes_per_period_ = std::max(writes_per_period_, ++writes_in_period_);
 }
 
+size_t TimestampSource::FreshSpares(uint64_t now_nanos) const {
+  const auto age_max = static_cast<uint64_t>(absl::ToInt64Nanoseconds(kFreshSpareAge));
+  const auto is_old = [&](const Spare& spare) { return spare.asked_nanos + age_max < now_nanos; };
+  return static_cast<size_t>(spares_.end() -
+                             std::partition_point(spares_.begin(), spares_.end(), is_old));
+}
+
 // The spares are refilled when they last for half a period, so that they last for one and a half.
 // So a client that writes calls PD about once in a period, and an idle one never.
-size_t TimestampSource::SparesLacking() const {
+size_t TimestampSource::SparesLacking(uint64_t now_nanos) const {
   const size_t wanted = std::min(kSparesMax, (3 * writes_per_period_ + 1) / 2);
-  return wanted - std::min(wanted, spares_.size());
+  return wanted - std::min(wanted, FreshSpares(now_nanos));
 }
 
 void TimestampSource::Call() {
@@ -81,7 +94,8 @@ void TimestampSource::Call() {
   request.set_cluster_id(environment_.cluster_id);
   // Before the first answer the step is not known. Waiters that get nothing wait for the next call,
   // but spares would not. So a first call with spares asks for as many as it can.
-  const size_t spares = std::exchange(wants_spares_, false) ? SparesLacking() : 0;
+  const size_t spares =
+      std::exchange(wants_spares_, false) ? SparesLacking(environment_.now_nanos()) : 0;
   const uint64_t wanted = (asked_.size() + spares) * pd::ExactStep(latest_.bits());
   const bool asks_for_all = spares > 0 && latest_ == mvcc::Timestamp();
   request.set_count(static_cast<uint32_t>(asks_for_all ? pd::kSmallCallMax
@@ -107,7 +121,10 @@ void TimestampSource::LearnCluster() {
 
 void TimestampSource::Take(const absl::StatusOr<pd::v1::TsoResponse>& response,
                            uint64_t asked_nanos) {
-  if (!response.ok()) return Failed(response.status());
+  if (!response.ok()) {
+    spares_.clear();  // Stores can't commit without PD either.
+    return Failed(response.status());
+  }
   const mvcc::Timestamp first(response->first_timestamp());
   const uint64_t count = response->count();
   if (count == 0 || !first.is_issued() || UINT64_MAX - count <= first.bits()) {
@@ -120,7 +137,8 @@ void TimestampSource::Take(const absl::StatusOr<pd::v1::TsoResponse>& response,
   for (uint64_t next = pd::NextExact(first.bits()); next - first.bits() < count;
        next = pd::NextExact(next + 1)) {
     if (asked_.empty()) {
-      if (SparesLacking() == 0) break;
+      if (SparesLacking(asked_nanos) == 0) break;
+      while (spares_.size() > FreshSpares(asked_nanos)) spares_.pop_front();
       spares_.push_back({.timestamp = mvcc::Timestamp(next), .asked_nanos = asked_nanos});
       continue;
     }

@@ -41,8 +41,13 @@ class TimestampSource final : public PdQueue<mvcc::Timestamp> {
   void CheckGiven(mvcc::Timestamp timestamp, uint64_t deadline_nanos,
                   std::function<void(absl::Status)> done);
 
-  // Gets a unique timestamp that is at most 20 ms old. It may have been prefetched.
+  // Gets a unique timestamp that is at most 15 s old. It may have been prefetched.
   void GetPrefetched(uint64_t deadline_nanos, WaiterDone done);
+
+  // True if there are prefetched timestamps, and all are older than 20 ms.
+  bool HasOnlyOldSpares() const {
+    return !spares_.empty() && FreshSpares(environment_.now_nanos()) == 0;
+  }
 
  private:
   struct Spare {
@@ -51,7 +56,8 @@ class TimestampSource final : public PdQueue<mvcc::Timestamp> {
   };
 
   void CountWrite(uint64_t now_nanos);
-  size_t SparesLacking() const;
+  size_t FreshSpares(uint64_t now_nanos) const;
+  size_t SparesLacking(uint64_t now_nanos) const;
   void Call() override;
   void LearnCluster();
   void Take(const absl::StatusOr<pd::v1::TsoResponse>& response, uint64_t asked_nanos);
@@ -60,7 +66,7 @@ class TimestampSource final : public PdQueue<mvcc::Timestamp> {
   bool wants_spares_ = false;  // The next call brings some.
   bool is_refilling_ = false;  // A call was made only for this.
 
-  // Blind writes are counted in periods of half the time for which a spare may be used.
+  // Blind writes are counted in periods of half the time for which a spare is fresh.
   uint64_t period_ = 0;
   size_t writes_in_period_ = 0;
   size_t writes_per_period_ = 0;  // The higher count of this period and the one before.

@@ -45,12 +45,31 @@ std::span<const uint64_t> SpanOf(const Numbers& numbers) {
 
 template <typename Request>
 mvcc::ReadView ViewOf(const Request& request, const TestData::Scene& scene) {
-  const Timestamp at(request.read_ts());
+  const Timestamp at(request.has_unconfirmed_guard() ? UINT64_MAX : request.read_ts());
   mvcc::ReadView view = mvcc::ReadView::At(at);
   if (at == Timestamp::Max()) view.now_ms = scene.now_ms;
   view.ignored = SpanOf(request.ignored_start_ts());
   view.ignored_tags = SpanOf(request.ignored_tags());
   return view;
+}
+
+template <typename Request>
+bool PassesGuard(const TestData& data, const Request& request, const TestData::Scene& scene) {
+  if (!request.has_unconfirmed_guard()) return true;
+  const std::string& key = request.unconfirmed_guard().key();
+  if (data.is_old || key.empty()) return !data.is_old;
+  if (key < scene.region_start || (!scene.region_end.empty() && key >= scene.region_end))
+    return false;
+  const Timestamp version(request.unconfirmed_guard().version());
+  return std::holds_alternative<mvcc::Fulfilled>(Unwrap(
+      mvcc::CheckVersion(data.store, {.key = key, .version = version}, ViewOf(request, scene))));
+}
+
+template <typename Response>
+Response GuardRefusal() {
+  Response response;
+  response.mutable_region_error()->set_message("the unconfirmed read is not served");
+  return response;
 }
 
 void Fill(std::string key, mvcc::Found found, kv::v1::KeyValue* pair) {
@@ -363,6 +382,7 @@ kv::v1::CheckReadsResponse TestData::CheckReads(const kv::v1::CheckReadsRequest&
 }
 
 kv::v1::GetResponse TestData::Get(const kv::v1::GetRequest& request, const Scene& scene) {
+  if (!PassesGuard(*this, request, scene)) return GuardRefusal<kv::v1::GetResponse>();
   mvcc::GetAnswer answer =
       Unwrap(mvcc::MvccReader(store).Get(request.key(), ViewOf(request, scene)));
   kv::v1::GetResponse response;
@@ -380,6 +400,7 @@ kv::v1::GetResponse TestData::Get(const kv::v1::GetRequest& request, const Scene
 
 kv::v1::BatchGetResponse TestData::BatchGet(const kv::v1::BatchGetRequest& request,
                                             const Scene& scene) {
+  if (!PassesGuard(*this, request, scene)) return GuardRefusal<kv::v1::BatchGetResponse>();
   mvcc::MvccReader reader(store);
   kv::v1::BatchGetResponse response;
   response.mutable_found();
@@ -402,6 +423,7 @@ kv::v1::BatchGetResponse TestData::BatchGet(const kv::v1::BatchGetRequest& reque
 }
 
 kv::v1::ScanResponse TestData::Scan(const kv::v1::ScanRequest& request, const Scene& scene) {
+  if (!PassesGuard(*this, request, scene)) return GuardRefusal<kv::v1::ScanResponse>();
   const mvcc::ScanRequest scan{
       .start = request.start_key(),
       .end = request.end_key().empty() ? scene.region_end : request.end_key(),

@@ -1,6 +1,7 @@
 #include "raftstore/store/peer/read_queue.h"
 
 #include "engine/base/memory_reads.h"
+#include "percolator/mvcc/conditions.h"
 #include "percolator/mvcc/key_codec.h"
 #include "percolator/mvcc/record.h"
 #include "raftstore/store/peer/lock_waiters.h"
@@ -21,17 +22,50 @@ namespace {
 // Memory for the empty ranges of all regions. Above it, regions with more than their share forget.
 constexpr uint64_t kEmptyRangeBytesMax = 32 << 20;
 
+// Null unless the command is an unconfirmed read.
+const kv::v1::VersionCheck* GuardOf(const Command& command) {
+  const auto of = [](const auto& read) {
+    return read.has_unconfirmed_guard() ? &read.unconfirmed_guard() : nullptr;
+  };
+  if (command.has_get()) return of(command.get());
+  return command.has_scan() ? of(command.scan()) : of(command.batch_get());
+}
+
+void ReadNewest(Command& command) {
+  if (command.has_get()) command.mutable_get()->set_read_ts(UINT64_MAX);
+  if (command.has_batch_get()) command.mutable_batch_get()->set_read_ts(UINT64_MAX);
+  if (command.has_scan()) command.mutable_scan()->set_read_ts(UINT64_MAX);
+}
+
 }  // namespace
 
 void ReadQueue::Add(std::unique_ptr<Pending> pending) {
   const Command& command = pending->command;
+  const bool is_unconfirmed = GuardOf(command) != nullptr;
+  if (is_unconfirmed) ReadNewest(pending->command);
   const bool is_plain = command.has_get() || command.has_batch_get() || command.has_scan();
   if (Refusal refusal = is_plain ? CheckRead(command, core_.region, shared_.options)
                                  : CheckTxnRead(command, core_.region, shared_.options)) {
     pending->Answer(store::Refuse(pending->command, *std::move(refusal)));
     return;
   }
-  arrived_.push_back({.pending = std::move(pending), .came = core_.latches.Now()});
+  Waiter waiter{.pending = std::move(pending), .came = core_.latches.Now()};
+  // A new leader may not have applied much yet. The read index makes the read wait for that.
+  if (is_unconfirmed && core_.raft->may_evaluate())
+    return ready_reads_.push_back(std::move(waiter));
+  arrived_.push_back(std::move(waiter));
+}
+
+// The read follows in the same state, also if a reader thread does it.
+bool ReadQueue::PassesGuard(const Command& command) {
+  const kv::v1::VersionCheck* const guard = GuardOf(command);
+  if (guard == nullptr || guard->key().empty() || Injected(Fault::kGuardIgnored)) return true;
+  if (CheckKey(guard->key(), *ContextOf(command), core_.region)) return false;
+  const MemoryReads memory(shared_.readers->LoopSources(shared_.now_nanos));
+  const absl::StatusOr<mvcc::ConditionsAnswer> answer = mvcc::CheckVersion(
+      shared_.snapshot, {.key = guard->key(), .version = mvcc::Timestamp(guard->version())},
+      ViewOf(command));
+  return answer.ok() && std::holds_alternative<mvcc::Fulfilled>(*answer);
 }
 
 void ReadQueue::AddAnswer(std::unique_ptr<Pending> pending, CommandResult answer) {
@@ -187,6 +221,12 @@ void ReadQueue::Serve(Waiter waiter, mvcc::MvccReader& reader,
   }
   if (std::optional<KeyError> too_old = RefuseForgotten(waiter.pending->command, core_.region)) {
     waiter.pending->Answer(RefuseKey(waiter.pending->command, *std::move(too_old)));
+    return;
+  }
+  if (!PassesGuard(waiter.pending->command)) {
+    waiter.pending->Answer(
+        store::Refuse(waiter.pending->command,
+                      NotServed("the guard of the read may not hold; read at a timestamp")));
     return;
   }
   ++shared_.statistics.reads;

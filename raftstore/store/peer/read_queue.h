@@ -4,6 +4,7 @@
 //   arrived ─► confirming (read index) ─► confirmed ─► ready ─► [blocked by latches] ─► answered
 //
 // Other stores confirm a read index as witnesses (witnesses.h). If they can't, Raft does.
+// An unconfirmed read (kv.proto) is ready at once.
 //
 // Thread-safety: used only by the loop.
 #pragma once
@@ -111,6 +112,7 @@ class ReadQueue {
   mvcc::ReadView ViewOf(const Command& command);
   void LimitEmptyRanges();
   bool IsBlocked(const Waiter& waiter) const;
+  bool PassesGuard(const Command& command);
 
   PeerCore& core_;
   Shared& shared_;

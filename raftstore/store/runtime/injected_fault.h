@@ -68,6 +68,7 @@ enum class Fault : uint8_t {
   // Conditions of one-phase writes.
   kCheckIgnoresLatches,  // A check ignores a write in progress that commits below it.
   kCheckAtStart,         // Versions and their expiry are checked at the start timestamp.
+  kGuardIgnored,         // An unconfirmed read is served although its guard has another version.
 
   // Durability.
   kSendBeforeSync,  // Votes and acknowledgements are sent before they are durable.
