@@ -25,6 +25,6 @@ nokv_test(client_test
     failover_test.cc large_writes_test.cc transaction_test.cc users_test.cc
     routing/region_cache_test.cc routing/store_reach_test.cc routing/tick_timer_test.cc
     operations/commit_call_test.cc
-    testing/test_data.cc testing/test_world.cc
+    one_phase_test.cc testing/test_data.cc testing/test_world.cc
   DEPS nokv::client nokv::command_access SANITIZE address)
 nokv_test(client_threads_test SOURCES client_threads_test.cc DEPS nokv::client SANITIZE thread)

@@ -47,6 +47,7 @@ nokv_test(store_test
     store_growth_test.cc store_missed_splits_test.cc store_splits_test.cc
     store_merges_test.cc store_missed_merges_test.cc storage/merge_steps_test.cc
     health/health_test.cc
+    requests/commit_index_test.cc requests/write_conditions_test.cc
     lost_stores_test.cc requests/key_traffic_test.cc requests/request_test.cc sleep/hibernation_test.cc
     split/boundaries_test.cc split/splitter_test.cc storage/region_ranges_test.cc
     storage/recover_region_test.cc storage/region_meta_test.cc storage/row_ingest_test.cc

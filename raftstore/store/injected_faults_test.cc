@@ -2,6 +2,7 @@
 // the fault and fails with it.
 #include "lib/raft/raft.h"
 #include "raftstore/command/command.h"
+#include "raftstore/store/requests/test_conditions.h"
 #include "raftstore/store/runtime/injected_fault.h"
 #include "raftstore/store/test_cluster.h"
 #include "raftstore/store/test_copy_faults.h"
@@ -324,6 +325,9 @@ constexpr Case kCases[] = {
      SleepsWithoutLeader},
     {Fault::kReadIgnoresLatches, "a snapshot that misses a write below it", OverlooksLatch},
     {Fault::kWritesShareKeys, "two writes of a key side by side", AddsSideBySide},
+    {Fault::kCheckIgnoresLatches, "a check that misses a write in progress", CommitsWriteSkew},
+    {Fault::kCheckAtStart, "a version that expires before the commit", AcceptsExpiredVersion},
+    {Fault::kGuardIgnored, "a stale row for a newer object", ReadsRowOfOtherVersion},
     {Fault::kSendBeforeSync, "a promise before its sync", AcknowledgesUnsynced},
 };
 
