@@ -142,6 +142,14 @@ TEST_CASE("a start that was prefetched before a restore is replaced", "[client][
   f.Put("k", "2");
 }
 
+TEST_CASE("a write with an old start says that PD is away", "[client][one-phase]") {
+  Fixture f;
+  f.Put("k", "1");
+  f.world.time.RunFor(absl::Seconds(5));
+  f.world.is_pd_down = true;
+  REQUIRE(CauseOf(f.blocking.Write({.key = "k"}).status()) == Cause::kPdUnavailable);
+}
+
 TEST_CASE("WriteIf writes only if the version is unchanged", "[client][one-phase]") {
   Wide f;
   f.Put("a", "old");

@@ -221,6 +221,9 @@ CommandResult TestWorld::Serve(uint64_t store_id, const Command& command) {
   const kv::v1::Context& context = ContextOf(copy);
   std::optional<RegionError> error = refuse ? refuse(store_id, command) : std::nullopt;
   if (!error) error = Check(store_id, context, command);
+  if (!error && is_pd_down && command.prewrite().is_blind()) {
+    error.emplace().mutable_server_is_busy()->set_is_brief(true);  // It gets no commit timestamp.
+  }
   if (error) {
     Refuse(result, command, *error);
     return result;
