@@ -73,6 +73,7 @@ std::vector<Figure> StoreCounters(const store::Statistics& from) {
        "Consistency checks of replicas that differ without an equal majority",
        from.comparisons_undecided},
       {"busy_refusals", "Commands refused because the store was busy", from.refused_busy},
+      {"expired_turns", "Turns whose owner was silent or held up others too long", from.turns_expired},
   };
 }
 
@@ -167,6 +168,11 @@ void AddCommands(const CommandCounts& commands, const store::Statistics& stages,
   daemon::AddDurations(parts, DurationsOf(stages.log_latencies), {{"stage", "log"}});
   daemon::AddDurations(parts, DurationsOf(stages.apply_latencies), {{"stage", "apply"}});
   out.push_back(std::move(parts));
+  auto turns = daemon::HistogramFamily(
+      {"nokv_store_turn_wait_seconds", "Waits for contended keys: of a turn, or of another write"});
+  daemon::AddDurations(turns, DurationsOf(stages.turn_latencies), {{"kind", "turn"}});
+  daemon::AddDurations(turns, DurationsOf(stages.behind_turn_latencies), {{"kind", "write"}});
+  out.push_back(std::move(turns));
 }
 
 void AddClientTraffic(const ClientTraffic& from, Families& out) {

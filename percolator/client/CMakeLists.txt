@@ -10,7 +10,8 @@ nokv_library(client
     operations/old_locks.cc
     operations/prewrite_reads.cc operations/write_if.cc
     operations/prepare_commit.cc operations/read_check.cc operations/reads.cc operations/scan.cc
-    operations/turns.cc operations/writes.cc
+    operations/key_turns.cc operations/turn_plan.cc operations/turns.cc
+    operations/writes.cc
     routing/commands.cc routing/gc_hold.cc routing/kv_network.cc routing/reactions.cc
     routing/region_cache.cc routing/route_source.cc routing/tick_timer.cc
     routing/store_reach.cc routing/timestamp_source.cc
@@ -22,7 +23,7 @@ nokv_test(client_test
   SOURCES
     backoff_test.cc client_faults_test.cc client_test.cc commit_faults_test.cc commit_test.cc
     known_faults_test.cc locks_test.cc many_regions_test.cc refusals_test.cc region_changes_test.cc
-    failover_test.cc large_writes_test.cc transaction_test.cc users_test.cc
+    failover_test.cc large_writes_test.cc transaction_test.cc turns_test.cc users_test.cc
     routing/region_cache_test.cc routing/store_reach_test.cc routing/tick_timer_test.cc
     operations/commit_call_test.cc
     one_phase_test.cc testing/test_data.cc testing/test_world.cc

@@ -175,6 +175,8 @@ struct WriteRequest {
   uint64_t ttl_ms = 0;  // Instead of `expiry_ms`: the key expires this long after the call.
   // For a blind write: an ID from GetWriteIds(). With it, any client can repeat the write.
   mvcc::Timestamp id = {};
+  // Without `id`: a write that meets the turn of a transaction conflicts instead of waiting.
+  bool will_take_turn = false;
 };
 
 // Puts and deletes without a snapshot. They are written if all checks hold at the commit timestamp.
@@ -207,6 +209,7 @@ struct AddRequest {
   std::string header = {};
   absl::Duration timeout = kDefaultTimeout;
   mvcc::Timestamp id = {};  // As in WriteRequest.
+  bool will_take_turn = false;  // As in WriteRequest, but the addition fails with Aborted.
 };
 
 struct Sum {
@@ -243,6 +246,9 @@ struct TurnsRequest {
   TurnKeys keys = {};
   uint64_t owner = 0;  // Random ID of the attempt.
   absl::Duration timeout = kDefaultTimeout;
+  // Called when a leader says that the owner still waits behind others. If it returns true, the
+  // timeout begins again. It runs under the client's lock, so it must not call the client.
+  std::function<bool()> on_queued = {};
 };
 
 struct WriteIds {
@@ -361,7 +367,7 @@ class Client {
   void GetStatus(StatusRequest request, Done<TransactionStatus> done);
 
   // Waits for a turn to change the key, in order of arrival. Aborted after a deadlock, when
-  // transactions wait for each other's turns.
+  // transactions wait for each other's turns. Unlike TakeTurns(), it doesn't hold up other writes.
   void TakeTurn(TurnRequest request, Done<Turn> done);
 
   // Ends the owner's turns (TakeTurn()) on the keys. Reports no failure, because turns expire
@@ -370,7 +376,7 @@ class Client {
 
   // Waits until the owner has its turn on all the keys, and earlier writes of them have ended. Take
   // the snapshot afterwards. Owners that call this once never wait for each other in a circle.
-  // After a failure the owner has no turn.
+  // After a failure the owner has no turn. A region that refuses the turn is left out.
   void TakeTurns(TurnsRequest request, Done<Turn> done);
 
   // Extends a turn once. A turn that isn't extended ends within 3 s.

@@ -99,6 +99,10 @@ struct CommitRequest {
   // All keys of the turn of `turn_owner`. The commit keeps the turn while it runs, and ends it with
   // any outcome.
   TurnKeys turn = {};
+  bool keeps_turn = false;  // The commit uses the turn, but neither extends nor ends it.
+  // The caller takes a turn after conflicts, so other turns need not pause for it. With
+  // `is_only_call`, a commit that meets a turn conflicts instead of waiting.
+  bool will_take_turn = false;
 
   std::vector<VersionCheck> checks = {};  // See Conflict::is_failed_check.
   // Deleted before the mutations apply. Their keys count for the limits of the transaction.

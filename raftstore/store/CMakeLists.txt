@@ -12,6 +12,7 @@ set(sources
     peer/peer_merges.cc peer/peer_sleep.cc peer/peer_splits.cc peer/peer_table.cc
     peer/proposals.cc peer/read_queue.cc peer/readiness.cc
     peer/region_load.cc peer/witnesses.cc peer/write_pipeline.cc peer/write_pipeline_txns.cc
+    peer/commit_turns.cc peer/turns.cc
     probe/probe_server.cc probe/prober.cc
     peer/write_pipeline_conditions.cc requests/commit_index.cc requests/write_conditions.cc
     repair/damage_repair.cc repair/row_patch.cc
@@ -21,7 +22,8 @@ set(sources
     requests/answers.cc requests/read_index_batcher.cc requests/empty_ranges.cc requests/forgotten.cc
     requests/key_traffic.cc requests/latches.cc requests/plain_reads.cc
     requests/read_job.cc requests/readers.cc requests/request.cc requests/restore_fence.cc
-    requests/turns.cc requests/txn_commands.cc requests/txn_reads.cc
+    requests/turn_commands.cc requests/turn_index.cc
+    requests/txn_commands.cc requests/txn_reads.cc
     runtime/alarms.cc runtime/mailbox.cc runtime/options.cc runtime/store_health.cc
     recovery_call.cc sleep/hibernation.cc
     split/dead_bytes.cc split/load_boundary.cc split/size_boundary.cc split/size_watch.cc
@@ -52,7 +54,7 @@ nokv_test(store_test
     split/boundaries_test.cc split/splitter_test.cc storage/region_ranges_test.cc
     storage/recover_region_test.cc storage/region_meta_test.cc storage/row_ingest_test.cc
     storage/rows_test.cc repair/damage_repair_test.cc replicas/catch_up_watch_test.cc
-    probe/prober_test.cc
+    probe/prober_test.cc store_turns_test.cc
   DEPS nokv::store nokv::vfs SANITIZE address)
 
 # The same library with the injected faults of runtime/injected_fault.h compiled in.

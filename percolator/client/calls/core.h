@@ -17,6 +17,7 @@
 #include "percolator/client/routing/timestamp_source.h"
 
 #include <cstddef>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -53,6 +54,8 @@ struct Core {
   LargeWrites large_writes;
   UsedStarts used_starts;
   ContendedKeys contended{environment};
+  // The calls of TakeTurns() by owner, each with a flag that cancels it.
+  std::multimap<uint64_t, std::shared_ptr<bool>> turn_waits;
   size_t operations = 0;    // Operations in flight.
   size_t pieces_ahead = 0;  // Of all scans: commands whose rows may not be needed (scan.cc).
 };

@@ -98,6 +98,9 @@ void LockResolver::Clear(const errors::v1::KeyError& error, uint64_t deadline_na
 void LockResolver::Settle(const MetLock& lock, const SettleRequest& request,
                           Done<SettledLock> done) {
   const uint64_t deadline_nanos = core_.environment.DeadlineAfter(request.timeout);
+  if (lock.is_hidden) {
+    return AskStore(lock, request.reader, request.is_of_many_keys, deadline_nanos, std::move(done));
+  }
   statuses_.Ask(lock, request.reader, deadline_nanos,
                 [this, lock, request, deadline_nanos,
                  done = std::move(done)](const absl::StatusOr<OtherStatus>& status) {

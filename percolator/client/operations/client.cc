@@ -5,6 +5,7 @@
 #include "percolator/client/cause.h"
 #include "percolator/client/operations/prepare_commit.h"
 #include "proto/kv.pb.h"
+#include "percolator/client/operations/turns.h"
 
 #include <algorithm>
 #include <set>
@@ -51,6 +52,10 @@ void Client::Add(AddRequest request, Done<AddOutcome> done) {
 }
 
 void Client::Commit(CommitRequest request, Done<CommitOutcome> done) {
+  if (!request.turn.empty()) {
+    const PlannedTurn turn = PlanTurn(*core_, request.turn, request.turn_owner);
+    gate_->EnterFromUser([&] { done = KeepTurnDuring(*core_, turn, request, std::move(done)); });
+  }
   // Sorting and hashing a large transaction takes long, so do it without the client's lock.
   const absl::Status check = Prepare(request, core_->environment.options.key_owner);
   const bool is_secret = request.is_only_call || request.has_secret_hash;
@@ -117,6 +122,21 @@ void Client::TakeTurn(TurnRequest request, Done<Turn> done) {
 void Client::EndTurns(std::vector<std::string> keys, uint64_t owner) {
   std::sort(keys.begin(), keys.end());
   gate_->EnterFromUser([&] { StartEndTurns(*core_, std::move(keys), owner); });
+}
+
+void Client::TakeTurns(TurnsRequest request, Done<Turn> done) {
+  const PlannedTurn turn = PlanTurn(*core_, request.keys, request.owner);
+  gate_->EnterFromUser([&] { StartTakeTurns(*core_, turn, std::move(request), std::move(done)); });
+}
+
+void Client::KeepTurns(const TurnKeys& keys, uint64_t owner) {
+  const PlannedTurn turn = PlanTurn(*core_, keys, owner);
+  gate_->EnterFromUser([&] { StartKeepTurns(*core_, turn); });
+}
+
+void Client::ReleaseTurns(const TurnKeys& keys, uint64_t owner) {
+  const PlannedTurn turn = PlanTurn(*core_, keys, owner);
+  gate_->EnterFromUser([&] { StartReleaseTurns(*core_, turn); });
 }
 
 void Client::KeepSnapshot(mvcc::Timestamp snapshot) {

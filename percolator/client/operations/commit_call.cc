@@ -147,6 +147,9 @@ void CommitCall::Build(size_t begin, size_t end, kv::v1::Command* command) {
   request.set_lock_ttl_ms(LockTtlMs());
   request.set_txn_size(request_.mutations.size());
   request.set_turn_owner(request_.turn_owner);
+  request.set_keeps_turn(request_.keeps_turn);
+  request.set_will_take_turn(request_.will_take_turn);
+  request.set_gives_way(request_.will_take_turn && request_.is_only_call);
   const bool is_whole = begin == 0 && end == request_.mutations.size();
   is_one_phase_ =
       is_whole && !has_own_locks_ && (!checks_reads() || AttachReads(core_, request_, request));

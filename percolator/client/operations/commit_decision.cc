@@ -49,7 +49,7 @@ class CommitCall::PrimaryCommit final : public RegionCall {
     request.set_mutations_hash(whole_->transaction_.mutations_hash);
     request.set_commit_ts(commit_.bits());
     request.set_is_exact(whole_->checks_reads());
-    request.set_turn_owner(whole_->request_.turn_owner);
+    if (!whole_->request_.keeps_turn) request.set_turn_owner(whole_->request_.turn_owner);
   }
 
   std::optional<Wait> Accept(const Answer& answer) override {
@@ -234,7 +234,7 @@ void CommitCall::FreeSecondaries() {
 void CommitCall::Clean() {
   if (!has_ended_ || !final_ || clean_keys_ >= request_.mutations.size()) return;
   Cleaning cleaning{
-      .transaction = transaction_, .commit = *final_, .turn_owner = request_.turn_owner};
+      .transaction = transaction_, .commit = *final_, .turn_owner = request_.keeps_turn ? 0 : request_.turn_owner};
   // Keys of a region without a leader would hold up the cleaning of all others.
   Cleaning failing = cleaning;
   std::optional<Target> target;

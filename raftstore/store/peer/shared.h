@@ -19,6 +19,7 @@
 #include "raftstore/store/runtime/store_health.h"
 #include "raftstore/store/storage/engine_snapshot.h"
 #include "raftstore/store/storage/ident.h"
+#include "raftstore/store/runtime/pending.h"
 
 #include <cstdint>
 #include <map>
@@ -54,6 +55,9 @@ struct Shared {
   std::unique_ptr<KeyTraffic> traffic;
   RestoreFence fence;
   ReadIndexBatcher read_index_batcher = {};
+  // Limits the turns of all regions, and the commands behind them. It is below the limit of a
+  // client's stream, so that the owners' commits always find room.
+  std::unique_ptr<Admission> turn_room = std::make_unique<Admission>(3072, 64 << 20);
 
   // State of the current round.
   Budget budget;

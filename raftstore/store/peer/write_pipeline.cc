@@ -21,7 +21,13 @@ void WritePipeline::Add(std::unique_ptr<Pending> pending) {
     ChoosePhases(*pending->command.mutable_prewrite(), core_.region);
   }
   const Command& command = pending->command;
-  if (command.has_take_turn() || command.has_end_turns()) return AddTurnCommand(std::move(pending));
+  if (command.has_take_turn() || command.has_end_turns()) return turns_.Serve(std::move(pending));
+  if (turns_.HoldBack(pending) || commit_turns_.HoldBack(pending)) return;
+  AddInTurn(std::move(pending));
+}
+
+void WritePipeline::AddInTurn(std::unique_ptr<Pending> pending) {
+  const Command& command = pending->command;
   IsTxnCommand(command) ? AddTxnCommand(std::move(pending)) : AddOnePhase(std::move(pending));
 }
 
@@ -94,6 +100,11 @@ Refusal WritePipeline::CheckThrottle(const Command& command) {
 void WritePipeline::Work() {
   for (std::unique_ptr<Pending>& pending : lock_waiters_.TakeReady()) Add(std::move(pending));
   AddPermitted();
+  if (core_.raft->may_evaluate()) {
+    const auto admit = [this](std::unique_ptr<Pending> pending) { AddInTurn(std::move(pending)); };
+    turns_.Work(admit);
+    commit_turns_.Work(admit);
+  }
   if (core_.raft->may_evaluate() || Injected(Fault::kEvaluateBeforeOwnTerm)) EvaluateRunnable();
   ProposeStamped();
 }
@@ -330,8 +341,9 @@ void WritePipeline::Succeed(WriteId id) {
   const auto found = writes_.find(id);
   if (found == writes_.end()) return;
   Write& write = found->second;
-  EndTurns(write.pending->command);
+  turns_.NoteDone(write.pending->command);
   if (write.answer.has_value()) {
+    commit_turns_.Note(write.pending->command, *write.answer);
     write.pending->Answer(*std::move(write.answer));
     return Finish(id);
   }
@@ -357,6 +369,9 @@ void WritePipeline::Refuse(WriteId id, RegionError error) {
 void WritePipeline::AnswerNothingWritten(WriteId id, CommandResult answer) {
   const auto found = writes_.find(id);
   if (lock_waiters_.TryAdd(found->second.pending, answer)) return Finish(id);
+  const Command& command = found->second.pending->command;
+  if (answer.commit().has_done() || answer.prewrite().has_done()) turns_.NoteDone(command);
+  commit_turns_.Note(command, answer);
   reads_.AddAnswer(std::move(found->second.pending), std::move(answer));
   Finish(id);
 }
@@ -365,6 +380,7 @@ void WritePipeline::Finish(WriteId id) {
   writes_.erase(id);
   reads_.NoteReleased();
   WakeChecks();
+  turns_.NoteReleased();
   std::vector<WriteId> woken;
   core_.latches.Release(id, woken);
   for (const WriteId next : woken) {
@@ -399,7 +415,8 @@ void WritePipeline::DismissUnproposed() {
   stamped_.clear();
   lock_waiters_.DismissAll();
   DismissUnpermitted();
-  turns_.Clear([this](Pending& pending) { core_.Dismiss(pending); });
+  turns_.DismissAll();
+  commit_turns_.DismissAll();
 }
 
 // Refuses writes that were not proposed. Proposed writes may be in the log of the next leader, so
@@ -437,7 +454,8 @@ void WritePipeline::Expire() {
     }
   }
   for (const WriteId id : refused) Refuse(id, core_.Busy("time"));
-  turns_.Expire(shared_.now_nanos);
+  turns_.Expire();
+  commit_turns_.NoteTick();
   ExpireUnpermitted();
 }
 

@@ -21,7 +21,8 @@
 #include "raftstore/store/peer/proposals.h"
 #include "raftstore/store/peer/read_queue.h"
 #include "raftstore/store/requests/request.h"
-#include "raftstore/store/requests/turns.h"
+#include "raftstore/store/peer/turns.h"
+#include "raftstore/store/peer/commit_turns.h"
 
 #include <cstdint>
 #include <deque>
@@ -70,11 +71,11 @@ class WritePipeline {
 
   // Writes count only after this leader has applied an entry of its own term.
   bool has_work() const {
-    return (!runnable_.empty() || lock_waiters_.has_work()) && core_.raft->may_evaluate();
+    return (!runnable_.empty() || lock_waiters_.has_work() || turns_.has_work() || commit_turns_.has_work()) && core_.raft->may_evaluate();
   }
 
   bool has_waiting() const {
-    return !writes_.empty() || !turns_.empty() || !unpermitted_.empty() || !lock_waiters_.empty();
+    return !writes_.empty() || !turns_.empty() || !commit_turns_.empty() || !unpermitted_.empty() || !lock_waiters_.empty();
   }
 
   // Returns true if prewrites wait for Peer::PermitLocks(): once after each has arrived, and once
@@ -112,6 +113,7 @@ class WritePipeline {
     std::optional<CommandResult> answer = {};
   };
 
+  void AddInTurn(std::unique_ptr<Pending> pending);
   void AddOnePhase(std::unique_ptr<Pending> pending);
   void Hold(Write write, std::vector<std::string> keys, mvcc::Timestamp visible_from);
   Refusal CheckWritable(const Command& command) const;
@@ -148,8 +150,6 @@ class WritePipeline {
   void ExpireUnpermitted();
   void DismissUnpermitted();
   void EvaluateTxn(WriteId id, Write& write);
-  void AddTurnCommand(std::unique_ptr<Pending> pending);
-  void EndTurns(const Command& command);
 
   PeerCore& core_;
   Shared& shared_;
@@ -161,7 +161,8 @@ class WritePipeline {
   std::vector<WriteId> stamped_;         // Writes that have a timestamp and wait to be proposed.
   Proposals proposals_;
   LockWaiters lock_waiters_{core_};
-  Turns turns_;
+  Turns turns_{core_};
+  CommitTurns commit_turns_{core_};
   std::vector<std::unique_ptr<Pending>> unpermitted_;  // Prewrites, until the peer may lock.
   bool wants_permit_ = false;
   bool had_turn_ = false;  // This pipeline has used some of the round's budget.

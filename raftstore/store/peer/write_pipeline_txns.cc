@@ -1,5 +1,4 @@
-// Evaluates the commands of two-phase transactions, under latches like one-phase writes, and
-// handles turns (turns.h).
+// Evaluates the commands of two-phase transactions, under latches like one-phase writes.
 #include "raftstore/store/peer/write_pipeline.h"
 #include "raftstore/store/requests/forgotten.h"
 #include "raftstore/store/requests/txn_commands.h"
@@ -8,25 +7,6 @@
 #include <variant>
 
 namespace nokv::store {
-namespace {
-
-constexpr uint64_t kTurnMillisMax = 60'000;
-
-Refusal CheckTurn(const Command& command, const RegionMeta& region, const StoreOptions& options) {
-  if (command.has_end_turns()) {
-    const kv::v1::EndTurnsRequest& request = command.end_turns();
-    return CheckKeys(request.keys(), request.context(), region, options);
-  }
-  const kv::v1::TakeTurnRequest& request = command.take_turn();
-  if (request.owner() == 0) return NotServed("the owner of a turn is 0");
-  if (request.ttl_ms() == 0 || request.ttl_ms() > kTurnMillisMax) {
-    return NotServed(fmt::format("the turn lasts {} ms; 1 to {} ms are allowed", request.ttl_ms(),
-                                 kTurnMillisMax));
-  }
-  return CheckKey(request.key(), request.context(), region);
-}
-
-}  // namespace
 
 void WritePipeline::AddTxnCommand(std::unique_ptr<Pending> pending) {
   Command& command = pending->command;
@@ -104,36 +84,6 @@ void WritePipeline::EvaluateTxn(WriteId id, Write& write) {
   write.answer = std::move(evaluated->answer);
   write.state = WriteState::kStamped;
   stamped_.push_back(id);
-}
-
-void WritePipeline::AddTurnCommand(std::unique_ptr<Pending> pending) {
-  const Command& command = pending->command;
-  if (Refusal refusal = CheckTurn(command, core_.region, shared_.options)) {
-    pending->Answer(store::Refuse(command, *std::move(refusal)));
-    return;
-  }
-  if (command.has_take_turn()) return turns_.Take(std::move(pending), shared_.now_nanos);
-  EndTurns(command);
-  CommandResult result;
-  result.mutable_end_turns()->mutable_done();
-  pending->Answer(std::move(result));
-}
-
-// Ends the turns that the command's owner has on the command's keys. Call this for an EndTurns
-// request, and for a commit or a one-phase write that has changed the keys.
-void WritePipeline::EndTurns(const Command& command) {
-  if (turns_.empty()) return;
-  const auto end_all = [this](const auto& keys, uint64_t owner) {
-    if (owner == 0) return;
-    for (const std::string& key : keys) turns_.End(key, owner, shared_.now_nanos);
-  };
-  if (command.has_end_turns()) end_all(command.end_turns().keys(), command.end_turns().owner());
-  if (command.has_commit()) end_all(command.commit().keys(), command.commit().turn_owner());
-  if (!command.has_prewrite() || !command.prewrite().is_one_phase()) return;
-  for (const kv::v1::Mutation& mutation : command.prewrite().mutations()) {
-    if (command.prewrite().turn_owner() == 0) return;
-    turns_.End(mutation.key(), command.prewrite().turn_owner(), shared_.now_nanos);
-  }
 }
 
 }  // namespace nokv::store

@@ -53,6 +53,13 @@ void Latches::Clear() {
   writes_.clear();
 }
 
+bool Latches::IsWantedUpTo(WriteId last, std::string_view start, std::string_view end) const {
+  for (auto at = lines_.lower_bound(start); at != lines_.end() && at->first < end; ++at) {
+    if (at->second.front() <= last) return true;
+  }
+  return false;
+}
+
 bool Latches::IsBlocking(const Line& line, const ReadPoint& read) const {
   const Write& first = writes_.find(line.front())->second;
   if (first.held_since == 0 || first.held_since > read.came) return false;

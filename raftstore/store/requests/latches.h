@@ -61,6 +61,9 @@ class Latches {
   // True if a write holds the key's latch or waits for it.
   bool IsWanted(std::string_view key) const { return lines_.contains(key); }
 
+  // True if the write `last` or an earlier one holds a latch in [start, end), or waits for one.
+  bool IsWantedUpTo(WriteId last, std::string_view start, std::string_view end) const;
+
   // True if a snapshot read of the key must wait: a write held the latch when the read arrived, and
   // may commit at or below the read's timestamp. A write that got the latch later doesn't block the
   // read. Its commit timestamp is requested later, so it is higher than the read's timestamp.
