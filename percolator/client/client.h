@@ -175,7 +175,7 @@ struct WriteRequest {
   uint64_t ttl_ms = 0;  // Instead of `expiry_ms`: the key expires this long after the call.
   // For a blind write: an ID from GetWriteIds(). With it, any client can repeat the write.
   mvcc::Timestamp id = {};
-  // Without `id`: a write that meets the turn of a transaction conflicts instead of waiting.
+  // Without `id`: a blind write that meets the turn of a transaction conflicts instead of waiting.
   bool will_take_turn = false;
 };
 

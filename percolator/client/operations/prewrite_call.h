@@ -53,6 +53,9 @@ class PrewriteCall : public RegionCall {
   // returns true. Otherwise returns false.
   virtual bool TakeRefusal(const errors::v1::KeyError& error) = 0;
 
+  // Whether TakeRefusal() wants a conflict instead of a wait behind a turn.
+  virtual bool WillTakeTurn() const = 0;
+
   virtual bool NeedsTime() const { return false; }
 
   bool has_id() const { return hash_ != 0; }
@@ -196,6 +199,8 @@ class PrewriteCall : public RegionCall {
     request.set_txn_size(1);
     request.set_is_one_phase(true);
     request.set_is_blind(IsBlind());
+    request.set_will_take_turn(WillTakeTurn());
+    request.set_gives_way(WillTakeTurn() && IsBlind() && !has_id() && !has_open_attempt());
     Complete(request);
     was_sent_ = true;
   }

@@ -47,6 +47,8 @@ class WriteIfCall final : public PrewriteCall<WriteOutcome> {
     request.set_is_one_phase(false);  // A store that ignores the checks must refuse the request.
   }
 
+  bool WillTakeTurn() const override { return true; }
+
   bool IsBlind() const override { return true; }
 
   WriteOutcome OutcomeOf(const kv::v1::PrewriteDone& done) const override {
@@ -59,7 +61,7 @@ class WriteIfCall final : public PrewriteCall<WriteOutcome> {
     Refuse(WriteOutcome(
         Conflict{.other_commit = mvcc::Timestamp(error.write_conflict().conflict_commit_ts()),
                  .key = error.key(),
-                 .is_failed_check = true}));
+                 .is_failed_check = !error.write_conflict().is_behind_turn()}));
     return true;
   }
 

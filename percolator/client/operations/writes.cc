@@ -50,6 +50,8 @@ class WriteCall final : public PrewriteCall<WriteOutcome> {
 
   bool NeedsTime() const override { return request_.ttl_ms != 0; }
 
+  bool WillTakeTurn() const override { return request_.will_take_turn; }
+
   bool IsBlind() const override { return !request_.snapshot.has_value(); }
 
   WriteOutcome OutcomeOf(const kv::v1::PrewriteDone& done) const override {
@@ -57,6 +59,10 @@ class WriteCall final : public PrewriteCall<WriteOutcome> {
   }
 
   bool TakeRefusal(const errors::v1::KeyError& error) override {
+    if (error.write_conflict().is_behind_turn()) {
+      Finish(WriteOutcome(Conflict{.other_commit = {}, .key = error.key()}));
+      return true;
+    }
     if (IsBlind() || !error.has_write_conflict()) return false;
     // The newer version stops every attempt of this write.
     Finish(WriteOutcome(
@@ -79,6 +85,8 @@ class AddCall final : public PrewriteCall<AddOutcome> {
     mutation->set_add_header(request_.header);
   }
 
+  bool WillTakeTurn() const override { return request_.will_take_turn; }
+
   bool IsBlind() const override { return true; }
 
   AddOutcome OutcomeOf(const kv::v1::PrewriteDone& done) const override {
@@ -87,6 +95,10 @@ class AddCall final : public PrewriteCall<AddOutcome> {
   }
 
   bool TakeRefusal(const errors::v1::KeyError& error) override {
+    if (error.write_conflict().is_behind_turn()) {
+      Finish(absl::AbortedError("a transaction has its turn on the key; take a turn too"));
+      return true;
+    }
     if (!error.has_cannot_add()) return false;
     if (has_open_attempt() && !has_id()) {
       // The open attempt may still arrive. By then the key may have a value that can be added to.

@@ -125,6 +125,7 @@ void GiveWay(Pending& prewrite, const TurnSpans& own, const TurnSpans& rival) {
     error.set_key(span.start);
     break;
   }
+  error.mutable_write_conflict()->set_is_behind_turn(true);
   error.mutable_write_conflict()->set_start_ts(prewrite.command.prewrite().start_ts());
   prewrite.Answer(RefuseKey(prewrite.command, std::move(error)));
 }
