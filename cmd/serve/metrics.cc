@@ -73,7 +73,8 @@ std::vector<Figure> StoreCounters(const store::Statistics& from) {
        "Consistency checks of replicas that differ without an equal majority",
        from.comparisons_undecided},
       {"busy_refusals", "Commands refused because the store was busy", from.refused_busy},
-      {"expired_turns", "Turns whose owner was silent or held up others too long", from.turns_expired},
+      {"expired_turns", "Turns whose owner was silent or held up others too long",
+       from.turns_expired},
   };
 }
 

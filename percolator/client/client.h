@@ -208,7 +208,7 @@ struct AddRequest {
   int64_t delta = 0;
   std::string header = {};
   absl::Duration timeout = kDefaultTimeout;
-  mvcc::Timestamp id = {};  // As in WriteRequest.
+  mvcc::Timestamp id = {};      // As in WriteRequest.
   bool will_take_turn = false;  // As in WriteRequest, but the addition fails with Aborted.
 };
 

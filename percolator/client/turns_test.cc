@@ -18,9 +18,11 @@ struct Watched : Wide {
   }
 
   absl::Status Take(const TurnKeys& keys) {
-    return Await<Turn>(world.time, [&](Done<Turn> done) {
-             client.TakeTurns({.keys = keys, .owner = 7}, std::move(done));
-           }).status();
+    return Await<Turn>(world.time,
+                       [&](Done<Turn> done) {
+                         client.TakeTurns({.keys = keys, .owner = 7}, std::move(done));
+                       })
+        .status();
   }
 
   void RefuseInSecondRegion(const errors::v1::RegionError& error) {
@@ -34,7 +36,8 @@ struct Watched : Wide {
   std::string ended;
 };
 
-const TurnKeys kKeys = {.write_keys = {"z", "a", "a"}, .read_keys = {"a"}, .read_ranges = {{"b", "n"}}};
+const TurnKeys kKeys = {
+    .write_keys = {"z", "a", "a"}, .read_keys = {"a"}, .read_ranges = {{"b", "n"}}};
 
 }  // namespace
 
@@ -63,7 +66,12 @@ TEST_CASE("a commit ends the rest of its turn", "[client][turns]") {
   const mvcc::Timestamp start = f.Now();
   const bool loses = GENERATE(true, false);
   if (loses) f.Put("a", "other");
-  REQUIRE(f.blocking.Commit({.start = start, .mutations = {{.key = "a"}, {.key = "z"}}, .turn_owner = 7, .turn = kKeys}).ok());
+  REQUIRE(f.blocking
+              .Commit({.start = start,
+                       .mutations = {{.key = "a"}, {.key = "z"}},
+                       .turn_owner = 7,
+                       .turn = kKeys})
+              .ok());
   f.world.time.RunFor(absl::Seconds(3));
   CHECK(f.ended == (loses ? "123" : "2"));
   CHECK(f.kept.empty());

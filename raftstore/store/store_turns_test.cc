@@ -47,7 +47,8 @@ struct Leader {
 };
 
 constexpr std::string_view kBlind = "is_one_phase: true is_blind: true";
-constexpr std::string_view kPart = "primary_key: 'k' mutations_hash: 1 lock_ttl_ms: 60000 txn_size: 2";
+constexpr std::string_view kPart =
+    "primary_key: 'k' mutations_hash: 1 lock_ttl_ms: 60000 txn_size: 2";
 
 bool IsDone(const ReplyPtr& reply) {
   return reply->is_there() &&
@@ -129,7 +130,8 @@ TEST_CASE("turns pause for a loser that takes none", "[store][turns]") {
   Leader leader;
   leader.Take(1);
   const bool will_take_turn = GENERATE(true, false);
-  const ReplyPtr part = leader.Prewrite(fmt::format("{} will_take_turn: {}", kPart, will_take_turn));
+  const ReplyPtr part =
+      leader.Prewrite(fmt::format("{} will_take_turn: {}", kPart, will_take_turn));
   REQUIRE(part->result().prewrite().key_errors().errors(0).has_write_conflict());
   const ReplyPtr next = leader.Take(2);
   const ReplyPtr queued = leader.Prewrite(kBlind);
@@ -155,9 +157,10 @@ TEST_CASE("readers wait for a commit that they have pushed once", "[store][turns
   Leader leader;
   const uint64_t start = leader.cluster.GetTimestamp();
   const auto push = [&] {
-    return leader.Send("check_txn_status",
-                       fmt::format("primary_key: 'k' start_ts: {0} caller_start_ts: {1} current_ts: {1}",
-                                   start, leader.cluster.GetTimestamp()));
+    return leader.Send(
+        "check_txn_status",
+        fmt::format("primary_key: 'k' start_ts: {0} caller_start_ts: {1} current_ts: {1}", start,
+                    leader.cluster.GetTimestamp()));
   };
   leader.Prewrite(kPart, start);
   uint64_t commit = leader.cluster.GetTimestamp();
@@ -204,7 +207,8 @@ TEST_CASE("the index of turns finds the same rivals as a comparison of all", "[s
     REQUIRE(index.Rivals(spans) == rivals);
     index.Add(id, members[id] = spans);
     REQUIRE(index.LastRival(spans, id) == (rivals.empty() ? 0 : *rivals.rbegin()));
-    if (const auto gone = members.extract(random.Uniform(id))) index.Remove(gone.key(), gone.mapped());
+    if (const auto gone = members.extract(random.Uniform(id)))
+      index.Remove(gone.key(), gone.mapped());
   }
 }
 

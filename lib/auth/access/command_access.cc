@@ -148,7 +148,9 @@ absl::Status CheckRequest(const Caller& caller, const kv::v1::TakeTurnRequest& r
     RETURN_IF_ERROR(caller.CheckWrite(range.start_key(), range.end_key()));
   }
   for (const kv::v1::KeyRange& range : request.reads()) {
-    RETURN_IF_ERROR(range.end_key().empty() ? caller.CheckRead(range.start_key()) : CheckRange(caller, range.start_key(), range.end_key()));
+    RETURN_IF_ERROR(range.end_key().empty()
+                        ? caller.CheckRead(range.start_key())
+                        : CheckRange(caller, range.start_key(), range.end_key()));
   }
   const bool has_ranges = !request.writes().empty() || !request.reads().empty();
   return has_ranges && request.key().empty() ? absl::OkStatus() : caller.CheckWrite(request.key());

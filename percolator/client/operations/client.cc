@@ -4,8 +4,8 @@
 #include "percolator/client/calls/operation.h"
 #include "percolator/client/cause.h"
 #include "percolator/client/operations/prepare_commit.h"
-#include "proto/kv.pb.h"
 #include "percolator/client/operations/turns.h"
+#include "proto/kv.pb.h"
 
 #include <algorithm>
 #include <set>

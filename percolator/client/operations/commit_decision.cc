@@ -233,8 +233,9 @@ void CommitCall::FreeSecondaries() {
 // Commits the remaining keys in the background, or removes their locks.
 void CommitCall::Clean() {
   if (!has_ended_ || !final_ || clean_keys_ >= request_.mutations.size()) return;
-  Cleaning cleaning{
-      .transaction = transaction_, .commit = *final_, .turn_owner = request_.keeps_turn ? 0 : request_.turn_owner};
+  Cleaning cleaning{.transaction = transaction_,
+                    .commit = *final_,
+                    .turn_owner = request_.keeps_turn ? 0 : request_.turn_owner};
   // Keys of a region without a leader would hold up the cleaning of all others.
   Cleaning failing = cleaning;
   std::optional<Target> target;

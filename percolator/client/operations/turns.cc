@@ -13,7 +13,7 @@ namespace {
 constexpr absl::Duration kNoticeTimeout = absl::Seconds(2);
 constexpr size_t kNoticesAtOnce = 64;
 constexpr size_t kCommittedKeysMax = 256;  // They only save commands, so copy no more.
-constexpr uint64_t kOldTurnMs = 2000;  // Older stores can't extend a turn.
+constexpr uint64_t kOldTurnMs = 2000;      // Older stores can't extend a turn.
 
 // Shorter than kKeepTurnsInterval, so that the owner has time left when it takes over.
 constexpr absl::Duration kOwnKeepInterval = absl::Milliseconds(600);
@@ -219,17 +219,17 @@ PlannedTurn PlanTurn(const Core& core, const TurnKeys& keys, uint64_t owner) {
   return {std::make_shared<TurnPlan>(keys, core.environment.options.key_owner), owner};
 }
 
-void StartTakeTurns(Core& core, const PlannedTurn& turn, TurnsRequest request,
-                    Done<Turn> done) {
+void StartTakeTurns(Core& core, const PlannedTurn& turn, TurnsRequest request, Done<Turn> done) {
   if (!Begin(core, CheckTurns(request, core.environment.options.key_owner), done)) return;
   if (turn.plan == nullptr) return End<Turn>(core, std::move(done), Turn{});
-  const auto wait = std::make_shared<TurnWait>(TurnWait{
-      .turn = turn,
-      .deadline_nanos = core.environment.DeadlineAfter(request.timeout),
-      .timeout = request.timeout,
-.on_queued = std::move(request.on_queued),
-      .done = std::move(done)});
-  wait->entry = core.turn_waits.emplace(turn.owner, std::shared_ptr<bool>(wait, &wait->is_cancelled));
+  const auto wait = std::make_shared<TurnWait>(
+      TurnWait{.turn = turn,
+               .deadline_nanos = core.environment.DeadlineAfter(request.timeout),
+               .timeout = request.timeout,
+               .on_queued = std::move(request.on_queued),
+               .done = std::move(done)});
+  wait->entry =
+      core.turn_waits.emplace(turn.owner, std::shared_ptr<bool>(wait, &wait->is_cancelled));
   KeepWhileAlive(core, std::shared_ptr<PlannedTurn>(wait, &wait->turn));
   RegionTurnCall::Start(core, wait, turn.plan->FirstIn({}));
 }

@@ -20,8 +20,7 @@ struct PlannedTurn {
 PlannedTurn PlanTurn(const Core& core, const TurnKeys& keys, uint64_t owner);
 
 // Each function implements the function of Client with the same name.
-void StartTakeTurns(Core& core, const PlannedTurn& turn, TurnsRequest request,
-                    Done<Turn> done);
+void StartTakeTurns(Core& core, const PlannedTurn& turn, TurnsRequest request, Done<Turn> done);
 void StartKeepTurns(Core& core, const PlannedTurn& turn);
 void StartReleaseTurns(Core& core, const PlannedTurn& turn);
 

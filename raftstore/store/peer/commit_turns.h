@@ -2,7 +2,8 @@
 //
 // A reader that meets a lock raises `min_commit_ts` at the primary (a *push*), and the commit must
 // check its reads again. So after a commit was refused for this reason, later pushes wait until the
-// transaction is decided. The wait has the limits of any turn, and heartbeats of the lock extend it.
+// transaction is decided. The wait has the limits of any turn, and heartbeats of the lock extend
+// it.
 //
 // Thread-safety: used only by the loop.
 #pragma once

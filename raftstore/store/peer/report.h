@@ -81,9 +81,9 @@ struct Statistics {
   Latencies log_latencies;        // From a write to the log until it is durable.
   Latencies apply_latencies;      // Applying the committed entries of one round.
 
-  Latencies turn_latencies;  // From the request for a turn until it is granted.
+  Latencies turn_latencies;         // From the request for a turn until it is granted.
   Latencies behind_turn_latencies;  // The waits of prewrites that have met a turn.
-  uint64_t turns_expired = 0;  // Their owners were silent, or held up others for too long.
+  uint64_t turns_expired = 0;       // Their owners were silent, or held up others for too long.
 };
 
 struct DiskReport {

@@ -16,10 +16,10 @@
 #include "raftstore/store/runtime/budget.h"
 #include "raftstore/store/runtime/dependencies.h"
 #include "raftstore/store/runtime/disk_pace.h"
+#include "raftstore/store/runtime/pending.h"
 #include "raftstore/store/runtime/store_health.h"
 #include "raftstore/store/storage/engine_snapshot.h"
 #include "raftstore/store/storage/ident.h"
-#include "raftstore/store/runtime/pending.h"
 
 #include <cstdint>
 #include <map>

@@ -72,8 +72,8 @@ void Turns::Take(std::unique_ptr<Pending> pending) {
   if (!HasSpans(request)) {
     // The owner must not wait for itself.
     const Member* const own = Find(name);
-    if (own != nullptr && (ShareKeys(spans.writes, own->spans.writes) ||
-                           ShareKeys(spans.writes, own->spans.reads))) {
+    if (own != nullptr &&
+        (ShareKeys(spans.writes, own->spans.writes) || ShareKeys(spans.writes, own->spans.reads))) {
       return GrantTurn(*pending);
     }
     name = {Kind::kKeyTurn, request.owner(), request.key()};
@@ -154,7 +154,8 @@ Turns::Member* Turns::Join(Name name, TurnSpans spans, uint64_t command_bytes) {
   if (Member* const known = Find(name)) return known;
   uint64_t bytes = command_bytes;
   for (const auto* list : {&spans.writes, &spans.reads}) {
-    for (const TurnSpan& span : *list) bytes += kTurnSpanBytes + span.start.size() + span.end.size();
+    for (const TurnSpan& span : *list)
+      bytes += kTurnSpanBytes + span.start.size() + span.end.size();
   }
   if (!shared_.turn_room->Enter(bytes)) return nullptr;
   const Id id = ++shared_.last_id;

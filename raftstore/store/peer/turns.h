@@ -6,8 +6,8 @@
 //   queued ─► first: no earlier member conflicts ─► granted: earlier latches and locks are gone
 //                └─ a write leaves the queue, and takes its latches
 //
-// Invariant: a queued member is in `woken_`, or among the `followers` of an earlier member. Only a write
-// that waits to be repeated may be in neither.
+// Invariant: a queued member is in `woken_`, or among the `followers` of an earlier member. Only a
+// write that waits to be repeated may be in neither.
 //
 // Thread-safety: used only by the loop.
 #pragma once

@@ -16,13 +16,13 @@
 #include "percolator/mvcc/conditions.h"
 #include "percolator/mvcc/one_phase.h"
 #include "raftstore/command/command.h"
+#include "raftstore/store/peer/commit_turns.h"
 #include "raftstore/store/peer/lock_waiters.h"
 #include "raftstore/store/peer/peer_core.h"
 #include "raftstore/store/peer/proposals.h"
 #include "raftstore/store/peer/read_queue.h"
-#include "raftstore/store/requests/request.h"
 #include "raftstore/store/peer/turns.h"
-#include "raftstore/store/peer/commit_turns.h"
+#include "raftstore/store/requests/request.h"
 
 #include <cstdint>
 #include <deque>
@@ -71,11 +71,14 @@ class WritePipeline {
 
   // Writes count only after this leader has applied an entry of its own term.
   bool has_work() const {
-    return (!runnable_.empty() || lock_waiters_.has_work() || turns_.has_work() || commit_turns_.has_work()) && core_.raft->may_evaluate();
+    return (!runnable_.empty() || lock_waiters_.has_work() || turns_.has_work() ||
+            commit_turns_.has_work()) &&
+           core_.raft->may_evaluate();
   }
 
   bool has_waiting() const {
-    return !writes_.empty() || !turns_.empty() || !commit_turns_.empty() || !unpermitted_.empty() || !lock_waiters_.empty();
+    return !writes_.empty() || !turns_.empty() || !commit_turns_.empty() || !unpermitted_.empty() ||
+           !lock_waiters_.empty();
   }
 
   // Returns true if prewrites wait for Peer::PermitLocks(): once after each has arrived, and once

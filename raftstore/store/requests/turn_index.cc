@@ -10,7 +10,8 @@ namespace {
 constexpr size_t kIndexedKeysMax = 1024;
 
 bool AreFewKeys(const std::vector<TurnSpan>& spans) {
-  return spans.size() <= kIndexedKeysMax && std::all_of(spans.begin(), spans.end(), std::mem_fn(&TurnSpan::is_key));
+  return spans.size() <= kIndexedKeysMax &&
+         std::all_of(spans.begin(), spans.end(), std::mem_fn(&TurnSpan::is_key));
 }
 
 bool AreRivals(const TurnSpans& a, const TurnSpans& b) {
