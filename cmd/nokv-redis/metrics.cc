@@ -206,7 +206,10 @@ std::vector<MetricFamily> Metrics::Collect() const {
   AddProblems(sources_.watch.problems(), out);
   out.push_back(daemon::HealthMetric(sources_.faults()));
   for (MetricFamily& family : sources_.security.Metrics()) out.push_back(std::move(family));
-  if (sources_.db == nullptr) return out;
+  if (sources_.db == nullptr) {
+    for (MetricFamily& family : sources_.cluster_metrics()) out.push_back(std::move(family));
+    return out;
+  }
   for (MetricFamily& family : sources_.scrub->Metrics()) out.push_back(std::move(family));
   out.push_back(Gauge({"nokv_gateway_last_backup_timestamp_seconds",
                        "Time of the data in the last `nokv backup create`; 0 without one"},

@@ -33,6 +33,7 @@ struct Sources {
   const command::KeyTraffic* key_traffic;
   const std::atomic<uint64_t>* last_backup_ms;
   const daemon::Scrub* scrub;
+  std::function<std::vector<prometheus::MetricFamily>()> cluster_metrics;  // Only for a cluster.
 };
 
 class Metrics final : public prometheus::Collectable {

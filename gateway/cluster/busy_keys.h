@@ -4,6 +4,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -23,17 +24,11 @@ class BusyKeys {
     last_end_nanos_ = now_nanos + kBusyNanos;
   }
 
-  // Returns the smallest of `keys` that is busy, so that all gateways choose the same. Null if none
-  // is.
-  const std::string* FindAny(std::span<const std::string> keys, uint64_t now_nanos) const {
-    if (now_nanos >= last_end_nanos_) return nullptr;
-    const std::string* smallest = nullptr;
-    for (const std::string& key : keys) {
+  bool HasAny(std::span<const std::string> keys, uint64_t now_nanos) const {
+    return now_nanos < last_end_nanos_ && std::ranges::any_of(keys, [&](const std::string& key) {
       const auto found = end_nanos_.find(key);
-      if (found == end_nanos_.end() || now_nanos >= found->second) continue;
-      if (smallest == nullptr || key < *smallest) smallest = &key;
-    }
-    return smallest;
+      return found != end_nanos_.end() && now_nanos < found->second;
+    });
   }
 
  private:

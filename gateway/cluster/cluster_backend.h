@@ -57,6 +57,9 @@ class ClusterBackend final : public backend::Backend {
   // Grows after each transaction that calls for a sweep (collection_sweep.h). Safe.
   uint64_t writes() const { return context_.writes.load(); }
 
+  // Safe.
+  const Contention& contention() const { return context_.contention; }
+
   absl::StatusOr<std::shared_ptr<backend::Snapshot>> OpenSnapshot(
       const std::atomic<bool>& is_cancelled) override;
 

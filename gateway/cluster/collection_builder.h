@@ -29,9 +29,9 @@ class CollectionBuilder {
   using Copies = std::vector<std::pair<backend::Collection, backend::Collection>>;
 
   // Stores the records that each source has in the keyspace as those of its target. A failure
-  // changes nothing that clients can see. Call this once.
+  // changes nothing that clients can see; it is Aborted after a conflict. Call this once.
   absl::Status Build(const TransactionKeyspace& keyspace, mvcc::Timestamp snapshot,
-                     const Copies& copies);
+                     const Copies& copies, uint64_t turn_owner);
 
   bool empty() const { return built_.empty(); }
 
@@ -52,6 +52,7 @@ class CollectionBuilder {
   Context& context_;
   Task& task_;
   Deadline& deadline_;
+  uint64_t turn_owner_ = 0;  // The ranges of its turn may include the records.
   std::vector<backend::Collection> built_;
   uint64_t leases_end_ms_ = UINT64_MAX;
   std::vector<client::Mutation> piece_;

@@ -78,12 +78,13 @@ bool IsLarge(const TransactionKeyspace& keyspace) {
 }
 
 // Sorting or listing millions of changes can take longer than the timeout, and counts as progress.
-absl::StatusOr<Outcome> Committer::Commit(bool notes_expiries) {
+absl::StatusOr<Outcome> Committer::Commit(StoreTurn& turn, bool notes_expiries) {
   const bool is_large = IsLarge(keyspace_);
-  if (is_large) RETURN_IF_ERROR(BuildLargeCollections());
-  client::CommitRequest request{.mutations = Mutations(notes_expiries), .is_only_call = true};
+  if (is_large) RETURN_IF_ERROR(BuildLargeCollections(turn.owner()));
+  client::CommitRequest request{.mutations = Mutations(notes_expiries), .is_only_call = true, .will_take_turn = true};
   if (is_large) deadline_.Extend();
-  if (request.mutations.size() > 1 || data_.snapshot()) {
+  const bool is_single = request.mutations.size() == 1 && !turn.is_held();
+  if (!is_single || data_.snapshot()) {
     ASSIGN_OR_RETURN(request.start, ChooseStart());
   }
   if (data_.snapshot() && request.start != *data_.snapshot()) {
@@ -91,13 +92,14 @@ absl::StatusOr<Outcome> Committer::Commit(bool notes_expiries) {
     ASSIGN_OR_RETURN(const Entry* const changed, FindChangedRead(request.start));
     if (changed != nullptr) return Conflict{changed->key};
   }
-  if (request.mutations.size() == 1) return Write(std::move(request.mutations[0]), request.start);
+  if (is_single) return Write(std::move(request.mutations[0]), request.start);
   RETURN_IF_ERROR(builder_.EndLeases(request));
   const double share = std::min(WorkOf(request.mutations), 1.0);
   request.timeout = deadline_.TimeLeft();
   if (share > kLargeShare && MayTakeLong(request.start)) {
     request.timeout += share * kLargestCommitTime;
   }
+  turn.PassTo(request);
   const auto commit = [&](auto done) {
     context_.client.Commit(std::move(request), std::move(done));
   };
@@ -124,7 +126,7 @@ double Committer::WorkOf(const std::vector<Mutation>& mutations) const {
 }
 
 // Builds new collections first, and the largest ones first, until the other changes are few enough.
-absl::Status Committer::BuildLargeCollections() {
+absl::Status Committer::BuildLargeCollections(uint64_t turn_owner) {
   std::vector<ChangedCollection> changed = ChangedCollections(keyspace_);
   std::ranges::stable_sort(changed, std::greater(), [this](const ChangedCollection& each) {
     return std::pair(keyspace_.IsNew(each.collection), each.share());
@@ -155,7 +157,7 @@ absl::Status Committer::BuildLargeCollections() {
   }
   if (copies.empty()) return absl::OkStatus();
   deadline_.Extend();
-  return builder_.Build(keyspace_, data_.snapshot().value(), copies);
+  return builder_.Build(keyspace_, data_.snapshot().value(), copies, turn_owner);
 }
 
 // The sweep waits only a short time for a commit that keeps an expired collection.
@@ -214,7 +216,7 @@ void Committer::AddObject(const Entry& entry, bool notes_expiries,
   }
 }
 
-// Only a write that depends on a read can conflict.
+// Only a write that depends on a read, or meets a long turn, can conflict.
 absl::StatusOr<Outcome> Committer::Write(Mutation mutation, mvcc::Timestamp start) {
   using Kind = client::WriteRequest::Kind;
   const auto& entries = keyspace_.entries();
@@ -225,7 +227,8 @@ absl::StatusOr<Outcome> Committer::Write(Mutation mutation, mvcc::Timestamp star
       .value = std::move(mutation.value),
       .expiry_ms = mutation.expiry_ms,
       .snapshot = entry->is_read ? std::optional(start) : std::nullopt,
-      .timeout = deadline_.TimeLeft()};
+      .timeout = deadline_.TimeLeft(),
+.will_take_turn = true};
   const auto write = [&](auto done) { context_.client.Write(std::move(request), std::move(done)); };
   ASSIGN_OR_RETURN(const client::WriteOutcome outcome, task_.Await<client::WriteOutcome>(write));
   if (const auto* const committed = std::get_if<client::Committed>(&outcome)) {

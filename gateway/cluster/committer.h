@@ -15,6 +15,7 @@
 #include "gateway/cluster/outcome.h"
 #include "gateway/cluster/snapshot_data.h"
 #include "gateway/cluster/transaction_keyspace.h"
+#include "gateway/cluster/store_turn.h"
 
 #include <absl/container/flat_hash_map.h>
 
@@ -45,13 +46,13 @@ class Committer {
 
   // Returns Done or Conflict. With `notes_expiries`, also stores a due record for each new expiry
   // (expired_keys.h).
-  absl::StatusOr<Outcome> Commit(bool notes_expiries);
+  absl::StatusOr<Outcome> Commit(StoreTurn& turn, bool notes_expiries);
 
  private:
   using Entry = TransactionKeyspace::Entry;
 
   double WorkOf(const std::vector<client::Mutation>& mutations) const;
-  absl::Status BuildLargeCollections();
+  absl::Status BuildLargeCollections(uint64_t turn_owner);
   bool MayTakeLong(mvcc::Timestamp start) const;
   std::vector<client::Mutation> Mutations(bool notes_expiries) const;
   void AddObject(const Entry& entry, bool notes_expiries, std::vector<client::Mutation>& to) const;

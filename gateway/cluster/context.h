@@ -1,6 +1,6 @@
 // The settings and the state that all transactions of a gateway share.
 //
-// Thread-safety: none, except for `format_max` and `writes`.
+// Thread-safety: none, except for `format_max`, `writes` and `contention`.
 #pragma once
 
 #include "engine/base/clock.h"
@@ -45,6 +45,12 @@ inline uint64_t Nanos(absl::Duration duration) {
   return static_cast<uint64_t>(absl::ToInt64Nanoseconds(duration));
 }
 
+struct Contention {
+  std::atomic<uint64_t> conflicts = 0;     // Counted for each client of a transaction.
+  std::atomic<uint64_t> turns = 0;         // Requests for a turn at the stores.
+  std::atomic<uint64_t> attempts_max = 1;  // One more than the most conflicts of a command.
+};
+
 struct Context {
   client::Client& client;
   Clock& clock;
@@ -54,6 +60,7 @@ struct Context {
   LargeReads large_reads = {};
   Admission admission = Admission(clock, options.read_bytes_max);
   KnownCollections collections = {};
+  Contention contention = {};
   std::atomic<int> format_max = backend::kFormatWithJournals;  // See Keyspace::format_max().
   std::atomic<uint64_t> writes = 0;                            // See ClusterBackend::writes().
   size_t held_bytes = 0;  // Of the data that running transactions keep; up to 64 MiB of each.
@@ -77,7 +84,7 @@ class Deadline {
 
   bool has_passed() const { return TimeLeft() == absl::ZeroDuration(); }
 
-  // Call this when a command that is large by nature has made progress.
+  // Call this when a command that is large by nature has made progress, or waits for one that does.
   void Extend() {
     was_extended_ = true;
     turn_.NoteProgress();

@@ -20,6 +20,7 @@ enum class Replan : uint8_t {
   kNoTimestamp,  // PD has not answered in time, and single reads don't need it.
   kUnnamedKeys,  // A key that no command has named has another owner, or a failing region.
   kAdmission,    // The command reads so much that it must wait for its turn.
+  kClientGone,   // A client has given up while the transaction waited for its turn.
 };
 
 // The commands can't share a transaction: one is too large, is too slow, or has met `error`.

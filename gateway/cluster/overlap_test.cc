@@ -111,7 +111,7 @@ TEST_CASE("after a conflict, writes of the key take turns at its store for a whi
   int ended = 0;
   f.world.fate = [&](const std::string&, const kv::v1::Command& command) {
     taken += command.has_take_turn() ? 1 : 0;
-    ended += command.has_end_turns() ? 1 : 0;
+    ended += command.has_end_turns() || command.prewrite().turn_owner() != 0 ? 1 : 0;
     if (command.has_take_turn()) return is_answered ? Fate::kArrives : Fate::kLost;
     if (command.has_get() || command.has_end_turns()) return Fate::kArrives;
     if (std::exchange(has_interfered, true)) return Fate::kArrives;

@@ -13,15 +13,10 @@
 namespace nokv::cluster {
 namespace {
 
-constexpr int kRestartsMax = 3;
+constexpr int kRestartsMax = 4;
 
 absl::Status EarlierFailure() {
   return UnavailableError("not executed: an earlier command was not finished in time");
-}
-
-void SortUnique(std::vector<std::string>& keys) {
-  std::ranges::sort(keys);
-  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
 }
 
 void WantMembers(const backend::Collection& collection, const backend::NamedMembers& members,
@@ -83,6 +78,7 @@ Run Pipeline::PlanRun(bool are_reads_single) const {
   }
   SortUnique(run.keys);
   SortUnique(run.wanted);
+  run.needs_turn = run.may_write && losses_.needs_turn();
   run.is_single_read = !run.may_write && run.commands == 1 && run.wanted.size() == 1 &&
                        !context_.collections.Guess(run.wanted.front());
   return run;
@@ -114,9 +110,11 @@ void Pipeline::NoteDone(size_t commands) {
   for (const size_t index : Next(commands)) batch_.NoteDone(index, now_nanos - turn_nanos_);
   next_ += commands;
   turn_nanos_ = now_nanos;
-  if (conflicts_ == 0) commands_max_ = std::min(2 * commands_max_, kRunCommandsMax);
+  extra_nanos_ = 0;
+  if (losses_.count() == 0) commands_max_ = std::min(2 * commands_max_, kRunCommandsMax);
   sharing_ = Sharing::kSameRegions;
-  conflicts_ = restarts_ = regroupings_ = 0;
+  losses_ = {};
+  restarts_ = regroupings_ = 0;
   learned_.clear();
   has_awaited_regions_ = false;
   const auto age = absl::Nanoseconds(static_cast<int64_t>(now_nanos - begun_nanos_));
@@ -138,17 +136,33 @@ void Pipeline::Fail(size_t commands, const absl::Status& cause) {
   NoteDone(commands);
 }
 
-void Pipeline::RestartTurn() {
-  if (++restarts_ <= kRestartsMax) turn_nanos_ = context_.clock.MonotonicNanos();
+void Pipeline::RestartTimeout() {
+  if (++restarts_ > kRestartsMax) return;
+  turn_nanos_ = context_.clock.MonotonicNanos();
+  extra_nanos_ = 0;
 }
 
-// Fewer commands have fewer conflicts, and a single addition or blind write has none.
-void Pipeline::NoteConflict(size_t commands) {
-  const bool is_first = ++conflicts_ == 1 && commands_max_ == kRunCommandsMax;
-  Separate(Sharing::kSameKeys, is_first ? kRunCommandsMax : commands / 2);
-  if (conflicts_ <= context_.options.conflicts_max) return;
-  Refuse(
-      UnavailableError("gave up after {} conflicts with other writes to these keys", conflicts_));
+void Pipeline::Prolong() {
+  extra_nanos_ = std::max(context_.clock.MonotonicNanos(), turn_nanos_) - turn_nanos_;
+  if (extra_nanos_ >= Nanos(context_.options.command_timeout) && batch_.HasClosed(indices_[next_])) {
+    Refuse(UnavailableError("not executed: a long command uses its keys"));
+  }
+}
+
+// Fewer commands have fewer conflicts. A run that keeps losing goes on alone, because the keys of
+// its neighbours may be missing from the turn.
+void Pipeline::NoteConflict(size_t commands, Loss loss) {
+  losses_.Note(std::move(loss));
+  const int count = losses_.count();
+  Contention& contention = context_.contention;
+  ++contention.conflicts;
+  contention.attempts_max =
+      std::max(contention.attempts_max.load(), static_cast<uint64_t>(count) + 1);
+  const bool is_first = count == 1 && commands_max_ == kRunCommandsMax;
+  Separate(count > client::kLossesBeforeTurn ? Sharing::kNone : Sharing::kSameKeys,
+           is_first ? kRunCommandsMax : commands / 2);
+  if (count <= context_.options.conflicts_max) return;
+  Refuse(UnavailableError("gave up after {} conflicts with other writes to these keys", count));
 }
 
 void Pipeline::Separate(Sharing sharing, size_t commands_max) {

@@ -6,6 +6,7 @@
 
 #include "gateway/backend/backend.h"
 #include "gateway/cluster/context.h"
+#include "gateway/cluster/losses.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -25,6 +26,7 @@ struct Run {
   bool may_write = false;
   bool is_addition = false;     // A single command that the store can do, without a conflict.
   bool is_single_read = false;  // A single command that probably reads one key and no records.
+  bool needs_turn = false;  // See losses.h.
   Sharing sharing = Sharing::kSameRegions;
   std::vector<std::string> keys = {};    // Of clients, encoded. The run will probably use them.
   std::vector<std::string> wanted = {};  // The keys and records that it will probably read.
@@ -50,7 +52,7 @@ class Pipeline {
   }
 
   // The time at which the next command must have its reply.
-  uint64_t deadline_nanos() const { return turn_nanos_ + Nanos(context_.options.command_timeout); }
+  uint64_t deadline_nanos() const { return turn_nanos_ + extra_nanos_ + Nanos(context_.options.command_timeout); }
 
   // If this is an error, the commands may send no more requests. They fail with it instead.
   const absl::Status& refusal() const { return refusal_; }
@@ -71,11 +73,17 @@ class Pipeline {
 
   void Refuse(absl::Status refusal) { refusal_.Update(std::move(refusal)); }
 
-  // Gives a large command the time for another attempt, but only a few times.
-  void RestartTurn();
+  // Gives a long command the time for another attempt, but only a few times.
+  void RestartTimeout();
+
+  // Starts the timeout anew, because the next command waits for a long one that makes progress.
+  // Refuses it instead if its client has given up, and so may have sent it again.
+  void Prolong();
+
+  const Losses& losses() const { return losses_; }
 
   // These change how the next run is planned.
-  void NoteConflict(size_t commands);
+  void NoteConflict(size_t commands, Loss loss);
   void Separate(Sharing sharing, size_t commands_max = kRunCommandsMax);
 
   // The next commands have used these keys, although they may not name them.
@@ -102,10 +110,11 @@ class Pipeline {
   std::vector<size_t> indices_;
   size_t next_ = 0;
   uint64_t turn_nanos_;
+  uint64_t extra_nanos_ = 0;  // In addition to the timeout.
   absl::Status refusal_;
   size_t commands_max_ = kRunCommandsMax;
   Sharing sharing_ = Sharing::kSameRegions;
-  int conflicts_ = 0;  // Of the next command.
+  Losses losses_;
   int restarts_ = 0;
   int regroupings_ = 0;
   std::vector<std::string> learned_;

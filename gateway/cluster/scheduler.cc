@@ -41,10 +41,21 @@ bool MayJoin(const TransactionPlan& plan, const Waiting& waiting, uint64_t now_n
          2 * (plan.deadline_nanos - now_nanos) >= waiting.deadline_nanos - now_nanos;
 }
 
+bool IsBehindLongCommand(const Waiting& waiting, const Round& round) {
+  const auto blocker = round.running.find(waiting.blocker);
+  return blocker != round.running.end() && blocker->second.transaction != nullptr &&
+         blocker->second.transaction->is_long();
+}
+
 // A refused run needs no keys, so it gets its error without further waiting.
-void RefuseIfLate(Waiting& waiting, uint64_t now_nanos) {
-  if (now_nanos < waiting.deadline_nanos || waiting.is_refused) return;
+void RefuseIfLate(Waiting& waiting, const Round& round) {
+  if (waiting.is_refused) return;
   Pipeline& pipeline = *waiting.pipeline;
+  if (IsBehindLongCommand(waiting, round)) {
+    pipeline.Prolong();
+    waiting.deadline_nanos = round.now_nanos + Nanos(round.options.command_timeout);
+  }
+  if (round.now_nanos < waiting.deadline_nanos && pipeline.refusal().ok()) return;
   pipeline.Refuse(UnavailableError("not executed: other commands use its keys for too long"));
   waiting.run = pipeline.PlanRun(/*are_reads_single=*/false);
   waiting.is_refused = true;
@@ -56,7 +67,8 @@ bool HasWaitedLong(const Waiting& waiting, const Round& round) {
 }
 
 // Returns the plan that owns keys of the run, or 0 if the run needs no key that has an owner.
-std::variant<uint64_t, KeepWaiting> FindPartner(const Waiting& waiting, const Round& round) {
+// A run that takes a turn joins no plan with unrelated runs, which would wait for the turn too.
+std::variant<uint64_t, KeepWaiting> FindPartner(const Waiting& waiting, const Round& round, bool takes_turn) {
   uint64_t partner = 0;
   if (!waiting.run.may_write) return partner;
   for (const std::string& key : waiting.run.keys) {
@@ -65,7 +77,8 @@ std::variant<uint64_t, KeepWaiting> FindPartner(const Waiting& waiting, const Ro
     if (owner == 0 || owner == partner) continue;
     const auto plan = round.plans.find(owner);
     if (partner == 0 && plan != round.plans.end() &&
-        MayJoin(plan->second, waiting, round.now_nanos)) {
+        MayJoin(plan->second, waiting, round.now_nanos) &&
+        (!takes_turn || plan->second.written_regions.empty())) {
       partner = owner;
       continue;
     }
@@ -102,26 +115,26 @@ Decision Place(const Waiting& waiting, const Round& round, absl::FunctionRef<Reg
   if (is_blocked || (is_full && !waiting.is_refused)) return KeepWaiting{waiting.blocker};
 
   const Run& run = waiting.run;
-  const std::string* const busy =
-      run.may_write ? round.busy_keys.FindAny(run.keys, round.now_nanos) : nullptr;
+  const bool takes_turn =
+      run.needs_turn || (run.may_write && round.busy_keys.HasAny(run.keys, round.now_nanos));
   const bool is_blind = run.commands == 1 && run.keys.size() == 1 && run.wanted.empty();
   // Alone, these never conflict. But they must not cause conflicts of this gateway's transactions.
-  const bool skips_turn = busy != nullptr && (run.is_addition || is_blind) &&
-                          round.owners.OwnerOf(*busy) == 0 && !round.reserved.contains(*busy);
+  const bool skips_turn = takes_turn && !run.needs_turn && (run.is_addition || is_blind) &&
+                          round.owners.OwnerOf(run.keys[0]) == 0 && !round.reserved.contains(run.keys[0]);
   if (skips_turn) return StartPlan{.skips_turn = true};
 
-  const auto partner = FindPartner(waiting, round);
+  const auto partner = FindPartner(waiting, round, takes_turn);
   if (const auto* const wait = std::get_if<KeepWaiting>(&partner)) return *wait;
   Regions regions = run.is_single_read ? Regions() : locate();
   const bool would_hold_keys = run.may_write && regions.ids.size() > 1;
   if (would_hold_keys && !regions.failing_keys.empty() && !waiting.has_awaited_regions) {
     return KeepWaiting{.failing_keys = std::move(regions.failing_keys)};
   }
-  if (const uint64_t id = std::get<uint64_t>(partner)) return JoinPlan{.id = id, .busy_key = busy};
-  if (run.sharing == Sharing::kSameRegions && busy == nullptr && !run.keys.empty()) {
+  if (const uint64_t id = std::get<uint64_t>(partner)) return JoinPlan{.id = id, .takes_turn = takes_turn};
+  if (run.sharing == Sharing::kSameRegions && !takes_turn && !run.keys.empty()) {
     return ShareOpenPlan(waiting, std::move(regions.ids), round);
   }
-  return StartPlan{.busy_key = busy};
+  return StartPlan{.takes_turn = takes_turn};
 }
 
 void Scheduler::Add(Pipeline& pipeline) {
@@ -165,7 +178,7 @@ bool Scheduler::StartTransactions(bool has_ticked) {
   // Runs that are tried again keep their places.
   std::ranges::stable_sort(waiting_, std::less(), &Waiting::deadline_nanos);
   for (Waiting& waiting : std::exchange(waiting_, {})) {
-    RefuseIfLate(waiting, round.now_nanos);
+    RefuseIfLate(waiting, round);
     round.tasks = tasks_.size();
     const auto locate = [&] { return RegionsOf(context_.client, waiting.run.keys); };
     std::visit([&](auto decision) { Apply(std::move(decision), waiting, round); },
@@ -195,8 +208,7 @@ void Scheduler::Apply(JoinPlan join, Waiting& waiting, Round& round) {
   plan.id = join.id;
   plan.commands += waiting.run.commands;
   plan.deadline_nanos = std::min(plan.deadline_nanos, waiting.deadline_nanos);
-  const std::string* const busy = join.busy_key;
-  if (busy != nullptr && (plan.busy_key.empty() || *busy < plan.busy_key)) plan.busy_key = *busy;
+  plan.takes_turn |= join.takes_turn;
   for (const std::string& key : waiting.run.keys) {
     if (waiting.run.may_write) owners_.Take(plan.id, key);
   }
@@ -213,7 +225,7 @@ void Scheduler::Apply(StartPlan start, Waiting& waiting, Round& round) {
     round.by_regions[{run.may_write, start.regions}] = id;
     if (run.may_write) round.plans[id].written_regions = std::move(start.regions);
   }
-  Apply(JoinPlan{.id = id, .busy_key = start.busy_key}, waiting, round);
+  Apply(JoinPlan{.id = id, .takes_turn = start.takes_turn}, waiting, round);
 }
 
 // A commit costs about the same for few runs as for many. So writes to busy regions wait until they
@@ -232,6 +244,7 @@ void Scheduler::Start(TransactionPlan plan) {
   if (SharesWrites(*shared)) writers_[shared->written_regions] += shared->members.size();
   const absl::Status started = tasks_.Start([this, shared](Task& task) {
     Transaction transaction(context_, owners_, task, *shared);
+    running_[shared->id].transaction = &transaction;
     const Outcome outcome = transaction.Execute();
     const uint64_t now_nanos = context_.clock.MonotonicNanos();
     if (const auto* conflict = std::get_if<Conflict>(&outcome);

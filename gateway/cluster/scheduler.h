@@ -44,6 +44,7 @@ struct Waiting {
 struct Running {
   std::shared_ptr<TransactionPlan> plan;
   uint64_t begun_nanos = 0;
+  const Transaction* transaction = nullptr;  // Null until its task runs.
 };
 
 // The transactions that are being put together, and the rest of the state that Place() reads.
@@ -74,11 +75,11 @@ struct KeepWaiting {
 
 struct JoinPlan {
   uint64_t id = 0;
-  const std::string* busy_key = nullptr;  // One of the run's keys, or null.
+  bool takes_turn = false;
 };
 
 struct StartPlan {
-  const std::string* busy_key = nullptr;
+  bool takes_turn = false;
   bool skips_turn = false;  // The run is alone and owns no keys.
   bool is_open = false;  // Runs of the same `regions`, or single reads of the same key, may join.
   std::vector<uint64_t> regions = {};

@@ -43,7 +43,12 @@ TEST_CASE_METHOD(OneWrite, "a write to a busy key takes a turn only if it reads"
   busy_keys.NoteConflict("k", 0);
   CHECK(std::get<StartPlan>(Decide()).skips_turn);
   waiting.run.wanted = {"k"};
-  CHECK(std::get<StartPlan>(Decide()).busy_key == &waiting.run.keys[0]);
+  CHECK(std::get<StartPlan>(Decide()).takes_turn);
+}
+
+TEST_CASE_METHOD(OneWrite, "a blind write that has met a long turn takes one too", "[cluster]") {
+  waiting.run.needs_turn = true;
+  CHECK(std::get<StartPlan>(Decide()).takes_turn);
 }
 
 TEST_CASE_METHOD(OneWrite, "a write to two regions waits once for a failing one", "[cluster]") {

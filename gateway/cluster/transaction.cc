@@ -15,12 +15,6 @@
 namespace nokv::cluster {
 namespace {
 
-// A gateway that dies during its turn delays the others for this time.
-constexpr absl::Duration kStoreTurnLife = absl::Milliseconds(250);
-
-// After this time, a transaction goes on without its turn at the store.
-constexpr absl::Duration kStoreTurnPatience = absl::Milliseconds(600);
-
 constexpr size_t kReadBytesPerCommand = 1 << 10;  // In addition to the share of the clients.
 
 // With so many changes, the later commands get a transaction of their own.
@@ -89,7 +83,8 @@ Transaction::Transaction(Context& context, KeyOwners& owners, Task& task,
             {.bytes = context.admission.ReadShare(plan.members.size()) +
                       plan.commands * kReadBytesPerCommand,
              .turn = plan.commands == 1 ? &plan.members.front().pipeline->admission() : nullptr}),
-      refusal_(plan.members.front().pipeline->refusal()) {
+      refusal_(plan.members.front().pipeline->refusal()),
+ turn_(context, task) {
   commands_.reserve(plan.commands);
   AddMembers();
 }
@@ -107,9 +102,7 @@ void Transaction::AddMembers() {
 }
 
 Outcome Transaction::Execute() {
-  if (!plan_.busy_key.empty()) TakeStoreTurn();
-  Outcome outcome = RunAndCommit();
-  if (store_turn_ != 0) context_.client.EndTurns({plan_.busy_key}, store_turn_);
+  Outcome outcome = plan_.takes_turn && !TakeStoreTurn() ? Replan::kClientGone : RunAndCommit();
   if (keeps_snapshot_) context_.client.DropSnapshot(data_.snapshot().value());
   const Replan* const replan = std::get_if<Replan>(&outcome);
   if (replan == nullptr || *replan != Replan::kLatecomers) Settle(outcome);
@@ -141,9 +134,11 @@ Outcome Transaction::RunAndCommit() {
   }
 }
 
-// Handlers can pass on only a Status. Cancelled is that of SnapshotData::Share.
+// Handlers can pass on only a Status. Cancelled is that of SnapshotData::Share. Aborted means
+// that a write has given way to a turn.
 Outcome Transaction::OutcomeOf(const absl::Status& error) const {
   if (absl::IsCancelled(error)) return Replan::kAdmission;
+  if (absl::IsAborted(error)) return Conflict{};
   const absl::Status named = NameHotKey(error, *keyspace_);
   if (plan_.commands == 1 || absl::IsUnknown(named) || absl::IsDeadlineExceeded(named)) {
     return Failed{named};
@@ -151,18 +146,26 @@ Outcome Transaction::OutcomeOf(const absl::Status& error) const {
   return RunAlone{named};
 }
 
-// Waits until the transactions of other gateways that came earlier have changed the key. The turn
-// only avoids conflicts, so the transaction goes on after a failure too.
-void Transaction::TakeStoreTurn() {
-  store_turn_ = context_.client.RandomNumber() | 1;
-  const auto ask = [this](auto done) {
-    context_.client.TakeTurn({.key = plan_.busy_key,
-                              .owner = store_turn_,
-                              .life = kStoreTurnLife,
-                              .timeout = std::min(deadline_.TimeLeft(), kStoreTurnPatience)},
-                             std::move(done));
-  };
-  task_.Await<client::Turn>(ask).IgnoreError();
+// The commit locks the keys that were only read, so the turn can't share them. The key of an object
+// stands for its records too. Returns false if a client has given up.
+bool Transaction::TakeStoreTurn() {
+  client::TurnKeys keys;
+  for (const Member& member : plan_.members) {
+    keys.write_keys.insert(keys.write_keys.end(), member.run.keys.begin(), member.run.keys.end());
+    member.pipeline->losses().AddTo(keys);
+  }
+  if (keys.empty()) return true;
+  SortUnique(keys.write_keys);
+  bool goes_on = true;
+  turn_.Take(std::move(keys), deadline_.TimeLeft() * 2 / 3, [&] {
+    deadline_.Extend();
+    for (const Member& member : plan_.members) {
+      member.pipeline->Prolong();
+      goes_on &= member.pipeline->refusal().ok();
+    }
+    return goes_on;
+  });
+  return goes_on;
 }
 
 // A single command with one key may need none: it reads the newest version, writes blindly, or lets
@@ -203,7 +206,7 @@ std::optional<Replan> Transaction::TakeSnapshot() {
 bool Transaction::ShouldRegroup() const {
   const Member& first = plan_.members.front();
   const bool has_run = keyspace_ != nullptr;
-  if (has_run || store_turn_ != 0 || first.run.sharing == Sharing::kNone) return false;
+  if (has_run || plan_.takes_turn || first.run.sharing == Sharing::kNone) return false;
   return plan_.commands < kRegroupedCommandsMax && plan_.latecomers > plan_.members.size() / 4 &&
          first.pipeline->TakeRegrouping();
 }
@@ -258,9 +261,8 @@ std::optional<Outcome> Transaction::RunCommands(TransactionKeyspace& keyspace) {
 void Transaction::LearnKeys() {
   absl::flat_hash_set<std::pair<size_t, const TransactionKeyspace::Entry*>> seen;
   for (const auto& use : used_) {
-    std::vector<std::string>& keys = learned_[use.first];
-    const bool is_wanted = keys.size() < kLearnedKeysMax && IsClientKey(use.second->key);
-    if (is_wanted && seen.insert(use).second) keys.push_back(use.second->key);
+    const bool is_wanted = use.second->is_changed || IsClientKey(use.second->key);
+    if (is_wanted && seen.insert(use).second) learned_[use.first].push_back(use.second->key);
   }
 }
 
@@ -300,17 +302,23 @@ void Transaction::NoteCollections(TransactionKeyspace& keyspace, const Done& don
   }
 }
 
-// Returns false if such a key has another owner, or if several clients would wait for its region.
-bool Transaction::TakeUnnamedKeys(const TransactionKeyspace& keyspace) {
+// Returns an outcome if such a key has another owner, or if several clients would wait for its
+// region. That is a conflict for a long command, which might meet another such key each time.
+std::optional<Outcome> Transaction::TakeUnnamedKeys(const TransactionKeyspace& keyspace) {
   // A command with more keys would not learn them all, and could never wait for its turn.
-  if (keyspace.entries().size() >= kLearnedKeysMax) return true;
+  if (keyspace.entries().size() >= kLearnedKeysMax) return std::nullopt;
   std::vector<std::string_view> unnamed;
   for (const TransactionKeyspace::Entry& entry : keyspace.entries()) {
     if (!IsClientKey(entry.key) || owners_.OwnerOf(entry.key) == plan_.id) continue;
-    if (!owners_.Take(plan_.id, entry.key)) return false;
+    if (!owners_.Take(plan_.id, entry.key) && !turn_.Covers(entry.key)) {
+      return is_long() ? Outcome(Conflict{entry.key}) : Replan::kUnnamedKeys;
+    }
     if (plan_.members.size() > 1) unnamed.push_back(entry.key);
   }
-  return std::ranges::none_of(context_.client.Locate(unnamed), &client::KeyPlace::is_failing);
+  if (std::ranges::any_of(context_.client.Locate(unnamed), &client::KeyPlace::is_failing)) {
+    return Replan::kUnnamedKeys;
+  }
+  return std::nullopt;
 }
 
 // The records of a collection can be in other regions than its object. True if several clients
@@ -329,13 +337,16 @@ Outcome Transaction::Commit(TransactionKeyspace& keyspace) {
   if (deadline_.has_passed()) {
     return OutcomeOf(UnavailableError("not executed: the time is used up"));
   }
-  if (!TakeUnnamedKeys(keyspace)) return Replan::kUnnamedKeys;
+  if (const std::optional<Outcome> outcome = TakeUnnamedKeys(keyspace)) return *outcome;
   if (SharesFailingRegion(keyspace)) return RunAlone{};
   Committer committer(context_, task_, deadline_, data_, keyspace);
-  const absl::StatusOr<Outcome> outcome = committer.Commit(BatchOf(0).wants_expired_keys());
+  const absl::StatusOr<Outcome> outcome = committer.Commit(turn_, BatchOf(0).wants_expired_keys());
   // A commit that has failed may have built collections, or may have happened all the same.
   if (NeedsSweep(keyspace, data_)) ++context_.writes;
-  return outcome.ok() ? *outcome : OutcomeOf(outcome.status());
+  if (!outcome.ok()) return OutcomeOf(outcome.status());
+  const auto* const conflict = std::get_if<Conflict>(&*outcome);
+  if (conflict == nullptr) return *outcome;
+  return Conflict{std::string(ObjectKeyOf(conflict->key, keyspace))};
 }
 
 void Transaction::Settle(const Outcome& outcome) {
@@ -367,9 +378,13 @@ void Transaction::SettleMember(size_t member, size_t commands, const Outcome& ou
     if (is_late && absl::IsUnavailable(alone->error)) return pipeline.Refuse(alone->error);
     pipeline.Separate(Sharing::kNone, plan_.members.size() > 1 ? commands : commands / 2);
   } else {  // Replan or Conflict.
-    pipeline.Learn(std::move(learned_[member]), commands);
-    if (deadline_.was_extended() || pipeline.admission().IsNeeded(0)) pipeline.RestartTurn();
-    if (std::holds_alternative<Conflict>(outcome)) pipeline.NoteConflict(commands);
+    std::vector<std::string>& keys = learned_[member];
+    const auto first_keys = std::span(keys).first(std::min(keys.size(), kLearnedKeysMax));
+    pipeline.Learn({first_keys.begin(), first_keys.end()}, commands);
+    if (is_long() || pipeline.admission().IsNeeded(0)) pipeline.RestartTimeout();
+    if (const auto* const conflict = std::get_if<Conflict>(&outcome)) {
+      pipeline.NoteConflict(commands, {.used_keys = std::move(keys), .key = conflict->key, .is_shared = plan_.members.size() > 1});
+    }
   }
 }
 

@@ -17,6 +17,7 @@
 #include "gateway/cluster/pipeline.h"
 #include "gateway/cluster/snapshot_data.h"
 #include "gateway/cluster/transaction_keyspace.h"
+#include "gateway/cluster/store_turn.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -37,7 +38,7 @@ struct TransactionPlan {
   std::vector<Member> members = {};
   size_t commands = 0;
   uint64_t deadline_nanos = UINT64_MAX;
-  std::string busy_key = {};  // If set, the transaction first waits for a turn at this key's store.
+  bool takes_turn = false;  // The transaction first waits for a turn at the stores.
   size_t latecomers = 0;      // Runs that have come for its keys since it began.
   std::vector<uint64_t> written_regions = {};  // Only if runs of these regions may join it.
 };
@@ -49,7 +50,12 @@ class Transaction final : private Fetcher {
 
   Outcome Execute();
 
+  // True if the commands have had much to do, or have waited for the turn of such commands.
+  bool is_long() const { return deadline_.was_extended() || slices_ >= kLongSlices; }
+
  private:
+  static constexpr size_t kLongSlices = 10;
+
   // A command, and its place in `plan_.members`.
   struct Placed {
     size_t member = 0;
@@ -58,13 +64,13 @@ class Transaction final : private Fetcher {
 
   void AddMembers();
   Outcome RunAndCommit();
-  void TakeStoreTurn();
+  bool TakeStoreTurn();
   std::optional<Replan> TakeSnapshot();
   bool ShouldRegroup() const;
   bool NeedsSnapshot() const;
   std::optional<Outcome> RunCommands(TransactionKeyspace& keyspace);
   Outcome Commit(TransactionKeyspace& keyspace);
-  bool TakeUnnamedKeys(const TransactionKeyspace& keyspace);
+  std::optional<Outcome> TakeUnnamedKeys(const TransactionKeyspace& keyspace);
   bool SharesFailingRegion(const TransactionKeyspace& keyspace) const;
   Outcome OutcomeOf(const absl::Status& error) const;
   void LearnKeys();
@@ -103,7 +109,7 @@ class Transaction final : private Fetcher {
   SnapshotData data_;
   std::vector<Placed> commands_;  // Those that are still in the transaction.
   absl::Status refusal_;          // Why there can be no more requests.
-  uint64_t store_turn_ = 0;       // The owner of the turn, if there is one.
+  StoreTurn turn_;
   bool keeps_snapshot_ = false;
   bool wants_snapshot_ = false;  // See RequireSnapshot().
 
@@ -111,6 +117,7 @@ class Transaction final : private Fetcher {
   uint64_t current_since_nanos_ = 0;
   size_t steps_ = 0;  // Of the present run of the commands.
   size_t steps_checked_ = 0;
+  size_t slices_ = 0;  // How often the commands have let others run.
   uint64_t progress_ = 0;      // Of `data_`, after the last wait.
   bool is_repeating_ = false;  // That wait has brought nothing new.
   DryRuns dry_runs_;

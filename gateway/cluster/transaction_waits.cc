@@ -105,7 +105,10 @@ absl::Status Transaction::Step(size_t steps) {
   if (steps_ < steps_checked_ + DryRunFetcher::kStepsPerCheck) return absl::OkStatus();
   steps_checked_ = steps_;
   NoteProgress();
-  if (task_.running_nanos() > kSliceNanos) Pause(&Task::Yield);
+  if (task_.running_nanos() > kSliceNanos) {
+    ++slices_;
+    Pause(&Task::Yield);
+  }
   RETURN_IF_ERROR(CheckPatience());
   if (!deadline_.has_passed()) return absl::OkStatus();
   // A command that has had most of its time would take too long at any other time too.
@@ -143,11 +146,12 @@ void Transaction::Pause(void (Task::*pause)()) {
 
 absl::StatusOr<std::optional<backend::AddOutcome>> Transaction::Add(const std::string& key,
                                                                     int64_t delta) {
-  if (sum_ || plan_.commands > 1) return sum_;
+  // The store would let an addition wait behind the transaction's own turn.
+  if (sum_ || plan_.commands > 1 || turn_.is_held()) return sum_;
   RETURN_IF_ERROR(refusal_);
   const Future<client::AddOutcome> answer = task_.Ask<client::AddOutcome>([&](auto done) {
     context_.client.Add(
-        {.key = key, .delta = delta, .header = CounterHeader(), .timeout = deadline_.TimeLeft()},
+        {.key = key, .delta = delta, .header = CounterHeader(), .timeout = deadline_.TimeLeft(), .will_take_turn = true},
         std::move(done));
   });
   while (!answer->has_value()) Pause(&Task::Suspend);
