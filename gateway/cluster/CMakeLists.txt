@@ -4,12 +4,12 @@ nokv_library(gateway_cluster
     fibers/fiber.cc fibers/tasks.cc gateway_list.cc key_estimator.cc key_scan.cc known_collections.cc
     known_records.cc pipeline.cc region_watch.cc scheduler.cc snapshot_data.cc stored_object.cc
     transaction.cc transaction_keyspace.cc transaction_records.cc transaction_waits.cc
-    admission.cc cluster_snapshot.cc hidden_keys.cc store_turn.cc
+    admission.cc cluster_snapshot.cc hidden_keys.cc pinned_key.cc store_turn.cc
   DEPS nokv::client nokv::gateway_keys absl::flat_hash_set absl::node_hash_map)
 
 # The test compiles these files again, with injected faults. The library has each in an object of its
 # own, which the linker then doesn't take.
-set(files_with_faults known_collections.cc scheduler.cc transaction.cc)
+set(files_with_faults known_collections.cc pinned_key.cc scheduler.cc transaction.cc)
 set_source_files_properties(${files_with_faults} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 nokv_test(gateway_cluster_test

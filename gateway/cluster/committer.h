@@ -48,13 +48,14 @@ class Committer {
   // (expired_keys.h).
   absl::StatusOr<Outcome> Commit(StoreTurn& turn, bool notes_expiries);
 
+  std::vector<client::Mutation> Mutations(bool notes_expiries) const;
+
  private:
   using Entry = TransactionKeyspace::Entry;
 
   double WorkOf(const std::vector<client::Mutation>& mutations) const;
   absl::Status BuildLargeCollections(uint64_t turn_owner);
   bool MayTakeLong(mvcc::Timestamp start) const;
-  std::vector<client::Mutation> Mutations(bool notes_expiries) const;
   void AddObject(const Entry& entry, bool notes_expiries, std::vector<client::Mutation>& to) const;
   absl::StatusOr<Outcome> Write(client::Mutation mutation, mvcc::Timestamp start);
   absl::StatusOr<mvcc::Timestamp> ChooseStart();

@@ -25,6 +25,12 @@ class Fetcher {
   // Fails if there is no snapshot. The commands then run again with one.
   virtual absl::Status RequireSnapshot() = 0;
 
+  // As RequireSnapshot(), but a pinned key may be enough (pinned_key.h). `records` is the most that
+  // the command is about to read.
+  virtual absl::Status RequireRecords(size_t /*records*/) { return RequireSnapshot(); }
+
+  virtual absl::Status RequireTime() { return RequireSnapshot(); }
+
   // True if the commands may read the newest version of one key instead.
   virtual bool may_read_newest() const = 0;
 

@@ -55,6 +55,7 @@ struct TwoGateways {
     f.world.fate = [this](const std::string&, const kv::v1::Command& command) {
       reads += command.has_get() || command.has_batch_get() ? 1 : 0;
       scans += command.has_scan() ? 1 : 0;
+      confirmed_reads += command.get().read_ts() != 0 || command.batch_get().read_ts() != 0 ? 1 : 0;
       writes += command.has_prewrite() ? 1 : 0;
       second_phases += command.has_commit() ? 1 : 0;
       return Fate::kArrives;
@@ -64,12 +65,13 @@ struct TwoGateways {
     ResetCounts();
   }
 
-  void ResetCounts() { reads = scans = writes = f.world.tso_calls = 0; }
+  void ResetCounts() { reads = confirmed_reads = scans = writes = f.world.tso_calls = 0; }
 
   Fixture f;
   Gateway own{f};
   Gateway other{f};
   int reads = 0;
+  int confirmed_reads = 0;
   int scans = 0;
   int writes = 0;
   int second_phases = 0;
@@ -195,14 +197,15 @@ TEST_CASE("writes that come for a key before the timestamp share the transaction
 TEST_CASE("a write that joins late sees what was acknowledged before it came", "[cluster]") {
   const auto replies = [] {
     TwoGateways g;
+    const std::string& first = g.own.Queue({"SETNX", "k", "first"});  // Two need a snapshot.
     const std::string& early = g.own.Start({"SETNX", "k", "early"});
     g.f.world.time.RunFor(absl::Milliseconds(2));  // Its timestamp waits in the inbox.
     CHECK(g.other({"DEL", "k"}) == ":1\r\n");
     const std::string late = g.own({"SETNX", "k", "late"});
-    return early + late;
+    return first + early + late;
   };
   CHECK_THAT(replies(), Catch::Contains(":1"));
-  CHECK(WithFault(Fault::kWriteJoinsOldSnapshot, replies) == ":0\r\n:0\r\n");
+  CHECK(WithFault(Fault::kWriteJoinsOldSnapshot, replies) == ":0\r\n:0\r\n:0\r\n");
 }
 
 TEST_CASE("writes to a busy region wait for each other, but not without load", "[cluster]") {
@@ -255,6 +258,97 @@ TEST_CASE("the pieces of a large value commit in one phase", "[cluster]") {
 TEST_CASE("the counts of a sorted set stay right if two gateways change it", "[cluster]") {
   CHECK(RanksStayRight());
   CHECK_FALSE(WithFault(Fault::kCacheOutlivesVersion, RanksStayRight));
+}
+
+// The first gateway remembers the object of the large hash "h".
+struct KnownHash : TwoGateways {
+  KnownHash() {
+    other(LargeHash("1"));
+    own({"HSET", "h", "f0", "0"});
+    ResetCounts();
+  }
+};
+
+TEST_CASE("a command that changes one key waits for one unconfirmed read", "[cluster]") {
+  KnownHash g;
+  Words push = {"RPUSH", "l"};
+  push.insert(push.end(), 1000, std::string(90, 'v'));
+  g.own(push);
+  for (const Words& words : {Words{"SETNX", "new", "v"}, Words{"APPEND", "k", "x"},
+                             Words{"HINCRBY", "h", "f1", "1"}, Words{"RPOP", "l"}}) {
+    INFO(words.front());
+    g.ResetCounts();
+    CHECK_THAT(g.own(words), !Catch::StartsWith("-"));
+    CHECK(g.reads + g.scans == 1);
+    CHECK(g.writes == 1);
+    CHECK(g.confirmed_reads == 0);
+  }
+}
+
+TEST_CASE("a write without a snapshot checks the version that it has read", "[cluster]") {
+  const auto value = [] {
+    TwoGateways g;
+    g.own.Start({"APPEND", "k", "x"});
+    g.f.world.time.RunFor(absl::Milliseconds(2));
+    g.other({"SET", "k", "new"});
+    g.own.backend().Finish();
+    return g.own({"GET", "k"});
+  };
+  CHECK(value() == Bulk("newx"));
+  CHECK(WithFault(Fault::kVersionIsNotChecked, value) == Bulk("vx"));
+}
+
+TEST_CASE("a write without a snapshot doesn't bring an expired key back", "[cluster]") {
+  KnownHash g;
+  CHECK(g.own({"PEXPIRE", "h", "100"}) == ":1\r\n");
+  g.f.world.time.RunFor(absl::Milliseconds(200));
+  CHECK(g.own({"PERSIST", "h"}) == ":0\r\n");
+  CHECK(g.own({"EXISTS", "h"}) == ":0\r\n");
+}
+
+TEST_CASE("a reply without a write is confirmed", "[cluster]") {
+  const auto reply = [] {
+    KnownHash g;
+    g.other({"DEL", "h"});
+    return g.own({"SETNX", "h", "v"});
+  };
+  CHECK(reply() == ":1\r\n");
+  CHECK(WithFault(Fault::kReplyIsNotConfirmed, reply) == ":0\r\n");
+}
+
+TEST_CASE("records that are read without a snapshot fit their object", "[cluster]") {
+  const auto reply = [] {
+    KnownHash g;
+    const std::string& output = g.own.Start(
+        {"EVAL_RO", "return redis.call('HLEN', 'h') - redis.call('HEXISTS', 'h', 'new')", "1", "h"});
+    g.f.world.time.RunFor(absl::Milliseconds(2));
+    g.other({"HSET", "h", "new", "v"});
+    g.own.backend().Finish();
+    return output;
+  };
+  CHECK(reply() == ":600\r\n");
+  CHECK(WithFault(Fault::kRecordsAreNotGuarded, reply) == ":599\r\n");
+}
+
+TEST_CASE("a lock that is taken without a snapshot lasts for its whole time", "[cluster]") {
+  const auto second_reply = [] {
+    TwoGateways g;
+    g.f.world.driver_ahead_ms = 500;
+    CHECK(g.own({"SET", "lock", "a", "NX", "PX", "400"}) == kOk);
+    return g.other({"SET", "lock", "b", "NX", "PX", "400"});
+  };
+  CHECK(second_reply() == kNil);
+  CHECK(WithFault(Fault::kTimeIsEstimated, second_reply) == kOk);
+}
+
+TEST_CASE("a command gets a snapshot at an old leader, or in two regions", "[cluster]") {
+  KnownHash g;
+  g.f.world.data.is_old = GENERATE(false, true);
+  if (!g.f.world.data.is_old) g.f.world.Split(StoredKey(0, "h") + "x");
+  CHECK(g.own({"HINCRBY", "h", "f1", "1"}) == ":2\r\n");
+  g.ResetCounts();
+  CHECK(g.own({"HINCRBY", "h", "f1", "1"}) == ":3\r\n");
+  CHECK(g.confirmed_reads == g.reads);
 }
 
 }  // namespace

@@ -23,6 +23,7 @@ void KnownCollections::Note(const std::string& key, const backend::Collection& c
   if (Guess(key) == collection) return;
   if (const auto found = known_.find(key); found != known_.end()) {
     Release(found->second);
+    TakeObject(key);
     known_.erase(found);
     bytes_ -= kKnownKeyBytes + key.size();
   }
@@ -55,6 +56,23 @@ KnownCollections::Cache KnownCollections::TakeCache(const std::string& key,
   const bool is_same = known.version == stored.commit || Injected(Fault::kCacheOutlivesVersion);
   // A large commit may have copied the records to another collection.
   return is_same && known.collection == CollectionIn(stored) ? std::move(cache) : nullptr;
+}
+
+void KnownCollections::KeepObject(const std::string& key, client::Value object) {
+  TakeObject(key);
+  MakeRoom(object.bytes.size());
+  const auto found = known_.find(key);
+  if (found == known_.end()) return;
+  bytes_ += object.bytes.size();
+  found->second.object = std::move(object);
+}
+
+std::optional<client::Value> KnownCollections::TakeObject(const std::string& key) {
+  const auto found = known_.find(key);
+  if (found == known_.end()) return std::nullopt;
+  std::optional<client::Value> object = std::exchange(found->second.object, std::nullopt);
+  if (object) bytes_ -= object->bytes.size();
+  return object;
 }
 
 KnownCollections::Cache KnownCollections::Release(Known& known) {

@@ -18,6 +18,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace nokv::cluster {
@@ -38,6 +39,12 @@ class KnownCollections {
   // Returns null unless the cache belongs to `stored`, which is the key's value in a snapshot.
   Cache TakeCache(const std::string& key, const client::Value& stored);
 
+  // Call this after Note(). The object is a guess of the key's next read.
+  void KeepObject(const std::string& key, client::Value object);
+
+  // Forgets the object, and returns it.
+  std::optional<client::Value> TakeObject(const std::string& key);
+
   bool has_caches() const { return caches_ > 0; }
 
  private:
@@ -46,6 +53,7 @@ class KnownCollections {
     mvcc::Timestamp version = {};
     Cache cache = {};
     size_t cache_bytes = 0;
+    std::optional<client::Value> object = {};
   };
 
   Cache Release(Known& known);

@@ -21,6 +21,7 @@ enum class Replan : uint8_t {
   kUnnamedKeys,  // A key that no command has named has another owner, or a failing region.
   kAdmission,    // The command reads so much that it must wait for its turn.
   kClientGone,   // A client has given up while the transaction waited for its turn.
+  kNeedsSnapshot,  // The command can't be done on a pinned key (pinned_key.h).
 };
 
 // The commands can't share a transaction: one is too large, is too slow, or has met `error`.

@@ -58,6 +58,7 @@ Run Pipeline::PlanRun(bool are_reads_single) const {
     run.may_write |= traits.may_write;
     if (traits.may_write) run.written_bytes += traits.bytes;
     run.is_addition = run.commands == 1 && traits.is_addition;
+    run.may_pin = run.commands == 1 && traits.batching == backend::Batching::kAny;
     if (is_alone) run.sharing = Sharing::kNone;
     if (traits.batching != backend::Batching::kAny) break;
   }
@@ -65,6 +66,7 @@ Run Pipeline::PlanRun(bool are_reads_single) const {
   std::vector<backend::KeyUse> uses;
   for (const size_t index : Next(run.commands)) {
     if (uses.empty()) batch_.NameBlockKeys(index, &uses);  // A block may have begun earlier.
+    run.may_pin &= uses.empty();
     batch_.NameKeys(index, &uses);
   }
   run.keys = run.wanted = learned_;
@@ -79,6 +81,8 @@ Run Pipeline::PlanRun(bool are_reads_single) const {
   SortUnique(run.keys);
   SortUnique(run.wanted);
   run.needs_turn = run.may_write && losses_.needs_turn();
+  run.may_pin &= uses.size() == 1 && run.keys.size() == 1 && !needs_snapshot_ &&
+   losses_.count() == 0 && run.written_bytes < client::kLargeWriteBytes;
   run.is_single_read = !run.may_write && run.commands == 1 && run.wanted.size() == 1 &&
                        !context_.collections.Guess(run.wanted.front());
   return run;
@@ -116,7 +120,7 @@ void Pipeline::NoteDone(size_t commands) {
   losses_ = {};
   restarts_ = regroupings_ = 0;
   learned_.clear();
-  has_awaited_regions_ = false;
+  has_awaited_regions_ = needs_snapshot_ = false;
   const auto age = absl::Nanoseconds(static_cast<int64_t>(now_nanos - begun_nanos_));
   if (age > context_.options.batch_time && refusal_.ok()) batch_.EndSoon();
 }

@@ -27,6 +27,7 @@ struct Run {
   bool is_addition = false;     // A single command that the store can do, without a conflict.
   bool is_single_read = false;  // A single command that probably reads one key and no records.
   bool needs_turn = false;  // See losses.h.
+  bool may_pin = false;  // A small single command that names one key: see pinned_key.h.
   Sharing sharing = Sharing::kSameRegions;
   std::vector<std::string> keys = {};    // Of clients, encoded. The run will probably use them.
   std::vector<std::string> wanted = {};  // The keys and records that it will probably read.
@@ -92,6 +93,8 @@ class Pipeline {
     learned_commands_ = commands;
   }
 
+  void NoteNeedOfSnapshot() { needs_snapshot_ = true; }
+
   // Each command waits only once for the regions that have failed.
   bool has_awaited_regions() const { return has_awaited_regions_; }
 
@@ -120,6 +123,7 @@ class Pipeline {
   std::vector<std::string> learned_;
   size_t learned_commands_ = 0;
   bool has_awaited_regions_ = false;
+  bool needs_snapshot_ = false;
 };
 
 }  // namespace nokv::cluster

@@ -42,7 +42,7 @@ SnapshotData::~SnapshotData() {
 }
 
 void SnapshotData::SetSnapshot(mvcc::Timestamp snapshot) {
-  NOKV_CHECK(!snapshot_.has_value() && latest_requests_ == 0);
+  NOKV_CHECK(!snapshot_.has_value() && !is_pinned() && latest_requests_ == 0);
   snapshot_ = snapshot;
   wanted_rows_.clear();
   for (Rows::value_type& item : rows_) {
@@ -92,7 +92,7 @@ const SnapshotData::Page& SnapshotData::Want(client::ScanRequest request) {
   if (is_new || (page.has_arrived && page.status.ok())) {
     page = {.request = std::move(request)};
     wanted_pages_.push_back(&page);
-  } else if (!page.request.at.is_issued()) {  // It has not been sent, so it can serve both.
+  } else if (page.request.at == mvcc::Timestamp()) {  // It has not been sent, so it can serve both.
     page.request.start = std::min(page.request.start, request.start);
     page.request.end = std::max(page.request.end, request.end);
     page.request.rows_max = std::max(page.request.rows_max, request.rows_max);
@@ -185,16 +185,16 @@ void SnapshotData::Read(std::vector<Rows::value_type*> rows) {
   };
   if (keys.size() > 1) {
     return context_.client.BatchGet({.keys = std::move(keys),
-                                     .at = snapshot_.value(),
+                                     .at = snapshot_.value_or(mvcc::Timestamp::Max()),
                                      .bytes_max = bytes_max,
-                                     .timeout = deadline_.TimeLeft()},
+                                     .timeout = deadline_.TimeLeft(), .is_unconfirmed = is_pinned(), .guard = guard_},
                                     task_.Expect<Values>(take));
   }
   using Value = std::optional<client::Value>;
   context_.client.Get({.key = std::move(keys[0]),
                        .at = snapshot_.value_or(mvcc::Timestamp::Max()),
                        .timeout = deadline_.TimeLeft(),
-                       .bytes_max = bytes_max},
+                       .bytes_max = bytes_max, .is_unconfirmed = is_pinned(), .guard = guard_},
                       task_.Expect<Value>([take](absl::StatusOr<Value> value) {
                         if (!value.ok()) return take(value.status());
                         Values values;
@@ -210,7 +210,9 @@ void SnapshotData::RequestQueuedPages() {
     page->request.bytes_max =
         std::min(page->request.bytes_max, std::max(share, kSharedPageBytesMin));
     queued_pages_.pop_front();
-    page->request.at = snapshot_.value();
+    page->request.at = snapshot_.value_or(mvcc::Timestamp::Max());
+page->request.is_unconfirmed = is_pinned();
+page->request.guard = guard_;
     page->request.timeout = deadline_.TimeLeft();
     ++latest_requests_;
     const auto take = [this, round = rounds_, page](absl::StatusOr<client::ScanPage> found) {

@@ -1,7 +1,7 @@
 // Fetches and keeps the data that the commands of one transaction read. Commands first note what
 // they want, and then all of it is requested together.
 //
-// Invariant: everything is from one snapshot, or is the newest version of a single key.
+// Invariant: everything is from one snapshot, or belongs to one version of a single key.
 //
 // Thread-safety: none.
 #pragma once
@@ -23,6 +23,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 namespace nokv::cluster {
@@ -63,6 +64,21 @@ class SnapshotData {
   void SetSnapshot(mvcc::Timestamp snapshot);
 
   const std::optional<mvcc::Timestamp>& snapshot() const { return snapshot_; }
+
+  // Instead of a snapshot: later reads are unconfirmed, and fail unless `guard` holds.
+  void Pin(std::string key, client::VersionCheck guard) {
+    pinned_key_ = std::move(key);
+    guard_ = std::move(guard);
+  }
+
+  bool is_pinned() const { return !pinned_key_.empty(); }
+
+  const std::string& pinned_key() const { return pinned_key_; }
+
+  // Uses this value instead of reading the key.
+  void Assume(const std::string& key, client::Value value) {
+    rows_[key] = {.has_arrived = true, .value = std::move(value)};
+  }
 
   // The results keep their addresses.
   const Row& Want(std::string_view key);
@@ -134,6 +150,8 @@ class SnapshotData {
   const Deadline& deadline_;
   const Share share_;
   std::optional<mvcc::Timestamp> snapshot_;
+  std::string pinned_key_;
+  client::VersionCheck guard_;
   TimeLog times_;
   Rows rows_;
   std::string_view first_key_;  // In `rows_`.

@@ -84,7 +84,7 @@ Transaction::Transaction(Context& context, KeyOwners& owners, Task& task,
                       plan.commands * kReadBytesPerCommand,
              .turn = plan.commands == 1 ? &plan.members.front().pipeline->admission() : nullptr}),
       refusal_(plan.members.front().pipeline->refusal()),
- turn_(context, task) {
+ turn_(context, task), pinned_(context, task, deadline_, data_) {
   commands_.reserve(plan.commands);
   AddMembers();
 }
@@ -105,6 +105,10 @@ Outcome Transaction::Execute() {
   Outcome outcome = plan_.takes_turn && !TakeStoreTurn() ? Replan::kClientGone : RunAndCommit();
   if (keeps_snapshot_) context_.client.DropSnapshot(data_.snapshot().value());
   const Replan* const replan = std::get_if<Replan>(&outcome);
+  if (replan != nullptr && *replan == Replan::kNeedsSnapshot) {
+    plan_.members.front().pipeline->NoteNeedOfSnapshot();
+    context_.snapshot_keys.NoteConflict(data_.pinned_key(), context_.clock.MonotonicNanos());
+  }
   if (replan == nullptr || *replan != Replan::kLatecomers) Settle(outcome);
   return outcome;
 }
@@ -112,26 +116,55 @@ Outcome Transaction::Execute() {
 // The result holds for all of `commands_`.
 Outcome Transaction::RunAndCommit() {
   wants_snapshot_ = NeedsSnapshot();
+  if (const Run& run = plan_.members.front().run; wants_snapshot_ && run.may_write && MayPin()) {
+    wants_snapshot_ = false;
+    const absl::Status pinned = pinned_.PinUnconfirmed(run.keys.front());
+    if (!pinned.ok()) return GiveUpPin(pinned);
+    if (ShouldRegroup()) return Replan::kLatecomers;
+  }
   while (true) {
     if (std::exchange(wants_snapshot_, false)) {
+      if (data_.is_pinned()) return Replan::kNeedsSnapshot;
       if (const std::optional<Replan> replan = TakeSnapshot()) return *replan;
+    }
+    if (std::exchange(wants_time_, false)) {
+      if (const absl::Status status = pinned_.AwaitTime(); !status.ok()) return GiveUpPin(status);
     }
     TransactionKeyspace keyspace(context_, data_, *this, NowMs());
     keyspace_ = &keyspace;
     AdoptCache(keyspace);
     const std::optional<Outcome> stopped = RunCommands(keyspace);
-    if (wants_snapshot_) continue;
+    if (wants_snapshot_ || wants_time_) continue;
     if (!stopped) {
       Outcome outcome = Commit(keyspace);
       const Done* const done = std::get_if<Done>(&outcome);
       done != nullptr ? NoteCollections(keyspace, *done) : LearnKeys();
       return outcome;
     }
+    if (const auto* const failed = std::get_if<Failed>(&*stopped); failed && data_.is_pinned()) {
+      return GiveUpPin(failed->error);
+    }
     if (current_ == commands_.size()) return *stopped;
     troubled_ = commands_[current_].member;
     commands_.resize(std::max<size_t>(current_, 1));
     if (current_ == 0) return *stopped;
   }
+}
+
+// A region without a majority would leave the outcome of a write unknown, but fails a confirmed read.
+bool Transaction::MayPin() const {
+  const Run& run = plan_.members.front().run;
+  if (plan_.commands > 1 || !run.may_pin || plan_.takes_turn) return false;
+  const std::string_view key = run.keys.front();
+  return !context_.snapshot_keys.HasAny(run.keys, context_.clock.MonotonicNanos()) &&
+         !context_.client.Locate({&key, 1}).front().is_failing;
+}
+
+// The error may come from a stale version or an older store, so it counts only if the time is up.
+Outcome Transaction::GiveUpPin(const absl::Status& error) const {
+  const bool is_late = deadline_.TimeLeft() < context_.options.command_timeout / 8;
+  if (is_late && absl::IsUnavailable(error)) return Failed{error};
+  return Replan::kNeedsSnapshot;
 }
 
 // Handlers can pass on only a Status. Cancelled is that of SnapshotData::Share. Aborted means
@@ -213,6 +246,7 @@ bool Transaction::ShouldRegroup() const {
 
 std::optional<uint64_t> Transaction::NowMs() const {
   if (data_.snapshot()) return data_.snapshot()->millis();
+  if (data_.is_pinned()) return pinned_.now_ms();
   // Reads only display times, so an old estimate of PD's time is good enough.
   const bool may_write = plan_.members.front().run.may_write;
   return context_.client.DriverMillis(may_write ? context_.options.time_age_max
@@ -252,7 +286,11 @@ std::optional<Outcome> Transaction::RunCommands(TransactionKeyspace& keyspace) {
   }
   absl::Status status = keyspace.End();
   // A change must fail if another client has changed what was read.
-  if (status.ok() && data_.keys() > 0 && keyspace.has_changes()) status = RequireSnapshot();
+  if (status.ok() && data_.keys() > 0 && keyspace.has_changes()) {
+    const auto& entries = keyspace.entries();
+    const bool is_pinned = entries.size() == 1 && entries.front().key == data_.pinned_key();
+    if (!is_pinned || IsLarge(keyspace)) status = RequireSnapshot();
+  }
   if (!status.ok()) return OutcomeOf(status);
   return std::nullopt;
 }
@@ -270,7 +308,7 @@ void Transaction::LearnKeys() {
 // wait for its records by itself.
 void Transaction::AdoptCache(TransactionKeyspace& keyspace) {
   adopted_ = {};
-  if (!context_.collections.has_caches() || !data_.snapshot()) return;
+  if (!context_.collections.has_caches() || !(data_.snapshot() || data_.is_pinned())) return;
   for (const Member& member : plan_.members) {
     if (!member.run.may_write) continue;
     for (const std::string& key : member.run.keys) {
@@ -292,6 +330,7 @@ void Transaction::NoteCollections(TransactionKeyspace& keyspace, const Done& don
         entry.object ? entry.object->collection : backend::Collection();
     context_.collections.Note(entry.key, collection);
     if (!collection || !plan_.members.front().run.may_write) continue;
+    if (entry.is_changed) NoteObject(entry, done);
     // Changes of records are stored only together with their object.
     if (!entry.is_changed && keyspace.record_changes().size() > 0) continue;
     KnownCollections::Cache cache = std::move(*keyspace.CacheOf(collection));
@@ -300,6 +339,15 @@ void Transaction::NoteCollections(TransactionKeyspace& keyspace, const Done& don
         entry.is_changed ? done.version : data_.Find(entry.key)->value.value().commit;
     context_.collections.KeepCache(entry.key, version, std::move(cache));
   }
+}
+
+// If several clients use the key, the next command should read it, so that others can join it
+// meanwhile. A large commit may have stored the object with another collection.
+void Transaction::NoteObject(const TransactionKeyspace::Entry& entry, const Done& done) {
+  context_.collections.TakeObject(entry.key);
+  if (plan_.commands > 1 || plan_.latecomers > 0 || plan_.takes_turn || IsLarge(*keyspace_)) return;
+  client::WriteRequest put = PutRequest({}, entry.object.value());
+  context_.collections.KeepObject(entry.key, {.bytes = std::move(put.value), .commit = done.version, .expiry_ms = put.expiry_ms});
 }
 
 // Returns an outcome if such a key has another owner, or if several clients would wait for its
@@ -331,7 +379,7 @@ bool Transaction::SharesFailingRegion(const TransactionKeyspace& keyspace) const
 }
 
 Outcome Transaction::Commit(TransactionKeyspace& keyspace) {
-  if (!keyspace.has_changes()) return Done{};
+  if (!keyspace.has_changes()) return data_.is_pinned() ? pinned_.Confirm() : Done{};
   if (!refusal_.ok()) return OutcomeOf(refusal_);
   NoteProgress();
   if (deadline_.has_passed()) {
@@ -340,7 +388,8 @@ Outcome Transaction::Commit(TransactionKeyspace& keyspace) {
   if (const std::optional<Outcome> outcome = TakeUnnamedKeys(keyspace)) return *outcome;
   if (SharesFailingRegion(keyspace)) return RunAlone{};
   Committer committer(context_, task_, deadline_, data_, keyspace);
-  const absl::StatusOr<Outcome> outcome = committer.Commit(turn_, BatchOf(0).wants_expired_keys());
+  const bool notes_expiries = BatchOf(0).wants_expired_keys();
+  const absl::StatusOr<Outcome> outcome = data_.is_pinned() ? pinned_.Commit(committer.Mutations(notes_expiries)) : committer.Commit(turn_, notes_expiries);
   // A commit that has failed may have built collections, or may have happened all the same.
   if (NeedsSweep(keyspace, data_)) ++context_.writes;
   if (!outcome.ok()) return OutcomeOf(outcome.status());

@@ -18,6 +18,7 @@
 #include "gateway/cluster/snapshot_data.h"
 #include "gateway/cluster/transaction_keyspace.h"
 #include "gateway/cluster/store_turn.h"
+#include "gateway/cluster/pinned_key.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -65,6 +66,8 @@ class Transaction final : private Fetcher {
   void AddMembers();
   Outcome RunAndCommit();
   bool TakeStoreTurn();
+  bool MayPin() const;
+  Outcome GiveUpPin(const absl::Status& error) const;
   std::optional<Replan> TakeSnapshot();
   bool ShouldRegroup() const;
   bool NeedsSnapshot() const;
@@ -76,6 +79,7 @@ class Transaction final : private Fetcher {
   void LearnKeys();
   void AdoptCache(TransactionKeyspace& keyspace);
   void NoteCollections(TransactionKeyspace& keyspace, const Done& done);
+  void NoteObject(const TransactionKeyspace::Entry& entry, const Done& done);
   void Settle(const Outcome& outcome);
   void SettleMember(size_t member, size_t commands, const Outcome& outcome);
 
@@ -90,6 +94,8 @@ class Transaction final : private Fetcher {
   bool is_dry_run() const override { return false; }
 
   absl::Status RequireSnapshot() override;
+  absl::Status RequireRecords(size_t records) override;
+  absl::Status RequireTime() override;
 
   bool may_read_newest() const override;
 
@@ -110,8 +116,10 @@ class Transaction final : private Fetcher {
   std::vector<Placed> commands_;  // Those that are still in the transaction.
   absl::Status refusal_;          // Why there can be no more requests.
   StoreTurn turn_;
+  PinnedKey pinned_;
   bool keeps_snapshot_ = false;
   bool wants_snapshot_ = false;  // See RequireSnapshot().
+  bool wants_time_ = false;  // The same for RequireTime().
 
   size_t current_ = 0;  // The running command; after the last one, the size of `commands_`.
   uint64_t current_since_nanos_ = 0;

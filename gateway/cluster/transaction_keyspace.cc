@@ -53,7 +53,8 @@ absl::Status TransactionKeyspace::Read(Entry& entry) {
   RETURN_IF_ERROR(fetcher_.Step(1 + std::exchange(uncounted_steps_, 0)));
   if (entry.is_changed || entry.is_read) return absl::OkStatus();
   if (is_cleared_[static_cast<size_t>(backend::DatabaseOf(entry.key))]) return absl::OkStatus();
-  if (entries_.size() > 1 || !fetcher_.may_read_newest()) {
+  const bool may_read = data_.is_pinned() ? entry.key == data_.pinned_key() : fetcher_.may_read_newest();
+  if (entries_.size() > 1 || !may_read) {
     RETURN_IF_ERROR(fetcher_.RequireSnapshot());
   }
   const SnapshotData::Row& row = data_.Want(entry.key);
@@ -76,13 +77,14 @@ absl::Status TransactionKeyspace::Read(Entry& entry) {
 }
 
 absl::Status TransactionKeyspace::RequireTime() {
-  return !has_asked_time_ || now_ms_ ? absl::OkStatus() : fetcher_.RequireSnapshot();
+  if (!has_asked_time_ || (now_ms_ && !data_.is_pinned())) return absl::OkStatus();
+  return fetcher_.RequireTime();
 }
 
 uint64_t TransactionKeyspace::ReadClockMicros() {
   const std::optional<uint64_t> pd_ms = context_.client.DriverMillis(absl::InfiniteDuration());
-  has_asked_time_ |= !pd_ms;
-  if (!pd_ms) return context_.clock.WallMillis() * 1000;
+  has_asked_time_ |= !pd_ms || data_.is_pinned();
+  if (!pd_ms || (data_.is_pinned() && !now_ms_)) return context_.clock.WallMillis() * 1000;
   return data_.times().Read(
       time_reader_, [&] { return context_.micros.Read(*pd_ms, context_.clock.MonotonicNanos()); });
 }

@@ -87,7 +87,7 @@ absl::Status TransactionKeyspace::ReadRecords(std::span<RecordRead> reads) {
     }
   }
   // The records are wanted already, so the first request at the snapshot has them too.
-  RETURN_IF_ERROR(fetcher_.RequireSnapshot());
+  RETURN_IF_ERROR(fetcher_.RequireRecords(reads.size()));
   for (const auto& item : stored) {
     const SnapshotData::Row& row = *item.second;
     if (!row.has_arrived) RETURN_IF_ERROR(AwaitRecords(item.first->collection, row.has_arrived));
@@ -115,14 +115,16 @@ absl::Status TransactionKeyspace::VisitRecords(std::span<const RecordRange> rang
                                                backend::RecordVisitor visit) {
   std::vector<Rest> rests;
   rests.reserve(ranges.size());
+  size_t records = 0;
   for (const RecordRange& range : ranges) {
     const Rest& rest = rests.emplace_back(Rest{.range = range, .bounds = EncodedRange(range)});
+    records += std::min(range.records_max, kRecordPageRowsMax);
     const bool is_empty = rest.bounds.start >= rest.bounds.end || range.records_max == 0;
     if (is_empty || IsNew(range.collection) || !data_.keeps_pages()) continue;
     const KnownRecords& known = data_.RecordsFor(rest.bounds, range);
     if (!known.FirstPart(rest.bounds, range.is_reverse)) data_.Want(NextPageOf(rest));
   }
-  RETURN_IF_ERROR(fetcher_.RequireSnapshot());
+  RETURN_IF_ERROR(fetcher_.RequireRecords(records));
   for (size_t i = 0; i < rests.size(); ++i) {
     const auto visit_one = [&visit, i](const Record& record) { return visit(i, record); };
     ASSIGN_OR_RETURN(const bool goes_on, Visit(rests[i], visit_one));
@@ -148,6 +150,7 @@ absl::StatusOr<bool> TransactionKeyspace::Visit(Rest& rest,
     }
     if (!part) {
       if (is_dry_run()) return absl::CancelledError("a dry run reads no long ranges");
+      RETURN_IF_ERROR(fetcher_.RequireSnapshot());
       const client::ScanRequest request = NextPageOf(rest);
       const Future<client::ScanPage> answer = data_.Scan(request);
       RETURN_IF_ERROR(fetcher_.Await([&answer] { return answer->has_value(); }));

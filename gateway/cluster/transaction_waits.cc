@@ -12,6 +12,9 @@ namespace {
 // A transaction lets others run after it has computed for this long.
 constexpr uint64_t kSliceNanos = 10'000'000;
 
+// A longer read gets a snapshot at once, because a write would make it begin again.
+constexpr size_t kPinnedRecordsMax = 256;
+
 backend::AddOutcome ToOutcome(const client::AddOutcome& outcome) {
   if (const auto* sum = std::get_if<client::Sum>(&outcome)) return sum->value;
   switch (std::get<client::CannotAdd>(outcome)) {
@@ -39,6 +42,21 @@ absl::Status Transaction::RequireSnapshot() {
   if (data_.snapshot()) return absl::OkStatus();
   wants_snapshot_ = true;
   return absl::CancelledError("the command needs a snapshot");
+}
+
+absl::Status Transaction::RequireRecords(size_t records) {
+  if (data_.is_pinned()) return data_.is_much() ? RequireSnapshot() : absl::OkStatus();
+  const bool may_pin = !data_.snapshot() && !wants_snapshot_ && records <= kPinnedRecordsMax && may_read_newest() && MayPin();
+  if (may_pin && pinned_.PinConfirmed(plan_.members.front().run.keys.front())) return absl::OkStatus();
+  return RequireSnapshot();
+}
+
+absl::Status Transaction::RequireTime() {
+  if (!data_.is_pinned()) return RequireSnapshot();
+  pinned_.NoteUseOfTime();
+  if (pinned_.now_ms()) return absl::OkStatus();
+  wants_time_ = true;
+  return absl::CancelledError("the command needs the time");
 }
 
 bool Transaction::may_read_newest() const {
@@ -108,6 +126,7 @@ absl::Status Transaction::Step(size_t steps) {
   if (task_.running_nanos() > kSliceNanos) {
     ++slices_;
     Pause(&Task::Yield);
+    if (data_.is_pinned()) return RequireSnapshot();  // A script may never end over stale data.
   }
   RETURN_IF_ERROR(CheckPatience());
   if (!deadline_.has_passed()) return absl::OkStatus();
@@ -147,7 +166,7 @@ void Transaction::Pause(void (Task::*pause)()) {
 absl::StatusOr<std::optional<backend::AddOutcome>> Transaction::Add(const std::string& key,
                                                                     int64_t delta) {
   // The store would let an addition wait behind the transaction's own turn.
-  if (sum_ || plan_.commands > 1 || turn_.is_held()) return sum_;
+  if (sum_ || plan_.commands > 1 || turn_.is_held() || data_.is_pinned()) return sum_;
   RETURN_IF_ERROR(refusal_);
   const Future<client::AddOutcome> answer = task_.Ask<client::AddOutcome>([&](auto done) {
     context_.client.Add(
