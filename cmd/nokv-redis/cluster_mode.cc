@@ -8,9 +8,9 @@
 #include "gateway/cluster/collection_sweep.h"
 #include "gateway/cluster/region_watch.h"
 #include "lib/net/grpc/log.h"
+#include "ops/daemon/metrics.h"
 #include "ops/topology/topology.h"
 #include "percolator/client/grpc/connection.h"
-#include "ops/daemon/metrics.h"
 
 #include <absl/synchronization/mutex.h>
 #include <spdlog/spdlog.h>
@@ -23,9 +23,14 @@ namespace {
 constexpr absl::Duration kRegionWatchPeriod = absl::Seconds(1);
 
 std::vector<prometheus::MetricFamily> MetricsOf(const cluster::Contention& contention) {
-  return {daemon::Counter({"nokv_gateway_conflicts_total", "Attempts that clients lost to other writes"}, static_cast<double>(contention.conflicts)),
-          daemon::Counter({"nokv_gateway_turns_total", "Requests for a turn at the stores"}, static_cast<double>(contention.turns)),
-          daemon::Gauge({"nokv_gateway_command_attempts_max", "Most attempts that a command has needed because of conflicts"}, static_cast<double>(contention.attempts_max))};
+  return {daemon::Counter(
+              {"nokv_gateway_conflicts_total", "Attempts that clients lost to other writes"},
+              static_cast<double>(contention.conflicts)),
+          daemon::Counter({"nokv_gateway_turns_total", "Requests for a turn at the stores"},
+                          static_cast<double>(contention.turns)),
+          daemon::Gauge({"nokv_gateway_command_attempts_max",
+                         "Most attempts that a command has needed because of conflicts"},
+                        static_cast<double>(contention.attempts_max))};
 }
 
 }  // namespace
@@ -90,8 +95,8 @@ absl::Status ServeCluster(const Settings& settings, daemon::Security& security) 
                        return JoinGateways({*connection, settings, backend,
                                             security.guard().directory, watch, health},
                                            server, host);
-},
-.cluster_metrics = [&backend] { return MetricsOf(backend.contention()); }}));
+                     },
+                 .cluster_metrics = [&backend] { return MetricsOf(backend.contention()); }}));
   spdlog::info("stopping: no more commands run");
   return absl::OkStatus();
 }

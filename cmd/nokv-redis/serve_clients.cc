@@ -123,7 +123,8 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
                          .db = service.db,
                          .key_traffic = host.key_traffic,
                          .last_backup_ms = service.last_backup_ms,
-                         .scrub = service.scrub, .cluster_metrics = service.cluster_metrics});
+                         .scrub = service.scrub,
+                         .cluster_metrics = service.cluster_metrics});
   std::atomic<bool> is_stopping = false;
   std::optional<Dashboard> dashboard;
   std::unique_ptr<daemon::AdminServer> admin;

@@ -26,9 +26,9 @@ class BusyKeys {
 
   bool HasAny(std::span<const std::string> keys, uint64_t now_nanos) const {
     return now_nanos < last_end_nanos_ && std::ranges::any_of(keys, [&](const std::string& key) {
-      const auto found = end_nanos_.find(key);
-      return found != end_nanos_.end() && now_nanos < found->second;
-    });
+             const auto found = end_nanos_.find(key);
+             return found != end_nanos_.end() && now_nanos < found->second;
+           });
   }
 
  private:

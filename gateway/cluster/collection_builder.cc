@@ -137,16 +137,19 @@ absl::StatusOr<mvcc::Timestamp> CollectionBuilder::Commit(mvcc::Timestamp start,
   const auto outcome = task_.Await<client::CommitOutcome>([&](auto done) {
     context_.client.Commit({.start = start,
                             .mutations = std::move(mutations),
-.turn_owner = turn_owner_,
+                            .turn_owner = turn_owner_,
                             .timeout = deadline_.TimeLeft(),
-                            .is_only_call = true, .keeps_turn = true, .will_take_turn = true},
+                            .is_only_call = true,
+                            .keeps_turn = true,
+                            .will_take_turn = true},
                            std::move(done));
   });
   if (client::IsUndetermined(outcome.status())) {
     return UnavailableError("not executed: {}", StdView(outcome.status().message()));
   }
   RETURN_IF_ERROR(outcome.status());
-  if (std::holds_alternative<client::Conflict>(*outcome)) return absl::AbortedError("a piece of the large value has met another write");
+  if (std::holds_alternative<client::Conflict>(*outcome))
+    return absl::AbortedError("a piece of the large value has met another write");
   const auto* const committed = std::get_if<client::Committed>(&*outcome);
   if (committed == nullptr) return LeaseEnded();
   deadline_.Extend();

@@ -81,7 +81,8 @@ bool IsLarge(const TransactionKeyspace& keyspace) {
 absl::StatusOr<Outcome> Committer::Commit(StoreTurn& turn, bool notes_expiries) {
   const bool is_large = IsLarge(keyspace_);
   if (is_large) RETURN_IF_ERROR(BuildLargeCollections(turn.owner()));
-  client::CommitRequest request{.mutations = Mutations(notes_expiries), .is_only_call = true, .will_take_turn = true};
+  client::CommitRequest request{
+      .mutations = Mutations(notes_expiries), .is_only_call = true, .will_take_turn = true};
   if (is_large) deadline_.Extend();
   const bool is_single = request.mutations.size() == 1 && !turn.is_held();
   if (!is_single || data_.snapshot()) {
@@ -228,7 +229,7 @@ absl::StatusOr<Outcome> Committer::Write(Mutation mutation, mvcc::Timestamp star
       .expiry_ms = mutation.expiry_ms,
       .snapshot = entry->is_read ? std::optional(start) : std::nullopt,
       .timeout = deadline_.TimeLeft(),
-.will_take_turn = true};
+      .will_take_turn = true};
   const auto write = [&](auto done) { context_.client.Write(std::move(request), std::move(done)); };
   ASSIGN_OR_RETURN(const client::WriteOutcome outcome, task_.Await<client::WriteOutcome>(write));
   if (const auto* const committed = std::get_if<client::Committed>(&outcome)) {

@@ -14,8 +14,8 @@
 #include "gateway/cluster/fibers/tasks.h"
 #include "gateway/cluster/outcome.h"
 #include "gateway/cluster/snapshot_data.h"
-#include "gateway/cluster/transaction_keyspace.h"
 #include "gateway/cluster/store_turn.h"
+#include "gateway/cluster/transaction_keyspace.h"
 
 #include <absl/container/flat_hash_map.h>
 

@@ -6,12 +6,12 @@
 #include "engine/base/clock.h"
 #include "gateway/backend/format_record.h"
 #include "gateway/cluster/admission.h"
+#include "gateway/cluster/busy_keys.h"
 #include "gateway/cluster/key_estimator.h"
 #include "gateway/cluster/known_collections.h"
 #include "gateway/cluster/large_reads.h"
 #include "gateway/cluster/pd_micros.h"
 #include "percolator/client/client.h"
-#include "gateway/cluster/busy_keys.h"
 
 #include <absl/time/time.h>
 
@@ -63,7 +63,7 @@ struct Context {
   KnownCollections collections = {};
   Contention contention = {};
   BusyKeys snapshot_keys = {};  // Pinning has lately failed for these keys (pinned_key.h).
-  uint64_t prefetches_time_until_nanos = 0;  // See PinnedKey::NoteUseOfTime().
+  uint64_t prefetches_time_until_nanos = 0;                    // See PinnedKey::NoteUseOfTime().
   std::atomic<int> format_max = backend::kFormatWithJournals;  // See Keyspace::format_max().
   std::atomic<uint64_t> writes = 0;                            // See ClusterBackend::writes().
   size_t held_bytes = 0;  // Of the data that running transactions keep; up to 64 MiB of each.

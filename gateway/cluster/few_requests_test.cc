@@ -320,7 +320,8 @@ TEST_CASE("records that are read without a snapshot fit their object", "[cluster
   const auto reply = [] {
     KnownHash g;
     const std::string& output = g.own.Start(
-        {"EVAL_RO", "return redis.call('HLEN', 'h') - redis.call('HEXISTS', 'h', 'new')", "1", "h"});
+        {"EVAL_RO", "return redis.call('HLEN', 'h') - redis.call('HEXISTS', 'h', 'new')", "1",
+         "h"});
     g.f.world.time.RunFor(absl::Milliseconds(2));
     g.other({"HSET", "h", "new", "v"});
     g.own.backend().Finish();

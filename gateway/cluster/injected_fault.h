@@ -16,10 +16,10 @@ enum class Fault : uint8_t {
   kCacheOutlivesVersion,   // The cache of a collection is used after another gateway's change.
   kReadJoinsSentRequest,   // A single read gets the answer of a request that was sent before it.
   kWriteJoinsOldSnapshot,  // A late write joins a transaction without a new timestamp.
-  kVersionIsNotChecked,  // A write without a snapshot doesn't check the version that it has read.
-  kReplyIsNotConfirmed,  // A command without a write replies from a version that may be stale.
-  kRecordsAreNotGuarded,  // Records may belong to another version than their object.
-  kTimeIsEstimated,  // A command without a snapshot uses the gateway's estimate of the time.
+  kVersionIsNotChecked,    // A write without a snapshot doesn't check the version that it has read.
+  kReplyIsNotConfirmed,    // A command without a write replies from a version that may be stale.
+  kRecordsAreNotGuarded,   // Records may belong to another version than their object.
+  kTimeIsEstimated,        // A command without a snapshot uses the gateway's estimate of the time.
 };
 
 #ifdef NOKV_INJECTED_FAULTS

@@ -16,11 +16,11 @@ struct Done {
 
 // The scheduler must place the commands again.
 enum class Replan : uint8_t {
-  kLatecomers,   // More runs want to share the transaction. No command has run.
-  kNoTimestamp,  // PD has not answered in time, and single reads don't need it.
-  kUnnamedKeys,  // A key that no command has named has another owner, or a failing region.
-  kAdmission,    // The command reads so much that it must wait for its turn.
-  kClientGone,   // A client has given up while the transaction waited for its turn.
+  kLatecomers,     // More runs want to share the transaction. No command has run.
+  kNoTimestamp,    // PD has not answered in time, and single reads don't need it.
+  kUnnamedKeys,    // A key that no command has named has another owner, or a failing region.
+  kAdmission,      // The command reads so much that it must wait for its turn.
+  kClientGone,     // A client has given up while the transaction waited for its turn.
   kNeedsSnapshot,  // The command can't be done on a pinned key (pinned_key.h).
 };
 

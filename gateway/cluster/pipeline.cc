@@ -82,7 +82,7 @@ Run Pipeline::PlanRun(bool are_reads_single) const {
   SortUnique(run.wanted);
   run.needs_turn = run.may_write && losses_.needs_turn();
   run.may_pin &= uses.size() == 1 && run.keys.size() == 1 && !needs_snapshot_ &&
-   losses_.count() == 0 && run.written_bytes < client::kLargeWriteBytes;
+                 losses_.count() == 0 && run.written_bytes < client::kLargeWriteBytes;
   run.is_single_read = !run.may_write && run.commands == 1 && run.wanted.size() == 1 &&
                        !context_.collections.Guess(run.wanted.front());
   return run;
@@ -148,7 +148,8 @@ void Pipeline::RestartTimeout() {
 
 void Pipeline::Prolong() {
   extra_nanos_ = std::max(context_.clock.MonotonicNanos(), turn_nanos_) - turn_nanos_;
-  if (extra_nanos_ >= Nanos(context_.options.command_timeout) && batch_.HasClosed(indices_[next_])) {
+  if (extra_nanos_ >= Nanos(context_.options.command_timeout) &&
+      batch_.HasClosed(indices_[next_])) {
     Refuse(UnavailableError("not executed: a long command uses its keys"));
   }
 }

@@ -26,8 +26,8 @@ struct Run {
   bool may_write = false;
   bool is_addition = false;     // A single command that the store can do, without a conflict.
   bool is_single_read = false;  // A single command that probably reads one key and no records.
-  bool needs_turn = false;  // See losses.h.
-  bool may_pin = false;  // A small single command that names one key: see pinned_key.h.
+  bool needs_turn = false;      // See losses.h.
+  bool may_pin = false;         // A small single command that names one key: see pinned_key.h.
   Sharing sharing = Sharing::kSameRegions;
   std::vector<std::string> keys = {};    // Of clients, encoded. The run will probably use them.
   std::vector<std::string> wanted = {};  // The keys and records that it will probably read.
@@ -53,7 +53,9 @@ class Pipeline {
   }
 
   // The time at which the next command must have its reply.
-  uint64_t deadline_nanos() const { return turn_nanos_ + extra_nanos_ + Nanos(context_.options.command_timeout); }
+  uint64_t deadline_nanos() const {
+    return turn_nanos_ + extra_nanos_ + Nanos(context_.options.command_timeout);
+  }
 
   // If this is an error, the commands may send no more requests. They fail with it instead.
   const absl::Status& refusal() const { return refusal_; }

@@ -68,7 +68,8 @@ bool HasWaitedLong(const Waiting& waiting, const Round& round) {
 
 // Returns the plan that owns keys of the run, or 0 if the run needs no key that has an owner.
 // A run that takes a turn joins no plan with unrelated runs, which would wait for the turn too.
-std::variant<uint64_t, KeepWaiting> FindPartner(const Waiting& waiting, const Round& round, bool takes_turn) {
+std::variant<uint64_t, KeepWaiting> FindPartner(const Waiting& waiting, const Round& round,
+                                                bool takes_turn) {
   uint64_t partner = 0;
   if (!waiting.run.may_write) return partner;
   for (const std::string& key : waiting.run.keys) {
@@ -120,7 +121,8 @@ Decision Place(const Waiting& waiting, const Round& round, absl::FunctionRef<Reg
   const bool is_blind = run.commands == 1 && run.keys.size() == 1 && run.wanted.empty();
   // Alone, these never conflict. But they must not cause conflicts of this gateway's transactions.
   const bool skips_turn = takes_turn && !run.needs_turn && (run.is_addition || is_blind) &&
-                          round.owners.OwnerOf(run.keys[0]) == 0 && !round.reserved.contains(run.keys[0]);
+                          round.owners.OwnerOf(run.keys[0]) == 0 &&
+                          !round.reserved.contains(run.keys[0]);
   if (skips_turn) return StartPlan{.skips_turn = true};
 
   const auto partner = FindPartner(waiting, round, takes_turn);
@@ -130,7 +132,8 @@ Decision Place(const Waiting& waiting, const Round& round, absl::FunctionRef<Reg
   if (would_hold_keys && !regions.failing_keys.empty() && !waiting.has_awaited_regions) {
     return KeepWaiting{.failing_keys = std::move(regions.failing_keys)};
   }
-  if (const uint64_t id = std::get<uint64_t>(partner)) return JoinPlan{.id = id, .takes_turn = takes_turn};
+  if (const uint64_t id = std::get<uint64_t>(partner))
+    return JoinPlan{.id = id, .takes_turn = takes_turn};
   if (run.sharing == Sharing::kSameRegions && !takes_turn && !run.keys.empty()) {
     return ShareOpenPlan(waiting, std::move(regions.ids), round);
   }

@@ -187,14 +187,18 @@ void SnapshotData::Read(std::vector<Rows::value_type*> rows) {
     return context_.client.BatchGet({.keys = std::move(keys),
                                      .at = snapshot_.value_or(mvcc::Timestamp::Max()),
                                      .bytes_max = bytes_max,
-                                     .timeout = deadline_.TimeLeft(), .is_unconfirmed = is_pinned(), .guard = guard_},
+                                     .timeout = deadline_.TimeLeft(),
+                                     .is_unconfirmed = is_pinned(),
+                                     .guard = guard_},
                                     task_.Expect<Values>(take));
   }
   using Value = std::optional<client::Value>;
   context_.client.Get({.key = std::move(keys[0]),
                        .at = snapshot_.value_or(mvcc::Timestamp::Max()),
                        .timeout = deadline_.TimeLeft(),
-                       .bytes_max = bytes_max, .is_unconfirmed = is_pinned(), .guard = guard_},
+                       .bytes_max = bytes_max,
+                       .is_unconfirmed = is_pinned(),
+                       .guard = guard_},
                       task_.Expect<Value>([take](absl::StatusOr<Value> value) {
                         if (!value.ok()) return take(value.status());
                         Values values;
@@ -211,8 +215,8 @@ void SnapshotData::RequestQueuedPages() {
         std::min(page->request.bytes_max, std::max(share, kSharedPageBytesMin));
     queued_pages_.pop_front();
     page->request.at = snapshot_.value_or(mvcc::Timestamp::Max());
-page->request.is_unconfirmed = is_pinned();
-page->request.guard = guard_;
+    page->request.is_unconfirmed = is_pinned();
+    page->request.guard = guard_;
     page->request.timeout = deadline_.TimeLeft();
     ++latest_requests_;
     const auto take = [this, round = rounds_, page](absl::StatusOr<client::ScanPage> found) {

@@ -84,7 +84,8 @@ Transaction::Transaction(Context& context, KeyOwners& owners, Task& task,
                       plan.commands * kReadBytesPerCommand,
              .turn = plan.commands == 1 ? &plan.members.front().pipeline->admission() : nullptr}),
       refusal_(plan.members.front().pipeline->refusal()),
- turn_(context, task), pinned_(context, task, deadline_, data_) {
+      turn_(context, task),
+      pinned_(context, task, deadline_, data_) {
   commands_.reserve(plan.commands);
   AddMembers();
 }
@@ -151,7 +152,8 @@ Outcome Transaction::RunAndCommit() {
   }
 }
 
-// A region without a majority would leave the outcome of a write unknown, but fails a confirmed read.
+// A region without a majority would leave the outcome of a write unknown, but fails a confirmed
+// read.
 bool Transaction::MayPin() const {
   const Run& run = plan_.members.front().run;
   if (plan_.commands > 1 || !run.may_pin || plan_.takes_turn) return false;
@@ -347,7 +349,9 @@ void Transaction::NoteObject(const TransactionKeyspace::Entry& entry, const Done
   context_.collections.TakeObject(entry.key);
   if (plan_.commands > 1 || plan_.latecomers > 0 || plan_.takes_turn || IsLarge(*keyspace_)) return;
   client::WriteRequest put = PutRequest({}, entry.object.value());
-  context_.collections.KeepObject(entry.key, {.bytes = std::move(put.value), .commit = done.version, .expiry_ms = put.expiry_ms});
+  context_.collections.KeepObject(
+      entry.key,
+      {.bytes = std::move(put.value), .commit = done.version, .expiry_ms = put.expiry_ms});
 }
 
 // Returns an outcome if such a key has another owner, or if several clients would wait for its
@@ -389,7 +393,9 @@ Outcome Transaction::Commit(TransactionKeyspace& keyspace) {
   if (SharesFailingRegion(keyspace)) return RunAlone{};
   Committer committer(context_, task_, deadline_, data_, keyspace);
   const bool notes_expiries = BatchOf(0).wants_expired_keys();
-  const absl::StatusOr<Outcome> outcome = data_.is_pinned() ? pinned_.Commit(committer.Mutations(notes_expiries)) : committer.Commit(turn_, notes_expiries);
+  const absl::StatusOr<Outcome> outcome = data_.is_pinned()
+                                              ? pinned_.Commit(committer.Mutations(notes_expiries))
+                                              : committer.Commit(turn_, notes_expiries);
   // A commit that has failed may have built collections, or may have happened all the same.
   if (NeedsSweep(keyspace, data_)) ++context_.writes;
   if (!outcome.ok()) return OutcomeOf(outcome.status());
@@ -432,7 +438,9 @@ void Transaction::SettleMember(size_t member, size_t commands, const Outcome& ou
     pipeline.Learn({first_keys.begin(), first_keys.end()}, commands);
     if (is_long() || pipeline.admission().IsNeeded(0)) pipeline.RestartTimeout();
     if (const auto* const conflict = std::get_if<Conflict>(&outcome)) {
-      pipeline.NoteConflict(commands, {.used_keys = std::move(keys), .key = conflict->key, .is_shared = plan_.members.size() > 1});
+      pipeline.NoteConflict(commands, {.used_keys = std::move(keys),
+                                       .key = conflict->key,
+                                       .is_shared = plan_.members.size() > 1});
     }
   }
 }

@@ -14,11 +14,11 @@
 #include "gateway/cluster/fibers/tasks.h"
 #include "gateway/cluster/key_owners.h"
 #include "gateway/cluster/outcome.h"
+#include "gateway/cluster/pinned_key.h"
 #include "gateway/cluster/pipeline.h"
 #include "gateway/cluster/snapshot_data.h"
-#include "gateway/cluster/transaction_keyspace.h"
 #include "gateway/cluster/store_turn.h"
-#include "gateway/cluster/pinned_key.h"
+#include "gateway/cluster/transaction_keyspace.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -40,7 +40,7 @@ struct TransactionPlan {
   size_t commands = 0;
   uint64_t deadline_nanos = UINT64_MAX;
   bool takes_turn = false;  // The transaction first waits for a turn at the stores.
-  size_t latecomers = 0;      // Runs that have come for its keys since it began.
+  size_t latecomers = 0;    // Runs that have come for its keys since it began.
   std::vector<uint64_t> written_regions = {};  // Only if runs of these regions may join it.
 };
 
@@ -119,13 +119,13 @@ class Transaction final : private Fetcher {
   PinnedKey pinned_;
   bool keeps_snapshot_ = false;
   bool wants_snapshot_ = false;  // See RequireSnapshot().
-  bool wants_time_ = false;  // The same for RequireTime().
+  bool wants_time_ = false;      // The same for RequireTime().
 
   size_t current_ = 0;  // The running command; after the last one, the size of `commands_`.
   uint64_t current_since_nanos_ = 0;
   size_t steps_ = 0;  // Of the present run of the commands.
   size_t steps_checked_ = 0;
-  size_t slices_ = 0;  // How often the commands have let others run.
+  size_t slices_ = 0;          // How often the commands have let others run.
   uint64_t progress_ = 0;      // Of `data_`, after the last wait.
   bool is_repeating_ = false;  // That wait has brought nothing new.
   DryRuns dry_runs_;

@@ -53,7 +53,8 @@ absl::Status TransactionKeyspace::Read(Entry& entry) {
   RETURN_IF_ERROR(fetcher_.Step(1 + std::exchange(uncounted_steps_, 0)));
   if (entry.is_changed || entry.is_read) return absl::OkStatus();
   if (is_cleared_[static_cast<size_t>(backend::DatabaseOf(entry.key))]) return absl::OkStatus();
-  const bool may_read = data_.is_pinned() ? entry.key == data_.pinned_key() : fetcher_.may_read_newest();
+  const bool may_read =
+      data_.is_pinned() ? entry.key == data_.pinned_key() : fetcher_.may_read_newest();
   if (entries_.size() > 1 || !may_read) {
     RETURN_IF_ERROR(fetcher_.RequireSnapshot());
   }

@@ -46,8 +46,10 @@ absl::Status Transaction::RequireSnapshot() {
 
 absl::Status Transaction::RequireRecords(size_t records) {
   if (data_.is_pinned()) return data_.is_much() ? RequireSnapshot() : absl::OkStatus();
-  const bool may_pin = !data_.snapshot() && !wants_snapshot_ && records <= kPinnedRecordsMax && may_read_newest() && MayPin();
-  if (may_pin && pinned_.PinConfirmed(plan_.members.front().run.keys.front())) return absl::OkStatus();
+  const bool may_pin = !data_.snapshot() && !wants_snapshot_ && records <= kPinnedRecordsMax &&
+                       may_read_newest() && MayPin();
+  if (may_pin && pinned_.PinConfirmed(plan_.members.front().run.keys.front()))
+    return absl::OkStatus();
   return RequireSnapshot();
 }
 
@@ -169,9 +171,12 @@ absl::StatusOr<std::optional<backend::AddOutcome>> Transaction::Add(const std::s
   if (sum_ || plan_.commands > 1 || turn_.is_held() || data_.is_pinned()) return sum_;
   RETURN_IF_ERROR(refusal_);
   const Future<client::AddOutcome> answer = task_.Ask<client::AddOutcome>([&](auto done) {
-    context_.client.Add(
-        {.key = key, .delta = delta, .header = CounterHeader(), .timeout = deadline_.TimeLeft(), .will_take_turn = true},
-        std::move(done));
+    context_.client.Add({.key = key,
+                         .delta = delta,
+                         .header = CounterHeader(),
+                         .timeout = deadline_.TimeLeft(),
+                         .will_take_turn = true},
+                        std::move(done));
   });
   while (!answer->has_value()) Pause(&Task::Suspend);
   ASSIGN_OR_RETURN(const client::AddOutcome outcome, answer->value());

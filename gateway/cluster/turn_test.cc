@@ -46,7 +46,8 @@ TEST_CASE_METHOD(BesideRival, "a command that has lost gets a turn on all its ke
   StartRival();
   const Words words = GENERATE(
       Words{"APPEND", "k1", "x"}, Words{"MSET", "k1", "2", "k2", "2"}, Words{"COPY", "k1", "new"},
-      Words{"EVAL", "for i = 1, 5000 do redis.call('set', 'last', redis.call('get', 'k' .. i)) end", "0"});
+      Words{"EVAL", "for i = 1, 5000 do redis.call('set', 'last', redis.call('get', 'k' .. i)) end",
+            "0"});
   CHECK_THAT((*this)(words), !Catch::StartsWith("-"));
   CHECK(attempts() == 2);
   CHECK_FALSE(Includes(turn, StoredKey(0, "unrelated")));
@@ -61,12 +62,14 @@ TEST_CASE_METHOD(BesideRival, "FLUSHDB gets a turn on the keys that it has found
 
 TEST_CASE_METHOD(BesideRival, "a script with ever new keys gets its database", "[cluster]") {
   StartRival();
-  CHECK((*this)({"EVAL", "return redis.call('append', table.concat(redis.call('time')), 'x')", "0"}) == ":1\r\n");
+  CHECK((*this)({"EVAL", "return redis.call('append', table.concat(redis.call('time')), 'x')",
+                 "0"}) == ":1\r\n");
   CHECK(attempts() == 4);
   CHECK_FALSE(Includes(turn, StoredKey(1, "unrelated")));
 }
 
-TEST_CASE_METHOD(BesideRival, "a turn lasts while the event loop is busy, not if it hangs", "[cluster]") {
+TEST_CASE_METHOD(BesideRival, "a turn lasts while the event loop is busy, not if it hangs",
+                 "[cluster]") {
   (*this)({"SET", "k", "v"});
   StartRival();
   Add(1, {"APPEND", "k", "x"});
@@ -102,7 +105,7 @@ struct BehindTurn : client::KvNetwork {
     } else if (is_held && std::ranges::any_of(command.prewrite().mutations(), has_key)) {
       errors::v1::KeyError& error = *result.mutable_prewrite()->mutable_key_errors()->add_errors();
       error.set_key(key);
-      error.mutable_write_conflict();
+      error.mutable_write_conflict()->set_is_behind_turn(true);
     } else {
       return world.Call(address, std::move(command), timeout, std::move(done));
     }
@@ -128,9 +131,12 @@ struct BehindTurn : client::KvNetwork {
 
   bool is_held = true;
   TestWorld world;
-  client::Client client{
-      {.network = *this, .pd = world, .timer = world.time, .clock = world.time, .executor = world.time},
-      {.key_owner = mvcc::KeyOwner::kSystem}};
+  client::Client client{{.network = *this,
+                         .pd = world,
+                         .timer = world.time,
+                         .clock = world.time,
+                         .executor = world.time},
+                        {.key_owner = mvcc::KeyOwner::kSystem}};
   ClusterBackend backend{client, world.time, world.time, WithWholeBatches({})};
   command::Host host{world.time, backend};
   std::deque<command::Session> sessions;
@@ -139,8 +145,8 @@ struct BehindTurn : client::KvNetwork {
 };
 
 TEST_CASE_METHOD(BehindTurn, "commands outlast a long turn, and delay no other keys", "[cluster]") {
-  const command::Session& first = Queue(GENERATE(
-      Words{"SET", "held", "1"}, Words{"INCR", "held"}, Words{"APPEND", "held", "1"}));
+  const command::Session& first = Queue(
+      GENERATE(Words{"SET", "held", "1"}, Words{"INCR", "held"}, Words{"APPEND", "held", "1"}));
   if (GENERATE(false, true)) backend.Continue();  // Then the next one doesn't share its commit.
   Queue({"SET", "free", "v"});
   RunForMs(100);
