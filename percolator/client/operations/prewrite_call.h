@@ -200,7 +200,7 @@ class PrewriteCall : public RegionCall {
     request.set_is_one_phase(true);
     request.set_is_blind(IsBlind());
     request.set_will_take_turn(WillTakeTurn());
-    request.set_gives_way(WillTakeTurn() && IsBlind() && !has_id() && !has_open_attempt());
+    request.set_gives_way(WillTakeTurn() && !has_id() && !has_open_attempt());
     Complete(request);
     was_sent_ = true;
   }
