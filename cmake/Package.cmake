@@ -1,3 +1,14 @@
+# <nokv/db.h> and <nokv/client.h>, also for a project that builds this one with add_subdirectory().
+set(short_headers ${PROJECT_BINARY_DIR}/include)
+function(nokv_short_header target name header)
+  file(CONFIGURE OUTPUT ${short_headers}/nokv/${name} CONTENT "#pragma once\n\n#include \"${header}\"\n")
+  if(TARGET ${target} AND NOT PROJECT_IS_TOP_LEVEL)
+    target_include_directories(${target} INTERFACE $<BUILD_INTERFACE:${short_headers}>)
+  endif()
+endfunction()
+nokv_short_header(nokv_engine db.h engine/db.h)
+nokv_short_header(nokv_client_grpc client.h percolator/client/grpc/connection.h)
+
 # cmake --install: the package for find_package(nokv), with the engine and, if it is built, the client of
 # a cluster. Programs install themselves.
 if(NOT NOKV_INSTALL OR NOT TARGET nokv_engine)
@@ -39,6 +50,17 @@ cmake_path(RELATIVE_PATH PC_TO_INCLUDE BASE_DIRECTORY ${CMAKE_INSTALL_LIBDIR}/pk
 configure_file(${CMAKE_CURRENT_LIST_DIR}/nokv.pc.in ${PROJECT_BINARY_DIR}/nokv.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/nokv.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 
+# nokv_install_cpp(NAME HEADER LIBS ...): <nokv/HEADER>, and nokv-NAME for pkg-config.
+function(nokv_install_cpp name header)
+  cmake_parse_arguments(PC "" "DESCRIPTION;REQUIRES" "LIBS" ${ARGN})
+  list(REMOVE_ITEM PC_LIBS nokv_engine)
+  list(JOIN PC_LIBS ",-l" PC_LIBS)
+  configure_file(${CMAKE_CURRENT_LIST_DIR}/nokv-cpp.pc.in ${PROJECT_BINARY_DIR}/nokv-${name}.pc @ONLY)
+  install(FILES ${PROJECT_BINARY_DIR}/nokv-${name}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+  install(FILES ${short_headers}/nokv/${header} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/nokv)
+endfunction()
+nokv_install_cpp(engine db.h DESCRIPTION "embedded in a C++ program" REQUIRES liblz4 LIBS ${engine_targets})
+
 # The client, in an export of its own: a program that only embeds the engine needs no Protobuf and gRPC.
 # nokv::client is the library that can connect.
 if(TARGET nokv_client_grpc)
@@ -52,10 +74,12 @@ if(TARGET nokv_client_grpc)
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR})
   install(EXPORT nokvClientTargets NAMESPACE nokv:: DESTINATION ${package_dir})
   install(FILES ${CMAKE_CURRENT_LIST_DIR}/Grpc.cmake DESTINATION ${package_dir})
+  nokv_install_cpp(client client.h DESCRIPTION "the C++ client of a cluster"
+    REQUIRES "grpc++ protobuf openssl" LIBS ${client_targets} nokv_base nokv_vfs grpc++_reflection)
   foreach(header IN ITEMS percolator/client/blocking_client.h percolator/client/cause.h
       percolator/client/client.h percolator/client/commit.h percolator/client/transaction.h
       percolator/client/grpc/connection.h percolator/mvcc/key_codec.h percolator/mvcc/skipped_keys.h
-      percolator/mvcc/timestamp.h)
+      percolator/mvcc/timestamp.h percolator/client/database.h)
     cmake_path(GET header PARENT_PATH folder)
     install(FILES ${PROJECT_SOURCE_DIR}/${header}
       DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/nokv/${folder})

@@ -52,6 +52,7 @@ absl::Status WithCluster(const ClusterFlags& flags,
   ASSIGN_OR_RETURN(const net::Credentials credentials, CredentialsOf(flags.credentials, ""));
   client::ConnectionOptions options = ConnectionOptionsOf(flags.pd_address, credentials);
   options.key_owner = flags.key_owner;
+  options.timeout = timeout;
   ASSIGN_OR_RETURN(const std::unique_ptr<client::Connection> connection,
                    client::Connection::Open(options));
   const absl::Status status = act(*connection, timeout);

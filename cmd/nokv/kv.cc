@@ -2,11 +2,13 @@
 #include "cmd/nokv/cluster_flags.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/redis_keys.h"
+#include "cmd/nokv/transfer/progress_line.h"
 #include "gateway/backend/key_encoding.h"
 #include "ops/text/text.h"
 #include "percolator/client/blocking_client.h"
 
 #include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
 
 #include <limits>
 
@@ -25,7 +27,25 @@ struct KvFlags : ClusterFlags {
   uint32_t limit = 100;
   bool reverse = false;
   bool keys_only = false;
+  std::optional<uint64_t> if_version;
+  bool all_keys = false;
+  bool atomic = false;
 };
+
+void PrintKvResult(const KvFlags& flags, const std::string& text,
+                   const nlohmann::ordered_json& json) {
+  PrintLine(flags.json ? JsonText(json) : text);
+}
+
+nlohmann::ordered_json KvRowJson(const KvFlags& flags, std::string_view key,
+                                 const client::Value& value) {
+  nlohmann::ordered_json row = {{"key", KeyToText(flags, key)}};
+  if (!flags.keys_only) PutValue(row, flags, "value", value.bytes);
+  if (flags.redis) return row;
+  row["version"] = value.commit.bits();
+  row["expiry_ms"] = value.expiry_ms;
+  return row;
+}
 
 // Connects to the cluster and calls `act` with a client and the timeout.
 template <typename Act>
@@ -79,16 +99,17 @@ absl::Status Get(const KvFlags& flags) {
   KvFlags as_owner = flags;
   if (flags.redis || !authenticates) as_owner.key_owner = mvcc::KeyOwner::kSystem;
   return WithClient(as_owner, [&](BlockingClient& client, absl::Duration timeout) -> absl::Status {
-    std::optional<std::string> bytes;
+    std::optional<client::Value> value;
     if (flags.redis) {
-      ASSIGN_OR_RETURN(bytes, GetRedis(client, flags.redis_database, key, timeout));
+      ASSIGN_OR_RETURN(auto bytes, GetRedis(client, flags.redis_database, key, timeout));
+      if (bytes) value = {.bytes = *std::move(bytes), .commit = {}};
     } else {
-      ASSIGN_OR_RETURN(std::optional<client::Value> value,
-                       client.Get({.key = key, .timeout = timeout}));
-      if (value) bytes = std::move(value->bytes);
+      ASSIGN_OR_RETURN(value, client.Get({.key = key, .timeout = timeout}));
     }
-    if (bytes) {
-      PrintLine(flags.hex ? ToHex(*bytes) : *bytes);
+    if (value) {
+      PrintLine(flags.json  ? JsonText(KvRowJson(flags, key, *value))
+                : flags.hex ? ToHex(value->bytes)
+                            : value->bytes);
       return absl::OkStatus();
     }
     const absl::Status missing = NotFoundError("key {} does not exist", KeyToText(flags, key));
@@ -99,19 +120,44 @@ absl::Status Get(const KvFlags& flags) {
   });
 }
 
-// Writes to the cluster. A `ttl` of zero means no expiry. The expiry is computed with PD's clock,
-// not with that of this machine.
+absl::Status PrintCommit(const KvFlags& flags, const client::Committed& commit) {
+  PrintKvResult(flags, fmt::format("committed at {}", commit.at.bits()),
+                {{"commit_ts", commit.at.bits()}});
+  return absl::OkStatus();
+}
+
+absl::Status WriteIfVersion(const KvFlags& flags, BlockingClient& client,
+                            const client::WriteRequest& write) {
+  using Kind = client::Mutation::Kind;
+  client::CommitRequest request{.timeout = write.timeout, .takes_snapshot = true};
+  request.checks.push_back({.key = write.key, .version = mvcc::Timestamp(*flags.if_version)});
+  request.mutations.push_back(
+      {.kind = write.kind == client::WriteRequest::Kind::kPut ? Kind::kPut : Kind::kDelete,
+       .key = write.key,
+       .value = write.value,
+       .ttl_ms = write.ttl_ms});
+  ASSIGN_OR_RETURN(const client::CommitOutcome outcome, client.Commit(std::move(request)));
+  if (const auto* commit = std::get_if<client::Committed>(&outcome))
+    return PrintCommit(flags, *commit);
+  const auto* conflict = std::get_if<client::Conflict>(&outcome);
+  if (conflict == nullptr || !conflict->is_failed_check) {
+    return absl::AbortedError("other transactions kept the key busy; run the command again");
+  }
+  return WithHint(FailedPreconditionError("key {} has version {}, not {}; nothing was written",
+                                          KeyToText(flags, write.key),
+                                          conflict->other_commit.bits(), *flags.if_version),
+                  "`nokv kv get --json` prints the value with its version");
+}
+
+// A `ttl` of zero means no expiry.
 absl::Status Write(const KvFlags& flags, client::WriteRequest request,
                    absl::Duration ttl = absl::ZeroDuration()) {
   return WithClient(flags, [&](BlockingClient& client, absl::Duration timeout) -> absl::Status {
     request.timeout = timeout;
-    if (ttl != absl::ZeroDuration()) {
-      ASSIGN_OR_RETURN(const mvcc::Timestamp now, client.GetTimestamp(timeout));
-      request.expiry_ms = now.millis() + static_cast<uint64_t>(absl::ToInt64Milliseconds(ttl));
-    }
+    request.ttl_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(ttl));
+    if (flags.if_version) return WriteIfVersion(flags, client, request);
     ASSIGN_OR_RETURN(const client::WriteOutcome outcome, client.Write(request));
-    PrintLine(fmt::format("committed at {}", std::get<client::Committed>(outcome).at.bits()));
-    return absl::OkStatus();
+    return PrintCommit(flags, std::get<client::Committed>(outcome));
   });
 }
 
@@ -141,7 +187,7 @@ absl::Status Add(const KvFlags& flags) {
     ASSIGN_OR_RETURN(const client::AddOutcome outcome,
                      client.Add({.key = key, .delta = flags.delta, .timeout = timeout}));
     if (const auto* sum = std::get_if<client::Sum>(&outcome)) {
-      PrintLine(std::to_string(sum->value));
+      PrintKvResult(flags, std::to_string(sum->value), {{"sum", sum->value}});
       return absl::OkStatus();
     }
     return FailedPreconditionError(
@@ -154,22 +200,93 @@ absl::Status Add(const KvFlags& flags) {
 
 void PrintRows(const KvFlags& flags, const std::vector<client::Row>& rows) {
   for (const client::Row& row : rows) {
+    if (flags.json) {
+      PrintLine(JsonText(KvRowJson(flags, row.key, row.value), -1));
+      continue;
+    }
     const std::string key = KeyToText(flags, row.key);
     const std::string& value = row.value.bytes;
     PrintLine(flags.keys_only ? key : key + "  " + (flags.hex ? ToHex(value) : Escape(value)));
   }
 }
 
-absl::Status Scan(const KvFlags& flags) {
-  client::ScanRequest request{.is_reverse = flags.reverse, .is_keys_only = flags.keys_only};
-  ASSIGN_OR_RETURN(request.start, KeyFromText(flags, flags.start));
-  ASSIGN_OR_RETURN(request.end, KeyFromText(flags, flags.end));
+absl::StatusOr<client::KeyRange> KvRangeOf(const KvFlags& flags) {
+  client::KeyRange range;
+  ASSIGN_OR_RETURN(range.start, KeyFromText(flags, flags.start));
+  ASSIGN_OR_RETURN(range.end, KeyFromText(flags, flags.end));
   ASSIGN_OR_RETURN(const std::string prefix, KeyFromText(flags, flags.prefix));
-  request.start = std::max(request.start, prefix);
+  range.start = std::max(range.start, prefix);
   const std::string prefix_end = PrefixEnd(prefix);
-  if (request.end.empty() || (!prefix_end.empty() && prefix_end < request.end)) {
-    request.end = prefix_end;
+  if (range.end.empty() || (!prefix_end.empty() && prefix_end < range.end)) {
+    range.end = prefix_end;
   }
+  return range;
+}
+
+absl::Status ShowKeysDone(backup::Progress& progress, std::string_view verb, uint64_t keys) {
+  progress.BeginStep(fmt::format("{} {} keys", verb, keys), 0);
+  return progress.Advance(0);
+}
+
+absl::Status CountKeys(const KvFlags& flags) {
+  ASSIGN_OR_RETURN(const client::KeyRange range, KvRangeOf(flags));
+  return WithCluster(flags, [&](client::Connection& connection, absl::Duration) -> absl::Status {
+    constexpr uint64_t kKeysPerReport = 4096;
+    auto progress = ShowProgress({.json = flags.json});
+    const auto rows = connection.NewIterator(
+        {.lower_bound = range.start, .upper_bound = range.end, .keys_only = true});
+    uint64_t count = 0;
+    for (rows->SeekToFirst(); rows->Valid(); rows->Next()) {
+      if (++count % kKeysPerReport == 0) RETURN_IF_ERROR(ShowKeysDone(*progress, "counted", count));
+    }
+    RETURN_IF_ERROR(rows->status());
+    progress.reset();
+    PrintKvResult(flags, std::to_string(count), {{"count", count}});
+    return absl::OkStatus();
+  });
+}
+
+absl::StatusOr<uint64_t> DeleteInParts(const KvFlags& flags, client::Connection& connection,
+                                       const client::KeyRange& range) {
+  const auto progress = ShowProgress({.json = flags.json});
+  absl::StatusOr<uint64_t> deleted = connection.DeleteRange(
+      range,
+      [&](uint64_t keys, const std::string&) { return ShowKeysDone(*progress, "deleted", keys); });
+  if (deleted.ok()) return deleted;
+  return WithHint(deleted.status(), "some keys may be deleted; run the command again for the rest");
+}
+
+absl::Status DelRange(const KvFlags& flags) {
+  ASSIGN_OR_RETURN(client::KeyRange range, KvRangeOf(flags));
+  if (flags.all_keys != (range == client::KeyRange())) {
+    return InvalidArgumentError(
+        "name the keys either with --prefix, --start or --end, or with --all-keys");
+  }
+  if (flags.all_keys) range.end.assign(1, '\xff');
+  return WithCluster(flags, [&](client::Connection& connection, absl::Duration timeout) {
+    absl::StatusOr<uint64_t> deleted;
+    if (flags.atomic) {
+      const auto body = [&](client::Transaction& transaction) {
+        deleted = transaction.DeleteRange(range);
+        return deleted.status();
+      };
+      RETURN_IF_ERROR(connection.RunTransaction(body, {.timeout = timeout}));
+    } else {
+      deleted = DeleteInParts(flags, connection, range);
+    }
+    RETURN_IF_ERROR(deleted.status());
+    PrintKvResult(flags, fmt::format("deleted {} key{}", *deleted, *deleted == 1 ? "" : "s"),
+                  {{"deleted", *deleted}});
+    return absl::OkStatus();
+  });
+}
+
+absl::Status Scan(const KvFlags& flags) {
+  ASSIGN_OR_RETURN(const client::KeyRange range, KvRangeOf(flags));
+  client::ScanRequest request{.start = range.start,
+                              .end = range.end,
+                              .is_reverse = flags.reverse,
+                              .is_keys_only = flags.keys_only};
   return WithClient(flags, [&](BlockingClient& client, absl::Duration timeout) -> absl::Status {
     ASSIGN_OR_RETURN(request.at, client.GetTimestamp(timeout));
     request.timeout = timeout;
@@ -199,14 +316,44 @@ CLI::App& AddKvCommand(CLI::App& kv, Action& chosen, const std::shared_ptr<KvFla
   CLI::App& command = AddBareCommand(
       kv, text, [flags, run, &chosen] { chosen = [flags, run] { return run(*flags); }; });
   AddClusterFlags(command, *flags);
+  AddJsonFlag(command, *flags);
   return command;
 }
 
-void AddScanFlags(CLI::App& command, KvFlags& flags) {
-  command.add_option("--start", flags.start, "First key to print")->type_name("KEY");
+void AddVersionFlag(CLI::App& command, KvFlags& flags) {
+  command
+      .add_option_function<uint64_t>(
+          "--if-version", [&flags](uint64_t version) { flags.if_version = version; },
+          "Fail unless the key has this version; 0 for a key that does not exist")
+      ->check(CheckWhole)
+      ->type_name("N");
+}
+
+void AddKvRangeFlags(CLI::App& command, KvFlags& flags) {
+  command.add_option("--start", flags.start, "First key of the range")->type_name("KEY");
   command.add_option("--end", flags.end, "Stop before this key")->type_name("KEY");
-  command.add_option("--prefix", flags.prefix, "Print only keys that begin with this")
-      ->type_name("KEY");
+  command.add_option("--prefix", flags.prefix, "Only keys that begin with this")->type_name("KEY");
+}
+
+void AddRangeCommands(CLI::App& kv, Action& chosen, const std::shared_ptr<KvFlags>& flags) {
+  CLI::App& count = AddKvCommand(kv, chosen, flags,
+                                 {.name = "count",
+                                  .description = "Count the keys of a range",
+                                  .example = "nokv kv count --prefix user:"},
+                                 CountKeys);
+  AddKvRangeFlags(count, *flags);
+  CLI::App& del = AddKvCommand(kv, chosen, flags,
+                               {.name = "del-range",
+                                .description = "Delete the keys of a range of any size",
+                                .example = "nokv kv del-range --prefix session:"},
+                               DelRange);
+  AddKvRangeFlags(del, *flags);
+  del.add_flag("--all-keys", flags->all_keys, "Delete all keys of the cluster, except Redis keys");
+  del.add_flag("--atomic", flags->atomic, "Use one transaction, for at most 100,000 keys");
+}
+
+void AddScanFlags(CLI::App& command, KvFlags& flags) {
+  AddKvRangeFlags(command, flags);
   command.add_option("--limit", flags.limit, "Largest number of keys to print; 0 for all")
       ->capture_default_str()
       ->type_name("N");
@@ -233,6 +380,7 @@ void AddKv(CLI::App& app, Action& chosen) {
       Put);
   put.alias("set");
   put.add_option("--ttl", flags->ttl, "The key expires after this time")->type_name("TIME");
+  AddVersionFlag(put, *flags);
   AddKeyArgument(put, *flags);
   put.add_option("value", flags->value, "Value; a backslash has no special meaning")
       ->required()
@@ -240,6 +388,7 @@ void AddKv(CLI::App& app, Action& chosen) {
   CLI::App& del = AddKvCommand(
       kv, chosen, flags,
       {.name = "del", .description = "Delete a key", .example = "nokv kv del user:1"}, Del);
+  AddVersionFlag(del, *flags);
   AddKeyArgument(del, *flags);
   CLI::App& add = AddKvCommand(kv, chosen, flags,
                                {.name = "add",
@@ -254,6 +403,7 @@ void AddKv(CLI::App& app, Action& chosen) {
                                  .example = "nokv kv scan --prefix user: --limit 10"},
                                 Scan);
   AddScanFlags(scan, *flags);
+  AddRangeCommands(kv, chosen, flags);
 }
 
 }  // namespace nokv::cli

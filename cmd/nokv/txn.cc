@@ -5,6 +5,7 @@
 #include "ops/topology/saved_text.h"
 #include "percolator/client/commit.h"
 #include "percolator/client/transaction.h"
+#include "percolator/mvcc/integer_text.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -28,13 +29,19 @@ constexpr size_t kReadBytes = 64 << 10;
 
 struct TxnFlags : ClusterFlags {
   bool is_serializable = false;
+  bool takes_turn = false;
 };
 
 struct Line {
   std::string verb;
   std::string key;
-  std::string value;  // For put: the rest of the line, decoded with --hex.
+  std::string value;  // For put, insert, check and add: the rest of the line.
+  std::optional<client::KeyRange> range = {};
 };
+
+bool HasVerb(const Line& line, std::initializer_list<std::string_view> verbs) {
+  return std::find(verbs.begin(), verbs.end(), line.verb) != verbs.end();
+}
 
 // Parses a line such as "  put  user:1 Alice Smith" into two words and the rest. Tabs count as
 // blanks. Returns nullopt for an empty line or a comment.
@@ -53,37 +60,79 @@ absl::StatusOr<std::optional<Line>> ParseLine(const TxnFlags& flags, std::string
   std::transform(line.verb.begin(), line.verb.end(), line.verb.begin(),
                  [](unsigned char c) { return std::tolower(c); });
   if (line.verb == "set") line.verb = "put";
-  if (line.verb != "get" && line.verb != "put" && line.verb != "del") {
-    return InvalidArgumentError("unknown command \"{}\"; use get, put or del", Escape(line.verb));
+  const bool has_value = HasVerb(line, {"put", "insert", "check"});
+  if (!has_value && !HasVerb(line, {"get", "del", "add", "count", "del-prefix", "del-range"})) {
+    return InvalidArgumentError(
+        "unknown command \"{}\"; use get, put or del, or see `nokv txn --help`", Escape(line.verb));
   }
   const std::string key = take_word();
   if (key.empty()) return InvalidArgumentError("{} has no key", line.verb);
   ASSIGN_OR_RETURN(line.key, KeyFromText(flags, key));
-  if (line.verb != "put" && text.find_first_not_of(" \t") != std::string::npos) {
-    return InvalidArgumentError("{} takes one key and nothing else", line.verb);
+  if (has_value) {
+    ASSIGN_OR_RETURN(line.value, flags.hex ? FromHex(text) : std::move(text));
+    return line;
   }
-  line.value = std::move(text);
-  if (line.verb == "put" && flags.hex) {
-    ASSIGN_OR_RETURN(line.value, FromHex(line.value));
+  const bool has_two = HasVerb(line, {"add", "del-range"});
+  if (has_two) line.value = take_word();
+  if (!take_word().empty() || (has_two && line.value.empty())) {
+    return InvalidArgumentError("{} takes {} and nothing else", line.verb,
+                                !has_two             ? "one key"
+                                : line.verb == "add" ? "a key and an integer"
+                                                     : "two keys");
+  }
+  if (HasVerb(line, {"count", "del-prefix", "del-range"}))
+    line.range = client::PrefixRange(line.key);
+  if (line.verb == "del-range") {
+    ASSIGN_OR_RETURN(line.range->end, KeyFromText(flags, line.value));
   }
   return line;
 }
 
-// For each key that was read, the value that the last read has returned. It is nullopt if the key
-// didn't exist.
-using Reads = std::map<std::string, std::optional<std::string>>;
+struct Reads {
+  // The last value that was read of each key. It is nullopt if the key didn't exist.
+  std::map<std::string, std::optional<std::string>> values;
+  std::map<std::string, uint64_t> counts;  // By prefix.
+};
+
+absl::Status AddInTransaction(client::Transaction& transaction, const Line& line) {
+  const mvcc::Integer delta = mvcc::DecodeInteger({}, line.value);
+  if (!std::holds_alternative<int64_t>(delta)) {
+    return InvalidArgumentError("{} is not an integer of 64 bits", Escape(line.value));
+  }
+  ASSIGN_OR_RETURN(const std::optional<std::string> old, transaction.Get(line.key));
+  mvcc::Integer sum = mvcc::DecodeInteger({}, old.value_or("0"));
+  if (const auto* number = std::get_if<int64_t>(&sum))
+    sum = mvcc::Add(*number, std::get<int64_t>(delta));
+  if (!std::holds_alternative<int64_t>(sum)) {
+    return FailedPreconditionError("the key's value or the sum is not an integer of 64 bits");
+  }
+  return transaction.Put(line.key, std::to_string(std::get<int64_t>(sum)));
+}
 
 absl::Status Do(const TxnFlags& flags, client::Transaction& transaction, const Line& line,
                 Reads& reads) {
   if (line.verb == "put") return transaction.Put(line.key, line.value);
+  if (line.verb == "insert") return transaction.Insert(line.key, line.value);
   if (line.verb == "del") return transaction.Delete(line.key);
-  ASSIGN_OR_RETURN(const std::optional<std::string> value, transaction.Get(line.key));
   const std::string key = KeyToText(flags, line.key);
+  if (line.verb == "count") {
+    ASSIGN_OR_RETURN(reads.counts[key], transaction.Count(*line.range));
+    if (!flags.json) PrintLine(fmt::format("{}  {}", key, reads.counts[key]));
+    return absl::OkStatus();
+  }
+  if (line.range) return transaction.DeleteRange(*line.range).status();
+  if (line.verb == "add") RETURN_IF_ERROR(AddInTransaction(transaction, line));
+  ASSIGN_OR_RETURN(const std::optional<std::string> value, transaction.Get(line.key));
+  if (line.verb == "check") {
+    if (value == line.value) return absl::OkStatus();
+    return FailedPreconditionError("key {} {}", key,
+                                   value ? "has another value" : "does not exist");
+  }
   if (!flags.json) {
     const std::string shown = flags.hex ? ToHex(value.value_or("")) : Escape(value.value_or(""));
     PrintLine(key + "  " + (value ? shown : "(does not exist)"));
   }
-  reads[key] = value;
+  reads.values[key] = value;
   return absl::OkStatus();
 }
 
@@ -152,17 +201,38 @@ void PrintOutcome(const TxnFlags& flags, mvcc::Timestamp start,
   out["commit_ts"] = commit.ok() ? nlohmann::ordered_json(commit->bits()) : nullptr;
   out["reads"] = nlohmann::ordered_json::object();
   out["reads_encoding"] = nlohmann::ordered_json::object();
-  for (const auto& [key, value] : reads) {
+  for (const auto& [key, value] : reads.values) {
     nlohmann::ordered_json shown = {{"value", nullptr}, {"value_encoding", nullptr}};
     if (value) PutValue(shown, flags, "value", *value);
     out["reads"][key] = shown["value"];
     out["reads_encoding"][key] = shown["value_encoding"];
   }
+  if (!reads.counts.empty()) out["counts"] = reads.counts;
   if (!commit.ok()) {
     out["error"] = std::string(StdView(commit.status().message()));
     out["is_outcome_known"] = !client::IsUndetermined(commit.status());
   }
   PrintLine(JsonText(out));
+}
+
+client::TransactionOptions TxnOptionsOf(const TxnFlags& flags,
+                                        const std::vector<NumberedLine>& lines,
+                                        absl::Duration timeout) {
+  client::TransactionOptions options{.timeout = timeout};
+  client::TurnKeys& turn = options.turn;
+  for (const auto& [number, line] : lines) {
+    // A check must still hold at the commit.
+    if (flags.is_serializable || line.verb == "check")
+      options.isolation = client::Isolation::kSerializable;
+    if (!flags.takes_turn) continue;
+    const bool is_read = HasVerb(line, {"get", "check", "count"});
+    if (line.range) {
+      (is_read ? turn.read_ranges : turn.write_ranges).push_back(*line.range);
+    } else {
+      (is_read ? turn.read_keys : turn.write_keys).push_back(line.key);
+    }
+  }
+  return options;
 }
 
 absl::Status Txn(const TxnFlags& flags) {
@@ -174,18 +244,15 @@ absl::Status Txn(const TxnFlags& flags) {
     return lines.status();
   }
   return WithCluster(flags, [&](client::Connection& connection, absl::Duration timeout) {
-    client::Transaction transaction(
-        connection.client(), connection.executor(),
-        {.isolation = flags.is_serializable ? client::Isolation::kSerializable
-                                            : client::Isolation::kSnapshot,
-         .timeout = timeout});
+    client::Transaction transaction(connection.client(), connection.executor(),
+                                    TxnOptionsOf(flags, *lines, timeout));
     Reads reads;
     const absl::Status status = RunLines(flags, *lines, transaction, reads);
     const absl::StatusOr<mvcc::Timestamp> commit =
         status.ok() ? transaction.Commit() : absl::StatusOr<mvcc::Timestamp>(status);
     PrintOutcome(flags, transaction.start(), commit, reads);
     if (!absl::IsAborted(commit.status())) return commit.status();
-    return WithHint(commit.status(), "run the command again");
+    return WithHint(commit.status(), "run the command again; --turn avoids conflicts");
   });
 }
 
@@ -204,6 +271,11 @@ void AddTxn(CLI::App& app, Action& chosen) {
   AddJsonFlag(command, *flags);
   command.add_flag("--serializable", flags->is_serializable,
                    "Fail if another transaction changes a key that this one has read");
+  command.add_flag("--turn", flags->takes_turn, "First wait for a turn on all keys of the input");
+  command.footer(
+      "More lines: insert KEY VALUE, check KEY VALUE, add KEY NUMBER, count PREFIX,\n"
+      "del-prefix PREFIX, del-range START END\n\n" +
+      command.get_footer());
 }
 
 }  // namespace nokv::cli

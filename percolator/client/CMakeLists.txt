@@ -2,13 +2,15 @@
 # stores and PD are passed in.
 nokv_library(client
   SOURCES
-    backoff.cc cause.cc read_set.cc transaction.cc write_buffer.cc
+    backoff.cc cause.cc database.cc footprint.cc key_ranges.cc paged_iterator.cc read_set.cc
+    transaction.cc transaction_state.cc write_buffer.cc
     calls/key_call.cc calls/leader_search.cc calls/lock_cleaner.cc calls/lock_resolver.cc
     calls/parted_call.cc calls/range_call.cc calls/region_call.cc calls/status_source.cc
     operations/client.cc operations/commit_call.cc operations/commit_decision.cc
     operations/get_status.cc operations/inspect.cc operations/lock_settler.cc
-    operations/old_locks.cc
     operations/prewrite_reads.cc operations/write_if.cc
+    operations/old_locks.cc operations/planned_commit.cc operations/ranges.cc
+    operations/transaction_turn.cc
     operations/prepare_commit.cc operations/read_check.cc operations/reads.cc operations/scan.cc
     operations/key_turns.cc operations/turn_plan.cc operations/turns.cc
     operations/writes.cc
@@ -22,6 +24,7 @@ nokv_library(client
 nokv_test(client_test
   SOURCES
     backoff_test.cc client_faults_test.cc client_test.cc commit_faults_test.cc commit_test.cc
+    database_test.cc planned_commit_test.cc
     known_faults_test.cc locks_test.cc many_regions_test.cc refusals_test.cc region_changes_test.cc
     failover_test.cc large_writes_test.cc transaction_test.cc turns_test.cc users_test.cc
     routing/region_cache_test.cc routing/store_reach_test.cc routing/tick_timer_test.cc

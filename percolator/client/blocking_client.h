@@ -57,6 +57,16 @@ class BlockingClient {
         executor_, [&](auto done) { client_.Commit(std::move(request), std::move(done)); });
   }
 
+  absl::StatusOr<uint64_t> Count(CountRequest request) {
+    return Await<uint64_t>(executor_,
+                           [&](auto done) { client_.Count(std::move(request), std::move(done)); });
+  }
+
+  absl::StatusOr<DeletedPart> DeletePart(DeletePartRequest request) {
+    return Await<DeletedPart>(
+        executor_, [&](auto done) { client_.DeletePart(std::move(request), std::move(done)); });
+  }
+
   absl::StatusOr<TransactionStatus> GetStatus(StatusRequest request) {
     return Await<TransactionStatus>(
         executor_, [&](auto done) { client_.GetStatus(std::move(request), std::move(done)); });

@@ -342,9 +342,11 @@ class Client {
   // Returns up to `count` IDs for blind writes and additions, and at least one.
   void GetWriteIds(uint32_t count, absl::Duration timeout, Done<WriteIds> done);
 
+  // Counts the keys of a snapshot, in a range of any size. The timeout applies to each page.
   void Count(CountRequest request, Done<uint64_t> done);
 
   // Deletes the first keys of a range, in bounded memory. It never conflicts, and is not atomic.
+  // It leaves system keys alone. After any failure, some of the keys may be deleted.
   void DeletePart(DeletePartRequest request, Done<DeletedPart> done);
 
   // Commits a transaction that made its reads at `start`. A CommitOutcome is final for all calls

@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -27,6 +28,8 @@ inline constexpr size_t kTransactionKeysMax = 100'000;
 inline constexpr size_t kTransactionBytesMax = 64 << 20;  // Keys and values together.
 // How many keys and ranges a serializable transaction may read.
 inline constexpr size_t kTransactionReadsMax = 100'000;
+
+inline constexpr uint64_t kTtlMillisMax = uint64_t{1000} * 365 * 24 * 3600 * 1000;  // 1,000 years.
 
 struct Mutation {
   enum class Kind : uint8_t {
@@ -55,6 +58,9 @@ struct KeyRange {
 
   bool operator==(const KeyRange&) const = default;
 };
+
+// The keys that begin with `prefix`.
+KeyRange PrefixRange(std::string_view prefix);
 
 // The keys of a transaction's turn, in any order. They may overlap.
 struct TurnKeys {
@@ -119,6 +125,10 @@ struct CommitRequest {
   std::shared_ptr<void> memory = {};
 };
 
+// The key whose record decides the commit: the smallest key of the mutations, or start of a deleted
+// range. A commit that has only checks locks its smallest checked key.
+std::string PrimaryOf(const CommitRequest& request);
+
 // An insert failed because its key has a value. Nothing was written.
 struct AlreadyExists {
   std::string key;
@@ -130,7 +140,7 @@ struct Aborted {};
 
 // A request for the outcome of a transaction.
 struct StatusRequest {
-  std::string primary = {};  // The smallest key that the transaction writes.
+  std::string primary = {};  // See PrimaryOf().
   mvcc::Timestamp start = {};
   // Roll the transaction back if it has not committed. Then the answer is never InProgress.
   bool must_end = false;

@@ -16,6 +16,7 @@
 
 #include "engine/base/executor.h"
 #include "engine/base/status.h"
+#include "engine/iterator.h"
 #include "percolator/client/client.h"
 #include "percolator/client/commit.h"
 #include "percolator/mvcc/timestamp.h"
@@ -48,6 +49,9 @@ struct TransactionOptions {
   std::optional<mvcc::Timestamp> read_at = {};
   // Timeout of the whole transaction, not of each call.
   absl::Duration timeout = absl::Seconds(30);
+  // The transaction waits for its turn on these keys before it takes the snapshot. Other writers
+  // then wait for it. It loses the turn if it makes no call for about 5 s.
+  TurnKeys turn = {};
 };
 
 struct PutOptions {
@@ -62,6 +66,14 @@ struct RangeRequest {
   bool is_reverse = false;
   bool is_keys_only = false;
   uint32_t rows_max = 1024;  // A page can have fewer rows even if it is not the last one.
+};
+
+// The fields are those of the embedded database's IteratorOptions.
+struct ScanOptions {
+  std::string lower_bound = {};
+  std::string upper_bound = {};  // Not included. Empty: no bound.
+  bool keys_only = false;
+  std::string prefix = {};
 };
 
 struct RangePage {
@@ -100,10 +112,20 @@ class Transaction {
   // the turn has begun. Aborted after a deadlock, when transactions wait for each other's turns.
   absl::StatusOr<std::optional<std::string>> GetForUpdate(std::string_view key);
 
+  // GetForUpdate() with one turn for all keys, in any order. As the first read it can't deadlock.
+  absl::StatusOr<std::vector<std::optional<std::string>>> BatchGetForUpdate(
+      std::vector<std::string> keys);
+
   // Returns one result for each key, in the order of `keys`.
   absl::StatusOr<std::vector<std::optional<std::string>>> BatchGet(std::vector<std::string> keys);
 
   absl::StatusOr<RangePage> Scan(const RangeRequest& request);
+
+  // The iterator sees the snapshot, with the transaction's writes before the last seek. It may see
+  // later ones too. Destroy it before the transaction.
+  std::unique_ptr<Iterator> NewIterator(const ScanOptions& options = {});
+
+  absl::StatusOr<uint64_t> Count(const KeyRange& range);
 
   // InvalidArgument if the key or value can't be written, or if the transaction exceeds the limits
   // of commit.h.
@@ -114,6 +136,12 @@ class Transaction {
   absl::Status Insert(std::string_view key, std::string_view value, const PutOptions& options = {});
 
   absl::Status Delete(std::string_view key);
+
+  // Deletes the keys of a range, and returns their number. Commit() fails if another transaction
+  // has written into the range. InvalidArgument, without any change, if both bounds are empty or if
+  // the keys exceed the limits of commit.h. Database::DeleteRange() has no limit.
+  absl::StatusOr<uint64_t> DeleteRange(const KeyRange& range);
+  absl::Status DeleteRange(std::string_view start, std::string_view end);
 
   // Makes all writes visible at the commit timestamp that it returns. Without writes, returns
   // start(). The transaction is over afterwards, even after a failure:
@@ -135,6 +163,10 @@ class Transaction {
  private:
   class State;
 
+  friend absl::StatusOr<mvcc::Timestamp> RunTransaction(
+      Client& client, Executor& executor, const TransactionOptions& options,
+      const std::function<absl::Status(Transaction&)>& body);
+
   const std::shared_ptr<State> state_;
 };
 
@@ -145,7 +177,8 @@ bool MayRunAgain(const absl::Status& status);
 // Runs `body` in a transaction and commits it. After a conflict it repeats both in a new
 // transaction, with growing pauses, until `options.timeout`. So `body` can run many times. It never
 // repeats after an undetermined outcome. If `body` fails, the transaction is rolled back. It is
-// repeated only if that failure is Aborted.
+// repeated only if that failure is Aborted. After two conflicts, the transaction waits for a turn
+// on all keys that its attempts have used.
 absl::StatusOr<mvcc::Timestamp> RunTransaction(
     Client& client, Executor& executor, const TransactionOptions& options,
     const std::function<absl::Status(Transaction&)>& body);

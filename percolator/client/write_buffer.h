@@ -45,6 +45,10 @@ class WriteBuffer {
 
   bool empty() const { return mutations_.empty(); }
 
+  size_t size() const { return mutations_.size(); }
+
+  size_t bytes() const { return bytes_; }
+
   // The smallest key. The buffer must not be empty.
   const std::string& primary() const { return mutations_.begin()->first; }
 

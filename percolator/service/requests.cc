@@ -11,16 +11,15 @@
 namespace nokv::txn {
 namespace {
 
-constexpr uint64_t kTtlMsMax = uint64_t{1000} * 365 * 24 * 3600 * 1000;
-
 absl::Status InvalidFor(const std::string& key, std::string_view fault) {
   return Failure(v1::ERROR_REASON_INVALID_REQUEST,
                  fmt::format("key {}: {}", mvcc::ShowKey(key), fault), key);
 }
 
 absl::Status CheckTtl(const std::string& key, uint64_t ttl_ms) {
-  if (ttl_ms > 0 && ttl_ms <= kTtlMsMax) return absl::OkStatus();
-  return InvalidFor(key, fmt::format("ttl_ms is {}; 1 to {} are allowed", ttl_ms, kTtlMsMax));
+  if (ttl_ms > 0 && ttl_ms <= client::kTtlMillisMax) return absl::OkStatus();
+  return InvalidFor(
+      key, fmt::format("ttl_ms is {}; 1 to {} are allowed", ttl_ms, client::kTtlMillisMax));
 }
 
 // Leaves out ranges that can have no key of a client. A scan accepts them too.

@@ -37,6 +37,24 @@ TEST_CASE("a store tells PD that its disk is full", "[store][reports]") {
   REQUIRE(cluster.ReportOf(id).disk.is_full);
 }
 
+TEST_CASE("the deletion of a range leaves space for garbage collection", "[store][reports]") {
+  TestCluster cluster;
+  const uint64_t free_mib = GENERATE(300U, 200U);
+  cluster.MustPut("a", "1");
+  for (const StoreId id : {1, 2, 3}) cluster.node(id).space.available_bytes = free_mib << 20;
+  cluster.Pass(absl::Seconds(3));
+  const StoreId leader = cluster.Leader();
+  kv::v1::Command command = cluster.PutCommand(leader, "a", "", cluster.GetTimestamp());
+  command.mutable_prewrite()->set_is_blind(true);
+  command.mutable_prewrite()->add_mutations()->set_key("b");
+  for (kv::v1::Mutation& mutation : *command.mutable_prewrite()->mutable_mutations()) {
+    mutation.set_kind(kv::v1::MUTATION_KIND_DELETE);
+  }
+  const auto reply = cluster.Submit(leader, command);
+  cluster.Settle();
+  CHECK(reply->prewrite().has_done() == (free_mib == 300));
+}
+
 TEST_CASE("PD that was away is told at once who leads", "[store][reports]") {
   TestCluster cluster;
   const StoreId leader = cluster.Leader();

@@ -104,6 +104,17 @@ run(cc -std=c99 -Wall -Wextra -pedantic -Werror ${EXAMPLES}/c/inventory.c ${flag
 set(ENV{LD_LIBRARY_PATH} ${pc}/..)
 expect_output(${SCRATCH}/inventory "took 2 apples\nstock:apples=0\nstock:pears=7\n")
 
+# pkg-config also has all that C++ programs need.
+function(build_with_pkg_config package source)
+  run(pkg-config --cflags --libs ${package})
+  separate_arguments(flags UNIX_COMMAND "${output}")
+  run(${COMPILER} -std=c++20 ${source} ${flags} -o ${SCRATCH}/${package})
+endfunction()
+
+build_with_pkg_config(nokv-engine ${SOURCE}/main.cc)
+expect_output(${SCRATCH}/nokv-engine "value=world\n")
+
 if(HAS_CLIENT)
   build(${SOURCE}/client client)
+  build_with_pkg_config(nokv-client ${SOURCE}/client/main.cc)
 endif()

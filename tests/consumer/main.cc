@@ -1,5 +1,5 @@
-#include <engine/db.h>
 #include <iostream>
+#include <nokv/db.h>
 
 int main() {
   auto db = nokv::DB::Open({.directory = "./workdir-demo"});

@@ -90,6 +90,7 @@ nokv_cluster_test(grafana_test WAITS ${PROJECT_SOURCE_DIR}/deploy)
 nokv_cluster_test(status_watch_test WAITS)
 nokv_cluster_test(status_findings_test WAITS)
 nokv_cluster_test(scrub_test WAITS)
+nokv_cluster_test(delete_range_test WAITS)
 
 # The client example of examples/README.md, which consumer_test has built.
 if(TARGET nokv_client_grpc AND NOKV_INSTALL AND NOT NOKV_SANITIZE)

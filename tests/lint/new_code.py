@@ -7,8 +7,8 @@ import pathlib
 import re
 import subprocess
 
-# The programs in tests/consumer/names compile only with a header that their test writes.
-PATTERNS = ("*.cc", "*.h", ":!tests/consumer/names")
+# The programs in tests/consumer compile only with headers that their test installs or writes.
+PATTERNS = ("*.cc", "*.h", ":!tests/consumer")
 DIFF = ("diff", "--unified=0", "--inter-hunk-context=0", "--find-renames", "-l0", "--ignore-cr-at-eol",
         "--diff-filter=d", "--no-color", "--no-ext-diff", "--text", "--src-prefix=a/", "--dst-prefix=b/")
 HUNK = re.compile(r"\n@@ -\S+ \+(\d+).*")

@@ -119,10 +119,11 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const ConnectionOpt
   auto parts =
       std::make_unique<Parts>(kv_options, pd_options, client_options, options.has_short_callbacks);
   if (NamesTlsFiles(options)) parts->KeepReloading(credentials.certificates);
-  return std::unique_ptr<Connection>(new Connection(std::move(parts)));
+  return std::unique_ptr<Connection>(new Connection(std::move(parts), options.timeout));
 }
 
-Connection::Connection(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
+Connection::Connection(std::unique_ptr<Parts> parts, absl::Duration timeout)
+    : Database(parts->client(), parts->executor(), timeout), parts_(std::move(parts)) {}
 
 Connection::~Connection() = default;
 

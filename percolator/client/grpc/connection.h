@@ -1,6 +1,7 @@
 // Connects a process to a cluster: a Client with everything that it needs.
 //
 //   auto connection = Connection::Open({.pd_address = "127.0.0.1:2379"});
+//   absl::Status status = (*connection)->Put("hello", "world");  // See database.h.
 //   Transaction transaction = (*connection)->Begin();
 //
 // Open() does not wait for the cluster. Each operation does, up to its own timeout.
@@ -12,6 +13,7 @@
 #include "engine/base/executor.h"
 #include "engine/base/status.h"
 #include "percolator/client/client.h"
+#include "percolator/client/database.h"
 #include "percolator/client/transaction.h"
 #include "percolator/mvcc/key_codec.h"
 
@@ -54,13 +56,15 @@ struct ConnectionOptions {
   // Lets a burst of large writes wait in turn, instead of timing out together. Such a call can then
   // take longer than its timeout (../README.md, "Large writes").
   bool queues_large_writes = false;
+
+  absl::Duration timeout = kDefaultTimeout;  // For each call outside a transaction.
 };
 
-class Connection {
+class Connection : public Database {
  public:
   // InvalidArgument for a malformed address.
   static absl::StatusOr<std::unique_ptr<Connection>> Open(const ConnectionOptions& options);
-  ~Connection();
+  ~Connection() override;
 
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
@@ -74,7 +78,7 @@ class Connection {
   // RunTransaction().
   absl::StatusOr<mvcc::Timestamp> Run(const TransactionOptions& options,
                                       const std::function<absl::Status(Transaction&)>& body) {
-    return RunTransaction(client(), executor(), options, body);
+    return nokv::client::RunTransaction(client(), executor(), options, body);
   }
 
   Client& client();
@@ -91,7 +95,7 @@ class Connection {
  private:
   class Parts;
 
-  explicit Connection(std::unique_ptr<Parts> parts);
+  Connection(std::unique_ptr<Parts> parts, absl::Duration timeout);
 
   const std::unique_ptr<Parts> parts_;
 };

@@ -3,6 +3,7 @@
 #include "percolator/client/calls/core.h"
 #include "percolator/client/calls/operation.h"
 #include "percolator/client/cause.h"
+#include "percolator/client/operations/planned_commit.h"
 #include "percolator/client/operations/prepare_commit.h"
 #include "percolator/client/operations/turns.h"
 #include "proto/kv.pb.h"
@@ -58,9 +59,11 @@ void Client::Commit(CommitRequest request, Done<CommitOutcome> done) {
   }
   // Sorting and hashing a large transaction takes long, so do it without the client's lock.
   const absl::Status check = Prepare(request, core_->environment.options.key_owner);
-  const bool is_secret = request.is_only_call || request.has_secret_hash;
-  const uint64_t seed = is_secret ? core_->environment.options.seed : 0;
-  const uint64_t hash = check.ok() ? HashOf(request.mutations, seed) : 0;
+  if (check.ok() && NeedsPlan(request)) {
+    return gate_->EnterFromUser(
+        [&] { StartPlannedCommit(*core_, std::move(request), std::move(done)); });
+  }
+  const uint64_t hash = check.ok() ? HashFor(request, core_->environment.options.seed) : 0;
   gate_->EnterFromUser(
       [&] { StartCommit(*core_, check, std::move(request), hash, std::move(done)); });
 }

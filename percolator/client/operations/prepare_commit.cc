@@ -2,6 +2,7 @@
 
 #include "percolator/client/cause.h"
 #include "percolator/client/client.h"
+#include "percolator/client/key_ranges.h"
 
 #include <xxhash.h>
 
@@ -13,7 +14,7 @@
 namespace nokv::client {
 namespace {
 
-constexpr char kFirstSystemByte = '\xff';
+constexpr uint8_t kHashedTtlFlag = 0x80;
 
 template <typename... Args>
 absl::Status TooLargeError(fmt::format_string<Args...> format, Args&&... args) {
@@ -29,38 +30,87 @@ absl::Status CheckMutation(const Mutation& mutation, mvcc::KeyOwner owner) {
   }
   const bool is_put =
       mutation.kind == Mutation::Kind::kPut || mutation.kind == Mutation::Kind::kInsert;
-  if (!is_put && (!mutation.value.empty() || mutation.expiry_ms != 0)) {
+  if (!is_put && (!mutation.value.empty() || mutation.expiry_ms != 0 || mutation.ttl_ms != 0)) {
     return InvalidArgumentError(
         "key {} has a value or an expiry time, which only a put or an insert can have",
+        mvcc::ShowKey(mutation.key));
+  }
+  if (mutation.ttl_ms > kTtlMillisMax || (mutation.ttl_ms != 0 && mutation.expiry_ms != 0)) {
+    return InvalidArgumentError(
+        "key {} can have either an expiry time, or a time to live of at most 1,000 years",
         mvcc::ShowKey(mutation.key));
   }
   return absl::OkStatus();
 }
 
+// `use` completes "the range ..." in messages.
+absl::Status PrepareRange(KeyRange& range, mvcc::KeyOwner owner, std::string_view use) {
+  // Scans by clients never include system keys.
+  if (owner == mvcc::KeyOwner::kClient) EndBeforeSystemKeys(range);
+  const size_t bound_bytes = std::max(range.start.size(), range.end.size());
+  if (bound_bytes > mvcc::kUserKeyBytesMax) {
+    return InvalidArgumentError("the bound of a range {} has {} bytes; keys have at most {}", use,
+                                bound_bytes, mvcc::kUserKeyBytesMax);
+  }
+  if (!IsEmptyRange(range)) return absl::OkStatus();
+  return InvalidArgumentError("the range {}, from {} to {}, is empty", use,
+                              mvcc::ShowKey(range.start), mvcc::ShowKey(range.end));
+}
+
 absl::Status PrepareReads(CommitRequest& request, mvcc::KeyOwner owner) {
-  const size_t reads = request.read_keys.size() + request.read_ranges.size();
+  const size_t reads = request.read_keys.size() + request.read_ranges.size() +
+                       request.checks.size() + request.delete_ranges.size();
   if (reads > kTransactionReadsMax) {
     return TooLargeError("a serializable transaction can read at most {} keys and ranges, not {}",
                          kTransactionReadsMax, reads);
   }
   for (const std::string& key : request.read_keys) RETURN_IF_ERROR(mvcc::CheckKey(key, owner));
+  for (const VersionCheck& check : request.checks)
+    RETURN_IF_ERROR(mvcc::CheckKey(check.key, owner));
   std::sort(request.read_keys.begin(), request.read_keys.end());
   for (KeyRange& range : request.read_ranges) {
-    // Scans by clients never include system keys. So end the checked range before them.
-    const bool reaches_system = range.end.empty() || range.end.front() == kFirstSystemByte;
-    if (owner == mvcc::KeyOwner::kClient && reaches_system) range.end.assign(1, kFirstSystemByte);
-    const size_t bound_bytes = std::max(range.start.size(), range.end.size());
-    if (bound_bytes > mvcc::kUserKeyBytesMax) {
-      return InvalidArgumentError(
-          "the bound of a range that was read has {} bytes; keys have at most {}", bound_bytes,
-          mvcc::kUserKeyBytesMax);
-    }
-    if (!range.end.empty() && range.start >= range.end) {
-      return InvalidArgumentError("the range that was read, from {} to {}, is empty",
-                                  mvcc::ShowKey(range.start), mvcc::ShowKey(range.end));
-    }
+    RETURN_IF_ERROR(PrepareRange(range, owner, "that was read"));
   }
   return absl::OkStatus();
+}
+
+std::string_view FirstKeyOf(const KeyRange& range) {
+  return std::max<std::string_view>(range.start, {"\0", 1});
+}
+
+// The primary must not depend on the keys that the ranges happen to have, or the caller couldn't
+// ask for the outcome. So the first possible key is deleted even if it has no value.
+absl::Status PrepareDeletedRanges(CommitRequest& request, mvcc::KeyOwner owner) {
+  if (request.delete_ranges.empty()) return absl::OkStatus();
+  for (KeyRange& range : request.delete_ranges) {
+    range.start = std::string(FirstKeyOf(range));
+    RETURN_IF_ERROR(PrepareRange(range, owner, "to delete"));
+  }
+  JoinRanges(request.delete_ranges);
+  const std::string& first = request.delete_ranges.front().start;
+  bool has_primary = false;
+  for (Mutation& mutation : request.mutations) {
+    has_primary |= mutation.key <= first;
+    if (!IsInRanges(request.delete_ranges, mutation.key)) continue;
+    // The mutation applies to a key that was just deleted.
+    if (mutation.kind == Mutation::Kind::kInsert) mutation.kind = Mutation::Kind::kPut;
+    if (mutation.kind != Mutation::Kind::kPut) mutation.kind = Mutation::Kind::kDelete;
+  }
+  if (!has_primary) request.mutations.push_back({.kind = Mutation::Kind::kDelete, .key = first});
+  return absl::OkStatus();
+}
+
+absl::Status CheckStartOf(const CommitRequest& request) {
+  if (!request.takes_snapshot) {
+    if (request.start.is_issued()) return absl::OkStatus();
+    return InvalidArgumentError("{} is not a start timestamp from PD", request.start.bits());
+  }
+  const bool has_reads = !request.read_keys.empty() || !request.read_ranges.empty();
+  if (request.start == mvcc::Timestamp() && !has_reads && request.turn.empty()) {
+    return absl::OkStatus();
+  }
+  return InvalidArgumentError(
+      "a commit with a new snapshot can't have a start timestamp, reads or a turn");
 }
 
 // Appends the number in little-endian order, on any machine.
@@ -87,10 +137,25 @@ uint8_t NumberOf(Mutation::Kind kind) {
 
 }  // namespace
 
+std::string PrimaryOf(const CommitRequest& request) {
+  std::string_view primary;
+  const auto take = [&](std::string_view key) {
+    if (primary.empty() || key < primary) primary = key;
+  };
+  for (const Mutation& mutation : request.mutations) take(mutation.key);
+  for (const KeyRange& range : request.delete_ranges) take(FirstKeyOf(range));
+  if (primary.empty()) {
+    for (const VersionCheck& check : request.checks) take(check.key);
+  }
+  return std::string(primary);
+}
+
 absl::Status Prepare(CommitRequest& request, mvcc::KeyOwner owner) {
   std::vector<Mutation>& mutations = request.mutations;
-  if (!request.start.is_issued()) {
-    return InvalidArgumentError("{} is not a start timestamp from PD", request.start.bits());
+  RETURN_IF_ERROR(CheckStartOf(request));
+  RETURN_IF_ERROR(PrepareDeletedRanges(request, owner));
+  if (mutations.empty() && !request.checks.empty()) {
+    mutations.push_back({.kind = Mutation::Kind::kLock, .key = PrimaryOf(request)});
   }
   if (mutations.empty()) {
     return InvalidArgumentError("a transaction that writes nothing needs no commit");
@@ -126,8 +191,9 @@ uint64_t HashOf(const std::vector<Mutation>& mutations, uint64_t seed) {
   std::string head;
   for (const Mutation& mutation : mutations) {
     head.clear();
-    head.push_back(static_cast<char>(NumberOf(mutation.kind)));
-    Append(mutation.expiry_ms, head);
+    const bool has_ttl = mutation.ttl_ms != 0;
+    head.push_back(static_cast<char>(NumberOf(mutation.kind) | (has_ttl ? kHashedTtlFlag : 0)));
+    Append(has_ttl ? mutation.ttl_ms : mutation.expiry_ms, head);
     Append(static_cast<uint32_t>(mutation.key.size()), head);
     Append(static_cast<uint32_t>(mutation.value.size()), head);
     XXH64_update(state, head.data(), head.size());
@@ -137,6 +203,16 @@ uint64_t HashOf(const std::vector<Mutation>& mutations, uint64_t seed) {
   const uint64_t hash = XXH64_digest(state);
   XXH64_freeState(state);
   return hash == 0 ? 1 : hash;
+}
+
+uint64_t HashFor(const CommitRequest& request, uint64_t seed) {
+  return HashOf(request.mutations, request.is_only_call || request.has_secret_hash ? seed : 0);
+}
+
+bool Writes(const CommitRequest& request, std::string_view key) {
+  const auto found = std::partition_point(request.mutations.begin(), request.mutations.end(),
+                                          [key](const Mutation& each) { return each.key < key; });
+  return found != request.mutations.end() && found->key == key;
 }
 
 }  // namespace nokv::client

@@ -14,12 +14,18 @@
 namespace nokv::client {
 
 // Checks the request and sorts its mutations by key. InvalidArgument if the transaction can't be
-// committed.
+// committed. Joins the deleted ranges, and makes sure that the primary has a mutation.
 absl::Status Prepare(CommitRequest& request, mvcc::KeyOwner owner);
 
 // The hash that identifies a transaction together with its start. Every program must compute the
 // same number (../README.md, "The hash of a transaction"). Never 0. `mutations` must be sorted.
 // A secret hash has another seed than 0.
 uint64_t HashOf(const std::vector<Mutation>& mutations, uint64_t seed = 0);
+
+// HashOf() with the client's `seed` if the request's hash is a secret.
+uint64_t HashFor(const CommitRequest& request, uint64_t seed);
+
+// Whether a prepared request has a mutation of `key`.
+bool Writes(const CommitRequest& request, std::string_view key);
 
 }  // namespace nokv::client

@@ -77,7 +77,14 @@ Refusal WritePipeline::CheckWritable(const Command& command) const {
   for (const kv::v1::Mutation& mutation : command.prewrite().mutations()) {
     only_deletes &= mutation.kind() == kv::v1::MUTATION_KIND_DELETE;
   }
-  if (only_deletes && !shared_.is_disk_at_floor()) return std::nullopt;
+  // Deletes need space until garbage collection, which stops at the floor. So the deletion of a
+  // large range must stop before it.
+  const bool is_bulk = command.prewrite().is_blind() && command.prewrite().mutations_size() > 1 &&
+                       command.prewrite().checks().empty();
+  const bool is_near_floor =
+      shared_.is_disk_full() && shared_.disk.available_bytes < 2 * shared_.options.disk_floor_bytes;
+  if (only_deletes && !shared_.is_disk_at_floor() && !(is_bulk && is_near_floor))
+    return std::nullopt;
   if (!shared_.is_disk_full()) return FollowersFull(core_.region.id);
   return DiskFull(shared_.disk.available_bytes, shared_.options.disk_reserve_bytes);
 }

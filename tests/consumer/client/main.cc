@@ -1,5 +1,5 @@
 #include <iostream>
-#include <percolator/client/grpc/connection.h>
+#include <nokv/client.h>
 #include <string>
 
 using nokv::client::Connection;
@@ -21,11 +21,11 @@ int main(int argc, char** argv) {
     return 1;
   }
   // Runs the function again after a conflict.
-  if (auto commit = (*connection)->Run({}, CountVisit); !commit.ok()) {
-    std::cerr << "commit failed: " << commit.status() << "\n";
+  if (auto status = (*connection)->RunTransaction(CountVisit); !status.ok()) {
+    std::cerr << "commit failed: " << status << "\n";
     return 1;
   }
-  auto last = (*connection)->Begin().Get("last-visit");
+  auto last = (*connection)->Get("last-visit");
   if (!last.ok()) {
     std::cerr << "get failed: " << last.status() << "\n";
     return 1;

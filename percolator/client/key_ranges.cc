@@ -1,0 +1,52 @@
+#include "percolator/client/key_ranges.h"
+
+#include "percolator/client/cause.h"
+#include "percolator/mvcc/key_codec.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace nokv::client {
+
+KeyRange PrefixRange(std::string_view prefix) {
+  KeyRange range{.start = std::string(prefix), .end = std::string(prefix)};
+  while (range.end.ends_with('\xff')) range.end.pop_back();
+  if (!range.end.empty()) range.end.back() = static_cast<char>(range.end.back() + 1);
+  return range;
+}
+
+void EndBeforeSystemKeys(KeyRange& range) {
+  if (range.end.empty() || range.end.starts_with('\xff')) range.end.assign(1, '\xff');
+}
+
+void JoinRanges(std::vector<KeyRange>& ranges) {
+  std::sort(ranges.begin(), ranges.end(),
+            [](const KeyRange& a, const KeyRange& b) { return a.start < b.start; });
+  for (KeyRange& range : std::exchange(ranges, {})) {
+    if (ranges.empty() || (!ranges.back().end.empty() && ranges.back().end < range.start)) {
+      ranges.push_back(std::move(range));
+    } else if (range.end.empty() || !IsInRange(ranges.back(), range.end)) {
+      ranges.back().end = std::move(range.end);
+    }
+  }
+}
+
+bool IsInRanges(const std::vector<KeyRange>& ranges, std::string_view key) {
+  const auto after = std::partition_point(
+      ranges.begin(), ranges.end(), [key](const KeyRange& range) { return range.start <= key; });
+  return after != ranges.begin() && IsInRange(*std::prev(after), key);
+}
+
+absl::Status CheckDeletedRange(const KeyRange& range, size_t keys, size_t bytes) {
+  if (keys <= kTransactionKeysMax && bytes <= kTransactionBytesMax) return absl::OkStatus();
+  return WithCause(
+      Cause::kTooLarge,
+      InvalidArgumentError("the range from \"{}\" to \"{}\" is too large for a transaction, which "
+                           "can write {} keys and {} bytes; delete it in parts with DeleteRange "
+                           "outside a transaction, or with `nokv kv del-range`",
+                           mvcc::ShowKey(range.start), mvcc::ShowKey(range.end),
+                           kTransactionKeysMax, kTransactionBytesMax));
+}
+
+}  // namespace nokv::client

@@ -1,0 +1,32 @@
+// Functions on ranges of keys.
+//
+// Thread-safety: pure functions.
+#pragma once
+
+#include "engine/base/status.h"
+#include "percolator/client/commit.h"
+
+#include <cstddef>
+#include <string_view>
+#include <vector>
+
+namespace nokv::client {
+
+inline bool IsInRange(const KeyRange& range, std::string_view key) {
+  return key >= range.start && (range.end.empty() || key < range.end);
+}
+
+inline bool IsEmptyRange(const KeyRange& range) { return !IsInRange(range, range.start); }
+
+void EndBeforeSystemKeys(KeyRange& range);
+
+// Sorts the ranges, and joins those that overlap or touch.
+void JoinRanges(std::vector<KeyRange>& ranges);
+
+// `ranges` must have passed JoinRanges().
+bool IsInRanges(const std::vector<KeyRange>& ranges, std::string_view key);
+
+// InvalidArgument if a transaction that deletes `range` has too many keys or bytes.
+absl::Status CheckDeletedRange(const KeyRange& range, size_t keys, size_t bytes);
+
+}  // namespace nokv::client

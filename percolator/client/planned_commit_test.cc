@@ -1,0 +1,126 @@
+// Commits with checks, deleted ranges, times to live and a snapshot of their own.
+#include "percolator/client/cause.h"
+#include "percolator/client/testing/test_fixture.h"
+
+#include <catch2/catch.hpp>
+
+namespace nokv::client {
+namespace {
+
+struct Planning : Wide {
+  std::string Run(const CommitRequest& request) {
+    const auto outcome = blocking.Commit(request);
+    const auto* conflict = outcome.ok() ? std::get_if<Conflict>(&*outcome) : nullptr;
+    if (conflict != nullptr && conflict->is_failed_check) return "check of " + conflict->key;
+    return Show(outcome);
+  }
+
+  bool HasCommitted(const CommitRequest& request) {
+    const auto status = blocking.GetStatus({.primary = PrimaryOf(request), .start = request.start});
+    return status.ok() && std::holds_alternative<Committed>(*status);
+  }
+};
+
+TEST_CASE("a check holds from the start to the commit", "[client][plan]") {
+  Planning f;
+  CommitRequest request{.checks = {{.key = "a", .version = f.Put("a", "1")}, {.key = "m"}}};
+  const std::string written = GENERATE("", "a", "z");
+  if (!written.empty()) request.mutations = {{.key = written, .value = "2"}};
+  const std::string changed = GENERATE("a", "m");
+  request.start = f.Now();
+  SECTION("a repeat succeeds after a later change") {
+    CHECK(f.Run(request) == "committed");
+    f.Put(changed, "3");
+    CHECK(f.Run(request) == "committed");
+    CHECK(f.HasCommitted(request));
+  }
+  SECTION("a change is a conflict, and fails the check of the next transaction") {
+    f.Put(changed, "3");
+    CHECK(f.Run(request) == "conflict on " + changed);
+    request.start = f.Now();
+    CHECK(f.Run(request) == "check of " + changed);
+    CHECK(f.Get("z") == "(absent)");
+  }
+}
+
+TEST_CASE("checks of large values are read in smaller batches", "[client][plan]") {
+  Planning f;
+  CommitRequest request{.takes_snapshot = true};
+  for (const char* key : {"a", "b"}) {
+    request.checks.push_back({.key = key, .version = f.Put(key, std::string(5 << 20, 'v'))});
+  }
+  CHECK(f.Run(request) == "committed");
+}
+
+TEST_CASE("a commit deletes its ranges before its mutations apply", "[client][plan]") {
+  Planning f;
+  REQUIRE(f.Commit(f.Now(), kAcross) == "committed");
+  CommitRequest request{.start = f.Now(), .delete_ranges = {{"c", "q"}, {"", "n"}}};
+  SECTION("a repeat leaves newer keys alone") {
+    request.mutations = {{.kind = Mutation::Kind::kInsert, .key = "m", .value = "9"},
+                         {.kind = Mutation::Kind::kLock, .key = "a"}};
+    CHECK(f.Run(request) == "committed");
+    f.Put("d", "new");
+    CHECK(f.Run(request) == "committed");
+    CHECK(f.HasCommitted(request));
+    CHECK(f.All(f.Now()) + f.Get("d") == "-93new");
+  }
+  SECTION("an insert after the start is a conflict") {
+    f.Put("o", "new");
+    CHECK(f.Run(request) == "conflict on o");
+    CHECK(f.All(f.Now()) == "123");
+  }
+  SECTION("a range without keys") {
+    request.delete_ranges = {{"zz", ""}};
+    CHECK(f.Run(request) == "committed");
+    CHECK(f.HasCommitted(request));
+  }
+  SECTION("bounds in the wrong order") {
+    request.delete_ranges = {{"z", "a"}};
+    CHECK(absl::IsInvalidArgument(f.blocking.Commit(request).status()));
+  }
+  SECTION("too many keys") {
+    for (size_t i = 2; i < kTransactionKeysMax; ++i) {
+      request.mutations.push_back({.key = fmt::format("z{:06}", i)});
+    }
+    CHECK(CauseOf(f.blocking.Commit(request).status()) == Cause::kTooLarge);
+    CHECK(f.All(f.Now()) == "123");
+  }
+}
+
+TEST_CASE("a later repeat of a commit with a time to live is the same commit", "[client][plan]") {
+  Planning f;
+  CommitRequest request{.start = f.Now(),
+                        .mutations = {{.key = "a", .value = "1", .ttl_ms = 9000}}};
+  f.world.time.RunFor(absl::Seconds(20));
+  CHECK(f.Run(request) == "committed");
+  f.world.time.RunFor(absl::Seconds(8));
+  CHECK(f.Run(request) == "committed");
+  CHECK(f.Get("a") == "1");
+  const CommitRequest late{.start = f.Now(),
+                           .checks = {{.key = "a", .version = mvcc::Timestamp(f.Commits("a")[0])}}};
+  f.world.time.RunFor(absl::Seconds(2));
+  CHECK(f.Get("a") == "(absent)");
+  CHECK(f.Run(late) == "conflict on a");
+  std::swap(request.mutations[0].ttl_ms, request.mutations[0].expiry_ms);
+  CHECK(CauseOf(f.blocking.Commit(request).status()) == Cause::kOtherMutations);
+}
+
+TEST_CASE("a commit with its own snapshot takes a turn after two losses", "[client][plan]") {
+  Planning f;
+  int losses = 0;
+  f.world.fate = [&](const std::string&, const kv::v1::Command& command) {
+    if (command.has_prewrite() && command.prewrite().turn_owner() == 0) {
+      const uint64_t start = f.world.NextTimestamp();
+      f.world.data.Add("a", {.commit = f.world.NextTimestamp(), .start = start, .value = "rival"});
+      ++losses;
+    }
+    return TestWorld::Fate::kArrives;
+  };
+  CHECK(f.Run({.mutations = {{.key = "a", .value = "1"}}, .takes_snapshot = true}) == "committed");
+  CHECK(losses == kLossesBeforeTurn);
+  CHECK(f.Get("a") == "1");
+}
+
+}  // namespace
+}  // namespace nokv::client
