@@ -94,6 +94,9 @@ class LargeRange(cluster_case.Case):
     def test_keys_go_while_others_are_served_and_the_space_comes_back(self):
         self.write()
         self.stores[0].write(t="before the range")
+        txn = grpc_client.txn
+        old = self.stores[0].begin(), [txn.Mutation(kind=txn.MUTATION_KIND_DELETE_RANGE, key=b"t/", end_key=b"t0")]
+        self.assertEqual(self.stores[0].commit(*old), self.stores[1].commit(*old))
         empty = self.disk_mib()
         self.serve_another_client("\nempty", lambda: time.sleep(0.5))
         memory = self.serve_another_client(f"load of {KEYS} keys", self.load)
@@ -107,6 +110,9 @@ class LargeRange(cluster_case.Case):
             lambda: self.disk_mib() < empty + 64 + (full - empty) // 10))  # The log keeps a segment.
         self.assertEqual(self.stores[0].read("t"), {"t": "before the range"})
         self.check_written()
+        with self.assertRaises(grpc_client.grpc.RpcError) as repeat:
+            self.stores[2].commit(*old)
+        self.assertEqual(grpc_client.reason(repeat.exception), "OUTCOME_FORGOTTEN")
 
 
 class CommandLine(cluster_case.BaseCase):
