@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import argparse
 import itertools
-import random
 import sys
 import time
 from typing import Any
@@ -24,6 +23,7 @@ from txn_pb2_grpc import TransactionsStub
 TIMEOUT_SECONDS = 30.0  # For a transfer with all its attempts.
 CALL_SECONDS = 5.0  # For one call to one store.
 FIRST_BALANCE = 100  # For an account that does not exist yet.
+LOSSES_BEFORE_TURN = 2
 
 # The store did not answer, or can't answer now. The call can be repeated, at any store.
 REPEAT = {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED, grpc.StatusCode.UNKNOWN,
@@ -61,29 +61,35 @@ class Cluster:
 def transfer(cluster: Cluster, source: str, target: str, amount: int) -> int:
     """Moves the amount in one transaction, and returns the timestamp of its commit."""
     deadline = time.monotonic() + TIMEOUT_SECONDS
+    losses = 0
     while True:
         try:
-            return _try_transfer(cluster, source, target, amount, deadline)
+            return _try_transfer(cluster, (source, target), amount, losses, deadline)
         except grpc.RpcError as error:
             # ABORTED: another transaction changed an account, and nothing was written. Start again.
             if error.code() != grpc.StatusCode.ABORTED or time.monotonic() > deadline:
                 raise
-        time.sleep(random.uniform(0, 0.05))
+        losses += 1
 
 
-def _try_transfer(cluster: Cluster, source: str, target: str, amount: int, deadline: float) -> int:
-    start_ts = cluster.call("Begin", txn.BeginRequest(), deadline).start_ts
-    keys = [f"account/{name}".encode() for name in (source, target)]
-    found = cluster.call("BatchGet", txn.BatchGetRequest(keys=keys, read_ts=start_ts), deadline)
-    balances = {pair.key: int(pair.value) for pair in found.found}
+def _try_transfer(cluster: Cluster, names: tuple[str, str], amount: int, losses: int,
+                  deadline: float) -> int:
+    keys = [f"account/{name}".encode() for name in names]
+    # With for_update, the call waits for a turn. Other writers of the keys then wait for the commit.
+    begin = (txn.BeginAndGetRequest(keys=keys) if losses < LOSSES_BEFORE_TURN
+             else txn.BeginAndGetRequest(for_update=keys))
+    begun = cluster.call("BeginAndGet", begin, deadline)
+    balances = {pair.key: int(pair.value) for pair in begun.found}
     old = [balances.get(key, FIRST_BALANCE) for key in keys]
     if old[0] < amount:
-        raise TransferError(f"{source} has only {old[0]}")
+        if begun.HasField("turn"):
+            cluster.call("Abandon", txn.AbandonRequest(turn=begun.turn), deadline)
+        raise TransferError(f"{names[0]} has only {old[0]}")
     new = [old[0] - amount, old[1] + amount]
     # If the reply is lost, call() sends the same request to another store. It is applied only once.
-    commit = txn.CommitRequest(start_ts=start_ts, mutations=[
-        txn.Mutation(kind=txn.MUTATION_KIND_PUT, key=key, value=str(balance).encode())
-        for key, balance in zip(keys, new)])
+    commit = txn.CommitRequest(start_ts=begun.start_ts, turn=begun.turn, will_take_turn=True)
+    for key, balance in zip(keys, new):
+        commit.mutations.add(kind=txn.MUTATION_KIND_PUT, key=key, value=str(balance).encode())
     return cluster.call("Commit", commit, deadline).commit_ts
 
 

@@ -304,12 +304,12 @@ class Faults(Case):
 
     def test_the_reply_is_lost_and_the_store_is_killed(self):
         """The example talks to the leader of the accounts' region. That store is killed at its
-        third reply, which answers the commit.
+        second reply, which answers the commit.
         """
         leader = self.cluster.leader(1)
         other = 1 + leader % 3
         before = self.stores[other].write(**{"account/alice": "100", "account/bob": "100"})
-        connection = grpc_client.LostReply(self.addresses[leader], 3,
+        connection = grpc_client.LostReply(self.addresses[leader], 2,
                                            self.cluster.stores[leader].kill)
         self.addCleanup(connection.close)
         result = self.transfer(connection.address, self.addresses[other])
