@@ -21,6 +21,7 @@
 
 #include <absl/time/time.h>
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -249,6 +250,8 @@ struct TurnsRequest {
   // Called when a leader says that the owner still waits behind others. If it returns true, the
   // timeout begins again. It runs under the client's lock, so it must not call the client.
   std::function<bool()> on_queued = {};
+  // If this becomes true, the operation soon fails. It must exist until `done` is called.
+  const std::atomic<bool>* is_cancelled = nullptr;
 };
 
 struct WriteIds {
@@ -260,6 +263,7 @@ struct CountRequest {
   KeyRange range = {};
   mvcc::Timestamp at = {};
   absl::Duration timeout = kDefaultTimeout;
+  const std::atomic<bool>* is_cancelled = nullptr;  // As in TurnsRequest.
 };
 
 struct DeletePartRequest {

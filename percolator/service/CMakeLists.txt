@@ -9,6 +9,7 @@ nokv_library(txn_service
 
 nokv_test(txn_service_test
   SOURCES multiplex_stream_test.cc operations_test.cc transaction_service_test.cc
+    pd_operations_test.cc requests_test.cc
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_data.cc
     ${PROJECT_SOURCE_DIR}/percolator/client/testing/test_world.cc
   DEPS nokv::txn_service LABELS integration)

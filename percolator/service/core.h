@@ -26,6 +26,8 @@ struct Core {
   const Limits limits;
   const net::Authorizer authorizer = dependencies.authorizer;
   net::AuthSlots auth_slots = net::AuthSlots(limits.auth_slots_max);
+  // These calls must leave room for the commits that they wait for.
+  net::Room turn_waits{limits.calls_max / 2, "calls wait for turns at this store"};
   net::Room streams = net::Room(limits.streams_max, "streams are open at this store");
   net::ByteBudget stream_calls = net::ByteBudget(limits.stream_bytes_max);
   net::ByteBudget stream_replies = net::ByteBudget(2 * limits.stream_bytes_max);  // Scarce at half.

@@ -156,29 +156,28 @@ void MultiplexStream::Start(std::string_view method, Operation<Request, Response
   ++running_;
   const absl::Duration timeout =
       call.timeout_ms() == 0 ? client::kDefaultTimeout : absl::Milliseconds(call.timeout_ms());
-  RunCall(run,
-          {.client = client_,
-           .caller = pass_.caller(),
-           .timeout = std::min(timeout, core_->limits.time_max),
-           .answer_bytes_max = net::kSmallMessageBytes},
-          std::move(request),
-          [this, self = shared_from_this(), caller = pass_.caller(), id = call.id(), method, bytes,
-           field](absl::StatusOr<Response> response) {
-            --running_;
-            core_->stream_calls.Give(bytes + kCallStateBytes);
-            core_->NoteEnd(method, response.status().code());
-            v1::Reply reply;
-            if (response.ok()) {
-              *(reply.*field)() = *std::move(response);
-            } else {
-              reply = ReplyOf(FailureFor(caller, response.status()));
-              const v1::ErrorReason reason = reply.error().details(0).value().reason();
-              if (kReturnsValues<Request> && reason == v1::ERROR_REASON_TOO_LARGE) {
-                reply = ReplyOf(NeedsOwnCall());
-              }
-            }
-            Send(id, std::move(reply));
-          });
+  run(client_, std::move(request),
+      {.timeout = std::min(timeout, core_->limits.time_max),
+       .answer_bytes_max = net::kSmallMessageBytes,
+       .user = UserOf(pass_),
+       .is_over = &is_over_},
+      [this, self = shared_from_this(), caller = pass_.caller(), id = call.id(), method, bytes,
+       field](absl::StatusOr<Response> response) {
+        --running_;
+        core_->stream_calls.Give(bytes + kCallStateBytes);
+        core_->NoteEnd(method, response.status().code());
+        v1::Reply reply;
+        if (response.ok()) {
+          *(reply.*field)() = *std::move(response);
+        } else {
+          reply = ReplyOf(FailureFor(caller, response.status()));
+          const v1::ErrorReason reason = reply.error().details(0).value().reason();
+          if (kReturnsValues<Request> && reason == v1::ERROR_REASON_TOO_LARGE) {
+            reply = ReplyOf(NeedsOwnCall());
+          }
+        }
+        Send(id, std::move(reply));
+      });
 }
 
 void MultiplexStream::Send(uint64_t id, v1::Reply reply) {

@@ -73,9 +73,8 @@ struct FirstReads {
   client::TurnKeys turn = {};
   v1::BeginAndGetResponse response = {};
 
-  static void Run(const std::shared_ptr<FirstReads>& self, size_t bytes_max,
-                  absl::Duration timeout) {
-    ReadUpTo(self->client, std::move(self->batch), bytes_max, timeout,
+  static void Run(const std::shared_ptr<FirstReads>& self, const Context& context) {
+    BatchGet(self->client, std::move(self->batch), context,
              [self, began_nanos = self->client.clock().MonotonicNanos()](
                  absl::StatusOr<v1::BatchGetResponse> read) {
                self->End(std::move(read), TimeSince(self->client, began_nanos));
@@ -129,9 +128,9 @@ void ChooseSnapshot(client::Client& client, uint64_t read_ts, bool is_new, absl:
   });
 }
 
-void Begin(client::Client& client, v1::BeginRequest, absl::Duration timeout,
+void Begin(client::Client& client, v1::BeginRequest, const Context& context,
            client::Done<v1::BeginResponse> done) {
-  client.GetTimestamp(timeout,
+  client.GetTimestamp(context.timeout,
                       [done = std::move(done)](const absl::StatusOr<mvcc::Timestamp>& start) {
                         if (!start.ok()) return done(Translate(start.status()));
                         v1::BeginResponse response;
@@ -141,17 +140,15 @@ void Begin(client::Client& client, v1::BeginRequest, absl::Duration timeout,
                       });
 }
 
-void Get(client::Client& client, v1::GetRequest request, absl::Duration timeout,
+void Get(client::Client& client, v1::GetRequest request, const Context& context,
          client::Done<v1::GetResponse> done) {
-  ReadUpTo(client, std::move(request), SIZE_MAX, timeout, std::move(done));
-}
-
-void ReadUpTo(client::Client& client, v1::GetRequest request, size_t bytes_max,
-              absl::Duration timeout, client::Done<v1::GetResponse> done) {
   if (absl::Status status = CheckKey(client, request.key()); !status.ok()) return done(status);
   const mvcc::Timestamp at =
       request.read_ts() == 0 ? mvcc::Timestamp::Max() : mvcc::Timestamp(request.read_ts());
-  client.Get({.key = request.key(), .at = at, .timeout = timeout, .bytes_max = bytes_max},
+  client.Get({.key = request.key(),
+              .at = at,
+              .timeout = context.timeout,
+              .bytes_max = context.answer_bytes_max},
              [key = request.key(),
               done = std::move(done)](absl::StatusOr<std::optional<client::Value>> value) {
                if (!value.ok()) return done(Translate(value.status()));
@@ -161,18 +158,13 @@ void ReadUpTo(client::Client& client, v1::GetRequest request, size_t bytes_max,
              });
 }
 
-void BatchGet(client::Client& client, v1::BatchGetRequest request, absl::Duration timeout,
+void BatchGet(client::Client& client, v1::BatchGetRequest request, const Context& context,
               client::Done<v1::BatchGetResponse> done) {
-  ReadUpTo(client, std::move(request), kBatchBytesMax, timeout, std::move(done));
-}
-
-void ReadUpTo(client::Client& client, v1::BatchGetRequest request, size_t bytes_max,
-              absl::Duration timeout, client::Done<v1::BatchGetResponse> done) {
   if (absl::Status status = CheckBatch(client, request); !status.ok()) return done(status);
   const uint64_t read_ts = request.read_ts();
   const bool is_new = request.new_snapshot();
-  ChooseSnapshot(client, read_ts, is_new, timeout,
-                 [&client, bytes_max, request = std::move(request),
+  ChooseSnapshot(client, read_ts, is_new, context.timeout,
+                 [&client, bytes_max = context.answer_bytes_max, request = std::move(request),
                   done = std::move(done)](const absl::StatusOr<Snapshot>& snapshot) mutable {
                    if (!snapshot.ok()) return done(snapshot.status());
                    request.set_read_ts(snapshot->at.bits());
@@ -181,13 +173,8 @@ void ReadUpTo(client::Client& client, v1::BatchGetRequest request, size_t bytes_
                  });
 }
 
-void BeginAndGet(client::Client& client, v1::BeginAndGetRequest request, absl::Duration timeout,
+void BeginAndGet(client::Client& client, v1::BeginAndGetRequest request, const Context& context,
                  client::Done<v1::BeginAndGetResponse> done) {
-  ReadUpTo(client, std::move(request), kBatchBytesMax, timeout, std::move(done));
-}
-
-void ReadUpTo(client::Client& client, v1::BeginAndGetRequest request, size_t bytes_max,
-              absl::Duration timeout, client::Done<v1::BeginAndGetResponse> done) {
   const auto reads =
       std::make_shared<FirstReads>(FirstReads{.client = client, .done = std::move(done)});
   reads->batch.set_new_snapshot(true);
@@ -201,16 +188,20 @@ void ReadUpTo(client::Client& client, v1::BeginAndGetRequest request, size_t byt
   if (turn.owner() == 0) turn.set_owner(1 + client.RandomNumber() % kOwnerMax);
   absl::StatusOr<client::TurnKeys> keys = KeysOf(client, turn);
   if (!keys.ok()) return reads->done(keys.status());
-  if (keys->empty()) return FirstReads::Run(reads, bytes_max, timeout);
+  if (keys->empty()) return FirstReads::Run(reads, context);
 
   reads->turn = *std::move(keys);
   reads->response.mutable_turn()->Swap(&turn);
   client.TakeTurns(
-      {.keys = reads->turn, .owner = reads->response.turn().owner(), .timeout = timeout},
-      [reads, bytes_max, timeout,
+      {.keys = reads->turn,
+       .owner = reads->response.turn().owner(),
+       .timeout = context.timeout,
+       .is_cancelled = context.is_over},
+      [reads, bytes_max = context.answer_bytes_max, timeout = context.timeout,
        began_nanos = client.clock().MonotonicNanos()](const absl::StatusOr<client::Turn>& taken) {
         if (!taken.ok()) return reads->done(Translate(taken.status()));
-        FirstReads::Run(reads, bytes_max, timeout - TimeSince(reads->client, began_nanos));
+        FirstReads::Run(reads, {.timeout = timeout - TimeSince(reads->client, began_nanos),
+                                .answer_bytes_max = bytes_max});
       });
 }
 
@@ -219,14 +210,17 @@ void Discard(client::Client& client, const v1::BeginAndGetResponse& response) {
   if (keys.ok() && !keys->empty()) client.ReleaseTurns(*keys, response.turn().owner());
 }
 
-void Count(client::Client& client, v1::CountRequest request, absl::Duration timeout,
+void Count(client::Client& client, v1::CountRequest request, const Context& context,
            client::Done<v1::CountResponse> done) {
   client::KeyRange range{.start = std::move(*request.mutable_start_key()),
                          .end = std::move(*request.mutable_end_key())};
-  auto count = [&client, range = std::move(range),
+  auto count = [&client, is_over = context.is_over, range = std::move(range),
                 done = std::move(done)](const absl::StatusOr<Snapshot>& snapshot) {
     if (!snapshot.ok()) return done(snapshot.status());
-    client.Count({.range = range, .at = snapshot->at, .timeout = snapshot->time_left},
+    client.Count({.range = range,
+                  .at = snapshot->at,
+                  .timeout = snapshot->time_left,
+                  .is_cancelled = is_over},
                  [at = snapshot->at, done](const absl::StatusOr<uint64_t>& keys) {
                    if (!keys.ok()) return done(Translate(keys.status()));
                    v1::CountResponse response;
@@ -235,27 +229,29 @@ void Count(client::Client& client, v1::CountRequest request, absl::Duration time
                    done(std::move(response));
                  });
   };
-  ChooseSnapshot(client, request.read_ts(), request.new_snapshot(), timeout, std::move(count));
+  ChooseSnapshot(client, request.read_ts(), request.new_snapshot(), context.timeout,
+                 std::move(count));
 }
 
-void Write(client::Client& client, v1::WriteRequest request, absl::Duration timeout,
+void Write(client::Client& client, v1::WriteRequest request, const Context& context,
            client::Done<v1::WriteResponse> done) {
   if (absl::Status status = CheckWrite(client, request); !status.ok()) return done(status);
   const mvcc::Timestamp id(request.id());
   if (request.has_add()) {
-    return client.Add({.key = request.key(), .delta = request.add(), .timeout = timeout, .id = id},
-                      [key = request.key(),
-                       done = std::move(done)](const absl::StatusOr<client::AddOutcome>& outcome) {
-                        if (!outcome.ok()) return done(Translate(outcome.status()));
-                        done(ResponseOf(key, *outcome));
-                      });
+    return client.Add(
+        {.key = request.key(), .delta = request.add(), .timeout = context.timeout, .id = id},
+        [key = request.key(),
+         done = std::move(done)](const absl::StatusOr<client::AddOutcome>& outcome) {
+          if (!outcome.ok()) return done(Translate(outcome.status()));
+          done(ResponseOf(key, *outcome));
+        });
   }
   using Kind = client::WriteRequest::Kind;
   const Kind kind = request.has_put() ? Kind::kPut : Kind::kDelete;
   client.Write({.kind = kind,
                 .key = std::move(*request.mutable_key()),
                 .value = std::move(*request.mutable_put()),
-                .timeout = timeout,
+                .timeout = context.timeout,
                 .ttl_ms = request.ttl_ms(),
                 .id = id},
                [done = std::move(done)](const absl::StatusOr<client::WriteOutcome>& outcome) {
@@ -269,10 +265,10 @@ void Write(client::Client& client, v1::WriteRequest request, absl::Duration time
                });
 }
 
-void GetWriteIds(client::Client& client, v1::GetWriteIdsRequest request, absl::Duration timeout,
+void GetWriteIds(client::Client& client, v1::GetWriteIdsRequest request, const Context& context,
                  client::Done<v1::GetWriteIdsResponse> done) {
   client.GetWriteIds(
-      std::max(request.count(), 1U), timeout,
+      std::max(request.count(), 1U), context.timeout,
       [done = std::move(done)](const absl::StatusOr<client::WriteIds>& found) {
         if (!found.ok()) return done(Translate(found.status()));
         v1::GetWriteIdsResponse response;
@@ -282,7 +278,7 @@ void GetWriteIds(client::Client& client, v1::GetWriteIdsRequest request, absl::D
       });
 }
 
-void DeletePart(client::Client& client, v1::DeleteRangeRequest request, absl::Duration timeout,
+void DeletePart(client::Client& client, v1::DeleteRangeRequest request, const Context& context,
                 client::Done<v1::DeleteRangeResponse> done) {
   if (request.start_key().empty() && request.end_key().empty() && !request.all_keys()) {
     return done(
@@ -291,7 +287,7 @@ void DeletePart(client::Client& client, v1::DeleteRangeRequest request, absl::Du
   }
   client::KeyRange range{.start = std::move(*request.mutable_start_key()),
                          .end = std::move(*request.mutable_end_key())};
-  client.DeletePart({.range = std::move(range), .timeout = timeout},
+  client.DeletePart({.range = std::move(range), .timeout = context.timeout},
                     [done = std::move(done)](const absl::StatusOr<client::DeletedPart>& part) {
                       if (!part.ok()) return done(Translate(part.status()));
                       v1::DeleteRangeResponse response;
@@ -303,13 +299,17 @@ void DeletePart(client::Client& client, v1::DeleteRangeRequest request, absl::Du
                     });
 }
 
-void Commit(client::Client& client, v1::CommitRequest request, absl::Duration timeout,
+void Commit(client::Client& client, v1::CommitRequest request, const Context& context,
             client::Done<v1::CommitResponse> done) {
   absl::StatusOr<client::TurnKeys> turn = KeysOf(client, request.turn());
   if (!turn.ok()) return done(turn.status());
   const uint64_t owner = turn->empty() ? 0 : request.turn().owner();
-  client::CommitRequest commit{.turn_owner = owner, .timeout = timeout, .turn = *std::move(turn)};
+  client::CommitRequest commit{
+      .turn_owner = owner, .timeout = context.timeout, .turn = *std::move(turn)};
   commit.finish_timeout = kCommitFinishTime;
+  commit.will_take_turn = request.will_take_turn();
+  // `done` owns the call's memory, and the commit may go on after its answer.
+  commit.memory = std::make_shared<client::Done<v1::CommitResponse>>(done);
   if (const absl::Status status = MoveCommit(client, request, commit); !status.ok()) {
     if (owner != 0) client.ReleaseTurns(commit.turn, owner);
     return done(status);
@@ -328,7 +328,7 @@ void Commit(client::Client& client, v1::CommitRequest request, absl::Duration ti
   });
 }
 
-void GetStatus(client::Client& client, v1::GetStatusRequest request, absl::Duration timeout,
+void GetStatus(client::Client& client, v1::GetStatusRequest request, const Context& context,
                client::Done<v1::GetStatusResponse> done) {
   const absl::Status status = CheckKey(client, request.primary_key());
   if (!status.ok()) return done(status);
@@ -336,7 +336,7 @@ void GetStatus(client::Client& client, v1::GetStatusRequest request, absl::Durat
       {.primary = request.primary_key(),
        .start = mvcc::Timestamp(request.start_ts()),
        .must_end = request.must_end(),
-       .timeout = timeout},
+       .timeout = context.timeout},
       [done = std::move(done)](const absl::StatusOr<client::TransactionStatus>& found) {
         if (!found.ok()) return done(Translate(found.status()));
         v1::GetStatusResponse response;

@@ -10,6 +10,7 @@
 
 #include <absl/time/time.h>
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -18,10 +19,21 @@ namespace nokv::txn {
 
 inline constexpr int kBatchKeysMax = 4096;
 inline constexpr size_t kBatchBytesMax = 16 << 20;  // Limit for a BatchGet response.
-inline constexpr int kTurnKeysMax = 100'000;        // Keys and ranges together.
+// Keys and ranges together. The client library would join more of them into ranges, which could
+// cover keys that the caller may not use.
+inline constexpr int kTurnKeysMax = 16'384;
+
+// The facts about a call that are not in its request.
+struct Context {
+  absl::Duration timeout = client::kDefaultTimeout;
+  size_t answer_bytes_max = kBatchBytesMax;  // A read that finds more fails with TOO_LARGE.
+  std::string_view user = {};                // Each user has its own kept snapshots.
+  // Becomes true when the caller is gone. It must live as long as the operation's `done`.
+  const std::atomic<bool>* is_over = nullptr;
+};
 
 template <typename Request, typename Response>
-using Operation = void(client::Client& client, Request request, absl::Duration timeout,
+using Operation = void(client::Client& client, Request request, const Context& context,
                        client::Done<Response> done);
 
 Operation<v1::BeginRequest, v1::BeginResponse> Begin;
@@ -40,24 +52,8 @@ Operation<v1::GetClusterRequest, v1::GetClusterResponse> GetCluster;
 // Deletes the first part of the range. The response counts only this part.
 Operation<v1::DeleteRangeRequest, v1::DeleteRangeResponse> DeletePart;
 
-// Like KeepAlive() and Abandon(), for the user with this name. Each user has its own kept
-// snapshots.
-void RunAs(client::Client& client, v1::KeepAliveRequest request, std::string_view user,
-           absl::Duration timeout, client::Done<v1::KeepAliveResponse> done);
-void RunAs(client::Client& client, v1::AbandonRequest request, std::string_view user,
-           absl::Duration timeout, client::Done<v1::AbandonResponse> done);
-
 // Ends the turn of a response that won't reach its caller.
 void Discard(client::Client& client, const v1::BeginAndGetResponse& response);
-
-// Like Get(), BatchGet() and BeginAndGet(). They fail with TOO_LARGE if the keys and values found
-// exceed `bytes_max`.
-void ReadUpTo(client::Client& client, v1::GetRequest request, size_t bytes_max,
-              absl::Duration timeout, client::Done<v1::GetResponse> done);
-void ReadUpTo(client::Client& client, v1::BatchGetRequest request, size_t bytes_max,
-              absl::Duration timeout, client::Done<v1::BatchGetResponse> done);
-void ReadUpTo(client::Client& client, v1::BeginAndGetRequest request, size_t bytes_max,
-              absl::Duration timeout, client::Done<v1::BeginAndGetResponse> done);
 
 struct Snapshot {
   mvcc::Timestamp at;

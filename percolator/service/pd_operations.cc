@@ -110,13 +110,8 @@ v1::GetClusterResponse DescribeCluster(const pd::v1::StatusResponse& status) {
 
 }  // namespace
 
-void KeepAlive(client::Client& client, v1::KeepAliveRequest request, absl::Duration timeout,
+void KeepAlive(client::Client& client, v1::KeepAliveRequest request, const Context& context,
                client::Done<v1::KeepAliveResponse> done) {
-  RunAs(client, std::move(request), "", timeout, std::move(done));
-}
-
-void RunAs(client::Client& client, v1::KeepAliveRequest request, std::string_view user,
-           absl::Duration timeout, client::Done<v1::KeepAliveResponse> done) {
   const uint64_t ttl_ms = request.snapshot_ttl_ms();
   const bool is_allowed = ttl_ms >= pd::kGcHoldTtlMsMin && ttl_ms <= pd::kUserHoldTtlMsMax;
   if (ttl_ms != 0 && (!is_allowed || request.read_ts() == 0)) {
@@ -129,28 +124,23 @@ void RunAs(client::Client& client, v1::KeepAliveRequest request, std::string_vie
   if (!keys.ok()) return done(keys.status());
   if (!keys->empty()) client.KeepTurns(*keys, request.turn().owner());
   if (request.read_ts() == 0) return done(v1::KeepAliveResponse());
-  pd::v1::HoldGcRequest hold = HoldOf(user, request.read_ts());
+  pd::v1::HoldGcRequest hold = HoldOf(context.user, request.read_ts());
   hold.set_start_ts(request.read_ts());
   hold.set_ttl_ms(ttl_ms == 0 ? kDefaultSnapshotTtlMs : ttl_ms);
-  SendHold(client, std::move(hold), timeout, std::move(done));
+  SendHold(client, std::move(hold), context.timeout, std::move(done));
 }
 
-void Abandon(client::Client& client, v1::AbandonRequest request, absl::Duration timeout,
+void Abandon(client::Client& client, v1::AbandonRequest request, const Context& context,
              client::Done<v1::AbandonResponse> done) {
-  RunAs(client, std::move(request), "", timeout, std::move(done));
-}
-
-void RunAs(client::Client& client, v1::AbandonRequest request, std::string_view user,
-           absl::Duration timeout, client::Done<v1::AbandonResponse> done) {
   const absl::StatusOr<client::TurnKeys> keys = KeysOf(client, request.turn());
   if (!keys.ok()) return done(keys.status());
   if (!keys->empty()) client.ReleaseTurns(*keys, request.turn().owner());
   if (request.read_ts() == 0) return done(v1::AbandonResponse());
-  SendHold(client, HoldOf(user, request.read_ts()), timeout, std::move(done));
+  SendHold(client, HoldOf(context.user, request.read_ts()), context.timeout, std::move(done));
 }
 
 // The timeout is that of PD's client.
-void GetCluster(client::Client& client, v1::GetClusterRequest, absl::Duration,
+void GetCluster(client::Client& client, v1::GetClusterRequest, const Context&,
                 client::Done<v1::GetClusterResponse> done) {
   client.pd().GetStatus(
       {}, [done = std::move(done)](const absl::StatusOr<pd::v1::StatusResponse>& status) {

@@ -1,6 +1,8 @@
 #include "percolator/service/permissions.h"
 
+#include "percolator/client/operations/turn_plan.h"
 #include "percolator/service/failure.h"
+#include "percolator/service/operations.h"
 
 #include <algorithm>
 #include <string>
@@ -47,6 +49,17 @@ absl::Status MayMutate(const users::Caller& caller, const v1::Mutation& mutation
 }
 
 absl::Status MayHaveTurn(const users::Caller& caller, const v1::Turn& turn) {
+  // The library joins a larger turn into ranges, which could hold up the keys of other users. It
+  // counts each key twice.
+  static_assert(size_t{kTurnKeysMax} <= client::TurnPlan::kRangesMax);
+  constexpr size_t kUserTurnBytesMax = client::TurnPlan::kBytesMax / 2;
+  if (!caller.is_restricted()) return absl::OkStatus();
+  if (turn.ByteSizeLong() > kUserTurnBytesMax) {
+    return Failure(
+        v1::ERROR_REASON_TOO_LARGE,
+        fmt::format("the turn of a user can have at most {} bytes; cover its keys with a range",
+                    kUserTurnBytesMax));
+  }
   for (const std::string& key : turn.write_keys()) RETURN_IF_ERROR(MayWrite(caller, key));
   for (const v1::KeyRange& range : turn.write_ranges()) {
     RETURN_IF_ERROR(
@@ -101,12 +114,13 @@ absl::Status CheckPermitted(const users::Caller& caller, const v1::GetStatusRequ
 }
 
 absl::Status CheckPermitted(const users::Caller& caller, const v1::BeginAndGetRequest& request) {
+  if (!caller.is_restricted()) return absl::OkStatus();
   for (const std::string& key : request.keys()) RETURN_IF_ERROR(MayRead(caller, key));
-  for (const std::string& key : request.for_update()) {
-    RETURN_IF_ERROR(MayRead(caller, key));
-    RETURN_IF_ERROR(MayWrite(caller, key));
-  }
-  return MayHaveTurn(caller, request.turn());
+  for (const std::string& key : request.for_update()) RETURN_IF_ERROR(MayRead(caller, key));
+  v1::Turn turn = request.turn();
+  turn.mutable_write_keys()->MergeFrom(request.for_update());
+  turn.set_owner(UINT64_MAX);  // The turn must not be larger when it comes back.
+  return MayHaveTurn(caller, turn);
 }
 
 absl::Status CheckPermitted(const users::Caller& caller, const v1::KeepAliveRequest& request) {

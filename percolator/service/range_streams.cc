@@ -3,8 +3,8 @@
 #include "lib/net/grpc/checked_message.h"
 #include "percolator/service/failure.h"
 #include "percolator/service/operations.h"
-#include "percolator/service/permissions.h"
 #include "percolator/service/request_shape.h"
+#include "percolator/service/run_call.h"
 
 #include <algorithm>
 #include <string_view>
@@ -49,9 +49,7 @@ class RangeStream {
   absl::Status CheckCaller() {
     if (call_.is_over()) return absl::CancelledError();
     RETURN_IF_ERROR(TranslateRefusal(call_.pass().Renew()));
-    absl::Status refusal = CheckPermitted(call_.pass().caller(), request_);
-    if (!refusal.ok()) call_.pass().NoteRefusal(refusal);
-    return refusal;
+    return Authorize(call_.pass(), request_);
   }
 
   void Fail(const absl::Status& failure) {
@@ -145,7 +143,7 @@ class DeleteStream final : public RangeStream<v1::DeleteRangeRequest, v1::Delete
   void Start() override {
     if (const absl::Status refusal = CheckCaller(); !refusal.ok()) return call_.Finish(refusal);
     DeletePart(
-        client(), request_, TimeForPart(),
+        client(), request_, {.timeout = TimeForPart()},
         [this, call = call_.shared_from_this()](absl::StatusOr<v1::DeleteRangeResponse> part) {
           if (!part.ok()) return Fail(part.status());
           deleted_ += part->deleted();

@@ -7,8 +7,8 @@
 #include "percolator/service/operations.h"
 #include "percolator/service/permissions.h"
 
+#include <string_view>
 #include <type_traits>
-#include <utility>
 
 namespace nokv::txn {
 
@@ -26,27 +26,10 @@ absl::Status Authorize(const net::Pass& pass, const Request& request) {
   return refusal;
 }
 
-struct CallSetting {
-  client::Client& client;
-  const users::Caller& caller;
-  absl::Duration timeout;
-  size_t answer_bytes_max = 0;
-};
-
-template <typename Request, typename Response>
-void RunCall([[maybe_unused]] Operation<Request, Response>* run, const CallSetting& setting,
-             Request request, std::type_identity_t<client::Done<Response>> done) {
-  client::Client& client = setting.client;
-  if constexpr (kReturnsValues<Request>) {
-    ReadUpTo(client, std::move(request), setting.answer_bytes_max, setting.timeout,
-             std::move(done));
-  } else if constexpr (requires { RunAs(client, request, "", setting.timeout, done); }) {
-    const users::Account* const account = setting.caller.account();
-    RunAs(client, std::move(request), account == nullptr ? "" : account->user.name, setting.timeout,
-          std::move(done));
-  } else {
-    run(client, std::move(request), setting.timeout, std::move(done));
-  }
+// Empty unless a user has authenticated.
+inline std::string_view UserOf(const net::Pass& pass) {
+  const users::Account* const account = pass.caller().account();
+  return account == nullptr ? std::string_view() : std::string_view(account->user.name);
 }
 
 }  // namespace nokv::txn

@@ -9,6 +9,7 @@
 
 #include <absl/strings/cord.h>
 #include <absl/types/optional.h>
+#include <google/protobuf/text_format.h>
 
 #include <string>
 #include <utility>
@@ -43,16 +44,31 @@ inline v1::Error DetailOf(const absl::Status& failure) {
   return status.details(0).value();
 }
 
+template <typename Message>
+Message FromText(const std::string& text) {
+  Message message;
+  REQUIRE(google::protobuf::TextFormat::ParseFromString(text, &message));
+  return message;
+}
+
 struct Calls : client::Wide {
   template <typename Request, typename Response>
   absl::StatusOr<Response> Call(Operation<Request, Response>* run, Request request,
                                 absl::Duration timeout = absl::Seconds(10)) {
     return client::Await<Response>(world.time, [&](client::Done<Response> done) {
-      run(client, std::move(request), timeout, std::move(done));
+      run(client, std::move(request), {.timeout = timeout}, std::move(done));
     });
   }
 
   uint64_t Start() { return Call<v1::BeginRequest, v1::BeginResponse>(&Begin, {})->start_ts(); }
+
+  // Returns "OK", or the reason of the failure.
+  template <typename Request, typename Response>
+  std::string Try(Operation<Request, Response>* run, const std::string& text) {
+    const absl::Status status = Call(run, FromText<Request>(text)).status();
+    if (status.ok()) return "OK";
+    return v1::ErrorReason_Name(DetailOf(status).reason()).substr(sizeof("ERROR_REASON"));
+  }
 
   absl::StatusOr<v1::CommitResponse> Write(uint64_t start_ts,
                                            const std::vector<v1::Mutation>& mutations,

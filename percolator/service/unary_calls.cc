@@ -37,6 +37,10 @@ class UnaryWork : public std::enable_shared_from_this<UnaryWork<Request, Respons
   explicit UnaryWork(const CallPointer& call)
       : core_(*call->core()), held_(call, kIsCommit ? core_.commits : core_.answers) {}
 
+  ~UnaryWork() {
+    if (waits_for_turn_) core_.turn_waits.Leave();
+  }
+
  private:
   static constexpr bool kIsCommit =
       std::is_same_v<Request, v1::CommitRequest> || std::is_same_v<Request, v1::WriteRequest>;
@@ -65,6 +69,14 @@ class UnaryWork : public std::enable_shared_from_this<UnaryWork<Request, Respons
     if (!status.ok()) return call->Finish(Translate(status));
     const absl::Status refusal = Authorize(call->pass(), request_);
     if (!refusal.ok()) return call->Finish(refusal);
+    if constexpr (std::is_same_v<Request, v1::BeginAndGetRequest>) {
+      if (request_.has_turn() || !request_.for_update().empty()) {
+        const absl::Status room = core_.turn_waits.Enter();
+        if (!room.ok())
+          return call->Finish(Failure(v1::ERROR_REASON_BUSY, StdView(room.message())));
+        waits_for_turn_ = true;
+      }
+    }
     kIsRead ? RunWith(sizes().Estimate(call->reader().connection())) : Run(call);
   }
 
@@ -77,15 +89,14 @@ class UnaryWork : public std::enable_shared_from_this<UnaryWork<Request, Respons
     if (call->is_over()) return call->Finish(absl::CancelledError());
     held_.BeginWork();
     // The callback keeps the memory, because a commit may go on after its answer.
-    RunCall(kRun,
-            {.client = core_.ClientOf(*call->loop()),
-             .caller = call->pass().caller(),
-             .timeout = core_.TimeFor(call->context()),
-             .answer_bytes_max = fetch_bytes_max_},
-            kIsRead ? Request(request_) : std::exchange(request_, {}),
-            [self = this->shared_from_this(), call](const absl::StatusOr<Response>& response) {
-              self->Answer(call, response);
-            });
+    kRun(core_.ClientOf(*call->loop()), kIsRead ? Request(request_) : std::exchange(request_, {}),
+         {.timeout = core_.TimeFor(call->context()),
+          .answer_bytes_max = fetch_bytes_max_,
+          .user = UserOf(call->pass()),
+          .is_over = &call->is_over()},
+         [self = this->shared_from_this(), call](const absl::StatusOr<Response>& response) {
+           self->Answer(call, response);
+         });
   }
 
   void Answer(const CallPointer& call, const absl::StatusOr<Response>& response) {
@@ -113,6 +124,7 @@ class UnaryWork : public std::enable_shared_from_this<UnaryWork<Request, Respons
   Held held_;
   Request request_;
   size_t fetch_bytes_max_ = 0;
+  bool waits_for_turn_ = false;
 };
 
 template <auto kRun, typename Request, typename Response>

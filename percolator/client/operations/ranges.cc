@@ -36,6 +36,9 @@ class CountCall final : public Steps<CountCall, uint64_t> {
   }
 
   void ReadPage() {
+    if (request_.is_cancelled != nullptr && *request_.is_cancelled) {
+      return Finish(absl::CancelledError("the count was cancelled"));
+    }
     StartScan(core_, PageOfKeys(request_.range, request_.at, request_.timeout),
               Then(&CountCall::TakePage));
   }

@@ -115,6 +115,7 @@ struct TurnWait {
   uint64_t deadline_nanos = 0;
   absl::Duration timeout;
   std::function<bool()> on_queued;
+  const std::atomic<bool>* is_caller_gone = nullptr;
   Done<Turn> done;
   bool is_cancelled = false;
   decltype(Core::turn_waits)::iterator entry = {};
@@ -155,6 +156,7 @@ class RegionTurnCall final : public RegionCall {
 
   std::optional<Wait> Accept(const Answer& answer) override {
     const kv::v1::TakeTurnResponse& response = answer.result.take_turn();
+    if (wait_->is_caller_gone != nullptr && *wait_->is_caller_gone) wait_->is_cancelled = true;
     if (response.has_queued()) {
       if (wait_->on_queued == nullptr || !wait_->on_queued()) return Wait::kNone;
       wait_->deadline_nanos = core_.environment.DeadlineAfter(wait_->timeout);
@@ -227,6 +229,7 @@ void StartTakeTurns(Core& core, const PlannedTurn& turn, TurnsRequest request, D
                .deadline_nanos = core.environment.DeadlineAfter(request.timeout),
                .timeout = request.timeout,
                .on_queued = std::move(request.on_queued),
+               .is_caller_gone = request.is_cancelled,
                .done = std::move(done)});
   wait->entry =
       core.turn_waits.emplace(turn.owner, std::shared_ptr<bool>(wait, &wait->is_cancelled));

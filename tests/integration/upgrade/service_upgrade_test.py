@@ -111,7 +111,13 @@ class Requests:
         return "1", "1"
 
     def try_get_cluster(self):
-        self.case.assertEqual(len(self.call("GetCluster").stores), 3)
+        cluster = self.call("GetCluster")
+        self.case.assertEqual(len(cluster.stores), 3)
+        for number in self.case.cluster.stores if cluster.features else ():
+            store = self.case.connect(number)
+            with store.channel:
+                asked = store.stub.GetWriteIds.future(grpc_client.txn.GetWriteIdsRequest(), CALL_SECONDS)
+                self.case.assertNotEqual(asked.code().name, "UNIMPLEMENTED", "features are listed too early")
         return "1", "1"
 
     def try_turns(self):

@@ -62,7 +62,7 @@ class ServiceHosts {
         kApplicationHost, AddressOf(host), deadlines.caller,
         [this, operation, request = std::move(request), deadlines,
          host](client::Done<Response> answer) {
-          operation(*clients_.at(host), request, deadlines.service, std::move(answer));
+          operation(*clients_.at(host), request, {.timeout = deadlines.service}, std::move(answer));
         },
         std::move(done));
   }

@@ -24,9 +24,9 @@ void SetRange(const Span& span, auto& message) {
 }
 
 // Reads one page, as the service's stream does.
-void ServeScan(client::Client& client, client::ScanRequest request, absl::Duration timeout,
+void ServeScan(client::Client& client, client::ScanRequest request, const txn::Context& context,
                client::Done<client::ScanPage> done) {
-  request.timeout = timeout;
+  request.timeout = context.timeout;
   client.Scan(std::move(request), [done = std::move(done)](const auto& page) {
     page.ok() ? done(page) : done(txn::Translate(page.status()));
   });
