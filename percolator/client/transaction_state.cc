@@ -27,7 +27,8 @@ absl::StatusOr<mvcc::Timestamp> CommitTimestampOf(const absl::StatusOr<CommitOut
   }
   if (const auto* conflict = std::get_if<Conflict>(&*outcome)) {
     return AbortedError(
-        "key {} was changed or locked by another transaction, so nothing was written",
+        "key {} was written or locked by another transaction, so nothing was written; run it "
+        "again. Two locks of a key conflict: to share it, use serializable reads",
         mvcc::ShowKey(conflict->key));
   }
   return AbortedError("the transaction's locks expired, so nothing was written");

@@ -260,6 +260,26 @@ class BadInput(Case):
             self.assert_refused("ABORTED", "ROLLED_BACK", self.stores[3].commit, start_ts, mutations)
             self.assertEqual(self.stores[1].read("ended", "zended"), {})
 
+    def test_pd_is_down(self):
+        start_ts = self.stores[1].begin()
+        self.cluster.pd.kill()
+        try:
+            # With a deadline of 5 s, the store answers 500 ms early. Shorter ones leave less margin.
+            self.assert_refused("UNAVAILABLE", "PD_UNAVAILABLE", self.stores[1].stub.Begin,
+                                grpc_client.txn.BeginRequest(), timeout=5)
+            self.assert_refused("UNAVAILABLE", "PD_UNAVAILABLE", self.stores[2].commit, start_ts,
+                                [put("patient", "1"), put("zpatient", "1")], seconds=5)
+        finally:
+            self.cluster.pd.start()
+        commit_ts = self.stores[3].commit(start_ts, [put("patient", "1"), put("zpatient", "1")])
+        self.assertEqual(self.stores[1].read("patient", "zpatient"),
+                         {"patient": "1", "zpatient": "1"})
+        self.assertEqual(self.history("patient")["versions"][0]["commit_ts"], commit_ts)
+
+
+class Progress(Case):
+    """Clients don't hold each other up."""
+
     def test_a_commit_that_meets_its_deadline_leaves_no_locks(self):
         keys = [(f"cart{n}", f"stock{n}") for n in range(16)]
         for n, pair in enumerate(keys):
@@ -281,22 +301,6 @@ class BadInput(Case):
             while not commit.done():
                 self.stores[2].read("total")
         self.assertEqual(self.stores[3].read("total", read_ts=commit.result()), {"total": "20000"})
-
-    def test_pd_is_down(self):
-        start_ts = self.stores[1].begin()
-        self.cluster.pd.kill()
-        try:
-            # With a deadline of 5 s, the store answers 500 ms early. Shorter ones leave less margin.
-            self.assert_refused("UNAVAILABLE", "PD_UNAVAILABLE", self.stores[1].stub.Begin,
-                                grpc_client.txn.BeginRequest(), timeout=5)
-            self.assert_refused("UNAVAILABLE", "PD_UNAVAILABLE", self.stores[2].commit, start_ts,
-                                [put("patient", "1"), put("zpatient", "1")], seconds=5)
-        finally:
-            self.cluster.pd.start()
-        commit_ts = self.stores[3].commit(start_ts, [put("patient", "1"), put("zpatient", "1")])
-        self.assertEqual(self.stores[1].read("patient", "zpatient"),
-                         {"patient": "1", "zpatient": "1"})
-        self.assertEqual(self.history("patient")["versions"][0]["commit_ts"], commit_ts)
 
 
 class Faults(Case):
