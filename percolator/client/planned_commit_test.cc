@@ -88,6 +88,25 @@ TEST_CASE("a commit deletes its ranges before its mutations apply", "[client][pl
   }
 }
 
+TEST_CASE("commits that delete ranges share a limit of memory", "[client][plan]") {
+  Planning f;
+  for (int i = 0; i < 60; ++i) f.Put(fmt::format("a{:060000}", i), "v");
+  const CommitRequest request{.start = f.Now(), .delete_ranges = {{"a", "z"}}};
+  f.world.fate = [](const std::string&, const kv::v1::Command& command) {
+    return command.has_prewrite() ? TestWorld::Fate::kLost : TestWorld::Fate::kArrives;
+  };
+  int refused = 0;
+  for (int i = 0; i < 40; ++i) {
+    f.client.Commit(request, [&](const auto& outcome) {
+      refused += absl::IsResourceExhausted(outcome.status()) ? 1 : 0;
+    });
+  }
+  f.world.time.RunFor(absl::Seconds(11));
+  CHECK(refused > 0);
+  f.world.fate = nullptr;
+  CHECK(f.Run(request) == "committed");
+}
+
 TEST_CASE("a later repeat of a commit with a time to live is the same commit", "[client][plan]") {
   Planning f;
   CommitRequest request{.start = f.Now(),

@@ -58,6 +58,7 @@ struct Core {
   std::multimap<uint64_t, std::shared_ptr<bool>> turn_waits;
   size_t operations = 0;    // Operations in flight.
   size_t pieces_ahead = 0;  // Of all scans: commands whose rows may not be needed (scan.cc).
+  size_t range_bytes = 0;   // Memory for the keys of the ranges that commits delete.
 };
 
 }  // namespace nokv::client

@@ -20,6 +20,9 @@ constexpr size_t kCheckedBytesPerRead = 8 << 20;  // Above the largest key and v
 constexpr uint32_t kPlannedKeysPerPage = 4096;
 constexpr absl::Duration kExpiryClockAge = absl::Seconds(10);
 
+// A small request can delete many keys. This limit for all commits is above the largest one.
+constexpr size_t kRangeBytesOfClientMax = 128 << 20;
+
 // One commit at `request.start`. Each step goes on with the next one, or ends the commit.
 class PlannedCommit final : public Steps<PlannedCommit, CommitOutcome> {
  public:
@@ -86,12 +89,18 @@ class PlannedCommit final : public Steps<PlannedCommit, CommitOutcome> {
     for (Row& row : page->rows) {
       if (Writes(request_, row.key)) continue;
       deleted_bytes_ += row.key.size();
+      held_bytes_ += row.key.size() + sizeof(Mutation);
+      core_.range_bytes += row.key.size() + sizeof(Mutation);
       deleted_.push_back(std::move(row.key));
     }
     const KeyRange& range = request_.delete_ranges[scanned_];
     const absl::Status fits =
         CheckDeletedRange(range, request_.mutations.size() + deleted_.size(), deleted_bytes_);
     if (!fits.ok()) return Finish(fits);
+    if (core_.range_bytes > kRangeBytesOfClientMax) {
+      return Finish(ResourceExhaustedError(
+          "too many large ranges are being deleted; repeat the commit later"));
+    }
     if (!page->resume) {
       ++scanned_;
       if (!mvcc::Injected(mvcc::Fault::kDeleteRangeMissesInsert)) {
@@ -138,6 +147,11 @@ class PlannedCommit final : public Steps<PlannedCommit, CommitOutcome> {
 
   void TakeOutcome(absl::StatusOr<CommitOutcome>& outcome) { Finish(std::move(outcome)); }
 
+  void Finish(absl::StatusOr<CommitOutcome> outcome) {
+    core_.range_bytes -= held_bytes_;
+    Steps::Finish(std::move(outcome));
+  }
+
   // A refused read says nothing about an earlier call, which may have committed.
   void Fail(const absl::Status& status) {
     const bool is_too_old = CauseOf(status) == Cause::kSnapshotTooOld;
@@ -155,6 +169,7 @@ class PlannedCommit final : public Steps<PlannedCommit, CommitOutcome> {
   size_t scanned_ = 0;                // Complete ranges.
   std::vector<std::string> deleted_;  // Keys of the ranges that have no mutation yet.
   size_t deleted_bytes_ = 0;
+  size_t held_bytes_ = 0;  // Its part of Core::range_bytes.
 };
 
 // A commit with `takes_snapshot`: one transaction after the other, until one has no conflict.
