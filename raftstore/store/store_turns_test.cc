@@ -138,6 +138,7 @@ TEST_CASE("turns pause for a loser that takes none", "[store][turns]") {
   leader.End(1);
   REQUIRE(IsDone(next) == will_take_turn);
   REQUIRE(IsDone(queued) == !will_take_turn);
+  REQUIRE_FALSE(IsDone(leader.Prewrite("is_one_phase: true will_take_turn: true")));
   REQUIRE(IsDone(leader.Prewrite("is_one_phase: true")) == !will_take_turn);
   leader.cluster.Pass(absl::Milliseconds(400));
   REQUIRE(IsDone(next));
@@ -149,7 +150,7 @@ TEST_CASE("the owner of a turn on a single key may write without naming it", "[s
   const ReplyPtr next = leader.Take(2);
   REQUIRE(IsDone(leader.Prewrite("is_one_phase: true")));
   REQUIRE_FALSE(next->is_there());
-  leader.Send("end_turns", "owner: 1 keys: 'k'");
+  leader.Send("end_turns", GENERATE("owner: 1 keys: 'k'", "owner: 1 ends_all: true"));
   REQUIRE(IsDone(next));
 }
 

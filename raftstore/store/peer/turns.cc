@@ -53,11 +53,13 @@ void Turns::Serve(std::unique_ptr<Pending> pending) {
   }
   if (command.has_take_turn()) return Take(std::move(pending));
   const kv::v1::EndTurnsRequest& request = command.end_turns();
-  Member* const turn = Find({Kind::kTurn, request.owner(), ""});
   if (request.only_extends()) {
-    if (turn != nullptr) turn->end_nanos = shared_.now_nanos + kTurnLeaseNanos;
+    for (Member* const turn : TurnsOf(request.owner())) {
+      turn->end_nanos = std::max(turn->end_nanos, shared_.now_nanos + kTurnLeaseNanos);
+    }
+  } else if (request.ends_all()) {
+    EndAll(request.owner());
   } else {
-    if (request.ends_all()) Remove(turn);
     for (const auto& key : request.keys()) Remove(Find({Kind::kKeyTurn, request.owner(), key}));
   }
   CommandResult result;
@@ -94,10 +96,11 @@ bool Turns::HoldBack(std::unique_ptr<Pending>& pending) {
   if (count == 0 || count > shared_.options.keys_max) return false;
   TurnSpans spans = SpansOf(request);
   Name name{Kind::kWrite, request.start_ts(), spans.writes.front().start};
-  EndOverdue(spans, Kind::kWrite, request.turn_owner());
+  const bool asks_soon = request.will_take_turn() && MustGiveWay(request);
+  EndOverdue(spans, asks_soon ? Kind::kTurn : Kind::kWrite, request.turn_owner());
   Member* member = Find(name);
   const Member* const rival =
-      RivalOfWrite(spans, request.turn_owner(), member != nullptr ? member->id : UINT64_MAX);
+      RivalOfWrite(spans, request, member != nullptr ? member->id : UINT64_MAX);
   if (rival == nullptr || HasLockedAlready(shared_.snapshot, request) ||
       (member != nullptr && member->came_nanos + kBehindTurnNanosMax <= shared_.now_nanos)) {
     Remove(member);
@@ -109,7 +112,7 @@ bool Turns::HoldBack(std::unique_ptr<Pending>& pending) {
   if (MustGiveWay(request)) {
     GiveWay(*pending, spans, rival->spans);
   } else {
-    Remove(Find({Kind::kTurn, request.turn_owner(), ""}));  // Earlier members may wait for it.
+    EndAll(request.turn_owner());  // Earlier members may wait for them.
     member = Join(std::move(name), spans, pending->ticket.bytes());
     member != nullptr ? Attach(*member, std::move(pending)) : core_.RefuseBusy(*pending, "turns");
   }
@@ -119,12 +122,14 @@ bool Turns::HoldBack(std::unique_ptr<Pending>& pending) {
 
 // Returns a member for which a write must wait, or null. The owner of a turn has queued already, so
 // its write passes the members that are not first.
-const Turns::Member* Turns::RivalOfWrite(const TurnSpans& spans, uint64_t owner, Id before) const {
+const Turns::Member* Turns::RivalOfWrite(const TurnSpans& spans,
+                                         const kv::v1::PrewriteRequest& request, Id before) const {
+  const uint64_t owner = request.turn_owner();
   bool passes_queue = owner != 0;
   for (const Id id : first_.Rivals(spans)) {
     const Member& other = members_.at(id);
-    if (other.kind() == Kind::kTurn && std::get<1>(other.name) != owner) return &other;
-    passes_queue = true;
+    if (other.kind() == Kind::kTurn && other.owner() != owner) return &other;
+    passes_queue |= other.kind() != Kind::kPause || !request.will_take_turn();
   }
   const Id last = passes_queue ? 0 : all_.LastRival(spans, before);
   return last == 0 ? nullptr : &members_.at(last);
@@ -135,7 +140,7 @@ const Turns::Member* Turns::RivalOfWrite(const TurnSpans& spans, uint64_t owner,
 void Turns::EndOverdue(const TurnSpans& spans, Kind kind, uint64_t owner) {
   for (const Id id : first_.Rivals(spans)) {
     Member& other = members_.at(id);
-    if (other.kind() != Kind::kTurn || std::get<1>(other.name) == owner) continue;
+    if (other.kind() != Kind::kTurn || other.owner() == owner) continue;
     if (kind != Kind::kWrite && !ShareKeys(spans.writes, other.spans.reads)) continue;
     if (other.wanted_nanos == 0) other.wanted_nanos = shared_.now_nanos;
     if (other.wanted_nanos + kBehindTurnNanosMax > shared_.now_nanos) continue;
@@ -147,6 +152,21 @@ void Turns::EndOverdue(const TurnSpans& spans, Kind kind, uint64_t owner) {
 Turns::Member* Turns::Find(const Name& name) {
   const auto found = names_.find(name);
   return found == names_.end() ? nullptr : found->second;
+}
+
+std::vector<Turns::Member*> Turns::TurnsOf(uint64_t owner) {
+  std::vector<Member*> turns;
+  for (const Kind kind : {Kind::kTurn, Kind::kKeyTurn}) {
+    for (auto at = names_.lower_bound({kind, owner, ""}); at != names_.end(); ++at) {
+      if (at->second->kind() != kind || at->second->owner() != owner) break;
+      turns.push_back(at->second);
+    }
+  }
+  return turns;
+}
+
+void Turns::EndAll(uint64_t owner) {
+  for (Member* const turn : TurnsOf(owner)) Remove(turn);
 }
 
 // Returns the member with this name, and queues it if it is new. Null if there is no room.
@@ -213,10 +233,7 @@ void Turns::NoteDone(const Command& command) {
   const kv::v1::PrewriteRequest& prewrite = command.prewrite();
   const uint64_t owner =
       prewrite.is_one_phase() ? prewrite.turn_owner() : command.commit().turn_owner();
-  if (owner == 0 || prewrite.keeps_turn()) return;
-  Remove(Find({Kind::kTurn, owner, ""}));
-  for (const std::string& key : command.commit().keys()) Remove(Find({Kind::kKeyTurn, owner, key}));
-  for (const auto& each : prewrite.mutations()) Remove(Find({Kind::kKeyTurn, owner, each.key()}));
+  if (!prewrite.keeps_turn()) EndAll(owner);
 }
 
 void Turns::Work(absl::FunctionRef<void(std::unique_ptr<Pending>)> admit) {
@@ -228,10 +245,12 @@ void Turns::Work(absl::FunctionRef<void(std::unique_ptr<Pending>)> admit) {
 
 // A member waits for its last rival, which usually leaves last. So it is rarely woken in vain.
 void Turns::Advance(Member& member, absl::FunctionRef<void(std::unique_ptr<Pending>)> admit) {
-  if (member.kind() == Kind::kWrite && RivalOfWrite(member.spans, 0, member.id) == nullptr) {
-    if (member.pending == nullptr) return;  // It passes when it is repeated.
-    admit(std::move(member.pending));
-    return Remove(&member);
+  if (member.kind() == Kind::kWrite) {
+    if (member.pending == nullptr) return;  // Its repeat wakes it.
+    if (RivalOfWrite(member.spans, member.pending->command.prewrite(), member.id) == nullptr) {
+      admit(std::move(member.pending));
+      return Remove(&member);
+    }
   }
   member.rival = all_.LastRival(member.spans, member.id);
   if (member.rival != 0) {

@@ -25,6 +25,7 @@
 #include <set>
 #include <string>
 #include <tuple>
+#include <vector>
 
 namespace nokv::store {
 
@@ -93,16 +94,21 @@ class Turns {
 
     Kind kind() const { return std::get<0>(name); }
 
+    uint64_t owner() const { return std::get<1>(name); }
+
     const TurnSpan* undrained() const;
   };
 
   void Take(std::unique_ptr<Pending> pending);
   Member* Find(const Name& name);
+  std::vector<Member*> TurnsOf(uint64_t owner);
+  void EndAll(uint64_t owner);
   Member* Join(Name name, TurnSpans spans, uint64_t command_bytes);
   void Attach(Member& member, std::unique_ptr<Pending> pending);
   void Remove(Member* member);
   void EndOverdue(const TurnSpans& spans, Kind kind, uint64_t owner);
-  const Member* RivalOfWrite(const TurnSpans& spans, uint64_t owner, Id before) const;
+  const Member* RivalOfWrite(const TurnSpans& spans, const kv::v1::PrewriteRequest& request,
+                             Id before) const;
   void Advance(Member& member, absl::FunctionRef<void(std::unique_ptr<Pending>)> admit);
   void Drain(Member& member);
   void ReportLock(Member& member, mvcc::Timestamp unless) const;
