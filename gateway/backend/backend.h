@@ -31,6 +31,7 @@ struct Traits {
   uint64_t client = 0;       // Client ID. Commands of one client take effect in order.
   bool may_write = false;    // False if the command never changes data.
   bool is_addition = false;  // It only calls Keyspace::Add().
+  bool is_script = false;
   Batching batching = Batching::kNone;
   // True if an earlier command of the client was not done in time or has an unknown outcome, and
   // the client sent this one before it got that reply.

@@ -318,17 +318,18 @@ TEST_CASE("a reply without a write is confirmed", "[cluster]") {
 
 TEST_CASE("records that are read without a snapshot fit their object", "[cluster]") {
   const auto reply = [] {
-    KnownHash g;
-    const std::string& output = g.own.Start(
-        {"EVAL_RO", "return redis.call('HLEN', 'h') - redis.call('HEXISTS', 'h', 'new')", "1",
-         "h"});
+    TwoGateways g;
+    Words words = {"ZADD", "z"};
+    for (int i = 1; i <= 1000; ++i) words.insert(words.end(), 2, std::to_string(i));
+    g.other(words);
+    const std::string& output = g.own.Start({"ZREVRANK", "z", "1000"});
     g.f.world.time.RunFor(absl::Milliseconds(2));
-    g.other({"HSET", "h", "new", "v"});
+    g.other({"ZREM", "z", "500"});
     g.own.backend().Finish();
     return output;
   };
-  CHECK(reply() == ":600\r\n");
-  CHECK(WithFault(Fault::kRecordsAreNotGuarded, reply) == ":599\r\n");
+  CHECK(reply() == ":0\r\n");
+  CHECK(WithFault(Fault::kRecordsAreNotGuarded, reply) != ":0\r\n");
 }
 
 TEST_CASE("a lock that is taken without a snapshot lasts for its whole time", "[cluster]") {

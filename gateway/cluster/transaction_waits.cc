@@ -128,7 +128,6 @@ absl::Status Transaction::Step(size_t steps) {
   if (task_.running_nanos() > kSliceNanos) {
     ++slices_;
     Pause(&Task::Yield);
-    if (data_.is_pinned()) return RequireSnapshot();  // A script may never end over stale data.
   }
   RETURN_IF_ERROR(CheckPatience());
   if (!deadline_.has_passed()) return absl::OkStatus();

@@ -47,6 +47,7 @@ backend::Traits ClientBatch::TraitsOf(size_t index) const {
   return {.client = entry.session->id,
           .may_write = (flags & (command::kWrite | command::kMayWrite)) != 0,
           .is_addition = IsAddition(entry.named),
+          .is_script = entry.named != nullptr && entry.named->group == command::Group::kScripting,
           .batching = IsPoll(entry) ? backend::Batching::kNone : BatchingOf(entry.named),
           .follows_failure = entry.session->follows_failure,
           .bytes = bytes};
