@@ -97,6 +97,7 @@ class ServiceTarget final : public Target {
     txn::v1::Call call;
     txn::v1::CommitRequest& request = *call.mutable_commit();
     request.set_start_ts(read.start_ts());
+    request.set_will_take_turn(read.has_turn());
     if (read.has_turn()) *request.mutable_turn() = read.turn();
     std::vector<std::string> values;
     for (const std::string& key : work.reads) {

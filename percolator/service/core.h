@@ -42,6 +42,7 @@ struct Core {
   net::SizeHistory get_sizes = {};
   net::SizeHistory batch_sizes = {};
   net::Deliveries deliveries = {};
+  net::Deliveries stream_deliveries = {};
   CallCounts counts = {};
 
   void NoteEnd(std::string_view method, absl::StatusCode code) { counts.Note(method, code); }

@@ -17,6 +17,8 @@ constexpr uint64_t kCallStateBytes = 2 << 10;  // A running call needs this besi
 constexpr uint64_t kTinyReplyBytes = 256;      // An error would be as large.
 constexpr uint64_t kWaitingReplyBytesMax = 4 << 20;
 constexpr uint64_t kResponseBytes = 1 << 20;  // Most clients refuse messages above 4 MiB.
+// If memory is scarce, streams end whose clients have not taken a message for this long.
+constexpr uint64_t kUnreadNanosMax = 2'000'000'000;
 
 absl::Status CheckMultiplexShape(std::string_view message) {
   constexpr std::array<size_t, 1> kMessageFieldsMax = {MultiplexStream::kCallsMax + 1};
@@ -41,6 +43,7 @@ v1::Reply ReplyOf(const absl::Status& failure) {
 
 MultiplexStream::~MultiplexStream() {
   if (has_place_) core_->streams.Leave();
+  core_->stream_deliveries.End(delivery_);
   core_->stream_replies.Give(reply_bytes_ + writing_bytes_);
 }
 
@@ -237,11 +240,19 @@ void MultiplexStream::WriteReplies() {
   reply_bytes_ -= writing_bytes_;
   unanswered_ -= static_cast<size_t>(next_.replies_size());
   is_writing_ = true;
+  const uint64_t now_nanos = core_->dependencies.clock.MonotonicNanos();
+  if (core_->stream_replies.is_scarce() && now_nanos > kUnreadNanosMax) {
+    core_->stream_deliveries.CancelUpTo(now_nanos - kUnreadNanosMax);
+  }
+  delivery_ = core_->stream_deliveries.Begin(now_nanos, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->context_.TryCancel();
+  });
   if (void* const tag = write_.Begin(loop_, shared_from_this())) stream_.Write(next_, tag);
   next_.Clear();
 }
 
 void MultiplexStream::OnWritten(bool ok) {
+  core_->stream_deliveries.End(delivery_);
   core_->stream_replies.Give(std::exchange(writing_bytes_, 0));
   is_writing_ = false;
   if (!ok) is_over_ = true;

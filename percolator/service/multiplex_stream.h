@@ -67,6 +67,7 @@ class MultiplexStream final : public std::enable_shared_from_this<MultiplexStrea
   v1::MultiplexResponse next_;  // Collects the hints until a reply is ready.
   size_t unanswered_ = 0;       // Calls whose replies have not been passed to gRPC.
   uint64_t writing_bytes_ = 0;
+  uint64_t delivery_ = 0;
   bool has_place_ = false;
   bool is_reading_ = false;
   bool is_writing_ = false;
