@@ -15,6 +15,7 @@ namespace {
 
 constexpr uint64_t kFullPageBytes = 1 << 20;
 constexpr uint64_t kSmallPageBytes = net::kSmallMessageBytes / 4 * 3;  // One more row follows.
+constexpr uint64_t kDeletedPartBytes = 2 << 20;  // A page of keys, and its commands.
 // A scan whose client takes no page for so long stops holding up garbage collection.
 constexpr absl::Duration kScanPauseMax = absl::Minutes(10);
 
@@ -141,7 +142,12 @@ class DeleteStream final : public RangeStream<v1::DeleteRangeRequest, v1::Delete
 
  private:
   void Start() override {
+    held_.Await({.bytes = kDeletedPartBytes}, [this](const CallPointer&) { Delete(); });
+  }
+
+  void Delete() {
     if (const absl::Status refusal = CheckCaller(); !refusal.ok()) return call_.Finish(refusal);
+    held_.BeginWork();
     DeletePart(
         client(), request_, {.timeout = TimeForPart()},
         [this, call = call_.shared_from_this()](absl::StatusOr<v1::DeleteRangeResponse> part) {

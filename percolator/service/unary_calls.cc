@@ -19,6 +19,7 @@ namespace {
 
 // A read may fetch twice its estimate, and this much more.
 constexpr uint64_t kUnexpectedAnswerBytes = 256 << 10;
+constexpr uint64_t kCountedPageBytes = 1 << 20;
 
 // The work of one call, which owns it.
 template <typename Request, typename Response, Operation<Request, Response>* kRun>
@@ -77,6 +78,7 @@ class UnaryWork : public std::enable_shared_from_this<UnaryWork<Request, Respons
         waits_for_turn_ = true;
       }
     }
+    if (std::is_same_v<Request, v1::CountRequest>) return RunWith(kCountedPageBytes);
     kIsRead ? RunWith(sizes().Estimate(call->reader().connection())) : Run(call);
   }
 

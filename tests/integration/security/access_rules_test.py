@@ -62,6 +62,9 @@ class Protos:
                 message.keys.append(VALUES["key"])
             elif field.name == "mutations":
                 self.fill(message.mutations.add(), timestamp)
+            elif field.name == "turn" and field.full_name.startswith("nokv.txn."):
+                message.turn.read_keys.append(VALUES["key"])
+                message.turn.owner = 1
             elif field.name == "context":
                 self.fill(message.context, timestamp)
             elif field.name in ("start_ts", "read_ts"):
