@@ -94,8 +94,11 @@ TEST_CASE("only written keys hold up other turns without limit", "[store][turns]
   Leader leader;
   const bool only_reads = GENERATE(true, false);
   leader.Take(1, only_reads ? "reads {start_key: 'k'}" : "writes {start_key: 'k'}");
+  const uint64_t start = leader.cluster.GetTimestamp();
   for (int i = 0; i < 15; ++i) {
     leader.Take(2);
+    leader.Prewrite("is_one_phase: true primary_key: 'k' mutations_hash: 1 will_take_turn: true",
+                    start);
     leader.KeepAWhile(1);
   }
   REQUIRE(IsDone(leader.Take(2)) == only_reads);

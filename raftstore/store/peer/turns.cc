@@ -96,21 +96,26 @@ bool Turns::HoldBack(std::unique_ptr<Pending>& pending) {
   if (count == 0 || count > shared_.options.keys_max) return false;
   TurnSpans spans = SpansOf(request);
   Name name{Kind::kWrite, request.start_ts(), spans.writes.front().start};
-  const bool asks_soon = request.will_take_turn() && MustGiveWay(request);
+  // A commit that can lose and come back with a turn need not spoil a long job.
+  const bool is_commit = request.mutations_hash() != 0 && !request.is_blind();
+  const bool asks_soon = request.will_take_turn() && (is_commit || request.gives_way());
   EndOverdue(spans, asks_soon ? Kind::kTurn : Kind::kWrite, request.turn_owner());
   Member* member = Find(name);
   const Member* const rival =
       RivalOfWrite(spans, request, member != nullptr ? member->id : UINT64_MAX);
+  const bool is_overdue =
+      member != nullptr && member->came_nanos + kBehindTurnNanosMax <= shared_.now_nanos;
   if (rival == nullptr || HasLockedAlready(shared_.snapshot, request) ||
-      (member != nullptr && member->came_nanos + kBehindTurnNanosMax <= shared_.now_nanos)) {
+      (is_overdue && !asks_soon)) {
     Remove(member);
     return false;
   }
   // This transaction has read before the turns ahead of it write, so it would lose for ever.
   const bool needs_pause = !request.is_blind() && !request.will_take_turn() &&
                            request.turn_owner() == 0 && shared_.now_nanos >= next_pause_nanos_;
-  if (MustGiveWay(request)) {
+  if (is_overdue || MustGiveWay(request)) {
     GiveWay(*pending, spans, rival->spans);
+    Remove(member);
   } else {
     EndAll(request.turn_owner());  // Earlier members may wait for them.
     member = Join(std::move(name), spans, pending->ticket.bytes());
