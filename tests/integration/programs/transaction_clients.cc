@@ -102,7 +102,9 @@ void Contend(Connection& connection, size_t clients, size_t choices, size_t pick
   std::getchar();
   is_over.store(true);
   for (std::thread& thread : threads) thread.join();
-  fmt::print(R"({{"added": {}, "attempts": [{}]}})", added.load(), fmt::join(attempts_max, ", "));
+  std::puts(fmt::format(R"({{"added": {}, "attempts": [{}]}})", added.load(),
+                        fmt::join(attempts_max, ", "))
+                .c_str());
 }
 
 // Prints a line when it has the turn.

@@ -3,6 +3,7 @@
 #include "percolator/service/failure.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <type_traits>
