@@ -39,12 +39,14 @@ TEST_CASE("commands send no more requests than they need", "[cluster]") {
   // These may use a prefetched timestamp.
   CHECK(cost({"SET", "k", "2"}) <= std::pair(1, 1));
   CHECK(cost({"INCR", "k"}) <= std::pair(1, 1));
-  CHECK(cost({"SET", "k", "2", "NX"}) == std::pair(1, 1));
-  CHECK(cost({"SET", "k", "2", "XX"}) == std::pair(2, 1));
+  // An unconfirmed read, and then the write or a confirmed read.
+  CHECK(cost({"SET", "k", "2", "NX"}) == std::pair(2, 0));
+  CHECK(cost({"SET", "k", "2", "XX"}) == std::pair(2, 0));
+  // EXPIRE uses the time, so the next writes ask for it in advance.
   CHECK(cost({"EXPIRE", "k", "10"}) == std::pair(2, 1));
   CHECK(cost({"DEL", "k"}) == std::pair(2, 1));
   CHECK(cost({"MGET", "k", "l", "m"}) == std::pair(1, 1));
-  CHECK(cost({"DEL", "k"}) == std::pair(1, 1));
+  CHECK(cost({"DEL", "k"}) == std::pair(2, 1));
   CHECK(cost({"PING"}) == std::pair(0, 0));
 }
 

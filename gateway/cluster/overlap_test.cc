@@ -4,6 +4,8 @@
 #include "gateway/cluster/stored_object.h"
 #include "gateway/cluster/test_fixture.h"
 
+#include <set>
+
 namespace nokv::cluster::overlap_test {
 namespace {
 
@@ -108,10 +110,11 @@ TEST_CASE("after a conflict, writes of the key take turns at its store for a whi
   const bool is_answered = GENERATE(true, false);
   bool has_interfered = false;
   int taken = 0;
-  int ended = 0;
+  std::multiset<uint64_t> ended;  // By owner.
   f.world.fate = [&](const std::string&, const kv::v1::Command& command) {
     taken += command.has_take_turn() ? 1 : 0;
-    ended += command.has_end_turns() || command.prewrite().turn_owner() != 0 ? 1 : 0;
+    if (command.end_turns().ends_all()) ended.insert(command.end_turns().owner());
+    if (const uint64_t owner = command.prewrite().turn_owner()) ended.insert(owner);
     if (command.has_take_turn()) return is_answered ? Fate::kArrives : Fate::kLost;
     if (command.has_get() || command.has_end_turns()) return Fate::kArrives;
     if (std::exchange(has_interfered, true)) return Fate::kArrives;
@@ -128,7 +131,9 @@ TEST_CASE("after a conflict, writes of the key take turns at its store for a whi
   f.world.time.RunFor(absl::Nanoseconds(BusyKeys::kBusyNanos));
   CHECK(f({"RPUSH", "l", "v"}) == ":4\r\n");
   CHECK(taken == 2);
-  CHECK(ended == 2);
+  CHECK(std::set<uint64_t>(ended.begin(), ended.end()).size() == 2);
+  // An abandoned request may still be granted, so its turn is ended again when it fails.
+  CHECK(ended.size() <= (is_answered ? 2U : 4U));
 }
 
 TEST_CASE("overlapping batches that use the same keys lose nothing", "[cluster]") {
