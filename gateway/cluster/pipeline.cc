@@ -58,7 +58,7 @@ Run Pipeline::PlanRun(bool are_reads_single) const {
     run.may_write |= traits.may_write;
     if (traits.may_write) run.written_bytes += traits.bytes;
     run.is_addition = run.commands == 1 && traits.is_addition;
-    // Only a script's first run counts and audits its calls, so that run should be complete.
+    // Only a script's first run counts its calls, so that run should be complete.
     run.may_pin =
         run.commands == 1 && !traits.is_script && traits.batching == backend::Batching::kAny;
     if (is_alone) run.sharing = Sharing::kNone;

@@ -1,7 +1,9 @@
 // Tests scripts on a simulated cluster.
+#include "gateway/acl/permissions.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/cluster/stored_object.h"
 #include "gateway/cluster/test_fixture.h"
+#include "gateway/command/access/command_catalog.h"
 
 namespace nokv::cluster {
 namespace {
@@ -30,6 +32,17 @@ TEST_CASE("a script uses keys in several regions, also keys that it doesn't decl
         "*2\r\n" + Bulk("b") + kNil.data());
   CHECK(f.Eval("redis.call('set', KEYS[1], 'x')", {"1", "only"}) == kNil);
   CHECK(f({"GET", "only"}) == Bulk("x"));
+}
+
+TEST_CASE("ACL LOG has a refusal that follows a script's restart for a snapshot", "[cluster]") {
+  ScriptFixture f;
+  f.sessions[1].permissions = std::make_shared<acl::Permissions>(
+      command::CommandCatalog(), users::User{.redis_rules = "~a +@all"});
+  CHECK_THAT(f.Eval("redis.call('get', 'a') return redis.call('get', 'secret')"),
+             Catch::Contains("can't access"));
+  REQUIRE(f.host.access.denials.entries().size() == 1);
+  CHECK(f.host.access.denials.entries().front().object == "secret");
+  CHECK(f.host.access.denials.entries().front().count == 1);
 }
 
 TEST_CASE("a script that catches errors still waits for its data", "[cluster]") {

@@ -244,6 +244,9 @@ absl::Status RunHandler(Call& call) {
     call.host.statistics.commands.Add();
     FiguresOf(call, *call.command).calls.Add();
     if (call.host.key_traffic != nullptr) call.host.key_traffic->Note(call);
+  }
+  // An earlier run of a script or a block may have stopped before this call.
+  if (!call.is_repeated || call.is_executed) {
     const bool may_be_audited = (call.command->flags & (kAdmin | kDangerous)) != 0 ||
                                 call.command->group == Group::kScripting;
     if (may_be_audited && (call.command->flags & kCountsKeys) == 0) AuditCommand(call);

@@ -56,7 +56,10 @@ void AddToDenialLog(Call& call, acl::Reason reason, std::string_view object,
        .time_ms = call.host.now_ms()});
 }
 
-bool IsFirstRun(const Call& call) { return !call.is_repeated || call.has_waited; }
+// An earlier run of a script or a block may have stopped before this call.
+bool MayBeFirstRun(const Call& call) {
+  return !call.is_repeated || call.has_waited || (call.is_executed && !call.keyspace.is_dry_run());
+}
 
 void NoteDenial(Call& call, const Command& command, const acl::Denial& denial) {
   if (!call.is_scripted) call.session.last_command = &command;
@@ -114,7 +117,7 @@ std::string WhyDenied(Call& call, const Command& command) {
     FailPipeline(call);
     return std::string(kUsersUnknown);
   }
-  if (IsFirstRun(call)) NoteDenial(call, command, *denial);
+  if (MayBeFirstRun(call)) NoteDenial(call, command, *denial);
   const auto reason = static_cast<size_t>(denial->reason);
   if (call.is_scripted) {
     return fmt::format("ERR The user executing the script can't {}", kDenialsInScripts[reason]);
@@ -144,7 +147,7 @@ bool MaySeeOtherUsers(Call& call) {
 }
 
 void NoteFailedAuth(Call& call, std::string_view user) {
-  if (!IsFirstRun(call)) return;
+  if (!MayBeFirstRun(call)) return;
   AddToDenialLog(call, acl::Reason::kPassword, call.arguments[0], user);
   if (call.host.access.audit == nullptr) return;
   call.host.access.audit->AuthFailed(user, call.session.peer_address,
