@@ -110,11 +110,18 @@ absl::StatusOr<std::string> FindTarget(const Address& server, const IsOver& is_o
 
 Connected AwaitHandshake(std::shared_ptr<grpc::Channel> channel, const IsOver& is_over) {
   bool has_begun = false;
+  const uint64_t begun_nanos = SystemClock().MonotonicNanos();
   while (true) {
     const grpc_connectivity_state state = channel->GetState(/*try_to_connect=*/!has_begun);
     if (state == GRPC_CHANNEL_READY) return channel;
-    if (is_over()) return absl::DeadlineExceededError("the server does not answer the handshake");
-    if (state != GRPC_CHANNEL_CONNECTING && (state != GRPC_CHANNEL_IDLE || has_begun)) {
+    const bool has_failed =
+        state != GRPC_CHANNEL_CONNECTING && (state != GRPC_CHANNEL_IDLE || has_begun);
+    // gRPC has the same time limit, but its coarser clock may reach it first.
+    const absl::Duration waited = absl::Nanoseconds(SystemClock().MonotonicNanos() - begun_nanos);
+    if (is_over() || (has_failed && waited > kConnectTimeMax * 0.9)) {
+      return absl::DeadlineExceededError("the server does not answer the handshake");
+    }
+    if (has_failed) {
       return UnavailableError("the connection has failed before the end of its handshake");
     }
     has_begun = state == GRPC_CHANNEL_CONNECTING;
