@@ -40,6 +40,7 @@ void DropConditions(kv::v1::PrewriteRequest& request) {
   request.set_is_one_phase(false);
   request.clear_read_keys();
   request.clear_read_ranges();
+  if (request.checks_size() > 0) request.set_mutations_hash(0);  // Locks are refused without it.
   request.clear_checks();
 }
 
