@@ -116,7 +116,7 @@ struct StoreStats {
   uint64_t available_bytes = 0;
   uint64_t disk_bytes = 0;  // As `df` counts it. 0 for an old program. PD only passes it on.
   uint32_t txn_service_version = 0;  // PD only passes it on.
-  bool is_busy = false;     // Too slow at the moment to get more work.
+  bool is_busy = false;              // Too slow at the moment to get more work.
   bool is_disk_full = false;
   uint64_t disk_reserve_bytes = 0;  // If less space is available, the disk counts as full.
   uint64_t sync_ms = 0;             // How long syncs have taken lately.

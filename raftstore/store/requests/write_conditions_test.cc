@@ -94,6 +94,13 @@ TEST_CASE("a leader that can't check the reads locks the keys", "[store][one-pha
   REQUIRE(CommitOf(reply) == 0);
 }
 
+TEST_CASE("a leader that can't check a version locks nothing", "[store][one-phase]") {
+  TestCluster cluster({TestCluster::Region(1, "", "m")});
+  Command command = ReadAndPut(cluster, "a", "a");
+  command.mutable_prewrite()->add_checks()->set_key("x");
+  REQUIRE_FALSE(RunAtLeader(cluster, command)->prewrite().has_done());
+}
+
 TEST_CASE("a blind write can ask to be told that its start is too old", "[store][one-phase]") {
   TestCluster cluster;
   cluster.MustPut("k", "v");

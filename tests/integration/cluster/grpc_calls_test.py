@@ -177,6 +177,15 @@ class Calls(Case):
                 self.assertEqual(outcome(user, method, **fields), "OK" if needed in grant else "NOT_PERMITTED",
                                  (grant, method, fields))
 
+    def test_a_stream_checks_each_of_its_calls(self):
+        request = grpc_client.txn.MultiplexRequest(calls=[{"id": 1, "get": {"key": b"app/s"}},
+                                                          {"id": 2, "write": {"key": b"app/s", "put": b"1"}}])
+        for grant, refused in ("read", {2}), ("write", {1}), ("readwrite", set()):
+            responses = self.users[grant].stub.Multiplex(iter([request]), timeout=grpc_client.CALL_SECONDS)
+            codes = {reply.id: reply.error.code for response in responses for reply in response.replies}
+            denied = grpc_client.grpc.StatusCode.PERMISSION_DENIED.value[0]
+            self.assertEqual(codes, {each: denied if each in refused else 0 for each in (1, 2)})
+
     def test_each_user_can_keep_a_limited_number_of_snapshots(self):
         user, now = self.users["read"], self.a.begin()
         for age in range(1, 257):
