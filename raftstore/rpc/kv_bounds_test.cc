@@ -231,6 +231,7 @@ TEST_CASE("answers that clients do not take are bounded for all of them together
   }
   SECTION("until the client is gone") {}
   SECTION("until it has taken nothing for long") {
+    stream->WaitForInitialMetadata();  // The time counts from the first write, which carries it.
     clock.Advance(absl::Seconds(29));
     CHECK(IsBusy(world));
     CHECK(IsBusy(world));
