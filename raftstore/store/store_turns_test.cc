@@ -90,6 +90,21 @@ TEST_CASE("a write keeps its place behind a turn, for a bounded time", "[store][
   REQUIRE(IsDone(leader.Take(2)));
 }
 
+TEST_CASE("a job that lost its turn to a write gets more time for its written keys",
+          "[store][turns]") {
+  Leader leader;
+  const bool only_reads = GENERATE(true, false);
+  for (const int owner : {1, 2}) {
+    REQUIRE(IsDone(
+        leader.Take(owner, only_reads ? "reads {start_key: 'k'}" : "writes {start_key: 'k'}")));
+    const uint64_t start = leader.cluster.GetTimestamp();
+    int repeats = 0;
+    for (; !IsDone(leader.Prewrite(kBlind, start)) && repeats < 100; ++repeats)
+      leader.KeepAWhile(owner);
+    REQUIRE(repeats == (owner == 1 || only_reads ? 9 : 75));
+  }
+}
+
 TEST_CASE("only written keys hold up other turns without limit", "[store][turns]") {
   Leader leader;
   const bool only_reads = GENERATE(true, false);

@@ -14,6 +14,7 @@ namespace {
 constexpr uint64_t kTurnPauseNanos = 250'000'000;
 constexpr uint64_t kTurnPauseIntervalNanos = 1'200'000'000;
 
+constexpr uint64_t kLongTurnNanos = 60'000'000'000;
 constexpr uint64_t kWritePlaceNanos = 300'000'000;  // The time in which to repeat a write.
 constexpr uint64_t kYoungLockNanos = 50'000'000;    // A healthy commit is over in this time.
 constexpr uint64_t kTurnSpanBytes = 128;            // Memory of a span, without its keys.
@@ -104,7 +105,9 @@ bool Turns::HoldBack(std::unique_ptr<Pending>& pending) {
   const Member* const rival =
       RivalOfWrite(spans, request, member != nullptr ? member->id : UINT64_MAX);
   const bool is_overdue =
-      member != nullptr && member->came_nanos + kBehindTurnNanosMax <= shared_.now_nanos;
+      member != nullptr &&
+      member->came_nanos + (asks_soon ? kBehindTurnNanosMax : WriteWaitNanosMax()) <=
+          shared_.now_nanos;
   if (rival == nullptr || HasLockedAlready(shared_.snapshot, request) ||
       (is_overdue && !asks_soon)) {
     Remove(member);
@@ -140,6 +143,12 @@ const Turns::Member* Turns::RivalOfWrite(const TurnSpans& spans,
   return last == 0 ? nullptr : &members_.at(last);
 }
 
+// A job that has lost its turn to a waiting write would lose it every time. So its next attempt
+// gets more time.
+uint64_t Turns::WriteWaitNanosMax() const {
+  return shared_.now_nanos < long_turns_end_nanos_ ? kLongTurnNanos : kBehindTurnNanosMax;
+}
+
 // Ends the turns that have held up a member of `kind` for too long. Only a turn's written keys may
 // hold up other turns without limit, because users who may only read must not stop writers.
 void Turns::EndOverdue(const TurnSpans& spans, Kind kind, uint64_t owner) {
@@ -148,7 +157,12 @@ void Turns::EndOverdue(const TurnSpans& spans, Kind kind, uint64_t owner) {
     if (other.kind() != Kind::kTurn || other.owner() == owner) continue;
     if (kind != Kind::kWrite && !ShareKeys(spans.writes, other.spans.reads)) continue;
     if (other.wanted_nanos == 0) other.wanted_nanos = shared_.now_nanos;
-    if (other.wanted_nanos + kBehindTurnNanosMax > shared_.now_nanos) continue;
+    const bool is_written = ShareKeys(spans.writes, other.spans.writes);
+    const uint64_t nanos_max = is_written ? WriteWaitNanosMax() : kBehindTurnNanosMax;
+    if (other.wanted_nanos + nanos_max > shared_.now_nanos) continue;
+    if (is_written && nanos_max < kLongTurnNanos) {
+      long_turns_end_nanos_ = shared_.now_nanos + 2 * kLongTurnNanos;
+    }
     ++shared_.statistics.turns_expired;
     Remove(&other);
   }

@@ -106,6 +106,7 @@ class Turns {
   Member* Join(Name name, TurnSpans spans, uint64_t command_bytes);
   void Attach(Member& member, std::unique_ptr<Pending> pending);
   void Remove(Member* member);
+  uint64_t WriteWaitNanosMax() const;
   void EndOverdue(const TurnSpans& spans, Kind kind, uint64_t owner);
   const Member* RivalOfWrite(const TurnSpans& spans, const kv::v1::PrewriteRequest& request,
                              Id before) const;
@@ -117,6 +118,7 @@ class Turns {
   PeerCore& core_;
   Shared& shared_;
 
+  uint64_t long_turns_end_nanos_ = 0;
   std::map<Id, Member> members_;
   std::map<Name, Member*> names_;
   TurnIndex all_;
