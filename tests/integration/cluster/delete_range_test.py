@@ -32,6 +32,7 @@ class LargeRange(cluster_case.Case):
         self.patience_seconds = 180 + KEYS // 10_000
         self.cluster.pd.command += ["--gc-lag", "5s"]
         self.cluster.start()
+        self.cluster.pd_flags = ["--pd-addr", self.cluster.pd_address]
         self.stores = [grpc_client.Store(address) for address in self.cluster.addresses.values()]
         self.pool = self.enter(concurrent.futures.ThreadPoolExecutor(4))
 
@@ -121,6 +122,7 @@ class CommandLine(cluster_case.BaseCase):
         folder = cls.enterClassContext(redis_server.scratch())
         cls.cluster = cls.enterClassContext(processes.Cluster(cluster_case.PROGRAMS, folder, borders=("h", "p")))
         cls.cluster.start()
+        cls.cluster.pd_flags = ["--pd-addr", cls.cluster.pd_address]
 
     def nokv(self, words, stdin="", code=0):
         result = self.cluster.nokv(*words.split(), stdin=stdin)
