@@ -169,5 +169,20 @@ TEST_CASE("the next turn covers keys that differ between attempts", "[client][da
         std::vector{PrefixRange("job/"), PrefixRange("queue/")});
 }
 
+TEST_CASE("with snapshot isolation a turn has only written keys, until those change",
+          "[client][database]") {
+  Footprint footprint({}, /*do_reads_conflict=*/false);
+  footprint.NoteScan(PrefixRange("queue/"));
+  footprint.NoteWrite("queue/1");
+  for (int loss = 0; loss < 2; ++loss) {
+    footprint.NoteConflict("queue/1");
+    const TurnKeys turn = footprint.NextTurn();
+    CHECK(turn.write_keys == std::vector<std::string>{"queue/1"});
+    CHECK(turn.write_ranges.size() + turn.read_ranges.size() == 0);
+  }
+  footprint.NoteConflict("queue/2");
+  CHECK(footprint.NextTurn().write_ranges == std::vector{PrefixRange("queue/")});
+}
+
 }  // namespace
 }  // namespace nokv::client

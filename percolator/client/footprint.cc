@@ -48,6 +48,7 @@ void Footprint::NoteConflict(const std::string& key) {
       prefix = std::max(prefix, CommonPrefixOf(key, other));
     }
   }
+  needs_reads_ |= !turn_.empty();
   // After job/198 and job/199 comes job/200.
   prefix = prefix.substr(0, prefix.find_last_not_of("0123456789") + 1);
   if (!prefix.empty()) guesses_.push_back(PrefixRange(prefix));
@@ -61,6 +62,11 @@ const TurnKeys& Footprint::NextTurn() {
   JoinRanges(keys_.read_ranges);
   const std::vector<std::string>& written = keys_.write_keys;
   turn_ = {.write_ranges = keys_.write_ranges};
+  if (!needs_reads_) {
+    turn_.write_keys = written;
+    JoinRanges(turn_.write_ranges);
+    return turn_;
+  }
   if (may_guess_)
     turn_.write_ranges.insert(turn_.write_ranges.end(), guesses_.begin(), guesses_.end());
   for (const KeyRange& range : keys_.read_ranges) {

@@ -5,6 +5,9 @@
 // - after a conflict on a key outside the last turn, the prefix that this key shares with the
 //   nearest key of that turn.
 //
+// If reads don't conflict, they join the turn only after such a conflict, because they would hold
+// up unrelated writers.
+//
 // Thread-safety: none.
 #pragma once
 
@@ -20,7 +23,8 @@ namespace nokv::client {
 
 class Footprint {
  public:
-  explicit Footprint(TurnKeys requested) : keys_(std::move(requested)) {}
+  explicit Footprint(TurnKeys requested, bool do_reads_conflict = true)
+      : keys_(std::move(requested)), needs_reads_(do_reads_conflict) {}
 
   // Keys beyond the limits are left out, which can only cost another conflict.
   void NoteRead(std::string_view key);
@@ -35,6 +39,7 @@ class Footprint {
   bool HasRoom(size_t bytes, size_t bytes_max);
 
   TurnKeys keys_;
+  bool needs_reads_;
   size_t bytes_ = 0;  // Approximate memory of `keys_`.
   std::vector<KeyRange> guesses_;
   bool may_guess_ = true;

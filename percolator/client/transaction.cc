@@ -104,7 +104,7 @@ absl::StatusOr<mvcc::Timestamp> RunTransaction(
   const uint64_t begin_nanos = clock.MonotonicNanos();
   Random random(client.RandomNumber());
   Backoff backoff;
-  Footprint footprint(options.turn);
+  Footprint footprint(options.turn, options.isolation == Isolation::kSerializable);
   for (int losses = 0;; ++losses) {
     const auto taken =
         absl::Nanoseconds(static_cast<int64_t>(clock.MonotonicNanos() - begin_nanos));
