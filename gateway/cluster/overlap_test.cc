@@ -133,7 +133,8 @@ TEST_CASE("after a conflict, writes of the key take turns at its store for a whi
   CHECK(taken == 2);
   CHECK(std::set<uint64_t>(ended.begin(), ended.end()).size() == 2);
   // An abandoned request may still be granted, so its turn is ended again when it fails.
-  CHECK(ended.size() <= (is_answered ? 2U : 4U));
+  // After the silence, each of these requests may go to a follower first.
+  CHECK(ended.size() <= (is_answered ? 2U : 8U));
 }
 
 TEST_CASE("overlapping batches that use the same keys lose nothing", "[cluster]") {
