@@ -76,21 +76,23 @@ bool ProposesStaleEvaluation() {
   cluster.pd(first).is_held = true;
   const ReplyPtr stale = Add(cluster, first);
   cluster.Settle();
-  cluster.Isolate(first);
-  cluster.Pass(absl::Seconds(3));
-  const StoreId second = cluster.Leader();
-  const ReplyPtr add = Add(cluster, second);
+  // Elections would take too long: a store that gets no timestamp for 4 s refuses to lead.
+  const auto hand_over = [&cluster](StoreId to) {
+    auto& reply = cluster.pd(cluster.Leader()).store_reply;
+    pd::v1::Order& order = *reply.add_orders();
+    order.set_region_id(1);
+    order.mutable_epoch()->set_version(1);
+    order.mutable_epoch()->set_conf_version(1);
+    order.mutable_transfer_leader()->mutable_to()->set_id(10 + to);
+    for (int i = 0; i < 30 && cluster.Leader() != to; ++i) cluster.Pass(absl::Milliseconds(100));
+    reply.clear_orders();
+    REQUIRE(cluster.Leader() == to);
+  };
+  hand_over(first % 3 + 1);
+  const ReplyPtr add = Add(cluster, cluster.Leader());
   cluster.Settle();
   REQUIRE(IsDone(add));
-  cluster.Rejoin(first);
-  cluster.Pass(absl::Seconds(1));
-  pd::v1::Order& order = *cluster.pd(cluster.Leader()).store_reply.add_orders();
-  order.set_region_id(1);
-  order.mutable_epoch()->set_version(1);
-  order.mutable_epoch()->set_conf_version(1);
-  order.mutable_transfer_leader()->mutable_to()->set_id(10 + first);
-  cluster.Pass(absl::Seconds(3));
-  REQUIRE(cluster.Leader() == first);
+  hand_over(first);
   cluster.pd(first).is_held = false;
   for (const auto& held : cluster.pd(first).held) held();
   cluster.Settle();
