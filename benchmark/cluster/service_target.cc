@@ -4,6 +4,7 @@
 #include "lib/net/grpc/channel.h"
 
 #include <algorithm>
+#include <grpcpp/channel.h>
 #include <map>
 #include <utility>
 
