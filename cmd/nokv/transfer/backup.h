@@ -7,6 +7,8 @@
 #include "engine/backup.h"
 #include "ops/backup/archive/archive.h"
 #include "ops/backup/cluster/cluster_snapshot.h"
+#include "ops/backup/embedded/new_directory.h"
+#include "ops/backup/embedded/stored_backup.h"
 #include "ops/backup/rows/progress.h"
 
 #include <cstdint>
@@ -18,6 +20,8 @@ namespace nokv::cli {
 
 struct BackupFlags : CommonFlags {
   std::string backups;
+  std::string key_file;
+  std::string temp_dir;
   std::string to;
   std::string pd_address;
   std::string config;
@@ -41,12 +45,28 @@ absl::Status WithBackupHint(const absl::Status& status, const BackupFlags& flags
 
 std::unique_ptr<backup::Progress> ShowBackupProgress(const BackupFlags& flags);
 
+// Returns --backups as an absolute path or as the address of a bucket.
+std::string BackupsPath(const BackupFlags& flags);
+
 // These add advice to their errors.
+
+// Opens --backups with --key-file, and takes no lock. kAdd also prepares the place for writing.
+absl::StatusOr<std::shared_ptr<backup::ObjectStore>> OpenBackupStore(const BackupFlags& flags,
+                                                                     backup::Archive::Use use);
 absl::StatusOr<backup::BackupKind> KindOfBackups(const BackupFlags& flags);
 absl::StatusOr<backup::Archive> OpenArchive(const BackupFlags& flags, backup::Archive::Use use);
 absl::StatusOr<BackupInfo> FindEmbeddedBackup(const BackupFlags& flags);  // By `flags.id`.
 absl::Status VerifyEmbeddedBackup(const BackupFlags& flags, uint32_t id,
                                   backup::Progress& progress);
+
+// Checks the files of the embedded backup `flags.id` as it copies them to `directory`.
+absl::Status RestoreEmbeddedFiles(const BackupFlags& flags, backup::NewDirectory& directory,
+                                  backup::Progress& progress);
+
+// Checks the whole embedded backup `flags.id`, and opens it. Calls `check_target` with the backup's
+// fingerprint before the long work.
+absl::StatusOr<std::unique_ptr<backup::StoredBackup>> OpenEmbeddedBackup(
+    const BackupFlags& flags, const std::function<absl::Status(const std::string&)>& check_target);
 
 nlohmann::ordered_json BackupJson(const BackupInfo& info);
 nlohmann::ordered_json BackupJson(const backup::ArchiveInfo& info);

@@ -15,6 +15,7 @@
 #include "engine/vfs/file_system.h"
 #include "ops/backup/archive/archived_rows.h"
 #include "ops/backup/archive/part_files.h"
+#include "ops/backup/objects/object_store.h"
 #include "ops/backup/rows/progress.h"
 #include "ops/backup/rows/row.h"
 
@@ -70,6 +71,11 @@ class Archive {
   // database or embedded backups.
   static absl::StatusOr<Archive> Open(vfs::FileSystem& files, const std::string& directory,
                                       Use use);
+
+  static absl::StatusOr<Archive> Open(std::shared_ptr<ObjectStore> store, Use use,
+                                      BackupKind kind = BackupKind::kCluster);
+
+  const std::shared_ptr<ObjectStore>& store() const;
 
   // Ascending by ID.
   absl::StatusOr<std::vector<ArchiveInfo>> List() const;

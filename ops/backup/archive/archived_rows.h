@@ -15,6 +15,11 @@
 
 namespace nokv::backup {
 
+struct DamagedRange {
+  KeyRange range = {};
+  absl::Status cause = {};  // DataLoss, with the name of the file.
+};
+
 class ArchivedRows final : public RowSource {
  public:
   ArchivedRows(PartFiles parts, ArchiveList list)
@@ -27,6 +32,12 @@ class ArchivedRows final : public RowSource {
 
   // Reads the pages and parts that are not in `checked` yet, and adds them to it.
   absl::Status Verify(HashSet& checked, Executor& executor, Progress& progress) const;
+
+  // Reads the files that have keys of `ranges`, and returns the ranges of the damaged ones in order.
+  // From then on, Spans() and Scan() leave these out, and Spans() reads only pages for `ranges`.
+  // No other call may run meanwhile.
+  absl::StatusOr<std::vector<DamagedRange>> FindDamage(const std::vector<KeyRange>& ranges,
+                                                       Executor& executor, Progress& progress);
 
   // A span is one part, or several if the backup is large.
   absl::StatusOr<std::vector<Span>> Spans() override;
