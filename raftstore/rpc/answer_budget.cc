@@ -18,6 +18,9 @@ bool RefuseRead(kv::v1::CommandResult& result) {
     case kv::v1::CommandResult::kScan:
       error = result.mutable_scan()->mutable_region_error();
       break;
+    case kv::v1::CommandResult::kChanges:
+      error = result.mutable_changes()->mutable_region_error();
+      break;
     default:
       return false;
   }

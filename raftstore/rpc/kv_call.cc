@@ -169,6 +169,9 @@ void AcceptKvCalls(const std::shared_ptr<KvCore>& core) {
   Accept<pb::ProbeRequest, pb::ProbeResponse>(
       core, {"nokv.kv.v1.Kv/KvProbe", &Command::mutable_probe, &CommandResult::has_probe,
              &CommandResult::mutable_probe});
+  Accept<pb::ChangesRequest, pb::ChangesResponse>(
+      core, {"nokv.kv.v1.Kv/KvChanges", &Command::mutable_changes, &CommandResult::has_changes,
+             &CommandResult::mutable_changes});
 }
 
 }  // namespace nokv::rpc

@@ -164,6 +164,10 @@ absl::Status CheckRequest(const Caller& caller, const kv::v1::SettleLockRequest&
   return CheckAnyUse(caller, request.key());
 }
 
+absl::Status CheckRequest(const Caller& caller, const kv::v1::ChangesRequest& request) {
+  return CheckReadRanges(caller, request.ranges());
+}
+
 template <typename Request>
 absl::Status CheckWithContext(const Caller& caller, const Request& request) {
   if (request.context().may_use_system_keys()) return NotForUsers(caller, "use the system's keys");
@@ -283,6 +287,8 @@ absl::Status CheckCommand(const Caller& caller, const Command& command) {
       return CheckWithContext(caller, command.end_turns());
     case Command::kSettleLock:
       return CheckWithContext(caller, command.settle_lock());
+    case Command::kChanges:
+      return CheckWithContext(caller, command.changes());
     case Command::kScanLocks:
       return NotForUsers(caller, "list locks; it needs an administrator");
     case Command::kInspectKey:
@@ -324,6 +330,8 @@ void HideFrom(const Caller& caller, CommandResult& result) {
       return HideErrors(caller, result.mutable_end_turns());
     case CommandResult::kSettleLock:
       return HideErrors(caller, result.mutable_settle_lock());
+    case CommandResult::kChanges:
+      return HideErrors(caller, result.mutable_changes());
     case CommandResult::kUnknown:
       return result.mutable_unknown()->set_message("the store doesn't know the outcome");
     case CommandResult::kScanLocks:

@@ -45,6 +45,7 @@ constexpr AccessRule kAccessRules[] = {
     {"nokv.kv.v1.Kv/KvScanLocks", Access::kUsers},
     {"nokv.kv.v1.Kv/KvInspectKey", Access::kUsers},
     {"nokv.kv.v1.Kv/KvSettleLock", Access::kUsers},
+    {"nokv.kv.v1.Kv/KvChanges", Access::kUsers},
     {"nokv.kv.v1.Kv/KvProbe", Access::kUsers},
     {"nokv.kv.v1.Kv/KvBatch", Access::kUsers},
     {"nokv.relay.v1.Relay/Call", Access::kUsers},

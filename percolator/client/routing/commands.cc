@@ -47,6 +47,8 @@ bool VisitResponse(const CommandResult& result, Visit&& visit) {
       return visit(result.settle_lock());
     case CommandResult::kProbe:
       return visit(result.probe());
+    case CommandResult::kChanges:
+      return visit(result.changes());
     case CommandResult::kUnknown:
     case CommandResult::kDenied:
     case CommandResult::RESPONSE_NOT_SET:
@@ -91,6 +93,8 @@ kv::v1::Context& ContextOf(Command& command) {
       return *command.mutable_settle_lock()->mutable_context();
     case Command::kProbe:
       return *command.mutable_probe()->mutable_context();
+    case Command::kChanges:
+      return *command.mutable_changes()->mutable_context();
     case Command::REQUEST_NOT_SET:
       break;
   }

@@ -151,6 +151,8 @@ const Context* ContextOf(const Command& command) {
       return &command.inspect_key().context();
     case Command::kSettleLock:
       return &command.settle_lock().context();
+    case Command::kChanges:
+      return &command.changes().context();
     case Command::kProbe:
       return &command.probe().context();
     case Command::REQUEST_NOT_SET:
