@@ -79,7 +79,8 @@ if(TARGET nokv_client_grpc)
   foreach(header IN ITEMS percolator/client/blocking_client.h percolator/client/cause.h
       percolator/client/client.h percolator/client/commit.h percolator/client/transaction.h
       percolator/client/grpc/connection.h percolator/mvcc/key_codec.h percolator/mvcc/skipped_keys.h
-      percolator/mvcc/timestamp.h percolator/client/database.h)
+      percolator/mvcc/timestamp.h percolator/client/database.h percolator/client/watch/mirror.h
+      percolator/client/watch/watch.h)
     cmake_path(GET header PARENT_PATH folder)
     install(FILES ${PROJECT_SOURCE_DIR}/${header}
       DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/nokv/${folder})

@@ -25,6 +25,7 @@ enum class Cause : uint8_t {
   kRefusedByStore = 10,   // A store has found a command invalid. The message has its words.
   kRolledBack =
       11,  // An earlier attempt of the write has failed. Nothing was written: use a new ID.
+  kOtherHistory = 12,  // A restore or a recovery has replaced the history that a watch follows.
 };
 
 // Attaches the cause to a failure.

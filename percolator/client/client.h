@@ -52,7 +52,9 @@ namespace nokv::client {
 class Gate;
 class KvNetwork;
 class Timer;
+class WatchStream;
 struct Core;
+struct WatchRequest;
 
 template <typename T>
 using Done = std::function<void(absl::StatusOr<T>)>;
@@ -334,6 +336,9 @@ class Client {
 
   // Pages read at the same timestamp form one snapshot.
   void Scan(ScanRequest request, Done<ScanPage> done);
+
+  // Follows the changes of key ranges: see watch/watch.h. The result may outlive the client.
+  std::unique_ptr<WatchStream> Watch(WatchRequest request);
 
   void Write(WriteRequest request, Done<WriteOutcome> done);
 

@@ -8,6 +8,8 @@
 
 #include "percolator/client/client.h"
 #include "percolator/client/transaction.h"
+#include "percolator/client/watch/mirror.h"
+#include "percolator/client/watch/watch.h"
 
 #include <cstdint>
 #include <functional>
@@ -61,6 +63,12 @@ class Database {
 
   // The iterator reads the snapshot of this call. Destroy it before the connection.
   std::unique_ptr<Iterator> NewIterator(const ScanOptions& options = {});
+
+  // Follows the changes of key ranges: see watch/watch.h.
+  absl::StatusOr<Watcher> Watch(WatchRequest request);
+
+  // Returns a copy of a range that keeps itself up to date, once it is loaded: see watch/mirror.h.
+  absl::StatusOr<std::unique_ptr<Mirror>> NewMirror(MirrorOptions options);
 
   // Runs `body` in a transaction and commits it, again after a conflict: see transaction.h.
   absl::Status RunTransaction(const std::function<absl::Status(Transaction&)>& body,
