@@ -12,6 +12,7 @@
 //      records of stores with an incarnation and of regions with the number of replicas that they
 //      should have
 //   4  regions that split, merge and sleep; PD's records of borders and of its settings
+//   5  watches: locks have floors, and stores confirm each other's hibernated leaders
 //
 // To add a version, raise kClusterVersionMax, add a line here, and add a constant below for each
 // feature that the version allows. The leader checks the constant before it proposes.
@@ -27,7 +28,7 @@ namespace nokv {
 inline constexpr uint32_t kClusterVersionMin = 1;
 
 // The highest version that this program supports.
-inline constexpr uint32_t kClusterVersionMax = 4;
+inline constexpr uint32_t kClusterVersionMax = 5;
 
 // The lowest cluster version at which each of these may be used.
 inline constexpr uint32_t kTransactionsVersion = 2;  // Entries of transactions and of their GC.
@@ -39,5 +40,6 @@ inline constexpr uint32_t kStoreRecord2Version = 3;  // PD's records of stores.
 inline constexpr uint32_t kSplitsVersion = 4;
 inline constexpr uint32_t kMergesVersion = 4;
 inline constexpr uint32_t kSleepVersion = 4;
+inline constexpr uint32_t kWatchVersion = 5;
 
 }  // namespace nokv
