@@ -275,6 +275,10 @@ class StoreProcess final : public Process {
                 [this](StoreId to, const raft::v1::CopyRequest& request, store::CopyReply done) {
                   copy_client_->Ask(to, request, std::move(done));
                 },
+            .settle_lock =
+                [this](kv::v1::Command command, store::Done done) {
+                  if (!is_ending_) handler_->Submit(std::move(command), std::move(done));
+                },
             .disk = [this] { return disk_->latest(); },
             .process_faults = [this] { return health_.process_faults(); },
             .failure_reporter = &health_.failure_reporter(),
@@ -389,9 +393,10 @@ class StoreProcess final : public Process {
     store_security_.StopWatch();
     threads_.parsers.reset();
     for (ClusterClient& client : clients_) client.local().SetHandler(nullptr);
+    is_ending_ = true;
+    threads_.WaitForLoop();  // The loop calls the handler to settle locks.
     handler_.reset();
     clients_.clear();
-    is_ending_ = true;
     if (copy_client_) copy_client_->Close();  // Later calls by the store get an error.
     if (transport_ != nullptr) transport_->Close();
     threads_.WaitForLoop();

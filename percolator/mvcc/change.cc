@@ -4,6 +4,7 @@
 #include "percolator/mvcc/injected_fault.h"
 #include "percolator/mvcc/version_walk.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -56,6 +57,7 @@ absl::StatusOr<Change> MarkRolledBack(const Snapshot& snapshot, std::string_view
 absl::Status AppendCommit(const Snapshot& snapshot, std::string_view key, const LockRecord& lock,
                           Timestamp commit, std::vector<Change>& changes) {
   NOKV_CHECK(lock.start < commit);
+  commit = std::max(commit, lock.min_commit);
   WriteRecord record{.kind = static_cast<WriteKind>(lock.kind),
                      .start = lock.start,
                      .expiry_ms = lock.expiry_ms,

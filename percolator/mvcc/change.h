@@ -41,7 +41,9 @@ absl::StatusOr<Change> SetValue(std::string_view key, Timestamp start, std::stri
 absl::StatusOr<Change> MarkRolledBack(const Snapshot& snapshot, std::string_view key,
                                       Timestamp start);
 
-// Replaces the lock of `key` with a commit record at `commit`.
+// Replaces the lock of `key` with a commit record at `commit`, but never below the lock's
+// `min_commit`: readers and watches have relied on that. It is higher only if the writer has chosen
+// its commit timestamp before all keys were locked.
 absl::Status AppendCommit(const Snapshot& snapshot, std::string_view key, const LockRecord& lock,
                           Timestamp commit, std::vector<Change>& changes);
 

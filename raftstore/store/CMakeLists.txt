@@ -12,7 +12,7 @@ set(sources
     peer/peer_merges.cc peer/peer_sleep.cc peer/peer_splits.cc peer/peer_table.cc
     peer/proposals.cc peer/read_queue.cc peer/readiness.cc
     peer/region_load.cc peer/witnesses.cc peer/write_pipeline.cc peer/write_pipeline_txns.cc
-    peer/commit_turns.cc peer/turns.cc
+    peer/commit_turns.cc peer/confirmed_time.cc peer/turns.cc
     probe/probe_server.cc probe/prober.cc
     peer/write_pipeline_conditions.cc requests/commit_index.cc requests/write_conditions.cc
     repair/damage_repair.cc repair/row_patch.cc
@@ -24,6 +24,7 @@ set(sources
     requests/read_job.cc requests/readers.cc requests/request.cc requests/restore_fence.cc
     requests/turn_commands.cc requests/turn_index.cc
     requests/txn_commands.cc requests/txn_reads.cc
+    resolve/lock_floors.cc resolve/resolver.cc resolve/slow_transactions.cc
     runtime/alarms.cc runtime/mailbox.cc runtime/options.cc runtime/store_health.cc
     recovery_call.cc sleep/hibernation.cc
     split/dead_bytes.cc split/load_boundary.cc split/size_boundary.cc split/size_watch.cc
@@ -48,7 +49,7 @@ nokv_test(store_test
     store_test.cc store_txn_test.cc store_version_test.cc
     store_growth_test.cc store_missed_splits_test.cc store_splits_test.cc
     store_merges_test.cc store_missed_merges_test.cc storage/merge_steps_test.cc
-    health/health_test.cc
+    health/health_test.cc resolve/resolver_test.cc
     requests/commit_index_test.cc requests/write_conditions_test.cc
     lost_stores_test.cc requests/key_traffic_test.cc requests/request_test.cc sleep/hibernation_test.cc
     split/boundaries_test.cc split/splitter_test.cc storage/region_ranges_test.cc
@@ -60,6 +61,6 @@ nokv_test(store_test
 # The same library with the injected faults of runtime/injected_fault.h compiled in.
 if(NOKV_TESTS AND NOT NOKV_SANITIZE)
   nokv_library_with_faults(store MODULES store DEPS ${uses})
-  nokv_test(store_injected_faults_test SOURCES injected_faults_test.cc
+  nokv_test(store_injected_faults_test SOURCES injected_faults_test.cc resolve/resolver_faults_test.cc
     DEPS nokv::store_with_faults nokv::vfs)
 endif()

@@ -60,6 +60,7 @@ bool Loop::Round(Inputs inputs) {
   WriteRound();
   Apply();
   if (failure_.ok()) hibernation_.EndRound();
+  if (failure_.ok()) resolver_.Update();
   SendAll();
   return EndRound();
 }
@@ -73,7 +74,8 @@ bool Loop::EndRound() {
   peers_.EndRound();
   health_.EndRound();
   if (!failure_.ok() || !taken_.empty()) return false;
-  return !peers_.touched().empty() || applier_.has_work() || lost_stores_.has_work();
+  return !peers_.touched().empty() || applier_.has_work() || lost_stores_.has_work() ||
+         resolver_.has_work();
 }
 
 // Call this after the mailbox was drained. Requests that queued during a pause of the process then
@@ -343,6 +345,7 @@ void Loop::Forget(Peer& peer) {
   applier_.Forget(peer);
   repair_.Forget(peer);
   hibernation_.Forget(peer);
+  resolver_.Forget(peer);
   tried_orders_.erase(peer.region().id);
 }
 

@@ -41,6 +41,7 @@
 #include "raftstore/store/replicas/redundancy_wait.h"
 #include "raftstore/store/replicas/replicas.h"
 #include "raftstore/store/replicas/stale_replicas.h"
+#include "raftstore/store/resolve/resolver.h"
 #include "raftstore/store/runtime/dependencies.h"
 #include "raftstore/store/runtime/mailbox.h"
 #include "raftstore/store/sleep/hibernation.h"
@@ -220,6 +221,9 @@ class Loop {
   ProbeServer probes_{parts_};
   PeriodicTasks periodic_;
   Hibernation hibernation_;
+  Resolver resolver_{parts_, hibernation_, [this](const std::function<void()>& done) {
+                       AskForTimestamps(1, [done](std::optional<uint64_t>) { done(); });
+                     }};
   LostStores lost_stores_{shared_, peers_, hibernation_};
   HealthWatch health_{parts_, [this](StoreId to, transport::Envelope signal) {
                         outbox_[to].push_back(std::move(signal));

@@ -49,6 +49,7 @@ class TestCluster {
     std::unique_ptr<FakePd> pd;
     std::unique_ptr<DB> db;
     std::unique_ptr<Store> store;
+    decltype(Dependencies::settle_lock) settle_lock = [](const auto&, const auto&) {};
     absl::Status failure;
     std::vector<std::string> alarms;
     std::optional<bool> lease_reads;   // Overrides the option when the store is opened.
@@ -93,7 +94,6 @@ class TestCluster {
 
   void Open(StoreId id) { Open(id, regions_); }
 
-  // Opens the store without creating any region.
   void OpenWithout(StoreId id) { Open(id, {}); }
 
   // Opens a store that is not part of the topology.
@@ -151,6 +151,7 @@ class TestCluster {
                       [this, id](StoreId to, raft::v1::CopyRequest request, CopyReply done) {
                         copies_.Begin(id, to, std::move(request), std::move(done));
                       },
+                  .settle_lock = std::ref(node.settle_lock),
                   .disk = [&node] { return node.space; },
                   .on_alarm = [&node](const std::string& text) { node.alarms.push_back(text); },
                   .on_failure = [&node](const absl::Status& why) { node.failure = why; }});
@@ -213,7 +214,6 @@ class TestCluster {
 
   void Thaw(StoreId id) { frozen_.erase(id); }
 
-  // Decides whether a message is lost.
   using Loss = std::function<bool(StoreId from, StoreId to, const raft::Message& message)>;
 
   void Lose(Loss loss) { loss_ = std::move(loss); }

@@ -160,7 +160,6 @@ void Peer::Step(StoreId from, transport::Envelope envelope) {
   }
   heard_ticks_[message.from] = shared_.ticks;
   sleep_.has_lost_leader = false;
-  NoteAwake(from);
   if (message.type == raft::MessageType::kHeartbeatReply) TakeHeartbeatReply(from, message);
   // Ignore the error, because it only means that the sender's message is invalid. Local failures
   // are in Raft::status().
@@ -291,6 +290,7 @@ void Peer::Work() {
     MaybeProposeCompaction();
   }
   reads_.AskToRead();
+  confirmed_time_.Work();
   uncommitted_bytes_.Set(core_.raft->uncommitted_bytes());
 }
 
@@ -306,6 +306,7 @@ raft::Ready Peer::TakeReady() {
   uncommitted_bytes_.Set(core_.raft->uncommitted_bytes());
   UpdateLeadership();
   reads_.TakeReads(ready);
+  confirmed_time_.TakeReads(ready);
   return ready;
 }
 
@@ -330,6 +331,7 @@ void Peer::LoseLeadership() {
   writes_.LoseLeadership();
   reads_.DismissAll();
   reads_.witnesses().Clear();
+  confirmed_time_.Reset();
   reads_.ForgetEmptyRanges();
 }
 

@@ -7,6 +7,7 @@
 #include "proto/pd.pb.h"
 #include "raftstore/command/command.h"
 #include "raftstore/log_store/region_log.h"
+#include "raftstore/store/peer/confirmed_time.h"
 #include "raftstore/store/peer/freshness.h"
 #include "raftstore/store/peer/peer_core.h"
 #include "raftstore/store/peer/read_queue.h"
@@ -49,6 +50,16 @@ struct Listing {
   std::vector<StoreId> stores = {};
 };
 
+// The signal with which a leader has told a voter to hibernate (sleep/hibernation.h).
+struct SleepSignal {
+  StoreId store = 0;
+  uint64_t number = 0;
+
+  friend auto operator<=>(const SleepSignal&, const SleepSignal&) = default;
+};
+
+using SleepSignals = std::vector<SleepSignal>;
+
 class Peer {
  public:
   // Creates the peer. `log` and `shared` must outlive it. Returns the errors of
@@ -89,6 +100,8 @@ class Peer {
   ReadQueue& reads() { return reads_; }
 
   WritePipeline& writes() { return writes_; }
+
+  ConfirmedTime& confirmed_time() { return confirmed_time_; }
 
   // Evaluates writes within the round's budget, proposes them and asks for a read index.
   void Work();
@@ -248,7 +261,7 @@ class Peer {
 
   bool is_disturbed() const { return sleep_.is_disturbed; }
 
-  // Call when the region's peer on `store` has sent something, and so is awake.
+  // Call when the region's peer on `store` has signalled that it is awake.
   void NoteAwake(StoreId store);
 
   // Returns the stores that must learn that this peer has woken, once.
@@ -315,7 +328,8 @@ class Peer {
 
   // True if there is work to do even without new inputs.
   bool has_work() const {
-    return writes_.has_work() || reads_.has_work() || core_.raft->HasReady();
+    return writes_.has_work() || reads_.has_work() || confirmed_time_.has_work() ||
+           core_.raft->HasReady();
   }
 
   bool has_waiting() const {
@@ -357,6 +371,7 @@ class Peer {
 
   void set_compact_index(raft::Index index) { compact_index_ = std::max(compact_index_, index); }
 
+  SleepSignals sleep_signals;  // Only while it leads and hibernates.
   ComparisonTimes compared;
   RegionSize size;  // Measured only while this peer leads.
   RegionLoad load;
@@ -413,6 +428,7 @@ class Peer {
   PeerCore core_;
   ReadQueue reads_;
   WritePipeline writes_;
+  ConfirmedTime confirmed_time_{core_, reads_.witnesses()};
   uint64_t region_hash_;  // PartedHashOf() of the region.
   std::string encoded_start_;
   std::string encoded_end_;

@@ -37,6 +37,8 @@ struct PeerCore {
   raft::Term locking_term = 0;
   uint64_t lock_start_min = 0;
 
+  uint64_t confirmed_ts = 0;  // See confirmed_time.h.
+
   bool may_lock() const { return locking_term == raft->term(); }
 
   raft::PeerId ExpectedLeader() const {

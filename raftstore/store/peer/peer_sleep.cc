@@ -50,7 +50,7 @@ bool Peer::HasLocks() const {
   if (!shared_.locks.CheckComplete(core_.region).ok()) return true;
   const LockIndex::Keys& keys = shared_.locks.keys();
   const auto first = keys.lower_bound(encoded_start_);
-  return first != keys.end() && ContainsEncoded(*first);
+  return first != keys.end() && ContainsEncoded(first->first);
 }
 
 bool Peer::MayFollowAsleep(StoreId from, const transport::Envelope& signal) const {
@@ -68,6 +68,8 @@ void Peer::FallAsleep() {
   sleep_.leader_process = leader == shared_.heard_stores.end() ? 0 : leader->second.process;
   freshness_.AssumeCurrent(shared_.ticks);  // Only a peer with the leader's whole log sleeps.
   load.Clear();
+  confirmed_time_.Reset();
+  sleep_signals.clear();
   ReportSoon();
 }
 
@@ -118,8 +120,9 @@ void Peer::Wake() {
 }
 
 // A leader tells all members anyway, because its signal to sleep may still be on its way to them.
+// A Raft message is no such signal: the leader may have sent it before it fell asleep.
 void Peer::NoteAwake(StoreId store) {
-  if (!sleep_.untold.empty() && StoreOf(core_.raft->leader()) == store) sleep_.untold.clear();
+  if (StoreOf(core_.raft->leader()) == store) std::erase(sleep_.untold, store);
 }
 
 }  // namespace nokv::store

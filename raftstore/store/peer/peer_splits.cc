@@ -35,6 +35,7 @@ void Peer::ChangeRange() {
   encoded_start_ = EncodedBound(core_.region.start_key);
   encoded_end_ = EncodedBound(core_.region.end_key);
   writes_.DismissUnproposed();
+  confirmed_time_.Reset();
   if (!Injected(Fault::kReadWithOldBounds)) reads_.DismissAll();
   reads_.ForgetEmptyRanges();
   // The last deletions of a sweep may follow in the log, where they have no effect.

@@ -100,14 +100,9 @@ void ReadQueue::AskToRead() {
 void ReadQueue::TakeVerdicts() {
   using Verdict = ReadIndexBatcher::Verdict;
   for (Witnessed& next : witnessed_) {
-    bool is_open = false;
-    bool has_failed = false;
-    for (const ReadIndexBatcher::Witness& witness : next.witnesses) {
-      const Verdict verdict = shared_.read_index_batcher.Judge(witness);
-      is_open |= verdict == Verdict::kOpen;
-      has_failed |= verdict == Verdict::kFailed;
-    }
-    if (is_open && !has_failed) continue;
+    const Verdict verdict = Witnesses::Judge(core_, next.witnesses);
+    if (verdict == Verdict::kOpen) continue;
+    const bool has_failed = verdict == Verdict::kFailed;
     next.witnesses.clear();
     if (has_failed) ++shared_.statistics.read_fallbacks;
     has_failed ? AskRaft(std::move(next.reads.waiters))

@@ -30,7 +30,7 @@ bool IsDeadlocked(const kv::v1::TakeTurnRequest& request, uint64_t waited_nanos)
 
 bool HasLockIn(const LockIndex& locks, const TurnSpan& span) {
   const auto next = locks.keys().lower_bound(mvcc::KeyPrefix(span.start));
-  return next != locks.keys().end() && *next < mvcc::KeyPrefix(span.end);
+  return next != locks.keys().end() && next->first < mvcc::KeyPrefix(span.end);
 }
 
 // A repeated prewrite must not wait for a turn that waits for its locks.

@@ -36,4 +36,15 @@ Witnesses::List Witnesses::Ask(PeerCore& core) const {
   return asked;
 }
 
+ReadIndexBatcher::Verdict Witnesses::Judge(const PeerCore& core, const List& asked) {
+  using Verdict = ReadIndexBatcher::Verdict;
+  Verdict all = Verdict::kConfirmed;
+  for (const ReadIndexBatcher::Witness& witness : asked) {
+    const Verdict verdict = core.shared.read_index_batcher.Judge(witness);
+    if (verdict == Verdict::kFailed) return verdict;
+    if (verdict == Verdict::kOpen) all = verdict;
+  }
+  return all;
+}
+
 }  // namespace nokv::store

@@ -33,6 +33,9 @@ class Witnesses {
   // few, or if Raft needs no message anyway.
   List Ask(PeerCore& core) const;
 
+  // Fails as soon as one witness does.
+  static ReadIndexBatcher::Verdict Judge(const PeerCore& core, const List& asked);
+
  private:
   absl::InlinedVector<Member, 2> members_;
 };

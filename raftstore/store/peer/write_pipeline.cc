@@ -199,9 +199,8 @@ void WritePipeline::EvaluateOnePhase(WriteId id, Write& write) {
   }
   if (auto* clear = std::get_if<mvcc::NoConflict>(&*answer)) {
     write.clear = std::move(*clear);
-    write.state = WriteState::kAwaitingTimestamp;
-    shared_.timestamp_requests.push_back({.region = core_.region.id, .write = id});
-    return;
+    write.floor_ts = shared_.last_timestamp + 1;
+    return AwaitTimestamp(id, write);
   }
   if (const auto* committed = std::get_if<mvcc::Committed>(&*answer)) {
     CommandResult result;
@@ -215,6 +214,11 @@ void WritePipeline::EvaluateOnePhase(WriteId id, Write& write) {
   AnswerNothingWritten(id, RefuseKey(command, std::move(error)));
 }
 
+void WritePipeline::AwaitTimestamp(WriteId id, Write& write) {
+  write.state = WriteState::kAwaitingTimestamp;
+  shared_.timestamp_requests.push_back({.region = core_.region.id, .write = id});
+}
+
 void WritePipeline::Stamp(WriteId id, const absl::StatusOr<mvcc::Timestamp>& commit) {
   const auto found = writes_.find(id);
   if (found == writes_.end() || found->second.state != WriteState::kAwaitingTimestamp) return;
@@ -225,7 +229,13 @@ void WritePipeline::Stamp(WriteId id, const absl::StatusOr<mvcc::Timestamp>& com
     error.mutable_server_is_busy()->set_is_brief(true);  // Writes must go on soon after PD is back.
     return Refuse(id, std::move(error));
   }
+  has_own_timestamp_ = true;
+  if (IsTxnCommand(write.pending->command)) {
+    write.state = WriteState::kRunnable;
+    return runnable_.push_back(id);
+  }
   write.commit = *commit;
+  write.floor_ts = commit->bits();
   core_.latches.SetCommit(id, *commit);
   WakeChecks();
   write.conditions = ConditionsOf(write.pending->command.prewrite());
@@ -252,6 +262,7 @@ void WritePipeline::ProposeStamped() {
     }
     // Apply checks the version for which the write was admitted.
     builder.AddWrite(ContextOf(write->second.pending->command)->epoch().version(), *changes);
+    write->second.proposed_after_ts = shared_.last_timestamp;
     batch.push_back(id);
   }
   if (!builder.empty()) ProposeBatch(builder, batch);
@@ -348,6 +359,9 @@ void WritePipeline::Succeed(WriteId id) {
   const auto found = writes_.find(id);
   if (found == writes_.end()) return;
   Write& write = found->second;
+  if (core_.LeadsIn(write.term)) {
+    core_.confirmed_ts = std::max(core_.confirmed_ts, write.proposed_after_ts);
+  }
   turns_.NoteDone(write.pending->command);
   if (write.answer.has_value()) {
     commit_turns_.Note(write.pending->command, *write.answer);
@@ -420,6 +434,7 @@ void WritePipeline::DismissUnproposed() {
   }
   runnable_.clear();
   stamped_.clear();
+  has_own_timestamp_ = false;
   lock_waiters_.DismissAll();
   DismissUnpermitted();
   turns_.DismissAll();

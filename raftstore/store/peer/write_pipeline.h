@@ -69,6 +69,10 @@ class WritePipeline {
   // Answers the proposed writes. Call it after LoseLeadership(), before the peer is destroyed.
   void Close();
 
+  // Returns the lowest timestamp at which an evaluated write may commit, or UINT64_MAX. All other
+  // writes will commit above the store's newest timestamp, or have their locks already.
+  uint64_t LowestFloor() const;
+
   // Writes count only after this leader has applied an entry of its own term.
   bool has_work() const {
     return (!runnable_.empty() || lock_waiters_.has_work() || turns_.has_work() ||
@@ -104,8 +108,10 @@ class WritePipeline {
     // the command's body was freed.
     mvcc::OnePhase request;
     WriteState state = WriteState::kLatching;
-    bool is_prefetched = false;  // A reader thread is loading its records, or has loaded them.
-    raft::Term term = 0;         // The term in which it was evaluated.
+    bool is_prefetched = false;      // A reader thread is loading its records, or has loaded them.
+    raft::Term term = 0;             // The term in which it was evaluated.
+    uint64_t floor_ts = UINT64_MAX;  // See LowestFloor().
+    uint64_t proposed_after_ts = 0;  // The store's newest timestamp at its proposal.
     mvcc::NoConflict clear = {};
     mvcc::Timestamp commit = {};
     mvcc::Conditions conditions = {};  // Only in the state kChecking. They point into the command.
@@ -133,6 +139,7 @@ class WritePipeline {
                                : shared_.readers->LoopSources(shared_.now_nanos);
   }
 
+  void AwaitTimestamp(WriteId id, Write& write);
   void EvaluateOnePhase(WriteId id, Write& write);
   void ProposeStamped();
   std::optional<std::vector<mvcc::Change>> Changes(WriteId id, Write& write);
@@ -168,6 +175,9 @@ class WritePipeline {
   CommitTurns commit_turns_{core_};
   std::vector<std::unique_ptr<Pending>> unpermitted_;  // Prewrites, until the peer may lock.
   bool wants_permit_ = false;
+  // The store has asked PD and got a timestamp while this peer led its present range. So its newest
+  // timestamp is above all that earlier leaders of these keys have resolved.
+  bool has_own_timestamp_ = false;
   bool had_turn_ = false;  // This pipeline has used some of the round's budget.
 };
 

@@ -1,8 +1,10 @@
 // Evaluates the commands of two-phase transactions, under latches like one-phase writes.
+#include "percolator/mvcc/watch_fault.h"
 #include "raftstore/store/peer/write_pipeline.h"
 #include "raftstore/store/requests/forgotten.h"
 #include "raftstore/store/requests/txn_commands.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -59,13 +61,19 @@ void WritePipeline::DismissUnpermitted() {
 
 void WritePipeline::EvaluateTxn(WriteId id, Write& write) {
   const Command& command = write.pending->command;
+  mvcc::Timestamp floor;
   if (command.has_prewrite()) {
     if (std::optional<KeyError> old = RefuseOldStart(command.prewrite(), core_.lock_start_min)) {
       return AnswerNothingWritten(id, RefuseKey(command, *std::move(old)));
     }
+    if (shared_.cluster_version >= kWatchVersion &&
+        !Injected(mvcc::WatchFault::kCommitBelowFloor)) {
+      if (!has_own_timestamp_) return AwaitTimestamp(id, write);
+      floor = mvcc::Timestamp(shared_.last_timestamp + 1);
+    }
   }
   const MemoryReads memory(SourcesFor(write));
-  absl::StatusOr<Evaluated> evaluated = EvaluateTxnCommand(command, shared_.snapshot);
+  absl::StatusOr<Evaluated> evaluated = EvaluateTxnCommand(command, shared_.snapshot, floor);
   if (!evaluated.ok() && memory.has_missed()) return Prefetch(id, write);
   if (absl::IsInvalidArgument(evaluated.status())) {
     return Refuse(id, NotServed(StdView(evaluated.status().message())));
@@ -80,10 +88,17 @@ void WritePipeline::EvaluateTxn(WriteId id, Write& write) {
   if (bytes > command::kEntryBytesMax) {
     return Refuse(id, EntryTooLarge(core_.region.id, bytes, command::kEntryBytesMax));
   }
+  if (command.has_prewrite()) write.floor_ts = shared_.last_timestamp + 1;
   write.changes = std::move(evaluated->changes);
   write.answer = std::move(evaluated->answer);
   write.state = WriteState::kStamped;
   stamped_.push_back(id);
+}
+
+uint64_t WritePipeline::LowestFloor() const {
+  uint64_t lowest = UINT64_MAX;
+  for (const auto& [id, write] : writes_) lowest = std::min(lowest, write.floor_ts);
+  return lowest;
 }
 
 }  // namespace nokv::store

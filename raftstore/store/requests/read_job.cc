@@ -41,7 +41,7 @@ LockRange FindRange(const LockIndex& locks, std::string_view start, std::string_
 }
 
 void CopySeenLocks(const LockRange& range, size_t& left, LockIndex& to) {
-  for (auto key = range.begin; key != range.end && left > 0; ++key, --left) to.Set(*key);
+  for (auto key = range.begin; key != range.end && left > 0; ++key, --left) to.Set(key->first);
 }
 
 void CopyCheckedLocks(const LockIndex& from, ReadJob& job) {
@@ -72,7 +72,7 @@ absl::Status CopyScannedLocks(const LockIndex& from, ReadJob& job) {
   const bool is_forward = scan.direction == mvcc::Direction::kForward;
   auto [begin, end] = FindRange(from, scan.start, scan.end);
   for (size_t copied = 0; begin != end; ++copied) {
-    const std::string& lock = is_forward ? *begin++ : *--end;
+    const std::string& lock = (is_forward ? begin++ : --end)->first;
     if (copied == kScanLocksMax) {
       ASSIGN_OR_RETURN(const std::string key, mvcc::DecodeUserKey(lock));
       job.cut = is_forward ? key : mvcc::NextUserKey(key);

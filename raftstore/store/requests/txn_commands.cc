@@ -146,12 +146,13 @@ absl::StatusOr<bool> CoversReads(const kv::v1::PrewriteRequest& request,
   return true;
 }
 
-absl::StatusOr<Evaluated> Prewrite(const Command& command, const mvcc::Snapshot& snapshot) {
+absl::StatusOr<Evaluated> Prewrite(const Command& command, const mvcc::Snapshot& snapshot,
+                                   Timestamp floor) {
   const kv::v1::PrewriteRequest& request = command.prewrite();
   mvcc::Prewrite prewrite{.transaction = NameOf(request),
                           .primary = request.primary_key(),
                           .ttl_ms = TtlOf(request.lock_ttl_ms()),
-                          .min_commit = Timestamp(request.min_commit_ts()),
+                          .min_commit = std::max(Timestamp(request.min_commit_ts()), floor),
                           .txn_size = TtlOf(request.txn_size())};
   for (const kv::v1::Mutation& mutation : request.mutations()) {
     auto read = ReadMutation(mutation);
@@ -339,11 +340,11 @@ absl::StatusOr<std::variant<KeysToHold, RegionError>> PrepareTxnCommand(
   return hold;
 }
 
-absl::StatusOr<Evaluated> EvaluateTxnCommand(const Command& command,
-                                             const mvcc::Snapshot& snapshot) {
+absl::StatusOr<Evaluated> EvaluateTxnCommand(const Command& command, const mvcc::Snapshot& snapshot,
+                                             Timestamp floor) {
   switch (command.request_case()) {
     case Command::kPrewrite:
-      return Prewrite(command, snapshot);
+      return Prewrite(command, snapshot, floor);
     case Command::kCommit:
       return Commit(command, snapshot);
     case Command::kBatchRollback:

@@ -40,8 +40,9 @@ struct Evaluated {
   CommandResult answer;               // Valid once the changes are applied.
 };
 
-// InvalidArgument if the command is invalid whatever the state of its keys.
-absl::StatusOr<Evaluated> EvaluateTxnCommand(const Command& command,
-                                             const mvcc::Snapshot& snapshot);
+// New locks can't commit below `floor`. InvalidArgument if the command is invalid whatever the
+// state of its keys.
+absl::StatusOr<Evaluated> EvaluateTxnCommand(const Command& command, const mvcc::Snapshot& snapshot,
+                                             mvcc::Timestamp floor);
 
 }  // namespace nokv::store

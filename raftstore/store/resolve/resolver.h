@@ -8,6 +8,8 @@
 #pragma once
 
 #include "raftstore/store/peer/store_parts.h"
+#include "raftstore/store/resolve/lock_floors.h"
+#include "raftstore/store/resolve/slow_transactions.h"
 #include "raftstore/store/sleep/hibernation.h"
 #include "raftstore/store/storage/region_ranges.h"
 
@@ -16,13 +18,12 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
+#include <optional>
 #include <string>
-#include <vector>
+#include <unordered_map>
+#include <utility>
 
 namespace nokv::store {
-
-class LockFloors;
 
 struct Resolution {
   // Holds for all covered keys of the span. It may be above the wanted timestamp, or below an
@@ -43,7 +44,6 @@ class Resolver {
   using AskPd = std::function<void(std::function<void()> done)>;
 
   Resolver(const StoreParts& parts, Hibernation& hibernation, AskPd ask_pd);
-  ~Resolver();
 
   // Call in each round, after Hibernation::EndRound(). Returns true if Resolve() may get further
   // than before, if the covered keys have changed, and at each tick.
@@ -53,7 +53,7 @@ class Resolver {
   void Forget(const Peer& peer);
 
   // True if another round should follow at once.
-  bool has_work() const;
+  bool has_work() const { return floors_.has_work(); }
 
   // --- Only between Update() and the end of its round.
 
@@ -70,7 +70,51 @@ class Resolver {
   uint64_t coverage_version() const { return coverage_version_; }
 
  private:
+  // Hibernated leaders form a *group* if they have their followers on the same stores, and need
+  // equally many of them. The values count the leaders.
+  using Groups = std::map<std::pair<SleepSignals, size_t>, size_t>;
+
+  struct Leader {
+    Peer& peer;
+    raft::Term term = 0;
+    uint64_t version = 0;
+    std::optional<Groups::iterator> group = {};
+    std::optional<uint64_t> writes_ts = {};  // Below its writes in progress, until its next round.
+    LockFloors::Sweep sweep = {};
+  };
+
+  using ByStart = std::map<std::string, Leader*>;  // The start of a peer's range never changes.
+
+  static void Walk(const ByStart& leaders, const KeySpan& span,
+                   absl::FunctionRef<bool(Leader&)> visit);
+
+  void Refresh(Peer& peer);
+  uint64_t TargetFor(uint64_t wanted_ts);
+  LockFloors::Limit ResolveAwake(Leader& leader, const KeySpan& span, uint64_t target_ts);
+  uint64_t ResolveAsleep(const SleepSignals& followers, size_t needed, uint64_t target_ts);
+  void JoinGroup(Leader& leader);
+  void LeaveGroup(Leader& leader);
+
+  Shared& shared_;
+  PeerTable& peers_;
+  Hibernation& hibernation_;
+  const AskPd ask_pd_;
+  SlowTransactions slow_;
+  LockFloors floors_;
+
+  std::unordered_map<uint64_t, Leader> leaders_;  // By the ID of their region.
+  ByStart covered_;
+  ByStart single_;  // The leaders without a group.
+  Groups groups_;
   uint64_t coverage_version_ = 1;
+
+  bool is_asking_pd_ = false;
+  uint64_t answered_ts_ = 0;
+  uint64_t unreachable_ts_ = UINT64_MAX;  // PD has failed to reach it during this tick.
+
+  bool has_news_ = false;
+  uint64_t tick_ = 0;  // As of the last Update(), like `last_timestamp_`.
+  uint64_t last_timestamp_ = 0;
 };
 
 }  // namespace nokv::store

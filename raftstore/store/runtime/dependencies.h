@@ -24,6 +24,11 @@ namespace nokv {
 class DB;
 }
 
+namespace nokv::kv::v1 {
+class Command;
+class CommandResult;
+}  // namespace nokv::kv::v1
+
 namespace nokv::pd {
 class PdClient;
 }
@@ -83,6 +88,12 @@ struct Dependencies {
   // any thread. If empty, a replica that can't catch up from the log stays behind, and replicas are
   // not compared.
   std::function<void(StoreId to, raft::v1::CopyRequest request, CopyReply done)> ask_for_copy = {};
+
+  // Serves a KvSettleLock for this store, which needs a client. Must not block. Must call `done`
+  // once, on any thread. If empty, a watch waits for each lock until somebody else removes it.
+  std::function<void(kv::v1::Command command,
+                     std::function<void(absl::StatusOr<kv::v1::CommandResult>)> done)>
+      settle_lock = {};
 
   // Returns the free disk space. Called about once a second, on the loop. If empty, the disk counts
   // as never full.

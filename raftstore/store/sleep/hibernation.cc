@@ -1,7 +1,9 @@
 #include "raftstore/store/sleep/hibernation.h"
 
+#include "percolator/mvcc/watch_fault.h"
 #include "raftstore/store/runtime/injected_fault.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace nokv::store {
@@ -15,7 +17,14 @@ bool IsDeafFollower(const Peer& peer) {
 
 void Hibernation::Receive(StoreId from, const transport::Envelope& signal) {
   Hear(from, signal);
-  if (signal.signal == transport::Signal::kBeat) return;
+  if (signal.signal == transport::Signal::kBeat) {
+    const raft::Message& beat = signal.message;
+    if (beat.hint != 0) roll_calls_[from] = beat.hint;
+    if (beat.log_index != 0 && beat.hint_term == shared_.process) {
+      TakeRoll(from, {.ts = beat.log_index, .received = beat.commit, .lost = beat.log_term});
+    }
+    return;
+  }
   Peer* const peer = peers_.Find(signal.region);
   if (peer != nullptr) {
     peers_.Touch(*peer);
@@ -36,13 +45,50 @@ void Hibernation::Hear(StoreId from, const transport::Envelope& signal) {
   HeardStore& heard = shared_.heard_stores[from];
   Link& link = links_[from];
   const uint64_t expected = link.received + (signal.signal == transport::Signal::kBeat ? 0 : 1);
-  const bool has_changed =
-      was_silent || heard.process != message.sent_tick || message.round != expected;
+  const bool has_restarted = heard.process != message.sent_tick;
+  const bool has_gap = message.round != expected && !Injected(mvcc::WatchFault::kSignalGapIgnored);
+  if (has_gap) link.lost = std::max({link.lost, link.received, message.round});
+  if (has_restarted) link.lost = message.round;
   heard = {.process = message.sent_tick, .tick = shared_.ticks};
   link.received = message.round;
   link.is_heard = true;
   if (message.force) link.asked_until_tick = shared_.ticks + shared_.options.election_ticks;
-  if (has_changed) DisturbAllOf(from);
+  if (was_silent || has_restarted || has_gap) DisturbAllOf(from);
+}
+
+void Hibernation::CallRoll(StoreId store) {
+  if (std::exchange(links_[store].next_call_tick, shared_.ticks + 1) > shared_.ticks) return;
+  Send(store, {.message = {.hint = shared_.last_timestamp}, .signal = transport::Signal::kBeat});
+}
+
+void Hibernation::AnswerRollCalls() {
+  for (const auto& [store, ts] : std::exchange(roll_calls_, {})) {
+    transport::Envelope answer{.signal = transport::Signal::kBeat};
+    answer.message.log_index = ts;
+    answer.message.hint_term = shared_.heard_stores[store].process;
+    answer.message.commit = links_[store].received;
+    answer.message.log_term = links_[store].lost;
+    Send(store, std::move(answer));
+  }
+}
+
+// A follower that has missed its signal to sleep is awake, and never says so.
+void Hibernation::TakeRoll(StoreId from, const Roll& roll) {
+  Link& link = links_[from];
+  if (roll.received < link.roll.received) return;
+  link.next_call_tick = 0;
+  news_.has_answers = true;
+  if (std::exchange(link.roll, roll).lost == roll.lost) return;
+  for (Peer* const peer : peers_.In(WorkList::kAsleep)) {
+    for (const SleepSignal& signal : peer->sleep_signals) {
+      if (peer->is_asleep() && signal.store == from && signal.number <= roll.lost) Disturb(*peer);
+    }
+  }
+}
+
+uint64_t Hibernation::SleptAfter(const SleepSignal& signal) const {
+  const Roll& roll = links_.at(signal.store).roll;
+  return roll.received >= signal.number ? roll.ts : 0;
 }
 
 void Hibernation::DisturbAllOf(StoreId store) {
@@ -54,6 +100,7 @@ void Hibernation::DisturbAllOf(StoreId store) {
 void Hibernation::Disturb(Peer& peer) {
   if (IsDeafFollower(peer)) return;
   peer.Disturb();
+  news_.has_disturbed_leaders |= peer.raft().is_leader();
   (peer.raft().is_leader() ? disturbed_leaders_ : disturbed_followers_).insert(peer.region().id);
 }
 
@@ -125,6 +172,7 @@ void Hibernation::EndRound() {
     TellAwake(*peer);
     if (peer->MayLeadAsleep()) PutToSleep(*peer);
   }
+  AnswerRollCalls();
 }
 
 void Hibernation::Forget(Peer& peer) {
@@ -149,6 +197,8 @@ void Hibernation::PutToSleep(Peer& leader) {
           .epoch = region.epoch,
           .message = {.term = leader.raft().term(), .commit = leader.raft().last_index()},
           .signal = transport::Signal::kSleep});
+    if (!leader.raft().configuration().IsVoter(member.id)) continue;
+    leader.sleep_signals.push_back({.store = member.store, .number = links_[member.store].sent});
   }
 }
 

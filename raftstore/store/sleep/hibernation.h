@@ -10,6 +10,11 @@
 // kWake that this process has sent to the receiver. The lane keeps their order, so the receiver
 // notices each lost one at the next signal.
 //
+// A *roll call* proves that all followers on a store still sleep, and so have voted for nobody. It
+// is a beat with a timestamp in `hint`. The answer is a beat behind all kWake of its round. It has
+// this timestamp in `log_index`, the caller's process in `hint_term`, the number of the caller's
+// last signal in `commit`, and that of the last one that may be lost in `log_term`.
+//
 // Invariant: a peer sleeps on only while those that it depends on do (Peer::DependsOn()). If their
 // store falls silent, returns, restarts or loses a signal, the peer is *disturbed*. A few disturbed
 // peers wake in each tick, so that they don't delay the regions that clients wait for.
@@ -62,16 +67,42 @@ class Hibernation {
   // Call before the peer is destroyed.
   void Forget(Peer& peer);
 
+  // Calls the roll with the store's newest timestamp, unless a call of this tick has no answer yet.
+  void CallRoll(StoreId store);
+
+  // Returns a timestamp after which the receiver of `signal` still slept, or 0. Valid only while
+  // its leader sleeps undisturbed.
+  uint64_t SleptAfter(const SleepSignal& signal) const;
+
+  struct News {
+    bool has_answers = false;  // To roll calls.
+    bool has_disturbed_leaders = false;
+  };
+
+  News TakeNews() { return std::exchange(news_, {}); }
+
  private:
+  // The answer to a roll call.
+  struct Roll {
+    uint64_t ts = 0;
+    uint64_t received = 0;
+    uint64_t lost = 0;
+  };
+
   // What this store has exchanged with another one.
   struct Link {
     uint64_t sent = 0;  // Signals other than beats.
     uint64_t received = 0;
     uint64_t asked_until_tick = 0;  // Until then, the other store wants beats.
     bool is_heard = false;
+    uint64_t lost = 0;  // All signals after this one have arrived, in order.
+    uint64_t next_call_tick = 0;
+    Roll roll = {};
   };
 
   void Hear(StoreId from, const transport::Envelope& signal);
+  void TakeRoll(StoreId from, const Roll& roll);
+  void AnswerRollCalls();
   void DisturbAllOf(StoreId store);
   void WakeSome();
   void SendBeats();
@@ -87,6 +118,8 @@ class Hibernation {
   // Disturbed peers. Followers go first, because their regions may have no leader.
   std::set<RegionId> disturbed_followers_;
   std::set<RegionId> disturbed_leaders_;
+  std::map<StoreId, uint64_t> roll_calls_;  // The timestamps that this round must answer.
+  News news_;
   uint64_t run_tick_ = 0;
   uint64_t beats_due_tick_ = 0;
 };

@@ -52,13 +52,13 @@ class LockCursor final : public mvcc::Cursor {
 
   bool Valid() const override { return at_ != keys_.end() && status_.ok(); }
 
-  std::string_view key() const override { return *at_; }
+  std::string_view key() const override { return at_->first; }
 
   std::string_view value() override {
-    const absl::StatusOr<bool> is_found = db_.Get(options_, *at_, &value_);
+    const absl::StatusOr<bool> is_found = db_.Get(options_, at_->first, &value_);
     if (is_found.ok() && *is_found) return value_;
     status_ = is_found.ok() ? InternalError("lock {} is in the index, but not in the database",
-                                            mvcc::ShowKey(*at_))
+                                            mvcc::ShowKey(at_->first))
                             : is_found.status();
     return {};
   }

@@ -48,12 +48,13 @@ absl::Status LockIndex::LoadSpan(DB& db, ColumnFamilyHandle locks, const KeySpan
 void LockIndex::DeleteRange(std::string_view start, std::string_view end) {
   const auto last = end.empty() ? keys_.end() : keys_.lower_bound(end);
   const auto first = keys_.lower_bound(start);
-  for (auto key = first; key != last; ++key) bytes_ -= key->size() + kKeyOverheadBytes;
+  for (auto key = first; key != last; ++key) bytes_ -= key->first.size() + kKeyOverheadBytes;
   keys_.erase(first, last);
 }
 
 void LockIndex::Set(std::string_view key) {
-  if (keys_.emplace(key).second) bytes_ += key.size() + kKeyOverheadBytes;
+  const bool is_new = keys_.insert_or_assign(std::string(key), Floor()).second;
+  if (is_new) bytes_ += key.size() + kKeyOverheadBytes;
 }
 
 void LockIndex::Delete(std::string_view key) {

@@ -15,9 +15,10 @@
 #include "engine/db.h"
 #include "raftstore/store/storage/region_ranges.h"
 
-#include <absl/container/btree_set.h>
+#include <absl/container/btree_map.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,7 +27,15 @@ namespace nokv::store {
 
 class LockIndex {
  public:
-  using Keys = absl::btree_set<std::string, std::less<>>;
+  // Filled in when a watch needs it, and cleared when the lock changes.
+  struct Floor {
+    uint64_t ts = 0;   // The lock makes no version below this. 0 if unknown.
+    uint64_t tag = 0;  // Names its transaction.
+
+    bool operator==(const Floor&) const = default;
+  };
+
+  using Keys = absl::btree_map<std::string, Floor, std::less<>>;
 
   // Loads the keys of the lock family. Called once, when the store is opened. Damage is no error,
   // but leaves the index incomplete for some of the `regions`.
@@ -48,6 +57,8 @@ class LockIndex {
   bool Contains(std::string_view key) const { return keys_.contains(key); }
 
   const Keys& keys() const { return keys_; }
+
+  Keys::iterator From(std::string_view key) { return keys_.lower_bound(key); }
 
   // Approximate memory of the keys.
   size_t size_bytes() const { return bytes_; }

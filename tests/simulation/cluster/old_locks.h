@@ -1,9 +1,11 @@
 // Resolves the locks below the GC limit in all regions that a store leads, as a store daemon does.
+// Also settles the locks that hold back the store's watches.
 //
 // Thread-safety: none; a world has one thread.
 #pragma once
 
 #include "percolator/client/client.h"
+#include "percolator/client/operations/lock_settler.h"
 #include "raftstore/store/store.h"
 #include "tests/simulation/cluster/machine.h"
 #include "tests/simulation/cluster/sim_network.h"
@@ -11,6 +13,8 @@
 #include <absl/time/time.h>
 
 #include <algorithm>
+#include <functional>
+#include <utility>
 
 namespace nokv::simulation {
 
@@ -29,8 +33,12 @@ class OldLocks {
                  .timer = timer_,
                  .clock = process.clock,
                  .executor = process.executor},
-                {.seed = process.random.Next()}) {
-    Later();
+                {.seed = process.random.Next()}) {}
+
+  void StartSearch() { Later(); }
+
+  void Settle(const kv::v1::SettleLockRequest& request, store::Done done) {
+    settler_.Settle(request, std::bind_front(&store::Store::Submit, &store_), std::move(done));
   }
 
  private:
@@ -67,6 +75,7 @@ class OldLocks {
   SimPdClient pd_;
   SimTimer timer_;
   client::Client client_;
+  client::LockSettler settler_{client_};
   RegionId last_region_ = 0;
 };
 

@@ -193,6 +193,10 @@ absl::Status StoreHost::Make(uint64_t cluster_id) {
             if (world.on_copy) world.on_copy(id_, to);
             process.copies.Ask(world.addresses.at(to), std::move(request), std::move(done));
           },
+      .settle_lock =
+          [&process](const kv::v1::Command& command, store::Done done) {
+            process.old_locks->Settle(command.settle_lock(), std::move(done));
+          },
       .disk = [this] { return space_; },
       .process_faults = [this] { return process_faults_; },
       .probe = [&process](pd::v1::ProbeReport& report) { process.prober->Fill(report); },
@@ -213,10 +217,9 @@ absl::Status StoreHost::Make(uint64_t cluster_id) {
            .clock = process.clock,
            .inbox = *process.store,
            .random = process.random}));
-  if (options_.resolves_old_locks) {
-    process.old_locks =
-        std::make_unique<OldLocks>(machine_.world(), machine_.host(), process, *process.store);
-  }
+  process.old_locks =
+      std::make_unique<OldLocks>(machine_.world(), machine_.host(), process, *process.store);
+  if (options_.resolves_old_locks) process.old_locks->StartSearch();
   process.prober.emplace(process.store->ident(), process.clock,
                          std::bind_front(&client::KvNetwork::Call, &process.kv, address()));
   process.store->Start();
