@@ -24,7 +24,7 @@ target_link_libraries(nokv_bench_etcd PUBLIC protobuf::libprotobuf nokv::grpc)
 pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
 nokv_binary(nokv-cluster-bench
   SOURCES closed_loop.cc etcd_target.cc main.cc nokv_target.cc process_usage.cc service_link.cc
-          service_target.cc shop.cc
+          service_target.cc shop.cc watched_target.cc
   DEPS nokv_bench_etcd nokv::bench_core nokv::cli_access nokv::client nokv::client_grpc nokv::net
        nokv::pd_client_grpc nokv::rpc CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::JEMALLOC)
 
@@ -58,7 +58,11 @@ if(NOKV_TESTS AND TARGET nokv)
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/budget.py
       --bin $<TARGET_FILE_DIR:nokv> --dir ${CMAKE_CURRENT_BINARY_DIR}
       --regions 1 --records 300 --clients 2 --operations get --seconds 0.3 --warmup 0)
-  set_tests_properties(cluster_run_smoke budget_smoke PROPERTIES
+  add_test(NAME watch_benchmark_smoke
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/watch.py
+      --bin $<TARGET_FILE_DIR:nokv> --dir ${CMAKE_CURRENT_BINARY_DIR}
+      --regions 3 --rounds 1 --watchers 20 --seconds 0.2)
+  set_tests_properties(cluster_run_smoke budget_smoke watch_benchmark_smoke PROPERTIES
     LABELS bench-smoke TIMEOUT 300 RESOURCE_LOCK cluster)
   find_program(REDIS_BENCHMARK redis-benchmark)
   if(REDIS_BENCHMARK)

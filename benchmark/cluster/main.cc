@@ -1,6 +1,7 @@
 // nokv-cluster-bench: runs the same closed loop on a cluster of NoKV or of etcd.
 #include "benchmark/cluster/closed_loop.h"
 #include "benchmark/cluster/process_usage.h"
+#include "benchmark/cluster/watched_target.h"
 #include "cmd/nokv/credential_flags.h"
 #include "pd/client/known_members.h"
 
@@ -38,6 +39,8 @@ struct Settings {
   cli::CredentialFlags credentials;
   std::vector<std::string> members = {"127.0.0.1:2379"};
   size_t connections = 8;
+  size_t watchers = 0;
+  std::vector<std::string> watch_at;
   std::vector<size_t> clients = {1, 64, 256};
   std::vector<std::string> operations = {"put", "get"};
   double seconds = 5;
@@ -130,6 +133,12 @@ Json ToJson(const Settings& settings, const Load& load, const LoadResult& result
           {"components", std::move(parts)}};
 }
 
+void AddEvents(const WatchedEvents& events, Json& row) {
+  row["events_per_second"] = static_cast<double>(events.count) / row["seconds"].get<double>();
+  row["event_p50_us"] = static_cast<double>(events.nanos.Percentile(0.5)) * 1e-3;
+  row["event_p99_us"] = static_cast<double>(events.nanos.Percentile(0.99)) * 1e-3;
+}
+
 void PrintRow(const Json& row) {
   std::string cpu;
   for (const auto& [name, part] : row["components"].items()) {
@@ -163,6 +172,14 @@ absl::Status Measure(const Settings& settings) {
   const FillOptions fill{.clients = settings.fill_batch == 1 ? kFillClients : kBatchFillClients,
                          .batch_records = settings.fill_batch};
   if (!settings.is_filled) RETURN_IF_ERROR(Fill(*target, settings.records, fill));
+  std::unique_ptr<WatchedTarget> watched;
+  if (settings.watchers > 0) {
+    watched = WatchRecords(*target, {.is_etcd = settings.target == "etcd",
+                                     .members = settings.watch_at,
+                                     .connections = settings.connections,
+                                     .watchers = settings.watchers,
+                                     .credentials = credentials});
+  }
   std::signal(SIGINT, HandleInterrupt);
   Json rows = Json::array();
   for (const std::string& operation : settings.operations) {
@@ -176,9 +193,14 @@ absl::Status Measure(const Settings& settings) {
                       .rate = settings.rate,
                       .is_interrupted = &is_interrupted};
       std::vector<std::vector<ProcessUsage>> marks;
-      const LoadResult result = Run(*target, SystemClock(), settings.records, load,
-                                    [&] { marks.push_back(UsageOfAll(components)); });
+      WatchedEvents events;
+      const LoadResult result = Run(watched ? *watched : *target, SystemClock(), settings.records, load, [&] {
+        if (watched) events = watched->TakeEvents();
+        marks.push_back(UsageOfAll(components));
+      });
+      RETURN_IF_ERROR(events.status);
       rows.push_back(ToJson(settings, load, result, components, marks));
+      if (watched) AddEvents(events, rows.back());
       PrintRow(rows.back());
     }
   }
@@ -198,8 +220,12 @@ void Describe(CLI::App& app, Settings& settings) {
   app.add_option("--pd-addr", settings.pd_addr, "Members of PD of a cluster of ours: A,B,C");
   app.add_option("--members", settings.members, "Stores, or members of etcd, to call")
       ->delimiter(',');
-  app.add_option("--connections", settings.connections, "To etcd, which its clients share")
+  app.add_option("--connections", settings.connections, "That watchers, or etcd's clients, share")
       ->check(CLI::Range(1, 1024));
+  app.add_option("--watchers", settings.watchers,
+                 "Watches of all records; --json has their events. Use only with puts")
+      ->needs(app.add_option("--watch-at", settings.watch_at, "Stores or members that they call")
+                  ->delimiter(','));
   app.add_option("--clients", settings.clients, "Numbers of clients, one after the other")
       ->delimiter(',')
       ->check(CLI::Range(1, 65'536));
