@@ -194,10 +194,11 @@ absl::Status Measure(const Settings& settings) {
                       .is_interrupted = &is_interrupted};
       std::vector<std::vector<ProcessUsage>> marks;
       WatchedEvents events;
-      const LoadResult result = Run(watched ? *watched : *target, SystemClock(), settings.records, load, [&] {
-        if (watched) events = watched->TakeEvents();
-        marks.push_back(UsageOfAll(components));
-      });
+      const LoadResult result =
+          Run(watched ? *watched : *target, SystemClock(), settings.records, load, [&] {
+            if (watched) events = watched->TakeEvents();
+            marks.push_back(UsageOfAll(components));
+          });
       RETURN_IF_ERROR(events.status);
       rows.push_back(ToJson(settings, load, result, components, marks));
       if (watched) AddEvents(events, rows.back());

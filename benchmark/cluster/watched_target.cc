@@ -170,7 +170,8 @@ class StampingTarget final : public WatchedTarget {
  private:
   template <typename Response, typename Stream>
   void Open(std::unique_ptr<Stream> stream, size_t requests) {
-    std::make_shared<WatchCall<Stream, Response>>(std::move(stream), loop_, tally_)->Start(requests);
+    std::make_shared<WatchCall<Stream, Response>>(std::move(stream), loop_, tally_)
+        ->Start(requests);
   }
 
   Target& target_;

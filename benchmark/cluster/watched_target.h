@@ -1,5 +1,5 @@
-// A target whose records are watched. A put carries the time of its start in the last 8 bytes of its
-// value, so a watcher can tell how old an event is.
+// A target whose records are watched. A put carries the time of its start in the last 8 bytes of
+// its value, so a watcher can tell how old an event is.
 //
 // Thread-safety: safe.
 #pragma once

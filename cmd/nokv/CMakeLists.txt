@@ -42,7 +42,7 @@ nokv_binary(nokv
 if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   target_sources(nokv PRIVATE balance_text.cc clone.cc cluster.cc cluster_flags.cc hot_cluster.cc kv.cc
     mvcc.cc pd.cc pd_call.cc pd_member.cc pd_member_text.cc region.cc region_balance.cc region_boundaries.cc
-    region_compare.cc region_give_up.cc
+    region_compare.cc region_give_up.cc watch.cc
     region_recover.cc region_routes.cc region_text.cc regions.cc serve.cc
     status/security_text.cc status/status.cc status/status_text.cc status/watch.cc store.cc store_text.cc txn.cc
     transfer/backup_cluster.cc transfer/cluster_target.cc users/users_cluster.cc)

@@ -6,7 +6,7 @@ namespace nokv::cli {
 void AddClusterCommands(CLI::App& app, Action& chosen) {
   // A command's error names the cause of a failed handshake. The daemons set sinks of their own.
   net::SendLogTo([](std::string_view) {});
-  AddGroup(app, chosen, "Keys of a cluster", {AddKv, AddTxn, AddMvcc});
+  AddGroup(app, chosen, "Keys of a cluster", {AddKv, AddTxn, AddWatch, AddMvcc});
   AddGroup(app, chosen, "Cluster administration",
            {AddStatus, AddHot, AddRegion, AddStore, AddPdMember});
   AddGroup(app, chosen, "Directory of a stopped store or PD", {AddRegions, AddClone});

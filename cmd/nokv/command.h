@@ -68,6 +68,7 @@ void AddStore(CLI::App& app, Action& chosen);
 void AddClone(CLI::App& app, Action& chosen);
 void AddKv(CLI::App& app, Action& chosen);
 void AddTxn(CLI::App& app, Action& chosen);
+void AddWatch(CLI::App& app, Action& chosen);
 void AddMvcc(CLI::App& app, Action& chosen);
 void AddPd(CLI::App& app, Action& chosen);
 void AddPdMember(CLI::App& app, Action& chosen);

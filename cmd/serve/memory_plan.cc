@@ -29,6 +29,7 @@ MemoryPlan PlanMemory(const MemoryBudget& budget, store::StoreOptions& store) {
   plan.transactions.requests = queue(16);
   plan.transactions.commits = queue(16);
   plan.transactions.answers = queue(8);
+  plan.transactions.watch_bytes_max = part(8, 32);
 
   rpc::KvLimits& kv = plan.server.kv;
   kv.requests = queue(16);

@@ -197,6 +197,19 @@ void AddCalls(const txn::CallCounts& counts, Families& out) {
   out.push_back(std::move(calls));
 }
 
+void AddWatches(const txn::WatchStats& stats, Families& out) {
+  out.push_back(Gauge({"nokv_store_watches", "Open calls of Watch"}, Number(stats.watches)));
+  out.push_back(Gauge({"nokv_store_watch_feeds", "Reads of the cluster that the watches share"},
+                      Number(stats.feeds)));
+  out.push_back(Gauge({"nokv_store_watch_bytes", "Responses that wait for consumers"},
+                      Number(stats.memory_bytes)));
+  out.push_back(Gauge({"nokv_store_watch_lag_seconds", "Age of the slowest consumer's progress"},
+                      Number(stats.lag_ms) / 1e3));
+  out.push_back(
+      Gauge({"nokv_store_watch_stuck_seconds", "Time for which the cluster has held a watch back"},
+            Number(stats.stuck_ms) / 1e3));
+}
+
 void AddLanes(transport::Transport& transport, Families& out) {
   auto messages = CounterFamily({"nokv_store_lane_messages_total", "Raft messages sent"});
   auto frames = CounterFamily({"nokv_store_lane_frames_total", "Frames that carried them"});
@@ -266,7 +279,8 @@ Families Metrics::Collect() const {
   AddLags(overview, out);
   AddCommands(sources_.commands.Get(), overview.statistics, out);
   AddClientTraffic(sources_.commands.Traffic(), out);
-  AddCalls(sources_.calls, out);
+  AddCalls(sources_.transactions.counts(), out);
+  AddWatches(sources_.transactions.watch_stats(), out);
   AddLanes(sources_.transport, out);
   for (auto& family : sources_.security.Metrics()) out.push_back(std::move(family));
   for (auto& family : sources_.scrub.Metrics()) out.push_back(std::move(family));

@@ -8,7 +8,7 @@
 #include "engine/db.h"
 #include "ops/daemon/scrub.h"
 #include "ops/daemon/security.h"
-#include "percolator/service/call_counts.h"
+#include "percolator/service/transaction_service.h"
 #include "raftstore/transport/transport.h"
 
 #include <prometheus/collectable.h>
@@ -23,7 +23,7 @@ namespace nokv::serve {
 struct Sources {
   std::function<Overview()> overview;  // Returns the latest one.
   const CommandWatch& commands;
-  const txn::CallCounts& calls;
+  const txn::TransactionService& transactions;
   transport::Transport& transport;
   DB& db;
   const daemon::Security& security;

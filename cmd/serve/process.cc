@@ -175,6 +175,7 @@ class StoreProcess final : public Process {
         return failure;
       }
     }
+    transactions_->EndWatches();
     RETURN_IF_ERROR(HandOver());
     server_->Drain(kDrainTime);
     return absl::OkStatus();
@@ -235,6 +236,7 @@ class StoreProcess final : public Process {
                       kPeersShownMax);
     }
     store_security_.RefreshUsers();
+    transactions_->Tick();
     WatchDisk();
     health_.WatchProblems();
     server_->SetServing(overview->health.reasons_to_avoid.empty());
@@ -286,6 +288,7 @@ class StoreProcess final : public Process {
             .scrub = [this] { return pd::ScrubReportOf(scrub_->status()); },
             .traffic = [this](pd::v1::StoreTraffic& out) { commands_->Traffic().Fill(out); },
             .probe = [this](pd::v1::ProbeReport& out) { commands_->prober().Fill(out); },
+            .watches = [this](pd::v1::WatchReport& out) { transactions_->ReportWatches(out); },
             .on_new_home = [this] { return saved_->MoveHome(); },
             .on_accepted = [this] { transport_->ForgetEndedRivals(); },
             .on_alarm = [](const std::string& text) { spdlog::error("{}", text); },
@@ -364,7 +367,7 @@ class StoreProcess final : public Process {
   absl::Status StartAdmin() {
     metrics_.emplace(Sources{.overview = [this] { return *health_.LatestOverview(); },
                              .commands = *commands_,
-                             .calls = transactions_->counts(),
+                             .transactions = *transactions_,
                              .transport = *transport_,
                              .db = *db_,
                              .security = store_security_.security(),

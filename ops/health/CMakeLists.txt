@@ -11,7 +11,7 @@ endif()
 
 # Judges the status of a cluster, for `nokv status` and for the page.
 nokv_library(answers
-  SOURCES summary.cc faults.cc findings.cc member_health.cc names.cc security.cc
+  SOURCES summary.cc faults.cc findings.cc member_health.cc names.cc security.cc watches.cc
   DEPS nokv::answer nokv::base nokv::proto
   PRIVATE_DEPS nokv::text)
-nokv_test(answers_test SOURCES summary_test.cc security_test.cc DEPS nokv::answers)
+nokv_test(answers_test SOURCES summary_test.cc security_test.cc watches_test.cc DEPS nokv::answers)

@@ -4,6 +4,7 @@
 #include "ops/health/faults.h"
 #include "ops/health/member_health.h"
 #include "ops/health/security.h"
+#include "ops/health/watches.h"
 #include "ops/text/text.h"
 #include "pd/scrub_report.h"
 #include "pd/timestamp.h"
@@ -380,6 +381,7 @@ Findings FindingsOf(const StatusResponse& status, const pd::v1::MembersResponse&
   for (Finding& finding : MemberFindings(members)) out.push_back(std::move(finding));
   AddScrubFindings(ScrubsOf(status, members), now_ms, out);
   AddTimeTroubles(status, out);
+  AddWatchFinding(status, out);
   AddRedundancy(status, out);
   AddCrowdedPlaces(status, out);
   for (Finding& finding : StalledTaskFindings(status)) out.push_back(std::move(finding));

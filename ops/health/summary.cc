@@ -3,6 +3,7 @@
 #include "ops/health/faults.h"
 #include "ops/health/findings.h"
 #include "ops/health/member_health.h"
+#include "ops/health/watches.h"
 #include "ops/text/text.h"
 #include "pd/timestamp.h"
 
@@ -136,6 +137,7 @@ Summary Judge(const pd::v1::StatusResponse& status, const pd::v1::MembersRespons
                   .last_backup = LastBackup(status, now_ms),
                   .last_scrub = ScrubIndicator(ScrubsOf(status, members), now_ms),
                   .last_probe = ProbeIndicator(status),
+                  .watches = WatchIndicator(status),
                   .findings = FindingsOf(status, members, now_ms)};
   summary.health = ClusterHealth(status, summary.findings);
   if (summary.health.level == Level::kOk && summary.last_probe.number.has_value()) {
@@ -180,6 +182,7 @@ nlohmann::ordered_json ToJson(const Summary& summary) {
           {"last_backup", ToJson(summary.last_backup)},
           {"last_scrub", ToJson(summary.last_scrub)},
           {"last_probe", ToJson(summary.last_probe)},
+          {"watches", summary.watches ? ToJson(*summary.watches) : nlohmann::ordered_json()},
           {"findings", ToJson(summary.findings)}};
 }
 

@@ -19,13 +19,14 @@
 namespace nokv::health {
 
 struct Summary {
-  Indicator health = {};               // Is all well?
-  Indicator spare_stores = {};         // How many more stores may fail?
-  Indicator fullest_disk = {};         // How full is the fullest disk?
-  Indicator last_backup = {};          // When was the last backup?
-  Indicator last_scrub = {};           // When were all files last checked?
-  Indicator last_probe = {};           // When did a write and a read last work through each store?
-  std::vector<Finding> findings = {};  // The worst first.
+  Indicator health = {};        // Is all well?
+  Indicator spare_stores = {};  // How many more stores may fail?
+  Indicator fullest_disk = {};  // How full is the fullest disk?
+  Indicator last_backup = {};   // When was the last backup?
+  Indicator last_scrub = {};    // When were all files last checked?
+  Indicator last_probe = {};    // When did a write and a read last work through each store?
+  std::optional<Indicator> watches = {};  // How many watches are open, and how far behind?
+  std::vector<Finding> findings = {};     // The worst first.
 };
 
 // `members` is empty if PD is too old to have any. `now_ms` is the wall clock.

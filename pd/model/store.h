@@ -111,6 +111,14 @@ struct StoreProbe {
   std::string region_failure = {};
 };
 
+// See WatchReport in proto/pd.proto.
+struct StoreWatches {
+  uint64_t count = 0;
+  uint64_t lag_ms = 0;
+  uint64_t stuck_ms = 0;
+  std::string obstacle = {};
+};
+
 struct StoreStats {
   uint64_t capacity_bytes = 0;
   uint64_t available_bytes = 0;
@@ -133,6 +141,7 @@ struct StoreStats {
   bool awaits_redundancy = false;  // See replacement.h.
   ReportedHealth health = {};
   std::optional<StoreProbe> probe = {};  // An old program reports none.
+  std::optional<StoreWatches> watches = {};
 };
 
 inline constexpr size_t kHotKeysMax = 64;  // In one report.

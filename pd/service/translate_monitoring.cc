@@ -134,12 +134,25 @@ void TakeActivity(const v1::StoreStats& proto, StoreStats& stats) {
   stats.awaits_redundancy = proto.catch_up().awaits_redundancy();
   stats.health = HealthFrom(proto.health());
   if (proto.has_probe()) stats.probe = ProbeFrom(proto.probe());
+  if (proto.has_watches()) {
+    stats.watches = {.count = proto.watches().count(),
+                     .lag_ms = proto.watches().lag_ms(),
+                     .stuck_ms = proto.watches().stuck_ms(),
+                     .obstacle = proto.watches().obstacle().substr(0, kFaultDetailBytesMax)};
+  }
 }
 
 void FillActivity(const StoreStats& stats, v1::StoreStats* proto) {
   if (stats.traffic != nullptr) FillTraffic(*stats.traffic, proto->mutable_traffic());
   FillHealth(stats.health, proto->mutable_health());
   if (stats.probe.has_value()) FillProbe(*stats.probe, proto->mutable_probe());
+  if (stats.watches.has_value()) {
+    v1::WatchReport* const watches = proto->mutable_watches();
+    watches->set_count(stats.watches->count);
+    watches->set_lag_ms(stats.watches->lag_ms);
+    watches->set_stuck_ms(stats.watches->stuck_ms);
+    watches->set_obstacle(stats.watches->obstacle);
+  }
   for (const CopyProgress& copy : stats.copies) {
     v1::CopyProgress* const shown = proto->add_copies();
     shown->set_region_id(copy.region);

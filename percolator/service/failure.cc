@@ -36,6 +36,7 @@ absl::StatusCode CodeOf(v1::ErrorReason reason) {
     case v1::ERROR_REASON_BEING_RESTORED:
     case v1::ERROR_REASON_CHECK_FAILED:
     case v1::ERROR_REASON_CANNOT_ADD:
+    case v1::ERROR_REASON_OTHER_HISTORY:
       return absl::StatusCode::kFailedPrecondition;
     case v1::ERROR_REASON_OUTCOME_UNKNOWN:
     case v1::ERROR_REASON_PD_UNAVAILABLE:
@@ -80,6 +81,8 @@ v1::ErrorReason ReasonOf(const absl::Status& failure) {
       return v1::ERROR_REASON_BEING_RESTORED;
     case client::Cause::kRolledBack:
       return v1::ERROR_REASON_ROLLED_BACK;
+    case client::Cause::kOtherHistory:
+      return v1::ERROR_REASON_OTHER_HISTORY;
     case client::Cause::kRefusedByStore:
     case client::Cause::kOther:
       break;
@@ -114,6 +117,7 @@ bool MayNameKeys(const absl::Status& failure) {
     case client::Cause::kKeyTooHot:
     case client::Cause::kBeingRestored:
     case client::Cause::kRolledBack:
+    case client::Cause::kOtherHistory:
       return false;
     case client::Cause::kPdUnavailable:
     case client::Cause::kRefusedByStore:

@@ -55,6 +55,9 @@ Operation<v1::DeleteRangeRequest, v1::DeleteRangeResponse> DeletePart;
 // Ends the turn of a response that won't reach its caller.
 void Discard(client::Client& client, const v1::BeginAndGetResponse& response);
 
+// Returns the name at PD of a user's GC hold.
+std::string HoldName(std::string_view user, std::string_view name);
+
 struct Snapshot {
   mvcc::Timestamp at;
   absl::Duration time_left;

@@ -8,6 +8,7 @@
 
 #include <xxhash.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -20,12 +21,9 @@ absl::Status FailureOfPd(const absl::Status& failure) {
   return Translate(client::WithCause(client::Cause::kPdUnavailable, failure));
 }
 
-// The name is the same at each store. Its prefix makes PD apply the limits of a user, so these
-// holds can't take the room of a backup's hold.
 pd::v1::HoldGcRequest HoldOf(std::string_view user, uint64_t read_ts) {
   pd::v1::HoldGcRequest hold;
-  hold.set_name(fmt::format("{}grpc-{:016x}/{}", pd::kUserHoldPrefix,
-                            XXH64(user.data(), user.size(), 0), read_ts));
+  hold.set_name(HoldName(user, std::to_string(read_ts)));
   return hold;
 }
 
@@ -91,7 +89,7 @@ v1::GetClusterResponse DescribeCluster(const pd::v1::StatusResponse& status) {
   v1::GetClusterResponse cluster;
   cluster.set_cluster_id(std::to_string(status.cluster_id()));
   FillLimits(*cluster.mutable_limits());
-  bool is_upgraded = true;
+  uint32_t version = UINT32_MAX;
   for (const pd::v1::StoreStatus& row : status.stores()) {
     v1::StoreInfo& store = *cluster.add_stores();
     store.set_id(row.store().id());
@@ -99,16 +97,24 @@ v1::GetClusterResponse DescribeCluster(const pd::v1::StatusResponse& status) {
     store.set_zone(row.location().zone());
     store.set_is_up(row.has_stats() && !row.is_silent());
     // A store that has not reported since PD's start may be an old one.
-    is_upgraded &=
-        row.stats().txn_service_version() >= 1 || row.store().state() == meta::v1::STORE_STATE_DOWN;
+    if (row.store().state() == meta::v1::STORE_STATE_DOWN) continue;
+    version = std::min(version, row.stats().txn_service_version());
   }
-  for (int feature = 1; is_upgraded && feature <= v1::Feature_MAX; ++feature) {
+  for (int feature = 1; version >= 1 && feature <= v1::FEATURE_MULTIPLEX; ++feature) {
     cluster.add_features(static_cast<v1::Feature>(feature));
   }
+  if (version >= 2) cluster.add_features(v1::FEATURE_WATCH);
   return cluster;
 }
 
 }  // namespace
+
+// The name is the same at each store. Its prefix makes PD apply the limits of a user, so these
+// holds can't take the room of a backup's hold.
+std::string HoldName(std::string_view user, std::string_view name) {
+  return fmt::format("{}grpc-{:016x}/{}", pd::kUserHoldPrefix, XXH64(user.data(), user.size(), 0),
+                     name);
+}
 
 void KeepAlive(client::Client& client, v1::KeepAliveRequest request, const Context& context,
                client::Done<v1::KeepAliveResponse> done) {

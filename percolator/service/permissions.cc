@@ -153,4 +153,10 @@ absl::Status CheckPermitted(const users::Caller& caller, const v1::DeleteRangeRe
   return MayDeleteRange(caller, request.start_key(), request.end_key());
 }
 
+absl::Status CheckPermitted(const users::Caller& caller, const v1::WatchRequest& request) {
+  if (!caller.is_restricted()) return absl::OkStatus();
+  for (const v1::KeyRange& range : request.ranges()) RETURN_IF_ERROR(MayReadRange(caller, range));
+  return absl::OkStatus();
+}
+
 }  // namespace nokv::txn

@@ -25,5 +25,6 @@ absl::Status CheckPermitted(const users::Caller& caller, const v1::GetWriteIdsRe
 absl::Status CheckPermitted(const users::Caller& caller, const v1::CountRequest& request);
 absl::Status CheckPermitted(const users::Caller& caller, const v1::GetClusterRequest& request);
 absl::Status CheckPermitted(const users::Caller& caller, const v1::DeleteRangeRequest& request);
+absl::Status CheckPermitted(const users::Caller& caller, const v1::WatchRequest& request);
 
 }  // namespace nokv::txn

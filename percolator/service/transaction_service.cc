@@ -5,6 +5,7 @@
 #include "percolator/service/multiplex_stream.h"
 #include "percolator/service/range_streams.h"
 #include "percolator/service/unary_calls.h"
+#include "percolator/service/watch_calls.h"
 
 #include <utility>
 
@@ -18,7 +19,8 @@ constexpr size_t kOtherBytesMax = 16 << 20;
 }  // namespace
 
 TransactionService::TransactionService(const Dependencies& dependencies, const Limits& limits)
-    : core_(new Core{.dependencies = dependencies, .limits = limits}) {}
+    : core_(new Core{.dependencies = dependencies, .limits = limits}),
+      watches_(std::make_shared<WatchCalls>(core_)) {}
 
 TransactionService::~TransactionService() = default;
 
@@ -42,6 +44,21 @@ void TransactionService::Start(const net::Loops& loops) {
   for (const auto& loop : core_->loops) MultiplexStream::AcceptNext(core_, loop);
   AcceptUnaryCalls(core_);
   AcceptRangeStreams(core_);
+  watches_->Start();
 }
+
+void TransactionService::Tick() { watches_->Tick(); }
+
+WatchStats TransactionService::watch_stats() const { return watches_->stats(); }
+
+void TransactionService::ReportWatches(pd::v1::WatchReport& report) const {
+  const WatchStats stats = watch_stats();
+  report.set_count(stats.watches);
+  report.set_lag_ms(stats.lag_ms);
+  report.set_stuck_ms(stats.stuck_ms);
+  report.set_obstacle(stats.obstacle);
+}
+
+void TransactionService::EndWatches() { watches_->End(); }
 
 }  // namespace nokv::txn

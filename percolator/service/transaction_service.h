@@ -14,6 +14,8 @@
 #include "lib/net/grpc/memory_queue.h"
 #include "percolator/client/client.h"
 #include "percolator/service/call_counts.h"
+#include "percolator/service/watch_stats.h"
+#include "proto/pd.pb.h"
 
 #include <absl/time/time.h>
 
@@ -49,9 +51,14 @@ struct Limits {
   net::MemoryLimits answers = {};   // Large answers and pages, until their clients have read them.
   size_t streams_max = 4096;        // Calls of Multiplex. They don't count for `calls_max`.
   uint64_t stream_bytes_max = 16 << 20;  // For the running calls of all streams; also for replies.
+  size_t watches_max = 16'384;           // They don't count for `calls_max` either.
+  // Below the streams of a connection (net::ListenOptions), or its other calls would wait for ever.
+  size_t connection_watches_max = 700;
+  uint64_t watch_bytes_max = 64 << 20;  // For the responses of all watches; also for their ranges.
 };
 
 struct Core;
+class WatchCalls;
 
 class TransactionService final : public net::HostedService {
  public:
@@ -65,8 +72,17 @@ class TransactionService final : public net::HostedService {
 
   const CallCounts& counts() const;
 
+  // Call these only after Start(), and Tick() once a second.
+  void Tick();
+  WatchStats watch_stats() const;
+  void ReportWatches(pd::v1::WatchReport& report) const;
+
+  // Tells the consumers of watches, also later ones, to resume at another store.
+  void EndWatches();
+
  private:
   const std::shared_ptr<Core> core_;
+  const std::shared_ptr<WatchCalls> watches_;
 };
 
 }  // namespace nokv::txn

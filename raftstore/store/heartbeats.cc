@@ -1,5 +1,6 @@
 #include "raftstore/store/heartbeats.h"
 
+#include "engine/base/cluster_version.h"
 #include "lib/region/region_proto.h"
 #include "raftstore/store/split/load_boundary.h"
 
@@ -133,7 +134,7 @@ pd::v1::StoreStats Heartbeats::MakeStats() {
   stats.set_capacity_bytes(shared_.disk.capacity_bytes);
   stats.set_available_bytes(shared_.disk.available_bytes);
   stats.set_disk_bytes(shared_.disk.disk_bytes);
-  stats.set_txn_service_version(1);
+  stats.set_txn_service_version(shared_.cluster_version >= kWatchVersion ? 2 : 1);
   stats.set_is_busy(shared_.has_disk_stalled() || shared_.health.RefusesWork() ||
                     shared_.is_leaving);
   stats.set_is_disk_full(shared_.is_disk_full());

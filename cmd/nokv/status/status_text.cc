@@ -217,6 +217,7 @@ std::string SummaryText(const health::Summary& summary, bool has_single_replicas
   add("last backup", summary.last_backup);
   add("last scrub", summary.last_scrub);
   add("last probe", summary.last_probe);
+  if (summary.watches) add("watches", *summary.watches);
   if (!summary.findings.empty()) text += "\n";
   for (const health::Finding& finding : summary.findings) {
     text += fmt::format("{}: {}\n   next: {}\n",

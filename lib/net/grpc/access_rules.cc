@@ -17,6 +17,7 @@ constexpr AccessRule kAccessRules[] = {
     {"nokv.txn.v1.Transactions/Get", Access::kUsers},
     {"nokv.txn.v1.Transactions/BatchGet", Access::kUsers},
     {"nokv.txn.v1.Transactions/Multiplex", Access::kUsers},
+    {"nokv.txn.v1.Transactions/Watch", Access::kUsers},
     {"nokv.txn.v1.Transactions/Scan", Access::kUsers},
     {"nokv.txn.v1.Transactions/Commit", Access::kUsers},
     {"nokv.txn.v1.Transactions/GetStatus", Access::kUsers},

@@ -23,11 +23,17 @@ void CompletionLoop::Close() {
 
 void CompletionLoop::Run(std::function<void()> task) {
   if (!Begin()) return;
+  const auto self = shared_from_this();  // The task may drop the last other reference.
+  poller_->IsThisThread() ? std::exchange(task, nullptr)() : Post(std::move(task));
+  self->End();
+}
+
+void CompletionLoop::Post(std::function<void()> task) {
+  if (!Begin()) return;
   auto step = [self = shared_from_this(), task = std::move(task)]() mutable {
     std::exchange(task, nullptr)();  // Its captures must be gone before Stop() returns.
     self->End();
   };
-  if (poller_->IsThisThread()) return step();
   poller_->Post(std::move(step));
 }
 

@@ -57,6 +57,9 @@ class CompletionLoop : public std::enable_shared_from_this<CompletionLoop> {
   // closed loop drops the task.
   void Run(std::function<void()> task);
 
+  // Like Run(), but never inside this call.
+  void Post(std::function<void()> task);
+
   // Ends the operation with this tag on the poller's thread, after the tasks that wait there.
   void CompleteSoon(void* tag) const {
     poller_->Post([tag] { static_cast<Completion*>(tag)->Complete(true); });

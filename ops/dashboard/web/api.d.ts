@@ -24,6 +24,7 @@ declare namespace Api {
     last_backup?: Answer | null;
     last_scrub?: Answer | null;
     last_probe?: Answer | null;
+    watches?: Answer | null;
     findings: Finding[];
   }
 

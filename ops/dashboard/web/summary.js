@@ -13,6 +13,7 @@ const QUESTIONS = /** @type {const} */ ([
   ["fullest_disk", "Fullest disk"],
   ["last_backup", "Last backup"],
   ["last_scrub", "Last scrub"],
+  ["watches", "Watches"],
 ]);
 
 const findings = new List(byId("findings"), { limit: 4 });

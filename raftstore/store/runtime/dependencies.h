@@ -36,6 +36,7 @@ class PdClient;
 namespace nokv::pd::v1 {
 class ProbeReport;
 class StoreTraffic;
+class WatchReport;
 }  // namespace nokv::pd::v1
 
 namespace nokv::store {
@@ -116,6 +117,9 @@ struct Dependencies {
 
   // The same for Prober::Fill().
   std::function<void(pd::v1::ProbeReport& report)> probe = {};
+
+  // The same for the calls of Watch that the process serves.
+  std::function<void(pd::v1::WatchReport& report)> watches = {};
 
   // Called on the loop before the directory records a new home (storage/home.h). Must durably
   // replace the addresses that were saved at the old one.
