@@ -95,6 +95,9 @@ class CommandBatch {
   virtual void Fail(size_t index, const absl::Status& cause) = 0;
 };
 
+// Says that a key should be read again. If `is_watched`, its next change calls this again.
+using KeyHint = std::function<void(bool is_watched)>;
+
 class Backend {
  public:
   virtual ~Backend() = default;
@@ -124,6 +127,10 @@ class Backend {
 
   // True if other processes can change the data at any time.
   virtual bool has_other_writers() const { return false; }
+
+  // Lets Continue() call `hint`, for as long as that exists.
+  virtual void HintChanges(int /*database*/, std::string_view /*key*/,
+                           const std::weak_ptr<KeyHint>& /*hint*/) {}
 
   // Returns the data as it is now (snapshot.h), with the changes of all batches that are done. This
   // call and the snapshot's reads can wait for long, so use another thread than that of Execute().

@@ -1,5 +1,7 @@
 #include "gateway/cluster/cluster_backend.h"
 
+#include "gateway/backend/key_encoding.h"
+
 namespace nokv::cluster {
 namespace {
 
@@ -47,6 +49,16 @@ void ClusterBackend::Continue() {
     batches_.erase(batch);
     done();
   }
+}
+
+void ClusterBackend::HintChanges(int database, std::string_view key,
+                                 const std::weak_ptr<backend::KeyHint>& hint) {
+  const auto post = [inbox = tasks_.inbox().shared_from_this(), hint](bool is_watched) {
+    inbox->Post([hint, is_watched] {
+      if (const auto alive = hint.lock()) (*alive)(is_watched);
+    });
+  };
+  context_.client.HintChanges(backend::EncodeObjectKey(database, key), hint, post);
 }
 
 void ClusterBackend::Finish() {

@@ -51,6 +51,9 @@ class ClusterBackend final : public backend::Backend {
 
   bool has_other_writers() const override { return true; }
 
+  void HintChanges(int database, std::string_view key,
+                   const std::weak_ptr<backend::KeyHint>& hint) override;
+
   // See Keyspace::format_max(). Safe.
   void set_format_max(int format) { context_.format_max.store(format, std::memory_order_relaxed); }
 

@@ -93,9 +93,10 @@ void ClientBatch::WakeForPolled(uint64_t now_ms) {
   command::Waiters& waiters = host_.clients.waiters;
   for (const auto& [i, state] : found_) {
     const command::WaitedKey& key = polled_[i];
+    const bool is_stream = key.type == backend::ObjectType::kStream;
+    if (!is_stream || waiters.HasHeld(key)) unsettled_.push_back(key);
     if (waiters.HasHeld(key)) continue;  // A later poll finds the change again.
     // Reading a stream doesn't remove its entries. So wake its clients only if it has changed.
-    const bool is_stream = key.type == backend::ObjectType::kStream;
     if (!is_stream || waiters.HasChanged(key, state, now_ms)) waiters.WakeAfterTurn(key);
   }
   found_.clear();

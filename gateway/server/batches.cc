@@ -186,6 +186,8 @@ void Server::FinishBatch(OpenBatch& batch) {
   if (commands.size() > 0) ReportBatch(batch, now_nanos);
   commands.ReturnPostponed();
   std::vector<command::WaitedKey> slept = commands.SettleWaits(batch.started_nanos / 1'000'000);
+  for (const command::WaitedKey& key : slept) key_polls_.Watch(backend_, key);
+  for (const command::WaitedKey& key : commands.TakeUnsettled()) key_polls_.ReadAgain(key);
   const Wakeups::Woken woken = wakeups_.WakeAfterBatch(batch.clients, now_nanos);
 
   TellFollowers();

@@ -387,7 +387,10 @@ void ClientBatch::NoteDone(size_t index, uint64_t nanos) {
 
 void ClientBatch::Fail(size_t index, const absl::Status& cause) {
   Entry& entry = entries_[index];
-  if (IsPoll(entry)) return found_.clear();
+  if (IsPoll(entry)) {
+    unsettled_ = polled_;
+    return found_.clear();
+  }
   if (Postpones(entry) || (entry.has_run && entry.is_complete && !UsesData(entry.command))) return;
   command::Session& session = *entry.session;
   if (entry.wait) entry.is_muted = !TakesReply(session);

@@ -69,6 +69,9 @@ class ClientBatch final : public backend::CommandBatch {
   // batch may have added elements since their clients looked.
   std::vector<command::WaitedKey> SettleWaits(uint64_t began_ms);
 
+  // After SettleWaits(): the polled keys that may have something for a client that still sleeps.
+  std::vector<command::WaitedKey> TakeUnsettled() { return std::exchange(unsettled_, {}); }
+
   // How many slow commands of MULTI blocks and scripts are kept for SLOWLOG.
   size_t slow_commands() const { return slow_commands_; }
 
@@ -211,6 +214,7 @@ class ClientBatch final : public backend::CommandBatch {
 
   command::Session poll_session_;
   std::vector<command::WaitedKey> polled_;  // The keys that AddPoll() reads.
+  std::vector<command::WaitedKey> unsettled_;
   // Indexes in `polled_` of the keys that exist. Streams are always included, with a hash of the
   // object, or 0 if there is none.
   std::vector<std::pair<size_t, uint64_t>> found_;

@@ -198,7 +198,8 @@ bool Server::FlushAll() {
 
 int Server::PollTimeoutMs() const {
   const bool has_released = host_.clients.pause.held() > 0 && !host_.clients.pause.is_on();
-  const bool has_input = !ready_.empty() || host_.clients.waiters.has_woken() || has_released;
+  const bool has_input = !ready_.empty() || host_.clients.waiters.has_woken() || has_released ||
+                         key_polls_.HasHints(host_.clients.waiters);
   if ((has_input || backend_.is_behind()) && MayStartBatch()) return 0;
   const uint64_t now_ms = host_.now_ms();
   const uint64_t deadline_ms = host_.clients.waiters.next_deadline_ms().value_or(UINT64_MAX);
@@ -207,7 +208,7 @@ int Server::PollTimeoutMs() const {
 }
 
 bool Server::IsUpkeepDue() const {
-  if (backend_.is_behind()) return true;
+  if (backend_.is_behind() || key_polls_.HasHints(host_.clients.waiters)) return true;
   return host_.clock.MonotonicNanos() / 1'000'000 >= last_upkeep_ms_ + kUpkeepPeriodMs;
 }
 

@@ -22,7 +22,12 @@ class IdleBackend final : public backend::Backend {
 
   uint64_t expired_keys() const override { return 0; }
 
+  void HintChanges(int, std::string_view, const std::weak_ptr<backend::KeyHint>& given) override {
+    hint = given;
+  }
+
   bool overlaps = false;
+  std::weak_ptr<backend::KeyHint> hint;
 };
 
 // Has the clients 1 to 3.
@@ -93,6 +98,38 @@ TEST_CASE("where batches overlap, a writer waits for the client that it has woke
   }
   CHECK_FALSE(loop.wakeups.IsDelayed(loop.sessions[1]));
   CHECK(loop.ready.TakeAll() == Ids{1});
+}
+
+TEST_CASE("a watched key is read after a hint, and otherwise rarely", "[server]") {
+  Loop loop;
+  command::Waiters& waiters = loop.host.clients.waiters;
+  loop.Block(loop.sessions[2]);
+  KeyPolls polls;
+  uint64_t now_ms = 0;
+  const auto reads_after = [&](uint64_t wait_ms) {
+    const std::vector<KeyPolls::Poll> due = polls.TakeDue(waiters, now_ms += wait_ms);
+    for (const KeyPolls::Poll& poll : due) polls.End(poll.group);
+    return !due.empty();
+  };
+  polls.Watch(loop.idle, {.key = "k"});
+  (*loop.idle.hint.lock())(true);
+  CHECK(polls.HasHints(waiters));
+  CHECK(reads_after(0));
+  CHECK_FALSE(polls.HasHints(waiters));
+  CHECK_FALSE(reads_after(KeyPolls::kPeriodMs));
+  CHECK(reads_after(KeyPolls::kWatchedPeriodMs));
+
+  polls.ReadAgain({.key = "k"});
+  CHECK(reads_after(KeyPolls::kPeriodMs));
+  CHECK_FALSE(reads_after(KeyPolls::kPeriodMs));
+
+  (*loop.idle.hint.lock())(false);
+  CHECK(reads_after(KeyPolls::kPeriodMs));
+  CHECK(reads_after(KeyPolls::kPeriodMs));
+
+  waiters.Remove(2);
+  CHECK_FALSE(reads_after(1000));
+  CHECK(loop.idle.hint.expired());
 }
 
 TEST_CASE("a waited key is polled once a period, and not while its poll is open", "[server]") {

@@ -62,7 +62,7 @@ TimestampSharing::Answers TimestampSharing::EndRequest(
   } else {
     uint64_t next = response->first_timestamp();
     for (Waiting& waiting : asked_) {
-      v1::TsoResponse part;
+      v1::TsoResponse part = *response;
       part.set_first_timestamp(next);
       part.set_count(waiting.count);
       next += waiting.count;

@@ -134,6 +134,9 @@ class PlacementDriver {
 
   uint64_t cluster_id() const { return cluster_id_; }
 
+  // See TsoResponse.
+  uint64_t history_ts() const { return state_.history_ts; }
+
   // Returns FailedPrecondition, with both IDs, if PD serves another cluster.
   absl::Status CheckClusterId(uint64_t cluster_id) const;
 

@@ -15,7 +15,7 @@ absl::StatusOr<ReplacementPlan> RegionReplacer::ReplaceRegions(const Replacement
   }
   state_.ExcusePause();
   ReplacementPlan plan;
-  for (uint64_t next_id = 0, allocated = 0;;) {
+  for (uint64_t next_id = 0, allocated = 0, now_ts = 0;;) {
     {
       MutexLock lock(state_.mutex);
       const uint64_t now_ms = state_.NowMs();
@@ -43,11 +43,14 @@ absl::StatusOr<ReplacementPlan> RegionReplacer::ReplaceRegions(const Replacement
           state_.NoteChangesLocked(applied);
           for (const RegionId id : applied.dirty) state_.operators.Observe(id, nullptr, now_ms);
         }
+        state_.BeginHistoryLocked(now_ts);
         break;
       }
     }
     allocated = plan.replacements.size();
     ASSIGN_OR_RETURN(next_id, state_.TakeIds(allocated));
+    ASSIGN_OR_RETURN(const TimestampRange now, state_.timestamps.Take(1));
+    now_ts = now.first;
   }
   RETURN_IF_ERROR(state_.SaveNow());
   return plan;

@@ -95,6 +95,17 @@ struct Site {
 
 }  // namespace
 
+TEST_CASE("a replaced region begins a new history, durably", "[pd][server]") {
+  Site site;
+  REQUIRE(site.Recover().replacements.empty());
+  REQUIRE(site.driver->history_ts() == 0);
+  site.LeaveOnly({4, 5}, 60);
+  SECTION("recovered") { REQUIRE(site.Recover().replacements.size() == 1); }
+  SECTION("given up") { REQUIRE(site.GiveUp(1, "").value().replacements.size() == 1); }
+  site.CutPower();
+  REQUIRE(site.driver->history_ts() != 0);
+}
+
 TEST_CASE("no recovered region replaces one that may have a live majority", "[pd][server]") {
   Site site;
   SECTION("the real store restarts, and one other is down") {

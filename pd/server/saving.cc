@@ -13,9 +13,13 @@ constexpr size_t kKeyBytesPerSave = 1 << 20;  // In a group, a batch must fit in
 
 }  // namespace
 
+bool SharedState::IsHistoryDueLocked() const {
+  return cluster.version() >= kWatchVersion && saved_history_ts_ != history_ts;
+}
+
 bool SharedState::HasDirtyLocked() const {
   return !dirty_regions.empty() || !dirty_stores.empty() || saved_version != cluster.version() ||
-         !dirty_gc_holds.empty() || saved_gc_limits != gc.limits() ||
+         !dirty_gc_holds.empty() || saved_gc_limits != gc.limits() || IsHistoryDueLocked() ||
          unsaved_plans.IsDue(cluster) || std::ranges::any_of(batched, &BatchedRecords::IsDueLocked);
 }
 
@@ -51,6 +55,7 @@ StateChanges SharedState::TakeChangesLocked(const std::set<RegionId>& regions) {
   }
   if (version != saved_version) changes.cluster_version = version;
   if (gc.limits() != saved_gc_limits) changes.gc_limits = gc.limits();
+  if (IsHistoryDueLocked()) changes.history_ts = history_ts.load();
   saving_gc_holds_ = std::exchange(dirty_gc_holds, {});
   for (const std::string& name : saving_gc_holds_) {
     if (std::optional<GcHold> hold = gc.FindHold(name)) {
@@ -87,6 +92,7 @@ absl::Status SharedState::SaveBatchLocked() {
   is_saving = false;
   if (status.ok()) {
     saved_version = changes.cluster_version.value_or(saved_version);
+    saved_history_ts_ = changes.history_ts.value_or(saved_history_ts_);
     saved_gc_limits = changes.gc_limits.value_or(saved_gc_limits);
     for (BatchedRecords* const records : batched) records->NoteSavedLocked(changes);
     last_saved_batch_ = batches_begun_;

@@ -37,6 +37,7 @@ SharedState::SharedState(const PlacementOptions& settings, const PlacementEnviro
           env.clock),
       ids(saved.id_mark, options.id_start,
           [this](uint64_t high_water_mark) { return storage->SaveIdMark(high_water_mark); }),
+      history_ts(saved.history_ts),
       tasks(env.executor),
       cluster(options.liveness),
       operators(options.operators),
@@ -44,7 +45,13 @@ SharedState::SharedState(const PlacementOptions& settings, const PlacementEnviro
       saved_version(saved.cluster_version),
       gc(options.gc),
       saved_gc_limits(saved.gc_limits),
+      saved_history_ts_(saved.history_ts),
       last_tick_ms_(started_ms) {}
+
+// The next batch saves it. So it is durable no later than the change that has caused it.
+void SharedState::BeginHistoryLocked(uint64_t now_ts) {
+  history_ts = std::max(now_ts, history_ts + 1);
+}
 
 uint64_t SharedState::NowMs() const { return env.clock.MonotonicNanos() / 1'000'000; }
 

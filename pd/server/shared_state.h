@@ -124,6 +124,7 @@ class SharedState {
   Route RouteOfLocked(const KnownRegion& known, uint64_t now_ms)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void NoteChangesLocked(const Applied& applied) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  void BeginHistoryLocked(uint64_t now_ts) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
 
   // --- Saving changes (saving.cc).
   bool HasDirtyLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
@@ -145,7 +146,8 @@ class SharedState {
   IdAllocator ids;
   std::atomic<uint64_t> timestamps_given{0};
   std::atomic<uint64_t> ids_given{0};
-  TaskGroup tasks;  // The owner closes it before any part is destroyed.
+  std::atomic<uint64_t> history_ts;  // See TsoResponse. It changes only with `mutex`.
+  TaskGroup tasks;                   // The owner closes it before any part is destroyed.
 
   Mutex mutex;
   Cluster cluster ABSL_GUARDED_BY(mutex);
@@ -169,11 +171,13 @@ class SharedState {
 
  private:
   void SaveInBackground();
+  bool IsHistoryDueLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   StateChanges TakeChangesLocked(const std::set<RegionId>& regions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   absl::Status SaveBatchLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
 
   CondVar saved_;
+  uint64_t saved_history_ts_ ABSL_GUARDED_BY(mutex);
   uint64_t last_tick_ms_ ABSL_GUARDED_BY(mutex);
   // Names of holds that are being saved.
   std::set<std::string> saving_gc_holds_ ABSL_GUARDED_BY(mutex);

@@ -138,6 +138,27 @@ class Machine {
   std::optional<Service> service_;
 };
 
+TEST_CASE("a restore that writes begins a new history, durably", "[pd][service]") {
+  Machine pd;
+  pd.Exchange({1, 2, 3});
+  const auto history = [&] { return pd.Call(&Service::Tso, v1::TsoRequest())->history_ts(); };
+  REQUIRE(pd.Begin(6, "refused").ok());
+  REQUIRE(pd.End(6).ok());
+  REQUIRE(history() == 0);
+
+  REQUIRE(pd.Begin(7, "backup").ok());
+  REQUIRE(pd.Update(7, "", /*begins_writing=*/true).ok());
+  pd.CutPower();
+  const uint64_t while_writing = history();
+  REQUIRE(while_writing != 0);
+  REQUIRE(pd.End(7).ok());
+  const uint64_t afterwards = history();
+  REQUIRE(afterwards > while_writing);
+  pd.CutPower();
+  REQUIRE(pd.End(7).ok());
+  REQUIRE(history() == afterwards);
+}
+
 TEST_CASE("each step of a restore survives a power cut", "[pd][restore]") {
   Machine pd;
   REQUIRE_FALSE(pd.Read().has_restore());

@@ -119,6 +119,8 @@ absl::Status PdStorage::Load(SavedState* found) {
       ASSIGN_OR_RETURN(found->cluster_version, DecodeClusterVersion(value));
     } else if (key == kGcLimitsKey) {
       ASSIGN_OR_RETURN(found->gc_limits, DecodeGcLimits(value));
+    } else if (key == kHistoryKey) {
+      ASSIGN_OR_RETURN(found->history_ts, DecodeMark(key, value));
     } else if (key == kFounderKey) {
       ASSIGN_OR_RETURN(found->founder, DecodeFounder(value));
     } else if (key == kSchedulingKey) {

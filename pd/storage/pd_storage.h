@@ -54,6 +54,7 @@ struct SavedState {
   std::optional<Restore> restore = {};
   std::optional<BackupNote> last_backup = {};
   SavedUsers user_records = {};
+  uint64_t history_ts = 0;
 };
 
 class PdStorage final : public StateWriter {

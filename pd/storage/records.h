@@ -13,6 +13,7 @@
 //                                   progress; only while the cluster is closed. The description
 //                                   may end with " @stage " and a decimal timestamp.
 //   "n"                 last backup   version, timestamp, size in bytes, duration in milliseconds
+//   "y"                 history     version, timestamp of its start; from cluster version 5 on
 //   "b" key             kept border   version
 //   "m" id (8 bytes, big-endian)  version, the store that a region's replica leaves, its new store
 //   "r" id (8 bytes, big-endian)  version, region
@@ -64,6 +65,7 @@ inline constexpr std::string_view kFounderKey = "f";
 inline constexpr std::string_view kSchedulingKey = "p";
 inline constexpr std::string_view kRestoreKey = "x";
 inline constexpr std::string_view kLastBackupKey = "n";
+inline constexpr std::string_view kHistoryKey = "y";
 inline constexpr char kBoundaryPrefix = 'b';
 inline constexpr char kGcHoldPrefix = 'h';
 inline constexpr char kMovePrefix = 'm';

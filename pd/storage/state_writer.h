@@ -45,6 +45,7 @@ struct StateChanges {
   std::optional<Restore> restore = {};
   bool ends_restore = false;
   std::optional<BackupNote> last_backup = {};
+  std::optional<uint64_t> history_ts = {};  // Only from cluster version 5 on.
 };
 
 class StateWriter {

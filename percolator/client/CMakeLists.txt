@@ -18,6 +18,8 @@ nokv_library(client
     routing/region_cache.cc routing/route_source.cc routing/tick_timer.cc
     routing/store_reach.cc routing/timestamp_source.cc
     routing/admission_queue.cc calls/large_writes.cc
+    watch/watch.cc watch/feed/change_merger.cc watch/feed/changes_call.cc watch/feed/key_hints.cc
+    watch/feed/mirror.cc watch/feed/store_feeds.cc watch/feed/watch_stream.cc
   DEPS nokv::base nokv::mvcc nokv::proto
   PRIVATE_DEPS PkgConfig::XXHASH)
 
@@ -28,7 +30,7 @@ nokv_test(client_test
     known_faults_test.cc locks_test.cc many_regions_test.cc refusals_test.cc region_changes_test.cc
     failover_test.cc large_writes_test.cc transaction_test.cc turns_test.cc users_test.cc
     routing/region_cache_test.cc routing/store_reach_test.cc routing/tick_timer_test.cc
-    operations/commit_call_test.cc
+    operations/commit_call_test.cc watch/feed/watch_test.cc
     one_phase_test.cc testing/test_data.cc testing/test_world.cc
   DEPS nokv::client nokv::command_access SANITIZE address)
 nokv_test(client_threads_test SOURCES client_threads_test.cc DEPS nokv::client SANITIZE thread)

@@ -340,6 +340,12 @@ class Client {
   // Follows the changes of key ranges: see watch/watch.h. The result may outlive the client.
   std::unique_ptr<WatchStream> Watch(WatchRequest request);
 
+  // A cheap watch of one key, until `owner` is destroyed. Read the key after each call of `hint`.
+  // If `is_watched`, the next change calls it again; otherwise poll. A hint can be lost, so always
+  // keep a slow poll. The destructors of `owner` and `hint` must not call the client.
+  void HintChanges(std::string key, std::weak_ptr<void> owner,
+                   std::function<void(bool is_watched)> hint);
+
   void Write(WriteRequest request, Done<WriteOutcome> done);
 
   void Add(AddRequest request, Done<AddOutcome> done);

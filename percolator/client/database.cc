@@ -97,6 +97,17 @@ std::unique_ptr<Iterator> Database::NewIterator(const ScanOptions& options) {
       });
 }
 
+absl::StatusOr<Watcher> Database::Watch(WatchRequest request) {
+  if (request.timeout == kDefaultTimeout) request.timeout = timeout_;
+  return Watcher::Open(client_, executor_, std::move(request));
+}
+
+absl::StatusOr<std::unique_ptr<Mirror>> Database::NewMirror(MirrorOptions options) {
+  auto mirror = std::make_unique<Mirror>(client_, executor_, std::move(options));
+  RETURN_IF_ERROR(mirror->WaitFor({}, absl::InfiniteDuration()));  // Each page has a timeout.
+  return mirror;
+}
+
 absl::Status Database::RunTransaction(const std::function<absl::Status(Transaction&)>& body,
                                       const TransactionOptions& options) {
   return client::RunTransaction(client_, executor_, options, body).status();

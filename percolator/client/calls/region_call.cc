@@ -20,12 +20,6 @@ constexpr int kOldRoutesMax = 3;
 constexpr absl::Duration kSearchWait = absl::Milliseconds(5);
 constexpr int kSearchTimePerWait = 8;
 
-absl::Status DeniedError(const kv::v1::Denied& denied) {
-  return {denied.is_signed_in() ? absl::StatusCode::kPermissionDenied
-                                : absl::StatusCode::kUnauthenticated,
-          denied.message()};
-}
-
 }  // namespace
 
 using kv::v1::Command;

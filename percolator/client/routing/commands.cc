@@ -119,6 +119,12 @@ bool IsAnswer(Command::RequestCase request, const CommandResult& result) {
       result, [](const auto& response) { return static_cast<int>(response.outcome_case()) != 0; });
 }
 
+absl::Status DeniedError(const kv::v1::Denied& denied) {
+  return {denied.is_signed_in() ? absl::StatusCode::kPermissionDenied
+                                : absl::StatusCode::kUnauthenticated,
+          denied.message()};
+}
+
 std::string Describe(const errors::v1::RegionError& error) {
   if (!error.message().empty()) return error.message();
   return fmt::format("region error {}", static_cast<int>(error.reason_case()));

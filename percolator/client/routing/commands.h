@@ -4,6 +4,7 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include "engine/base/status.h"
 #include "proto/kv.pb.h"
 
 #include <string>
@@ -18,6 +19,8 @@ const errors::v1::RegionError* RegionErrorOf(const kv::v1::CommandResult& result
 
 // Returns true if `result` has the response type for `request`, and an outcome.
 bool IsAnswer(kv::v1::Command::RequestCase request, const kv::v1::CommandResult& result);
+
+absl::Status DeniedError(const kv::v1::Denied& denied);
 
 // A refusal as text for error messages.
 std::string Describe(const errors::v1::RegionError& error);

@@ -132,6 +132,7 @@ void TimestampSource::Take(const absl::StatusOr<pd::v1::TsoResponse>& response,
         InternalError("PD sent a wrong answer: {} timestamps from {} on", count, first.bits()));
   }
   environment_.pd_clock.Learn(first.bits(), asked_nanos, environment_.now_nanos());
+  history_ = mvcc::Timestamp(response->history_ts());
   latest_ = std::max(latest_, mvcc::Timestamp(first.bits() + count - 1));
   std::vector<std::pair<WaiterDone, mvcc::Timestamp>> served;
   for (uint64_t next = pd::NextExact(first.bits()); next - first.bits() < count;

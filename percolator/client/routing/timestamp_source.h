@@ -37,6 +37,9 @@ class TimestampSource final : public PdQueue<mvcc::Timestamp> {
   // The highest timestamp received so far. PD gives out only higher timestamps from now on.
   mvcc::Timestamp latest() const { return latest_; }
 
+  // The start of the cluster's history, as of latest(): see TsoResponse.
+  mvcc::Timestamp history() const { return history_; }
+
   // InvalidArgument if PD has not yet given out `timestamp` or a later one.
   void CheckGiven(mvcc::Timestamp timestamp, uint64_t deadline_nanos,
                   std::function<void(absl::Status)> done);
@@ -72,6 +75,7 @@ class TimestampSource final : public PdQueue<mvcc::Timestamp> {
   size_t writes_per_period_ = 0;  // The higher count of this period and the one before.
 
   mvcc::Timestamp latest_;
+  mvcc::Timestamp history_;
 };
 
 }  // namespace nokv::client

@@ -292,6 +292,7 @@ void TestWorld::Tso(pd::v1::TsoRequest request, pd::Done<pd::v1::TsoResponse> do
     if (request.cluster_id() != cluster_id) return done(FailedPreconditionError("other cluster"));
     pd::v1::TsoResponse response;
     response.set_first_timestamp(NextTimestamp());
+    response.set_history_ts(history_ts);
     response.set_count(request.count());
     last_timestamp += request.count() - 1;
     done(response);

@@ -165,6 +165,7 @@ class TestWorld final : public KvNetwork, public pd::PdClient {
   uint64_t bytes_per_second = 0;
 
   std::map<std::string, uint64_t> gc_holds;  // Start timestamps, by name of the hold.
+  uint64_t history_ts = 0;                   // See TsoResponse.
   uint64_t gc_limit_at_pd = 0;               // Older holds have no effect.
 
   int commands = 0;  // Number of commands sent.

@@ -28,11 +28,12 @@ struct WatchRequest {
   std::string history_id = {};  // When resuming: the ID of an earlier batch.
   bool is_keys_only = false;
   bool with_previous = false;
-  // The name of a GC hold at PD, which keeps the history from `after` on. It lasts for `hold_ttl`
-  // beyond the watch. Only a new watch with the same name advances it.
+  // The name of a GC hold at PD, which keeps the history from `after` on. It outlasts the watch by
+  // about `hold_ttl`. Only a new watch with the same name advances it.
   std::string hold = {};
   absl::Duration hold_ttl = absl::Minutes(10);
-  size_t batch_bytes_max = 1 << 20;  // A batch ends with the change that reaches this size.
+  // Only a single change can make a batch larger, and only a larger transaction comes in parts.
+  size_t batch_bytes_max = 1 << 20;
   // Limit for the changes that wait for slower stores. Each store may add one reply to it.
   size_t buffer_bytes_max = 4 << 20;
   absl::Duration timeout = kDefaultTimeout;  // Applies only to the first batch, which needs PD.
