@@ -25,6 +25,14 @@ class ClientExample(unittest.TestCase):
                 self.assertEqual(result.returncode, 0, result.stderr)
                 self.assertEqual(result.stdout, f"last-visit=number {visits}\n")
 
+    def test_a_watch_and_a_mirror_see_a_transaction(self):
+        watch = os.path.join(os.path.dirname(EXAMPLE), "..", "cpp", "watch")
+        with redis_server.scratch() as folder, processes.Cluster(PROGRAMS, folder) as cluster:
+            cluster.start()
+            output = subprocess.check_output([watch, cluster.topology["pd"]["addr"]], text=True,
+                                             timeout=TIMEOUT_SECONDS)
+            self.assertEqual(output, "settings/color=blue\nsettings/size=12\nthe mirror has blue\n")
+
 
 if __name__ == "__main__":
     if len(sys.argv) < 3:

@@ -9,7 +9,7 @@ namespace {
 
 constexpr uint32_t kHintWaitMs = 2000;  // A leader that hangs is noticed only after this.
 constexpr absl::Duration kHintRetryDelay = absl::Milliseconds(300);
-constexpr absl::Duration kHintRefusedDelay = absl::Seconds(10);
+constexpr absl::Duration kHintRefusedDelay = absl::Seconds(3);
 
 class KeyHints : public std::enable_shared_from_this<KeyHints> {
  public:

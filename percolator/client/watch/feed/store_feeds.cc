@@ -13,6 +13,8 @@ namespace {
 constexpr uint32_t kPageWaitMs = 800;  // An idle page arrives before the next batch is due.
 constexpr size_t kFeedPageBytesMax = 1 << 20;
 constexpr absl::Duration kFeedSearchPeriod = absl::Milliseconds(300);
+// Stores learn the version of a new or upgraded cluster only after a few heartbeats.
+constexpr absl::Duration kVersionWait = absl::Seconds(4);
 
 std::string DescribeDelay(uint64_t store, const kv::v1::ChangesDelay& delay) {
   switch (delay.reason()) {
@@ -37,6 +39,7 @@ StoreFeeds::StoreFeeds(Core& core, const WatchRequest& request,
     : core_(core),
       request_(request),
       on_news_(std::move(on_news)),
+      version_due_nanos_(core.environment.DeadlineAfter(kVersionWait)),
       merger_(request.ranges, request.after, request.batch_bytes_max) {
   for (const KeyRange& range : request.ranges) {
     kv::v1::KeyRange& added = *common_.add_ranges();
@@ -141,9 +144,12 @@ absl::Status StoreFeeds::Take(const Call& call, absl::StatusOr<kv::v1::ChangesRe
     const absl::Status& failure = response.status();
     const bool is_outdated =
         CauseOf(failure) == Cause::kSnapshotTooOld && call.after < merger_.slowest().position;
-    if (!MayTryAgain(failure) && !is_outdated) return failure;
+    const bool may_lack_version = absl::IsFailedPrecondition(failure) &&
+                                  CauseOf(failure) == Cause::kOther &&
+                                  core_.environment.now_nanos() < version_due_nanos_;
+    if (!MayTryAgain(failure) && !is_outdated && !may_lack_version) return failure;
     feed.obstacle = StdView(failure.message());
-    const bool is_lost = absl::IsUnavailable(failure);
+    const bool is_lost = !absl::IsResourceExhausted(failure);
     if (is_lost && std::exchange(feed.coverage, 0) != 0) merger_.Cover(call.store, {});
     Pause(call.store,
           feed.backoff.Next(is_lost ? Wait::kUnreachable : Wait::kBusy, core_.environment.random));

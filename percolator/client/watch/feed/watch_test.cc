@@ -296,7 +296,7 @@ TEST_CASE("hints come after each change, and say when they can't", "[watch]") {
   site.Commit({{"a", "1"}});
   CHECK(next_hints() == "+");
   site.is_old = true;
-  CHECK(next_hints() == "-");
+  CHECK(next_hints().starts_with("-+-"));
   owner.reset();
   CHECK(next_hints().empty());
 }
