@@ -67,7 +67,7 @@ class Mirror {
   absl::Status health() const;
 
   // Blocks until the rows have all commits up to `at`, such as the caller's own. Fails at the
-  // timeout, or when the mirror meets a failure.
+  // timeout, or when the mirror meets a failure. Without a change in the range, it takes up to 2 s.
   absl::Status WaitFor(mvcc::Timestamp at, absl::Duration timeout = kDefaultTimeout);
 
  private:

@@ -14,6 +14,7 @@ namespace nokv::client {
 namespace {
 
 constexpr absl::Duration kMirrorRetryDelay = absl::Seconds(1);
+constexpr uint64_t kMirrorLagMsMax = 3000;  // An idle watch stays within this.
 
 // Rows with their size, and an index of their expiries.
 class MirrorTable {
@@ -129,7 +130,7 @@ class Mirror::State : public std::enable_shared_from_this<State> {
     if (loading_.size_bytes() > options_.bytes_max) return FailAsTooLarge();
     if (page.resume) return LoadPage(*page.resume, at);
     table = std::exchange(loading_, {});
-    applied_ = loaded_ = at;
+    applied_ = at;
     health = absl::OkStatus();
     Report({.kind = Kind::kSnapshot, .at = at});
     Follow(at);
@@ -156,9 +157,14 @@ class Mirror::State : public std::enable_shared_from_this<State> {
       Report({.kind = Kind::kProgress, .at = batch.resolved});
     }
     if (table.size_bytes() > options_.bytes_max) return FailAsTooLarge();
-    if (batch.resolved > loaded_) lease_.reset();
+    if (lease_ && batch.resolved > resolved) MoveLease(batch.resolved);
     health = batch.obstacle.empty() ? absl::OkStatus() : UnavailableError("{}", batch.obstacle);
     Follow(batch.resolved);
+  }
+
+  void MoveLease(mvcc::Timestamp at) {
+    const bool is_behind = client_.DriverMillis(kDefaultTimeout) > at.millis() + kMirrorLagMsMax;
+    lease_ = is_behind ? client_.LeaseSnapshot(at, absl::InfiniteDuration()) : nullptr;
   }
 
   void Commit(mvcc::Timestamp at) {
@@ -203,10 +209,9 @@ class Mirror::State : public std::enable_shared_from_this<State> {
   Client& client_;
   const MirrorOptions options_;
   std::unique_ptr<WatchStream> watch_;
-  std::shared_ptr<void> lease_;  // Keeps the snapshot until the watch has passed it.
+  std::shared_ptr<void> lease_;  // Keeps the history until the watch has caught up after a load.
   MirrorTable loading_;
   std::vector<KeyChange> pending_;  // The parts of a transaction that have arrived.
-  mvcc::Timestamp loaded_;
   mvcc::Timestamp applied_;
   std::map<std::pair<mvcc::Timestamp, uint64_t>, CallResults<absl::Status>> waiters_;
   uint64_t waits_ = 0;

@@ -169,6 +169,7 @@ class RunningWatch : public std::enable_shared_from_this<RunningWatch> {
     }
     if (!feeds_ || !done_) return;
     const uint64_t now_nanos = environment_.now_nanos();
+    if (resolved_ == mvcc::Timestamp()) return DeliverBatch(now_nanos);
     const ChangePosition end{.commit = request_.until.bits()};
     const ChangePosition arrived = std::min(feeds_->merger().slowest().position, end);
     if (checked_ < arrived && !is_checking_) CheckUpTo(arrived);
@@ -177,7 +178,7 @@ class RunningWatch : public std::enable_shared_from_this<RunningWatch> {
     }
     const bool has_progress = checked_.resolved() > resolved_.bits();
     const bool is_due =
-        resolved_ == mvcc::Timestamp() || checked_ == end ||
+        checked_ == end ||
         now_nanos >= batch_nanos_ + (has_progress ? kIdleBatchNanosMin : kIdleBatchNanosMax);
     if (is_due || feeds_->merger().HasBatch(checked_)) return DeliverBatch(now_nanos);
     if (std::exchange(has_timer_, true)) return;
