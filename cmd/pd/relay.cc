@@ -46,6 +46,11 @@ absl::StatusOr<relay::v1::RelayResponse> ResponseOf(const users::Caller& caller,
   return response;
 }
 
+// True if the caller has lost its permission while KvChanges waited.
+bool HasLostWatch(net::Pass pass, const kv::v1::Command& command) {
+  return command.has_changes() && !(pass.Renew().ok() && access::CheckCommand(pass.caller(), command).ok());
+}
+
 }  // namespace
 
 struct Relay::Core {
@@ -72,7 +77,9 @@ struct Relay::Core {
       denial.mutable_result()->set_id(command.id());
       return call->Answer(denial);
     }
-    if (calls_under_way > kRelayedCallsMax) return call->Answer(NotSentBecause("PD is busy"));
+    // Calls of watchers wait for a long time, so they must leave room for others.
+    const size_t calls_max = kRelayedCallsMax / (command.has_changes() ? 2 : 1);
+    if (calls_under_way > calls_max) return call->Answer(NotSentBecause("PD is busy"));
     stores->Check(call->request().address(), [call](const absl::Status& status) {
       if (!status.ok()) return call->Answer(NotSentBecause(StdView(status.message())));
       call->core()->Send(call);
@@ -85,9 +92,13 @@ struct Relay::Core {
     if (call->is_over()) return call->Answer(NotSentBecause("the client is gone"));
     MutexLock lock(mutex);
     if (network == nullptr) return call->Answer(NotSentBecause("PD is stopping"));
-    network->Call(request.address(), std::move(*request.mutable_command()),
+    kv::v1::Command& command = *request.mutable_command();
+    network->Call(request.address(), command.has_changes() ? command : std::move(command),
                   absl::Milliseconds(std::min(request.timeout_ms(), kRelayedMillisMax)),
                   [call](absl::StatusOr<kv::v1::CommandResult> result) {
+if (HasLostWatch(call->pass(), call->request().command())) {
+result = UnavailableError("the permissions have changed; try again");
+}
                     call->Answer(ResponseOf(call->pass().caller(), std::move(result)));
                   });
   }

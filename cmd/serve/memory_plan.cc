@@ -49,6 +49,9 @@ MemoryPlan PlanMemory(const MemoryBudget& budget, store::StoreOptions& store) {
   // Waiting reads count with the answers that they don't have yet.
   store.read_bytes_max = part(2, 64);
   store.lock_bytes_max = part(2, 160);
+  store.recent_commit_bytes_max = part(16, 4);
+  store.backlog_bytes_max = part(8, 16);
+  store.watcher_bytes_max = part(8, 16);
   return plan;
 }
 

@@ -72,6 +72,9 @@ template <typename Request, typename Response>
 void AnswerCall(const KvCallPointer& call, const Method<Request, Response>& method,
                 CommandResult result) {
   if (result.has_unknown()) return call->Finish(UnavailableError("{}", result.unknown().message()));
+  if (result.has_denied()) {
+return call->Finish(PermissionDeniedError("{}", result.denied().message()));
+}
   if (!(result.*method.has_response)()) {
     return call->Finish(InternalError("the result does not match the command"));
   }
@@ -103,7 +106,7 @@ absl::Status RunCall(const KvCallPointer& call, const Method<Request, Response>&
     call->pass().NoteRefusal(refusal);
     return refusal;
   }
-  call->core()->handler.Submit(std::move(command), [call, method](auto answer) {
+  call->core()->Submit(call->pass(), std::move(command), [call, method](auto answer) {
     AnswerCall(call, method, ResultFor(call->pass().caller(), std::move(answer)));
   });
   return absl::OkStatus();

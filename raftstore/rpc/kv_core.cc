@@ -7,6 +7,19 @@
 
 namespace nokv::rpc {
 
+void KvCore::Submit(const net::Pass& pass, kv::v1::Command command, KvDone done) {
+  if (!command.has_changes() || pass.caller().is_node()) {
+    return handler.Submit(std::move(command), std::move(done));
+  }
+  handler.Submit(command, [pass = pass, command, done = std::move(done)](auto answer) mutable {
+    absl::Status allowed = pass.Renew();
+    if (absl::IsUnavailable(allowed)) return done(allowed);
+    if (allowed.ok()) allowed = access::CheckCommand(pass.caller(), command);
+    if (!allowed.ok()) answer = access::DeniedResult(allowed);
+    done(std::move(answer));
+  });
+}
+
 absl::Status KvCore::CheckRoom() const {
   if (calls_under_way < limits.calls_max) return absl::OkStatus();
   return ResourceExhaustedError("{} calls are in progress, and no more are accepted",

@@ -37,6 +37,10 @@ struct KvCore {
   net::Deliveries deliveries = {};
   StreamLimit stream_limit = StreamLimit(limits);
 
+  // Passes a permitted command to the handler. The caller may lose its permission while KvChanges
+  // waits, and then gets Denied.
+  void Submit(const net::Pass& pass, kv::v1::Command command, KvDone done);
+
   // Fails if there are too many unary calls.
   absl::Status CheckRoom() const;
 

@@ -102,7 +102,7 @@ void KvStream::RunBatch() {
     if (unanswered_ == 0) End(refusal_);
     return;
   }
-  is_paused_ = unanswered_ >= core_->limits.commands_max;
+  is_paused_ = unanswered_ - watching_ >= core_->limits.commands_max;
   if (!is_paused_) Read();
 }
 
@@ -125,9 +125,12 @@ void KvStream::Run(kv::v1::Command command) {
     pass_.NoteRefusal(refusal);
     return Answer(id, access::DeniedResult(refusal));
   }
-  core_->handler.Submit(std::move(command), [self = shared_from_this(), id, caller = pass_.caller(),
-                                             claim = claim_](auto answer) mutable {
+  const bool is_watch = command.has_changes();
+  if (is_watch) ++watching_;
+  core_->Submit(pass_, std::move(command), [self = shared_from_this(), id, caller = pass_.caller(),
+                                             is_watch, claim = is_watch ? nullptr : claim_](auto answer) mutable {
     claim.reset();
+    if (is_watch) --self->watching_;
     self->Answer(id, ResultFor(caller, std::move(answer)));
   });
 }
@@ -166,7 +169,7 @@ void KvStream::OnWritten(bool ok) {
     is_finishing_ = true;
   }
   if (is_finishing_) return Finish();
-  if (is_paused_ && unanswered_ < core_->limits.commands_max) {
+  if (is_paused_ && unanswered_ - watching_ < core_->limits.commands_max) {
     is_paused_ = false;
     Read();
   }

@@ -17,6 +17,7 @@
 #include "lib/net/grpc/completion_loop.h"
 #include "raftstore/rpc/kv_core.h"
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <grpcpp/alarm.h>
@@ -90,6 +91,9 @@ class KvStream final : public std::enable_shared_from_this<KvStream> {
   uint64_t writing_bytes_ = 0;
   uint64_t delivery_ = 0;  // ID of the message being sent in `deliveries`.
   absl::Status why_;
+
+  // Calls of KvChanges that the handler has. It limits them, and they don't pause the stream.
+  std::atomic<size_t> watching_ = 0;
 
   Mutex mutex_;
   std::deque<Result> results_ ABSL_GUARDED_BY(mutex_);

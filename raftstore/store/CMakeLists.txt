@@ -3,6 +3,9 @@ set(sources
     commit_watch.cc garbage_collector.cc lease_file.cc
     heartbeats.cc loop.cc loop_admission.cc loop_comparisons.cc
     loop_disk.cc loop_reads.cc loop_write.cc lost_stores.cc periodic_tasks.cc recovery.cc store.cc
+    changes/backlog.cc changes/backlogs.cc changes/change_server.cc changes/index_bounds.cc
+    changes/page_reader.cc changes/recent_commits.cc changes/reference.cc changes/watcher.cc
+    changes/watcher_table.cc
     compare/comparisons.cc compare/peer_comparison.cc compare/region_hashes.cc
     copy/copier.cc copy/copy_server.cc
     health/failure_reporter.cc health/health_watch.cc
@@ -41,6 +44,7 @@ nokv_test(store_test
   SOURCES
     known_faults_test.cc parts_test.cc store_admission_test.cc store_ageing_test.cc
     lease_file_test.cc store_budget_test.cc
+    changes/change_server_test.cc changes/references_test.cc
     store_comparisons_test.cc store_copies_test.cc store_disk_test.cc
     store_expiry_test.cc store_fault_test.cc
     store_gc_test.cc store_hostile_test.cc store_left_behind_test.cc store_members_test.cc

@@ -140,6 +140,10 @@ void Loop::SubmitAll(std::vector<std::unique_ptr<Pending>> commands) {
       pending->Answer(Refuse(pending->command, *std::move(refusal)));
       continue;
     }
+    if (pending->command.has_changes()) {
+      changes_.Serve(std::move(pending));
+      continue;
+    }
     if (pending->command.has_probe()) {
       probes_.Serve(std::move(pending));
       continue;
@@ -206,6 +210,7 @@ std::optional<uint64_t> Loop::LearnFrom(const absl::StatusOr<pd::v1::TsoResponse
   shared_.last_timestamp = std::max(shared_.last_timestamp, first + asked.count - 1);
   shared_.readers->gaps().SetNewest(shared_.last_timestamp);
   shared_.pd_clock.Learn(first, asked.nanos, shared_.now_nanos);
+  index_bounds_.Learn(first, asked.nanos);
   return first;
 }
 
@@ -263,6 +268,7 @@ void Loop::RunEverySecond() {
   redundancy_.WatchVotes();
   stale_.Run();
   copy_server_.CloseUnused();
+  index_bounds_.Save();
   locks_.LoadMissing(shared_.db, families_.Of(mvcc::Family::kLock));
 }
 
@@ -328,6 +334,7 @@ void Loop::TakeAbsorption() {
     is_damaged |= peer->is_quarantined();
     left.deleted_rows += peer->deleted_rows;
   }
+  index_bounds_.Absorb(left, peers_.Find(right));
   replicas_.TakeAbsorption(left, right);
   if (is_damaged) Quarantine(left);
 }

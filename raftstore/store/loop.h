@@ -20,6 +20,8 @@
 #include "engine/db.h"
 #include "pd/client/pd_client.h"
 #include "raftstore/log_store/log_store.h"
+#include "raftstore/store/changes/change_server.h"
+#include "raftstore/store/changes/index_bounds.h"
 #include "raftstore/store/compare/comparisons.h"
 #include "raftstore/store/compare/region_hashes.h"
 #include "raftstore/store/copy/copy_server.h"
@@ -228,6 +230,8 @@ class Loop {
   HealthWatch health_{parts_, [this](StoreId to, transport::Envelope signal) {
                         outbox_[to].push_back(std::move(signal));
                       }};
+  IndexBounds index_bounds_{parts_};
+  ChangeServer changes_{parts_, resolver_};
   Applier applier_;
   Heartbeats heartbeats_;
   GarbageCollector garbage_;

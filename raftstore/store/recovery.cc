@@ -2,6 +2,7 @@
 #include "raftstore/store/loop.h"
 #include "raftstore/store/storage/records.h"
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -116,7 +117,8 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
                [this](const RegionMeta& left, WriteBatch& batch) {
                  return replicas_.AddAbsorption(left, batch);
                },
-           .on_changes = [this](auto changes) { repair_.NoteChanges(changes); }}),
+           .on_changes = [this](auto changes) { repair_.NoteChanges(changes); },
+.on_written = std::bind_front(&ChangeServer::NoteWritten, &changes_)}),
       heartbeats_(
           dependencies.pd, mailbox_, shared_, peers_,
           {.health = health_,
@@ -168,6 +170,7 @@ absl::Status Loop::Recover() {
   RETURN_IF_ERROR(replicas_.Recover());
   RETURN_IF_ERROR(locks_.Load(shared_.db, families_.Of(mvcc::Family::kLock), replicas_.ranges()));
   incoming_.Recover();
+  index_bounds_.Load();
   return absl::OkStatus();
 }
 

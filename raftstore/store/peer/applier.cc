@@ -53,6 +53,7 @@ absl::Status Applier::Run(std::vector<Peer*>& applied) {
   }
   RETURN_IF_ERROR(written);
   UpdateLocks();
+  for (const NewRecord& row : new_records_) events_.on_written(*row.peer, row.key, row.record);
   for (const Outcome& outcome : outcomes) {
     const auto [peer, entry] = std::move(waiting_.front());
     waiting_.pop_front();
@@ -65,6 +66,7 @@ absl::Status Applier::Run(std::vector<Peer*>& applied) {
 absl::Status Applier::GatherSome(WriteBatch& batch, std::vector<GroupMark>& marks,
                                  std::vector<Outcome>& outcomes) {
   lock_changes_.clear();
+  new_records_.clear();
   for (const Waiting& waiting : waiting_) {
     RETURN_IF_ERROR(Gather(waiting, batch, outcomes.emplace_back()));
     const RegionId region = waiting.peer->region().id;
@@ -189,7 +191,10 @@ void Applier::GatherChanges(const Waiting& waiting, const command::DecodedComman
       continue;
     }
     const auto offset = static_cast<uint32_t>(change.value.data() - entry.data.view().data());
-    if (change.family == mvcc::Family::kWrite) peer.NoteWritten(change.key, change.value);
+    if (change.family == mvcc::Family::kWrite) {
+peer.NoteWritten(change.key, change.value);
+new_records_.push_back({&peer, change.key, change.value});
+}
     batch.SetFromEntry(change.key, change.value,
                        {peer.region().id, entry.index, offset, HeadBytes(change)},
                        families_.Of(change.family));

@@ -42,6 +42,8 @@ class Applier {
     std::function<absl::Status(const RegionMeta& left, WriteBatch& batch)> add_absorption;
     // These changes are about to be written. After a shortage, they are named again.
     std::function<void(std::span<const command::ChangeView> changes)> on_changes;
+    // The engine has this new row of the write family. Called before the region changes.
+    std::function<void(Peer& peer, std::string_view key, std::string_view record)> on_written;
   };
 
   Applier(DB& db, const Families& families, Shared& shared, Events events)
@@ -132,8 +134,16 @@ class Applier {
     bool is_delete = false;
   };
 
+  // A row of the write family that is being set. It points into its entry.
+  struct NewRecord {
+    Peer* peer = nullptr;
+    std::string_view key;
+    std::string_view record;
+  };
+
   std::deque<Waiting> waiting_;
   std::vector<LockChange> lock_changes_;
+  std::vector<NewRecord> new_records_;
   std::optional<Comparison> comparison_;  // Set by the last entry of the current write.
   std::optional<Absorption> absorption_;
   bool is_held_up_ = false;

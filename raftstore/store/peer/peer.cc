@@ -79,6 +79,7 @@ Peer::Peer(Shared& shared, const RegionMeta& region, std::unique_ptr<raft::Raft>
       counted_(shared.peers, 1),
       uncommitted_bytes_(shared.uncommitted_bytes),
       bytes_since_compaction_(LikelyBytes(log)) {
+  shared.unindexed_nanos[region.id] = shared.now_nanos;
   // Assume that the rows have changed since the last comparison.
   compared.changed_at = core_.raft->applied();
   // The first comparison is due at a random time, so that not all regions are due at once.

@@ -41,6 +41,14 @@ struct ComparisonTimes {
   raft::Index changed_at = 0;   // The last entry that changed rows.
 };
 
+// A replica's part in the index of recent commits. See changes/index_bounds.h.
+struct IndexedCommits {
+  uint64_t above_ts = UINT64_MAX;  // All commits above this have entered the index.
+  uint64_t newest_ts = 0;          // None that has entered it is newer.
+  raft::Index seen_at = 0;         // The applied index when IndexBounds last looked.
+  raft::Index saved_at = 0;
+};
+
 // Where PeerTable has noted a peer.
 struct Listing {
   uint32_t work_lists = 0;
@@ -373,6 +381,7 @@ class Peer {
 
   SleepSignals sleep_signals;  // Only while it leads and hibernates.
   ComparisonTimes compared;
+  IndexedCommits indexed;
   RegionSize size;  // Measured only while this peer leads.
   RegionLoad load;
   uint64_t deleted_rows = 0;  // Versions that may still count in the size. See SizeWatch.

@@ -46,6 +46,7 @@ void Peer::ChangeRange() {
 
 void Peer::DescendFrom(const Peer& parent) {
   deleted_rows = parent.deleted_rows;
+  indexed = {.above_ts = parent.indexed.above_ts, .newest_ts = parent.indexed.newest_ts};
   if (!parent.freshness_.is_behind()) freshness_.AssumeCurrent(shared_.ticks);
   load = parent.load;
   load.Narrow(core_.region);

@@ -98,6 +98,9 @@ struct Shared {
   uint64_t empty_range_bytes = 0;  // Memory for the EmptyRanges of all peers.
   CommitIndex commit_index = CommitIndex();
 
+  // When replicas got rows that bypassed the index of recent commits (changes/index_bounds.h).
+  std::map<RegionId, uint64_t> unindexed_nanos = {};
+
   uint64_t split_bytes = 0;  // PD splits regions above this size. 0 if it splits none.
 
   std::map<StoreId, HeardStore> heard_stores = {};

@@ -24,6 +24,10 @@ struct StoreParts {
   PeerTable& peers;
   std::function<void(const absl::Status& why)> fail;  // Stops the store.
 
+  Executor& readers() const {
+    return dependencies.readers == nullptr ? dependencies.loop : *dependencies.readers;
+  }
+
   Executor& background() const {
     return dependencies.background == nullptr ? dependencies.loop : *dependencies.background;
   }

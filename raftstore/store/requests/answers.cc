@@ -70,6 +70,9 @@ CommandResult Respond(const Command& command, Fill&& fill) {
     case Command::kSettleLock:
       fill(*result.mutable_settle_lock());
       break;
+    case Command::kChanges:
+      fill(*result.mutable_changes());
+      break;
     case Command::kProbe:
       fill(*result.mutable_probe());
       break;

@@ -47,6 +47,11 @@ std::optional<KeyError> RefuseBelow(const Command& command, uint64_t limit_ts) {
       return too_old(command.scan().start_key(), command.scan().read_ts());
     case Command::kCheckReads:
       return too_old({}, command.check_reads().start_ts());
+    case Command::kChanges: {
+      // A position inside a timestamp still needs changes at that timestamp.
+      const kv::v1::ChangePosition& after = command.changes().after();
+      return too_old({}, after.commit_ts() - (after.start_ts() == 0 ? 0 : 1));
+    }
     case Command::kPrewrite:
       return RefuseOldStart(command.prewrite(), limit_ts);
     default:

@@ -27,6 +27,7 @@ bool IsFenced(const Command& command) {
     case Command::kPrewrite:
     case Command::kCheckReads:
     case Command::kTakeTurn:
+    case Command::kChanges:
       return true;
     default:
       return false;

@@ -29,6 +29,10 @@ class Command;
 class CommandResult;
 }  // namespace nokv::kv::v1
 
+namespace nokv::vfs {
+class FileSystem;
+}
+
 namespace nokv::pd {
 class PdClient;
 }
@@ -76,6 +80,11 @@ struct Dependencies {
 
   // Sends the requests for timestamps. If null, `loop` does. These tasks must end before `pd` does.
   Executor* sender = nullptr;
+
+  // For the files of watchers that catch up. The store creates the directory when it needs it, and
+  // empties it when it opens. If `files` is null, catching up takes more scans.
+  vfs::FileSystem* files = nullptr;
+  std::string temporary_directory = {};
 
   // Returns how many page faults of the calling thread had to wait for the disk. If empty, the loop
   // assumes that all values in the log are in memory.

@@ -48,7 +48,8 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
   Mailbox(Executor& loop, const StoreOptions& options)
       : loop_(loop),
         options_(options),
-        admission_(options.commands_max, options.command_bytes_max) {}
+        admission_(options.commands_max, options.command_bytes_max),
+ watch_admission_(options.watchers_max, options.watcher_bytes_max) {}
 
   // Starts to run rounds.
   void Start(Round round);
@@ -58,6 +59,9 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
 
   // Counts all commands that the store has not finished, in the mailbox or in its peers.
   Admission& admission() { return admission_; }
+
+  // Calls of watchers wait for a long time, so they must not take the room of other commands.
+  Admission& watch_admission() { return watch_admission_; }
 
   void Submit(std::unique_ptr<Pending> command);
 
@@ -84,6 +88,7 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
   Executor& loop_;
   const StoreOptions options_;
   Admission admission_;
+  Admission watch_admission_;
 
   Mutex mutex_;
   CondVar changed_;

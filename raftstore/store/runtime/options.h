@@ -114,6 +114,12 @@ struct StoreOptions {
   // A page of a scan ends after this time, even if there are more rows.
   absl::Duration page_time = absl::Milliseconds(50);
 
+  // --- Watches (changes/README.md). The limits for watchers also apply to their calls.
+  uint64_t recent_commit_bytes_max = 16 << 20;
+  uint64_t backlog_bytes_max = 32 << 20;
+  size_t watchers_max = 49'152;  // Leaves room for other calls in a client's stream.
+  uint64_t watcher_bytes_max = 32 << 20;
+
   // --- Memory for log entries of all regions together.
   uint64_t uncommitted_bytes_max = 128 << 20;  // Proposed here. Above this, writes are refused.
   // Waiting to be applied. Each region gets an equal share.

@@ -22,6 +22,7 @@ constexpr char kRecoveryTag = 0x0e;
 constexpr char kRestoreStageTag = 0x14;
 constexpr char kRedundancyWaitTag = 0x10;
 constexpr char kProbeTag = 0x15;
+constexpr char kNewestCommitTag = 0x16;
 
 // Flags in the record of a copy.
 constexpr uint8_t kIsComplete = 1;
@@ -356,6 +357,31 @@ absl::StatusOr<std::map<RegionId, PeerId>> LoadRemoved(DB& db, ColumnFamilyHandl
   };
   RETURN_IF_ERROR(ForEach(db, meta, kRemovedTag, add));
   return removed;
+}
+
+std::string NewestCommitKey(RegionId region) { return KeyOf(kNewestCommitTag, region); }
+
+std::string Encode(const NewestCommit& record) {
+  std::string bytes(1, 1);
+  PutVarint(bytes, record.applied);
+  PutFixed(bytes, record.commit_ts);
+  return bytes;
+}
+
+absl::StatusOr<std::map<RegionId, NewestCommit>> LoadNewestCommits(DB& db, ColumnFamilyHandle meta) {
+  std::map<RegionId, NewestCommit> records;
+  const auto add = [&records](std::string_view key, std::string_view value) {
+    Decoder decoder(value);
+    uint8_t version = 0;
+    NewestCommit& record = records[RegionOf(key)];
+    if (!decoder.Fixed(&version) || version != 1 || !decoder.Varint(&record.applied) ||
+        !decoder.Fixed(&record.commit_ts) || !decoder.done()) {
+      return DataLossError("the record of a region's newest commit is malformed");
+    }
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(ForEach(db, meta, kNewestCommitTag, add));
+  return records;
 }
 
 absl::StatusOr<std::optional<Ident>> ReadIdent(DB& db) {

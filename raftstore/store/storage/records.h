@@ -97,6 +97,16 @@ std::string RedundancyWaitKey();
 // Each probe overwrites this record (probe/probe_server.h). Nothing else reads it.
 std::string ProbeKey();
 
+// At this applied index, a region has no commit above this timestamp (changes/index_bounds.h).
+struct NewestCommit {
+  uint64_t applied = 0;
+  uint64_t commit_ts = 0;
+};
+
+std::string NewestCommitKey(RegionId region);
+std::string Encode(const NewestCommit& record);
+absl::StatusOr<std::map<RegionId, NewestCommit>> LoadNewestCommits(DB& db, ColumnFamilyHandle meta);
+
 // True if the database has any row, in any column family.
 absl::StatusOr<bool> HasRows(DB& db);
 

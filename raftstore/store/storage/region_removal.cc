@@ -34,6 +34,7 @@ void AddRemovalOfRecords(RegionId region, PeerId peer, const Families& families,
                          WriteBatch& batch) {
   batch.Delete(RegionKey(region), families.meta);
   batch.Delete(CopyKey(region), families.meta);
+  batch.Delete(NewestCommitKey(region), families.meta);
   batch.Set(RemovedKey(region), EncodeRemoved(peer), families.meta);
 }
 

@@ -184,6 +184,8 @@ absl::Status StoreHost::Make(uint64_t cluster_id) {
       .readers = options_.has_readers ? &process.readers : nullptr,
       .workers = &process.workers,
       .sender = options_.store.loop_reads_max == SIZE_MAX ? nullptr : &process.workers,
+      .files = &process.files,
+      .temporary_directory = "/store/backlogs",
       .send = [this](
                   StoreId to,
                   std::vector<transport::Envelope> envelopes) { Send(to, std::move(envelopes)); },
