@@ -136,5 +136,28 @@ TEST_CASE("callers that are not admitted take no streams from others", "[rpc][so
   CHECK(response.results(0).get().found().value() == "a");
 }
 
+TEST_CASE("waiting calls for changes don't pause a stream, and end with the permission",
+          "[rpc][sockets]") {
+  GuardedWorld world({.commands_max = 1});
+  grpc::ClientContext context;
+  world.Present(context, "right");
+  const auto stream = kv::v1::Kv::NewStub(world.channel)->KvBatch(&context);
+  kv::v1::KvBatchRequest request;
+  request.add_commands()->mutable_changes();
+  REQUIRE(stream->Write(request));
+  *request.mutable_commands(0) = Get(1, "a");
+  kv::v1::KvBatchResponse response;
+  REQUIRE((stream->Write(request) && stream->Read(&response)));
+
+  users::User other{.name = "other", .is_administrator = true};
+  REQUIRE(users::AddPassword(other.passwords, "secret").ok());
+  auto set = users::UserSet().With({.users = {other}, .is_checking = true}, 2);
+  REQUIRE(set.ok());
+  world.directory.Publish(std::make_shared<const users::UserSet>(*std::move(set)));
+  world.echo.Release();
+  REQUIRE(stream->Read(&response));
+  CHECK((response.results(0).has_denied() || response.results(0).has_unknown()));
+}
+
 }  // namespace
 }  // namespace nokv::rpc

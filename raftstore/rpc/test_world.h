@@ -20,6 +20,7 @@
 namespace nokv::rpc {
 
 // Returns the key of a get as its value. The keys "hold", "fail" and "large" have other results.
+// KvChanges is held too.
 class Echo final : public KvHandler {
  public:
   void Submit(kv::v1::Command command, KvDone done) override {
@@ -28,7 +29,7 @@ class Echo final : public KvHandler {
       MutexLock lock(mutex_);
       last_ = command;
     }
-    if (key == "hold") {
+    if (key == "hold" || command.has_changes()) {
       MutexLock lock(mutex_);
       held_.push_back(std::move(done));
       return;

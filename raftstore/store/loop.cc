@@ -60,7 +60,7 @@ bool Loop::Round(Inputs inputs) {
   WriteRound();
   Apply();
   if (failure_.ok()) hibernation_.EndRound();
-  if (failure_.ok()) resolver_.Update();
+  if (failure_.ok()) changes_.Run(resolver_.Update());
   SendAll();
   return EndRound();
 }
@@ -75,7 +75,7 @@ bool Loop::EndRound() {
   health_.EndRound();
   if (!failure_.ok() || !taken_.empty()) return false;
   return !peers_.touched().empty() || applier_.has_work() || lost_stores_.has_work() ||
-         resolver_.has_work();
+         resolver_.has_work() || changes_.has_work();
 }
 
 // Call this after the mailbox was drained. Requests that queued during a pause of the process then

@@ -194,7 +194,7 @@ void ChangeServer::AdvanceHint(Watcher& watcher, const WatchedKeys& covered) {
                  (unindexed_ts > watcher.since_ts && unindexed_ts <= FutureTs());
     for (size_t i = 0; i < blocks.size() && !read_again; ++i) {
       ForEachReference(blocks[i].references, [&](std::string_view reference) {
-        read_again |= reference > call.cursor && covered.rows.Contains(PrefixOf(reference));
+        read_again |= CommitTsOf(reference) > watcher.since_ts && covered.rows.Contains(PrefixOf(reference));
       });
     }
     watcher.last_ts = 0;
