@@ -48,7 +48,8 @@ absl::StatusOr<relay::v1::RelayResponse> ResponseOf(const users::Caller& caller,
 
 // True if the caller has lost its permission while KvChanges waited.
 bool HasLostWatch(net::Pass pass, const kv::v1::Command& command) {
-  return command.has_changes() && !(pass.Renew().ok() && access::CheckCommand(pass.caller(), command).ok());
+  return command.has_changes() &&
+         !(pass.Renew().ok() && access::CheckCommand(pass.caller(), command).ok());
 }
 
 }  // namespace
@@ -96,9 +97,9 @@ struct Relay::Core {
     network->Call(request.address(), command.has_changes() ? command : std::move(command),
                   absl::Milliseconds(std::min(request.timeout_ms(), kRelayedMillisMax)),
                   [call](absl::StatusOr<kv::v1::CommandResult> result) {
-if (HasLostWatch(call->pass(), call->request().command())) {
-result = UnavailableError("the permissions have changed; try again");
-}
+                    if (HasLostWatch(call->pass(), call->request().command())) {
+                      result = UnavailableError("the permissions have changed; try again");
+                    }
                     call->Answer(ResponseOf(call->pass().caller(), std::move(result)));
                   });
   }

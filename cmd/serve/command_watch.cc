@@ -9,8 +9,8 @@ namespace nokv::serve {
 void CommandWatch::Submit(kv::v1::Command command, rpc::KvDone done) {
   // Calls of watchers wait on purpose, and would spoil the latencies.
   if (command.has_probe() || command.has_changes()) {
-return next_.Submit(std::move(command), std::move(done));
-}
+    return next_.Submit(std::move(command), std::move(done));
+  }
   const CommandUse use = UseOf(command);
   const store::Prober::Request request = store::Prober::RequestOf(command);
   next_.Submit(std::move(command),

@@ -266,8 +266,8 @@ class StoreProcess final : public Process {
             .readers = threads_.readers.get(),
             .workers = threads_.workers.get(),
             .sender = threads_.workers == nullptr ? nullptr : threads_.edge.get(),
-.files = &vfs::PosixFileSystem(),
-.temporary_directory = vfs::JoinPath(settings_.workdir, "backlogs"),
+            .files = &vfs::PosixFileSystem(),
+            .temporary_directory = vfs::JoinPath(settings_.workdir, "backlogs"),
             .disk_faults = DiskFaultsOfThread,
             .send =
                 [this](StoreId to, std::vector<transport::Envelope> envelopes) {

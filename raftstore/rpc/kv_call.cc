@@ -73,8 +73,8 @@ void AnswerCall(const KvCallPointer& call, const Method<Request, Response>& meth
                 CommandResult result) {
   if (result.has_unknown()) return call->Finish(UnavailableError("{}", result.unknown().message()));
   if (result.has_denied()) {
-return call->Finish(PermissionDeniedError("{}", result.denied().message()));
-}
+    return call->Finish(PermissionDeniedError("{}", result.denied().message()));
+  }
   if (!(result.*method.has_response)()) {
     return call->Finish(InternalError("the result does not match the command"));
   }

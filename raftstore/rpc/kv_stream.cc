@@ -127,12 +127,13 @@ void KvStream::Run(kv::v1::Command command) {
   }
   const bool is_watch = command.has_changes();
   if (is_watch) ++watching_;
-  core_->Submit(pass_, std::move(command), [self = shared_from_this(), id, caller = pass_.caller(),
-                                             is_watch, claim = is_watch ? nullptr : claim_](auto answer) mutable {
-    claim.reset();
-    if (is_watch) --self->watching_;
-    self->Answer(id, ResultFor(caller, std::move(answer)));
-  });
+  core_->Submit(pass_, std::move(command),
+                [self = shared_from_this(), id, caller = pass_.caller(), is_watch,
+                 claim = is_watch ? nullptr : claim_](auto answer) mutable {
+                  claim.reset();
+                  if (is_watch) --self->watching_;
+                  self->Answer(id, ResultFor(caller, std::move(answer)));
+                });
 }
 
 void KvStream::Answer(uint64_t id, kv::v1::CommandResult answer) {

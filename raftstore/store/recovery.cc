@@ -118,7 +118,7 @@ Loop::Loop(const StoreOptions& options, const Dependencies& dependencies,
                  return replicas_.AddAbsorption(left, batch);
                },
            .on_changes = [this](auto changes) { repair_.NoteChanges(changes); },
-.on_written = std::bind_front(&ChangeServer::NoteWritten, &changes_)}),
+           .on_written = std::bind_front(&ChangeServer::NoteWritten, &changes_)}),
       heartbeats_(
           dependencies.pd, mailbox_, shared_, peers_,
           {.health = health_,

@@ -35,7 +35,8 @@ void Store::Submit(kv::v1::Command command, Done done) {
   auto pending = std::make_unique<Pending>();
   pending->command = std::move(command);
   pending->done = std::move(done);
-  Admission& admission = pending->command.has_changes() ? mailbox_->watch_admission() : mailbox_->admission();
+  Admission& admission =
+      pending->command.has_changes() ? mailbox_->watch_admission() : mailbox_->admission();
   if (!admission.Enter(bytes)) {
     pending->Answer(
         Refuse(pending->command, ServerIsBusy("room for commands", options_.busy_wait)));

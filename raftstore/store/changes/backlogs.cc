@@ -97,7 +97,8 @@ void Backlogs::Trim() {
   while (!kept_.empty()) {
     // The results of the latest scans stay in any case, so that each scan yields a page.
     const bool is_full =
-        kept_.size() > (bytes > parts_.shared.options.backlog_bytes_max / 2 ? kScansMax : kBacklogsMax);
+        kept_.size() >
+        (bytes > parts_.shared.options.backlog_bytes_max / 2 ? kScansMax : kBacklogsMax);
     if (!is_full && parts_.shared.now_nanos - kept_.back().used_nanos < kBacklogUnusedNanos) return;
     bytes -= kept_.back().backlog->memory_bytes;
     // Closing a large file may wait for the disk.

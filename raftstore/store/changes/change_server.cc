@@ -173,7 +173,9 @@ void ChangeServer::Advance(uint64_t id) {
     AdvancePage(*watcher, watchers_.Covered(*watcher, resolver_));
   }
   if (!pending.is_answered()) return;
-  is_hint ? watchers_.Erase(id) : watcher->call.reset();
+  // Only a hint that has timed out is likely to be renewed.
+  is_hint&& shared_.now_nanos < pending.deadline_nanos ? watchers_.Erase(id)
+                                                       : watcher->call.reset();
 }
 
 void ChangeServer::AdvanceHint(Watcher& watcher, const WatchedKeys& covered) {
@@ -194,7 +196,8 @@ void ChangeServer::AdvanceHint(Watcher& watcher, const WatchedKeys& covered) {
                  (unindexed_ts > watcher.since_ts && unindexed_ts <= FutureTs());
     for (size_t i = 0; i < blocks.size() && !read_again; ++i) {
       ForEachReference(blocks[i].references, [&](std::string_view reference) {
-        read_again |= CommitTsOf(reference) > watcher.since_ts && covered.rows.Contains(PrefixOf(reference));
+        read_again |=
+            CommitTsOf(reference) > watcher.since_ts && covered.rows.Contains(PrefixOf(reference));
       });
     }
     watcher.last_ts = 0;
@@ -342,16 +345,19 @@ void ChangeServer::TakeScanned(uint64_t group, const absl::Status& status) {
 // The state is pinned in the round in which the plans were checked against the GC limits.
 void ChangeServer::SubmitReads() {
   ++running_batches_;
+
   // The calls hold tickets of the mailbox, so they are destroyed first.
   struct Batch {
     std::shared_ptr<Mailbox> mailbox;
     std::unique_ptr<nokv::Snapshot> state;
     std::shared_ptr<std::vector<Read>> reads;
   };
+
   const auto batch = std::make_shared<Batch>(
       Batch{parts_.mailbox, shared_.db.NewSnapshot(),
             std::make_shared<std::vector<Read>>(std::exchange(reads_, {}))});
-  const auto page_nanos = static_cast<uint64_t>(absl::ToInt64Nanoseconds(shared_.options.page_time));
+  const auto page_nanos =
+      static_cast<uint64_t>(absl::ToInt64Nanoseconds(shared_.options.page_time));
   parts_.readers().Submit(Priority::kHigh, [this, batch, page_nanos, &db = shared_.db,
                                             &clock = shared_.clock, families = parts_.families] {
     const LockIndex no_locks;
@@ -360,7 +366,8 @@ void ChangeServer::SubmitReads() {
       const uint64_t until_nanos = clock.MonotonicNanos() + page_nanos;
       kv::v1::ChangesPage page;
       absl::StatusOr<std::string> through = ReadChanges(
-          snapshot, std::exchange(read.plan, {}), [&] { return clock.MonotonicNanos() >= until_nanos; }, page);
+          snapshot, std::exchange(read.plan, {}),
+          [&] { return clock.MonotonicNanos() >= until_nanos; }, page);
       read.has_failed = !through.ok();
       if (read.has_failed) {
         read.call.pending->Answer(through.status());

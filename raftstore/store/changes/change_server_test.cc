@@ -208,10 +208,9 @@ TEST_CASE("a page names the lock that holds it back", "[store][changes]") {
 }
 
 TEST_CASE("slow reads for watchers delay no write, and all get their turn", "[store][changes]") {
-  TestCluster cluster({TestCluster::Region(1, "", "")},
-                      {.commands_max = 10,
-                       .recent_commit_bytes_max = GENERATE(1U, 1U << 20),
-                       .watchers_max = 300});
+  TestCluster cluster(
+      {TestCluster::Region(1, "", "")},
+      {.commands_max = 10, .recent_commit_bytes_max = GENERATE(1U, 1U << 20), .watchers_max = 300});
   RestartAll(cluster);
   Feed feed(cluster);
   std::vector<ReplyPtr> replies;

@@ -2,8 +2,8 @@
 // commits, because they came with a copy or before the store started.
 //
 // Such commits are below any timestamp that is requested later. A replica at rest also records its
-// newest commit with its applied index. That gives a tighter bound after a restart, so that watchers
-// skip regions that have not changed.
+// newest commit with its applied index. That gives a tighter bound after a restart, so that
+// watchers skip regions that have not changed.
 //
 // Thread-safety: used only by the loop.
 #pragma once

@@ -43,7 +43,8 @@ TEST_CASE("backlogs give each change once and in order, with one scan if they ha
     for (uint64_t i = 0; i < (commit == 700 ? 900U : 30U); ++i) {
       const std::string key = stem + std::to_string(i);
       const uint64_t start = commit - 1 - random.Uniform(2);
-      random.Uniform(4) == 0 ? store.Delete(key, start, commit) : store.Put(key, start, commit, "v");
+      random.Uniform(4) == 0 ? store.Delete(key, start, commit)
+                             : store.Put(key, start, commit, "v");
       store.RollBack(key, commit + 1);
       if (commit > 300 && commit <= 900) expected.emplace(commit, start, key);
     }

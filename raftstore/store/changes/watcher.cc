@@ -2,9 +2,10 @@
 
 #include "raftstore/store/requests/answers.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
 #include <utility>
-#include <xxhash.h>
 
 namespace nokv::store {
 namespace {
@@ -87,7 +88,8 @@ std::shared_ptr<const WatchedKeys> CoveredKeys(const WatchedKeys& watched,
                                                const Resolver& resolver) {
   std::vector<KeySpan> parts;
   for (const KeySpan& span : watched.spans) {
-    resolver.ForEachCovered(span, [&](Peer& peer) { parts.push_back(Overlap(span, peer.region())); });
+    resolver.ForEachCovered(span,
+                            [&](Peer& peer) { parts.push_back(Overlap(span, peer.region())); });
   }
   return std::make_shared<const WatchedKeys>(std::move(parts));
 }

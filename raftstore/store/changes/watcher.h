@@ -37,7 +37,8 @@ struct WatchedKeys {
 };
 
 // Returns the parts of `watched` that this store covers.
-std::shared_ptr<const WatchedKeys> CoveredKeys(const WatchedKeys& watched, const Resolver& resolver);
+std::shared_ptr<const WatchedKeys> CoveredKeys(const WatchedKeys& watched,
+                                               const Resolver& resolver);
 
 struct ChangesCall {
   const kv::v1::ChangesRequest& request() const { return pending->command.changes(); }
@@ -54,7 +55,7 @@ struct ChangesCall {
 
   uint64_t unindexed_ts = 0;  // The index lacked changes up to here when the coverage was found.
   uint64_t progress_ts = 0;   // The goal after the waiting time. 0 before.
-  bool has_read = false;  // A reader thread has just found no change.
+  bool has_read = false;      // A reader thread has just found no change.
 };
 
 struct Watcher {

@@ -192,9 +192,9 @@ void Applier::GatherChanges(const Waiting& waiting, const command::DecodedComman
     }
     const auto offset = static_cast<uint32_t>(change.value.data() - entry.data.view().data());
     if (change.family == mvcc::Family::kWrite) {
-peer.NoteWritten(change.key, change.value);
-new_records_.push_back({&peer, change.key, change.value});
-}
+      peer.NoteWritten(change.key, change.value);
+      new_records_.push_back({&peer, change.key, change.value});
+    }
     batch.SetFromEntry(change.key, change.value,
                        {peer.region().id, entry.index, offset, HeadBytes(change)},
                        families_.Of(change.family));

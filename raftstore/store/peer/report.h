@@ -66,7 +66,7 @@ struct Statistics {
   uint64_t commands_waiting = 0;
   uint64_t versions_deleted = 0;  // Deleted by garbage collection in regions that this store leads.
   uint64_t garbage_searches = 0;  // Pages of regions that were searched for old versions.
-  uint64_t backlog_scans = 0;  // Scans for watchers that were behind the index of recent commits.
+  uint64_t backlog_scans = 0;    // Scans for watchers that were behind the index of recent commits.
   uint64_t backlog_records = 0;  // Write records that these scans have visited.
   uint64_t unsynced_bytes = 0;
   uint64_t copies_done = 0;       // Regions that this store has copied from others.

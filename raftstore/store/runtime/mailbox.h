@@ -49,7 +49,7 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
       : loop_(loop),
         options_(options),
         admission_(options.commands_max, options.command_bytes_max),
- watch_admission_(options.watchers_max, options.watcher_bytes_max) {}
+        watch_admission_(options.watchers_max, options.watcher_bytes_max) {}
 
   // Starts to run rounds.
   void Start(Round round);

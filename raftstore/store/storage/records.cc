@@ -368,7 +368,8 @@ std::string Encode(const NewestCommit& record) {
   return bytes;
 }
 
-absl::StatusOr<std::map<RegionId, NewestCommit>> LoadNewestCommits(DB& db, ColumnFamilyHandle meta) {
+absl::StatusOr<std::map<RegionId, NewestCommit>> LoadNewestCommits(DB& db,
+                                                                   ColumnFamilyHandle meta) {
   std::map<RegionId, NewestCommit> records;
   const auto add = [&records](std::string_view key, std::string_view value) {
     Decoder decoder(value);
