@@ -12,7 +12,6 @@ namespace nokv::store {
 namespace {
 
 constexpr size_t kLocksPerStep = 2048;
-constexpr size_t kLockReadsPerRound = 1024;
 
 // With this pause for each of their steps, sweeps take about a tenth of the loop's time.
 constexpr uint64_t kSweepPauseNanos = 500'000;
@@ -20,7 +19,7 @@ constexpr uint64_t kSweepPauseNanos = 500'000;
 }  // namespace
 
 void LockFloors::BeginRound() {
-  reads_left_ = kLockReadsPerRound;
+  has_read_ = false;
   has_work_ = false;
 }
 
@@ -63,10 +62,13 @@ const std::string* LockFloors::Pass(const Question& question, const RowRange& ro
   for (auto lock = shared_.locks.From(rows.start); lock != shared_.locks.keys().end(); ++lock) {
     auto& [key, floor] = *lock;
     if (!rows.end.empty() && key >= rows.end) break;
-    if (left-- == 0 || (floor.ts == 0 && reads_left_ == 0)) return &key;
+    if (left-- == 0) return &key;
     if (floor.ts == 0) {
-      --reads_left_;
+      // Old locks may need the disk, so these reads get a budget of their own.
+      if (!std::exchange(has_read_, true)) shared_.budget.Begin();
+      if (shared_.budget.is_spent()) return &key;
       floor = Read(key);
+      shared_.budget.Spend(kCommandOverheadBytes);
     }
     if (floor.ts == 0) {
       limit = {.ts = 0, .key = key};
@@ -74,7 +76,7 @@ const std::string* LockFloors::Pass(const Question& question, const RowRange& ro
     }
     if (floor.ts > question.ts || std::exchange(previous, floor) == floor) continue;
     const uint64_t below = slow_.Meet(question.peer, key, floor, question.wanted_ts) - 1;
-    if (below < limit.ts) limit = {.ts = below, .key = key};
+    if (below < limit.ts) limit = {.ts = below, .key = key, .start_ts = floor.start_ts};
   }
   return nullptr;
 }
@@ -91,7 +93,7 @@ LockIndex::Floor LockFloors::Read(std::string_view key) const {
   const uint64_t ts = Injected(mvcc::WatchFault::kFloorTakenAtApply)
                           ? shared_.last_timestamp + 1
                           : std::max(lock->min_commit.bits(), lock->start.bits() + 1);
-  return {.ts = ts, .tag = mvcc::TagOf(*lock)};
+  return {.ts = ts, .tag = mvcc::TagOf(*lock), .start_ts = lock->start.bits()};
 }
 
 }  // namespace nokv::store

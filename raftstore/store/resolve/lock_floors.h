@@ -41,6 +41,7 @@ class LockFloors {
   struct Limit {
     uint64_t ts = 0;
     std::string_view key = {};  // A lock that has lowered `ts`, encoded. Valid during this round.
+    uint64_t start_ts = 0;
   };
 
   LockFloors(Shared& shared, SlowTransactions& slow) : shared_(shared), slow_(slow) {}
@@ -60,7 +61,7 @@ class LockFloors {
 
   Shared& shared_;
   SlowTransactions& slow_;
-  size_t reads_left_ = 0;
+  bool has_read_ = false;  // In this round.
   bool has_work_ = false;
 };
 

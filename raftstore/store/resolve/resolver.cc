@@ -1,7 +1,6 @@
 #include "raftstore/store/resolve/resolver.h"
 
 #include "percolator/mvcc/key_codec.h"
-#include "percolator/mvcc/reader.h"
 #include "percolator/mvcc/watch_fault.h"
 
 #include <absl/container/inlined_vector.h>
@@ -12,6 +11,9 @@
 
 namespace nokv::store {
 namespace {
+
+// A span with more hibernated leaders waits for all groups, so that it needn't find its own.
+constexpr size_t kGroupedLeadersSeenMax = 64;
 
 bool MayResolve(const Peer& peer) {
   // After its seal, the region that absorbs this one may accept writes at any time.
@@ -108,26 +110,31 @@ Resolution Resolver::Resolve(const KeySpan& span, uint64_t wanted_ts) {
   const uint64_t target_ts = TargetFor(wanted_ts);
   LockFloors::Limit lowest{.ts = shared_.last_timestamp};
   RegionId region = 0;
-  const auto lower = [&](const Leader& leader, LockFloors::Limit limit) {
+  const auto lower = [&](RegionId id, LockFloors::Limit limit) {
     if (limit.ts >= lowest.ts) return;
     lowest = limit;
-    region = leader.peer.region().id;
+    region = id;
   };
+  size_t grouped = 0;
   Walk(covered_, span, [&](Leader& leader) {
-    if (!leader.group.has_value()) return true;
-    for (const auto& [followers, count] : groups_) {
-      lower(leader, {.ts = ResolveAsleep(followers.first, followers.second, target_ts)});
+    if (!leader.group.has_value()) return !groups_.empty();
+    const auto& [followers, needed] = (*leader.group)->first;
+    lower(leader.peer.region().id, {.ts = ResolveAsleep(followers, needed, target_ts)});
+    if (++grouped < kGroupedLeadersSeenMax) return true;
+    for (const auto& [group, regions] : groups_) {
+      lower(*regions.begin(), {.ts = ResolveAsleep(group.first, group.second, target_ts)});
     }
     return false;
   });
   Walk(single_, span, [&](Leader& leader) {
     const Peer& peer = leader.peer;
+    const RegionId id = peer.region().id;
     if (!peer.is_asleep()) {
-      lower(leader, ResolveAwake(leader, span, target_ts));
+      lower(id, ResolveAwake(leader, span, target_ts));
     } else if (peer.is_disturbed()) {
-      lower(leader, {});
+      lower(id, {});
     } else {
-      lower(leader, {.ts = ResolveAsleep(peer.sleep_signals, FollowersNeeded(peer), target_ts)});
+      lower(id, {.ts = ResolveAsleep(peer.sleep_signals, FollowersNeeded(peer), target_ts)});
       JoinGroup(leader);
     }
     return true;
@@ -136,8 +143,7 @@ Resolution Resolver::Resolve(const KeySpan& span, uint64_t wanted_ts) {
   Resolution resolution{.ts = lowest.ts, .region = region};
   if (lowest.key.empty()) return resolution;
   resolution.lock_key = mvcc::DecodeUserKey(lowest.key).value_or("");
-  const auto lock = mvcc::GetLock(shared_.snapshot, resolution.lock_key);
-  if (lock.ok() && lock->has_value()) resolution.lock_start_ts = (*lock)->start.bits();
+  resolution.lock_start_ts = lowest.start_ts;
   return resolution;
 }
 
@@ -191,13 +197,15 @@ void Resolver::JoinGroup(Leader& leader) {
   }
   std::sort(followers.begin(), followers.end());
   leader.group = groups_.try_emplace({std::move(followers), FollowersNeeded(leader.peer)}).first;
-  ++(*leader.group)->second;
+  (*leader.group)->second.insert(leader.peer.region().id);
   single_.erase(leader.peer.region().start_key);
 }
 
 void Resolver::LeaveGroup(Leader& leader) {
   if (!leader.group.has_value()) return;
-  if (--(*leader.group)->second == 0) groups_.erase(*leader.group);
+  std::set<RegionId>& regions = (*leader.group)->second;
+  regions.erase(leader.peer.region().id);
+  if (regions.empty()) groups_.erase(*leader.group);
   leader.group.reset();
   single_[leader.peer.region().start_key] = &leader;
 }

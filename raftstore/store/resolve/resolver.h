@@ -19,6 +19,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -71,8 +72,8 @@ class Resolver {
 
  private:
   // Hibernated leaders form a *group* if they have their followers on the same stores, and need
-  // equally many of them. The values count the leaders.
-  using Groups = std::map<std::pair<SleepSignals, size_t>, size_t>;
+  // equally many of them.
+  using Groups = std::map<std::pair<SleepSignals, size_t>, std::set<RegionId>>;
 
   struct Leader {
     Peer& peer;

@@ -15,13 +15,14 @@ TEST_CASE("a write resolves its own timestamp without further messages", "[store
 
 TEST_CASE("watched regions hibernate, and then cost one roll call", "[store][resolve]") {
   std::vector<Region> regions;
-  for (char key = 'a'; key < 'y'; ++key) {
-    regions.push_back(TestCluster::Region(regions.size() + 1, {key}, {static_cast<char>(key + 1)}));
+  for (uint64_t id = 1; id <= 300; ++id) {
+    const std::string start = regions.empty() ? "" : regions.back().end_key;
+    regions.push_back(TestCluster::Region(id, start, fmt::format("r{:03}", id)));
   }
   WatchedCluster cluster(WatchedCluster::Sleepy(), regions);
   Watcher watcher(cluster, cluster.leader);
   cluster.MustPut("a", "wakes");
-  for (int i = 0; i < 50; ++i) {
+  for (int i = 0; i < 100; ++i) {
     cluster.Pass(absl::Milliseconds(100));
     REQUIRE(watcher.ReachesNow());
   }

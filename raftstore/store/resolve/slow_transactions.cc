@@ -2,7 +2,6 @@
 
 #include "lib/region/region_proto.h"
 #include "percolator/mvcc/key_codec.h"
-#include "percolator/mvcc/reader.h"
 
 #include <algorithm>
 #include <optional>
@@ -41,18 +40,16 @@ uint64_t SlowTransactions::Meet(const Peer& peer, std::string_view key, LockInde
   const uint64_t min_commit_ts = std::max(floor.ts, transaction.min_commit_ts);
   const bool is_due = now >= std::min(transaction.ask_nanos, transaction.push_nanos);
   if (min_commit_ts <= wanted_ts && is_due && !transaction.is_asked) {
-    Ask(peer, key, floor.tag, transaction);
+    Ask(peer, key, floor, transaction);
   }
   return min_commit_ts;
 }
 
-void SlowTransactions::Ask(const Peer& peer, std::string_view key, uint64_t tag,
+void SlowTransactions::Ask(const Peer& peer, std::string_view key, LockIndex::Floor floor,
                            Transaction& transaction) {
   if (parts_.dependencies.settle_lock == nullptr || questions_ >= kStatusQuestionsMax) return;
   const absl::StatusOr<std::string> user_key = mvcc::DecodeUserKey(key);
   if (!user_key.ok()) return;
-  const auto lock = mvcc::GetLock(shared_.snapshot, *user_key);
-  if (!lock.ok() || !lock->has_value()) return;
 
   kv::v1::Command command;
   kv::v1::SettleLockRequest& request = *command.mutable_settle_lock();
@@ -64,7 +61,7 @@ void SlowTransactions::Ask(const Peer& peer, std::string_view key, uint64_t tag,
   context.mutable_peer()->set_store_id(shared_.ident.store_id);
   context.set_may_use_system_keys(true);
   request.set_key(*user_key);
-  request.set_start_ts((*lock)->start.bits());
+  request.set_start_ts(floor.start_ts);
   request.set_is_of_many_keys(true);
   if (shared_.now_nanos >= transaction.push_nanos) {
     request.set_caller_start_ts(shared_.last_timestamp);
@@ -74,8 +71,8 @@ void SlowTransactions::Ask(const Peer& peer, std::string_view key, uint64_t tag,
   transaction.is_asked = true;
   ++questions_;
   parts_.dependencies.settle_lock(
-      std::move(command),
-      [this, mailbox = parts_.mailbox, tag](const absl::StatusOr<kv::v1::CommandResult>& result) {
+      std::move(command), [this, mailbox = parts_.mailbox,
+                           tag = floor.tag](const absl::StatusOr<kv::v1::CommandResult>& result) {
         mailbox->Post([this, tag, answer = result.value_or(kv::v1::CommandResult())] {
           TakeAnswer(tag, answer.settle_lock());
         });

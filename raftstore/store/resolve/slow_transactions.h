@@ -44,7 +44,8 @@ class SlowTransactions {
     bool was_pushed = false;
   };
 
-  void Ask(const Peer& peer, std::string_view key, uint64_t tag, Transaction& transaction);
+  void Ask(const Peer& peer, std::string_view key, LockIndex::Floor floor,
+           Transaction& transaction);
   void TakeAnswer(uint64_t tag, const kv::v1::SettleLockResponse& answer);
 
   const StoreParts& parts_;

@@ -31,6 +31,7 @@ class LockIndex {
   struct Floor {
     uint64_t ts = 0;   // The lock makes no version below this. 0 if unknown.
     uint64_t tag = 0;  // Names its transaction.
+    uint64_t start_ts = 0;
 
     bool operator==(const Floor&) const = default;
   };
