@@ -187,6 +187,23 @@ groups:
           summary: The scrub at {{ $labels.instance }} has not finished in {{ $value | humanizeDuration }}
           description: Read the log there, and look for other load on the disk.
 
+      - alert: NokvWatchStuck
+        expr: nokv_store_watch_stuck_seconds > 60
+        labels:
+          severity: ticket
+        annotations:
+          summary: A watch at {{ $labels.instance }} is stuck for {{ $value | humanizeDuration }}
+          description: The dashboard and nokv status name the region or the lock.
+
+      - alert: NokvWatchLags
+        expr: nokv_store_watch_lag_seconds > 120 unless nokv_store_watch_stuck_seconds > 60
+        for: 2m
+        labels:
+          severity: ticket
+        annotations:
+          summary: A consumer of a watch at {{ $labels.instance }} is {{ $value | humanizeDuration }} behind
+          description: Make the consumer faster, or raise --gc-lag of PD before its history is collected.
+
       - alert: NokvRepairStuck
         expr: >-
           max without (instance) (last_over_time(nokv_pd_replicas_to_replace[30s])) > 0

@@ -6,6 +6,7 @@
 #include "percolator/client/cause.h"
 #include "percolator/service/failure.h"
 #include "percolator/service/request_shape.h"
+#include "percolator/service/requests.h"
 #include "percolator/service/run_call.h"
 
 #include <absl/strings/ascii.h>
@@ -54,6 +55,13 @@ absl::StatusOr<client::WatchRequest> LibraryRequestOf(const v1::WatchRequest& fr
   return request;
 }
 
+absl::Status TranslateWatchEnd(const absl::Status& failure) {
+  const bool needs_upgrade = absl::IsFailedPrecondition(failure) &&
+                             !failure.GetPayload(net::kStatusDetails) &&
+                             client::CauseOf(failure) == client::Cause::kOther;
+  return Translate(needs_upgrade ? absl::UnimplementedError(failure.message()) : failure);
+}
+
 }  // namespace
 
 class WatchCalls::Stream final : public WatchSink, public std::enable_shared_from_this<Stream> {
@@ -97,7 +105,8 @@ class WatchCalls::Stream final : public WatchSink, public std::enable_shared_fro
 
   void End(const absl::Status& status) override {
     if (std::exchange(is_over_, true)) return;
-    const absl::Status told = status.ok() ? status : FailureFor(pass_.caller(), Translate(status));
+    const absl::Status told =
+        status.ok() ? status : FailureFor(pass_.caller(), TranslateWatchEnd(status));
     core_.NoteEnd(kWatchMethod, told.code());
     if (void* const tag = finish_.Begin(loop_, shared_from_this()))
       stream_.Finish(net::ToGrpc(told), tag);
@@ -139,6 +148,9 @@ class WatchCalls::Stream final : public WatchSink, public std::enable_shared_fro
     RETURN_IF_ERROR(net::ParseChecked(bytes, &CheckShape<v1::WatchRequest>, &request_));
     ASSIGN_OR_RETURN(client::WatchRequest request,
                      LibraryRequestOf(request_, UserOf(pass_), clock_.WallMillis()));
+    for (const client::KeyRange& range : request.ranges) {
+      if (!range.start.empty()) RETURN_IF_ERROR(CheckKey(core_.ClientOf(*loop_), range.start));
+    }
     const uint64_t range_bytes = kWatchRequestCopies * request_.SpaceUsedLong();
     if (!calls_->range_bytes_.TryTake(range_bytes)) {
       return ResourceExhaustedError(

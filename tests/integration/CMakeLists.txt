@@ -35,6 +35,7 @@ nokv_cluster_test(start_manual_test WAITS)
 nokv_cluster_test(cluster_txn_test WAITS)
 nokv_cluster_test(cluster_grpc_test WAITS)
 nokv_cluster_test(grpc_calls_test WAITS)
+nokv_cluster_test(watch_service_test WAITS)
 nokv_cluster_test(cluster_refusals_test WAITS)
 nokv_cluster_test(addresses_test WAITS)
 nokv_cluster_test(backup_command_test WAITS)
@@ -147,7 +148,7 @@ endif()
 # The kinds asan-daemons and tsan-daemons run these.
 set_property(TEST backup_command_test cluster_api_test cluster_grpc_test cluster_regions_test cluster_test
   cluster_txn_test gateway_api_test pd_group_test redis_cluster_messages_test redis_cluster_test users_test
-  store_threads_test
+  store_threads_test watch_service_test
   grpc_calls_test APPEND PROPERTY LABELS daemons)
 
 # The same tests with longer runs.

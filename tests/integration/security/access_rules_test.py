@@ -65,6 +65,8 @@ class Protos:
             elif field.name == "turn" and field.full_name.startswith("nokv.txn."):
                 message.turn.read_keys.append(VALUES["key"])
                 message.turn.owner = 1
+            elif field.full_name == "nokv.txn.v1.WatchRequest.ranges":
+                self.fill(message.ranges.add(), timestamp)
             elif field.name == "context":
                 self.fill(message.context, timestamp)
             elif field.name in ("start_ts", "read_ts"):

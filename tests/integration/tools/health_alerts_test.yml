@@ -49,3 +49,19 @@ tests:
       - expr: *firing
         eval_time: 6m
         exp_samples: [{labels: '{alertname="NokvClusterUnhealthy", namespace="problem"}', value: 1}]
+
+  - name: a stuck watch and a slow consumer each have one alert
+    interval: 10s
+    input_series:
+      - {series: 'nokv_store_watch_stuck_seconds{store="1"}', values: 0+10x30 0x9}
+      - {series: 'nokv_store_watch_lag_seconds{store="1"}', values: 0+10x30 1x9}
+      - {series: 'nokv_store_watch_stuck_seconds{store="2"}', values: 0x40}
+      - {series: 'nokv_store_watch_lag_seconds{store="2"}', values: 0+10x30 1x9}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 50s, exp_samples: []}
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="NokvWatchStuck", store="1"}', value: 1}
+          - {labels: '{alertname="NokvWatchLags", store="2"}', value: 1}
+      - {expr: *firing, eval_time: 6m, exp_samples: []}
