@@ -1,7 +1,8 @@
 """Upgrades a running cluster, one process at a time, as docs/operate/upgrade.md says. Clients must see no
 error. The cluster's version must rise when the last store is new. Then regions can split, also while
 old clients use them, and replicas can be moved. The only PD can become a group of three, which then
-goes on without it.
+goes on without it. A watch is refused until the version has risen, and then also delivers what the old
+programs have written.
 
 usage: run cluster_upgrade_test FOLDER_OF_NEW_PROGRAMS FOLDER_OF_OLD_PROGRAMS OLD_VERSION [unittest arguments]
 
@@ -16,11 +17,12 @@ import threading
 import time
 import unittest
 
-from harness import cluster_operator, cluster_processes as processes, redis_server
+from harness import cluster_operator, cluster_processes as processes, grpc_client, redis_server, watches
 from harness.cluster_load import StrictWriter
 from harness.cluster_processes import page, variables
 from harness.cluster_reshaper import slot_border
 from harness.daemons import free_ports
+from harness.secured_cluster import Caller
 
 NEW = OLD = OLD_VERSION = None  # Set below from the command line.
 NEW_VERSION = processes.CLUSTER_VERSION
@@ -30,6 +32,7 @@ GATEWAY_WRITERS = 4
 KEYS_BEFORE = 2000
 LOAD_SECONDS = 2.0  # Between two steps.
 FAILURE = 1
+TRANSACTIONS_VERSION, WATCH_VERSION = 2, 5
 
 
 class CommandLine(threading.Thread):
@@ -86,6 +89,28 @@ class TxnClient(CommandLine):
                           lines=f"get a\nget z\nput a {self.done + 1}\nput z {self.done + 1}\n")
         before = str(self.done) if self.done > 0 else None
         self.expect("a and z", json.loads(shown or "{}").get("reads"), {"a": before, "z": before})
+
+
+class Watcher(threading.Thread):
+    """Collects the changes of each transaction, as soon as the cluster has watches."""
+
+    def __init__(self, cluster):
+        super().__init__(daemon=True)
+        self.stores = [watches.connect(Caller(), address) for address in cluster.addresses.values()]
+        self.request = watches.request_for("", after_ts=self.stores[0].begin())
+        self.transactions, self.refusals = [], set()
+        self.stopping = threading.Event()
+
+    def run(self):
+        while not self.stopping.wait(0.2):
+            try:
+                for _, transactions in watches.follow(self.stores, self.request):
+                    self.transactions += [{change.key.decode(): int(change.value) for change in each.changes}
+                                          for each in transactions]
+                    if self.stopping.is_set():
+                        return
+            except grpc_client.grpc.RpcError as error:
+                self.refusals.add((error.code().name, len(self.transactions)))
 
 
 class Case(cluster_operator.OperatorCase):
@@ -205,6 +230,28 @@ class Upgrade(Case):
         self.check_data(writers)
         if OLD_VERSION < NEW_VERSION:
             self.check_old_programs_are_refused()
+
+    def test_a_watch_delivers_each_write_of_the_upgrade_once(self):
+        if OLD_VERSION < TRANSACTIONS_VERSION or grpc_client.missing():
+            self.skipTest(grpc_client.missing() or "the old programs have no gRPC service")
+        grpc_client.load(self.scratch)
+        watcher = self.start_client(Watcher(self.cluster))
+        writers, *counters = self.start_load()
+        transactions = self.start_client(TxnClient(OLD, self.cluster.pd_address))
+        self.replace_pd_and_stores(writers)
+        self.wait_for("the watch begins", lambda: watcher.transactions)
+        self.cluster.programs = NEW
+        self.split_regions(writers)
+        for store in self.cluster.stores:
+            self.restart_store(store, NEW)
+        self.stop_without_errors([*writers, *counters, transactions])
+        total = sum(client.done for client in (*counters, transactions))
+        self.wait_for("the watch has all writes", lambda: len(watcher.transactions) == total)
+        for client, keys in [(transactions, ["a", "z"]), *((each, [each.key]) for each in counters)]:
+            self.assertEqual([changes for changes in watcher.transactions if keys[0] in changes],
+                             [dict.fromkeys(keys, n + 1) for n in range(client.done)])
+        self.assertEqual(watcher.refusals, {("UNIMPLEMENTED", 0)} if OLD_VERSION < WATCH_VERSION else set())
+        print(f"the watch has delivered {total} transactions", file=sys.stderr)
 
     def test_one_pd_becomes_three_and_the_first_is_lost(self):
         cluster = self.cluster

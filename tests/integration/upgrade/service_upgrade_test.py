@@ -120,6 +120,12 @@ class Requests:
                 self.case.assertNotEqual(asked.code().name, "UNIMPLEMENTED", "features are listed too early")
         return "1", "1"
 
+    def try_watch(self):
+        stream = self.call("Watch", ranges=[self.range], after_ts=self.version - 1, until_ts=self.store.begin())
+        self.case.assertEqual([tuple(change.key.decode() for change in part.changes)
+                               for response in stream for part in response.transactions], [self.keys])
+        return "1", "1"
+
     def try_turns(self):
         self.call("Abandon", turn=self.call("BeginAndGet", turn={"write_ranges": [self.range]}).turn)
         begun = self.call("BeginAndGet", for_update=map(str.encode, self.keys))
@@ -205,6 +211,7 @@ class MixedStores(cluster_upgrade_test.Case):
                 self.check_turn_that_ends_at_an_old_store()
         for store in (2, 3):
             self.restart_store(store, cluster_case.PROGRAMS)
+        self.cluster.wait_for_version(cluster_upgrade_test.NEW_VERSION)
         self.assertEqual(self.check_stores((1, 2)), [set()] * 3)
 
 
