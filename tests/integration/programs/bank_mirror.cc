@@ -39,7 +39,8 @@ class Auditor {
 
   void CompareWithSnapshots(Connection& connection) {
     for (const Progress& progress : TakeUnchecked()) {
-      Transaction snapshot = connection.Begin({.read_at = progress.at, .timeout = absl::Minutes(1)});
+      Transaction snapshot =
+          connection.Begin({.read_at = progress.at, .timeout = absl::Minutes(1)});
       const auto row = snapshot.NewIterator({.prefix = "bank/"});
       std::vector<RangePage::Row> rows;
       for (row->SeekToFirst(); row->Valid(); row->Next()) {
@@ -85,8 +86,9 @@ int main(int count, char** words) {
   if (!connection.ok()) client::Stop("open", connection.status());
   client::Auditor auditor;
   const auto mirror =
-      (*connection)->NewMirror({.range = client::PrefixRange("bank/"),
-                                .on_update = std::bind_front(&client::Auditor::Take, &auditor)});
+      (*connection)
+          ->NewMirror({.range = client::PrefixRange("bank/"),
+                       .on_update = std::bind_front(&client::Auditor::Take, &auditor)});
   if (!mirror.ok()) client::Stop("mirror", mirror.status());
   while (true) {
     auditor.CompareWithSnapshots(**connection);

@@ -45,7 +45,7 @@ class Mistakes(watches.WatchCase):
 
         running = self.watch(hold="running")
         next(running)
-        output_of(cluster.manage("user", "revoke", "app", "app/"))
+        output_of(cluster.manage("user", "revoke", "app", "readwrite", "app/"))
         cluster.wait_for_users()
         output_of(cluster.manage("kv", "put", "app/1", "secret"))
         self.fails(running, "NOT_PERMITTED", "grant")

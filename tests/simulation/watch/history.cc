@@ -126,7 +126,8 @@ class StreamCheck {
   }
 
   std::string ShowDue() const {
-    return due_.empty() ? "nothing" : ShowChange(due_[0].change->key, due_[0].commit, due_[0].start);
+    return due_.empty() ? "nothing"
+                        : ShowChange(due_[0].change->key, due_[0].commit, due_[0].start);
   }
 
   const CommittedHistory& history_;

@@ -28,7 +28,7 @@ class Scene {
   explicit Scene(const ClusterOptions& options = {}) : run_(Complete(options), {}) {
     history_.SearchOutcomes(cluster());
     run_.AwaitTransactions();
-    for (RegionId region = 1; region <= 3; ++region) Lead(region, region);
+    for (uint64_t region = 1; region <= 3; ++region) Lead(region, region);
   }
 
   Cluster& cluster() { return run_.cluster(); }
@@ -54,7 +54,8 @@ class Scene {
 
   static Mutations Puts(const std::vector<std::string>& keys, size_t value_bytes = 300) {
     Mutations puts;
-    for (const auto& key : keys) puts.push_back({.key = key, .value = std::string(value_bytes, 'v')});
+    for (const auto& key : keys)
+      puts.push_back({.key = key, .value = std::string(value_bytes, 'v')});
     return puts;
   }
 
@@ -86,7 +87,8 @@ class Scene {
 
   // Waits until the stream has reached the present or has failed. Then checks all streams.
   void CatchUp(const Stream& stream) {
-    Await("progress", [&, now = Now()] { return stream.resolved() >= now || !stream.failure.ok(); });
+    Await("progress",
+          [&, now = Now()] { return stream.resolved() >= now || !stream.failure.ok(); });
     const std::string violation = world().oracle.violation() + history_.FindViolation();
     INFO(violation);
     REQUIRE(violation.empty());

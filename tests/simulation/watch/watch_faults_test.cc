@@ -14,7 +14,7 @@ namespace {
 
 using mvcc::WatchFault;
 
-constexpr uint64_t kSeeds = 100;  // For one fault.
+constexpr uint64_t kSeedsMax = 100;  // For one fault.
 constexpr size_t kScriptedFaults = 6;
 
 constexpr Harm kCuts = {.partitions = true, .sleep = true, .deposals = true};
@@ -41,7 +41,7 @@ constexpr std::array kCases = {
 static_assert(kCases.size() + kScriptedFaults + 1 == static_cast<size_t>(WatchFault::kCount));
 
 bool Hunt(const Case& injected) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
+  for (uint64_t seed = 1; seed <= kSeedsMax; ++seed) {
     const TransactionSimulationOptions options{.seed = seed, .harm = injected.harm};
     mvcc::injected_watch_fault = injected.fault;
     const std::string violation = SimulateWatches(options).violation;

@@ -161,12 +161,12 @@ TEST_CASE("a split and an election after many deletions start no scan", "[scenar
   for (client::Mutation& mutation : mutations) mutation.kind = client::Mutation::Kind::kDelete;
   scene.Commit(mutations);
   scene.CatchUp(stream);
-  const uint64_t scanned = scene.Total(&Statistics::records_read);
+  const uint64_t scanned = scene.Total(&Statistics::backlog_records);
   scene.Lead(scene.Split("b"), 2);
   scene.Commit(Scene::Puts({"a", "c"}));
   scene.CatchUp(stream);
   CHECK(stream.changes() == 1002);
-  CHECK(scene.Total(&Statistics::records_read) == scanned);
+  CHECK(scene.Total(&Statistics::backlog_records) == scanned);
 }
 
 TEST_CASE("a resume does not miss a deletion that lies exactly at the GC limit", "[scenario]") {

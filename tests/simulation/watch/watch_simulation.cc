@@ -62,7 +62,8 @@ WatchSimulationResult SimulateWatches(const TransactionSimulationOptions& option
   cluster.new_user = [&workload](const UserContext& user) { return NewWatchUser(user, workload); };
   // With a short lag, a watch that is stuck would soon be replaced, and GC would settle its locks.
   if (!random.OneIn(3)) cluster.gc_lag = absl::Minutes(10);
-  //SMALL
+  if (random.OneIn(2)) cluster.store.recent_commit_bytes_max = 1000 << random.Uniform(5);
+  if (random.OneIn(2)) cluster.store.backlog_bytes_max = 4000 << random.Uniform(5);
   ClusterRun run(cluster, harm);
   workload.gc_limit = [&run] { return GcLimitOf(run.cluster()); };
   workload.history.SearchOutcomes(run.cluster());
@@ -72,10 +73,10 @@ WatchSimulationResult SimulateWatches(const TransactionSimulationOptions& option
   run.world().queue.RunFor(absl::Milliseconds(300));  // For a last search of outcomes.
   return {.violation =
               run.is_well() ? workload.history.FindViolation() : run.world().oracle.violation(),
-          .setting = fmt::format("{} stores, {} regions, {} keys, GC lag {}, {}, harm: {}",
-                                 cluster.stores, cluster.regions, cluster.registers,
-                                 absl::FormatDuration(*cluster.gc_lag), NameOf(cluster.leases),
-                                 Describe(harm)),
+          .setting =
+              fmt::format("{} stores, {} regions, {} keys, GC lag {}, {}, harm: {}", cluster.stores,
+                          cluster.regions, cluster.registers, absl::FormatDuration(*cluster.gc_lag),
+                          NameOf(cluster.leases), Describe(harm)),
           .trace = run.world().queue.trace(),
           .counts = CountsOf(run, workload)};
 }

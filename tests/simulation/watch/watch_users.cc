@@ -89,7 +89,8 @@ class WritingUser final : public WorkloadUser {
     client_.Scan({.at = at}, [this, at](const absl::StatusOr<client::ScanPage>& page) {
       if (!page.ok()) return Start();
       SeenRows seen{.range = {.end = page->resume.value_or("")}, .at = at};
-      for (const client::Row& row : page->rows) seen.versions.emplace_back(row.key, row.value.commit);
+      for (const client::Row& row : page->rows)
+        seen.versions.emplace_back(row.key, row.value.commit);
       workload_.history.Add(std::move(seen));
       Start();
     });
@@ -143,8 +144,8 @@ class WatchingUser final : public WorkloadUser {
 
   void Start() override {
     const Stream*& last = workload_.last_streams[number_];
-    const bool can_resume = last != nullptr && !last->is_complete() && !last->batches.empty() &&
-                            last->failure.ok();
+    const bool can_resume =
+        last != nullptr && !last->is_complete() && !last->batches.empty() && last->failure.ok();
     const client::WatchRequest request =
         can_resume && !random().OneIn(3) ? ResumeOf(*last) : AnyRequest();
     last = stream_ = &workload_.history.NewStream(request);
@@ -224,8 +225,8 @@ class MirroringUser final : public WorkloadUser {
     range_ = AnyRanges().front();
     workload_.progress[number_] = {};
     mirror_.emplace(client_, executor_,
-                    client::MirrorOptions{.range = range_,
-                                          .on_update = std::bind_front(&MirroringUser::Take, this)});
+                    client::MirrorOptions{
+                        .range = range_, .on_update = std::bind_front(&MirroringUser::Take, this)});
   }
 
   void Rest() override {
