@@ -20,9 +20,11 @@ run_packages=(
   ca-certificates
   ccache
   libcli11-dev
+  libcurl4-openssl-dev
   libjemalloc-dev
   libjs-chart.js
   liblua5.1-0-dev
+  libpugixml-dev
   libspdlog-dev
   libssl-dev
   liburing-dev

@@ -32,13 +32,14 @@ nokv_binary(nokv
     certs/certs.cc certs/pem_files.cc doctor/doctor.cc
     transfer/backup.cc transfer/backup_counted_files.cc transfer/backup_create.cc
     transfer/backup_directory.cc transfer/backup_restore.cc transfer/checkpoint.cc
+    transfer/backup_embedded.cc transfer/backup_place.cc
     transfer/copy_source.cc transfer/import.cc transfer/import_file.cc transfer/import_input.cc
     transfer/import_server.cc transfer/progress_line.cc
     users/auth.cc users/user.cc users/user_command.cc users/user_edits.cc
   DEPS nokv::backup_archive nokv::backup_embedded nokv::backup_follow nokv::backup_import
     nokv::cli_access nokv::cli_text nokv::config nokv::daemon nokv::directory_owner nokv::engine
     nokv::gateway_backend nokv::online_copy nokv::sign_in nokv::stored_key nokv::tls nokv::vfs
-    nokv::doctor CLI11::CLI11 PkgConfig::XXHASH absl::strings absl::synchronization)
+    nokv::backup_s3 nokv::doctor CLI11::CLI11 PkgConfig::XXHASH absl::strings absl::synchronization)
 if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
   target_sources(nokv PRIVATE balance_text.cc clone.cc cluster.cc cluster_flags.cc hot_cluster.cc kv.cc
     mvcc.cc pd.cc pd_call.cc pd_member.cc pd_member_text.cc region.cc region_balance.cc region_boundaries.cc

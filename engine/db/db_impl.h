@@ -150,6 +150,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
  private:
   friend class BulkLoadImpl;
   friend class GroupsImpl;
+  friend absl::StatusOr<FrozenState> StateOfReadOnly(DB& db);
   friend class IntegrityImpl;
   friend class SnapshotImpl;
   friend class TransactionImpl;

@@ -52,7 +52,7 @@ absl::StatusOr<MemPlace> MemTree::Find(std::string_view path) const {
 absl::StatusOr<std::shared_ptr<MemDirectory>> MemTree::FindDirectory(std::string_view path) const {
   if (SplitPath(path).empty()) return root_;
   ASSIGN_OR_RETURN(const MemEntry entry, Get(path));
-  if (entry.directory == nullptr) return InternalError("{} is not a directory", path);
+  if (entry.directory == nullptr) return AlreadyExistsError("{} is not a directory", path);
   return entry.directory;
 }
 

@@ -8,6 +8,7 @@
 #include "engine/vfs/mem_file_system.h"
 #include "ops/backup/archive/archive_format.h"
 #include "ops/backup/archive/archived_rows.h"
+#include "ops/backup/objects/directory_store.h"
 
 #include <zstd.h>
 
@@ -68,7 +69,7 @@ void ReadFuzzed(const PartFiles& parts, std::vector<PartRef> pages) {
 // Byte FE separates the contents of parts. Each second one begins a page.
 void FuzzPartContents(std::string_view input) {
   vfs::MemFileSystem files;
-  const PartFiles parts(files, "/");
+  const PartFiles parts(NewDirectoryStore(files, "/"));
   PartWriter writer(parts);
   NOKV_CHECK(writer.Begin().ok());
   std::vector<PartRef> pages;
@@ -97,7 +98,7 @@ void FuzzPartContents(std::string_view input) {
 
 void FuzzPageContent(std::string_view content) {
   vfs::MemFileSystem files;
-  const PartFiles parts(files, "/");
+  const PartFiles parts(NewDirectoryStore(files, "/"));
   PartWriter writer(parts);
   NOKV_CHECK(writer.Begin().ok());
   ReadFuzzed(parts, {StoreFuzzed(writer, content)});

@@ -12,6 +12,7 @@
 // CMakeLists.txt gives these names to the entry points of the fuzzers.
 extern "C" {
 int FuzzBackupFileInput(const uint8_t* data, size_t size);
+int FuzzBucketInput(const uint8_t* data, size_t size);
 int FuzzDumpInput(const uint8_t* data, size_t size);
 int FuzzListpackInput(const uint8_t* data, size_t size);
 int FuzzRdbFileInput(const uint8_t* data, size_t size);
@@ -23,6 +24,7 @@ namespace {
 TEST_CASE("the fuzzers pass on the inputs that were kept", "[fuzz]") {
   const std::map<std::string, int (*)(const uint8_t*, size_t)> fuzzers = {
       {"backup_file", FuzzBackupFileInput},
+      {"bucket", FuzzBucketInput},
       {"dump", FuzzDumpInput},
       {"listpack", FuzzListpackInput},
       {"rdb_file", FuzzRdbFileInput}};

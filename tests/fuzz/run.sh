@@ -3,13 +3,13 @@
 #
 # Usage: tests/fuzz/run.sh [--build-only] [SECONDS] [TARGET...]
 #
-# SECONDS is the time for each target; the default is 60. The targets are rdb_file, dump, listpack and
-# backup_file. $CXX names another compiler than clang++.
+# SECONDS is the time for each target; the default is 60. The targets are rdb_file, dump, listpack,
+# backup_file and bucket. $CXX names another compiler than clang++.
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 build=build/fuzz
-all=(rdb_file dump listpack backup_file)
+all=(rdb_file dump listpack backup_file bucket)
 seconds=60
 runs=true
 targets=()

@@ -31,6 +31,20 @@ def backup_seeds():
     yield b"\x05" + ref(b"a") + ref(b"b")
 
 
+def bucket_seeds():
+    """The first byte chooses the reader: see bucket_fuzzer.cc."""
+    entry = b"<Contents><Key>%s</Key><Size>1</Size><LastModified>2027-01-01T00:00:00.0Z</LastModified></Contents>"
+    yield (b"\x00<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>t</NextContinuationToken>"
+           + entry % b"a" + entry % b"b&amp;" + b"</ListBucketResult>")
+    yield b"\x01<Error><Code>NoSuchKey</Code><Message>S3CR3T region</Message><Region>r</Region></Error>"
+    yield (b"\x02[default]\naws_access_key_id=a\naws_secret_access_key=b\nregion=r\nmax_attempts=2\nservices=s\n"
+           b"[services s]\ns3=\n addressing_style=virtual\n endpoint_url=http://localhost:1/\n")
+    yield b"\x02bucket/prefix"
+    yield b"\x03" + bytes(80)
+    yield b"\x04" + b"0" * 64
+    yield b"\x05\x12a 0000000000000000\x01v\x00\x12b 0000000000000000\x00\x00"
+
+
 def large_values():
     """Values that the test data lacks. NoKV stores most of them in records."""
     names = [b"\xc1" + number.to_bytes(2, "little") for number in range(600)]
@@ -64,6 +78,8 @@ def seeds():
     yield "listpack", b"\x03" + ZIPMAP
     for seed in backup_seeds():
         yield "backup_file", seed
+    for seed in bucket_seeds():
+        yield "bucket", seed
 
 
 if __name__ == "__main__":

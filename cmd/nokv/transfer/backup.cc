@@ -15,9 +15,17 @@ CLI::App& AddBackupCommand(CLI::App& app, Action& chosen, const std::shared_ptr<
                            const CommandText& text, absl::Status (*run)(const BackupFlags&)) {
   CLI::App& command = AddBareCommand(
       app, text, [flags, run, &chosen] { chosen = [flags, run] { return run(*flags); }; });
-  command.add_option("--backups", flags->backups, "Directory of the backups")
+  command
+      .add_option("--backups", flags->backups,
+                  "Directory of the backups, or s3://BUCKET/PREFIX with the AWS_* variables")
       ->required()
       ->type_name("DIR");
+  // An unset variable in a script must not switch encryption off.
+  command
+      .add_option("--key-file", flags->key_file,
+                  "File with the key of encrypted backups: 64 hex digits")
+      ->check([](const std::string& path) { return path.empty() ? "name a file" : ""; })
+      ->type_name("FILE");
   AddJsonFlag(command, *flags);
   return command;
 }
@@ -85,6 +93,12 @@ void AddBackupRestore(CLI::App& backup, Action& chosen, const std::shared_ptr<Ba
           .add_option("--to", flags->to,
                       "Directory for an embedded database; it must be empty or absent")
           ->type_name("DIR"));
+  command
+      .add_option("--staging", flags->staging,
+                  "Directory for a temporary copy, if an embedded backup that is encrypted or in a "
+                  "bucket is restored into a cluster or in part")
+      ->capture_default_str()
+      ->type_name("DIR");
   command.add_flag("--start-over", flags->starts_over,
                    "Delete what an unfinished restore of other data has written to the cluster");
   AddRateFlag(command, flags->bytes_per_second);

@@ -21,7 +21,7 @@ namespace nokv::cli {
 struct BackupFlags : CommonFlags {
   std::string backups;
   std::string key_file;
-  std::string temp_dir;
+  std::string staging = "./nokv-restore-staging";
   std::string to;
   std::string pd_address;
   std::string config;
@@ -32,6 +32,11 @@ struct BackupFlags : CommonFlags {
   bool starts_over = false;
 
   bool names_cluster() const { return !pd_address.empty() || !config.empty(); }
+
+  bool names_bucket() const { return backups.starts_with("s3://"); }
+
+  // The engine copies its files only to a plain directory. Elsewhere an archive holds them.
+  bool needs_archive() const { return names_bucket() || !key_file.empty(); }
 };
 
 absl::Status RunBackupCreate(const BackupFlags& flags);
@@ -54,7 +59,8 @@ std::string BackupsPath(const BackupFlags& flags);
 absl::StatusOr<std::shared_ptr<backup::ObjectStore>> OpenBackupStore(const BackupFlags& flags,
                                                                      backup::Archive::Use use);
 absl::StatusOr<backup::BackupKind> KindOfBackups(const BackupFlags& flags);
-absl::StatusOr<backup::Archive> OpenArchive(const BackupFlags& flags, backup::Archive::Use use);
+absl::StatusOr<backup::Archive> OpenArchive(const BackupFlags& flags, backup::Archive::Use use,
+                                            backup::BackupKind kind = backup::BackupKind::kCluster);
 absl::StatusOr<BackupInfo> FindEmbeddedBackup(const BackupFlags& flags);  // By `flags.id`.
 absl::Status VerifyEmbeddedBackup(const BackupFlags& flags, uint32_t id,
                                   backup::Progress& progress);
@@ -67,6 +73,8 @@ absl::Status RestoreEmbeddedFiles(const BackupFlags& flags, backup::NewDirectory
 // fingerprint before the long work.
 absl::StatusOr<std::unique_ptr<backup::StoredBackup>> OpenEmbeddedBackup(
     const BackupFlags& flags, const std::function<absl::Status(const std::string&)>& check_target);
+
+BackupInfo AsEmbedded(const backup::ArchiveInfo& info);
 
 nlohmann::ordered_json BackupJson(const BackupInfo& info);
 nlohmann::ordered_json BackupJson(const backup::ArchiveInfo& info);

@@ -3,7 +3,10 @@
 #include "cmd/nokv/transfer/backup.h"
 #include "cmd/nokv/transfer/backup_counted_files.h"
 #include "cmd/nokv/transfer/copy_source.h"
+#include "engine/base/clock.h"
 #include "lib/auth/users/user_store.h"
+#include "ops/backup/archive/file_rows.h"
+#include "ops/backup/embedded/database_files.h"
 #include "ops/backup/embedded/stored_backup.h"
 #include "ops/text/text.h"
 
@@ -23,6 +26,11 @@ namespace {
 constexpr int kBackupScanners = 4;
 // These threads mostly wait for syncs, which the file system can combine.
 constexpr int kBackupWriters = 8;
+
+std::unique_ptr<Executor> NewBackupThreads(const BackupFlags& flags) {
+  return NewThreadPool(flags.names_bucket() ? backup::kParallelRequests
+                                            : kBackupScanners + kBackupWriters);
+}
 
 // A backup with users has the hashes of their passwords. While this object exists, new files and
 // directories are closed to all but their owner and group.
@@ -117,9 +125,36 @@ std::string ResolvedDirectory(const std::string& path) {
   return ::realpath(path.c_str(), resolved.data()) ? std::string(resolved.data()) + "/" : "";
 }
 
-bool AreBackupsInsideDatabase(const BackupFlags& flags) {
+void WarnIfInsideDatabase(const BackupFlags& flags, backup::Progress& progress) {
   const std::string outer = ResolvedDirectory(flags.workdir);
-  return !outer.empty() && ResolvedDirectory(flags.backups).starts_with(outer);
+  if (outer.empty() || !ResolvedDirectory(flags.backups).starts_with(outer)) return;
+  progress.Say(fmt::format(
+      "WARNING: {} is inside the database's directory, so the backups would be lost with it; "
+      "keep them on another disk",
+      flags.backups));
+}
+
+absl::StatusOr<CreatedBackup> ArchiveDatabase(const BackupFlags& flags,
+                                              backup::Progress& progress) {
+  vfs::FileSystem& disk = vfs::PosixFileSystemWithoutPolling();
+  ASSIGN_OR_RETURN(CopySource source,
+                   CopySource::Open(flags.workdir, disk, progress, CopySource::Access::kReadOnly));
+  const auto files = backup::FilesOfDatabase(source.db(), disk, source.directory());
+  RETURN_IF_ERROR(source.Explain(files.status()));
+  const backup::NewBackup wanted{.created_ms = SystemClock().WallMillis(),
+                                 .cluster_id = files->database_id,
+                                 .scanners = kBackupScanners,
+                                 .part_bytes = backup::kFileRowBytes};
+  ASSIGN_OR_RETURN(backup::Archive archive,
+                   OpenArchive(flags, backup::Archive::Use::kAdd, backup::BackupKind::kEmbedded));
+  const auto info = archive.Add(*files->rows, wanted, *NewBackupThreads(flags), progress);
+  RETURN_IF_ERROR(WithBackupHint(source.Explain(info.status()), flags));
+  source.NoteBackup(info->created_ms);
+  WarnIfInsideDatabase(flags, progress);
+  CreatedBackup created = DescribeCreated(flags, AsEmbedded(*info));
+  created.cleanup = UnlessInUse(
+      DeleteOldOfCluster(flags, archive, info->cluster_id, progress, &created.deleted), progress);
+  return created;
 }
 
 absl::StatusOr<BackupInfo> AddDatabase(DB& db, const BackupFlags& flags) {
@@ -135,6 +170,7 @@ absl::StatusOr<CreatedBackup> BackUpEmbedded(const BackupFlags& flags) {
                     "a directory holds one kind of backups: choose another one for this database");
   }
   const std::unique_ptr<backup::Progress> progress = ShowBackupProgress(flags);
+  if (flags.needs_archive()) return ArchiveDatabase(flags, *progress);
   CountedFiles files(vfs::PosixFileSystem(), *progress);
   ASSIGN_OR_RETURN(CopySource source, CopySource::Open(flags.workdir, files, *progress));
   progress->BeginStep("backing up the database", source.db().GetStats().disk_bytes);
@@ -143,12 +179,7 @@ absl::StatusOr<CreatedBackup> BackUpEmbedded(const BackupFlags& flags) {
   files.StopCounting();
   RETURN_IF_ERROR(WithBackupHint(source.Explain(info.status()), flags));
   source.NoteBackup(info->created_ms);
-  if (AreBackupsInsideDatabase(flags)) {
-    progress->Say(fmt::format(
-        "WARNING: {} is inside the database's directory, so the backups would be lost with it; "
-        "keep them on another disk",
-        flags.backups));
-  }
+  WarnIfInsideDatabase(flags, *progress);
   CreatedBackup created = DescribeCreated(flags, *info);
   created.cleanup =
       UnlessInUse(DeleteOldEmbedded(flags, info->id, *progress, &created.deleted), *progress);
@@ -158,13 +189,12 @@ absl::StatusOr<CreatedBackup> BackUpEmbedded(const BackupFlags& flags) {
 absl::StatusOr<backup::ArchiveInfo> AddSnapshot(const BackupFlags& flags, backup::Archive& archive,
                                                 backup::ClusterSnapshot& snapshot,
                                                 backup::Progress& progress) {
-  absl::StatusOr<backup::ArchiveInfo> info =
-      archive.Add(snapshot,
-                  {.created_ms = snapshot.time_ms(),
-                   .cluster_id = snapshot.cluster_id(),
-                   .timestamp = snapshot.timestamp(),
-                   .scanners = kBackupScanners},
-                  *NewThreadPool(kBackupScanners + kBackupWriters), progress);
+  absl::StatusOr<backup::ArchiveInfo> info = archive.Add(snapshot,
+                                                         {.created_ms = snapshot.time_ms(),
+                                                          .cluster_id = snapshot.cluster_id(),
+                                                          .timestamp = snapshot.timestamp(),
+                                                          .scanners = kBackupScanners},
+                                                         *NewBackupThreads(flags), progress);
   if (info.ok()) {
     if (const absl::Status noted = snapshot.NoteBackup(info->size_bytes); !noted.ok()) {
       progress.Say(fmt::format("the backup is complete, but PD's metrics don't show it: {}",

@@ -16,6 +16,8 @@ namespace {
 constexpr int kVerifyThreads = 4;
 constexpr std::string_view kWrongPathHint =
     "check the path of --backups, and that its disk is mounted";
+constexpr std::string_view kDamagedObjectHint =
+    "; delete a damaged part from the bucket, or later backups may reuse it";
 
 template <typename Info>
 nlohmann::ordered_json CommonBackupJson(const Info& info) {
@@ -79,6 +81,20 @@ absl::StatusOr<std::vector<Info>> ChosenBackups(const BackupFlags& flags,
   return WithBackupHint(NotFoundError("{}: no backup {}", flags.backups, flags.id), flags);
 }
 
+bool IsArchive(const BackupFlags& flags, backup::BackupKind kind) {
+  return kind == backup::BackupKind::kCluster || flags.needs_archive();
+}
+
+absl::StatusOr<std::vector<BackupInfo>> ListEmbeddedBackups(const BackupFlags& flags) {
+  if (!flags.needs_archive()) return ListBackups(flags.backups);
+  ASSIGN_OR_RETURN(const backup::Archive archive,
+                   OpenArchive(flags, backup::Archive::Use::kList, backup::BackupKind::kEmbedded));
+  ASSIGN_OR_RETURN(const std::vector<backup::ArchiveInfo> archived, archive.List());
+  std::vector<BackupInfo> infos;
+  for (const backup::ArchiveInfo& info : archived) infos.push_back(AsEmbedded(info));
+  return infos;
+}
+
 // These two return the number of backups.
 absl::StatusOr<size_t> VerifyEmbeddedBackups(const BackupFlags& flags) {
   const std::unique_ptr<backup::Progress> progress = ShowBackupProgress(flags);
@@ -92,20 +108,25 @@ absl::StatusOr<size_t> VerifyEmbeddedBackups(const BackupFlags& flags) {
   return infos.size();
 }
 
-absl::StatusOr<size_t> VerifyClusterBackups(const BackupFlags& flags) {
+absl::StatusOr<size_t> VerifyArchive(const BackupFlags& flags, backup::BackupKind kind) {
   const std::unique_ptr<backup::Progress> progress = ShowBackupProgress(flags);
-  ASSIGN_OR_RETURN(const backup::Archive archive, OpenArchive(flags, backup::Archive::Use::kRead));
+  ASSIGN_OR_RETURN(const backup::Archive archive,
+                   OpenArchive(flags, backup::Archive::Use::kRead, kind));
   ASSIGN_OR_RETURN(const auto infos, ChosenBackups(flags, archive.List()));
   std::vector<uint32_t> ids;
   for (const backup::ArchiveInfo& info : infos) ids.push_back(info.id);
-  RETURN_IF_ERROR(
-      WithBackupHint(archive.Verify(ids, *NewThreadPool(kVerifyThreads), *progress), flags));
+  RETURN_IF_ERROR(WithBackupHint(
+      archive.Verify(
+          ids, *NewThreadPool(flags.names_bucket() ? backup::kParallelRequests : kVerifyThreads),
+          *progress),
+      flags));
   return ids.size();
 }
 
-absl::Status DeleteClusterBackup(const BackupFlags& flags) {
+absl::Status DeleteFromArchive(const BackupFlags& flags, backup::BackupKind kind) {
   const std::unique_ptr<backup::Progress> progress = ShowBackupProgress(flags);
-  ASSIGN_OR_RETURN(backup::Archive archive, OpenArchive(flags, backup::Archive::Use::kDelete));
+  ASSIGN_OR_RETURN(backup::Archive archive,
+                   OpenArchive(flags, backup::Archive::Use::kDelete, kind));
   const absl::Status status = archive.Delete({&flags.id, 1}, *progress);
   if (!absl::IsFailedPrecondition(status)) return status;
   return WithHint(status, "wait for its end, then run the same command again");
@@ -117,10 +138,13 @@ absl::Status WithBackupHint(const absl::Status& status, const BackupFlags& flags
   if (status.ok() || StdView(status.message()).find('\n') != std::string_view::npos) return status;
   switch (status.code()) {
     case absl::StatusCode::kNotFound:
-      if (!vfs::PosixFileSystem().Exists(flags.backups)) return WithHint(status, kWrongPathHint);
+      if (!flags.names_bucket() && !vfs::PosixFileSystem().Exists(flags.backups)) {
+        return WithHint(status, kWrongPathHint);
+      }
       return WithHint(status, "`nokv backup list --backups DIR` shows the backups of a directory");
     case absl::StatusCode::kDataLoss:
-      return WithHint(status, fmt::format("restore another backup of {}", flags.backups));
+      return WithHint(status, fmt::format("restore another backup of {}{}", flags.backups,
+                                          flags.names_bucket() ? kDamagedObjectHint : ""));
     case absl::StatusCode::kUnimplemented:
       return WithHint(status, "use the version of `nokv` that wrote the backup, or a newer one");
     case absl::StatusCode::kFailedPrecondition:
@@ -139,23 +163,8 @@ std::unique_ptr<backup::Progress> ShowBackupProgress(const BackupFlags& flags) {
   return ShowProgress({.json = flags.json, .bytes_per_second = flags.bytes_per_second});
 }
 
-absl::StatusOr<backup::BackupKind> KindOfBackups(const BackupFlags& flags) {
-  RETURN_IF_ERROR(CheckIsNamed(flags.backups, "--backups"));
-  absl::StatusOr<backup::BackupKind> kind =
-      backup::KindOfBackups(vfs::PosixFileSystem(), flags.backups);
-  RETURN_IF_ERROR(WithBackupHint(kind.status(), flags));
-  return kind;
-}
-
-absl::StatusOr<backup::Archive> OpenArchive(const BackupFlags& flags, backup::Archive::Use use) {
-  absl::StatusOr<backup::Archive> archive =
-      backup::Archive::Open(vfs::PosixFileSystemWithoutPolling(), flags.backups, use);
-  RETURN_IF_ERROR(WithBackupHint(archive.status(), flags));
-  return archive;
-}
-
 absl::StatusOr<BackupInfo> FindEmbeddedBackup(const BackupFlags& flags) {
-  const absl::StatusOr<std::vector<BackupInfo>> infos = ListBackups(flags.backups);
+  const absl::StatusOr<std::vector<BackupInfo>> infos = ListEmbeddedBackups(flags);
   RETURN_IF_ERROR(WithBackupHint(infos.status(), flags));
   for (const BackupInfo& info : *infos) {
     if (info.id != flags.id) continue;
@@ -172,6 +181,10 @@ absl::Status VerifyEmbeddedBackup(const BackupFlags& flags, uint32_t id,
   return WithBackupHint(VerifyBackup(flags.backups, id, &files), flags);
 }
 
+BackupInfo AsEmbedded(const backup::ArchiveInfo& info) {
+  return {info.id, info.created_ms, info.files, info.size_bytes, info.copied_bytes, info.status};
+}
+
 nlohmann::ordered_json BackupJson(const BackupInfo& info) { return CommonBackupJson(info); }
 
 nlohmann::ordered_json BackupJson(const backup::ArchiveInfo& info) {
@@ -186,18 +199,18 @@ nlohmann::ordered_json BackupJson(const backup::ArchiveInfo& info) {
 
 absl::Status RunBackupList(const BackupFlags& flags) {
   ASSIGN_OR_RETURN(const backup::BackupKind kind, KindOfBackups(flags));
-  if (kind != backup::BackupKind::kCluster) return PrintBackups(flags, ListBackups(flags.backups));
+  if (kind != backup::BackupKind::kCluster) return PrintBackups(flags, ListEmbeddedBackups(flags));
   ASSIGN_OR_RETURN(const backup::Archive archive, OpenArchive(flags, backup::Archive::Use::kList));
   return PrintBackups(flags, archive.List());
 }
 
 absl::Status RunBackupVerify(const BackupFlags& flags) {
   ASSIGN_OR_RETURN(const backup::BackupKind kind, KindOfBackups(flags));
-  const bool is_cluster = kind == backup::BackupKind::kCluster;
-  ASSIGN_OR_RETURN(const size_t checked,
-                   is_cluster ? VerifyClusterBackups(flags) : VerifyEmbeddedBackups(flags));
+  ASSIGN_OR_RETURN(const size_t checked, IsArchive(flags, kind) ? VerifyArchive(flags, kind)
+                                                                : VerifyEmbeddedBackups(flags));
   if (checked == 0) {
-    return WithHint(NotFoundError("{}: there are no backups", flags.backups), kWrongPathHint);
+    return WithHint(NotFoundError("{}: there are no backups", flags.backups),
+                    flags.names_bucket() ? "check the prefix in --backups" : kWrongPathHint);
   }
   if (flags.json) {
     PrintLine(JsonText({{"backups_checked", checked}}));
@@ -209,9 +222,9 @@ absl::Status RunBackupVerify(const BackupFlags& flags) {
 
 absl::Status RunBackupDelete(const BackupFlags& flags) {
   ASSIGN_OR_RETURN(const backup::BackupKind kind, KindOfBackups(flags));
-  const bool is_cluster = kind == backup::BackupKind::kCluster;
-  RETURN_IF_ERROR(WithBackupHint(
-      is_cluster ? DeleteClusterBackup(flags) : DeleteBackup(flags.backups, flags.id), flags));
+  RETURN_IF_ERROR(WithBackupHint(IsArchive(flags, kind) ? DeleteFromArchive(flags, kind)
+                                                        : DeleteBackup(flags.backups, flags.id),
+                                 flags));
   if (flags.json) {
     PrintLine(JsonText({{"id", flags.id}}));
   } else {

@@ -51,11 +51,13 @@ absl::Status FirstLineOf(const absl::Status& status) {
 }
 
 absl::StatusOr<CopySource> CopySource::Open(const std::string& workdir, vfs::FileSystem& files,
-                                            backup::Progress& progress) {
+                                            backup::Progress& progress, Access access) {
   CopySource source(workdir, progress);
   // A writer seals the log, so that the copy can share all of its files.
   absl::StatusOr<std::unique_ptr<DB>> db = PermissionDeniedError("of another user");
-  if (BelongsToThisUser(workdir)) db = OpenWritable(workdir, IfMissing::kFail, &files);
+  if (access == Access::kSealLog && BelongsToThisUser(workdir)) {
+    db = OpenWritable(workdir, IfMissing::kFail, &files);
+  }
   if (absl::IsPermissionDenied(db.status()) || IsLockedOut(db.status())) {
     db = OpenReadOnly(workdir, nullptr, &files);
   }

@@ -29,12 +29,17 @@ absl::Status FirstLineOf(const absl::Status& status);
 
 class CopySource {
  public:
-  // The database is read-only if this user may not write it, or doesn't own it. Errors tell the
-  // user what to do next. `files` and `progress` must outlive the result.
+  enum class Access { kSealLog, kReadOnly };
+
+  // The database is also read-only if this user may not write it, or doesn't own it. Errors tell
+  // the user what to do next. `files` and `progress` must outlive the result.
   static absl::StatusOr<CopySource> Open(const std::string& workdir, vfs::FileSystem& files,
-                                         backup::Progress& progress);
+                                         backup::Progress& progress,
+                                         Access access = Access::kSealLog);
 
   DB& db() const { return *db_; }
+
+  std::string directory() const { return checkpoint_ ? checkpoint_->path() : workdir_; }
 
   // Returns the status of a copy. If it has failed because the gateway stopped, the result says so.
   absl::Status Explain(const absl::Status& copied) const;

@@ -126,6 +126,8 @@ std::unique_ptr<backup::Progress> ShowProgress(const ProgressOptions& options) {
   return std::make_unique<ProgressLine>(options);
 }
 
+bool IsStopRequested() { return is_progress_cancelled.load(); }
+
 void AddRateFlag(CLI::App& command, uint64_t& bytes_per_second) {
   const auto to_bytes = [](std::string& text) {
     if (text.ends_with("/s")) text.resize(text.size() - 2);

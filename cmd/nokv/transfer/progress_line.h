@@ -27,6 +27,9 @@ struct ProgressOptions {
 // The destructor erases the line, so destroy it before printing the result.
 std::unique_ptr<backup::Progress> ShowProgress(const ProgressOptions& options);
 
+// True after the first signal.
+bool IsStopRequested();
+
 // Adds --rate, which takes sizes such as 50MiB.
 void AddRateFlag(CLI::App& command, uint64_t& bytes_per_second);
 

@@ -47,6 +47,13 @@ absl::StatusOr<FrozenState> DBImpl::FreezeReadOnly() {
   return state;
 }
 
+absl::StatusOr<FrozenState> StateOfReadOnly(DB& db) {
+  auto& opened = static_cast<DBImpl&>(db);
+  NOKV_CHECK(opened.options_.read_only);
+  RETURN_IF_ERROR(opened.CheckMayCopy());
+  return opened.FreezeReadOnly();
+}
+
 absl::StatusOr<FrozenState> DBImpl::Freeze() {
   if (options_.read_only) return FreezeReadOnly();
   const bool seals = !Injected(Fault::kCheckpointSharesActiveSegment);

@@ -12,6 +12,8 @@
 
 namespace nokv {
 
+class DB;
+
 struct FrozenState {
   std::shared_ptr<const lsm::Version> version;
   uint32_t segments_end = 0;  // The log consists of sealed segments with numbers below this one.
@@ -24,5 +26,8 @@ struct FrozenState {
   // The tables, value files and segments that a copy needs, sorted by name.
   std::vector<std::string> FileNames() const;
 };
+
+// For tools that copy the files themselves. `db` is from DB::Open(), and read-only.
+absl::StatusOr<FrozenState> StateOfReadOnly(DB& db);
 
 }  // namespace nokv

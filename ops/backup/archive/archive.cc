@@ -3,6 +3,8 @@
 #include "engine/vfs/directories.h"
 #include "ops/backup/archive/divide_rows.h"
 #include "ops/backup/archive/part_boundaries.h"
+#include "ops/backup/objects/directory_store.h"
+#include "ops/backup/rows/background_job.h"
 
 #include <algorithm>
 #include <charconv>
@@ -20,6 +22,15 @@ constexpr std::string_view kReadersLock = "READERS";
 // Parts of another size share nothing with earlier backups. So their size is chosen again only
 // after the data has grown by this factor, when most of it is new anyway.
 constexpr uint64_t kGrowthToResize = 8;
+// A request costs more than a file, so the parts of small data are larger in a bucket.
+constexpr uint64_t kBucketPartFactor = 8;
+constexpr int kRivalBackupsMax = 100;
+constexpr size_t kRemovalsMax = 4 << 20;  // In one deletion. The next one removes the rest.
+constexpr size_t kRemovalsPerBatch = 1024;
+
+std::string_view ExtensionOf(BackupKind kind) {
+  return kind == BackupKind::kCluster ? kClusterList : kEmbeddedList;
+}
 
 std::optional<uint32_t> IdOfList(std::string_view name, std::string_view extension) {
   uint32_t id = 0;
@@ -42,24 +53,37 @@ ArchiveInfo InfoOfList(uint32_t id, const ArchiveList& list, uint64_t list_bytes
   return info;
 }
 
-absl::Status CheckHasNoEmbedded(const vfs::FileSystem& files, const std::string& directory) {
-  ASSIGN_OR_RETURN(const BackupKind kind, KindOfBackups(files, directory));
-  if (kind != BackupKind::kEmbedded) return absl::OkStatus();
-  return FailedPreconditionError(
-      "{}: has backups of an embedded database\n"
-      "a directory holds one kind of backups: choose another one for the cluster",
-      directory);
+// If the user stops the work, it leaves the rest and returns OK.
+absl::Status RemoveParts(const PartFiles& parts, std::span<const ContentHash> names,
+                         Deletions& deletions, Progress& progress) {
+  const std::unique_ptr<Executor> executor =
+      parts.is_in_bucket() ? NewThreadPool(kParallelRequests) : std::make_unique<ManualExecutor>();
+  for (size_t first = 0; first < names.size(); first += kRemovalsPerBatch) {
+    if (!progress.Advance(0).ok()) {
+      progress.Say("stopped: the next backup or deletion removes the other unused parts");
+      break;
+    }
+    RETURN_IF_ERROR(deletions.CheckMayRemove());
+    BackgroundJob tasks(*executor);
+    for (size_t i = first; i < std::min(first + kRemovalsPerBatch, names.size()); ++i) {
+      tasks.Submit([&, i] { return parts.store().Delete(PartFiles::ObjectOf(names[i])); });
+    }
+    RETURN_IF_ERROR(tasks.Wait());
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
 
-absl::StatusOr<BackupKind> KindOfBackups(const vfs::FileSystem& files,
-                                         const std::string& directory) {
-  if (!files.Exists(directory)) return BackupKind::kNone;
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, files.List(directory));
+absl::StatusOr<BackupKind> KindOfBackups(vfs::FileSystem& files, const std::string& directory) {
+  return KindOfBackups(*NewDirectoryStore(files, directory));
+}
+
+absl::StatusOr<BackupKind> KindOfBackups(ObjectStore& store) {
+  ASSIGN_OR_RETURN(const std::vector<ObjectInfo> objects, ListSmallFolder(store, ""));
   const auto has = [&](std::string_view extension) {
-    return std::any_of(names.begin(), names.end(), [&](const std::string& name) {
-      return IdOfList(name, extension).has_value();
+    return std::any_of(objects.begin(), objects.end(), [&](const ObjectInfo& object) {
+      return IdOfList(object.name, extension).has_value();
     });
   };
   if (!has(kClusterList)) return has(kEmbeddedList) ? BackupKind::kEmbedded : BackupKind::kNone;
@@ -67,7 +91,7 @@ absl::StatusOr<BackupKind> KindOfBackups(const vfs::FileSystem& files,
   return FailedPreconditionError(
       "{}: has backups of both a cluster and an embedded database\n"
       "move the files *.cluster and the folder `parts` to a directory of their own",
-      directory);
+      store.PathOf(""));
 }
 
 std::string UnreadableBackupText(uint32_t id, const absl::Status& cause) {
@@ -79,53 +103,74 @@ std::string UnreadableBackupText(uint32_t id, const absl::Status& cause) {
 
 absl::StatusOr<Archive> Archive::Open(vfs::FileSystem& files, const std::string& directory,
                                       Use use) {
-  Archive archive(files, files.AbsolutePath(directory));
-  if (files.Exists(archive.PathOf("CURRENT"))) {
-    return FailedPreconditionError("{}: is a database\nchoose a directory of its own for backups",
-                                   directory);
-  }
-  if (use == Use::kAdd) {
-    RETURN_IF_ERROR(vfs::CreateDirectories(files, archive.path_));
-    RETURN_IF_ERROR(files.SyncDirectory(std::string(vfs::DirectoryOf(archive.path_))));
-  } else if (!files.Exists(archive.path_)) {
-    return NotFoundError("{}: no such directory of backups", directory);
-  }
-  RETURN_IF_ERROR(CheckHasNoEmbedded(files, directory));  // A refused directory gets no lock file.
-  RETURN_IF_ERROR(archive.TakeLock(use));
-  RETURN_IF_ERROR(CheckHasNoEmbedded(files, directory));
+  return Open(NewDirectoryStore(files, directory), use);
+}
+
+absl::StatusOr<Archive> Archive::Open(std::shared_ptr<ObjectStore> store, Use use,
+                                      BackupKind kind) {
+  Archive archive(std::move(store), kind);
+  RETURN_IF_ERROR(archive.CheckKind());  // A refused directory gets no lock file.
+  RETURN_IF_ERROR(archive.parts_.is_in_bucket() ? archive.OpenBucket(use)
+                                                : archive.OpenDirectory(use));
   return archive;
 }
 
-absl::Status Archive::TakeLock(Use use) {
-  const std::string readers = PathOf(kReadersLock);
-  if (use == Use::kAdd || use == Use::kDelete) {
-    ASSIGN_OR_RETURN(lock_, files_->Lock(PathOf(kWritersLock)));
-    // Readers may not be allowed to create their lock file.
-    return files_->Exists(readers) ? absl::OkStatus() : files_->Create(readers).status();
-  }
-  if (use == Use::kRead && files_->Exists(readers)) {
-    ASSIGN_OR_RETURN(lock_, files_->LockToRead(readers));
-  }
-  return absl::OkStatus();
+absl::Status Archive::CheckKind() const {
+  ASSIGN_OR_RETURN(const BackupKind found, KindOfBackups(*store_));
+  if (found == BackupKind::kNone || ExtensionOf(found) == ExtensionOf(kind_))
+    return absl::OkStatus();
+  const bool has_cluster = found == BackupKind::kCluster;
+  return FailedPreconditionError(
+      "{}: has backups of {}\na directory holds one kind of backups: choose another one for {}",
+      path_, has_cluster ? "a cluster" : "an embedded database",
+      has_cluster ? "this database" : "the cluster");
 }
 
-std::string Archive::ListPath(uint32_t id) const {
-  return PathOf(fmt::format("{:06}{}", id, kClusterList));
+absl::Status Archive::OpenDirectory(Use use) {
+  vfs::FileSystem& files = *store_->files();
+  if (files.Exists(store_->PathOf("CURRENT"))) {
+    return FailedPreconditionError("{}: is a database\nchoose a directory of its own for backups",
+                                   path_);
+  }
+  if (use == Use::kAdd) {
+    RETURN_IF_ERROR(vfs::CreateDirectories(files, path_));
+  } else if (!files.Exists(path_)) {
+    return NotFoundError("{}: no such directory of backups", path_);
+  }
+  const std::string readers = store_->PathOf(kReadersLock);
+  if (use == Use::kAdd || use == Use::kDelete) {
+    ASSIGN_OR_RETURN(lock_, files.Lock(store_->PathOf(kWritersLock)));
+    // Readers may not be allowed to create their lock file.
+    if (!files.Exists(readers)) RETURN_IF_ERROR(files.Create(readers).status());
+  } else if (use == Use::kRead && files.Exists(readers)) {
+    ASSIGN_OR_RETURN(lock_, files.LockToRead(readers));
+  }
+  return CheckKind();
+}
+
+absl::Status Archive::OpenBucket(Use use) {
+  sign_ = std::make_unique<RunningSign>(store_);
+  if (use == Use::kRead) sign_->Show().IgnoreError();  // A reader may not be allowed to write.
+  return use == Use::kAdd ? sign_->Show() : absl::OkStatus();
+}
+
+std::string Archive::ListName(uint32_t id) const {
+  return fmt::format("{:06}{}", id, ExtensionOf(kind_));
 }
 
 absl::StatusOr<std::vector<uint32_t>> Archive::Ids() const {
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, files_->List(path_));
+  ASSIGN_OR_RETURN(const std::vector<ObjectInfo> objects, ListSmallFolder(*store_, ""));
   std::vector<uint32_t> ids;
-  for (const std::string& name : names) {
-    if (const std::optional<uint32_t> id = IdOfList(name, kClusterList)) ids.push_back(*id);
+  for (const ObjectInfo& object : objects) {
+    if (const auto id = IdOfList(object.name, ExtensionOf(kind_))) ids.push_back(*id);
   }
   std::sort(ids.begin(), ids.end());
   return ids;
 }
 
 absl::StatusOr<ArchiveList> Archive::ReadList(uint32_t id) const {
-  const std::string path = ListPath(id);
-  const absl::StatusOr<std::string> file = vfs::ReadFile(*files_, path, kListFileBytesMax);
+  const std::string path = store_->PathOf(ListName(id));
+  const absl::StatusOr<std::string> file = store_->Get(ListName(id), kListFileBytesMax);
   if (absl::IsNotFound(file.status())) return NotFoundError("{}: no backup {}", path_, id);
   RETURN_IF_ERROR(file.status());
   absl::StatusOr<ArchiveList> list = DecodeList(*file);
@@ -138,6 +183,7 @@ absl::StatusOr<std::vector<ArchiveInfo>> Archive::List() const {
   std::vector<ArchiveInfo> infos;
   for (const uint32_t id : ids) {
     const absl::StatusOr<ArchiveList> list = ReadList(id);
+    if (absl::IsUnavailable(list.status())) return list.status();
     if (list.ok()) {
       infos.push_back(InfoOfList(id, *list, EncodeList(*list).size()));
     } else if (!absl::IsNotFound(list.status())) {  // Else it was deleted just now.
@@ -181,7 +227,7 @@ absl::Status Archive::Verify(std::span<const uint32_t> ids, Executor& executor,
 
 void Archive::ChoosePartBytes(std::span<const uint32_t> ids, uint64_t estimate_bytes,
                               ArchiveList* list) const {
-  list->part_bytes = PartBytesFor(estimate_bytes);
+  list->part_bytes = PartBytesFor(estimate_bytes * (parts_.is_in_bucket() ? kBucketPartFactor : 1));
   for (auto id = ids.rbegin(); id != ids.rend(); ++id) {
     const absl::StatusOr<ArchiveList> earlier = ReadList(*id);
     if (!earlier.ok() || earlier->cluster_id != list->cluster_id) continue;
@@ -205,8 +251,6 @@ absl::StatusOr<ArchiveInfo> Archive::Add(RowSource& source, const NewBackup& bac
 absl::StatusOr<ArchiveInfo> Archive::Write(RowSource& source, const NewBackup& backup,
                                            Executor& executor, Progress& progress) {
   ASSIGN_OR_RETURN(const std::vector<uint32_t> ids, Ids());
-  const uint32_t id = ids.empty() ? 1 : ids.back() + 1;
-  if (id == 0) return FailedPreconditionError("{}: has no free ID for a backup", path_);
   DivisionPlan plan{.scanners = backup.scanners};
   ASSIGN_OR_RETURN(plan.spans, source.Spans());
   uint64_t estimate_bytes = 0;
@@ -218,9 +262,13 @@ absl::StatusOr<ArchiveInfo> Archive::Write(RowSource& source, const NewBackup& b
   if (list.part_bytes == 0) ChoosePartBytes(ids, estimate_bytes, &list);
   plan.part_bytes = list.part_bytes;
 
-  PartWriter writer(parts_);
+  Deletions deletions(*store_);
+  ASSIGN_OR_RETURN(HashSet avoided_names, deletions.Read());
+  PartWriter writer(parts_, std::move(avoided_names));
   RETURN_IF_ERROR(writer.Begin());
-  progress.BeginStep("backing up the cluster", estimate_bytes);
+  progress.BeginStep(
+      kind_ == BackupKind::kCluster ? "backing up the cluster" : "backing up the database",
+      estimate_bytes);
   ASSIGN_OR_RETURN(list.pages, DivideRows(source, plan, writer, executor, progress));
   RETURN_IF_ERROR(writer.Finish());
   if (writer.repaired_files() > 0) {
@@ -233,17 +281,34 @@ absl::StatusOr<ArchiveInfo> Archive::Write(RowSource& source, const NewBackup& b
   list.files = writer.files();
   list.stored_bytes = writer.stored_bytes();
   if (list.sized_for_bytes == 0) {
-    list.sized_for_bytes = std::max(estimate_bytes, InfoOfList(id, list, 0).data_bytes);
+    list.sized_for_bytes = std::max(estimate_bytes, InfoOfList(0, list, 0).data_bytes);
   }
   const std::string file = EncodeList(list);
   if (file.size() > kListFileBytesMax) {
     return FailedPreconditionError("the list of the backup would have {} bytes, but may have {}",
                                    file.size(), kListFileBytesMax);
   }
-  RETURN_IF_ERROR(vfs::ReplaceFile(*files_, ListPath(id), file));
+  ASSIGN_OR_RETURN(const uint32_t id, StoreList(file, ids.empty() ? 1 : ids.back() + 1, deletions));
   ArchiveInfo info = InfoOfList(id, list, file.size());
   info.copied_bytes = writer.written_bytes() + file.size();
   return info;
+}
+
+// Takes the first free ID from `id` on.
+absl::StatusOr<uint32_t> Archive::StoreList(std::string_view file, uint32_t id,
+                                            const Deletions& deletions) {
+  RETURN_IF_ERROR(CheckKind());
+  RETURN_IF_ERROR(deletions.CheckNoneIsNew());
+  for (int rivals = 0; id != 0 && rivals < kRivalBackupsMax; ++rivals, ++id) {
+    const absl::Status created = store_->Create(ListName(id), file);
+    if (absl::IsAlreadyExists(created)) continue;
+    RETURN_IF_ERROR(created);
+    const absl::Status is_whole = deletions.CheckNoneIsNew();
+    if (is_whole.ok()) return id;
+    RETURN_IF_ERROR(store_->Delete(ListName(id)));
+    return is_whole;
+  }
+  return FailedPreconditionError("{}: has no free ID for a backup", path_);
 }
 
 void Archive::BeginReadingPages(std::span<const uint32_t> ids, Progress& progress) const {
@@ -261,52 +326,84 @@ void Archive::BeginReadingPages(std::span<const uint32_t> ids, Progress& progres
 
 absl::StatusOr<uint64_t> Archive::AddUsedParts(uint32_t id, HashSet& pages, HashSet& used,
                                                Progress& progress) const {
-  ASSIGN_OR_RETURN(const ArchiveList list, ReadList(id));
+  ASSIGN_OR_RETURN(const std::unique_ptr<ArchivedRows> rows, Rows(id));
   uint64_t added_bytes = 0;
-  for (const PartRef& page : list.pages) {
+  for (const PartRef& page : rows->list().pages) {
     if (!pages.Insert(page.hash)) continue;
-    used.Insert(page.hash);
+    used.Insert(store_->Conceal(page.hash));
     RETURN_IF_ERROR(progress.Advance(page.content_bytes));
-    ASSIGN_OR_RETURN(const std::vector<PartRef> parts, parts_.ReadPage(page));
+    ASSIGN_OR_RETURN(const std::vector<PartRef> parts, rows->ReadPage(page));
     for (const PartRef& part : parts) {
-      if (used.Insert(part.hash)) added_bytes += part.data_bytes;
+      if (used.Insert(store_->Conceal(part.hash))) added_bytes += part.data_bytes;
     }
   }
   return added_bytes;
 }
 
-absl::Status Archive::Delete(std::span<const uint32_t> ids, Progress& progress) {
+absl::StatusOr<bool> Archive::AddAllUsedParts(std::span<const uint32_t> ids, HashSet& pages,
+                                              HashSet& used, Progress& progress) const {
   for (const uint32_t id : ids) {
-    if (!files_->Exists(ListPath(id))) return NotFoundError("{}: no backup {}", path_, id);
+    const absl::Status status = AddUsedParts(id, pages, used, progress).status();
+    if (status.ok()) continue;
+    if (absl::IsCancelled(status) || absl::IsUnavailable(status)) return status;
+    progress.Say(UnreadableBackupText(id, status));
+    return false;
   }
-  const auto lock = files_->Lock(PathOf(kReadersLock));
-  if (absl::IsFailedPrecondition(lock.status())) {
-    return FailedPreconditionError("{}: another process restores or verifies a backup", path_);
+  return true;
+}
+
+absl::StatusOr<std::unique_ptr<vfs::DirectoryLock>> Archive::ExcludeReaders() const {
+  if (parts_.is_in_bucket()) {
+    RETURN_IF_ERROR(sign_->CheckIsAlone());
+    return nullptr;
   }
-  RETURN_IF_ERROR(lock.status());
+  auto lock = store_->files()->Lock(store_->PathOf(kReadersLock));
+  if (!absl::IsFailedPrecondition(lock.status())) return lock;
+  return FailedPreconditionError("{}: another process restores or verifies a backup", path_);
+}
+
+absl::Status Archive::Delete(std::span<const uint32_t> ids, Progress& progress) {
+  ASSIGN_OR_RETURN(std::vector<uint32_t> kept, Ids());
+  for (const uint32_t id : ids) {
+    if (std::erase(kept, id) == 0) return NotFoundError("{}: no backup {}", path_, id);
+  }
+  ASSIGN_OR_RETURN(const auto lock, ExcludeReaders());
 
   // This may take long, so it comes first: the user can stop it, and nothing has changed.
-  ASSIGN_OR_RETURN(std::vector<uint32_t> kept, Ids());
-  std::erase_if(kept,
-                [&](uint32_t id) { return std::find(ids.begin(), ids.end(), id) != ids.end(); });
   BeginReadingPages(kept, progress);
   HashSet pages;
   HashSet used;
-  bool knows_all_used = true;
-  for (const uint32_t id : kept) {
-    const absl::Status status = AddUsedParts(id, pages, used, progress).status();
-    if (status.ok()) continue;
-    if (absl::IsCancelled(status)) return status;
-    progress.Say(UnreadableBackupText(id, status));
-    knows_all_used = false;
-    break;
-  }
+  ASSIGN_OR_RETURN(const bool knows_all_used, AddAllUsedParts(kept, pages, used, progress));
 
-  for (const uint32_t id : ids) RETURN_IF_ERROR(files_->Remove(ListPath(id)));
+  for (const uint32_t id : ids) RETURN_IF_ERROR(store_->Delete(ListName(id)));
   // Otherwise a power cut could bring back a list without its parts. That includes a list which an
   // interrupted call has removed.
-  RETURN_IF_ERROR(files_->SyncDirectory(path_));
-  return knows_all_used ? parts_.RemoveExcept(used, progress) : absl::OkStatus();
+  RETURN_IF_ERROR(store_->Sync(""));
+  return knows_all_used ? RemoveUnused(pages, used, progress) : absl::OkStatus();
+}
+
+absl::Status Archive::RemoveUnused(HashSet& pages, HashSet& used, Progress& progress) {
+  progress.BeginStep("removing unused parts", 0);
+  RETURN_IF_ERROR(parts_.RemoveUnfinished());
+  std::vector<ContentHash> unused;
+  RETURN_IF_ERROR(parts_.List([&](const ContentHash& name, uint64_t) {
+    if (!used.Contains(name)) unused.push_back(name);
+    return unused.size() < kRemovalsMax && progress.Advance(0).ok();
+  }));
+  Deletions deletions(*store_);
+  if (parts_.is_in_bucket() && !unused.empty()) {
+    RETURN_IF_ERROR(deletions.Publish(unused));
+    if (const absl::Status alone = sign_->CheckIsAlone(); !alone.ok()) {
+      progress.Say(fmt::format("unused parts stay for now: {}", StdView(alone.message())));
+      return deletions.Withdraw();
+    }
+    RETURN_IF_ERROR(CheckKind());
+    ASSIGN_OR_RETURN(const std::vector<uint32_t> ids, Ids());
+    ASSIGN_OR_RETURN(const bool knows_all_used, AddAllUsedParts(ids, pages, used, progress));
+    if (!knows_all_used) return deletions.Withdraw();
+    std::erase_if(unused, [&](const ContentHash& name) { return used.Contains(name); });
+  }
+  return RemoveParts(parts_, unused, deletions, progress);
 }
 
 }  // namespace nokv::backup

@@ -1,9 +1,12 @@
-// A directory that holds backups of clusters.
+// The backups in a store of objects.
 //
-//   000001.cluster    the list of backup 1 (archive_format.h)
+//   000001.cluster    the list of backup 1 of a cluster (archive_format.h)
+//   000001.backup     or of an embedded database, whose rows are its files (file_rows.h)
 //   parts/            the files that the backups share (part_files.h)
 //   LOCK              locked for adding and deleting backups
 //   READERS           locked shared for reading parts, and exclusively for removing them
+//
+// A bucket has no locks (bucket_guards.h). There, several processes can add backups at once.
 //
 // A backup exists once its list has its name, and by then all of its parts are durable.
 //
@@ -14,6 +17,7 @@
 #include "engine/base/status.h"
 #include "engine/vfs/file_system.h"
 #include "ops/backup/archive/archived_rows.h"
+#include "ops/backup/archive/bucket_guards.h"
 #include "ops/backup/archive/part_files.h"
 #include "ops/backup/objects/object_store.h"
 #include "ops/backup/rows/progress.h"
@@ -31,8 +35,8 @@ enum class BackupKind { kNone, kEmbedded, kCluster };
 
 // Tells which backups a directory has. kNone if it has none or doesn't exist. FailedPrecondition if
 // it has both kinds.
-absl::StatusOr<BackupKind> KindOfBackups(const vfs::FileSystem& files,
-                                         const std::string& directory);
+absl::StatusOr<BackupKind> KindOfBackups(ObjectStore& store);
+absl::StatusOr<BackupKind> KindOfBackups(vfs::FileSystem& files, const std::string& directory);
 
 // Explains that deletions free no files while this backup can't be read, and names the next step.
 std::string UnreadableBackupText(uint32_t id, const absl::Status& cause);
@@ -40,7 +44,7 @@ std::string UnreadableBackupText(uint32_t id, const absl::Status& cause);
 struct ArchiveInfo {
   uint32_t id = 0;  // 1, 2, 3, ... Reused only if the newest backup was deleted.
   uint64_t created_ms = 0;
-  uint64_t cluster_id = 0;
+  uint64_t cluster_id = 0;  // Or the ID of an embedded database.
   uint64_t timestamp = 0;
   uint64_t rows = 0;
   uint64_t data_bytes = 0;    // Keys and values, without compression.
@@ -62,20 +66,20 @@ class Archive {
  public:
   enum class Use {
     kList,    // Takes no lock.
-    kRead,    // Keeps others from deleting backups, but not from adding one. Writes nothing.
+    kRead,    // Keeps others from deleting backups, but not from adding one.
     kDelete,  // Keeps others from adding and deleting.
     kAdd,     // Like kDelete, and creates the directory if it is absent.
   };
 
   // NotFound if there is no such directory. FailedPrecondition if it is locked, or if it holds a
-  // database or embedded backups.
+  // database or the other kind of backups.
   static absl::StatusOr<Archive> Open(vfs::FileSystem& files, const std::string& directory,
                                       Use use);
 
   static absl::StatusOr<Archive> Open(std::shared_ptr<ObjectStore> store, Use use,
                                       BackupKind kind = BackupKind::kCluster);
 
-  const std::shared_ptr<ObjectStore>& store() const;
+  const std::shared_ptr<ObjectStore>& store() const { return store_; }
 
   // Ascending by ID.
   absl::StatusOr<std::vector<ArchiveInfo>> List() const;
@@ -86,8 +90,8 @@ class Archive {
   // Reads these backups, and shared files only once. DataLoss names a missing or damaged file.
   absl::Status Verify(std::span<const uint32_t> ids, Executor& executor, Progress& progress) const;
 
-  // The backup is durable when this returns OK. Reads the parts that exist already, and replaces
-  // damaged ones. The parts of a failed call stay for the next one, unless the disk is full.
+  // The backup is durable when this returns OK. In a directory, it replaces damaged parts that it
+  // reuses. The parts of a failed call stay for the next one, unless the disk is full.
   absl::StatusOr<ArchiveInfo> Add(RowSource& source, const NewBackup& backup, Executor& executor,
                                   Progress& progress);
 
@@ -98,29 +102,38 @@ class Archive {
   absl::Status Delete(std::span<const uint32_t> ids, Progress& progress);
 
  private:
-  Archive(vfs::FileSystem& files, std::string path)
-      : files_(&files), path_(std::move(path)), parts_(files, path_) {}
+  Archive(std::shared_ptr<ObjectStore> store, BackupKind kind)
+      : store_(std::move(store)), path_(store_->PathOf("")), parts_(store_), kind_(kind) {}
 
-  std::string PathOf(std::string_view name) const { return vfs::JoinPath(path_, name); }
-
-  std::string ListPath(uint32_t id) const;
-  absl::Status TakeLock(Use use);
+  std::string ListName(uint32_t id) const;
+  absl::Status CheckKind() const;
+  absl::Status OpenDirectory(Use use);
+  absl::Status OpenBucket(Use use);
   absl::StatusOr<std::vector<uint32_t>> Ids() const;
   absl::StatusOr<ArchiveList> ReadList(uint32_t id) const;
   void ChoosePartBytes(std::span<const uint32_t> ids, uint64_t estimate_bytes,
                        ArchiveList* list) const;
   absl::StatusOr<ArchiveInfo> Write(RowSource& source, const NewBackup& backup, Executor& executor,
                                     Progress& progress);
+  absl::StatusOr<uint32_t> StoreList(std::string_view file, uint32_t id,
+                                     const Deletions& deletions);
   void BeginReadingPages(std::span<const uint32_t> ids, Progress& progress) const;
-  // Adds the files of a backup to `used`, and returns the size of the data in the added parts.
-  // `pages` has the pages that were read before.
+  // Adds the names of a backup's files to `used`, and returns the size of the data in the added
+  // parts. `pages` has the pages that were read before.
   absl::StatusOr<uint64_t> AddUsedParts(uint32_t id, HashSet& pages, HashSet& used,
                                         Progress& progress) const;
+  // The same for several backups. False if one can't be read, and `progress` is told why.
+  absl::StatusOr<bool> AddAllUsedParts(std::span<const uint32_t> ids, HashSet& pages, HashSet& used,
+                                       Progress& progress) const;
+  absl::StatusOr<std::unique_ptr<vfs::DirectoryLock>> ExcludeReaders() const;
+  absl::Status RemoveUnused(HashSet& pages, HashSet& used, Progress& progress);
 
-  vfs::FileSystem* files_;
+  std::shared_ptr<ObjectStore> store_;
   std::string path_;
   PartFiles parts_;
-  std::unique_ptr<vfs::DirectoryLock> lock_;
+  BackupKind kind_;
+  std::unique_ptr<vfs::DirectoryLock> lock_;  // In a directory.
+  std::unique_ptr<RunningSign> sign_;         // In a bucket.
 };
 
 }  // namespace nokv::backup

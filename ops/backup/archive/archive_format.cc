@@ -20,6 +20,7 @@ constexpr size_t kFrameBytes = kFrameHeadBytes + 4;
 constexpr int kZstdLevel = 1;
 
 std::string_view MagicOf(ArchiveFileKind kind) {
+  if (kind == ArchiveFileKind::kDeletion) return "NoKVgone";
   return kind == ArchiveFileKind::kList ? "NoKVlist" : "NoKVpart";
 }
 
@@ -67,6 +68,8 @@ ContentHash HashOfContent(std::string_view content) {
          reinterpret_cast<unsigned char*>(hash.data()));
   return hash;
 }
+
+ContentHash NextHash(const ContentHash& hash) { return HashOfContent(BytesOf(hash)); }
 
 std::string HashText(const ContentHash& hash) {
   constexpr std::string_view kDigits = "0123456789abcdef";
@@ -135,10 +138,27 @@ absl::StatusOr<std::string> DecodePartFile(std::string_view file, const PartRef&
   const size_t size =
       ZSTD_decompress(content.data(), content.size(), compressed.data(), compressed.size());
   if (size != content.size()) return DataLossError("was changed: it can't be decompressed");
-  if (HashOfContent(content) != ref.hash) {
+  ContentHash hash = HashOfContent(content);
+  for (int i = 0; i < kNextHashesMax && hash != ref.hash; ++i) hash = NextHash(hash);
+  if (hash != ref.hash) {
     return DataLossError("was changed: its content doesn't match its name");
   }
   return content;
+}
+
+std::string EncodeDeletion(std::span<const ContentHash> names) {
+  return FrameFile(ArchiveFileKind::kDeletion,
+                   {reinterpret_cast<const char*>(names.data()), names.size_bytes()});
+}
+
+absl::Status DecodeDeletion(std::string_view file,
+                            absl::FunctionRef<void(const ContentHash&)> visit) {
+  ASSIGN_OR_RETURN(std::string_view body, BodyOf(ArchiveFileKind::kDeletion, file));
+  if (body.size() % sizeof(ContentHash) != 0) return DataLossError("has a malformed name");
+  for (ContentHash name; !body.empty(); visit(name)) {
+    body.remove_prefix(body.copy(name.data(), name.size()));
+  }
+  return absl::OkStatus();
 }
 
 void AppendRow(std::string& content, const Row& row) {

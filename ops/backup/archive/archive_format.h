@@ -7,9 +7,11 @@
 // body := created_ms cluster_id timestamp part_bytes sized_for_bytes files stored_bytes ref*
 //
 // Part or page, with the magic "NoKVpart":
-// body := hash(32) zstd(content)         hash: SHA-256 of the content, and the file's name
-// content of a part := row+
-// content of a page := ref+
+// body := hash(32) zstd(content)         hash: SHA-256 of the content (see NextHash); names the
+// file content of a part := row+ content of a page := ref+
+//
+// Deletion, with the magic "NoKVgone":
+// body := name(32)*
 //
 // row := key value expiry_ms             keys ascend
 // ref := first_key hash(32) content_bytes rows data_bytes      first keys ascend
@@ -24,11 +26,12 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "ops/backup/objects/object_store.h"
 #include "ops/backup/rows/row.h"
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,9 +43,11 @@ inline constexpr size_t kContentBytesMax = 65 << 20;
 inline constexpr size_t kPartFileBytesMax = 66 << 20;
 inline constexpr size_t kListFileBytesMax = 256 << 20;
 
-using ContentHash = std::array<char, 32>;
-
 ContentHash HashOfContent(std::string_view content);
+
+// While a deletion in a bucket claims the hash of a content, a backup uses the hash of that hash.
+ContentHash NextHash(const ContentHash& hash);
+inline constexpr int kNextHashesMax = 1000;
 
 std::string HashText(const ContentHash& hash);  // 64 hex digits.
 
@@ -70,7 +75,7 @@ struct ArchiveList {
   friend bool operator==(const ArchiveList&, const ArchiveList&) = default;
 };
 
-enum class ArchiveFileKind { kList, kPart };
+enum class ArchiveFileKind { kList, kPart, kDeletion };
 
 std::string FrameFile(ArchiveFileKind kind, std::string_view body);
 
@@ -84,6 +89,10 @@ absl::Status CheckPartFile(std::string_view file, const ContentHash& hash);
 
 // Returns the content of a part or a page.
 absl::StatusOr<std::string> DecodePartFile(std::string_view file, const PartRef& ref);
+
+std::string EncodeDeletion(std::span<const ContentHash> names);
+absl::Status DecodeDeletion(std::string_view file,
+                            absl::FunctionRef<void(const ContentHash&)> visit);
 
 void AppendRow(std::string& content, const Row& row);
 

@@ -23,8 +23,8 @@ struct Piece {
   PartRef ref = {};
   std::string content = {};
 
-  void Seal() {
-    ref.hash = HashOfContent(content);
+  void Seal(const PartWriter& writer) {
+    ref.hash = writer.HashFor(content);
     ref.content_bytes = content.size();
   }
 };
@@ -45,7 +45,7 @@ class PageBuilder {
   }
 
   void AddPart(size_t span, Piece part) {
-    part.Seal();
+    part.Seal(writer_);
     std::vector<Piece> full;
     {
       MutexLock lock(mutex_);
@@ -80,7 +80,7 @@ class PageBuilder {
   };
 
   void Store(Piece piece) {
-    const uint64_t size_bytes = piece.content.capacity();
+    const uint64_t size_bytes = piece.content.size();
     tasks_.SubmitOrRun(size_bytes, [&writer = writer_, piece = std::move(piece)] {
       return writer.Store(piece.ref.hash, piece.content);
     });
@@ -109,7 +109,7 @@ class PageBuilder {
   }
 
   Piece EndPageLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    page_.Seal();
+    page_.Seal(writer_);
     pages_.push_back(page_.ref);
     page_parts_ = 0;
     return std::exchange(page_, {});

@@ -1,6 +1,7 @@
 #include "ops/backup/archive/part_files.h"
 
 #include "engine/base/codec.h"
+#include "ops/backup/objects/directory_store.h"
 
 #include <charconv>
 #include <memory>
@@ -21,7 +22,6 @@ std::optional<ContentHash> ParsePartName(std::string_view name) {
     std::from_chars(name.data() + 2 * i, name.data() + 2 * i + 2, byte, 16);
     hash[i] = static_cast<char>(byte);
   }
-  if (HashText(hash) != name) return std::nullopt;
   return hash;
 }
 
@@ -36,20 +36,18 @@ bool HashSet::Insert(const ContentHash& hash) { return hashes_.insert(Shortened(
 
 bool HashSet::Contains(const ContentHash& hash) const { return hashes_.contains(Shortened(hash)); }
 
-PartFiles::PartFiles(vfs::FileSystem& files, const std::string& directory)
-    : files_(&files), root_(vfs::JoinPath(directory, "parts")) {}
-
-std::string PartFiles::FolderOf(unsigned char first_byte) const {
-  return fmt::format("{}/{:02x}", root_, first_byte);
+std::string PartFiles::ObjectOf(const ContentHash& name) {
+  return fmt::format("parts/{0:.2}/{0}", HashText(name));
 }
 
 std::string PartFiles::PathOf(const ContentHash& hash) const {
-  return vfs::JoinPath(FolderOf(static_cast<unsigned char>(hash[0])), HashText(hash));
+  return store_->PathOf(ObjectOf(store_->Conceal(hash)));
 }
 
 absl::StatusOr<std::string> PartFiles::ReadContent(const PartRef& ref) const {
-  const std::string path = PathOf(ref.hash);
-  const absl::StatusOr<std::string> file = vfs::ReadFile(*files_, path, kPartFileBytesMax);
+  const std::string object = ObjectOf(store_->Conceal(ref.hash));
+  const std::string path = store_->PathOf(object);
+  const absl::StatusOr<std::string> file = store_->Get(object, kPartFileBytesMax);
   if (absl::IsNotFound(file.status())) return DataLossError("{}: this part is missing", path);
   RETURN_IF_ERROR(file.status());
   absl::StatusOr<std::string> content = DecodePartFile(*file, ref);
@@ -57,8 +55,8 @@ absl::StatusOr<std::string> PartFiles::ReadContent(const PartRef& ref) const {
   return content;
 }
 
-absl::StatusOr<std::vector<PartRef>> PartFiles::ReadPage(const PartRef& page) const {
-  ASSIGN_OR_RETURN(const std::string content, ReadContent(page));
+absl::StatusOr<std::vector<PartRef>> PartFiles::DecodePage(const PartRef& page,
+                                                           std::string_view content) const {
   absl::StatusOr<std::vector<PartRef>> parts = DecodeRefs(content);
   if (!parts.ok()) return InFile(PathOf(page.hash), parts.status());
   if (parts->empty() || parts->front().first_key != page.first_key) {
@@ -67,8 +65,7 @@ absl::StatusOr<std::vector<PartRef>> PartFiles::ReadPage(const PartRef& page) co
   return parts;
 }
 
-absl::StatusOr<std::string> PartFiles::ReadPart(const PartRef& part) const {
-  ASSIGN_OR_RETURN(std::string content, ReadContent(part));
+absl::Status PartFiles::CheckRows(const PartRef& part, std::string_view content) const {
   uint64_t rows = 0;
   const absl::StatusOr<bool> is_whole =
       DecodeRows(content, [&](const Row& row) { return ++rows > 1 || row.key == part.first_key; });
@@ -76,84 +73,88 @@ absl::StatusOr<std::string> PartFiles::ReadPart(const PartRef& part) const {
   if (!*is_whole || rows != part.rows) {
     return DataLossError("{}: doesn't have the keys that the list expects", PathOf(part.hash));
   }
-  return content;
+  return absl::OkStatus();
 }
 
-absl::Status PartFiles::RemoveExcept(const HashSet& used, Progress& progress) const {
-  progress.BeginStep("removing unused parts", 0);
-  for (int byte = 0; byte < 256; ++byte) {
-    if (!progress.Advance(0).ok()) {
-      progress.Say("stopped: the next backup or deletion removes the other unused parts");
-      break;
-    }
-    const std::string folder = FolderOf(static_cast<unsigned char>(byte));
-    if (!files_->Exists(folder)) continue;
-    ASSIGN_OR_RETURN(const std::vector<std::string> names, files_->List(folder));
-    for (const std::string& name : names) {
-      const std::optional<ContentHash> hash = ParsePartName(name);
-      if (!hash.has_value() || used.Contains(*hash)) continue;
-      RETURN_IF_ERROR(files_->Remove(vfs::JoinPath(folder, name)));
-    }
-  }
+absl::Status PartFiles::VerifyPart(const PartRef& part) const {
+  ASSIGN_OR_RETURN(const std::string content, ReadContent(part));
+  return CheckRows(part, content);
+}
+
+absl::Status PartFiles::List(NameVisitor visit) const {
+  return store_->List({.folder = "parts"}, [&](const ObjectInfo& object) -> absl::StatusOr<bool> {
+    const auto name = ParsePartName(object.name.substr(object.name.rfind('/') + 1));
+    if (!name.has_value() || ObjectOf(*name) != object.name) return true;
+    return visit(*name, object.size_bytes);
+  });
+}
+
+absl::Status PartFiles::RemoveUnfinished() const {
+  if (is_in_bucket()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto files, ListSmallFolder(*store_, kUnfinishedFolder));
+  for (const ObjectInfo& file : files) RETURN_IF_ERROR(store_->Delete(file.name));
   return absl::OkStatus();
 }
 
 absl::Status PartWriter::Begin() {
-  vfs::FileSystem& files = parts_.files();
-  RETURN_IF_ERROR(files.CreateDirectory(parts_.root()));
-  RETURN_IF_ERROR(files.CreateDirectory(unfinished()));
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, files.List(unfinished()));
-  for (const std::string& name : names) {
-    RETURN_IF_ERROR(files.Remove(vfs::JoinPath(unfinished(), name)));
+  if (!parts_.is_in_bucket()) return parts_.RemoveUnfinished();
+  return parts_.List([&](const ContentHash& name, uint64_t size_bytes) {
+    sizes_in_bucket_[Shortened(name)] = size_bytes;
+    return true;
+  });
+}
+
+ContentHash PartWriter::HashFor(std::string_view content) const {
+  ContentHash hash = HashOfContent(content);
+  for (int i = 0; i < kNextHashesMax; ++i, hash = NextHash(hash)) {
+    if (!avoided_names_.Contains(parts_.store().Conceal(hash))) break;
   }
-  return absl::OkStatus();
+  return hash;
+}
+
+absl::StatusOr<uint64_t> PartWriter::FindStored(const ContentHash& name,
+                                                const ContentHash& hash) const {
+  if (parts_.is_in_bucket()) {
+    const auto found = sizes_in_bucket_.find(Shortened(name));
+    if (found == sizes_in_bucket_.end()) return NotFoundError("no such part");
+    return found->second;
+  }
+  ASSIGN_OR_RETURN(const std::string file,
+                   parts_.store().Get(PartFiles::ObjectOf(name), kPartFileBytesMax));
+  RETURN_IF_ERROR(InFile(parts_.PathOf(hash), CheckPartFile(file, hash)));
+  return file.size();
 }
 
 absl::Status PartWriter::Store(const ContentHash& hash, std::string_view content) {
-  const auto first_byte = static_cast<unsigned char>(hash[0]);
-  if (!uses_folder_[first_byte]) {
-    RETURN_IF_ERROR(parts_.files().CreateDirectory(parts_.FolderOf(first_byte)));
-    uses_folder_[first_byte] = true;
+  const ContentHash name = parts_.store().Conceal(hash);
+  if (avoided_names_.Contains(name)) {
+    return UnavailableError(
+        "{}: was deleted {} times within a day\nkeep more backups, and try again later",
+        parts_.PathOf(hash), kNextHashesMax);
   }
+  uses_folder_[static_cast<unsigned char>(name[0])] = true;
   ++files_;
-  const std::string path = parts_.PathOf(hash);
-  const absl::StatusOr<std::string> old = vfs::ReadFile(parts_.files(), path, kPartFileBytesMax);
-  const absl::Status found = old.ok() ? CheckPartFile(*old, hash) : old.status();
-  if (found.ok()) {
-    stored_bytes_ += old->size();
-    return absl::OkStatus();
-  }
-  if (absl::IsUnimplemented(found)) return InFile(path, found);
+  const absl::StatusOr<uint64_t> found = FindStored(name, hash);
+  if (found.ok()) stored_bytes_ += *found;
+  if (found.ok() || absl::IsUnimplemented(found.status())) return found.status();
   ASSIGN_OR_RETURN(const std::string file, EncodePartFile(hash, content));
-  RETURN_IF_ERROR(Write(path, file));
-  if (!absl::IsNotFound(found)) ++repaired_files_;
+  RETURN_IF_ERROR(parts_.store().Put(PartFiles::ObjectOf(name), file));
+  if (!absl::IsNotFound(found.status())) ++repaired_files_;
   stored_bytes_ += file.size();
   written_bytes_ += file.size();
   return absl::OkStatus();
-}
-
-absl::Status PartWriter::Write(const std::string& path, std::string_view bytes) {
-  vfs::FileSystem& files = parts_.files();
-  const std::string temporary = vfs::JoinPath(unfinished(), std::to_string(++next_temporary_));
-  ASSIGN_OR_RETURN(const std::unique_ptr<vfs::WritableFile> file, files.Create(temporary));
-  absl::Status status = file->Append(bytes);
-  if (status.ok()) status = file->Sync();
-  if (status.ok()) status = files.Rename(temporary, path);
-  if (!status.ok()) files.Remove(temporary).IgnoreError();  // Else the next Begin() removes it.
-  return status;
 }
 
 absl::Status PartWriter::Finish() {
   // This includes folders without a new file: an interrupted backup may have left names there that
   // are not durable.
   for (size_t byte = 0; byte < uses_folder_.size(); ++byte) {
-    if (!uses_folder_[byte]) continue;
-    RETURN_IF_ERROR(
-        parts_.files().SyncDirectory(parts_.FolderOf(static_cast<unsigned char>(byte))));
+    if (uses_folder_[byte]) RETURN_IF_ERROR(parts_.store().Sync(fmt::format("parts/{:02x}", byte)));
   }
-  RETURN_IF_ERROR(parts_.files().SyncDirectory(unfinished()));
-  RETURN_IF_ERROR(parts_.files().SyncDirectory(parts_.root()));
-  return parts_.files().SyncDirectory(std::string(vfs::DirectoryOf(parts_.root())));
+  for (const char* folder : {kUnfinishedFolder, "parts", ""}) {
+    RETURN_IF_ERROR(parts_.store().Sync(folder));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace nokv::backup

@@ -1,23 +1,23 @@
-// The files of parts and pages in a directory of backups.
+// The objects of parts and pages.
 //
-//   parts/4c/4c1f…67      a part or a page, named by the hash of its content
-//   parts/unfinished/     files that a running backup is writing
+//   parts/4c/4c1f…67      a part or a page
 //
-// A file gets its final name only when its bytes are durable.
+// Its *name* is the hash of its content, after ObjectStore::Conceal().
 //
 // Thread-safety: see each class.
 #pragma once
 
 #include "engine/base/status.h"
-#include "engine/vfs/file_system.h"
 #include "ops/backup/archive/archive_format.h"
-#include "ops/backup/rows/progress.h"
+#include "ops/backup/objects/object_store.h"
 
+#include <absl/container/flat_hash_map.h>
 #include <absl/container/flat_hash_set.h>
 
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -41,42 +41,49 @@ class HashSet {
 // Thread-safety: safe.
 class PartFiles {
  public:
-  PartFiles(vfs::FileSystem& files, const std::string& directory);
+  // Returns false or an error to end the listing.
+  using NameVisitor =
+      absl::FunctionRef<absl::StatusOr<bool>(const ContentHash& name, uint64_t size_bytes)>;
 
-  vfs::FileSystem& files() const { return *files_; }
+  explicit PartFiles(std::shared_ptr<ObjectStore> store) : store_(std::move(store)) {}
 
-  const std::string& root() const { return root_; }
+  ObjectStore& store() const { return *store_; }
 
-  std::string FolderOf(unsigned char first_byte) const;
+  bool is_in_bucket() const { return store_->files() == nullptr; }
+
+  static std::string ObjectOf(const ContentHash& name);
   std::string PathOf(const ContentHash& hash) const;
 
   // These return DataLoss with the file's name if it is missing or damaged.
-  absl::StatusOr<std::vector<PartRef>> ReadPage(const PartRef& page) const;
-  // Checks the whole part before it returns the content for DecodeRows().
-  absl::StatusOr<std::string> ReadPart(const PartRef& part) const;
+  absl::StatusOr<std::string> ReadContent(const PartRef& ref) const;
+  absl::StatusOr<std::vector<PartRef>> DecodePage(const PartRef& page,
+                                                  std::string_view content) const;
+  absl::Status CheckRows(const PartRef& part, std::string_view content) const;
+  absl::Status VerifyPart(const PartRef& part) const;
 
-  // Removes the parts and pages that are not in `used`. Leaves files with other names. If the user
-  // stops the work, it leaves the rest to the next call and returns OK.
-  absl::Status RemoveExcept(const HashSet& used, Progress& progress) const;
+  // Leaves out foreign files.
+  absl::Status List(NameVisitor visit) const;
+
+  // Removes what interrupted writers have left in a directory. The caller holds its lock.
+  absl::Status RemoveUnfinished() const;
 
  private:
-  absl::StatusOr<std::string> ReadContent(const PartRef& ref) const;
-
-  vfs::FileSystem* files_;
-  std::string root_;
+  std::shared_ptr<ObjectStore> store_;
 };
 
-// Stores the parts and pages of one backup. The caller holds the lock of the directory.
+// Stores the parts and pages of one backup.
 //
-// Thread-safety: Store() is safe.
+// Thread-safety: HashFor() and Store() are safe.
 class PartWriter {
  public:
-  explicit PartWriter(PartFiles parts) : parts_(std::move(parts)) {}
+  explicit PartWriter(PartFiles parts, HashSet avoided_names = {})
+      : parts_(std::move(parts)), avoided_names_(std::move(avoided_names)) {}
 
-  // Removes the unfinished files of an interrupted backup.
   absl::Status Begin();
 
-  // Keeps a file of this content if it is intact, and writes it otherwise.
+  ContentHash HashFor(std::string_view content) const;
+
+  // Writes the file unless it exists. In a directory, it also replaces a damaged one.
   absl::Status Store(const ContentHash& hash, std::string_view content);
 
   // Makes the names of all stored files durable.
@@ -91,13 +98,13 @@ class PartWriter {
   uint64_t repaired_files() const { return repaired_files_; }
 
  private:
-  std::string unfinished() const { return vfs::JoinPath(parts_.root(), "unfinished"); }
-
-  absl::Status Write(const std::string& path, std::string_view bytes);
+  // Returns the size of an existing file. Downloads nothing from a bucket.
+  absl::StatusOr<uint64_t> FindStored(const ContentHash& name, const ContentHash& hash) const;
 
   const PartFiles parts_;
+  const HashSet avoided_names_;
+  absl::flat_hash_map<std::pair<uint64_t, uint64_t>, uint64_t> sizes_in_bucket_;
   std::array<std::atomic<bool>, 256> uses_folder_ = {};
-  std::atomic<uint64_t> next_temporary_ = 0;
   std::atomic<uint64_t> files_ = 0;
   std::atomic<uint64_t> stored_bytes_ = 0;
   std::atomic<uint64_t> written_bytes_ = 0;

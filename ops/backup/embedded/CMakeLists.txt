@@ -1,9 +1,9 @@
 # Embedded databases as sources and targets of rows.
 nokv_library(backup_embedded
-  SOURCES cluster_plan.cc embedded_restore.cc embedded_rows.cc new_directory.cc
+  SOURCES cluster_plan.cc database_files.cc embedded_restore.cc embedded_rows.cc new_directory.cc
     row_forms.cc settled_counts.cc stored_backup.cc
   DEPS nokv::backup_rows nokv::engine nokv::gateway_backend nokv::gateway_types nokv::vfs
-  PRIVATE_DEPS nokv::users absl::strings PkgConfig::XXHASH)
+  PRIVATE_DEPS nokv::backup_archive nokv::users absl::strings PkgConfig::XXHASH)
 
 nokv_test(backup_embedded_test
   SOURCES new_directory_test.cc stored_backup_test.cc

@@ -2,7 +2,7 @@
 
 #include "engine/db/backup/backup_directory.h"
 #include "engine/db/files/file_names.h"
-#include "engine/lsm/manifest.h"
+#include "ops/backup/embedded/database_files.h"
 
 #include <xxhash.h>
 
@@ -183,11 +183,7 @@ absl::StatusOr<uint64_t> DatabaseOfBackup(vfs::FileSystem& files, const std::str
                    BackupDirectory::Open(files, directory, BackupDirectory::Use::kRead));
   ASSIGN_OR_RETURN(const BackupList list, backups.Find(id));
   const BackupFiles shown(files, backups.path(), id, list);
-  ASSIGN_OR_RETURN(const uint64_t number, lsm::ReadCurrent(shown, shown.directory()));
-  const auto skip = [](const lsm::VersionEdit&) { return absl::OkStatus(); };
-  ASSIGN_OR_RETURN(const lsm::ManifestContents manifest,
-                   lsm::ReadManifest(shown, shown.directory(), number, skip));
-  return manifest.identity.database_id;
+  return ReadDatabaseId(shown, shown.directory());
 }
 
 }  // namespace nokv::backup

@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace nokv::backup {
 
@@ -71,6 +72,15 @@ class ObjectStore {
 
   // Names are not encrypted. So a hash of data must pass through this before it becomes a name.
   virtual ContentHash Conceal(const ContentHash& hash) const { return hash; }
+
+ protected:
+  static std::string FolderOf(const std::string& name);
+
+  // Returns the result of Create() for an object that exists.
+  absl::Status CheckHasBytes(const std::string& name, std::string_view bytes);
 };
+
+absl::StatusOr<std::vector<ObjectInfo>> ListSmallFolder(ObjectStore& store,
+                                                        const std::string& folder);
 
 }  // namespace nokv::backup
