@@ -87,6 +87,7 @@ absl::Status FollowKeys(const KeyWatchFlags& flags, client::Connection& connecti
     std::fputs(("nokv: " + text + "\n").c_str(), stderr);
   };
   std::string obstacle;
+  mvcc::Timestamp printed;
   for (bool is_first = true;; is_first = false) {
     ASSIGN_OR_RETURN(const client::WatchBatch batch, watcher.Next());
     if (is_first && !flags.json)
@@ -97,7 +98,8 @@ absl::Status FollowKeys(const KeyWatchFlags& flags, client::Connection& connecti
     if (std::exchange(obstacle, batch.obstacle) != batch.obstacle) {
       note(obstacle.empty() ? "the watch goes on" : "the watch waits: " + obstacle);
     }
-    if (is_stopped) {
+    if (!batch.transactions.empty()) printed = batch.transactions.back().commit;
+    if (is_stopped && printed <= batch.resolved) {  // Otherwise a part would come twice.
       note(fmt::format("continue with --from {}", ResumeTimestamp(batch)));
       break;
     }

@@ -45,6 +45,8 @@ std::vector<Figure> StoreCounters(const store::Statistics& from) {
        from.reads_handed_off},
       {"records_read", "Versions and other records of keys that reads have visited",
        from.records_read},
+      {"backlog_scans", "Scans for watches that catch up from older changes", from.backlog_scans},
+      {"backlog_records", "Records that these scans have visited", from.backlog_records},
       {"read_confirmations", "Confirmations of leadership that reads shared", from.read_rounds},
       {"read_questions", "ReadIndex requests to other stores, each for many regions",
        from.questions},

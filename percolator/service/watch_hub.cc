@@ -64,6 +64,7 @@ struct WatchHub::Feed {
   WatchPosition through = {};
   std::string history_id = {};
   std::string obstacle = {};
+  uint64_t batch_nanos = 0;
   uint64_t advanced_nanos = 0;
   bool is_pulling = false;
   bool has_large_pages = false;
@@ -266,7 +267,15 @@ void WatchHub::TakeBatch(Feed& feed, absl::StatusOr<client::WatchBatch> batch) {
   feed.obstacle = batch->obstacle;
   const WatchPage& page = *feed.pages.emplace_back(
       SharePage(EncodePage(*std::move(batch), feed.through), dependencies_.memory.bytes));
-  if (page.through != feed.through) feed.advanced_nanos = dependencies_.clock.MonotonicNanos();
+  // A large value reaches all feeds of its key at once, before they can pause.
+  if (page.bytes.size() > 4 * kSmallWatchPageBytes &&
+      dependencies_.memory.bytes > 2 * dependencies_.memory.bytes_max) {
+    feed.failure = ResourceExhaustedError(
+        "this store lacks memory for watches; resume later, or at another store");
+    return feed.pages.pop_back();
+  }
+  feed.batch_nanos = dependencies_.clock.MonotonicNanos();
+  if (page.through != feed.through) feed.advanced_nanos = feed.batch_nanos;
   feed.through = page.through;
   feed.bytes += page.memory_bytes();
   feed.has_large_pages = page.bytes.size() > kSmallWatchPageBytes / 2;
@@ -286,7 +295,9 @@ void WatchHub::Tick() {
       Remove(consumer.sink);
       continue;
     }
-    if (sending_nanos >= kStalledNanos && MayChangeFeed(consumer.request)) LeaveFeed(consumer);
+    // Another feed would read an unfinished transaction again from its start.
+    const uint64_t limit_nanos = kStalledNanos * (consumer.sent.is_at_end ? 1 : 6);
+    if (sending_nanos >= limit_nanos && MayChangeFeed(consumer.request)) LeaveFeed(consumer);
     CheckCaller(consumer);
     if (consumer.end) Wake(consumer);
     if (!consumer.has_begun) continue;
@@ -298,6 +309,7 @@ void WatchHub::Tick() {
     for (const std::shared_ptr<Feed>& feed : siblings) {
       feed->DropPages(dependencies_.memory.is_scarce());
       const uint64_t stuck_ms = (now_nanos - feed->advanced_nanos) / 1'000'000;
+      if (now_nanos - feed->batch_nanos >= kStalledNanos) continue;  // Its consumers don't read.
       if (feed->obstacle.empty() || stuck_ms <= stats.stuck_ms) continue;
       stats.stuck_ms = stuck_ms;
       stats.obstacle = feed->obstacle;

@@ -196,7 +196,7 @@ TEST_CASE("a paused consumer whose history is collected gets an error, and other
 }
 
 TEST_CASE("consumers that don't read are cancelled when memory is scarce", "[watch]") {
-  HubWorld world(1 << 20);
+  HubWorld world(3 << 20);
   world.value_bytes = 50'000;
   world.changes = 60;
   for (int i = 0; i < 20; ++i) world.Add({.ranges = {{.start = std::to_string(i)}}}).reads = false;
@@ -205,6 +205,15 @@ TEST_CASE("consumers that don't read are cancelled when memory is scarce", "[wat
   CHECK_FALSE(world.memory.is_scarce());
   CHECK(reader.next == 60);
   CHECK_FALSE(reader.end);
+}
+
+TEST_CASE("large values in many feeds end some watches instead of filling the memory", "[watch]") {
+  HubWorld world(1 << 20);
+  world.value_bytes = 100'000;
+  world.changes = 60;
+  for (int i = 0; i < 50; ++i) world.Add({.ranges = {{.start = std::to_string(i)}}}).reads = false;
+  world.RunSeconds(1);
+  CHECK(world.memory.bytes < 3 << 20);
 }
 
 TEST_CASE("no change follows a revoked permission, unless that fault is injected", "[watch]") {

@@ -276,6 +276,7 @@ void Loop::AddStats(pd::v1::StoreStats& stats) const {
   if (dependencies_.scrub != nullptr) *stats.mutable_scrub() = dependencies_.scrub();
   if (dependencies_.probe != nullptr) dependencies_.probe(*stats.mutable_probe());
   if (dependencies_.watches != nullptr) dependencies_.watches(*stats.mutable_watches());
+  changes_.ReportLock(*stats.mutable_watches());
   if (dependencies_.traffic != nullptr) {
     dependencies_.traffic(*stats.mutable_traffic());
     stats.mutable_traffic()->set_process(shared_.process);

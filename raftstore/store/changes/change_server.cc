@@ -1,7 +1,9 @@
 #include "raftstore/store/changes/change_server.h"
 
 #include "pd/timestamp.h"
+#include "percolator/mvcc/key_codec.h"
 #include "percolator/mvcc/watch_fault.h"
+#include "proto/pd.pb.h"
 #include "raftstore/store/requests/answers.h"
 #include "raftstore/store/requests/forgotten.h"
 
@@ -15,6 +17,7 @@ constexpr uint32_t kChangesWaitMsMax = 60'000;
 constexpr uint64_t kWatcherSweepNanos = 100'000'000;
 // After its waiting time, a call waits so much longer for progress.
 constexpr uint64_t kProgressWaitNanos = 200'000'000;
+constexpr uint64_t kLockForgottenNanos = 3'000'000'000;  // Clients call about once a second.
 constexpr size_t kWatchersPerRound = 256;
 constexpr size_t kChangeBatchesMax = 2;  // Leaves reader threads to other reads.
 constexpr size_t kChangeBatchReadsMax = 64;
@@ -119,6 +122,24 @@ void ChangeServer::Run(bool has_resolver_news) {
 bool ChangeServer::has_work() const {
   return !due_.empty() || (!unread_.empty() && can_read()) ||
          (!unscanned_.empty() && backlogs_.has_room());
+}
+
+void ChangeServer::NoteLock(const Resolution& resolution) {
+  if (shared_.now_nanos - held_nanos_ >= kLockForgottenNanos) {
+    held_ = resolution;
+    held_since_nanos_ = shared_.now_nanos;
+  }
+  if (held_.lock_start_ts == resolution.lock_start_ts) held_nanos_ = shared_.now_nanos;
+}
+
+void ChangeServer::ReportLock(pd::v1::WatchReport& report) const {
+  const uint64_t stuck_ms = (held_nanos_ - held_since_nanos_) / 1'000'000;
+  if (shared_.now_nanos - held_nanos_ >= kLockForgottenNanos || stuck_ms <= report.stuck_ms())
+    return;
+  report.set_stuck_ms(stuck_ms);
+  report.set_obstacle(fmt::format("transaction {} holds a lock on {} in region {}",
+                                  held_.lock_start_ts, mvcc::ShowKey(held_.lock_key),
+                                  held_.region));
 }
 
 bool ChangeServer::can_read() const {
@@ -254,6 +275,7 @@ void ChangeServer::AdvancePage(Watcher& watcher, const Covered& covered) {
     kv::v1::ChangesPage page;
     if (is_overdue && passed_ts < wanted_ts) {
       *page.mutable_delay() = DelayOf(resolution);
+      if (resolution.lock_start_ts != 0) NoteLock(resolution);
       if (passed_ts < resolution.ts) {
         page.mutable_delay()->set_reason(kv::v1::CHANGES_DELAY_REASON_CATCHING_UP);
       }

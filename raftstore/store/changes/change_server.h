@@ -35,6 +35,10 @@ class ChangeServer {
   // True if another round should follow at once.
   bool has_work() const;
 
+  // Adds a lock that holds watchers back now, unless `report` has an older obstacle. This covers
+  // the watches of client libraries, which report to nobody.
+  void ReportLock(pd::v1::WatchReport& report) const;
+
  private:
   using Covered = std::shared_ptr<const WatchedKeys>;
 
@@ -64,6 +68,7 @@ class ChangeServer {
   bool MoveCursor(Watcher& watcher, const Covered& covered, uint64_t resolved_ts);
   bool AddBacklogs(const Watcher& watcher, PagePlan& plan);
   void TakeScanned(uint64_t group, const absl::Status& status);
+  void NoteLock(const Resolution& resolution);
   void SubmitReads();
   void TakeBack(Read& read);
 
@@ -78,6 +83,11 @@ class ChangeServer {
   uint64_t last_call_ = 0;
   uint64_t sweep_nanos_ = 0;    // When the next sweep is due.
   uint64_t swept_version_ = 0;  // The resolver's coverage at the last sweep.
+
+  // The lock that made calls overdue, and when it did so first and last.
+  Resolution held_;
+  uint64_t held_since_nanos_ = 0;
+  uint64_t held_nanos_ = 0;
 
   WatcherQueue due_;
   // Watchers that wait for the resolver, a reader thread, room for a scan, or their group's scan.

@@ -424,6 +424,23 @@ class Others(Case):
         secured_cluster.output_of(cluster.manage("user", "remove", "olga"))
         self.check_stale("Authentication is required")
 
+    def test_a_stuck_watch(self):
+        if reason := grpc_client.missing():
+            self.skipTest(reason)
+        cluster = self.enterContext(processes.Cluster(cluster_case.PROGRAMS, self.scratch)).start()
+        grpc_client.load(self.scratch)
+        store = grpc_client.Store(cluster.addresses[1])
+        self.addCleanup(store.stub.Watch(grpc_client.txn.WatchRequest(ranges=[{}])).cancel)
+        self.open(cluster.metrics_of_pd)
+        browser.wait_for_text("#watches", "to date")
+        browser.look("watch")
+        for number in (2, 3):
+            cluster.stores[number].kill()
+        browser.wait("a warning", lambda: browser.attribute("#watches", "data-tone") == "warning")
+        self.assertIn("behind", browser.text("#watches"))
+        browser.look("watch-stuck")
+        self.check_quiet_and_private()
+
     def test_ten_thousand_regions(self):
         if reason := grpc_client.missing():
             self.skipTest(reason)
